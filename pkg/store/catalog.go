@@ -12,7 +12,7 @@ import (
 // visible counts.
 type ItemChange struct {
 	Item       likes.Item
-	Owner      *likes.UserID // 0: nobody
+	Owner      *likes.UserID // a pointer to 0 removes the owner
 	Level      visibility.Level
 	State      visibility.State
 	HideCounts *bool
@@ -29,13 +29,12 @@ type Block struct {
 // Follow is one user following another.
 type Follow struct{ Follower, Followee likes.UserID }
 
-// Totals holds a user's sums per counter. Zero sums are omitted.
+// Totals holds the numbers of likes, views and so on that a user has given and received, by counter. Zeros are omitted.
 type Totals struct {
 	// Given holds the number of likes and saves that the user has made, excluding those on hidden and deleted items.
 	Given map[likes.Counter]int64
-	// Received sums the counts of the user's live items. Items that hide their
-	// counts go into ReceivedHidden instead, because comparing sums with and
-	// without such an item would reveal its count.
+	// Received holds the summed counts of the live items that the user owns. Items with hidden counts are summed in
+	// ReceivedHidden instead. Otherwise a client could work out a hidden count from the change in Received.
 	Received, ReceivedHidden map[likes.Counter]int64
 }
 
@@ -54,14 +53,12 @@ type Owner interface {
 	Owned(ctx context.Context, owner likes.UserID, after likes.Item, limit int) ([]visibility.Item, error)
 }
 
-// Catalog stores items, blocks and follows. All methods are idempotent, safe
-// for concurrent use, and durable on return. The changed result reports whether
-// the row was modified. The last concurrent write to a row wins.
+// Catalog stores items, blocks and follows. All methods are idempotent, safe for concurrent use, and durable on return.
+// The result named changed reports whether the row was modified. The last concurrent write to a row wins.
 //
-// Errors are as for [Edges]. In addition, ErrInvalid rejects non-positive ids,
-// unknown levels and states, blocking or following oneself, and more than
-// [likes.MaxRead] items or [likes.MaxPage] users. ErrErased rejects a row that
-// would refer to an erased user ([People]). Neither changes anything.
+// Errors are as for [Edges]. In addition, ErrInvalid rejects non-positive ids, unknown levels and states, blocking or
+// following oneself, and more than [likes.MaxRead] items or [likes.MaxPage] users. ErrErased rejects a row that would
+// refer to an erased user ([People]). After either error, nothing has changed.
 type Catalog interface {
 	// PutItem creates or updates an item and returns its new state.
 	PutItem(ctx context.Context, c ItemChange) (now visibility.Item, changed bool, err error)
@@ -78,8 +75,7 @@ type Catalog interface {
 	// from an item. If not, everything is public and callers may skip Facts:
 	// blocks between users only affect items that have an owner.
 	Restricts(ctx context.Context) (bool, error)
-	// Blocked reports for each user whether they block, or are blocked by, the
-	// viewer.
+	// Blocked sets out[i] to true if users[i] blocks the viewer or is blocked by the viewer.
 	Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error
 	// Totals adds up the likes and other counts that the user has given and received. It reads one snapshot.
 	Totals(ctx context.Context, user likes.UserID) (Totals, error)

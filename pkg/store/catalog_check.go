@@ -76,8 +76,8 @@ func (f Follow) Validate() error {
 	}
 }
 
-// CheckFacts returns ErrInvalid if the viewer is neither a user nor 0, there are
-// more than [likes.MaxRead] items, or one is malformed.
+// CheckFacts returns ErrInvalid if the viewer is neither a user nor 0, there are more than [likes.MaxRead] items, or an
+// item is malformed.
 func CheckFacts(viewer likes.UserID, items []likes.Item) error {
 	if err := checkViewer(viewer); err != nil {
 		return err
@@ -137,8 +137,8 @@ func (b Block) Names() []likes.UserID {
 // Names returns the users that the follow refers to; see [ItemChange.Names].
 func (f Follow) Names() []likes.UserID { return []likes.UserID{f.Follower, f.Followee} }
 
-// Named returns names if a relation is being added, and nil if it is being
-// removed.
+// Named returns the users that a store must check for erasure before it changes a block or a follow. It returns the
+// given users if the row is being added, and nil if the row is being removed.
 func Named(on bool, names []likes.UserID) []likes.UserID {
 	if on {
 		return names

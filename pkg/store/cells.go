@@ -6,8 +6,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// CellKey identifies a cell, which is an entry of the shared cache. It holds an
-// item's count if User is 0, and otherwise an edge.
+// CellKey identifies a cell, which is an entry of the shared cache. The entry holds an item's count if User is 0, and
+// otherwise the state of an edge.
 type CellKey = likes.Edge
 
 // CellValue is a cached count or edge state.
@@ -50,9 +50,9 @@ type MarkID [16]byte
 
 type repeated struct{}
 
-// Repeated returns a context for reads of counters that will be read again soon. [Cells.Get] may then subscribe to
-// invalidations instead of fetching each value. Its results are the same, except that a value may be served for a
-// minute after it has expired.
+// Repeated returns a context that tells [Cells.Get] that the same counters will be read again soon. Get may then keep
+// the values in memory and subscribe to invalidations, instead of fetching them each time. The results are the same,
+// except that a value may be served for a minute after it has expired.
 func Repeated(ctx context.Context) context.Context { return context.WithValue(ctx, repeated{}, true) }
 
 // IsRepeated says whether the context is from [Repeated].

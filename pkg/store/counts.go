@@ -8,10 +8,10 @@ import (
 	"likectl/pkg/shard"
 )
 
-// generationShift splits the version of a counter whose edges are in [Registers]. The high bits hold a generation,
-// which increases whenever the counter is rewritten. The low bits hold the number of changes to the counter's rows in
-// that generation. In an even generation the counter has one row. In an odd generation it is sharded because it is hot,
-// and has one row per stripe.
+// generationShift is the bit position at which a counter's version is split in two. This applies only to counters whose
+// edges are in [Registers]. The high bits hold a generation, which increases whenever the counter is rewritten. The low
+// bits hold the number of changes to the counter's rows in that generation. In an even generation the counter has one
+// row. In an odd generation it is sharded because it is hot, and has one row per stripe.
 const generationShift = 40
 
 // Generation extracts the generation from a counter's version.
@@ -47,12 +47,13 @@ type Delta struct {
 type CountWindow struct {
 	// Window.Writes is empty, because the edges are not written to the database.
 	Window
-	// Redo[i] replaces the redo record of the partition of Advances[i].
+	// Redo holds the new redo record of each log partition, in the order of Advances.
 	Redo [][]byte
 	// Deltas are sorted by key and stripe.
 	Deltas []Delta
-	// Removed holds the edges that this window deletes because their users are erased, in their state before the
-	// deletion. The store counts them in the erasure records and lists them in a dirty row.
+	// Removed holds the edges of erased users that this window deletes. Each element has the edge's state from before
+	// the deletion. The store adds the number of these edges to each user's erasure record, and lists the edges in a
+	// dirty row.
 	Removed []SlotEdge
 	// Changes encodes an outbox entry for each register that this window writes. The field is nil if the window writes
 	// no register. The store calls it only if the change feed may be on.
@@ -62,7 +63,7 @@ type CountWindow struct {
 // Floor is a user's erasure state in one database.
 type Floor uint8
 
-// The states of a user.
+// The erasure states of a user.
 const (
 	NotErased Floor = iota
 	MergeAnnounced
@@ -72,10 +73,10 @@ const (
 // CountQuery selects data to read from one snapshot.
 type CountQuery struct {
 	Topic string
-	// Keys are counters of any kind, or shards.
+	// Keys identifies the counters to read, which may be sets or tallies. A key may also name a single shard.
 	Keys  []Key
 	Users []likes.UserID
-	// Partitions lists the log partitions whose offsets are read. If Redo is set, their redo records are read too.
+	// Partitions lists the log partitions whose offsets are read. If Redo is set, each partition's redo record is read too.
 	Partitions []int
 	Redo       bool
 }
@@ -144,7 +145,8 @@ type CountLedger interface {
 	CommitCounts(ctx context.Context, w CountWindow) (Committed, error)
 	// ReadCounts reads one snapshot.
 	ReadCounts(ctx context.Context, q CountQuery) (CountSnapshot, error)
-	// ClearRedo deletes a partition's redo record, if the lease's epoch and offset are unchanged.
+	// ClearRedo deletes a partition's redo record, provided that the partition still has the lease epoch and the offset
+	// given in s.
 	ClearRedo(ctx context.Context, topic string, s Share) error
 
 	// Reshape passes the counter's current Shape to the change function. No window can commit meanwhile. If the
@@ -153,7 +155,7 @@ type CountLedger interface {
 	Reshape(ctx context.Context, k Key, change func(*Shape) (bool, error)) error
 	// ShardedCounts returns the counters that have shards, in key order.
 	ShardedCounts(ctx context.Context) ([]Shape, error)
-	// NoteBusy records the rate of a counter that has shards.
+	// NoteBusy records the number of writes per second to a sharded counter.
 	NoteBusy(ctx context.Context, k Key, rate int64, at time.Time) error
 
 	// CountKeys returns the keys of the set counters that follow the given key, in key order. It returns at most limit keys.

@@ -17,12 +17,10 @@ type Dirty struct {
 	Keys []CellKey
 }
 
-// DirtyLog is the transactional outbox of a store with a cache in front. Every
-// transaction that may change a counter or an edge also inserts a row that
-// lists them. The row is deleted once the cache is updated. After a crash,
-// stall or lost reply, a wrong cache entry therefore lasts only until the next
-// scan of these rows. A repair ([Auditor]) always inserts a row, so that manual
-// changes reach the cache too.
+// DirtyLog records which cache entries may be out of date, in the manner of a transactional outbox. Every transaction
+// that may change counters or edges also inserts a "dirty row" that lists the affected keys. The row is deleted once
+// the cache is updated. After a crash, stall or lost reply, a wrong cache entry therefore lasts only until the next
+// scan of the dirty rows. A repair ([Auditor]) always inserts a row, so that manual changes reach the cache too.
 type DirtyLog interface {
 	// Dirty returns up to limit rows that were inserted at least age ago, oldest
 	// first.
@@ -32,11 +30,11 @@ type DirtyLog interface {
 	// version 0. An erased user's edge has value 0 and the maximum version, since
 	// it can never be written again.
 	State(ctx context.Context, keys []CellKey, out []CellValue) error
-	// Clean deletes rows. It need not be durable: a row that reappears is merely
+	// Clean deletes the dirty rows with the given ids. The deletion need not be durable: a row that reappears is merely
 	// processed again.
 	Clean(ctx context.Context, ids []int64) error
-	// DirtyRows counts the rows, and stops counting at limit. It also returns the age of the oldest row, or 0 if there
-	// are no rows.
+	// DirtyRows counts the dirty rows, and stops counting at limit. It also returns the age of the oldest row, or 0 if
+	// there are no rows.
 	DirtyRows(ctx context.Context, limit int) (rows int, oldest time.Duration, err error)
 }
 

@@ -18,8 +18,8 @@ type InstanceAsk struct {
 	// the last holder may have issued timestamps up to Rest in the future. Both durations are measured by the store's
 	// clock.
 	Life, Rest time.Duration
-	// NoRegions means that the clock bits that identify a region are unused. A store that has run out of ids may then
-	// assign higher ones, up to [likes.MaxInstance].
+	// NoRegions means that the service has no regions, so the region bits of a [likes.Clock] are free. A store that has
+	// run out of ids may then use these bits to assign ids up to [likes.MaxInstance].
 	NoRegions bool
 }
 

@@ -23,7 +23,7 @@ type ItemTypes interface {
 }
 
 // NewItemTypes returns the configured types that are not registered yet. It returns ErrInvalid if a name or number
-// conflicts with a registered type, since that would mix up two types' likes.
+// conflicts with a registered type, since that would mix up the likes of two types.
 func NewItemTypes(registered, configured map[string]likes.ItemType) (map[string]likes.ItemType, error) {
 	names := make(map[likes.ItemType]string, len(registered))
 	for name, n := range registered {

@@ -27,14 +27,14 @@ type Share struct {
 type LeaseAsk struct {
 	// Topic identifies the log. Offsets are stored per topic.
 	Topic string
-	// Partitions is the number of partitions to distribute among the members.
+	// Partitions is the number of partitions to distribute among the aggregators.
 	Partitions int
 	// Member is the calling process's name, which must never be reused. Life is
 	// the TTL of its membership and leases, by the database's clock.
 	Member string
 	Life   time.Duration
-	// Blind means that the caller cannot reach the log. If other members can reach it, they get the caller's
-	// partitions. A single-process store may ignore this field.
+	// Blind means that the caller cannot reach the log. The caller's partitions then go to other aggregators, if any of
+	// them can reach the log. A single-process store may ignore this field.
 	Blind bool
 }
 
@@ -138,8 +138,8 @@ type EdgeAt struct {
 // EdgeQuery names an edge.
 type EdgeQuery struct {
 	likes.Edge
-	// Cached means that the caller read the item's count before this query. If the query finds no register for the
-	// edge, the caller knows that its count does not include the edge.
+	// Cached means that the caller read the item's count before this query. If the query finds that the edge is not
+	// stored, the count that was read earlier cannot include the edge either.
 	Cached bool
 }
 
@@ -170,33 +170,30 @@ type EventLedger interface {
 // Progress describes how far a log partition has been applied, and which aggregator holds it.
 type Progress struct {
 	Share
-	// Member holds the partition's lease, which expires at Until. It is "" if the partition is free.
+	// Member names the aggregator that holds the partition's lease, or is "" if the partition is free. The lease
+	// expires at Until.
 	Member string
 	Until  time.Time
 }
 
-// Ledger is a database that stores each log partition's applied offset along
-// with edges and counters. All three change in one transaction, so a record
-// counts exactly once despite crashes.
+// Ledger is a database that stores each log partition's applied offset along with edges and counters. Offsets, edges
+// and counters change in one transaction, so a record counts exactly once despite crashes.
 //
 // A count's version is {epoch, offset}: the count includes all records below
 // that offset in its item's partition. The epoch increases after
 // [Ledger.Rewind] and when the database has lost commits.
 type Ledger interface {
-	// Lease records a heartbeat and renews the member's leases. To divide the partitions evenly among live members, it
-	// also gives the member free partitions or takes excess ones away. It returns all of the member's leases. New
-	// partitions start at offset 0.
+	// Lease records a heartbeat of the calling aggregator and renews its leases. To divide the partitions evenly among
+	// the live aggregators, Lease also gives the caller free partitions or takes excess ones away. It returns all of
+	// the caller's leases. New partitions start at offset 0.
 	Lease(ctx context.Context, ask LeaseAsk) ([]Share, error)
-	// Leave releases all of the member's leases, so that a successor need not
-	// wait for them to expire.
+	// Leave releases all leases of the named aggregator, so that a successor need not wait for them to expire.
 	Leave(ctx context.Context, topic, member string) error
-	// CommitWindow applies a window atomically. It returns ErrFenced if the
-	// window does not match the member's current leases; call Lease to refresh
-	// them. Other errors are as for [Edges.Commit].
+	// CommitWindow applies a window atomically. It returns ErrFenced if the window does not match the aggregator's
+	// current leases; call Lease to refresh them. Other errors are as for [Edges.Commit].
 	//
-	// After ErrUncertain, the offsets from Lease show whether the window has
-	// committed so far. Unless the member called Leave first, the window may
-	// still commit later, and the next one then fails with ErrFenced.
+	// After ErrUncertain, the offsets that Lease returns show whether the window has committed so far. The window may
+	// still commit later, unless the aggregator called Leave first. If it does, the next window fails with ErrFenced.
 	CommitWindow(ctx context.Context, w Window) (Committed, error)
 	// Rewind moves a partition's offset back, so that its next holder applies the
 	// records again. This is safe because replays are idempotent. An offset at or

@@ -15,7 +15,7 @@ type Record struct {
 	Time time.Time
 	// Key and Value must not be modified by the receiver.
 	Key, Value []byte
-	// Headers are for dead letters and [Mirrored] records; nil on all others.
+	// Headers is nil, except in dead letters and [Mirrored] records.
 	Headers map[string]string
 }
 
@@ -28,7 +28,7 @@ type Part struct {
 	Partition int
 	// Records are appended in order. Either all of them are appended or none.
 	Records []Record
-	// First is set to the offset of the first record; the others follow it.
+	// First is the offset of the first record, and is set by Append. The other records have the offsets that follow.
 	First int64
 	// Err is ErrUnavailable if nothing was appended, or ErrUncertain if the
 	// records may have been or may yet be appended.

@@ -2,7 +2,7 @@ package store
 
 import "time"
 
-// Migration is one step of a store's schema.
+// Migration is one step in creating or upgrading a store's schema.
 type Migration struct {
 	Version int64
 	// Name is the step's file name.

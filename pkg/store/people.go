@@ -28,8 +28,8 @@ type Erasure struct {
 	// deleted. Into is reset to 0 when the merge finishes.
 	Merged bool
 	Into   likes.UserID
-	// The numbers of rows erased or moved: liked edges, unliked edges, and
-	// relations (blocks, follows and ownerships).
+	// These fields count the rows that have been erased or moved so far. Edges counts liked edges, Tombstones counts
+	// unliked edges, and Relations counts blocks, follows and owned items.
 	Edges, Tombstones, Relations int64
 	// Waits is the estimated log backlog that must be applied before an announced merge can begin. It includes the
 	// records of all users. Stores leave it 0.
@@ -54,9 +54,8 @@ type People interface {
 	// from the store yet.
 	HashUser(likes.UserID) UserHash
 
-	// BeginErase atomically and durably records the erasure of up to MaxErase
-	// users. After it returns, no in-flight write of theirs can commit in any
-	// process.
+	// BeginErase atomically and durably records the erasure of up to MaxErase users. After it returns, no process can
+	// commit a write for these users, even if the write was already in flight.
 	//
 	// If the argument into is nonzero, users must hold a single user, who is merged into that target. The target must
 	// be a different user who is not erased. The target cannot be erased until the merge finishes. A call that breaks
@@ -77,8 +76,8 @@ type People interface {
 	// Erasure returns the record of the user's erasure, and whether there is one.
 	Erasure(ctx context.Context, user likes.UserID) (Erasure, bool, error)
 
-	// Unfinished returns up to limit users whose erasure has begun and not finished. An erasure record keeps the
-	// user's id until it finishes.
+	// Unfinished returns up to limit users whose erasure has begun and not finished. An erasure record keeps the user's
+	// id until the erasure finishes.
 	Unfinished(ctx context.Context, limit int) ([]likes.UserID, error)
 
 	// Remains counts the rows that name the user, in one snapshot.
@@ -87,7 +86,7 @@ type People interface {
 
 // Merges is implemented by stores that are both [People] and [Ledger]. With such a store, an operation is acknowledged
 // when it is in the log, and applied later. After BeginErase, the user's unapplied operations are discarded. A merge
-// must therefore wait until they are applied, or the target user would lose them.
+// must therefore wait until these operations are applied, or the target user would lose them.
 type Merges interface {
 	// AnnounceMerge records a pending merge. From then on [Ledger.EdgesAt] reports the user as erased, so instances
 	// accept no new writes for the user. The user's relations are frozen too. Records already in the log are still

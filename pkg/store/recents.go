@@ -36,7 +36,7 @@ type Beat struct {
 	SetRun int64
 }
 
-// Beats stores the aggregators' heartbeats. Readers bypass the cache if the latest is too old.
+// Beats stores the aggregators' heartbeats. Readers bypass the cache if the latest heartbeat is too old.
 type Beats interface {
 	// Beat stores heartbeats, replacing earlier ones for the same database and partition.
 	Beat(ctx context.Context, beats []Beat) error

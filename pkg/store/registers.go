@@ -11,10 +11,9 @@ import (
 // replace it.
 const Gone = likes.Clock(math.MaxInt64)
 
-// Registers stores edges separately from their counts, in two tables: by item
-// and by user. It has no transactions. Every write is a replay
-// ([likes.Register.Replay]), so writes may be repeated, reordered or delayed.
-// Listings include unlikes.
+// Registers stores edges separately from their counts, in two tables: by item and by user. It has no transactions.
+// Every write is a replay ([likes.Register.Replay]), so writes may be repeated, reordered or delayed. Methods that list
+// edges also return the unliked ones.
 //
 // Errors are ErrUnavailable, or ErrUncertain for writes. All methods are safe
 // for concurrent use.

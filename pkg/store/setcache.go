@@ -6,7 +6,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// UserEdges reads a user's edges of all counters at once.
+// UserEdges reads all edges of one user in a single call, whichever counter they belong to.
 type UserEdges interface {
 	// UserEdges returns up to limit registers, unlikes included, in any order.
 	UserEdges(ctx context.Context, user likes.UserID, limit int) ([]SlotEdge, error)
@@ -15,9 +15,9 @@ type UserEdges interface {
 // SetSource is a database whose users' edges can be kept in a [SetCache].
 type SetSource interface {
 	UserEdges
-	// SetGeneration returns a positive number that changes whenever cached sets may have become stale. That happens
-	// when a process deletes rows of the [DirtyLog] without dropping the cached sets of the users in those rows, as
-	// earlier releases do.
+	// SetGeneration returns a positive number that changes whenever entries of the [SetCache] may have become stale.
+	// That happens when a process deletes [DirtyLog] rows but does not drop the entries of the users named in those
+	// rows. Earlier releases of likectl behave that way.
 	SetGeneration(ctx context.Context) (int64, error)
 }
 
@@ -33,7 +33,7 @@ type SetCache interface {
 	GetSets(ctx context.Context, users []likes.UserID, out []CachedSet)
 	// LeaseSet replaces a user's entry by a lease.
 	LeaseSet(ctx context.Context, user likes.UserID, lease MarkID) error
-	// PutSet stores an entry if the lease is still there.
+	// PutSet stores a user's entry, provided that the lease taken with LeaseSet is still in place.
 	PutSet(ctx context.Context, user likes.UserID, lease MarkID, data string) error
 	// DropSets removes entries and leases.
 	DropSets(ctx context.Context, users []likes.UserID, out []error)

@@ -25,14 +25,14 @@ const (
 	SlotFrozen
 )
 
-// FreezeLife is how long a freeze lasts, so that aggregation resumes if the
+// FreezeLife is how long [SlotFrozen] stays in effect unless it is renewed. The limit lets aggregation resume if the
 // process that moves the slots dies.
 const FreezeLife = time.Minute
 
 // SlotMap assigns slots to databases. Every database has a copy, and the
 // highest version wins.
 type SlotMap struct {
-	// Version is 1 for the first map, and 0 for none.
+	// Version is 1 for the first map, and 0 if no map has been stored.
 	Version int64
 	// Home maps each slot to the database that owns it. That database applies the slot's log records and serves its reads.
 	Home   shard.Map
@@ -70,7 +70,7 @@ type Placing struct {
 	// Topic is the log's topic, and Partitions is its number of partitions.
 	Topic      string
 	Partitions int
-	// Fence lists the partitions whose leases are revoked, with the offset at which each one resumes.
+	// Fence lists the partitions whose leases are revoked, with the offset at which each partition resumes.
 	Fence []SlotOffset
 	// LeastEpoch, if nonzero, raises the epoch of the database's counts ([likes.CountVersion]) above this value.
 	// Rewinding a partition also raises the epoch.
@@ -91,9 +91,9 @@ type SlotOffset struct {
 
 // Placed is the result of a [Placing].
 type Placed struct {
-	// Next holds each partition's first unapplied offset at the time of the placing.
+	// Next holds each partition's first unapplied offset at the time when the map was installed.
 	Next []int64
-	// Epoch is the epoch of counts after the placing.
+	// Epoch is the database's epoch after the map was installed.
 	Epoch likes.Epoch
 }
 
@@ -139,7 +139,7 @@ func CompareEvents(a, b Add) int {
 // SlotTable identifies a table that is partitioned by slot.
 type SlotTable uint8
 
-// The tables, in deletion order: edges go before their counters.
+// The tables, in the order in which their rows are deleted. Edges are deleted before counters.
 const (
 	SlotEdges SlotTable = iota
 	SlotCounters
@@ -161,9 +161,8 @@ type SlotSize struct {
 	Counters, Edges int64
 }
 
-// SlotRows reads and writes the rows of slots, whether or not this database
-// owns them. Limits bound the rows examined, not the rows returned. All methods
-// are safe for concurrent use, and each call is one snapshot or transaction.
+// SlotRows reads and writes the rows of slots, even if another database owns the slots. Limits bound the rows examined,
+// not the rows returned. All methods are safe for concurrent use, and each call is one snapshot or transaction.
 type SlotRows interface {
 	// SlotEdges scans the slots' registers, including tombstones, in the order of
 	// [likes.Edge.Compare].

@@ -19,8 +19,8 @@ type Write struct {
 	// LikedAt is when the like began, to the microsecond. If the edge is already liked, a new write (as opposed to a
 	// replay) keeps the stored time unless Restarted is set.
 	LikedAt time.Time
-	// Restarted means that the batch also contained an unlike, so LikedAt
-	// replaces the stored time even if the edge was already liked.
+	// Restarted means that the batch contained an unlike before this like. LikedAt then replaces the stored time, even
+	// if the edge was already liked.
 	Restarted bool
 	// First is a hint for a [Ledger] that the edge has no register yet. The hint affects only speed, never the result.
 	First bool
@@ -134,7 +134,7 @@ func CompareLiked(a, b likes.Member) int {
 	return cmp.Or(cmp.Compare(a.Edge.Item.Type, b.Edge.Item.Type), cmp.Compare(b.Edge.Item.ID, a.Edge.Item.ID))
 }
 
-// MaxWalk is the maximum number of edges that a [Walker] examines in one call. They take about 300 KB.
+// MaxWalk is the maximum number of edges that a [Walker] examines in one call. That many edges take about 300 KB.
 const MaxWalk = 5000
 
 // EdgePage is one page of a scan over all edges.
@@ -205,8 +205,8 @@ type Audit struct {
 	Checked int
 	Keys    []Key
 	Drifts  []Drift
-	// Busy holds the counters that kept changing and could not be compared. This happens only in stores that cannot
-	// read edges and counters from one snapshot.
+	// Busy holds the counters that could not be compared with their edges, because writes kept changing them. This
+	// happens only in stores that cannot read edges and counters from one snapshot.
 	Busy []Key
 	// Next is the position of the next page, or the zero Key at the end.
 	Next Key

@@ -36,9 +36,8 @@ type Added struct {
 	Version likes.CountVersion
 }
 
-// Tallies stores counters that sum events, with the event ids for
-// deduplication. Its methods may run concurrently with each other and with
-// those of [Edges].
+// Tallies stores counters that sum events, such as views. It keeps the id of each event to detect duplicates. Its
+// methods may run concurrently with each other and with those of [Edges].
 type Tallies interface {
 	// Add stores each new event and increments its counter, all in one durable transaction. The events must be sorted
 	// by [Add.Compare], without duplicates. On success, out[i] is the result of adds[i]. The errors are those of

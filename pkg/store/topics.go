@@ -10,6 +10,6 @@ import (
 type TopicTurns interface {
 	// TakeTurn tries to give the turn to a topic that has a [Placement], and reports whether the topic has the turn
 	// now. The current holder keeps the turn for at least the given duration. A handover raises the database's epoch.
-	// It also raises the lease epochs of the other topics, so the windows that they have prepared are rejected.
+	// It also raises the lease epochs of the other topics, so any window already prepared for those topics is rejected.
 	TakeTurn(ctx context.Context, topic string, least time.Duration) (bool, error)
 }

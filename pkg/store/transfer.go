@@ -45,7 +45,7 @@ func (c Contents) Or(o Contents) Contents {
 // MaxStartingTotal is the greatest starting total.
 const MaxStartingTotal = 1_000_000_000_000_000
 
-// StartingTotal is the part of a tally that was counted elsewhere.
+// StartingTotal is the part of a tally that was counted by a previous system, or for an item that was merged into this one.
 //
 // The total is stored as an event of the tally, so that any code that moves or copies a tally includes it. The event's
 // id is [StartingTotal.Event]. The event's time encodes the total, as N microseconds after the start of the year 3000.
@@ -53,8 +53,8 @@ const MaxStartingTotal = 1_000_000_000_000_000
 type StartingTotal struct {
 	Key
 	N int64
-	// From is the item whose tally was merged into this one; zero for an import. An item has one
-	// total from each source.
+	// From is the item whose tally was merged into this tally. It is zero for an imported total. An item has one total
+	// from each source.
 	From likes.Item
 }
 

@@ -15,7 +15,7 @@ import (
 // Table is the kind of rows in a batch.
 type Table string
 
-// The tables.
+// The tables to which a batch can be written.
 const (
 	Items   Table = "items"
 	Blocks  Table = "blocks"
@@ -32,7 +32,7 @@ func (t Table) Actions() (add, remove string) {
 
 // Row is one change. For an item, a zero field keeps the stored value.
 type Row struct {
-	// Item is the item that changes, or that Target is blocked from.
+	// Item is the item to change. In a block, it is the item that the user Target may not access.
 	Item likes.Item `json:"item,omitzero"`
 	// User is the owner, the blocker or the follower.
 	User likes.UserID `json:"user,omitzero"`
@@ -90,7 +90,8 @@ type Result struct {
 	// Changed is the number of items, blocks or follows that differ from before the batch.
 	Changed int `json:"changed"`
 	// Erased holds the indexes of the rows that refer to an erased user. If such a row is a block or a follow, it is
-	// skipped. If it is an item, it is stored without an owner, because skipping it would leave the item public.
+	// skipped. If it is an item, the item is stored without an owner, because skipping the row would leave the item
+	// public.
 	Erased []int `json:"erased"`
 }
 

@@ -16,9 +16,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Config says where the keyspace is.
+// Config holds the settings for connecting to a Cassandra keyspace.
 type Config struct {
-	// Addrs are HOST:PORT of some nodes. All nodes listen on the port of the first.
+	// Addrs holds the addresses of some nodes, as HOST:PORT. All nodes must listen on the port of the first address.
 	Addrs    []string
 	Keyspace string
 	// Datacenter is the only data centre that is queried. Replication is the replication factor for a new keyspace.
@@ -33,7 +33,7 @@ type Config struct {
 	Timeout time.Duration
 	// AllowUnsafe accepts nodes that acknowledge a write before it is on their disk.
 	AllowUnsafe bool
-	// ByTime rejects a keyspace that lacks the table which [IndexByTime] creates.
+	// ByTime makes the store reject a keyspace in which [IndexByTime] has not created its table.
 	ByTime bool
 	// SchemaUp is the command that error messages suggest for creating the keyspace.
 	SchemaUp string
@@ -74,12 +74,12 @@ func (c Config) cluster(keyspace string) (*gocql.ClusterConfig, error) {
 	}
 	cluster := gocql.NewCluster(c.Addrs...)
 	if _, port, err := net.SplitHostPort(c.Addrs[0]); err == nil {
-		cluster.Port, _ = strconv.Atoi(port) // the driver refuses a bad one
+		cluster.Port, _ = strconv.Atoi(port) // the driver rejects an invalid port
 	}
 	cluster.Keyspace, cluster.Consistency, cluster.ProtoVersion = keyspace, gocql.LocalQuorum, 4
 	cluster.Timeout, cluster.ConnectTimeout, cluster.ReconnectInterval = c.Timeout, c.Timeout, time.Second
 	cluster.ReconnectionPolicy = &gocql.ConstantReconnectionPolicy{MaxRetries: 1}
-	// The policy alone would fall back to other data centres.
+	// Without this filter, the host selection policy would fall back to other data centres.
 	cluster.HostFilter = gocql.DataCentreHostFilter(c.Datacenter)
 	cluster.PoolConfig.HostSelectionPolicy = gocql.DCAwareRoundRobinPolicy(c.Datacenter)
 	if keyspace != "" && !c.anyNode {

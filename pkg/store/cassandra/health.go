@@ -21,17 +21,17 @@ const probeEvery, probeTimeout = 200 * time.Millisecond, 500 * time.Millisecond
 
 var errNodeHangs = errors.New("a node stopped responding")
 
-// health is the result of the last probes.
+// health holds the result of the latest round of node probes.
 type health struct {
-	hung []string // host ids
-	// valid is cancelled when another node hangs, so that running statements can be retried.
+	hung []string // host ids of the nodes that do not respond
+	// valid is cancelled as soon as one more node is found to hang, so that running statements can be retried.
 	valid context.Context
 }
 
 // onlyHost is the context key that sends a statement to one node.
 type onlyHost struct{}
 
-// avoidHung is a policy that leaves out the nodes that hang.
+// avoidHung is a host selection policy that skips unresponsive nodes.
 type avoidHung struct {
 	gocql.HostSelectionPolicy
 	health *atomic.Pointer[health]
@@ -118,8 +118,8 @@ func (s *Store) hungNodes(ctx context.Context, before []string) (hung []string) 
 	return hung
 }
 
-// aroundHung calls statements. If a node hangs meanwhile, it cancels the call and retries once, instead of
-// waiting for the timeout.
+// aroundHung calls the given function. If a node hangs meanwhile, aroundHung cancels the call and retries once, instead
+// of waiting for the timeout.
 func (s *Store) aroundHung(ctx context.Context, statements func(context.Context) error) error {
 	if h := s.health.Load(); h != nil {
 		first, cancel := context.WithCancelCause(ctx)

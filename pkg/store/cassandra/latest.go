@@ -32,7 +32,8 @@ const (
 // real row has.
 var filledRow = itemArgs(store.Key{}, 0, int64(0), int64(0))
 
-// previous returns each edge's prior state, if the time index must be maintained.
+// previous returns the state of each edge before its write in rs. Only the table item_latest needs these states, so
+// previous returns nil if the keyspace lacks that table.
 func (s *Store) previous(ctx context.Context, rs []store.SlotEdge) ([]likes.Register, error) {
 	if !s.byTime.Load() {
 		return nil, nil
@@ -44,7 +45,7 @@ func (s *Store) previous(ctx context.Context, rs []store.SlotEdge) ([]likes.Regi
 	if err := s.Get(ctx, edges, old); err != nil {
 		return nil, err
 	}
-	now := make(map[likes.Edge]likes.Register, len(rs)) // an edge may come twice
+	now := make(map[likes.Edge]likes.Register, len(rs)) // rs may contain the same edge twice
 	for i, r := range rs {
 		if earlier, ok := now[r.Edge]; ok {
 			old[i] = earlier
@@ -54,7 +55,7 @@ func (s *Store) previous(ctx context.Context, rs []store.SlotEdge) ([]likes.Regi
 	return old, nil
 }
 
-// putByTime updates an edge's position in the time index.
+// putByTime adds statements to the batch that update the edge's row in item_latest.
 func (s *Store) putByTime(batch *gocql.Batch, r store.SlotEdge, old likes.Register) {
 	of, gone := s.stripeOf(r.Edge), r.Clock == store.Gone
 	if _, newer := old.Replay(r.Liked, r.Clock, r.LikedAt); !newer && !gone {

@@ -35,7 +35,7 @@ func itemArgs(k store.Key, more ...any) []any {
 	return append([]any{int16(k.Counter), int16(k.Item.Type), int64(k.Item.ID)}, more...)
 }
 
-// get reads edges with one statement for each group.
+// get reads edges with one statement per group. Each group is a list of indexes into edges.
 func (s *Store) get(ctx context.Context, edges []likes.Edge, groups [][]int, out []likes.Register, statement func(*gocql.Session, []int) *gocql.Query) error {
 	return s.do(ctx, "read edges", likes.ErrUnavailable, len(groups), func(ctx context.Context, on *gocql.Session, g int) error {
 		rs, err := collect(statement(on, groups[g]).WithContext(ctx).Iter())
@@ -100,7 +100,7 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 	live := slices.DeleteFunc(slices.Clone(rs), func(r store.SlotEdge) bool { return r.Clock == store.Gone })
 	items := byPartition(len(rs), perStatement, func(i int) stripe { return s.stripeOf(rs[i].Edge) })
 	users := byPartition(len(live), perStatement, func(i int) likes.UserID { return live[i].User })
-	// A request costs Cassandra several times as much as a row, so use few requests. A single one would be slow,
+	// A request costs Cassandra several times as much as a row, so use few requests. A single request would be slow,
 	// however, because each partition in it may wait for a separate commit log sync.
 	const requests = 4
 	each := min((len(items)+len(users)+requests-1)/requests, sharedPartitions)
@@ -121,7 +121,7 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 					itemArgs(s.stripeOf(r.Edge).Key, int64(r.User), stateOf(r.Register), int64(r.Clock))...)
 			}
 		}
-		if only := batch.Entries[0]; batch.Size() == 1 { // a batch costs more
+		if only := batch.Entries[0]; batch.Size() == 1 { // a plain statement is cheaper than a batch of one
 			return on.Query(only.Stmt, only.Args...).WithContext(ctx).Exec()
 		}
 		return on.ExecuteBatch(batch)
@@ -141,9 +141,9 @@ func (s *Store) putByItem(batch *gocql.Batch, r store.SlotEdge) {
 // forGood gives a deletion a timestamp above every write, including writes in flight.
 const forGood = " USING TIMESTAMP 9223372036854775806"
 
-// ByItem implements [store.Registers] with one statement over all stripes. Users are spread evenly, so each
-// stripe is asked for a little more than its share of the page. If a stripe returns all the rows requested, it
-// may have more, so the page ends at that stripe's last row.
+// ByItem implements [store.Registers] with one statement over all stripes. Users are spread evenly, so each stripe is
+// asked for a little more than the limit divided by the number of stripes. If a stripe returns all the rows requested,
+// it may have more, so the page ends at that stripe's last row.
 func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, limit int) (rs []store.SlotEdge, more bool, err error) {
 	stripes := make([]int, max(1, s.cfg.Stripes))
 	for i := range stripes {
@@ -153,7 +153,7 @@ func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, lim
 	rs, err = s.query(ctx, "read likers", registerColumns+"item_likes"+ofItem+" AND stripe IN ? AND user_id > ? PER PARTITION LIMIT ?",
 		itemArgs(k, stripes, int64(after), each)...)
 	slices.SortFunc(rs, func(a, b store.SlotEdge) int { return cmp.Compare(a.User, b.User) })
-	clear(stripes) // reuse it to count each stripe's rows
+	clear(stripes) // reuse the slice to count the rows of each stripe
 	for i, r := range rs {
 		n := s.stripeOf(r.Edge).n
 		if stripes[n]++; stripes[n] == each || i+1 == limit && len(rs) > limit {

@@ -11,10 +11,11 @@ import (
 // Requests cost Cassandra more than rows, and most partitions get one like per batch. Small partitions on the same
 // node therefore share a request, which adds no forwarding between nodes.
 
-// The limits of a shared request. Cassandra warns of a batch with over 10 partitions or 5 KiB.
+// sharedPartitions and sharedRows limit the size of a request that covers several partitions. Cassandra warns of a
+// batch with over 10 partitions or 5 KiB.
 const sharedPartitions, sharedRows = 10, 24
 
-// routingKey is the partition key in Cassandra's encoding: each column is its length, its value and a zero.
+// routingKey returns the partition key in Cassandra's encoding. Each column is written as its length, its value and a zero byte.
 //
 //nolint:gosec // the bits are the numbers
 func (p stripe) routingKey() []byte {

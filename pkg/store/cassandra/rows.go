@@ -26,7 +26,7 @@ func stateOf(r likes.Register) []byte {
 	return binary.BigEndian.AppendUint64(state, uint64(r.LikedAt.UnixMicro())) //nolint:gosec // the bits are the number
 }
 
-// collect reads the rows of a query for registerColumns.
+// collect decodes the rows of a query that begins with registerColumns.
 func collect(rows *gocql.Iter) (rs []store.SlotEdge, err error) {
 	var counter, itemType int16
 	var item, user, clock int64
@@ -56,7 +56,8 @@ func (s *Store) query(ctx context.Context, what, cql string, args ...any) (rs []
 	return rs, err
 }
 
-// byPartition groups indexes by key, with a limit on the group size.
+// byPartition groups the indexes 0 to n-1 by partition key. It starts another group for a key when a group reaches the
+// given size.
 func byPartition[K comparable](n, most int, key func(int) K) (groups [][]int) {
 	open := make(map[K]int, n)
 	for i := range n {

@@ -15,17 +15,17 @@ import (
 	"likectl/pkg/store"
 )
 
-// inFlight limits one call's concurrent statements.
+// inFlight is the maximum number of statements that one call runs concurrently.
 const inFlight = 128
 
 // Store keeps edges in one keyspace.
 type Store struct {
 	cfg      Config
-	session  atomic.Pointer[gocql.Session]             // nil: not connected
-	policy   atomic.Pointer[gocql.HostSelectionPolicy] // the session's policy
-	byTime   atomic.Bool                               // the keyspace has latestTable
-	health   atomic.Pointer[health]                    // nil: the nodes are not probed
-	slow     atomic.Bool                               // a statement has been slow since the last probes
+	session  atomic.Pointer[gocql.Session]             // nil while the store is not connected
+	policy   atomic.Pointer[gocql.HostSelectionPolicy] // the session's host selection policy
+	byTime   atomic.Bool                               // true if the keyspace has latestTable
+	health   atomic.Pointer[health]                    // latest probe results; nil if the nodes are not probed
+	slow     atomic.Bool                               // true if a statement was slow since the last probes
 	unwatch  context.CancelFunc
 	watching sync.WaitGroup
 	dialing  sync.Mutex
@@ -81,7 +81,7 @@ func (s *Store) Ping(ctx context.Context) error {
 	if err := read(); !errors.Is(err, gocql.ErrNoConnections) {
 		return err
 	}
-	if err := s.dial(context.WithoutCancel(ctx), old); err != nil { // dialing may outlast the probe's timeout
+	if err := s.dial(context.WithoutCancel(ctx), old); err != nil { // dialing may outlast the caller's timeout
 		return err
 	}
 	return read()

@@ -22,7 +22,7 @@ func (d tlsDialer) DialHost(ctx context.Context, host *gocql.HostInfo) (*gocql.D
 		config.ServerName, _, _ = net.SplitHostPort(host.HostnameAndPort()) // for SNI
 	}
 	if !config.InsecureSkipVerify {
-		config.InsecureSkipVerify = true // verify does it instead
+		config.InsecureSkipVerify = true // d.verify checks the certificate instead
 		config.VerifyConnection = func(s tls.ConnectionState) error {
 			if err := d.verify(s.PeerCertificates, host.ConnectAddress()); err != nil || d.TLS.VerifyConnection == nil {
 				return err

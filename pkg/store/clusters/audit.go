@@ -42,7 +42,7 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Au
 	return all, nil
 }
 
-// own merges the results in key order, keeping only the items that each
+// own merges the audit results of all databases in key order. It drops a database's results for items that another
 // database owns.
 func (s *Store) own(parts []store.Audit) (all store.Audit) {
 	for c, p := range parts {

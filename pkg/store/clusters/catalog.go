@@ -48,7 +48,7 @@ func SumTotalsOf(ctx context.Context, s DB, first any, user likes.UserID) (store
 	if err := likes.CheckUser(user); err != nil {
 		return store.Totals{}, err
 	}
-	restricts, err := s.Restricts(ctx) // with no registered items, all are live and have no owner
+	restricts, err := s.Restricts(ctx) // if this is false, every item is live and has no owner
 	if err != nil {
 		return store.Totals{}, err
 	}

@@ -30,7 +30,7 @@ type DB interface {
 
 // Store presents several databases as one.
 type Store struct {
-	slots  *shard.Map // pinned at the start of a call
+	slots  *shard.Map // the slot map, fixed for the duration of a call
 	follow *slots.Follower
 	dbs    []DB
 	*router
@@ -57,7 +57,7 @@ func Following(f *slots.Follower, dbs []DB) (*Store, error) {
 	for c, db := range dbs {
 		hash := db.HashUser(1)
 		if hash == (store.UserHash{}) {
-			continue // it has not answered yet
+			continue // this database has not responded yet
 		}
 		if first == (store.UserHash{}) {
 			first = hash
@@ -170,8 +170,9 @@ func (s *Store) named(c int, err error) error {
 	return fmt.Errorf("database %d: %w", c, err)
 }
 
-// share divides limit among the databases, rounding up. A merged page still fits the limit: it ends at the last
-// key of the database that is furthest behind, so every other database's last row is dropped.
+// share returns the number of rows to request from each database: the limit divided evenly, rounded up. Despite the
+// rounding, the merged page fits the limit. The page ends at the last key of the database that is furthest behind, so
+// the last row from every other database is dropped.
 func (s *Store) share(limit int) int { return (limit + len(s.dbs) - 1) / len(s.dbs) }
 
 // clusterShift is the bit position of the database number in a dirty row's id, above store.MaxDirtyID.

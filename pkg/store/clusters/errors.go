@@ -14,7 +14,7 @@ import (
 // all the underlying errors.
 type PartialError struct {
 	slots *shard.Map
-	errs  []error // by database; nil for those that answered
+	errs  []error // the error of each database, or nil if its read succeeded
 }
 
 // Of returns the error that prevented reading item, or nil if item was read.

@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// catalogPart is a database that can store a subset of the items. It cannot join with rows in other databases,
-// so its methods take the values from those rows as arguments.
+// catalogPart is a database that can store a subset of the items. Its queries cannot join with rows in other databases,
+// so the caller reads such rows and passes their values as arguments.
 type catalogPart interface {
 	RequireLayout()
 	TiesTo(ctx context.Context, viewer likes.UserID, items []likes.Item, facts []visibility.Facts) error
@@ -82,8 +82,8 @@ func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items [
 	return slices.Concat(each...), ties, err
 }
 
-// joined runs a read that combines items with blocks and follows. If the first database has all items, it calls
-// the function whole. Otherwise it loads the items' settings into facts, and then calls the function divided.
+// joined runs a read that combines items with blocks and follows. If the first database has all items, joined calls the
+// first callback. Otherwise it loads the items' settings into facts, and then calls the second callback.
 func (s *Store) joined(ctx context.Context, items []likes.Item, facts []visibility.Facts, whole func(context.Context) error, divided func(first catalogPart) error) error {
 	var isDivided bool
 	err := s.routed(ctx, func(l *tables.Layout) error {
@@ -141,7 +141,8 @@ func (s *Store) Restricts(ctx context.Context) (bool, error) {
 	return s.dbs[0].Restricts(ctx)
 }
 
-// Restricted implements [visibility.Lister]. During a move, duplicate rows may add entries to the list, but never remove any.
+// Restricted implements [visibility.Lister]. While items move, two databases may have a row for the same item. The list
+// may then have extra entries, but it never lacks any.
 func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Restricted, err error) {
 	first, ok := s.dbs[0].(visibility.Lister)
 	if !ok {

@@ -19,15 +19,15 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// When a database rejects a call because it does not own the rows, the call is retried. The pause starts at
-// firstPause and doubles each time. Once it reaches takeOverAt, the caller completes the handover itself instead
-// of waiting for the mover. After lastPause, the call fails.
+// When a database rejects a call because it does not own the rows, the call is retried after a pause. The pause starts
+// at firstPause and doubles each time. Once the pause reaches takeOverAt, the caller stops waiting for the process that
+// is moving the rows, and completes the change of ownership itself. After lastPause, the call fails.
 const firstPause, takeOverAt, lastPause = 4 * time.Millisecond, 64 * time.Millisecond, 256 * time.Millisecond
 
 // router finds the database that has an item or a text id. An outdated layout is safe to use, because a database
 // rejects calls for rows that it does not own.
 type router struct {
-	catalog slots.Catalog // nil if the databases cannot divide the rows
+	catalog slots.Catalog // nil if the databases do not support spreading items and text ids
 	layout  atomic.Pointer[tables.Layout]
 	guards  atomic.Pointer[[]ladder.Guard]
 	flight  singleflight.Group
@@ -44,7 +44,7 @@ func newRouter(dbs []DB) *router {
 	return r
 }
 
-// learn reads a database's layout, and keeps it if it is the newest.
+// learn reads the layout stored in database c. The router adopts that layout if it is newer than the one in use.
 func (r *router) learn(ctx context.Context, c int) (tables.Layout, error) {
 	if r.catalog == nil {
 		return tables.Layout{}, nil
@@ -142,8 +142,9 @@ func (s *Store) routed(ctx context.Context, call func(*tables.Layout) error) err
 	}
 }
 
-// byHome divides n arguments among their databases, and calls f for each part concurrently. A part that has
-// succeeded is not repeated. If withFirst is set, the first database gets a part even if that is empty.
+// byHome groups n arguments by the database that owns their item, and calls f for each group concurrently. A retry
+// skips the groups that have succeeded. If withFirst is set, f is called for the first database even if its group is
+// empty.
 func (s *Store) byHome(ctx context.Context, n int, item func(int) likes.Item, withFirst bool, f func(context.Context, part) error) error {
 	done := make([]bool, n)
 	return s.routed(ctx, func(l *tables.Layout) error {

@@ -14,7 +14,7 @@ import (
 // is authoritative. After a crash the other databases may be at any stage, and
 // [Store.StepErase] resumes from there.
 
-// HashUser implements [store.People]; all databases have one key.
+// HashUser implements [store.People]. All databases use the same hash key, so it asks only the first.
 func (s *Store) HashUser(user likes.UserID) store.UserHash { return s.dbs[0].HashUser(user) }
 
 // BeginErase implements [store.People]. It returns once no database can commit
@@ -38,7 +38,8 @@ func (s *Store) AnnounceMerge(ctx context.Context, user, into likes.UserID) erro
 	return s.record(func(db DB) error { return db.AnnounceMerge(ctx, user, into) })
 }
 
-// mayMerge rejects a new merge while slots move. An already recorded merge continues, and the move waits for it.
+// mayMerge rejects a new merge of users while slots are being moved. A merge that is already recorded may continue, and
+// the slot move waits for it.
 func (s *Store) mayMerge(ctx context.Context, user likes.UserID) error {
 	if settled := s.follow.Map().In(store.SlotSettled); settled.Len() == shard.Slots {
 		return nil
@@ -83,7 +84,8 @@ func (s *Store) records(ctx context.Context, user likes.UserID) ([]record, error
 	return all, err
 }
 
-// sum combines the databases' records. The result is finished only if all are.
+// sum combines the records that the databases have of one erasure. The erasure is finished only if every database has
+// finished it.
 func sum(all []record) store.Erasure {
 	e := all[0].Erasure
 	for _, r := range all[1:] {
@@ -106,9 +108,9 @@ func (s *Store) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, 
 	return sum(all), true, nil
 }
 
-// StepErase implements [store.People]. It works through the databases until the
-// limit is reached or the erasure finishes. Database 0 is last, because it
-// holds the relations and its record marks completion.
+// StepErase implements [store.People]. It works through the databases until the limit is reached or the erasure
+// finishes. Database 0 is last, because it holds the blocks and follows, and because its record marks the whole erasure
+// as finished.
 func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
@@ -125,8 +127,8 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 			return store.Erasure{}, err
 		}
 	}
-	// Now that the erasure has begun everywhere, no database will hand over the user's items or text id. A
-	// handover may have started just before, so finish it first.
+	// Now that the erasure has begun everywhere, no database will hand over the user's items or text id to another
+	// database. A handover may have started just before the erasure, so finish that handover first.
 	if err := s.catalog.FinishHandover(ctx); err != nil {
 		return store.Erasure{}, err
 	}

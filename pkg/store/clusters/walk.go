@@ -11,7 +11,7 @@ import (
 // strand is a scan's position in one database.
 type strand struct {
 	members []likes.Member
-	next    likes.Edge // zero once the scan has ended
+	next    likes.Edge // where the scan continues; zero once it has ended
 }
 
 // WalkEdges implements [store.Walker]. The limit is divided among the databases, and the page ends at the last
@@ -41,7 +41,7 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (sto
 	return join(strands), nil
 }
 
-// extend continues one database's scan, keeping only the edges that it owns.
+// extend continues the scan of database c. It keeps only the edges of items that this database owns.
 func (s *Store) extend(ctx context.Context, st *strand, c int, after likes.Edge, n int) error {
 	page, err := s.dbs[c].WalkEdges(ctx, after, n)
 	if err != nil {
@@ -69,7 +69,7 @@ func looked(strands []strand, share int) (n int) {
 	return n
 }
 
-// behind returns the unfinished scan that is furthest behind.
+// behind returns the index of the unfinished scan that is furthest behind. It returns false if all scans have finished.
 func behind(strands []strand) (least int, going bool) {
 	for c, st := range strands {
 		if st.next != (likes.Edge{}) && (!going || st.next.Compare(strands[least].next) < 0) {
@@ -79,7 +79,7 @@ func behind(strands []strand) (least int, going bool) {
 	return least, going
 }
 
-// join merges the members in key order, up to the position of the slowest scan.
+// join merges the edges from all databases in key order, up to the position of the slowest scan.
 func join(strands []strand) (page store.EdgePage) {
 	if c, going := behind(strands); going {
 		page.Next = strands[c].next
@@ -154,7 +154,7 @@ func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 	}
 	merged := make([]likes.Member, 0, limit)
 	for len(merged) < limit {
-		for c := range sources { // refill empty sources, which may hold the next item
+		for c := range sources { // refill empty pages first, since any database may have the next item
 			for len(sources[c].page) == 0 && !sources[c].done {
 				if err := fill(c); err != nil {
 					return nil, s.named(c, err)
@@ -171,7 +171,7 @@ func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 	return merged, nil
 }
 
-// firstOf returns the source with the next item, -1 if none has any.
+// firstOf returns the index of the source whose next item sorts first, or -1 if all sources are empty.
 func firstOf(sources []source) int {
 	first := -1
 	for c := range sources {

@@ -10,9 +10,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Commit implements [store.Edges] with one concurrent transaction per affected
-// database. Partial success is ErrUncertain. It returns the id of only one
-// dirty row; the background scan handles the rest.
+// Commit implements [store.Edges] with one concurrent transaction per affected database. Partial success is
+// ErrUncertain. It returns the id of only one dirty row; the periodic scan of dirty rows finds the others.
 func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
 	s = s.now()
 	parts := s.divide(len(c.Writes), func(i int) likes.Item { return c.Writes[i].Edge.Item })
@@ -80,7 +79,7 @@ func (s *Store) settled(parts []part, n int, item func(i int) likes.Item) error 
 	return nil
 }
 
-// tell sets *dirty to the id of one of the dirty rows that the parts inserted.
+// tell sets *dirty to the id of one of the dirty rows that the databases inserted.
 func tell(dirty *int64, parts []part, ids []int64) {
 	if dirty == nil {
 		return

@@ -21,7 +21,7 @@ const (
 	Registers Kind = 2
 
 	Barrier Kind = 3
-	// The following markers hand the feed over between tiers 3 and 4; pkg/changes explains how.
+	// The following markers switch the source of the change feed between tiers 3 and 4; pkg/changes explains how.
 	HoldOld      Kind = 4
 	HoldBoth     Kind = 5
 	UseSQL       Kind = 6
@@ -144,7 +144,7 @@ func Causes(ws []store.Write) []byte {
 func Decode(row []byte) (Kind, []Entry) {
 	end := 5 + binary.BigEndian.Uint32(row[1:])
 	causes, entries := row[5:end], Entries(row[end:])
-	others := Entries(causes[min(1, len(causes)):]) // in key order, as all writes are
+	others := Entries(causes[min(1, len(causes)):]) // sorted by key, because the writes were
 	for i := range entries {
 		e := &entries[i]
 		if at, ok := slices.BinarySearchFunc(others, e.Edge, Entry.Compare); ok {

@@ -1,8 +1,8 @@
-// Package outbox is the SQL stores' side of the change feed (pkg/changes).
+// Package outbox defines how the SQL stores record their writes for the change feed (pkg/changes).
 //
-// While recording is on, each transaction that writes edges or tallies also adds a row to its outbox. The row
-// packs all of the transaction's writes, which costs far less than a row for each. It gets its id while the
-// edges are locked, so the rows of one edge are in commit order.
+// While recording is on, each transaction that writes edges or tallies also adds a row to its outbox. The row packs all
+// of the transaction's writes, which costs far less than a row for each. The row gets its id while the edges are
+// locked, so the outbox rows that mention an edge are in commit order.
 package outbox
 
 import (
@@ -19,8 +19,8 @@ import (
 type Store interface {
 	// Recording reports whether writes go to the outbox.
 	Recording(ctx context.Context) (bool, error)
-	// Record starts or stops recording, for all processes. If the state changes and keep is false, it also
-	// empties the derived tables, because they would have a gap.
+	// Record starts or stops recording, for all processes. If the state changes and keep is false, it also empties the
+	// derived tables, which would lack the changes made while recording is off.
 	Record(ctx context.Context, on, keep bool) error
 	// Mark adds a marker row to the outbox and returns its id. It returns 0 if recording is off.
 	Mark(ctx context.Context, k Kind) (int64, error)
@@ -71,7 +71,7 @@ func Walk(ctx context.Context, db Store, r Range, f func(Row) error) error {
 
 // Edit deletes rows and then writes others.
 type Edit struct {
-	// If is an optional condition: the row must have this data, or must not exist if the data is nil.
+	// If is an optional condition for the edit. The stored row must contain If.Data, or must not exist if If.Data is nil.
 	If     *Row
 	Delete []Range
 	Put    []Row

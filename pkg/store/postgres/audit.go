@@ -61,9 +61,9 @@ select k.counter, k.item_type, k.item_id, coalesce(c.count, 0), c.count is null,
 from k left join counters c on c.counter = k.counter and c.item_type = k.item_type and c.item_id = k.item_id
 order by 1, 2, 3`
 
-	// repairSQL measures the drift in its snapshot and adds it to the counter's
-	// current value. Concurrent writers change counter and edges equally, so the
-	// drift stays valid.
+	// repairSQL measures the difference between a counter and its number of edges in one snapshot. It then adds that
+	// difference to the counter's current value. Concurrent writers change the counter and the edges equally, so the
+	// difference stays valid.
 	repairSQL = `
 with m as materialized (
 	select (select count(*) from edges where counter = $1::smallint and item_type = $2::smallint and item_id = $3::bigint and liked) as edges,
@@ -77,8 +77,7 @@ fix as (
 select edges, coalesce(stored, 0), stored is null from m`
 )
 
-// Audit implements [store.Auditor]. The step's snapshot is held until it ends, so prefer many small steps to a
-// few large ones.
+// Audit implements [store.Auditor]. Each call holds a snapshot until it returns, so prefer many small pages to a few large ones.
 func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Audit, error) {
 	if limit < 1 {
 		return store.Audit{}, likes.Errorf(likes.ErrInvalid, "an audit of %d counters, want 1 or more", limit)
@@ -140,8 +139,8 @@ func (s *Store) compare(ctx context.Context, query string, args ...any) (a store
 	return a, nil
 }
 
-// Repair implements [store.Auditor]. It takes the advisory lock before
-// measuring, so that it sees the previous repair.
+// Repair implements [store.Auditor]. It takes an advisory lock on the counter before measuring the drift, so that it
+// sees the result of any concurrent repair.
 func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	if err := store.CheckAudit(k); err != nil {
 		return store.Drift{}, err
@@ -179,7 +178,7 @@ func (s *Store) patiently(ctx context.Context, options pgx.TxOptions, f func(pgx
 		if err != nil {
 			return &unsentError{err}
 		}
-		defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }() // after a commit it does nothing
+		defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }() // does nothing after a commit
 		if _, err := tx.Exec(ctx, fmt.Sprintf("set local statement_timeout = %d", auditTimeout.Milliseconds())); err != nil {
 			return &unsentError{err}
 		}

@@ -44,8 +44,8 @@ changed as (
 	returning 1)`
 )
 
-// bulkPairsSQL returns the part of a statement that adds and removes the rows of w that match a
-// condition. Rows are deleted by ctid, which keeps the plan an index lookup whatever the statistics.
+// bulkPairsSQL returns SQL that inserts and deletes blocks or follows. It applies the input rows (the CTE w) that match
+// the condition. Rows are deleted by ctid, which keeps the plan an index lookup whatever the statistics.
 func bulkPairsSQL(table, columns, values, condition string) string {
 	return fmt.Sprintf(`
 added_%[1]s as (

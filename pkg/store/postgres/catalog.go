@@ -80,7 +80,7 @@ func (s *Store) putPair(ctx context.Context, what, statement string, pair []like
 	})
 }
 
-// putMember runs a write and reports whether it changed anything.
+// putMember adds or removes a block or a follow, and reports whether that changed anything.
 func (s *Store) putMember(ctx context.Context, what, statement string, names []likes.UserID, encode func(*params)) (changed bool, err error) {
 	err = s.put(ctx, what, statement, names, encode, func(v [][]byte) { changed = boolean(v[0]) })
 	return changed && err == nil, err

@@ -65,8 +65,8 @@ same as (
 select true, owner_id, level, state, hide_counts from up
 union all select false, owner_id, level, state, hide_counts from same`
 
-	// Both the insert and the delete wait for concurrent writers of the row, so exactly one of several identical
-	// changes reports a change.
+	// Both the insert and the delete wait for concurrent writers of the row, so if several callers make the same change
+	// at once, exactly one of them is told that the row changed.
 	pairTimeSQL = `
 with t as materialized (
 	select clock_timestamp() <= $5::timestamptz and not exists (select from erasures where user_hash = any($4::uuid[])) as ok),
@@ -100,8 +100,8 @@ gone as (
 )
 
 const (
-	// Always make five primary key lookups per item. "exists" or "or" would short-circuit, and the timing would reveal
-	// private items. User 0 stands for no user.
+	// factsSQL always makes five primary key lookups per item. EXISTS and OR would short-circuit, and the timing would
+	// reveal private items. User 0 stands for no user.
 	factsSQL = `
 select n, i.owner_id is not null, coalesce(i.owner_id, 0), coalesce(i.level, 0::smallint), coalesce(i.state, 0::smallint),
 	coalesce(i.hide_counts, false),` + tieColumnsSQL + `
@@ -132,7 +132,8 @@ select item_type, item_id, level, hide_counts from items
 where owner_id = $1::bigint and owner_id > 0 and (item_type, item_id) > ($2::smallint, $3::bigint) and state = 1
 order by item_type, item_id limit $4::bigint`
 
-	// State 1 is live. "owner_id > 0" repeats the partial index's predicate, which a generic plan cannot infer.
+	// In this query, state 1 means that the item is live. "owner_id > 0" repeats the partial index's predicate, which a
+	// generic plan cannot infer.
 	totalsSQL = `
 select 0, e.counter, count(*)
 from (select counter, item_type, item_id from edges where user_id = $1::bigint and liked offset 0) e

@@ -13,8 +13,8 @@ import (
 // firstYear and lastYear limit a like's time, so that it fits in 64 bits of microseconds.
 const firstYear, lastYear = 1, 9999
 
-// Commit implements [store.Edges] with one statement. It rejects unsorted writes, which could deadlock, and duplicate
-// edges with ErrInvalid.
+// Commit implements [store.Edges] with one statement. It returns ErrInvalid if an edge appears twice or the writes are
+// unsorted. Unsorted writes could deadlock.
 func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
 	if len(c.Writes) == 0 {
 		return nil
@@ -55,8 +55,8 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 		})
 }
 
-// write encodes a transaction's parameters and retries it while that is safe.
-// Each attempt must reset its results.
+// write encodes a transaction's parameters and calls the attempt function, retrying while that is safe. The function
+// must discard the results of its earlier calls.
 func (s *Store) write(ctx context.Context, what string, encode func(*params), attempt func(context.Context, *params) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -114,7 +114,7 @@ type answer struct {
 	out    []store.Written
 	epoch  likes.Epoch
 	dirty  int64
-	next   int // expected index of the next row's edge
+	next   int // index of the write that the next result row probably belongs to
 }
 
 func (a *answer) row(v [][]byte) {

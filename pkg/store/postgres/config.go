@@ -52,8 +52,8 @@ type Config struct {
 	// Topic, if set, is the topic of the caller's log. Open returns ErrInvalid if the database has offsets for other
 	// topics but none for this one.
 	Topic string
-	// Writer is the name under which this store writes. A migration between tiers rejects writes by that name when the
-	// tier may no longer write ([registry.Registry]). A store without a name is never rejected.
+	// Writer is the name under which this store writes. During a migration between tiers, the database accepts writes
+	// only from the names that the migration allows ([registry.Registry]). A store without a name is never rejected.
 	Writer string
 	// SchemaUp is the command that errors suggest for a missing or old schema. The default is `likectl schema up`.
 	SchemaUp string
@@ -97,7 +97,7 @@ func (c Config) pool() (*pgxpool.Config, error) {
 	}
 	p, err := pgxpool.ParseConfig(c.DSN)
 	if err != nil {
-		return nil, fmt.Errorf("postgres: %w", err) // pgx leaves the password out
+		return nil, fmt.Errorf("postgres: %w", err) // pgx omits the password from its error
 	}
 	p.MaxConns = int32(min(c.MaxConns, 1<<15)) //nolint:gosec // bounded
 	p.MinConns = min(p.MinConns, p.MaxConns)
@@ -112,7 +112,7 @@ func (c Config) pool() (*pgxpool.Config, error) {
 // dial sets the connect timeout. It also sets application_name, unless the DSN or PGAPPNAME provides one.
 func dial(c *pgx.ConnConfig) {
 	if c.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
-		c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe // no named statements, see settings.go
+		c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe // poolers cannot keep named statements; see settings.go
 	}
 	if c.RuntimeParams["application_name"] == "" {
 		c.RuntimeParams["application_name"] = "likectl"
@@ -137,7 +137,7 @@ func place(c *pgx.ConnConfig) string {
 	return fmt.Sprintf("postgres %s/%s", strings.Join(addresses(c), ","), c.Database)
 }
 
-// addresses returns a connection string's distinct hosts and ports. With sslmode=prefer the driver lists each twice.
+// addresses returns a connection string's distinct hosts and ports. With sslmode=prefer the driver lists each address twice.
 func addresses(c *pgx.ConnConfig) []string {
 	all := []string{address(c.Host, c.Port)}
 	for _, f := range c.Fallbacks {

@@ -76,7 +76,8 @@ select 3::smallint, n, l.next, 0, (select redo from likectl_redo where $9::bool 
 from unnest($8::smallint[]) with ordinality as i(p, n)
 cross join lateral (select next from likectl_log where topic = $1::text and partition = i.p offset 0) l`
 
-	// Taking the lock waits for any window in progress, so the statement sees that window's offset.
+	// clearRedoSQL locks the partition's row in likectl_log. It therefore waits for any window that is being committed,
+	// and sees the offset after that window.
 	clearRedoSQL = `
 with held as materialized (
 	select from likectl_log where topic = $1::text and partition = $2::smallint and epoch = $3::bigint and next = $4::bigint for share)
@@ -111,7 +112,7 @@ select counter, item_type, item_id from edge_counts
 where (counter, item_type, item_id) > ($1::smallint, $2::smallint, $3::bigint) and shard = 0
 order by counter, item_type, item_id limit $4::bigint`
 
-	// Samples pages in the same way as sampleSQL.
+	// sampleCountsSQL samples table pages in the same way as sampleSQL.
 	sampleCountsSQL = `
 select counter, item_type, item_id from edge_counts
 tablesample system (least(100, coalesce((select 110.0 * $1::int / nullif(greatest(reltuples, 0), 0) from pg_class where oid = 'edge_counts'::regclass), 100)))

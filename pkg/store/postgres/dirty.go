@@ -22,7 +22,8 @@ func dirtyID(epoch likes.Epoch, row int64) int64 {
 	return (int64(epoch)&timelineMask)<<dirtyBits | row
 }
 
-// dirtyRow returns the row number in an id, and whether the id belongs to this timeline.
+// dirtyRow extracts the row number from the id of a dirty row. It also reports whether the id was issued on the given
+// epoch's timeline.
 func dirtyRow(epoch likes.Epoch, id int64) (int64, bool) {
 	return id & (1<<dirtyBits - 1), id>>dirtyBits == int64(epoch)&timelineMask
 }

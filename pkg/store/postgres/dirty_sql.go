@@ -21,8 +21,8 @@ func dirtyStatements() []statement {
 // with the counter deltas. The row therefore gets its timestamp only after the locks are held, and is omitted if
 // nothing was applied.
 //
-// Including its deletion, the row costs 350 bytes of WAL and 12% more CPU for a single like. In a batch of 64, that
-// falls to 25 bytes per like and 5% (BenchmarkLayouts).
+// Inserting and later deleting the dirty row costs 350 bytes of WAL and 12% more CPU for a single like. In a batch of
+// 64 likes, the cost falls to 25 bytes per like and 5% (BenchmarkLayouts).
 const (
 	// List all edges of the batch, even those whose write was not applied. Refreshing an extra cache entry is cheaper
 	// than filtering the list.
@@ -97,8 +97,9 @@ select n, true, 0::bigint, 9223372036854775807
 from unnest($5::bigint[], $6::uuid[]) as i(n, h)
 cross join lateral (select from erasures where user_hash = i.h and begun_at > '-infinity' offset 0) e`
 
-	// The commit need not be durable, so it waits neither for the disk nor for a replica. set_config affects
-	// this transaction only. Rows locked by another cleaner are skipped. Migration 16 explains drops_sets.
+	// The commit need not be durable, so it waits neither for the disk nor for a replica. set_config affects this
+	// transaction only. Rows that another process is deleting are skipped. Migration 16 explains the setting
+	// likectl.drops_sets.
 	cleanSQL = `
 delete from cache_dirty where ctid = any(array(
 	select ctid from cache_dirty where id = any($1::bigint[]) and (select set_config('synchronous_commit', 'off', true)) = 'off'

@@ -12,7 +12,7 @@ import (
 
 var _ store.EdgeQuerier = (*Store)(nil)
 
-// Extra data that edgesAtSQL should return for a missing edge.
+// These values tell edgesAtSQL which data to return for an edge even if the edge is not stored.
 const (
 	wantsCount = iota + 1
 	wantsOffsetToo
@@ -50,7 +50,7 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 		p.uuids(n, func(i int) [16]byte { return s.hash(qs[order[i]].User) })
 	}, func(on session, v [][]byte) {
 		i, clock, erased, count, offset := order[bigint(v[0])-1], v[2], v[5], v[6], v[7]
-		if i == order[0] { // the first row of this attempt
+		if i == order[0] { // the first row of an attempt, so discard earlier results
 			epoch = on.epochOf(bigint(v[1]))
 			clear(out[:n])
 			clear(counts)

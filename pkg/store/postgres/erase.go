@@ -101,8 +101,8 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	return e, err
 }
 
-// stepErase runs one step, and reports whether an unfinished erasure has no rows left. In that case it marks the
-// erasure finished if settled is true.
+// stepErase runs one step of an erasure, and reports whether the erasure was unfinished but has no rows left. It marks
+// such an erasure as finished only if settled is true, which means that all earlier writes have ended.
 func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, settled bool) (e store.Erasure, empty bool, err error) {
 	err = s.transact(ctx, "erase a user's likes", func(tx pgx.Tx) (err error) {
 		empty = false

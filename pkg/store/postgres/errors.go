@@ -55,10 +55,10 @@ func again(err error) bool {
 		return pgErr.Code == "40001" || pgErr.Code == "40P01" || serverChanged(err) // serialisation failure, deadlock
 	}
 	if errors.Is(err, errLate) {
-		return true // the estimate of the server's clock has been refreshed
+		return true // Store.late has refreshed the estimate of the server's clock
 	}
 	var e *unsentError
-	return !errors.As(err, &e) && pgconn.SafeToRetry(err) // a connection that had died in the pool
+	return !errors.As(err, &e) && pgconn.SafeToRetry(err) // true if the connection had died while in the pool
 }
 
 // ended reports whether the server closed the session. After a restart, each pooled connection fails this way on its

@@ -15,7 +15,7 @@ const (
 	// copierSetting is a Postgres setting that switches the change triggers off. tableStore.Write sets it in its transactions.
 	copierSetting = "likectl.copier"
 
-	// Concurrent CREATE IF NOT EXISTS statements can fail without the lock.
+	// createNotesSQL takes an advisory lock first, because concurrent CREATE IF NOT EXISTS statements can fail.
 	createNotesSQL = `
 select pg_advisory_xact_lock(hashtextextended('likectl_feed', 0));
 create table if not exists likectl_notes (name text primary key, text text not null)`

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// startedSQL identifies one run of a server. It needs no privileges.
+	// startedSQL selects the server's start time, which identifies one run of the server. It needs no privileges.
 	startedSQL = "(extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint"
 
 	// timelineSQL is the server's timeline. On a primary it is the first 8 hexadecimal digits of a WAL segment's
@@ -51,9 +51,10 @@ type record struct {
 	standby, readOnly bool
 }
 
-// next returns the history number to use after the server has changed. A restart keeps the number. A promotion raises
-// it by as much as the timeline has advanced. An upgrade or a restore into another cluster raises it by one. So does a
-// restart if the timeline cannot be read, because that restart may have been a failover.
+// next returns the history number to use after the server has changed. That number identifies the period between two
+// failovers. A restart keeps the number. A promotion raises it by as much as the timeline has advanced. An upgrade or a
+// restore into another cluster raises it by one. So does a restart if the timeline cannot be read, because that restart
+// may have been a failover.
 func (r record) next(now incarnation) int64 {
 	switch sameCluster := now.system == r.last.system || now.system == "" || r.last.system == ""; {
 	case r.history == 0:
@@ -88,7 +89,7 @@ func locate(ctx context.Context, conn *pgconn.PgConn, scope string, write bool) 
 	} else if err != nil {
 		return r, fmt.Errorf("record the history: %w", err)
 	}
-	return readRecord(ctx, conn, scope) // another connection may have updated it first
+	return readRecord(ctx, conn, scope) // another connection may have updated the row first
 }
 
 func readRecord(ctx context.Context, conn *pgconn.PgConn, scope string) (record, error) {
@@ -121,8 +122,8 @@ func identify(ctx context.Context, conn *pgconn.PgConn) (incarnation, error) {
 	return incarnation{system: system, timeline: number(timeline)}, err
 }
 
-// forbidden reports whether the server will never run a statement for this role: it lacks a
-// privilege, or the service has removed or disabled a function.
+// forbidden reports whether the server will never run a statement for this role. Either the role lacks a privilege, or
+// the hosting service has removed or disabled a function.
 func forbidden(err error) bool {
 	pgErr, ok := rolledBack(err)
 	if !ok {

@@ -151,7 +151,7 @@ func (i *Inspector) Now(ctx context.Context) (now time.Time, err error) {
 	return now, err
 }
 
-// CheckTopic returns ErrInvalid, as [Open] does, if the database applies another log.
+// CheckTopic returns ErrInvalid, as [Open] does, if the database has offsets only for other topics.
 func (i *Inspector) CheckTopic(ctx context.Context, topic string) error {
 	return checkTopic(ctx, i.conn, topic)
 }

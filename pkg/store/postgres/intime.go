@@ -19,7 +19,7 @@ import (
 // the server's clock was wrong.
 var errLate = errors.New("it reached the server after its deadline")
 
-// overdue reports whether a batch was rolled back because its deadline passed while it waited for an edge.
+// overdue reports whether a batch was rolled back because its deadline passed while it waited for the lock on an edge.
 func overdue(err error) bool {
 	pgErr, ok := rolledBack(err)
 	return ok && pgErr.Code == "22012" // division_by_zero, raised by issueRule
@@ -35,7 +35,7 @@ func (s *Store) late(ctx context.Context) error {
 // clock.
 type serverClock struct {
 	started time.Time    // reference point on this process's monotonic clock
-	ahead   atomic.Int64 // microseconds: the server's clock minus the time since started
+	ahead   atomic.Int64 // the server's clock minus time.Since(started), in microseconds
 }
 
 // read updates the estimate from a time that the server reported. The estimate lags by up to the transit time of the

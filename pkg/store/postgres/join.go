@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/userhash"
 )
 
-// joinBatch is how many users are checked at once.
+// joinBatch is the number of users that eraseAgain checks for erasure in one query.
 const joinBatch = 5000
 
 const (
@@ -21,7 +21,7 @@ const (
 update likectl_meta set user_hash_key = $1::uuid
 where user_hash_key <> $1::uuid and not exists (select from erasures)`
 
-	// List distinct users with a loose index scan.
+	// usersSQL lists the distinct users that have edges, using a loose index scan.
 	usersSQL = `
 with recursive u as (
 	(select user_id from edges where user_id > $1::bigint order by user_id limit 1)
@@ -46,8 +46,8 @@ var errOtherKey = errors.New("it has erased users under a key of its own, so it 
 // returns the number of records copied.
 //
 // Join is idempotent. If the database was restored from a backup, Join copies the lost records again and reopens the
-// erasures of users whose rows have reappeared ([Store.Unfinished]). Both databases need the schema, and the new one
-// must not be in use until it has the key.
+// erasures of users whose rows have reappeared ([Store.Unfinished]). Both databases need the schema, and the new
+// database must not be used until it has the hash key.
 func Join(ctx context.Context, first, dsn string) (copied int64, err error) {
 	from, err := connectTo(ctx, first)
 	if err != nil {

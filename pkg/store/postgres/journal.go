@@ -11,13 +11,14 @@ import (
 const (
 	// journalKept is the minimum time for which a row is kept after its commit.
 	journalKept = time.Minute
-	// maxChanges is the number of changed buckets at which it becomes cheaper to treat every bucket as changed.
+	// maxChanges limits the journal entries that one poll reads. With more changes than this, it is cheaper to treat
+	// everything as changed.
 	maxChanges = 100_000
 
-	// journalSQL reads the rows committed since the previous snapshot, $1. Their transactions had not begun, or were
-	// still running, in that snapshot. The upper bound on writer skips rows that were restored from a dump of another
-	// cluster. Crash recovery can reuse transaction ids without a restart of the postmaster. To reveal a recovery, the
-	// query also returns the time at which the statistics were last reset.
+	// journalSQL reads the rows committed since the previous snapshot, $1. Such a row comes from a transaction that was
+	// still running, or had not begun, when that snapshot was taken. The upper bound on the writer column skips rows
+	// that were restored from a dump of another cluster. Crash recovery can reuse transaction ids without a restart of
+	// the postmaster. To reveal a recovery, the query also returns the time at which the statistics were last reset.
 	journalSQL = `
 select pg_current_snapshot()::text, concat(` + startedSQL + `, ' ', (select extract(epoch from stats_reset) from pg_stat_bgwriter)), array(
 	select unnest(buckets) from likectl_journal
@@ -47,7 +48,7 @@ type journalPosition struct {
 
 type journalReader struct {
 	s *Store
-	// last is the position of the last poll. Rows before trimTo are removed at trimAt.
+	// last is the position of the latest poll. When the time trimAt comes, the rows before the position trimTo are deleted.
 	last, trimTo journalPosition
 	trimAt       time.Time
 }

@@ -8,9 +8,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// ready returns nil once the startup checks have passed. With [Config.Late],
-// the first caller runs them while the others wait. Call it before encoding
-// parameters, which needs the user hash key.
+// ready returns nil once the startup checks have passed. With [Config.Late], the first caller runs the checks while
+// other callers wait. Call ready before encoding parameters, because the checks load the key for hashing users.
 func (s *Store) ready(ctx context.Context) error {
 	if s.key.Load() != nil {
 		return nil

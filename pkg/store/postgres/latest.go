@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// Lists the edge tables or partitions that lack a valid time index.
+	// unindexedSQL lists the edge tables or partitions that lack a valid index by time.
 	unindexedSQL = `
 select n.nspname::text, c.relname::text from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where c.relkind = 'r' and (c.oid = to_regclass('edges') or c.oid in (select inhrelid from pg_inherits where inhparent = to_regclass('edges')))

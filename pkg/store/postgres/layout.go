@@ -17,7 +17,7 @@ const elsewhereCode = "LK003"
 
 const (
 	layoutSQL = "select catalog_version, catalog_home, catalog_spread, catalog_move, catalog_source from likectl_slots where id"
-	// When items move to another database, their later changes appear in that database's journal. A change of
+	// When items move to another database, later changes to the items appear in that database's journal. A change of
 	// catalog_home therefore adds a journal row that invalidates all cached rows.
 	setLayoutSQL = `
 with outdated as (insert into likectl_journal (buckets) select '{-1}' from likectl_slots where catalog_home is distinct from $2::bytea)

@@ -58,7 +58,7 @@ func parseKeys(b []byte) (keys []store.Key) {
 	return keys
 }
 
-// lease runs a statement that returns a member's partition leases.
+// lease runs a statement that returns an aggregator's partition leases.
 func (s *Store) lease(ctx context.Context, statement string, ask store.LeaseAsk) (shares []store.Share, err error) {
 	err = s.write(ctx, "lease partitions of topic "+ask.Topic, func(p *params) {
 		p.text(ask.Topic)
@@ -176,8 +176,8 @@ func countRow(on session, count, next, meta []byte) store.CountRow {
 	return store.CountRow{N: bigintOrZero(count), Version: likes.CountVersion{Epoch: on.epochOf(bigint(meta)), N: bigintOrZero(next)}}
 }
 
-// at runs a query and passes each row to a callback, together with the session, from which the callback can compute the
-// epoch. It retries if the session is lost, so rows may be delivered twice.
+// at runs a query and passes each row to a callback. The callback also gets the session, which it needs to compute the
+// epoch. The query is retried if the session is lost, so rows may be delivered twice.
 func (s *Store) at(ctx context.Context, what, statement string, encode func(*params), row func(session, [][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

@@ -15,7 +15,7 @@ import (
 // MaxPartitions limits the partition count, since reading an item's edges visits every partition.
 const MaxPartitions = 64
 
-// CheckPartitions returns ErrInvalid if the count is out of range. 1 means unpartitioned.
+// CheckPartitions returns ErrInvalid if the number of partitions is out of range. The value 1 means an unpartitioned table.
 func CheckPartitions(n int) error {
 	if n < 1 || n > MaxPartitions {
 		return likes.Errorf(likes.ErrInvalid, "%d partitions, want 1 (one table) to %d", n, MaxPartitions)

@@ -23,7 +23,8 @@ from unnest($1::bigint[], $2::uuid[]) with ordinality as u(id, hash, n)
 left join erasures e on e.user_hash = u.hash
 order by n`
 
-	// An announced merge has begun_at = -infinity, which does not block edge writes; see insertSQL.
+	// A merge that is announced but has not begun gets begun_at = -infinity. The user's edges can then still be
+	// written; see insertSQL.
 	beginEraseSQL = `
 insert into erasures as e (user_hash, begun_at, user_id, into_id, merged)
 select hash, case when $4::bool then '-infinity' else clock_timestamp() end, id, nullif($3::bigint, 0), $3::bigint <> 0

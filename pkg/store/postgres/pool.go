@@ -12,7 +12,8 @@ import (
 // pool wraps the driver's pool, to hide the methods that would bypass a session's settings.
 type pool struct{ driver *pgxpool.Pool }
 
-// use runs a function on a pooled connection. If the server behind it has changed, all connections are reset.
+// use runs a function on a pooled connection. If the connection goes through a pooler that now leads to another server,
+// the whole pool is reset.
 func (p pool) use(ctx context.Context, f func(session) error) error {
 	conn, err := p.driver.Acquire(ctx)
 	if err != nil {
@@ -24,7 +25,7 @@ func (p pool) use(ctx context.Context, f func(session) error) error {
 	case serverChanged(err):
 		p.driver.Reset()
 	case pgErr != nil && pgErr.Code == "25006": // read_only_sql_transaction
-		// The primary may have become a standby; a new connection finds its successor.
+		// The primary may have become a standby. Close the connection, so that the next one finds the new primary.
 		_ = conn.Conn().Close(context.WithoutCancel(ctx))
 	}
 	return err

@@ -18,7 +18,7 @@ func (s *Store) readCatalog(ctx context.Context, what, statement string, encode 
 	return s.readIn(ctx, what, statement, encode, nil, row)
 }
 
-// readIn is like read, but passes the connection's epoch to begin at the start of each attempt.
+// readIn is like read, but also calls the begin function with the connection's epoch at the start of each attempt.
 func (s *Store) readIn(ctx context.Context, what, statement string, encode func(*params), begin func(likes.Epoch), row func([][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -30,7 +30,7 @@ func (s *Store) readIn(ctx context.Context, what, statement string, encode func(
 }
 
 // admit waits until a connection is available for reading, not counting those reserved for commits. Readers wait here
-// instead of in the pool. The pool is FIFO, so commits would otherwise wait behind them.
+// instead of in the pool. The pool is FIFO, so commits would otherwise queue behind the readers.
 func (s *Store) admit(ctx context.Context) error {
 	if err := s.ready(ctx); err != nil || store.IsPassing(ctx) {
 		return err

@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// clearRedosSQL skips locked partitions, since waiting for several could deadlock with a window.
+// clearRedosSQL skips locked partitions, since waiting for several locks could deadlock with the commit of a window.
 const clearRedosSQL = `
 with held as materialized (
 	select partition, epoch, next from likectl_log

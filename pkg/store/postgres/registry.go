@@ -19,8 +19,8 @@ func (s *Store) writerColumn(local bool) string {
 	return fmt.Sprintf(", set_config('likectl.writer', %s, %t)", literal(cmp.Or(s.writer, "any")), local)
 }
 
-// registryCall runs a statement of the registry. It does not queue behind reads: an overloaded
-// instance must not seem dead.
+// registryCall runs a statement for a [registry.Registry] method. It skips the read queue, because delayed heartbeats
+// would make an overloaded instance seem dead.
 func (s *Store) registryCall(ctx context.Context, what string, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -40,8 +40,8 @@ func (s *Store) LoadMigration(ctx context.Context) (record []byte, err error) {
 }
 
 const (
-	// fenceLockSQL waits for writes in progress by taking the same lock as likectl_fence. It skips the lock if all
-	// current writers stay allowed.
+	// fenceLockSQL waits for writes in progress by taking the same lock as likectl_fence. It skips the lock if the new
+	// list of allowed writers, $1, includes every writer that is allowed now.
 	fenceLockSQL = `
 select pg_advisory_xact_lock(hashtextextended('likectl_fence', 'counters'::regclass::oid::bigint))
 where not exists (select from likectl_migration where id and (writers <@ $1::text[] or version >= $2::bigint))`

@@ -9,9 +9,9 @@ import (
 )
 
 // renewSQL is a fast path for likectl_lease. That function scans all of a topic's partitions under one lock, which
-// would limit a topic of 4,096 partitions to about 50 aggregators. A member that holds exactly its fair share has
-// nothing to take or release, so renewSQL only extends its leases, as committing a window does. For any other member,
-// renewSQL returns nothing.
+// would limit a topic of 4,096 partitions to about 50 aggregators. An aggregator that already holds the right number of
+// partitions has nothing to take or release. For such an aggregator, renewSQL only extends the leases, as committing a
+// window does. For any other aggregator, it returns nothing.
 const renewSQL = `
 with mine as materialized (select partition from likectl_log where topic = $1::text and member = $3::text),
 me as (

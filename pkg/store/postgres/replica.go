@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Replica reads from a standby; [Replica.Lag] reports how stale the standby is. While the lag is small, it serves
-// requests that carry no version token. It is also a fallback while the primary is down. It keeps working if the
+// Replica reads from a standby; [Replica.Lag] reports how stale the standby is. While the lag is small, the Replica
+// serves requests that carry no version token. It is also a fallback while the primary is down. It keeps working if the
 // standby is promoted.
 type Replica struct{ s *Store }
 

@@ -34,7 +34,7 @@ const (
 	// table. It therefore waits only briefly, and retries for up to a minute.
 	tableWait, tablePause, tablePatience = "500ms", 2 * time.Second, time.Minute
 
-	// Serializes concurrent migrations.
+	// migrationLockSQL makes concurrent migrations run one at a time.
 	migrationLockSQL = `
 set local statement_timeout = 0; set local lock_timeout = '5min';
 select pg_advisory_xact_lock(%d);
@@ -46,7 +46,7 @@ create table likectl_schema (
 	version_id bigint not null, is_applied boolean not null, tstamp timestamp not null default now());
 insert into likectl_schema (version_id, is_applied) values (0, true)`
 
-	// Tables, indexes and types share one namespace.
+	// clashesSQL finds the names in $1 that are already in use. It checks tables, indexes and types, which share one namespace.
 	clashesSQL = `
 select current_schema()::text, array(select name from unnest($1::text[]) as name where exists (
 	select from pg_namespace n where nspname = current_schema() and (
@@ -83,9 +83,9 @@ var steps = sync.OnceValue(func() (all []step) {
 	return all
 })
 
-// SchemaUp applies the pending migrations, each in a transaction, and returns them. Several processes may call it at
-// once; they take turns. It creates nothing if the name of a new table or index is already in use. If search_path in
-// the DSN names a single schema, that schema is created too.
+// SchemaUp applies the pending migrations, each in a transaction, and returns them. Concurrent calls from several
+// processes take turns. SchemaUp creates nothing if the name of a new table or index is already in use. If search_path
+// in the DSN names a single schema, that schema is created too.
 func SchemaUp(ctx context.Context, dsn string) ([]store.Migration, error) {
 	return SchemaUpPartitioned(ctx, dsn, 1)
 }
@@ -151,7 +151,8 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	return next.Migration, nil
 }
 
-// createSchema creates the schema if the search path names exactly one and it is missing.
+// createSchema creates the schema named in the search path, if it is missing. It does nothing unless the path names
+// exactly one schema.
 func createSchema(ctx context.Context, on session) error {
 	if on.path == "" || strings.Contains(string(on.path), ",") {
 		return nil

@@ -52,7 +52,7 @@ type link struct {
 	path  searchPath
 }
 
-// linkKey is the key of the link in a pooled connection's CustomData.
+// linkKey is the key under which a pooled connection's CustomData holds its [link].
 const linkKey = "likectl link"
 
 func sessionOf(conn *pgx.Conn) session {
@@ -67,7 +67,7 @@ func metaEpoch(e likes.Epoch) int64 { return int64(e) >> timelineBits }
 // age returns a sort key for an epoch's history. Despite the name, a newer history has a greater value.
 func age(e likes.Epoch) int64 { return timeline(e)<<(63-timelineBits) | metaEpoch(e) }
 
-// histories tracks the newest history seen on any connection.
+// histories tracks the newest history (the period between two failovers) that any connection has seen.
 type histories struct{ newest atomic.Int64 }
 
 // see records the epoch's history. It fails if a newer history has already been seen.
@@ -100,8 +100,8 @@ func (h *histories) lost(epoch likes.Epoch) (meta int64, lost bool) {
 	return meta, timeline(epoch) > newest>>(63-timelineBits) && metaEpoch(epoch) < meta
 }
 
-// enter determines a new connection's history. It runs while dialing, so the driver tries the next host if enter
-// rejects this one.
+// enter determines a new connection's epoch, and rejects a server that must not be used, such as a former primary. It
+// runs while dialing, so after a rejection the driver tries the next host.
 func (s *Store) enter(ctx context.Context, conn *pgconn.PgConn) error {
 	r, err := locate(ctx, conn, s.path.scope(), !s.replica && !s.passive)
 	switch {
@@ -138,7 +138,8 @@ func (s *Store) enter(ctx context.Context, conn *pgconn.PgConn) error {
 	return nil
 }
 
-// current reports whether a connection is usable. The pool closes connections to an older history.
+// current reports whether a connection is usable. A connection becomes unusable once a newer epoch has been seen, for
+// example after a failover. The pool then closes it.
 func (s *Store) current(_ context.Context, conn *pgx.Conn) (bool, error) {
 	return age(sessionOf(conn).epoch) >= s.history.newest.Load(), nil
 }

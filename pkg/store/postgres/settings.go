@@ -90,8 +90,8 @@ func literal(s string) string {
 	return "E'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(s) + "'"
 }
 
-// The methods below wrap the driver's. Behind a pooler, they run each statement in a transaction that first applies
-// the settings.
+// The methods below wrap the methods of pgx.Conn. Behind a pooler, each statement runs in a transaction that first
+// applies the store's settings.
 
 // Begin starts a transaction.
 func (c session) Begin(ctx context.Context) (pgx.Tx, error) { return c.BeginTx(ctx, pgx.TxOptions{}) }
@@ -125,8 +125,8 @@ func (c session) Exec(ctx context.Context, sql string, args ...any) (tag pgconn.
 
 // QueryRow returns a lazy row. The statement runs only when Scan is called.
 func (c session) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	// Prepare and cache these three statements. Every process uses them to poll every database, and planning them costs
-	// more than running them.
+	// Prepare and cache these three statements. Every process polls every database with these statements, which cost
+	// more to plan than to run.
 	if c.local == "" && (sql == journalSQL || sql == slotMapSQL || sql == probeSQL) {
 		args = append([]any{pgx.QueryExecModeCacheStatement}, args...)
 	}

@@ -21,9 +21,9 @@ var (
 // misplacedCode is the SQLSTATE that likectl_place raises for a wrong database number.
 const misplacedCode = "LK002"
 
-// epochsAbove is how far a database that receives a slot raises its epoch above the epoch of the previous owner. Each
-// rewind raises the previous owner's epoch too. The margin keeps that epoch from catching up while an instance still
-// uses the old map.
+// epochsAbove is a safety margin. A database that receives a slot raises its epoch this far above the epoch of the
+// slot's previous owner. The previous owner's epoch also rises, with each rewind. The margin keeps it from catching up
+// while an instance still uses the old slot map.
 const epochsAbove = 16
 
 const (

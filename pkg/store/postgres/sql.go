@@ -97,7 +97,8 @@ c as (
 	on conflict (counter, item_type, item_id) do update set count = c.count + excluded.count, version = c.version + 1`
 
 	// The result has a row per edge (with its old state and clock), a row per counter (user 0, with count and version)
-	// and a row per erased user (counter 0). The caller joins them, relying on the first two kinds being sorted.
+	// and a row per erased user (counter 0). The caller matches these rows to its writes, and relies on the edge rows
+	// and the counter rows being sorted.
 	issueSQL       = issueBatchSQL + issueRowsSQL
 	cachedIssueSQL = issueBatchSQL + markWritesSQL + issueRowsSQL + markedWritesSQL
 
@@ -128,7 +129,7 @@ union all select 0::smallint, 0::smallint, 0::bigint, user_id, false, 0::bigint,
 const (
 	// An insert waits for any concurrent insert of the same event, so the CTE "new" holds exactly the events that this
 	// statement added. The deltas (d) are complete only once every event is locked. As in issueSQL, unchanged counters
-	// are read with a newer snapshot, so that they include the concurrently inserted events.
+	// are read with a newer snapshot, so that the counts include the concurrently inserted events.
 	addSQL       = addBatchSQL + addRowsSQL
 	cachedAddSQL = addBatchSQL + markAddsSQL + addRowsSQL + markedAddsSQL
 
@@ -157,7 +158,7 @@ select counter, item_type, item_id, event_id, 0::bigint, 0::bigint from new
 union all select counter, item_type, item_id, null::uuid, count, version from c
 union all select counter, item_type, item_id, null::uuid, count, version from k`
 
-	// Concurrent instances skip each other's locked events.
+	// forgetSQL skips locked events, so that instances which run it concurrently do not wait for each other.
 	forgetSQL = `
 with gone as (
 	delete from tally_events where ctid = any(array(

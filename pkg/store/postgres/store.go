@@ -28,7 +28,7 @@ type Store struct {
 	writer  string
 	place   string
 	cached  bool
-	replica bool                         // read-only, so a standby is acceptable
+	replica bool                         // true if the store only reads, and may use a standby
 	hosts   int                          // number of hosts in the DSN
 	key     atomic.Pointer[userhash.Key] // user hash key; nil until the startup checks pass
 	timeout time.Duration                // time limit for one call, including its retries

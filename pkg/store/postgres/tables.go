@@ -168,8 +168,8 @@ func (r tableReader) Get(ctx context.Context, t *tables.Table, keys []tables.Row
 		tables.Names("t.", t.Columns), wanted, t.Name, tables.Names("", t.KeyColumns()), tables.Names("k.", t.KeyColumns())), args)
 }
 
-// snapshotSQL lets the transaction idle while other databases are read. Being the first query, it
-// also fixes the snapshot.
+// snapshotSQL lets the transaction idle while other databases are read. It is the transaction's first query, so
+// Postgres takes the snapshot when it runs.
 const snapshotSQL = `select set_config('idle_in_transaction_session_timeout', '0', true), set_config('statement_timeout', $1, true)`
 
 func (ts tableStore) Snapshot(ctx context.Context, f func(tables.Reader) error) (result error) {
@@ -211,8 +211,8 @@ func (ts tableStore) Write(ctx context.Context, batches ...tables.Batch) error {
 	return err
 }
 
-// WriteIf is like Write, but writes only if the named note has the given text. An empty text skips the check. A checked
-// note stays locked, so a concurrent SetNote waits until the write ends.
+// WriteIf is like Write, but writes only if the named row in likectl_notes has the given text. An empty text skips the
+// check. The checked row stays locked, so a concurrent SetNote waits until the write ends.
 func (ts tableStore) WriteIf(ctx context.Context, note, text string, batches ...tables.Batch) (written bool, err error) {
 	err = ts.s.transact(ctx, "write copied rows", func(tx pgx.Tx) error {
 		if written = text == ""; !written {

@@ -13,8 +13,9 @@ import (
 var _ store.TopicTurns = (*Store)(nil)
 
 const (
-	// topicTurnSQL reports whether the topic has the turn, and whether the turn may change hands. A start time in the
-	// future means that the clock was set back, so it does not prevent a handover.
+	// topicTurnSQL reports whether the topic has the turn, which is the exclusive right to change edges. It also
+	// reports whether another topic may take the turn yet. A start time in the future means that the clock was set
+	// back, so it does not prevent a handover.
 	topicTurnSQL = `
 select turn_since is not null, not exists (
 	select from likectl_placements where turn_since between clock_timestamp() - $2::interval and clock_timestamp())
@@ -29,7 +30,7 @@ counts as (update likectl_meta set epoch = epoch + 1 where exists (select from l
 update likectl_placements set turn_since = case when topic = $1 then clock_timestamp() end`
 )
 
-// TakeTurn implements [store.TopicTurns]. The very first turn leaves the database's epoch as it is.
+// TakeTurn implements [store.TopicTurns]. If no topic has had the turn before, the database's epoch does not change.
 func (s *Store) TakeTurn(ctx context.Context, topic string, least time.Duration) (has bool, err error) {
 	err = s.transact(ctx, "give the turn to topic "+topic, func(tx pgx.Tx) error {
 		var free bool
@@ -54,8 +55,8 @@ func (s *Store) TakeTurn(ctx context.Context, topic string, least time.Duration)
 	return has && err == nil, err
 }
 
-// Spread reports whether the topic's placement says that all its readers support the spread layout. In that layout,
-// view events may be in any stripe, and each database has its own heartbeat key.
+// Spread reports whether all readers of the topic support the spread layout, according to likectl_placements. In that
+// layout, view events may be in any stripe, and each database has its own heartbeat key.
 func (s *Store) Spread(ctx context.Context, topic string) (bool, error) {
 	found, err := list(ctx, s, "read the topic's layout", func(b *bool) []any { return []any{b} }, "select spread from likectl_placements where topic = $1::text", topic)
 	return slices.Contains(found, true), err

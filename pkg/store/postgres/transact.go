@@ -52,8 +52,8 @@ func noRow(err error) (bool, error) {
 // now can have a snapshot that lacks an earlier commit. Unlike pg_stat_activity, pg_locks shows every role and lets the
 // query omit readers.
 //
-// Writers of a partition also lock its parent. Table names are resolved each time, since partitioning replaces the
-// table. $1 lists the transactions to wait for (null for all), and $2 the tables.
+// A write to a table partition also locks the parent table. Table names are resolved each time, since partitioning
+// replaces the table. $1 lists the transactions to wait for (null for all), and $2 the tables.
 const writersSQL = `
 select coalesce(array_agg(distinct virtualtransaction), '{}') from pg_locks
 where locktype = 'relation' and database = (select oid from pg_database where datname = current_database())

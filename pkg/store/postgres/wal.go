@@ -8,8 +8,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// WAL reads how much a server has written to its log, for measurements. It is not
-// safe for concurrent use.
+// WAL reads how much a server has written to its write-ahead log, for measurements. It is not safe for concurrent use.
 type WAL struct {
 	conn session
 }

@@ -57,7 +57,7 @@ func (s *Store) EstimateEdges(ctx context.Context, c likes.Counter) (n int64, er
 	ctx, cancel := context.WithTimeout(ctx, 2*s.timeout)
 	defer cancel()
 	err = s.pool.QueryRow(ctx, likedSQL, int16(c), setCounters()).Scan(&n)
-	if err != nil && c == 0 { // too many counters to add up in time
+	if err != nil && c == 0 { // the sum may have timed out, so use the planner's estimate
 		err = s.pool.QueryRow(ctx, rowsSQL).Scan(&n)
 	}
 	if err != nil {

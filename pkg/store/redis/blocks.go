@@ -12,23 +12,24 @@ import (
 	"likectl/pkg/store"
 )
 
-// An array of Bloom filter blocks is stored as one Redis string, with the header first. The array needs no label
-// to detect a failover, because its readers tolerate an older state.
+// Each Bloom filter is stored as one Redis string: a header block, followed by the filter's data blocks. Unlike cached
+// counts, a filter need not be discarded after a Redis failover, because its readers tolerate an older state.
 
 var _ store.BlockCache = (*Store)(nil)
 
 const (
-	// blocksTTL lets the arrays expire when their topic is no longer used. A read that asks for just the header
-	// renews the TTL.
+	// blocksTTL is the TTL of a Bloom filter in Redis, so that a filter which is no longer used expires. ReadBlocks
+	// renews the TTL when it is called with no block indexes, to read only the filter's header.
 	blocksTTL = 7 * 24 * time.Hour
-	// uploadTTL lets an upload expire if its process has died.
+	// uploadTTL is the TTL of a partly uploaded filter, so that Redis removes it if the uploading process dies.
 	uploadTTL = 10 * time.Minute
-	// These limits on the number of blocks in one round trip keep it well within the timeout.
+	// These constants limit the number of filter blocks per round trip, so that each trip ends well within the timeout.
 	tripBlocks, uploadBlocks = 512, 4096
 )
 
 var (
-	// readBlocksScript takes the TTL in seconds, then the positions.
+	// readBlocksScript returns a filter's header and the requested blocks. Its arguments are the TTL in seconds,
+	// followed by the indexes of the blocks.
 	readBlocksScript = driver.NewScript(`
 local n = math.floor(redis.call('STRLEN', KEYS[1]) / 64) - 1
 if n < 1 then return '' end
@@ -40,7 +41,8 @@ for i = 2, #ARGV do
 end
 return table.concat(out)`)
 
-	// writeBlocksScript takes the old header, then pairs of offset and bytes.
+	// writeBlocksScript overwrites parts of a filter, provided that the filter's header equals ARGV[1]. The other
+	// arguments are pairs of a byte offset and the bytes to write there.
 	writeBlocksScript = driver.NewScript(`
 if redis.call('GETRANGE', KEYS[1], '0', '63') ~= ARGV[1] then return '' end
 for i = 2, #ARGV, 2 do redis.call('SETRANGE', KEYS[1], ARGV[i], ARGV[i + 1]) end
@@ -138,7 +140,7 @@ func (s *Store) scriptTrip(ctx context.Context, script *driver.Script, runs []ke
 	})
 }
 
-// PutBlocks implements [store.BlockCache]. It uploads in parts, so that Redis is never blocked for long.
+// PutBlocks implements [store.BlockCache]. It uploads the filter in parts, so that Redis is never blocked for long.
 func (s *Store) PutBlocks(ctx context.Context, name string, header store.FilterBlock, blocks []store.FilterBlock) error {
 	keys := []string{s.blocksKey(name) + rand.Text(), s.blocksKey(name)}
 	part, sent := header[:], 0

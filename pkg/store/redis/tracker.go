@@ -19,21 +19,23 @@ import (
 )
 
 const (
-	// maxTracked limits the locally cached counts per node, at about 100 bytes each.
+	// maxTracked is the maximum number of counts that this process caches for one Redis node. Each count takes about 100 bytes.
 	maxTracked = 1 << 18
-	// trackedFor is how long counts are cached locally. Rereading them protects them from eviction in Redis, and
-	// detects unreported expiries. After a failure, tracking resumes within this time.
+	// trackedFor is how long this process caches a count before reading it from Redis again. The new read keeps Redis
+	// from evicting the key, and detects an expiry that Redis has not reported. After a failure, tracking resumes
+	// within this time.
 	trackedFor = time.Minute
-	// trackedFrom delays tracking after a failover. Until then a value may be wrong until it expires, and Redis
-	// reports expiries late.
+	// trackedFrom is how long after a Redis failover this process starts caching counts again. During that time Redis
+	// may hold wrong values that only expiry removes. Redis reports expiries late, so a local copy would stay wrong for
+	// longer.
 	trackedFrom = youngFor + youngTTL + time.Second
 	// maxIdle is how long a tracker stays open when its node is no longer read, as happens to a former master.
 	maxIdle = 10 * time.Minute
 )
 
-// tracker caches the counts from one Redis node in this process until they change. It reads them over a single
-// connection with CLIENT TRACKING, so Redis sends an invalidation when a key that was read changes.
-// Invalidations and replies arrive in order. After any reply, the values that are still cached therefore match
+// tracker is an in-process cache of the counts on one Redis node. It keeps each count until the count changes. It reads
+// counts over a single connection with CLIENT TRACKING, so Redis sends an invalidation when a key that was read
+// changes. Invalidations and replies arrive in order. After any reply, the values that are still cached therefore match
 // Redis.
 //
 // The driver's own client-side cache supports neither clusters nor pipelines, and does not wait for pending invalidations.
@@ -46,8 +48,9 @@ type tracker struct {
 	seed   maphash.Seed
 	// counts is indexed by a hash of the Redis key. A zero entry is a placeholder for a count that is still being read.
 	counts *capped.Map[uint64, trackedCount]
-	// shared lists the counters that were read from a Redis key which holds all counts of an item. The index of
-	// such a count in the counts map is the counter's number plus the hash of the Redis key.
+	// shared lists the numbers of the counters that have been read. One Redis key may hold all counts of an item, so
+	// the counts map is indexed by the key's hash plus the counter's number. When Redis invalidates a key, the entry
+	// for each listed number is deleted.
 	shared []uint64
 }
 
@@ -115,7 +118,7 @@ func (s *Store) catchUp(ctx context.Context, t *tracker, g *group[getCell]) bool
 	defer cancel()
 	p := t.client.Pipeline()
 	info := p.Info(ctx, "replication")
-	probe := p.HGet(ctx, g.cells[0].key, valueField) // a partitioned master rejects only commands with keys
+	probe := p.HGet(ctx, g.cells[0].key, valueField) // a master cut off from its cluster rejects only commands with keys
 	_, err := p.Exec(ctx)
 	var h *history
 	if info.Val() != "" {

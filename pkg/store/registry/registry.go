@@ -14,19 +14,19 @@ type Peer struct {
 	Silent time.Duration
 }
 
-// Registry keeps the record of the latest move between tiers and the list of instances
-// that take part. Record and states are JSON, which the store does not interpret.
+// Registry keeps the record of the latest move between tiers and the list of instances that take part. The record and
+// each instance's state are JSON, which the store does not interpret.
 type Registry interface {
-	// LoadMigration returns the record; nil if there is none.
+	// LoadMigration returns the record of the latest move between tiers, or nil if there is none.
 	LoadMigration(ctx context.Context) ([]byte, error)
 	// SaveMigration stores a record durably unless the stored one has this version or a later one. From then on
 	// the store accepts edges and counts only from the given writers. When it returns, no other writer has a
 	// write in progress.
 	SaveMigration(ctx context.Context, version int64, record []byte, writers []string) (saved bool, err error)
-	// Heartbeat adds an instance to the list, or renews its entry.
+	// Heartbeat adds an instance to the list of peers, or renews its entry.
 	Heartbeat(ctx context.Context, name string, state []byte) error
 	// Peers returns the instances, sorted by name. It omits any whose last heartbeat is older than the given duration.
 	Peers(ctx context.Context, forget time.Duration) ([]Peer, error)
-	// RemovePeer removes an instance from the list.
+	// RemovePeer removes an instance from the list of peers.
 	RemovePeer(ctx context.Context, name string) error
 }

@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Both queries follow the primary keys, so grouping needs no sort and stops after limit items. Counters are read one
-// kind at a time, to skip the tallies between them.
+// The two paging queries read in primary key order, so they need no sort and can stop at the limit. The counters table
+// is read for one kind of counter at a time, which skips the rows of tallies.
 const (
 	selectCounterPage statement = `SELECT counter, item_type, item_id, count FROM counters
 		WHERE counter = ? AND (item_type, item_id) > (?, ?)
@@ -110,7 +110,8 @@ func compareHeads(a, b []keyed) int {
 	return a[0].Compare(b[0].Key)
 }
 
-// add counts a comparison and records any drift. An item with only tombstones needs no counter row.
+// add records in the audit that one counter was checked, and records its drift if it has any. A missing counter row is
+// not a drift if all of the item's edges are unlikes.
 func add(a *store.Audit, d store.Drift) {
 	a.Checked++
 	a.Keys = append(a.Keys, d.Key)
@@ -143,7 +144,7 @@ func (s *Store) AuditItem(ctx context.Context, keys []store.Key) (store.Audit, e
 	return a, nil
 }
 
-// drift compares one counter with its edges, and returns its row too.
+// drift compares one counter with its edges, and also returns the counter's stored row.
 func (c *conn) drift(ctx context.Context, k store.Key) (store.Drift, store.CountRow, error) {
 	d := store.Drift{Key: k}
 	var row store.CountRow
@@ -165,7 +166,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	}
 	var d store.Drift
 	err := s.logged(ctx, "repair counter", nil, func(ctx context.Context, w *conn) error {
-		s.dirty.name(store.CellOf(k)) // even without drift; see [store.DirtyLog]
+		s.dirty.name(store.CellOf(k)) // refresh the cache even without drift; see [store.DirtyLog]
 		var row store.CountRow
 		var err error
 		if d, row, err = w.drift(ctx, k); err != nil || d.Stored == d.Edges {

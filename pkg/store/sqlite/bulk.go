@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store/bulk"
 )
 
-// The rows of a batch are one JSON parameter, so that one statement serves every size.
+// The rows of a batch are passed as one JSON parameter, so that the same statement works for any number of rows.
 const (
 	bulkRows = `WITH w AS MATERIALIZED (
 		SELECT value->>0 AS type, value->>1 AS item, value->>2 AS usr, value->>3 AS target, value->>4 AS lvl,

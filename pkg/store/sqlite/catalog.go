@@ -43,7 +43,7 @@ const (
 			+ (SELECT count(*) FROM blocks WHERE blocker_id = k.column2 AND blocked_id = v.id)
 		FROM (SELECT ? AS id) AS v CROSS JOIN (VALUES {(#,?)}) AS k`
 
-	// State 1 is live.
+	// In this query, state 1 means that the item is live.
 	selectGiven statement = `SELECT e.counter, count(*) FROM edges AS e INDEXED BY edges_by_user
 		LEFT JOIN items AS i ON i.item_type = e.item_type AND i.item_id = e.item_id
 		WHERE e.user_id = ? AND e.liked = 1 AND coalesce(i.state, 1) = 1 GROUP BY e.counter`

@@ -47,7 +47,7 @@ type edgeRow struct {
 	absent bool // the edge is known to have no row yet
 }
 
-// itemRow is one item of the batch: its writes are out[first:end].
+// itemRow holds a batch's net change to one item's count. The item's writes have the indexes first to end-1 in the batch.
 type itemRow struct {
 	store.Key
 	first, end int
@@ -110,8 +110,8 @@ func (b *batch) decide(c store.Commit, r *recorder, out []store.Written) {
 	}
 }
 
-// settle updates the counters of changed items. For new writes from clients, it also puts the counts into the
-// results. Replays return no count, so for them it does not read unchanged items.
+// settle updates the counters of changed items. For new writes from clients, it also puts the counts into the results.
+// Replays return no count, so a batch of replays does not read the counters of unchanged items.
 func (b *batch) settle(ctx context.Context, w *conn, replay bool, out []store.Written) error {
 	if replay {
 		n := 0

@@ -57,7 +57,7 @@ func (s *Store) CommitCounts(ctx context.Context, w store.CountWindow) (done sto
 		if done, err = s.applyWindow(ctx, c, w.Window); err != nil {
 			return err
 		}
-		for i := range done.Changed { // tallies, which the batch has just written
+		for i := range done.Changed { // so far Changed holds only tallies, whose new rows are in s.batch.count
 			done.Changed[i].Version = s.batch.count[i].Version.N
 		}
 		for i, a := range w.Advances {
@@ -89,7 +89,7 @@ func (s *Store) CommitCounts(ctx context.Context, w store.CountWindow) (done sto
 	return windowResult(w.Topic, done, err)
 }
 
-// addDeltas updates counters, and reports each changed row's final value once.
+// addDeltas applies the deltas to the counters. It appends each changed row to done.Changed once, with the row's final value.
 func (c *conn) addDeltas(ctx context.Context, deltas []store.Delta, done *store.Committed) error {
 	for _, d := range deltas {
 		c.bindKey(d.Key)

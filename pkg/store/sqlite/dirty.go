@@ -57,7 +57,7 @@ func (d *dirtyLog) insert(ctx context.Context, w *conn) (id int64, err error) {
 	return id, err
 }
 
-// logged runs fn in a write transaction, and then inserts its dirty row.
+// logged runs fn in a write transaction. Before committing, it inserts a dirty row with the cache keys that fn added to s.dirty.
 func (s *Store) logged(ctx context.Context, op string, dirty *int64, fn func(context.Context, *conn) error) error {
 	var id int64
 	err := s.write(ctx, op, func(ctx context.Context, w *conn) (err error) {

@@ -10,13 +10,13 @@ import (
 	"likectl/pkg/likes"
 )
 
-// refused is the error of a transaction that failed before its commit: SQLite
-// has rolled it back, or never began it.
+// refused returns the error for a transaction that failed before its commit. SQLite has rolled that transaction back,
+// or never began it.
 func (s *Store) refused(op string, err error) error {
 	return likes.Errorf(likes.ErrUnavailable, "%s: nothing was applied: %w", op, explain(s.path, err))
 }
 
-// failedCommit is the error of a COMMIT that failed.
+// failedCommit returns the error for a failed COMMIT. The error is ErrUncertain if the commit may still take effect.
 func (s *Store) failedCommit(op string, err error) error {
 	if !mayHaveCommitted(err) {
 		return s.refused(op, err)
@@ -24,10 +24,9 @@ func (s *Store) failedCommit(op string, err error) error {
 	return likes.Errorf(likes.ErrUncertain, "%s: may have been applied, repeating it is safe: %w", op, explain(s.path, err))
 }
 
-// mayHaveCommitted reports whether a failed COMMIT could still take effect. If
-// all its frames reached the WAL and only a later step failed (fsync or the
-// shared-memory index), crash recovery would apply them. Partly written frames
-// fail their checksums and are ignored.
+// mayHaveCommitted reports whether a failed COMMIT could still take effect. If all of the transaction's frames reached
+// the WAL and only a later step failed (fsync or the shared-memory index), crash recovery would apply them. Partly
+// written frames fail their checksums and are ignored.
 func mayHaveCommitted(err error) bool {
 	full := code(err)
 	return full&primary != lib.SQLITE_FULL && full&primary != lib.SQLITE_BUSY && full != lib.SQLITE_IOERR_WRITE

@@ -11,7 +11,7 @@ import (
 const (
 	createNotes statement = "CREATE TABLE IF NOT EXISTS likectl_notes (name TEXT PRIMARY KEY, text TEXT NOT NULL) STRICT, WITHOUT ROWID"
 
-	// k1 to k4 are the columns of the changed row's key.
+	// In likectl_changes, the columns k1 to k4 hold the key of the changed row.
 	createFeed = createNotes + `;
 		CREATE TABLE IF NOT EXISTS likectl_followers (source TEXT, follower TEXT, PRIMARY KEY (source, follower)) STRICT, WITHOUT ROWID;
 		CREATE TABLE IF NOT EXISTS likectl_changes (

@@ -25,7 +25,7 @@ const selectInspection statement = `SELECT sqlite_version(), (SELECT max(version
 
 // Inspect looks at a database file. It changes nothing.
 func Inspect(ctx context.Context, path string) (found Inspection, err error) {
-	steps, err := migrations.ReadDir("migrations") // numbered from 1 without gaps
+	steps, err := migrations.ReadDir("migrations") // the files are numbered from 1 without gaps
 	if err != nil {
 		return Inspection{}, err
 	}
@@ -70,8 +70,8 @@ func Verify(ctx context.Context, path string) (types map[string]likes.ItemType, 
 	return types, explain(path, err)
 }
 
-// View calls look with a read-only store, which look must not close. View changes nothing, and does not upgrade
-// an old schema. It is safe while a server is running.
+// View opens a read-only store and passes it to the given function, which must not close it. View changes nothing, and
+// does not upgrade an old schema. It is safe while a server is running.
 func View(ctx context.Context, path string, look func(*Store) error) error {
 	if _, err := os.Stat(path); err != nil { // connecting would create a missing file
 		return err

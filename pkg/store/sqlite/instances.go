@@ -27,7 +27,7 @@ func (s *Store) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (id ui
 	full := false
 	err = s.write(ctx, "lease an instance id", func(ctx context.Context, w *conn) error {
 		now := time.Now()
-		var until [store.InstanceIDs]int64 // 0: never held
+		var until [store.InstanceIDs]int64 // when each id's lease ends; 0 if the id was never leased
 		mine := int64(-1)
 		err := w.query(ctx, selectInstances, 1, func(v []driver.Value) {
 			holder, _ := v[1].(string)

@@ -89,8 +89,8 @@ func (c *conn) join(ctx context.Context, ask store.LeaseAsk, now, until int64) (
 	return (ask.Partitions + int(members) - 1) / int(members), err
 }
 
-// divide releases the aggregator's highest partitions, or takes free partitions, to reach its fair share. It
-// returns the leases that the aggregator then holds.
+// divide brings the number of partitions that the aggregator holds towards the given target. It releases the
+// highest-numbered partitions or takes free ones. It returns the leases that the aggregator then holds.
 func (c *conn) divide(ctx context.Context, ask store.LeaseAsk, all []store.Progress, fair int, now time.Time, until int64) ([]store.Share, error) {
 	held := 0
 	for i := range all {

@@ -38,9 +38,9 @@ func selectRemains() statement {
 // HashUser implements [store.People].
 func (s *Store) HashUser(user likes.UserID) store.UserHash { return s.hashKey.Hash(user) }
 
-// floors is an in-memory filter of erased users, holding the first half of each hash. It has no false negatives, since
-// only this process writes the file; matches are confirmed in the table. It costs about 20 bytes per erased user, and
-// saves a lookup that would be a fifth of a like's cost.
+// floors is an in-memory filter of erased users. It holds the first half of each user's hash, so a match must be
+// confirmed in the erasures table. There are no false negatives, since only this process writes to the database. The
+// filter takes about 20 bytes per erased user, and saves a lookup that would be a fifth of a like's cost.
 type floors map[uint64]struct{}
 
 func (f floors) add(h store.UserHash) { f[binary.LittleEndian.Uint64(h[:])] = struct{}{} }

@@ -22,7 +22,8 @@ const (
 		WHERE counter = ? AND item_type = ? AND item_id = ? AND user_id > ? AND liked = 1
 		ORDER BY user_id LIMIT ?`
 
-	// A user's likes after an item are read as two index ranges: the rest of that item's type, and then the higher types.
+	// A page of a user's likes starts after a given item, and is read as two index ranges. The first range has the
+	// remaining items of the same type, and the second has the items of higher types.
 	selectLikedSameType statement = `SELECT item_type, item_id, liked_at FROM edges INDEXED BY edges_by_user
 		WHERE user_id = ? AND counter = ? AND item_type = ? AND item_id < ? AND liked = 1
 		ORDER BY item_id DESC LIMIT ?`

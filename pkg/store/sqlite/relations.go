@@ -13,7 +13,7 @@ var _ visibility.Relations = (*Store)(nil)
 const (
 	ownerOfItem = "(SELECT owner_id FROM items WHERE item_type = ?1 AND item_id = ?2"
 
-	// Level 2 is for followers.
+	// Followers are read only for items of level 2, which means "visible to followers".
 	selectRelations statement = `SELECT blocked_id, 1 FROM item_blocks WHERE item_type = ?1 AND item_id = ?2
 		UNION ALL SELECT blocked_id, 1 FROM blocks WHERE blocker_id = ` + ownerOfItem + `)
 		UNION ALL SELECT blocker_id, 1 FROM blocks WHERE blocked_id = ` + ownerOfItem + `)

@@ -21,7 +21,7 @@ import (
 //go:embed migrations/*.sql
 var migrations embed.FS
 
-// schemaTable records which steps have been applied.
+// schemaTable names the table that records which migrations have been applied.
 const schemaTable = "likectl_schema"
 
 // SchemaUp applies the pending steps of the schema, each in a transaction, and returns them. It creates a
@@ -41,7 +41,7 @@ func SchemaUp(ctx context.Context, file string) ([]store.Migration, error) {
 	return done, err
 }
 
-// SchemaStatus lists all steps this version knows. It returns an error if the file is missing.
+// SchemaStatus lists all migrations that this program knows. It returns an error if the file is missing.
 func SchemaStatus(ctx context.Context, file string) ([]store.Migration, error) {
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("schema of %s: there is no such database yet; likectl serve creates it", file)

@@ -102,7 +102,7 @@ func open(ctx context.Context, path string, cached bool) (*Store, error) {
 	return s, nil
 }
 
-// connect opens the writer and the readers.
+// connect opens the write connection and the read connections.
 func (s *Store) connect(ctx context.Context, readers int) error {
 	w, err := dial(ctx, s.path, writerPragmas)
 	if err != nil {
@@ -171,7 +171,7 @@ func (s *Store) drop() error {
 	return errors.Join(errs...)
 }
 
-// Now reads this machine's clock: an embedded store has no other one.
+// Now reads this machine's clock, since an embedded store has no server to ask.
 func (s *Store) Now(ctx context.Context) (time.Time, error) {
 	if err := ctx.Err(); err != nil {
 		return time.Time{}, likes.Errorf(likes.ErrUnavailable, "read the clock: %w", err)
@@ -204,8 +204,8 @@ func (s *Store) take(ctx context.Context, p pool, op string) (*conn, error) {
 	}
 }
 
-// write runs fn in a write transaction. Once begun it ignores cancellation,
-// which would only make the outcome of a short transaction uncertain.
+// write runs fn in a write transaction. Once the transaction has begun, write ignores cancellation. Transactions are
+// short, and interrupting one would only make its outcome uncertain.
 func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *conn) error) error {
 	c, err := s.take(ctx, s.writer, op)
 	if err != nil {
@@ -236,7 +236,7 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 	return nil
 }
 
-// read runs fn on a reader.
+// read runs fn on a read connection.
 func (s *Store) read(ctx context.Context, op string, fn func(*conn) error) error {
 	c, err := s.take(ctx, s.readers, op)
 	if err != nil {
@@ -249,7 +249,7 @@ func (s *Store) read(ctx context.Context, op string, fn func(*conn) error) error
 	return nil
 }
 
-// snapshot runs fn on a reader, with one snapshot for all its queries.
+// snapshot runs fn on a read connection. All queries in fn see the same snapshot.
 func (s *Store) snapshot(ctx context.Context, op string, fn func(*conn) error) error {
 	return s.read(ctx, op, func(c *conn) error {
 		if err := c.exec(ctx, beginRead, 1); err != nil {

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/userhash"
 )
 
-// Tables returns the store as plain rows.
+// Tables returns a view of the store that reads and writes raw table rows.
 func (s *Store) Tables() tables.Store { return tableStore{tableReader{s.read}, s} }
 
 type tableStore struct {
@@ -90,7 +90,7 @@ func (r tableReader) Get(ctx context.Context, t *tables.Table, keys []tables.Row
 	return rows, err
 }
 
-// inChunks binds the rows and runs a statement over them, a part at a time.
+// inChunks splits the rows into chunks. For each chunk, it binds the rows as arguments and calls run with the chunk's size.
 func (c *conn) inChunks(columns []tables.Column, rows []tables.Row, run func(n int) error) error {
 	for len(rows) > 0 {
 		n := chunk(len(rows))
@@ -120,7 +120,7 @@ func (ts tableStore) Snapshot(ctx context.Context, f func(tables.Reader) error) 
 		}
 		return nil
 	}
-	// The first read fixes the snapshot.
+	// SQLite takes the snapshot at the first read, so read something now.
 	if err := c.exec(ctx, beginRead+"; SELECT 1 FROM likectl_meta", 1); err != nil {
 		return ts.s.refused("open a snapshot", err)
 	}

@@ -69,7 +69,7 @@ func (c *conn) insertEvents(ctx context.Context, adds []store.Add, out []store.A
 	return nil
 }
 
-// tally updates the counters of items with new events, and adds the counts to all results.
+// tally updates the counters of items with new events, and sets Count and Version in every element of out.
 func (b *batch) tally(ctx context.Context, w *conn, adds []store.Add, out []store.Added) error {
 	b.items, b.keys, b.count = b.items[:0], b.keys[:0], b.count[:0]
 	for i := range adds {

@@ -37,8 +37,8 @@ func (s *Store) Turn(_ context.Context, name string, every time.Duration) (bool,
 	return true, nil
 }
 
-// sampleCounters sorts by random() and keeps the first n. It scans all counters
-// of the kind, which takes a few tenths of a second per million.
+// sampleCounters picks random rows of one kind of counter, such as likes. It scans all rows of that kind, which takes a
+// few tenths of a second per million.
 const sampleCounters statement = `SELECT counter, item_type, item_id FROM counters WHERE counter = ? ORDER BY random() LIMIT ?`
 
 // Sample implements [store.Sampler].

@@ -35,5 +35,6 @@ func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, user l
 	return all, err
 }
 
-// SetGeneration implements [store.SetSource]. It is constant, since two releases never share a file.
+// SetGeneration implements [store.SetSource]. The generation is constant, since two releases of likectl never use a
+// database file at the same time.
 func (*Store) SetGeneration(context.Context) (int64, error) { return 1, nil }

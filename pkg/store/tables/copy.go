@@ -15,7 +15,7 @@ type Databases struct {
 	Slots  shard.Map
 }
 
-// Put writes each row to the databases in which it belongs. It may be repeated.
+// Put writes each row to the databases in which it belongs. Repeating the call is safe.
 func (d Databases) Put(ctx context.Context, t *Table, rows []Row) (err error) {
 	var layout Layout
 	spreadable := slices.Contains(Spreadable(), t)
@@ -55,9 +55,9 @@ type Snapshot struct {
 	layout  Layout
 }
 
-// Snapshot calls f with a snapshot of each database. Together, the snapshots contain the text id and visibility
-// settings of everything that they refer to. To ensure this, the snapshot of the first database is taken last.
-// Until then, the other databases pause their writes of items and text ids.
+// Snapshot calls f with a snapshot of each database. Together, the snapshots contain the text ids and visibility
+// settings for all the users and items that appear in any row. To ensure this, the snapshot of the first database is
+// taken last. Until then, the other databases pause their writes of items and text ids.
 func (d Databases) Snapshot(ctx context.Context, f func(Snapshot) error) error {
 	layout, err := settledLayout(ctx, d.Stores)
 	if err != nil {
@@ -70,7 +70,7 @@ func (d Databases) Snapshot(ctx context.Context, f func(Snapshot) error) error {
 		}
 		return err
 	}
-	defer func() { _ = resume() }() // only needed after another error
+	defer func() { _ = resume() }() // resumes the writes if an error causes an early return
 	for n, db := range d.Stores {
 		if part, ok := db.(LayoutStore); ok && n > 0 && layout.Divided() {
 			end, err := part.PauseWrites(ctx)

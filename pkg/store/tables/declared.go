@@ -2,14 +2,14 @@ package tables
 
 import "slices"
 
-// These come first, so that the tables are initialized in the order in which they are written.
+// These variables are declared before the tables below, so that Go initializes the tables in source order.
 var (
 	declared         []*Table
 	itemType, itemID = col("item_type", Small), col("item_id", Int)
 )
 
-// The tables that hold the service's data. Add a new one at the end: an unfinished migration
-// remembers a table by its position.
+// The tables that hold the service's data. Add new tables at the end, because an unfinished migration remembers a table
+// by its position.
 var (
 	ItemTypes    = Declare(Table{Name: "item_types", Regions: Configured, Keys: 1, Columns: []Column{col("type", Small), col("name", Text)}})
 	CounterTypes = Declare(Table{Name: "counter_types", Keys: 1, Columns: []Column{col("counter", Small), col("name", Text)}})
@@ -50,8 +50,8 @@ func Local() []string {
 	return []string{
 		"likectl_schema", "likectl_meta", "user_hash_key", "likectl_notes", "likectl_placements", // the database's identity
 		"likectl_log", "likectl_members", "likectl_instances", "likectl_turns", "likectl_peers", // offsets and leases
-		"likectl_slots", "likectl_move", "likectl_migration", "likectl_followers", "likectl_changes", // moves
-		"registers", "edge_counts", "likectl_redo", // tier 4, which fills them from replayed edges
+		"likectl_slots", "likectl_move", "likectl_migration", "likectl_followers", "likectl_changes", // slot moves and migrations
+		"registers", "edge_counts", "likectl_redo", // tier 4 rebuilds these from replayed edges
 		"cache_dirty", "likectl_journal", // pending updates of caches
 	}
 }

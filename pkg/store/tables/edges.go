@@ -56,7 +56,8 @@ func Lookup(ctx context.Context, rs []store.SlotEdge, get func([]likes.Edge, []s
 	return nil
 }
 
-// Newer returns the edges whose replay would change another store. get reads that store's state.
+// Newer returns the edges in rs that would change another store if they were replayed there. It calls get to read the
+// edges' current state from that store.
 func Newer(ctx context.Context, rs []store.SlotEdge, get func([]likes.Edge, []store.EdgeAt) error) (newer []store.SlotEdge, err error) {
 	err = Lookup(ctx, rs, get, func(r store.SlotEdge, has likes.Register) {
 		if _, changes := has.Replay(r.Liked, min(r.Clock, likes.MaxClock), r.LikedAt); changes {

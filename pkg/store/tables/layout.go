@@ -19,7 +19,7 @@ func Spreadable() []*Table { return []*Table{TextIDs, Items} }
 type Layout struct {
 	Version int64
 	Home    shard.Map
-	// Spread is set if the rows are meant to follow the slot map.
+	// Spread is set if each item and text id is meant to be stored in the database that owns its slot.
 	Spread bool
 	// Move is the layout version at which the current move began, or 0 if no move is in progress. Source is the
 	// database that the rows are leaving.
@@ -27,16 +27,17 @@ type Layout struct {
 	Source int
 }
 
-// Divided reports whether a database other than the first has a slot.
+// Divided reports whether any items and text ids are assigned to a database other than the first.
 func (l *Layout) Divided() bool { return l.Home != shard.Map{} }
 
-// InUse reports whether the rows are divided, or may be soon.
+// InUse reports whether items and text ids are spread over several databases, or may be soon.
 func (l *Layout) InUse() bool { return l.Spread || l.Move != 0 || l.Divided() }
 
-// HandingOver reports whether the source has given up slots that their new databases may not have taken yet.
+// HandingOver reports whether the source database of a move has given up the moving slots. The target databases may not
+// have taken over these slots yet.
 func (l *Layout) HandingOver() bool { return l.Move != 0 && l.Version == l.Move+1 }
 
-// Of returns the database of a row of a [Spreadable] table.
+// Of returns the number of the database that owns a row. The table must be one of the [Spreadable] tables.
 func (l *Layout) Of(t *Table, r Row) int {
 	if t == TextIDs {
 		return l.Home.Cluster(NameItem(r.N[0]))
@@ -60,14 +61,14 @@ type LayoutStore interface {
 	Store
 	// Layout returns this database's copy of the layout.
 	Layout(ctx context.Context) (Layout, error)
-	// SetLayout waits for running writes of items and text ids, and then stores l. It returns ErrFenced unless
-	// the stored layout has the given version or already equals l. The source database of a handover returns
-	// ErrNotYet while it has an unfinished erasure.
+	// SetLayout waits for running writes of items and text ids, and then stores l. It returns ErrFenced unless the
+	// stored layout has the given version or already equals l. It returns ErrNotYet if l makes this database give up
+	// slots while the database has an unfinished erasure.
 	SetLayout(ctx context.Context, was int64, l Layout) error
 	// WriteAt is like Write, but returns ErrFenced unless the stored layout has the given version.
 	WriteAt(ctx context.Context, version int64, batches ...Batch) error
-	// PauseWrites makes writes of items and text ids wait until resume is called. The pause also ends after some
-	// seconds, and then resume fails.
+	// PauseWrites makes writes of items and text ids wait until resume is called. The pause times out after a few
+	// seconds. In that case resume returns an error.
 	PauseWrites(ctx context.Context) (resume func() error, err error)
 }
 

@@ -59,7 +59,7 @@ func itemMerge(r Row) (isMerge, finished bool) { return true, r.N[4] != 0 }
 
 func userMerge(erasure Row) (isMerge, finished bool) { return IsMerge(erasure), IsFinished(erasure) }
 
-// JoinErasures combines two databases' records of one erasure. It is finished only if both are.
+// JoinErasures combines two databases' records of one erasure. The result is finished only if both records are.
 func JoinErasures(a, b Row) Row {
 	if !IsFinished(b) {
 		a.N[finishedAt], a.N[erasedUser], a.N[mergedInto] = 0, b.N[erasedUser], b.N[mergedInto]
@@ -76,7 +76,8 @@ func WithoutTotals(erasure Row) Row {
 	return erasure
 }
 
-// Replica adapts a row for another database or region. It resets erasure totals, since each database counts its own.
+// Replica adapts a row for another database or region. In a row of [Erasures], it resets the numbers of removed rows,
+// since each database counts only its own removals.
 func (t *Table) Replica(r Row) Row {
 	if t == Erasures {
 		return WithoutTotals(r)

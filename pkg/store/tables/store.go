@@ -36,8 +36,8 @@ type Store interface {
 	Snapshot(ctx context.Context, f func(Reader) error) error
 	// Estimate returns about how many rows a table has.
 	Estimate(ctx context.Context, t *Table) (int64, error)
-	// Write applies the batches in one transaction. It updates neither counts nor caches, and
-	// followers do not see it.
+	// Write applies the batches in one transaction. It updates neither counts nor caches, and the [Feed] does not
+	// record these writes.
 	Write(ctx context.Context, batches ...Batch) error
 
 	// HashKey returns the key with which the ids of erased users are hashed.
@@ -66,7 +66,7 @@ type Feed interface {
 	// Follow starts recording changes to the given tables. Every change that commits after Follow returns is
 	// recorded. It is safe to call again.
 	Follow(ctx context.Context, follower string, tables []*Table) error
-	// Unfollow drops a follower's changes, and the triggers that nobody else needs.
+	// Unfollow deletes the changes recorded for a consumer of the feed. It also drops the triggers that no other consumer needs.
 	Unfollow(ctx context.Context, follower string) error
 	// Changes returns up to limit unacknowledged changes that follow the given id, in id order. Changes do not
 	// commit in id order, so each new pass must start from 0.

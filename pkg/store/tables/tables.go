@@ -13,18 +13,18 @@ import (
 // Kind is the type of a column.
 type Kind uint8
 
-// The kinds. UUID, Text and Blob are kept in [Row.Bytes], so a table has at most one of them.
+// The column types. Values of UUID, Text and Blob are kept in [Row.Bytes], so a table can have only one such column.
 const (
-	Small Kind = iota // 16 bits
+	Small Kind = iota // a 16-bit integer
 	Int
 	Bool         // 0 or 1
 	Time         // microseconds since 1970
-	TimeOrNever  // 0: a merge that is announced and has not begun
-	OptionalInt  // 0: null
-	OptionalTime // 0: null
+	TimeOrNever  // like Time, but 0 marks a merge that is announced and has not begun
+	OptionalInt  // like Int, but 0 is stored as null
+	OptionalTime // like Time, but 0 is stored as null
 	UUID         // 16 bytes
 	Text
-	Blob // only in [Derived] tables
+	Blob // arbitrary bytes; used only in [Derived] tables
 )
 
 // IsBytes says whether values of this kind are in [Row.Bytes].
@@ -46,9 +46,9 @@ type Home uint8
 
 // The possible locations of a table's rows.
 const (
-	First      Home = iota // the first database, but see [Spreadable]
+	First      Home = iota // the first database has all rows, but see [Spreadable]
 	Everywhere             // each database has every row
-	BySlot                 // the database of the item in the columns item_type and item_id
+	BySlot                 // each row is in the database that owns its item (item_type, item_id)
 )
 
 // Regions says how a table's rows reach a region other than the home region.
@@ -56,10 +56,10 @@ type Regions uint8
 
 // The ways in which rows reach another region.
 const (
-	Followed   Regions = iota // kept equal to the home region's; only for tables in the First database
-	Seeded                    // copied once when the region joins; the region then maintains them
-	Replayed                  // appended to the region's log
-	Configured                // not copied; servers write them from their configuration
+	Followed   Regions = iota // rows are kept in sync with the home region; only for tables whose Home is First
+	Seeded                    // rows are copied once when the region joins; the region then maintains them
+	Replayed                  // rows are appended to the region's log as operations
+	Configured                // rows are not copied; servers write them from their configuration
 )
 
 // Table is one table of a store.
@@ -70,13 +70,14 @@ type Table struct {
 	Keys    int
 	Home    Home
 	Regions Regions
-	// Merge is set for a table that records merges of users or items. It reports whether a row is a merge, and
-	// whether that merge has finished. A backup that overlaps a merge is refused, because it could miss a moved
-	// like at both its old and its new edge.
+	// Merge is set for a table that records merges of users or items. It reports whether a row is a merge, and whether
+	// that merge has finished. A backup that overlaps a merge is refused. The merge moves likes from one edge to
+	// another, and the backup could miss a like in both places.
 	Merge func(Row) (isMerge, finished bool)
 }
 
-// Row holds the values of one row. A Row that is used as a key has zero in all other columns. Rows can be compared with ==.
+// Row holds the values of one row. A Row that is used as a key has zero in every column outside the key. Rows can be
+// compared with ==.
 type Row struct {
 	// N has the numeric columns, by position.
 	N     [9]int64

@@ -34,8 +34,8 @@ func (r Relation) Match(user string) string {
 	return fmt.Sprintf("%[1]s = %[2]s and %[1]s > 0", r.Name, user)
 }
 
-// Give reassigns a user's rows to the target user of a merge. It drops rows that would relate that user to
-// themselves. It returns no rows if the target is 0.
+// Give reassigns a user's rows to the target user of a merge. It drops any row in which the target user would block or
+// follow themselves. It returns no rows if the target is 0.
 func (r Relation) Give(rows []Row, into int64) []Row {
 	rows = slices.DeleteFunc(rows, func(row Row) bool {
 		for i, c := range r.Table.KeyColumns() {

@@ -108,7 +108,7 @@ func (r *Rows) Columns() []string { return r.columns }
 func (r *Rows) Next() ([][]byte, error) {
 	for !r.page.NextRow() {
 		if _, err := r.page.Close(); err != nil {
-			// Not wrapped: a broken connection's io.EOF must not be mistaken for the end of the rows.
+			// The error is not wrapped, because io.EOF from a broken connection must not be mistaken for the end of the rows.
 			return nil, errors.New("fetch rows: " + err.Error())
 		}
 		if r.empty {
