@@ -14,8 +14,8 @@ import (
 // between two readings.
 const clockEvery = 10 * time.Second
 
-// closeClockEvery replaces clockEvery at tiers where each like waits for twice the clock error. It allows 0.4 ms of
-// drift.
+// closeClockEvery replaces clockEvery at tiers where each like waits for twice the clock error. The shorter interval
+// limits the drift between two readings to 0.4 ms.
 const closeClockEvery = 2 * time.Second
 
 // clockSaidEvery rate-limits the log message about an unreachable reference clock.
@@ -43,5 +43,5 @@ func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Ed
 func instanceID() uint16 {
 	var b [2]byte
 	_, _ = rand.Read(b[:])                             // never fails (crypto/rand)
-	return max(1, binary.BigEndian.Uint16(b[:])&0x1ff) // 0 marks an imported clock
+	return max(1, binary.BigEndian.Uint16(b[:])&0x1ff) // id 0 is reserved for the clocks of imported operations
 }

@@ -31,7 +31,7 @@ func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error
 	return nil
 }
 
-// startTier2 does not need Redis to be up.
+// startTier2 starts the tier 2 service. It succeeds even if Redis is down.
 func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	cfg, s := t.cfg, t.stores
 	clk := t.followClock(ctx, clock.New(instanceID()), s.All, clockEvery)

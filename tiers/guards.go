@@ -33,8 +33,8 @@ func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error
 	}, err
 }
 
-// guardDatabase adds a circuit breaker for a primary database, and returns it with a callback for transaction outcomes.
-// It sets c.Role and c.Policy. If c.Probe is set, it runs after the write probe succeeds.
+// guardDatabase adds a circuit breaker for a primary database. It returns the breaker and a callback for transaction
+// outcomes. It sets c.Role and c.Policy. The optional c.Probe runs after each successful write probe.
 func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guard *ladder.Backend, done func(error), err error) {
 	writes, then := probe.NewWrites(db.ProbeWrite), c.Probe
 	c.Role, c.Policy = ladder.Primary, ladder.CounterDBPolicy()

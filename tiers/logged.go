@@ -119,8 +119,8 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 	return b
 }
 
-// guardDatabases adds a circuit breaker to each database, and returns their
-// callbacks for transaction outcomes.
+// guardDatabases adds a circuit breaker to each database. It returns one callback per database, which reports a
+// transaction's outcome to that database's health check.
 func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 	s := t.stores
 	done, guards := make([]func(error), len(s.Databases)), make([]ladder.Guard, len(s.Databases))
@@ -129,7 +129,7 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 			Name: string(s.Engine), Part: true,
 			Means: "likes of its items are in the log and answered 202 accepted, counted when it is back; reads of them give the last known values, marked stale",
 		}
-		if i == 0 { // the first database also holds the shared data
+		if i == 0 { // the first database also supplies instance ids and visibility data
 			c.Probe, c.Instead = t.late.do, func() string { return cmp.Or(t.withoutID(), t.withoutSight()) }
 		}
 		if len(s.Databases) > 1 {
@@ -179,7 +179,7 @@ func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks lo
 	for i := range b.Clusters {
 		b.Clusters[i].Database = roleDatabase{b.Clusters[i].Database, &t.role}
 	}
-	host, _ := os.Hostname() // only for display
+	host, _ := os.Hostname() // the host name is only for display
 	t.member = fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:6])
 	a, err := logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // its windows are nobody's call; Close ends them
 		Member: t.member,
@@ -230,7 +230,7 @@ func (t *Tier) merges() *logtier.Merges {
 
 // left returns how many records below the given offsets are not applied.
 func (t *Tier) left(ctx context.Context, ends []store.LogBounds) (int64, error) {
-	ledgers := t.stores.Ledgers(t.cfg.Kafka.Topic) // slots may have moved
+	ledgers := t.stores.Ledgers(t.cfg.Kafka.Topic) // t.Ledgers may be outdated, because slots can move
 	ledgers.Stripes = t.cfg.Layout().Stripes
 	return ledgers.Left(ctx, ends)
 }

@@ -41,8 +41,8 @@ type Hooks struct {
 	tier2.Hooks
 	Instance   logtier.Hooks
 	Aggregator logtier.AggregatorHooks
-	// Looked receives the numbers of edges resolved by the Bloom filter and read from the store. Resharded receives
-	// the cause of each promotion or fold.
+	// Looked receives the number of edges that the Bloom filter ruled out, and the number read from the edge store.
+	// Resharded receives the cause whenever a counter is split into shards or its shards are merged.
 	Looked    func(kind string, filtered, read int)
 	Resharded func(cause string)
 }
@@ -89,12 +89,12 @@ type Tier struct {
 	Shards     hot.Shards
 	Sharded    func() int
 	FilterSize func() (keys, bytes int64)
-	// Flush copies pending committed edges from the databases to the registers. It returns the offsets up
-	// to which the registers are complete.
+	// Flush copies pending committed edges from the databases to the edge store. It returns the log offsets up to which
+	// the edge store is complete.
 	Flush func(context.Context) ([]int64, error)
 	// Store combines all of the tier's stores. From tier 4 on, replays that are committed to it go through the log.
 	Store Store
-	// Changes collects, at tier 5, what this process's aggregator commits.
+	// Changes collects the counters and likers in the commits of this process's aggregator. Only tier 5 uses it.
 	Changes tier5.Changes
 	// Ledgers holds the databases in the form needed to compare them with the log.
 	Ledgers fromlog.Stores
@@ -106,8 +106,8 @@ type Tier struct {
 	opened  lifecycle.Stack
 	late    lateSteps
 	role    role
-	sight   atomic.Pointer[visibility.Guard] // nil if visibility checks need no database that may be down
-	replica *ladder.Backend                  // may be nil
+	sight   atomic.Pointer[visibility.Guard] // the API's visibility check; nil if it needs no database that may be down
+	replica *ladder.Backend                  // the replica's circuit breaker; nil without a replica
 	behind  atomic.Int64                     // the replica's lag, in nanoseconds
 }
 
@@ -126,8 +126,8 @@ func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, e
 	case cfg.Tier == 4:
 		err = t.startTier4(ctx, o)
 	case cfg.Tier == 1 || !o.Serve:
-		// Commands write to the databases, so they work while Redis or Kafka is down. The servers
-		// learn of their changes from the dirty rows.
+		// CLI commands write directly to the databases, and therefore work while Redis or Kafka is down. The servers learn
+		// of a command's changes from the dirty rows.
 		err = t.startTier1(ctx, o.Hooks.Hooks.Hooks)
 	case cfg.Tier == 2:
 		err = t.startTier2(ctx, o.Hooks.Hooks)

@@ -35,7 +35,7 @@ func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, pri
 			}
 			if !at.IsZero() {
 				switch lag, err := replica.Lag(ctx); {
-				case err != nil: // the replica's health probe reports it
+				case err != nil: // the replica's health probe reports the failure
 				case lag.Promoted, lag.Replayed.Timeline != end.Timeline:
 					at = time.Time{} // a timeline changed, so the positions are not comparable
 				case lag.Replayed.Reached(end):

@@ -120,8 +120,8 @@ func (d roleDatabase) Dirty(ctx context.Context, age time.Duration, limit int) (
 	return d.role.dirty(ctx, d.Database, age, limit)
 }
 
-// maxOutwait is the longest wait for a clock. A clock that is further ahead comes from an import, and
-// a log tier advances past it when it reads the row.
+// maxOutwait is the longest wait for an operation's clock to pass. A clock that is further ahead comes from an import. A
+// tier with a log finds such a clock in the edge's row, and gives the next operation a higher clock.
 const maxOutwait = 2 * time.Second
 
 // outwaiting wraps tier 2 while it runs alongside a log tier, which orders

@@ -10,9 +10,9 @@ const Built = 5
 
 // Spec describes a tier.
 type Spec struct {
-	// Contract holds its guarantees.
+	// Contract holds the tier's guarantees.
 	Contract likes.Contract
-	// Needs are the backends that it runs on.
+	// Needs lists the backends that the tier requires.
 	config.Needs
 }
 

@@ -89,7 +89,8 @@ func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
 
 func (t *Tier) guardRegisters(ctx context.Context) (*ladder.Backend, error) {
 	policy, statement := ladder.CassandraPolicy(), t.cfg.Cassandra.Timeout
-	policy.Timeout, policy.ProbeTimeout = max(policy.Timeout, statement), statement/2 // a probe queues behind the windows' statements
+	// A probe can queue behind the aggregator's statements.
+	policy.Timeout, policy.ProbeTimeout = max(policy.Timeout, statement), statement/2
 	guard, err := t.guard(ladder.BackendConfig{
 		Name: "cassandra", Role: ladder.Edges, Policy: policy, Probe: t.stores.Registers.Ping,
 		Means: "likes wait in the log and are counted when it is back; counts are not updated; has_liked answers from recent likes and the filter, " +

@@ -72,9 +72,8 @@ func Tier2() likes.Contract {
 	}
 }
 
-// Tier3 returns the guarantees of tier 3. A count that lags the log by more
-// than the bound is flagged as stale. While Redis is down, memberships lag as
-// much as the aggregators do.
+// Tier3 returns the guarantees of tier 3. A count that lags the log by more than CountStaleness is flagged as stale. While
+// Redis is down, has_liked results lag as much as the aggregators do.
 func Tier3() likes.Contract {
 	return likes.Contract{
 		Tier:           3,

@@ -29,7 +29,7 @@ var Parts = []string{api, aggregator, postgres, redis, kafka, cassandra, generat
 type Cost struct {
 	// Kind is a kind of request of `likectl bench`.
 	Kind string `json:"kind"`
-	// CPU is in microseconds, by part.
+	// CPU maps each name in [Parts] to that component's CPU time, in microseconds.
 	CPU   map[string]float64 `json:"cpu_us"`
 	Basis string             `json:"basis"`
 }
@@ -93,7 +93,7 @@ func shipped(tier int) Costs {
 // Measured holds one tier's costs as measured by the user.
 type Measured struct {
 	tier int
-	cpu  [len(kinds)]map[string]float64 // as in Costs; nil where there was no run
+	cpu  [len(kinds)]map[string]float64 // indexed like Costs; nil for a kind of request that was not measured
 }
 
 // FromRuns computes costs from benchmark runs, using the fastest usable run for each kind of request. It assigns
@@ -148,7 +148,7 @@ func watched(r *result.Run) (cpu map[string]float64, tier int, err error) {
 // costs returns a tier's costs, using the user's measurements where they exist and the built-in costs otherwise.
 func (m *Measured) costs(tier int) Costs {
 	costs := shipped(tier)
-	if m == nil || m.tier != min(tier, 4) { // a region of tier 5 is a tier 4
+	if m == nil || m.tier != min(tier, 4) { // each region of tier 5 has the costs of tier 4
 		return costs
 	}
 	for i, cpu := range m.cpu {
@@ -182,7 +182,7 @@ func (c *Costs) read(part string) float64 {
 	if c[feed].own() || !slices.ContainsFunc(c[1:feed], Cost.own) {
 		return c[feed].CPU[part]
 	}
-	mix, _ := workload.Named("default") // it exists
+	mix, _ := workload.Named("default") // cannot fail: the default workload is built in
 	var cpu, weight float64
 	for i, k := range []int{int(workload.Count), int(workload.Counts), int(workload.Has)} {
 		cpu, weight = cpu+mix.Weights[k]*c[i+1].CPU[part], weight+mix.Weights[k]

@@ -61,8 +61,8 @@ func (p *Plan) checkShared() {
 	aggregators, usable, spare := float64(p.of(aggregator).Machines), p.Machine.Cores*headroom, p.Machine.Cores*(1-headroom)
 	polled := pollCores(p.of(api).Machines, p.of(aggregator).Machines)
 	p.divisible("cores of each database for polls and leases", polled, usable/2)
-	// The number of partitions per aggregator is rounded up, so up to this many aggregators have fewer than
-	// their share. They take turns searching for free partitions.
+	// Each aggregator's quota of partitions is rounded up, so up to this many aggregators stay below their quota. These
+	// aggregators take turns searching for free partitions.
 	searching := min(aggregators, aggregators*aggregators/partitions)
 	p.divisible("% of each database's lock on leases", 100*2*searching*rebalanceTime*min(1, partitions/maxPartitions)/1e6, 100*headroom)
 	// Each process also polls the first database for the migration record and the clock. Applying likes is not

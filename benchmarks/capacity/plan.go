@@ -10,7 +10,7 @@ import (
 // Load is the traffic to plan for, in peak rates per second.
 type Load struct {
 	Likes float64 `json:"likes_per_s"`
-	// Reads are requests, each for a feed of 20 items.
+	// Reads is the rate of read requests. Each request asks for a feed of 20 items.
 	Reads float64 `json:"reads_per_s"`
 	Edges float64 `json:"edges"`
 	// Hot is the rate of likes on the busiest item.
@@ -49,7 +49,7 @@ type Plan struct {
 	Services int `json:"services"`
 	// Lower gives the reason why each lower tier cannot carry the load.
 	Lower []string `json:"lower_tiers"`
-	// Ceilings are sorted so that the first one saturates first.
+	// Ceilings lists the limits that more machines do not raise. The limit that the load reaches first is listed first.
 	Ceilings []Ceiling `json:"ceilings"`
 	Notes    []string  `json:"notes"`
 	Parts    []Part    `json:"parts"`
@@ -62,9 +62,9 @@ type Plan struct {
 // Measured sizes and rates; docs/performance.md and benchmarks/results/knees.md have their sources.
 const (
 	edgeBytes     = 180
-	counterBytes  = 181 // in Redis
-	recentBytes   = 315 // in Redis, per like made in the last day
-	recordBytes   = 240 // in Kafka
+	counterBytes  = 181 // size of one cached count in Redis
+	recentBytes   = 315 // Redis memory for each like made in the last day
+	recordBytes   = 240 // size of one log record in Kafka
 	filterBytes   = 10.0 / 8
 	instanceBytes = 256e6
 	// partitionRate is the rate at which one aggregator applies a partition.
@@ -173,7 +173,7 @@ func (p *Plan) addParts() {
 	process := func(name string) Part { return p.part(name, float64(p.part(name, 0, 0).Machines)*instanceBytes, 0) }
 	counters, edges, filter := l.Edges/edgesPerItem, l.Edges, 0.0
 	if p.Tier >= 4 {
-		edges, filter = 0, 2*p.filterSize() // a rebuild keeps the old filters
+		edges, filter = 0, 2*p.filterSize() // the old and new Bloom filters coexist during a rebuild
 	}
 	disk := (edges + counters) * edgeBytes
 	if p.spreadsItems() {
@@ -187,7 +187,7 @@ func (p *Plan) addParts() {
 	p.Parts = []Part{process(api), databases}
 	if p.Tier >= 2 {
 		cache := p.part(redis, filter+counters*cachedShare*counterBytes+min(daily, l.Edges)*recentBytes, 0)
-		cache.Partitions = max(cache.Machines, ceil(cache.Cores)) // a master uses one core
+		cache.Partitions = max(cache.Machines, ceil(cache.Cores)) // a Redis master uses only one core
 		p.Parts = append(p.Parts, cache)
 	}
 	if p.Tier >= 3 {
@@ -196,7 +196,7 @@ func (p *Plan) addParts() {
 			aggregators.Partitions = max(defaultStripes, partitionsFor(l.Hot))
 		}
 		log.Partitions = max(defaultPartitions, partitionsFor(l.Likes))
-		if p.Tier >= 4 { // a group of partitions for each database, so that none reads another's records
+		if p.Tier >= 4 { // give each database its own partitions, so that it does not read the records of other databases
 			forDatabases, forFilters := aggregators.Partitions*powerOfTwo(float64(databases.Machines)), powerOfTwo(p.filterSize()/maxFilterBytes)
 			log.Partitions = max(log.Partitions, min(max(forDatabases, forFilters), maxPartitions))
 		}

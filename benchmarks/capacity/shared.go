@@ -32,7 +32,7 @@ func (p *Plan) ceiling(what string, needs, has float64) bool {
 	return needs > has
 }
 
-// divisible is like ceiling, for a limit that splitting the service would raise.
+// divisible is like ceiling, but for a limit that can be avoided by splitting the load among independent services.
 func (p *Plan) divisible(what string, needs, has float64) {
 	if p.ceiling(what, needs, has) {
 		p.Services = max(p.Services, ceil(needs/has))

@@ -46,7 +46,7 @@ func Triggers(o *Observation) []Trigger {
 		}
 		all = append(all, Trigger{name, value, limit, unit, value != nil && *value > limit, hint})
 	}
-	// Use the lower of a gauge's values at the start and the end of the window.
+	// Use the lower of a gauge's values at the start and the end of the observation.
 	held := func(of func(*scrape.Signals) float64) *float64 { return new(min(of(&o.Before), of(s))) }
 	hot := *held(func(s *scrape.Signals) float64 { return s.HotItems }) > 0
 	busy := s.Writes*s.Seconds >= minWrites
@@ -85,7 +85,7 @@ func only(known bool, value *float64) *float64 {
 	return value
 }
 
-// Advice says whether to move, and how.
+// Advice says whether to move to another tier, and how.
 type Advice struct {
 	Tier     int       `json:"tier"`
 	Triggers []Trigger `json:"triggers"`

@@ -26,7 +26,7 @@ func (s *system) session() (*gocql.Session, error) {
 	return cluster.CreateSession()
 }
 
-// putEdges fills the stores of tiers 4 and 5.
+// putEdges writes the initial edges to Cassandra and their counts to Postgres, for tiers 4 and 5.
 func (s *system) putEdges(ctx context.Context) (n int64, err error) {
 	session, err := s.session()
 	if err != nil {
@@ -63,7 +63,7 @@ func (s *system) putEdges(ctx context.Context) (n int64, err error) {
 	return n, s.compacted(ctx)
 }
 
-// compacted waits for Cassandra's compactions to finish, if it is running.
+// compacted waits for Cassandra's compactions to finish. Below tier 4, it returns at once.
 func (s *system) compacted(ctx context.Context) error {
 	if s.tier < 4 {
 		return nil
@@ -76,12 +76,12 @@ func (s *system) compacted(ctx context.Context) error {
 	})
 }
 
-// insertEdges writes both tables in unlogged batches, with the rows of a partition next to each other.
+// insertEdges writes edges to item_likes and user_likes in unlogged batches. It keeps the rows of a partition together.
 func insertEdges(ctx context.Context, session *gocql.Session, edges []likes.Edge) error {
 	stripes, state := config.Default().Kafka.Stripes, binary.BigEndian.AppendUint64([]byte{0}, uint64(preloaded.LikedAt.UnixMicro()))
 	insert := func(key func(likes.Edge) int64, row func(*gocql.Batch, likes.Edge)) error {
 		slices.SortFunc(edges, func(a, b likes.Edge) int { return cmp.Compare(key(a), key(b)) })
-		for rows := range slices.Chunk(edges, 256) { // below the limit of 50 kB
+		for rows := range slices.Chunk(edges, 256) { // stay below Cassandra's batch size limit of 50 kB
 			b := session.NewBatch(gocql.UnloggedBatch).WithTimestamp(int64(preloaded.Clock)).WithContext(ctx)
 			for _, e := range rows {
 				row(b, e)

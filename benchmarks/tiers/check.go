@@ -31,7 +31,7 @@ func (s *system) endRound(ctx context.Context) (err error) {
 	return err
 }
 
-// check compares counts with edges, and edges with what was acknowledged.
+// check verifies that the counts match the stored edges, and that the edges match the acknowledged likes.
 func (s *system) check(ctx context.Context) error {
 	if s.tier >= 3 && s.aggregator == nil {
 		return nil

@@ -120,7 +120,7 @@ func (f *fleet) openDatabase(ctx context.Context) (err error) {
 	}
 	f.closeOnLeave(f.db)
 	f.journal = f.db.FollowJournal()
-	for range 3 * fleetAggregators { // join, release, take over
+	for range 3 * fleetAggregators { // each aggregator renews three times: to join, to release leases, and to take over
 		if _, err := f.renew(ctx); err != nil {
 			return err
 		}

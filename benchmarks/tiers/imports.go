@@ -102,7 +102,7 @@ func (l *lab) importFile(ctx context.Context, n int, into ...string) (runner.Sam
 	}
 	ended := make(chan error)
 	go func() { ended <- cmd.Wait() }()
-	var peak int64 // polled, since a child's rusage starts at the peak of this process
+	var peak int64 // peak memory is polled, because a child's rusage inherits the peak of its parent
 	for {
 		select {
 		case <-time.After(20 * time.Millisecond):
@@ -132,7 +132,7 @@ func (l *lab) importEmbedded(ctx context.Context, n int) (got runner.Sample, err
 	if err != nil {
 		return got, err
 	}
-	edges := int64(strings.Count(exported, "\n")) // the header adds one newline, and the last was trimmed
+	edges := int64(strings.Count(exported, "\n")) // the CSV header makes up for the trimmed final newline
 	return got, runner.Account{Edges: edges, Counted: edges}.Settle(got.Done, 0)
 }
 

@@ -31,7 +31,7 @@ type lab struct {
 	options
 
 	secret  []byte
-	tokens  []string // one for each active user, starting with user 1
+	tokens  []string // an auth token for each active user, starting with user 1
 	servers map[string]server
 	frozen  map[string]bool
 	// warmTier is the highest tier whose Java servers are warm.
@@ -50,7 +50,7 @@ func newLab(o options) *lab {
 	return &lab{options: o, servers: map[string]server{}, frozen: map[string]bool{}}
 }
 
-// open builds likectl and makes the tokens.
+// open builds likectl and creates an auth token for each active user.
 func (l *lab) open(ctx context.Context) (err error) {
 	if err := l.Open(ctx); err != nil {
 		return err

@@ -20,7 +20,7 @@ var (
 // knee is the Sample.Extra key for the highest rate at which P99 latency meets its limit.
 const knee = "knee_per_s"
 
-// comfortable is the fraction of a system's knee at which its latency is measured.
+// comfortable is the rate at which latency is measured, as a fraction of the highest rate that meets the P99 limit.
 const comfortable = 0.7
 
 // latency returns the open-loop cases.
@@ -76,7 +76,7 @@ func (s *system) fastest(ctx context.Context, load runner.Traffic) (rate float64
 // belowKnee finds the knee, the highest rate whose P99 meets limit, by bisection on a logarithmic scale. It then
 // measures latency at a lower rate.
 func belowKnee(ctx context.Context, send func(context.Context, runner.Load) (runner.Sample, error), l runner.Load, fastest, limit float64, d time.Duration) (runner.Sample, error) {
-	const least = 200 // per second, so that even a short run has a 99th percentile
+	const least = 200 // minimum requests per second, so that even a short run has a 99th percentile
 	low, high, found := min(max(fastest/64, least), fastest/3), fastest, 0.0
 	l.Warmup, l.Duration = warmup/3, warmup/3+d/4
 	for range 4 {

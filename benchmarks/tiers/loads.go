@@ -54,7 +54,7 @@ likes as the tier counts in the length of a run.`, singles, batches)}
 
 func (s *system) withCachedCounts(load runner.Traffic) measure {
 	return func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		if s.counted[load] == 0 { // with -only, no page may have been read
+		if s.counted[load] == 0 { // the cache may be cold, because -only can skip the cases that read pages
 			if err := s.warmCounts(ctx); err != nil {
 				return runner.Sample{}, err
 			}
@@ -75,7 +75,8 @@ func (l *lab) edgeStores(tier3, tier4 *system) part {
 	return p
 }
 
-// otherLoads measures the rest of the five loads at each tier, and plain Postgres.
+// otherLoads measures has_liked, likes of one hot item, and the remaining write loads of tiers 4 and 5. It also measures
+// plain Postgres.
 func (l *lab) otherLoads(systems []*system) part {
 	p := part{name: "other loads", rounds: fewRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Closed loop. *hot*: single likes of one item. *has*: has_liked for 50 items, with the tokens of %s users who have 20 to 200

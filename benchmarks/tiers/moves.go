@@ -152,7 +152,7 @@ func (s *system) move(ctx context.Context, to int, rate float64) (got runner.Sam
 		got, failed, err = runner.Drive(loading, l)
 		return err
 	})
-	_ = retry.Sleep(ctx, warmup) // a context that ends fails the migration
+	_ = retry.Sleep(ctx, warmup) // if ctx ends, the migration below reports the error
 	figures, err := s.migrate(ctx, target)
 	stop()
 	if ended := sending.Wait(); err != nil || !errors.Is(ended, context.Canceled) {

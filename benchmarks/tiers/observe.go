@@ -86,7 +86,7 @@ func send(ctx context.Context, method, url, token, body string) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set("Accept-Encoding", "identity") // compressing would cost the measured process time
+	req.Header.Set("Accept-Encoding", "identity") // compression would add to the server's measured CPU time
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}

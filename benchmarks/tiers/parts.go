@@ -14,7 +14,7 @@ import (
 // part is a group of cases whose rounds are interleaved. It forms one section of the report.
 type part struct {
 	name, about string
-	// optional parts are too slow for the default run.
+	// optional means that the part is too slow for the default run.
 	optional bool
 	// rounds limits the part's number of rounds.
 	rounds  int
@@ -25,7 +25,7 @@ type part struct {
 // The machine's speed drifts, so quick parts have more rounds.
 const fewRounds, someRounds, manyRounds, mostRounds = 3, 5, 7, 15
 
-// measure is the body of a case.
+// measure runs one round of a benchmark case for the duration d.
 type measure = func(ctx context.Context, d time.Duration) (runner.Sample, error)
 
 func (p *part) add(system string, load runner.Traffic, stage runner.Stage, run measure) {

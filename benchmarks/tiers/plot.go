@@ -73,7 +73,7 @@ func storePlot(path string, cases []*runner.Case) error {
 	legend.Padding = 3
 	legend.XOffs, legend.YOffs, legend.TextStyle.Font.Size = -6, cell/4, 10
 	for i := range processes {
-		i = len(processes) - 1 - i // in the order of the stack
+		i = len(processes) - 1 - i // reverse the legend to match the order of the stacked bars
 		legend.Add(processes[i], &plotter.BarChart{Color: palette[i], LineStyle: draw.LineStyle{Color: palette[i]}})
 	}
 	legend.Draw(whole)

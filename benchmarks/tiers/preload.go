@@ -42,7 +42,7 @@ func population(yield func(likes.Edge) bool) {
 	}
 }
 
-// fill writes the preload straight into the stores, which is many times faster than an import.
+// fill writes the initial edges directly to the stores, which is many times faster than an import.
 func (s *system) fill(ctx context.Context) (err error) {
 	if s.tier < 4 {
 		s.edges, err = copyEdges(ctx, s.pools[0], s.preload)

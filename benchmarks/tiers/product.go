@@ -25,7 +25,7 @@ const (
 	product = "product"
 )
 
-// reactions are the set counters of a feed.
+// reactions lists the counters that a feed request reads.
 var reactions = []string{"likes", "saves", "heart", "laugh"}
 
 // reaction identifies one user's reaction to one item. The counter field is an index into reactions.
@@ -41,7 +41,7 @@ type site struct {
 
 	setup string
 	of    workload.Population
-	// userTokens holds one token per user, starting with user 1.
+	// userTokens holds each user's auth token, indexed by user id.
 	userTokens []string
 	// warmed is the instance whose caches are filled.
 	warmed *instance
@@ -72,7 +72,7 @@ func (s *site) title() string { return siteName(s.tier, s.setup) }
 
 func siteName(tier int, setup string) string { return tierName(tier) + " " + setup }
 
-// drawItem gives the popular items half of the traffic.
+// drawItem returns a random item. Half of the time, it picks one of the popular items.
 func drawItem(pick *runner.Picker, of workload.Population) int64 {
 	if pick.IntN(2) == 0 {
 		return 1 + pick.Int64N(runner.Popular)

@@ -133,7 +133,7 @@ func (s *site) itemBody(item int64, more string) string {
 	return `{"item_type":"post","item_id":"` + s.Item(item) + `"` + more + "}"
 }
 
-// newItem returns an item that no load reads.
+// newItem returns an unused item id, outside the range that the benchmark's pages and feeds read.
 func (s *site) newItem() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

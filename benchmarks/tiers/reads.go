@@ -82,7 +82,7 @@ func countMisses(m metrics) float64 { return m.sum("likectl_cache_reads_total", 
 // warmCounts reads all counts repeatedly until nearly all of them come from a cache. One pass may not be enough,
 // because reads may not fill the cache just after startup.
 func (s *system) warmCounts(ctx context.Context) error {
-	for range 6 { // after that, give up; the measurement will show the misses
+	for range 6 { // give up after six passes; the measurement will show the remaining misses
 		if misses, err := s.readAllCounts(ctx); err != nil || misses < runner.SpreadItems/100 {
 			return err
 		}

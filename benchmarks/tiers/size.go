@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/shard"
 )
 
-// fewEdges and manyEdges are the sizes that are compared.
+// fewEdges and manyEdges are the numbers of edges in the small store and the large store.
 const fewEdges, manyEdges = 1_000_000, 10_000_000
 
 var sizedTiers = []int{1, 3, 4}

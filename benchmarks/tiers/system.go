@@ -40,7 +40,7 @@ type system struct {
 
 	// The following fields are valid between Enter and Leave.
 	pg         []*baseline.Postgres
-	pools      []*pgxpool.Pool // for polling pg
+	pools      []*pgxpool.Pool // a connection pool for each server in pg, used for polling
 	redis      *containers.Redis
 	kafka      *containers.Kafka
 	cassandra  *containers.Cassandra
@@ -69,8 +69,8 @@ type contents struct {
 type instance struct {
 	*process.Process
 
-	admin string // a base URL
-	due   int64  // likes acknowledged since it started
+	admin string // base URL of the admin listener
+	due   int64  // number of likes acknowledged since this process started
 }
 
 func (l *lab) system(name string, tier int, preload iter.Seq[likes.Edge]) *system {
@@ -269,7 +269,7 @@ func (s *system) serve(ctx context.Context, name, roles string) (*instance, erro
 		return nil, err
 	}
 	p, err := process.Start(ctx, dir, []string{"LIKECTL_STOP_DELAY=0s"}, s.Likectl, func(listen string) []string {
-		if name == aggregator { // it listens on its admin address alone
+		if name == aggregator { // an aggregator listens only on its admin address
 			listen, admin = admin, listen
 		}
 		return []string{"serve", "-c", s.config, "--listen", listen, "--admin-listen", admin, "--data", dir, "--roles", roles}

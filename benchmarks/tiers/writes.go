@@ -23,7 +23,7 @@ const (
 	singles, batches = 256, 64
 	// hotItem is not on any page, so that its shards at tier 4 do not slow the reads.
 	hotItem = runner.SpreadItems + 1
-	// warmup precedes every measurement.
+	// warmup is how long a load runs before its measurement starts.
 	warmup = 500 * time.Millisecond
 )
 
@@ -76,7 +76,7 @@ func (s *system) write(ctx context.Context, l runner.Load) (runner.Sample, error
 func (s *system) bounded(ctx context.Context, load runner.Traffic, d time.Duration) (runner.Sample, error) {
 	l, size := s.writes(load, d)
 	if s.aggregator != nil {
-		const least = 500 // likes
+		const least = 500 // minimum number of likes to send
 		l.Requests = int64(max(least, 1.2*s.counted[load]*d.Seconds())) / int64(size)
 	}
 	got, err := s.write(ctx, l)
@@ -93,7 +93,7 @@ func (s *system) flatOut(load runner.Traffic) measure {
 				return err
 			}
 		}
-		if s.counted[load] == 0 { // a cold start says nothing about the rate
+		if s.counted[load] == 0 { // discard the first run, because the rate of a cold server is not typical
 			err = run(warmup / 5)()
 		}
 		if err == nil {

@@ -22,7 +22,7 @@ var _ writepath.Store = committer{}
 // updates the cache. Clocks of issued writes are raised to an upper bound of
 // the true time; see spooled.go.
 //
-// If the cache is down, the transaction's dirty row is left for a later pass.
+// If the cache is down, the transaction's dirty row remains, and a later scan of the dirty rows updates the cache.
 func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Written) error {
 	s := c.s
 	if tx.Replay {
@@ -161,7 +161,7 @@ func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store
 	if clean, err := s.refresh(ctx, []store.Dirty{dirty}); err == nil {
 		s.cleaner.add(clean...)
 	}
-	return nil // committed; the next pass handles the dirty row
+	return nil // the writes are committed; the next scan handles any remaining dirty row
 }
 
 // Add implements [writepath.Store], for the counters of tallies.

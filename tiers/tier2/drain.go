@@ -12,7 +12,7 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// Kick begins a pass over the dirty rows as soon as the present one has ended.
+// Kick requests a scan of the dirty rows. If a scan is running, the new scan starts right after it.
 func (s *Service) Kick() {
 	select {
 	case s.kicked <- struct{}{}:
@@ -50,8 +50,8 @@ func (s *Service) drain(ctx context.Context) {
 	}
 }
 
-// readSetRun reads the generation of the user sets. It must run after a pass, so that the generation
-// covers every dirty row that the pass did not find.
+// readSetRun reads the generation of the user sets. It must run after a scan of the dirty rows, so that the generation
+// covers every row that the scan did not find.
 func (s *Service) readSetRun(ctx context.Context) error {
 	if s.sets == nil {
 		return nil
@@ -152,8 +152,7 @@ type cleaner struct {
 	wake chan struct{}
 }
 
-// add queues row ids for deletion, ignoring 0. If the queue is full, a later
-// pass deletes them.
+// add queues the ids of dirty rows for deletion, ignoring 0. If the queue is full, a later scan deletes the rows instead.
 func (c *cleaner) add(ids ...int64) {
 	c.mu.Lock()
 	for _, id := range ids {
@@ -176,8 +175,8 @@ func (c *cleaner) take() []int64 {
 	return ids
 }
 
-// clean deletes the dirty rows of confirmed batches until the context ends.
-// After a failure, the next pass handles them.
+// clean deletes the dirty rows whose cache updates are confirmed, until the context ends. If a deletion fails, the next
+// scan of the dirty rows handles those rows.
 func (s *Service) clean(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

@@ -291,7 +291,7 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []in
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while the database is down: %w", keys[i].Item, cause)
 			continue
 		}
-		s.edges.Offer(keys[i], best, at) // keep it as a stale fallback, in case Redis fails too
+		s.edges.Offer(keys[i], best, at) // keep the edge as a stale fallback, in case Redis fails too
 		best.stale = true
 		out[i].Value = best
 	}

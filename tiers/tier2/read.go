@@ -98,7 +98,7 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 		ask[i] = store.CellOf(k)
 	}
 	if s.watching() && s.cache.Up() {
-		// The cache includes every commit that was old enough for the last pass to handle.
+		// The cache includes every commit that was old enough for the last scan of the dirty rows to handle.
 		then := asOf.Add(-s.sincePass() - s.timing.drainAge).UnixMicro()
 		got := s.cache.Get(ctx, ask)
 		s.counts.Prefetch(len(keys), func(i int) store.Key { return keys[i] })
@@ -163,7 +163,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Re
 	}
 	keys := []store.CellKey{store.CellOf(k)}
 	for _, v := range f.edges {
-		if v.Clock != 0 { // events have no clock
+		if v.Clock != 0 { // views and shares have no clock
 			keys = append(keys, v.Edge)
 		}
 	}
@@ -235,7 +235,7 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []in
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while the database is down: %w", keys[i].Item, cause)
 			continue
 		}
-		s.counts.Offer(keys[i], best, at) // keep it as a stale fallback, in case Redis fails too
+		s.counts.Offer(keys[i], best, at) // keep the count as a stale fallback, in case Redis fails too
 		best.stored, best.stale = false, true
 		out[i].Value = best
 	}

@@ -10,16 +10,15 @@ import (
 // timing holds the protocol's intervals and timeouts. Only tests change them,
 // to show that each is needed.
 type timing struct {
-	// drainEvery is the interval between passes, and drainAge the minimum age of
-	// the rows that a pass handles. That age lets writers clean up their own rows
-	// first. Both are short, because they add to staleness.
+	// drainEvery is the interval between scans of the dirty rows. drainAge is the minimum age of the rows that a scan
+	// handles, which lets writers delete their own rows first. Both durations are short, because they add to staleness.
 	drainEvery, drainAge time.Duration
-	// blind is how long an instance trusts the cache after the start of its last
-	// complete pass. It spans three passes, so one may fail. A value is wrong for
-	// at most blind + drainAge, plus any delay at a Redis node.
+	// blind is how long an instance trusts the cache after the start of its last complete scan of the dirty rows. It spans
+	// three scans, so one scan may fail. A cached value is wrong for at most blind + drainAge, plus any delay at a Redis
+	// node.
 	blind time.Duration
-	// cleanEvery is how long the rows of confirmed batches are gathered before one statement removes them.
-	// It must be below drainAge, or every pass would find them.
+	// cleanEvery is the interval between deletions of the dirty rows whose cache updates are confirmed. It must be below
+	// drainAge, or every scan would process those rows again.
 	cleanEvery time.Duration
 	// recoverEvery is the interval between attempts to replay the spool.
 	recoverEvery time.Duration
@@ -37,14 +36,14 @@ type timing struct {
 	// how far spooled clocks are advanced: twice clockError, plus the spread
 	// within a batch.
 	clockError, spoolMargin time.Duration
-	// spoolWait is the longest wait for a clock to pass. Without its reference,
-	// the clock's error grows by 0.2 ms a second, so an instance can spool for
-	// over an hour before it rejects writes.
+	// spoolWait is the longest wait for an operation's clock to pass. While the primary is down, the error of this
+	// instance's clock grows by 0.2 ms a second. An instance can therefore spool for over an hour before it rejects
+	// writes.
 	spoolWait time.Duration
 	// closeBehind is the maximum replica lag for serving listings. It must be
 	// below the contract's EdgeStaleness.
 	closeBehind time.Duration
-	// minRenewal is the minimum batch size of a background refresh.
+	// minRenewal is the minimum batch size for refreshing counts in the in-process cache in the background.
 	minRenewal int
 	// setItems is the minimum number of items for which a read of one counter uses the user's cached set.
 	setItems int
@@ -64,10 +63,9 @@ func standard() timing {
 }
 
 const (
-	// drainRows is the number of rows per step of a pass. A row lists up to a
-	// thousand edges, so a step needs up to 25 MB. stateKeys is the number of
-	// entries per round trip. That takes about 3 ms, far below the cache's
-	// timeout, so a large pass still completes.
+	// drainRows is the number of dirty rows that a scan reads at a time. A row lists up to a thousand edges, so these rows
+	// need up to 25 MB. stateKeys is the number of cache entries per round trip. A round trip then takes about 3 ms, far
+	// below the cache's timeout, so a large scan still completes.
 	drainRows, stateKeys = 100, 256
 	// fewEdges is the maximum number of edges for which a read tries Redis before the primary.
 	fewEdges = 4

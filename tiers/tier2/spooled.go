@@ -99,7 +99,7 @@ func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Writ
 	}
 	if e := s.spoolWrites(ctx, writes, out, until); e != nil {
 		if errors.Is(err, likes.ErrUncertain) {
-			return err // it may have been applied even though spooling failed
+			return err // the commit may have succeeded even though spooling failed
 		}
 		return e
 	}
@@ -145,7 +145,7 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 	if err := s.spool.Append(ctx, ms); err != nil {
 		return err
 	}
-	hold, _ := s.clock.Until(fixed) // the clock error is known; see above
+	hold, _ := s.clock.Until(fixed) // cannot fail: s.clock.Bound succeeded above
 	hold = max(hold, time.Until(until))
 	for n, i := range at {
 		out[i] = store.Written{Accepted: true, Clock: ms[n].Fixed, Hold: max(hold, s.ahead(ms[n].Fixed))}

@@ -85,13 +85,13 @@ type Service struct {
 	fills        *coalesce.Reader[store.Key, count]
 
 	epoch   atomic.Int64 // the newest epoch seen from a primary
-	seen    atomic.Int64 // start of the last complete pass, in nanoseconds after s.started
-	setRun  atomic.Int64 // the generation of the user sets, read after that pass
+	seen    atomic.Int64 // start of the last complete scan of dirty rows, in nanoseconds after s.started
+	setRun  atomic.Int64 // the generation of the user sets, read after the last complete scan
 	started time.Time
 	kicked  chan struct{}
 	cleaner cleaner
 	doubts  doubts
-	batches sync.Pool // of *cells.Batch
+	batches sync.Pool // reusable *cells.Batch buffers
 
 	stop    context.CancelFunc
 	workers sync.WaitGroup
@@ -117,7 +117,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 		ofPrimary: ladder.OrTrusted(d.PrimaryGuard), kicked: make(chan struct{}, 1),
 	}
 	s.fills = cells.Shared(s.fill)
-	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the first pass
+	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the dirty rows have been scanned once
 	s.cleaner.wake = make(chan struct{}, 1)
 	s.batches.New = func() any { return new(cells.Batch) }
 	s.sets, s.setSource, s.edgeReader = usersets.New(d.SetCache, d.CacheGuard, s.readUserSet), d.SetSource, d.Primary
@@ -146,7 +146,7 @@ func (s *Service) Close(ctx context.Context) error {
 	s.stop()
 	s.workers.Wait()
 	if s.ofPrimary.Up() {
-		_ = s.remove(ctx, s.cleaner.take()) // after a failure, a later pass removes the rows
+		_ = s.remove(ctx, s.cleaner.take()) // after a failure, a later scan deletes these dirty rows
 	}
 	return err
 }
@@ -157,7 +157,7 @@ func (s *Service) Queued() int { return s.path.Queued() }
 // Contract implements [likes.Service].
 func (s *Service) Contract() likes.Contract { return s.contract }
 
-// markBytes is the length of a version's mark, which holds the count's version.
+// markBytes is the length of a version token's Mark field. At this tier, the field holds the count's version.
 const markBytes = 8
 
 // Apply implements [likes.Service]. A write's version token includes the version of the first count that reflects it,
@@ -237,7 +237,8 @@ type Lag struct {
 	Oldest time.Duration
 	// Spooled is how many operations wait on this machine for the primary.
 	Spooled int
-	// Blind means that this instance bypasses the cache because its last complete pass is too old. Pass is that age.
+	// Blind means that this instance bypasses the cache because its last complete scan of the dirty rows is too old. Pass
+	// is the time since that scan began.
 	Blind bool
 	Pass  time.Duration
 }
@@ -259,7 +260,7 @@ func (s *Service) Lag(ctx context.Context) (Lag, error) {
 	return l, nil
 }
 
-// sincePass returns how long ago the last complete pass began.
+// sincePass returns how long ago the last complete scan of the dirty rows began.
 func (s *Service) sincePass() time.Duration {
 	return time.Since(s.started) - time.Duration(s.seen.Load())
 }
@@ -277,5 +278,5 @@ func (s *Service) newEpoch(e likes.Epoch) {
 	}
 }
 
-// current reports whether a value belongs to the newest known epoch. An older one may reflect lost commits.
+// current reports whether v belongs to the newest known epoch. A value from an older epoch may reflect lost commits.
 func (s *Service) current(v store.CellValue) bool { return int64(v.Epoch) >= s.epoch.Load() }

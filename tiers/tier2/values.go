@@ -11,7 +11,7 @@ import (
 // count is a count in the in-process cache.
 type count struct {
 	store.CellValue
-	asOf int64 // microseconds since 1970, by the service's clock
+	asOf int64 // time up to which the count is current, in Unix microseconds by the service's clock
 	// stored means that the count came directly from the primary.
 	stored bool
 	stale  bool
@@ -43,7 +43,7 @@ func (c count) answer(source likes.Source) likes.Count {
 		source = likes.FromStale
 	}
 	n := likes.Count{N: c.N, AsOf: time.UnixMicro(c.asOf).UTC(), Source: source}
-	if c.Version != 0 { // {0, 0} is a count that was never written
+	if c.Version != 0 { // a count that was never written keeps the zero CountVersion
 		n.Version = likes.CountVersion{Epoch: c.Epoch, N: c.Version}
 	}
 	return n
@@ -59,7 +59,7 @@ func (e edge) answer() likes.Membership {
 
 // floor is the minimum version that tokens require of an item's count.
 type floor struct {
-	// asked means that the item has a token.
+	// asked means that the request has a version token for the item.
 	asked bool
 	// value holds the required epoch and the minimum version.
 	value store.CellValue
@@ -68,7 +68,7 @@ type floor struct {
 	edges []likes.Version
 }
 
-// floorOf derives an item's floor from the tokens.
+// floorOf returns the minimum version of counter k that satisfies the version tokens.
 func floorOf(seen []likes.Version, k store.Key) (f floor) {
 	for _, v := range seen {
 		if store.KeyOf(v.Edge) != k {
@@ -97,8 +97,8 @@ func parseMark(m likes.Mark) (n int64, ok bool) {
 	return n, n > 0
 }
 
-// under reports whether the cached value v is known to satisfy the floor. A value from another epoch cannot be
-// compared, so it does not qualify.
+// under reports whether the cached value v is known to have at least the version that f requires. A value from another
+// epoch cannot be compared, so it does not qualify.
 func (f floor) under(v store.CellValue) bool {
 	return !f.asked || len(f.edges) == 0 && v.Epoch == f.value.Epoch && v.Version >= f.value.Version
 }

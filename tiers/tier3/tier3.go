@@ -59,8 +59,8 @@ func Start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	return logtier.Start(b, own, contract, cfg, hooks)
 }
 
-// StartAggregator starts an aggregator that runs until Close. Records that cannot be applied
-// are appended to dead.
+// StartAggregator starts an aggregator that runs until Close. Records that cannot be applied are appended to dead, the
+// dead-letter log.
 func StartAggregator(b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks) (*Aggregator, error) {
 	return logtier.StartAggregator(b, dead, cfg, hooks)
 }

@@ -10,12 +10,13 @@
 //
 //   - Of two operations on an edge the greater clock wins. On a tie, the unlike wins. A clock
 //     carries its region, so clocks of different regions are never equal.
-//   - A version token names its region. Elsewhere its offset means nothing, and its clock orders
-//     the user's next operation.
-//   - A keyspace of edges belongs to one region. A register that Cassandra replicated ahead of its
-//     record would make that record count nothing.
-//   - Only the home region takes changes of the catalog and erasures; the others forward theirs
-//     and follow it (package regionsync). The [Topology] with the greatest epoch names it.
+//   - A version token names its region. Other regions ignore the token's offset, and use the token's
+//     clock to order the user's next operation.
+//   - A keyspace of edges belongs to one region. If Cassandra replicated an edge before its log record
+//     arrived, the record would look like a duplicate and would not be counted.
+//   - Only the home region accepts catalog changes and erasures. Other regions forward such requests
+//     to it and copy the results (package regionsync). The [Topology] with the greatest epoch names
+//     the home region.
 //   - The home region's record of an erasure keeps the user's id, and stays unfinished,
 //     until every region has finished.
 //

@@ -53,8 +53,9 @@ func FollowerName(region string) string { return "region " + region }
 // copyWait is how long a request waits for its change to be copied from the home region to this region.
 const copyWait = 2 * time.Second
 
-// ChangeCatalog makes a change in the home region. If called in another region, it then waits until the change has been
-// copied there, so that the client reads its own write and the change survives the loss of the home region.
+// ChangeCatalog makes a change in the home region. If this region is not home, ChangeCatalog then waits up to copyWait for
+// the change to be copied to this region. The copy lets the client read its own write, and survives the loss of the home
+// region.
 func (r *Regions) ChangeCatalog(ctx context.Context, change func(context.Context, *Stores) error) error {
 	var changed *Stores
 	err := r.atHome(ctx, func(ctx context.Context, home *Stores) error {
@@ -72,8 +73,8 @@ func (r *Regions) ChangeCatalog(ctx context.Context, change func(context.Context
 	return err
 }
 
-// awaitCopied waits for the follower to copy the change. It gives up silently, because the home region
-// has already stored the change.
+// awaitCopied waits until the named follower region has copied the home region's pending changes. It gives up silently,
+// because the home region has already stored the changes.
 func awaitCopied(ctx context.Context, home tables.Feed, follower string) {
 	pending, _ := home.Changes(ctx, follower, 0, tables.Page)
 	if len(pending) == 0 {

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store/clusters"
 )
 
-// erasePatience is how long a step waits for other regions before it returns unfinished.
+// erasePatience is how long an erasure waits for other regions before StepErase returns an error.
 const erasePatience = time.Minute
 
 // HomeStore wraps a region's databases. In the home region, it delays the last step of an erasure until all other
@@ -29,7 +29,8 @@ func AtHome(db clusters.DB, peers []*Peer) *HomeStore {
 	return &HomeStore{DB: db, peers: func() []*Peer { return peers }}
 }
 
-// Databases returns the region's databases. While the region is home, their erasures wait for the other regions.
+// Databases returns this region's databases. While this is the home region, an erasure in these databases waits for the
+// other regions to finish.
 func (r *Regions) Databases() *HomeStore {
 	return &HomeStore{DB: r.own.All, peers: func() []*Peer {
 		if v := r.View(); v.HomePeer == nil {

@@ -15,7 +15,7 @@ type NamesCopy struct {
 	Own  ids.Store
 	Home *Peer
 
-	regions *Regions // if set, it decides which region is home
+	regions *Regions // if not nil, supplies the current home region in place of Home
 }
 
 // Names returns this region's dictionary of text ids. The dictionary keeps working when the home region changes.

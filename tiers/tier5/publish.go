@@ -40,7 +40,7 @@ func originOf(e likes.Edge, c likes.Clock) origin {
 // Changes collects the counters and likers in an aggregator's commits, for its [Publisher]. The zero value is ready.
 type Changes struct {
 	mu       sync.Mutex
-	counters map[store.Key]bool // nil if no publisher needs them
+	counters map[store.Key]bool // counters changed since the last Publisher.Flush; nil before the first one
 	hot      map[store.Key]bool
 	likers   map[origin][]likes.UserID
 	held     int // number of likers buffered
@@ -165,7 +165,8 @@ func (p *Publisher) Flush(ctx context.Context) error {
 	changed := c.counters
 	c.counters = map[store.Key]bool{}
 	c.mu.Unlock()
-	keys := slices.SortedFunc(maps.Keys(changed), store.Key.Compare) // so that writers lock rows in one order
+	// Sort the keys, so that all writers lock rows in the same order.
+	keys := slices.SortedFunc(maps.Keys(changed), store.Key.Compare)
 	for done := 0; done < len(keys); done += page {
 		if err := p.publish(ctx, keys[done:min(done+page, len(keys))], p.Audit); err != nil {
 			c.mu.Lock()

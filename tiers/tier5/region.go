@@ -40,7 +40,7 @@ type Stores struct {
 	Flush     func(context.Context) ([]int64, error)
 }
 
-// Tables returns the first database, which has the catalog and the notes.
+// Tables returns the tables of the region's first database. They hold the catalog and metadata such as the topology.
 func (s *Stores) Tables() tables.Store { return s.Databases[0].Tables() }
 
 // SameService reports whether two regions belong to the same service. It compares a user hash, because a region
@@ -134,7 +134,7 @@ func (p *Peer) try(ctx context.Context, timeout time.Duration, query func(contex
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	s, err := p.Open(limited)
-	if err != nil { // not wrapped: a configuration error is not the client's fault
+	if err != nil { // do not wrap err: a configuration error is not the client's fault
 		err = likes.Errorf(likes.ErrUnavailable, "%s", err.Error())
 	} else {
 		err = query(limited, s)

@@ -20,7 +20,7 @@ const (
 // View is a topology as seen from one region.
 type View struct {
 	Topology
-	// Peers are the other regions. HomePeer is among them, or nil in the home region.
+	// Peers lists the other regions. HomePeer is the home region's entry in Peers, or nil if this region is home.
 	Peers    []*Peer
 	HomePeer *Peer
 
@@ -34,7 +34,7 @@ type Regions struct {
 	view    atomic.Pointer[View]
 
 	mu       sync.Mutex
-	recorded Topology // the newest one read
+	recorded Topology // the newest topology read from any region
 }
 
 // NewRegions returns a Regions that uses the configured region names until it has read a stored topology. names[0] is
@@ -110,7 +110,7 @@ func (r *Regions) Start(ctx context.Context, consult, record bool) error {
 	}
 	if record {
 		r.learn(r.View().Topology)
-		_ = r.Refresh(ctx) // a read-only database still serves; Run tries again
+		_ = r.Refresh(ctx) // a read-only database must not prevent startup; Run tries again
 	}
 	return r.View().CheckRemoved(r.own.Region)
 }

@@ -25,10 +25,10 @@ type Topology struct {
 	Files []string `json:"files,omitempty"`
 }
 
-// TopologyNote is the name of the note that holds [Topology.Text].
+// TopologyNote is the key under which a region's first database stores [Topology.Text].
 const TopologyNote = "topology"
 
-// Text returns the stored form.
+// Text returns the topology as JSON, the form in which it is stored.
 func (t Topology) Text() string {
 	text, _ := json.Marshal(t) // cannot fail for strings and numbers
 	return string(text)

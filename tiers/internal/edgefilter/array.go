@@ -8,18 +8,20 @@ import (
 	"likectl/pkg/store"
 )
 
-// tripBlocks limits the blocks in one round trip, so that a rebuild does not hold up the cache.
+// tripBlocks limits the filter blocks in one request to the cache, so that a rebuild does not delay other clients.
 const tripBlocks = 512
 
 var errChanged = errors.New("the cache lost a rebuild's progress, or another aggregator took over")
 
-// array is one array of blocks in the cache.
+// array refers to a named value in the cache, which consists of a header and a sequence of fixed-size blocks. The value
+// holds a Bloom filter, a filter under construction, or the list of rebuild jobs.
 type array struct {
 	cache store.BlockCache
 	name  string
 }
 
-// read returns a zero header and no blocks if the array is missing.
+// read returns the array's header and the blocks at the given indexes. If the cache does not have the array, it returns a
+// zero header and no blocks.
 func (a array) read(ctx context.Context, at ...uint32) (h header, blocks []store.FilterBlock, err error) {
 	err = retry.Do(ctx, func() error {
 		r := []store.BlockRead{{Name: a.name, At: at}}
@@ -54,7 +56,7 @@ func (a array) put(ctx context.Context, h header, blocks []store.FilterBlock) er
 	return retry.Do(ctx, func() error { return a.cache.PutBlocks(ctx, a.name, h.encode(), blocks) })
 }
 
-// discard frees the array's memory.
+// discard frees the array's memory in the cache by replacing its contents with one empty block.
 func (a array) discard(ctx context.Context) error {
 	return a.put(ctx, header{}, make([]store.FilterBlock, 1))
 }

@@ -32,9 +32,9 @@ type Database interface {
 	Position(ctx context.Context, flush bool) (likes.Epoch, []int64, error)
 }
 
-// Builder does one aggregator's part of maintaining the filters of all databases. The aggregator that leases partition
-// n maintains that partition's filters. During a rebuild it also scans range n of the edge store. If two aggregators
-// work on the same partition, they waste work but do no harm.
+// Builder does one aggregator's part of maintaining the Bloom filters of all databases. The aggregator that leases
+// partition n maintains that partition's filters. During a rebuild, the edge store is divided into ranges, and that
+// aggregator also scans range n. If two aggregators work on the same partition, they waste work but do no harm.
 type Builder struct {
 	Databases []Database
 	Slots     func() *shard.Map
@@ -48,7 +48,7 @@ type Builder struct {
 	ShareFrom int64
 	Log       *slog.Logger
 
-	plan plan // the plan as last read from the cache
+	plan plan // the unfinished rebuild jobs, as last read from the cache
 }
 
 // Run maintains the filters of the partitions that this process holds, until the context ends.

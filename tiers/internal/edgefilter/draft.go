@@ -13,9 +13,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// A draft is a filter under construction. Its blocks are followed by one checkpoint for each scan range. Blocks and
-// checkpoints share one array, so the cache cannot lose bits while keeping the checkpoint that covers them. In a
-// draft's header, the ahead field is the number of finished ranges, and the keys field is the number of edges in them.
+// A draft is a Bloom filter under construction. Its blocks are followed by one checkpoint for each range of the edge store
+// that must be scanned. Blocks and checkpoints are stored in one cache value, so the cache cannot lose bits while keeping
+// the checkpoint that covers them. In a draft's header, the ahead field is the number of finished ranges, and the keys
+// field is the number of edges in those ranges.
 
 func (b *Builder) filter(j job) array {
 	return array{b.config().Cache, b.Databases[j.database].Filter().name(int(j.partition))}
@@ -23,12 +24,14 @@ func (b *Builder) filter(j job) array {
 
 func (b *Builder) draft(j job) array { return array{b.config().Cache, b.filter(j).name + ":draft"} }
 
-// checkpoint identifies the latest write that the scan of one range made to a draft. The scan's final write sets done to 1.
+// checkpoint records the progress of scanning one range of edges into a draft filter. The write field identifies the
+// scan's latest write. The final write sets done to 1.
 type checkpoint struct{ write, done int64 }
 
 func (c *checkpoint) fields() []*int64 { return []*int64{&c.write, &c.done} }
 
-// tendDrafts creates the missing drafts of the held partitions, and publishes the complete ones.
+// tendDrafts manages the filters under construction (drafts) of the leased partitions. It creates each missing draft, and
+// replaces a live filter once its draft is complete.
 func (b *Builder) tendDrafts(ctx context.Context, held []int) error {
 	for _, j := range b.plan.jobs {
 		if slices.Contains(held, int(j.partition)) {
@@ -50,7 +53,8 @@ func (b *Builder) tend(ctx context.Context, j job) error {
 		return err
 	}
 	if h.job != j.id {
-		if now, _, err := b.planArray().read(ctx); err != nil || now != b.plan.header { // the draft may belong to a later job
+		// If the plan has changed, the draft may belong to a later job.
+		if now, _, err := b.planArray().read(ctx); err != nil || now != b.plan.header {
 			return err
 		}
 		return draft.put(ctx, header{job: j.id, nonce: rand.Int64()}, make([]store.FilterBlock, j.length+j.ranges))
@@ -78,7 +82,7 @@ type draftWriter struct {
 	err          error
 }
 
-// load reads the header, the range's checkpoint and some blocks.
+// load reads the draft's header, the checkpoint of this writer's scan range, and the blocks at the given indexes.
 func (w *draftWriter) load(ctx context.Context, at ...uint32) (h header, c checkpoint, blocks []store.FilterBlock, err error) {
 	if h, blocks, err = w.read(ctx, append(at, w.checkpointAt)...); err != nil || h.job != w.id {
 		return h, c, nil, cmp.Or(err, errChanged)
@@ -93,7 +97,7 @@ func (w *draftWriter) add(e likes.Edge) {
 	w.pending, w.keys = append(w.pending, h), w.keys+1
 }
 
-// flush writes the pending edges. If final, it also marks the range done.
+// flush writes the pending edges to the draft filter. If final is true, it also marks this writer's scan range as done.
 func (w *draftWriter) flush(ctx context.Context, final bool) {
 	left := w.pending
 	slices.SortFunc(left, func(a, b hash) int { return cmp.Compare(a.block, b.block) })

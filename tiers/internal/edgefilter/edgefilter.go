@@ -29,18 +29,19 @@ type Config struct {
 	Layout shard.Layout
 	Log    store.Log
 	Cache  store.BlockCache
-	// Guard is the cache's circuit breaker. Filters are not used while it is open. They do not report failures to it,
-	// because one failed node must not open the breaker for the whole Redis cluster.
+	// Guard is the cache's circuit breaker. Filters are not used while the breaker is open. Failed filter requests are not
+	// reported to the breaker, because one failed node must not open it for the whole Redis cluster.
 	Guard ladder.Guard
 }
 
-// Filter holds the filters of one database. It is safe for concurrent use. A nil Filter says "maybe".
+// Filter holds the Bloom filters of one database. It is safe for concurrent use. A nil Filter never rules out an edge.
 type Filter struct {
 	cfg    Config
 	prefix string
 
 	mu sync.Mutex
-	// committed holds, by partition, the header that this process wrote for its last committed window.
+	// committed maps each partition to the filter header that this process wrote for the partition's last committed
+	// window.
 	committed map[int]header
 }
 
@@ -54,7 +55,7 @@ func (f *Filter) name(partition int) string { return fmt.Sprint(f.prefix, partit
 
 func (f *Filter) usable() bool { return f != nil && f.cfg.Guard.Up() }
 
-// Answer is the result of a lookup. The zero Answer is "maybe".
+// Answer is the result of looking up an edge in a Bloom filter. The zero Answer means that the edge may exist.
 type Answer struct {
 	epoch likes.Epoch
 	below int64
@@ -87,18 +88,20 @@ func (f *Filter) Lookup(ctx context.Context, edges []likes.Edge) []Answer {
 	return out
 }
 
-// view is the header of one partition's filter, and the blocks of some edges.
+// view is a partial copy of one partition's Bloom filter. It holds the filter's header and the blocks needed to look up
+// some edges.
 type view struct {
 	partition int
 	hashes    []hash
-	at        []int // the edges' positions in the call
+	at        []int // for each hash, the index of its edge in the caller's slice
 
 	header
-	blocks []store.FilterBlock // empty unless the filter was read
+	blocks []store.FilterBlock // the filter block for each hash; empty until the filter is read
 	err    error
 }
 
-// viewsOf returns an unread view for each of the partitions, followed by views for the edges in other partitions.
+// viewsOf returns a view for each of the given partitions, followed by a view for each other partition that has one of the
+// edges. It does not read from the cache.
 func (f *Filter) viewsOf(partitions []int, edges []likes.Edge) (views []*view) {
 	known := map[int]*view{}
 	of := func(p int) *view {

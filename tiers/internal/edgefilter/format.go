@@ -48,12 +48,12 @@ func (h hash) in(b *store.FilterBlock) bool {
 	return !h.addTo(&scratch)
 }
 
-// header states what a filter covers. It is zero for a missing filter.
+// header describes a Bloom filter and states how much of the log it covers. The header of a missing filter is zero.
 type header struct {
 	// epoch is the database's epoch. Offsets from different epochs are not comparable.
 	epoch likes.Epoch
-	// sure and ahead are log offsets. The filter has every committed edge below sure. The records between sure and
-	// ahead were added too, but are less certain: their window may have failed, and the log may since have lost them
+	// sure and ahead are log offsets. The filter has every edge that was committed below the first offset. The records
+	// between the two offsets were added too, but their window may have failed. The log may then have lost those records
 	// and reused their offsets.
 	sure, ahead int64
 	// nonce differs for every write, so that equal headers mean equal bits.

@@ -11,7 +11,7 @@ import (
 // Memory is an in-memory [store.BlockCache] for a service that runs as a single process. The zero value is empty.
 type Memory struct {
 	mu     sync.RWMutex
-	arrays map[string][]store.FilterBlock // the header comes first
+	arrays map[string][]store.FilterBlock // keyed by name; element 0 of each slice is its header
 }
 
 // ReadBlocks implements [store.BlockCache].

@@ -14,7 +14,8 @@ import (
 // of other databases, so that it does not depend on a slot map that may be outdated.
 type job struct {
 	id, database, partition int64
-	// The registers held every edge below offset before the job was planned, so any later scan finds them.
+	// epoch and offset are the database's log position when the job was planned. The edge store already held every edge
+	// below that offset, so any later scan finds those edges.
 	epoch  likes.Epoch
 	offset int64
 	// length is the filter's number of blocks, and ranges the number of scans that together read all edges.
@@ -25,7 +26,7 @@ func (j *job) fields() []*int64 {
 	return []*int64{&j.id, &j.database, &j.partition, (*int64)(&j.epoch), &j.offset, &j.length, &j.ranges}
 }
 
-// plan lists the unfinished jobs. The cache has it as an array with a block for each job.
+// plan lists the unfinished jobs that rebuild filters. It is stored in the cache, with one block for each job.
 type plan struct {
 	header
 	jobs []job
@@ -45,7 +46,8 @@ func (b *Builder) readPlan(ctx context.Context) error {
 	b.plan = plan{header: h}
 	for _, block := range blocks {
 		var j job
-		if unpack(block, j.fields()); int(j.database) < len(b.Databases) { // the planner may already know a new database
+		// Skip jobs for databases that this process does not know yet.
+		if unpack(block, j.fields()); int(j.database) < len(b.Databases) {
 			b.plan.jobs = append(b.plan.jobs, j)
 		}
 	}
@@ -77,8 +79,8 @@ func (b *Builder) revisePlan(ctx context.Context) error {
 	return err
 }
 
-// review returns the jobs to keep. If a scan is needed, it also returns the filters to build, by
-// database. These include the nearly full ones, which would soon need another scan.
+// review returns the rebuild jobs that are still needed. If a filter is lost or full, it also returns the filters to
+// rebuild, grouped by database. Nearly full filters are included, because they would soon need another scan of the edges.
 func (b *Builder) review(ctx context.Context) (kept []job, due [][]*view, unread error) {
 	planned := map[[2]int]job{}
 	for _, j := range b.plan.jobs {

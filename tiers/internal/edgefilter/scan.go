@@ -10,7 +10,7 @@ import (
 )
 
 // scanPage is the number of edges that one query reads. flushPages is the number of pages that are buffered before they
-// are written to the drafts. That buffer takes 16 MB.
+// are written to the new filters. That buffer takes 16 MB.
 const scanPage, flushPages = 5000, 200
 
 // divisible is an edge store that can be scanned in ranges.
@@ -18,7 +18,7 @@ type divisible interface {
 	Part(n, of int) store.Registers
 }
 
-// scanRanges scans each range of edges that is assigned to this process and is still missing from a draft.
+// scanRanges scans each range of edges that is assigned to this process and that a filter under construction still lacks.
 func (b *Builder) scanRanges(ctx context.Context, held func() []int) error {
 	for _, ranges := range slices.Compact([]int{1, b.config().Layout.Partitions}) {
 		for n := 0; n < ranges && len(b.plan.jobs) > 0; n++ {
@@ -30,7 +30,7 @@ func (b *Builder) scanRanges(ctx context.Context, held func() []int) error {
 				err = b.scan(ctx, n, ranges, writers)
 			}
 			if errors.Is(err, errChanged) {
-				return nil // the next step finds out what is left to do
+				return nil // the next call of Builder.step finds the remaining work
 			} else if err != nil {
 				return err
 			}
@@ -39,8 +39,8 @@ func (b *Builder) scanRanges(ctx context.Context, held func() []int) error {
 	return nil
 }
 
-// writersFor returns a writer for each draft that lacks range n. It returns errChanged if any draft does not exist yet,
-// so that a single later scan can fill all drafts.
+// writersFor returns a writer for each filter under construction (draft) that lacks range n of the edges. It returns
+// errChanged if any draft does not exist yet, so that a single later scan can fill all drafts.
 func (b *Builder) writersFor(ctx context.Context, n, ranges int) (writers []*draftWriter, err error) {
 	for i := range b.plan.jobs {
 		j := b.plan.jobs[(n+i)%len(b.plan.jobs)] // each range begins with a different draft, to avoid conflicts
@@ -58,7 +58,8 @@ func (b *Builder) writersFor(ctx context.Context, n, ranges int) (writers []*dra
 	return writers, nil
 }
 
-// scan adds the edges of a range to their partitions' drafts. A draft that fails does not stop the others.
+// scan reads range n of the edge store, and passes each edge to the writers for its partition. If one writer fails, the
+// other writers continue.
 func (b *Builder) scan(ctx context.Context, n, ranges int, writers []*draftWriter) (failed error) {
 	edges, layout := b.Registers, b.config().Layout
 	if all, ok := edges.(divisible); ok && ranges > 1 {

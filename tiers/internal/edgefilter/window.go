@@ -76,7 +76,7 @@ func (f *Filter) covered(v *view) int64 {
 	return v.sure
 }
 
-// extend returns the write that adds a view's edges and advances its offsets.
+// extend returns a cache write that adds the edges in v to their filter and advances the filter's log offsets.
 func (f *Filter) extend(v *view, sure, ahead int64) store.BlockWrite {
 	h, changed := v.header, map[uint32]*store.FilterBlock{}
 	h.sure, h.ahead, h.nonce = max(h.sure, sure), max(h.sure, ahead), rand.Int64()
@@ -90,13 +90,13 @@ func (f *Filter) extend(v *view, sure, ahead int64) store.BlockWrite {
 	return store.BlockWrite{Name: f.name(v.partition), Old: v.encode(), Header: h.encode(), Blocks: changed}
 }
 
-// catchUp adds the log's records up to a committed offset, and reads the view again.
+// catchUp adds log records to v's filter, up to the given committed offset. It then reloads v from the cache.
 func (f *Filter) catchUp(ctx context.Context, v *view, to int64) error {
 	reader, err := f.cfg.Log.Read(ctx, v.partition, v.sure)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = reader.Close() }() // nothing was written
+	defer func() { _ = reader.Close() }() // closing a reader cannot lose data
 	missed := &view{partition: v.partition}
 	for next := v.sure; next < to; {
 		records, _, err := reader.Next(ctx)

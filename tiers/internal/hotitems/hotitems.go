@@ -38,7 +38,7 @@ func Fold(ctx context.Context, db store.CountLedger, k store.Key, quietSince tim
 	return changed && err == nil, err
 }
 
-// Folded is passed to Config.Changed for a fold, in place of a cause.
+// Folded is the cause that Config.Changed receives when a counter's shards are merged again.
 const Folded = "folded"
 
 // Config configures a detector.
@@ -46,7 +46,7 @@ type Config struct {
 	Rule
 	Layout shard.Layout
 	Log    *slog.Logger
-	// Changed, if set, is called for each promotion and fold.
+	// Changed, if set, is called whenever a counter is split into shards or its shards are merged.
 	Changed func(cause string)
 }
 
@@ -56,11 +56,11 @@ type Detector struct {
 	db  store.CountLedger
 
 	mu      sync.Mutex
-	writes  map[store.Key]int // since the last step
+	writes  map[store.Key]int // number of writes to each counter since the last rate sample
 	held    []int             // number of leased stripes in each partition group
 	sharded map[store.Key]bool
 
-	rates map[store.Key]*history // used only by Run
+	rates map[store.Key]*history // recent write rates of busy counters; only Run uses this map
 }
 
 // New returns a detector that does nothing until Run.
@@ -97,8 +97,8 @@ func (d *Detector) Sharded() int {
 	return len(d.sharded)
 }
 
-// Run promotes and folds until the context ends. Failures are retried later, since a counter is exact with or
-// without shards.
+// Run shards hot counters and merges the shards of quiet counters, until the context ends. A failed change can safely wait
+// for a later retry, since a counter is exact with or without shards.
 func (d *Detector) Run(ctx context.Context) {
 	const reviewEvery = steps / 4
 	step := d.cfg.Window / steps
@@ -120,8 +120,8 @@ func (d *Detector) Run(ctx context.Context) {
 	}
 }
 
-// measure turns the writes since its last call into one rate sample per counter. A counter is tracked from its first
-// busy step until it has been quiet for a whole window.
+// measure turns the writes since its last call into one rate sample per counter. A counter is tracked from its first high
+// sample until it has been quiet for the duration of Rule.Window.
 func (d *Detector) measure(took time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -2,17 +2,17 @@ package hotitems
 
 import "time"
 
-// steps is the number of samples of a counter's rate per window.
+// steps is how many times a counter's write rate is sampled during one Rule.Window.
 const steps = 40
 
-// The causes of a promotion.
+// The reasons for splitting a counter into shards.
 const (
 	ByRate  = "rate"
 	ByTrend = "trend"
 	ByHand  = "manual"
 )
 
-// Rule says when a counter is promoted to shards, and when it is folded back.
+// Rule says when a counter is split into shards (promoted), and when its shards are merged again (folded).
 type Rule struct {
 	// Threshold is the rate at which a counter is promoted, in writes per second averaged over Window.
 	Threshold float64
@@ -24,7 +24,7 @@ type Rule struct {
 	FoldAfter time.Duration
 }
 
-// history holds the writes per second for each step of the last window, oldest first.
+// history holds the samples of a counter's rate during the last Rule.Window, in writes per second, oldest first.
 type history [steps]float32
 
 func (h *history) push(rate float64) {

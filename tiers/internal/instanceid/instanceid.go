@@ -46,7 +46,7 @@ type tenant struct {
 // Hold leases an instance id for clk, and renews the lease until the opened stack is closed. If answered is true, the
 // database has already responded, and Hold requests the id before it returns. Otherwise it does so in the background.
 func Hold(ctx context.Context, opened *lifecycle.Stack, ids store.Instances, clk *clock.Clock, answered bool, log *slog.Logger) {
-	host, _ := os.Hostname() // only for display
+	host, _ := os.Hostname() // the host name is only for display
 	n := &tenant{ids: ids, clock: clk, holder: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:10]), born: time.Now(), log: log}
 	err := likes.Errorf(likes.ErrUnavailable, "the first database has not answered yet")
 	if answered {
@@ -71,7 +71,7 @@ func Hold(ctx context.Context, opened *lifecycle.Stack, ids store.Instances, clk
 // life returns the TTL for the next lease.
 func (n *tenant) life() time.Duration { return min(max(time.Since(n.born), minLeaseTTL), maxLeaseTTL) }
 
-// lease takes or renews the id.
+// lease acquires an instance id, or renews the lease on the current id.
 func (n *tenant) lease(ctx context.Context) error {
 	asked, life := time.Now(), n.life()
 	id, err := n.ids.LeaseInstance(ctx, store.InstanceAsk{Holder: n.holder, Life: life, Rest: tenureRest})
@@ -81,11 +81,11 @@ func (n *tenant) lease(ctx context.Context) error {
 	return err
 }
 
-// keep renews the id until the context ends. failed is the error of the last try.
+// keep renews the instance id's lease until the context ends. The failed argument is the error of the previous attempt.
 func (n *tenant) keep(ctx context.Context, failed error) {
 	timer := time.NewTimer(pauseAfter(failed))
 	defer timer.Stop()
-	ended := failed != nil // the lack of an id has been logged
+	ended := failed != nil // whether the lack of an id has already been logged
 	for {
 		select {
 		case <-ctx.Done():

@@ -32,7 +32,7 @@ func (s *Service) bound() int64 {
 	return s.Clock.Time().Add(e - s.contract.CountStaleness).UnixMicro()
 }
 
-// sight is captured before a read, and bounds how stale its result can be.
+// sight holds the information that bounds the staleness of a read. It is captured before the read.
 type sight struct {
 	// at is when the database was read, or the time up to which the cache was
 	// current.
@@ -69,8 +69,8 @@ func (s *Service) asOf(before sight, group int, v store.CellValue) (at int64) {
 	return min(at, before.at)
 }
 
-// maxEnds is the number of polls kept. They must span more than the contract's
-// staleness.
+// maxEnds is how many polls of the log's end offsets are kept. The polls must span more time than the contract allows a
+// count to be stale.
 const maxEnds = 16
 
 // ends holds the partitions' end offsets from recent polls, newest first.
@@ -82,7 +82,7 @@ type endsAt struct {
 	end []int64
 }
 
-// add records a poll. Only one goroutine may call it.
+// add stores the end offsets from one poll of the log. Only one goroutine may call it.
 func (e *ends) add(at int64, bounds []store.LogBounds) {
 	look := endsAt{at, make([]int64, len(bounds))}
 	for p, b := range bounds {

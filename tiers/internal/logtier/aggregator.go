@@ -63,8 +63,8 @@ const (
 	closeTimeout = 2 * time.Second
 	// beatEvery is the minimum interval between a busy lane's heartbeats. A heartbeat stays valid for eight such intervals.
 	beatEvery = 250 * time.Millisecond
-	// leaseEvery is the maximum interval between lease renewals, because idle
-	// lanes and the sweeper send their heartbeats on renewal.
+	// leaseEvery is the maximum interval between lease renewals. It must be short, because renewals trigger the heartbeats
+	// for idle partitions and for the scan of dirty rows.
 	leaseEvery = 2 * beatEvery
 	// retryFrom and retryMost are the first and the maximum retry delay.
 	retryFrom, retryMost = 20 * time.Millisecond, time.Second
@@ -80,8 +80,8 @@ const (
 // omit disables protocol rules, so that tests can show that each is needed.
 type omit struct {
 	redo, unite bool
-	lease       bool // heartbeats do not need the lease
-	applied     bool // heartbeats claim that the log is fully applied
+	lease       bool // if set, heartbeats are sent without a confirmed lease
+	applied     bool // if set, heartbeats claim that the log is fully applied
 }
 
 // Aggregator applies the log to the databases and updates the cache. Any number
@@ -146,7 +146,7 @@ func (a *Aggregator) watchLog(ctx context.Context, b Backends, every time.Durati
 			return err
 		})
 		if err != nil {
-			continue // the readers report the error
+			continue // the goroutines that read the partitions report log failures
 		}
 		for _, p := range a.appliers {
 			p.ended(at, bounds)
@@ -180,8 +180,8 @@ func (a *Aggregator) Close(ctx context.Context) error {
 
 // Behind describes a database's backlog in the partitions that this process holds.
 type Behind struct {
-	// Held is the number of leased partitions, and Records their backlog as of
-	// the last fetch.
+	// Held is the number of leased partitions. Records is the number of unapplied records in those partitions, as of the
+	// last fetch.
 	Held    int
 	Records int64
 	// Oldest is the age of the oldest record that is read and not applied.
@@ -203,8 +203,8 @@ type applier struct {
 	db      Database
 	guard   ladder.Guard
 	topic   string
-	maps    store.SlotMaps // nil: the slots never move
-	always  owned          // the fixed slots, if maps is nil
+	maps    store.SlotMaps // source of the slot map; nil if slots never move
+	always  owned          // this database's slots, used only if maps is nil
 	backs   Backends
 	ofCache ladder.Guard
 	dead    store.Log
@@ -220,11 +220,11 @@ type applier struct {
 	lanes   []*lane
 	sweeper *sweeper
 
-	leasing chan struct{} // serializes renewals, so that their results apply in order
-	blindAt time.Time     // start of the log's outage, or zero; guarded by leasing
+	leasing chan struct{} // a lock that serializes lease renewals, so that their results apply in order
+	blindAt time.Time     // when the log became unreachable, or zero; guarded by the leasing lock
 	mu      sync.Mutex
-	intakes map[int]*intake // of the partitions that are held
-	looked  []bool          // by partition: checked for truncation; see replaced
+	intakes map[int]*intake // the log reader of each partition that this process has leased
+	looked  []bool          // whether each partition was checked for truncation; see intake.replaced
 }
 
 // grant is a partition lease, as the database last reported it.
@@ -235,7 +235,7 @@ type grant struct {
 	asked time.Time
 	// history is the database's epoch, read after the lease request.
 	history likes.Epoch
-	// owned holds the slots, read after the lease request. They change only with the lease's epoch.
+	// owned holds the database's slots, read after the lease request. The slots change only when the lease's epoch does.
 	owned *owned
 }
 
@@ -244,7 +244,7 @@ type owned struct{ home, frozen shard.Set }
 
 func ownedIn(m *store.SlotMap, cluster int) (o owned) {
 	o.home = m.Home.Of(cluster)
-	if m.Age >= 0 && m.Age < store.FreezeLife { // below 0: the clock has gone back
+	if m.Age >= 0 && m.Age < store.FreezeLife { // a negative age means that the clock was set back
 		o.frozen = m.In(store.SlotFrozen)
 	}
 	for s := range o.frozen {
@@ -348,7 +348,8 @@ func (p *applier) blind() bool {
 	return !p.blindAt.IsZero() && time.Since(p.blindAt) > p.cfg.Life
 }
 
-// ended passes the log's end offsets to all intakes. The offsets must have been read after the given time.
+// ended passes the log's end offsets to the reader of each leased partition. The offsets must have been read after the
+// given time.
 func (p *applier) ended(at time.Time, bounds []store.LogBounds) {
 	for _, in := range p.all() {
 		if in.partition < len(bounds) {
@@ -378,7 +379,7 @@ func (p *applier) readSlots(ctx context.Context) (epoch likes.Epoch, of *owned, 
 	if err == nil {
 		err = p.regain(ctx, newest, &m)
 	}
-	if p.layout.Stripes > 0 { // the freeze must not expire: the new owner may be writing the same edges
+	if p.layout.Stripes > 0 { // frozen slots must stay frozen: their new database may be writing the same edges
 		m.Age = 0
 	}
 	o := ownedIn(&m, p.n)

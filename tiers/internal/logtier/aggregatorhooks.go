@@ -28,8 +28,8 @@ type AggregatorHooks struct {
 	// OutOfLog is called when unapplied records are missing from the log. Data
 	// may be lost, so an operator should be alerted.
 	OutOfLog func(cluster int, what *store.OutOfLogError)
-	// Regained is called when slots are reassigned to a database that forgot them
-	// in a failover or restore. An operator should check their data.
+	// Regained is called when slots are reassigned to a database that forgot them in a failover or restore. An operator
+	// should check the data in those slots.
 	Regained func(cluster int, slots shard.Set)
 }
 

@@ -14,7 +14,7 @@ import (
 // operation is the state of one mutation in the write pipeline.
 type operation struct {
 	likes.Mutation      // Fixed holds the clock once it is assigned
-	at             int  // its position in the call
+	at             int  // index of the mutation in the slice passed to Apply
 	issued         bool // false for a replay, which has a fixed clock
 	known          known
 
@@ -22,7 +22,7 @@ type operation struct {
 	// edge's state. obsolete means that the operation is not newer than the edge's known state.
 	count             int64
 	changed, obsolete bool
-	// first means that the database responded and the edge was unknown.
+	// first means that the database read succeeded and no earlier operation on the edge is known.
 	first bool
 
 	record record
@@ -45,7 +45,7 @@ type call struct {
 	notes   []note
 	noted   []batch.Answer[struct{}]
 
-	// The order stage uses these maps only if a call has several operations.
+	// Service.order uses these maps only if a call has several operations.
 	registers map[likes.Edge]likes.Register
 	counts    map[store.Key]int64
 	events    map[eventOf]struct{}
@@ -147,7 +147,7 @@ func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 	c.edges, c.lanes, c.known = size(c.edges, n), size(c.lanes, n), size(c.known, n)
 	for i := range c.ops {
 		e := c.ops[i].Edge
-		if c.ops[i].Op == likes.Add { // an event has no edge
+		if c.ops[i].Op == likes.Add { // a view or share has no edge
 			e.User = 0
 		}
 		c.edges[i], c.lanes[i] = e, s.cluster(e.Item)*s.readLanes+s.group(e.Item)%s.readLanes
@@ -209,7 +209,7 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 		}, out)
 		return
 	}
-	if s.Clock.Held() == 0 { // replays and events do not need an id
+	if s.Clock.Held() == 0 { // this instance holds no id, but replays, views and shares need no id
 		c.refuse(func(o *operation) error {
 			if !o.issued || o.Op == likes.Add {
 				return nil
@@ -374,11 +374,11 @@ func (s *Service) edgeAt(ctx context.Context, e likes.Edge) (store.EdgeAt, error
 // result builds the result of a durable operation.
 func (s *Service) result(o *operation, bound int64) likes.Result {
 	r := likes.Result{Outcome: likes.Accepted, Version: likes.Version{Edge: o.Edge}}
-	if o.Op != likes.Add { // events have no order
+	if o.Op != likes.Add { // views and shares are unordered, so they need no clock
 		r.Version.Clock = o.Fixed
 	}
 	r.Version.Mark = s.mark(o.Op == likes.Set, s.markedPartition(o.Edge, o.record.partition), o.offset)
-	if o.offset < 0 || o.known.err != nil { // its effect is unknown
+	if o.offset < 0 || o.known.err != nil { // the operation's effect is unknown
 		return r
 	}
 	r.Version.Epoch = o.known.Count.Version.Epoch

@@ -58,7 +58,7 @@ func (s *sweeper) run(ctx context.Context) {
 			rows, err = s.pass(passing)
 		}
 		var run int64
-		if err == nil && s.sets != nil { // read after the scan, so that the generation covers any row that the scan missed
+		if err == nil && s.sets != nil { // read the user sets' generation last, so that it covers rows that the scan missed
 			err = s.guard.Do(passing, func(ctx context.Context) (err error) { run, err = s.setSource.SetGeneration(ctx); return err })
 		}
 		s.hooks.drained(s.n, rows, began, err)
@@ -97,8 +97,8 @@ func (s *sweeper) pass(ctx context.Context) (total int, err error) {
 	}
 }
 
-// empty evicts the rows' cache entries. It returns the ids of the completed
-// rows, and an error if any remain.
+// empty evicts the cache entries that the dirty rows list. It returns the ids of the rows whose entries were all evicted,
+// and an error if any eviction failed.
 func (s *sweeper) empty(ctx context.Context, rows []store.Dirty) (clean []int64, err error) {
 	counters, edges := cells.Named(rows)
 	failed := map[store.CellKey]bool{}

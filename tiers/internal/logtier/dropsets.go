@@ -13,7 +13,7 @@ import (
 // heartbeats carry a new [store.Beat.SetRun], which invalidates all sets. That costs one read per active user, and
 // happens only after a fault or a takeover.
 
-// maxUndropped bounds the users that a lane remembers while the cache is down.
+// maxUndropped limits how many evictions of user sets a lane keeps for a retry while the cache is down.
 const maxUndropped = 1 << 16
 
 // dropSets evicts the cached sets of the users who made the writes. It also retries evictions that failed earlier.

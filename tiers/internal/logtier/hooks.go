@@ -24,8 +24,8 @@ type Hooks struct {
 	Noted func(n, failed int, took time.Duration)
 	// Spooled is called after n operations were spooled, and Replayed after n left the spool.
 	Spooled, Replayed func(n int, err error)
-	// Watched is called after each poll of the heartbeats, with the age of the
-	// oldest relevant one.
+	// Watched is called after each poll of the heartbeats. It receives the age of the oldest heartbeat that reads depend
+	// on.
 	Watched func(age time.Duration, err error)
 }
 

@@ -14,11 +14,11 @@ import (
 	"likectl/pkg/store"
 )
 
-// held is a decoded record.
+// held is a decoded log record that is waiting to be applied.
 type held struct {
 	likes.Mutation
 	offset int64
-	at     int64 // when it was appended, in milliseconds since 1970
+	at     int64 // when the record was appended, in milliseconds since 1970
 	// mirrored means that the timestamp is from another region's log, so it does not show which records
 	// were acknowledged in this region.
 	mirrored bool
@@ -36,8 +36,8 @@ type intake struct {
 
 	mu     sync.Mutex
 	events []held
-	next   int64 // the first record that is not committed
-	upTo   int64 // the first record that is not read
+	next   int64 // offset of the first uncommitted record
+	upTo   int64 // offset of the first unread record
 	end    int64 // the log's last known end offset
 	lost   *store.OutOfLogError
 
@@ -62,7 +62,7 @@ func (in *intake) read(ctx context.Context) {
 		r, err := in.p.backs.Log.Read(ctx, in.partition, in.at())
 		if err == nil {
 			err = in.follow(ctx, r, &wait)
-			_ = r.Close() // read-only, so a close error loses nothing
+			_ = r.Close() // closing a reader cannot lose data
 		}
 		if gone := (*store.OutOfLogError)(nil); errors.As(err, &gone) {
 			in.p.hooks.outOfLog(in.p.n, gone)
@@ -150,7 +150,8 @@ func (p *applier) decode(of *shard.Set, partition int, r *store.Record) (e event
 
 // setAside dead-letters a record, retrying until it succeeds. The partition waits meanwhile.
 func (p *applier) setAside(ctx context.Context, partition int, r store.Record, reason error) error {
-	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value) // copy: the reader reuses them, and an abandoned append may still be sending
+	// The log reader reuses these buffers, but an abandoned append may still need them.
+	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
 	for wait := pause(0); ; {
 		err := appendDeadLetter(ctx, p.dead, p.topic, partition, r, reason)
 		p.hooks.deadLetter(p.n, partition, r.Offset, reason, err)
@@ -248,7 +249,8 @@ func (in *intake) push(ctx context.Context, events []held, upTo int64) error {
 	}
 }
 
-// peek adds a limited number of pending events to a window. It returns their number and the window's end offset.
+// peek copies a limited number of pending events to w, for the next window. It returns the number of events copied and the
+// offset at which the window ends.
 func (in *intake) peek(w *spare, most int) (n int, to int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -39,7 +39,7 @@ func (s *Service) recordOf(m *likes.Mutation, first bool) record {
 		id = likes.NewEventID(s.Clock.Time())
 	}
 	e := event.Of(*m, id, name, s.own.Region)
-	e.First = first && m.Op == likes.Set && s.Stripes == 0 // tiers with stripes do not use the hint
+	e.First = first && m.Op == likes.Set && s.Stripes == 0 // tiers with stripes do not use Event.First
 	b = event.Append(b, e)
 	return record{partition: s.partitionOf(m), key: b[:n:n], value: b[n:]}
 }
@@ -170,7 +170,7 @@ func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) er
 			at[p] = int16(len(parts)) //nolint:gosec // at most 4096
 		}
 		part := &parts[at[p]-1]
-		out[i].offset = int64(len(part.Records)) // within its part
+		out[i].offset = int64(len(part.Records)) // relative for now; part.First is added after the append
 		part.Records = append(part.Records, store.Record{Time: now, Key: rs[i].key, Value: rs[i].value})
 	}
 	asked := false

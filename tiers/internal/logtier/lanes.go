@@ -12,65 +12,66 @@ import (
 	"likectl/pkg/store"
 )
 
-// lane applies a subset of the partitions to one database, one window at a time. Records that arrive during a commit
-// form the next window. Only the lane's goroutine accesses the lane's shares, but other goroutines also use each
-// share's intake.
+// lane applies a subset of the partitions to one database, one window at a time. Records that arrive during a commit form
+// the next window. Only the lane's goroutine accesses the state of its partitions, except that other goroutines also use
+// each partition's log reader (share.intake).
 type lane struct {
 	*applier
 	ready chan struct{} // signals new records or new leases
 
 	mu      sync.Mutex
-	granted []grant // the latest leases, by partition
-	fresh   bool    // adopt has not processed these leases yet
+	granted []grant // the latest leases, sorted by partition
+	fresh   bool    // true until lane.adopt has processed the latest leases
 
-	shares []*share // sorted by partition
-	of     []*share // shares indexed by partition number; may include lost ones
-	from   int      // the share that the next window starts with
-	most   int      // size limit of the next window; lowered after a rejection
+	shares []*share // the state of each leased partition, sorted by partition
+	of     []*share // the same states, indexed by partition; an entry may outlive its lease
+	from   int      // rotates the partition that each window starts with
+	most   int      // maximum events in the next window; lowered after a window fails
 	// passing allows a window without events, to advance offsets past other
 	// databases' records.
 	passing bool
 	epoch   likes.Epoch // the database's newest known epoch
-	over    bool        // the epoch changed, so the offsets must be reloaded
+	over    bool        // true if the epoch changed, so that the offsets must be reloaded
 	wait    pause       // backoff after a failed window
 	due     time.Time   // when to retry the failed window
 	lingers time.Time   // the next window may collect records until this time
 
 	leftWait  pause          // backoff after a failed cache update
-	leftDue   time.Time      // when to retry the unpublished counters
+	leftDue   time.Time      // when to retry the failed cache update
 	beaten    time.Time      // time of the last heartbeats
-	undropped []likes.UserID // users whose sets may lack a committed write
+	undropped []likes.UserID // users whose cached sets still need to be evicted
 	readers   sync.WaitGroup
 	spare
 }
 
-// share is a partition that this process holds.
+// share is the state of one log partition that this process has leased.
 type share struct {
 	partition int
 	epoch     int64
-	next      int64 // the first record that is not committed
+	next      int64 // offset of the first uncommitted record
 	to        int64 // end offset of the current window
-	events    int   // number of records in that window
+	events    int   // number of this partition's records in the current window
 	asked     time.Time
 	owned     *owned
 	// left holds the counters that are not yet published to the cache.
 	left map[store.Key]struct{}
-	new  bool // left was inherited from the previous holder
+	new  bool // true until lane.publishLeft sees the counters inherited from the previous lease holder
 	// told is the time in the last heartbeat, up to which the cache was current.
 	told time.Time
-	// setRun is [store.Beat.SetRun], or 0 if a new run must begin.
+	// setRun is sent in heartbeats as [store.Beat.SetRun]. Zero requests a new value, which invalidates all cached user
+	// sets.
 	setRun int64
 
 	intake *intake
 	stop   context.CancelFunc
-	keys   []store.Key // counters that the current window may change, plus the unpublished ones
+	keys   []store.Key // counters that the current window may change, or that still need a cache update
 }
 
 // spare holds buffers that windows reuse.
 type spare struct {
 	ops, adds []likes.Mutation
 	notFirst  map[likes.Edge]bool // edges in ops that are not first likes
-	tallied   map[store.Key]int   // for each counter of adds, a partition that has one of its events
+	tallied   map[store.Key]int   // maps each counter in the adds slice to a partition with one of its events
 	folder    fold.Folder
 	tally     fold.Tally
 	advances  []store.Advance
@@ -135,7 +136,7 @@ func (l *lane) nextDue() time.Time {
 	return due
 }
 
-// adopt starts newly leased partitions and drops lost ones.
+// adopt starts reading newly leased partitions, and stops reading partitions whose lease was lost.
 func (l *lane) adopt(ctx context.Context) {
 	l.mu.Lock()
 	granted, fresh := l.granted, l.fresh
@@ -199,7 +200,7 @@ func find(gs []grant, partition int) (grant, bool) {
 	return grant{}, false
 }
 
-// take starts reading a newly leased partition and returns its share.
+// take starts reading a newly leased partition and returns the partition's state.
 func (l *lane) take(ctx context.Context, g grant) *share {
 	s := &share{partition: g.Partition, epoch: g.Epoch, next: g.Next, asked: g.asked, owned: g.owned, left: map[store.Key]struct{}{}, new: true}
 	if !l.without.redo {
@@ -247,13 +248,13 @@ func (l *lane) recover(ctx context.Context) {
 	}
 }
 
-// resync reloads the offsets from the ledger, retrying until it succeeds. It runs after a window was fenced or had an
+// resync reloads the offsets from the database, retrying until it succeeds. It runs after a window was fenced or had an
 // unknown outcome, and when the database's epoch changes.
 //
-// After a fenced window, resync resets all shares, which is cheaper than finding the share that caused the rejection.
-// Their unpublished counters are published before the next window.
+// After a fenced window, resync resets all of the lane's partitions, which is cheaper than finding the partition that
+// caused the rejection. Pending cache updates are made before the next window.
 func (l *lane) resync(ctx context.Context, fenced bool) {
-	for again := true; again; again = l.over { // repeat if the epoch changed, since the offsets may predate it
+	for again := true; again; again = l.over { // repeat if the epoch changed meanwhile, since the offsets may be outdated
 		l.over = true
 		for l.lease(ctx) != nil {
 			timer := time.NewTimer(l.wait.next())
@@ -273,7 +274,7 @@ func (l *lane) resync(ctx context.Context, fenced bool) {
 	for i, s := range l.shares {
 		g, ok := find(granted, s.partition)
 		if !ok || g.Epoch != s.epoch {
-			continue // a newer lease, which the next adopt handles
+			continue // the lease has changed; the next call of adopt handles that
 		}
 		l.settle(ctx, i, g, s.intake.wasLost() != nil || fenced && !s.new)
 	}
@@ -296,11 +297,11 @@ func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
 	l.drop(s)
 	l.shares[i] = l.take(ctx, g)
 	l.of[g.Partition] = l.shares[i]
-	l.shares[i].leave(slices.Collect(maps.Keys(s.left))) // they are still unpublished
+	l.shares[i].leave(slices.Collect(maps.Keys(s.left))) // keep the counters that still need a cache update
 }
 
-// leave marks counters as unpublished. It skips counters whose slot has moved, because the aggregator of the new
-// database publishes them.
+// leave marks counters as needing a cache update. It skips a counter whose slot has moved, because the aggregator of the
+// new database updates that counter.
 func (s *share) leave(keys []store.Key) {
 	for _, k := range keys {
 		if s.owned.home.Has(k.Item) {

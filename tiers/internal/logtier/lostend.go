@@ -91,12 +91,11 @@ func (p *applier) hasLooked(partition int, now bool) bool {
 	return was
 }
 
-// missing returns the offset of the first unapplied record in the range, or the range's end. own reports whether any
-// record in the range belongs to the given slots or is too old to be reapplied.
+// missing returns the offset of the first unapplied record in [from, to), or the end of that range if there is none. The
+// own result reports whether any record in the range belongs to the given slots or is too old to be reapplied.
 func (p *applier) missing(ctx context.Context, of *shard.Set, partition int, from, to int64) (first int64, own bool, err error) {
 	var edges, events []held
-	// Older events may have expired from the database, so reapplying them could
-	// count them twice.
+	// The database may have deleted the ids of older events, so reapplying those events could count them twice.
 	old := p.backs.Clock.Time().Add(-p.cfg.Remembered / 10 * 9)
 	err = p.each(ctx, partition, from, to, func(r *store.Record) {
 		e, mine, _ := p.decode(of, partition, r)
@@ -154,7 +153,7 @@ func (p *applier) each(ctx context.Context, partition int, from, to int64, do fu
 	if err != nil {
 		return err
 	}
-	defer func() { _ = reader.Close() }() // read-only, so a close error loses nothing
+	defer func() { _ = reader.Close() }() // closing a reader cannot lose data
 	for from < to {
 		rs, end, err := reader.Next(ctx)
 		switch {

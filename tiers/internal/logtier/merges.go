@@ -27,7 +27,7 @@ type Merges struct {
 	Left    func(context.Context, []store.LogBounds) (int64, error)
 	// Upstream, if set, returns a replacement for Spooled that also covers other machines.
 	Upstream func(likes.UserID) func(context.Context) (int64, error)
-	// Request is the maximum duration of a service call. Calls that started before the announcement may still write
+	// Request is the maximum duration of a service call. Calls that started before a merge was announced may still write
 	// for that long.
 	Request time.Duration
 
@@ -39,7 +39,7 @@ type Merges struct {
 type awaited struct {
 	since    time.Time
 	unlogged func(context.Context) (int64, error)
-	ends     []store.LogBounds // nil: not known yet
+	ends     []store.LogBounds // the log's end offsets; nil until they are read
 }
 
 // BeginErase implements [erase.Store]. It only announces a merge; StepErase starts it.

@@ -36,12 +36,12 @@ type Cluster struct {
 
 // Backends holds the stores of instances and aggregators. The caller closes them.
 type Backends struct {
-	// Clusters are the databases, in the order of Slots.
+	// Clusters lists the databases. Slots refers to each database by its index in this list.
 	Clusters []Cluster
 	Slots    shard.Map
 	// Follow tracks slot moves. If it is nil, Slots is fixed.
 	Follow *slots.Follower
-	// Topic is the log's name. The ledgers store their offsets under it.
+	// Topic is the log's name. The databases store their log offsets under this name.
 	Topic string
 	// Stripes is the number of partitions per item ([shard.Layout]). If it is positive, the databases keep a version
 	// for each count and may split a count into shards ([store.CountLedger]).
@@ -69,7 +69,7 @@ func (b *Backends) logLayout() shard.Layout {
 	return shard.Layout{Partitions: b.Log.Partitions(), Stripes: b.Stripes}
 }
 
-// follower returns the slot map's follower.
+// follower returns the source of the current slot map.
 func (b *Backends) follower() *slots.Follower {
 	if b.Follow != nil {
 		return b.Follow

@@ -19,8 +19,8 @@ type unpublished struct {
 	share *share
 }
 
-// publish writes a window's changed counts to the cache. Until that succeeds
-// they stay on the unpublished list, in memory and in the ledger.
+// publish writes a window's changed counts to the cache. Until that succeeds, the counters stay marked as unpublished,
+// both in memory and in the database.
 func (l *lane) publish(ctx context.Context, done store.Committed) {
 	l.cells, l.values, l.owners = l.cells[:0], l.values[:0], l.owners[:0]
 	for _, c := range done.Changed {
@@ -73,8 +73,8 @@ func (l *lane) publishLeft(ctx context.Context) {
 	}
 }
 
-// readLeft reads the unpublished counters. With stripes, a counter may be sharded, so readLeft also reads the
-// partition's shard in the same snapshot.
+// readLeft reads the counters that still need a cache update from the database. With stripes, a counter may be sharded.
+// readLeft then also reads, in the same snapshot, the shard that belongs to the publishing partition.
 func (l *lane) readLeft(ctx context.Context, left []unpublished) error {
 	var keys []store.Key
 	var parts []int
@@ -136,10 +136,9 @@ func (l *lane) offer(ctx context.Context) bool {
 	return false
 }
 
-// outdate invalidates the database's cache entries when a share has too many
-// unpublished counters. It rewinds by one record, which raises the epoch.
-// Readers already bypass the cache, because heartbeats have stopped, and the
-// next heartbeat carries the new epoch.
+// outdate invalidates the database's cache entries when too many counters of one partition need a cache update. It rewinds
+// that partition by one record, which raises the epoch. Readers already bypass the cache, because heartbeats have stopped.
+// The next heartbeat carries the new epoch.
 func (l *lane) outdate(ctx context.Context) {
 	for _, s := range l.shares {
 		if len(s.left) <= maxUnpublished || s.next == 0 {
@@ -147,9 +146,9 @@ func (l *lane) outdate(ctx context.Context) {
 		}
 		err := l.commit(ctx, func(ctx context.Context) error { return l.db.Rewind(ctx, l.topic, s.partition, s.next-1) })
 		if err != nil {
-			return // tried again after the next window
+			return // the rewind is retried after the next window
 		}
-		l.epoch = 0 // unknown until it is read again
+		l.epoch = 0 // the new epoch is unknown until resync reads it
 		l.resync(ctx, false)
 		clear(l.of[s.partition].left)
 		return
@@ -187,7 +186,7 @@ func (l *lane) beat(ctx context.Context) {
 	for _, b := range l.beats {
 		l.of[b.Partition].told = b.At
 	}
-	l.dropSets(ctx, nil) // retry now that the cache is up, since an idle lane has no next window
+	l.dropSets(ctx, nil) // the cache is up, so retry failed evictions; an idle lane has no window that would do so
 }
 
 // readEpoch returns the database's current epoch, which changes after lost commits or a rewind.

@@ -56,7 +56,7 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 	s.hooks.read(Counters, from)
 }
 
-// tokensOf returns the tokens that name an item's counter.
+// tokensOf returns the decoded version tokens that refer to counter k.
 func (s *Service) tokensOf(seen []likes.Version, k store.Key) (own []token) {
 	for _, v := range seen {
 		if store.KeyOf(v.Edge) == k {
@@ -110,7 +110,7 @@ func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.
 	})
 }
 
-// view holds the freshness of a group's cache entries, according to the heartbeats.
+// view holds the freshness of the cache entries of one partition group, according to the aggregators' heartbeats.
 type view struct {
 	believed bool
 	sight
@@ -204,7 +204,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 	edges, parts := make([]likes.Edge, len(own)), make([]int, len(own))
 	for i := range own {
 		edges[i], parts[i] = own[i].Edge, own[i].partition
-		if own[i].Clock == 0 { // an event's token has no edge
+		if own[i].Clock == 0 { // the token of a view or share has no edge
 			edges[i].User = 0
 		}
 	}
@@ -256,12 +256,12 @@ func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
 		t, r := &own[i], &rows[i]
 		switch {
 		case r.Count.Offset() > t.offset, t.Clock != 0 && r.Clock >= t.Clock, r.Erased, t.lost(r.Count.Version.Epoch):
-			continue // already counted, or never will be
+			continue // the operation is already counted, or never will be
 		case t.Clock == 0 || !t.says: // there is no way to tell whether an event is counted yet
 			return 0, errNotYet(t.Version)
 		case t.Clock == newest[t.Edge]:
 			n += number(t.liked) - number(r.Liked)
-			newest[t.Edge]++ // the same token may have come twice
+			newest[t.Edge]++ // make sure that a duplicate of this token does not match again
 		}
 	}
 	return n, nil
@@ -287,7 +287,7 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, of []int, ca
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while its database is down: %w", keys[i].Item, cause)
 			continue
 		}
-		s.counts.Offer(keys[i], best, at) // keep it as a stale fallback, in case Redis fails too
+		s.counts.Offer(keys[i], best, at) // keep the count as a stale fallback, in case Redis fails too
 		best.stored, best.stale = false, true
 		out[i].Value = best
 	}

@@ -15,9 +15,9 @@ import (
 type known struct {
 	store.EdgeAt
 	recent likes.Clock // clock of the newest operation in recents
-	liked  bool        // whether that operation was a like
-	asOf   int64       // the count's freshness; see [count]
-	err    error       // the database read failed
+	liked  bool        // whether the newest operation in recents was a like
+	asOf   int64       // time up to which the count is current, in microseconds since 1970
+	err    error       // non-nil if the database read failed
 	// refused means that the read was shed to protect the database.
 	refused bool
 }
@@ -124,8 +124,8 @@ type note struct {
 	value store.CellValue
 }
 
-// tell adds durable operations to recents. This is best effort, since they
-// reach the databases shortly anyway.
+// tell caches the call's durable operations as recents, so that reads see them at once. Failures are ignored, since the
+// operations reach the databases shortly anyway.
 func (s *Service) tell(ctx context.Context, c *call, _ []likes.Result) {
 	c.notes, c.lanes = c.notes[:0], c.lanes[:0]
 	now := time.Now()

@@ -8,10 +8,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// regain gives slots back to a database that forgot them in a failover or restore. Until then, no aggregator counts
-// their likes. A slot move updates the new owner's map first, so an owner with an older map must have lost commits. The
-// caller must obtain newest before it reads the database's own map. An error means that the current leases are no
-// longer valid.
+// regain gives slots back to a database that forgot them in a failover or restore. Until then, no aggregator counts the
+// likes in those slots. A slot move updates the new owner's map first, so an owner with an older map must have lost
+// commits. The caller must obtain the newest map before it reads the database's own map. An error means that the current
+// leases are no longer valid.
 func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.SlotMap) error {
 	lost, was := newest.Home.Of(p.n), has.Home.Of(p.n)
 	for s := range lost {

@@ -41,7 +41,7 @@ type timing struct {
 	// above the normal lag. It is below the contract's EdgeStaleness minus nearFresh, so that erasures become visible
 	// in time.
 	doubt time.Duration
-	// minRenewal is the minimum batch size of a background refresh.
+	// minRenewal is the minimum batch size for refreshing counts in the in-process cache in the background.
 	minRenewal int
 	// minCached is the minimum batch size for reading counts from the cache before an append. Below it, the round trip
 	// costs more than it saves.

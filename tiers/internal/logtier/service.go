@@ -29,9 +29,9 @@ import (
 type Own struct {
 	// Spool, if set, takes operations while the log is down.
 	Spool spool.Queue
-	// Region is where the instance is, 0 to 7.
+	// Region is the number of the instance's region, from 0 to 7.
 	Region uint8
-	// RegionName distinguishes the regions' logs in version tokens, since their topics share a name.
+	// RegionName identifies this region's log in version tokens. It is needed because all regions use the same topic name.
 	RegionName string
 	// TypeName names item types in events, for other tools. If it is nil, events carry no type names.
 	TypeName func(likes.ItemType) string
@@ -39,8 +39,8 @@ type Own struct {
 
 // Config holds the limits of an instance.
 type Config struct {
-	// Read configures the batcher for database reads before an append. Lanes is per database. Its other limits also
-	// apply to writes of recents.
+	// Read configures the batcher for database reads before an append. Read.Lanes applies to each database separately. The
+	// other limits in Read also apply when recent operations are written to the cache.
 	Read batch.Config
 	// Append configures the batcher for log appends. Partitions are divided among its lanes.
 	Append batch.Config
@@ -62,15 +62,15 @@ type Service struct {
 	timing   timing
 	layout   shard.Layout
 	parts    int     // the log's partition count
-	topicSum [4]byte // names the log in version tokens
+	topicSum [4]byte // checksum that identifies the log in version tokens
 
 	calls   gate      // tracks running Apply calls
-	scratch sync.Pool // of *call
+	scratch sync.Pool // reusable *call buffers for Apply
 	steps   *steps
 
 	reads       *batch.Batcher[likes.Edge, known]
-	readLanes   int         // for each database
-	snapshots   []snapshots // one per read lane
+	readLanes   int         // number of read lanes for each database
+	snapshots   []snapshots // reusable buffers for each read lane
 	appends     *batch.Batcher[record, place]
 	appendLanes int
 	notes       *batch.Batcher[note, struct{}]
@@ -83,8 +83,8 @@ type Service struct {
 	setState     atomic.Pointer[setState]
 
 	cache *cells.Cache
-	fills []*coalesce.Reader[store.Key, count] // one per database
-	beats []beats                              // one per database
+	fills []*coalesce.Reader[store.Key, count] // for each database, a reader of the counts that the cache lacks
+	beats []beats                              // the latest aggregator heartbeats for each database
 	ends  ends                                 // the log's end offsets from recent polls
 
 	stop    context.CancelFunc
@@ -148,7 +148,7 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 }
 
 func (s *Service) openBatchers(cfg Config) (err error) {
-	for _, c := range []batch.Config{cfg.Read, cfg.Append} { // validate all before starting any
+	for _, c := range []batch.Config{cfg.Read, cfg.Append} { // validate both configurations before starting a batcher
 		if err := c.Validate(); err != nil {
 			return err
 		}
@@ -201,8 +201,8 @@ func (s *Service) group(item likes.Item) int   { return s.layout.Group(item) }
 func (s *Service) partition(e likes.Edge) int  { return s.layout.Partition(e) }
 func (s *Service) cluster(item likes.Item) int { return s.slots.Map().Home.Cluster(item) }
 
-// placed records the epochs from a slot map and from its database. That invalidates the cache entries of a
-// slot's previous owner.
+// placed stores the epochs listed in slot map m, and the epoch of the database that m was read from. That invalidates the
+// cache entries of a slot's previous owner.
 func (s *Service) placed(m *store.SlotMap, cluster int, epoch likes.Epoch) {
 	s.newEpoch(cluster, epoch)
 	for c := range s.Clusters {
@@ -247,7 +247,7 @@ func readAt[K, R any](ctx context.Context, s *Service, cluster int, keys []K, pa
 		}
 	}
 	s.newEpoch(cluster, e)
-	home, moved := &s.slots.Map().Home, make(map[int][]int) // by database
+	home, moved := &s.slots.Map().Home, make(map[int][]int) // moved holds indexes into keys, grouped by new database
 	for i, k := range keys {
 		if c := home.Cluster(item(k)); c != cluster {
 			moved[c] = append(moved[c], i)
@@ -332,7 +332,7 @@ func (l lister) Likers(ctx context.Context, c likes.Counter, item likes.Item, af
 
 // LikedBy merges a page from each database. It fails if one is down, because a partial page would look complete.
 func (l lister) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error) {
-	if l.s.Stripes > 0 { // all databases share the edges
+	if l.s.Stripes > 0 { // all databases use the same edge store
 		return l.s.Clusters[0].LikedBy(ctx, c, user, after, limit)
 	}
 	pages := make([][]likes.Member, len(l.s.Clusters))

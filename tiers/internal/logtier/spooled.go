@@ -16,7 +16,7 @@ func (s *Service) spool(ctx context.Context, c *call, out []likes.Result) {
 	for i := range c.ops {
 		if o := &c.ops[i]; o.offset < 0 {
 			m := o.Mutation
-			m.After = 0 // already reflected in the clock
+			m.After = 0 // m.Fixed already takes m.After into account
 			ms = append(ms, m)
 		}
 	}
@@ -34,7 +34,7 @@ func (s *Service) spool(ctx context.Context, c *call, out []likes.Result) {
 		switch {
 		case o.offset >= 0:
 			return nil
-		case o.sent: // it may be in the log even though spooling failed
+		case o.sent: // the operation may be in the log even though spooling failed
 			return likes.Errorf(likes.ErrUncertain, "the log did not confirm the operation, and it could not be spooled; retrying is safe: %w", errors.Join(o.err, err))
 		default:
 			return err

@@ -12,7 +12,7 @@ import (
 // steps handles edges whose stored clock is in the future. An operation on such an edge gets a clock just above the
 // stored one. steps remembers these assigned clocks, so that two concurrent operations never get the same clock.
 type steps struct {
-	newest atomic.Int64 // the highest clock assigned this way, across all edges
+	newest atomic.Int64 // the highest future clock assigned to any edge
 	mu     sync.Mutex
 	last   *near.Cache[likes.Edge, likes.Clock]
 }

@@ -14,7 +14,7 @@ import (
 // A user's cached set is built from the databases alone, without recents. It is therefore used only while recent
 // heartbeats show two things: the log has been applied, and the sets of the users who wrote have been evicted.
 
-// setState sums up the heartbeats of all partitions that a slot map uses.
+// setState describes how current the cached user sets are. It combines the heartbeats of all partitions in use.
 type setState struct {
 	generation usersets.Generation
 	// asOf is the time up to which sets include every acknowledged operation.
@@ -65,7 +65,7 @@ func (s *Service) setGeneration() usersets.Generation {
 
 // readUserSet implements [usersets.Read].
 func (s *Service) readUserSet(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error) {
-	if s.Stripes > 0 { // all databases share the edges, and each knows the erased users
+	if s.Stripes > 0 { // any database can answer: all use the same edge store and know the erased users
 		var edges []store.SlotEdge
 		cluster := shard.Stripe(user, len(s.Clusters))
 		err := s.on(ctx, cluster, func(ctx context.Context, _ Database) (err error) {
@@ -82,7 +82,7 @@ func (s *Service) readUserSet(ctx context.Context, user likes.UserID, limit int)
 		})
 	})
 	for cluster, part := range parts {
-		if len(part) >= limit { // truncated; return it unfiltered, so that the caller sees that the limit was reached
+		if len(part) >= limit { // return a truncated result unfiltered, so that the caller sees that the limit was reached
 			return part, err
 		}
 		parts[cluster] = slices.DeleteFunc(part, func(e store.SlotEdge) bool { return home.Cluster(e.Item) != cluster })

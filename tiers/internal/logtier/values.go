@@ -13,7 +13,7 @@ import (
 // the item's records below that offset.
 type count struct {
 	store.CellValue
-	asOf          int64 // microseconds since 1970, by the reference clock; 0: not known
+	asOf          int64 // reference time up to which the count is current, in Unix microseconds; 0 if unknown
 	stored, stale bool
 }
 

@@ -12,13 +12,13 @@ import (
 // beats holds one database's latest heartbeats: one per partition, then one for
 // changes that bypass the log.
 type beats struct {
-	at      []atomic.Int64 // microseconds since 1970
-	epoch   atomic.Int64   // the newest seen in a heartbeat or a read
+	at      []atomic.Int64 // the time in each heartbeat, in microseconds since 1970
+	epoch   atomic.Int64   // the database's newest epoch seen in a heartbeat or a read
 	applied []atomic.Pointer[progress]
 	// polled is the progress read from the database while heartbeats were
 	// missing. It says nothing about the cache.
 	polled []atomic.Pointer[progress]
-	// forSets are the newest heartbeats with a SetRun. Only watch uses them.
+	// forSets holds each partition's newest heartbeat with a nonzero SetRun. Only the Service.watch goroutine uses it.
 	forSets []store.Beat
 }
 
@@ -60,7 +60,7 @@ func (s *Service) look(ctx context.Context) {
 	})
 	for _, b := range all {
 		if b.Cluster < 0 || b.Cluster >= len(s.beats) || b.Partition < 0 || b.Partition > s.parts {
-			continue // left over from a larger configuration
+			continue // the heartbeat is from an earlier configuration with more databases or partitions
 		}
 		of := &s.beats[b.Cluster]
 		raise(&of.epoch, int64(b.Epoch))
@@ -98,7 +98,7 @@ func raise(v *atomic.Int64, to int64) {
 	}
 }
 
-// told returns the time up to which the cache has all of a group's changes.
+// told returns the time up to which the cache has all changes of a partition group.
 func (s *Service) told(cluster, group int) time.Time {
 	of := &s.beats[cluster]
 	at := of.at[s.parts].Load()
@@ -142,8 +142,8 @@ func (s *Service) slowest(all []atomic.Pointer[progress], group int) (least *pro
 	return least
 }
 
-// current reports whether a value belongs to its database's newest known epoch. An older one may reflect lost commits
-// or rewound offsets.
+// current reports whether v belongs to its database's newest known epoch. A value from an older epoch may reflect lost
+// commits or rewound offsets.
 func (s *Service) current(cluster int, v store.CellValue) bool {
 	return int64(v.Epoch) >= s.beats[cluster].epoch.Load()
 }

@@ -151,7 +151,7 @@ func (l *lane) failed(ctx context.Context, err error, events int) {
 	case errors.Is(err, likes.ErrInvalid) && events > 0:
 		l.refused(ctx, err, events)
 	case errors.Is(err, likes.ErrInvalid), errors.Is(err, likes.ErrUnavailable), errors.Is(err, likes.ErrOverloaded):
-		l.due = time.Now().Add(l.wait.next()) // nothing of it was applied
+		l.due = time.Now().Add(l.wait.next()) // no part of the window was applied
 	case errors.Is(err, likes.ErrFenced):
 		l.resync(ctx, true)
 	default:
@@ -183,9 +183,8 @@ func (l *lane) refused(ctx context.Context, reason error, events int) {
 	}
 }
 
-// original rereads an event's raw record for the dead-letter topic, since the
-// parsed form lacks its id and unknown fields. It retries until it succeeds. If
-// the record has expired, it re-encodes the event.
+// original rereads an event's raw record for the dead-letter topic, because parsing drops the record's id and any unknown
+// fields. It retries until the read succeeds. If the record has expired, original encodes the event again.
 func (l *lane) original(ctx context.Context, partition int, e held) (store.Record, error) {
 	for wait := pause(0); ; {
 		r, err := l.reread(ctx, partition, e.offset)
@@ -208,7 +207,7 @@ func (l *lane) reread(ctx context.Context, partition int, offset int64) (store.R
 	if err != nil {
 		return store.Record{}, err
 	}
-	defer func() { _ = reader.Close() }() // read-only, so a close error loses nothing
+	defer func() { _ = reader.Close() }() // closing a reader cannot lose data
 	rs, _, err := reader.Next(ctx)
 	switch {
 	case err != nil:
@@ -216,7 +215,7 @@ func (l *lane) reread(ctx context.Context, partition int, offset int64) (store.R
 	case len(rs) == 0 || rs[0].Offset != offset:
 		return store.Record{}, likes.Errorf(likes.ErrUnavailable, "the log did not give the record at offset %d of partition %d, which it has given before", offset, partition)
 	}
-	r := rs[0] // the reader owns its memory
+	r := rs[0] // the reader owns the key and value, so copy them
 	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
 	return r, nil
 }

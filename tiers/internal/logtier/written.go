@@ -22,7 +22,7 @@ var writtens = sync.Pool{New: func() any { return new(written) }}
 func TellWritten(ms []likes.Mutation, results []likes.Result, lanes int, wrote func(lane int, writes []store.Write, done []store.Written)) {
 	w := writtens.Get().(*written) //nolint:forcetypeassert // nothing else is in there
 	defer writtens.Put(w)
-	if len(ms) == 1 { // the usual call
+	if len(ms) == 1 { // fast path: most calls have one operation
 		if ms[0].Op != likes.Add {
 			w.add(&ms[0], &results[0])
 			w.tell(shard.Lane(ms[0].Edge.Item, lanes), wrote)

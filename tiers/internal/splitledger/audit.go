@@ -32,12 +32,12 @@ func (s *Store) keysAfter(ctx context.Context, after store.Key, limit int) (keys
 	return keys[:min(len(keys), limit)], nil
 }
 
-// registersFirst is the audit cursor between the scan of the counters and the scan of the registers. Later cursors are
-// shard keys.
+// registersFirst is the cursor with which an audit starts to scan the edge store, after it has scanned all counters. Later
+// cursors are shard keys.
 var registersFirst = store.Key{Counter: -1}
 
-// Audit implements [store.Auditor] in two passes, since the registers have no key order. The first pass checks the
-// counters. The second scans the registers for items that have lost their counter.
+// Audit implements [store.Auditor] in two passes, since the edge store cannot be scanned in key order. The first pass
+// checks the counters. The second scans the edge store for items that have lost their counter.
 func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (a store.Audit, err error) {
 	if limit < 1 {
 		return a, likes.Errorf(likes.ErrInvalid, "an audit of %d counters, want 1 or more", limit)

@@ -19,7 +19,7 @@ import (
 // also appends likes for the target user. Once the records are applied, the step deletes the edges from the by-user
 // table. Blocks, follows and items are erased last, in the database.
 
-// stepWait is how long a step waits for the log before it returns and reports the backlog.
+// stepWait is how long StepErase waits for the log to be applied before it returns and reports the backlog.
 const stepWait = time.Second
 
 // erasure is this process's progress on one erasure. Losing it only repeats some work.
@@ -72,7 +72,7 @@ func (s *Store) eraseEdges(ctx context.Context, user, into likes.UserID, limit i
 	s.mu.Unlock()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if open, err := s.otherTopicOpen(ctx); err != nil || open { // the user's registers may not be final
+	if open, err := s.otherTopicOpen(ctx); err != nil || open { // the other topic may still change the user's edges
 		return false, 1, errors.Join(err, retry.Sleep(ctx, stepWait))
 	}
 	if e.ends == nil {
@@ -107,8 +107,8 @@ func (s *Store) eraseEdges(ctx context.Context, user, into likes.UserID, limit i
 	}
 }
 
-// catchUp waits until the erasure's records are applied and written, and then deletes their edges from the by-user
-// table.
+// catchUp waits until the erasure's log records are applied and have reached the edge store. It then deletes the erased
+// edges from the table that lists edges by user.
 func (s *Store) catchUp(ctx context.Context, e *erasure) (waits int64, err error) {
 	if len(e.ends) == 0 {
 		return 0, nil

@@ -21,8 +21,8 @@ func (l *Ledger) Position(ctx context.Context, flush bool) (likes.Epoch, []int64
 	return l.filterEpoch(&snap), snap.Next, l.writeRedo(ctx, snap.Redo)
 }
 
-// filterEpoch returns the epoch that a filter must have to be valid for a snapshot. It returns 0 while another topic
-// has the turn (see turns.go), because the filters do not include that topic's windows.
+// filterEpoch returns the epoch that a Bloom filter must have to be valid for a snapshot. It returns 0 while another topic
+// is allowed to change edges (see turns.go), because the filters do not include that topic's windows.
 func (l *Ledger) filterEpoch(snap *store.CountSnapshot) likes.Epoch {
 	if !l.hasTurn(snap) {
 		return 0
@@ -30,7 +30,7 @@ func (l *Ledger) filterEpoch(snap *store.CountSnapshot) likes.Epoch {
 	return snap.Epoch
 }
 
-// Absent reports which edges, according to the filter, had no register when the call began.
+// Absent reports which edges were certainly not stored when the call began, according to the Bloom filter.
 func (l *Ledger) Absent(ctx context.Context, edges []likes.Edge) []bool {
 	absent := make([]bool, len(edges))
 	if l.cfg.Filter == nil {
@@ -50,7 +50,7 @@ func (l *Ledger) Absent(ctx context.Context, edges []likes.Edge) []bool {
 	return absent
 }
 
-// consult asks the filter about those lookups that meet a condition.
+// consult checks the Bloom filter for each lookup that the wanted function selects, and stores the answer in the lookup.
 func (l *Ledger) consult(ctx context.Context, all []*lookup, wanted func(*lookup) bool) {
 	some := slices.DeleteFunc(slices.Clone(all), func(e *lookup) bool { return !wanted(e) })
 	for i, a := range l.cfg.Filter.Lookup(ctx, edgesOf(some)) {

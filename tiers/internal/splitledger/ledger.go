@@ -14,7 +14,7 @@ import (
 	"likectl/tiers/internal/edgefilter"
 )
 
-// Database is the SQL half of a ledger.
+// Database is the SQL database in which a [Ledger] keeps counts, log offsets and redo records.
 type Database interface {
 	store.Ledger
 	store.EventLedger
@@ -35,14 +35,14 @@ type Config struct {
 	Topic     string
 	Layout    shard.Layout
 	Registers store.Registers
-	// Guard is the circuit breaker of the registers.
+	// Guard is the circuit breaker of the edge store, Registers.
 	Guard    ladder.Guard
 	Filter   *edgefilter.Filter
 	Observer Observer
 	// Alone reports whether this tier is the only one that accepts writes. During a migration, another tier may accept them too.
 	Alone func() bool
 	// Looked is called after each lookup of edges. It receives the reason for the lookup, the number of edges that the
-	// Bloom filter ruled out, and the number read from the registers.
+	// Bloom filter ruled out, and the number read from the edge store.
 	Looked func(kind string, filtered, read int)
 }
 
@@ -53,18 +53,18 @@ const (
 	ForCount = "count"
 )
 
-// Ledger joins a database and the registers into one [store.Ledger].
+// Ledger combines a SQL database and the edge store into one [store.Ledger].
 type Ledger struct {
 	Database
 	cfg Config
 
 	mu   sync.Mutex
-	held []progress // by partition
-	// leased lists the partitions of the last renewal.
+	held []progress // the state of each partition's redo record, indexed by partition
+	// leased lists the partitions that this process held at its last lease renewal.
 	leased []int
 
 	leads atomic.Bool
-	// flushedIn is the epoch in which the redo records of other topics were last written.
+	// flushedIn is the epoch in which the redo records of other topics were last copied to the edge store.
 	flushedIn atomic.Int64
 	tidying   atomic.Bool
 	workers   sync.WaitGroup
@@ -72,7 +72,7 @@ type Ledger struct {
 	close     context.CancelFunc
 }
 
-// New returns a ledger. Close it after its aggregator.
+// New returns a Ledger. Close the Ledger only after closing the aggregator that uses it.
 func New(db Database, cfg Config) *Ledger {
 	cfg.Guard = ladder.OrTrusted(cfg.Guard)
 	if cfg.Looked == nil {
@@ -90,7 +90,7 @@ func (l *Ledger) Close(context.Context) error {
 	return nil
 }
 
-// registersError marks a failure of the registers.
+// registersError marks a failure of the edge store.
 type registersError struct{ error }
 
 func (e registersError) Unwrap() error { return e.error }

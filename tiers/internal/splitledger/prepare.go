@@ -7,9 +7,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// prepare copies the stored redo records to the registers, because the window will replace those records. For each
-// write, it returns the user's erasure state and the edge's current register. The caller must call committed after the
-// commit succeeds.
+// prepare copies the stored redo records to the edge store, because window w will replace those records. For each write,
+// it returns the user's erasure state and the edge's current register. The caller must call committed after the commit
+// succeeds.
 func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Floor, old []likes.Register, committed func(), err error) {
 	q := store.CountQuery{Topic: w.Topic}
 	for _, a := range w.Advances {
@@ -39,7 +39,7 @@ func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Fl
 	if err := l.writeRedo(ctx, snap.Redo); err != nil {
 		return nil, nil, nil, err
 	}
-	if !l.cfg.Guard.Up() && len(edges) > 0 { // bypass the filter, so that edges that cannot be written are not counted
+	if !l.cfg.Guard.Up() && len(edges) > 0 { // the edge store is down: force a read that fails, so that nothing is counted
 		epoch = 0
 	}
 	absent, committed := l.cfg.Filter.Add(ctx, epoch, w.Advances, edges)

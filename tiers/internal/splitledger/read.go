@@ -27,13 +27,12 @@ func rowOf(s *store.CountSnapshot, key, partition int) store.CountRow {
 	return store.CountRow{N: c.N, Version: likes.CountVersion{Epoch: s.Epoch, N: c.Version}, OwnVersion: true, Next: s.Next[partition]}
 }
 
-// lookup is one edge of a call to EdgesAt.
+// lookup holds the state of one edge during a call to EdgesAt.
 type lookup struct {
 	likes.Edge
 	partition int
 	out       *store.EdgeAt
-	// seen is the latest value read from the registers. It is valid if read is
-	// set.
+	// seen is the edge's newest known register. It is valid only if the read field is true.
 	seen   likes.Register
 	read   bool
 	filter edgefilter.Answer
@@ -99,7 +98,7 @@ func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (un
 		return nil, err
 	}
 	absent := func(e *lookup) bool { return e.filter.Absent(l.filterEpoch(&snap), snap.Next[parts.at[e.partition]]) }
-	// A window committed since the last lookup.
+	// Check the Bloom filter again if a window has committed since the filter was read.
 	l.consult(ctx, todo, func(e *lookup) bool { return !e.read && e.filter.Lacks() && !absent(e) })
 	for i, e := range todo {
 		p := parts.at[e.partition]

@@ -16,9 +16,9 @@ import (
 // during the recount, provided that the counter is small enough to keep the pause brief.
 
 const (
-	// parallel is how many items are read from the registers at once.
+	// parallel is how many items are read from the edge store concurrently.
 	parallel = 8
-	// pauseMost limits how long windows are paused. pauseEdges is the size limit of a counter that may cause a pause.
+	// pauseMost limits how long a recount may block commits. Only a counter with at most pauseEdges edges may block them.
 	pauseMost, pauseEdges = 500 * time.Millisecond, 20_000
 )
 
@@ -60,7 +60,8 @@ func (l *Ledger) recount(ctx context.Context, keys []store.Key) ([]recounted, er
 	return out, err
 }
 
-// countLiked counts an item's liked registers, overlaid with redo records.
+// countLiked counts the liked edges of counter k in the edge store. Newer entries in the given redo records take
+// precedence.
 func (l *Ledger) countLiked(ctx context.Context, k store.Key, records [][]byte) (n int64, err error) {
 	pending := map[likes.UserID]likes.Register{}
 	for _, b := range records {
@@ -129,8 +130,8 @@ func (l *Ledger) audit(ctx context.Context, keys []store.Key, a *store.Audit) er
 	return err
 }
 
-// repair sets a counter to the number of its liked registers, unless its version has changed since
-// they were counted.
+// repair sets a counter to the number of its liked edges. It never stores a number if the counter changed while the edges
+// were being counted.
 func (l *Ledger) repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	all, err := l.recount(ctx, []store.Key{k})
 	if err != nil {

@@ -75,7 +75,7 @@ func one(yes bool) int64 {
 	return 0
 }
 
-// writeRedo writes redo records to the registers.
+// writeRedo copies the edges in the given redo records to the edge store.
 func (l *Ledger) writeRedo(ctx context.Context, records [][]byte) error {
 	var rs []store.SlotEdge
 	for _, r := range records {
@@ -86,8 +86,8 @@ func (l *Ledger) writeRedo(ctx context.Context, records [][]byte) error {
 	return l.put(ctx, rs)
 }
 
-// Flush writes the redo records of all partitions. It returns an offset for each partition. All of
-// this database's records below that offset are then in the registers.
+// Flush copies the redo records of all partitions to the edge store. It returns an offset for each partition. The edge
+// store then has all of this database's writes below that offset.
 func (l *Ledger) Flush(ctx context.Context) ([]int64, error) {
 	_, next, err := l.Position(ctx, true)
 	return next, err
@@ -110,13 +110,12 @@ type position struct{ epoch, next int64 }
 
 // progress tracks the redo record of a leased partition.
 type progress struct {
-	// leased is the position at the last renewal. written is the last one whose
-	// redo record reached the registers, and cleared the last one whose record
-	// was deleted.
+	// leased is the partition's position at the last lease renewal. written is the last position whose redo record reached
+	// the edge store. cleared is the last position whose redo record was deleted.
 	leased, written, cleared position
 }
 
-// tidyTimeout bounds the work that a lease renewal starts.
+// tidyTimeout limits the background cleanup of redo records after a lease renewal.
 const tidyTimeout = 10 * time.Second
 
 // Lease implements [store.Ledger]. It also writes and clears the redo records of new and idle partitions, since these
@@ -132,7 +131,7 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 	var held, idle []store.Share
 	for _, s := range shares {
 		if s.Partition >= len(l.held) {
-			continue // the pseudo-partition for dirty rows
+			continue // this extra lease is for scanning dirty rows, not for a log partition
 		}
 		p, now := &l.held[s.Partition], position{s.Epoch, s.Next}
 		if p.cleared != now && (p.leased == now || p.leased.epoch != now.epoch) {
@@ -167,7 +166,7 @@ func (l *Ledger) Held() []int {
 	return l.leased
 }
 
-// tidy copies the partitions' redo records to the registers and then deletes the records, which would otherwise retain
+// tidy copies the partitions' redo records to the edge store. It then deletes the records, which would otherwise retain
 // user ids forever.
 func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
 	q := store.CountQuery{Topic: l.cfg.Topic, Redo: true}
@@ -212,7 +211,7 @@ type bulkClearer interface {
 	ClearRedos(ctx context.Context, topic string, of []store.Share) (cleared []store.Share, err error)
 }
 
-// clear deletes redo records, and returns the shares for which it succeeded.
+// clear deletes the redo records of the given leased partitions, and returns the partitions for which it succeeded.
 func (l *Ledger) clear(ctx context.Context, shares []store.Share) ([]store.Share, error) {
 	if db, ok := l.Database.(bulkClearer); ok && len(shares) > 1 {
 		return db.ClearRedos(ctx, l.cfg.Topic, shares)
@@ -225,7 +224,7 @@ func (l *Ledger) clear(ctx context.Context, shares []store.Share) ([]store.Share
 	return shares, nil
 }
 
-// written says whether the redo record at a position is known to be in the registers.
+// written reports whether a partition's redo record at the given position is known to be in the edge store.
 func (l *Ledger) written(partition int, at position) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

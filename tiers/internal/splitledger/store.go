@@ -29,7 +29,8 @@ type Store struct {
 	erasures map[likes.UserID]*erasure
 }
 
-// Join combines ledgers into one Store. The first argument presents the databases as one, and each of them must have a ledger.
+// Join combines ledgers into one Store. The first argument presents all databases as one. There must be one ledger for
+// each database.
 func Join(all clusters.DB, ledgers []*Ledger, home shard.Map, log store.Log) *Store {
 	return &Store{DB: all, ledgers: ledgers, slots: slots.Static(home), log: log, cfg: ledgers[0].cfg, erasures: map[likes.UserID]*erasure{}}
 }
@@ -69,7 +70,8 @@ func pick[T any](all []T, at []int) []T {
 	return some
 }
 
-// Flush writes all redo records, and returns offsets below which the registers have everything.
+// Flush copies all redo records to the edge store. For each partition, it returns the offset below which the edge store
+// has every write.
 func (s *Store) Flush(ctx context.Context) ([]int64, error) {
 	least, home := slices.Repeat([]int64{math.MaxInt64}, s.cfg.Layout.Partitions), s.Slots()
 	for c, l := range s.ledgers {

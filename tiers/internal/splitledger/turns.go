@@ -14,20 +14,21 @@ import (
 //
 //   - A window with edges needs its topic's turn in the snapshot that it is prepared from.
 //   - Taking the turn fences the other topic's windows ([store.TopicTurns]).
-//   - Before a process reads registers, it copies the other topic's redo records to them.
+//   - Before a process reads the edge store, it copies the other topic's redo records there.
 
 // minTurn is the minimum length of a topic's turn. It lets the topic commit some windows before the other topic takes over.
 const minTurn = 500 * time.Millisecond
 
-// errNoTurn is not a database failure, and must not open its circuit breaker.
+// errNoTurn means that only another topic may change edges for now. It is a registersError so that it does not open the
+// database's circuit breaker.
 var errNoTurn = registersError{likes.Errorf(likes.ErrOverloaded, "another topic is being counted; nothing was applied")}
 
 func (l *Ledger) hasTurn(snap *store.CountSnapshot) bool {
 	return snap.Turn == "" || snap.Turn == l.cfg.Topic
 }
 
-// ReadCounts implements [store.CountLedger]. If q.Redo is set, it also ensures that the registers hold
-// every edge that other topics had committed as of the snapshot.
+// ReadCounts implements [store.CountLedger]. If q.Redo is set, it also ensures that the edge store holds every edge that
+// other topics had committed as of the snapshot.
 func (l *Ledger) ReadCounts(ctx context.Context, q store.CountQuery) (store.CountSnapshot, error) {
 	snap, err := l.Database.ReadCounts(ctx, q)
 	if err == nil && q.Redo {
@@ -36,7 +37,8 @@ func (l *Ledger) ReadCounts(ctx context.Context, q store.CountQuery) (store.Coun
 	return snap, err
 }
 
-// readInTurn reads the snapshot for a window that changes edges. If another topic has the turn, it first tries to take the turn.
+// readInTurn reads the snapshot for a window that changes edges. Topics take turns changing edges. If it is another
+// topic's turn, readInTurn first tries to take over.
 func (l *Ledger) readInTurn(ctx context.Context, q store.CountQuery) (store.CountSnapshot, error) {
 	snap, err := l.Database.ReadCounts(ctx, q)
 	if turns, ok := l.Database.(store.TopicTurns); ok && err == nil && !l.hasTurn(&snap) {
@@ -54,8 +56,8 @@ func (l *Ledger) readInTurn(ctx context.Context, q store.CountQuery) (store.Coun
 	}
 }
 
-// flushOthers copies the redo records of other topics to the registers. While this topic has the turn, those records
-// cannot change, so they are copied only once.
+// flushOthers copies the redo records of other topics to the edge store. During this topic's turn to change edges, those
+// records cannot change, so they are copied only once.
 func (l *Ledger) flushOthers(ctx context.Context, snap *store.CountSnapshot) error {
 	if snap.Turn == "" || l.hasTurn(snap) && l.flushedIn.Load() == int64(snap.Epoch) {
 		return nil

@@ -33,7 +33,7 @@ func (l *Ledger) UserEdges(ctx context.Context, user likes.UserID, limit int) (a
 // SetGeneration implements [store.SetSource]. It is constant, since only windows change edges.
 func (*Ledger) SetGeneration(context.Context) (int64, error) { return 1, nil }
 
-// Written reports whether the registers are known to hold all committed edges of a leased partition.
+// Written reports whether the edge store is known to hold all committed edges of a leased partition.
 func (l *Ledger) Written(s store.Share) bool {
 	return l.written(s.Partition, position{s.Epoch, s.Next})
 }

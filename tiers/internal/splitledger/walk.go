@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// WalkEdges implements [store.Walker]. It scans the counters in order and reads their edges from the
-// registers. An item that has lost its counter is skipped until reconcile restores the counter.
+// WalkEdges implements [store.Walker]. It scans the counters in order and reads each counter's edges from the edge store.
+// An item that has lost its counter is skipped until reconciliation restores the counter.
 func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (page store.EdgePage, err error) {
 	if err := store.CheckWalk(limit); err != nil {
 		return page, err
@@ -22,7 +22,7 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (pag
 			return page, err
 		}
 	}
-	const most = 16 * parallel // items in a step; each costs a query
+	const most = 16 * parallel // maximum number of items per call; each item costs a query
 	keys, err := s.keysAfter(ctx, store.KeyOf(after), most)
 	if err != nil {
 		return page, err

@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/store/outbox"
 )
 
-// CommitWindow implements [store.Ledger] by the steps of the package's documentation. After
-// ErrUncertain the window may be committed and its registers not written yet.
+// CommitWindow implements [store.Ledger], following the steps in the package documentation. After ErrUncertain, the window
+// may be committed although its edges are not yet in the edge store.
 func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Committed, error) {
 	if err := w.Check(); err != nil {
 		return store.Committed{}, err

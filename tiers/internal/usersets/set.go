@@ -14,8 +14,8 @@ import (
 // Set holds all edges of one user, encoded so that they can be searched in place. The empty string means that no set is
 // available.
 //
-// The generation comes first, then the edges in byte order. Each edge has the item's id, its type, the counter, the
-// clock, LikedAt in microseconds, and a byte that is 1 if liked. All numbers are big-endian.
+// The encoding starts with the set's [Generation], followed by the edges in byte order. Each edge has the item's id, the
+// item's type, the counter, the clock, LikedAt in microseconds, and a byte that is 1 if liked. All numbers are big-endian.
 type Set string
 
 const (

@@ -24,11 +24,11 @@ import (
 )
 
 const (
-	// MinItems is the default minimum number of items for which a read of one counter uses the set.
+	// MinItems is the default minimum number of items for which a read of one counter uses the user's cached set.
 	MinItems = 5
 	// maxEdges is the size at which a user's set becomes too large to cache.
 	maxEdges = 2000
-	// maxLarge limits the remembered users whose sets are too large to cache.
+	// maxLarge limits how many users are remembered as having too many edges to cache.
 	maxLarge = 1 << 16
 	// readTimeout is short enough that a request can still fall back to per-item lookups.
 	readTimeout = time.Second
@@ -130,7 +130,7 @@ func (c *Cache) Last(ctx context.Context, user likes.UserID) Set {
 
 var errDown = likes.Errorf(likes.ErrUnavailable, "the cache is down")
 
-// Drop removes the sets of users. After an error some may be left.
+// Drop evicts the cached sets of the given users. After an error, some sets may remain cached.
 func (c *Cache) Drop(ctx context.Context, users []likes.UserID) error {
 	if c == nil {
 		return nil
