@@ -38,8 +38,8 @@ func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 // suspects maps each edge that differed during the scan to its clocks in the source and the target.
 type suspects map[likes.Edge][2]likes.Clock
 
-// comparing returns the work that looks up the edges of e in the other tier. The standby is scanned last. That
-// scan reports only edges that the serving tier lacks, because all other edges have been compared by then.
+// comparing returns the work that scans the edges of tier e and looks them up in the other tier. The standby tier is scanned
+// last. That scan reports only edges that the serving tier lacks, because all other edges have been compared by then.
 func (m *Relayed) comparing(j *Job, e End, repair bool) ranges.Work {
 	found := suspects{}
 	w := m.scanning(j, fmt.Sprint("edges ", e), e, func(ctx context.Context, rs []store.SlotEdge) error {
@@ -87,7 +87,7 @@ func (m *Relayed) judge(ctx context.Context, j *Job, repair bool, t *ranges.Tota
 			return
 		}
 		t.Found(repair, "%s: %s in tier %d", Describe(a.Edge), difference(a.Register, b), j.Record.Side(serving.Other()).Tier)
-		if b.Clock >= a.Clock { // the serving tier's state must win in both
+		if b.Clock >= a.Clock { // raise the clock, so that the serving tier's state wins in both tiers
 			a.Clock = min(b.Clock.Next(), likes.MaxClock)
 		}
 		repairs = append(repairs, a)

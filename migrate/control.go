@@ -56,13 +56,13 @@ type Status struct {
 	Plan *Plan `json:"plan,omitempty"`
 }
 
-// Arrived reports whether the migration has reached its goal and every instance has followed.
+// Arrived reports whether the migration has reached its goal and every live instance has confirmed the current step.
 func (s *Status) Arrived() bool {
 	behind := func(m Member) bool { return m.Alive() && m.Confirmed != s.Record.Sequence }
 	return s.Record.Arrived() && !slices.ContainsFunc(s.Instances, behind)
 }
 
-// Waiting says why the migration is slowed or stands still; "" if it does not.
+// Waiting returns the reason why the migration is slowed or stalled, or "" if there is none.
 func (s *Status) Waiting() string {
 	down := slices.IndexFunc(s.Instances, func(m Member) bool { return m.Alive() && m.Down != "" })
 	switch r := &s.Record; {
@@ -84,9 +84,10 @@ func (s *Status) Waiting() string {
 // Control carries out requests by changing the migration record. The instances do the work.
 type Control struct {
 	Registry Registry
-	// Current is the side that serves if there never was a migration.
+	// Current is the tier that serves requests if the service has never been migrated.
 	Current Side
-	// Plan finds the route from the serving side to the requested side, and checks the backends on it. It changes nothing.
+	// Plan finds the route from the serving tier to the requested tier, and checks the backends along that route. It changes
+	// nothing.
 	Plan func(ctx context.Context, from Side, q Request) (*Plan, error)
 }
 

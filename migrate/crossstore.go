@@ -32,9 +32,9 @@ const (
 
 // CrossStore is the move between SQLite and Postgres, at tier 1.
 //
-// Both stores record their changes, and the standby is marked [tables.Closed]. The move is therefore symmetric,
-// and a rollback is a second swap. The stores never accept writes at the same time: [TakeOver] opens one only
-// after closing and draining the other.
+// Both stores record their changes, and the store that does not serve is marked [tables.Closed]. The move is therefore
+// symmetric, and a rollback swaps the stores again. The stores never accept writes at the same time: [TakeOver] opens one store
+// only after closing and draining the other.
 type CrossStore struct {
 	serving End
 	// copier copies from the store that serves. It has no target in the first and last steps.
@@ -43,7 +43,7 @@ type CrossStore struct {
 	withTarget func(context.Context, func(tables.Store) error) error
 }
 
-// NewCrossStore returns the move for a step of a record. standby is nil unless both ends are open.
+// NewCrossStore returns the move for the current step of r. The standby argument is nil unless both stores are open.
 func NewCrossStore(r *Record, serving, standby tables.Store, withTarget func(context.Context, func(tables.Store) error) error) *CrossStore {
 	return &CrossStore{r.Serving(), copierOf(serving, standby), withTarget}
 }
@@ -168,12 +168,11 @@ func (m *CrossStore) Drain(ctx context.Context, j *Job, from End) error {
 // Retire implements [Move]. It does not touch the closed store, which may be unreachable.
 func (m *CrossStore) Retire(ctx context.Context, _ *Job, _ End) error { return m.copier.Stop(ctx) }
 
-// TakeOver puts the store next into service, unless it already serves. Call it once the migration record names
-// that store as serving. It may be repeated after a crash. The callback returns the store that served until
-// now.
+// TakeOver puts the given store into service, unless it already serves. Call TakeOver once the migration record names that
+// store as serving. The call may be repeated after a crash. The callback returns the store that served until now.
 //
-// Requests were held and drained before the record was saved; the last drain copies any later
-// background writes.
+// Requests were held, and their changes copied, before the record was saved. TakeOver drains the old store once more, to copy
+// any later background writes.
 func TakeOver(ctx context.Context, next tables.Store, before func() (tables.Store, error)) error {
 	if note, err := next.Note(ctx, tables.Closed); err != nil || note == "" {
 		return err
@@ -193,7 +192,7 @@ func TakeOver(ctx context.Context, next tables.Store, before func() (tables.Stor
 	return next.SetNote(ctx, tables.Closed, "")
 }
 
-// HandOver copies the record to the store that is about to serve, unless that store already has this step or a later
+// HandOver copies the migration record to the store that is about to serve, unless that store already has this step or a later
 // one. The previous store keeps its last record, which points to the new store.
 func HandOver(ctx context.Context, r Record, to Registry) error {
 	there, err := Load(ctx, to)

@@ -2,13 +2,12 @@
 //
 // # Parts
 //
-// A [Record] in the first database says which step a migration is in and how far the operator
-// wants it to go. Commands only change the goal ([Control]). Every instance runs a [Node], which
-// polls the record, has its [Host] open the tiers that the step asks for, and confirms the step.
-// One instance also drives: once all have confirmed, it does the step's work through a [Move] and
-// saves the next step by compare-and-set. All work is idempotent, so any process may die at any
-// time, and two drivers at once do no harm. The other instances take a share of the copying,
-// comparing and relaying ([Shared]).
+// A [Record] in the first database says which step a migration is in and how far the operator wants it to go. Commands only
+// change the goal ([Control]). Every instance runs a [Node], which polls the record, tells its [Host] to open the tiers that
+// the step needs, and confirms the step. One instance is also the driver. Once all instances have confirmed, the driver does
+// the step's work through a [Move] and saves the next step by compare-and-set. All work is idempotent, so any process may die
+// at any time, and two drivers at once do no harm. The other instances do part of the copying, comparing and relaying
+// ([Shared]).
 //
 // # Steps
 //

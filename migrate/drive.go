@@ -27,8 +27,8 @@ type driver struct {
 	r    *Record
 }
 
-// drive runs the current step and the move's Feed until the context ends. If helps is set, another instance
-// drives the step, and this instance does only its share.
+// drive runs the current step and [Move.Feed] until the context ends. If the last argument is true, another instance drives the
+// step, and this instance only helps with part of the work.
 func (n *Node) drive(ctx context.Context, r Record, helps bool) {
 	d := &driver{Node: n, job: &Job{Record: r, reg: n.reg, latest: n.Record, team: ranges.Alone, helps: helps, log: n.log, reported: time.Now()}, r: &r}
 	d.persist(ctx, func() (err error) { d.move, err = n.host.Move(r); return err })
@@ -66,7 +66,7 @@ func (d *driver) persist(ctx context.Context, work func() error) {
 			said = err.Error()
 			d.log.Warn("migration step failed; retrying", "step", d.r.Step, "error", err)
 		}
-		_ = d.job.change(ctx, func(r *Record) { r.Progress.Problem = said }) // only for display
+		_ = d.job.change(ctx, func(r *Record) { r.Progress.Problem = said }) // a failed save affects only the status output
 		if retry.Sleep(ctx, retryAfter) != nil {
 			return
 		}
@@ -102,7 +102,8 @@ func (d *driver) step(ctx context.Context) error {
 		return d.swap(ctx, Source, func(r *Record) { r.enter(MixedNew) })
 	case r.Step == MixedNew && back:
 		return d.swap(ctx, Target, func(r *Record) {
-			if !r.Exclusive() { // an exclusive move has no cache, and would hold requests while the tier reopens
+			// Skip a move between SQLite and Postgres. It has no cache, and would hold requests while the tier reopens.
+			if !r.Exclusive() {
 				r.renew(Source) // the target's writes have bypassed the source's cache
 			}
 			r.enter(MixedOld)
@@ -138,8 +139,8 @@ func (d *driver) then(ctx context.Context, err error, s Step) error {
 	return d.enter(ctx, s)
 }
 
-// drain waits until the writes of the formerly serving tier have reached the other tier. An exclusive move has
-// already done this in swap.
+// drain waits until the writes of the formerly serving tier have reached the other tier. For a move between SQLite and
+// Postgres, [driver.swap] has already done this.
 func (d *driver) drain(ctx context.Context, from End) error {
 	if d.r.Exclusive() {
 		return nil
@@ -147,8 +148,8 @@ func (d *driver) drain(ctx context.Context, from End) error {
 	return d.move.Drain(ctx, d.job, from)
 }
 
-// swap saves the step in which the other tier serves. An exclusive move first holds new requests and drains the
-// changes. The node releases the requests once it has read the record again, whether or not the save succeeded.
+// swap saves the step in which the other tier serves. A move between SQLite and Postgres first holds new requests and copies
+// the pending changes. The node releases the requests once it has read the record again, whether or not the save succeeded.
 func (d *driver) swap(ctx context.Context, from End, change func(*Record)) error {
 	if !d.r.Exclusive() {
 		return d.save(ctx, change)
@@ -183,7 +184,7 @@ func (d *driver) verify(ctx context.Context, repair, cutover bool) error {
 	return d.save(ctx, func(r *Record) {
 		r.Asked, r.Verified, r.Progress = nil, v, Progress{}
 		maps.DeleteFunc(r.Checkpoints, func(name string, _ json.RawMessage) bool { return strings.HasPrefix(name, verifyPrefix) })
-		r.Orders++ // the driver starts afresh
+		r.Orders++ // this makes the node restart the driver
 		switch {
 		case cutover && v.Left() == 0:
 			r.enter(MixedOld)
@@ -207,7 +208,7 @@ func (d *driver) blocker(ctx context.Context) (string, error) {
 
 // blocker describes the instance that is blocking the step, or returns "" if there is none.
 func (r *Record) blocker(all []Member) string {
-	// The fence stops a lost instance from writing to a database, but not to a log.
+	// [Record.Fence] stops a lost instance from writing to a database, but not from appending to a log.
 	logged := r.Side(Source).Needs().Log || r.Side(Target).Needs().Log
 	alive := 0
 	for _, m := range all {

@@ -33,7 +33,7 @@ func (m InPlace) Prepare(ctx context.Context, _ *Job) error { return m.Allow(ctx
 // Help implements [Shared]. There is nothing to copy.
 func (InPlace) Help(context.Context, *Job) error { return nil }
 
-// Drain implements [Move].
+// Drain implements [Move]. It waits until the given tier has applied its log, if it has one.
 func (m InPlace) Drain(ctx context.Context, j *Job, from End) error {
 	if m.Logs[from] == nil {
 		return nil

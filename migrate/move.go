@@ -28,9 +28,9 @@ type Move interface {
 	// Verify compares the two tiers under traffic and records the results in v. If v.Repair is set, it also
 	// corrects the standby.
 	Verify(ctx context.Context, j *Job, v *Verification) error
-	// Drain returns once the other end has every write that the given end has acknowledged so far.
+	// Drain returns once every write that the given tier has acknowledged so far has reached the other tier.
 	Drain(ctx context.Context, j *Job, from End) error
-	// Retire cleans up after an end that every instance has closed for good.
+	// Retire cleans up after the source or target tier, once every instance has closed that tier permanently.
 	Retire(ctx context.Context, j *Job, closed End) error
 }
 
@@ -68,7 +68,7 @@ type Job struct {
 	latest func() *Record
 	team   func() ranges.Team
 	log    *slog.Logger
-	helps  bool // another instance drives, and reports the progress
+	helps  bool // true if another instance drives the step and reports the progress
 
 	mu        sync.Mutex
 	pacer     *pace.Pacer
@@ -114,7 +114,7 @@ func (j *Job) Update(ctx context.Context, name string, change func(json.RawMessa
 	})
 }
 
-// Load reads a checkpoint. Without one it leaves the value as it is.
+// Load decodes the named checkpoint into value. If the checkpoint does not exist, value is unchanged.
 func (j *Job) Load(ctx context.Context, name string, value any) error {
 	r, err := Load(ctx, j.reg)
 	if text := r.Checkpoints[name]; err == nil && text != nil {
@@ -184,10 +184,10 @@ func (j *Job) Lag(ctx context.Context, changes int64) {
 		return
 	}
 	j.lag, j.lagSaved = changes, time.Now()
-	_ = j.change(ctx, func(r *Record) { r.Lag = changes }) // only for display
+	_ = j.change(ctx, func(r *Record) { r.Lag = changes }) // a failed save affects only the status output
 }
 
-// report saves the progress if that is due. j.mu is held.
+// report saves the progress, at most once per reportEvery. The caller must hold j.mu.
 func (j *Job) report(ctx context.Context, waiting string) {
 	if time.Since(j.reported) >= reportEvery {
 		j.save(ctx, waiting)
@@ -201,7 +201,7 @@ func (j *Job) save(ctx context.Context, waiting string) {
 	}
 	j.reported, j.throttled = time.Now(), false
 	if !j.helps && p != j.latest().Progress {
-		_ = j.change(ctx, func(r *Record) { r.Progress = p }) // only for display
+		_ = j.change(ctx, func(r *Record) { r.Progress = p }) // a failed save affects only the status output
 	}
 }
 

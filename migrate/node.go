@@ -28,7 +28,8 @@ type Host interface {
 }
 
 const (
-	// How often an instance reads the record and sends a heartbeat, without and during a migration.
+	// These are the intervals at which an instance reads the migration record and sends a heartbeat. The shorter intervals
+	// apply during a migration.
 	idlePoll, idleHeartbeat     = time.Second, 5 * time.Second
 	activePoll, activeHeartbeat = 100 * time.Millisecond, time.Second
 	// driverSilence is how long the driver may go without a heartbeat before another instance takes over.
@@ -36,7 +37,7 @@ const (
 	// retryAfter is the pause after a failure. While a tier cannot be opened, the pause grows to maxBackoff,
 	// because each attempt may occupy an instance id for a minute.
 	retryAfter, maxBackoff = time.Second, 30 * time.Second
-	// leaveTimeout bounds the removal of an instance from the list.
+	// leaveTimeout limits how long an instance tries to remove itself from the registry.
 	leaveTimeout = 2 * time.Second
 )
 
@@ -59,13 +60,13 @@ type Node struct {
 	failedAt time.Time
 	backoff  time.Duration
 	release  *func()
-	driving  *Record // nil unless this instance drives or helps
+	driving  *Record // the record that this instance works on; nil unless it drives or helps
 	helping  bool
 	stop     context.CancelFunc
 	driver   sync.WaitGroup
 }
 
-// NewNode returns the node of an instance. Its name must be the same after a restart.
+// NewNode returns the node of an instance. The name must stay the same when the instance restarts.
 func NewNode(name string, reg Registry, host Host, log *slog.Logger) *Node {
 	n := &Node{name: name, reg: reg, host: host, log: log, wake: make(chan struct{}, 1)}
 	n.self.Confirmed = -1
@@ -84,9 +85,8 @@ func (n *Node) Wake() {
 	}
 }
 
-// Join registers the instance and follows the record once. Call it before serving requests. That way,
-// either the driver waits for this instance, or the record that Join reads already has the driver's
-// new step.
+// Join registers the instance and then applies the migration record once. Call it before serving requests, so that the instance
+// cannot miss a step. Either the driver waits for this instance, or Join reads the driver's new step.
 func (n *Node) Join(ctx context.Context) error {
 	if err := n.heartbeat(ctx); err != nil {
 		return err
@@ -120,8 +120,8 @@ func (n *Node) Run(ctx context.Context) {
 	}
 }
 
-// Leave removes the instance from the list, after it has stopped serving. An instance with spooled
-// operations stays listed, so that a migration cannot silently finish without them.
+// Leave removes the instance from the registry, after the instance has stopped serving. An instance with spooled operations
+// stays registered, so that a migration cannot silently finish without those operations.
 func (n *Node) Leave(ctx context.Context) {
 	if n.sentAt.IsZero() || n.host.Describe().Spooled > 0 {
 		return
@@ -137,7 +137,8 @@ func (n *Node) sync(ctx context.Context) error {
 	if err := n.heartbeat(ctx); err != nil {
 		return err
 	}
-	// Take the release function before loading the record, so that the record includes the driver's swap.
+	// Take the release function before loading the record. The loaded record then includes any step that the driver saved while
+	// it held the requests.
 	if release := n.held.Swap(nil); release != nil {
 		n.release = release
 	}

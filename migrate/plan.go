@@ -11,7 +11,7 @@ import (
 
 // Plan is what a migration would do.
 type Plan struct {
-	// Route lists the sides from first to last. It has one entry if there is nothing to migrate.
+	// Route lists the tiers that the migration passes through, in order. It has one entry if there is nothing to migrate.
 	Route []Side `json:"route"`
 	// Findings are the results of checking the target.
 	Findings []doctor.Finding `json:"findings"`
@@ -74,10 +74,9 @@ func (p *Plan) Fail(check, found, means, do string) {
 	p.Findings = append(p.Findings, doctor.Finding{Check: check, State: doctor.Fail, Found: found, Means: means, Do: do})
 }
 
-// Route returns the sides that a migration passes through, one tier at a time. A change between SQLite and
-// Postgres happens at tier 1. An intermediate side borrows the configuration of the first or the last side: the
-// one on the same database, or the higher if both are. That configuration names every backend that the side
-// needs.
+// Route returns the tiers that a migration passes through, one at a time. A change between SQLite and Postgres happens at tier
+// 1. An intermediate tier borrows the configuration of the first or the last tier, whichever uses the same database. If both
+// do, it borrows from the higher tier. That configuration names every backend that the intermediate tier needs.
 func Route(from, to Side) []Side {
 	route := []Side{from}
 	add := func(tier int, like Side) {

@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/config"
 )
 
-// Step is where a move stands. The package comment lists what each means.
+// Step is the stage that a move has reached. The package comment describes each step.
 type Step string
 
 // The steps, in the order of a move that succeeds, and then those of a rollback.
@@ -34,7 +34,7 @@ type Goal = Step
 // End selects the source or the target of a move.
 type End int
 
-// The ends.
+// A move leads from its Source tier to its Target tier.
 const (
 	Source End = iota
 	Target
@@ -43,14 +43,14 @@ const (
 // Other returns the opposite end.
 func (e End) Other() End { return 1 - e }
 
-// Side is a tier on particular backends.
+// Side describes the source or the target of a move: a tier on particular backends.
 type Side struct {
 	Tier     int  `json:"tier"`
 	Embedded bool `json:"embedded,omitempty"`
 	// File is the path of the side's configuration. If it is empty, each instance uses its own configuration
 	// with this side's tier.
 	File string `json:"file,omitempty"`
-	// Fingerprint identifies the side's backends. If it is empty, they are not compared between instances.
+	// Fingerprint identifies the side's backends. If it is empty, instances do not check that their backends match.
 	Fingerprint string `json:"fingerprint,omitempty"`
 	// Topic is the side's Kafka topic, if it has one.
 	Topic string `json:"topic,omitempty"`
@@ -114,7 +114,7 @@ type Record struct {
 	Sequence int64 `json:"sequence"`
 	Orders   int64 `json:"orders"`
 
-	// Route lists the sides from first to last. The present move is from Route[Rung] to the next.
+	// Route lists the tiers that the migration passes through. The current move is from Route[Rung] to Route[Rung+1].
 	Route []Side `json:"route"`
 	Rung  int    `json:"rung"`
 	Step  Step   `json:"step"`
@@ -153,7 +153,7 @@ type Progress struct {
 	Problem string `json:"problem,omitempty"`
 }
 
-// Verification is a comparison of the two sides.
+// Verification holds the options and results of comparing the source tier with the target tier.
 type Verification struct {
 	Repair      bool  `json:"repair,omitempty"`
 	Checked     int64 `json:"checked"`
@@ -164,10 +164,10 @@ type Verification struct {
 	Began    time.Time `json:"began,omitzero"`
 	Ended    time.Time `json:"ended,omitzero"`
 
-	audits int // calls of VerifyCounts, each of which has its own checkpoint
+	audits int // number of VerifyCounts calls so far; it gives each call its own checkpoint name
 }
 
-// Found counts a difference.
+// Found adds one difference to the results.
 func (v *Verification) Found(repaired bool, format string, args ...any) {
 	var t ranges.Totals
 	t.Found(repaired, format, args...)
@@ -195,10 +195,10 @@ func (r *Record) Exists() bool { return r.Step != "" }
 // Active reports whether a migration is under way.
 func (r *Record) Active() bool { return r.Exists() && r.Step != Finished && r.Step != RolledBack }
 
-// Side returns one end of the present move.
+// Side returns the source or the target of the current move.
 func (r *Record) Side(e End) Side { return r.Route[r.Rung+int(e)] }
 
-// Serving returns the end that answers requests.
+// Serving returns [Source] or [Target], whichever answers requests in the current step.
 func (r *Record) Serving() End {
 	if slices.Contains([]Step{MixedNew, Switched, Closing, Finished}, r.Step) {
 		return Target
@@ -209,16 +209,16 @@ func (r *Record) Serving() End {
 // Mixed reports whether some instances may be serving the source while others serve the target.
 func (r *Record) Mixed() bool { return r.Step == MixedOld || r.Step == MixedNew }
 
-// BothOpen reports whether the end that does not serve is open as a standby.
+// BothOpen reports whether both the source and the target are open, one of them as a standby.
 func (r *Record) BothOpen() bool {
 	return r.Mixed() || r.Step == Copying || r.Step == Prepared || r.Step == Switched
 }
 
-// Exclusive reports whether the two ends can never serve at once, because they share no database. Such
-// a move needs a single instance, which holds its requests for the last drain.
+// Exclusive reports whether the move is between SQLite and Postgres. Its source and target share no database, so they can never
+// serve at once. Such a move needs a single instance, which holds requests while the last changes are copied.
 func (r *Record) Exclusive() bool { return r.Side(Source).Embedded != r.Side(Target).Embedded }
 
-// Copies reports whether the two ends keep the edges in different places.
+// Copies reports whether the move has to copy the edges, because the source and the target store them in different places.
 func (r *Record) Copies() bool { return copies(r.Side(Source), r.Side(Target)) }
 
 func copies(a, b Side) bool {
@@ -273,8 +273,8 @@ func (r *Record) begin(rung int) {
 	r.enter(Starting)
 }
 
-// renew gives a side a new prefix for its cache keys. The prefix is based on the time, so that a restored
-// database never reuses an old one.
+// renew gives the source or the target a new prefix for its cache keys. The prefix is based on the time, so that a restored
+// database never reuses an old prefix.
 func (r *Record) renew(e End) {
 	if r.ChangesRegions() {
 		return

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// A move to, from or within tier 5 changes only the set of regions. Both ends have the same stores,
-// log and cache in the home region, so instances open one tier instead of two.
+// A move to, from or within tier 5 changes only the set of regions. Its source and target have the same stores, log and cache
+// in the home region, so instances open one tier instead of two.
 
 // RegionTier is the tier that each region of tier 5 runs.
 const RegionTier = 4
 
-// RegionsCheckpoint is saved when every instance runs tier 5, before any region joins.
+// RegionsCheckpoint names a checkpoint that is saved once every instance runs tier 5, before any region joins.
 const RegionsCheckpoint = "regions"
 
 // RegionNames returns the side's regions; none below tier 5.
@@ -29,8 +29,8 @@ func (r *Record) ChangesRegions() bool {
 	return r.Exists() && changesRegions(r.Side(Source), r.Side(Target))
 }
 
-// Open returns the sides that instances have open, starting with the one that answers requests. While
-// other regions may run, that side is tier 5, because erasures must wait for them.
+// Open returns the tiers that instances have open, starting with the tier that answers requests. As long as other regions may
+// be running, that is tier 5, because erasures must wait for those regions.
 func (r *Record) Open() []Side {
 	serving, other := r.Side(r.Serving()), r.Side(r.Serving().Other())
 	switch {

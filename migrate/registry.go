@@ -38,8 +38,8 @@ type Member struct {
 }
 
 const (
-	// An instance is presumed dead after silentAfter, and its row is removed after forgetAfter. By then its
-	// lease has expired, so it can no longer append to a log.
+	// An instance is presumed dead after silentAfter, and is removed from the registry after forgetAfter. By then the lease on
+	// its instance id has expired, so the instance can no longer append to a log.
 	silentAfter = 20 * time.Second
 	forgetAfter = 2 * time.Hour
 )
@@ -47,7 +47,7 @@ const (
 // Alive reports whether the instance has sent a heartbeat lately.
 func (m Member) Alive() bool { return m.Silent < silentAfter }
 
-// Load reads the record.
+// Load reads the migration record from reg.
 func Load(ctx context.Context, reg Registry) (Record, error) {
 	text, err := reg.LoadMigration(ctx)
 	if err != nil {

@@ -40,16 +40,15 @@ type Logged interface {
 
 // Relayed is the move between two tiers that each have a log and their own edges: 3 and 4.
 //
-// A relay appends each log's likes and unlikes to the other, marked so that they are not passed
-// back. A backfill then appends all registers of the source. Registers commute, so the order does
-// not matter, and the target derives its own counts. Views, shares, the catalog and erasures are
-// in tables that both tiers share.
+// A relay appends the likes and unlikes of each log to the other log. It marks the copies, so that they are not relayed back. A
+// backfill then appends all edges of the source to the target's log. The order does not matter, because the highest timestamp
+// wins. The target derives its own counts. Views, shares, the catalog and erasures are in tables that both tiers use.
 type Relayed struct {
 	// Ends holds the source and the target. An entry is nil while that tier is closed.
 	Ends [2]Logged
 	// Allow permits the databases to be used with the target's Kafka topic.
 	Allow func(context.Context) error
-	// Drop deletes the edges and counts of a closed end.
+	// Drop deletes the edges and counts of the tier that has been closed.
 	Drop func(context.Context, *Job, End) error
 
 	mu      sync.Mutex
@@ -124,7 +123,7 @@ type Divisible interface {
 	EdgeStores() (store.Registers, tables.Databases)
 }
 
-// scanning returns the work that passes every page of an end's edges to f.
+// scanning returns the work that passes every page of edges in tier e to f.
 func (m *Relayed) scanning(j *Job, name string, e End, f func(context.Context, []store.SlotEdge) error) ranges.Work {
 	limit := min(scanPage, j.Record.MaxRate)
 	whole := ranges.Edges(name, m.Ends[e], limit, f)
@@ -165,7 +164,7 @@ func (m *Relayed) send(ctx context.Context, to End, ms []likes.Mutation) error {
 
 var errTeamChanged = errors.New("an instance has come or gone")
 
-// Feed implements [Move]. Each instance relays its share of the partitions. Relaying a record twice does no harm.
+// Feed implements [Move]. Each instance relays the partitions that are assigned to it. Relaying a record twice does no harm.
 func (m *Relayed) Feed(ctx context.Context, j *Job) error {
 	for {
 		if err := m.relay(ctx, j, j.team()); !errors.Is(err, errTeamChanged) {
@@ -176,7 +175,8 @@ func (m *Relayed) Feed(ctx context.Context, j *Job) error {
 
 func (m *Relayed) relay(ctx context.Context, j *Job, team ranges.Team) error {
 	var from [2][]int64
-	for pause := time.Duration(0); from[Source] == nil; pause = activePoll { // until Copy has begun
+	// Wait until Copy has saved the starting offsets.
+	for pause := time.Duration(0); from[Source] == nil; pause = activePoll {
 		if err := errors.Join(retry.Sleep(ctx, pause), j.Load(ctx, relayCheckpoint, &from)); err != nil {
 			return err
 		}
@@ -241,7 +241,7 @@ func (m *Relayed) read(ctx context.Context, e End, partition int, from int64, ou
 	}
 }
 
-// forward appends whatever the readers have gathered to the other log.
+// forward appends the batches from [Relayed.read] to the other tier's log.
 func (m *Relayed) forward(ctx context.Context, j *Job, from End, batches <-chan batch) error {
 	sent := 0
 	defer func() {
@@ -293,7 +293,8 @@ func (m *Relayed) merge(saved [2][]int64) (now [2][]int64, ahead bool) {
 	return now, ahead
 }
 
-// checkpoint exchanges offsets with the other instances, through the record.
+// checkpoint periodically saves this instance's relay offsets in the migration record, and reads the offsets of the other
+// instances from there.
 func (m *Relayed) checkpoint(ctx context.Context, j *Job, team ranges.Team) error {
 	every, ahead := checkpointEvery, false
 	if team.Size > 1 { // Drain on the other instances waits for this exchange
@@ -327,7 +328,7 @@ func (m *Relayed) showLag(ctx context.Context, j *Job) error {
 		own, err1 := m.Ends[serving].Ends(ctx)
 		other, err2 := m.Ends[serving.Other()].Ends(ctx)
 		if errors.Join(err1, err2) != nil {
-			continue // the readers report the error
+			continue // Relayed.read reports log errors
 		}
 		if left, err := m.Ends[serving.Other()].Left(ctx, other); err == nil {
 			j.Lag(ctx, left+m.unrelayed(serving, own))

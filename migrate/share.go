@@ -37,7 +37,7 @@ func (j *Job) HasRanges(prefix string) bool {
 	return false
 }
 
-// help does this instance's share of a step while another instance drives. It runs until the context ends or the work fails.
+// help does this instance's part of a step while another instance drives. It runs until the context ends or the work fails.
 func (d *driver) help(ctx context.Context, m Shared) (err error) {
 	repair := d.r.Asked != nil && d.r.Asked.Repair
 	for err == nil {

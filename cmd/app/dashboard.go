@@ -14,7 +14,7 @@ import (
 
 // startDashboard starts to record the history that the dashboard shows.
 func (s *Server) startDashboard(ctx context.Context) *dashboard.Dashboard {
-	host, _ := os.Hostname() // it is only shown
+	host, _ := os.Hostname() // the name is only displayed, so it may be empty
 	version := telemetry.ReadBuild().Version
 	d := dashboard.New(s.metrics.Gatherer(), func() dashboard.Instance {
 		serving := s.host.Serving()

@@ -58,7 +58,7 @@ func (s *Server) openTraces(ctx context.Context) error {
 	return err
 }
 
-// countReads counts where the answers of a call came from.
+// countReads adds the reads of one call to the cache metrics, by result.
 func countReads(m *telemetry.Metrics, kind string, from tier2.Reads) {
 	m.CacheRead(kind, "near", from.Near)
 	m.CacheRead(kind, "hit", from.Hit)

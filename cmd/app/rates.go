@@ -25,8 +25,8 @@ func (s *stack) rates() (httpapi.Rates, error) {
 	for name, limits := range cfg.Buckets() {
 		in := shared
 		if name == "ip" {
-			// Keep this limit local. It applies to every request, where a round trip would cost more than most reads,
-			// and each instance can detect a flood alone.
+			// Keep the per-IP limit in this process. It applies to every request, and a round trip to Redis would cost more
+			// than most reads. Each instance can detect a flood on its own.
 			in = nil
 		}
 		if limiters[name], err = in.New(name, cfg.MaxKeys, limits...); err != nil {

@@ -51,11 +51,11 @@ type Server struct {
 	types   likes.ItemTypes
 	keys    []auth.Source
 	recent  *reconcile.Recent      // nil without the reconciler role
-	outside *visibility.Authorizer // may be nil
+	outside *visibility.Authorizer // the external visibility service; nil if none is configured
 	hot     *hot.Tracker
 	tokens  *auth.Authority
-	guard   *abuse.Guard // may be nil
-	tracer  trace.Tracer // nil: no traces
+	guard   *abuse.Guard // nil if no abuse rule is configured
+	tracer  trace.Tracer // nil if tracing is off
 	api     net.Listener
 	admin   net.Listener
 
@@ -66,7 +66,7 @@ type Server struct {
 // Open opens the tier and both listeners. Requests are answered from then on. With adopt, it registers the local
 // secret as the one that all instances must use.
 func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
-	if cfg.Embedded && cfg.Needs().Regions { // the first region runs the others
+	if cfg.Embedded && cfg.Needs().Regions { // start as the first region, which then starts the other regions
 		cfg = cfg.In(cfg.Regions[0])
 	}
 	return openServer(ctx, cfg, log, adopt)

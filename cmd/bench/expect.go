@@ -16,7 +16,7 @@ import (
 type expectation struct {
 	text  string
 	kind  string
-	of    func(result.Kind) float64 // in milliseconds, or per second
+	of    func(result.Kind) float64 // extracts the measured value; latencies are in milliseconds
 	least bool                      // the bound is a minimum
 	bound float64
 	unit  string

@@ -25,7 +25,7 @@ func (d *Days) String() string {
 
 // Set parses a number of days, such as 30d, or a Go duration.
 func (d *Days) Set(text string) error {
-	const most = 100_000 // fits in a time.Duration
+	const most = 100_000 // this many days still fit in a time.Duration
 	if whole, ok := strings.CutSuffix(text, "d"); ok {
 		n, err := strconv.Atoi(whole)
 		if err != nil || n < 0 || n > most {

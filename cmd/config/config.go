@@ -38,7 +38,7 @@ and no backend is contacted: likectl doctor checks those.`,
 				if err != nil {
 					return usage.Mark(err)
 				}
-				if use == "validate" && len(e.Problems) == 0 { // the remaining offline checks of serve
+				if use == "validate" && len(e.Problems) == 0 { // also run the other offline checks of `likectl serve`
 					if err := app.CheckStores(cmd, e.Config); err != nil {
 						e.Problems = append(e.Problems, config.Problem{Key: "tier", Text: err.Error()})
 					}

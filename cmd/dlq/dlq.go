@@ -30,7 +30,7 @@ type Options struct {
 	// After and Limit select the page.
 	After deadletter.Cursor
 	Limit int
-	// DryRun replays nothing.
+	// DryRun lists the dead letters without replaying them.
 	DryRun bool
 }
 

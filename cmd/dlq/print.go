@@ -25,7 +25,7 @@ type letter struct {
 	AppendedAt  string `json:"appended_at"`
 	Reason      string `json:"reason"`
 	Replayable  bool   `json:"replayable"`
-	Why         string `json:"why,omitempty"` // why it cannot be replayed
+	Why         string `json:"why,omitempty"` // the reason why the record cannot be replayed
 	CutBytes    int    `json:"cut_bytes,omitempty"`
 	Key         string `json:"key,omitempty"`
 	KeyBase64   []byte `json:"key_base64,omitempty"`
@@ -105,7 +105,7 @@ type replayed struct {
 	Offset     int64  `json:"offset"`
 	Replayable bool   `json:"replayable"`
 	Replayed   bool   `json:"replayed"`
-	Why        string `json:"why,omitempty"` // why it cannot be replayed
+	Why        string `json:"why,omitempty"` // the reason why the record cannot be replayed
 }
 
 // summary is the last line of the JSON output.

@@ -65,7 +65,7 @@ type preview struct {
 	Relations  int64  `json:"relations"`
 }
 
-// The states of a user.
+// These are the erasure states that a dry run reports for a user.
 const (
 	stateNone       = "not erased"
 	stateUnfinished = "erasure begun, not finished"

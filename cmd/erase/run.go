@@ -211,7 +211,7 @@ func status(ctx context.Context, out, _ io.Writer, o Options) error {
 			if err != nil {
 				return err
 			}
-			if begun && at.Finished.IsZero() { // it may have ended just now
+			if begun && at.Finished.IsZero() { // the erasure may have finished since it was listed
 				list = append(list, newUnfinished(cmp.Or(texts[int64(u)], id(u)), at))
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/ingest"
 )
 
-// parseRules returns nil if there are no rules.
+// parseRules parses the values of --where and --map. It returns nil if there are none.
 func parseRules(where, mappings []string) (rules *ingest.Rules, err error) {
 	if len(where)+len(mappings) > 0 {
 		rules = new(ingest.Rules)

@@ -36,7 +36,7 @@ type Options struct {
 	Create bool
 	installation.Target
 
-	database string // the name of From, without its password
+	database string // names the From database in messages, without the password
 }
 
 // streams holds the command's standard input and outputs.
@@ -93,7 +93,7 @@ While a server runs on the data folder, import through it with --admin.`,
   likectl import likes.csv -c configs/tier1.yaml`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if o.From != "" || o.Query != "" {
-				return nil // see setSource
+				return nil // setSource checks the arguments
 			}
 			return cobra.ExactArgs(1)(cmd, args)
 		},
@@ -152,7 +152,8 @@ func (o *Options) setSource(args []string) error {
 		return cli.Usagef("--from reads a database, and takes neither a file nor --no-header")
 	case o.From != "":
 		return nil
-	case strings.HasPrefix(args[0], "postgres://"), strings.HasPrefix(args[0], "postgresql://"): // do not echo its password
+	// Keep the URL out of the error, because it may contain a password.
+	case strings.HasPrefix(args[0], "postgres://"), strings.HasPrefix(args[0], "postgresql://"):
 		return cli.Usagef("the argument is a database, not a file; give it with --from, and add --query")
 	default:
 		o.Path = args[0]

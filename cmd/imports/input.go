@@ -18,9 +18,9 @@ import (
 // input is a file, a stream or the result of a query.
 type input struct {
 	io.Reader             // nil for a query
-	rows      ingest.Rows // nil unless it is a query
-	file      *os.File    // nil unless it is a regular file
-	size      int64       // 0 if unknown
+	rows      ingest.Rows // nil unless the input is a query
+	file      *os.File    // nil unless the input is a regular file
+	size      int64       // size in bytes; 0 if unknown
 	read      atomic.Int64
 	close     func() error
 }

@@ -24,7 +24,7 @@ type target struct {
 	// open opens the store. It is called only after the input has proved readable, so that a rejected file does
 	// not leave a new store behind.
 	open func() (*installation.Installation, error)
-	// lanes is the number of calls in flight; 0 is the default.
+	// lanes is the number of batches that are applied concurrently. Zero selects the default.
 	lanes int
 }
 
@@ -110,7 +110,8 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	})
 	sum, err := work.Run(ctx)
 	bar.Stop()
-	if err == nil || o.Output == cli.JSON || o.DryRun || sum.Applied()+sum.Skipped > 0 { // else there is nothing to list
+	// Skip the text report if the import failed before it processed any row.
+	if err == nil || o.Output == cli.JSON || o.DryRun || sum.Applied()+sum.Skipped > 0 {
 		found := reader.Findings()
 		_, nerr := io.WriteString(s.err, notices(o, sum, reader))
 		r := newReport(o, to.Name, sum, found, time.Since(began))
@@ -132,7 +133,7 @@ func explain(o Options, sum ingest.Summary, through string, err error) error {
 		return cli.Usagef("%s: %w; %s", o.name(), err, applied(o, sum, through))
 	case errors.As(err, &bad):
 		return cli.Usagef("%s: %w; %s", o.name(), err, afterBadLine(o, sum))
-	case errors.Is(err, likes.ErrInvalid) && o.Reading.Table != "": // not the home region
+	case errors.Is(err, likes.ErrInvalid) && o.Reading.Table != "": // only the home region accepts catalog rows
 		return cli.Usagef("%s: %w", o.name(), err)
 	case errors.Is(err, context.Canceled):
 		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; %s", o.name(), applied(o, sum, through)))

@@ -112,7 +112,7 @@ needs no --target.`,
 func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 	q := o.Request
 	if q.Action == migrate.ActionVerify && !q.Repair {
-		q.Execute = true // it only reads
+		q.Execute = true // a verification without --repair changes no data
 	}
 	q.Execute = q.Execute && q.Action != migrate.ActionPlan && q.Action != migrate.ActionStatus
 	waits := q.Execute && q.Action != migrate.ActionPause && q.Action != migrate.ActionEvict

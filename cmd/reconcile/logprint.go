@@ -214,7 +214,7 @@ func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete b
 
 // rewinding is the result of a rewind.
 type rewinding struct {
-	rewound []fromlog.Rewound // also set in a dry run
+	rewound []fromlog.Rewound // in a dry run, the partitions that would be rewound
 	applied int64
 	waited  bool
 	took    time.Duration

@@ -80,7 +80,7 @@ func (p *printer) found(f reconcile.Found) error {
 	return p.row(f)
 }
 
-// element writes the n-th element of a JSON list. The first also opens the list.
+// element writes the n-th element of a JSON array. If n is 1, it first opens the enclosing object and the array.
 func element(w io.Writer, n int, list string, line any) error {
 	before := ","
 	if n == 1 {

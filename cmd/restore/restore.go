@@ -106,7 +106,7 @@ func run(ctx context.Context, in io.Reader, out, errOut io.Writer, o options) er
 	return err
 }
 
-// unchanged explains an error from before the first write.
+// unchanged wraps an error that occurred before the first write, to say that nothing was restored.
 func unchanged(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return cli.WithCode(cli.Interrupted, errors.New("interrupted; nothing was restored"))

@@ -151,7 +151,7 @@ func printList(w io.Writer, o Options, l list) error {
 
 // short abbreviates a list of slots for people.
 func short(list string) string {
-	set, _ := shard.ParseSet(list) // only the empty list fails
+	set, _ := shard.ParseSet(list) // parsing fails only for an empty list
 	return set.Short()
 }
 

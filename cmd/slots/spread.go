@@ -76,7 +76,8 @@ func Spread(ctx context.Context, w, talk io.Writer, open open, o Options) error 
 		result.Moves = []itemMove{}
 		table := [][]string{{"SLOTS", "FROM", "TO"}}
 		for target := range m.Databases {
-			moves, _ := slots.Plan(&store.SlotMap{Home: l.Home}, slots.Want{Slots: want.Home.Of(target), Target: target}, len(m.Databases)) // the target exists
+			// Plan's error can be ignored, because the target database exists.
+			moves, _ := slots.Plan(&store.SlotMap{Home: l.Home}, slots.Want{Slots: want.Home.Of(target), Target: target}, len(m.Databases))
 			for _, r := range moves {
 				result.Moves = append(result.Moves, itemMove{r.Slots, r.Source, target})
 				table = append(table, []string{short(r.Slots), strconv.Itoa(r.Source), strconv.Itoa(target)})
@@ -100,7 +101,7 @@ func Spread(ctx context.Context, w, talk io.Writer, open open, o Options) error 
 	})
 }
 
-// The places of items and text ids.
+// These phrases tell the user where items and text ids are stored.
 const inFirst, bySlot, beingMoved = "in the first database", "spread by slot", "being moved"
 
 func itemsState(l *tables.Layout, home shard.Map) string {

@@ -89,7 +89,7 @@ func (d discard) discard(ctx context.Context) (n int, err error) {
 	if err := look(ctx, Options{Data: d.cfg.Data}, func(*spool.View) error { return nil }); err != nil {
 		return 0, err
 	}
-	// Nothing is appended, so bounds do not matter.
+	// This command appends nothing, so the spool's size limits do not matter.
 	s, err := spool.Open(ctx, path, spool.Config{MaxEntries: math.MaxInt, MaxBytes: math.MaxInt64, Log: slog.New(slog.DiscardHandler)})
 	if locked := (*datadir.LockedError)(nil); errors.As(err, &locked) {
 		return 0, cli.WithCode(cli.Usage, err) // the message already suggests --admin

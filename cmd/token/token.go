@@ -24,7 +24,7 @@ import (
 // Options are the parsed flags and arguments.
 type Options struct {
 	User likes.UserID
-	// Name is a text id, in place of User.
+	// Name is the user's text id. If it is set, User is ignored.
 	Name  string
 	Scope auth.Scope
 	TTL   time.Duration

@@ -21,7 +21,8 @@ type view struct {
 	HotError string             `json:"hot_items_error,omitempty"`
 }
 
-// addHot fetches the hot items, which need an admin token. Without the secret, the view shows only metrics.
+// addHot fetches the hot items. The request needs an admin token, so the view shows only metrics if the data folder's secret is
+// not available.
 func (v *view) addHot(ctx context.Context, at installation.Target) {
 	var err error
 	if v.Hot, err = at.Hot(ctx, hotShown); err != nil {

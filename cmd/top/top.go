@@ -25,10 +25,10 @@ import (
 type Options struct {
 	installation.Target
 	Interval time.Duration
-	// Once ends after one interval.
+	// Once makes the command exit after one interval.
 	Once   bool
 	Output cli.Output
-	// Terminal redraws the view in place.
+	// Terminal is true if the output is a terminal. The view is then redrawn in place.
 	Terminal bool
 }
 
@@ -132,7 +132,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 type printer struct {
 	w io.Writer
 	o Options
-	n int // lines since the header
+	n int // number of lines printed, used to repeat the header
 }
 
 const (

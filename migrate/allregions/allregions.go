@@ -116,7 +116,7 @@ func (a *Regions) Whole(ctx context.Context, name string) (*tier5.Stores, error)
 	return t.Region(), err
 }
 
-// home returns the home region's databases. A service that has no topology yet gets one.
+// home returns the home region's databases. If they have no topology yet, it stores a.Topology there.
 func (a *Regions) home(ctx context.Context) (*tier5.Stores, error) {
 	t := a.reached[a.Home]
 	if t == nil {

@@ -37,7 +37,7 @@ const (
 	maxWindow = 128 << 20
 )
 
-// required are the tables with which every file of version 1 begins, in this order.
+// required lists the tables with which every file of version 1 begins, in this order.
 var required = []*tables.Table{tables.Items, tables.Blocks, tables.ItemBlocks, tables.Follows, tables.Edges, tables.Counters, tables.Events}
 
 // optional reports whether a file may omit a table, because it is empty or the writer's release did not have it.
@@ -45,7 +45,7 @@ func optional(t *tables.Table) bool {
 	return !slices.Contains(required, t) && t != tables.Erasures && t != tables.ItemTypes // the header has the item types
 }
 
-// sections returns the tables in the order in which a file has them. Erasures come last. If they were restored
+// sections returns the tables in the order in which they appear in a file. Erasures come last. If erasures were restored
 // earlier, the store would drop likes that an unfinished user merge still has to move.
 func sections(version int) []*tables.Table {
 	all := slices.Concat(required, tables.Where(optional), []*tables.Table{tables.Erasures})
@@ -64,7 +64,7 @@ type Header struct {
 	ItemTypes map[string]likes.ItemType `json:"item_types"`
 	HashKey   string                    `json:"user_hash_key"`
 	IDs       ids.Text                  `json:"text_ids,omitzero"`
-	// Estimate is about how many rows follow.
+	// Estimate is the approximate number of rows in the file.
 	Estimate int64 `json:"estimated_rows"`
 }
 
@@ -132,7 +132,7 @@ func (e *encoder) rows(t *tables.Table, rows []tables.Row) error {
 	return err
 }
 
-// end completes the file, or records why it is incomplete.
+// end writes the last line of the file. That line holds the checksum or, if the backup failed, the error.
 func (e *encoder) end(failure error) error {
 	last := control{SHA256: hex.EncodeToString(e.sum.Sum(nil))}
 	if failure != nil {

@@ -44,8 +44,8 @@ func unfinished(s Summary) string {
 
 const unfinishedPrefix = "the store holds only part of a backup"
 
-// Accepts returns ErrInvalid unless the target is empty or holds an interrupted restore of the same
-// backup, in which case resumes is true. It changes nothing.
+// Accepts returns ErrInvalid unless the target is empty or holds an interrupted restore of the same backup. The boolean result
+// is true in the second case. Accepts changes nothing.
 func (t Target) Accepts(ctx context.Context, s Summary) (resumes bool, err error) {
 	note, err := t.Databases[0].Note(ctx, tables.Closed)
 	switch {
@@ -122,7 +122,9 @@ func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress
 			}
 			return context.Cause(replayCtx)
 		}
-		if table.Merge != nil { // finish the replays first: this table's rows would make the store redirect or drop their edges
+		// This table holds merges or erasures. Finish restoring the edges first. Once the store has these rows, it would
+		// reassign or drop any edge that arrives for a merged or erased user or item.
+		if table.Merge != nil {
 			if err := replays.Wait(); err != nil {
 				return err
 			}

@@ -12,7 +12,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// laterVotes is the section of a version 2 file that holds the votes logged during the scan. Its rows are restored as edges.
+// laterVotes is a section of a version 2 file. It holds the votes that were logged while the edges were being scanned; see
+// [Votes]. Its rows are restored as edges.
 var laterVotes = &tables.Table{Name: "later_votes", Keys: tables.Edges.Keys, Columns: tables.Edges.Columns}
 
 // Votes keeps exclusive groups of counters consistent when edges are backed up without a snapshot. If a user
@@ -25,7 +26,7 @@ type Votes struct {
 	Flush func(context.Context) ([]int64, error)
 }
 
-// writeRegisters writes the edges and the later votes.
+// writeRegisters writes the edges from the edge store, and then the votes that were logged while the edges were read.
 func (s Source) writeRegisters(ctx context.Context, e *encoder) (err error) {
 	var from []int64
 	if len(s.Votes.Groups) > 0 {

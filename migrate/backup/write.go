@@ -53,8 +53,8 @@ func (s Source) Write(ctx context.Context, w io.Writer) error {
 // write reads the edges first and the catalog last, so that the file has the name and the visibility
 // of every user and item that it refers to.
 func (s Source) write(ctx context.Context, e *encoder) error {
-	// Take the stamp before building the header. A merge that the stamp sees as finished may still have records
-	// in the log, and s.header waits until they are applied.
+	// Call s.stamp before s.header. A merge that s.stamp sees as finished may still have records in the log, and s.header waits
+	// until those records are applied.
 	before, refusal := s.stamp(ctx, s.Databases[0])
 	h, err := s.header(ctx)
 	if err := cmp.Or(err, refusal); err != nil {
@@ -122,7 +122,8 @@ var (
 func (s Source) stamp(ctx context.Context, first tables.Reader) (st stamp, err error) {
 	st.itemTypes = map[string]likes.ItemType{}
 	st.slots, err = s.Slots(ctx)
-	atomic := s.Registers == nil && len(s.Databases) == 1 // then a merge of users moves each like in one transaction
+	// With one database and no separate edge store, a user merge moves each like in one transaction.
+	atomic := s.Registers == nil && len(s.Databases) == 1
 	for _, t := range tables.Where(func(t *tables.Table) bool {
 		return t == tables.ItemTypes || t.Merge != nil && (!atomic || t != tables.Erasures)
 	}) {

@@ -13,7 +13,7 @@ import (
 // Difference is a row that differs between the source and the target.
 type Difference struct {
 	Table *tables.Table
-	// Source and Target are the rows; nil where there is none.
+	// Source and Target are the row's versions in the two stores. A field is nil if that store lacks the row.
 	Source, Target *tables.Row
 }
 
@@ -45,7 +45,7 @@ type Position struct {
 	After *tables.Row
 }
 
-// Page is one step of a pass.
+// Page is the result of comparing one page of a table's rows.
 type Page struct {
 	// Rows is how many rows of the source were compared.
 	Rows        int

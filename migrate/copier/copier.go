@@ -29,13 +29,14 @@ type Copier struct {
 	From, To tables.Store
 	Tables   []*tables.Table
 
-	mu sync.Mutex // held from reading a row until it is copied or compared
+	// mu is locked before a row is read, and stays locked until the row is copied or compared.
+	mu sync.Mutex
 }
 
 // Start makes the source record its changes, until [Copier.Stop]. Call it before the other methods.
 func (c *Copier) Start(ctx context.Context) error { return c.From.Follow(ctx, c.Name, c.Tables) }
 
-// Stop ends the recording.
+// Stop makes the source stop recording changes for this copier.
 func (c *Copier) Stop(ctx context.Context) error { return c.From.Unfollow(ctx, c.Name) }
 
 // Drain copies all changes that were committed before the call, and returns how many it copied.

@@ -33,7 +33,7 @@ func (h *Host) crossStore(r *migrate.Record) (migrate.Move, error) {
 		if err = f(t.Tables()[0]); err == nil {
 			err = t.RecordIDs(ctx, serving.Config.IDs.Text())
 		}
-		if err == nil && !t.Side.Embedded { // so that tokens stay valid
+		if err == nil && !t.Side.Embedded { // register the current secret, so that tokens stay valid
 			err = t.Postgres[0].ClaimSecret(ctx, datadir.Fingerprint(serving.Secret), true)
 		}
 		return errors.Join(err, t.Close(context.WithoutCancel(ctx)))

@@ -35,7 +35,7 @@ type Host struct {
 	RegionMetrics func() *telemetry.Regions
 	// Server is nil in a process that only carries out a migration.
 	Server Server
-	// Stopping is set during shutdown. A stack that begins to serve after that reports that it is not ready.
+	// Stopping is set during shutdown. If a stack begins to serve during shutdown, it reports that it is not ready.
 	Stopping atomic.Bool
 	Node     *migrate.Node
 
@@ -91,7 +91,7 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	h.keep(ctx, wanted)
 	if !wanted[0].Embedded {
 		text, _ := json.Marshal(r)
-		_ = os.WriteFile(installation.HintIn(h.Config.Data), text, 0o600) // the folder of tier 1 may be read-only
+		_ = os.WriteFile(installation.HintIn(h.Config.Data), text, 0o600) // at tier 1, the data folder may be read-only
 	}
 	if len(wanted) > 1 {
 		_, err = h.open(ctx, &r, wanted[1])
@@ -118,9 +118,9 @@ func (h *Host) serve(ctx context.Context, to *Stack) error {
 		return nil
 	}
 	if from != nil {
-		_ = from.Workers.Close(ctx, h.Log) // errors are logged there
+		_ = from.Workers.Close(ctx, h.Log) // Close logs its own errors
 		to.forgetCatalog()
-		defer to.forgetCatalog() // again, because requests in flight may still change the catalog
+		defer to.forgetCatalog() // clear the caches again, because requests in flight may still change the catalog
 	}
 	if err := h.swap(ctx, to); err != nil {
 		return err
@@ -152,12 +152,12 @@ func (h *Host) keep(ctx context.Context, wanted []migrate.Side) {
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.Config.Stop)
 		defer cancel()
-		_ = s.close(ctx) // errors are logged there
+		_ = s.close(ctx) // close logs its own errors
 		return true
 	})
 }
 
-// find returns the open stack of a side; nil if there is none.
+// find returns the open stack that runs the given side of the migration, or nil.
 func (h *Host) find(side migrate.Side) *Stack {
 	if i := slices.IndexFunc(h.stacks, func(s *Stack) bool { return s.Tier.Side.Same(side) }); i >= 0 {
 		return h.stacks[i]
@@ -168,7 +168,7 @@ func (h *Host) find(side migrate.Side) *Stack {
 // warmUp is how long a new stack may take to become ready.
 const warmUp = 10 * time.Second
 
-// open returns the stack of a side. If there is none yet, it opens one as a standby.
+// open returns the stack that runs the given side of the migration. If no such stack exists, it opens one as a standby.
 func (h *Host) open(ctx context.Context, r *migrate.Record, side migrate.Side) (*Stack, error) {
 	if s := h.find(side); s != nil {
 		return s, nil
@@ -197,7 +197,7 @@ func (h *Host) openSide(ctx context.Context, r *migrate.Record, side migrate.Sid
 		return nil, err
 	}
 	serving := h.Serving().Tier
-	// An exclusive move copies the item types, so they are not registered here.
+	// A move between SQLite and Postgres copies the item types, so that move does not register them here.
 	t, err := serving.OpenSide(ctx, cfg, side, installation.Options{Serve: true, Hooks: h.Hooks, Register: !r.Exclusive()})
 	if err == nil && side.Embedded == serving.Side.Embedded {
 		t, err = t.OrClose(ctx, sides.CheckSameService(ctx, t.Registry(), r))

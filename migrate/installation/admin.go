@@ -39,7 +39,7 @@ func Minter(cfg config.Config) (*auth.Authority, error) {
 	return auth.New(AuthConfig(cfg, secret, 1))
 }
 
-// AuthConfig is the configuration of the tokens that the secret signs.
+// AuthConfig returns the settings for signing and verifying tokens with the given secret.
 func AuthConfig(cfg config.Config, secret []byte, cache int) auth.Config {
 	return auth.Config{
 		Secret: secret, Issuer: cfg.Auth.Issuer, Audience: cfg.Auth.Audience, Leeway: cfg.Auth.Leeway, CacheSize: cache,

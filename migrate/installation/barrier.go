@@ -20,8 +20,8 @@ import (
 // aggregator to take over the partitions of a dead one.
 const backlogPatience = 30 * time.Second
 
-// Barrier waits until the stores have every operation that was acknowledged before the call, or
-// returns an error that says why they do not. It covers the spools, the other regions and the log.
+// Barrier waits until the stores have every operation that was acknowledged before the call. It waits for the spools, the other
+// regions and the log. If it gives up, the error says why.
 func (t *Tier) Barrier(ctx context.Context) error {
 	shared := t.shared != nil
 	// This machine's spool comes first, since its error tells the operator what to do.
@@ -64,7 +64,7 @@ func (t *Tier) awaitLog(ctx context.Context) error {
 	return err
 }
 
-// logEnds returns the end offsets of the store's log, even if the configured tier uses none. They are nil if
+// logEnds returns the topic and end offsets of the store's log, even if the configured tier uses no log. The offsets are nil if
 // the store has no log.
 func (t *Tier) logEnds(ctx context.Context) (topic string, ends []store.LogBounds, err error) {
 	if topic = t.Config.Kafka.Topic; t.Stores.Log != nil {

@@ -27,12 +27,13 @@ func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Resu
 	return result, err
 }
 
-// GuardedCatalog returns the catalog behind the database's circuit breaker. It falls back to the standby.
+// GuardedCatalog returns the catalog behind the database's circuit breaker. While the database is down, visibility checks use
+// the replica, if there is one.
 func (t *Tier) GuardedCatalog() store.Catalog { return catalog{t.Catalog, t, t} }
 
 type catalog struct {
 	store.Catalog
-	bulk.Writer // for the API's batch routes
+	bulk.Writer // the API's batch routes write through this
 	t           *Tier
 }
 

@@ -50,7 +50,8 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		if err := c.Stopped(ctx); err != nil {
 			return sum, err
 		}
-		// Record that items have text ids, which cannot be inferred once all of them are deleted.
+		// Record in the profile that items have text ids. This could not be inferred from the data if every text id were
+		// deleted.
 		if err := t.RecordIDs(ctx, t.Codec.Text); err != nil {
 			return sum, err
 		}

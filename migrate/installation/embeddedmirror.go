@@ -26,7 +26,7 @@ func (e *embeddedRegions) link(ctx context.Context) error {
 	return nil
 }
 
-// mirrorNote holds a region's mirrorOffsets.
+// mirrorNote is the name of the database note that stores a region's [mirrorOffsets].
 const mirrorNote = "mirror"
 
 // mirrorOffsets records how far a region's topics have been copied. If the target regions change, the mirror
@@ -61,7 +61,7 @@ func (e *embeddedRegions) mirror(ctx context.Context, t *Tier) error {
 	e.mirrors.Go(ctx, "offsets of the mirror", func(ctx context.Context) {
 		// Save the offsets one round late, so that the targets have had time to write the copied records to disk.
 		for text := saved; retry.Sleep(ctx, 5*time.Second) == nil; {
-			_ = notes.SetNote(ctx, mirrorNote, text) // older offsets are safe too
+			_ = notes.SetNote(ctx, mirrorNote, text) // if this fails, the previously saved offsets are still safe to use
 			now, _ := json.Marshal(mirrorOffsets{targets, events.Offsets(), beats.Offsets()})
 			text = string(now)
 		}

@@ -58,7 +58,7 @@ func (t *Tier) EmbeddedRegions() []EmbeddedRegion {
 }
 
 func (e *embeddedRegions) config(name string) config.Config {
-	cfg, _ := e.first.regionConfig(name) // every embedded name is known
+	cfg, _ := e.first.regionConfig(name) // the lookup cannot fail for an embedded region
 	return cfg
 }
 
@@ -182,7 +182,7 @@ func (r EmbeddedRegion) stop(ctx context.Context) error {
 // Discard implements [regionsync.Operator].
 func (e *embeddedRegions) Discard(name string) error {
 	folder := filepath.Join(e.first.Config.Data, "regions")
-	defer func() { _ = os.Remove(folder) }() // only if it is empty
+	defer func() { _ = os.Remove(folder) }() // Remove succeeds only if the folder is empty
 	return os.RemoveAll(filepath.Join(folder, name))
 }
 

@@ -31,7 +31,7 @@ func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, i
 	case err != nil || into == 0:
 	case e.t.Migration().Active():
 		err = usage.Errorf("users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
-	case e.t.Config.Needs().Log: // with a log, a merge waits for backlogs later, after it is announced
+	case e.t.Config.Needs().Log: // with a log, the merge itself waits for the backlogs, after it is announced
 		err = e.t.checkUpstream(ctx)
 	default:
 		err = inOrder(ctx, e.t.checkUpstream, e.t.localBarrier, awaitStages(e.t.upstream(true)...))

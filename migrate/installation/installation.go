@@ -35,7 +35,7 @@ type Target struct {
 type Installation struct {
 	Access
 	store.Walker
-	// Registry needs [Options.Erase].
+	// Registry manages erasures. To use it, open the installation with [Options.Erase].
 	erase.Registry
 	// Name briefly describes the store or server.
 	Name  string
@@ -43,7 +43,7 @@ type Installation struct {
 	IDs   ids.Codec
 	// Shards is nil for stores below tier 4.
 	Shards hot.Shards
-	// Migrate needs [Options.Migrate].
+	// Migrate carries out a migration request. To use it, open the installation with [Options.Migrate].
 	Migrate func(context.Context, migrate.Request) (migrate.Status, error)
 	Close   func(context.Context) error
 	// Tier is nil if the command works through a server.

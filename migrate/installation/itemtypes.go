@@ -18,7 +18,7 @@ func RenameItemType(ctx context.Context, cfg config.Config, from, to string) (er
 	if _, err := likes.NewItemTypes(map[string]likes.ItemType{to: 1}); err != nil {
 		return usage.Mark(err)
 	}
-	cfg.Items.Types = nil // the configuration may have either name
+	cfg.Items.Types = nil // ignore the configured types, which may use the old or the new name
 	t, err := OpenTier(ctx, cfg, Options{KeepBacklog: true})
 	if err != nil {
 		return err

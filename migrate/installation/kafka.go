@@ -19,7 +19,7 @@ import (
 	"likectl/tiers"
 )
 
-// logConfig returns the log's configuration. Without brokers it starts the in-process substitute.
+// logConfig returns the log's configuration. If no brokers are configured, it starts the in-process substitute for Kafka.
 func (t *Tier) logConfig(ctx context.Context) (kafka.Config, error) {
 	c := t.Config.Kafka.Store()
 	c.Create, c.Logger = true, t.log
@@ -92,7 +92,7 @@ func (l *local) logEnds(ctx context.Context, topic string) ([]store.LogBounds, e
 	}
 	l.logMu.Lock()
 	defer l.logMu.Unlock()
-	c := config.Default().Kafka.Store() // the substitute takes no login
+	c := config.Default().Kafka.Store() // use the defaults, because the in-process Kafka takes no credentials
 	if c.Addrs, c.Topic = []string{l.kafka}, topic; l.kafka == "" {
 		broker, err := kafkastandin.Start(ctx, dir)
 		if err != nil {

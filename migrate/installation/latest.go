@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/usage"
 )
 
-// OpenByTime returns the index of likers by time, or nil without lists.latest_likers.
+// OpenByTime returns the index of likers by time, or nil if the setting lists.latest_likers is off.
 func (t *Tier) OpenByTime(ctx context.Context) (listing.ByTime, error) {
 	on := t.Config.Lists.LatestLikers
 	if t.shared == nil {
@@ -31,7 +31,7 @@ func (t *Tier) OpenByTime(ctx context.Context) (listing.ByTime, error) {
 	return byDatabase{t}, nil
 }
 
-// byDatabase asks the database that has the item.
+// byDatabase implements [listing.ByTime] by querying the database that owns the item.
 type byDatabase struct{ t *Tier }
 
 func (b byDatabase) LatestLikers(ctx context.Context, c likes.Counter, item likes.Item, after likes.Member, limit int) ([]likes.Member, error) {

@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/store/sqlite"
 )
 
-// local holds the resources that a process can open only once. During a migration two tiers share them, and
-// they stay open until both tiers have closed. Each field is zero until a tier needs it.
+// local holds the resources that a process can open only once. During a migration, two tiers share these resources, which stay
+// open until both tiers have closed. Each field is zero until a tier needs it.
 type local struct {
 	dir      *datadir.Dir
 	db       *sqlite.Store
@@ -25,7 +25,7 @@ type local struct {
 	followed atomic.Pointer[migrate.Record]
 	// striped is the open tier that keeps its edges in Cassandra.
 	striped atomic.Pointer[Tier]
-	// The addresses of the in-process substitutes.
+	// redis and kafka are the addresses of the in-process substitutes for those servers.
 	redis, kafka string
 	logMu        sync.Mutex // guards kafka and the files of its log
 
@@ -33,7 +33,7 @@ type local struct {
 	opened lifecycle.Stack
 }
 
-// use takes a reference, and returns the function that releases it.
+// use increments the reference count, and returns a function that decrements it. The resources close when it reaches zero.
 func (l *local) use(log *slog.Logger) func(context.Context) error {
 	l.users++
 	return func(ctx context.Context) error {

@@ -60,7 +60,7 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 		return t, err
 	}
 	err = t.EditProfile(ctx, func(p *profile.Profile) {
-		if p.IDs = cfg.IDs.Text(); p.Tier == 0 { // once a server has run, keep its counters
+		if p.IDs = cfg.IDs.Text(); p.Tier == 0 { // do not overwrite the counters that a server has recorded
 			p.Counters = t.Config.Counters
 		}
 	})
@@ -90,7 +90,7 @@ func openRecorded(ctx context.Context, own config.Config, o Options) (*Tier, err
 	}
 }
 
-// OpenSide opens another side of a migration, which shares this tier's data folder.
+// OpenSide opens the other tier of a migration. The new tier shares the data folder of t.
 func (t *Tier) OpenSide(ctx context.Context, cfg config.Config, side migrate.Side, o Options) (*Tier, error) {
 	next := newTier(cfg, o)
 	next.Side, next.Placed, next.Secret, next.local, next.log = side, true, t.Secret, t.local, t.log
@@ -129,7 +129,7 @@ func RequireStore(cfg config.Config) error {
 		"LIKECTL_POSTGRES_DSN, or a running server with --admin URL; `likectl serve --data %s` makes a new one", dir, cfg.Data)
 }
 
-// Quiet is the logger of commands that print their own results: warnings only.
+// Quiet returns a logger that prints only warnings and errors. It is for commands that print their own results.
 func Quiet() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }

@@ -58,8 +58,8 @@ func peekProfile(ctx context.Context, cfg config.Config) (p profile.Profile) {
 	return p
 }
 
-// Refusal returns the error, if any, with which serve would reject these databases. It changes nothing, and returns
-// nil if they cannot be read.
+// Refusal returns the error, if any, with which `likectl serve` would reject the configured databases. It changes nothing, and
+// returns nil if the databases cannot be read.
 func Refusal(ctx context.Context, cfg config.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

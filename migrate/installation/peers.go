@@ -17,7 +17,7 @@ import (
 
 // addPeers registers the other regions at tier 5, without connecting to them.
 func (t *Tier) addPeers(context.Context) error {
-	var peers lifecycle.Stack // the topology's lock guards it until the tier closes
+	var peers lifecycle.Stack // the lock in tier5.Regions guards this stack until the tier closes
 	t.opened.Push("other regions", func(ctx context.Context) error { return peers.Close(ctx, t.log) })
 	t.Stores.Regions = tier5.NewRegions(t.Region(), t.Config.RegionNames(), func(name string) *tier5.Peer {
 		if t.Config.Embedded {

@@ -96,8 +96,8 @@ func (t *Tier) followSlots(ctx context.Context, maps []store.SlotMaps) error {
 	return nil
 }
 
-// openReplica opens the standby that serves reads while the primary is down. If it is down or lagging now, it is used
-// once it recovers.
+// openReplica opens the replica that serves reads while the primary is down. A replica that is down or lagging now is used once
+// it recovers.
 func (t *Tier) openReplica(ctx context.Context) error {
 	c := t.Config.Postgres.Store(t.Config.Postgres.ReplicaDSN)
 	c.SchemaUp, c.Logger, c.Late = schemaUp(t.Config), t.log, true

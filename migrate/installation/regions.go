@@ -23,10 +23,10 @@ type regional struct {
 	probes tiers.Log
 	// peerLogs maps each other region to the function that opens its log.
 	peerLogs sync.Map
-	global   global.Store // may be nil
+	global   global.Store // nil if no global counter store is configured
 	// StopRegionWorkers is nil until [Tier.StartRegionWorkers] is called.
 	StopRegionWorkers func()
-	monitor           *mirror.Monitor // belongs to the workers
+	monitor           *mirror.Monitor // only the region workers use this field
 	// late is a string that lists the regions whose likes are not arriving.
 	late atomic.Value
 	// embedded is set if all regions run in this process.

@@ -40,7 +40,7 @@ func APICounters(cfg config.Config) (all []httpapi.Counter) {
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		c := cfg.Counters[name] // zero for likes or saves
+		c := cfg.Counters[name] // c is the zero value for the built-in likes and saves
 		counter, _ := cfg.Counters.Names().Parse(name)
 		all = append(all, httpapi.Counter{Name: name, Counter: counter, Group: c.Group, Weight: c.Weight, StartingTotals: starts[name]})
 	}

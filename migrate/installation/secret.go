@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// LoadSecret loads the secret, or creates it for the first instance. It refuses a secret that
-// differs from the other instances', unless adopt is set. While the database is down, that check is deferred.
+// LoadSecret loads the secret, or creates it for the first instance. Unless adopt is true, it fails if the other instances use
+// a different secret. While the database is down, that check is deferred.
 func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
 	if t.shared == nil {
 		return nil // an embedded store has already loaded its secret
@@ -38,7 +38,7 @@ func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
 }
 
 func (t *Tier) claimSecret(ctx context.Context, adopt bool, advice string) error {
-	// A database is often slow while many instances start.
+	// Retry, because a database is often slow while many instances start.
 	err := retry.Do(ctx, func() error { return t.shared.ClaimSecret(ctx, datadir.Fingerprint(t.Secret), adopt) })
 	if errors.Is(err, postgres.ErrOtherSecret) {
 		return usage.Errorf("%s: %w than %s, so %s", t.Backend, err, datadir.SecretIn(t.Config.Data), advice)

@@ -32,8 +32,8 @@ func (t *Tier) Registry() migrate.Registry {
 	return t.local.registry
 }
 
-// findSide reads the migration record and sets t.Side to the serving side. It returns a [reopenError] if that
-// side needs another configuration. The databases must be open.
+// findSide reads the migration record and sets t.Side to the tier that serves requests. It returns a [reopenError] if that tier
+// needs another configuration. The databases must be open.
 func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 	cfg, serve := t.Config, t.options.Serve
 	if t.Stores.Answered() {

@@ -23,7 +23,7 @@ import (
 	"likectl/tiers"
 )
 
-// Tier is an open tier with the stores below it. After [OpenStores] it has only the stores.
+// Tier is an open tier together with its stores. A Tier returned by [OpenStores] has only the stores.
 type Tier struct {
 	*tiers.Tier
 	profile.Databases
@@ -31,14 +31,15 @@ type Tier struct {
 	Secret []byte
 	// Backend says in a few words where the data is.
 	Backend string
-	// Side is the migration side that this tier runs. Record is the migration record as it was when the tier was opened.
+	// Side describes this tier as the source or target of a migration. Record is the migration record as it was when the tier
+	// was opened.
 	Side     migrate.Side
 	Record   migrate.Record
 	Postgres []*postgres.Store
 	// Journal is polled only in a process that serves the API.
 	Journal  *journal.Follower
 	Codec    ids.Codec
-	Deferrer httpapi.Deferrer // nil without text ids or a spool
+	Deferrer httpapi.Deferrer // nil unless the tier has both text ids and a spool
 
 	regional
 	options Options
@@ -54,7 +55,7 @@ type Tier struct {
 // step is one part of opening a tier.
 type step = func(context.Context) error
 
-// when returns a step, or nil if it is not needed.
+// when returns s if the condition is true, and nil otherwise. [inOrder] skips nil steps.
 func when(needed bool, s step) step {
 	if !needed {
 		return nil

@@ -20,8 +20,8 @@ func (t *Tier) Contents(ctx context.Context) (store.Contents, error) {
 	return t.transfer().Contents(ctx)
 }
 
-// SetStartingTotals implements [store.Transfer]. If an item has been merged into another, its total is also
-// forwarded to that item, in this region only.
+// SetStartingTotals implements [store.Transfer]. If an item has been merged, its total is also forwarded to the target of the
+// merge, in this region only.
 func (t *Tier) SetStartingTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
 	changed, err := t.setTotals(ctx, totals)
 	if err != nil {
@@ -35,7 +35,7 @@ func (t *Tier) SetStartingTotals(ctx context.Context, totals []store.StartingTot
 	return changed, merges.ForwardTotals(ctx, totals)
 }
 
-// setTotals bypasses the write path and then corrects the cache, as a repair does.
+// setTotals writes starting totals directly to the databases, and then corrects the cached counts.
 func (t *Tier) setTotals(ctx context.Context, totals []store.StartingTotal) ([]bool, error) {
 	changed, err := t.transfer().SetStartingTotals(ctx, totals)
 	if err != nil || t.Cache == nil {

@@ -59,8 +59,8 @@ func awaitStages(all ...stage) step {
 	}
 }
 
-// upstream returns the stages that wait for the spools of all regions and then for the mirror. If confirmed is
-// true, every instance must report its spool again. Otherwise its last report is trusted.
+// upstream returns the stages that wait for the spools of all regions and then for the mirror. If confirmed is true, every
+// instance must report the size of its spool again. Otherwise the last reported sizes are trusted.
 func (t *Tier) upstream(confirmed bool) []stage {
 	spooled := func(ctx context.Context, cfg config.Config, first any, since time.Time) (int64, error) {
 		n, err := leftInSpool(ctx, cfg.Data)

@@ -107,7 +107,7 @@ func (p pair) catalog(t *tables.Table) ranges.Work {
 		b, err := differences(ctx, keys)
 		return slices.Concat(b.Put, b.Delete), err
 	}
-	// The follower may copy a newer row between the read and the write below, and the write would undo that. So
+	// The region's [follower] may copy a newer row between the read and the write below, and the write would undo that. So
 	// every written row is compared again.
 	s.repair = func(ctx context.Context, keys []tables.Row) error {
 		for len(keys) > 0 {

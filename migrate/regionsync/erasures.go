@@ -33,11 +33,11 @@ func missedErasures(ctx context.Context, from, to *tier5.Stores) (missed []table
 // with a tier 4 configuration, or under a former home region.
 func (w *Workers) eraseMissed(ctx context.Context, p *tier5.Peer) error {
 	there, err := p.Open(ctx)
-	if err != nil || !there.SameService(w.Own) { // the follower reports a database of another service
+	if err != nil || !there.SameService(w.Own) { // follower.start reports a database of another service
 		return err
 	}
 	missed, err := missedErasures(ctx, there, w.Own)
-	if p == w.Home { // the follower begins the home region's unfinished erasures
+	if p == w.Home { // follower.step already begins the home region's unfinished erasures
 		missed = slices.DeleteFunc(missed, func(r tables.Row) bool { return !tables.IsFinished(r) })
 	}
 	if err != nil || len(missed) == 0 {
@@ -186,7 +186,7 @@ func withoutErased(ctx context.Context, s *tier5.Stores, t *tables.Table, rows [
 				}
 			case i < t.Keys:
 				keep = false
-			case !tables.IsMerge(*e): // after a merge, home sends the new owner
+			case !tables.IsMerge(*e): // after a user merge, the home region sends the item's new owner
 				r.N[i] = 0
 			}
 		}

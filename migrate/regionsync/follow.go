@@ -21,7 +21,7 @@ const (
 	compareEvery = time.Hour
 	// compareFor is how long one step continues a comparison.
 	compareFor = 200 * time.Millisecond
-	// idlePositionEvery is how often the position is saved while nothing changes.
+	// idlePositionEvery is how often a [follower] saves its [position] while the catalog does not change.
 	idlePositionEvery = 5 * time.Second
 )
 
@@ -41,7 +41,7 @@ type replica struct {
 	under     tier5.Topology
 }
 
-// fenced is implemented by both SQL stores.
+// fenced is a store that can make a write conditional on the text of a note. Both SQL stores implement it.
 type fenced interface {
 	WriteIf(ctx context.Context, note, text string, batches ...tables.Batch) (bool, error)
 }
@@ -69,9 +69,10 @@ func (r replica) Write(ctx context.Context, batches ...tables.Batch) (err error)
 	return err
 }
 
-// keepNames handles text ids that a comparison found only in this region. It copies them to the home region
-// instead of deleting them, because a former home assigned them and likes refer to them. Deletions that the
-// home region recorded still apply. They are recognized by having only a key.
+// keepNames handles text ids that a comparison found only in this region. A former home region assigned these ids, and likes
+// refer to them. So keepNames copies the ids to the home region instead of deleting them.
+//
+// A deletion that the home region recorded still applies. For such a deletion, the row in b.Delete has only its key column set.
 func (r replica) keepNames(ctx context.Context, b *tables.Batch) error {
 	if b.Table != tables.TextIDs || len(b.Delete) == 0 || b.Delete[0] == b.Table.Key(b.Delete[0]) {
 		return nil

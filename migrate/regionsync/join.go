@@ -57,7 +57,7 @@ func join(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Join
 	if err := adoptKey(ctx, own, home); err != nil {
 		return j, err
 	}
-	// From here on, erasures wait for the region.
+	// Add the region to the topology. From then on, erasures wait for this region too.
 	topology, err := editTopology(ctx, home, func(t *tier5.Topology) {
 		if !t.Has(own.Region) {
 			t.Regions = append(t.Regions, own.Region)
@@ -101,7 +101,7 @@ func copyRanges(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (
 		return t.Rows
 	}
 	j.Erasures = run("erasures", seeding(own, home))
-	for _, t := range followedTables() { // one at a time, so that a large table gets all the ranges
+	for _, t := range followedTables() { // copy one table at a time, so that a large table is split among all instances
 		catalog := catalogCopier(own, home, tier5.Topology{})
 		catalog.Tables = []*tables.Table{t}
 		j.Catalog += run(t.Name, catalog.Copying())

@@ -33,8 +33,8 @@ type Operator interface {
 
 // Move is the [migrate.Move] that adds and removes regions. It treats tier 4 as a service with only a home region.
 //
-// Regions join before the cutover and leave at the very end, so that the regions of both sides run
-// in between. The home region's data does not move.
+// Regions join before the cutover and leave at the very end. In between, the regions of both the source and the target are
+// running. The home region's data does not move.
 type Move struct {
 	migrate.Nothing
 	Home           *tier5.Stores
@@ -52,7 +52,7 @@ func (m Move) rows(ctx context.Context) (int64, error) {
 	return edges + catalog, errors.Join(err1, err2)
 }
 
-// only returns the regions that side e of the move has and the other side lacks.
+// only returns the regions that exist only in the move's source or only in its target, as selected by e.
 func only(j *migrate.Job, e migrate.End) []string {
 	return j.Record.Side(e).RegionsBeyond(j.Record.Side(e.Other()))
 }
@@ -204,10 +204,10 @@ func (m Move) Verify(ctx context.Context, j *migrate.Job, v *migrate.Verificatio
 	})
 }
 
-// Drain implements [migrate.Move]. It does nothing, because both sides use the same log.
+// Drain implements [migrate.Move]. It does nothing, because the source and the target use the same log.
 func (Move) Drain(context.Context, *migrate.Job, migrate.End) error { return nil }
 
-// Retire implements [migrate.Move]. It removes the regions that only the closed end has.
+// Retire implements [migrate.Move]. It removes the regions that only the source has or, after a rollback, only the target.
 func (m Move) Retire(ctx context.Context, j *migrate.Job, closed migrate.End) error {
 	t, err := m.Home.Topology(ctx)
 	if err != nil || t.Home != m.Home.Region { // only the current home region may remove regions

@@ -11,7 +11,7 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// readNote decodes a note of a region's first database. Without one it leaves the value unchanged.
+// readNote decodes a JSON note from a region's first database into value. If the note does not exist, value is unchanged.
 func readNote(ctx context.Context, s *tier5.Stores, name string, value any) error {
 	text, err := s.Tables().Note(ctx, name)
 	if err != nil || text == "" {

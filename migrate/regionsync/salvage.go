@@ -51,7 +51,7 @@ func survivor(t *tables.Table, own, other *tables.Row, otherIsFresher bool) *tab
 		return newer
 	case newer == nil || older == nil:
 		return cmp.Or(newer, older)
-	case t == tables.TextIDs && older.Bytes == "": // erased
+	case t == tables.TextIDs && older.Bytes == "": // an empty text means that the id was erased
 		return older
 	case t == tables.Items:
 		item := *newer

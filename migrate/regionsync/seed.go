@@ -65,7 +65,7 @@ func seedingSlots(own, home *tier5.Stores) ranges.Work {
 					return nil, err
 				}
 			}
-			// The empty write checks the fence of a database that got no rows.
+			// End with an empty write, so that the fence is also checked in databases that received no rows.
 			return nil, errors.Join(tables.Map(fences, func(f fence) error { return f.Write(ctx) })...)
 		},
 	}

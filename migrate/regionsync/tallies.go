@@ -66,15 +66,14 @@ func (e tallyEvent) startingTotal() (t store.StartingTotal, ok bool) {
 	return t, t.At().Equal(e.applied)
 }
 
-// lackingEvents returns the events that p.to lacks. It skips old events, because p.to may have counted them and
-// then expired their ids. An event whose id has no timestamp is returned only if the total in p.to is also too
-// low.
+// lackingEvents returns the events that region p.to lacks. It skips an old event, because that region may have counted the
+// event and then forgotten its id. An event whose id has no timestamp is returned only if the region's total is also too low.
 func (p pair) lackingEvents(ctx context.Context, rows []tables.Row) (lacking []tables.Row, err error) {
 	has, err := rowsBySlot(ctx, p.to, tables.Events, rows)
 	if err != nil {
 		return nil, err
 	}
-	doubtful := map[tables.Row][]tables.Row{} // by counter
+	doubtful := map[tables.Row][]tables.Row{} // maps a counter's key to the events that may be missing
 	for _, r := range rows {
 		e, there := eventOf(r), has[tables.Events.Key(r)]
 		switch _, isTotal := e.startingTotal(); {

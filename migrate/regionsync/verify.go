@@ -80,7 +80,7 @@ func (v Verification) Run(ctx context.Context) (all []Comparison, err error) {
 type pair struct {
 	Verification
 	from, to *tier5.Stores
-	topology tier5.Topology // as stored in the destination region
+	topology tier5.Topology // the topology that the destination region has stored
 }
 
 func (v Verification) pairs() (all []pair) {
@@ -127,13 +127,13 @@ func (p pair) compare(ctx context.Context, run func(context.Context, ranges.Work
 type suspects[T any] struct {
 	pair
 	lacking  func(context.Context, []T) ([]T, error)
-	repair   func(context.Context, []T) error // nil: there is no repair
+	repair   func(context.Context, []T) error // nil if these rows cannot be repaired
 	describe func(T) string
 
 	rows []T
 }
 
-// add checks a page of rows.
+// add checks a page of rows, and remembers the rows that the destination region lacks.
 func (s *suspects[T]) add(ctx context.Context, rows []T) error {
 	for some := range slices.Chunk(rows, scanPage) {
 		some, err := s.lacking(ctx, some)

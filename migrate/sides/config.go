@@ -1,5 +1,5 @@
-// Package sides connects migrations with configurations and open tiers. It derives the configuration
-// of each side, checks a migration before it starts, and builds the moves between open tiers.
+// Package sides connects migrations with configurations and open tiers. A side is the source or target tier of a migration. The
+// package derives the configuration of each side, checks a migration before it starts, and builds the moves between open tiers.
 package sides
 
 import (
@@ -21,7 +21,7 @@ import (
 // RecordIn returns the path of the migration record in a data folder.
 func RecordIn(data string) string { return filepath.Join(data, "migration.json") }
 
-// Matches reports whether a configuration is that of a side.
+// Matches reports whether cfg describes the given source or target of a migration.
 func Matches(cfg config.Config, r *migrate.Record, side migrate.Side) bool {
 	own := Of(cfg)
 	return own.Tier == r.Running(side, own.Tier).Tier && own.Embedded == side.Embedded && (own.Topic == side.Topic || !r.Active() && !slices.Contains(r.Retired, own.Topic))
@@ -42,8 +42,8 @@ func Of(cfg config.Config) migrate.Side {
 	return side
 }
 
-// Fingerprint identifies the backends that all instances must agree on. It omits the databases, because
-// instances may reach them at different addresses.
+// Fingerprint identifies the backends that all instances must agree on. It omits the databases, because instances may reach the
+// same database at different addresses.
 func Fingerprint(cfg config.Config) string {
 	parts := []any{cfg.Tier}
 	if cfg.Needs().Cache {
@@ -122,7 +122,8 @@ func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 	}
 	cfg.Tier, cfg.Data, cfg.Items, cfg.HTTP = side.Tier, own.Data, own.Items, own.HTTP
 	cfg.IDs, cfg.Counters, cfg.Lists = own.IDs, own.Counters, own.Lists
-	cfg.Write.Lanes = min(cfg.Write.Lanes, own.Write.Lanes) // per-lane trackers keep their original size
+	// The trackers of hot and recent items were sized for the original number of lanes, so do not exceed that number.
+	cfg.Write.Lanes = min(cfg.Write.Lanes, own.Write.Lanes)
 	if cfg.Embedded = side.Embedded; cfg.Embedded {
 		cfg.Postgres.DSN, cfg.Postgres.Clusters = "", nil
 	}

@@ -7,8 +7,8 @@ import (
 	"likectl/pkg/store/outbox"
 )
 
-// feedHandover is a move between tiers 3 and 4 that also hands the change feed over to the tier
-// that stays. pkg/changes explains the markers.
+// feedHandover is a move between tiers 3 and 4 that also hands the change feed over to the tier that stays. It does so by
+// writing markers ([outbox.Kind]) to each database. pkg/changes explains these markers.
 type feedHandover struct {
 	*migrate.Relayed
 	serving *Tier

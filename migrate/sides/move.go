@@ -23,7 +23,7 @@ type Tier struct {
 	Side   migrate.Side
 	Config config.Config
 	Stores *tiers.Stores
-	// Postgres are the databases, unless the side is embedded.
+	// Postgres holds the tier's databases. It is empty for an embedded tier.
 	Postgres []*postgres.Store
 	// OpenRegion opens the stores of a configuration's region. Embedded runs the other regions of a
 	// data folder, and is nil on real servers.
@@ -81,8 +81,8 @@ func (t *Tier) allowTopic(ctx context.Context, topic string) error {
 	return nil
 }
 
-// dropEdges deletes the edges and counts of a closed side that shares the databases of t. If they stayed,
-// erasures would miss them, and they would corrupt a later migration back to that tier.
+// dropEdges deletes the edges and counts of a closed tier that shares the databases of t. If this data stayed, erasures would
+// miss it. It would also corrupt a later migration back to that tier.
 func (t *Tier) dropEdges(ctx context.Context, own config.Config, r *migrate.Record, side migrate.Side) error {
 	if side.Needs().Registers && !side.Embedded {
 		cfg, err := Config(own, r, side)

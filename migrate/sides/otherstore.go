@@ -119,7 +119,8 @@ func (p planner) checkRegistry(ctx context.Context, reg migrate.Registry) error 
 // aliveFor is how long after its last heartbeat an instance counts as running.
 const aliveFor = 20 * time.Second
 
-// RefuseRunning fails if a server is using the store. That server would keep hashing users with the old key.
+// RefuseRunning fails if a server is using the store. A restore or migration replaces the store's key for hashing users, and a
+// running server would keep using the old key.
 func RefuseRunning(ctx context.Context, reg migrate.Registry) error {
 	running, err := reg.Peers(ctx, aliveFor)
 	if err == nil && len(running) > 0 {

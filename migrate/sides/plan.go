@@ -119,8 +119,8 @@ func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, err
 	return p.withRegions(from, to, names)
 }
 
-// nameTopics assigns a topic to each side that has a log. Tiers 3 and 4 cannot share a topic. If their names
-// collide, the tier number is appended to the topic of the side that has no configuration of its own.
+// nameTopics assigns a topic to each tier of the route that has a log. Tiers 3 and 4 cannot share a topic. If the topic names
+// collide, the tier without a configuration of its own gets its tier number appended to the name.
 func (p planner) nameTopics(q migrate.Request) error {
 	for i := len(p.Route) - 1; i > 0; i-- {
 		side := &p.Route[i]
@@ -162,7 +162,7 @@ func (p planner) avoidRetiredTopics(ctx context.Context) error {
 	return err
 }
 
-// checkSide completes a side of the route and checks its backends.
+// checkSide sets the fingerprint of one tier of the route, and checks that tier's backends.
 func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migrate.Side) error {
 	regional := before.Needs().Regions || side.Needs().Regions
 	if regional && (side.Embedded || side.File == before.File) {
@@ -180,7 +180,7 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 		return invalid("the configuration does not suit tier %d: %v", side.Tier, err)
 	}
 	side.Fingerprint = Fingerprint(cfg)
-	if side.Embedded { // its backends are in this process
+	if side.Embedded { // embedded backends run in this process and need no check
 		return nil
 	}
 	if !before.Embedded {
@@ -191,7 +191,7 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 	if regional {
 		return p.checkRegions(ctx, cfg, before, *side)
 	}
-	// Skip an intermediate side without a log: the last side has the same backends, or is embedded.
+	// Skip an intermediate tier without a log. The last tier of the route has the same backends, or is embedded.
 	if *side != p.Route[len(p.Route)-1] && !side.Needs().Log {
 		return nil
 	}
@@ -200,7 +200,7 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 		return err
 	}
 	for _, f := range doctor.Run(ctx, cfg, 2*max(len(running), 1)).Findings { // each instance has two tiers open
-		// Ignore the unknown topic, which the migration will register.
+		// Ignore the finding that Postgres does not know the topic. The migration will register the topic.
 		if !slices.Contains(p.Findings, f) && (!strings.Contains(f.Check, "postgres") || !strings.HasSuffix(f.Check, " topic")) {
 			p.Findings = append(p.Findings, f)
 		}
@@ -228,7 +228,7 @@ func (p planner) checkKeyspace(ctx context.Context, cfg config.Config) error {
 	return errors.Join(err, edges.Close())
 }
 
-// checkDatabase demands that two sides on Postgres have the same databases.
+// checkDatabase fails the plan if two tiers on Postgres do not have the same databases.
 func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error {
 	if p.t.Side.Embedded || from.Embedded || to.Embedded {
 		return nil
@@ -270,9 +270,8 @@ func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error
 	return nil
 }
 
-// isCopy reports whether db seems to be a copy of the service's database, because it lacks the heartbeats of
-// the running instances. Comparing hash keys would not detect a copy. If this check misses one, the instances
-// refuse it when they open the target.
+// isCopy reports whether db seems to be a copy of the service's database. A copy has the same hash key, but lacks the
+// heartbeats of the running instances. If this check misses a copy, the instances refuse that copy when they open the target.
 func (p planner) isCopy(ctx context.Context, db *postgres.Store) bool {
 	here, err1 := p.reg.Peers(ctx, 10*time.Second)
 	there, err2 := db.Peers(ctx, time.Minute)

@@ -12,16 +12,16 @@ import (
 	"likectl/pkg/store/postgres"
 )
 
-// repartition is the move to another topic within tier 4. Both sides share edges and counts, so
-// nothing is copied or relayed. The topics take turns in each database ([store.TopicTurns]).
+// repartition is the move to another topic within tier 4. The source and the target use the same edges and counts, so nothing
+// is copied or relayed. Only one topic at a time may write to a database ([store.TopicTurns]).
 type repartition struct {
 	migrate.InPlace
 	serving *Tier
 	own     config.Config
 }
 
-// Prepare implements [migrate.Move]. It gives the source topic the turn ([store.TopicTurns]) before the target
-// may be opened.
+// Prepare implements [migrate.Move]. Before the target may be opened, it gives the source topic the right to write to each
+// database ([store.TopicTurns]).
 func (m repartition) Prepare(ctx context.Context, j *migrate.Job) error {
 	target, err := Config(m.own, &j.Record, j.Record.Side(migrate.Target))
 	if err != nil {

@@ -137,8 +137,8 @@ func (c Collector) needs(t *tables.Table, r tables.Row) []int64 {
 	}
 }
 
-// dropCounted removes the candidates that have a set counter, such as likes. From tier 4 on, their edges are
-// outside the SQL tables.
+// dropCounted removes the candidates that have a set counter, such as likes. This check is needed from tier 4 on, where the
+// edges are not in the SQL tables.
 func dropCounted(ctx context.Context, db Database, unused candidates) error {
 	for after := (store.Key{}); ; {
 		keys, err := db.CountKeys(ctx, after, likes.MaxRead)

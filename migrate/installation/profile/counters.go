@@ -27,7 +27,7 @@ func (d *Databases) CheckCounters(ctx context.Context, register bool) error {
 	names := likes.CounterNames{}
 	for _, row := range slices.Concat(stored, added) {
 		names[likes.Counter(row.N[0])] = row.Bytes
-		likes.DeclareCounter(likes.Counter(row.N[0]), row.Bytes) // for logs and error messages
+		likes.DeclareCounter(likes.Counter(row.N[0]), row.Bytes) // this lets logs and error messages name the counter
 	}
 	d.counters.Store(&names)
 	if !register || len(added) == 0 {
@@ -41,7 +41,7 @@ func (d *Databases) Counters() likes.CounterNames {
 	if names := d.counters.Load(); names != nil {
 		return *names
 	}
-	return d.Config.Counters.Names() // until the database has answered
+	return d.Config.Counters.Names() // the stored counters have not been read yet
 }
 
 // NewCounters returns the configured counters that a store or backup does not have yet, including renamed ones. It

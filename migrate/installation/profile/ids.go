@@ -15,8 +15,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// CheckIDs fails if the configuration and the store disagree on whether user or item ids are text. The setting
-// can change only while no data uses those ids. Only a starting server may change it back to integers.
+// CheckIDs fails if the configuration and the store disagree on whether user or item ids are text. The setting can change only
+// while no data uses those ids. Only a starting server may change from text back to integers.
 func (d *Databases) CheckIDs(ctx context.Context, starting bool) error {
 	p, err := Read(ctx, d.Tables()[0])
 	if err != nil {
@@ -57,7 +57,7 @@ func HasNames(ctx context.Context, db tables.Reader, kind ids.Kind) (bool, error
 	return len(rows) > 0 && rows[0].N[0] < first+ids.FirstItem, err
 }
 
-// uses reports whether any data refers to an id of a kind.
+// uses reports whether any stored data refers to an id of the given kind (user or item).
 func (d *Databases) uses(ctx context.Context, kind ids.Kind) (bool, error) {
 	errFound := errors.New("found")
 	for n, db := range d.Tables() {

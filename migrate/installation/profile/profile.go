@@ -46,7 +46,7 @@ type Profile struct {
 	// Tier is 0 until a server has written the profile.
 	Tier  int    `json:"tier"`
 	Topic string `json:"topic,omitempty"`
-	// Regions has the home region first.
+	// Regions lists the region names, starting with the home region.
 	Regions  []string        `json:"regions,omitempty"`
 	IDs      ids.Text        `json:"text_ids"`
 	Counters config.Counters `json:"counters,omitempty"`
@@ -133,7 +133,7 @@ func (d *Databases) RecordIDs(ctx context.Context, text ids.Text) error {
 // them. A starting server of tier 5 is exempt, so that it can still accept likes.
 func (d *Databases) CheckRegions(ctx context.Context, starting bool) error {
 	topology, err := tier5.ReadTopology(ctx, d.Tables()[0])
-	if err == nil && !topology.Exists() { // a store of an earlier release
+	if err == nil && !topology.Exists() { // earlier releases stored no topology, so use the profile
 		var p Profile
 		if p, err = d.Profile(ctx); !config.NeedsOf(p.Tier).Regions {
 			return err

@@ -12,10 +12,10 @@ import (
 	"fmt"
 )
 
-// Checkpoints stores values as JSON. Load leaves the value unchanged if there is none.
+// Checkpoints stores named values as JSON. If nothing is stored under the name, Load leaves its argument unchanged.
 type Checkpoints interface {
 	Load(ctx context.Context, name string, value any) error
-	// Update atomically replaces a value, which may be nil. It may call change more than once.
+	// Update atomically replaces a value. The callback receives the old value, or nil, and may be called more than once.
 	Update(ctx context.Context, name string, change func(json.RawMessage) (any, error)) error
 }
 
@@ -30,7 +30,7 @@ type Totals struct {
 // MaxExamples is how many differences are described.
 const MaxExamples = 20
 
-// Found counts a difference.
+// Found adds one difference to the totals. It keeps the descriptions of the first [MaxExamples] differences.
 func (t *Totals) Found(repaired bool, format string, args ...any) {
 	if t.Differences++; repaired {
 		t.Repaired++
@@ -72,7 +72,7 @@ type Work struct {
 // Team holds this instance's index and the number of instances that share the work.
 type Team struct{ Index, Size int }
 
-// MaxTeam limits the instances and the ranges, because all of them write to one checkpoint.
+// MaxTeam limits the number of instances and of ranges, because all progress is saved in a single checkpoint.
 const MaxTeam = 64
 
 // Alone returns the team of a process that does all the work itself.

@@ -21,7 +21,7 @@ const (
 	pollEvery = 50 * time.Millisecond
 )
 
-// Runner runs this instance's share of a [Work] and saves its progress.
+// Runner processes the ranges of a [Work] that are assigned to this instance, and saves their progress.
 type Runner struct {
 	Checkpoints Checkpoints
 	// Prefix separates this runner's checkpoints from others in the same store.
@@ -35,7 +35,7 @@ type Runner struct {
 	// with the number of rows that earlier runs finished.
 	Pace    func(ctx context.Context, done, charged int) error
 	Resumed func(rows int64)
-	// Log is needed only in a team.
+	// Log is required only if several instances share the work.
 	Log *slog.Logger
 }
 
@@ -80,7 +80,7 @@ type run struct {
 	Runner
 	Work
 	saved checkpoint
-	shown int64 // rows passed to Pace and Resumed
+	shown int64 // number of rows already reported to Pace and Resumed
 }
 
 // Run processes this instance's ranges and waits for the other instances. It returns the totals of all ranges,
