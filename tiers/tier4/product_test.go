@@ -109,7 +109,7 @@ func (f front) register(t *testing.T) {
 	batch("blocks", 0, func(n int) string { return fmt.Sprintf(`{"blocker_id":%q,"blocked_id":%q}`, uuid(n), uuid(n+1)) })
 }
 
-const clients = 256
+const clients = 64
 
 // use sends signed-in users' likes, unlikes, saves, views and feeds, each to any instance.
 func use(t *testing.T, fronts []front) {

@@ -86,7 +86,7 @@ func (p *process) openStores(tb testing.TB, cfg config.Config) {
 	}
 	var all []clusters.DB
 	for _, dsn := range cfg.Postgres.DSNs() {
-		db, err := postgres.Open(ctx, postgres.Config{DSN: dsn.Reveal(), MaxConns: 8, Writers: 3, StatementTimeout: 20 * time.Second, Cached: true})
+		db, err := postgres.Open(ctx, postgres.Config{DSN: dsn.Reveal(), MaxConns: 8, Writers: 3, StatementTimeout: patience, Cached: true})
 		closing(db.Close, err)
 		s.Databases, all = append(s.Databases, db), append(all, db)
 	}

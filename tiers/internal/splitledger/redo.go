@@ -113,6 +113,16 @@ type progress struct {
 	// leased is the partition's position at the last lease renewal. written is the last position whose redo record reached
 	// the edge store. cleared is the last position whose redo record was deleted.
 	leased, written, cleared position
+	// writers is the number of windows that are committing a redo record or copying it to the edge store.
+	writers int
+}
+
+func (l *Ledger) addWriters(of []store.Advance, n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, a := range of {
+		l.held[a.Partition].writers += n
+	}
 }
 
 // tidyTimeout limits the background cleanup of redo records after a lease renewal.
@@ -134,7 +144,8 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 			continue // this extra lease is for scanning dirty rows, not for a log partition
 		}
 		p, now := &l.held[s.Partition], position{s.Epoch, s.Next}
-		if p.cleared != now && (p.leased == now || p.leased.epoch != now.epoch) {
+		// A partition whose window waits for a slow edge store is not idle. Tidying would write its edges a second time.
+		if p.writers == 0 && p.cleared != now && (p.leased == now || p.leased.epoch != now.epoch) {
 			idle = append(idle, s)
 		}
 		p.leased, held, l.leased = now, append(held, s), append(l.leased, s.Partition)
@@ -179,7 +190,7 @@ func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
 	}
 	var unwritten [][]byte
 	for i, s := range shares {
-		if !l.written(s.Partition, position{s.Epoch, snap.Next[i]}) {
+		if snap.Next[i] == s.Next && !l.written(s.Partition, position{s.Epoch, s.Next}) {
 			unwritten = append(unwritten, snap.Redo[i])
 		}
 	}

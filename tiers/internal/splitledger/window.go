@@ -22,6 +22,8 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 		return store.Committed{}, err
 	}
 	counts, changed := l.decide(w, floors, old)
+	l.addWriters(w.Advances, 1)
+	defer l.addWriters(w.Advances, -1)
 	done, err := l.CommitCounts(ctx, counts)
 	if err != nil {
 		return store.Committed{}, err
