@@ -165,7 +165,9 @@ func (h *Hooks) ofInstance(lanes int) logtier.Hooks {
 		return instance
 	}
 	instance.Answered = func(ms []likes.Mutation, results []likes.Result) {
-		h.Instance.Answered(ms, results)
+		if h.Instance.Answered != nil {
+			h.Instance.Answered(ms, results)
+		}
 		logtier.TellWritten(ms, results, lanes, h.Wrote)
 	}
 	return instance

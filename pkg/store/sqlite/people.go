@@ -137,8 +137,10 @@ func (s *Store) beginErase(ctx context.Context, users []likes.UserID, into likes
 
 func (s *Store) recordErasures(ctx context.Context, w *conn, users []likes.UserID, into likes.UserID, at int64) (refused, err error) {
 	if into != 0 {
-		if _, there, err := w.erasure(ctx, s.HashUser(into)); err != nil || there {
-			return store.ErrGone(into), err
+		if _, there, err := w.erasure(ctx, s.HashUser(into)); err != nil {
+			return nil, err
+		} else if there {
+			return store.ErrGone(into), nil
 		}
 	}
 	receivers := make(map[likes.UserID]bool)

@@ -216,10 +216,11 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 	if err := c.exec(ctx, begin, 1); err != nil {
 		return s.refused(op, err)
 	}
-	committed := false
+	committed, recording := false, c.recorder.on
 	defer func() { // runs after a panic too, or the only writer would be stuck in this transaction
 		if !committed {
 			c.rollback(ctx)
+			c.recorder.on = recording
 		}
 	}()
 	c.recorder.entries = c.recorder.entries[:0]
