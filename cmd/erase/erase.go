@@ -44,7 +44,7 @@ func newCmd(run, verify, status, resume runFunc) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "erase --user ID",
 		Short: "Erase a user, with a receipt; it cannot be undone",
-		Long: `Permanently erase a user's likes, saves, unlikes, blocks and follows. Counts fall
+		Long: `Permanently erase a user's likes, saves, reactions, unlikes, blocks and follows. Counts fall
 accordingly, and the user's items lose their owner. This cannot be undone.
 
 likectl first records the erasure. From then on, writes for the user get 403
@@ -132,7 +132,7 @@ func newMergeCmd(run runFunc) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "merge-users --from ID --into ID",
 		Short: "Move a user's likes to another user and erase the first; it cannot be undone",
-		Long: `Merge two accounts: move the first user's likes, saves, blocks, follows and items to
+		Long: `Merge two accounts: move the first user's likes, saves, reactions, blocks, follows and items to
 the second. If both liked an item, the earlier like is kept and the count falls by
 one. This cannot be undone.
 
@@ -140,8 +140,7 @@ The first user is then erased, with a receipt, and later writes for that id are
 refused. The second user can keep liking during the merge. If it is interrupted, run
 it again or run likectl erase resume; a server also resumes it at startup.
 
-From tier 3 on it first waits a few seconds, until the first user's writes in the log have
-been applied.
+It first waits until acknowledged writes in spools, other regions and the log are applied.
 
 If a server is running on the data folder, use --admin.`,
 		Example: `  likectl merge-users --from 41 --into 42 --dry-run

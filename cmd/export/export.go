@@ -40,8 +40,8 @@ func newCmd(run func(ctx context.Context, out, errOut io.Writer, o Options) erro
 	var format string
 	cmd := &cobra.Command{
 		Use:   "export",
-		Short: "Write all likes and saves, or one user's, as CSV, JSONL or Parquet",
-		Long: `Write all likes and saves, or those of one user, in a form that likectl import
+		Short: "Write all likes, saves and reactions, or one user's, as CSV, JSONL or Parquet",
+		Long: `Write all likes, saves and reactions, or those of one user, in a form that likectl import
 reads: user_id, item_type, item_id, liked_at, counter. Imported into an empty store,
 they give the same counts. Progress and the result go to standard error.
 

@@ -64,7 +64,7 @@ database instead, read-only. The fields, in any order:
   counter                       likes (default), saves or a configured one
 
 --columns maps other column names to these fields. Other columns are ignored. A row
-with item_type, item_id, counter (views or shares) and count sets a starting total.
+with item_type, item_id, counter (views, shares or another tally) and count sets a starting total.
 
 Of the rows for one user and item, the one with the latest liked_at wins, and of
 equal ones the later row. Rows without a liked_at count as older than all others.

@@ -27,7 +27,7 @@ func NewCmd() *cobra.Command {
 		Use:   "key --user ID | --item ID | --number KEY",
 		Short: "Translate between a text id and its stored number",
 		Long: `Print the number under which a text id is stored, or the text id of a number. Commands
-that look at the stores, such as reconcile and spool, show and take these numbers.
+that look at the stores, such as reconcile and spool, show these numbers; reconcile --item takes either form.
 
 If a server is running on the data folder, use --admin.`,
 		Example: `  likectl key --item https://example.com/a --admin http://127.0.0.1:9090

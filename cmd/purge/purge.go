@@ -52,7 +52,7 @@ func newCmd(run func(context.Context, streams, Options) error) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "purge --users FILE|-",
 		Short: "Erase many users, such as fake accounts; it cannot be undone",
-		Long: `Erase every user in a list, as likectl erase erases one: their likes, saves, blocks
+		Long: `Erase every user in a list, as likectl erase erases one: their likes, saves, reactions, blocks
 and follows. It cannot be undone, so check the ids with --dry-run first.
 
 The list has one id a line, or is a table with a column user_id in any format that

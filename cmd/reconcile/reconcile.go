@@ -39,7 +39,7 @@ func newCmd(run func(ctx context.Context, out, errOut io.Writer, o Options) erro
 	cmd := &cobra.Command{
 		Use:   "reconcile {--dry-run | --all | --item TYPE:ID | --from-log}",
 		Short: "Check counters against their likes or the log, and repair differences",
-		Long: `Recount likes and saves, list the counters that differ, and repair them. This is safe
+		Long: `Recount likes, saves and reactions, list the counters that differ, and repair them. This is safe
 under traffic: a repair adds the difference seen in one snapshot, so concurrent likes
 are neither lost nor counted twice.
 

@@ -295,12 +295,17 @@ func printDone(w io.Writer, o Options, done []slots.Report, failed error) error 
 }
 
 func abort(ctx context.Context, w io.Writer, m *slots.Mover, o Options) error {
+	items, _, _ := slots.CatalogOf(m.Databases).Newest(ctx) // Abort reports a database that is down
 	r, err := m.Abort(ctx)
 	if err != nil {
 		return err
 	}
 	if o.Output == cli.JSON {
 		return json.NewEncoder(w).Encode(r)
+	}
+	if r == nil && items.Move != 0 {
+		_, err = fmt.Fprintln(w, "the move of items and text ids has ended, and nothing was lost; `likectl slots list` shows where they are")
+		return err
 	}
 	if r == nil {
 		_, err = fmt.Fprintln(w, "no move is under way")

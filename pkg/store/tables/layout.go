@@ -80,7 +80,8 @@ func LayoutOf(ctx context.Context, r Reader) (Layout, error) {
 	return Layout{}, nil
 }
 
-var errMoving = likes.Errorf(likes.ErrUnavailable, "items and text ids are being moved between databases; try again when `likectl slots list` shows no move")
+var errMoving = likes.Errorf(likes.ErrUnavailable, "items and text ids are being moved between databases; try again afterwards. "+
+	"If that move was interrupted, run it again or end it with `likectl slots move --abort`")
 
 // settledLayout returns the layout on which all databases agree.
 func settledLayout[R Reader](ctx context.Context, all []R) (first Layout, _ error) {
