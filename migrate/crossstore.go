@@ -168,11 +168,11 @@ func (m *CrossStore) Drain(ctx context.Context, j *Job, from End) error {
 // Retire implements [Move]. It does not touch the closed store, which may be unreachable.
 func (m *CrossStore) Retire(ctx context.Context, _ *Job, _ End) error { return m.copier.Stop(ctx) }
 
-// TakeOver puts the given store into service, unless it already serves. Call TakeOver once the migration record names that
-// store as serving. The call may be repeated after a crash. The callback returns the store that served until now.
+// TakeOver opens the next store for writes, after a last copy from the old store, which the callback returns. That copy
+// picks up background writes; the writes of requests were copied earlier.
 //
-// Requests were held, and their changes copied, before the record was saved. TakeOver drains the old store once more, to copy
-// any later background writes.
+// Call TakeOver once the migration record points to the next store. It does nothing if that store is already open, so it
+// may be repeated after a crash.
 func TakeOver(ctx context.Context, next tables.Store, before func() (tables.Store, error)) error {
 	if note, err := next.Note(ctx, tables.Closed); err != nil || note == "" {
 		return err

@@ -65,7 +65,9 @@ func (p *posting) checkHidden(ctx context.Context, instance int, id string) {
 // verify stops the author, and checks that every item is private and has its like and its text id.
 func (p *posting) verify() {
 	p.end()
-	t, exported := p.f.t, p.f.admin(0, "export")
+	t, f := p.f.t, p.f
+	require.Empty(t, p.author.failures)
+	exported := tiertest.Likectl(t, f.bin, f.env, "export", "--admin", f.servers[0].AdminURL, "--data", f.data(0))
 	for n, id := range p.ids {
 		require.Contains(t, exported, id)
 		p.checkHidden(t.Context(), n, id)

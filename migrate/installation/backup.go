@@ -17,7 +17,7 @@ import (
 // Backup returns the stream of a backup, which the caller must check and close.
 func (t *Tier) Backup(ctx context.Context, noWait bool) (io.ReadCloser, error) {
 	r, w := io.Pipe()
-	t.offline.Go(ctx, "backup", func(context.Context) { _ = w.CloseWithError(t.BackupSource(ctx, noWait).Write(ctx, w)) }) //nolint:contextcheck // the command's interrupt ends it
+	t.offline.Go(ctx, "backup", func(context.Context) { _ = w.CloseWithError(t.BackupSource(ctx, noWait).Write(ctx, w)) })
 	return r, nil
 }
 

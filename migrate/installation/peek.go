@@ -37,7 +37,7 @@ func peek(ctx context.Context, cfg config.Config, read func(migrate.Registry, []
 		c.Passive, c.AllowUnsafe = true, true
 		db, err := postgres.Open(ctx, c)
 		if err != nil {
-			return nil //nolint:nilerr // the command's own connection reports it
+			return nil // the command's own connection reports the error
 		}
 		defer func() { _ = db.Close() }() // read-only, so a close error loses nothing
 		first, all = cmp.Or(first, db), append(all, db)

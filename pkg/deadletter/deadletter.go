@@ -80,7 +80,7 @@ const (
 	hReason    = "reason"
 	hTime      = "time"
 	hCut       = "cut"
-	hReplayed  = "replayed" // only on replay markers
+	hReplayed  = "replayed" // set on a record which notes that a dead letter has been replayed
 )
 
 // Size limits for the parts of a dead letter, in bytes. A valid event has about 300

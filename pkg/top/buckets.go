@@ -35,8 +35,8 @@ func eachBucket(data []byte, visit func(bucket, int64)) {
 	}
 }
 
-// startingTotals is the special timestamp of imported totals. An event with this or a later timestamp is such a
-// total, not a real view or share.
+// startingTotals is a time in the year 3000. Imported totals are stored as events dated then or later, which tells
+// them apart from real views and shares.
 var startingTotals = outbox.LikedAt(store.StartingTotal{}.At())
 
 // bucketOf returns the bucket in which a like is counted. It returns false if the state is not a like, is an

@@ -36,9 +36,9 @@ type timing struct {
 	// how far spooled clocks are advanced: twice clockError, plus the spread
 	// within a batch.
 	clockError, spoolMargin time.Duration
-	// spoolWait is the longest wait for an operation's clock to pass. While the primary is down, the error of this
-	// instance's clock grows by 0.2 ms a second. An instance can therefore spool for over an hour before it rejects
-	// writes.
+	// spoolWait limits how long a write waits for its timestamp to pass. A write that would wait longer is rejected.
+	// The wait grows with the clock's error, which gains 0.2 ms a second while the primary is down. The default of
+	// 2 s allows over an hour of spooling.
 	spoolWait time.Duration
 	// closeBehind is the maximum replica lag for serving listings. It must be
 	// below the contract's EdgeStaleness.

@@ -159,7 +159,7 @@ func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Res
 			}
 			more, err := as[catalogPart](s.dbs[c]).RestrictedPart(ctx, list.Users, limit-len(list.Items)-len(list.Owned))
 			if more != nil {
-				more.Items, more.Owned = append(list.Items, more.Items...), append(list.Owned, more.Owned...) //nolint:gocritic // more replaces list
+				more.Items, more.Owned = append(list.Items, more.Items...), append(list.Owned, more.Owned...)
 			}
 			list = more
 			return err

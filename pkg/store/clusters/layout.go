@@ -148,14 +148,15 @@ func (s *Store) routed(ctx context.Context, call func(*tables.Layout) error) err
 func (s *Store) byHome(ctx context.Context, n int, item func(int) likes.Item, withFirst bool, f func(context.Context, part) error) error {
 	done := make([]bool, n)
 	return s.routed(ctx, func(l *tables.Layout) error {
-		parts := make([]part, len(s.dbs))
+		all := make([]part, len(s.dbs))
 		for i := range n {
 			if c := l.Home.Cluster(item(i)); !done[i] {
-				parts[c] = part{c, append(parts[c].at, i)}
+				all[c] = part{c, append(all[c].at, i)}
 			}
 		}
-		first := parts[0]
-		if parts = slices.DeleteFunc(parts, func(p part) bool { return p.at == nil }); withFirst && first.at == nil {
+		first := all[0]
+		parts := slices.DeleteFunc(all, func(p part) bool { return p.at == nil })
+		if withFirst && first.at == nil {
 			parts = append(parts, first)
 		}
 		return cmp.Or(together(len(parts), func(i int) error {

@@ -82,7 +82,8 @@ func (b *Batch) Repair(source, target *Row) {
 // returns the number of rows in the source.
 func Sync(ctx context.Context, from, to Pager, t *Table, differ func(b *Batch, source, target *Row), write func(Batch) error) (rows int64, err error) {
 	for after, more := (*Row)(nil), true; more && err == nil; more = after != nil {
-		b, n := Batch{Table: t}, 0
+		var n int
+		b := Batch{Table: t}
 		if n, after, err = Diff(ctx, from, to, t, after, func(source, target *Row) { differ(&b, source, target) }); err == nil {
 			rows, err = rows+int64(n), write(b)
 		}

@@ -118,7 +118,7 @@ func (w *draftWriter) flush(ctx context.Context, final bool) {
 func (w *draftWriter) write(ctx context.Context, at []uint32, hashes []hash, final bool) error {
 	const attempts = 50
 	next := checkpoint{write: rand.Int64()}
-	for attempt := range time.Duration(attempts) {
+	for attempt := range attempts {
 		old, found, blocks, err := w.load(ctx, at...)
 		switch {
 		case err != nil:
@@ -145,7 +145,7 @@ func (w *draftWriter) write(ctx context.Context, at []uint32, hashes []hash, fin
 			w.last = found
 			return err
 		}
-		if err := retry.Sleep(ctx, (attempt+1)*time.Millisecond); err != nil {
+		if err := retry.Sleep(ctx, time.Duration(attempt+1)*time.Millisecond); err != nil {
 			return err
 		}
 	}

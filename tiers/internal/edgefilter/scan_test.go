@@ -99,8 +99,8 @@ type forgetful struct {
 
 func (c *forgetful) WriteBlocks(ctx context.Context, writes []store.BlockWrite) {
 	name := writes[0].Name
-	states := append(c.states[name], slices.Clone(c.arrays[name]))
-	c.states[name] = states
+	c.states[name] = append(c.states[name], slices.Clone(c.arrays[name]))
+	states := c.states[name]
 	switch n := c.rng.IntN(40); {
 	case n == 0:
 		delete(c.arrays, name)
