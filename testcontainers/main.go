@@ -75,7 +75,9 @@ func Main(m *testing.M, leakOptions ...goleak.Option) {
 		// Ignore fasthttp's Date header clock, which never stops, and its worker cleaner, which stops up to a second
 		// late.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
-		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
+		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"),
+		// Toxiproxy can leave a goroutine blocked when a connection closes while a fault is being added.
+		goleak.IgnoreAnyFunction("github.com/Shopify/toxiproxy/v2/toxics.(*ToxicStub).Run"))
 	if os.Getenv(poolVariable) != "" {
 		// testcontainers closes its connection to Docker only with the container, which is handed on.
 		leakOptions = append(leakOptions,
