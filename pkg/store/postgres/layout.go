@@ -13,7 +13,7 @@ import (
 var _ tables.LayoutStore = tableStore{}
 
 // elsewhereCode is the SQLSTATE that likectl_holds raises.
-const elsewhereCode = "LK003"
+const elsewhereCode = "LK004"
 
 const (
 	layoutSQL = "select catalog_version, catalog_home, catalog_spread, catalog_move, catalog_source from likectl_slots where id"

@@ -28,7 +28,7 @@ begin
         select from unnest(types, keys) as k(t, i) where get_byte(homes, likectl_slot(coalesce(t, 0::smallint), i)) <> own) then
         return true;
     end if;
-    raise exception using errcode = 'LK003', message = 'these items or text ids are in another database';
+    raise exception using errcode = 'LK004', message = 'these items or text ids are in another database';
 end
 $$;
 -- +goose StatementEnd
