@@ -13,8 +13,8 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// Pgbench measures a scheme with pgbench. It runs inside the server's container, over the Unix socket, with prepared
-// statements.
+// Pgbench measures a scheme with pgbench. The pgbench program runs inside the server's container, connects over the
+// Unix socket, and uses prepared statements.
 func (d *Postgres) Pgbench(ctx context.Context, s Scheme, t runner.Traffic, clients int, length time.Duration) (runner.Sample, error) {
 	return d.Round(ctx, s, func(name string) (runner.Sample, int64, error) {
 		out, err := d.RunScript(ctx, name, pick(t)+s.like, clients, length)

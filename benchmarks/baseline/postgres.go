@@ -43,7 +43,7 @@ func OpenPostgres(ctx context.Context) (*Postgres, error) {
 	}
 	pid, err := server.ProcessID(ctx)
 	if err != nil {
-		return nil, errors.Join(err, server.Close()) //nolint:contextcheck // removing must outlive an interrupt
+		return nil, errors.Join(err, server.Close()) //nolint:contextcheck // the container must be removed even if ctx is cancelled
 	}
 	return &Postgres{Postgres: server, PID: pid}, nil
 }
@@ -60,8 +60,8 @@ func (d *Postgres) Do(ctx context.Context, name string, statements ...string) er
 	})
 }
 
-// Durability returns the server's durability settings. It fails unless fsync, synchronous_commit and full_page_writes
-// are on, because the comparison with other systems would be unfair.
+// Durability returns the server's durability settings. It fails if fsync, synchronous_commit or full_page_writes is
+// off, because that would give Postgres an unfair advantage over the other systems.
 func (d *Postgres) Durability(ctx context.Context) (all []Setting, err error) {
 	err = d.On(ctx, "postgres", func(conn *pgx.Conn) error {
 		rows, _ := conn.Query(ctx, `select name, current_setting(name) from pg_settings where name in
@@ -116,8 +116,8 @@ func (d *Postgres) On(ctx context.Context, name string, do func(*pgx.Conn) error
 // Log holds the server's WAL statistics.
 type Log struct{ Bytes, Syncs int64 }
 
-// ReadLog waits until the named database has no sessions, and then returns the WAL statistics. It waits because a
-// session publishes its number of fsyncs when it ends.
+// ReadLog returns the server's WAL statistics. It first waits until the named database has no sessions, because the
+// statistics may not include a session's fsyncs until that session ends.
 func (d *Postgres) ReadLog(ctx context.Context, name string) (l Log, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
@@ -140,7 +140,7 @@ func (d *Postgres) ReadLog(ctx context.Context, name string) (l Log, err error) 
 	}
 }
 
-// Audit compares counts with edges in one snapshot.
+// Audit compares each item's stored count with the number of its edges. It reads both from the same snapshot.
 func (d *Postgres) Audit(ctx context.Context, name string, s Scheme) (a runner.Account, err error) {
 	query := fmt.Sprintf(`select coalesce(sum(e.n), 0)::bigint, coalesce(sum(c.n), 0)::bigint,
 		count(*) filter (where e.n is distinct from c.n and coalesce(e.n, 0) <> coalesce(c.n, 0))
@@ -151,8 +151,9 @@ func (d *Postgres) Audit(ctx context.Context, name string, s Scheme) (a runner.A
 	return a, err
 }
 
-// Round measures a system on a new database. The run callback sends the likes, and must close its sessions before it
-// returns. Its second result is the number of likes whose outcome is unknown.
+// Round creates a database, calls run to send likes to it, verifies the counts, and drops the database. The callback
+// must close its sessions before it returns. It returns its measurements and the number of likes whose outcome is
+// unknown.
 func (d *Postgres) Round(ctx context.Context, s Scheme, run func(name string) (runner.Sample, int64, error)) (out runner.Sample, err error) {
 	name, err := d.Fresh(ctx, s)
 	if err != nil {
@@ -189,8 +190,8 @@ func (d *Postgres) finish(ctx context.Context, name string, s Scheme, before Log
 	return a.Settle(out.Done, unsure)
 }
 
-// demand returns an error unless the settings have the required values. These are given as pairs: name, value, and so
-// on.
+// demand returns an error unless the settings have the required values. The variadic arguments alternate between the
+// name of a setting and its required value.
 func demand(all []Setting, want ...string) error {
 	var wrong []string
 	for i := 0; i < len(want); i += 2 {

@@ -27,14 +27,14 @@ for _, key in ipairs(redis.call('keys', 'l:*')) do
 end
 return {edges, counted, drifted}`
 
-// Redis is a Redis that keeps an append-only file.
+// Redis is a Redis server that persists its data in an append-only file.
 type Redis struct {
 	*containers.Redis
 
 	PID int
 }
 
-// OpenRedis starts a server with appendfsync set to fsync.
+// OpenRedis starts a server with the given appendfsync policy, such as "always" or "everysec".
 func OpenRedis(ctx context.Context, fsync string) (*Redis, error) {
 	server, err := containers.OpenRedis(ctx, "--appendonly", "yes", "--appendfsync", fsync)
 	if err != nil {
@@ -42,7 +42,7 @@ func OpenRedis(ctx context.Context, fsync string) (*Redis, error) {
 	}
 	pid, err := server.ProcessID(ctx)
 	if err != nil {
-		return nil, errors.Join(err, server.Close()) //nolint:contextcheck // removing must outlive an interrupt
+		return nil, errors.Join(err, server.Close()) //nolint:contextcheck // the container must be removed even if ctx is cancelled
 	}
 	return &Redis{server, pid}, nil
 }
@@ -52,7 +52,8 @@ func RedisClient(addr string, connections int) *redis.Client {
 	return redis.NewClient(&redis.Options{Addr: addr, PoolSize: connections, MaxRetries: -1, ReadTimeout: 30 * time.Second, PoolTimeout: 30 * time.Second})
 }
 
-// Durability returns the server's persistence settings. It fails unless appendonly is on and appendfsync equals fsync.
+// Durability returns the server's persistence settings. It fails unless appendonly is on and appendfsync has the
+// given value.
 func (r *Redis) Durability(ctx context.Context, fsync string) (all []Setting, err error) {
 	c := RedisClient(r.Addr(), 1)
 	defer func() { err = errors.Join(err, c.Close()) }()

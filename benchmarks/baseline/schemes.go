@@ -1,6 +1,6 @@
 package baseline
 
-// Scheme is a way to keep likes and counts in Postgres.
+// Scheme is one way to store and count likes in Postgres: a set of tables and the SQL that uses them.
 type Scheme struct {
 	name string
 	// schema is the SQL that creates the tables. If it is empty, likectl's own schema is used.

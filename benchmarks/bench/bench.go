@@ -32,16 +32,16 @@ type Config struct {
 	Admin Admin
 	// Metrics reads the server's metrics. If it is nil, the result omits them.
 	Metrics *scrape.Client
-	// Token is a service token. ItemType and ItemNumber are the name and the stored number of the type that all items
-	// have.
+	// Token is a service token. All items of a run have the same type: ItemType is its name, and ItemNumber is the
+	// number under which it is stored.
 	Token      string
 	ItemType   string
 	ItemNumber likes.ItemType
 	Version    string
 	// IDs says whether the server uses integer or text ids, and converts ids to stored keys.
 	IDs ids.Codec
-	// Product simulates a real application. The run first stores item owners, visibility settings, blocks and follows.
-	// Requests then authenticate with UserTokens.
+	// Product makes the run simulate a real application. Such a run first stores item owners, visibility settings,
+	// blocks and follows. Each user's requests then carry that user's token from UserTokens.
 	Product    bool
 	UserTokens []string
 	// cataloged is true if an earlier run has already stored the items, blocks and follows that Product needs.
@@ -49,7 +49,7 @@ type Config struct {
 
 	Mix        workload.Mix
 	Population workload.Population
-	// Preload is how many edges there must be before the run.
+	// Preload is the number of likes to store before the measurement starts.
 	Preload int64
 
 	// Rate is in requests per second. 0 sends as fast as the connections allow.
@@ -77,8 +77,8 @@ type Config struct {
 const (
 	// minAchieved is the fraction of the target rate that a valid run must reach.
 	minAchieved = 0.99
-	// maxLate is how late the load generator may send requests, at the 99th percentile. More would distort the
-	// latencies.
+	// maxLate limits the load generator's own delay in sending requests, at the 99th percentile. A longer delay would
+	// distort the measured latencies.
 	maxLate = time.Millisecond
 )
 
@@ -197,7 +197,7 @@ func (c *Config) measure(ctx context.Context, r *result.Run) error {
 			continue
 		}
 		kind := result.Kind{
-			Name: workload.KindName(load.Kind(k)), Sent: stats.Sent, OK: stats.OK, Errors: stats.Errors, Rate: float64(stats.OK) / r.Seconds, //nolint:gosec // few kinds
+			Name: workload.KindName(load.Kind(k)), Sent: stats.Sent, OK: stats.OK, Errors: stats.Errors, Rate: float64(stats.OK) / r.Seconds, //nolint:gosec // the number of kinds fits in a uint8
 		}
 		var e1, e2 error
 		kind.Latency, e1 = result.NewLatency(stats.Latency)
@@ -230,7 +230,7 @@ func judge(r *result.Run, got load.Result, sent, ok int64) {
 	}
 	for k, s := range got.Kinds { // check each kind of request separately, so that failures of a rare kind are noticed
 		if failed := s.Sent - s.OK; s.Sent > 0 && (s.OK == 0 || failed > 1 && float64(failed) > (1-minAchieved)*float64(s.Sent)) {
-			add("%d of %d requests of the kind %s failed", failed, s.Sent, workload.KindName(load.Kind(k))) //nolint:gosec // few kinds
+			add("%d of %d requests of the kind %s failed", failed, s.Sent, workload.KindName(load.Kind(k))) //nolint:gosec // the number of kinds fits in a uint8
 		}
 	}
 	if r.Wanted > 0 && float64(ok) < minAchieved*float64(got.Due) {

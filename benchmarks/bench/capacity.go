@@ -10,10 +10,11 @@ import (
 
 // Capacity is the result of a search for the highest sustainable rate.
 type Capacity struct {
-	// Runs holds all runs, in the order in which they were made. If both Knee and Missed were found, the last run is at
-	// 70% of Knee.
+	// Runs holds all runs in chronological order. If the search found both a rate that passed and a rate that failed,
+	// it ends with an extra run at 70% of the highest passing rate.
 	Runs []result.Run
-	// Knee is the highest rate that met the limits, or 0. Missed is the lowest rate that failed, or 0 if none did.
+	// Knee is the highest rate that stayed within the limits, and Missed is the lowest rate that exceeded them. Each
+	// is 0 if the search found no such rate.
 	Knee, Missed float64
 	// Why describes the limit that was exceeded at the rate in Missed.
 	Why string
@@ -47,9 +48,10 @@ const (
 // ErrLimited means that a search stopped because the load generator or the machine was the bottleneck.
 var ErrLimited = errors.New("the generator or the machine was the limit, not the server")
 
-// Find searches for the highest sustainable rate (the knee). It raises the rate until a run exceeds a limit, and then
-// bisects. It returns ErrLimited if the load generator is the bottleneck before any rate has passed, because such runs
-// say nothing about the server.
+// Find searches for the highest sustainable rate. It raises the rate until a run exceeds a limit, and then bisects.
+//
+// Find returns ErrLimited if the load generator falls behind before any run has succeeded. In that case the results
+// show the capacity of the generator and not that of the server.
 func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 	if s.From <= 0 || s.To < s.From || s.Precision <= 0 || s.Precision >= 1 {
 		return out, errors.New("the search needs a first rate above 0, a last one not below it and a precision between 0 and 1")
@@ -78,8 +80,8 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 				limited++
 			}
 		}
-		// Blame the generator only if no rate has passed yet. At higher rates, an overloaded server takes CPU time from
-		// it.
+		// Blame the load generator only if no run has succeeded yet. If it falls behind only at higher rates, the
+		// likely cause is an overloaded server that leaves it too little CPU time.
 		if limited == tries && out.Knee == 0 {
 			return "", fmt.Errorf("%w: %s", ErrLimited, missed)
 		}

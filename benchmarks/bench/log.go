@@ -9,10 +9,10 @@ import (
 
 // logWatch samples the database's WAL statistics during a measurement.
 type logWatch struct {
-	ctx   context.Context //nolint:containedctx // of the one measurement that it lives for
+	ctx   context.Context //nolint:containedctx // a logWatch lasts only as long as one measurement
 	read  func(context.Context) (bytes, flushes int64, err error)
 	ready chan struct{}
-	// from is the reading at the start of the measurement. last is the reading taken by the latest call of step.
+	// These are the readings at the start of the measurement and at the latest call of step.
 	from, last logState
 }
 

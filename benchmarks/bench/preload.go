@@ -11,11 +11,11 @@ import (
 	"likectl/pkg/likes"
 )
 
-// preloaders is the number of batches sent concurrently. It is enough to keep the server's queue for replayed writes
-// busy.
+// preloaders is the number of batches that preload sends concurrently. Four are enough to keep the server busy.
 const preloaders = 4
 
-// preload creates edges 0 to Preload-1. The edges have fixed clocks, so a second preload changes nothing.
+// preload stores c.Preload likes. Their users, items and timestamps are the same each time, so repeating a preload
+// changes nothing.
 func (c *Config) preload(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -88,7 +88,7 @@ func (c *Config) resolve(ctx context.Context, ms []likes.Mutation) error {
 	return err
 }
 
-// maxTries is how often a batch is sent to a server that is overloaded.
+// maxTries is the maximum number of times that a batch is sent to an overloaded server.
 const maxTries = 100
 
 // edge returns the i-th edge to preload. The edges are distinct, and are spread evenly over users and items.

@@ -19,8 +19,8 @@ import (
 type watch struct {
 	names  []string
 	pids   map[string]int
-	from   map[string]time.Duration // at the start of the measurement
-	last   map[string]time.Duration // at the last step
+	from   map[string]time.Duration // CPU time of each process at the start of the measurement
+	last   map[string]time.Duration // CPU time of each process at the latest call of step
 	lastAt time.Time
 	ready  chan struct{}
 }
@@ -99,7 +99,7 @@ func CPU(pid int) time.Duration {
 // tick is the unit of CPU times in /proc/PID/stat. USER_HZ is 100 on Linux.
 const tick = 10 * time.Millisecond
 
-// processTimes reads the CPU time of every process. A parent's time includes its exited children (cutime, cstime).
+// processTimes reads the CPU time of every process. The time of a process includes that of its children that have exited.
 func processTimes() map[int]processTime {
 	all := map[int]processTime{}
 	procs, _ := procfs.AllProcs() // none on a system without /proc

@@ -15,8 +15,9 @@ import (
 // maxSignedIn limits the number of signed-in users. That many tokens take about 300 MB.
 const maxSignedIn = 1_000_000
 
-// Naming returns the scheme for the run's user and item ids. The ids are chosen so that a run changes neither the likes
-// of real users nor the visibility of real items.
+// Naming returns the scheme for the run's user and item ids. The user ids do not collide with real ids, so that a run
+// does not change the likes of real users. With c.Product the same holds for item ids, because the run then sets
+// their visibility.
 func (c *Config) Naming() workload.Naming {
 	return workload.Naming{Text: c.IDs.Text, OwnUsers: true, OwnItems: c.Product}
 }

@@ -25,16 +25,16 @@ const (
 // Parts lists the keys of [Cost.CPU].
 var Parts = []string{api, aggregator, postgres, redis, kafka, cassandra, generator}
 
-// Cost is the CPU time of one request on a saturated machine, where batches are largest.
+// Cost is the CPU time of one request. It is measured at full load, when the server's batches are largest.
 type Cost struct {
-	// Kind is a kind of request of `likectl bench`.
+	// Kind is the name that `likectl bench` uses for the request, such as "write" or "feed".
 	Kind string `json:"kind"`
 	// CPU maps each name in [Parts] to that component's CPU time, in microseconds.
 	CPU   map[string]float64 `json:"cpu_us"`
 	Basis string             `json:"basis"`
 }
 
-// Costs holds the cost of a like, followed by each kind of read.
+// Costs holds one Cost for each kind of request. Index 0 is a like, and the other entries are reads.
 type Costs [len(kinds)]Cost
 
 var kinds = [...]string{"write", "count", "counts", "has", "feed"}
@@ -42,16 +42,16 @@ var kinds = [...]string{"write", "count", "counts", "has", "feed"}
 // feed is the index of feed requests in Costs.
 const feed = 4
 
-// The knee is the rate at which P99 latency starts to exceed its goal. These constants give it as a fraction of
-// a saturated machine's rate. See benchmarks/results/knees.md.
+// P99 latency starts to exceed its goal before a machine reaches its maximum request rate. These constants give that
+// point, called the knee, as a fraction of the maximum rate. See benchmarks/results/knees.md.
 const (
 	writeKnee = 0.85
 	readKnee  = 0.73
 )
 
-// shipped returns a tier's built-in costs, for the machine described in docs/performance.md. The costs of likes,
-// pages and feeds come from benchmarks/results/product.md. The costs of single counts and has_liked come from
-// knees.md, and were measured without signed-in users.
+// shipped returns a tier's built-in costs, for the machine described in docs/performance.md. The figures for "write",
+// "counts" and "feed" requests come from benchmarks/results/product.md. The figures for "count" and "has" requests
+// come from knees.md in the same folder, and were measured without signed-in users.
 func shipped(tier int) Costs {
 	const measured = "measured"
 	type cpu = map[string]float64
@@ -96,8 +96,8 @@ type Measured struct {
 	cpu  [len(kinds)]map[string]float64 // indexed like Costs; nil for a kind of request that was not measured
 }
 
-// FromRuns computes costs from benchmark runs, using the fastest usable run for each kind of request. It assigns
-// the costs to the lowest tier that has all the processes which the runs watched.
+// FromRuns computes costs from benchmark runs, using the fastest usable run for each kind of request. It infers the
+// tier from the processes whose CPU time was recorded. For example, Kafka without Cassandra means tier 3.
 func FromRuns(runs []result.Run) (*Measured, error) {
 	m := &Measured{}
 	var fastest [len(kinds)]float64
@@ -117,7 +117,8 @@ func FromRuns(runs []result.Run) (*Measured, error) {
 		}
 		m.tier = tier
 		for _, k := range r.Kinds {
-			// A mixed workload is nearly all reads. Use its average cost for each kind of read, but not for writes.
+			// A run records only the average CPU time of all its requests. In a mixed workload nearly all requests
+			// are reads, so that average can serve as the cost of a read, but not of a write.
 			if n := slices.Index(kinds[:], k.Name); n >= 0 && (n > 0 || len(r.Kinds) == 1) && r.Achieved > fastest[n] {
 				m.cpu[n], fastest[n] = cpu, r.Achieved
 			}
@@ -176,8 +177,9 @@ func (c *Costs) cores(part string, likes, reads float64) float64 {
 	return (likes*c[0].CPU[part]/writeKnee + reads*c.read(part)/readKnee) / 1e6
 }
 
-// read returns a component's CPU time for one read, which is normally a feed request. If the user has measured
-// only other kinds of read, it returns their average, weighted as in the default workload.
+// read returns a component's CPU time for one read. By default, a read is a feed request. If the user has measured
+// other reads but no feed requests, the result is the average cost of "count", "counts" and "has" requests, weighted
+// as in the default workload.
 func (c *Costs) read(part string) float64 {
 	if c[feed].own() || !slices.ContainsFunc(c[1:feed], Cost.own) {
 		return c[feed].CPU[part]

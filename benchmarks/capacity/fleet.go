@@ -5,9 +5,10 @@ import "math"
 // step is the CPU time, in microseconds, of an operation whose load cannot be spread over more machines.
 type step struct{ server, client float64 }
 
-// These costs were measured by the "fleet costs" part of benchmarks/tiers. The polls ran as unprepared
-// statements, as they do behind a connection pooler, and every lease renewal took the lock. A poll of the slot
-// map is assumed to cost as much as a poll of the journal.
+// These costs were measured by the "fleet costs" part of benchmarks/tiers, under pessimistic conditions. The polls
+// ran as unprepared statements, as they do behind a connection pooler. Every lease renewal took the database lock
+// that protects the leases. Polling the assignment of slots to databases is assumed to cost as much as polling the
+// journal.
 var (
 	journalPoll, slotMapPoll, writeProbe = step{308, 115}, step{308, 115}, step{164, 89}
 	// renewal is the average cost of renewing an aggregator's leases when the log has the maximum number of partitions.
@@ -16,19 +17,19 @@ var (
 )
 
 const (
-	// rebalanceTime is how long a renewal that looks for free partitions holds the topic's lock, in microseconds.
+	// rebalanceTime is how long an aggregator locks the leases while it searches for unowned partitions, in microseconds.
 	rebalanceTime = 6400
 	itemBytes     = 258
 	scanRate      = 147_000
 
-	// requestsPerVisit is the assumed number of requests from a user for each lookup of that user's blocks.
+	// requestsPerVisit is how many requests a user is assumed to send for each time that the server loads their block list.
 	requestsPerVisit = 100
-	// A feed needs the row and the text id of 20 items.
+	// A feed request covers 20 items. Each item takes two lookups: one for its row and one for its text id.
 	lookupsPerFeed                 = 40
 	journalBuckets, maxFilterBytes = 262_139, 256 << 20
 )
 
-// polls returns the CPU time per second that it costs for one process to poll one database.
+// polls returns the CPU time spent each second when one process polls one database.
 func polls() step {
 	return step{4*journalPoll.server + 2*slotMapPoll.server + 2*writeProbe.server, 4*journalPoll.client + 2*slotMapPoll.client + 2*writeProbe.client}
 }
@@ -61,12 +62,12 @@ func (p *Plan) checkShared() {
 	aggregators, usable, spare := float64(p.of(aggregator).Machines), p.Machine.Cores*headroom, p.Machine.Cores*(1-headroom)
 	polled := pollCores(p.of(api).Machines, p.of(aggregator).Machines)
 	p.divisible("cores of each database for polls and leases", polled, usable/2)
-	// Each aggregator's quota of partitions is rounded up, so up to this many aggregators stay below their quota. These
-	// aggregators take turns searching for free partitions.
+	// An aggregator searches for unowned partitions while it has fewer than its quota. Quotas are rounded up, so
+	// there are not enough partitions to fill them all, and up to this many aggregators never stop searching.
 	searching := min(aggregators, aggregators*aggregators/partitions)
 	p.divisible("% of each database's lock on leases", 100*2*searching*rebalanceTime*min(1, partitions/maxPartitions)/1e6, 100*headroom)
-	// Each process also polls the first database for the migration record and the clock. Applying likes is not
-	// counted here, because the first database's slots can be moved to other databases.
+	// Each process also polls the first database for the migration state and the current time. The cost of storing
+	// likes is left out, because an operator can move all of that work to the other databases.
 	first := polled + (2*p.processes()*slotMapPoll.server+(l.Likes+l.Reads)/requestsPerVisit*lookup.server)/1e6
 	p.divisible("cores of the first database for blocks, follows and polls", first, usable)
 	if !p.spreadsItems() {
@@ -77,7 +78,8 @@ func (p *Plan) checkShared() {
 	if p.Tier >= 4 {
 		inOneKey = max(partitions/databases, float64(p.of(aggregator).Partitions)) + 1
 		p.divisible("GB of Bloom filters", l.Edges*filterBytes/1e9, maxPartitions*maxFilterBytes/1e9)
-		// Circuit breakers all probe one row twice a second. Each process also probes eight nodes, five times a second.
+		// Each process probes Cassandra in two ways. Its circuit breaker reads a fixed row twice a second, so all of
+		// these reads can hit one node. The process also probes up to eight nodes, five times a second.
 		p.divisible("cores of one Cassandra node for probes", p.processes()*(2+5*min(1, 8/float64(p.of(cassandra).Machines)))*probe.server/1e6, spare)
 	}
 	p.divisible("% of a Redis core for one key of heartbeats", 100*4*p.processes()*inOneKey*heartbeat.server/1e6, 100*headroom)

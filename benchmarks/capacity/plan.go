@@ -10,7 +10,7 @@ import (
 // Load is the traffic to plan for, in peak rates per second.
 type Load struct {
 	Likes float64 `json:"likes_per_s"`
-	// Reads is the rate of read requests. Each request asks for a feed of 20 items.
+	// Reads is the rate of read requests. Each request asks for the counts of 20 items and the user's reactions to them.
 	Reads float64 `json:"reads_per_s"`
 	Edges float64 `json:"edges"`
 	// Hot is the rate of likes on the busiest item.
@@ -42,10 +42,10 @@ type Plan struct {
 	Load    Load    `json:"load"`
 	Machine Machine `json:"machine"`
 	Tier    int     `json:"tier"`
-	// Exceeds says why the tier does not carry the load; empty if it does.
+	// Exceeds lists the reasons why the tier cannot handle the load. It is empty if the tier can.
 	Exceeds []string `json:"exceeds"`
-	// Services is the number of independent services, each with a share of the items, that carry the load
-	// together. It is 0 if no number of services is enough.
+	// Services is the number of separate likectl deployments that the load needs, if the items are divided among
+	// them. It is 0 if dividing the items cannot help, for example because a single item is too busy.
 	Services int `json:"services"`
 	// Lower gives the reason why each lower tier cannot carry the load.
 	Lower []string `json:"lower_tiers"`
@@ -53,8 +53,8 @@ type Plan struct {
 	Ceilings []Ceiling `json:"ceilings"`
 	Notes    []string  `json:"notes"`
 	Parts    []Part    `json:"parts"`
-	// Knee is the highest request rate at which one machine meets the latency goals for this mix of likes and
-	// reads. That machine also runs all backends and the load generator.
+	// Knee is the highest request rate at which a single machine meets the latency goals, for this ratio of writes to
+	// reads. It assumes that the machine runs likectl, all backends and the load generator.
 	Knee  float64 `json:"one_machine_knee"`
 	Costs Costs   `json:"costs"`
 }
@@ -67,11 +67,11 @@ const (
 	recordBytes   = 240 // size of one log record in Kafka
 	filterBytes   = 10.0 / 8
 	instanceBytes = 256e6
-	// partitionRate is the rate at which one aggregator applies a partition.
+	// partitionRate is the number of likes per second that an aggregator can apply from one log partition.
 	partitionRate = 33_744
 )
 
-// Assumptions, which [Basis] states.
+// The model's assumptions. [Basis] describes them for the user.
 const (
 	headroom      = 0.7
 	peakToAverage = 10
@@ -115,8 +115,8 @@ func Basis() (measured, extrapolated []string) {
 	return measured, extrapolated
 }
 
-// Lowest returns a plan for the lowest tier that can carry l. If no tier can, it plans the tier that comes
-// closest. The user's measurements, own, may be nil.
+// Lowest returns a plan for the lowest tier that can handle the load. If no tier can, it returns a plan for tier 4,
+// or for tier 5 if the load has several regions. If the measurements are nil, it uses the built-in costs.
 func Lowest(l Load, m Machine, own *Measured) Plan {
 	lower := []string{}
 	for tier := 1; ; tier++ {
@@ -129,7 +129,7 @@ func Lowest(l Load, m Machine, own *Measured) Plan {
 	}
 }
 
-// Size returns a plan for carrying l on the given tier. The user's measurements, own, may be nil.
+// Size returns a plan for handling the load on the given tier. If the measurements are nil, it uses the built-in costs.
 func Size(tier int, l Load, m Machine, own *Measured) Plan {
 	p := Plan{Load: l, Machine: m, Tier: tier, Costs: own.costs(tier), Exceeds: []string{}, Lower: []string{}, Notes: []string{}, Services: 1}
 	var cores float64
@@ -146,7 +146,8 @@ func Size(tier int, l Load, m Machine, own *Measured) Plan {
 // part computes how many machines a component needs for its CPU load and for the given memory and disk space.
 func (p *Plan) part(name string, memory, disk float64) Part {
 	likes, reads := p.Load.Likes, p.Load.Reads
-	// Each region stores all likes. If one region is lost, the others must share all requests.
+	// Plan for the loss of one region: the remaining regions then divide all requests among them. The backends still
+	// get the full write rate, because each region stores every like.
 	if others := float64(p.Load.Regions - 1); p.Tier == topTier && others > 0 {
 		if reads /= others; name == api {
 			likes /= others
@@ -164,7 +165,8 @@ func (p *Plan) part(name string, memory, disk float64) Part {
 func (p *Plan) addParts() {
 	l := p.Load
 	daily := l.Likes / peakToAverage * day
-	// store sizes a database. Its memory is only a cache, so it never adds machines.
+	// store computes the requirements of a database. A database uses memory only as a cache, so the number of
+	// machines depends on CPU and disk space alone.
 	store := func(name string, cache, disk float64) Part {
 		part := p.part(name, 0, disk)
 		part.Memory = math.Round(min(float64(part.Machines)*p.Machine.Memory, 1e9*float64(part.Machines)+min(cache, disk)))

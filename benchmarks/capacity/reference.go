@@ -1,6 +1,7 @@
 package capacity
 
-// Reference is the rule of thumb for a tier in the design that likectl follows. It is not measured.
+// Reference is a rule of thumb for the capacity and hardware of a tier. Its figures come from the system design on
+// which likectl is based, and were not measured.
 type Reference struct {
 	Tier     int     `json:"tier"`
 	Likes    float64 `json:"likes_per_s"`

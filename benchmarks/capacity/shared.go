@@ -22,7 +22,8 @@ const (
 	sqliteRate, sqliteEdges = 1000, 1e8
 )
 
-// ceiling records how much of a limit the load needs, and reports whether that is too much.
+// ceiling adds a limit to p.Ceilings, with the fraction of it that the load needs. It reports whether the load
+// exceeds the limit.
 func (p *Plan) ceiling(what string, needs, has float64) bool {
 	p.Ceilings = append(p.Ceilings, Ceiling{what, math.Round(1000*needs/has) / 1000})
 	slices.SortStableFunc(p.Ceilings, func(a, b Ceiling) int { return cmp.Compare(b.Used, a.Used) })
@@ -107,7 +108,8 @@ func (p *Plan) checkLimits() {
 	if p.Load.Regions > regions {
 		p.Exceeds, p.Services = append(p.Exceeds, fmt.Sprintf("it needs %d regions, and can have %d", p.Load.Regions, regions)), 0
 	}
-	// Below tier 3, writes to one item queue for its counter row, which sustains about the same rate as a partition.
+	// Below tier 3 there is no log, and the bottleneck for one item is its counter row. That row sustains about the
+	// same write rate as a log partition, so partitionRate is used for all tiers.
 	if p.ceiling("shards of the busiest item", p.Load.Hot/partitionRate/headroom, stripes) {
 		p.Services = 0
 	}

@@ -21,7 +21,7 @@ type Observation struct {
 // Trigger is a reason to move to the next tier.
 type Trigger struct {
 	Name string `json:"name"`
-	// Value is nil if it is not known. Hint then says why.
+	// Value is the measurement that is compared with Limit. If it is unknown, Value is nil and Hint gives the reason.
 	Value   *float64 `json:"value"`
 	Limit   float64  `json:"limit"`
 	Unit    string   `json:"unit"`
@@ -32,7 +32,7 @@ type Trigger struct {
 const (
 	// minWrites is the minimum number of requests for a meaningful P99.
 	minWrites = 100
-	// maxWriteP99 is in milliseconds.
+	// maxWriteP99 is the P99 write latency, in milliseconds, above which a higher tier is advised.
 	maxWriteP99 = 100
 )
 
@@ -46,7 +46,8 @@ func Triggers(o *Observation) []Trigger {
 		}
 		all = append(all, Trigger{name, value, limit, unit, value != nil && *value > limit, hint})
 	}
-	// Use the lower of a gauge's values at the start and the end of the observation.
+	// held returns the lower of a gauge's values at the start and the end of the observation, so that a brief spike
+	// is ignored.
 	held := func(of func(*scrape.Signals) float64) *float64 { return new(min(of(&o.Before), of(s))) }
 	hot := *held(func(s *scrape.Signals) float64 { return s.HotItems }) > 0
 	busy := s.Writes*s.Seconds >= minWrites
@@ -56,7 +57,8 @@ func Triggers(o *Observation) []Trigger {
 		add("write latency, P99", only(busy, s.WriteLatency.P99), maxWriteP99, "ms", idle)
 		add("database CPU", o.DatabaseCPU, 70, "%", "likectl cannot see it; pass --database-cpu")
 		lag := held(func(s *scrape.Signals) float64 { return s.ReplicaLag })
-		// Without writes the age of the replica's last commit grows and means nothing.
+		// Replica lag is measured as the age of the replica's last commit. On an idle database that age grows even
+		// though the replica is up to date, so use it only if there are enough writes.
 		add("replica lag", only(busy && *lag > 0, lag), 1, "s", "no replica is read, or there are too few writes")
 	case 2:
 		add("transactions that failed or timed out", &s.FailedCommits, 0, "/s", "")
@@ -68,7 +70,8 @@ func Triggers(o *Observation) []Trigger {
 			perMinute = new(*o.Hottest * 60 * float64(o.Instances))
 		}
 		add("likes of the busiest item", perMinute, 1e6, "/min", "it needs the server's secret; pass --data")
-		// An API instance infers lag from the age of heartbeats, which reaches 1 s even without lag.
+		// An API instance estimates the lag from the age of the aggregators' heartbeats (s.Told). That age reaches 1
+		// s even without lag, so subtract 1 s.
 		lag := held(func(s *scrape.Signals) float64 { return max(s.LagSeconds, s.Told-1) })
 		add("delay of counts while an item is hot", only(hot, lag), 1, "s", notHot)
 	}

@@ -1,5 +1,5 @@
-// Command features measures the server CPU cost of three features at embedded tier 1: text ids, the index of
-// latest likers, and live counts. It needs Linux.
+// Command features measures how much server CPU time three features cost: text ids, the index of latest likers, and
+// live counts. It runs tier 1 on SQLite, and needs Linux.
 //
 //	go run ./benchmarks/features -likectl bin/likectl
 package main
@@ -69,7 +69,7 @@ func with(ctx context.Context, env []string, use func(*server) error) error {
 		return err
 	}
 	defer func() { _ = p.Stop() }()
-	token, err := exec.CommandContext(ctx, *binary, "token", "--user", "1", "--scope", "service", "--data", dir+"/data").Output() //nolint:gosec // our own program
+	token, err := exec.CommandContext(ctx, *binary, "token", "--user", "1", "--scope", "service", "--data", dir+"/data").Output() //nolint:gosec // runs the likectl binary under test
 	if err != nil {
 		return err
 	}
@@ -181,7 +181,7 @@ func (s *server) measureWatchers(ctx context.Context) error {
 	}
 	_, empty := s.usage()
 	for range *watchers {
-		response, err := s.send(ctx, http.MethodGet, "/v1/stream?item_type=post&item_ids=1", "") //nolint:bodyclose // its reader does
+		response, err := s.send(ctx, http.MethodGet, "/v1/stream?item_type=post&item_ids=1", "") //nolint:bodyclose // the goroutine below closes the body
 		if err != nil {
 			return err
 		}

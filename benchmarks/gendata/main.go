@@ -49,8 +49,9 @@ type event struct {
 	likesUnmarked bool // omit the action, which defaults to "like"
 }
 
-// Percentages of lines with each special property. The values for repeats and unlikes match the default workload. The
-// other properties exercise the rules by which the import orders lines.
+// These constants give the percentage of generated lines with each property. The rates of repeats and unlikes match
+// the default benchmark workload. The other properties test how an import decides which line for an edge is the
+// newest.
 const (
 	repeats  = 5
 	unlikes  = 10

@@ -57,7 +57,7 @@ func newShard(kinds int) *shard {
 
 func histogram(digits int) *hdrhistogram.Histogram { return hdrhistogram.New(1, maxLatency, digits) }
 
-// record counts a response. fault is "" for a success.
+// record adds one request to the statistics. An empty fault means that it succeeded.
 func (s *shard) record(k Kind, latency, service, late time.Duration, idle bool, fault string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -40,18 +40,20 @@ type Config struct {
 	Burst   Burst
 	// Warmup is how long to send requests before the measurement starts. Duration is the length of the measurement.
 	Warmup, Duration time.Duration
-	// Requests ends a closed loop after this many requests. 0 means no limit.
+	// Requests ends the run after this many requests. It applies only if Rate is 0. The default is no limit.
 	Requests int64
-	// Threads is GOMAXPROCS during the run. 0 means the number of cores plus one. With 1, a closed loop uses the least CPU.
+	// Threads is the value of GOMAXPROCS during the run. The default, 0, means the number of cores plus one. If Rate
+	// is 0, a single thread uses the least CPU time.
 	Threads int
-	// Patience is how long a due request waits for a connection before it is dropped. 0 means no limit.
+	// Patience is how long a scheduled request may wait for a free connection. After that, the request is dropped. 0
+	// means no limit.
 	Patience time.Duration
 	// Timeout limits one request, starting when it is sent.
 	Timeout time.Duration
 	Seed    uint64
 	// Kinds is how many kinds of requests there are.
 	Kinds int
-	// Source returns the source of a connection.
+	// Source returns the request generator for the connection with the given index.
 	Source func(connection int) Source
 	// Tick is called after every second of the measurement, from one goroutine.
 	Tick func(Interval)
@@ -69,7 +71,8 @@ type Result struct {
 	// Late records how many microseconds after its due time each request was sent. Requests that had to wait for a free
 	// connection are left out, so it shows only the generator's own delay.
 	Late *hdrhistogram.Histogram
-	// Unsent counts requests dropped because the backlog was full or Patience ran out.
+	// Unsent is the number of requests that were dropped because the queue was full or they waited longer than
+	// Config.Patience.
 	Unsent int64
 	// CPU is the CPU time that this process used after the warm-up.
 	CPU time.Duration
@@ -103,7 +106,7 @@ type run struct {
 	start  time.Time
 	due    chan time.Duration
 	shards []*shard
-	stop   context.Context // stops closed loops
+	stop   context.Context // ends the run if cfg.Rate is 0
 	unsent atomic.Int64
 	taken  atomic.Int64 // requests started so far, to enforce cfg.Requests
 	count  int64
@@ -159,7 +162,7 @@ func (r *run) dispatch(ctx context.Context, end time.Duration) error {
 	}
 	s := schedule{rate: r.cfg.Rate, burst: r.cfg.Burst}
 	if r.cfg.Poisson {
-		s.random = rand.New(rand.NewPCG(r.cfg.Seed, 0)) //nolint:gosec // a schedule, to be repeated
+		s.random = rand.New(rand.NewPCG(r.cfg.Seed, 0)) //nolint:gosec // the schedule must be reproducible, not secret
 	}
 	for at := s.next(); at < end && ctx.Err() == nil; at = s.next() {
 		if time.Since(r.start) < at {
@@ -179,7 +182,7 @@ func (r *run) dispatch(ctx context.Context, end time.Duration) error {
 	return nil
 }
 
-// connection sends due requests until the run ends.
+// connection sends requests over the i-th connection until the run ends.
 func (r *run) connection(ctx context.Context, i int) {
 	c := &conn{network: r.cfg.Network, addr: r.cfg.Address, timeout: r.cfg.Timeout, in: make([]byte, 0, 4096)}
 	defer c.close()
@@ -266,7 +269,7 @@ func (r *run) intervals(done <-chan struct{}) (all []Interval) {
 	}
 }
 
-// sum merges the shards.
+// sum adds up the statistics of all connections, and stores the totals in the result.
 func (r *run) sum(out *Result) {
 	all := newShard(r.cfg.Kinds)
 	for _, s := range r.shards {

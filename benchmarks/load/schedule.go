@@ -17,7 +17,8 @@ type schedule struct {
 type Burst struct {
 	// Factor multiplies the rate during a burst. 0 disables bursts.
 	Factor float64
-	// Every is the period: a burst starts at each multiple of it, except at time 0. Length is the duration of a burst.
+	// Every is the time from the start of one burst to the start of the next. The first burst starts after that time
+	// too. Length is the duration of a burst.
 	Every, Length time.Duration
 }
 

@@ -7,8 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sleeper sleeps with clock_nanosleep, because Go's timers can be a millisecond late in an idle process. With minimal
-// timer slack, the system call is accurate to between 10 and 60 µs. The caller must lock its goroutine to a thread.
+// sleeper sleeps with clock_nanosleep, because Go's timers can be a millisecond late in an idle process. The system
+// call is only 10 to 60 µs late if the timer slack, the delay that Linux may add, is minimal. Timer slack is set per
+// thread, so the caller must lock its goroutine to a thread.
 type sleeper struct{ offset time.Duration }
 
 // newSleeper returns a sleeper whose wake-up times are relative to start.

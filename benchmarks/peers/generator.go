@@ -35,7 +35,7 @@ func serveNothing(ctx context.Context, addr string) error {
 			return err
 		}
 		go func() {
-			defer c.Close() //nolint:errcheck // the client is gone
+			defer c.Close() //nolint:errcheck // the client has already disconnected
 			in := make([]byte, 4096)
 			for {
 				if _, err := c.Read(in); err != nil {
@@ -49,7 +49,7 @@ func serveNothing(ctx context.Context, addr string) error {
 	}
 }
 
-// generated measures the load generator against a server that does nothing, at the given rate or in a closed loop.
+// generated measures the load generator against a server that does nothing. A rate of 0 sends as fast as possible.
 func (l *lab) generated(ctx context.Context, connections int, rate float64, d time.Duration) (s runner.Sample, err error) {
 	p, err := l.front(ctx, "nothing", "")
 	if err != nil {
@@ -75,7 +75,7 @@ func (l *lab) raw(ctx context.Context, connections int, d time.Duration) (s runn
 		if socket[i], err = new(net.Dialer).DialContext(ctx, "tcp", p.Addr); err != nil {
 			return s, err
 		}
-		defer socket[i].Close() //nolint:errcheck // nothing is sent any more
+		defer socket[i].Close() //nolint:errcheck // the measurement is over by then
 		answer[i] = make([]byte, len(nothingAnswer))
 	}
 	m := runner.NewMeter(true, map[string]int{runner.Server: p.PID()})

@@ -12,7 +12,7 @@ import (
 	"likectl/benchmarks/workload"
 )
 
-// grown is a likectl database with many likes, which is kept between rounds.
+// grown is a likectl database that was filled with likes in advance. All rounds reuse it.
 type grown struct {
 	name string
 	rows int64
@@ -99,11 +99,11 @@ func (l *lab) logged(ctx context.Context, g grown, connections int, d time.Durat
 func (l *lab) writes(addr string, g grown) func(int) runner.Script {
 	mix, err := workload.Named("write")
 	if err != nil {
-		panic(err) // a built-in workload
+		panic(err) // cannot happen: the workload is built in
 	}
 	target := workload.Target{Host: addr, Token: l.Token, ItemType: "post"}
 	of := workload.Population{Users: runner.Users - 1, Items: g.rows / 10}
-	seed := uint64(time.Now().UnixNano()) //nolint:gosec // any number; rounds must differ
+	seed := uint64(time.Now().UnixNano()) //nolint:gosec // any seed works if it differs between rounds
 	return func(connection int) runner.Script {
 		source := workload.NewSource(target, mix, of, seed, connection)
 		return runner.Script{
@@ -120,7 +120,7 @@ func (l *lab) writes(addr string, g grown) func(int) runner.Script {
 func (l *lab) ofWorkload(addr, name string, g grown) func(int) runner.Script {
 	mix, err := workload.Named(name)
 	if err != nil {
-		panic(err) // a built-in workload
+		panic(err) // cannot happen: the workload is built in
 	}
 	target := workload.Target{Host: addr, Token: l.Token, ItemType: "post"}
 	return func(connection int) runner.Script {
@@ -145,8 +145,9 @@ func (l *lab) counting(ctx context.Context, g grown, pages bool, connections int
 	})
 }
 
-// cycle measures WAL volume after a checkpoint. The volume falls over time, because Postgres logs a full page only on
-// its first change after a checkpoint. Sample.Extra holds the bytes per like in the last quarter of the run.
+// cycle forces a checkpoint, and then measures the WAL bytes per like. This figure falls over time, because Postgres
+// writes a whole page to the WAL only on its first change after a checkpoint. Sample.WAL holds the average of the
+// whole run, and Sample.Extra that of the last quarter.
 func (l *lab) cycle(ctx context.Context, g grown, connections int, d time.Duration) (s runner.Sample, err error) {
 	if err := l.pg.Do(ctx, g.name, "checkpoint"); err != nil {
 		return s, err

@@ -93,7 +93,7 @@ func measureFdatasync(dir string) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	defer f.Close() //nolint:errcheck // its content is nothing
+	defer f.Close() //nolint:errcheck // the file's contents are never used
 	block := make([]byte, 8192)
 	took := make([]time.Duration, 200)
 	for i := range took {
@@ -101,7 +101,7 @@ func measureFdatasync(dir string) (time.Duration, error) {
 			return 0, err
 		}
 		start := time.Now()
-		if err := unix.Fdatasync(int(f.Fd())); err != nil { //nolint:gosec // a descriptor is small
+		if err := unix.Fdatasync(int(f.Fd())); err != nil { //nolint:gosec // a file descriptor fits in an int
 			return 0, err
 		}
 		took[i] = time.Since(start)

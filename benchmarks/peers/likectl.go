@@ -33,7 +33,7 @@ func (l *lab) openService(ctx context.Context, name string) (*tier1.Service, *po
 	lanes := func(b config.Batch) batch.Config {
 		return batch.Config{Lanes: b.Lanes, MaxBatch: b.MaxBatch, MaxQueue: b.MaxQueue, FlushTimeout: b.Timeout, Lead: true}
 	}
-	s, err := tier1.Start( //nolint:contextcheck // its flushes outlive the callers; Close ends them
+	s, err := tier1.Start( //nolint:contextcheck // background writes must outlive ctx; Close stops them
 		db, clock.New(1), tiers.Contract(tiers.Postgres), writepath.Config{
 			Issue: lanes(c.Write), Replay: lanes(c.Replay), Tally: lanes(c.Tally), Retention: c.Events.Retention, Spread: true,
 		}, writepath.Hooks{})
@@ -47,7 +47,7 @@ func edge(item, user int64) likes.Edge {
 	return likes.Edge{Counter: likes.Likes, User: likes.UserID(user), Item: likes.Item{Type: 1, ID: likes.ItemID(item)}}
 }
 
-// interfaced measures in-process callers of the service. Each like is a separate, durable call.
+// interfaced measures n goroutines that call the service directly, without HTTP. Each call stores one like durably.
 func (l *lab) interfaced(ctx context.Context, t runner.Traffic, n int, d time.Duration) (runner.Sample, error) {
 	return l.pg.Round(ctx, baseline.Registers(), func(name string) (s runner.Sample, unsure int64, err error) {
 		service, db, err := l.openService(ctx, name)
@@ -67,7 +67,7 @@ func (l *lab) interfaced(ctx context.Context, t runner.Traffic, n int, d time.Du
 	})
 }
 
-// serve starts `likectl serve` on a database, without rate limits, because all load comes from one address.
+// serve starts `likectl serve` on the named database. It disables rate limits, because all load comes from one address.
 func (l *lab) serve(ctx context.Context, name string) (*process.Process, error) {
 	admin, err := porttest.Addr(ctx)
 	if err != nil {

@@ -57,7 +57,7 @@ func run(ctx context.Context, o options) (err error) {
 	}
 	p.only = o.only
 	r := Report{Report: runner.NewReport(p.rounds, p.length), Full: o.full}
-	if err := os.MkdirAll(o.out, 0o755); err != nil { //nolint:gosec // results are for everybody
+	if err := os.MkdirAll(o.out, 0o755); err != nil { //nolint:gosec // the results are public
 		return err // fail before the long run
 	}
 	l, err := openLab(ctx)

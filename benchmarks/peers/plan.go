@@ -43,8 +43,9 @@ const (
 // plan says what is measured, and for how long.
 type plan struct {
 	only *regexp.Regexp
-	// length is how long a case runs in each round. scan is how long it runs during the search for the best number of
-	// clients. cycle is the duration of the WAL measurement after a checkpoint.
+	// length is how long a case runs in each round.
+	// scan is how long a case runs during the search for the best number of clients.
+	// cycle is how long WAL volume is measured after a checkpoint.
 	length, scan, cycle time.Duration
 	rounds              int
 	// few and many are the numbers of likes preloaded into the small and the large database.
@@ -62,8 +63,8 @@ func fullPlan() plan {
 	return plan{length: 2 * time.Second, scan: 2 * time.Second, cycle: time.Minute, rounds: 6, few: 100_000, many: 10_000_000}
 }
 
-// scanned returns the cases that search for the best number of clients for each Postgres scheme. Of each search, only
-// the fastest case and the case with the most clients go on to the measured rounds.
+// scanned returns cases that run each Postgres scheme with 1, 4, 16 and 64 clients, to find the best number. They run
+// once, before the main rounds. Only the fastest case and the case with 64 clients are then measured again.
 func (l *lab) scanned() []*runner.Case {
 	clients := [...]int{1, 4, 16, 64}
 	var all []*runner.Case

@@ -18,8 +18,8 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// hotLikes is the number of likes on the item whose count is read from PocketBase. In a full run, likectl reads an item
-// with more likes (see lab.grow), but its read cost does not depend on their number.
+// hotLikes is the number of likes on the item whose count is read from PocketBase. The item that likectl reads has a
+// different number of likes. That does not affect the comparison, because likectl reads a stored counter.
 const hotLikes = 100_000
 
 // Values of SQLite's synchronous setting. NORMAL is PocketBase's default. FULL is as durable as the other systems.
@@ -101,7 +101,7 @@ func baseTotal(ctx context.Context, addr string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	defer resp.Body.Close() //nolint:errcheck // it is only read
+	defer resp.Body.Close() //nolint:errcheck // the body is only read
 	var page struct{ TotalItems *int64 }
 	text, err := io.ReadAll(resp.Body)
 	if err == nil {

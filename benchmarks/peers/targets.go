@@ -77,8 +77,8 @@ func (m *measures) idle() {
 	}
 }
 
-// growth checks that latency stays flat as data grows. P99 may rise by 25%, because it varies that much between
-// identical runs.
+// growth checks that latency does not rise with the amount of data. It tolerates a 25% higher P99, because P99 varies
+// that much between identical runs.
 func (m *measures) growth() {
 	few, many := m.Find(Small, "default", 0), m.Find(Large, "default", 0)
 	m.Ratio(runner.Target{ID: "P6", What: "CPU of server and database per like, many rows over few", Bound: 1.15}, many, few, serverAndDatabase)
@@ -93,7 +93,8 @@ func (m *measures) growth() {
 	m.Absolute(runner.Target{ID: "P6", What: "log per like, default workload", Unit: "B", Bound: 300, Note: note}, c, func(s runner.Sample) float64 { return s.WAL })
 }
 
-// reads checks the read rates. The first goal belongs to tier 2, and is shown for comparison.
+// reads checks the cost, latency and rate of reading counts. The goal for CPU cost is meant for tier 2, which has a
+// cache. This tier 1 benchmark shows it only for comparison.
 func (m *measures) reads() {
 	page, one := m.Find(Counts, "default", 0), m.Find(Count, runner.Hot, 0)
 	m.Ratio(runner.Target{ID: "P8", What: "CPU of a page of 50 counts over one count", Bound: 1.5, Note: "a goal of tier 2, where reads are cached"}, page, one, serverAndDatabase)

@@ -43,7 +43,7 @@ func (l *Lab) Open(ctx context.Context) (err error) {
 
 // Command runs a command of likectl and returns what it prints.
 func (l *Lab) Command(ctx context.Context, env []string, args ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, l.Likectl, args...) //nolint:gosec // our own program
+	cmd := exec.CommandContext(ctx, l.Likectl, args...) //nolint:gosec // runs the likectl binary that Open built
 	cmd.Env = append(os.Environ(), env...)
 	var said strings.Builder
 	cmd.Stderr = &said
@@ -69,7 +69,7 @@ func (l *Lab) Close() error {
 
 // Main calls run with a context that is cancelled by SIGINT or SIGTERM, and then exits the process.
 func Main(name string, run func(context.Context) error) {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) //nolint:forbidigo // this is main
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) //nolint:forbidigo // this is the program's root context
 	err := run(ctx)
 	stop()
 	if err != nil {

@@ -41,8 +41,8 @@ func Start(ctx context.Context, dir string, env []string, bin string, args func(
 	if err != nil {
 		return nil, err
 	}
-	defer log.Close()                        //nolint:errcheck // the process has its own copy
-	p.cmd = exec.Command(bin, args(addr)...) //nolint:gosec,noctx // our own programs; stop ends them
+	defer log.Close()                        //nolint:errcheck // the child process has its own file descriptor
+	p.cmd = exec.Command(bin, args(addr)...) //nolint:gosec,noctx // runs a benchmark binary, which Stop terminates
 	p.cmd.Env = append(os.Environ(), env...)
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	if err := p.cmd.Start(); err != nil {
@@ -80,7 +80,7 @@ func (p *Process) accepts(ctx context.Context) error {
 func (p *Process) Stop() error {
 	_ = p.cmd.Process.Signal(syscall.SIGTERM) // fails if the process has already exited
 	select {
-	case <-p.done: //nolint:errcheck // how it ends is not what is measured
+	case <-p.done: //nolint:errcheck // the exit status does not affect the benchmark
 		return nil
 	case <-time.After(patience):
 		return errors.Join(fmt.Errorf("%s did not end: it was killed", p.cmd.Path), p.cmd.Process.Kill())
@@ -109,9 +109,10 @@ func (p *Process) Tail() string {
 	return string(text[max(0, len(text)-4000):])
 }
 
-// Build builds a program of this repository, or of a module in dir.
+// Build compiles a Go package and writes the binary to the given path. It runs in dir, or in the current directory if
+// dir is empty.
 func Build(ctx context.Context, dir, out, pkg string, env ...string) error {
-	cmd := exec.CommandContext(ctx, "go", "build", "-o", out, pkg) //nolint:gosec // our own packages
+	cmd := exec.CommandContext(ctx, "go", "build", "-o", out, pkg) //nolint:gosec // builds only packages of this repository
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build %s: %w: %s", pkg, err, text)

@@ -56,14 +56,15 @@ type Comparison struct {
 }
 
 const (
-	// alpha is the probability of reporting any difference between identical servers. It is divided among the
-	// metrics (Bonferroni correction).
+	// alpha is the accepted probability that a comparison of identical servers reports a difference. Each metric is
+	// tested against alpha divided by the number of metrics (Bonferroni correction).
 	alpha = 0.01
 	// minChange is the smallest relative change that is reported. Per-second samples from one run are correlated, so a
 	// smaller change could look significant by chance.
 	minChange = 0.03
-	// minRuns is how many runs each side needs before whole runs are used as samples. With fewer runs, each second is a
-	// sample instead. Small samples cannot reach significance: with five runs per side, the p-value is at least 1/126.
+	// minRuns is the number of runs that both the old and the new set need for each run to count as one sample. With
+	// fewer runs, no difference could be significant: five runs each give a p-value of at least 1/126. Compare then
+	// uses each second of a run as a sample instead.
 	minRuns = 8
 	// confidence is the level of the confidence intervals.
 	confidence = 0.95

@@ -74,7 +74,7 @@ func overTime(r *result.Run) []chart {
 	return charts
 }
 
-// knee plots latency against rate. It returns false for fewer than three different rates.
+// knee plots latency against request rate. It returns false if the runs have fewer than three different target rates.
 func knee(runs []result.Run) (chart, bool) {
 	c := chart{title: "Rate and latency", x: "responses per second", y: "P99, ms", logY: true}
 	rates := map[float64]bool{}

@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Charts are drawn here because a plotting library, with its fonts, would add
-// megabytes to the server's binary.
+// This file draws charts without a plotting library, because such a library and its fonts would add megabytes to the
+// likectl binary.
 
 // The edges of the plot area, in pixels. The legend is to its right.
 const left, right, top, bottom = 70, 620, 30, 260

@@ -129,7 +129,8 @@ func (r *Run) Kind(name string) (Kind, bool) {
 // Failed returns the number of unsuccessful requests.
 func (k *Kind) Failed() int64 { return k.Sent - k.OK }
 
-// CheckPath checks that a result can be written to path, before a long run starts.
+// CheckPath checks that path is in an existing folder, and is not itself a folder or special file. Call it before a
+// long run, so that a bad path does not lose the result.
 func CheckPath(path string) error {
 	if path == "" {
 		return nil
@@ -181,7 +182,7 @@ func Read(path string) ([]Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() //nolint:errcheck // it was only read
+	defer f.Close() //nolint:errcheck // the file is only read
 	var runs []Run
 	d := json.NewDecoder(f)
 	for {

@@ -21,14 +21,15 @@ type Script struct {
 type Load struct {
 	Address     string
 	Connections int
-	// Rate is in requests per second, with Poisson arrivals. 0 is a closed loop.
+	// Rate is in requests per second, sent at random (Poisson) intervals. If it is 0, each connection sends its next
+	// request as soon as it has a response.
 	Rate float64
 	// Duration includes Warmup, which is left out of the rate and the latencies.
 	Duration, Warmup time.Duration
-	// Requests ends a closed loop after this many requests. 0 means no limit.
+	// Requests ends the run after this many requests. It applies only if Rate is 0. The default is no limit.
 	Requests int64
 	Script   func(connection int) Script
-	// PIDs are the processes whose CPU time is counted, besides this one.
+	// PIDs lists the processes whose CPU time is measured, by name. The current process is always measured too.
 	PIDs map[string]int
 	// Drain, if set, waits until the server has applied all likes that it acknowledged. The wait is included when the
 	// rate and the CPU time are calculated.
@@ -42,8 +43,8 @@ const (
 	Slowest  = "slowest_ms"
 )
 
-// Drive sends the load and measures it. The result unsure is the number of likes that got a wrong response or none.
-// Both unsure and s.Done are valid even if Drive returns an error.
+// Drive sends the load and measures it. Its second result is the number of operations that got a wrong response or
+// none, so that their outcome is unknown. That number and s.Done are valid even if Drive returns an error.
 func Drive(ctx context.Context, l Load) (s Sample, unsure int64, err error) {
 	var to tally
 	threads := 0

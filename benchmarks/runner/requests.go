@@ -38,7 +38,7 @@ func Likes(addr, token string, batchOf int, draw func() (item, user int64)) Scri
 	}}
 }
 
-// Get reads one path over and over. The response must contain want.
+// Get returns scripts that request the same path repeatedly. Each response must contain the given text.
 func Get(addr, path, want string) func(int) Script {
 	request, part := []byte("GET "+path+" HTTP/1.1\r\nHost: "+addr+"\r\n\r\n"), []byte(want)
 	return func(int) Script {

@@ -1,6 +1,6 @@
-// Package runner holds the code shared by the peers and tiers benchmarks. It runs cases in interleaved rounds, sends
-// their load, and measures the CPU time of each process. To check a performance target, it compares cases from the same
-// round.
+// Package runner holds the code shared by benchmarks/peers and benchmarks/tiers. A case is one system under one load,
+// and a round runs every case once. The package sends the load and measures the CPU time of each process. It compares
+// two cases only within a round, because the machine's speed changes over time.
 package runner
 
 import (
@@ -43,8 +43,8 @@ func (c *Case) Name() string {
 // Stage is a set of servers shared by consecutive cases. Enter starts the servers, and Leave stops them.
 type Stage interface {
 	Enter(ctx context.Context) error
-	// Leave checks the counts against their edges, and stops the servers. If it fails, the samples taken since Enter or
-	// the last Check are discarded. It is called even if Enter has failed.
+	// Leave verifies the stored counts and stops the servers. It is called even if Enter has failed. If Leave fails,
+	// the samples that have not yet been verified are discarded.
 	Leave(ctx context.Context) error
 }
 
@@ -99,9 +99,9 @@ func (r Rounds) Run(ctx context.Context, cases []*Case) error {
 	return nil
 }
 
-// visit runs consecutive cases that share a stage. The flag up says that the stage is already running, and the flag
-// again says that the next case needs it too. If the stage is a Checker that is still needed and nothing has failed,
-// visit keeps it running and returns true. Otherwise visit stops it.
+// visit runs consecutive cases that share a Stage. It first starts the stage, unless up is true, which means that the
+// stage is already running. Afterwards, it normally stops the stage. It leaves the stage running and returns true
+// only if the next case needs it (again is true), the stage is a Checker, and nothing has failed.
 func (r Rounds) visit(ctx context.Context, cases []turn, up, again bool) (stays bool, err error) {
 	stage, samples, errs := cases[0].Stage, make([]Sample, len(cases)), make([]error, len(cases))
 	began := time.Now()

@@ -51,7 +51,7 @@ const (
 // Meter measures the CPU time that a set of processes has used since NewMeter.
 type Meter struct {
 	pids   map[string]int
-	self   bool // also count this process, but not its children, which are the servers
+	self   bool // also measure the current process, excluding the servers that it started
 	before map[string]time.Duration
 }
 
@@ -99,7 +99,8 @@ func PerOne(cpu time.Duration, n int64) float64 {
 // ErrWrong means that a store lost or miscounted likes. It ends the benchmark.
 var ErrWrong = errors.New("wrong counts")
 
-// Account summarizes a store's contents after a round.
+// Account summarizes a store's contents after a round: the number of stored likes (Edges), the sum of all counters
+// (Counted), and the number of wrong counters (Drifted).
 type Account struct {
 	Edges, Counted, Drifted int64
 }

@@ -12,8 +12,8 @@ import (
 type Target struct {
 	ID   string `json:"id"`
 	What string `json:"what"`
-	// Value is a median. Low and High bound its 95% confidence interval, if there are enough rounds for one. A
-	// ratio always compares samples from the same round.
+	// Value is the median over all rounds. Low and High are the ends of its 95% confidence interval. If there are too
+	// few rounds for such an interval, they are the lowest and the highest measurement.
 	Value float64 `json:"value"`
 	Low   float64 `json:"low"`
 	High  float64 `json:"high"`

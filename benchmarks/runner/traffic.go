@@ -19,8 +19,8 @@ const (
 	Exponent    = 1.1
 	SpreadItems = 100_000
 	Popular     = 100
-	// Users is large enough that no user likes an item twice by chance. Ids fit in a float64, which some systems use
-	// for numbers.
+	// Users is the number of users. It is so large that the same user is almost never drawn twice. It is no larger
+	// than 2^53, because some of the compared systems hold numbers as float64.
 	Users = 1 << 53
 )
 

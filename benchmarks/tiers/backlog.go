@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/config"
 )
 
-// ends returns where each partition of the system's log ends.
+// ends returns the end offset of each partition of the system's Kafka topic.
 func (s *system) ends(ctx context.Context) ([]int64, error) {
 	transport := &kafka.Transport{MetadataTopics: []string{s.name}}
 	defer transport.CloseIdleConnections()
@@ -59,9 +59,11 @@ func (s *system) drain(ctx context.Context) error {
 	if err := s.applied(ctx); err != nil || s.tier < 4 {
 		return err
 	}
-	// The aggregator writes a window's edges to Cassandra after it commits the offsets, and updates the metric
-	// last. The metric omits a window whose write had to be retried. After a failure, therefore, wait for the
-	// redo records to be cleared, which takes a few seconds longer.
+	// At tier 4, committed offsets do not prove that the edges are stored. The aggregator first commits the offsets,
+	// then writes the edges to Cassandra, and then updates likectl_window_events. So wait for that metric.
+	//
+	// The metric omits writes that had to be retried, and may then never reach the expected value. After a failure,
+	// it is also enough that no redo records remain, although that takes a few seconds longer.
 	return eventually(ctx, "Cassandra has the edges", 40*time.Millisecond, func() (done bool, err error) {
 		m, err := s.aggregator.metrics(ctx)
 		if done = int64(m.sum("likectl_window_events")) >= s.aggregator.due; !done && err == nil && m.sum("likectl_window_failures_total") > 0 {

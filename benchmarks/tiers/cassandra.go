@@ -63,7 +63,8 @@ func (s *system) putEdges(ctx context.Context) (n int64, err error) {
 	return n, s.compacted(ctx)
 }
 
-// compacted waits for Cassandra's compactions to finish. Below tier 4, it returns at once.
+// compacted waits until Cassandra is nearly idle, which shows that its compactions have finished. Below tier 4, it
+// returns at once.
 func (s *system) compacted(ctx context.Context) error {
 	if s.tier < 4 {
 		return nil
@@ -100,7 +101,8 @@ func insertEdges(ctx context.Context, session *gocql.Session, edges []likes.Edge
 	}))
 }
 
-// scanEdges counts the edges in Cassandra by item. The benchmark sends no unlikes.
+// scanEdges returns the number of edges in Cassandra for each item. Every edge is a like, because the benchmark sends
+// no unlikes.
 func (s *system) scanEdges(ctx context.Context) (map[int64]int64, error) {
 	session, err := s.session()
 	if err != nil {

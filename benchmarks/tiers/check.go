@@ -12,7 +12,8 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// mostScanned is the maximum number of edges that a check reads from Cassandra. Above it, only a sample is checked.
+// mostScanned is the maximum number of edges that a check reads from Cassandra. If there are more, only some items
+// are checked.
 const mostScanned = 500_000
 
 // endRound verifies the writes made since the last check. It also vacuums Postgres, so that autovacuum does not

@@ -27,10 +27,10 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// The size of the fleet whose leases and heartbeats are measured, and of its catalog.
+// The size of the large deployment that fleetCosts simulates.
 const fleetPartitions, fleetAggregators, fleetDatabases, fleetItems = 4096, 200, 256, 100_000
 
-// fleetCatalogSQL inserts a given number of items with text ids, and the same number of blocks.
+// fleetCatalogSQL inserts a given number of items with text ids, and the same number of blocks between users.
 const fleetCatalogSQL = `
 with k as (select n, (random() * 9e18)::bigint + 1 as id from generate_series(1, %d) n),
 i as (insert into items (item_id, owner_id, item_type, level, state, hide_counts) select id, id, 1, 1, 1, false from k),

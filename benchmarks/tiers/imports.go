@@ -132,7 +132,7 @@ func (l *lab) importEmbedded(ctx context.Context, n int) (got runner.Sample, err
 	if err != nil {
 		return got, err
 	}
-	edges := int64(strings.Count(exported, "\n")) // the CSV header makes up for the trimmed final newline
+	edges := int64(strings.Count(exported, "\n")) // the header adds one newline and Command trims one
 	return got, runner.Account{Edges: edges, Counted: edges}.Settle(got.Done, 0)
 }
 

@@ -34,7 +34,7 @@ type lab struct {
 	tokens  []string // an auth token for each active user, starting with user 1
 	servers map[string]server
 	frozen  map[string]bool
-	// warmTier is the highest tier whose Java servers are warm.
+	// warmTier is the highest tier for which warmJava has run.
 	warmTier int
 }
 
@@ -90,7 +90,7 @@ func (l *lab) thaw(ctx context.Context, name string) error {
 // Enter implements [runner.Stage].
 func (l *lab) Enter(context.Context) error { return nil }
 
-// Leave freezes all servers, so that their background work disturbs no other measurement.
+// Leave pauses all servers, so that their background work does not disturb the next measurement.
 func (l *lab) Leave(ctx context.Context) error {
 	for name, s := range l.servers {
 		if !l.frozen[name] {

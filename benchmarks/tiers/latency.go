@@ -23,7 +23,7 @@ const knee = "knee_per_s"
 // comfortable is the rate at which latency is measured, as a fraction of the highest rate that meets the P99 limit.
 const comfortable = 0.7
 
-// latency returns the open-loop cases.
+// latency returns the cases that measure latency at a fixed request rate.
 func (l *lab) latency(systems []*system) part {
 	p := part{name: "open loop", rounds: 1, timeout: time.Minute, about: `Poisson arrivals; latency counts from when a request was due, and includes the generator's own lateness.
 For *spread* and single counts (*count*), the knee is the highest rate whose P99 meets the tier's limit, found in four short
@@ -66,15 +66,15 @@ func (s *system) likeLatency(ctx context.Context, d time.Duration) (runner.Sampl
 	return belowKnee(ctx, s.write, l, fastest, writeLimit[s.tier], d)
 }
 
-// fastest measures the rate at which likes are counted in a closed loop. An earlier case's rate is not reused,
-// because the machine may have been faster then.
+// fastest measures the highest rate at which the system can accept and count likes. It does not reuse the result of
+// an earlier case, because the machine's speed changes over time.
 func (s *system) fastest(ctx context.Context, load runner.Traffic) (rate float64, err error) {
 	got, err := s.flatOut(load)(ctx, time.Second)
 	return got.Rate, err
 }
 
-// belowKnee finds the knee, the highest rate whose P99 meets limit, by bisection on a logarithmic scale. It then
-// measures latency at a lower rate.
+// belowKnee searches for the highest rate at which P99 latency is within the limit (the knee). The search bisects on
+// a logarithmic scale. The returned sample is from a final run at 70% of that rate.
 func belowKnee(ctx context.Context, send func(context.Context, runner.Load) (runner.Sample, error), l runner.Load, fastest, limit float64, d time.Duration) (runner.Sample, error) {
 	const least = 200 // minimum requests per second, so that even a short run has a 99th percentile
 	low, high, found := min(max(fastest/64, least), fastest/3), fastest, 0.0

@@ -20,7 +20,7 @@ func aroundTier1(systems []*system) (ordered []*system) {
 	return ordered
 }
 
-// pages measures reading pages of counts with warm caches at each tier.
+// pages measures requests that read the counts of 50 items, at each tier and with warm caches.
 func (l *lab) pages(systems []*system) part {
 	p := part{name: "pages", rounds: manyRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Closed loop: 50 counts by GET without a token, from %d connections, after every count has been read and %v of this load.
@@ -63,10 +63,10 @@ func (s *system) withCachedCounts(load runner.Traffic) measure {
 	}
 }
 
-// besideTier4 names tier 3 in the rounds that it shares with tier 4.
+// besideTier4 is the report's name for tier 3 in the rounds that compare it directly with tier 4.
 const besideTier4 = "tier 3 beside tier 4"
 
-// edgeStores compares the cost of a like with the edges in Cassandra and in Postgres.
+// edgeStores compares the cost of a like at tier 4, which stores edges in Cassandra, and at tier 3, which uses Postgres.
 func (l *lab) edgeStores(tier3, tier4 *system) part {
 	p := part{name: "edge stores", rounds: someRounds, timeout: 3 * time.Minute, about: "The load *batch*, at tiers 3 and 4 in turn."}
 	both := &together{l, []*system{tier4, tier3}}
@@ -75,8 +75,8 @@ func (l *lab) edgeStores(tier3, tier4 *system) part {
 	return p
 }
 
-// otherLoads measures has_liked, likes of one hot item, and the remaining write loads of tiers 4 and 5. It also measures
-// plain Postgres.
+// otherLoads measures has_liked and likes of one hot item at every tier. It also measures plain Postgres, likes
+// spread over many items at tiers 4 and 5, and batches at tier 5.
 func (l *lab) otherLoads(systems []*system) part {
 	p := part{name: "other loads", rounds: fewRounds, timeout: 90 * time.Second, about: fmt.Sprintf(
 		`Closed loop. *hot*: single likes of one item. *has*: has_liked for 50 items, with the tokens of %s users who have 20 to 200

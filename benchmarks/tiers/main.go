@@ -6,9 +6,11 @@
 //	go run ./benchmarks/tiers -only 'tier 3, batch' -profile p  # with CPU profiles
 //	go run ./benchmarks/tiers -list                             # the names of the cases
 //
-// Servers that a case does not need are frozen, except where cases are compared directly. A case that fails is
-// reported as missing. After writes, counts are compared with edges, and edges with the acknowledged likes. If
-// anything differs, no result is published.
+// While a case runs, the servers that it does not need are paused. The exception is systems that are compared with
+// each other, which stay up together. If a case fails, the report shows its result as missing.
+//
+// After writes, the stored counts are compared with the edges, and the edges with the acknowledged likes. If anything
+// differs, no report is written.
 package main
 
 import (
@@ -33,13 +35,13 @@ type options struct {
 	list    bool
 	out     string
 	profile string
-	// scale multiplies the numbers of lines, edges and logged likes.
+	// scale multiplies the sizes of import files, preloaded stores and Kafka backlogs.
 	scale float64
 	// quota is the fraction of a core that each database gets in the scale-out benchmark.
 	quota float64
 }
 
-// scaled applies -scale.
+// scaled multiplies n by the value of the -scale flag.
 func (o options) scaled(n int) int { return int(float64(n) * o.scale) }
 
 func main() {

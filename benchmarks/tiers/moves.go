@@ -50,8 +50,8 @@ func (l *lab) moves() part {
 	return p
 }
 
-// copyAtRest measures a migration's copy into tier 4 with no other traffic. The time runs from the start of the
-// copy until tier 4 has counted all edges.
+// copyAtRest measures how fast a migration copies edges into tier 4 when there is no other traffic. The measurement
+// lasts from the start of the copy until tier 4 has counted all edges.
 func (s *system) copyAtRest(ctx context.Context) (got runner.Sample, err error) {
 	defer func() { err = errors.Join(err, s.Leave(ctx)) }()
 	target, err := s.beforeMove(ctx, 4, 3*imported)

@@ -31,7 +31,7 @@ func (p *instance) metrics(ctx context.Context) (metrics, error) {
 	return parser.TextToMetricFamilies(bytes.NewReader(text))
 }
 
-// sum adds up the series of a metric that have all of the label values.
+// sum returns the total of the named metric. It includes only the series that have all the given label values.
 func (m metrics) sum(name string, values ...string) (sum float64) {
 	for _, series := range m[name].GetMetric() {
 		lacks := func(value string) bool {

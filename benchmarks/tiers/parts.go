@@ -22,7 +22,7 @@ type part struct {
 	cases   []*runner.Case
 }
 
-// The machine's speed drifts, so quick parts have more rounds.
+// Numbers of rounds. More rounds average out changes in the machine's speed, but only the quick parts have time for many.
 const fewRounds, someRounds, manyRounds, mostRounds = 3, 5, 7, 15
 
 // measure runs one round of a benchmark case for the duration d.

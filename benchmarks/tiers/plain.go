@@ -16,8 +16,8 @@ import (
 	"likectl/pkg/retry"
 )
 
-// plain names the baseline that serves a feed with one prepared query over ordinary application tables, without
-// HTTP. The baseline uses integer ids, which gives it an advantage.
+// plain is the report's name for the baseline without likectl. The baseline reads a feed with one prepared SQL query
+// on ordinary application tables. It has two advantages over likectl: it uses no HTTP, and its ids are integers.
 const plain = "plain"
 
 const (
@@ -61,7 +61,7 @@ func (l *lab) openPlain(ctx context.Context) (*baseline.Postgres, error) {
 	}
 	statements = append(statements, "insert into reactions values "+strings.Join(rows, ","), plainCountsSQL, "vacuum analyze")
 	if err := pg.Do(ctx, "postgres", statements...); err != nil {
-		return nil, errors.Join(err, pg.Close()) //nolint:contextcheck // removal has its own time limit
+		return nil, errors.Join(err, pg.Close()) //nolint:contextcheck // Close uses its own timeout
 	}
 	return pg, nil
 }

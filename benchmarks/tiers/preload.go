@@ -20,8 +20,8 @@ func edge(item, user int64) likes.Edge {
 	return likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(item)}, User: likes.UserID(user)}
 }
 
-// population yields the initial likes of every tier. Each active user has 20 to 200 likes, one of them on the
-// first page of items, and every item has a like.
+// population yields the likes with which every tier starts. Every item has at least one like. Each active user likes
+// 20 to 200 items, including at least one of the items 1 to 50.
 func population(yield func(likes.Edge) bool) {
 	pick, liked := runner.SeededPicker(runner.Spread, 1), map[int64]bool{}
 	for user := int64(1); user <= activeUsers; user++ {
@@ -88,7 +88,8 @@ func copyEdges(ctx context.Context, to copier, edges iter.Seq[likes.Edge]) (int6
 	return n, copyCounts(ctx, to, "counters", counts, []string{"counter", "item_type", "version"}, 1, 1, 1)
 }
 
-// copyCounts fills a table of counts by item. Its other columns have fixed values.
+// copyCounts inserts one row for each item into a table, with the item's count. The given extra columns have the same
+// values in every row.
 func copyCounts(ctx context.Context, to copier, table string, counts map[int64]int64, columns []string, values ...any) error {
 	items := slices.Sorted(maps.Keys(counts))
 	_, err := to.CopyFrom(ctx, pgx.Identifier{table}, append([]string{"item_id", "count"}, columns...),

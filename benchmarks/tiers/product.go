@@ -18,7 +18,8 @@ import (
 	"likectl/pkg/ids"
 )
 
-// The set-ups of a site: an empty catalog, one deleted item, or a full catalog with text ids and rate limits.
+// The configurations of a simulated application. "bare" registers no items, and "deleted" only marks one item as
+// deleted. "product" has item owners, blocks, follows, text ids and rate limits.
 const (
 	bare    = "bare"
 	deleted = "deleted"
@@ -34,7 +35,8 @@ type reaction struct {
 	counter    int
 }
 
-// site is a system with signed-in users and four kinds of reaction. Its initial data is loaded with `likectl import`.
+// site is a system that simulates an application with signed-in users and four kinds of reaction. Its initial data is
+// loaded with `likectl import`.
 type site struct {
 	*system
 	workload.Naming
@@ -43,7 +45,7 @@ type site struct {
 	of    workload.Population
 	// userTokens holds each user's auth token, indexed by user id.
 	userTokens []string
-	// warmed is the instance whose caches are filled.
+	// warmed is the API process whose caches were last filled. After a restart, the new process must be warmed again.
 	warmed *instance
 
 	mu sync.Mutex

@@ -17,8 +17,8 @@ type feedResponse struct {
 	Mine   map[string][]string
 }
 
-// recount compares every count that the API serves, and the feeds of 100 users, with the reactions
-// that were sent.
+// recount checks the API's responses against the reactions that were sent. It reads the counts of all items, and the
+// feeds of 100 users. After a mismatch it waits and checks once more, because cached counts may be stale.
 func (s *site) recount(ctx context.Context) error {
 	if s.compare(ctx) == nil {
 		return nil

@@ -18,7 +18,8 @@ const countedWithin = "counted_within_ms"
 
 func halfOf(tier int) runner.Traffic { return runner.Traffic(fmt.Sprint("half of tier ", tier)) }
 
-// halfLoad measures likes at half of a site's highest rate, and tier 1 at that same rate.
+// halfLoad measures the latency of likes on s at half of its highest rate. For comparison, it sends the same rate to
+// tier 1.
 func (l *lab) halfLoad(s, tier1 *site) part {
 	p := part{name: tierName(s.tier) + " at half load", rounds: fewRounds, timeout: 10 * time.Minute, about: `Poisson arrivals at half of the closed-loop rate of likes.
 Meanwhile one client likes new items in turn, and waits for each to appear among the item's likers.`}
@@ -59,8 +60,8 @@ func (s *site) likesAt(ctx context.Context, rate float64, d time.Duration) (got 
 	return got, err
 }
 
-// lagOfOneLike measures how long one like takes to be counted. It polls a list, because lists are never cached
-// and show a like only once it is counted.
+// lagOfOneLike measures how long one like takes to be counted. It polls the item's list of likers instead of its
+// count. That list is never cached, and the user appears in it only once the like is counted.
 func (s *site) lagOfOneLike(ctx context.Context) (time.Duration, error) {
 	item := s.newItem()
 	if err := s.call(ctx, http.MethodPost, "/v1/like", s.userTokens[2], s.itemBody(item, ""), nil); err != nil {

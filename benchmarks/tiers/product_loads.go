@@ -14,19 +14,20 @@ import (
 	"likectl/pkg/ids"
 )
 
-// The loads of a site besides page.
+// The kinds of traffic that only the simulated applications receive.
 const (
 	feed runner.Traffic = "feed"
 	like runner.Traffic = "like"
 )
 
-// During reads, one request in likeEvery is a like, and in the product set-up one in itemEvery adds an item.
+// The read benchmarks include a few writes. One request in 200 is a like. In the "product" configuration, one request
+// in 2000 adds an item.
 const likeEvery, itemEvery = 200, 2000
 
 // siteTiers omits tier 5, because each of its regions works like tier 4.
 var siteTiers = tiers[:4]
 
-// sites measures a product's traffic at each tier.
+// sites returns the benchmarks that simulate an application with signed-in users, at tiers 1 to 4.
 func (l *lab) sites() (parts []part) {
 	var tier1 *site
 	for _, tier := range siteTiers {
@@ -86,7 +87,8 @@ func goodRead(status int, body []byte) bool {
 	return status == http.StatusOK && workload.OnlyHidden(body)
 }
 
-// warm fills the caches. Every user reads one page with a private item on it, and every item is read.
+// warm fills the caches by sending a read request for every user. Each request includes a private item, and together
+// the requests cover all items.
 func (s *site) warm(ctx context.Context, load runner.Traffic) error {
 	if s.warmed == s.api {
 		return nil
@@ -179,7 +181,8 @@ func (s *site) reads(load runner.Traffic) measure {
 	}
 }
 
-// renewal is how long an instance keeps refreshing cached counts after their last use. That work would slow the next case.
+// renewal is how long an instance keeps refreshing a cached count after its last use. Cases wait this long before
+// they measure, so that refreshes caused by the previous case do not slow them down.
 const renewal = 4 * time.Second
 
 func (s *site) likeFlatOut(ctx context.Context, d time.Duration) (runner.Sample, error) {

@@ -11,7 +11,7 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// withoutDatabase is the Sample.Extra key for results served without a database query.
+// withoutDatabase is the Sample.Extra key for the percentage of results that were served without a database query.
 const withoutDatabase = "without_database_%"
 
 func (s *system) read(ctx context.Context, l runner.Load) (runner.Sample, error) {
@@ -20,13 +20,13 @@ func (s *system) read(ctx context.Context, l runner.Load) (runner.Sample, error)
 	return got, err
 }
 
-// pageWarmup is the time that a new process needs to reach its steady state. For its first 6 s, the process
-// assumes that Redis may have failed over, so it refreshes every count in use instead of only the changed
-// counts.
+// pageWarmup is how long reads are sent before their measurement starts. A new process is slower for its first 6 s.
+// During that time it assumes that Redis may have failed over, and refreshes every cached count in use, not only the
+// counts that have changed.
 const pageWarmup = 8 * time.Second
 
-// steady measures reads in a closed loop after a warm-up. The asked function returns, from the metrics, the
-// number of results that came from a database.
+// steady warms the server up, and then measures its highest read rate. The callback extracts the number of cache
+// misses from the server's metrics.
 func (s *system) steady(ctx context.Context, load runner.Traffic, l runner.Load, asked func(metrics) float64) (got runner.Sample, err error) {
 	warm := l
 	warm.Duration = pageWarmup
@@ -80,7 +80,7 @@ func (s *system) has(ctx context.Context, d time.Duration) (runner.Sample, error
 func countMisses(m metrics) float64 { return m.sum("likectl_cache_reads_total", "counters", "miss") }
 
 // warmCounts reads all counts repeatedly until nearly all of them come from a cache. One pass may not be enough,
-// because reads may not fill the cache just after startup.
+// because a server that has just started does not always cache the counts that it reads.
 func (s *system) warmCounts(ctx context.Context) error {
 	for range 6 { // give up after six passes; the measurement will show the remaining misses
 		if misses, err := s.readAllCounts(ctx); err != nil || misses < runner.SpreadItems/100 {
@@ -134,7 +134,7 @@ func consecutive(first int64) (items [pageSize]int64) {
 	return items
 }
 
-// distinct draws a page on which no popular item appears twice.
+// distinct chooses random items for one request. No popular item appears twice.
 func distinct(pick *runner.Picker) (items [pageSize]int64) {
 	var taken [runner.Popular + 1]bool
 	for i := range items {

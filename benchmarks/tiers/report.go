@@ -29,13 +29,13 @@ func markdown(r *runner.Report, parts []part, o options) string {
 
 func bySystem(a, b *runner.Case) int { return strings.Compare(a.System, b.System) }
 
-// column is one measure of a table.
+// column describes one column of a result table.
 type column struct {
 	title string
 	of    runner.Measure
 }
 
-// table has a row for each case, and a column for each measure that any of them has.
+// table returns a Markdown table with a row for each case. It omits columns for which no case has a value.
 func table(cases []*runner.Case) string {
 	columns := []column{{"per s", runner.Rate}, {"P99 ms", runner.P99}}
 	for _, name := range processes {

@@ -13,7 +13,8 @@ import (
 // backlogEach is how many likes wait in the log for each database.
 const backlogEach = 75_000
 
-// startQuota is the fraction of a core that a database needs to open the aggregator's connections in time.
+// startQuota is the minimum CPU quota of a database, in cores, while the aggregator starts. With less, the
+// aggregator's connection attempts time out.
 const startQuota = 0.5
 
 func scaledOut(databases int) string { return fmt.Sprint("scale-out to ", databases) }

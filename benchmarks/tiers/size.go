@@ -56,8 +56,9 @@ func (l *lab) size() (parts []part) {
 	return parts
 }
 
-// evenLikes returns about n likes, in blocks of items that have the same likers. A block's likers are all in one
-// stripe, so that Cassandra's partitions are few and quick to fill.
+// evenLikes returns about n likes, equally many for each item. Each group of 64 items is liked by the same users, and
+// these users all belong to one stripe. Cassandra partitions edges by user and by item and stripe, so this data needs
+// few partitions and loads quickly.
 func evenLikes(n int) iter.Seq[likes.Edge] {
 	const block = 64
 	stripes := config.Default().Kafka.Stripes

@@ -31,7 +31,7 @@ func (l *lab) space(tier1 *system) part {
 	return p
 }
 
-// itemSpace measures the Redis memory of an item's four counts.
+// itemSpace measures how much memory Redis needs to cache the four counts of one item.
 func (l *lab) itemSpace(s *site) part {
 	p := part{name: "space in Redis", rounds: 1, timeout: 10 * time.Minute, about: "The growth of used_memory while four counts of every item are read, with `redis.key_per_item`."}
 	p.add(s.title(), cacheBytes, s, s.cacheSize)

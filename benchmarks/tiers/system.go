@@ -33,8 +33,10 @@ type system struct {
 	config string
 	// These fields hold extra YAML for the top level, the redis section and the limits section of the configuration.
 	more, redisMore, limits string
-	// These hooks are optional. entered runs at the end of Enter, audit replaces the default check of the
-	// counts, and script replaces the default write load.
+	// Optional hooks:
+	//   - entered runs at the end of Enter.
+	//   - audit replaces the default check of the counts.
+	//   - script replaces the default write requests.
 	entered, audit func(context.Context) error
 	script         func(int) runner.Script
 
@@ -52,14 +54,15 @@ type system struct {
 	counted map[runner.Traffic]float64
 }
 
-// contents is what the stores of a system hold.
+// contents describes the data in a system's stores.
 type contents struct {
 	// name is the name of the database, the topic and the keyspace.
 	name      string
 	databases int
 	// preload yields the initial edges. It is set to nil once they are stored.
 	preload iter.Seq[likes.Edge]
-	// edges counts the preloaded and acknowledged likes. unsure counts the likes without a good response.
+	// edges is the number of likes that were preloaded or acknowledged. unsure is the number of likes whose request
+	// failed, and which may or may not be stored.
 	edges, unsure int64
 	// created means that the databases exist. unchecked means that there have been writes since the last check.
 	created, unchecked bool
@@ -104,7 +107,7 @@ func (s *system) start(ctx context.Context) (err error) {
 	})
 }
 
-// Leave stops likectl, checks the counts and freezes the backends.
+// Leave checks the counts, stops likectl and pauses the backends.
 func (s *system) Leave(ctx context.Context) error {
 	return errors.Join(s.end(ctx), s.lab.Leave(ctx))
 }
@@ -222,7 +225,7 @@ func (s *system) startBackends(ctx context.Context, tier int) (err error) {
 	return err
 }
 
-// configure writes the configuration of a tier on the system's backends, and makes its schema.
+// configure writes a configuration file that runs the given tier on the system's backends. It then creates the schema.
 func (s *system) configure(ctx context.Context, tier int, topic string) (path string, err error) {
 	text := fmt.Sprintf("tier: %d\nlimits: {%s}\nlog: {level: warn}\n%s\n", tier, cmp.Or(s.limits, "enabled: false"), s.more)
 	clusters := make([]string, len(s.pg))
@@ -289,7 +292,7 @@ func (s *system) startAPI(ctx context.Context, roles string) (err error) {
 	}
 	return eventually(ctx, "the API is ready", 100*time.Millisecond, func() (bool, error) {
 		if ready, err := get(ctx, "http://"+s.api.Addr+"/readyz"); err != nil || !strings.Contains(string(ready), `"mode":1`) {
-			return false, nil //nolint:nilerr // it answers 503 until it is ready
+			return false, nil //nolint:nilerr // /readyz returns 503 until the server is ready, so keep polling
 		}
 		m, err := s.api.metrics(ctx)
 		return s.tier < 4 || m.sum("likectl_filter_bytes") > 0, err

@@ -95,7 +95,8 @@ func (v *verdicts) imports(o options) {
 	v.Ratio(atLeast("import", "rate over COPY", 0.4), v.of(intoPostgres, many), v.of(byCopy, many), runner.Rate)
 }
 
-// latency judges a P99 target. If no knee was found, the target is missed regardless of the P99 at the lowest rate.
+// latency evaluates a target for P99 latency. If the search found no rate that meets the limit, the target counts as
+// missed, even if the final run happened to meet it.
 func (v *verdicts) latency(of string, limit float64, c *runner.Case) {
 	if c == nil {
 		return

@@ -19,9 +19,11 @@ const (
 const (
 	// pageSize is the number of likes in a batch, and the number of items on a page.
 	pageSize = 50
-	// singles is the number of connections for single likes. batches is the number for requests of 50 likes or items.
+	// The number of client connections when each request has one like (singles), and when it has 50 likes or items
+	// (batches).
 	singles, batches = 256, 64
-	// hotItem is not on any page, so that its shards at tier 4 do not slow the reads.
+	// hotItem is the item that gets all likes of the hot load. It is outside the range that the read benchmarks use,
+	// because tier 4 shards its counter, which would slow those reads.
 	hotItem = runner.SpreadItems + 1
 	// warmup is how long a load runs before its measurement starts.
 	warmup = 500 * time.Millisecond
@@ -71,8 +73,9 @@ func (s *system) write(ctx context.Context, l runner.Load) (runner.Sample, error
 	return got, err
 }
 
-// bounded sends likes in a closed loop. From tier 3 on, the log accepts likes faster than they are counted, so
-// bounded sends only about as many as can be counted within d.
+// bounded sends likes as fast as possible, and waits until they are counted. From tier 3 on, the server accepts likes
+// faster than it counts them, so that wait could be long. At those tiers, bounded sends only about as many likes as
+// can be counted within d, judging by the highest rate measured so far.
 func (s *system) bounded(ctx context.Context, load runner.Traffic, d time.Duration) (runner.Sample, error) {
 	l, size := s.writes(load, d)
 	if s.aggregator != nil {
@@ -84,7 +87,7 @@ func (s *system) bounded(ctx context.Context, load runner.Traffic, d time.Durati
 	return got, err
 }
 
-// flatOut measures a load of likes in a closed loop.
+// flatOut returns a measurement that sends likes as fast as the server responds.
 func (s *system) flatOut(load runner.Traffic) measure {
 	return func(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
 		run := func(d time.Duration) func() error {
@@ -106,8 +109,8 @@ func (s *system) flatOut(load runner.Traffic) measure {
 	}
 }
 
-// longEnough repeats run until one call lasts at least two thirds of d. Each call of [system.bounded] raises the
-// number of likes that the next call may send.
+// longEnough repeats run until one call lasts at least two thirds of d. Early calls can be too short, because
+// [system.bounded] limits the number of likes by the highest rate that it has measured so far.
 func longEnough(d time.Duration, run func() error) error {
 	for {
 		began := time.Now()

@@ -29,7 +29,7 @@ func (n Naming) Append(b []byte, kind ids.Kind, number int64) []byte {
 		return strconv.AppendInt(b, number, 10)
 	}
 	var raw [8]byte
-	binary.BigEndian.PutUint64(raw[:], uint64(number)*0x9e3779b97f4a7c15) //nolint:gosec // scatters the numbers, one to one
+	binary.BigEndian.PutUint64(raw[:], uint64(number)*0x9e3779b97f4a7c15) //nolint:gosec // overflow is intended; distinct numbers stay distinct
 	b = append(hex.AppendEncode(b, raw[:4]), "-be0c-4a11-8e57-1ce5"...)
 	return hex.AppendEncode(b, raw[4:])
 }
@@ -40,15 +40,15 @@ func (n Naming) User(number int64) string { return string(n.Append(nil, ids.User
 // Item returns an item's id.
 func (n Naming) Item(number int64) string { return string(n.Append(nil, ids.Items, number)) }
 
-// The product set-up simulates a real application, in which every item has an owner. Of every 50 items, one is private
-// and one is visible only to followers. Every 20th user blocks the previous user, and every user follows the next two
-// users.
+// These constants describe the simulated application, in which every item has an owner. Of every 50 items, one is
+// private and one is visible only to followers. Every 20th user blocks the previous user, and every user follows the
+// next two users.
 const restrictedEvery, blockerEvery, followees = 50, 20, 2
 
-// Owner returns an item's owner in the product set-up.
+// Owner returns the user who owns an item in the simulated application.
 func (p Population) Owner(item int64) int64 { return 1 + item*7919%p.Users }
 
-// Level returns an item's visibility in the product set-up.
+// Level returns an item's visibility in the simulated application.
 func Level(item int64) string {
 	switch item % restrictedEvery {
 	case 0:
@@ -60,7 +60,7 @@ func Level(item int64) string {
 	}
 }
 
-// Sees reports whether a user may see an item in the product set-up.
+// Sees reports whether a user may see an item in the simulated application.
 func (p Population) Sees(user, item int64) bool {
 	owner, level := p.Owner(item), Level(item)
 	blocked := max(user, owner)%blockerEvery == 0 && max(user, owner)-min(user, owner) == 1

@@ -27,7 +27,7 @@ type source struct {
 	pick   picker
 	recent recent
 	body   []byte
-	user   int64 // the current request's user, or 0 for the service
+	user   int64 // the user who sends the current request, or 0 if it uses the service token
 	liked  bool  // whether the write in flight is a like rather than an unlike
 }
 
@@ -37,7 +37,7 @@ var _ load.Source = (*source)(nil)
 // same requests.
 func NewSource(t Target, mix Mix, of Population, seed uint64, connection int) load.Source {
 	s := &source{target: t, mix: mix}
-	s.pick = newPicker(mix, of, rand.New(rand.NewPCG(seed, uint64(connection)+1))) //nolint:gosec // a workload, to be repeated
+	s.pick = newPicker(mix, of, rand.New(rand.NewPCG(seed, uint64(connection)+1))) //nolint:gosec // the workload must be reproducible, not secret
 	for _, w := range mix.Weights {
 		s.total += w
 	}
@@ -193,8 +193,9 @@ var (
 	userLiked   = [...][]byte{[]byte(`"user_liked":false`), []byte(`"user_liked":true`)}
 )
 
-// Answered implements [load.Source]. A response must have status 200 and no failed entry, except for items that are
-// hidden from the user. The response to a write must also show the requested state.
+// Answered implements [load.Source]. A correct response has status 200 and reports no error for any item. As an
+// exception, a read may report not_found, because some items are hidden from the user. The response to a write must
+// also have the expected value of user_liked.
 func (s *source) Answered(k load.Kind, status int, body []byte) string {
 	switch {
 	case status != 200:

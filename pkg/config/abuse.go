@@ -20,8 +20,9 @@ type Abuse struct {
 	Refresh      time.Duration `mapstructure:"refresh" doc:"how often the files of reputation and scorer are read again"`
 }
 
-// Velocity holds rate limits that apply separately to likes and to saves. Each process counts on its own, and tracks up
-// to limits.max_keys keys per limit.
+// Velocity holds rate limits against fake likes. Likes and saves are counted separately, and the counts are not
+// shared between processes. For each limit, a process tracks at most limits.max_keys users, items, addresses or
+// devices.
 type Velocity struct {
 	UserOwner []Limit `mapstructure:"user_owner" doc:"likes by one user on the items of one owner; empty: not limited"`
 	Item      []Limit `mapstructure:"item" doc:"likes of one item by everybody; empty: not limited"`
@@ -29,7 +30,7 @@ type Velocity struct {
 	Device    []Limit `mapstructure:"device" doc:"likes from one device; empty: not limited"`
 }
 
-// Reputation configures a list of users, addresses and devices whose likes are refused or slowed.
+// Reputation configures a list of suspect users, addresses and devices. Their likes are refused or get lower rate limits.
 type Reputation struct {
 	File       string `mapstructure:"file" doc:"lines of user ID, ip NETWORK or device NAME, each with deny or slow; empty: none"`
 	SlowFactor int    `mapstructure:"slow_factor" doc:"what velocity limits are divided by for those who are slowed"`
@@ -53,10 +54,10 @@ func defaultAbuse() Abuse {
 	}
 }
 
-// maxInFlight is the highest allowed limit on concurrent calls to an external service. One process needs far fewer.
+// maxInFlight is the highest allowed value of max_in_flight for an external service. It is far more than one process needs.
 const maxInFlight = 10_000
 
-// check reports every invalid key. request is the request timeout.
+// check reports every invalid key. Its second argument is the value of http.request_timeout.
 func (a *Abuse) check(report func(ok bool, key, want string), request time.Duration) {
 	for key, list := range map[string][]Limit{
 		"user_owner": a.Velocity.UserOwner, "item": a.Velocity.Item, "ip": a.Velocity.IP, "device": a.Velocity.Device,
@@ -75,7 +76,7 @@ func (a *Abuse) check(report func(ok bool, key, want string), request time.Durat
 	report(a.Scorer.Timeout < request, "abuse.scorer.timeout", "want less than http.request_timeout")
 	report(a.Scorer.MaxInFlight <= maxInFlight, "abuse.scorer.max_in_flight", fmt.Sprintf("want at most %d", maxInFlight))
 	report(a.Scorer.TokenFile == "" || a.Scorer.URL != "", "abuse.scorer.token_file", "is read only with abuse.scorer.url")
-	// Limits of 0 or below are reported elsewhere.
+	// Skip this check if a limit is 0 or below, because Config.problems already reports that.
 	if a.Scorer.URL != "" && a.Scorer.Timeout > 0 && a.Scorer.MaxInFlight > 0 {
 		s := a.scorer()
 		if err := s.Check(); err != nil {
@@ -104,7 +105,8 @@ func (c Config) Guard() abuse.Config {
 	}
 }
 
-// isHeaderName accepts only letters, digits and dashes. RFC 9110 allows more, but some proxies drop such headers.
+// isHeaderName reports whether name consists of letters, digits and dashes. RFC 9110 allows other characters in
+// header names, but some proxies drop headers that use them.
 func isHeaderName(name string) bool {
 	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-"
 	return name != "" && strings.Trim(name, letters) == ""

@@ -19,13 +19,13 @@ type Changes struct {
 	WebhookTimeout time.Duration `mapstructure:"webhook_timeout" doc:"time for a receiver to respond"`
 }
 
-// Webhook is a receiver of changes.
+// Webhook configures a URL to which the change feed is sent.
 type Webhook struct {
 	URL        string `mapstructure:"url" doc:"https, or http on this machine"`
 	SecretFile string `mapstructure:"secret_file" doc:"file with the signing secret: whsec_ and 24 to 64 bytes in base64"`
 }
 
-// Top configures the top lists.
+// Top configures the lists of the most liked and the trending items.
 type Top struct {
 	Enabled bool `mapstructure:"enabled" doc:"keep the most liked and the trending items for GET /v1/top"`
 }

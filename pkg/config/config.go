@@ -1,7 +1,8 @@
-// Package config defines and loads likectl's configuration. In order of
-// precedence, values come from flags, the environment (LIKECTL_POSTGRES_DSN for
-// postgres.dsn), the file and the defaults. An unknown key anywhere in the file is
-// an error. So is a limit of 0 or below, since no value means "unlimited".
+// Package config defines and loads likectl's configuration. In order of precedence, values come from flags,
+// environment variables (such as LIKECTL_POSTGRES_DSN for postgres.dsn), the file and the defaults.
+//
+// An unknown key in the file is an error. Numeric limits must be positive: neither 0 nor a negative number means
+// "unlimited".
 package config
 
 import (
@@ -72,7 +73,7 @@ type Items struct {
 	Registered bool           `mapstructure:"registered" doc:"only items that PUT /v1/items has named exist; others answer 404"`
 }
 
-// Postgres is the database of tiers 1 and 2.
+// Postgres configures the Postgres database, or several databases from tier 3 on.
 type Postgres struct {
 	DSN              Secret        `mapstructure:"dsn" doc:"connection string; a file needs it or embedded, without a file the default is SQLite in the data folder"`
 	Clusters         []Cluster     `mapstructure:"clusters" doc:"several databases instead of dsn, at tier 3, each with its slots"`
@@ -84,7 +85,7 @@ type Postgres struct {
 	AllowUnsafe      bool          `mapstructure:"allow_unsafe" doc:"start even if the server's fsync or full_page_writes is off and a crash loses likes"`
 }
 
-// Batch holds a batcher's limits.
+// Batch configures how writes are queued and grouped into transactions.
 type Batch struct {
 	Lanes    int           `mapstructure:"lanes" doc:"transactions in flight at once"`
 	MaxBatch int           `mapstructure:"max_batch" doc:"operations in one transaction"`
@@ -97,7 +98,7 @@ type Events struct {
 	Retention time.Duration `mapstructure:"retention" doc:"how long an event id is remembered; must exceed the longest delay of a retry"`
 }
 
-// Erase configures erasures and their receipts.
+// Erase configures the erasure of users' data, and the receipt that documents each erasure.
 type Erase struct {
 	API             bool          `mapstructure:"api" doc:"let service tokens erase users with DELETE /v1/users/{id}"`
 	MaxRate         int           `mapstructure:"max_rate" doc:"rows per second at which a server erases in the background"`
@@ -179,7 +180,8 @@ type Auth struct {
 	JWKSRefresh time.Duration `mapstructure:"jwks_refresh" doc:"how often JWKS URLs are read again; a removed key then stops working"`
 }
 
-// AuthKey names a source of public keys, and the claims required in tokens that these keys verify.
+// AuthKey configures a file or URL with public keys for verifying tokens. It also specifies the claims that such
+// tokens must have.
 type AuthKey struct {
 	File          string            `mapstructure:"file" doc:"a public key or certificate in PEM, a JWK or a JWKS; excludes jwks_url"`
 	JWKSURL       string            `mapstructure:"jwks_url" doc:"https URL of a JWKS, or of certificates by key id; http on this machine only"`
@@ -226,7 +228,7 @@ func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 // Reveal returns the value.
 func (s Secret) Reveal() string { return string(s) }
 
-// Default returns the configuration of a bare `likectl serve`.
+// Default returns the configuration that `likectl serve` uses if nothing is set.
 func Default() Config {
 	return Config{
 		Tier:        1,
@@ -251,16 +253,16 @@ func Default() Config {
 		Aggregate:   defaultAggregate(),
 		Near:        Near{Entries: 200_000, MaxBytes: 100 << 20, Fresh: MaxNearFresh},
 		Spool:       Spool{MaxEntries: 1_000_000, MaxBytes: 1 << 30},
-		// With two lanes, one runs its statement while the other waits for its disk flush,
-		// and the database can merge the two flushes. More lanes only make the batches
-		// smaller.
+		// Two lanes allow two concurrent transactions. One can execute while the other waits for its disk flush, and
+		// the database can merge their flushes. More lanes would only make each batch smaller.
 		Write:  Batch{Lanes: 2, MaxBatch: 512, MaxQueue: 8192, Timeout: 5 * time.Second},
 		Replay: Batch{Lanes: 1, MaxBatch: 1000, MaxQueue: 16384, Timeout: 30 * time.Second},
-		// Clients wait for views as they do for likes, so the timeout is the same. One lane is enough,
-		// since views can use larger batches.
+		// A client waits for a view to be stored, just as for a like, so the timeout equals that of Write. One lane
+		// is enough, because views are written in larger batches.
 		Tally:  Batch{Lanes: 1, MaxBatch: 1000, MaxQueue: 16384, Timeout: 5 * time.Second},
 		Events: Events{Retention: 7 * 24 * time.Hour},
-		// Common retention periods. Operators should set their real ones.
+		// These retention periods are typical values. They appear on erasure receipts, so operators should set their
+		// actual periods.
 		Erase: Erase{MaxRate: erase.DefaultPerSecond, LogRetention: 7 * 24 * time.Hour, BackupRetention: 30 * 24 * time.Hour},
 		HTTP: HTTP{
 			RequestTimeout: 5 * time.Second, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second,
@@ -268,14 +270,15 @@ func Default() Config {
 			MaxBody: 1 << 20, MaxHeader: 16 << 10, MaxConnections: 16_384, MaxInFlight: 1024, MaxWait: time.Second,
 			MinVersionWait: 200 * time.Millisecond, Gzip: true, CORS: CORS{Origins: []string{}, MaxAge: 2 * time.Hour},
 		},
-		// MaxKeys lets a limiter track 65,536 users in 10 MB. That is enough for one minute at 1,000 new users a
-		// second, which is about the write rate of one database.
+		// MaxKeys lets each rate limiter track 65,536 users in 10 MB. One database handles about 1,000 writes a
+		// second. Even if each write comes from a new user, the limiter remembers every user for the whole one-minute
+		// window.
 		Limits: Limits{
 			Enabled: true, Shared: true, TrustedProxies: []string{}, MaxKeys: 1 << 16,
 			Like: perMinute(100), Unlike: perMinute(100), Save: perMinute(100), Unsave: perMinute(100),
 			View: perMinute(600), Share: perMinute(100), NewItem: []Limit{{Limit: 600, Window: time.Hour}},
-			// This limit is high because many users can share an address. It only stops one client from using the
-			// whole service.
+			// This limit is high because many users can share an address. Its only purpose is to keep one client from
+			// using all of the service's capacity.
 			IP: perMinute(60_000), Service: []Limit{},
 		},
 		Abuse: defaultAbuse(),

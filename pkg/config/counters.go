@@ -13,7 +13,8 @@ import (
 // Counters are the configured counters by name.
 type Counters map[string]Counter
 
-// Counter declares a custom counter, or puts likes or saves in a group.
+// Counter declares a custom counter. An entry named "likes" or "saves" instead adds that built-in counter to a group
+// of mutually exclusive reactions.
 type Counter struct {
 	ID          int    `json:"id"                     mapstructure:"id"           doc:"5 to 63; never renumber"`
 	Kind        string `json:"kind"                   mapstructure:"kind"         doc:"set: once per user, like likes; tally: once per event, like views"`

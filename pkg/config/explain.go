@@ -26,7 +26,7 @@ type Setting struct {
 	Doc    string `json:"doc"`
 }
 
-// Text is the value on one line.
+// Text formats the value on one line.
 func (s Setting) Text() string {
 	types, ok := s.Value.(map[string]int)
 	if !ok {
@@ -79,7 +79,7 @@ func Explain(file string, overrides map[string]any) (*Explained, error) {
 	}
 	e := &Explained{File: file, Config: cfg, Problems: problems}
 	for _, p := range cfg.problems() {
-		// Skip keys that were already reported as unreadable.
+		// Skip keys for which a decoding problem has already been reported.
 		if !slices.ContainsFunc(problems, func(o Problem) bool { return o.Key == p.Key }) {
 			e.Problems = append(e.Problems, p)
 		}

@@ -27,7 +27,7 @@ type Lists struct {
 	LatestLikers bool `mapstructure:"latest_likers" doc:"index each item's likers by time, for order=latest on items with more than 10,000 likers"`
 }
 
-// Live holds the limits on live count streams.
+// Live holds the limits for streaming count updates to clients.
 type Live struct {
 	Interval     time.Duration `mapstructure:"interval" doc:"how often watched counts are read, 10ms to 10s"`
 	MaxWatchers  int           `mapstructure:"max_watchers" doc:"open streams of this instance; they count against http.max_connections"`

@@ -7,14 +7,16 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Likers says who may list the users of each counter. A counter that is not listed is open to everyone.
+// Likers says who may see which users reacted to an item, separately for each counter. If a counter appears in none
+// of the fields, every signed-in user may.
 type Likers struct {
 	Everyone []string `mapstructure:"everyone" doc:"counters whose users every signed-in user may list; naming one silences doctor's warning"`
 	Owner    []string `mapstructure:"owner" doc:"counters whose users only the item's owner and services may list"`
 	Service  []string `mapstructure:"service" doc:"counters whose users only services may list"`
 }
 
-// Set looks up a set counter, built-in or custom, by name. It returns 0 if there is none.
+// Set returns the built-in or custom counter with the given name, if it counts each user once, as likes do. Otherwise
+// it returns 0.
 func (cs Counters) Set(name string) likes.Counter {
 	if c, ok := cs[name]; ok && c.Stored().IsSet() {
 		return c.Stored()

@@ -68,7 +68,7 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 	cfg := Default()
 	cfg.file = file
 	types := cfg.Items.Types
-	cfg.Items.Types = nil // a file replaces the types, it does not add to the defaults
+	cfg.Items.Types = nil // configured types replace the defaults instead of being merged with them
 	defaults := cfg.Limits
 	for _, b := range cfg.Limits.buckets() { // configured limits also replace the defaults
 		*b.limits = nil
@@ -94,7 +94,7 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 // decodeProblems converts a decoding error to one Problem per key. It replaces the decoder's messages, which mention
 // Go types and could quote a secret.
 func decodeProblems(err error) (problems []Problem) {
-	switch e := err.(type) { //nolint:errorlint // the tree of errors is walked
+	switch e := err.(type) { //nolint:errorlint // the recursion unwraps the errors one level at a time
 	case nil:
 		return nil
 	case *mapstructure.DecodeError:
@@ -154,7 +154,8 @@ const (
 	maxQueue = 1_000_000
 )
 
-// maxPartitions matches the limit in pkg/store/postgres. Listing an item's likers reads every partition.
+// maxPartitions is the highest allowed value of postgres.partitions, and matches the limit in pkg/store/postgres. It
+// is low because a query for an item's likers must read every partition.
 const maxPartitions = 64
 
 var basePath = regexp.MustCompile(`^(/[\w~-][\w.~-]*)*$`)
@@ -255,15 +256,16 @@ func (c Config) ItemTypes() (likes.ItemTypes, error) {
 	return types, err
 }
 
-// maxStopDelay is the highest allowed stop_delay. It exceeds the health check interval of any load balancer, but is
-// too short to stall a deployment.
+// maxStopDelay is the highest allowed stop_delay. It gives any load balancer time to notice that the server is
+// stopping, without holding up a deployment for long.
 const maxStopDelay = 5 * time.Minute
 
-// maxRefresh is the longest allowed reload interval. It bounds how long a revoked signing key is still accepted.
+// maxRefresh is the longest allowed interval for reloading token keys and abuse lists. It limits how long a revoked
+// signing key is still accepted.
 const maxRefresh = 24 * time.Hour
 
-// Sources converts the entries of auth.keys to [auth.Source] values. Its error is ErrInvalid, and lists every bad entry
-// with the invalid setting.
+// Sources converts the entries of auth.keys to [auth.Source] values. If any are invalid, it returns an ErrInvalid
+// error that names each such entry and the setting at fault.
 func (a Auth) Sources() ([]auth.Source, error) {
 	sources := make([]auth.Source, 0, len(a.Keys))
 	var bad []error
@@ -313,7 +315,8 @@ func isAddress(address string) bool {
 	return err == nil
 }
 
-// notAnAddress describes an invalid list entry. It does not quote URLs, which may hold passwords.
+// notAnAddress returns the error message for entry i of a list of addresses. If the entry looks like a URL, the
+// message does not quote it, because it may contain a password.
 func notAnAddress(i int, text, port string) string {
 	if strings.ContainsAny(text, "/@") {
 		return fmt.Sprintf("[%d] is a URL, want HOST:PORT, such as 127.0.0.1:%s; username, password and tls are keys of their own", i, port)

@@ -1,6 +1,6 @@
 package config
 
-// Needs are the backends that a tier runs on besides its SQL database.
+// Needs says which backends a tier requires besides its SQL database.
 type Needs struct {
 	// Cache is true if the tier needs Redis. Instances of such a tier also have a spool.
 	Cache bool

@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Preflight returns the startup problems that can be detected without a network. These are unusable files, and settings
-// that the stores reject.
+// Preflight returns the startup problems that can be detected without a network. It finds files that cannot be used,
+// and settings that a backend's client would reject.
 func (c Config) Preflight(ctx context.Context) (bad []Problem) {
 	check := func(key string, err error) {
 		if err != nil {
@@ -55,7 +55,7 @@ func (c Config) Preflight(ctx context.Context) (bad []Problem) {
 	if p.ReplicaDSN != "" && needs.Cache && !needs.Log {
 		check("postgres.replica_dsn", p.Store(p.ReplicaDSN).Check())
 	}
-	const inProcess = "127.0.0.1:1" // stands for the address of an embedded server
+	const inProcess = "127.0.0.1:1" // placeholder, because an embedded backend has no configured address
 	if cache := c.Redis.Store(); needs.Cache {
 		if len(cache.Addrs) == 0 {
 			cache.Addrs = []string{inProcess}

@@ -10,8 +10,8 @@ import (
 	"likectl/pkg/store/redis"
 )
 
-// The server and the checks both get their store settings from the methods below, so that they
-// cannot disagree.
+// The methods below build the settings of each backend's client. The server, Preflight and `likectl doctor` all use
+// them, so the checks see the same settings as the server.
 
 // Store returns the configuration for one of this section's databases.
 func (p Postgres) Store(dsn Secret) postgres.Config {
@@ -28,7 +28,7 @@ func (r Redis) Store() redis.Config {
 	}
 }
 
-// Store returns the configuration of the log. It creates no topic.
+// Store returns the configuration of the Kafka client, with topic creation turned off.
 func (k Kafka) Store() kafka.Config {
 	return kafka.Config{
 		Addrs: k.Addrs, Topic: k.Topic, Partitions: k.Partitions, Replication: k.Replication, MinISR: k.MinISR, Retention: k.Retention,

@@ -15,8 +15,7 @@ import (
 	"github.com/spf13/viper"
 )
 
-// textProblems reports unknown keys and variables, and durations without a
-// unit.
+// textProblems reports unknown keys, unknown environment variables, and durations without a unit.
 func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 	var known []string
 	walk(reflect.ValueOf(Default()), "", func(key string, f reflect.Value) {
@@ -30,7 +29,7 @@ func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 	keys := append(v.AllKeys(), emptySections(file, "")...)
 	slices.Sort(keys)
 	for _, key := range keys {
-		// A prefix of a known key is a section, which the decoder checks.
+		// Also accept section names, such as "http". The decoder reports a section whose value has the wrong type.
 		if !slices.ContainsFunc(known, func(k string) bool {
 			return k == key || strings.HasPrefix(k, key+".") || (k == "items.types" || k == "counters") && strings.HasPrefix(key, k+".")
 		}) {
@@ -40,13 +39,12 @@ func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 	return append(bad, strayVariables(os.Environ(), known)...)
 }
 
-// serviceLink matches the variables that Kubernetes sets in every pod for each Service.
-// They look like settings if the Service is named likectl or likectl-redis.
+// serviceLink matches the environment variables that Kubernetes sets in every pod for each Service. For a Service
+// named likectl or likectl-redis they start with LIKECTL_, and would be mistaken for misspelled settings.
 var serviceLink = regexp.MustCompile(`^\w+_(SERVICE_HOST=|SERVICE_PORT(_\w+)?=|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?=|PORT=(tcp|udp|sctp)://)`)
 
-// strayVariables reports unknown LIKECTL_ variables, so that typos are not
-// ignored. The test suite's variables are exempt, because child processes
-// inherit them.
+// strayVariables reports environment variables that start with LIKECTL_ but match no key, so that typos are noticed.
+// It ignores the variables that control likectl's tests, because servers started by a test inherit them.
 func strayVariables(env, keys []string) (bad []Problem) {
 	known := make([]string, len(keys))
 	for i, key := range keys {
@@ -65,8 +63,8 @@ func strayVariables(env, keys []string) (bad []Problem) {
 	return bad
 }
 
-// bare reports whether a duration is a number without a unit. Zero is left to
-// the range checks.
+// bare returns a configured duration as text, and reports whether it is a number without a unit. It returns false for
+// 0, which needs no unit.
 func bare(value any) (string, bool) {
 	text := fmt.Sprint(value)
 	n, err := strconv.ParseFloat(text, 64)
@@ -74,8 +72,8 @@ func bare(value any) (string, bool) {
 	return text, err == nil && n != 0 && !isTime
 }
 
-// strictTypes disables implicit conversions, which would read enabled: "" as false. Strings from the environment are
-// still parsed as numbers and booleans.
+// strictTypes disables the decoder's implicit conversions, such as that of an empty string to false. Other strings
+// are still parsed as numbers and booleans, because environment variables are always strings.
 func strictTypes(c *mapstructure.DecoderConfig) {
 	c.DecodeHook = mapstructure.ComposeDecodeHookFunc(mapstructure.DecodeHookFuncKind(sameKind), durations, c.DecodeHook)
 }

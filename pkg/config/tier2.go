@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Redis configures the shared cache of tiers 2 and up. It never holds the only copy of any data.
+// Redis configures the shared cache of tiers 2 and up. Everything in that cache is also stored elsewhere.
 type Redis struct {
 	Addrs      []string      `mapstructure:"addrs" doc:"HOST:PORT of a Redis, or of nodes of a Redis Cluster, which is detected"`
 	Username   string        `mapstructure:"username" doc:"ACL user; empty: default"`
@@ -31,7 +31,7 @@ type Sentinel struct {
 	Password Secret `mapstructure:"password" doc:"password of the sentinels; prefer LIKECTL_REDIS_SENTINEL_PASSWORD"`
 }
 
-// Near is the cache in each process in front of Redis.
+// Near configures the in-process cache, which is consulted before Redis.
 type Near struct {
 	Entries  int `mapstructure:"entries" doc:"counts kept, in at most half of max_bytes; the rest holds memberships"`
 	MaxBytes int `mapstructure:"max_bytes" doc:"memory for both"`
@@ -42,7 +42,7 @@ type Near struct {
 // MaxNearFresh is the longest time for which the in-process cache serves a value as fresh.
 const MaxNearFresh = time.Second
 
-// Spool keeps operations on this machine's disk while the database is down.
+// Spool configures the queue that keeps writes on this machine's disk while the database is down.
 type Spool struct {
 	MaxEntries int `mapstructure:"max_entries" doc:"operations kept; more are refused"`
 	MaxBytes   int `mapstructure:"max_bytes" doc:"bytes of the file; more operations are refused"`

@@ -15,7 +15,7 @@ type Cluster struct {
 	Slots string `mapstructure:"slots" doc:"the slots of 0-255 that it has when the first instance starts, such as 0-127 or 0-9,20, empty for a database added later; if no entry has any, they are divided evenly"`
 }
 
-// Kafka is the log from tier 3 on.
+// Kafka configures the log of operations, which tiers 3 and up use.
 type Kafka struct {
 	Addrs           []string      `mapstructure:"addrs" doc:"HOST:PORT of some brokers"`
 	Topic           string        `mapstructure:"topic" doc:"topic of the operations; tiers 3 and 4 never share one"`
@@ -76,8 +76,9 @@ func (p Postgres) DSNs() []Secret {
 	return all
 }
 
-// Slots returns the initial assignment of slots to databases. If no entry lists slots, they are divided evenly.
-// Otherwise an entry without slots gets none.
+// Slots returns the initial assignment of slots to databases. If no entry of postgres.clusters has a slots setting,
+// the slots are divided evenly. Otherwise each database gets exactly the slots that its entry names, which may be
+// none.
 func (p Postgres) Slots() (shard.Map, error) {
 	if len(p.Clusters) == 0 {
 		return shard.Even(1)

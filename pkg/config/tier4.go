@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/store/cassandra"
 )
 
-// Cassandra keeps the edges from tier 4 on.
+// Cassandra configures the store that holds the edges from tier 4 on.
 type Cassandra struct {
 	Addrs       []string      `mapstructure:"addrs" doc:"HOST:PORT of some nodes"`
 	Keyspace    string        `mapstructure:"keyspace" doc:"keyspace of the edges; likectl schema up creates it"`
@@ -42,7 +42,7 @@ func defaultFilter() Filter {
 	return Filter{Enabled: true, Users: "0-999", MinKeys: 1_000_000, MaxBytes: 1 << 30}
 }
 
-// Layout returns how the configured tier divides its log.
+// Layout returns the number of log partitions and, from tier 4 on, the number of stripes per item.
 func (c Config) Layout() shard.Layout {
 	l := shard.Layout{Partitions: c.Kafka.Partitions}
 	if c.Needs().Registers {
@@ -83,7 +83,7 @@ func (c Config) checkTier4(report func(ok bool, key, want string)) {
 		"want true, or cert_file, key_file and server_name have no effect")
 	_, err := shard.ParseUserRanges(c.Filter.Users)
 	check("filter.users", err)
-	f := c.Filter // an edge takes 10 bits
+	f := c.Filter // each key takes 10 bits, so MaxBytes must be at least 1.25 times MinKeys
 	report(!f.Enabled || f.MaxBytes < 1 || f.MaxBytes-f.MinKeys >= f.MinKeys/4, "filter.max_bytes",
 		fmt.Sprintf("is too small for the %d edges of filter.min_keys, at 10 bits each: raise it, or lower filter.min_keys", f.MinKeys))
 	report(c.Hot.Window >= time.Second && c.Hot.Window <= time.Hour, "hot.window", "want 1s to 1h")

@@ -23,7 +23,7 @@ type Region struct {
 	Datacenter string   `mapstructure:"datacenter" doc:"its cassandra.datacenter; empty: that key's value"`
 }
 
-// Global is the optional store that has every region's counts.
+// Global configures the optional store that collects the counts of all regions.
 type Global struct {
 	DSN            Secret        `mapstructure:"dsn" doc:"connection string of a database that speaks the Postgres protocol; or else keyspace"`
 	Keyspace       string        `mapstructure:"keyspace" doc:"Cassandra keyspace with replicas in every region's data centre; both empty: no global store"`
@@ -32,7 +32,7 @@ type Global struct {
 	AuditRetention time.Duration `mapstructure:"audit_retention" doc:"how long versions are kept"`
 }
 
-// The writers of the global counter store.
+// The allowed values of global.writer.
 const (
 	WriterAggregators = "aggregators"
 	WriterFlink       = "flink"
@@ -72,8 +72,8 @@ func (c Config) Home() string {
 	return c.Regions[0].Name
 }
 
-// In returns the configuration for a process in region r. In embedded mode, the home region's data folder contains the
-// data folders of the other regions.
+// In returns the configuration for a process in region r. In embedded mode, the first region uses the configured data
+// folder, and each other region uses the subfolder regions/NAME.
 func (c Config) In(r Region) Config {
 	if c.Embedded {
 		if c.Region != "" && c.Region != c.Home() {

@@ -25,8 +25,8 @@ func formatOf(file string) string {
 	}
 }
 
-// fileTree decodes a file for viper and keeps the original tree, because viper
-// drops keys with empty maps and lowercases all keys.
+// fileTree decodes a configuration file for viper, and remembers the decoded maps. Viper's own view is not enough for
+// validation, because it omits empty sections and converts all keys to lower case.
 type fileTree struct {
 	format string
 	root   map[string]any
@@ -60,8 +60,8 @@ func (t *fileTree) Decode(text []byte, into map[string]any) error {
 	return nil
 }
 
-// withCause adds a hint to a parse error if the text has a character that
-// editors or web pages insert unnoticed.
+// withCause adds a hint to a parse error if the text has a common copy-and-paste mistake: a Markdown code fence, a
+// non-breaking space, or indentation with tabs.
 func withCause(err error, text []byte) error {
 	for i, line := range strings.Split(string(text), "\n") {
 		line, _, _ = strings.Cut(line, "#")
@@ -101,7 +101,7 @@ func section(tree map[string]any, name string) map[string]any {
 	return nil
 }
 
-// spell gives item types the letter case that they have in the file.
+// spell restores the letter case that item type names have in the file. Viper has converted them to lower case.
 func (t *fileTree) spell(types map[string]int) {
 	read := maps.Clone(types)
 	for name := range t.types {

@@ -23,7 +23,7 @@ type Authorizer struct {
 	TokenFile   string        `mapstructure:"token_file" doc:"file with a bearer token for the calls; empty: none"`
 }
 
-// defaultVisibility uses likectl's own tables. 262,144 cache entries take about 65 MB.
+// defaultVisibility returns the defaults, which use no external authorizer. The 262,144 cache entries take about 65 MB.
 func defaultVisibility() Visibility {
 	return Visibility{
 		Cache: time.Second, MaxEntries: 1 << 18, Stale: 5 * time.Minute,
@@ -38,7 +38,7 @@ const (
 	maxVisibilityStale   = 24 * time.Hour
 )
 
-// check reports every invalid key. request is the request timeout.
+// check reports every invalid key. Its second argument is the value of http.request_timeout.
 func (v *Visibility) check(report func(ok bool, key, want string), request time.Duration) {
 	const key = "visibility."
 	report(v.Cache <= maxVisibilityCache, key+"cache", fmt.Sprintf("want at most %v", maxVisibilityCache))

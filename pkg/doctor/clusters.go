@@ -30,9 +30,11 @@ func (r *Report) clusters(ctx context.Context, cfg config.Config, instances int)
 	}
 }
 
-// erasures compares the erased users of database i with those of database 0. An
-// erasure finishes in database 0 last. The caller must therefore inspect database 0
-// before the others, or a concurrent erasure could appear to be missing from them.
+// erasures checks that database i has finished at least as many user erasures as database 0. That should always hold,
+// because each erasure finishes in database 0 last.
+//
+// The caller must inspect database 0 first. Otherwise an erasure that runs between the two inspections would seem to
+// be missing from database i.
 func (r *Report) erasures(i int, first, found *postgres.Inspection) {
 	check := fmt.Sprintf("database %d: erasures", i)
 	switch {

@@ -38,7 +38,7 @@ func (r *Report) configuration(ctx context.Context, cfg config.Config) {
 func (r *Report) itemTypes(cfg config.Config, registered map[string]likes.ItemType) {
 	configured := make(map[string]likes.ItemType)
 	for name, n := range cfg.Items.Types {
-		configured[name] = likes.ItemType(n) //nolint:gosec // validated
+		configured[name] = likes.ItemType(n) //nolint:gosec // Config.Validate has checked the range
 	}
 	if _, err := store.NewItemTypes(registered, configured); err != nil {
 		r.bad(Fail, "item types", err.Error(), noStart, "correct items.types")

@@ -1,6 +1,5 @@
-// Package doctor checks everything that a configured server depends on, and
-// explains each finding's consequence and remedy. It changes nothing, and
-// continues past unreachable backends.
+// Package doctor checks everything that a configured server depends on. For each problem, it explains the consequence
+// and the remedy. It repairs nothing. If a backend is unreachable, it still checks the others.
 package doctor
 
 import (
@@ -27,7 +26,7 @@ const (
 type Finding struct {
 	Check string `json:"check"`
 	State State  `json:"state"`
-	// Found is the observed state.
+	// Found describes what the check observed.
 	Found string `json:"found"`
 	// The Means field describes the effect on the data or the service. The Do field is
 	// the remedy, if one is needed.

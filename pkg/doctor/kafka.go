@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// minRetention is the topic retention below which doctor warns. A week lets
-	// unapplied records survive an outage that goes unnoticed over a weekend.
+	// minRetention is the topic retention below which doctor warns. Kafka deletes expired records even if they have
+	// not been applied. A week leaves time to repair an outage that goes unnoticed over a weekend.
 	minRetention = 7 * 24 * time.Hour
-	// spooling describes the effect of an unwritable log.
+	// spooling tells the user what happens while servers cannot write to Kafka.
 	spooling = "servers spool likes on their own disks and answer 202; counts do not advance"
 	// eventBytes is an upper bound on the size of one log record.
 	eventBytes = 320
@@ -49,7 +49,8 @@ func (r *Report) kafka(ctx context.Context, cfg config.Config) {
 			r.brokers(k, found)
 		}
 		r.topic(k, "kafka topic "+topic, found)
-		// A whole batch must fit in one partition's message, because all its operations may be for the same item.
+		// All operations of a batch may be for the same item, and then go to the same partition. The topic's message
+		// size limit must therefore allow for a whole batch.
 		if need := cfg.Write.MaxBatch * eventBytes; found.MaxMessage > 0 && found.MaxMessage < need {
 			r.bad(Warn, "kafka topic "+topic+" max.message.bytes", size(int64(found.MaxMessage)), "a batch of operations on one item may be larger, and is refused",
 				fmt.Sprintf("set it to %d or more, or lower write.max_batch", need))

@@ -7,9 +7,11 @@ import (
 	"likectl/pkg/config"
 )
 
-// CheckLikers warns if the configuration does not say who may see which users saved
-// or voted on an item. By default, every signed-in user may. This check is not part
-// of [Run], because Run also decides whether a migration can start.
+// CheckLikers warns if the configuration does not say who may list the users who saved or voted on an item. By
+// default, every signed-in user can see those lists.
+//
+// [Run] omits this check, because migration plans also include Run's findings, and this warning is irrelevant to a
+// migration.
 func (r *Report) CheckLikers(cfg config.Config) {
 	open, decided := []string{"saves"}, slices.Concat(cfg.Likers.Everyone, cfg.Likers.Owner, cfg.Likers.Service)
 	for name, c := range cfg.Counters {

@@ -17,8 +17,8 @@ const (
 	// others is a mask of the permission bits for everyone except the file's owner.
 	others fs.FileMode = 0o077
 
-	// Thresholds for free disk space, in bytes. SQLite rejects writes when the disk is full. Below lowSpace the
-	// check warns, while there is still time to act. Below noSpace it fails, since the WAL alone takes 64 MiB.
+	// Thresholds for free disk space, in bytes. SQLite rejects writes when the disk is full, and its WAL alone takes
+	// 64 MiB. The check warns below lowSpace, and fails below noSpace.
 	lowSpace = 2 << 30
 	noSpace  = 256 << 20
 	// secretSpace is the free space required if the data folder holds only the secret.
@@ -74,7 +74,7 @@ func (r *Report) space(cfg config.Config, info datadir.Info) {
 		warn, fail = secretSpace, secretSpace
 		means = "only the secret is kept here; the disk of the database cannot be seen from here"
 		if cfg.Needs().Cache {
-			warn = uint64(cfg.Spool.MaxBytes) //nolint:gosec // checked to be above 0
+			warn = uint64(cfg.Spool.MaxBytes) //nolint:gosec // Config.Validate has checked that it is positive
 			means = "likes that were accepted with 202 wait here until they are applied; the disk of the database cannot be seen from here"
 		}
 	}

@@ -20,11 +20,12 @@ import (
 const (
 	// maxOffset is the clock difference above which doctor warns. Synchronized clocks never differ by this much.
 	maxOffset = time.Second
-	// maxTransaction is the age of an open transaction above which doctor warns. A long transaction
-	// keeps vacuum from removing dead rows. likectl's own transactions are all shorter.
+	// maxTransaction is how long a transaction may be open before doctor warns. A long transaction keeps vacuum from
+	// removing dead rows. None of likectl's own transactions lasts this long.
 	maxTransaction = 15 * time.Minute
-	// maxAge is the transaction id age above which doctor warns. Postgres stops accepting writes at an
-	// age of 2^31, about twice this value. Autovacuum normally freezes rows at an age of 200 million.
+	// maxAge is how old a table's oldest unfrozen row may be, in transactions, before doctor warns. Autovacuum
+	// normally freezes rows at an age of 200 million. At about 2.1 billion, Postgres stops accepting writes to
+	// prevent transaction id wraparound.
 	maxAge = 1_000_000_000
 	// Doctor warns if a table's dead rows exceed both of these limits. Autovacuum
 	// starts at 20% dead rows, so 40% means that it is falling behind.

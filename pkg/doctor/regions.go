@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/mirror"
 )
 
-// probeTimeout is how long a probe may take to reach another region.
+// probeTimeout is how long a test record may take to be mirrored to another region.
 const probeTimeout = 20 * time.Second
 
 // regions checks log mirroring by sending a test record from each region to every other region.
