@@ -75,7 +75,7 @@ func (d *Postgres) Durability(ctx context.Context) (all []Setting, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return all, demand(all, "fsync", "on", "synchronous_commit", "on", "full_page_writes", "on")
+	return all, requireSettings(all, "fsync", "on", "synchronous_commit", "on", "full_page_writes", "on")
 }
 
 // Fresh creates a database with the scheme's empty tables. It then runs a checkpoint to flush pages changed by earlier
@@ -190,9 +190,9 @@ func (d *Postgres) finish(ctx context.Context, name string, s Scheme, before Log
 	return a.Settle(out.Done, unsure)
 }
 
-// demand returns an error unless the settings have the required values. The variadic arguments alternate between the
+// requireSettings returns an error unless the settings have the required values. The variadic arguments alternate between the
 // name of a setting and its required value.
-func demand(all []Setting, want ...string) error {
+func requireSettings(all []Setting, want ...string) error {
 	var wrong []string
 	for i := 0; i < len(want); i += 2 {
 		found := ""

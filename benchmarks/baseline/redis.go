@@ -64,7 +64,7 @@ func (r *Redis) Durability(ctx context.Context, fsync string) (all []Setting, er
 		}
 		all = append(all, Setting{"Redis " + fsync, name, value[name]})
 	}
-	return all, demand(all, "appendonly", "yes", "appendfsync", fsync)
+	return all, requireSettings(all, "appendonly", "yes", "appendfsync", fsync)
 }
 
 // RedisLike stores one like and returns the item's count.

@@ -37,9 +37,9 @@ type Search struct {
 const (
 	// growth is the factor by which the rate rises after each successful run.
 	growth = 1.6
-	// comfortable is the rate of the final run, as a fraction of the highest sustainable rate. Latencies are reported
+	// finalRateFraction is the rate of the final run, as a fraction of the highest sustainable rate. Latencies are reported
 	// from that run.
-	comfortable = 0.7
+	finalRateFraction = 0.7
 	// tries is how many runs must fail before a rate is considered too high. On a shared machine, one run may fail by
 	// chance.
 	tries = 2
@@ -108,7 +108,7 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 		case out.Knee == 0:
 			rate /= 2
 		case (out.Missed-out.Knee)/out.Knee <= s.Precision:
-			_, err := try(comfortable * out.Knee)
+			_, err := try(finalRateFraction * out.Knee)
 			return out, err
 		default:
 			rate = (out.Knee + out.Missed) / 2

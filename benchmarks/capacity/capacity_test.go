@@ -70,9 +70,9 @@ func TestAPlanFromOwnRuns(t *testing.T) {
 	require.Equal(t, "your run", p.Costs[0].Basis)
 	require.Equal(t, "your run; postgres as shipped", p.Costs[2].Basis)
 	require.InDelta(t, 700, p.Costs[2].CPU[api], 0)
-	require.Equal(t, shipped(2), own.costs(2))
+	require.Equal(t, builtInCosts(2), own.costs(2))
 	require.InDelta(t, 700, p.Costs.read(api), 0.01)
-	unmeasured := shipped(1)
+	unmeasured := builtInCosts(1)
 	require.InDelta(t, unmeasured[feed].CPU[api], unmeasured.read(api), 0)
 
 	for message, runs := range map[string][]result.Run{

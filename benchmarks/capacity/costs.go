@@ -49,10 +49,10 @@ const (
 	readKnee  = 0.73
 )
 
-// shipped returns a tier's built-in costs, for the machine described in docs/performance.md. The figures for "write",
+// builtInCosts returns a tier's built-in costs, for the machine described in docs/performance.md. The figures for "write",
 // "counts" and "feed" requests come from benchmarks/results/product.md. The figures for "count" and "has" requests
 // come from knees.md in the same folder, and were measured without signed-in users.
-func shipped(tier int) Costs {
+func builtInCosts(tier int) Costs {
 	const measured = "measured"
 	type cpu = map[string]float64
 	cpus := [len(kinds)]cpu{
@@ -148,7 +148,7 @@ func watched(r *result.Run) (cpu map[string]float64, tier int, err error) {
 
 // costs returns a tier's costs, using the user's measurements where they exist and the built-in costs otherwise.
 func (m *Measured) costs(tier int) Costs {
-	costs := shipped(tier)
+	costs := builtInCosts(tier)
 	if m == nil || m.tier != min(tier, 4) { // each region of tier 5 has the costs of tier 4
 		return costs
 	}

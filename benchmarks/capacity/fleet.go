@@ -61,29 +61,29 @@ func (p *Plan) checkShared() {
 	l, databases, partitions := p.Load, float64(p.of(postgres).Machines), float64(p.of(kafka).Partitions)
 	aggregators, usable, spare := float64(p.of(aggregator).Machines), p.Machine.Cores*headroom, p.Machine.Cores*(1-headroom)
 	polled := pollCores(p.of(api).Machines, p.of(aggregator).Machines)
-	p.divisible("cores of each database for polls and leases", polled, usable/2)
+	p.ceilingPerService("cores of each database for polls and leases", polled, usable/2)
 	// An aggregator searches for unowned partitions while it has fewer than its quota. Quotas are rounded up, so
 	// there are not enough partitions to fill them all, and up to this many aggregators never stop searching.
 	searching := min(aggregators, aggregators*aggregators/partitions)
-	p.divisible("% of each database's lock on leases", 100*2*searching*rebalanceTime*min(1, partitions/maxPartitions)/1e6, 100*headroom)
+	p.ceilingPerService("% of each database's lock on leases", 100*2*searching*rebalanceTime*min(1, partitions/maxPartitions)/1e6, 100*headroom)
 	// Each process also polls the first database for the migration state and the current time. The cost of storing
 	// likes is left out, because an operator can move all of that work to the other databases.
 	first := polled + (2*p.processes()*slotMapPoll.server+(l.Likes+l.Reads)/requestsPerVisit*lookup.server)/1e6
-	p.divisible("cores of the first database for blocks, follows and polls", first, usable)
+	p.ceilingPerService("cores of the first database for blocks, follows and polls", first, usable)
 	if !p.spreadsItems() {
-		p.divisible("GB in the first database for items and text ids", p.itemsDisk()/1e9, p.Machine.Disk*headroom/1e9)
+		p.ceilingPerService("GB in the first database for items and text ids", p.itemsDisk()/1e9, p.Machine.Disk*headroom/1e9)
 	}
 	beats := max(partitions, min(maxDatabases, databases*partitions)) + databases
 	inOneKey := beats
 	if p.Tier >= 4 {
 		inOneKey = max(partitions/databases, float64(p.of(aggregator).Partitions)) + 1
-		p.divisible("GB of Bloom filters", l.Edges*filterBytes/1e9, maxPartitions*maxFilterBytes/1e9)
+		p.ceilingPerService("GB of Bloom filters", l.Edges*filterBytes/1e9, maxPartitions*maxFilterBytes/1e9)
 		// Each process probes Cassandra in two ways. Its circuit breaker reads a fixed row twice a second, so all of
 		// these reads can hit one node. The process also probes up to eight nodes, five times a second.
-		p.divisible("cores of one Cassandra node for probes", p.processes()*(2+5*min(1, 8/float64(p.of(cassandra).Machines)))*probe.server/1e6, spare)
+		p.ceilingPerService("cores of one Cassandra node for probes", p.processes()*(2+5*min(1, 8/float64(p.of(cassandra).Machines)))*probe.server/1e6, spare)
 	}
-	p.divisible("% of a Redis core for one key of heartbeats", 100*4*p.processes()*inOneKey*heartbeat.server/1e6, 100*headroom)
-	p.divisible("cores of each broker for end offsets", 4*aggregators*partitions/float64(p.of(kafka).Machines)*logEnd.server/1e6, spare)
-	p.divisible("cores of each process for polls and heartbeats",
+	p.ceilingPerService("% of a Redis core for one key of heartbeats", 100*4*p.processes()*inOneKey*heartbeat.server/1e6, 100*headroom)
+	p.ceilingPerService("cores of each broker for end offsets", 4*aggregators*partitions/float64(p.of(kafka).Machines)*logEnd.server/1e6, spare)
+	p.ceilingPerService("cores of each process for polls and heartbeats",
 		(databases*(polls().client+2*renewal.client)+4*beats*heartbeat.client+4*partitions*logEnd.client)/1e6, spare)
 }

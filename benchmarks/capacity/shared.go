@@ -33,8 +33,8 @@ func (p *Plan) ceiling(what string, needs, has float64) bool {
 	return needs > has
 }
 
-// divisible is like ceiling, but for a limit that can be avoided by splitting the load among independent services.
-func (p *Plan) divisible(what string, needs, has float64) {
+// ceilingPerService is like ceiling, but for a limit that can be avoided by splitting the load among independent services.
+func (p *Plan) ceilingPerService(what string, needs, has float64) {
 	if p.ceiling(what, needs, has) {
 		p.Services = max(p.Services, ceil(needs/has))
 	}
@@ -99,10 +99,10 @@ func (p *Plan) checkLimits() {
 		regions = p.Load.Regions
 	}
 	db := p.of(postgres)
-	p.divisible("Postgres machines", max(db.Cores/p.Machine.Cores, db.Disk/p.Machine.Disk), databases)
+	p.ceilingPerService("Postgres machines", max(db.Cores/p.Machine.Cores, db.Disk/p.Machine.Disk), databases)
 	if p.Tier >= 3 {
-		p.divisible("Kafka partitions", p.Load.Likes/partitionRate/headroom, partitions)
-		p.divisible("instances", float64(p.of(api).Machines), p.instanceIDs())
+		p.ceilingPerService("Kafka partitions", p.Load.Likes/partitionRate/headroom, partitions)
+		p.ceilingPerService("instances", float64(p.of(api).Machines), p.instanceIDs())
 		p.checkShared()
 	}
 	if p.Load.Regions > regions {

@@ -34,7 +34,7 @@ func BenchmarkChanges(b *testing.B) {
 					pg := containers.StartPostgres(b)
 					env, database = append(env, "LIKECTL_POSTGRES_DSN="+pg.MigratedDatabase(b, "likectl_schema", postgres.SchemaUp)), pg.CPU
 				}
-				require.NoError(b, with(b.Context(), env, func(s *server) error {
+				require.NoError(b, withServer(b.Context(), env, func(s *server) error {
 					used := func() time.Duration { own, _ := s.usage(); return own + database(b) }
 					before := used()
 					_, err := s.like(b.Context(), *count, func(i int) (string, string) {

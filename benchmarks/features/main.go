@@ -46,7 +46,7 @@ func main() {
 		if *watchers == 0 {
 			return nil
 		}
-		return with(ctx, nil, func(s *server) error { return s.measureWatchers(ctx) })
+		return withServer(ctx, nil, func(s *server) error { return s.measureWatchers(ctx) })
 	})
 }
 
@@ -55,8 +55,8 @@ type server struct {
 	token string
 }
 
-// with starts a server on a new data folder, passes it to the callback, and then stops it.
-func with(ctx context.Context, env []string, use func(*server) error) error {
+// withServer starts a server on a new data folder, passes it to the callback, and then stops it.
+func withServer(ctx context.Context, env []string, use func(*server) error) error {
 	dir, err := os.MkdirTemp("", "likectl-features")
 	if err != nil {
 		return err
@@ -134,7 +134,7 @@ func measureLikes(ctx context.Context) error {
 		{"text ids", "0b9e5a52-6c1f-4d7e-9a35-%012d", "https://example.com/posts/%d", []string{"LIKECTL_IDS_USERS=text", "LIKECTL_IDS_ITEMS=text"}},
 		{"lists.latest_likers", "%d", "%d", []string{"LIKECTL_LISTS_LATEST_LIKERS=true"}},
 	} {
-		err := with(ctx, run.env, func(s *server) (err error) {
+		err := withServer(ctx, run.env, func(s *server) (err error) {
 			var costs [3]time.Duration
 			for phase, edge := range []func(i int) (user, item int){
 				func(i int) (int, int) { return i, i % items }, // warm-up: the server sees every id once

@@ -83,7 +83,7 @@ func (c *conn) answer() (status int, body []byte, err error) {
 			return 0, nil, fmt.Errorf("%d bytes behind the answer: %w", len(in)-want, errAnswer)
 		}
 		if len(in) == want {
-			if lastAnswer(in[:head]) {
+			if closesConnection(in[:head]) {
 				c.close()
 			}
 			return status, in[head:want], nil
@@ -124,8 +124,8 @@ func parseHead(head []byte) (status, length int, err error) {
 	return status, length, nil
 }
 
-// lastAnswer reports whether the server closes the connection after this response.
-func lastAnswer(head []byte) bool {
+// closesConnection reports whether the server closes the connection after this response.
+func closesConnection(head []byte) bool {
 	at := bytes.IndexByte(head, '\n')
 	for i := at - 1; i >= 0 && i < len(head)-len(closeLine); {
 		if bytes.EqualFold(head[i:i+len(closeLine)], closeLine) {

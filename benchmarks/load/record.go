@@ -64,7 +64,7 @@ func (s *shard) record(k Kind, latency, service, late time.Duration, idle bool, 
 	st := &s.kinds[k]
 	st.Sent++
 	if idle {
-		note(s.late, late)
+		recordDuration(s.late, late)
 	}
 	if fault != "" {
 		st.Errors[fault]++
@@ -73,13 +73,13 @@ func (s *shard) record(k Kind, latency, service, late time.Duration, idle bool, 
 	}
 	st.OK++
 	s.ok++
-	note(st.Latency, latency)
-	note(st.Service, service)
-	note(s.interval, latency)
+	recordDuration(st.Latency, latency)
+	recordDuration(st.Service, service)
+	recordDuration(s.interval, latency)
 }
 
-// note records d in microseconds, clamped to the histogram's range.
-func note(h *hdrhistogram.Histogram, d time.Duration) {
+// recordDuration records d in microseconds, clamped to the histogram's range.
+func recordDuration(h *hdrhistogram.Histogram, d time.Duration) {
 	_ = h.RecordValue(min(max(1, int64(d/time.Microsecond)), maxLatency)) // always in range
 }
 

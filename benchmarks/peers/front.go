@@ -21,8 +21,8 @@ import (
 // likeFunc stores one like and returns the item's count.
 type likeFunc func(ctx context.Context, item, user int64) (count int64, err error)
 
-// frontPatience is the timeout for request headers and for shutdown.
-const frontPatience = 30 * time.Second
+// frontTimeout is the timeout for request headers and for shutdown.
+const frontTimeout = 30 * time.Second
 
 // Connection pool sizes. Postgres was fastest with 16; Redis benefits from more.
 const (
@@ -48,10 +48,10 @@ func front(ctx context.Context, backend, addr string) error {
 		return err
 	}
 	defer end()
-	s := &http.Server{Addr: addr, Handler: likeHandler(like), ReadHeaderTimeout: frontPatience}
+	s := &http.Server{Addr: addr, Handler: likeHandler(like), ReadHeaderTimeout: frontTimeout}
 	go func() {
 		<-ctx.Done()
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), frontPatience)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), frontTimeout)
 		defer cancel()
 		_ = s.Shutdown(ctx) // any remaining connections close when the process exits
 	}()

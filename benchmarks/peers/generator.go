@@ -49,8 +49,8 @@ func serveNothing(ctx context.Context, addr string) error {
 	}
 }
 
-// generated measures the load generator against a server that does nothing. A rate of 0 sends as fast as possible.
-func (l *lab) generated(ctx context.Context, connections int, rate float64, d time.Duration) (s runner.Sample, err error) {
+// measureGenerator measures the load generator against a server that does nothing. A rate of 0 sends as fast as possible.
+func (l *lab) measureGenerator(ctx context.Context, connections int, rate float64, d time.Duration) (s runner.Sample, err error) {
 	p, err := l.front(ctx, "nothing", "")
 	if err != nil {
 		return s, err

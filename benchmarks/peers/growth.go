@@ -12,15 +12,15 @@ import (
 	"likectl/benchmarks/workload"
 )
 
-// grown is a likectl database that was filled with likes in advance. All rounds reuse it.
-type grown struct {
+// preloadedDB is a likectl database that was filled with likes in advance. All rounds reuse it.
+type preloadedDB struct {
 	name string
 	rows int64
 }
 
-// grow creates a database with the given number of likes. Item 1 gets a tenth of them, and the other items get nine
+// preload creates a database with the given number of likes. Item 1 gets a tenth of them, and the other items get nine
 // each.
-func (l *lab) grow(ctx context.Context, rows int64) (g grown, err error) {
+func (l *lab) preload(ctx context.Context, rows int64) (g preloadedDB, err error) {
 	g.rows = rows
 	if g.name, err = l.pg.Fresh(ctx, baseline.Registers()); err != nil {
 		return g, err
@@ -40,8 +40,8 @@ const (
 	readConnections = 8
 )
 
-// onGrown starts likectl on the preloaded database g, runs the callback, and stops the server.
-func (l *lab) onGrown(ctx context.Context, g grown, do func(p *process.Process) (runner.Sample, error)) (runner.Sample, error) {
+// onPreloaded starts likectl on the preloaded database g, runs the callback, and stops the server.
+func (l *lab) onPreloaded(ctx context.Context, g preloadedDB, do func(p *process.Process) (runner.Sample, error)) (runner.Sample, error) {
 	p, err := l.serve(ctx, g.name)
 	if err != nil {
 		return runner.Sample{}, err
@@ -53,17 +53,17 @@ func (l *lab) onGrown(ctx context.Context, g grown, do func(p *process.Process) 
 	return s, nil
 }
 
-// growing measures write throughput and then read latency on the preloaded database g. It does not verify the counts;
-// auditGrown does that after the last round.
-func (l *lab) growing(ctx context.Context, g grown, connections int, d time.Duration) (s runner.Sample, err error) {
-	s, err = l.logged(ctx, g, connections, d)
+// measureGrowth measures write throughput and then read latency on the preloaded database g. It does not verify the counts;
+// auditPreloaded does that after the last round.
+func (l *lab) measureGrowth(ctx context.Context, g preloadedDB, connections int, d time.Duration) (s runner.Sample, err error) {
+	s, err = l.measureWrites(ctx, g, connections, d)
 	if err != nil {
 		return s, err
 	}
-	_, err = l.onGrown(ctx, g, func(p *process.Process) (runner.Sample, error) {
+	_, err = l.onPreloaded(ctx, g, func(p *process.Process) (runner.Sample, error) {
 		for name, source := range map[string]func(int) runner.Script{
 			"count_p99_ms": runner.Get(p.Addr, "/v1/count?item_type=post&item_id=1", `"counts"`),
-			"has_p99_ms":   l.ofWorkload(p.Addr, "has", g),
+			"has_p99_ms":   l.readScripts(p.Addr, "has", g),
 		} {
 			read, _, err := drive(ctx, p.Addr, readConnections, readRate, d, l.pids(p), source)
 			if err != nil {
@@ -76,13 +76,13 @@ func (l *lab) growing(ctx context.Context, g grown, connections int, d time.Dura
 	return s, err
 }
 
-// logged sends the write requests of the default workload, and measures their rate and WAL volume.
-func (l *lab) logged(ctx context.Context, g grown, connections int, d time.Duration) (s runner.Sample, err error) {
+// measureWrites sends the write requests of the default workload, and measures their rate and WAL volume.
+func (l *lab) measureWrites(ctx context.Context, g preloadedDB, connections int, d time.Duration) (s runner.Sample, err error) {
 	before, err := l.pg.ReadLog(ctx, g.name)
 	if err != nil {
 		return s, err
 	}
-	s, err = l.onGrown(ctx, g, func(p *process.Process) (runner.Sample, error) {
+	s, err = l.onPreloaded(ctx, g, func(p *process.Process) (runner.Sample, error) {
 		s, _, err := drive(ctx, p.Addr, connections, 0, d, l.pids(p), l.writes(p.Addr, g))
 		return s, err
 	})
@@ -96,7 +96,7 @@ func (l *lab) logged(ctx context.Context, g grown, connections int, d time.Durat
 }
 
 // writes returns scripts that send only the write requests of the default workload.
-func (l *lab) writes(addr string, g grown) func(int) runner.Script {
+func (l *lab) writes(addr string, g preloadedDB) func(int) runner.Script {
 	mix, err := workload.Named("write")
 	if err != nil {
 		panic(err) // cannot happen: the workload is built in
@@ -116,8 +116,8 @@ func (l *lab) writes(addr string, g grown) func(int) runner.Script {
 	}
 }
 
-// ofWorkload returns scripts that send the named read workload, using the users and items of g.
-func (l *lab) ofWorkload(addr, name string, g grown) func(int) runner.Script {
+// readScripts returns scripts that send the named read workload, using the users and items of g.
+func (l *lab) readScripts(addr, name string, g preloadedDB) func(int) runner.Script {
 	mix, err := workload.Named(name)
 	if err != nil {
 		panic(err) // cannot happen: the workload is built in
@@ -132,13 +132,13 @@ func (l *lab) ofWorkload(addr, name string, g grown) func(int) runner.Script {
 	}
 }
 
-// counting measures how fast counts are read from the preloaded database g. Each request asks for the most popular item
+// measureCounts measures how fast counts are read from the preloaded database g. Each request asks for the most popular item
 // or, if pages is true, for 50 items.
-func (l *lab) counting(ctx context.Context, g grown, pages bool, connections int, d time.Duration) (runner.Sample, error) {
-	return l.onGrown(ctx, g, func(p *process.Process) (runner.Sample, error) {
+func (l *lab) measureCounts(ctx context.Context, g preloadedDB, pages bool, connections int, d time.Duration) (runner.Sample, error) {
+	return l.onPreloaded(ctx, g, func(p *process.Process) (runner.Sample, error) {
 		source := runner.Get(p.Addr, "/v1/count?item_type=post&item_id=1", `"counts"`)
 		if pages {
-			source = l.ofWorkload(p.Addr, "counts", g)
+			source = l.readScripts(p.Addr, "counts", g)
 		}
 		s, _, err := drive(ctx, p.Addr, connections, 0, d, l.pids(p), source)
 		return s, err
@@ -148,14 +148,14 @@ func (l *lab) counting(ctx context.Context, g grown, pages bool, connections int
 // cycle forces a checkpoint, and then measures the WAL bytes per like. This figure falls over time, because Postgres
 // writes a whole page to the WAL only on its first change after a checkpoint. Sample.WAL holds the average of the
 // whole run, and Sample.Extra that of the last quarter.
-func (l *lab) cycle(ctx context.Context, g grown, connections int, d time.Duration) (s runner.Sample, err error) {
+func (l *lab) cycle(ctx context.Context, g preloadedDB, connections int, d time.Duration) (s runner.Sample, err error) {
 	if err := l.pg.Do(ctx, g.name, "checkpoint"); err != nil {
 		return s, err
 	}
 	const parts = 4
 	var bytes, done int64
 	for range parts {
-		part, err := l.logged(ctx, g, connections, d/parts)
+		part, err := l.measureWrites(ctx, g, connections, d/parts)
 		if err != nil {
 			return s, err
 		}
@@ -167,8 +167,8 @@ func (l *lab) cycle(ctx context.Context, g grown, connections int, d time.Durati
 	return s, nil
 }
 
-// auditGrown checks every count in the preloaded database g against its edges.
-func (l *lab) auditGrown(ctx context.Context, g grown) error {
+// auditPreloaded checks every count in the preloaded database g against its edges.
+func (l *lab) auditPreloaded(ctx context.Context, g preloadedDB) error {
 	a, err := l.pg.Audit(ctx, g.name, baseline.Registers())
 	if err != nil {
 		return err

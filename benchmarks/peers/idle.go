@@ -16,13 +16,13 @@ import (
 	"likectl/tiers/tier1"
 )
 
-// turn is how many likes are sent before switching between batched and direct writes. It is small, so that noise
+// likesPerTurn is how many likes are sent before switching between batched and direct writes. It is small, so that noise
 // affects both equally.
-const turn = 50
+const likesPerTurn = 50
 
-// alone measures the latency that batching adds for a single caller. It alternates between writing through the batcher
+// singleCaller measures the latency that batching adds for a single caller. It alternates between writing through the batcher
 // and writing directly to the store. Sample.Extra holds the latency quantiles of the direct writes.
-func (l *lab) alone(ctx context.Context, d time.Duration) (runner.Sample, error) {
+func (l *lab) singleCaller(ctx context.Context, d time.Duration) (runner.Sample, error) {
 	return l.pg.Round(ctx, baseline.Registers(), func(name string) (s runner.Sample, unsure int64, err error) {
 		service, db, err := l.openService(ctx, name)
 		if err != nil {
@@ -54,8 +54,8 @@ func takeTurns(ctx context.Context, service *tier1.Service, db *postgres.Store, 
 		latency[i] = hdrhistogram.New(1, int64(time.Minute/time.Microsecond), 3)
 	}
 	start := time.Now()
-	for i := 0; time.Since(start) < d || s.Done < 2*turn; i = 1 - i { // run each variant at least once
-		for range turn {
+	for i := 0; time.Since(start) < d || s.Done < 2*likesPerTurn; i = 1 - i { // run each variant at least once
+		for range likesPerTurn {
 			from := time.Now()
 			if err := ways[i](); err != nil {
 				return s, err

@@ -47,8 +47,8 @@ func edge(item, user int64) likes.Edge {
 	return likes.Edge{Counter: likes.Likes, User: likes.UserID(user), Item: likes.Item{Type: 1, ID: likes.ItemID(item)}}
 }
 
-// interfaced measures n goroutines that call the service directly, without HTTP. Each call stores one like durably.
-func (l *lab) interfaced(ctx context.Context, t runner.Traffic, n int, d time.Duration) (runner.Sample, error) {
+// inProcess measures n goroutines that call the service directly, without HTTP. Each call stores one like durably.
+func (l *lab) inProcess(ctx context.Context, t runner.Traffic, n int, d time.Duration) (runner.Sample, error) {
 	return l.pg.Round(ctx, baseline.Registers(), func(name string) (s runner.Sample, unsure int64, err error) {
 		service, db, err := l.openService(ctx, name)
 		if err != nil {

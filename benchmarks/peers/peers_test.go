@@ -21,11 +21,11 @@ func TestLikesShareTheirFlushes(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, pg.Close()) })
 	l := &lab{pg: pg}
-	got, err := l.interfaced(t.Context(), runner.Hot, 64, 3*time.Second)
+	got, err := l.inProcess(t.Context(), runner.Hot, 64, 3*time.Second)
 	require.NoError(t, err)
 	require.Less(t, got.Syncs, 0.2)
 	require.Positive(t, got.P99)
-	got, err = l.alone(t.Context(), 3*time.Second)
+	got, err = l.singleCaller(t.Context(), 3*time.Second)
 	require.NoError(t, err)
 	require.InDelta(t, 1, got.Syncs, 0.1, "a lone caller shares with nobody")
 	require.Positive(t, got.Extra["single_p99_ms"])
@@ -108,11 +108,11 @@ func TestReport(t *testing.T) {
 func TestPlansName(t *testing.T) {
 	p, l := shortPlan(), new(lab)
 	p.only = regexp.MustCompile("^likectl interface, hot")
-	require.Len(t, p.wanted(l.fixed(new(grown), new(grown))), 2)
+	require.Len(t, p.wanted(l.fixed(new(preloadedDB), new(preloadedDB))), 2)
 	require.Empty(t, p.wanted(l.scanned()))
 	names := map[string]bool{}
 	p.only = regexp.MustCompile("")
-	for _, c := range append(l.scanned(), l.fixed(new(grown), new(grown))...) {
+	for _, c := range append(l.scanned(), l.fixed(new(preloadedDB), new(preloadedDB))...) {
 		require.False(t, names[c.Name()], "%s twice", c.Name())
 		names[c.Name()] = true
 	}

@@ -89,14 +89,14 @@ func (l *lab) scanned() []*runner.Case {
 }
 
 // fixed returns the cases whose number of clients is chosen in advance. They run in every round.
-func (l *lab) fixed(few, many *grown) []*runner.Case {
+func (l *lab) fixed(few, many *preloadedDB) []*runner.Case {
 	var all []*runner.Case
 	add := func(system string, t runner.Traffic, n int, run func(ctx context.Context, d time.Duration) (runner.Sample, error)) {
 		all = append(all, &runner.Case{System: system, Traffic: t, Clients: n, Run: run})
 	}
 	for _, t := range []runner.Traffic{runner.Hot, runner.Uniform, runner.Zipf} {
 		for _, n := range []int{256, 1024} {
-			add(Interface, t, n, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.interfaced(ctx, t, n, d) })
+			add(Interface, t, n, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.inProcess(ctx, t, n, d) })
 		}
 		for _, n := range []int{64, 256} {
 			add(HTTP, t, n, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.overHTTP(ctx, t, n, 1, d) })
@@ -132,25 +132,27 @@ func (l *lab) fixed(few, many *grown) []*runner.Case {
 		})
 	}
 	add(Alone, runner.Uniform, 1, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.alone(ctx, 5*d) // run longer, or only a dozen samples would determine the P99
+		return l.singleCaller(ctx, 5*d) // run longer, or only a dozen samples would determine the P99
 	})
 	add(Small, "default", 256, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.growing(ctx, *few, 256, d)
+		return l.measureGrowth(ctx, *few, 256, d)
 	})
 	add(Large, "default", 256, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.growing(ctx, *many, 256, d)
+		return l.measureGrowth(ctx, *many, 256, d)
 	})
 	add(BaseCount, runner.Hot, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.baseCount(ctx, 64, d) })
 	add(Count, runner.Hot, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.counting(ctx, *many, false, 64, d)
+		return l.measureCounts(ctx, *many, false, 64, d)
 	})
 	add(Counts, "default", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.counting(ctx, *many, true, 64, d)
+		return l.measureCounts(ctx, *many, true, 64, d)
 	})
 	add(Raw, "", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.raw(ctx, 64, d) })
-	add(Load, "", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.generated(ctx, 64, 0, d) })
+	add(Load, "", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+		return l.measureGenerator(ctx, 64, 0, d)
+	})
 	add(LoadAtRate, "", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.generated(ctx, 64, 20_000, d)
+		return l.measureGenerator(ctx, 64, 20_000, d)
 	})
 	return all
 }
@@ -170,10 +172,10 @@ func (p *plan) measure(ctx context.Context, l *lab, progress io.Writer) ([]*runn
 	if err := run(scan, 1, p.scan); err != nil {
 		return nil, err
 	}
-	var few, many grown
+	var few, many preloadedDB
 	rounds := slices.Concat(best(scan), p.wanted(l.fixed(&few, &many)))
 	for _, g := range []struct {
-		into *grown
+		into *preloadedDB
 		rows int64
 		uses []string
 	}{{&few, p.few, []string{Small}}, {&many, p.many, []string{Large, Count, Counts}}} {
@@ -182,7 +184,7 @@ func (p *plan) measure(ctx context.Context, l *lab, progress io.Writer) ([]*runn
 		}
 		began := time.Now()
 		var err error
-		if *g.into, err = l.grow(ctx, g.rows); err != nil {
+		if *g.into, err = l.preload(ctx, g.rows); err != nil {
 			return nil, err
 		}
 		_, _ = fmt.Fprintf(progress, "grow %d likes: %.1f s\n", g.rows, time.Since(began).Seconds())
@@ -199,11 +201,11 @@ func (p *plan) measure(ctx context.Context, l *lab, progress io.Writer) ([]*runn
 		}
 		rounds = append(rounds, cycle...)
 	}
-	for _, g := range []grown{few, many} {
+	for _, g := range []preloadedDB{few, many} {
 		if g.name == "" {
 			continue
 		}
-		if err := l.auditGrown(ctx, g); err != nil {
+		if err := l.auditPreloaded(ctx, g); err != nil {
 			return nil, fmt.Errorf("%d likes and what was added: %w", g.rows, err)
 		}
 	}

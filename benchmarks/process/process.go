@@ -26,8 +26,8 @@ type Process struct {
 	done chan error
 }
 
-// patience is the timeout for starting and stopping a server.
-const patience = 30 * time.Second
+// startStopTimeout is the timeout for starting and stopping a server.
+const startStopTimeout = 30 * time.Second
 
 // Start starts a program and waits until it accepts connections. The args callback builds the command-line arguments
 // from the address on which the program must listen.
@@ -49,15 +49,15 @@ func Start(ctx context.Context, dir string, env []string, bin string, args func(
 		return nil, err
 	}
 	go func() { p.done <- p.cmd.Wait() }()
-	if err := p.accepts(ctx); err != nil {
+	if err := p.waitListening(ctx); err != nil {
 		return nil, errors.Join(err, p.Stop())
 	}
 	return p, nil
 }
 
-// accepts waits until the program accepts connections.
-func (p *Process) accepts(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// waitListening waits until the program accepts connections.
+func (p *Process) waitListening(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startStopTimeout)
 	defer cancel()
 	var d net.Dialer
 	for {
@@ -82,7 +82,7 @@ func (p *Process) Stop() error {
 	select {
 	case <-p.done: //nolint:errcheck // the exit status does not affect the benchmark
 		return nil
-	case <-time.After(patience):
+	case <-time.After(startStopTimeout):
 		return errors.Join(fmt.Errorf("%s did not end: it was killed", p.cmd.Path), p.cmd.Process.Kill())
 	}
 }

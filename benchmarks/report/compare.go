@@ -85,7 +85,7 @@ func Compare(old, now []result.Run) (c Comparison, err error) {
 	c.Samples = "seconds"
 	of := seconds
 	if len(old) >= minRuns && len(now) >= minRuns {
-		c.Samples, of = "runs", wholes
+		c.Samples, of = "runs", perRun
 	}
 	was, is := of(old), of(now)
 	thresholds := benchmath.DefaultThresholds
@@ -108,7 +108,7 @@ func Compare(old, now []result.Run) (c Comparison, err error) {
 		}
 		c.Differences = append(c.Differences, d)
 	}
-	if p := rarest(c.N1, c.N2); p >= alpha/float64(len(c.Differences)) {
+	if p := minPValue(c.N1, c.N2); p >= alpha/float64(len(c.Differences)) {
 		return c, fmt.Errorf("%d and %d %s are too few for any difference to show in %d measures: let the runs take longer, or make %d of each",
 			c.N1, c.N2, c.Samples, len(c.Differences), minRuns)
 	}
@@ -119,8 +119,8 @@ func Compare(old, now []result.Run) (c Comparison, err error) {
 	return c, nil
 }
 
-// rarest returns the smallest p-value possible for these sample sizes. It occurs when the samples do not overlap.
-func rarest(n1, n2 int) float64 {
+// minPValue returns the smallest p-value possible for these sample sizes. It occurs when the samples do not overlap.
+func minPValue(n1, n2 int) float64 {
 	p := 2.0
 	for i := range n1 { // divide by the binomial coefficient C(n1+n2, n1)
 		p *= float64(i+1) / float64(n2+i+1)
@@ -149,8 +149,8 @@ func comparable(old, now []result.Run) error {
 	return nil
 }
 
-// wholes returns a series for each metric, with one value per run.
-func wholes(runs []result.Run) []series {
+// perRun returns a series for each metric, with one value per run.
+func perRun(runs []result.Run) []series {
 	set := newSet()
 	for i := range runs {
 		r := &runs[i]

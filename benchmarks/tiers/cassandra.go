@@ -60,12 +60,12 @@ func (s *system) putEdges(ctx context.Context) (n int64, err error) {
 	if err := copyCounts(ctx, s.pools[0], "edge_counts", counts, []string{"counter", "item_type", "shard", "changes"}, 1, 1, 0, 1); err != nil {
 		return 0, err
 	}
-	return n, s.compacted(ctx)
+	return n, s.waitCompacted(ctx)
 }
 
-// compacted waits until Cassandra is nearly idle, which shows that its compactions have finished. Below tier 4, it
+// waitCompacted waits until Cassandra is nearly idle, which shows that its compactions have finished. Below tier 4, it
 // returns at once.
-func (s *system) compacted(ctx context.Context) error {
+func (s *system) waitCompacted(ctx context.Context) error {
 	if s.tier < 4 {
 		return nil
 	}

@@ -12,9 +12,9 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// mostScanned is the maximum number of edges that a check reads from Cassandra. If there are more, only some items
+// maxScanned is the maximum number of edges that a check reads from Cassandra. If there are more, only some items
 // are checked.
-const mostScanned = 500_000
+const maxScanned = 500_000
 
 // endRound verifies the writes made since the last check. It also vacuums Postgres, so that autovacuum does not
 // run during the next measurement.
@@ -68,7 +68,7 @@ func (s *system) auditCassandra(ctx context.Context) (a runner.Account, err erro
 	}); err != nil {
 		return a, err
 	}
-	if a.Counted > mostScanned {
+	if a.Counted > maxScanned {
 		args := []string{"reconcile", "--dry-run"}
 		for item := range 2 * runner.Popular {
 			args = append(args, "--item", fmt.Sprint("post:", 1+item))

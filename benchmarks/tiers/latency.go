@@ -20,8 +20,8 @@ var (
 // knee is the Sample.Extra key for the highest rate at which P99 latency meets its limit.
 const knee = "knee_per_s"
 
-// comfortable is the rate at which latency is measured, as a fraction of the highest rate that meets the P99 limit.
-const comfortable = 0.7
+// kneeFraction is the rate at which latency is measured, as a fraction of the highest rate that meets the P99 limit.
+const kneeFraction = 0.7
 
 // latency returns the cases that measure latency at a fixed request rate.
 func (l *lab) latency(systems []*system) part {
@@ -69,7 +69,7 @@ func (s *system) likeLatency(ctx context.Context, d time.Duration) (runner.Sampl
 // fastest measures the highest rate at which the system can accept and count likes. It does not reuse the result of
 // an earlier case, because the machine's speed changes over time.
 func (s *system) fastest(ctx context.Context, load runner.Traffic) (rate float64, err error) {
-	got, err := s.flatOut(load)(ctx, time.Second)
+	got, err := s.closedLoop(load)(ctx, time.Second)
 	return got.Rate, err
 }
 
@@ -87,7 +87,7 @@ func belowKnee(ctx context.Context, send func(context.Context, runner.Load) (run
 			high = l.Rate
 		}
 	}
-	l.Rate, l.Duration = cmp.Or(comfortable*found, low), l.Warmup+d*2/3
+	l.Rate, l.Duration = cmp.Or(kneeFraction*found, low), l.Warmup+d*2/3
 	got, err := send(ctx, l)
 	got.Set(knee, found)
 	return got, err

@@ -42,7 +42,7 @@ with appendfsync always. All four stay up for all rounds, so that runs which are
 
 From tier 3 on, the rate and the CPU time include working off the backlog; *accepted_per_s* does not. A run sends only as many
 likes as the tier counts in the length of a run.`, singles, batches)}
-	all := &together{l, aroundTier1(systems[:3])}
+	all := &systemGroup{l, aroundTier1(systems[:3])}
 	p.add(redisAlways, runner.Spread, all, l.durableRedis)
 	for _, load := range []runner.Traffic{runner.Spread, batch} {
 		for _, s := range all.systems {
@@ -59,7 +59,7 @@ func (s *system) withCachedCounts(load runner.Traffic) measure {
 				return runner.Sample{}, err
 			}
 		}
-		return s.flatOut(load)(ctx, d)
+		return s.closedLoop(load)(ctx, d)
 	}
 }
 
@@ -69,7 +69,7 @@ const besideTier4 = "tier 3 beside tier 4"
 // edgeStores compares the cost of a like at tier 4, which stores edges in Cassandra, and at tier 3, which uses Postgres.
 func (l *lab) edgeStores(tier3, tier4 *system) part {
 	p := part{name: "edge stores", rounds: someRounds, timeout: 3 * time.Minute, about: "The load *batch*, at tiers 3 and 4 in turn."}
-	both := &together{l, []*system{tier4, tier3}}
+	both := &systemGroup{l, []*system{tier4, tier3}}
 	p.add(tierName(4), batch, both, tier4.withCachedCounts(batch))
 	p.add(besideTier4, batch, both, tier3.withCachedCounts(batch))
 	return p
@@ -88,12 +88,12 @@ likes each.
 	for _, s := range systems {
 		name := tierName(s.tier)
 		p.add(name, has, s, s.has)
-		p.add(name, runner.Hot, s, s.flatOut(runner.Hot))
+		p.add(name, runner.Hot, s, s.closedLoop(runner.Hot))
 		if s.tier >= 4 {
-			p.add(name, runner.Spread, s, s.flatOut(runner.Spread))
+			p.add(name, runner.Spread, s, s.closedLoop(runner.Spread))
 		}
 		if s.tier == 5 {
-			p.add(name, batch, s, s.flatOut(batch))
+			p.add(name, batch, s, s.closedLoop(batch))
 		}
 	}
 	return p

@@ -68,7 +68,7 @@ func (l *lab) openPlain(ctx context.Context) (*baseline.Postgres, error) {
 
 func (l *lab) plainFeed(ctx context.Context, d time.Duration) (runner.Sample, error) {
 	pg, err := use(ctx, l, plain, l.openPlain)
-	if err = cmp.Or(err, retry.Sleep(ctx, renewal)); err != nil {
+	if err = cmp.Or(err, retry.Sleep(ctx, refreshAfterUse)); err != nil {
 		return runner.Sample{}, err
 	}
 	of, items := l.sitePopulation(), make([]string, workload.FeedSize)

@@ -23,12 +23,12 @@ func halfOf(tier int) runner.Traffic { return runner.Traffic(fmt.Sprint("half of
 func (l *lab) halfLoad(s, tier1 *site) part {
 	p := part{name: tierName(s.tier) + " at half load", rounds: fewRounds, timeout: 10 * time.Minute, about: `Poisson arrivals at half of the closed-loop rate of likes.
 Meanwhile one client likes new items in turn, and waits for each to appear among the item's likers.`}
-	both := &together{l, []*system{s.system, tier1.system}}
+	both := &systemGroup{l, []*system{s.system, tier1.system}}
 	var rate float64
 	for _, at := range []*site{s, tier1} {
 		p.add(at.title(), halfOf(s.tier), both, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 			if rate == 0 {
-				fastest, err := s.likeFlatOut(ctx, d)
+				fastest, err := s.likeClosedLoop(ctx, d)
 				if rate = fastest.Rate / 2; err != nil {
 					return fastest, err
 				}

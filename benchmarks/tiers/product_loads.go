@@ -34,8 +34,8 @@ func (l *lab) sites() (parts []part) {
 		reads := part{name: tierName(tier) + " with signed-in readers", rounds: fewRounds, timeout: 10 * time.Minute, about: "Closed loop; rates in requests. docs/performance.md describes the set-ups and loads."}
 		writes := reads
 		writes.name = tierName(tier) + " with signed-in likers"
-		reading, writing := &together{lab: l}, &together{lab: l}
-		add := func(p *part, on *together, s *site, load runner.Traffic, run measure) {
+		reading, writing := &systemGroup{lab: l}, &systemGroup{lab: l}
+		add := func(p *part, on *systemGroup, s *site, load runner.Traffic, run measure) {
 			if p.add(s.title(), load, on, run); l.only.MatchString(p.cases[len(p.cases)-1].Name()) && !slices.Contains(on.systems, s.system) {
 				on.systems = append(on.systems, s.system)
 			}
@@ -49,7 +49,7 @@ func (l *lab) sites() (parts []part) {
 		}
 		reads.add(siteName(tier, plain), feed, reading, l.plainFeed)
 		for _, s := range all {
-			add(&writes, writing, s, like, s.likeFlatOut)
+			add(&writes, writing, s, like, s.likeClosedLoop)
 		}
 		parts = append(parts, reads, writes)
 		switch tier {
@@ -168,7 +168,7 @@ func (s *site) reads(load runner.Traffic) measure {
 	return func(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
 		l := runner.Load{Connections: batches, Duration: warmup, Script: func(int) runner.Script { return s.readScript(load) }}
 		if s.tier >= 2 {
-			l.Duration = renewal
+			l.Duration = refreshAfterUse
 		}
 		s.unchecked = true
 		if err = s.warm(ctx, feed); err == nil {
@@ -181,14 +181,14 @@ func (s *site) reads(load runner.Traffic) measure {
 	}
 }
 
-// renewal is how long an instance keeps refreshing a cached count after its last use. Cases wait this long before
+// refreshAfterUse is how long an instance keeps refreshing a cached count after its last use. Cases wait this long before
 // they measure, so that refreshes caused by the previous case do not slow them down.
-const renewal = 4 * time.Second
+const refreshAfterUse = 4 * time.Second
 
-func (s *site) likeFlatOut(ctx context.Context, d time.Duration) (runner.Sample, error) {
+func (s *site) likeClosedLoop(ctx context.Context, d time.Duration) (runner.Sample, error) {
 	if err := s.warm(ctx, page); err != nil {
 		return runner.Sample{}, err
 	}
 	s.script = s.likeScript
-	return s.flatOut(like)(ctx, d)
+	return s.closedLoop(like)(ctx, d)
 }

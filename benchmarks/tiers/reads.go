@@ -47,7 +47,7 @@ func (s *system) steady(ctx context.Context, load runner.Traffic, l runner.Load,
 
 // pages measures pages of counts with warm caches.
 func (s *system) pages(ctx context.Context, d time.Duration) (runner.Sample, error) {
-	if err := s.compacted(ctx); err != nil {
+	if err := s.waitCompacted(ctx); err != nil {
 		return runner.Sample{}, err
 	}
 	if err := s.warmCounts(ctx); err != nil {

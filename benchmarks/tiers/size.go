@@ -32,7 +32,7 @@ func (l *lab) size() (parts []part) {
 			4: "Tier 4, with two keyspaces on one Cassandra, and batches of a whole round.\n" +
 				"The sum of all counts is checked, and 200 counts one by one. All preloaded likers of an item are in one stripe.",
 		}[tier]}
-		both, sizes := &together{lab: l}, []int{l.scaled(manyEdges), l.scaled(fewEdges)}
+		both, sizes := &systemGroup{lab: l}, []int{l.scaled(manyEdges), l.scaled(fewEdges)}
 		for _, n := range sizes {
 			s := l.system(fmt.Sprintf("size%d_%d", tier, n), tier, evenLikes(n))
 			both.systems = append(both.systems, s)
@@ -49,7 +49,7 @@ func (l *lab) size() (parts []part) {
 			p.add(sized(tier, sizes[i]), page, both, s.withMemory(s.pages, l.length))
 		}
 		for i, s := range both.systems {
-			p.add(sized(tier, sizes[i]), batch, both, s.withMemory(s.flatOut(batch), length))
+			p.add(sized(tier, sizes[i]), batch, both, s.withMemory(s.closedLoop(batch), length))
 		}
 		parts = append(parts, p)
 	}

@@ -56,7 +56,7 @@ func (s *site) cacheSize(ctx context.Context, _ time.Duration) (got runner.Sampl
 	}
 	// Before each pass, let the in-process cache expire. A pass without misses then proves that Redis has all counts.
 	err = eventually(ctx, "Redis has all counts", 0, func() (bool, error) {
-		if err := retry.Sleep(ctx, renewal); err != nil {
+		if err := retry.Sleep(ctx, refreshAfterUse); err != nil {
 			return false, err
 		}
 		misses, err := s.increase(ctx, countMisses, func() (err error) {

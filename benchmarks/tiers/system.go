@@ -121,15 +121,15 @@ func (s *system) end(ctx context.Context) error {
 	return err
 }
 
-// together is a [runner.Stage] that runs several systems at the same time.
-type together struct {
+// systemGroup is a [runner.Stage] that runs several systems at the same time.
+type systemGroup struct {
 	*lab
 
 	systems []*system
 }
 
 // Enter implements [runner.Stage].
-func (t *together) Enter(ctx context.Context) error {
+func (t *systemGroup) Enter(ctx context.Context) error {
 	for _, s := range t.systems {
 		if err := s.Enter(ctx); err != nil {
 			return err
@@ -139,7 +139,7 @@ func (t *together) Enter(ctx context.Context) error {
 }
 
 // Check implements [runner.Checker].
-func (t *together) Check(ctx context.Context) (err error) {
+func (t *systemGroup) Check(ctx context.Context) (err error) {
 	for _, s := range t.systems {
 		err = errors.Join(err, s.endRound(ctx))
 	}
@@ -147,7 +147,7 @@ func (t *together) Check(ctx context.Context) (err error) {
 }
 
 // Leave implements [runner.Stage].
-func (t *together) Leave(ctx context.Context) (err error) {
+func (t *systemGroup) Leave(ctx context.Context) (err error) {
 	for _, s := range t.systems {
 		err = errors.Join(err, s.end(ctx))
 	}

@@ -87,8 +87,8 @@ func (s *system) bounded(ctx context.Context, load runner.Traffic, d time.Durati
 	return got, err
 }
 
-// flatOut returns a measurement that sends likes as fast as the server responds.
-func (s *system) flatOut(load runner.Traffic) measure {
+// closedLoop returns a measurement that sends likes as fast as the server responds.
+func (s *system) closedLoop(load runner.Traffic) measure {
 	return func(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
 		run := func(d time.Duration) func() error {
 			return func() (err error) {

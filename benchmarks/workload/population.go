@@ -48,8 +48,8 @@ func (p *picker) liked() int64 {
 // edge is one user liking one item.
 type edge struct{ user, item int64 }
 
-// memory is the number of recent likes that a connection keeps, to repeat or undo them.
-const memory = 4096
+// maxRecent is the number of recent likes that a connection keeps, to repeat or undo them.
+const maxRecent = 4096
 
 // recent holds the latest likes that a connection has sent.
 type recent struct {
@@ -58,12 +58,12 @@ type recent struct {
 }
 
 func (m *recent) add(e edge) {
-	if len(m.edges) < memory {
+	if len(m.edges) < maxRecent {
 		m.edges = append(m.edges, e)
 		return
 	}
 	m.edges[m.next] = e
-	m.next = (m.next + 1) % memory
+	m.next = (m.next + 1) % maxRecent
 }
 
 // take removes and returns a random like.

@@ -54,7 +54,7 @@ func (s *source) Next(b []byte) ([]byte, load.Kind) {
 		for i := range FeedSize {
 			b = s.target.Append(comma(b, i), ids.Items, s.pick.item())
 		}
-		return s.head(s.named(b, "&user_id=", ""), nil), kind
+		return s.head(s.appendUserID(b, "&user_id=", ""), nil), kind
 	case Write:
 		return s.write(b), kind
 	case Batch:
@@ -75,7 +75,7 @@ func (s *source) Next(b []byte) ([]byte, load.Kind) {
 		s.body = append(s.body, `]}`...)
 		return s.head(append(b, "POST /v1/counts"...), s.body), kind
 	default:
-		s.body = append(s.named(append(s.body[:0], '{'), `"user_id":"`, `",`), `"item_type":"`...)
+		s.body = append(s.appendUserID(append(s.body[:0], '{'), `"user_id":"`, `",`), `"item_type":"`...)
 		s.body = append(append(s.body, s.target.ItemType...), `","item_ids":[`...)
 		for i := range page {
 			s.body = append(comma(s.body, i), '"')
@@ -130,7 +130,7 @@ func (s *source) write(b []byte) []byte {
 	if !s.liked {
 		method = "DELETE /v1/like"
 	}
-	s.body = append(s.named(s.item(s.body[:0], e.item), `,"user_id":"`, `"`), '}')
+	s.body = append(s.appendUserID(s.item(s.body[:0], e.item), `,"user_id":"`, `"`), '}')
 	return s.head(append(b, method...), s.body)
 }
 
@@ -150,9 +150,9 @@ func (s *source) batch(b []byte) []byte {
 	return s.head(append(b, "POST /v1/likes:batch"...), s.body)
 }
 
-// named appends the user's id to b, enclosed in the two given strings. It appends nothing if requests use user tokens,
+// appendUserID appends the user's id to b, enclosed in the two given strings. It appends nothing if requests use user tokens,
 // because the token then identifies the user.
-func (s *source) named(b []byte, before, after string) []byte {
+func (s *source) appendUserID(b []byte, before, after string) []byte {
 	if s.target.UserTokens != nil {
 		return b
 	}

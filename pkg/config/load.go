@@ -79,7 +79,7 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 	}
 	cfg.Postgres.applySchema()
 	problems = append(problems, cfg.enterRegion()...)
-	tree.spell(cfg.Items.Types)
+	tree.restoreCase(cfg.Items.Types)
 	if cfg.Items.Types == nil {
 		cfg.Items.Types = types
 	}
@@ -101,7 +101,7 @@ func decodeProblems(err error) (problems []Problem) {
 		_, unknown, found := strings.Cut(e.Error(), "has invalid keys: ")
 		switch {
 		case !found:
-			return []Problem{{e.Name(), wanted(e.Name())}}
+			return []Problem{{e.Name(), expectedForm(e.Name())}}
 		case strings.Contains(e.Name(), "["): // an entry of a list
 			return []Problem{{e.Name(), "there is no such key: " + unknown}}
 		default: // already reported by textProblems
@@ -119,8 +119,8 @@ func decodeProblems(err error) (problems []Problem) {
 	}
 }
 
-// wanted says what a key's value must look like.
-func wanted(key string) string {
+// expectedForm says what a key's value must look like.
+func expectedForm(key string) string {
 	text := "is a section, want keys below it"
 	walk(reflect.ValueOf(Config{}), "", func(known string, v reflect.Value) {
 		if key != known && !strings.HasPrefix(key, known+"[") {

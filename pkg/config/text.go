@@ -21,7 +21,7 @@ func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 	walk(reflect.ValueOf(Default()), "", func(key string, f reflect.Value) {
 		known = append(known, key)
 		if f.Type() == reflect.TypeFor[time.Duration]() {
-			if n, ok := bare(v.Get(key)); ok {
+			if n, ok := lacksUnit(v.Get(key)); ok {
 				bad = append(bad, Problem{key, "durations need a unit: " + n + "s or " + n + "ms"})
 			}
 		}
@@ -63,9 +63,9 @@ func strayVariables(env, keys []string) (bad []Problem) {
 	return bad
 }
 
-// bare returns a configured duration as text, and reports whether it is a number without a unit. It returns false for
+// lacksUnit returns a configured duration as text, and reports whether it is a number without a unit. It returns false for
 // 0, which needs no unit.
-func bare(value any) (string, bool) {
+func lacksUnit(value any) (string, bool) {
 	text := fmt.Sprint(value)
 	n, err := strconv.ParseFloat(text, 64)
 	_, isTime := value.(time.Duration)

@@ -51,7 +51,7 @@ func (t *fileTree) Decode(text []byte, into map[string]any) error {
 		return err
 	}
 	if err := decoder.Decode(text, into); err != nil {
-		return withCause(err, text)
+		return withHint(err, text)
 	}
 	if t.format == "yaml" && documents(text) > 1 {
 		return errors.New("it has settings after a --- line, which would be ignored: want one YAML document")
@@ -60,9 +60,9 @@ func (t *fileTree) Decode(text []byte, into map[string]any) error {
 	return nil
 }
 
-// withCause adds a hint to a parse error if the text has a common copy-and-paste mistake: a Markdown code fence, a
+// withHint adds a hint to a parse error if the text has a common copy-and-paste mistake: a Markdown code fence, a
 // non-breaking space, or indentation with tabs.
-func withCause(err error, text []byte) error {
+func withHint(err error, text []byte) error {
 	for i, line := range strings.Split(string(text), "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		switch rest := strings.TrimLeft(line, " "); {
@@ -101,8 +101,8 @@ func section(tree map[string]any, name string) map[string]any {
 	return nil
 }
 
-// spell restores the letter case that item type names have in the file. Viper has converted them to lower case.
-func (t *fileTree) spell(types map[string]int) {
+// restoreCase restores the letter case that item type names have in the file. Viper has converted them to lower case.
+func (t *fileTree) restoreCase(types map[string]int) {
 	read := maps.Clone(types)
 	for name := range t.types {
 		delete(types, strings.ToLower(name))

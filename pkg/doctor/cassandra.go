@@ -13,7 +13,7 @@ import (
 // cassandra checks the keyspace in the same way as a likectl server does at startup.
 func (r *Report) cassandra(ctx context.Context, cfg config.Config) {
 	const check = "cassandra"
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	c, err := cfg.CassandraStore()
 	var found cassandra.Found

@@ -30,7 +30,7 @@ func (r *Report) kafka(ctx context.Context, cfg config.Config) {
 		}
 		c := k.Store()
 		c.Topic, c.Create = topic, true
-		ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+		ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 		found, err := kafka.Inspect(ctx, c)
 		cancel()
 		if err != nil {

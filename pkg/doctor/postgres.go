@@ -33,14 +33,14 @@ const (
 	minDead      = 100_000
 	// maxReplicaLag is the replica lag that triggers a warning.
 	maxReplicaLag = 10 * time.Second
-	// lookTimeout is the total time allowed for the checks of one backend.
-	lookTimeout = 30 * time.Second
+	// inspectTimeout is the total time allowed for the checks of one backend.
+	inspectTimeout = 30 * time.Second
 )
 
 // postgres checks the database and returns its state, or nil if the inspection failed.
 func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int) *postgres.Inspection {
 	const check = "postgres"
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	i, err := postgres.Inspect(ctx, cfg.Postgres.Store(cfg.Postgres.DSN))
 	if err != nil {

@@ -24,7 +24,7 @@ func noRedis(tier int) string {
 // warning unless it prevents startup.
 func (r *Report) redis(ctx context.Context, cfg config.Config) {
 	const check = "redis"
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	c := cfg.Redis.Store()
 	c.Passive = true
