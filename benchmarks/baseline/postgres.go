@@ -43,7 +43,7 @@ func OpenPostgres(ctx context.Context) (*Postgres, error) {
 	}
 	pid, err := server.ProcessID(ctx)
 	if err != nil {
-		return nil, errors.Join(err, server.Close()) //nolint:contextcheck // the container must be removed even if ctx is cancelled
+		return nil, errors.Join(err, server.Close()) //nolint:contextcheck // cleanup must run even if ctx is cancelled
 	}
 	return &Postgres{Postgres: server, PID: pid}, nil
 }

@@ -42,7 +42,7 @@ func OpenRedis(ctx context.Context, fsync string) (*Redis, error) {
 	}
 	pid, err := server.ProcessID(ctx)
 	if err != nil {
-		return nil, errors.Join(err, server.Close()) //nolint:contextcheck // the container must be removed even if ctx is cancelled
+		return nil, errors.Join(err, server.Close()) //nolint:contextcheck // cleanup must run even if ctx is cancelled
 	}
 	return &Redis{server, pid}, nil
 }

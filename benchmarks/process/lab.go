@@ -69,7 +69,7 @@ func (l *Lab) Close() error {
 
 // Main calls run with a context that is cancelled by SIGINT or SIGTERM, and then exits the process.
 func Main(name string, run func(context.Context) error) {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) //nolint:forbidigo // this is the program's root context
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) //nolint:forbidigo // the root context
 	err := run(ctx)
 	stop()
 	if err != nil {

@@ -29,7 +29,7 @@ func (n Naming) Append(b []byte, kind ids.Kind, number int64) []byte {
 		return strconv.AppendInt(b, number, 10)
 	}
 	var raw [8]byte
-	binary.BigEndian.PutUint64(raw[:], uint64(number)*0x9e3779b97f4a7c15) //nolint:gosec // overflow is intended; distinct numbers stay distinct
+	binary.BigEndian.PutUint64(raw[:], uint64(number)*0x9e3779b97f4a7c15) //nolint:gosec // overflow causes no collisions
 	b = append(hex.AppendEncode(b, raw[:4]), "-be0c-4a11-8e57-1ce5"...)
 	return hex.AppendEncode(b, raw[4:])
 }

@@ -37,7 +37,7 @@ var _ load.Source = (*source)(nil)
 // same requests.
 func NewSource(t Target, mix Mix, of Population, seed uint64, connection int) load.Source {
 	s := &source{target: t, mix: mix}
-	s.pick = newPicker(mix, of, rand.New(rand.NewPCG(seed, uint64(connection)+1))) //nolint:gosec // the workload must be reproducible, not secret
+	s.pick = newPicker(mix, of, rand.New(rand.NewPCG(seed, uint64(connection)+1))) //nolint:gosec // must be reproducible
 	for _, w := range mix.Weights {
 		s.total += w
 	}
