@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// openGuard opens the abuse guard, if any rule is configured.
+// openGuard sets up the checks against abuse, if any abuse rule is configured.
 func (s *Server) openGuard(ctx context.Context) (err error) {
 	c := s.cfg.Guard()
 	if c.Empty() {
@@ -25,9 +25,9 @@ func (s *Server) openGuard(ctx context.Context) (err error) {
 	return usage.Mark(err)
 }
 
-// ownersFrom returns a function that looks up the owners of items. The function receives only items that the
-// caller may see, so the per-owner limit reveals nothing. That limit does not apply while the source is
-// unavailable.
+// ownersFrom returns a function that looks up the owners of items, for the abuse rule that sets a limit per owner.
+// The function receives only items that the client may see, so the limit reveals nothing about hidden items. While
+// source is unavailable, the function reports no owners, and the limit does not apply.
 func ownersFrom(source visibility.Source) abuse.OwnerFunc {
 	return func(ctx context.Context, items []likes.Item) ([]likes.UserID, error) {
 		facts, owners := make([]visibility.Facts, len(items)), make([]likes.UserID, len(items))

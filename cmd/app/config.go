@@ -48,7 +48,8 @@ func UseTarget(cmd *cobra.Command, at *installation.Target) {
 	cmd.PersistentFlags().StringVar(&at.Admin, "admin", "", AdminUsage)
 }
 
-// UseStores adds the store flags. Before the command or a subcommand runs, it loads cfg and checks that it names a store.
+// UseStores calls [AddStoreFlags], and arranges for cfg to be loaded before the command or a subcommand runs. The
+// loaded configuration is checked with [CheckStores].
 func UseStores(cmd *cobra.Command, cfg *config.Config) {
 	AddStoreFlags(cmd)
 	UseConfig(cmd, cfg, func(cmd *cobra.Command) error { return CheckStores(cmd, *cfg) })
@@ -67,7 +68,8 @@ func UseServer(cmd *cobra.Command, at *installation.Target) {
 	})
 }
 
-// OnlyHelp annotates a command that only lists its subcommands, which works even with a bad configuration.
+// OnlyHelp is the annotation for a command that only prints its help. [UseConfig] loads no configuration for such a
+// command, so the help is available even if the configuration is invalid.
 const OnlyHelp = "only-help"
 
 // UseConfig loads cfg before the command or a subcommand runs, and then calls check unless it is nil.
@@ -97,7 +99,8 @@ func Sources(cmd *cobra.Command) (file string, overrides map[string]any) {
 	return cmd.Flag("config").Value.String(), overrides
 }
 
-// CheckStores refuses an ambiguous choice of store. With --admin no store is needed, and naming one is a mistake.
+// CheckStores returns an error if the flags and cfg leave it unclear which store to use. With --admin, the command
+// uses the server's store, so --dsn and --embedded are rejected.
 func CheckStores(cmd *cobra.Command, cfg config.Config) error {
 	if admin, _ := cmd.Flags().GetString("admin"); admin == "" {
 		return sides.CheckBackends(cfg, cmd.Flag("config").Value.String() != "" || cmd.Flags().Changed("tier"))

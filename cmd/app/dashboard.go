@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/usage"
 )
 
-// startDashboard starts to record the history that the dashboard shows.
+// startDashboard creates the dashboard, and starts to sample the metrics for its plots.
 func (s *Server) startDashboard(ctx context.Context) *dashboard.Dashboard {
 	host, _ := os.Hostname() // the name is only displayed, so it may be empty
 	version := telemetry.ReadBuild().Version

@@ -14,7 +14,7 @@ import (
 	"likectl/tiers/tier3"
 )
 
-// openHooks connects the tier's measurements to the metrics and the hot items.
+// openHooks sets the callbacks through which the tier reports to the metrics and to the tracker of hot items.
 func (s *Server) openHooks(context.Context) (err error) {
 	m, hooks := s.metrics, &s.host.Hooks
 	if s.hot, err = hot.New(s.cfg.Write.Lanes); err != nil {

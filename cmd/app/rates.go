@@ -45,7 +45,7 @@ func (s *stack) rates() (httpapi.Rates, error) {
 // sharedLimits returns the rate limit state that instances share in Redis, or nil if each process keeps its own.
 func (s *stack) sharedLimits() (*limit.Shared, error) {
 	if s.Tier.Stores.Cache == nil || !s.cfg.Limits.Shared {
-		return nil, nil //nolint:nilnil // limiters of a nil one count in the process
+		return nil, nil //nolint:nilnil // a nil *Shared is valid: its limiters keep their state in memory
 	}
 	c, inRedis := limit.DefaultShared(), limits.Default(s.Tier.Secret) // the secret is used to hash user ids and addresses
 	c.Timeout, inRedis.Timeout = s.cfg.Redis.Timeout, s.cfg.Redis.Timeout

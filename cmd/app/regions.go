@@ -12,19 +12,21 @@ import (
 	"likectl/pkg/config"
 )
 
-// ServeRegion implements [installation.Server]. The new server has this server's settings and the region's
-// backends. It listens n ports above this server, or on any free ports if those are taken.
+// ServeRegion implements [installation.Server]. It starts a server for another embedded region, with the settings of
+// s and the backends of that region. The new server listens on the port numbers of s plus n. If those ports are in
+// use, it listens on any free ports.
 func (s *Server) ServeRegion(ctx context.Context, of config.Config, n int) (r installation.EmbeddedRegion, err error) {
 	cfg, log := s.cfg, s.log.With("region", of.Region)
 	cfg.Tier, cfg.Embedded, cfg.Data, cfg.Roles, cfg.Region, cfg.Regions = of.Tier, true, of.Data, of.Roles, of.Region, of.Regions
 	cfg.Postgres, cfg.Redis, cfg.Kafka, cfg.Cassandra = of.Postgres, of.Redis, of.Kafka, of.Cassandra
 	cfg.Listen, cfg.AdminListen, err = portAfter(cfg.Listen, n), portAfter(cfg.AdminListen, n), syscall.EADDRINUSE
 	var next *Server
-	// Avoid this server's own ports, which may not be bound yet.
+	// Do not try a port that s is configured to use: s may not be listening on it yet.
 	if cfg.Listen != s.cfg.AdminListen && cfg.AdminListen != s.cfg.Listen {
 		next, err = openServer(ctx, cfg, log, false)
 	}
-	// Testing the ports in advance would not help: an outgoing connection could take one afterwards.
+	// Fall back to any free ports. Checking the ports before opening the server would be a race, because an outgoing
+	// connection could take a port after the check.
 	if errors.Is(err, syscall.EADDRINUSE) {
 		cfg.Listen, cfg.AdminListen = anyPort(cfg.Listen), anyPort(cfg.AdminListen)
 		next, err = openServer(ctx, cfg, log, false)

@@ -46,7 +46,7 @@ type Server struct {
 	log  *slog.Logger
 	host host.Host
 
-	// These fields outlive a migration.
+	// These fields are kept when a migration replaces the tier.
 	metrics *telemetry.Metrics
 	types   likes.ItemTypes
 	keys    []auth.Source
@@ -63,8 +63,8 @@ type Server struct {
 	failed chan error // receives the error of a listener that fails
 }
 
-// Open opens the tier and both listeners. Requests are answered from then on. With adopt, it registers the local
-// secret as the one that all instances must use.
+// Open opens the tier and both listeners, and starts to serve requests. If adopt is true, Open registers the secret
+// in the data folder as the one that all instances must use.
 func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
 	if cfg.Embedded && cfg.Needs().Regions { // start as the first region, which then starts the other regions
 		cfg = cfg.In(cfg.Regions[0])
@@ -112,7 +112,7 @@ func (s *Server) openTier(ctx context.Context, adopt bool) error {
 		return err
 	}
 	s.opened.Push("token keys", s.tokens.Close)
-	if err := t.WhenAnswered(ctx, t.RecordProfile); err != nil { // a read-only database still serves reads
+	if err := t.WhenAnswered(ctx, t.RecordProfile); err != nil { // not fatal: a read-only database can still serve reads
 		s.log.Warn("the store's record of its tier and regions was not updated; commands go by the earlier one until the next start", "error", err)
 	}
 	t.WarnUnapplied(ctx)
@@ -136,17 +136,18 @@ func (s *Server) openListeners(ctx context.Context) error {
 	metrics.Gauge("likectl_waiting_requests", "Requests queued behind http.max_in_flight.", func() float64 { return float64(s.host.Serving().API.Waiting()) })
 	metrics.Gauge("likectl_live_streams", "Open streams of live counts.", func() float64 { n, _ := s.host.Serving().API.Watching(); return float64(n) })
 	metrics.Gauge("likectl_live_items", "Items that streams of live counts watch.", func() float64 { _, n := s.host.Serving().API.Watching(); return float64(n) })
-	apiServer, err := httpapi.NewServer(&s.host, s.bounds(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // its requests are not part of the start; Shutdown ends them
+	apiServer, err := httpapi.NewServer(&s.host, s.bounds(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // requests must outlive the startup context; Shutdown ends them
 	if err == nil {
 		s.api, err = s.listen(ctx, "API listener", cfg.Listen, apiServer)
 	}
 	return err
 }
 
-// tier returns the tier that serves.
+// tier returns the tier that currently serves requests.
 func (s *Server) tier() *installation.Tier { return s.host.Serving().Tier }
 
-// adminListener returns the admin listener's handler. Routes that depend on the tier are passed to the serving stack.
+// adminListener returns the handler of the admin listener. A migration can replace the tier, so requests that depend
+// on the tier are forwarded to whichever tier is serving at the time.
 func (s *Server) adminListener(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	for _, path := range []string{"GET /healthz", "GET /readyz", "/admin/v1/"} {
@@ -183,13 +184,14 @@ func adminIndex(w http.ResponseWriter, _ *http.Request) {
 /admin/v1/erasures/    erase, purge and merge-users,
 /admin/v1/migrate      migrate,
 /admin/v1/spool/       spool discard
-`) // fails only if the client has left
+`) // fails only if the client has disconnected
 }
 
-// adminConnections is enough for a scraper, a profile and a few operators.
+// adminConnections is the connection limit of the admin listener. It is enough for Prometheus, a profiler and a few
+// operators.
 const adminConnections = 64
 
-// bounds returns a listener's limits.
+// bounds returns the timeouts and size limits for an HTTP server.
 func (s *Server) bounds(maxConns int) httpapi.ServerConfig {
 	c := s.cfg.HTTP
 	return httpapi.ServerConfig{
@@ -220,7 +222,7 @@ func (s *Server) listen(ctx context.Context, name, address string, server httpSe
 	return l, nil
 }
 
-// Addr returns the address of the API, "" for an instance without that role.
+// Addr returns the address of the API listener, or "" if the instance does not have the api role.
 func (s *Server) Addr() string {
 	if s.api == nil {
 		return ""
@@ -231,8 +233,8 @@ func (s *Server) Addr() string {
 // AdminAddr returns the address of the admin listener.
 func (s *Server) AdminAddr() string { return s.admin.Addr().String() }
 
-// Serve waits until the context ends or a listener fails, then stops accepting,
-// answers what is in flight, and closes everything.
+// Serve waits until ctx ends or a listener fails. It then stops accepting requests, finishes the requests in flight,
+// and closes the server.
 func (s *Server) Serve(ctx context.Context) error {
 	var err error
 	select {
@@ -259,8 +261,8 @@ func (s *Server) Serve(ctx context.Context) error {
 	return err
 }
 
-// leave gives load balancers time to send requests elsewhere before the listeners close. It returns
-// early, with the error, if a listener fails meanwhile.
+// leave makes /readyz fail and waits for the configured stop delay. This gives load balancers time to send requests
+// elsewhere before the listeners close. If a listener fails during the wait, leave returns its error at once.
 func (s *Server) leave() error {
 	if s.cfg.StopDelay == 0 {
 		return nil
@@ -276,7 +278,7 @@ func (s *Server) leave() error {
 	}
 }
 
-// bannerTTL is the lifetime of the banner's token, which is only for trying things out.
+// bannerTTL is the lifetime of the example token that [Server.Banner] prints.
 const bannerTTL = time.Hour
 
 // Banner describes the running server and gives an example request.
@@ -337,13 +339,13 @@ func (s *Server) Announce() {
 	}
 }
 
-// itemType returns the lowest-numbered configured item type, for the example.
+// itemType returns the name of the item type with the lowest number. The banner and the demo page use it.
 func (s *Server) itemType() string {
 	types := s.cfg.Items.Types
 	return slices.MinFunc(slices.Collect(maps.Keys(types)), func(a, b string) int { return types[a] - types[b] })
 }
 
-// promise summarizes a contract in one sentence.
+// promise describes a tier's guarantees in one sentence.
 func promise(c likes.Contract) string {
 	text := "an acknowledged like is " + c.Ack.String() + " to disk"
 	if c.Ack == likes.AckLogged {

@@ -52,10 +52,11 @@ func (s *Server) AddHandlers(ctx context.Context, to *host.Stack) error {
 	return err
 }
 
-// spoolEvery is how often tier 1 polls a spool that remains after a migration from a higher tier.
+// spoolEvery is how often tier 1 checks the spool for writes to replay. Tier 1 has a spool only after a migration
+// from a higher tier.
 const spoolEvery = 200 * time.Millisecond
 
-// startWorkers starts the serving stack's background work.
+// startWorkers starts the background jobs: erasures, item merges, spool maintenance and the reconciler.
 func (s *stack) startWorkers(ctx context.Context) error {
 	s.Workers.Go(ctx, "erasures", func(ctx context.Context) { s.erasures.Run(ctx, s.cfg.Erase.MaxRate, s.log) })
 	s.Workers.Go(ctx, "item merges", s.Tier.ResumeItemMerges)
@@ -71,7 +72,7 @@ func (s *stack) startWorkers(ctx context.Context) error {
 	if s.recent == nil {
 		return nil
 	}
-	return s.startReconciler() //nolint:contextcheck // its passes are nobody's call; Close ends them
+	return s.startReconciler() //nolint:contextcheck // the reconciler runs in the background until it is closed
 }
 
 func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
@@ -162,8 +163,8 @@ func (s *stack) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 	return s.Tier.WriteCatalog(ctx, b)
 }
 
-// activity returns the functions with which the API reads the change feed, the top lists, and the likers whom a
-// user follows.
+// activity returns the functions behind three API features: the change feed, the top lists, and the list of followed
+// users who like an item.
 func (s *stack) activity() httpapi.Activity {
 	t := s.Tier
 	databases := func() tables.Databases {

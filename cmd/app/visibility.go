@@ -23,7 +23,8 @@ func (s *Server) openAuthorizer(ctx context.Context) (err error) {
 	return err
 }
 
-// openSight returns the visibility check, backed by the store or an authorizer.
+// openSight creates the Guard that decides who may see an item. The Guard asks the external authorizer if there is
+// one, and reads the store otherwise.
 func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (*visibility.Guard, error) {
 	cfg, t := s.cfg, s.Tier
 	s.followJournal(ctx)
@@ -36,7 +37,7 @@ func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (
 	v.Relations, _ = t.Stores.All.(visibility.Relations)
 	v.Rows, _ = t.Stores.All.(visibility.RowSource)
 	v.Journal = t.Journal
-	if lister, ok := t.Stores.All.(visibility.Lister); ok { // from tier 4 on, the wrapped catalog is not a Lister
+	if lister, ok := t.Stores.All.(visibility.Lister); ok { // t.Catalog does not implement Lister from tier 4 on
 		v.Source = struct {
 			visibility.Source
 			visibility.Lister
@@ -51,11 +52,12 @@ func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (
 	return g, err
 }
 
-// followJournal keeps cached visibility and text ids current until the stack closes.
+// followJournal starts to poll the journal of changes, to keep the caches of visibility data and text ids current.
+// The polling stops when s is closed.
 func (s *stack) followJournal(ctx context.Context) {
 	follower, readers := s.Tier.Journal, s.Tier.Stores.Journals()
 	if s.Tier.Stores.Answered() {
-		follower.PollAll(ctx, readers) // the first poll invalidates everything, so it comes before any read
+		follower.PollAll(ctx, readers) // the first poll clears the caches, so do it before requests fill them
 	}
 	maxAge := min(s.cfg.Visibility.Cache, s.cfg.Near.Fresh)
 	s.Opened.Go(ctx, "journal", func(ctx context.Context) { follower.FollowAll(ctx, readers, maxAge, s.log) })

@@ -88,7 +88,8 @@ func RunCapacity(ctx context.Context, out, errOut io.Writer, o CapacityOptions) 
 			if missed == "" {
 				missed = "kept"
 			}
-			_, _ = fmt.Fprintf(errOut, "%8.0f/s  achieved %8.0f/s  %s\n", r.Wanted, r.Achieved, missed) // progress is not worth failing for
+			// Progress output is best effort.
+			_, _ = fmt.Fprintf(errOut, "%8.0f/s  achieved %8.0f/s  %s\n", r.Wanted, r.Achieved, missed)
 		},
 	})
 	if o.Out != "" && len(found.Runs) > 0 {
@@ -103,7 +104,8 @@ func RunCapacity(ctx context.Context, out, errOut io.Writer, o CapacityOptions) 
 	return printCapacity(out, o, found)
 }
 
-// limits returns the given expectations, or the default goals.
+// limits parses the values of --limit. If there are none, it returns the default latency limit for each kind of
+// request in the workload.
 func (o *CapacityOptions) limits() ([]expectation, error) {
 	texts := o.Expect
 	if len(texts) == 0 {
@@ -123,8 +125,9 @@ func (o *CapacityOptions) limits() ([]expectation, error) {
 	return limits, nil
 }
 
-// within describes the limits that a run missed, or returns "" if it met them all. A run can pass even if the
-// load generator fell behind, because the measured latency includes that delay.
+// within describes the limits that a run missed, or returns "" if it met them all. A run is marked invalid if the
+// load generator sent requests late (r.Limited). That alone does not count as a miss, because the measured latency
+// already includes the delay.
 func within(r *result.Run, limits []expectation) string {
 	missed := append([]string{}, r.Invalid...)
 	if r.Limited && len(missed) == 1 {

@@ -72,7 +72,7 @@ func parseExpectation(text string) (e expectation, err error) {
 	return e, nil
 }
 
-// missed says how a run misses the expectation, "" if it does not.
+// missed describes how r fails the expectation. It returns "" if r meets the expectation.
 func (e expectation) missed(r *result.Run) string {
 	k, ok := r.Kind(e.kind)
 	if !ok {
@@ -88,9 +88,9 @@ func (e expectation) missed(r *result.Run) string {
 	return fmt.Sprintf("%s: it was %.4g%s", e.text, got, e.unit)
 }
 
-// goal returns tier 1's default expectation for a kind of request.
+// goal returns the default latency limit for a kind of request, in the syntax of --expect.
 func goal(kind int) string {
-	k := load.Kind(kind) //nolint:gosec // few kinds
+	k := load.Kind(kind) //nolint:gosec // kind is a small index and cannot overflow
 	if workload.Reads(k) {
 		return workload.KindName(k) + ".p99<=20ms"
 	}

@@ -16,7 +16,7 @@ import (
 	"likectl/pkg/config"
 )
 
-// flags holds the raw flags that all measurements share.
+// flags holds the unparsed flags that `bench run` and `bench capacity` share.
 type flags struct {
 	url, workload, itemType     string
 	connections                 int
@@ -53,7 +53,8 @@ func (f *flags) add(cmd *cobra.Command) {
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("workload", cobra.FixedCompletions(workload.Names(), cobra.ShellCompDirectiveNoFileComp)))
 }
 
-// config converts the flags. Settings that come from the server are filled in later.
+// config builds the benchmark configuration from the flags. The settings that come from the server are added later,
+// by connect.
 func (f *flags) config() (c bench.Config, err error) {
 	if c.URL, err = url.Parse(f.url); err != nil {
 		return c, cli.Usagef("--url: %w", err)
@@ -91,7 +92,7 @@ func watched(texts []string) (map[string]int, error) {
 	return pids, nil
 }
 
-// server validates the expectations, and loads the server's addresses and configuration.
+// server checks the syntax of o.Expect, and stores the server's addresses and configuration in o.
 func (f *flags) server(o *Options) (err error) {
 	for _, text := range o.Expect {
 		if _, err := parseExpectation(text); err != nil {

@@ -113,7 +113,8 @@ func printPlan(w io.Writer, output cli.Output, p *capacity.Plan) error {
 	var b strings.Builder
 	section := func(title, columns string, rows [][]string) {
 		fmt.Fprintf(&b, "\n%s\n", title)
-		_ = cli.PrintTable(&b, append([][]string{strings.Fields(strings.ToUpper(columns))}, rows...)) // a Builder does not fail
+		// Writing to memory cannot fail.
+		_ = cli.PrintTable(&b, append([][]string{strings.Fields(strings.ToUpper(columns))}, rows...))
 	}
 	b.WriteString(planVerdict(p))
 	where := ""

@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// prepare fills c with the server's id settings and with tokens. It warns if the run will write to a store that
-// already has likes.
+// prepare copies the server's id settings into c, and creates the API tokens for the run. It prints a warning if the
+// run will write to a store that already has likes.
 func prepare(ctx context.Context, errOut io.Writer, c *bench.Config, cfg config.Config, admin *installation.Installation, ttl time.Duration) (err error) {
 	c.IDs = admin.IDs
 	tokens, err := installation.Minter(cfg)

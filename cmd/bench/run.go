@@ -94,7 +94,7 @@ Workloads:
 	return cmd
 }
 
-// Run performs the run and prints its result.
+// Run runs the benchmark and prints its result.
 func Run(ctx context.Context, out, errOut io.Writer, o Options) error {
 	r, err := measure(ctx, errOut, o)
 	switch {
@@ -119,7 +119,7 @@ func Run(ctx context.Context, out, errOut io.Writer, o Options) error {
 	return verdict(&r, o.Expect)
 }
 
-// outOf returns an error that names the flag if the path is not writable.
+// outOf returns an error if the path given with --out is not writable.
 func outOf(path string) error {
 	if err := result.CheckPath(path); err != nil {
 		return fmt.Errorf("--out: %w", err)
@@ -212,7 +212,8 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 	}, nil
 }
 
-// tokenTime returns a token lifetime that covers the runs and a long preload.
+// tokenTime returns a token lifetime that is long enough to create the likes of --preload and then complete all
+// runs.
 func tokenTime(c bench.Config, runs int) time.Duration {
 	return min(auth.MaxTTL, time.Hour+time.Duration(runs)*(c.Warmup+c.Duration)+time.Duration(c.Preload)*time.Millisecond)
 }
@@ -256,6 +257,6 @@ func (p *phases) at(done, total int64) {
 
 // tick prints one line per second of the measurement.
 func (p *phases) tick(in load.Interval) {
-	fmt.Fprintf(p.out, "%4.0fs  %8d ok/s  %6d failed/s  p50 %8.2fms  p99 %8.2fms\n", //nolint:errcheck // progress is not worth failing for
+	fmt.Fprintf(p.out, "%4.0fs  %8d ok/s  %6d failed/s  p50 %8.2fms  p99 %8.2fms\n", //nolint:errcheck // progress output is best effort
 		in.At.Seconds(), in.OK, in.Failed, in.P50.Seconds()*1000, in.P99.Seconds()*1000)
 }

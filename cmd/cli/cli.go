@@ -12,10 +12,10 @@ import (
 
 // The exit codes of likectl, documented by `likectl help exit-codes`.
 const (
-	OK          = 0   // done
+	OK          = 0   // success
 	Failure     = 1   // a store, file or server failed
 	Usage       = 2   // flags, arguments or configuration are wrong; nothing was changed
-	Threshold   = 3   // a measured value missed an --expect
+	Threshold   = 3   // a measured value missed a limit, such as one set with --expect
 	Difference  = 4   // a verification found a difference
 	Interrupted = 130 // stopped by a signal
 )
@@ -61,8 +61,8 @@ type reportedError struct{ err error }
 func (e *reportedError) Error() string { return e.err.Error() }
 func (e *reportedError) Unwrap() error { return e.err }
 
-// CodeOf returns the exit code of a command's error: 0 for nil, Failure for one
-// without a code.
+// CodeOf returns the exit code for a command's error. It returns [OK] if err is nil, and [Failure] if err carries no
+// exit code.
 func CodeOf(err error) int {
 	if err == nil {
 		return OK
@@ -74,19 +74,19 @@ func CodeOf(err error) int {
 	return Failure
 }
 
-// Output is the form in which a command lists things.
+// Output is an output format, as selected with --output.
 type Output string
 
-// The forms of output.
+// The output formats.
 const (
 	Table Output = "table"
 	JSON  Output = "json"
 )
 
-// String returns the form's name.
+// String returns the name of the format.
 func (o *Output) String() string { return string(*o) }
 
-// Set accepts the names of the forms.
+// Set parses the name of a format.
 func (o *Output) Set(s string) error {
 	switch Output(s) {
 	case Table, JSON:
@@ -97,7 +97,7 @@ func (o *Output) Set(s string) error {
 	}
 }
 
-// Type names the values in help texts.
+// Type returns the placeholder for the flag's value in help texts.
 func (o *Output) Type() string { return "table|json" }
 
 // OutputFlag adds the --output flag to cmd, with shell completion.

@@ -39,5 +39,5 @@ func (d *Days) Set(text string) error {
 	return err
 }
 
-// Type names the values in help texts.
+// Type returns the placeholder for the flag's value in help texts.
 func (d *Days) Type() string { return "duration" }

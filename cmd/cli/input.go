@@ -5,8 +5,9 @@ import (
 	"io"
 )
 
-// Interruptible calls open and returns a reader of its data. The reader fails as soon as ctx ends. Opening or
-// reading a pipe cannot be cancelled, so a goroutine remains until more input arrives or the process exits.
+// Interruptible returns a reader for the input that the open function provides. The reader fails as soon as ctx
+// ends. Opening or reading a pipe cannot be cancelled, so Interruptible does both in a goroutine. After ctx ends,
+// that goroutine may stay blocked until more input arrives or the process exits.
 func Interruptible(ctx context.Context, open func() (io.ReadCloser, error)) *io.PipeReader {
 	out, in := io.Pipe()
 	go func() {

@@ -7,7 +7,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// ParseKey reads the name of a counter and an item given as TYPE:ID. It returns usage errors.
+// ParseKey parses a counter name and an item in the form TYPE:ID. Its errors have the exit code [Usage].
 func ParseKey(types likes.ItemTypes, counter, item string) (k store.Key, err error) {
 	name, digits, _ := strings.Cut(item, ":")
 	id, err := likes.ParseID(digits)

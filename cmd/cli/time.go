@@ -2,8 +2,8 @@ package cli
 
 import "time"
 
-// ParseTime parses a flag as an RFC 3339 time, or as a duration before now. Empty text gives the zero time. It returns
-// usage errors.
+// ParseTime parses the value of a flag. The value is an RFC 3339 time, or a duration that is subtracted from now.
+// Empty text gives the zero time. Errors have the exit code [Usage].
 func ParseTime(flag, text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil

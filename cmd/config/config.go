@@ -38,7 +38,7 @@ and no backend is contacted: likectl doctor checks those.`,
 				if err != nil {
 					return usage.Mark(err)
 				}
-				if use == "validate" && len(e.Problems) == 0 { // also run the other offline checks of `likectl serve`
+				if use == "validate" && len(e.Problems) == 0 { // also run the startup checks that need no backend
 					if err := app.CheckStores(cmd, e.Config); err != nil {
 						e.Problems = append(e.Problems, config.Problem{Key: "tier", Text: err.Error()})
 					}
@@ -74,14 +74,14 @@ func Print(w io.Writer, output cli.Output, e *config.Explained) error {
 	return errors.Join(cli.PrintTable(w, rows), usage.Mark(e.Err()))
 }
 
-// verdict is the answer of validate in JSON.
+// verdict is the JSON output of `likectl config validate`.
 type verdict struct {
 	File     string           `json:"file"`
 	Valid    bool             `json:"valid"`
 	Problems []config.Problem `json:"problems"`
 }
 
-// Validate prints the problems, or that there are none.
+// Validate reports the problems in a configuration, or prints that it is valid.
 func Validate(w io.Writer, output cli.Output, e *config.Explained) error {
 	if output == cli.JSON {
 		v := verdict{e.File, len(e.Problems) == 0, append([]config.Problem{}, e.Problems...)}

@@ -39,14 +39,15 @@ Tier 1 lists the keys that all tiers have. A higher tier lists only what it adds
 	return cmd
 }
 
-// printExample prints a tier's example file from configs/. It replaces paths in the repository, which the user may not have.
+// printExample prints a tier's example file from configs/. The examples refer to files in the repository, which the
+// user may not have, so printExample rewrites those references.
 func printExample(w io.Writer, tier int) error {
 	name := fmt.Sprintf("tier%d.yaml", tier)
 	text, err := configs.Tiers.ReadFile(name)
 	if err != nil {
 		return cli.Usagef("--tier is %d, want 1 to %d", tier, tiers.Built)
 	}
-	// Tier 5's example covers all regions, but a valid file must select one.
+	// The example for tier 5 leaves the region key empty. Fill it in, so that the printed file is valid.
 	pairs := []string{"configs/" + name, "likectl.yaml", "\nregion: \"\"", "\nregion: us-west"}
 	for other := 1; other <= tiers.Built; other++ {
 		file, command := fmt.Sprintf("tier%d.yaml", other), fmt.Sprintf("`likectl config init --tier %d`", other)

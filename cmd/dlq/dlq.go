@@ -34,10 +34,10 @@ type Options struct {
 	DryRun bool
 }
 
-// logs opens the log and the dead-letter topic.
+// logs is a function that opens the log and the dead-letter topic.
 type logs func(ctx context.Context, cfg config.Config) (main, dead store.Log, closeBoth func(context.Context) error, err error)
 
-// run is a subcommand.
+// run is a function that implements a subcommand.
 type run func(ctx context.Context, w io.Writer, open logs, o Options) error
 
 // NewCmd returns the command with its subcommands.
@@ -141,7 +141,7 @@ func filterFlags(cmd *cobra.Command, f *deadletter.Filter) *times {
 	return &t
 }
 
-// complete parses the times and checks the configuration.
+// complete parses --since and --until into o, and checks that Kafka is configured.
 func (o *Options) complete(t *times) (err error) {
 	now := time.Now()
 	if o.Since, err = cli.ParseTime("--since", t.since, now); err != nil {

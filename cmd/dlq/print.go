@@ -117,7 +117,8 @@ type summary struct {
 	Complete   bool  `json:"complete"`
 }
 
-// printer prints each outcome at once, so that an interrupted replay still shows its work.
+// printer prints the outcome for each dead letter immediately, so that the user sees what was replayed even if the
+// command is interrupted.
 type printer struct {
 	w   io.Writer
 	o   Options
@@ -143,7 +144,7 @@ func (p *printer) letter(l *deadletter.Letter, why error) {
 	p.err = errors.Join(p.err, err)
 }
 
-// end prints the result.
+// end prints the totals of a replay. The failed argument is the error that stopped the replay, or nil.
 func (p *printer) end(r deadletter.Report, failed error) error {
 	var err error
 	switch {

@@ -26,7 +26,7 @@ type Options struct {
 	Output    cli.Output
 }
 
-// maxInstances is the number of instance ids.
+// maxInstances is the upper limit of --instances. Each instance needs its own id, and there are only this many ids.
 const maxInstances = 4096
 
 // NewCmd returns the command.

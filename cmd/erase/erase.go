@@ -36,7 +36,7 @@ type Options struct {
 
 type runFunc func(ctx context.Context, out, errOut io.Writer, o Options) error
 
-// NewCmd returns the command erase.
+// NewCmd returns the command `likectl erase`.
 func NewCmd() *cobra.Command { return newCmd(run, verify, status, resume) }
 
 func newCmd(run, verify, status, resume runFunc) *cobra.Command {
@@ -124,7 +124,7 @@ If a check fails, the exit code is 4 and the output says why.`,
 	return cmd
 }
 
-// NewMergeCmd returns the command merge-users.
+// NewMergeCmd returns the command `likectl merge-users`.
 func NewMergeCmd() *cobra.Command { return newMergeCmd(run) }
 
 func newMergeCmd(run runFunc) *cobra.Command {
@@ -172,7 +172,7 @@ func RateFlag(set *pflag.FlagSet, perSecond *int) {
 	set.IntVar(perSecond, "max-rate", erase.DefaultPerSecond, fmt.Sprintf("maximum rows erased per second, 1 to %d", erase.MaxPerSecond))
 }
 
-// CheckRate refuses a --max-rate out of range.
+// CheckRate returns a usage error if n is out of range for --max-rate.
 func CheckRate(n int) error {
 	if n < 1 || n > erase.MaxPerSecond {
 		return cli.Usagef("--max-rate is %d, want 1 to %d", n, erase.MaxPerSecond)

@@ -21,7 +21,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// within opens the erasure registry, calls do, and closes it.
+// within opens the installation for erasing users, calls do, and closes the installation.
 func within(ctx context.Context, o Options, do func(*installation.Installation) error) (err error) {
 	e, err := o.Open(ctx, installation.Options{Erase: true})
 	if err != nil {
@@ -34,7 +34,7 @@ func within(ctx context.Context, o Options, do func(*installation.Installation) 
 // run erases or merges a user and prints the receipt.
 func run(ctx context.Context, out, errOut io.Writer, o Options) error {
 	return within(ctx, o, func(e *installation.Installation) error {
-		mode := ids.Create // create the id, so that an unknown user's later writes are rejected too
+		mode := ids.Create // register an unknown text id, so that later writes by that user are rejected too
 		if o.DryRun {
 			mode = ids.Fresh
 		}
@@ -81,7 +81,7 @@ func save(file *export.File, receipt erase.Receipt, err error) error {
 	return errors.Join(err, file.Discard())
 }
 
-// eraseUser works until the user is erased and returns the receipt.
+// eraseUser erases or merges the user, waits for completion, and returns the receipt.
 func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *installation.Installation) (erase.Receipt, error) {
 	left, err := e.Remains(ctx, o.User)
 	if err != nil {
@@ -126,7 +126,8 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *installation
 	return receipt, nil
 }
 
-// broken explains an interrupted erasure and how to resume it.
+// broken returns the error for an erasure that stopped early. Unless the request was invalid, the message says how
+// to resume.
 func broken(ctx context.Context, sum erase.Summary, err error) error {
 	left := fmt.Sprintf("%s gone, and new writes are refused for users whose erasure has begun; run it again to resume, see likectl erase status", cli.Count(sum.Rows(), "row"))
 	switch {
@@ -166,8 +167,8 @@ func verify(ctx context.Context, out, _ io.Writer, o Options) error {
 	})
 }
 
-// notErased explains the first finding. It never advises erasing an unknown user: the id may be
-// mistyped, and an erasure cannot be undone.
+// notErased returns the error for the first problem that `erase verify` found. If the store has no record of an
+// erasure, the message suggests only a dry run. The id may be mistyped, and erasing the wrong user cannot be undone.
 func notErased(user string, first erase.Finding) error {
 	switch first.What {
 	case "record":

@@ -19,7 +19,7 @@ import (
 
 // Options are the parsed flags and arguments.
 type Options struct {
-	// Path is the file, - for standard output.
+	// Path is the output file, or "-" for standard output.
 	Path   string
 	Format export.Format
 	// Counter and User, if set, limit the export to the edges of that counter or user.
@@ -100,8 +100,8 @@ While a server runs on the data folder, export through it with --admin.
 	return cmd
 }
 
-// formatOf returns the named format, or the one of the file's extension. It refuses a format that does
-// not suit the output.
+// formatOf returns the format with the given name. If name is empty, the extension of path selects the format. It is
+// an error to write Parquet to a .gz file or to a terminal.
 func formatOf(name, path string, out io.Writer) (f export.Format, err error) {
 	f = export.FormatOf(path)
 	if name != "" {
@@ -119,7 +119,7 @@ func formatOf(name, path string, out io.Writer) (f export.Format, err error) {
 	return f, nil
 }
 
-// name names the output in messages.
+// name returns the name of the output for use in messages.
 func (o Options) name() string {
 	if o.Path == "-" {
 		return "standard output"

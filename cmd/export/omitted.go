@@ -8,7 +8,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// omitted returns a warning about stored data that exports do not include, or "".
+// omitted returns a warning that lists the kinds of data in s that an export leaves out. It returns "" if s has no
+// such data.
 func omitted(ctx context.Context, s store.Transfer) string {
 	const advice = "To copy everything, use likectl backup or likectl migrate.\n"
 	c, err := s.Contents(ctx)

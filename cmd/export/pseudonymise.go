@@ -73,8 +73,8 @@ func addPseudonymise(cmd *cobra.Command) func(o Options) (Pseudonymise, error) {
 	}
 }
 
-// sameFile reports whether two paths name the same file, existing or not. It keeps an export from overwriting the
-// salt.
+// sameFile reports whether two paths name the same file. The file need not exist. This check prevents an export from
+// overwriting the salt file.
 func sameFile(a, b string) bool {
 	at, errA := os.Stat(a)
 	to, errB := os.Stat(b)

@@ -92,7 +92,7 @@ func write(ctx context.Context, out, errOut io.Writer, o Options, s *installatio
 	return work.Run(ctx)
 }
 
-// explain adds the state of the output and the next step to an error.
+// explain extends the error of a failed export with what was written and what the user should do next.
 func explain(ctx context.Context, o Options, sum export.Summary, err error) error {
 	if cli.CodeOf(err) == cli.Usage { // the export never started
 		return err

@@ -17,26 +17,26 @@ import (
 
 // Options are the parsed flags and arguments.
 type Options struct {
-	// Path is the file, - for standard input.
+	// Path is the input file, or "-" for standard input.
 	Path   string
 	Format ingest.Format
 	// From is the connection string of a database. If it is set, the input is the result of Query instead of a file.
 	From, Query string
-	// Reading says how rows are read; its format, types and size are filled in later.
+	// Reading configures how rows are parsed. Its Format, Types and Size fields are set when the input is opened.
 	Reading ingest.ReaderConfig
 	// Counter is the counter to use for rows that do not name one.
 	Counter string
-	// Skip continues after bad lines.
+	// Skip makes the import skip bad lines instead of stopping at the first.
 	Skip   bool
 	DryRun bool
-	// Batch is the number of lines in a call, 1 to likes.MaxApply.
+	// Batch is the number of lines sent to the store in one call, from 1 to likes.MaxApply.
 	Batch  int
 	Output cli.Output
 	// Create allows creating a new embedded store.
 	Create bool
 	installation.Target
 
-	database string // names the From database in messages, without the password
+	database string // name of the source database for messages; it contains no password
 }
 
 // streams holds the command's standard input and outputs.
@@ -161,7 +161,7 @@ func (o *Options) setSource(args []string) error {
 	}
 }
 
-// name names the input in messages.
+// name returns the name of the input for use in messages.
 func (o Options) name() string {
 	if o.From != "" {
 		return o.database

@@ -25,7 +25,7 @@ type input struct {
 	close     func() error
 }
 
-// openInput opens a file, or stdin for -.
+// openInput opens the file at path, or stdin if path is "-".
 func openInput(ctx context.Context, stdin io.Reader, path string) (*input, error) {
 	if path == "-" {
 		r := cli.Interruptible(ctx, func() (io.ReadCloser, error) { return io.NopCloser(stdin), nil })
@@ -50,7 +50,8 @@ func openInput(ctx context.Context, stdin io.Reader, path string) (*input, error
 	return &input{Reader: f, file: f, size: info.Size(), close: f.Close}, nil
 }
 
-// openQuery starts the query of --from, and returns the database's name too.
+// openQuery runs query on the database given with --from. It returns the resulting rows and the name of the
+// database.
 func openQuery(ctx context.Context, dsn, query string) (*input, string, error) {
 	rows, err := source.Open(ctx, dsn, query)
 	switch {
@@ -81,7 +82,8 @@ func (in *input) open(ctx context.Context, errOut io.Writer, c ingest.ReaderConf
 	return ingest.OpenReader(in.fromStart(ctx), c)
 }
 
-// fromStart returns a reader for the whole file. The reader tracks the number of bytes read in in.read.
+// fromStart returns a reader for the whole file. The reader counts the bytes that it reads, for the progress
+// display.
 func (in *input) fromStart(ctx context.Context) *io.SectionReader {
 	in.read.Store(0)
 	return io.NewSectionReader(readAtFunc(func(p []byte, offset int64) (int, error) {
@@ -98,7 +100,8 @@ type readAtFunc func([]byte, int64) (int, error)
 
 func (f readAtFunc) ReadAt(p []byte, offset int64) (int, error) { return f(p, offset) }
 
-// sample returns the progress. It estimates the total from the part that was read.
+// sample returns the progress of the import. It estimates the total number of lines from the fraction of the file
+// that has been read.
 func (in *input) sample(done, lines int64) progress.Sample {
 	s := progress.Sample{Done: done}
 	if read := min(in.read.Load(), in.size); read > 0 {

@@ -144,7 +144,8 @@ func ignoredAdvice(table bulk.Table) string {
 	}
 }
 
-// notices returns a line for each assumption and each kind of skipped row.
+// notices returns the notes and warnings to print after an import. They tell the user what was skipped, and what was
+// assumed about the input, such as its time zone.
 func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 	found := reader.Findings()
 	var b strings.Builder

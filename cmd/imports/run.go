@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/progress"
 )
 
-// target is where the rows go.
+// target describes the store that receives the imported rows.
 type target struct {
 	types likes.ItemTypes
 	text  ids.Text
@@ -28,21 +28,22 @@ type target struct {
 	lanes int
 }
 
-// widen tunes the replay settings for a process that only imports, since the defaults are meant for a server. It
-// returns the number of concurrent calls to use, or 0 for the default.
+// widen raises the batch size or the number of lanes in c.Replay, because the defaults are meant for a server and
+// this process only imports. It does so only at tier 1, and only if c.Replay has its default values. It returns the
+// number of batches to apply concurrently, or 0 for the default.
 func widen(c *config.Config) (lanes int) {
 	switch {
 	case c.Tier != 1 || c.Replay != config.Default().Replay:
 		return 0
-	case c.Postgres.DSN == "": // the data folder is locked, so long transactions delay nobody
+	case c.Postgres.DSN == "": // no other process can use the embedded store, so long transactions delay nobody
 		c.Replay.MaxBatch *= 8
 	case c.Postgres.MaxConns > c.Write.Lanes+c.Tally.Lanes+2*c.Replay.Lanes:
-		c.Replay.Lanes *= 2 // keep transactions short, because live writes may wait for the same counters
+		c.Replay.Lanes *= 2 // do not enlarge the batches: a server's writes may be waiting for the same counters
 	}
 	return max(8, 2*c.Replay.MaxBatch/likes.MaxApply)
 }
 
-// run imports and prints a report, also after a failure.
+// run performs the import and prints a report, even if the import fails partway.
 func run(ctx context.Context, s streams, o Options) (err error) {
 	var in *input
 	if o.From != "" {
@@ -65,7 +66,7 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 			return cli.Usagef("--counter: %w", err)
 		}
 	}
-	if o.Admin == "" { // a server keeps its own settings
+	if o.Admin == "" { // with --admin, the server's settings apply
 		t.lanes = widen(&o.Config)
 	}
 	return importInto(ctx, s, o, in, t)
@@ -90,7 +91,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	}
 	c := ingest.DefaultConfig()
 	c.Batch, c.Skip, c.Lanes = o.Batch, o.Skip, cmp.Or(t.lanes, c.Lanes)
-	if in.file != nil || in.rows != nil { // do not sort piped input, whose lines would wait whenever the pipe pauses
+	if in.file != nil || in.rows != nil { // sort unless the input is a pipe: if it paused, rows would wait in the sort buffer
 		c.Run = ingest.MaxRun
 	}
 	work, err := ingest.NewImport(reader, apply, c)
@@ -121,7 +122,8 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	return explain(o, sum, reader.Place(sum.Through), err)
 }
 
-// explain says what an unfinished import means for the data and what to do next.
+// explain returns the command's error, or nil if the import succeeded. The message says how much was imported and
+// what the user should do next.
 func explain(o Options, sum ingest.Summary, through string, err error) error {
 	var bad *ingest.LineError
 	switch {
@@ -133,7 +135,7 @@ func explain(o Options, sum ingest.Summary, through string, err error) error {
 		return cli.Usagef("%s: %w; %s", o.name(), err, applied(o, sum, through))
 	case errors.As(err, &bad):
 		return cli.Usagef("%s: %w; %s", o.name(), err, afterBadLine(o, sum))
-	case errors.Is(err, likes.ErrInvalid) && o.Reading.Table != "": // only the home region accepts catalog rows
+	case errors.Is(err, likes.ErrInvalid) && o.Reading.Table != "": // for example, items sent to a region other than home
 		return cli.Usagef("%s: %w", o.name(), err)
 	case errors.Is(err, context.Canceled):
 		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; %s", o.name(), applied(o, sum, through)))

@@ -68,7 +68,8 @@ If a server is running on the data folder, use --admin.`,
 
 func (r *report) merge(ctx context.Context, in *installation.Installation) (err error) {
 	request := itemmerge.Request{DryRun: r.DryRun}
-	// Validate both ids before creating a key for either.
+	// Resolve the ids twice. The first pass only validates them, so that nothing is stored if either is invalid. The
+	// second pass creates any missing keys.
 	for _, mode := range []ids.Mode{ids.Fresh, ids.Create} {
 		if err != nil || mode == ids.Create && r.DryRun {
 			break

@@ -108,7 +108,7 @@ needs no --target.`,
 	return cmd
 }
 
-// Run carries out a request. The result goes to w and the progress to notes.
+// Run executes o.Request. It writes the result to w, and progress messages to the notes writer.
 func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 	q := o.Request
 	if q.Action == migrate.ActionVerify && !q.Repair {
@@ -140,7 +140,8 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 	if plan != nil {
 		printWarnings(notes, plan)
 	}
-	// Do not wait after a resume: the copy may take hours, and the original command is already waiting.
+	// After `migrate resume`, wait only if no server is running and this process does the work itself. Otherwise,
+	// the command that started the migration is already waiting, and the copy may take hours.
 	if o.Watch || waits && (q.Action != migrate.ActionResume || alone) {
 		if s, err = wait(ctx, notes, service, s); err != nil {
 			return err
@@ -170,7 +171,7 @@ func wait(ctx context.Context, notes io.Writer, service *installation.Installati
 	var saidAt time.Time
 	for read := time.Now(); !s.Arrived(); {
 		if now := headline(&s); now != phase || time.Since(saidAt) >= noteEvery && now+details(&s) != said {
-			if said = now; now == phase { // omit details for a new step, which always starts by waiting for the instances
+			if said = now; now == phase { // a new step gets no details: they would only say that it waits for the instances
 				said += details(&s)
 			}
 			phase, saidAt = now, time.Now()
@@ -191,7 +192,8 @@ func wait(ctx context.Context, notes io.Writer, service *installation.Installati
 	return s, nil
 }
 
-// outcome returns an error unless a request has had its effect.
+// outcome returns an error if verification found differences, or if the migration was rolled back while the command
+// waited.
 func outcome(q migrate.Request, goal migrate.Goal, s *migrate.Status) error {
 	r := &s.Record
 	switch v := r.Verified; {

@@ -53,7 +53,7 @@ func planText(p *migrate.Plan) string {
 	return b.String()
 }
 
-// printWarnings prints the findings that are not OK, as doctor does.
+// printWarnings prints the plan's warnings and failed checks in the format of `likectl doctor`.
 func printWarnings(w io.Writer, p *migrate.Plan) {
 	for _, f := range p.Findings {
 		if f.State != doctor.OK {
@@ -62,7 +62,7 @@ func printWarnings(w io.Writer, p *migrate.Plan) {
 	}
 }
 
-// headline names the present move and its phase.
+// headline returns a line with the current source tier, target tier and phase of the migration.
 func headline(s *migrate.Status) string {
 	r := &s.Record
 	line := fmt.Sprintf("tier %d -> %d: %s", r.Side(migrate.Source).Tier, r.Side(migrate.Target).Tier, s.Phase)
@@ -130,7 +130,7 @@ func printStatus(w io.Writer, output cli.Output, s *migrate.Status) error {
 	}
 	if len(s.Instances) > 0 && (r.Active() || len(s.Instances) > 1) {
 		b.WriteString("\n")
-		_ = cli.PrintTable(&b, instanceRows(s)) // a Builder does not fail
+		_ = cli.PrintTable(&b, instanceRows(s)) // writing to memory cannot fail
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -154,7 +154,7 @@ func advice(r *migrate.Record) string {
 	}
 }
 
-// regionsAdvice says what to do about the regions that join or leave.
+// regionsAdvice tells the operator what to do about regions that the migration adds or removes.
 func regionsAdvice(r *migrate.Record) (text string) {
 	kept, other := r.Side(r.Serving()), r.Side(r.Serving().Other())
 	joined, left := strings.Join(kept.RegionsBeyond(other), ", "), strings.Join(other.RegionsBeyond(kept), ", ")

@@ -17,10 +17,10 @@ import (
 
 // Options are the parsed flags and arguments.
 type Options struct {
-	// Path is the list of users, - for standard input.
+	// Path is the file that lists the users, or "-" for standard input.
 	Path   string
 	Layout ingest.Layout
-	// Skip continues after bad lines.
+	// Skip makes the command skip bad lines instead of stopping at the first.
 	Skip   bool
 	DryRun bool
 	// PerSecond bounds how many rows are erased in a second.
@@ -29,7 +29,7 @@ type Options struct {
 	installation.Target
 }
 
-// name names the list in messages.
+// name returns the name of the input for use in messages.
 func (o Options) name() string {
 	if o.Path == "-" {
 		return "standard input"

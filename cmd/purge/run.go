@@ -22,7 +22,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// run erases the listed users and prints a report, also after a failure.
+// run erases the listed users and prints a report, even if the erasure fails partway.
 func run(ctx context.Context, s streams, o Options) (err error) {
 	_, text, err := o.Describe(ctx)
 	if err != nil {
@@ -108,7 +108,7 @@ func purge(ctx context.Context, errOut io.Writer, o Options, users []likes.UserI
 	return work.Run(ctx)
 }
 
-// preview sums the users' rows, and counts the users who are already erased.
+// preview performs a dry run. It counts the rows that would be erased, and the users who are already erased.
 func preview(ctx context.Context, errOut io.Writer, users []likes.UserID, e *installation.Installation) (erase.Summary, error) {
 	var sum erase.Summary
 	var done atomic.Int64
@@ -137,7 +137,7 @@ func preview(ctx context.Context, errOut io.Writer, users []likes.UserID, e *ins
 	return sum, nil
 }
 
-// explain adds the state of the data and the next step to an error.
+// explain extends the error of a failed purge with how many users were erased and how to resume.
 func explain(ctx context.Context, o Options, sum erase.Summary, err error) error {
 	left := "nothing was changed: it was a dry run"
 	if !o.DryRun {
@@ -239,7 +239,7 @@ func (r *report) print(w io.Writer, output cli.Output) error {
 	return err
 }
 
-// ids lists the first few users.
+// ids formats the user ids as one line. It truncates a long list.
 func (r *report) ids() string {
 	const shown = 200
 	text := "user ids:"

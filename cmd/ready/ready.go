@@ -30,9 +30,9 @@ type Options struct {
 }
 
 const (
-	// maxWait is longer than any start takes.
+	// maxWait is the upper limit of --wait. No server should take this long to start.
 	maxWait = time.Hour
-	// patience is the timeout of one request, which the server answers from memory.
+	// patience is the timeout of one request. It can be short, because /readyz does not contact any backend.
 	patience = 2 * time.Second
 	// askEvery is the polling interval.
 	askEvery = 100 * time.Millisecond
@@ -74,7 +74,7 @@ is not ready or does not respond.`,
 	return cmd
 }
 
-// Run asks until the server is ready or the time is up, and prints its last answer.
+// Run polls the server until it is ready or o.Wait has passed, and prints the last response.
 func Run(ctx context.Context, w io.Writer, o Options) error {
 	client := &http.Client{Transport: &http.Transport{Proxy: nil}, Timeout: patience}
 	defer client.CloseIdleConnections()
@@ -108,7 +108,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 	}
 }
 
-// status is the answer of /readyz.
+// status is the response of /readyz.
 type status struct {
 	Status       string                `json:"status"`
 	Mode         int                   `json:"mode"`
@@ -132,7 +132,7 @@ type spool struct {
 	Full          bool `json:"full"`
 }
 
-// ask returns the server's readiness.
+// ask requests /readyz and parses the response.
 func ask(ctx context.Context, client *http.Client, base string) (s status, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/readyz", nil)
 	if err != nil {

@@ -15,7 +15,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// runFromLog compares the databases with the log. With --rewind, it moves their log offsets back instead.
+// runFromLog compares the databases with the log. With --rewind, it instead moves back the log offsets that the
+// databases have stored, so that the aggregators apply the records again.
 func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	if !o.Config.Needs().Log {
 		return cli.Usagef("nothing was compared: tier %d has no log: each like is in its database when it is acknowledged; "+

@@ -6,15 +6,16 @@ import (
 	"likectl/pkg/reconcile"
 )
 
-// largestShown is the number of differences repeated in the summary.
+// largestShown is how many of the largest differences the summary shows.
 const largestShown = 10
 
-// largest keeps the largest differences, which matter most in a long list.
+// largest holds the counters that differ most from their number of edges, largest difference first.
 type largest []reconcile.Found
 
 func size(f reconcile.Found) int64 { return max(f.Difference(), -f.Difference()) }
 
-// add keeps a difference if it is among the largest. Earlier ones win ties.
+// add inserts f if it is among the largest differences. Equal differences stay in the order in which they were
+// added.
 func (l *largest) add(f reconcile.Found) {
 	at := len(*l)
 	for at > 0 && size((*l)[at-1]) < size(f) {

@@ -15,7 +15,7 @@ import (
 type LogOptions struct {
 	// Since and Until select records by time. Zero means no bound.
 	Since, Until time.Time
-	// Partitions limits the scan. Empty means all.
+	// Partitions selects the log partitions to read. If it is empty, all partitions are read.
 	Partitions []int
 	// Rewind makes the aggregators reapply the records. NoWait returns without waiting for them.
 	Rewind, NoWait bool
@@ -39,7 +39,7 @@ func logFlags(cmd *cobra.Command, o *Options) *given {
 	return g
 }
 
-// complete parses the flags, and rejects ineffective or misleading combinations.
+// complete parses the flags into o.Log. It rejects flags that would have no effect or that contradict each other.
 func (g *given) complete(o *Options, now time.Time) (err error) {
 	set := g.cmd.Flags()
 	for _, name := range []string{"since", "until", "partitions", "rewind", "no-wait"} {

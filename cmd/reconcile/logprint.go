@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// logPrinter prints each difference at once, so that an interrupted run loses none and memory stays
-// constant.
+// logPrinter prints the differences between the log and the databases. It prints each difference immediately, so
+// memory use is constant and an interrupted run still shows what it found.
 type logPrinter struct {
 	w      io.Writer
 	o      Options

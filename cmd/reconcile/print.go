@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/reconcile"
 )
 
-// printer prints each difference at once, so that an interrupted run loses none and memory stays
-// constant.
+// printer prints the counters that differ from their number of edges. It prints each counter immediately, so memory
+// use is constant and an interrupted run still shows what it found.
 type printer struct {
 	w      io.Writer
 	output cli.Output
@@ -110,7 +110,8 @@ func (p *printer) row(f reconcile.Found) error {
 	return err
 }
 
-// ranked repeats the largest differences of a long list, and says when all counters were last correct.
+// ranked prints the largest differences again if many were found. It also prints when all counters were last known
+// to be correct.
 func (p *printer) ranked() error {
 	if len(p.largest) == 0 {
 		return nil
@@ -174,7 +175,7 @@ func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bo
 	return p.cache(sum.Cache)
 }
 
-// counters summarizes the store's results in one line.
+// counters prints how many counters were compared, how many differed, and how many were repaired.
 func (p *printer) counters(sum reconcile.Summary, seconds float64, complete bool) error {
 	text := "all equal their likes"
 	if sum.Checked == 1 {

@@ -19,7 +19,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// run compares the counters and prints a report, also after a failure.
+// run compares the counters with their edges and prints a report, even if the comparison fails partway.
 func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	if o.FromLog {
 		return runFromLog(ctx, out, errOut, o)
@@ -32,8 +32,9 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	return walkAndPrint(ctx, out, errOut, o, t)
 }
 
-// isID reports whether the ID in TYPE:ID is an item's own id. It returns false for a stored key, the number that
-// `likectl key` prints for a text id.
+// isID reports whether item, in the form TYPE:ID, contains an id as API clients send it. The --item flag also
+// accepts the internal number under which a text id is stored (see `likectl key`). For such a number, isID returns
+// false.
 func isID(item string) bool {
 	n, err := likes.ParseID(item[strings.Index(item, ":")+1:])
 	return err != nil || n <= ids.FirstItem
@@ -92,7 +93,8 @@ func verdict(o Options, sum reconcile.Summary, err error) error {
 	}
 }
 
-// unfinished returns the error for a scan that stopped early, with its progress.
+// unfinished returns the error for a scan that stopped early. The done argument says how far the scan got, as in "12
+// counters".
 func unfinished(o Options, done string, err error) error {
 	kept := "what was repaired stays repaired"
 	if o.DryRun {

@@ -70,7 +70,7 @@ func onServers(cfg *config.Config, do func(*cobra.Command, []string) error) func
 	}
 }
 
-// counting shows progress until stop is called.
+// counting starts a progress display on w. Calling add advances the display, and calling stop ends it.
 func counting(w io.Writer, unit string) (add func(int), stop func()) {
 	var done atomic.Int64
 	r := progress.Start(w, unit, func() progress.Sample { return progress.Sample{Done: done.Load()} })

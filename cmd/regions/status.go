@@ -19,7 +19,8 @@ import (
 	"likectl/tiers/tier5"
 )
 
-// settle is how long a difference must stay the same to count as divergence.
+// settle is how long a difference between the counts of two regions must stay unchanged before it is reported. A
+// difference that still changes may be only replication lag.
 const settle = 3 * time.Second
 
 // pair describes the replication from one region to another. Values that could not be measured are nil.
@@ -95,7 +96,7 @@ func homeOf(ctx context.Context, regions []*installation.Tier) string {
 		if r == nil {
 			continue
 		}
-		if t, _ := r.Region().Topology(ctx); t.After(newest) { // a failing database is reported when counts are compared
+		if t, _ := r.Region().Topology(ctx); t.After(newest) { // ignore the error: comparing the counts will report it
 			newest = t
 		}
 	}

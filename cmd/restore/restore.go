@@ -117,7 +117,8 @@ func unchanged(ctx context.Context, err error) error {
 	return err
 }
 
-// check reads the whole backup, and returns a file from which it can be read again.
+// check verifies the whole backup, and returns an open file from which the backup can be read again. If the input is
+// not a regular file, check copies it to a temporary file.
 func check(ctx context.Context, in io.Reader, errOut io.Writer, path string) (file *os.File, sum backup.Summary, err error) {
 	open := func() (io.ReadCloser, error) { return io.NopCloser(in), nil }
 	if path != "-" {

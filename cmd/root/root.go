@@ -96,8 +96,8 @@ Start with likectl serve. It needs no setup and prints a curl command to try.`,
 	return cmd
 }
 
-// asUsageErrors gives every command's flag and argument errors the exit code 2
-// and says where help is.
+// asUsageErrors makes cmd and its subcommands exit with code 2 for invalid flags or arguments. It also adds a
+// reference to --help to those errors.
 func asUsageErrors(cmd *cobra.Command) {
 	cmd.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return cli.Usagef("%w; see %s --help", err, c.CommandPath())
@@ -105,7 +105,7 @@ func asUsageErrors(cmd *cobra.Command) {
 	if args := cmd.Args; args != nil {
 		cmd.Args = func(c *cobra.Command, given []string) error {
 			err := args(c, given)
-			if err != nil && !c.HasSubCommands() { // cobra would call an argument an unknown command
+			if err != nil && !c.HasSubCommands() { // cobra's own message reports an extra argument as an unknown command
 				err = fmt.Errorf("%s given, want %s", cli.Count(int64(len(given)), "argument"), c.UseLine())
 			}
 			if err != nil {

@@ -13,8 +13,9 @@ import (
 	"likectl/pkg/store/cassandra"
 )
 
-// withKeyspace appends an entry to list for each missing Cassandra table, from tier 4 on. If up is true, it
-// creates the tables. Otherwise the entries are marked as pending.
+// withKeyspace appends a migration to list for each Cassandra table that does not exist yet. If up is true, it also
+// creates the tables. Otherwise the migrations are listed as pending. Tiers 1 to 3 do not use Cassandra, so for them
+// list is returned unchanged.
 func withKeyspace(ctx context.Context, cfg config.Config, list []store.Migration, up bool) ([]store.Migration, error) {
 	if !cfg.Needs().Registers {
 		return list, nil

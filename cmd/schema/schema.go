@@ -96,7 +96,7 @@ func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	return sqlite.SchemaUp(ctx, dir.Database())
 }
 
-// indexByTime creates the indexes for lists.latest_likers.
+// indexByTime creates the indexes that the setting lists.latest_likers needs.
 func indexByTime(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	listed := func(made bool, err error) ([]store.Migration, error) {
 		if !made {
@@ -114,7 +114,7 @@ func indexByTime(ctx context.Context, cfg config.Config) ([]store.Migration, err
 	return listed(cassandra.IndexByTime(ctx, c))
 }
 
-// Status returns all migrations; pending ones have no time.
+// Status returns all schema migrations. A pending migration has a zero AppliedAt.
 func Status(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	if cfg.Postgres.DSN != "" {
 		all, err := each(cfg, func(dsn string) ([]store.Migration, error) { return postgres.SchemaStatus(ctx, dsn) })
@@ -131,8 +131,8 @@ func Status(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	return sqlite.SchemaStatus(ctx, dir.Database())
 }
 
-// upAll migrates all databases, and copies the user hash key and the erasures from the first to the
-// others.
+// upAll applies the pending schema migrations to every Postgres database. It then copies the records of erased
+// users, and the key for hashing user ids, from the first database to the others.
 func upAll(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	done, err := each(cfg, func(dsn string) ([]store.Migration, error) {
 		return postgres.SchemaUpPartitioned(ctx, dsn, cfg.Postgres.Partitions)
@@ -154,7 +154,8 @@ func upAll(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	return done, nil
 }
 
-// each runs a function on every database, and labels the results if there are several.
+// each calls do for every Postgres database, and collects the migrations that do returns. If there are several
+// databases, the name of every migration is prefixed with the number of its database.
 func each(cfg config.Config, do func(dsn string) ([]store.Migration, error)) (all []store.Migration, err error) {
 	dsns := cfg.Postgres.DSNs()
 	for n, dsn := range dsns {
@@ -195,7 +196,7 @@ func layout(cmd *cobra.Command, cfg config.Config) error {
 	return nil
 }
 
-// Print lists migrations.
+// Print writes the migrations to w as a table or as JSON.
 func Print(w io.Writer, output cli.Output, migrations []store.Migration) error {
 	type row struct {
 		Version   int64      `json:"version"`

@@ -21,7 +21,7 @@ type Options struct {
 	AdoptSecret bool
 }
 
-// NewCmd returns the command, which calls run with the parsed options.
+// NewCmd returns the command.
 func NewCmd() *cobra.Command { return newCmd(Run) }
 
 func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command {
@@ -65,8 +65,8 @@ command to try. With a configuration file it uses the backends named there.`,
 	return cmd
 }
 
-// Run serves until the context ends, then drains and closes everything. The banner and the log go to w. With JSON
-// logging, all output is log lines, including the final error.
+// Run serves requests until ctx ends, and then shuts down gracefully. It writes the startup banner and the log to w.
+// If the log format is JSON, Run prints no banner and also logs the final error, so that all output is JSON.
 func Run(ctx context.Context, w io.Writer, o Options) error {
 	log, err := app.Logger(o.Config.Log, w)
 	if err != nil {

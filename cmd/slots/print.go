@@ -55,8 +55,8 @@ func count(ctx context.Context, m *slots.Mover) (s sizes, err error) {
 	return s, nil
 }
 
-// of returns the total size of the given slots in one database. It estimates the bytes from the fraction of the
-// database's rows that are in those slots.
+// of returns the number of rows and bytes that the given slots occupy in one database. The number of bytes is an
+// estimate, which assumes that all rows in the database have the same size.
 func (s *sizes) of(database int, set *shard.Set) (size store.SlotSize, bytes int64) {
 	var all int64
 	for slot, of := range s.each[database] {
@@ -72,7 +72,8 @@ func (s *sizes) of(database int, set *shard.Set) (size store.SlotSize, bytes int
 	return size, bytes
 }
 
-// newest returns the current slot map. It fails if no server has started yet.
+// newest returns the current assignment of slots to databases. The first server to start creates the assignment, so
+// newest fails if no server has ever started.
 func newest(ctx context.Context, m *slots.Mover) (store.SlotMap, error) {
 	all := make([]store.SlotMaps, len(m.Databases))
 	for i, db := range m.Databases {
@@ -149,7 +150,7 @@ func printList(w io.Writer, o Options, l list) error {
 	return err
 }
 
-// short abbreviates a list of slots for people.
+// short abbreviates a list of slots for display.
 func short(list string) string {
 	set, _ := shard.ParseSet(list) // parsing fails only for an empty list
 	return set.Short()
@@ -167,7 +168,7 @@ func kib(n int64) string {
 	}
 }
 
-// planned is a move that would be made.
+// planned describes one move of slots in the output of a dry run.
 type planned struct {
 	Slots    string `json:"slots"`
 	Source   int    `json:"source"`
@@ -177,7 +178,8 @@ type planned struct {
 	Bytes    int64  `json:"bytes"`
 }
 
-// Move moves slots, or says what would be moved.
+// Move moves slots to another database. A dry run only prints the moves. With o.Abort, Move cancels the move in
+// progress instead.
 func Move(ctx context.Context, w, talk io.Writer, open open, o Options) error {
 	return with(ctx, open, o, !o.DryRun || o.Abort, func(m *slots.Mover, names []string) error {
 		if o.Abort {
@@ -295,7 +297,7 @@ func printDone(w io.Writer, o Options, done []slots.Report, failed error) error 
 }
 
 func abort(ctx context.Context, w io.Writer, m *slots.Mover, o Options) error {
-	items, _, _ := slots.CatalogOf(m.Databases).Newest(ctx) // Abort reports a database that is down
+	items, _, _ := slots.CatalogOf(m.Databases).Newest(ctx) // ignore the error: if a database is down, Abort fails too
 	r, err := m.Abort(ctx)
 	if err != nil {
 		return err

@@ -33,11 +33,12 @@ type Options struct {
 	DryRun, Abort bool
 	// Undo moves items and text ids back to the first database.
 	Undo bool
-	// MaxFrozen is passed to [slots.Mover].
+	// MaxFrozen is the largest number of edges for which a move verifies all edges again while counting is paused.
 	MaxFrozen int64
 }
 
-// open opens the databases. If log is true, it also opens the Kafka log.
+// open is a function that opens the databases, and also the Kafka log if log is true. It returns a Mover, the names
+// of the databases, and a function that closes everything.
 type open func(ctx context.Context, cfg config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error)
 
 // NewCmd returns the command with its subcommands.
@@ -151,7 +152,7 @@ have the new map yet.`,
 	return cmd
 }
 
-// target returns the number of the database that is named.
+// target returns the index of the database that --to selects, either by number or by address.
 func target(name string, names []string) (int, error) {
 	if n, err := strconv.Atoi(name); err == nil {
 		if n < 0 || n >= len(names) {

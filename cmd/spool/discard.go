@@ -75,7 +75,8 @@ func (d discard) run(ctx context.Context, w io.Writer) error {
 	return err
 }
 
-// discard deletes entries through the server, or directly in an existing spool.
+// discard deletes rejected operations from the spool. With --admin, it asks the server to do so. Otherwise it opens
+// the spool file, which must already exist.
 func (d discard) discard(ctx context.Context) (n int, err error) {
 	if d.admin != "" {
 		client, err := installation.AdminClient(d.cfg, d.admin)

@@ -19,7 +19,7 @@ type status struct {
 	Entries  int    `json:"entries"`
 	Rejected int    `json:"rejected"`
 	Bytes    int64  `json:"bytes"`
-	// Oldest and Newest are empty if nothing waits.
+	// Oldest and Newest are the times of the first and last waiting operations. They are empty if there are none.
 	Oldest     string  `json:"oldest,omitempty"`
 	Newest     string  `json:"newest,omitempty"`
 	AgeSeconds float64 `json:"age_seconds"`

@@ -122,7 +122,7 @@ func printAdvice(w io.Writer, output cli.Output, a *capacity.Advice, s *scrape.S
 		rows = append(rows, []string{t.Name, now, figure(t.Limit), verdict})
 	}
 	if len(a.Triggers) > 0 {
-		_ = cli.PrintTable(&b, append(rows, nil)) // a Builder does not fail
+		_ = cli.PrintTable(&b, append(rows, nil)) // writing to memory cannot fail
 	}
 	fmt.Fprintln(&b, strings.Join(append([]string{a.Advice}, a.Commands...), "\n  "))
 	_, err := io.WriteString(w, b.String())

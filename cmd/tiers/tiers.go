@@ -31,7 +31,7 @@ func NewCmd() *cobra.Command {
 	return cmd
 }
 
-// Run prints the contracts of all tiers that are built.
+// Run prints the guarantees of each tier.
 func Run(w io.Writer, output cli.Output) error {
 	specs := tiers.Specs()
 	contracts := make([]likes.Contract, len(specs))
@@ -60,7 +60,7 @@ func Run(w io.Writer, output cli.Output) error {
 	return nil
 }
 
-// row is one tier's contract in the output.
+// row holds one tier's guarantees, formatted for output.
 type row struct {
 	Tier             int    `json:"tier"`
 	Name             string `json:"architecture"`

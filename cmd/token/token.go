@@ -28,7 +28,8 @@ type Options struct {
 	Name  string
 	Scope auth.Scope
 	TTL   time.Duration
-	// Data is the folder with the secret, and Create allows creating it. Auth sets the issuer and audience.
+	// Data is the folder that holds the signing secret. If Create is true, a missing folder or secret is created.
+	// Auth sets the token's issuer and audience.
 	Data   string
 	Create bool
 	Auth   config.Auth

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/scrape"
 )
 
-// hotShown is how many hot items a view has.
+// hotShown is the maximum number of hot items to display.
 const hotShown = 10
 
 // view is the output for one interval.
@@ -21,8 +21,8 @@ type view struct {
 	HotError string             `json:"hot_items_error,omitempty"`
 }
 
-// addHot fetches the hot items. The request needs an admin token, so the view shows only metrics if the data folder's secret is
-// not available.
+// addHot fetches the most written items into v.Hot, or sets v.HotError on failure. Unlike reading the metrics, this
+// request needs an admin token, so it fails without the secret in the data folder.
 func (v *view) addHot(ctx context.Context, at installation.Target) {
 	var err error
 	if v.Hot, err = at.Hot(ctx, hotShown); err != nil {

@@ -85,8 +85,8 @@ Latencies are interpolated from histogram buckets, up to a maximum of 5 s.`,
 	return cmd
 }
 
-// Run shows views until the context ends, which is a normal exit. It fails if the first scrape fails, and only
-// displays later failures.
+// Run prints the server's metrics once per interval until ctx ends. It returns an error if the first request for the
+// metrics fails. If a later request fails, Run prints the error and continues, unless o.Once is set.
 func Run(ctx context.Context, w io.Writer, o Options) error {
 	client := scrape.NewClient(o.Admin)
 	defer client.Close()
@@ -128,7 +128,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 	}
 }
 
-// printer writes views in the form that was asked for.
+// printer writes the metrics of each interval as JSON, as a full screen, or as one line of a table.
 type printer struct {
 	w io.Writer
 	o Options
@@ -138,13 +138,13 @@ type printer struct {
 const (
 	// headerEvery is the number of lines after which the header is repeated, about one screen.
 	headerEvery = 20
-	// redraw goes to the upper left corner and erases what follows (ECMA-48, CUP
-	// and ED).
+	// redraw is the escape sequence that moves the cursor to the upper left corner and clears the screen (CUP and ED
+	// in ECMA-48).
 	redraw = "\x1b[H\x1b[J"
 	row    = "%-8s %9s %9s %9s %8s %8s %9s %8s %8s %7s %9s %9s %7s %8s %8s %6s %4s  %s\n"
 )
 
-// hot reports whether the output includes hot items. One-line views do not.
+// hot reports whether the output includes hot items. They are omitted from the table that has one line per interval.
 func (p *printer) hot() bool { return p.o.Output == cli.JSON || p.o.Terminal || p.o.Once }
 
 func (p *printer) view(v view) error {

@@ -53,7 +53,8 @@ func (i *Import) applyAll(ctx context.Context, b *batch) error {
 	}
 }
 
-// applyOnce makes one attempt. It returns the failed replays, compacted in place, and the most severe error.
+// applyOnce makes one attempt to apply replays. It returns the replays that failed, reusing the slice, and one of
+// their errors. It prefers a permanent error to a temporary one.
 func (i *Import) applyOnce(ctx context.Context, replays []likes.Mutation) ([]likes.Mutation, error) {
 	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), i.config.CallTimeout)
 	defer cancel()

@@ -99,15 +99,16 @@ func (r *Reader) choice(f field, words ...string) (uint8, error) {
 		f, clip(value), strings.Join(words, " or "), words[len(words)-1])
 }
 
-// catalogBatch collects items, blocks or follows for the next write. These rows have no clocks, so they must be
-// written in input order. The goroutine that reads the input therefore writes the batches itself.
+// catalogBatch collects items, blocks or follows for the next write. These rows have no timestamps, so the row that
+// is written last wins. To keep the input order, the goroutine that reads the input writes these batches itself, one
+// at a time.
 type catalogBatch struct {
 	writer bulk.Writer
 	rows   []catalogRow
 	line   int64 // line number of the first row
 }
 
-// SetCatalogWith sets the writer for rows of [ReaderConfig.Table]. Call it before Run.
+// SetCatalogWith sets the writer that stores imported items, blocks and follows. Call it before Run.
 func (i *Import) SetCatalogWith(w bulk.Writer) { i.catalog.writer = w }
 
 func (i *Import) addCatalogRow(ctx context.Context) error {

@@ -6,25 +6,26 @@ import (
 	"likectl/pkg/likes"
 )
 
-// microsecond is the amount by which a clock advances in one microsecond.
+// microsecond is the difference between two [likes.Clock] values that are one microsecond apart.
 const microsecond = likes.Clock(likes.MaxInstance + 1)
 
-// The clocks of rows without a time; see [ranks.undated].
+// Rows without a liked_at get artificial clocks, which are below the clocks of all other rows; see [ranks.undated].
 const (
-	// undatedLike is the clock of a like without a time. Earlier versions derived such clocks from line numbers.
-	// This value is not above any of those clocks, so importing an old file again undoes nothing.
+	// undatedLike is the clock of a like without a liked_at. Earlier releases of likectl derived that clock from the
+	// line number, and stores may still hold such clocks. undatedLike is not above any of them, so importing an old
+	// file again overwrites nothing.
 	undatedLike = microsecond
-	// undatedUnlike is the clock of an unlike without a time. It is above the clocks that were derived from line
-	// numbers.
+	// undatedUnlike is the clock of an unlike without a liked_at. It is high enough to win over the likes whose
+	// clocks earlier releases derived from line numbers.
 	undatedUnlike = 1 << 32 * microsecond
-	// firstDated is the lowest clock of a row with a time. It leaves room to add a line number below 2^36 to
-	// undatedUnlike.
+	// firstDated is the lowest clock of a row that has a liked_at. [ranks.undated] may add a line number to
+	// undatedUnlike, so the gap between the two constants has room for 2^36 lines.
 	firstDated = undatedUnlike + 1<<36
 )
 
-// clockOf converts a time to a clock. A clock normally counts microseconds since 2020, which cannot represent
-// older likes. For times up to 19 January 2020, it therefore counts milliseconds since 1970. Both scales give the
-// same value on that date.
+// clockOf converts a row's time to a [likes.Clock]. A Clock normally counts microseconds since 2020, but imported
+// likes may be older. For times up to 19 January 2020, clockOf counts milliseconds since 1970 instead. The two
+// scales meet on that date, so a later time never gets a lower Clock.
 func clockOf(at time.Time) likes.Clock {
 	return max(likes.ClockAt(at, 0), likes.Clock(max(at.UnixMilli(), 0))*microsecond, firstDated)
 }

@@ -75,11 +75,11 @@ const maxNamed = 30
 // schema matches the columns of one table with the fields that a reader wants.
 type schema struct {
 	Columns
-	// usersOnly is set if the input is a list of users. Otherwise the table field says which kind of rows it has.
+	// usersOnly is true if the input is a list of users. Otherwise, schema.table says what the rows are.
 	usersOnly bool
 	table     bulk.Table
 	rules     Rules
-	// hasType is true if rows may omit item_type.
+	// hasType is true if a default item type was given, so that rows may omit item_type.
 	hasType bool
 	text    ids.Text
 	types   likes.ItemTypes

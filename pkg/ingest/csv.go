@@ -28,7 +28,8 @@ type delimited struct {
 	above int
 	// list is set if the input is a list of users to erase. Such an input is checked more strictly.
 	list bool
-	// loose is true if rows may have any number of columns; see [doubts].
+	// loose is true if rows may have any number of columns. This is allowed only in a list of users, where [doubts]
+	// checks the extra columns.
 	loose bool
 	text  ids.Text
 	cells [][]byte // cells of the current row
@@ -62,7 +63,8 @@ func (d *delimited) next(r *record) error {
 		case bytes.Equal(line, d.header), isDecoration(line): // concatenated files repeat the header
 			continue
 		case isComment(line):
-			// A row may begin with # too: a hashtag, or a spreadsheet's #N/A.
+			// A data row may also begin with #, as in a hashtag or a spreadsheet's #N/A. Treat the line as data if
+			// it has the right number of cells, except in a list of users.
 			if cells := split(line, d.separator); d.list || len(cells) != len(d.fields) {
 				continue
 			}
@@ -137,7 +139,7 @@ type quoting int
 
 const (
 	closed quoting = iota
-	// stray: text follows a closing quote, so the quotes were taken as text.
+	// stray means that more text follows a closing quote in the same cell. The quotes are then part of the value.
 	stray
 	unclosed
 )
@@ -148,7 +150,8 @@ func split(row []byte, separator string) [][]byte {
 	return cells
 }
 
-// splitCells appends a row's cells as subslices of the row, so doubled quotes are not unescaped.
+// splitCells splits row and appends the pieces to cells. The pieces share memory with row, so an escaped quote ("")
+// is left as it is.
 func splitCells(cells [][]byte, row []byte, separator string, keepQuotes bool) ([][]byte, quoting) {
 	sep, state := []byte(separator), closed
 	if separator == " " {

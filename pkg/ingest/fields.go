@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/store/bulk"
 )
 
-// field is the meaning of a column.
+// field identifies the value that an input column holds, such as the user id.
 type field int
 
 const (

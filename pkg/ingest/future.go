@@ -6,16 +6,16 @@ import (
 	"likectl/pkg/likes"
 )
 
-// futureSpan is the length of the period just before the import's start. Rows that are dated in the future get
-// clocks in this period.
+// futureSpan is how far before the start of the import clockBefore may place a row that is dated in the future.
 const futureSpan = time.Second
 
-// clockBefore converts a row's time to a clock that is not later than the import's start. A clock in the future
-// would override those live writes that are accepted without reading the stored clock, as happens during an outage
-// or in another region.
+// clockBefore converts a row's time to a clock that is not later than start, the time at which the import began. A
+// clock in the future could win over a like or unlike that the user sends after the import. This would happen
+// whenever a server timestamps that write without reading the stored edge, as it does during an outage or in another
+// region.
 //
-// Rows that are dated in the future keep their order. The resolution is one second for the first ten days, and one
-// day after that.
+// Future times are mapped, in order, into the futureSpan before start. Times up to ten days ahead are distinguished
+// to the second, and later times to the day.
 func clockBefore(start, at time.Time) likes.Clock {
 	if !at.After(start) {
 		return clockOf(at)

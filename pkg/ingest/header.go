@@ -44,7 +44,7 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 			return nil, fmt.Errorf("read the header: %w", err)
 		}
 		content = true
-		if sep, ok := bytes.CutPrefix(bytes.Trim(line, `"`), []byte("sep=")); ok && len(sep) == 1 { // a hint for Excel
+		if sep, ok := bytes.CutPrefix(bytes.Trim(line, `"`), []byte("sep=")); ok && len(sep) == 1 { // Excel's "sep=;" line
 			l.Separator = string(sep)
 			continue
 		}
@@ -159,13 +159,15 @@ func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema
 	for _, name := range names {
 		d.names = append(d.names, fold(name))
 	}
-	if i := slices.IndexFunc(d.fields, field.isID); i >= 0 && isNumber([]byte(names[i])) { // a data row that matched by position
+	// A numeric name means that this is data.
+	if i := slices.IndexFunc(d.fields, field.isID); i >= 0 && isNumber([]byte(names[i])) {
 		return d.at(errNoHeader)
 	}
 	for d.least = len(names); names[d.least-1] == "" && d.fields[d.least-1] == noField; {
 		d.least--
 	}
-	// Rows of varying width are safe only if the id is the first column.
+	// In a list of users, allow rows of varying width if the numeric id comes first. In any later column, an extra
+	// or missing cell could shift another value into the place of the id.
 	d.loose = d.list && d.fields[0] == userID && !d.text.Users
 	return err
 }
@@ -237,7 +239,7 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 				score += 100
 			}
 		}
-		if s.text.Any() { // take the first separator that fits, since text ids may contain the others
+		if s.text.Any() { // take the first separator that gives the required columns; text ids may contain the others
 			if score = 0; err == nil {
 				score = 1
 			}

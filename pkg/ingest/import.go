@@ -19,19 +19,20 @@ type ApplyFunc func(context.Context, []likes.Mutation) []likes.Result
 
 // Config says how an import runs.
 type Config struct {
-	// Batch is the number of replays in a call, 1 to likes.MaxApply.
+	// Batch is the number of rows in one call to the [ApplyFunc], from 1 to likes.MaxApply.
 	Batch int
-	// Lanes is the number of concurrent calls, 1 to 64. Each lane is a queue of batches. Unless sorting is on, all
-	// lines of an item go to the same lane.
+	// Lanes is the number of batches that are applied concurrently, from 1 to 64. Each lane has its own queue of
+	// batches. Unless the rows are sorted (see the Run field), all rows for one item go to the same lane.
 	Lanes int
-	// Run is the number of lines to sort before applying them, up to MaxRun. 0 disables sorting. Lines with text ids
-	// are never sorted, because their keys are not known yet.
+	// Run is the number of rows to buffer and sort before applying them, up to MaxRun. Zero disables sorting. Rows
+	// with text ids are never sorted, because the numeric keys to sort by are looked up only when a batch is
+	// applied.
 	Run int
-	// Skip continues after bad lines instead of stopping at the first.
+	// Skip makes the import skip bad lines instead of stopping at the first.
 	Skip bool
-	// CallTimeout bounds one call.
+	// CallTimeout is the timeout of one call to the store.
 	CallTimeout time.Duration
-	// RetryFor is how long a batch is retried without any progress.
+	// RetryFor is how long to retry a batch that makes no progress before the import fails.
 	RetryFor time.Duration
 }
 
@@ -62,7 +63,7 @@ func (c Config) validate() error {
 type Summary struct {
 	// Lines is the number of likes and unlikes read.
 	Lines int64
-	// Counts of applied lines by outcome. A retried batch reports the outcome of the retry.
+	// These fields count the applied lines by outcome. If a line was retried, only its last attempt is counted.
 	Changed, Unchanged, Superseded, Accepted int64
 	// Erased is the number of items, blocks or follows that name an erased user.
 	Erased int64
@@ -113,7 +114,7 @@ type lane struct {
 type batch struct {
 	replays []likes.Mutation
 	names   []ids.Name
-	line    int64 // line number of the first replay; after sorting, the first line of the whole run
+	line    int64 // line number of the first row; for sorted rows, the lowest line number in the sort buffer
 }
 
 // NewImport returns an import that is ready to run, or ErrInvalid for a bad configuration. If apply is nil, the
@@ -259,7 +260,8 @@ func (l *lane) empty(size int, line int64) *batch {
 	}
 }
 
-// work applies a lane's batches. After any lane fails, it stops retrying.
+// work applies the batches in the queue of l. If a batch fails, work calls cancel, which stops the reading of the
+// input and the retries in all lanes.
 func (i *Import) work(ctx context.Context, cancel context.CancelFunc, l *lane) {
 	for b := range l.queue {
 		if err := i.applyAll(ctx, b); err != nil {

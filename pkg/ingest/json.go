@@ -44,7 +44,7 @@ func (t *jsonTable) at(err error) *LineError {
 func (t *jsonTable) next(r *record) error {
 	text, err := t.nextText()
 	if errors.Is(err, io.EOF) && len(t.names) > 0 {
-		// A requested member may be missing from some objects, but not from all.
+		// A member that --columns, --map or --where names must appear in at least one object.
 		if err := t.schema.checkGiven(t.seen, t.names); err != nil {
 			return likes.Errorf(ErrRefused, "%w", err)
 		}
@@ -114,7 +114,8 @@ func (t *jsonTable) nextValue() error {
 	return err
 }
 
-// window limits the bytes that a decoder may buffer for one value, and blanks out comments.
+// window is the reader that feeds the JSON decoder. It limits how many bytes the decoder can read for one value, and
+// replaces comments with spaces.
 type window struct {
 	r        io.Reader
 	left     int

@@ -9,7 +9,7 @@ import (
 	"strconv"
 )
 
-// maxKeys is the maximum size of the cache of JSON member names. A file may have any number of different names.
+// maxKeys limits the cache of JSON member names, which could otherwise grow with every row of a file.
 const maxKeys = 1000
 
 // objects turns JSON objects into records. A member of an inner object is the
@@ -18,8 +18,8 @@ type objects struct {
 	schema *schema
 	keys   map[string]field
 	names  []string // the first maxNamed+1 member names, for error messages
-	// list and ignoredList are the names of members that held an array in the last object. The member in list maps
-	// to a field, and the one in ignoredList does not.
+	// list is the name of a member of the last object that should have held a field's value, but held an array.
+	// ignoredList is the name of an array member that maps to no field. Both are used in error messages.
 	list, ignoredList string
 }
 
@@ -41,8 +41,8 @@ func (o *objects) fieldOf(name []byte) field {
 	return f
 }
 
-// parse decodes one object. It has a fast path for plain strings and integers, and leaves other input and all errors
-// to encoding/json.
+// parse decodes one JSON object into r. It first tries a fast path that handles only plain strings and integers. Any
+// other input, including invalid JSON, is passed to encoding/json.
 func (o *objects) parse(text []byte, r *record) error {
 	o.list, o.ignoredList = "", ""
 	if o.parsePlain(text, r) {

@@ -15,8 +15,8 @@ const (
 	arrayOfObjects
 )
 
-// detectJSON returns the shape of the input, judged by its first two bytes outside spaces and comments. It peeks
-// no further, to avoid blocking on a pipe.
+// detectJSON returns the shape of the input, without consuming it. It examines the first two bytes that are neither
+// white space nor part of a comment. Reading further could block if the input is a pipe.
 func detectJSON(buf *bufio.Reader) jsonShape {
 	var comments commentFilter
 	var marks [2]byte
@@ -27,7 +27,7 @@ func detectJSON(buf *bufio.Reader) jsonShape {
 			break
 		}
 		switch c := head[n-1]; {
-		case n == 2 && head[0] == '/' && c != '/' && c != '*': // not a comment, but a path in a table without a header
+		case n == 2 && head[0] == '/' && c != '/' && c != '*': // a leading slash that starts an id such as /posts/1
 			return notJSON
 		case comments.hides(c):
 			commented = true
@@ -40,7 +40,7 @@ func detectJSON(buf *bufio.Reader) jsonShape {
 	}
 	switch start := string(marks[:]); {
 	case commented && start != `[{` && (start != `{"` || !indented):
-		return notJSON // the comment may be a CSV header; if JSON Lines follow, openDelimited detects them
+		return notJSON // the apparent comment may be a CSV header; openDelimited still detects JSON Lines after it
 	case marks[0] == '[' && strings.IndexByte(`{[]"123456789`, marks[1]) >= 0: // excludes a title such as "[Likes]"
 		return arrayOfObjects
 	case marks[0] == '{' && indented:

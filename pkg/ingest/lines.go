@@ -22,12 +22,13 @@ const MaxLine = 64 << 10
 // ErrLineTooLong means that a line exceeds MaxLine bytes.
 var ErrLineTooLong = fmt.Errorf("it is longer than %d bytes", MaxLine)
 
-// maxSkipped limits how much of an oversized line is skipped, since a stream's line may never end.
+// maxSkipped is how many bytes to read in search of the end of an oversized line. Without a limit, an endless stream
+// with no line break would be read forever.
 const maxSkipped = 64 << 20
 
 const utf8BOM = "\xef\xbb\xbf"
 
-// startsWith looks at the first bytes without consuming them.
+// startsWith reports whether the unread input begins with magic. It consumes nothing.
 func startsWith(buf *bufio.Reader, magic string) bool {
 	head, _ := buf.Peek(len(magic)) // the next read reports any error
 	return string(head) == magic
@@ -75,8 +76,8 @@ func checkNotArchive(buf *bufio.Reader) error {
 	}
 }
 
-// decode converts UTF-16 and UTF-32 to UTF-8. Other encodings pass unchanged. That is safe because they agree with
-// UTF-8 on ASCII, and a text id that is not valid UTF-8 is rejected later.
+// decode converts UTF-16 and UTF-32 input to UTF-8. It does not convert other encodings, such as Latin-1. Their
+// digits and separators are the same bytes as in UTF-8, and a text id that is not valid UTF-8 is rejected later.
 func decode(buf *bufio.Reader) *bufio.Reader {
 	var enc encoding.Encoding
 	switch head, _ := buf.Peek(4); {

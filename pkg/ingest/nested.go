@@ -63,7 +63,7 @@ func jqPath(column string) string {
 	return "." + strings.Join(names, ".")
 }
 
-// errList explains a row that has an array in place of a field's value.
+// errList returns the error for a row that has an array where a single value is expected.
 func (t *jsonTable) errList() error {
 	problem, filter := "is not a string or a number but a list", jqPath(t.list)+" = "+jqPath(t.list)+"[]"
 	if t.schema.table == "" && !t.seen[userID] {

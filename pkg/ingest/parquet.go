@@ -24,7 +24,7 @@ type sizedReaderAt interface {
 
 // parquetRows gives the rows of a Parquet file as text.
 type parquetRows struct {
-	reader  *parquet.Reader //nolint:staticcheck // the generic reader needs the columns as a Go type
+	reader  *parquet.Reader //nolint:staticcheck // its replacement, GenericReader, needs a Go type for the rows
 	names   []string
 	logical []*format.LogicalType
 	batch   []parquet.Row
@@ -32,8 +32,9 @@ type parquetRows struct {
 	cells   [][]byte
 }
 
-// openParquet opens a Parquet file. That needs random access, because the index is at the end of the file. If src
-// has no random access, openParquet first copies the stream to a temporary file.
+// openParquet opens a Parquet file, whose content is in stream. Parquet needs random access, because its metadata is
+// at the end. If src, the reader underlying stream, supports random access, openParquet reads from src. Otherwise it
+// copies stream to a temporary file.
 func openParquet(src, stream io.Reader) (rows Rows, err error) {
 	defer recoverParquet(&err)
 	at, ok := src.(sizedReaderAt)
@@ -137,8 +138,9 @@ func appendValue(b []byte, v parquet.Value, logical *format.LogicalType) []byte 
 	}
 }
 
-// appendFloat formats a float. If f >= exact, it may have lost digits. It is then written with an exponent, so
-// that parseID rejects it.
+// appendFloat appends f to b as text. The exact argument is the value from which the column's type can no longer
+// represent every integer. An id that large may have been rounded, so it is written with an exponent, which parseID
+// rejects.
 func appendFloat(b []byte, f, exact float64) []byte {
 	if f >= exact {
 		return strconv.AppendFloat(b, f, 'e', -1, 64)

@@ -9,9 +9,10 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Sizes of the Bloom filter in [ranks]. The minimum is 64 MiB, which is paged in as it fills. Files over 2.5 GB
-// get a larger filter, up to 1 GiB for about a billion lines. Pipes and all smaller files use the minimum, so that
-// the same input gets the same ranks from a pipe as from a file.
+// These constants size the Bloom filter in [ranks]. The minimum is 64 MiB, but the operating system allocates the
+// pages only as they are used. Files over 2.5 GB get a larger filter, up to 1 GiB for about a billion lines. Smaller
+// files use the minimum, as do pipes, whose size is unknown. The filter's size can affect the ranks, so this gives
+// such a file the same ranks whether or not it is piped.
 const (
 	minFilterBits = 1 << 29
 	maxFilterBits = 1 << 33
@@ -28,17 +29,20 @@ func filterBits(size int64) uint {
 	return bits
 }
 
-// errTooManyTies means that a line's rank does not fit in a clock.
+// errTooManyTies means that the tie-breaking number of a line does not fit in the low 12 bits of its clock; see
+// [ranks].
 var errTooManyTies = errors.New("the edge has over 4,095 likes that follow unlikes with the same liked_at; " +
 	"only one of these lines can be right, or the input is so long that it must be split")
 
-// ranks breaks ties between lines with the same edge and clock, by storing a rank in the clock's low bits. The last
-// line then wins, in whatever order the lines are applied.
+// ranks breaks ties between lines that have the same edge and the same time. It gives each line a small number, the
+// rank, which is stored in the low bits of the line's clock. The line that comes last in the file then wins, in
+// whatever order the lines are applied.
 //
-// The first line gets rank 0. A later line gets r, the highest rank so far. The exception is a like when an unlike
-// already has rank r: the like gets r+1, because unlikes win ties. Assigned ranks are kept in a Bloom filter, so
-// memory use is fixed. A false positive only raises a rank, which preserves the order. The result is
-// deterministic.
+// The first of the tied lines gets rank 0. A later line normally reuses the highest rank so far, r. But stores
+// prefer an unlike to a like with the same clock, so a like gets r+1 if an unlike already has rank r.
+//
+// The assigned ranks are kept in a Bloom filter, so memory use is fixed. A false positive only raises a rank, which
+// preserves the order. The same input always gets the same ranks.
 type ranks struct {
 	filter *bloom.BloomFilter
 	key    [29]byte
@@ -77,9 +81,12 @@ func (k *ranks) rank(m *likes.Mutation) error {
 	return nil
 }
 
-// undated assigns a clock to a row without a time. All such likes share one clock, and all such unlikes share a
-// greater one. A row's position in its file thus does not decide conflicts with other files. The line number
-// becomes part of the clock only if the file likes an edge again after an unlike.
+// undated assigns a clock to a row without a liked_at. Normally a like gets undatedLike, and an unlike gets the
+// greater undatedUnlike. These clocks do not depend on the line number, because line numbers from different files
+// are not comparable.
+//
+// The exception is a like that follows an unlike of the same edge in this file. That like and all later undated rows
+// for the edge get undatedUnlike plus their line number, so that the last row wins.
 func (k *ranks) undated(m *likes.Mutation, line int64) {
 	k.setEdge(m)
 	byLine := undatedUnlike + likes.Clock(line)

@@ -19,8 +19,8 @@ type ReaderConfig struct {
 	Format Format
 	// Types are the item types that rows may name.
 	Types likes.ItemTypes
-	// Size is the file's size in bytes, or 0 if unknown. It sizes the Bloom filter that orders rows with equal
-	// times.
+	// Size is the file's size in bytes, or 0 if unknown. A very large file gets more memory for breaking ties
+	// between rows with equal times.
 	Size   int64
 	Layout Layout
 	// ItemType, Counter and DefaultTime are defaults for rows without those values.
@@ -115,9 +115,10 @@ func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error
 	return r, nil
 }
 
-// Survey makes a first pass over an input that can be read twice, to detect the order of day and month. It returns
-// the configuration for the second pass, or an error if the input is ambiguous. Ordinary bad rows are left for the
-// second pass to report.
+// Survey makes a first pass over an input, to detect whether dates such as 01/02/2024 have the day or the month
+// first. It returns c with TimeFormat set accordingly, or an error if the input is ambiguous. The caller then reads
+// the input again with [OpenReader], and that pass reports any ordinary bad rows. If skip is true, Survey continues
+// after such rows.
 func Survey(src io.Reader, c ReaderConfig, skip bool) (ReaderConfig, error) {
 	r, err := openReader(src, c, 0)
 	if err != nil {
@@ -162,11 +163,11 @@ func (r *Reader) Place(line int64) string {
 	return at.Place()
 }
 
-// Total returns the count in the most recent row that gave a starting total. [Reader.Next] returns such a row as
-// an Add mutation without an event id.
+// Total returns the count from the last row that gave a starting total, such as the number of views that an item
+// already has. [Reader.Next] returns such a row as an Add mutation, which does not contain the count.
 func (r *Reader) Total() int64 { return r.total }
 
-// Findings returns the notes collected so far.
+// Findings returns the observations about the rows read so far.
 func (r *Reader) Findings() Findings {
 	f := r.found
 	f.Ignored, f.Zoneless = r.schema.ignored, r.times.zoneless
@@ -195,8 +196,8 @@ func (r *Reader) Next() (likes.Mutation, error) {
 	return m, nil
 }
 
-// final turns a row's error into ErrRefused, which cannot be skipped, if the error suggests that other rows may be
-// misread too.
+// final converts a read error into the error to report. Some problems in one row, such as an ambiguous date, suggest
+// that other rows are misread too. These become ErrRefused, so that the caller cannot skip the row and continue.
 func (r *Reader) final(err error) error {
 	var bad *LineError
 	switch {

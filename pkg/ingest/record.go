@@ -120,7 +120,8 @@ func findType(types likes.ItemTypes, names []string, name string) (kind likes.It
 }
 
 func (r *Reader) counter(name []byte) (likes.Counter, error) {
-	if isNull(name) && r.config.Counter == 0 && r.schema.rules.mappings[counter] != nil { // a missing vote is not a like
+	// With --map counter, do not default to likes.
+	if isNull(name) && r.config.Counter == 0 && r.schema.rules.mappings[counter] != nil {
 		return 0, errors.New("counter is missing; give such rows one with --counter, or leave them out with --where COLUMN!=")
 	}
 	if isNull(name) {
@@ -137,8 +138,8 @@ func (r *Reader) counter(name []byte) (likes.Counter, error) {
 	return 0, fmt.Errorf("%w; configure it, or translate it as in --map 'counter:%s=likes'", err, clip(name))
 }
 
-// errVotes means that the action column holds votes. Survey returns it before anything is imported, because the
-// upvotes would be misread as likes.
+// errVotes means that the action column seems to hold upvotes and downvotes, such as 1 and -1. An import would store
+// the upvotes as likes until it failed at the first downvote. Survey returns this error so that nothing is imported.
 var errVotes = errors.New("the column seems to hold votes")
 
 func parseAction(text []byte) (likes.Op, error) {
@@ -158,7 +159,8 @@ func parseAction(text []byte) (likes.Op, error) {
 	return 0, fmt.Errorf("%w; translate it as in --map 'action:%s=like', or leave out such rows with --where", err, clip(text))
 }
 
-// maxTotals limits the memory used to detect duplicate totals.
+// maxTotals is the maximum number of starting totals in one input. The Reader keeps them all in memory to detect
+// duplicates.
 const maxTotals = 2_000_000
 
 func (r *Reader) readTotal(e likes.Edge) error {

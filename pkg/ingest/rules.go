@@ -24,7 +24,7 @@ type condition struct {
 	column  string
 	values  []string
 	negated bool
-	// field holds the column's value. It is noField until the column has been found.
+	// field is the index of the column's value in a record. It is noField until the column has been found.
 	field field
 }
 

@@ -32,7 +32,7 @@ type row struct {
 func (i *Import) collect(ctx context.Context, m *likes.Mutation) {
 	r := &i.run
 	if r.rows == nil {
-		r.rows = make([]row, 0, i.config.Run) // memory is paged in only as it fills
+		r.rows = make([]row, 0, i.config.Run) // the operating system allocates the pages only as they are used
 	}
 	if len(r.rows) == 0 {
 		r.line = i.reader.Line()
@@ -43,14 +43,16 @@ func (i *Import) collect(ctx context.Context, m *likes.Mutation) {
 	}
 }
 
-// flushRun sorts the buffered rows and distributes them to the lanes in batches, round-robin. If the context ends,
-// it drops the remaining rows, and the whole run counts as not applied.
+// flushRun sorts the buffered rows and distributes them to the lanes in batches, round-robin. If ctx ends, it drops
+// the remaining rows, and Summary.Through then excludes all rows of this buffer.
 //
-// Stores index edges by item and by user, and a transaction writes every page that it touches. If the rows were
-// sorted by one key alone, each row would touch a different page of the other index. So the rows are split into
-// ranges of users (stripes), and each stripe is sorted by item. The batches in flight then cover a narrow range of
-// both keys. Let n be the number of rows in the run divided by the number in flight. Then √n stripes would make
-// both ranges equally narrow. Half as many are used, because every stripe writes the items' counters again.
+// Sorting reduces the number of index pages that each transaction writes. Stores index edges both by item and by
+// user. If the rows were sorted by one of these keys alone, each row would touch a different page of the other
+// index. So flushRun splits the rows into ranges of user ids, called stripes here, and sorts each stripe by item.
+// The batches in flight then cover a narrow range of both keys.
+//
+// Let n be the number of buffered rows divided by the number of rows in flight. With √n stripes, both ranges would
+// be equally narrow. flushRun uses half as many, because an item's counter is written again for every stripe.
 func (i *Import) flushRun(ctx context.Context) {
 	rows, size := i.run.rows, i.config.Batch
 	if len(rows) == 0 {

@@ -13,7 +13,7 @@ import (
 // Format is the form of an input file.
 type Format string
 
-// The formats. Auto tells them apart by the first bytes.
+// The input formats. Auto detects the format from the first bytes of the input.
 const (
 	Auto Format = ""
 	// CSV is delimited text with any separator. TSV is delimited by tabs.
@@ -74,7 +74,7 @@ func refuse(bad *LineError) error {
 	return refusalError{likes.Errorf(ErrRefused, "%s", bad.Error()), bad.Line}
 }
 
-// refusalError keeps the line at which reading stopped.
+// refusalError is an [ErrRefused] with the number of the line at which reading stopped.
 type refusalError struct {
 	error
 	line int64

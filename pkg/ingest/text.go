@@ -58,8 +58,8 @@ func (r *Reader) id(f field) (int64, error) {
 	return parseText(r.texts[kind])
 }
 
-// split divides a row into d.cells. A quoted text id is taken exactly; an unquoted one is trimmed,
-// and may be a null.
+// split divides a row into d.cells. If the input has text ids, a quoted cell keeps its spaces. An unquoted cell is
+// trimmed, and becomes empty if it is NULL or \N.
 func (d *delimited) split(row []byte) (state quoting) {
 	if d.cells, state = splitCells(d.cells[:0], row, d.separator, d.text.Any()); !d.text.Any() {
 		return state
@@ -105,7 +105,8 @@ func (i *Import) keys(ctx context.Context, names []ids.Name) (keys []int64, err 
 	return keys, err
 }
 
-// call runs an idempotent call to the store, with retries. An interrupt lets the call in flight finish.
+// call runs do with a timeout and retries temporary failures, so do must be idempotent. Cancelling ctx stops the
+// retries, but lets the current attempt finish.
 func (i *Import) call(ctx context.Context, do func(context.Context) error) error {
 	return retry.Do(ctx, func() error {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), i.config.CallTimeout)

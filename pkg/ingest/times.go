@@ -83,8 +83,8 @@ type times struct {
 	format TimeFormat
 	// order is DayFirst or MonthFirst once it is configured or inferred from an unambiguous date.
 	order TimeFormat
-	// shapes caches the layouts that may match a timestamp. The key is the timestamp with every digit replaced by
-	// 1.
+	// shapes caches the layouts that may match a timestamp. The key is the timestamp with all digits set to 1, such
+	// as "1111-11-11".
 	shapes map[string]map[TimeFormat][]layout
 	// zoneless is the number of timestamps that had no UTC offset.
 	zoneless int64
@@ -174,14 +174,14 @@ func (t *times) parseNumber(text string) (time.Time, error) {
 		"add --time-format excel for a spreadsheet's day numbers, or --time-format unix for seconds")
 }
 
-// layout is one way to write a time.
+// layout is a format for [time.Parse].
 type layout struct {
 	text         string
 	offset, name bool // whether it has a UTC offset, or only a zone name
 }
 
-// layouts returns the supported time layouts, grouped by their order of day and month. The text to parse must be
-// in upper case.
+// layouts returns the supported time layouts. Ambiguous layouts are listed under DayFirst or MonthFirst, and all
+// others under AnyTime. Callers must convert a timestamp to upper case before parsing it with these layouts.
 var layouts = sync.OnceValue(func() map[TimeFormat][]layout {
 	all := map[TimeFormat][]layout{AnyTime: {
 		{text: "Mon Jan 2 15:04:05 2006"},
@@ -270,7 +270,8 @@ func (t *times) fitting(text string) map[TimeFormat][]layout {
 	return fitting
 }
 
-// parseOrdered reads a date that begins with day and month as numbers.
+// parseOrdered parses a date such as 01/02/2024, in which either the day or the month may come first. If t.order is
+// not known yet, the first date that allows only one order sets it.
 func (t *times) parseOrdered(text string, fitting map[TimeFormat][]layout) (time.Time, layout, error) {
 	if t.order != AnyTime {
 		if at, l, ok := t.try(text, fitting[t.order]...); ok {

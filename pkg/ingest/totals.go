@@ -9,11 +9,12 @@ import (
 	"likectl/pkg/store"
 )
 
-// TotalsFunc sets starting totals, as [store.Transfer] does.
+// TotalsFunc stores the initial counts of tallies such as views, as [store.Transfer] does.
 type TotalsFunc func(context.Context, []store.StartingTotal) (changed []bool, err error)
 
-// totals collects starting totals for the next write. An input has at most one total per item and counter. That is
-// few enough for the goroutine that reads the input to write them itself.
+// totals collects starting totals, such as the initial view counts of items, for the next write. There is at most
+// one per item and counter, so they need no concurrent writers. The goroutine that reads the input writes them
+// itself.
 type totals struct {
 	set   TotalsFunc
 	batch []store.StartingTotal

@@ -90,7 +90,7 @@ func readUsers(src io.Reader, l Layout, limit int, skip, text bool) (Users, erro
 func nextUser(t table, doubt *doubts, text bool) (likes.UserID, string, error) {
 	var r record
 	err := t.next(&r)
-	if errors.Is(err, errOpenQuote) { // numbers in the quoted text must not be taken for users
+	if errors.Is(err, errOpenQuote) { // do not skip the line: the quoted lines after it could be misread as user ids
 		return 0, "", refuse(t.at(errOpenQuote))
 	}
 	if d, ok := t.(*delimited); ok && d.loose && err == nil {
@@ -111,14 +111,14 @@ func nextUser(t table, doubt *doubts, text bool) (likes.UserID, string, error) {
 	return likes.UserID(id), string(r[userID]), nil
 }
 
-// doubts detects ambiguous lists of users. In "1,234" or "7,9,12", the numbers after a comma could be more digits
-// of one id, or more users. They are accepted as separate columns only if a header or an option says so, and all
-// rows have the same number of columns.
+// doubts detects ambiguous lists of users. A line such as "1,234" could be one id with a thousands separator, two
+// ids, or an id followed by another column. Such a line is accepted, with the last meaning, only if a header or
+// --columns identifies the user_id column and all rows have the same number of columns.
 type doubts struct {
 	declared bool
 	layout   Layout
 	ragged   bool
-	first    *LineError // the first row with a second number
+	first    *LineError // error for the first row that has more than one number
 }
 
 // headerLine matches a line that contains a common name for a user id column. It does not match ids such as

@@ -21,11 +21,11 @@ var page = template.Must(template.New("demo").Parse(source))
 
 const (
 	visitors = 1_000_000
-	// firstID keeps the page's integer ids away from real ones.
+	// firstID is the base of the demo's integer ids. It is very large, to avoid collisions with real ids.
 	firstID = 9_100_000_000_000_000_000
 )
 
-// Page is a feed of like buttons. It hands out tokens, but only for its own visitors.
+// Page serves a web page of posts with like buttons. It issues API tokens without a login, but only for demo users.
 type Page struct {
 	Text     ids.Text
 	ItemType string
@@ -57,7 +57,7 @@ func (p Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	visitor, err := strconv.Atoi(r.URL.Query().Get("visitor"))
 	if err != nil || visitor < 1 || visitor > visitors {
-		h.Set("Location", "?visitor="+strconv.Itoa(1+rand.IntN(visitors))) //nolint:gosec // anybody may be any visitor
+		h.Set("Location", "?visitor="+strconv.Itoa(1+rand.IntN(visitors))) //nolint:gosec // the visitor number is not a secret
 		w.WriteHeader(http.StatusFound)
 		return
 	}
