@@ -126,7 +126,7 @@ func (s *Server) openListeners(ctx context.Context) error {
 	s.feedGauges()
 	metrics.Ladder(func() ladder.Status { return s.host.Serving().Ladder.Status() })
 	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.tier().Config.Tier) })
-	adminServer, err := httpapi.NewAdminServer(s.adminListener(ctx), s.bounds(adminConnections), log)
+	adminServer, err := httpapi.NewAdminServer(s.adminListener(ctx), s.httpLimits(adminConnections), log)
 	if err == nil {
 		s.admin, err = s.listen(ctx, "admin listener", cfg.AdminListen, adminServer)
 	}
@@ -136,7 +136,7 @@ func (s *Server) openListeners(ctx context.Context) error {
 	metrics.Gauge("likectl_waiting_requests", "Requests queued behind http.max_in_flight.", func() float64 { return float64(s.host.Serving().API.Waiting()) })
 	metrics.Gauge("likectl_live_streams", "Open streams of live counts.", func() float64 { n, _ := s.host.Serving().API.Watching(); return float64(n) })
 	metrics.Gauge("likectl_live_items", "Items that streams of live counts watch.", func() float64 { _, n := s.host.Serving().API.Watching(); return float64(n) })
-	apiServer, err := httpapi.NewServer(&s.host, s.bounds(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // requests must outlive the startup context; Shutdown ends them
+	apiServer, err := httpapi.NewServer(&s.host, s.httpLimits(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // requests must outlive the startup context; Shutdown ends them
 	if err == nil {
 		s.api, err = s.listen(ctx, "API listener", cfg.Listen, apiServer)
 	}
@@ -191,8 +191,8 @@ func adminIndex(w http.ResponseWriter, _ *http.Request) {
 // operators.
 const adminConnections = 64
 
-// bounds returns the timeouts and size limits for an HTTP server.
-func (s *Server) bounds(maxConns int) httpapi.ServerConfig {
+// httpLimits returns the timeouts and size limits for an HTTP server.
+func (s *Server) httpLimits(maxConns int) httpapi.ServerConfig {
 	c := s.cfg.HTTP
 	return httpapi.ServerConfig{
 		ReadHeaderTimeout: c.ReadHeaderTimeout, ReadTimeout: c.ReadTimeout, WriteTimeout: c.WriteTimeout,
@@ -239,7 +239,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	var err error
 	select {
 	case <-ctx.Done():
-		err = s.leave()
+		err = s.announceStop()
 		s.log.Info("stopping: finishing the requests in flight", "at_most", s.cfg.Stop)
 	case err = <-s.failed:
 	}
@@ -261,9 +261,9 @@ func (s *Server) Serve(ctx context.Context) error {
 	return err
 }
 
-// leave makes /readyz fail and waits for the configured stop delay. This gives load balancers time to send requests
-// elsewhere before the listeners close. If a listener fails during the wait, leave returns its error at once.
-func (s *Server) leave() error {
+// announceStop makes /readyz fail and waits for the configured stop delay. This gives load balancers time to send requests
+// elsewhere before the listeners close. If a listener fails during the wait, announceStop returns its error at once.
+func (s *Server) announceStop() error {
 	if s.cfg.StopDelay == 0 {
 		return nil
 	}
@@ -302,7 +302,7 @@ func (s *Server) Banner(w io.Writer, terminal bool) error {
 
   curl -X POST http://%s/v1/like -H 'Content-Type: application/json' -H "Authorization: Bearer %s" -d '{"item_id":"1","item_type":"%s"}'
 
-`, c.Tier, c.Name, s.tier().Backend, promise(c), s.cfg.Data, s.cfg.Data, s.Addr(), s.admin.Addr(), s.Addr(), token, s.itemType())
+`, c.Tier, c.Name, s.tier().Backend, describeContract(c), s.cfg.Data, s.cfg.Data, s.Addr(), s.admin.Addr(), s.Addr(), token, s.itemType())
 	if err == nil && s.cfg.Demo {
 		_, err = fmt.Fprintf(w, "  or open http://%s/demo in two windows\n\n", s.Addr())
 	}
@@ -345,8 +345,8 @@ func (s *Server) itemType() string {
 	return slices.MinFunc(slices.Collect(maps.Keys(types)), func(a, b string) int { return types[a] - types[b] })
 }
 
-// promise describes a tier's guarantees in one sentence.
-func promise(c likes.Contract) string {
+// describeContract describes a tier's guarantees in one sentence.
+func describeContract(c likes.Contract) string {
 	text := "an acknowledged like is " + c.Ack.String() + " to disk"
 	if c.Ack == likes.AckLogged {
 		text = "an acknowledged like is in the log, on all in-sync replicas"

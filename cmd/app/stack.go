@@ -43,7 +43,7 @@ func (s *Server) AddHandlers(ctx context.Context, to *host.Stack) error {
 	if to.Admin, to.StartWorkers = st.adminHandler(), st.startWorkers; !s.cfg.Has(config.RoleAPI) {
 		return nil
 	}
-	if to.Visibility, err = st.openSight(ctx, s.outside); err != nil {
+	if to.Visibility, err = st.openVisibility(ctx, s.outside); err != nil {
 		return err
 	}
 	if to.API, err = st.apiHandler(ctx); err == nil {

@@ -23,9 +23,9 @@ func (s *Server) openAuthorizer(ctx context.Context) (err error) {
 	return err
 }
 
-// openSight creates the Guard that decides who may see an item. The Guard asks the external authorizer if there is
+// openVisibility creates the Guard that decides who may see an item. The Guard asks the external authorizer if there is
 // one, and reads the store otherwise.
-func (s *stack) openSight(ctx context.Context, outside *visibility.Authorizer) (*visibility.Guard, error) {
+func (s *stack) openVisibility(ctx context.Context, outside *visibility.Authorizer) (*visibility.Guard, error) {
 	cfg, t := s.cfg, s.Tier
 	s.followJournal(ctx)
 	v := visibility.Config{Registered: cfg.Items.Registered, Cache: cfg.Visibility.Cache, MaxEntries: cfg.Visibility.MaxEntries, Stale: cfg.Visibility.Stale}

@@ -107,9 +107,9 @@ func TestALateGeneratorDoesNotMissALimitThatIsKept(t *testing.T) {
 	run := func(p99 float64, invalid ...string) *result.Run {
 		return &result.Run{Invalid: invalid, Limited: true, Kinds: []result.Kind{{Name: "write", Latency: result.Latency{P99: p99}}}}
 	}
-	require.Empty(t, within(run(8, "the generator was late"), []expectation{limit}))
-	require.Equal(t, "write.p99<=50ms: it was 80ms; the generator was late", within(run(80, "the generator was late"), []expectation{limit}))
-	require.NotEmpty(t, within(run(8, "the generator was late", "2 counts differ"), []expectation{limit}))
+	require.Empty(t, missedLimits(run(8, "the generator was late"), []expectation{limit}))
+	require.Equal(t, "write.p99<=50ms: it was 80ms; the generator was late", missedLimits(run(80, "the generator was late"), []expectation{limit}))
+	require.NotEmpty(t, missedLimits(run(8, "the generator was late", "2 counts differ"), []expectation{limit}))
 }
 
 func TestUsageErrors(t *testing.T) {

@@ -54,7 +54,7 @@ Each run lasts --warmup plus --duration and sends the same workload as likectl b
 		if o.From <= 0 || o.To < o.From || o.Precision <= 0 || o.Precision >= 1 {
 			return cli.Usagef("--from, --to and --precision: want a first rate above 0, a last one not below it, and a precision between 0 and 1")
 		}
-		if err := outOf(o.Out); err != nil {
+		if err := checkOutPath(o.Out); err != nil {
 			return cli.Usagef("%w", err)
 		}
 		if err := f.server(&o.Options); err != nil {
@@ -83,7 +83,7 @@ func RunCapacity(ctx context.Context, out, errOut io.Writer, o CapacityOptions) 
 	c.Tick = nil
 	found, err := bench.Find(ctx, c, bench.Search{
 		From: o.From, To: o.To, Precision: o.Precision,
-		Within: func(r *result.Run) string { return within(r, limits) },
+		Within: func(r *result.Run) string { return missedLimits(r, limits) },
 		Tried: func(r *result.Run, missed string) {
 			if missed == "" {
 				missed = "kept"
@@ -111,7 +111,7 @@ func (o *CapacityOptions) limits() ([]expectation, error) {
 	if len(texts) == 0 {
 		for k, w := range o.Bench.Mix.Weights {
 			if w > 0 {
-				texts = append(texts, goal(k))
+				texts = append(texts, defaultLimit(k))
 			}
 		}
 	}
@@ -125,10 +125,10 @@ func (o *CapacityOptions) limits() ([]expectation, error) {
 	return limits, nil
 }
 
-// within describes the limits that a run missed, or returns "" if it met them all. A run is marked invalid if the
+// missedLimits describes the limits that a run missed, or returns "" if it met them all. A run is marked invalid if the
 // load generator sent requests late (r.Limited). That alone does not count as a miss, because the measured latency
 // already includes the delay.
-func within(r *result.Run, limits []expectation) string {
+func missedLimits(r *result.Run, limits []expectation) string {
 	missed := append([]string{}, r.Invalid...)
 	if r.Limited && len(missed) == 1 {
 		missed = nil

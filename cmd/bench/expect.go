@@ -14,12 +14,12 @@ import (
 
 // expectation is a limit that a run must meet, such as write.p99<=50ms.
 type expectation struct {
-	text  string
-	kind  string
-	of    func(result.Kind) float64 // extracts the measured value; latencies are in milliseconds
-	least bool                      // the bound is a minimum
-	bound float64
-	unit  string
+	text      string
+	kind      string
+	of        func(result.Kind) float64 // extracts the measured value; latencies are in milliseconds
+	isMinimum bool                      // the bound is a minimum
+	bound     float64
+	unit      string
 }
 
 // measures lists the metrics that --expect accepts.
@@ -46,7 +46,7 @@ func parseExpectation(text string) (e expectation, err error) {
 		if left, right, ok = strings.Cut(text, ">="); !ok {
 			return fail()
 		}
-		e.least = true
+		e.isMinimum = true
 	}
 	kind, measure, ok := strings.Cut(strings.TrimSpace(left), ".")
 	e.text, e.kind, e.of = text, kind, measures()[measure]
@@ -82,14 +82,14 @@ func (e expectation) missed(r *result.Run) string {
 		return e.text + ": no request succeeded"
 	}
 	got := e.of(k)
-	if e.least && got >= e.bound || !e.least && got <= e.bound {
+	if e.isMinimum && got >= e.bound || !e.isMinimum && got <= e.bound {
 		return ""
 	}
 	return fmt.Sprintf("%s: it was %.4g%s", e.text, got, e.unit)
 }
 
-// goal returns the default latency limit for a kind of request, in the syntax of --expect.
-func goal(kind int) string {
+// defaultLimit returns the default latency limit for a kind of request, in the syntax of --expect.
+func defaultLimit(kind int) string {
 	k := load.Kind(kind) //nolint:gosec // kind is a small index and cannot overflow
 	if workload.Reads(k) {
 		return workload.KindName(k) + ".p99<=20ms"

@@ -66,7 +66,7 @@ func (f *flags) config() (c bench.Config, err error) {
 	c.Preload, c.ItemType, c.Connections, c.Seed = f.preload, f.itemType, f.connections, f.seed
 	c.Duration, c.Warmup, c.Timeout = f.duration, f.warmup, f.timeout
 	c.Poisson, c.Unchecked, c.Product = f.poisson, f.unchecked, f.product
-	if c.Watch, err = watched(f.watch); err != nil {
+	if c.Watch, err = parseWatch(f.watch); err != nil {
 		return c, err
 	}
 	if err := c.Validate(); err != nil {
@@ -75,8 +75,8 @@ func (f *flags) config() (c bench.Config, err error) {
 	return c, nil
 }
 
-// watched parses the NAME=PID values of --watch.
-func watched(texts []string) (map[string]int, error) {
+// parseWatch parses the NAME=PID values of --watch.
+func parseWatch(texts []string) (map[string]int, error) {
 	pids := make(map[string]int, len(texts))
 	for _, text := range texts {
 		name, number, ok := strings.Cut(text, "=")

@@ -83,7 +83,7 @@ Workloads:
 			return err
 		}
 		o.Bench.Rate = rate
-		if err := errors.Join(o.Bench.Validate(), outOf(o.Out)); err != nil {
+		if err := errors.Join(o.Bench.Validate(), checkOutPath(o.Out)); err != nil {
 			return cli.Usagef("%w", err)
 		}
 		if err := f.server(&o); err != nil {
@@ -119,8 +119,8 @@ func Run(ctx context.Context, out, errOut io.Writer, o Options) error {
 	return verdict(&r, o.Expect)
 }
 
-// outOf returns an error if the path given with --out is not writable.
-func outOf(path string) error {
+// checkOutPath returns an error if the path given with --out is not writable.
+func checkOutPath(path string) error {
 	if err := result.CheckPath(path); err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
@@ -157,8 +157,8 @@ func measure(ctx context.Context, errOut io.Writer, o Options) (result.Run, erro
 	return bench.Run(ctx, c)
 }
 
-// answers checks that the API responds, so that a run against a stopped server fails early.
-func answers(ctx context.Context, url string) error {
+// checkAPI checks that the API responds, so that a run against a stopped server fails early.
+func checkAPI(ctx context.Context, url string) error {
 	api, err := client.Open(ctx, client.Default(url, nil))
 	if err != nil {
 		return fmt.Errorf("no request was sent: no API responds at %s, set its address with --url: %w", url, err)
@@ -180,14 +180,14 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 		}
 	}()
 	c = o.Bench
-	if err := answers(ctx, c.URL.String()); err != nil {
+	if err := checkAPI(ctx, c.URL.String()); err != nil {
 		return c, nil, err
 	}
 	kind, ok := admin.Types.Type(c.ItemType)
 	if !ok {
 		return c, nil, cli.Usagef("--item-type %s: the server at %s has no such item type", c.ItemType, o.Admin)
 	}
-	if err := prepare(ctx, errOut, &c, o.Config, admin, tokenTime(c, runs)); err != nil {
+	if err := prepare(ctx, errOut, &c, o.Config, admin, tokenTTL(c, runs)); err != nil {
 		return c, nil, fmt.Errorf("nothing was sent: %w", err)
 	}
 	c.Admin, c.ItemNumber, c.Metrics = admin, kind, scrape.NewClient(o.Admin)
@@ -212,9 +212,9 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 	}, nil
 }
 
-// tokenTime returns a token lifetime that is long enough to create the likes of --preload and then complete all
+// tokenTTL returns a token lifetime that is long enough to create the likes of --preload and then complete all
 // runs.
-func tokenTime(c bench.Config, runs int) time.Duration {
+func tokenTTL(c bench.Config, runs int) time.Duration {
 	return min(auth.MaxTTL, time.Hour+time.Duration(runs)*(c.Warmup+c.Duration)+time.Duration(c.Preload)*time.Millisecond)
 }
 

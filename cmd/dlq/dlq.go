@@ -162,7 +162,7 @@ func (o *Options) complete(t *times) (err error) {
 
 // List prints a page of dead letters.
 func List(ctx context.Context, w io.Writer, open logs, o Options) error {
-	return look(ctx, open, o, func(_, dead store.Log) error {
+	return withLogs(ctx, open, o, func(_, dead store.Log) error {
 		letters, more, err := deadletter.List(ctx, dead, o.Filter, o.After, o.Limit)
 		if err != nil {
 			return err
@@ -173,25 +173,25 @@ func List(ctx context.Context, w io.Writer, open logs, o Options) error {
 
 // Replay appends dead letters to the log again, or lists them in a dry run.
 func Replay(ctx context.Context, w io.Writer, open logs, o Options) error {
-	return look(ctx, open, o, func(log, dead store.Log) error {
+	return withLogs(ctx, open, o, func(log, dead store.Log) error {
 		p := &printer{w: w, o: o}
 		report, err := deadletter.Replay(ctx, dead, log, deadletter.Options{Filter: o.Filter, Stripes: o.Config.Layout().Stripes, DryRun: o.DryRun, Each: p.letter})
 		return errors.Join(err, p.end(report, err))
 	})
 }
 
-// look opens the log and the dead-letter topic, calls fn, and closes both.
-func look(ctx context.Context, open logs, o Options, fn func(main, dead store.Log) error) (err error) {
+// withLogs opens the log and the dead-letter topic, calls fn, and closes both.
+func withLogs(ctx context.Context, open logs, o Options, fn func(main, dead store.Log) error) (err error) {
 	log, dead, closeBoth, err := open(ctx, o.Config)
 	if err != nil {
-		return unopened(o.Config.File(), err)
+		return explainOpenError(o.Config.File(), err)
 	}
 	defer func() { err = errors.Join(err, closeBoth(context.WithoutCancel(ctx))) }()
 	return fn(log, dead)
 }
 
-// unopened adds advice to an error from opening the logs.
-func unopened(file string, err error) error {
+// explainOpenError adds advice to an error from opening the logs.
+func explainOpenError(file string, err error) error {
 	switch {
 	case errors.Is(err, likes.ErrUnavailable) && file != "":
 		return fmt.Errorf("%w; nothing was changed; to diagnose, run `likectl doctor -c %s`", err, file)

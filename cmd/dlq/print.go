@@ -75,7 +75,7 @@ func printLetters(w io.Writer, o Options, letters []deadletter.Letter, more bool
 		if _, err := deadletter.Readable(l); err != nil {
 			can = "no"
 		}
-		table = append(table, []string{stamp(l.SetAside), plain(l.String()), stamp(l.Time), strconv.Itoa(len(l.Key) + len(l.Value) + l.Cut), can, plain(l.Reason)})
+		table = append(table, []string{stamp(l.SetAside), sanitize(l.String()), stamp(l.Time), strconv.Itoa(len(l.Key) + len(l.Value) + l.Cut), can, sanitize(l.Reason)})
 	}
 	err := cli.PrintTable(w, table)
 	if more {
@@ -85,8 +85,8 @@ func printLetters(w io.Writer, o Options, letters []deadletter.Letter, more bool
 	return err
 }
 
-// plain sanitizes untrusted text for a terminal or a table.
-func plain(s string) string {
+// sanitize replaces unprintable characters, so that untrusted text is safe to print on a terminal.
+func sanitize(s string) string {
 	return strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {
 			return '\uFFFD'
@@ -135,11 +135,11 @@ func (p *printer) letter(l *deadletter.Letter, why error) {
 			Replayable: why == nil, Replayed: why == nil && !p.o.DryRun, Why: text(why),
 		})
 	case why != nil:
-		_, err = fmt.Fprintf(p.w, "%s stays: %s\n", plain(l.String()), plain(why.Error()))
+		_, err = fmt.Fprintf(p.w, "%s stays: %s\n", sanitize(l.String()), sanitize(why.Error()))
 	case p.o.DryRun:
-		_, err = fmt.Fprintf(p.w, "%s can be replayed\n", plain(l.String()))
+		_, err = fmt.Fprintf(p.w, "%s can be replayed\n", sanitize(l.String()))
 	default:
-		_, err = fmt.Fprintf(p.w, "%s is in the log again\n", plain(l.String()))
+		_, err = fmt.Fprintf(p.w, "%s is in the log again\n", sanitize(l.String()))
 	}
 	p.err = errors.Join(p.err, err)
 }

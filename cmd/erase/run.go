@@ -21,8 +21,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// within opens the installation for erasing users, calls do, and closes the installation.
-func within(ctx context.Context, o Options, do func(*installation.Installation) error) (err error) {
+// withInstallation opens the installation for erasing users, calls do, and closes the installation.
+func withInstallation(ctx context.Context, o Options, do func(*installation.Installation) error) (err error) {
 	e, err := o.Open(ctx, installation.Options{Erase: true})
 	if err != nil {
 		return cli.Unchanged(err)
@@ -33,7 +33,7 @@ func within(ctx context.Context, o Options, do func(*installation.Installation) 
 
 // run erases or merges a user and prints the receipt.
 func run(ctx context.Context, out, errOut io.Writer, o Options) error {
-	return within(ctx, o, func(e *installation.Installation) error {
+	return withInstallation(ctx, o, func(e *installation.Installation) error {
 		mode := ids.Create // register an unknown text id, so that later writes by that user are rejected too
 		if o.DryRun {
 			mode = ids.Fresh
@@ -104,7 +104,7 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *installation
 	sum, err := work.Run(ctx)
 	bar.Stop()
 	if err != nil {
-		return erase.Receipt{}, broken(ctx, sum, err)
+		return erase.Receipt{}, explainFailure(ctx, sum, err)
 	}
 	took := time.Since(began).Seconds()
 	text := fmt.Sprintf("erased %s of user %s in %s, in %.3f s", cli.Count(sum.Rows(), "row"), cli.Word(o.Name), e.Name, took)
@@ -126,9 +126,9 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *installation
 	return receipt, nil
 }
 
-// broken returns the error for an erasure that stopped early. Unless the request was invalid, the message says how
+// explainFailure returns the error for an erasure that stopped early. Unless the request was invalid, the message says how
 // to resume.
-func broken(ctx context.Context, sum erase.Summary, err error) error {
+func explainFailure(ctx context.Context, sum erase.Summary, err error) error {
 	left := fmt.Sprintf("%s gone, and new writes are refused for users whose erasure has begun; run it again to resume, see likectl erase status", cli.Count(sum.Rows(), "row"))
 	switch {
 	case ctx.Err() != nil:
@@ -149,7 +149,7 @@ func verify(ctx context.Context, out, _ io.Writer, o Options) error {
 		}
 		receipt = &r
 	}
-	return within(ctx, o, func(e *installation.Installation) error {
+	return withInstallation(ctx, o, func(e *installation.Installation) error {
 		if err := o.resolve(ctx, e.IDs, ids.Fresh); err != nil {
 			return err
 		}
@@ -191,7 +191,7 @@ func readReceipt(path string) (erase.Receipt, error) {
 }
 
 func status(ctx context.Context, out, _ io.Writer, o Options) error {
-	return within(ctx, o, func(e *installation.Installation) error {
+	return withInstallation(ctx, o, func(e *installation.Installation) error {
 		users, err := e.Unfinished(ctx, store.MaxErase)
 		if err != nil {
 			return err
@@ -221,13 +221,13 @@ func status(ctx context.Context, out, _ io.Writer, o Options) error {
 }
 
 func resume(ctx context.Context, out, errOut io.Writer, o Options) error {
-	return within(ctx, o, func(e *installation.Installation) error {
+	return withInstallation(ctx, o, func(e *installation.Installation) error {
 		var users atomic.Int64
 		bar := progress.Start(errOut, "users", func() progress.Sample { return progress.Sample{Done: users.Load()} })
 		sum, err := erase.Resume(ctx, e, o.PerSecond, func(likes.UserID, store.Erasure) error { users.Add(1); return nil })
 		bar.Stop()
 		if err != nil {
-			return broken(ctx, sum, err)
+			return explainFailure(ctx, sum, err)
 		}
 		return PrintSummary(out, o.Output, e.Name, sum)
 	})

@@ -28,10 +28,10 @@ type target struct {
 	lanes int
 }
 
-// widen raises the batch size or the number of lanes in c.Replay, because the defaults are meant for a server and
+// tuneForImport raises the batch size or the number of lanes in c.Replay, because the defaults are meant for a server and
 // this process only imports. It does so only at tier 1, and only if c.Replay has its default values. It returns the
 // number of batches to apply concurrently, or 0 for the default.
-func widen(c *config.Config) (lanes int) {
+func tuneForImport(c *config.Config) (lanes int) {
 	switch {
 	case c.Tier != 1 || c.Replay != config.Default().Replay:
 		return 0
@@ -67,7 +67,7 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 		}
 	}
 	if o.Admin == "" { // with --admin, the server's settings apply
-		t.lanes = widen(&o.Config)
+		t.lanes = tuneForImport(&o.Config)
 	}
 	return importInto(ctx, s, o, in, t)
 }

@@ -46,7 +46,7 @@ func TestOnlyDefaultReplaySettingsAreWidened(t *testing.T) {
 	} {
 		cfg := config.Default()
 		c.change(&cfg)
-		inFlight := widen(&cfg) * likes.MaxApply
+		inFlight := tuneForImport(&cfg) * likes.MaxApply
 		require.Equal(t, c.lanes, cfg.Replay.Lanes, name)
 		require.Equal(t, c.maxBatch, cfg.Replay.MaxBatch, name)
 		require.LessOrEqual(t, inFlight, cfg.Replay.MaxQueue, name)

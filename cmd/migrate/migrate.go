@@ -161,8 +161,8 @@ const (
 	pollEvery = 100 * time.Millisecond
 	// noteEvery is the time between two lines of progress within one step.
 	noteEvery = 2 * time.Second
-	// patience is how long to keep retrying when the status cannot be read, for example while an instance restarts.
-	patience = 30 * time.Second
+	// statusRetryFor is how long to keep retrying when the status cannot be read, for example while an instance restarts.
+	statusRetryFor = 30 * time.Second
 )
 
 // wait prints the progress until the migration reaches its goal.
@@ -185,7 +185,7 @@ func wait(ctx context.Context, notes io.Writer, service *installation.Installati
 		switch {
 		case err == nil:
 			s, read = next, time.Now()
-		case time.Since(read) > patience:
+		case time.Since(read) > statusRetryFor:
 			return s, fmt.Errorf("the status cannot be read; nothing is lost, and running the command again resumes: %w", err)
 		}
 	}

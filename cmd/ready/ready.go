@@ -32,12 +32,12 @@ type Options struct {
 const (
 	// maxWait is the upper limit of --wait. No server should take this long to start.
 	maxWait = time.Hour
-	// patience is the timeout of one request. It can be short, because /readyz does not contact any backend.
-	patience = 2 * time.Second
-	// askEvery is the polling interval.
-	askEvery = 100 * time.Millisecond
-	// maxAnswer limits the response size.
-	maxAnswer = 1 << 20
+	// requestTimeout is the timeout of one request. It can be short, because /readyz does not contact any backend.
+	requestTimeout = 2 * time.Second
+	// pollEvery is the polling interval.
+	pollEvery = 100 * time.Millisecond
+	// maxResponse limits the response size.
+	maxResponse = 1 << 20
 )
 
 // NewCmd returns the command.
@@ -76,15 +76,15 @@ is not ready or does not respond.`,
 
 // Run polls the server until it is ready or o.Wait has passed, and prints the last response.
 func Run(ctx context.Context, w io.Writer, o Options) error {
-	client := &http.Client{Transport: &http.Transport{Proxy: nil}, Timeout: patience}
+	client := &http.Client{Transport: &http.Transport{Proxy: nil}, Timeout: requestTimeout}
 	defer client.CloseIdleConnections()
 	up := time.NewTimer(o.Wait)
 	defer up.Stop()
 	for {
-		s, err := ask(ctx, client, o.URL)
+		s, err := fetchStatus(ctx, client, o.URL)
 		over := o.Wait == 0
 		if (err != nil || !s.ready) && !over {
-			next := time.NewTimer(askEvery)
+			next := time.NewTimer(pollEvery)
 			select {
 			case <-next.C:
 				continue
@@ -132,8 +132,8 @@ type spool struct {
 	Full          bool `json:"full"`
 }
 
-// ask requests /readyz and parses the response.
-func ask(ctx context.Context, client *http.Client, base string) (s status, err error) {
+// fetchStatus requests /readyz and parses the response.
+func fetchStatus(ctx context.Context, client *http.Client, base string) (s status, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/readyz", nil)
 	if err != nil {
 		return s, err
@@ -143,7 +143,7 @@ func ask(ctx context.Context, client *http.Client, base string) (s status, err e
 		return s, fmt.Errorf("no server responds: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
-	if s.text, err = io.ReadAll(io.LimitReader(response.Body, maxAnswer)); err != nil {
+	if s.text, err = io.ReadAll(io.LimitReader(response.Body, maxResponse)); err != nil {
 		return s, fmt.Errorf("%s/readyz: read the response: %w", base, err)
 	}
 	if err := json.Unmarshal(s.text, &s); err != nil || s.Status == "" {

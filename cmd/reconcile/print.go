@@ -110,9 +110,9 @@ func (p *printer) row(f reconcile.Found) error {
 	return err
 }
 
-// ranked prints the largest differences again if many were found. It also prints when all counters were last known
+// printLargest prints the largest differences again if many were found. It also prints when all counters were last known
 // to be correct.
-func (p *printer) ranked() error {
+func (p *printer) printLargest() error {
 	if len(p.largest) == 0 {
 		return nil
 	}
@@ -160,7 +160,7 @@ func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bo
 			before, top, cache, target, p.dryRun, complete, sum.Checked, sum.Busy, sum.Drifted, sum.Repaired, sum.Magnitude, sum.ExtraVotes, seconds)
 		return err
 	}
-	if err := p.ranked(); err != nil {
+	if err := p.printLargest(); err != nil {
 		return err
 	}
 	if err := p.counters(sum, seconds, complete); err != nil {

@@ -33,7 +33,7 @@ already mirrored records before they cross the link.`,
 	cmd.MarkFlagsMutuallyExclusive("from", "dir")
 	cmd.MarkFlagsMutuallyExclusive("to", "dir")
 	tasks := cmd.Flags().Int("tasks", 1, fmt.Sprintf("tasks of each flow; heartbeats and probes cover up to %d", mirror.ProbePartitions))
-	cmd.RunE = onServers(cfg, func(cmd *cobra.Command, _ []string) error {
+	cmd.RunE = requireRealRegions(cfg, func(cmd *cobra.Command, _ []string) error {
 		mesh, names := cfg.Mesh(), cfg.RegionNames()
 		mesh.From, mesh.To, mesh.Tasks = *from, *to, *tasks
 		switch {

@@ -46,7 +46,7 @@ The exit code is 1 if a flow does not work or a region is out of reach, 4 if cou
 	cli.OutputFlag(cmd, &output)
 	timeout := cmd.Flags().Duration("timeout", 20*time.Second, "how long to wait for probes, and for a region's databases")
 	sample := cmd.Flags().Int("sample", 1000, "counters to compare for each pair, 1 to 100000")
-	cmd.RunE = onServers(cfg, func(cmd *cobra.Command, _ []string) error {
+	cmd.RunE = requireRealRegions(cfg, func(cmd *cobra.Command, _ []string) error {
 		if *timeout <= 0 || *sample < 1 || *sample > 100_000 {
 			return cli.Usagef("want --timeout above 0 and --sample from 1 to 100000")
 		}
@@ -56,8 +56,8 @@ The exit code is 1 if a flow does not work or a region is out of reach, 4 if cou
 	return cmd
 }
 
-// onServers wraps a command so that it fails if the regions are embedded or none are configured.
-func onServers(cfg *config.Config, do func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+// requireRealRegions wraps a command so that it fails if the regions are embedded or none are configured.
+func requireRealRegions(cfg *config.Config, do func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
 		case cfg.Embedded, len(cfg.Regions) == 0 && allregions.HasEmbeddedRegions(*cfg):
@@ -70,8 +70,8 @@ func onServers(cfg *config.Config, do func(*cobra.Command, []string) error) func
 	}
 }
 
-// counting starts a progress display on w. Calling add advances the display, and calling stop ends it.
-func counting(w io.Writer, unit string) (add func(int), stop func()) {
+// startProgress starts a progress display on w. Calling add advances the display, and calling stop ends it.
+func startProgress(w io.Writer, unit string) (add func(int), stop func()) {
 	var done atomic.Int64
 	r := progress.Start(w, unit, func() progress.Sample { return progress.Sample{Done: done.Load()} })
 	return func(n int) { done.Add(int64(n)) }, r.Stop
@@ -93,8 +93,8 @@ other steps of adding a region.`,
 		Args: cobra.NoArgs,
 	}
 	cli.OutputFlag(cmd, &output)
-	cmd.RunE = onServers(cfg, func(cmd *cobra.Command, _ []string) error {
-		add, stop := counting(cmd.ErrOrStderr(), "rows")
+	cmd.RunE = requireRealRegions(cfg, func(cmd *cobra.Command, _ []string) error {
+		add, stop := startProgress(cmd.ErrOrStderr(), "rows")
 		var j regionsync.Joined
 		err := allregions.With(cmd.Context(), *cfg, func(all *allregions.Regions) (err error) { j, err = all.Join(cmd.Context(), add); return err })
 		if stop(); err != nil {
@@ -125,7 +125,7 @@ To remove a region that still runs, use likectl migrate, which first copies its 
 		Example: "  likectl regions leave ap-south -c configs/tier5.yaml",
 		Args:    cobra.ExactArgs(1),
 	}
-	cmd.RunE = onServers(cfg, func(cmd *cobra.Command, args []string) error {
+	cmd.RunE = requireRealRegions(cfg, func(cmd *cobra.Command, args []string) error {
 		if slices.Contains(cfg.RegionNames(), args[0]) {
 			return cli.Usagef("%s is still in regions; remove it from the configuration first; nothing was changed", args[0])
 		}
@@ -151,7 +151,7 @@ It changes no count, is not mirrored, and is safe under traffic.`,
 		Example: "  likectl regions seed -c configs/tier5.yaml --region us-west",
 		Args:    cobra.NoArgs,
 	}
-	cmd.RunE = onServers(cfg, func(cmd *cobra.Command, _ []string) error {
+	cmd.RunE = requireRealRegions(cfg, func(cmd *cobra.Command, _ []string) error {
 		if cfg.Region == "" {
 			return cli.Usagef("name the region with --region, one of %v", cfg.RegionNames())
 		}
@@ -159,7 +159,7 @@ It changes no count, is not mirrored, and is safe under traffic.`,
 		if err != nil {
 			return err
 		}
-		add, stop := counting(cmd.ErrOrStderr(), "edges")
+		add, stop := startProgress(cmd.ErrOrStderr(), "edges")
 		var edges int64
 		err = regionsync.Seed(cmd.Context(), own.Region(), func(n int) { edges += int64(n); add(n) })
 		if stop(); err == nil {

@@ -49,7 +49,7 @@ The exit code is 4 if differences remain.`,
 					return fmt.Errorf("%w; nothing was compared or changed", err)
 				}
 			}
-			add, stop := counting(cmd.ErrOrStderr(), "rows")
+			add, stop := startProgress(cmd.ErrOrStderr(), "rows")
 			v.Progress, v.EventRetention = add, cfg.Events.Retention
 			found, err := v.Run(cmd.Context())
 			if stop(); err != nil {

@@ -51,7 +51,7 @@ func NewCmd() *cobra.Command {
 					return err
 				}
 				err = errors.Join(err, Print(cmd.OutOrStdout(), output, migrations))
-				return errors.Join(err, layout(cmd, cfg))
+				return errors.Join(err, warnPartitions(cmd, cfg))
 			},
 		}
 		cli.OutputFlag(c, &output)
@@ -105,7 +105,7 @@ func indexByTime(ctx context.Context, cfg config.Config) ([]store.Migration, err
 		return []store.Migration{{Name: "index of likers by time", AppliedAt: time.Now().UTC()}}, err
 	}
 	if !cfg.Needs().Registers {
-		return each(cfg, func(dsn string) ([]store.Migration, error) { return listed(postgres.IndexByTime(ctx, dsn)) })
+		return eachDatabase(cfg, func(dsn string) ([]store.Migration, error) { return listed(postgres.IndexByTime(ctx, dsn)) })
 	}
 	c, err := cfg.CassandraStore()
 	if err != nil {
@@ -117,7 +117,7 @@ func indexByTime(ctx context.Context, cfg config.Config) ([]store.Migration, err
 // Status returns all schema migrations. A pending migration has a zero AppliedAt.
 func Status(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	if cfg.Postgres.DSN != "" {
-		all, err := each(cfg, func(dsn string) ([]store.Migration, error) { return postgres.SchemaStatus(ctx, dsn) })
+		all, err := eachDatabase(cfg, func(dsn string) ([]store.Migration, error) { return postgres.SchemaStatus(ctx, dsn) })
 		if err != nil {
 			return all, err
 		}
@@ -134,7 +134,7 @@ func Status(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 // upAll applies the pending schema migrations to every Postgres database. It then copies the records of erased
 // users, and the key for hashing user ids, from the first database to the others.
 func upAll(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
-	done, err := each(cfg, func(dsn string) ([]store.Migration, error) {
+	done, err := eachDatabase(cfg, func(dsn string) ([]store.Migration, error) {
 		return postgres.SchemaUpPartitioned(ctx, dsn, cfg.Postgres.Partitions)
 	})
 	if err != nil {
@@ -154,9 +154,9 @@ func upAll(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	return done, nil
 }
 
-// each calls do for every Postgres database, and collects the migrations that do returns. If there are several
+// eachDatabase calls do for every Postgres database, and collects the migrations that do returns. If there are several
 // databases, the name of every migration is prefixed with the number of its database.
-func each(cfg config.Config, do func(dsn string) ([]store.Migration, error)) (all []store.Migration, err error) {
+func eachDatabase(cfg config.Config, do func(dsn string) ([]store.Migration, error)) (all []store.Migration, err error) {
 	dsns := cfg.Postgres.DSNs()
 	for n, dsn := range dsns {
 		ms, err := do(dsn.Reveal())
@@ -173,8 +173,8 @@ func each(cfg config.Config, do func(dsn string) ([]store.Migration, error)) (al
 	return all, nil
 }
 
-// layout warns if the edges table has a different number of partitions than postgres.partitions.
-func layout(cmd *cobra.Command, cfg config.Config) error {
+// warnPartitions warns if the edges table has a different number of partitions than postgres.partitions.
+func warnPartitions(cmd *cobra.Command, cfg config.Config) error {
 	if cfg.Postgres.DSN == "" {
 		return nil
 	}

@@ -90,10 +90,10 @@ func TestALayoutThatDiffersIsNamed(t *testing.T) {
 	cmd.SetContext(t.Context())
 	var out bytes.Buffer
 	cmd.SetErr(&out)
-	require.NoError(t, layout(cmd, cfg))
+	require.NoError(t, warnPartitions(cmd, cfg))
 	require.Empty(t, out.String())
 	cfg.Postgres.Partitions = 4
-	require.NoError(t, layout(cmd, cfg))
+	require.NoError(t, warnPartitions(cmd, cfg))
 	require.Contains(t, out.String(), "database 0: the edges are in 1 partitions")
 	require.Contains(t, out.String(), "database 1: the edges are in 1 partitions")
 }

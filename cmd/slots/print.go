@@ -88,7 +88,7 @@ func newest(ctx context.Context, m *slots.Mover) (store.SlotMap, error) {
 
 // List prints the slots that each database owns.
 func List(ctx context.Context, w io.Writer, open open, o Options) error {
-	return with(ctx, open, o, false, func(m *slots.Mover, names []string) error {
+	return withMover(ctx, open, o, false, func(m *slots.Mover, names []string) error {
 		now, err := newest(ctx, m)
 		if err != nil {
 			return err
@@ -132,7 +132,7 @@ func printList(w io.Writer, o Options, l list) error {
 	for _, r := range l.Databases {
 		cells := []string{strconv.Itoa(r.Database), r.Place, cmp.Or(short(r.Slots), "none"), strconv.Itoa(r.Number)}
 		if !o.Fast {
-			cells = append(cells, strconv.FormatInt(*r.Counters, 10), strconv.FormatInt(*r.Edges, 10), kib(*r.Bytes))
+			cells = append(cells, strconv.FormatInt(*r.Counters, 10), strconv.FormatInt(*r.Edges, 10), formatBytes(*r.Bytes))
 		}
 		table = append(table, cells)
 	}
@@ -156,8 +156,8 @@ func short(list string) string {
 	return set.Short()
 }
 
-// kib formats a byte count.
-func kib(n int64) string {
+// formatBytes formats a byte count.
+func formatBytes(n int64) string {
 	switch {
 	case n >= 10<<30:
 		return fmt.Sprintf("%d GiB", n>>30)
@@ -181,7 +181,7 @@ type planned struct {
 // Move moves slots to another database. A dry run only prints the moves. With o.Abort, Move cancels the move in
 // progress instead.
 func Move(ctx context.Context, w, talk io.Writer, open open, o Options) error {
-	return with(ctx, open, o, !o.DryRun || o.Abort, func(m *slots.Mover, names []string) error {
+	return withMover(ctx, open, o, !o.DryRun || o.Abort, func(m *slots.Mover, names []string) error {
 		if o.Abort {
 			return abort(ctx, w, m, o)
 		}
@@ -245,7 +245,7 @@ func plan(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, 
 	for _, p := range all {
 		table = append(table, []string{
 			short(p.Slots), strconv.Itoa(p.Source), strconv.Itoa(p.Target),
-			strconv.FormatInt(p.Counters, 10), strconv.FormatInt(p.Edges, 10), kib(p.Bytes),
+			strconv.FormatInt(p.Counters, 10), strconv.FormatInt(p.Edges, 10), formatBytes(p.Bytes),
 		})
 	}
 	return cli.PrintTable(w, table)

@@ -168,19 +168,19 @@ func target(name string, names []string) (int, error) {
 	return 0, cli.Usagef("--to %s: want a number from 0 to %d, or one of %s", name, len(names)-1, strings.Join(names, ", "))
 }
 
-// with opens the databases, calls fn, and closes them.
-func with(ctx context.Context, open open, o Options, log bool, fn func(m *slots.Mover, names []string) error) (err error) {
+// withMover opens the databases, calls fn, and closes them.
+func withMover(ctx context.Context, open open, o Options, log bool, fn func(m *slots.Mover, names []string) error) (err error) {
 	m, names, closeAll, err := open(ctx, o.Config, log)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, closeAll(context.WithoutCancel(ctx))) }()
 	m.MaxFrozen = o.MaxFrozen
-	return usage(fn(m, names))
+	return withExitCode(fn(m, names))
 }
 
-// usage sets the exit code of err: 2 for an invalid request, and 4 if the copy differs from the source.
-func usage(err error) error {
+// withExitCode sets the exit code of err: 2 for an invalid request, and 4 if the copy differs from the source.
+func withExitCode(err error) error {
 	var differs *slots.DifferenceError
 	switch {
 	case errors.As(err, &differs):
@@ -194,7 +194,7 @@ func usage(err error) error {
 
 // Clean deletes the rows that moves have left in their source databases.
 func Clean(ctx context.Context, w io.Writer, open open, o Options) error {
-	return with(ctx, open, o, false, func(m *slots.Mover, names []string) error {
+	return withMover(ctx, open, o, false, func(m *slots.Mover, names []string) error {
 		all, err := m.Clean(ctx, o.DryRun)
 		return errors.Join(err, printCleaned(w, o, names, all))
 	})

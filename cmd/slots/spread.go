@@ -55,7 +55,7 @@ type itemMove struct {
 // Spread moves items and text ids to the databases that own their slots. With o.Undo, it moves them back to the
 // first database. A dry run only prints the moves.
 func Spread(ctx context.Context, w, talk io.Writer, open open, o Options) error {
-	return with(ctx, open, o, false, func(m *slots.Mover, _ []string) error {
+	return withMover(ctx, open, o, false, func(m *slots.Mover, _ []string) error {
 		want, err := newest(ctx, m)
 		if err != nil {
 			return err

@@ -96,7 +96,7 @@ func printRows(w io.Writer, o Options, rows []row, reasons bool) error {
 	for _, r := range rows {
 		cells := []string{strconv.FormatInt(r.ID, 10), r.SpooledAt, "damaged", "-", "-", "-", "-"}
 		if r.Damage == "" {
-			cells = append(cells[:2], r.Op, r.Counter, r.ItemType+":"+r.ItemID, or(r.UserID), or(r.Clock+r.Event))
+			cells = append(cells[:2], r.Op, r.Counter, r.ItemType+":"+r.ItemID, orDash(r.UserID), orDash(r.Clock+r.Event))
 		}
 		if reasons {
 			cells = append(cells, r.RejectedAt, r.Reason)
@@ -111,7 +111,7 @@ func printRows(w io.Writer, o Options, rows []row, reasons bool) error {
 	return err
 }
 
-func or(s string) string {
+func orDash(s string) string {
 	if s == "" {
 		return "-"
 	}

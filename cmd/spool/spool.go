@@ -82,7 +82,7 @@ marked as rejected. It takes space in the spool until likectl spool discard dele
 
 // Status prints the spool's state.
 func Status(ctx context.Context, w io.Writer, o Options) error {
-	return look(ctx, o, func(v *spool.View) error {
+	return withView(ctx, o, func(v *spool.View) error {
 		st, err := v.Status(ctx)
 		if err != nil {
 			return err
@@ -93,7 +93,7 @@ func Status(ctx context.Context, w io.Writer, o Options) error {
 
 // List prints a page of waiting operations.
 func List(ctx context.Context, w io.Writer, o Options) error {
-	return look(ctx, o, func(v *spool.View) error {
+	return withView(ctx, o, func(v *spool.View) error {
 		all, err := v.Entries(ctx, o.After, o.Limit)
 		if err != nil {
 			return err
@@ -108,7 +108,7 @@ func List(ctx context.Context, w io.Writer, o Options) error {
 
 // ListRejected prints a page of rejected operations.
 func ListRejected(ctx context.Context, w io.Writer, o Options) error {
-	return look(ctx, o, func(v *spool.View) error {
+	return withView(ctx, o, func(v *spool.View) error {
 		all, err := v.Rejected(ctx, o.After, o.Limit)
 		if err != nil {
 			return err
@@ -122,8 +122,8 @@ func ListRejected(ctx context.Context, w io.Writer, o Options) error {
 	})
 }
 
-// look opens the spool read-only, calls fn, and closes the spool.
-func look(ctx context.Context, o Options, fn func(*spool.View) error) (err error) {
+// withView opens the spool read-only, calls fn, and closes the spool.
+func withView(ctx context.Context, o Options, fn func(*spool.View) error) (err error) {
 	v, err := spool.OpenView(ctx, spool.PathIn(o.Data))
 	if err != nil {
 		return err

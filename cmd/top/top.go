@@ -113,7 +113,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 		case err != nil && o.Once:
 			return err
 		case err != nil:
-			err = p.lost(err)
+			err = p.printError(err)
 		default:
 			v := view{View: scrape.Between(old, now)}
 			if p.hot() {
@@ -175,12 +175,12 @@ func (p *printer) line(v scrape.View) error {
 		rate(v.Writes), optional(v.WriteLatency.P50), optional(v.WriteLatency.P99),
 		rate(v.Reads), optional(v.ReadLatency.P50), optional(v.ReadLatency.P99),
 		rate(v.Errors), rate(v.Refused), rate(v.Commits), optional(v.Batch),
-		whole(v.Queued), whole(v.Spooled), rate(v.LagSeconds), strconv.Itoa(v.Mode), away(v))
+		whole(v.Queued), whole(v.Spooled), rate(v.LagSeconds), strconv.Itoa(v.Mode), downBackends(v))
 	return err
 }
 
-// lost reports that the server is not responding.
-func (p *printer) lost(err error) error {
+// printError reports that the server is not responding.
+func (p *printer) printError(err error) error {
 	if p.o.Output == cli.JSON {
 		return json.NewEncoder(p.w).Encode(map[string]any{"at": time.Now().UTC(), "error": err.Error()})
 	}
@@ -208,12 +208,12 @@ func screen(admin string, v scrape.View) string {
 		fmt.Sprintf("  %-8s %10s     operations accepted for later, on this server's disk\n", "spooled", whole(v.Spooled)) +
 		fmt.Sprintf("  %-8s %10s     unapplied log records, the oldest %s s old; last aggregator heartbeat %s s ago\n", "lag",
 			whole(v.Lag), rate(v.LagSeconds), rate(v.Told)) +
-		fmt.Sprintf("  %-8s %10d     away: %s\n", "mode", v.Mode, away(v)) +
+		fmt.Sprintf("  %-8s %10d     away: %s\n", "mode", v.Mode, downBackends(v)) +
 		fmt.Sprintf("  %-8s %10s/s   refused %s/s, failed commits %s/s\n", "errors", rate(v.Errors), rate(v.Refused), rate(v.FailedCommits))
 }
 
-// away lists the backends that are down, or returns "-".
-func away(v scrape.View) string {
+// downBackends lists the backends that are down, or returns "-".
+func downBackends(v scrape.View) string {
 	if len(v.Away) == 0 {
 		return "-"
 	}

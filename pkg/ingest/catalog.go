@@ -130,7 +130,7 @@ func (i *Import) flushCatalog(ctx context.Context) error {
 	i.catalog.rows = rows[:0]
 	result, err := i.writeCatalog(ctx, rows)
 	if err != nil {
-		i.lose(&batch{line: i.catalog.line}, err)
+		i.recordFailure(&batch{line: i.catalog.line}, err)
 		i.sum.Uncertain = !errors.Is(err, likes.ErrInvalid)
 		return err
 	}

@@ -22,13 +22,13 @@ type delimited struct {
 	header []byte
 	// names are the column names in the header, normalized by fold.
 	names []string
-	// least is the minimum number of cells in a row. Unnamed columns at the end may be omitted.
-	least int
+	// minCells is the minimum number of cells in a row. Unnamed columns at the end may be omitted.
+	minCells int
 	// above is the number of lines above the header that were skipped.
 	above int
 	// list is set if the input is a list of users to erase. Such an input is checked more strictly.
 	list bool
-	// loose is true if rows may have any number of columns. This is allowed only in a list of users, where [doubts]
+	// loose is true if rows may have any number of columns. This is allowed only in a list of users, where [ambiguityCheck]
 	// checks the extra columns.
 	loose bool
 	text  ids.Text
@@ -70,8 +70,8 @@ func (d *delimited) next(r *record) error {
 			}
 		}
 		if d.row = line; d.split(line) == unclosed {
-			d.row = nil // readOn overwrites the buffer that holds the line
-			if err := d.readOn(line); err != nil {
+			d.row = nil // readMultiline overwrites the buffer that holds the line
+			if err := d.readMultiline(line); err != nil {
 				return err
 			}
 		}
@@ -90,7 +90,7 @@ func (d *delimited) next(r *record) error {
 		if d.list {
 			used = len(d.cells)
 		}
-		if !d.loose && (used > len(d.fields) || len(d.cells) < d.least) {
+		if !d.loose && (used > len(d.fields) || len(d.cells) < d.minCells) {
 			return d.at(d.errWidth())
 		}
 		r.fill(d.fields, d.cells)
@@ -106,9 +106,9 @@ func (d *delimited) errWidth() error {
 	return fmt.Errorf("it has %d columns, %s has %d", len(d.cells), other, len(d.fields))
 }
 
-// readOn reads the remaining lines of a row that has a line break inside quotes. If the quote is not closed
+// readMultiline reads the remaining lines of a row that has a line break inside quotes. If the quote is not closed
 // properly, it reports only the first line as bad, and puts the other lines back to be read again.
-func (d *delimited) readOn(first []byte) error {
+func (d *delimited) readMultiline(first []byte) error {
 	row := slices.Clone(first)
 	var ahead [][]byte
 	for state := unclosed; state == unclosed && len(row) < MaxLine; {

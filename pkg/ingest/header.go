@@ -102,7 +102,7 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 // useColumn sets d up to read a list of text ids that has no header. Every row must then have exactly one column.
 func (d *delimited) useColumn(first []byte, l Layout) {
 	d.lines.unread(slices.Clone(first))
-	d.separator, d.fields, d.least = l.separators()[0], []field{userID}, 1
+	d.separator, d.fields, d.minCells = l.separators()[0], []field{userID}, 1
 }
 
 func countOf(fields []field, f field) (n int) {
@@ -163,8 +163,8 @@ func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema
 	if i := slices.IndexFunc(d.fields, field.isID); i >= 0 && isNumber([]byte(names[i])) {
 		return d.at(errNoHeader)
 	}
-	for d.least = len(names); names[d.least-1] == "" && d.fields[d.least-1] == noField; {
-		d.least--
+	for d.minCells = len(names); names[d.minCells-1] == "" && d.fields[d.minCells-1] == noField; {
+		d.minCells--
 	}
 	// In a list of users, allow rows of varying width if the numeric id comes first. In any later column, an extra
 	// or missing cell could shift another value into the place of the id.
@@ -245,7 +245,7 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 			}
 		}
 		if score > bestScore {
-			d.separator, d.fields, d.least, bestScore, problem = sep, fields, len(fields), score, err
+			d.separator, d.fields, d.minCells, bestScore, problem = sep, fields, len(fields), score, err
 		}
 	}
 	if problem != nil && (s.table != "" || len(s.rules.conditions)+len(s.rules.mappings) > 0) {

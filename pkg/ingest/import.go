@@ -265,7 +265,7 @@ func (l *lane) empty(size int, line int64) *batch {
 func (i *Import) work(ctx context.Context, cancel context.CancelFunc, l *lane) {
 	for b := range l.queue {
 		if err := i.applyAll(ctx, b); err != nil {
-			i.lose(b, err)
+			i.recordFailure(b, err)
 			cancel()
 		}
 		select {
@@ -275,7 +275,7 @@ func (i *Import) work(ctx context.Context, cancel context.CancelFunc, l *lane) {
 	}
 }
 
-func (i *Import) lose(b *batch, err error) {
+func (i *Import) recordFailure(b *batch, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if i.lost == 0 || b.line < i.lost {

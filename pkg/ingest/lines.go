@@ -182,14 +182,14 @@ func (l *lines) scan() ([]byte, error) {
 	}
 }
 
-// sticky is a reader that keeps returning its first error. Otherwise a Peek could consume the error, and the next
+// stickyReader is a reader that keeps returning its first error. Otherwise a Peek could consume the error, and the next
 // read would miss it.
-type sticky struct {
+type stickyReader struct {
 	r   io.Reader
 	err error
 }
 
-func (s *sticky) Read(p []byte) (n int, err error) {
+func (s *stickyReader) Read(p []byte) (n int, err error) {
 	if s.err == nil {
 		n, s.err = s.r.Read(p)
 	}

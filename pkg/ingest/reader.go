@@ -134,10 +134,10 @@ func Survey(src io.Reader, c ReaderConfig, skip bool) (ReaderConfig, error) {
 		switch {
 		case errors.Is(err, errDateOrder): // a later date may show the order of day and month
 			if undecided == nil {
-				undecided = r.final(err)
+				undecided = r.classifyError(err)
 			}
-		case errors.Is(r.final(err), ErrRefused):
-			return c, r.final(err)
+		case errors.Is(r.classifyError(err), ErrRefused):
+			return c, r.classifyError(err)
 		case errors.Is(err, errVotes) && !skip:
 			return c, err
 		case errors.As(err, &bad) && (skip || undecided != nil):
@@ -182,7 +182,7 @@ func (r *Reader) Findings() Findings {
 func (r *Reader) Next() (likes.Mutation, error) {
 	m, err := r.read()
 	if err != nil {
-		return likes.Mutation{}, r.final(err)
+		return likes.Mutation{}, r.classifyError(err)
 	}
 	switch {
 	case m.Op == likes.Add, r.config.Table != "":
@@ -196,13 +196,13 @@ func (r *Reader) Next() (likes.Mutation, error) {
 	return m, nil
 }
 
-// final converts a read error into the error to report. Some problems in one row, such as an ambiguous date, suggest
+// classifyError converts a read error into the error to report. Some problems in one row, such as an ambiguous date, suggest
 // that other rows are misread too. These become ErrRefused, so that the caller cannot skip the row and continue.
-func (r *Reader) final(err error) error {
+func (r *Reader) classifyError(err error) error {
 	var bad *LineError
 	switch {
 	case errors.As(err, &bad):
-		if errors.Is(err, errDateOrder) || errors.Is(err, errMixedDate) || errors.As(err, new(undecidedError)) {
+		if errors.Is(err, errDateOrder) || errors.Is(err, errMixedDate) || errors.As(err, new(ambiguousError)) {
 			return refuse(bad)
 		}
 		return err

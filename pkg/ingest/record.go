@@ -176,13 +176,13 @@ func (r *Reader) readTotal(e likes.Edge) error {
 	r.total = int64(n)
 	key := store.KeyOf(e)
 	if before, ok := r.totals[key]; ok {
-		return undecidedError{fmt.Errorf("an earlier row gives this item %d %v, this one %d; keep one row per item, with the sum if both count", before, e.Counter, n)}
+		return ambiguousError{fmt.Errorf("an earlier row gives this item %d %v, this one %d; keep one row per item, with the sum if both count", before, e.Counter, n)}
 	}
 	if r.totals[key] = r.total; len(r.totals) > maxTotals {
-		return undecidedError{fmt.Errorf("the input has more than %d totals; split it", maxTotals)}
+		return ambiguousError{fmt.Errorf("the input has more than %d totals; split it", maxTotals)}
 	}
 	return nil
 }
 
-// undecidedError is a problem in one row that makes the whole input ambiguous.
-type undecidedError struct{ error }
+// ambiguousError is a problem in one row that makes the whole input ambiguous.
+type ambiguousError struct{ error }

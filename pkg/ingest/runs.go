@@ -68,7 +68,7 @@ func (i *Import) flushRun(ctx context.Context) {
 			l := &i.lanes[turn%len(i.lanes)]
 			b := l.empty(size, i.run.line)
 			if err := ctx.Err(); err != nil {
-				i.lose(b, err)
+				i.recordFailure(b, err)
 				return
 			}
 			for _, r := range part {

@@ -95,7 +95,7 @@ type table interface {
 
 // openTable detects the format and reads the header, if the format has one.
 func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error) {
-	raw := bufio.NewReaderSize(&sticky{r: src}, MaxLine)
+	raw := bufio.NewReaderSize(&stickyReader{r: src}, MaxLine)
 	buf, err := decompress(raw)
 	if err == nil {
 		err = checkNotArchive(buf)

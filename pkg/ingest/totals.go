@@ -59,7 +59,7 @@ func (i *Import) flushTotals(ctx context.Context) error {
 		})
 	}
 	if err != nil {
-		i.lose(&batch{line: t.line}, err)
+		i.recordFailure(&batch{line: t.line}, err)
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()

@@ -56,7 +56,7 @@ func readUsers(src io.Reader, l Layout, limit int, skip, text bool) (Users, erro
 		return Users{}, err
 	}
 	var out Users
-	doubt := doubts{declared: l.Columns.given[userID], layout: l}
+	doubt := ambiguityCheck{declared: l.Columns.given[userID], layout: l}
 	seen := make(map[likes.UserID]struct{})
 	for {
 		user, name, err := nextUser(t, &doubt, text)
@@ -87,7 +87,7 @@ func readUsers(src io.Reader, l Layout, limit int, skip, text bool) (Users, erro
 	}
 }
 
-func nextUser(t table, doubt *doubts, text bool) (likes.UserID, string, error) {
+func nextUser(t table, doubt *ambiguityCheck, text bool) (likes.UserID, string, error) {
 	var r record
 	err := t.next(&r)
 	if errors.Is(err, errOpenQuote) { // do not skip the line: the quoted lines after it could be misread as user ids
@@ -111,10 +111,10 @@ func nextUser(t table, doubt *doubts, text bool) (likes.UserID, string, error) {
 	return likes.UserID(id), string(r[userID]), nil
 }
 
-// doubts detects ambiguous lists of users. A line such as "1,234" could be one id with a thousands separator, two
+// ambiguityCheck detects ambiguous lists of users. A line such as "1,234" could be one id with a thousands separator, two
 // ids, or an id followed by another column. Such a line is accepted, with the last meaning, only if a header or
 // --columns identifies the user_id column and all rows have the same number of columns.
-type doubts struct {
+type ambiguityCheck struct {
 	declared bool
 	layout   Layout
 	ragged   bool
@@ -127,7 +127,7 @@ var headerLine = regexp.MustCompile(`(?i)(^|[,;\t|])\s*((user|account|member)?[ 
 
 // checkText rejects a line that looks like a table row instead of one text id. If the whole row were taken as an
 // id, it would match no user, and the intended user would not be erased.
-func (s *doubts) checkText(d *delimited) error {
+func (s *ambiguityCheck) checkText(d *delimited) error {
 	row := bytes.TrimSpace(d.row)
 	if len(row) > 1 && row[0] == '"' && closingQuote(row) == len(row)-1 {
 		return nil
@@ -144,7 +144,7 @@ func (s *doubts) checkText(d *delimited) error {
 
 var startsWithNumber = regexp.MustCompile(`^\s*\d+($|[\s,;.|#])`)
 
-func (s *doubts) check(d *delimited) error {
+func (s *ambiguityCheck) check(d *delimited) error {
 	if d.header == nil && slices.ContainsFunc(d.cells, func(cell []byte) bool { return fold(string(cell)) == fold(userID.String()) }) {
 		return refuse(d.at(errors.New("it is a header, so the lines above it may not be users; remove either")))
 	}
