@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// Verify implements [Move]. It scans the edges of each tier and looks them up in the other tier. Under traffic
-// many edges differ briefly, so a difference is reported only if it remains after a drain.
+// Verify implements [Move]. It scans the edges of each tier and looks them up in the other tier. Under traffic, many
+// edges differ briefly. A difference is reported only if it remains after both tiers have applied their pending writes.
 func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 	serving := j.Record.Serving()
 	total, err := m.Ends[serving].Estimate(ctx)
@@ -38,8 +38,9 @@ func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 // suspects maps each edge that differed during the scan to its clocks in the source and the target.
 type suspects map[likes.Edge][2]likes.Clock
 
-// comparing returns the work that scans the edges of tier e and looks them up in the other tier. The standby tier is scanned
-// last. That scan reports only edges that the serving tier lacks, because all other edges have been compared by then.
+// comparing returns the work that scans the edges of tier e and looks them up in the other tier. The caller scans the
+// serving tier first, which covers every edge that both tiers have. The scan of the standby tier therefore reports only
+// edges that the serving tier lacks.
 func (m *Relayed) comparing(j *Job, e End, repair bool) ranges.Work {
 	found := suspects{}
 	w := m.scanning(j, fmt.Sprint("edges ", e), e, func(ctx context.Context, rs []store.SlotEdge) error {
@@ -66,8 +67,9 @@ func (m *Relayed) lookup(ctx context.Context, in End, rs []store.SlotEdge, f fun
 	return tables.Lookup(ctx, rs, func(edges []likes.Edge, out []store.EdgeAt) error { return m.Ends[in].Get(ctx, edges, out) }, f)
 }
 
-// judge drains both tiers and compares the suspect edges again. An edge may be written meanwhile, so its clocks
-// need not be equal. But each tier must have reached the clock that the other tier had during the scan.
+// judge waits until both tiers have applied their pending writes, and then compares the suspect edges again. A client may
+// write an edge meanwhile, so the edge's timestamps may still differ. Such an edge passes if each tier has reached the
+// timestamp that the other tier had during the scan.
 func (m *Relayed) judge(ctx context.Context, j *Job, repair bool, t *ranges.Totals, before suspects) error {
 	if len(before) == 0 {
 		return nil

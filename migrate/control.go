@@ -38,7 +38,7 @@ type Request struct {
 	// To is the tier to migrate to. Target is the absolute path of that tier's configuration file.
 	To     int    `json:"to,omitempty"`
 	Target string `json:"target,omitempty"`
-	// Execute carries the request out. Otherwise it is only checked.
+	// Execute is false for a dry run, which only checks the request.
 	Execute  bool   `json:"execute,omitempty"`
 	Repair   bool   `json:"repair,omitempty"`
 	MaxRate  int    `json:"max_rate,omitempty"`
@@ -212,9 +212,10 @@ func (r *Record) order(q Request) error {
 	return err
 }
 
-// goalOf returns the migration's goal after request q, which is never a step that it has already passed. An
-// interrupted `run` leaves the goal at Finished. A later `start` or `cutover` lowers that goal, so that a
-// rollback stays possible.
+// goalOf returns the migration's goal after request q. The goal is never a step that the migration has already passed.
+//
+// An interrupted `run` command leaves the goal at Finished. A later `start` or `cutover` command moves the goal to an
+// earlier step, so that a rollback stays possible.
 func (r *Record) goalOf(q Request) (Goal, error) {
 	switch q.Action {
 	case ActionStart:
@@ -248,7 +249,8 @@ func (r *Record) goalOf(q Request) (Goal, error) {
 		case r.Step == Closing:
 			return r.Goal, refuse("%v is being closed; let this move finish, then migrate back", r.Side(Source))
 		}
-		// No instance serves the target, so there is no need to wait for an instance that cannot open it.
+		// In these steps no instance serves the target yet. Abort at once, without waiting for an instance that may be
+		// unable to open the target.
 		if r.Asked = nil; r.Step == Starting || r.Step == Copying || r.Step == Prepared {
 			r.enter(Aborting)
 		}

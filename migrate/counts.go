@@ -13,12 +13,13 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// auditPage is the maximum number of counts compared at a time. The last page of a range reads past the range's
-// end. To waste little work on a short range, the page size starts at firstAuditPage and then grows.
+// auditPage is the maximum number of counts compared at a time. The last page of a key range reads past the end of that
+// range, which wastes work. To keep the waste small for a short range, the page size starts at firstAuditPage and grows.
 const auditPage, firstAuditPage = 500, 8
 
-// splitAuditor is an auditor whose edges and counts are in different stores. Its Audit method first scans the
-// counts. It then continues with AuditUncounted, using a cursor that sorts below every real key.
+// splitAuditor is an auditor whose edges and counts are in different stores. Its Audit method scans the counts first, and
+// then looks for items that have edges but no count (AuditUncounted). In that second phase, the cursor has a negative
+// Counter.
 type splitAuditor interface {
 	EdgeRegisters() store.Registers
 	AuditUncounted(ctx context.Context, r store.Registers, after store.Key, limit int) (store.Audit, error)

@@ -18,23 +18,24 @@ import (
 const (
 	// follower is the name under which each store records its changes for the other.
 	follower = "migration"
-	// standbyNote is the note that marks the standby store as closed. It stays after the move, so that
-	// nobody serves the outdated rows.
+	// standbyNote is the message that is stored under [tables.Closed] to take the standby store out of service. It stays
+	// there after the move, so that no server uses the outdated rows.
 	standbyNote = "`likectl migrate` keeps this store out of service: it is a copy, and another store has the current data; " +
 		"use the configuration of that one, which `likectl migrate status --admin URL` names"
 
 	// tablesCheckpoint names the checkpoint that holds the number of tables being tracked for changes.
 	tablesCheckpoint = "tables"
 
-	// feedEvery is the copy interval. It limits the backlog that must be drained while requests are held.
+	// feedEvery is the interval at which changes are copied to the standby store. It is short, because requests have to
+	// wait at the cutover until the remaining changes are copied.
 	feedEvery = 20 * time.Millisecond
 )
 
 // CrossStore is the move between SQLite and Postgres, at tier 1.
 //
-// Both stores record their changes, and the store that does not serve is marked [tables.Closed]. The move is therefore
-// symmetric, and a rollback swaps the stores again. The stores never accept writes at the same time: [TakeOver] opens one store
-// only after closing and draining the other.
+// Both stores record their changes, so data can be copied in either direction, and a rollback just swaps the stores
+// again. The stores never accept writes at the same time. The standby store is marked [tables.Closed], and [TakeOver]
+// removes that mark only after it has closed the other store and copied its last changes.
 type CrossStore struct {
 	serving End
 	// copier copies from the store that serves. It has no target in the first and last steps.
@@ -101,7 +102,7 @@ func (m *CrossStore) Prepare(ctx context.Context, j *Job) error {
 
 // addNewTables starts to track, and then copies, any tables that an upgrade has added since the move began.
 func (m *CrossStore) addNewTables(ctx context.Context, j *Job) error {
-	// Without a checkpoint, an older release began the move, and it knew only the tables up to Events.
+	// If the checkpoint is missing, an older release began the move. That release tracked only the tables up to Events.
 	c, known := m.copier, slices.Index(m.copier.Tables, tables.Events)+1
 	if err := j.Load(ctx, tablesCheckpoint, &known); err != nil || known >= len(c.Tables) {
 		return err
@@ -168,11 +169,12 @@ func (m *CrossStore) Drain(ctx context.Context, j *Job, from End) error {
 // Retire implements [Move]. It does not touch the closed store, which may be unreachable.
 func (m *CrossStore) Retire(ctx context.Context, _ *Job, _ End) error { return m.copier.Stop(ctx) }
 
-// TakeOver opens the next store for writes, after a last copy from the old store, which the callback returns. That copy
-// picks up background writes; the writes of requests were copied earlier.
+// TakeOver moves write access from the old store, which the callback returns, to the next store. It marks the old store
+// as [tables.Closed], copies any remaining changes, and removes that mark from the next store. The remaining changes come
+// only from background work, because the writes of clients were copied before the call.
 //
-// Call TakeOver once the migration record points to the next store. It does nothing if that store is already open, so it
-// may be repeated after a crash.
+// Call TakeOver once the migration record points to the next store. TakeOver does nothing if that store already accepts
+// writes, so it may be repeated after a crash.
 func TakeOver(ctx context.Context, next tables.Store, before func() (tables.Store, error)) error {
 	if note, err := next.Note(ctx, tables.Closed); err != nil || note == "" {
 		return err

@@ -20,15 +20,18 @@
 //	switched   target   standby      read          spools and the source are empty
 //	closing    target   closed       read          the source is retired
 //
-// Instances are at most one step apart. A rollback walks the same steps backwards and ends in
-// aborting, the mirror of closing. A jump over several tiers is a route of such moves. Moves
-// that involve tier 5 take the same steps without a standby: see [Record.Open].
+// The last column says what must be done before the migration leaves the step. A tier is drained when all writes that it
+// has acknowledged have reached the other tier.
+//
+// Instances are at most one step apart. A rollback takes the same steps backwards. It ends with the step "aborting",
+// which closes the target. A migration across several tiers is a sequence of such moves, called a route. Moves that
+// involve tier 5 take the same steps without a standby: see [Record.Open].
 //
 // # Invariants
 //
-//   - No instance reads a count cache while the other tier takes writes. A tier gets new cache
-//     keys (a generation) whenever the other one has written without telling its cache.
-//   - A tier is closed only after all that it has acknowledged has reached the other.
-//   - The record carries a fence, which the database enforces: a process that has missed a step,
-//     or does not know about migrations, cannot write as a tier that no longer serves.
+//   - No instance reads one tier's cached counts while the other tier accepts writes. A tier gets new cache keys
+//     ([Side.Generation]) whenever writes of the other tier have bypassed its cache.
+//   - A tier is closed only after every write that it has acknowledged has reached the other tier.
+//   - The database accepts writes only from the tiers that [Record.Fence] lists. A process that has missed a step, or
+//     does not know about migrations, therefore cannot write as a tier that no longer serves.
 package migrate

@@ -73,7 +73,7 @@ func (d *driver) persist(ctx context.Context, work func() error) {
 	}
 }
 
-// step does the current step's work and advances, unless the goal is reached.
+// step does the work of the current step, and then enters the next step. It does nothing if the goal has been reached.
 func (d *driver) step(ctx context.Context) error {
 	r, back := d.r, d.r.Goal == RolledBack
 	if r.Arrived() {
@@ -102,7 +102,8 @@ func (d *driver) step(ctx context.Context) error {
 		return d.swap(ctx, Source, func(r *Record) { r.enter(MixedNew) })
 	case r.Step == MixedNew && back:
 		return d.swap(ctx, Target, func(r *Record) {
-			// Skip a move between SQLite and Postgres. It has no cache, and would hold requests while the tier reopens.
+			// A move between SQLite and Postgres has no cache, so it needs no new cache keys. New keys would make the
+			// tier reopen, and requests would have to wait for that.
 			if !r.Exclusive() {
 				r.renew(Source) // the target's writes have bypassed the source's cache
 			}
@@ -148,8 +149,10 @@ func (d *driver) drain(ctx context.Context, from End) error {
 	return d.move.Drain(ctx, d.job, from)
 }
 
-// swap saves the step in which the other tier serves. A move between SQLite and Postgres first holds new requests and copies
-// the pending changes. The node releases the requests once it has read the record again, whether or not the save succeeded.
+// swap saves the step in which the other tier begins to serve.
+//
+// In a move between SQLite and Postgres, swap pauses new requests, copies the pending changes, and then saves the step.
+// The requests stay paused until the [Node] has read the migration record again, even if saving failed.
 func (d *driver) swap(ctx context.Context, from End, change func(*Record)) error {
 	if !d.r.Exclusive() {
 		return d.save(ctx, change)
@@ -208,7 +211,8 @@ func (d *driver) blocker(ctx context.Context) (string, error) {
 
 // blocker describes the instance that is blocking the step, or returns "" if there is none.
 func (r *Record) blocker(all []Member) string {
-	// [Record.Fence] stops a lost instance from writing to a database, but not from appending to a log.
+	// An instance that has stopped reporting may still be running. [Record.Fence] stops it from writing to a database,
+	// but not from appending to a log. If either tier has a log, such an instance must block the step.
 	logged := r.Side(Source).Needs().Log || r.Side(Target).Needs().Log
 	alive := 0
 	for _, m := range all {

@@ -10,7 +10,7 @@ import (
 
 // Log is a tier's log together with the databases that apply it.
 type Log interface {
-	// Ends returns where the log ends now.
+	// Ends returns the current end offset of each partition.
 	Ends(ctx context.Context) ([]store.LogBounds, error)
 	// Left returns how many records below the given offsets are not applied.
 	Left(ctx context.Context, ends []store.LogBounds) (int64, error)
@@ -61,8 +61,8 @@ func AwaitApplied(ctx context.Context, j *Job, log Log) error {
 	})
 }
 
-// Describe names an edge's counter and item. It omits the user, because the text is saved in the migration
-// record, which erasures do not clean.
+// Describe returns a text that identifies an edge's counter and item. The text omits the user, because it is saved in the
+// migration record, and erasing a user does not change that record.
 func Describe(e likes.Edge) string {
 	return fmt.Sprintf("%v of item %d (type %d)", e.Counter, e.Item.ID, e.Item.Type)
 }

@@ -14,9 +14,9 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Move implements a migration between one pair of tiers. Any call may be cut off and repeated, on another instance
-// too, so a move keeps its state in checkpoints ([Job.Save]). An error is shown to the operator and the call is
-// retried. Embed [Nothing] for the methods that have no work.
+// Move implements a migration between one pair of tiers. Any call may be interrupted and then repeated, possibly on
+// another instance, so a move keeps its state in checkpoints ([Job.Save]). If a call fails, the operator sees the error
+// and the call is retried. Embed [Nothing] to get empty versions of the optional methods.
 type Move interface {
 	// Prepare makes the target ready to be opened.
 	Prepare(ctx context.Context, j *Job) error
@@ -132,8 +132,8 @@ func (j *Job) Begin(ctx context.Context, work string, done, total int64) {
 	j.report(ctx, "")
 }
 
-// Pace counts n rows as done. It then waits as long as the rate limit demands or the migration
-// is paused.
+// Pace adds n finished rows to the progress. It then sleeps as long as the rate limit requires. It also blocks while the
+// migration is paused.
 func (j *Job) Pace(ctx context.Context, n int) error { return j.pace(ctx, n, n) }
 
 func (j *Job) pace(ctx context.Context, done, charged int) error {
@@ -162,7 +162,7 @@ func (j *Job) pace(ctx context.Context, done, charged int) error {
 	return nil
 }
 
-// Await calls check until it returns no reason to wait, and shows the reason meanwhile.
+// Await calls check until check returns an empty reason or an error. Meanwhile, the migration's status shows the reason.
 func (j *Job) Await(ctx context.Context, check func() (why string, err error)) error {
 	for pause := time.Millisecond; ; pause = min(2*pause, checkEvery) {
 		why, err := check()
@@ -205,7 +205,7 @@ func (j *Job) save(ctx context.Context, waiting string) {
 	}
 }
 
-// Runner returns a runner that is paced by the job and keeps its checkpoints in the record. Call
+// Runner returns a runner that obeys the job's rate limit and keeps its checkpoints in the migration record. Call
 // [Job.Begin] first.
 func (j *Job) Runner(prefix string) ranges.Runner {
 	return ranges.Runner{Checkpoints: j, Prefix: prefix, Team: j.team, Helps: j.helps, Log: j.log, Pace: j.pace, Resumed: func(rows int64) {

@@ -14,14 +14,14 @@ import (
 
 // Host is the process that a [Node] belongs to.
 type Host interface {
-	// Follow opens the tiers that r requires, routes requests to the serving tier, and closes tiers that are no
-	// longer needed. It returns once the previous tier has answered its requests. After an error the process
+	// Follow opens the tiers that r requires, routes requests to the serving tier, and closes tiers that are no longer
+	// needed. It returns once the requests in flight on the previous tier have finished. If Follow fails, the process
 	// serves as before.
 	Follow(ctx context.Context, r Record) error
 	// Move returns the implementation of the current move in r, using the tiers that are open.
 	Move(r Record) (Move, error)
-	// Hold makes new requests wait until release is called, and returns when those in flight have
-	// been answered. After an error nothing is held.
+	// Hold makes new requests wait until release is called. It returns once the requests in flight have finished. If Hold
+	// fails, new requests do not wait.
 	Hold(ctx context.Context) (release func(), err error)
 	// Describe fills in the process's Tier, Aggregates and Spooled.
 	Describe() Member
@@ -34,14 +34,15 @@ const (
 	activePoll, activeHeartbeat = 100 * time.Millisecond, time.Second
 	// driverSilence is how long the driver may go without a heartbeat before another instance takes over.
 	driverSilence = 4 * time.Second
-	// retryAfter is the pause after a failure. While a tier cannot be opened, the pause grows to maxBackoff,
-	// because each attempt may occupy an instance id for a minute.
+	// retryAfter is the pause after a failure. While a tier cannot be opened, the pause grows to maxBackoff. The reason
+	// is that each attempt may lease an instance id, which then stays unavailable for a minute.
 	retryAfter, maxBackoff = time.Second, 30 * time.Second
 	// leaveTimeout limits how long an instance tries to remove itself from the registry.
 	leaveTimeout = 2 * time.Second
 )
 
-// Node keeps one instance in step with the migration record. It also drives the migration if this instance is elected.
+// Node makes one instance follow the migration record. If the instance is elected as the driver, the node also does the
+// work of each step.
 type Node struct {
 	name string
 	reg  Registry
@@ -85,8 +86,10 @@ func (n *Node) Wake() {
 	}
 }
 
-// Join registers the instance and then applies the migration record once. Call it before serving requests, so that the instance
-// cannot miss a step. Either the driver waits for this instance, or Join reads the driver's new step.
+// Join registers the instance, and then applies the migration record once. Call it before serving requests.
+//
+// This order ensures that the instance misses no step. If a step began before the registration, Join reads it. If a step
+// begins later, the migration waits for this instance to confirm it.
 func (n *Node) Join(ctx context.Context) error {
 	if err := n.heartbeat(ctx); err != nil {
 		return err
@@ -213,8 +216,8 @@ func (n *Node) heartbeat(ctx context.Context) error {
 	return err
 }
 
-// elect starts or stops the driver. The first eligible instance in name order drives. The others help
-// with a [Shared] move.
+// elect decides what this instance does in the current step, and starts or stops that work. The first healthy instance in
+// name order is the driver. The other instances help if the move is [Shared].
 func (n *Node) elect(ctx context.Context, r Record, all []Member) {
 	n.team.Store(new(teamOf(n.name, all)))
 	helping := false

@@ -28,8 +28,8 @@ type Plan struct {
 // Cost is the time that a store takes to look up one edge, and to compare one count with its edges.
 type Cost struct{ Lookup, Count time.Duration }
 
-// write estimates the time to copy one edge, which cannot be measured because planning writes nothing.
-// The edge passes through a log or a copier, and is then read once and written twice.
+// write estimates the time to copy one edge. That time cannot be measured, because planning writes nothing. The estimate
+// assumes that the edge passes through a log or a copier, and is then read once and written twice.
 func (c Cost) write() time.Duration { return 30*time.Microsecond + 4*c.Lookup }
 
 func (p *Plan) cost(s Side) Cost {
@@ -44,7 +44,7 @@ func (p *Plan) time(rows int64, each time.Duration) time.Duration {
 	return (time.Duration(rows) * max(each, time.Second/time.Duration(p.MaxRate))).Round(time.Second)
 }
 
-// PlanStep is one command's work in one move.
+// PlanStep describes what one `likectl migrate` command does in one move of the route.
 type PlanStep struct {
 	Move    string `json:"move"`
 	Command Action `json:"command"`
@@ -59,8 +59,8 @@ func (p *Plan) Feasible() bool {
 	return !slices.ContainsFunc(p.Findings, func(f doctor.Finding) bool { return f.State == doctor.Fail })
 }
 
-// requireCache fails the plan if Redis is unreachable. doctor only warns about that, since a running
-// service can work without Redis.
+// requireCache fails the plan if Redis is unreachable. Package doctor only warns in that case, because a running service
+// can work without Redis. But no instance could open the target tier.
 func (p *Plan) requireCache() {
 	for i, f := range p.Findings {
 		if f.Check == "redis" && strings.Contains(f.Do, "redis.addrs") {
@@ -74,9 +74,12 @@ func (p *Plan) Fail(check, found, means, do string) {
 	p.Findings = append(p.Findings, doctor.Finding{Check: check, State: doctor.Fail, Found: found, Means: means, Do: do})
 }
 
-// Route returns the tiers that a migration passes through, one at a time. A change between SQLite and Postgres happens at tier
-// 1. An intermediate tier borrows the configuration of the first or the last tier, whichever uses the same database. If both
-// do, it borrows from the higher tier. That configuration names every backend that the intermediate tier needs.
+// Route returns the tiers that a migration passes through, in order. A change between SQLite and Postgres happens at tier
+// 1.
+//
+// An intermediate tier has no configuration of its own. It uses the configuration of the first or the last tier,
+// whichever is on the same database. If both are, it uses the configuration of the higher tier, which lists every backend
+// that the intermediate tier needs.
 func Route(from, to Side) []Side {
 	route := []Side{from}
 	add := func(tier int, like Side) {

@@ -65,7 +65,7 @@ type Side struct {
 // Needs returns the backends that the side runs on.
 func (s Side) Needs() config.Needs { return config.NeedsOf(s.Tier) }
 
-// Same reports whether two sides can share an open tier.
+// Same reports whether two sides have the same tier, kind of store and cache keys, so that one open tier can run both.
 func (s Side) Same(o Side) bool {
 	return s.Tier == o.Tier && s.Embedded == o.Embedded && s.Generation == o.Generation
 }
@@ -119,7 +119,8 @@ type Record struct {
 	Rung  int    `json:"rung"`
 	Step  Step   `json:"step"`
 	Goal  Goal   `json:"goal"`
-	// Returning means that a multi-tier migration is being rolled back, and Route leads back to its start.
+	// Returning is true while a migration across several tiers is rolled back. Route then leads back to the original
+	// tier.
 	Returning bool      `json:"returning,omitempty"`
 	Paused    bool      `json:"paused,omitempty"`
 	MaxRate   int       `json:"max_rate"`
@@ -141,7 +142,7 @@ type Record struct {
 	Checkpoints map[string]json.RawMessage `json:"checkpoints,omitempty"`
 }
 
-// Progress is what the driver is doing.
+// Progress describes the current work of the instance that drives the migration.
 type Progress struct {
 	Work  string `json:"work,omitempty"`
 	Done  int64  `json:"done,omitempty"`
@@ -183,8 +184,8 @@ func (v *Verification) add(t ranges.Totals) {
 // Left returns how many differences remain.
 func (v *Verification) Left() int64 { return v.Differences - v.Repaired }
 
-// recent reports whether a cutover can reuse the verification. A verification that passed stays valid for as
-// long as it took to run.
+// recent reports whether the verification passed so recently that a cutover need not repeat it. The result stays valid
+// for as long as the verification took: after a run of ten minutes, for ten more minutes.
 func (v *Verification) recent() bool {
 	return v != nil && v.Left() == 0 && time.Since(v.Ended) < v.Ended.Sub(v.Began)
 }
@@ -225,9 +226,11 @@ func copies(a, b Side) bool {
 	return a.Embedded != b.Embedded || a.Needs().Registers != b.Needs().Registers
 }
 
-// Fence returns the writers ([Side.Writer]) that Postgres accepts. They include instances that are one step
-// behind, and a standby that still applies its log. Commands are excluded if their direct writes would not be
-// copied.
+// Fence returns the names ([Side.Writer]) under which processes may write to Postgres in the current step.
+//
+// The serving tier may write. The other tier may write while some instances may still serve it, or while it applies its
+// log or receives copied data. Command-line tools may not write during a move that copies the edges, because the copy
+// would miss their writes.
 func (r *Record) Fence() []string {
 	writers := []string{}
 	for _, e := range []End{Source, Target} {
@@ -258,7 +261,7 @@ func (r *Record) goal() Goal {
 // Arrived reports whether the migration waits for the operator or has ended.
 func (r *Record) Arrived() bool { return !r.Active() || r.Step == r.goal() && r.Asked == nil }
 
-// enter goes to a step.
+// enter sets the current step, and increments Sequence so that the instances must confirm the step.
 func (r *Record) enter(s Step) {
 	r.Step, r.Progress = s, Progress{}
 	r.Sequence++
@@ -283,7 +286,7 @@ func (r *Record) renew(e End) {
 	r.Route[r.Rung+int(e)].Generation = r.Generations
 }
 
-// settle finishes the current move and keeps the serving side. It then begins the next move, if there is one.
+// settle ends the current move, after a cutover or a rollback. It then begins the next move, if there is one.
 func (r *Record) settle() {
 	kept := r.Serving()
 	r.Retired = slices.DeleteFunc(append(r.Retired, r.Side(kept.Other()).Topic), func(t string) bool { return t == "" || t == r.Side(kept).Topic })

@@ -29,8 +29,9 @@ func (r *Record) ChangesRegions() bool {
 	return r.Exists() && changesRegions(r.Side(Source), r.Side(Target))
 }
 
-// Open returns the tiers that instances have open, starting with the tier that answers requests. As long as other regions may
-// be running, that is tier 5, because erasures must wait for those regions.
+// Open returns the tiers that instances must have open, starting with the tier that answers requests. During a move to or
+// from tier 5, instances run tier 5 for as long as other regions may be running. Only tier 5 makes an erasure wait for
+// those regions.
 func (r *Record) Open() []Side {
 	serving, other := r.Side(r.Serving()), r.Side(r.Serving().Other())
 	switch {
@@ -43,8 +44,8 @@ func (r *Record) Open() []Side {
 	}
 }
 
-// Running returns side with the tier that a process really runs, given the process's configured tier. Until a
-// migration has involved tier 5, the configuration alone decides between tiers 4 and 5.
+// Running returns side with its Tier set to the tier that a process really runs. A process that is configured for tier 5
+// runs tier 5 even if the record says tier 4. This exception ends once a migration has involved tier 5.
 func (r *Record) Running(side Side, configured int) Side {
 	if !r.Regional && side.Tier == RegionTier {
 		side.Tier = max(side.Tier, configured)

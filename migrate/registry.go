@@ -23,7 +23,7 @@ type Member struct {
 	// Tier is the tier that the instance serves. Confirmed is the last Sequence of the record that it has followed.
 	Tier      int   `json:"tier"`
 	Confirmed int64 `json:"confirmed"`
-	// Aggregates means that the instance applies the log of every open tier that has one.
+	// Aggregates is true if the instance runs an aggregator for every open tier that has a log.
 	Aggregates bool `json:"aggregates"`
 	// Grows is true if the instance's version supports slot moves and topic changes at tier 4.
 	Grows bool `json:"grows,omitempty"`
@@ -38,8 +38,9 @@ type Member struct {
 }
 
 const (
-	// An instance is presumed dead after silentAfter, and is removed from the registry after forgetAfter. By then the lease on
-	// its instance id has expired, so the instance can no longer append to a log.
+	// An instance is presumed dead if it sends no heartbeat for silentAfter. After forgetAfter, it is removed from the
+	// registry. That is safe because the lease on its instance id has expired by then, and appending to a log needs that
+	// lease.
 	silentAfter = 20 * time.Second
 	forgetAfter = 2 * time.Hour
 )

@@ -20,10 +20,10 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// Logged is an open tier with a log, as a relay sees it.
+// Logged is an open tier that has a log. It provides the methods that a [Relayed] move needs.
 type Logged interface {
 	Log
-	// Topic returns the log and how it is divided.
+	// Topic returns the log and its partition layout.
 	Topic() (store.Log, shard.Layout)
 	// Applied returns an offset for each partition. Scan reflects all records below that offset.
 	Applied(ctx context.Context) ([]int64, error)
@@ -38,11 +38,14 @@ type Logged interface {
 	Counts() store.Auditor
 }
 
-// Relayed is the move between two tiers that each have a log and their own edges: 3 and 4.
+// Relayed is the move between tiers 3 and 4. Each of these tiers has its own log and its own edges.
 //
-// A relay appends the likes and unlikes of each log to the other log. It marks the copies, so that they are not relayed back. A
-// backfill then appends all edges of the source to the target's log. The order does not matter, because the highest timestamp
-// wins. The target derives its own counts. Views, shares, the catalog and erasures are in tables that both tiers use.
+// A relay appends the likes and unlikes of each log to the other log. It marks the copies, so that they are not relayed
+// back. A backfill also appends all stored edges of the source to the target's log. The records may arrive in any order,
+// because the highest timestamp wins.
+//
+// Nothing else is copied. The target computes its counts from the edges. Views, shares, the catalog and erasures are in
+// tables that both tiers use.
 type Relayed struct {
 	// Ends holds the source and the target. An entry is nil while that tier is closed.
 	Ends [2]Logged
@@ -58,11 +61,12 @@ type Relayed struct {
 const (
 	relayCheckpoint    = "relay"
 	backfillCheckpoint = "backfill"
-	// checkpointEvery bounds the work that is repeated after a crash.
+	// checkpointEvery is the interval at which the relay saves its offsets. It limits the work repeated after a crash.
 	checkpointEvery = time.Second
 	// scanPage is how many registers are read at a time.
 	scanPage = 1000
-	// maxBacklog is how far each instance's backfill may get ahead of the target's aggregators.
+	// maxBacklog is the number of unapplied records, per instance, that the target's log may have before the backfill
+	// waits.
 	maxBacklog = 20_000
 )
 
@@ -76,8 +80,8 @@ func (m *Relayed) Retire(ctx context.Context, j *Job, closed End) error {
 	return m.Drop(ctx, j, closed)
 }
 
-// Copy implements [Move]. It first records the relay's starting offsets. By then every instance has
-// opened both tiers, so erasures apply to both.
+// Copy implements [Move]. It saves the offsets at which the relay starts, and then copies the stored edges. Every
+// instance has opened both tiers before Copy is called, so an erasure during the copy applies to both tiers.
 func (m *Relayed) Copy(ctx context.Context, j *Job) (err error) {
 	var from [2][]int64
 	if err := j.Load(ctx, relayCheckpoint, &from); err != nil {
@@ -199,7 +203,7 @@ func (m *Relayed) relay(ctx context.Context, j *Job, team ranges.Team) error {
 	return g.Wait()
 }
 
-// batch holds a partition's records to forward, up to an offset.
+// batch holds mutations from one partition that are waiting to be appended to the other log.
 type batch struct {
 	partition int
 	next      int64

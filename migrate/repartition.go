@@ -9,7 +9,8 @@ func repartitions(a, b Side) bool {
 	return a.Tier == RegionTier && b.Tier == RegionTier && !copies(a, b) && a.Topic != b.Topic
 }
 
-// RequireGrowth returns ErrInvalid if a running instance is too old to report [Member.Grows].
+// RequireGrowth returns ErrInvalid if a running instance is of a release that cannot move slots or change topics at tier
+// 4. See [Member.Grows].
 func RequireGrowth(ctx context.Context, reg Registry) error {
 	all, err := members(ctx, reg)
 	for _, m := range all {

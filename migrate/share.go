@@ -9,8 +9,9 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Shared is a [Move] whose work is divided among all instances. Every instance runs Feed, and calls Help or
-// Verify whenever ranges are assigned to it. Only the driving instance reports the results.
+// Shared is a [Move] whose work is divided among all instances. Every instance runs Feed. The data is split into key
+// ranges, and each instance calls Help or Verify for the ranges that are assigned to it. Only the instance that drives
+// the migration reports the results.
 type Shared interface {
 	Move
 	// Help copies this instance's ranges. It is the part of Copy that is shared.

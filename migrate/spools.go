@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Spooled returns how many operations wait in the spools of the listed instances, except those for
-// which skip returns true. It fails if an instance has stopped with operations in its spool.
+// Spooled returns how many operations wait in the spools of the registered instances. It ignores an instance if skip
+// returns true for its name. It fails if an instance has stopped with operations in its spool.
 //
-// If since is not zero, an instance that has not reported after that time counts as at least one operation.
-// Such an instance may be cut off from the database, and spooling writes that it cannot report.
+// Unless the time argument is zero, an instance with no heartbeat after that time is assumed to have at least one
+// operation. Such an instance may be cut off from the database, and may be spooling writes that it cannot report.
 func Spooled(ctx context.Context, reg Registry, since time.Time, skip func(name string) bool) (n int64, err error) {
 	waited := time.Since(since)
 	all, err := members(ctx, reg)

@@ -34,8 +34,8 @@ type Regions struct {
 // reachTimeout is how long a region's databases may take to open.
 const reachTimeout = 20 * time.Second
 
-// With calls the function do with the databases of all reachable regions open. Embedded regions are started in
-// this process, which fails if a server is using the data folder.
+// With opens the databases of all reachable regions, runs the callback, and closes the databases. If the regions are
+// embedded, With starts them in this process. In that case it fails if a server is using the data folder.
 func With(ctx context.Context, cfg config.Config, do func(*Regions) error) (err error) {
 	a := &Regions{cfg: cfg, reached: map[string]*installation.Tier{}, failed: map[string]error{}}
 	if cfg.Embedded || len(cfg.Regions) == 0 {
@@ -127,7 +127,8 @@ func (a *Regions) home(ctx context.Context) (*tier5.Stores, error) {
 	return home, err
 }
 
-// Join copies the home region's data to the configured region. If that region has already joined, no other region is needed.
+// Join copies the home region's data to the configured region. If that region has already joined, Join succeeds even
+// while all other regions are down.
 func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsync.Joined, err error) {
 	name := a.cfg.Region
 	if name == "" || name == a.Home && a.Epoch == 0 {
@@ -149,7 +150,7 @@ func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsy
 		if both[i], err = a.Whole(ctx, name); err != nil {
 			return j, err
 		}
-		// Clients use one region's access and version tokens in the others, so all need the same secret.
+		// A token that one region has issued must be valid in the other regions, so all regions need the same secret.
 		if err := a.reached[name].RequireSecret(ctx); err != nil {
 			return j, fmt.Errorf("all regions need the same secret; copy it from an instance in %s: %w", a.Home, err)
 		}

@@ -40,7 +40,8 @@ const (
 // required lists the tables with which every file of version 1 begins, in this order.
 var required = []*tables.Table{tables.Items, tables.Blocks, tables.ItemBlocks, tables.Follows, tables.Edges, tables.Counters, tables.Events}
 
-// optional reports whether a file may omit a table, because it is empty or the writer's release did not have it.
+// optional reports whether a backup may omit table t. Such a table is omitted if it is empty, or if the release that
+// wrote the backup did not have it.
 func optional(t *tables.Table) bool {
 	return !slices.Contains(required, t) && t != tables.Erasures && t != tables.ItemTypes // the header has the item types
 }

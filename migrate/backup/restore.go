@@ -36,7 +36,7 @@ type Target struct {
 	Reset func(context.Context) error
 }
 
-// unfinished returns the note that keeps a store out of service while a backup is restored into it.
+// unfinished returns the message that is stored under [tables.Closed] during a restore, to keep the store out of service.
 func unfinished(s Summary) string {
 	return fmt.Sprintf("%s (created %s, checksum %.12s); to finish it, run `likectl restore` again with that file and this configuration",
 		unfinishedPrefix, s.Header.CreatedAt.Format("2006-01-02 15:04:05 UTC"), s.SHA256)
@@ -97,8 +97,8 @@ func SameTypes(backup, other map[string]likes.ItemType, where string) error {
 	return nil
 }
 
-// Restore writes a backup into a target. s must come from [Check], and [Target.Accepts] must have passed. The store
-// stays closed until the restore is complete. It is safe to repeat.
+// Restore writes a backup into the target. The summary s must come from [Check], and [Target.Accepts] must have
+// succeeded. The store stays out of service until the restore is complete. An interrupted Restore can be repeated.
 func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress) error {
 	p.total.Store(s.Rows)
 	var key userhash.Key

@@ -16,9 +16,11 @@ import (
 // [Votes]. Its rows are restored as edges.
 var laterVotes = &tables.Table{Name: "later_votes", Keys: tables.Edges.Keys, Columns: tables.Edges.Columns}
 
-// Votes keeps exclusive groups of counters consistent when edges are backed up without a snapshot. If a user
-// switches a vote during the scan, the scan may see it in both counters or in neither. The backup therefore
-// adds the votes that were logged during the scan.
+// Votes provides what a backup needs to keep votes consistent. A vote is a reaction in an exclusive group of counters, in
+// which a user may choose only one counter.
+//
+// From tier 4 on, the edges are scanned without a snapshot. If a user changes a vote during the scan, the scan may find
+// the vote in both counters or in neither. To correct this, the backup adds the votes that were logged during the scan.
 type Votes struct {
 	Groups rules.Groups
 	Log    store.Log
@@ -69,8 +71,9 @@ func (s Source) walkVotes(ctx context.Context, from []int64, f func([]tables.Row
 	return flush()
 }
 
-// appendEdges appends the vote in r, if any, to page. It also appends tombstones for the group's other
-// counters, because the log records that clear those counters may come after the end of the scan.
+// appendEdges appends the vote in r, if any, to page. A vote cancels the user's other votes in the same exclusive group,
+// so appendEdges also appends tombstones for those votes. The log has its own records for the cancellations, but they may
+// come after the last offset that the backup reads.
 func (v Votes) appendEdges(page []store.SlotEdge, r store.Record) []store.SlotEdge {
 	m, err := event.Parse(r.Value)
 	// A malformed record can be skipped, because the aggregators dead-letter it.

@@ -50,8 +50,8 @@ func (s Source) Write(ctx context.Context, w io.Writer) error {
 	return err
 }
 
-// write reads the edges first and the catalog last, so that the file has the name and the visibility
-// of every user and item that it refers to.
+// write writes the header and all tables. It never reads the catalog at an earlier point in time than the edges. The
+// backup therefore has the text id and the visibility of every user and item that an edge refers to.
 func (s Source) write(ctx context.Context, e *encoder) error {
 	// Call s.stamp before s.header. A merge that s.stamp sees as finished may still have records in the log, and s.header waits
 	// until those records are applied.
@@ -106,7 +106,8 @@ func (s Source) walkRegisters(ctx context.Context, _ *tables.Table, f func([]tab
 	return tables.WalkEdges(ctx, s.Registers, nil, tables.Page, func(rs []store.SlotEdge, _ []byte) error { return f(tables.Map(rs, tables.EdgeRow)) })
 }
 
-// stamp is the state that must stay the same until a backup's last snapshot is open.
+// stamp holds the metadata that is read at the start of a backup, and again once all snapshots are open. If the metadata
+// has changed in between, the backup fails.
 type stamp struct {
 	slots     shard.Map
 	itemTypes map[string]likes.ItemType
@@ -122,7 +123,8 @@ var (
 func (s Source) stamp(ctx context.Context, first tables.Reader) (st stamp, err error) {
 	st.itemTypes = map[string]likes.ItemType{}
 	st.slots, err = s.Slots(ctx)
-	// With one database and no separate edge store, a user merge moves each like in one transaction.
+	// With one database and no separate edge store, a user merge moves each like in one transaction. A snapshot cannot
+	// miss such a like, so user merges need no check in that case.
 	atomic := s.Registers == nil && len(s.Databases) == 1
 	for _, t := range tables.Where(func(t *tables.Table) bool {
 		return t == tables.ItemTypes || t.Merge != nil && (!atomic || t != tables.Erasures)

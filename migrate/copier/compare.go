@@ -53,8 +53,9 @@ type Page struct {
 	Next        Position
 }
 
-// Copy makes the target equal to the source, starting at a position. It calls done after each page, so
-// that the caller can throttle and save the position. Run [Copier.Run] concurrently.
+// Copy makes the target equal to the source, starting at the given position. It runs the callback after each page, so
+// that the caller can limit the rate and save the position. [Copier.Run] should run at the same time, to copy new
+// changes.
 func (c *Copier) Copy(ctx context.Context, from Position, done func(Page) error) error {
 	return c.pass(ctx, from, done, c.repair)
 }
@@ -132,8 +133,8 @@ func (c *Copier) compare(ctx context.Context, at Position, last *tables.Row) (pa
 	return page, err
 }
 
-// dropPending removes the differences that a recorded change explains. It runs after the rows were
-// read, so every change reflected in those rows is already recorded.
+// dropPending removes a difference from p if the row has a change that is still waiting to be copied. Call it after
+// reading the rows, so that the source's list of changes includes every change that those rows show.
 func (c *Copier) dropPending(ctx context.Context, p *Page) error {
 	for after := int64(0); ; {
 		changes, err := c.From.Changes(ctx, c.Name, after, tables.Page)

@@ -1,9 +1,11 @@
 // Package copier keeps tables in a target SQL store equal to those in a source that is still taking writes.
 //
-// Scanning by clock would miss changes: clocks are not indexed, replays carry old clocks, erasures delete rows,
-// and catalog rows have no clock. Instead, triggers in the source record each key that changes. The copier
-// reads the current rows for those keys, writes or deletes them in the target, and only then removes the change
-// records. Every step is idempotent, so the copier may be killed at any time.
+// Triggers in the source record the key of each row that changes. The copier reads the current rows for those keys,
+// writes or deletes them in the target, and only then removes the change records. Every step is idempotent, so the copier
+// may be killed at any time.
+//
+// Scanning for recent timestamps instead would not work. Timestamps are not indexed, replays carry old timestamps,
+// erasures delete rows, and catalog rows have no timestamp.
 //
 // # Invariant
 //

@@ -40,7 +40,8 @@ func (h *Host) crossStore(r *migrate.Record) (migrate.Move, error) {
 	}), nil
 }
 
-// takeOver hands the migration record and write access to the next stack, if it uses another store.
+// takeOver moves the migration record and write access to the store that is about to serve. It does so only in a move
+// between SQLite and Postgres.
 func (h *Host) takeOver(ctx context.Context, r *migrate.Record, next *Stack) error {
 	if !r.Exclusive() || !r.BothOpen() {
 		return nil

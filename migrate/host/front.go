@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/retry"
 )
 
-// calls counts the requests that a stack is answering.
+// calls tracks the requests that are in flight on a [Stack].
 type calls struct {
 	n atomic.Int64
 	// cut cancels long admin calls, such as a reconcile, once the stack no longer serves.
@@ -17,7 +17,7 @@ type calls struct {
 }
 
 type cancellation struct {
-	ctx    context.Context //nolint:containedctx // it is the signal
+	ctx    context.Context //nolint:containedctx // the context only signals the cancellation
 	cancel context.CancelFunc
 }
 
@@ -31,7 +31,7 @@ func (c *calls) wait(ctx context.Context) error {
 	return nil
 }
 
-// front passes the listeners' requests to the stack that serves.
+// front routes each HTTP request to the [Stack] that currently serves.
 type front struct {
 	serving atomic.Pointer[Stack]
 	held    atomic.Pointer[chan struct{}] // nil unless requests are held; closed to release them
@@ -40,8 +40,8 @@ type front struct {
 // Serving returns the stack that answers requests.
 func (f *front) Serving() *Stack { return f.serving.Load() }
 
-// enter returns the stack for a request and counts the request as in flight. If the request was
-// held for too long, it answers 503 and returns nil.
+// enter returns the [Stack] that must handle a request, and counts the request as in flight. It waits while [front.Hold]
+// has paused requests. If that wait times out, enter responds with 503 and returns nil.
 func (f *front) enter(w http.ResponseWriter) *Stack {
 	for {
 		s := f.serving.Load()
@@ -97,7 +97,7 @@ func (f *front) ServeAdmin(w http.ResponseWriter, r *http.Request) {
 		defer s.calls.n.Add(-1)
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
-		defer context.AfterFunc(s.calls.cut.Load().ctx, cancel)() //nolint:contextcheck // a second reason to end
+		defer context.AfterFunc(s.calls.cut.Load().ctx, cancel)() //nolint:contextcheck // either context cancels the call
 		s.Admin.ServeHTTP(w, r.WithContext(ctx))
 	}
 }

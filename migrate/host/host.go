@@ -24,8 +24,9 @@ import (
 	"likectl/tiers"
 )
 
-// Host opens, swaps and closes stacks as a migration asks. Its node calls Follow and
-// Describe from one goroutine, and Move only while Follow is not running.
+// Host opens, swaps and closes a process's tiers as a migration requires. Each tier runs in a [Stack].
+//
+// The [migrate.Node] calls Follow and Describe from one goroutine, and calls Move only while Follow is not running.
 type Host struct {
 	front
 	Config config.Config
@@ -137,8 +138,8 @@ func (h *Host) serve(ctx context.Context, to *Stack) error {
 	return to.StartWorkers(ctx)
 }
 
-// forgetCatalog drops the cached visibility and text ids of a standby, which has not seen the
-// changes made through the other stack.
+// forgetCatalog clears the caches of visibility settings and text ids. While s was the standby, these caches missed the
+// changes that were made through the serving tier.
 func (s *Stack) forgetCatalog() {
 	s.Tier.Journal.Touch(journal.All)
 	s.Visibility.ForgetItem(likes.Item{}) // also drops the cached fact that no item is restricted
@@ -182,8 +183,8 @@ func (h *Host) open(ctx context.Context, r *migrate.Record, side migrate.Side) (
 			break
 		}
 	}
-	// Require readiness only while copying. In later steps the tier has data of its own, and must open even
-	// while a backend is down.
+	// A tier that is not ready is an error only in the Copying step. In later steps the tier has data of its own, and
+	// must open even while a backend is down.
 	if err != nil && r.Step == migrate.Copying {
 		return nil, errors.Join(fmt.Errorf("%v is not ready: %w", side, err), s.close(context.WithoutCancel(ctx)))
 	}

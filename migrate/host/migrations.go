@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// Start builds the first stack on t and takes ownership of t. The host then follows migrations until the caller
-// closes the given [lifecycle.Stack].
+// Start begins to serve tier t, and takes ownership of it. The host then follows migrations until the caller closes the
+// given [lifecycle.Stack].
 func (h *Host) Start(ctx context.Context, t *installation.Tier, opened *lifecycle.Stack) error {
 	t.SetMigration(&t.Record)
 	first, err := h.newStack(ctx, t)
@@ -45,8 +45,9 @@ func (h *Host) Migrate(ctx context.Context, q migrate.Request) (migrate.Status, 
 	return sides.Control(h.Config, registry{h}, h.Serving().Tier.AsSide()).Do(ctx, q)
 }
 
-// StandIn lets a command drive a migration itself if no instance is running. The command then acts as an
-// instance without listeners until in.Close is called. Until then, the caller may use only in.Migrate.
+// StandIn lets a command carry out a migration itself if no instance is registered, and reports whether that is the case.
+// The command then acts as an instance without listeners until the installation is closed. Meanwhile, the caller may use
+// only the installation's Migrate and Close functions.
 func StandIn(ctx context.Context, cfg config.Config, in *installation.Installation) (alone bool, err error) {
 	if in.Tier == nil {
 		return false, nil

@@ -16,8 +16,8 @@ import (
 // adminTTL is the lifetime of a per-call token. It only needs to cover clock skew.
 const adminTTL = time.Minute
 
-// AdminClient returns a client of the admin listener at a URL. It signs its own tokens with the data
-// folder's secret: a user who can read that file could also open the store.
+// AdminClient returns a client for the admin listener at the given URL. The client signs its own tokens with the secret
+// in the data folder. This grants no new access, because a user who can read the secret could also open the store.
 func AdminClient(cfg config.Config, url string) (*adminapi.Client, error) {
 	tokens, err := Minter(cfg)
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// backlogPatience is how long a barrier waits for a backlog that does not shrink. It is long enough for another
-// aggregator to take over the partitions of a dead one.
+// backlogPatience is how long [Tier.Barrier] waits for a backlog that does not shrink. If an aggregator dies, this is
+// enough time for another aggregator to take over its partitions.
 const backlogPatience = 30 * time.Second
 
 // Barrier waits until the stores have every operation that was acknowledged before the call. It waits for the spools, the other
@@ -34,8 +34,8 @@ func (t *Tier) localBarrier(ctx context.Context) error {
 	return inOrder(ctx, t.awaitSpool, when(all != nil, all.awaitMirrors), t.awaitLog)
 }
 
-// await waits until a backlog is empty. If the store is embedded and this process does not apply the backlog,
-// no process will, so await fails instead of waiting.
+// await waits until a backlog is empty. Only this process can use an embedded store. So if the store is embedded and
+// appliedHere is false, the backlog cannot shrink, and await fails instead of waiting.
 func (t *Tier) await(ctx context.Context, appliedHere bool, backlog func() (int64, error)) error {
 	if t.shared == nil && !appliedHere {
 		return backup.Await(ctx, 0, backlog)

@@ -16,7 +16,7 @@ import (
 // home region.
 func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Result, err error) {
 	write := func(ctx context.Context, s *tier5.Stores) (err error) {
-		result, err = s.All.(bulk.Writer).WriteCatalog(ctx, b) //nolint:forcetypeassert // every SQL store is one
+		result, err = s.All.(bulk.Writer).WriteCatalog(ctx, b) //nolint:forcetypeassert // all SQL stores implement it
 		return err
 	}
 	if t.Stores.Regions == nil {

@@ -30,13 +30,13 @@ func (t *Tier) NewFeed() *changes.Feed {
 		}
 	}
 	for _, db := range t.Stores.Databases {
-		f.Databases = append(f.Databases, db.(changes.Database)) //nolint:forcetypeassert // both SQL stores are one
+		f.Databases = append(f.Databases, db.(changes.Database)) //nolint:forcetypeassert // all SQL stores implement it
 	}
 	return f
 }
 
-// feedHasRegisters reports whether the change feed reads from the edge store of tier 4. During a migration, the
-// feed reads from the source tier until that tier is closed.
+// feedHasRegisters reports whether the change feed follows the edges of tier 4, rather than the edges in the SQL tables.
+// During a migration, the feed follows the source tier until that tier is closed.
 func (t *Tier) feedHasRegisters() bool {
 	if r := t.Migration(); r.BothOpen() {
 		return r.Side(migrate.Source).Needs().Registers

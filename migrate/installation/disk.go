@@ -12,9 +12,9 @@ import (
 // minFree is the free space below which the disk counts as full.
 const minFree = 64 << 10
 
-// watchDisk makes an embedded tier report not ready while its disk is full. The circuit breakers do not notice
-// a full disk, because reads and small probes still succeed. The spool cannot help, because it is on the same
-// disk.
+// watchDisk makes an embedded tier report that it is not ready while its disk is full. This needs a separate probe,
+// because reads and the database's small probes still succeed on a full disk. Writes cannot fall back to the spool, which
+// is on the same disk.
 func (t *Tier) watchDisk(ctx context.Context) error {
 	policy := ladder.CounterDBPolicy()
 	policy.TripAfter = 2 // one probe may be late on a busy machine
@@ -31,7 +31,8 @@ func (t *Tier) watchDisk(ctx context.Context) error {
 	return b.Do(ctx, func(context.Context) error { return nil })
 }
 
-// checkRoom fails if the disk is full. If little space is reported, it tries a write, because root may use reserved blocks.
+// checkRoom fails if the disk is full. If the file system reports little free space, checkRoom tries to write a file,
+// because the root user may still be able to use reserved blocks.
 func checkRoom(dir string) error {
 	if free, err := datadir.Free(dir); err == nil && free >= minFree {
 		return nil

@@ -21,8 +21,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// embeddedRegions runs a data folder's additional regions inside the first region's process. During a migration it
-// acts as their [regionsync.Operator].
+// embeddedRegions runs all regions of an embedded service in one process. The first region owns the data folder and
+// starts the other regions. During a migration, embeddedRegions is the [regionsync.Operator].
 type embeddedRegions struct {
 	first *Tier
 	// server belongs to the first region. If it is nil, no region has listeners.
@@ -62,7 +62,7 @@ func (e *embeddedRegions) config(name string) config.Config {
 	return cfg
 }
 
-// StartEmbedded starts the other regions of the data folder, until the tier closes.
+// StartEmbedded starts the other regions of the data folder. They run until t is closed.
 func (t *Tier) StartEmbedded(ctx context.Context, s Server) error {
 	e := &embeddedRegions{first: t, server: s}
 	e.running.Store(&[]EmbeddedRegion{{t, s}})
@@ -95,7 +95,8 @@ func (t *Tier) embeddedTier(name string) *Tier {
 	return nil
 }
 
-// joinAndOpen joins and opens a region, unless a migration is still filling it.
+// joinAndOpen opens a region. If the region has not joined the service yet, joinAndOpen first copies the home region's
+// data to it. During a migration it skips such a region, because the migration copies the data.
 func (e *embeddedRegions) joinAndOpen(ctx context.Context, name string) error {
 	s, release, err := e.first.openOther(ctx, e.config(name), sides.Databases)
 	if err != nil {

@@ -31,7 +31,7 @@ func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, i
 	case err != nil || into == 0:
 	case e.t.Migration().Active():
 		err = usage.Errorf("users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
-	case e.t.Config.Needs().Log: // with a log, the merge itself waits for the backlogs, after it is announced
+	case e.t.Config.Needs().Log: // with a log, the merge waits for pending writes in a later step
 		err = e.t.checkUpstream(ctx)
 	default:
 		err = inOrder(ctx, e.t.checkUpstream, e.t.localBarrier, awaitStages(e.t.upstream(true)...))
@@ -60,8 +60,8 @@ func (e checkedErasures) Remains(ctx context.Context, user likes.UserID) (store.
 	return s.Remains(ctx, user)
 }
 
-// both returns the store to erase from. While a migration keeps edges in both tier 3 and tier 4, that is the
-// store of tier 4, which erases from both.
+// both returns the store to erase from. During a migration between tiers 3 and 4, each tier has a copy of the edges. The
+// result is then the store of tier 4, which erases from the two copies.
 func (e checkedErasures) both() (erase.Store, error) {
 	if r := e.t.Migration(); e.t.Side.Needs().Registers || !r.BothOpen() || !r.Copies() || r.Exclusive() {
 		return e.Store, nil

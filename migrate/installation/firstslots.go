@@ -9,8 +9,9 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// alignSlots chooses the slot map of a new tier 4 service, so that each database needs only some of the log's partitions. If a
-// database is down or has data, the configured map stays, because existing rows may depend on it.
+// alignSlots chooses the slot map of a new tier 4 service, so that each database needs only some of the log's partitions.
+// It keeps the configured map unless all databases are known to be empty, because existing rows may have been placed by
+// that map.
 func (t *Tier) alignSlots(ctx context.Context, maps []store.SlotMaps) error {
 	if !t.Config.Needs().Registers || t.Config.Postgres.SlotsGiven() || len(maps) == 1 || !t.unused(ctx) {
 		return nil

@@ -30,11 +30,11 @@ func OpenGlobal(ctx context.Context, cfg config.Config) (global.Store, error) {
 		c.Keyspace = g.Keyspace
 		return cassandra.OpenGlobal(c, tables.Map(cfg.Regions, func(r config.Region) string { return r.Datacenter })), nil
 	default:
-		return nil, nil //nolint:nilnil // there is none, which is no error
+		return nil, nil //nolint:nilnil // the global store is optional
 	}
 }
 
-// openGlobal opens the global counter store until the tier closes.
+// openGlobal opens the global counter store, which stays open until the tier closes.
 func (t *Tier) openGlobal(ctx context.Context) (err error) {
 	if t.global, err = OpenGlobal(ctx, t.Config); t.global != nil {
 		t.opened.Push("global counter store", func(ctx context.Context) error { return within(ctx, t.global.Close) })
@@ -42,7 +42,8 @@ func (t *Tier) openGlobal(ctx context.Context) (err error) {
 	return err
 }
 
-// Publisher returns the publisher that updates the region's sketches and the global counter store.
+// Publisher returns the publisher that updates the global counter store and the region's sketches, which estimate the
+// number of likers of hot items.
 func (t *Tier) Publisher() *tier5.Publisher {
 	p := &tier5.Publisher{Own: t.Region(), Sketches: sketches.New(t.Stores.Cache.Client(), t.Config.RegionNames()), Global: t.global}
 	p.AuditOnly = t.Config.Global.Writer == config.WriterFlink

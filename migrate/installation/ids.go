@@ -45,7 +45,7 @@ func (t *Tier) openIDs(context.Context) error {
 	if t.Codec.Text = t.Config.IDs.Text(); !t.Codec.Any() {
 		return nil
 	}
-	own := guardedNames{t.Stores.All.(ids.Store), t} //nolint:forcetypeassert // every SQL store is one
+	own := guardedNames{t.Stores.All.(ids.Store), t} //nolint:forcetypeassert // all SQL stores implement it
 	// No user has id 0, so its hash can serve as a secret that is the same in every copy of the store.
 	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide, Journal: t.Journal}
 	if t.Config.Needs().Cache {

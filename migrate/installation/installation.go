@@ -1,6 +1,8 @@
-// Package installation opens a service for a command or a server. It uses the tier, regions, kinds of ids and
-// counters recorded in the store. A command can work through a server's admin API or directly on the stores,
-// and can wait for their backlogs.
+// Package installation opens the stores and the tier of a service, for a command or a server. It follows the settings
+// that are recorded in the store: the tier, the regions, the counters, and whether ids are text.
+//
+// A command can work through a server's admin API or directly on the stores. Either way, it can wait until all
+// acknowledged writes have been applied.
 package installation
 
 import (

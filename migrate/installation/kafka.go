@@ -84,7 +84,7 @@ func (t *Tier) openLate(ctx context.Context, c kafka.Config) (tiers.Log, error) 
 	return log, nil
 }
 
-// logEnds returns where the data folder's log ends; nil if it has none.
+// logEnds returns the end offsets of the log in the data folder, or nil if the folder has no log.
 func (l *local) logEnds(ctx context.Context, topic string) ([]store.LogBounds, error) {
 	dir := filepath.Join(l.dir.Path(), logFolder)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {

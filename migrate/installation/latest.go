@@ -17,7 +17,7 @@ func (t *Tier) OpenByTime(ctx context.Context) (listing.ByTime, error) {
 		}
 	}
 	if !on {
-		return nil, nil //nolint:nilnil // there is none, which is no error
+		return nil, nil //nolint:nilnil // the index is optional
 	}
 	if registers, ok := t.Stores.Registers.(listing.ByTime); ok {
 		return registers, nil
@@ -36,5 +36,5 @@ type byDatabase struct{ t *Tier }
 
 func (b byDatabase) LatestLikers(ctx context.Context, c likes.Counter, item likes.Item, after likes.Member, limit int) ([]likes.Member, error) {
 	slots := b.t.Stores.Ledgers("").Slots
-	return b.t.Stores.Databases[slots.Cluster(item)].(listing.ByTime).LatestLikers(ctx, c, item, after, limit) //nolint:forcetypeassert // both SQL stores are one
+	return b.t.Stores.Databases[slots.Cluster(item)].(listing.ByTime).LatestLikers(ctx, c, item, after, limit) //nolint:forcetypeassert // all SQL stores implement it
 }

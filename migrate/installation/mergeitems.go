@@ -24,7 +24,7 @@ func (t *Tier) MergeItems(ctx context.Context, r itemmerge.Request) ([]itemmerge
 
 // ItemMerges returns the stores that merge items.
 func (t *Tier) ItemMerges() itemmerge.Stores {
-	recorder := t.Stores.Databases[0].(itemmerge.Recorder) //nolint:forcetypeassert // both SQL stores are one
+	recorder := t.Stores.Databases[0].(itemmerge.Recorder) //nolint:forcetypeassert // all SQL stores implement it
 	return itemmerge.Stores{
 		Edges: t.Store, Catalog: t.Catalog, Apply: t.Service.Apply, SetTotal: t.setTotalEverywhere,
 		Settle: t.Config.Visibility.Cache + t.Service.Contract().EdgeStaleness, Barrier: t.localBarrier, Drain: t.drainItem,
@@ -49,14 +49,15 @@ func (t *Tier) ResumeItemMerges(ctx context.Context) {
 	}
 }
 
-// setTotalEverywhere sets a starting total in every region, because starting totals are not mirrored.
+// setTotalEverywhere sets a starting total (an imported count) in every region. Such totals bypass the log, so the mirror
+// does not copy them.
 func (t *Tier) setTotalEverywhere(ctx context.Context, total store.StartingTotal) error {
 	totals := []store.StartingTotal{total}
 	if _, err := t.setTotals(ctx, totals); err != nil {
 		return err
 	}
 	_, err := t.sumOverPeers(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
-		_, err := there.Databases[there.Slots.Cluster(total.Item)].(store.Transfer).SetStartingTotals(ctx, totals) //nolint:forcetypeassert // both SQL stores are one
+		_, err := there.Databases[there.Slots.Cluster(total.Item)].(store.Transfer).SetStartingTotals(ctx, totals) //nolint:forcetypeassert // all SQL stores implement it
 		return 0, err
 	})
 	return err

@@ -13,8 +13,9 @@ import (
 // When no server runs on a data folder, nothing applies its spool and its log, or copies changes between its
 // regions. A command therefore does that work itself.
 
-// applyBacklog applies the backlog of a data folder, and returns the tier to use instead of t. If the backlog
-// cannot be applied, the store still opens. Commands that need the backlog then fail in [Tier.Barrier].
+// applyBacklog applies the operations that wait in a data folder's spool and log. It may close t, so the caller must use
+// the returned tier. If some operations cannot be applied, applyBacklog only logs a warning. A command that needs those
+// operations fails later, in [Tier.Barrier].
 func (t *Tier) applyBacklog(ctx context.Context) (*Tier, error) {
 	if t.shared != nil || !t.Config.Needs().Regions && t.Barrier(ctx) == nil {
 		return t, nil
@@ -63,10 +64,10 @@ func runOffline(ctx context.Context, cfg config.Config) (*Tier, error) {
 	return own, nil
 }
 
-// openHeadless runs one tier with its background work.
+// openHeadless opens one tier and starts its background work, but no listeners.
 func openHeadless(ctx context.Context, cfg config.Config) (*Tier, error) {
 	cfg.Roles, cfg.Filter.Enabled = []string{config.RoleAPI, config.RoleAggregator}, false
-	cfg.HTTP.RequestTimeout = 0 // a merge has no requests in flight to wait for
+	cfg.HTTP.RequestTimeout = 0 // there are no HTTP requests, so a merge need not wait for any
 	t, err := OpenTier(ctx, cfg, Options{Serve: true})
 	if err != nil {
 		return nil, err

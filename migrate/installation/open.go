@@ -17,14 +17,16 @@ import (
 	"likectl/tiers"
 )
 
-// Options say what an installation is opened for. The zero value suits most commands. It neither
-// creates a store nor registers item types, so that a forgotten -c changes nothing.
+// Options say what an installation is opened for. The zero value suits most commands. It neither creates a store nor
+// registers item types, so a command changes nothing if the user forgets to pass the configuration file.
 type Options struct {
-	// Create allows a new data folder. Register adds the configured item types, counters and kinds of ids.
+	// Create allows a new data folder to be created. Register saves the configured item types, counters and id settings
+	// in the store.
 	Create, Register bool
 	// KeepBacklog stops a command from applying the data folder's spool and log when it opens the store.
 	KeepBacklog bool
-	// AnyIDs is for a command that neither reads nor prints ids. Erase provides the registry of erasures.
+	// AnyIDs skips the check of the id settings, for a command that neither reads nor prints ids. Erase sets
+	// [Installation.Registry].
 	AnyIDs, Erase bool
 	// Migrate allows opening a store that is being migrated. Restore allows opening a store that is out of service.
 	Migrate, Restore bool

@@ -79,8 +79,8 @@ func refuseClosed(ctx context.Context, r *migrate.Record, db tables.Store) error
 	return err
 }
 
-// anySchema is a database whose schema may predate the placements table. It treats that table as empty, which
-// is how `likectl serve` would create it.
+// anySchema wraps a database that may be too old to have the placements table. It treats a missing table as empty,
+// because `likectl serve` would create an empty table.
 type anySchema struct{ *sqlite.Store }
 
 func (s anySchema) Placements(ctx context.Context) ([]store.Placement, error) {
@@ -95,7 +95,8 @@ type peeked interface {
 	Tables() tables.Store
 }
 
-// refusal repeats the checks of [OpenTier]: the migration record, a closed store, and the placement.
+// refusal makes the same checks as [OpenTier]. The configuration must match the migration record, the store must be in
+// service, and [placement.Check] must pass.
 func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, all []peeked) error {
 	record, err := migrate.Load(ctx, registry)
 	if err != nil {

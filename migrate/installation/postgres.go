@@ -110,8 +110,8 @@ func (t *Tier) openReplica(ctx context.Context) error {
 	return nil
 }
 
-// alone rejects a configuration that names only one of a service's databases. An erasure would otherwise miss likes
-// and still report success.
+// alone fails if the service has other databases besides db. With a configuration that lists only db, an erasure would
+// miss likes and still report success.
 func alone(ctx context.Context, db *postgres.Store) error {
 	m, _, err := db.SlotMap(ctx)
 	if err != nil {
@@ -147,8 +147,8 @@ func (t *Tier) openOne(ctx context.Context, dsn config.Secret) (*postgres.Store,
 // schemaUp returns the command that makes the schema for a configuration.
 func schemaUp(cfg config.Config) string { return sides.Command("likectl schema up", cfg) }
 
-// Unreached adds advice to a database connection error: that no like is lost, and which command diagnoses the
-// problem. It turns a configuration mismatch into a usage error.
+// Unreached adds advice to a database connection error. The advice says that no like is lost, and which command diagnoses
+// the problem. If err is caused by a wrong configuration, Unreached returns a usage error instead.
 func Unreached(cfg config.Config, err error) error {
 	if !errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrInvalid) {
 		return usage.Mark(err)

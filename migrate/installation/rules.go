@@ -27,8 +27,8 @@ func (t *Tier) Conflicts() rules.Conflicts {
 	return rules.Conflicts{Writer: t.Rules(), Walker: t.Walker, Barrier: t.localBarrier}
 }
 
-// APICounters returns the counters that the API exposes. It omits the tallies that hold starting totals, so
-// that no request can add to them.
+// APICounters returns the counters that the API exposes. It omits the tallies that hold the imported counts (starting
+// totals) of other counters, so that no request can increase those tallies.
 func APICounters(cfg config.Config) (all []httpapi.Counter) {
 	starts := map[string]likes.Counter{}
 	names := make([]string, 0, len(cfg.Counters))

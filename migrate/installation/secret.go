@@ -12,8 +12,9 @@ import (
 	"likectl/pkg/usage"
 )
 
-// LoadSecret loads the secret, or creates it for the first instance. Unless adopt is true, it fails if the other instances use
-// a different secret. While the database is down, that check is deferred.
+// LoadSecret loads the secret from the data folder, or creates it there. It fails if the other instances use a different
+// secret. If adopt is true, it registers this secret for all instances instead of failing. If the database is down, the
+// comparison is made once the database responds.
 func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
 	if t.shared == nil {
 		return nil // an embedded store has already loaded its secret

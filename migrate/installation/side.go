@@ -69,7 +69,7 @@ func (t *Tier) WarnMoved(own config.Config) {
 	}
 }
 
-// AsSide returns the tier as migrations see it.
+// AsSide returns t as a [sides.Tier], for use in a migration.
 func (t *Tier) AsSide() *sides.Tier {
 	s := &sides.Tier{Tier: t.Tier, Side: t.Side, Config: t.Config, Stores: &t.Stores, Postgres: t.Postgres, OpenRegion: t.openOther}
 	if e := t.embedded.Load(); e != nil {
@@ -78,8 +78,9 @@ func (t *Tier) AsSide() *sides.Tier {
 	return s
 }
 
-// followProfile returns a [reopenError] if the store has settings that a command's configuration
-// lacks. These are the counters and, for a data folder, the tier and regions.
+// followProfile completes a command's configuration with the settings that are recorded in the store. These settings are
+// the counters and, for an embedded store, the tier and the regions. If the configuration changes, followProfile returns
+// it in a [reopenError].
 func (t *Tier) followProfile(ctx context.Context) error {
 	p, err := t.Profile(ctx)
 	if err != nil {

@@ -27,7 +27,7 @@ import (
 type Tier struct {
 	*tiers.Tier
 	profile.Databases
-	// Secret signs tokens. On a shared store it is set by [Tier.LoadSecret].
+	// Secret is the key that signs tokens. For a service on Postgres, [Tier.LoadSecret] sets it.
 	Secret []byte
 	// Backend says in a few words where the data is.
 	Backend string
@@ -95,8 +95,9 @@ func (t *Tier) check(ctx context.Context) error {
 	return nil
 }
 
-// openRest opens the remaining stores and the tier, once the databases are open. If the first database is up,
-// it checks the configuration first, because opening the other stores creates topics and a spool.
+// openRest opens the remaining stores and the tier, once the databases are open. Opening those stores creates topics and
+// a spool, which a wrong configuration should not do. So if the first database is up, openRest checks the configuration
+// before it opens anything.
 func (t *Tier) openRest(ctx context.Context) error {
 	answered, needs := t.Stores.Answered(), t.Config.Needs()
 	t.Stores.Upstream, t.Stores.Ends = t.userBacklog, func(ctx context.Context) ([]store.LogBounds, error) {

@@ -12,7 +12,7 @@ import (
 
 // transfer returns the SQL databases, which hold the catalog and the tallies at every tier.
 func (t *Tier) transfer() store.Transfer {
-	return t.Stores.All.(store.Transfer) //nolint:forcetypeassert // both SQL stores and their clusters are one
+	return t.Stores.All.(store.Transfer) //nolint:forcetypeassert // all SQL stores implement it
 }
 
 // Contents implements [store.Transfer].

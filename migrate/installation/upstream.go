@@ -23,8 +23,8 @@ import (
 // Acknowledged operations may not have reached this region's log or database yet: they wait in
 // the spool of another instance, or in another region.
 
-// stage is one backlog to wait for. Its function returns the backlog's size, given the time at which the
-// earlier stages finished.
+// stage is one backlog to wait for. The function in its left field returns the backlog's current size. That function
+// receives the time at which the previous stage finished.
 type stage struct {
 	name string
 	left func(ctx context.Context, since time.Time) (int64, error)
@@ -59,8 +59,9 @@ func awaitStages(all ...stage) step {
 	}
 }
 
-// upstream returns the stages that wait for the spools of all regions and then for the mirror. If confirmed is true, every
-// instance must report the size of its spool again. Otherwise the last reported sizes are trusted.
+// upstream returns two backlogs to wait for: the spools of all regions, and then the records that have not been mirrored
+// to this region yet. If confirmed is true, a spool counts as empty only after a new heartbeat from its instance.
+// Otherwise the last reported size is trusted.
 func (t *Tier) upstream(confirmed bool) []stage {
 	spooled := func(ctx context.Context, cfg config.Config, first any, since time.Time) (int64, error) {
 		n, err := leftInSpool(ctx, cfg.Data)

@@ -29,7 +29,7 @@ func (p pair) edges() ranges.Work {
 	return s.settling(ranges.Edges("edges", p.from.Registers, scanPage, s.add))
 }
 
-// newerEdges returns the registers that would change a region's edges.
+// newerEdges returns the edges in rs that are missing or older in region s. It omits the edges of erased users.
 func newerEdges(ctx context.Context, s *tier5.Stores, rs []store.SlotEdge) (newer []store.SlotEdge, err error) {
 	differ, err := tables.Newer(ctx, rs, func(edges []likes.Edge, at []store.EdgeAt) error {
 		has := make([]likes.Register, len(edges))
@@ -72,7 +72,7 @@ func inDatabase(s *tier5.Stores, n int, t *tables.Table, rows []tables.Row) []ta
 	return slices.DeleteFunc(slices.Clone(rows), func(r tables.Row) bool { return t.Home == tables.BySlot && s.Slots.Cluster(t.ItemOf(r)) != n })
 }
 
-// scanning checks every row of a table.
+// scanning returns the work that reads every row of table t in the source region and passes it to s.
 func (p pair) scanning(t *tables.Table, s *suspects[tables.Row]) ranges.Work {
 	s.pair, s.describe = p, t.Describe
 	return s.settling(ranges.Rows(databasesOf(p.from), t, scanPage, s.add))

@@ -63,8 +63,8 @@ func adopterOf(s *tier5.Stores) adopter {
 	}}
 }
 
-// adopt begins erasures from their records. A finished erasure stores only the user's hash, so adopt
-// finds the user by hashing all users in this region.
+// adopt begins an erasure in this region for each of the given rows of [tables.Erasures]. The row of a finished erasure
+// has only a hash of the user id. To find that user, adopt hashes the id of every user in this region.
 func (a adopter) adopt(ctx context.Context, records []tables.Row) error {
 	finished := map[string]tables.Row{}
 	for _, r := range records {
@@ -115,7 +115,8 @@ func (a adopter) beginFound(ctx context.Context, missed map[string]tables.Row) e
 			if err := a.writeEverywhere(ctx, tables.Batch{Table: tables.Erasures, Delete: []tables.Row{record}}); err != nil {
 				return err
 			}
-			// Treat a merge as a plain erasure, because the mirror has already copied the target user's new edges.
+			// If the user was merged into another user, erasing is enough. The mirror has already copied the edges that
+			// the other user gained.
 			if err := a.begin(ctx, []likes.UserID{user}, 0); err != nil {
 				return err
 			}
@@ -158,8 +159,9 @@ func (a adopter) writeEverywhere(ctx context.Context, b tables.Batch) error {
 	return nil
 }
 
-// withoutErased drops or anonymizes the rows of users whom region s has finished erasing. The home region keeps
-// such rows until all regions have finished, and it may be lost before it deletes them.
+// withoutErased drops or anonymizes the rows of users whom region s has finished erasing. The home region keeps such rows
+// until all regions have finished. If they were copied to s and the home region were then lost, nothing would delete
+// them.
 func withoutErased(ctx context.Context, s *tier5.Stores, t *tables.Table, rows []tables.Row) (kept []tables.Row, err error) {
 	var columns []int
 	users := map[tables.Row]bool{}

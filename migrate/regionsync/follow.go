@@ -16,10 +16,11 @@ import (
 )
 
 const (
-	// compareEvery is the pause between two comparisons of the whole catalog. A comparison repairs differences
-	// that change tracking misses, for example after a database restore or a late write by a former leader.
+	// compareEvery is the pause between two comparisons of the whole catalog with the home region. A comparison repairs
+	// differences that copying the changes cannot fix. These arise, for example, when a database is restored, or when an
+	// aggregator writes after it has stopped being the region's leader.
 	compareEvery = time.Hour
-	// compareFor is how long one step continues a comparison.
+	// compareFor is how long each call of [follower.step] spends on a comparison.
 	compareFor = 200 * time.Millisecond
 	// idlePositionEvery is how often a [follower] saves its [position] while the catalog does not change.
 	idlePositionEvery = 5 * time.Second
@@ -41,7 +42,8 @@ type replica struct {
 	under     tier5.Topology
 }
 
-// fenced is a store that can make a write conditional on the text of a note. Both SQL stores implement it.
+// fenced is a store that can make a write conditional on a note, which is a named text value in the database. Both SQL
+// stores implement it.
 type fenced interface {
 	WriteIf(ctx context.Context, note, text string, batches ...tables.Batch) (bool, error)
 }
@@ -62,28 +64,30 @@ func (r replica) Write(ctx context.Context, batches ...tables.Batch) (err error)
 	if !r.under.Exists() {
 		return r.Store.Write(ctx, batches...)
 	}
-	written, err := r.Store.(fenced).WriteIf(ctx, tier5.TopologyNote, r.under.Text(), batches...) //nolint:forcetypeassert // see fenced
+	written, err := r.Store.(fenced).WriteIf(ctx, tier5.TopologyNote, r.under.Text(), batches...) //nolint:forcetypeassert // all SQL stores implement it
 	if err == nil && !written {
 		return errTopologyChanged
 	}
 	return err
 }
 
-// keepNames handles text ids that a comparison found only in this region. A former home region assigned these ids, and likes
-// refer to them. So keepNames copies the ids to the home region instead of deleting them.
+// keepNames stops b from deleting text ids that exist only in this region, and copies those ids to the home region
+// instead. A former home region assigned the ids, and likes refer to them.
 //
-// A deletion that the home region recorded still applies. For such a deletion, the row in b.Delete has only its key column set.
+// Ids that the home region has really deleted are still deleted here. The rows in b.Delete show which case applies: a
+// real deletion has only the key column, whereas a comparison of the catalogs produces complete rows.
 func (r replica) keepNames(ctx context.Context, b *tables.Batch) error {
 	if b.Table != tables.TextIDs || len(b.Delete) == 0 || b.Delete[0] == b.Table.Key(b.Delete[0]) {
 		return nil
 	}
 	entries := tables.Map(b.Delete, func(row tables.Row) ids.Entry { return ids.Entry{Key: row.N[0], Digest: row.N[1], Text: row.Bytes} })
 	b.Delete = nil
-	_, err := r.home.Databases[0].(ids.Store).AddNames(ctx, entries) //nolint:forcetypeassert // both SQL stores are one
+	_, err := r.home.Databases[0].(ids.Store).AddNames(ctx, entries) //nolint:forcetypeassert // all SQL stores implement it
 	return err
 }
 
-// position says that a region has copied all changes up to time At from the home region of the given epoch.
+// position records how current a region's copy of the catalog is. The region has all changes that the home region made up
+// to the time At. Epoch is the topology's epoch, which increases whenever another region becomes home.
 type position struct {
 	Epoch int64
 	At    time.Time
@@ -122,8 +126,8 @@ func (f *follower) step(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	// Read the erasures before copying the catalog, and begin them afterwards. A merge moves the user's
-	// blocks and follows, which must be current.
+	// Read the list of erasures, then copy the catalog, and only then begin the erasures. The list includes user merges.
+	// A merge moves the user's blocks and follows, so those rows must have arrived first.
 	users, err := home.Databases[0].Unfinished(ctx, store.MaxErase)
 	if err != nil {
 		return err
@@ -134,7 +138,8 @@ func (f *follower) step(ctx context.Context) (err error) {
 	return errors.Join(f.begin(ctx, home, users), f.compare(ctx))
 }
 
-// drain copies the recorded changes. It saves the position only after a full comparison with the current home region.
+// drain copies the pending catalog changes from the home region. It then saves the [position], but only if the whole
+// catalog has been compared with the current home region at least once.
 func (f *follower) drain(ctx context.Context) error {
 	now, compared := position{f.topology.Epoch, time.Now()}, f.copied.in(f.topology)
 	n, err := f.catalog.Drain(ctx)

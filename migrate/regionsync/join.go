@@ -28,8 +28,9 @@ type Joined struct {
 // Join copies the home region's data to a region that has never served. The home region keeps serving. A
 // repeated call resumes an interrupted join. The callback receives the number of rows as they are copied.
 //
-// Edges go to the region's log, so that its aggregators derive the counts. Later operations arrive
-// through the mirror, which begins at the start of each log. Repeated records change nothing.
+// The edges are appended to the new region's log, so that its aggregators compute the counts. Later operations arrive
+// through the mirror, which copies the other regions' logs from the beginning. An operation that arrives both ways is
+// counted only once.
 func Join(ctx context.Context, own, home *tier5.Stores, progress func(rows int)) (j Joined, err error) {
 	err = resumable(ctx, own, "joining", progress, func(r ranges.Runner) (err error) {
 		j, err = join(ctx, own, home, r)
@@ -79,7 +80,8 @@ func join(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Join
 
 func fill(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Joined, err error) {
 	catalog := catalogCopier(own, home, tier5.Topology{})
-	// Wait until the home region has applied its log. The log may have records from a lost region, which no mirror forwards.
+	// Wait until the home region has applied its log. That log may have records from a region that is lost. No mirror
+	// forwards those records, so they must be part of the data that is copied below.
 	if err := errors.Join(catalog.Start(ctx), awaitApplied(ctx, home)); err != nil {
 		return j, err
 	}
@@ -129,11 +131,11 @@ func editTopology(ctx context.Context, home *tier5.Stores, edit func(*tier5.Topo
 	return home.Adopt(ctx, t)
 }
 
-// joinedNote stores the log's end offsets at the time of joining.
+// joinedNote is the name under which a region's database stores the end offsets that its log had when the region joined.
 const joinedNote = "joined"
 
-// Uncounted returns the number of log records from the join that the region has not applied yet. If the region
-// is known to be catching up, the number is positive even when there is an error.
+// Uncounted returns how many of the log records that [Join] appended have not been applied yet. If the region was still
+// catching up at the last check and its progress cannot be read now, Uncounted returns at least 1 along with the error.
 func Uncounted(ctx context.Context, own *tier5.Stores) (int64, error) {
 	var ends []store.LogBounds
 	if err := readNote(ctx, own, joinedNote, &ends); err != nil || ends == nil {

@@ -135,8 +135,9 @@ func joinPrefix(region string) string { return "join " + region + " " }
 // Help implements [migrate.Shared].
 func (m Move) Help(ctx context.Context, j *migrate.Job) error {
 	j.Begin(ctx, "", 0, 0)
-	// Open only regions that have ranges waiting. Opening reads the hash key, and the driver sets that key
-	// before it creates the ranges.
+	// Open a region only once it has key ranges for this instance to copy. Opening reads the region's key for hashing
+	// users. The instance that drives the migration replaces that key before it creates the ranges, so opening earlier
+	// could read the old key.
 	due := slices.DeleteFunc(only(j, migrate.Target), func(name string) bool { return !j.HasRanges(joinPrefix(name)) })
 	return m.with(ctx, due, func(all ...*tier5.Stores) (err error) {
 		for i := 0; err == nil && i < len(all); i++ {
@@ -146,7 +147,7 @@ func (m Move) Help(ctx context.Context, j *migrate.Job) error {
 	})
 }
 
-// await is [migrate.Job.Await] for checks that are too costly to repeat at once.
+// await is like [migrate.Job.Await], but pauses longer between checks. It is for checks that are expensive.
 func await(ctx context.Context, j *migrate.Job, check func() (string, error)) error {
 	return j.Await(ctx, func() (why string, err error) {
 		if why, err = check(); why != "" && err == nil {

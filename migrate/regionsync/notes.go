@@ -31,7 +31,8 @@ func writeNote(ctx context.Context, s *tier5.Stores, name string, value any) err
 // resumeWithin is how long the checkpoints of an interrupted command stay valid.
 const resumeWithin = 12 * time.Hour
 
-// checkpoints keeps a command's checkpoints in one note.
+// checkpoints implements [ranges.Checkpoints] for a command. It stores all checkpoints as one JSON value in the region's
+// first database.
 type checkpoints struct {
 	region *tier5.Stores
 	note   string

@@ -14,9 +14,9 @@ import (
 
 // Promotion makes a region the home region.
 //
-// It first records the next epoch in every reachable region, which stops all changes and all copying
-// from the old home. It then completes the new home's data, and records that the new home accepts
-// changes. If it is interrupted, running it again finishes it.
+// A promotion has three steps. First, it saves a topology with a higher epoch in every reachable region. This stops all
+// catalog changes and all copying from the old home region. Second, it copies missing data to the new home region. Third,
+// it records that the new home region accepts changes. An interrupted promotion can be finished by running it again.
 type Promotion struct {
 	// Regions are the reachable regions, and Topology is the newest of their topologies.
 	Regions  []*tier5.Stores
@@ -32,8 +32,8 @@ type Promoted struct {
 	From  string `json:"from"`
 	To    string `json:"to"`
 	Epoch int64  `json:"epoch"`
-	// Lost means that the old home is unreachable. Its changes after LostAfter are lost; that time is zero
-	// if unknown.
+	// Lost is true if the old home region is unreachable. The changes that it made after LostAfter cannot be recovered.
+	// LostAfter is zero if that time is unknown.
 	Lost        bool      `json:"lost"`
 	LostAfter   time.Time `json:"lost_after,omitzero"`
 	Unreachable []string  `json:"unreachable"`

@@ -17,8 +17,8 @@ func seededTables(bySlot bool) []*tables.Table {
 	return tables.Where(func(t *tables.Table) bool { return t.Regions == tables.Seeded && (t.Home == tables.BySlot) == bySlot })
 }
 
-// seeding copies the [tables.Seeded] tables that are not divided by slot. An unfinished erasure stays
-// unfinished, and the region's servers carry it out.
+// seeding returns the work that copies the [tables.Seeded] tables that are not divided by slot. An unfinished erasure is
+// copied as unfinished, so the servers of the joining region carry it out.
 func seeding(own, home *tier5.Stores) ranges.Work {
 	return ranges.Work{Page: func(ctx context.Context, _ ranges.Range, sum *ranges.Totals) ([]byte, error) {
 		return nil, databasesOf(home).Snapshot(ctx, func(s tables.Snapshot) error {
@@ -39,14 +39,16 @@ func putSeeded(ctx context.Context, to tables.Databases, t *tables.Table, rows [
 	return to.Put(ctx, t, tables.Map(rows, t.Replica))
 }
 
-// rangesPerDatabase is small, because rows are not indexed by slot, so every range costs a full table scan.
+// rangesPerDatabase limits how many parts the copy of one database is split into. It is small because each part needs a
+// full table scan: the rows are not indexed by slot.
 const rangesPerDatabase = 4
 
 // seedingSlots returns the work that copies the [tables.Seeded] tables that are divided by slot.
 //
-// A tally and the ids of its events must come from one snapshot. A mirrored event is then counted only if the
-// snapshot lacked it. Each range of slots is therefore copied as a single page. Its writes are fenced, so that
-// an instance which had the range before cannot add rows from another snapshot.
+// A tally and the ids of its events must come from the same snapshot. When the mirror later delivers an event, the ids
+// show whether the tally already includes it. To use one snapshot, each range of slots is copied in a single call of
+// Page. The writes go through a [fence], so that an instance which had the range before cannot add rows from another
+// snapshot.
 func seedingSlots(own, home *tier5.Stores) ranges.Work {
 	var fences []fence
 	return ranges.Work{
@@ -116,7 +118,7 @@ type fence struct {
 var errRangeTaken = likes.Errorf(likes.ErrFenced, "another process has begun to copy the same views and shares")
 
 func (f fence) Write(ctx context.Context, batches ...tables.Batch) error {
-	written, err := f.Store.(fenced).WriteIf(ctx, f.note, f.token, batches...) //nolint:forcetypeassert // see fenced
+	written, err := f.Store.(fenced).WriteIf(ctx, f.note, f.token, batches...) //nolint:forcetypeassert // all SQL stores implement it
 	if err == nil && !written {
 		return errRangeTaken
 	}

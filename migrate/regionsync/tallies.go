@@ -66,8 +66,9 @@ func (e tallyEvent) startingTotal() (t store.StartingTotal, ok bool) {
 	return t, t.At().Equal(e.applied)
 }
 
-// lackingEvents returns the events that region p.to lacks. It skips an old event, because that region may have counted the
-// event and then forgotten its id. An event whose id has no timestamp is returned only if the region's total is also too low.
+// lackingEvents returns the events that region p.to lacks. Regions delete event ids after p.EventRetention, so a missing
+// id proves nothing for an old event, and such an event is skipped. If an id contains no timestamp, the event's age is
+// uncertain. That event is returned only if the region's total is also too low.
 func (p pair) lackingEvents(ctx context.Context, rows []tables.Row) (lacking []tables.Row, err error) {
 	has, err := rowsBySlot(ctx, p.to, tables.Events, rows)
 	if err != nil {
@@ -103,7 +104,7 @@ func (p pair) copyEvents(ctx context.Context, rows []tables.Row) error {
 			adds = append(adds, likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: e.Counter, Item: e.Item}, Event: e.id})
 			continue
 		}
-		db := p.to.Databases[p.to.Slots.Cluster(e.Item)].(store.Transfer) //nolint:forcetypeassert // both SQL stores are one
+		db := p.to.Databases[p.to.Slots.Cluster(e.Item)].(store.Transfer) //nolint:forcetypeassert // all SQL stores implement it
 		if _, err := db.SetStartingTotals(ctx, []store.StartingTotal{total}); err != nil {
 			return err
 		}

@@ -41,8 +41,8 @@ type Verification struct {
 	Regions []*tier5.Stores
 	// Grace is how long a row may take to arrive before it counts as missing.
 	Grace time.Duration
-	// Repair copies the missing rows. Edges are replayed under their own clocks, so they never undo
-	// a newer operation.
+	// If Repair is true, the missing rows are copied. Edges keep their original timestamps, so they never undo a newer
+	// operation.
 	Repair bool
 	// Progress receives the number of rows as they are read.
 	Progress func(edges int)

@@ -102,7 +102,7 @@ func every(ctx context.Context, pause time.Duration, step func()) {
 	}
 }
 
-// hourly skips a step until compareEvery has passed since its last success.
+// hourly wraps a function so that it does nothing until compareEvery has passed since its last success.
 func hourly(step func(context.Context) error) func(context.Context) error {
 	var done time.Time
 	return func(ctx context.Context) (err error) {

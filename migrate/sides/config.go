@@ -114,7 +114,8 @@ func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 		}
 	}
 	cfg = inRegion(cfg, side, cmp.Or(side.Region, own.Region))
-	// A configuration for a tier without a log does not assign the aggregator role.
+	// If the process is configured for a tier without a log, its roles do not say whether it should aggregate. In that
+	// case the side's configuration file decides. Without a file, the process aggregates.
 	aggregates := own.Has(config.RoleAggregator) || !own.Needs().Log && (side.File == "" || cfg.Has(config.RoleAggregator))
 	cfg.Roles = slices.DeleteFunc(slices.Clone(own.Roles), func(role string) bool { return role == config.RoleAggregator })
 	if aggregates {
@@ -177,8 +178,8 @@ func RestartAdvice(side migrate.Side) string {
 	}
 }
 
-// CheckBackends fails if cfg lacks a backend that its tier needs. Set explicit if the user named a file or a
-// tier: the embedded store is then not used as a fallback.
+// CheckBackends fails if cfg lacks a backend that its tier needs. Pass true if the user chose a configuration file or a
+// tier. A missing Postgres is then an error, instead of selecting the embedded store.
 func CheckBackends(cfg config.Config, explicit bool) error {
 	switch {
 	case cfg.Needs().Regions && len(cfg.Regions) == 0:

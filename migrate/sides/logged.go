@@ -76,7 +76,7 @@ func (t logged) Scan(ctx context.Context, cursor []byte, limit int) (rs []store.
 	}
 	a := at.After
 	rs, e, err := t.database(at.Database).ScanEdges(ctx,
-		likes.Edge{Counter: likes.Counter(a[0]), Item: likes.Item{Type: likes.ItemType(a[1]), ID: likes.ItemID(a[2])}, User: likes.UserID(a[3])}, limit) //nolint:gosec // they were an edge
+		likes.Edge{Counter: likes.Counter(a[0]), Item: likes.Item{Type: likes.ItemType(a[1]), ID: likes.ItemID(a[2])}, User: likes.UserID(a[3])}, limit) //nolint:gosec // the values came from fields of these types
 	if err != nil {
 		return nil, nil, err
 	}

@@ -30,8 +30,8 @@ func perRow(step func() (rows int, more bool, err error)) (time.Duration, error)
 	}
 }
 
-// measure estimates the cost of a verification by timing reads in the serving stores and, if the target adds
-// it, in Cassandra.
+// measure estimates the cost of a verification by timing reads in the serving stores. If the migration moves the edges to
+// Cassandra, it times reads there too.
 func (p planner) measure(ctx context.Context) error {
 	if !p.Feasible() {
 		return nil

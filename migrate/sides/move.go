@@ -41,11 +41,12 @@ type database interface {
 }
 
 func (t *Tier) database(i int) database {
-	return t.Stores.Databases[i].(database) //nolint:forcetypeassert // both SQL stores are one
+	return t.Stores.Databases[i].(database) //nolint:forcetypeassert // all SQL stores implement it
 }
 
-// Move returns the implementation of the current move in r. The receiver must be the serving tier, and both
-// sides must share its databases. In the first and the last step, only one side is open.
+// Move returns the implementation of the current move in r. The receiver must be the serving tier, and the source and the
+// target must both use the receiver's databases. The last argument lists the open tiers. In the first and the last step
+// of a move, only one tier is open.
 func (t *Tier) Move(own config.Config, r *migrate.Record, open []*Tier) migrate.Move {
 	if r.ChangesRegions() {
 		return t.regionsMove(own, r)

@@ -145,8 +145,9 @@ func (p planner) nameTopics(q migrate.Request) error {
 	return nil
 }
 
-// avoidRetiredTopics rejects a topic that an earlier migration retired. The edges for its records were deleted,
-// so the store would look corrupt. An embedded side gets a new topic instead of an error.
+// avoidRetiredTopics rejects a topic that an earlier migration stopped using. That migration deleted the edges that the
+// topic's records had created, so the store would look corrupt when compared with the topic. For an embedded tier,
+// avoidRetiredTopics chooses a new topic name instead.
 func (p planner) avoidRetiredTopics(ctx context.Context) error {
 	r, err := migrate.Load(ctx, p.reg)
 	for i := 1; i < len(p.Route); i++ {

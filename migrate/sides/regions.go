@@ -96,7 +96,7 @@ func (t *Tier) regionsMove(own config.Config, r *migrate.Record) migrate.Move {
 				return nil, fmt.Errorf("%w; if it is lost for good, run `likectl regions leave %s`", err, name)
 			}
 			defer release()
-			status, err := migrate.Control{Registry: s.Databases[0].(migrate.Registry)}.Do(ctx, migrate.Request{Action: migrate.ActionStatus}) //nolint:forcetypeassert // Postgres is one
+			status, err := migrate.Control{Registry: s.Databases[0].(migrate.Registry)}.Do(ctx, migrate.Request{Action: migrate.ActionStatus}) //nolint:forcetypeassert // the Postgres store implements this interface
 			return status.Instances, err
 		},
 	}

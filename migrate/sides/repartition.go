@@ -41,7 +41,8 @@ func (m repartition) Prepare(ctx context.Context, j *migrate.Job) error {
 	return m.Allow(ctx)
 }
 
-// takeTurn makes the serving topic the one that may write to each database. It then flushes the other topic's pending edges.
+// takeTurn gives the serving topic the exclusive right to write to each database. It then writes the other topic's
+// pending edges to Cassandra.
 func (m repartition) takeTurn(ctx context.Context) error {
 	at := placement.Of(m.serving.Config)
 	for _, db := range m.serving.Postgres {
@@ -73,7 +74,8 @@ func (m repartition) Drain(ctx context.Context, j *migrate.Job, from migrate.End
 	return m.takeTurn(ctx)
 }
 
-// Retire implements [migrate.Move]. It removes the closed topic's placement, so that the topic is never applied again.
+// Retire implements [migrate.Move]. It unregisters the closed topic from the databases, so that the topic is never
+// applied again.
 func (m repartition) Retire(ctx context.Context, j *migrate.Job, closed migrate.End) error {
 	err := m.takeTurn(ctx)
 	for _, db := range m.serving.Postgres {
@@ -84,7 +86,8 @@ func (m repartition) Retire(ctx context.Context, j *migrate.Job, closed migrate.
 	return err
 }
 
-// dropTopic removes a topic's placement from db. It also clears the topic's redo records, because they contain user ids.
+// dropTopic removes a topic's [store.Placement] from db. It also clears the topic's redo records, because they contain
+// user ids.
 func dropTopic(ctx context.Context, db *postgres.Store, topic string) error {
 	if err := db.Place(ctx, store.Placement{Topic: topic}); err != nil {
 		return err

@@ -15,21 +15,23 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// Items and text ids are not written through the log. They therefore have their own slot map, a [tables.Layout],
-// and are moved after their counters. A database serves a row only while its own copy of the layout assigns it
-// the row's slot. Two databases never serve a slot at the same time. Each move has one source database, and
-// passes through three versions of the layout:
+// This file moves items and text ids between databases. These rows are not written through the log, so they cannot move
+// together with their counters. They move afterwards, and have their own slot map, a [tables.Layout].
+//
+// A database serves a row only if it owns the row's slot according to its own copy of the layout. Two databases never
+// serve a slot at the same time. Each move has one source database, and passes through three versions of the layout. The
+// layout's Move field holds the first of these version numbers:
 //
 //   - Move: The source records its changes. The mover copies the rows, and then the changes.
-//   - Move+1: The source gives the slots up. Each target copies the last changes and takes its slots. Requests
-//     wait in between, and any process may do the target's part ([Catalog.TakeOver]), so a dead mover stops nothing.
-//   - Move+2: The source's rows are deleted. A move that is cancelled comes here directly.
+//   - Move+1: The source gives the slots up. Each target then copies the last changes and takes its slots. Requests wait
+//     until it has done so. Any process may do this for a target ([Catalog.TakeOver]), in case the mover dies.
+//   - Move+2: Each database deletes the rows that it does not own. A cancelled move skips to this version.
 //
 // Every write states the layout version that it expects, so a mover that has been replaced cannot change anything.
 //
-// An erasure must not finish in a target database while a row of the erased user is still on its way there. The
-// source therefore keeps its slots while it has an unfinished erasure. An erasure that begins later completes
-// the handover first.
+// An erasure must not finish in a target database while a row of the erased user is still being copied there. The source
+// therefore keeps its slots while it has an unfinished erasure. If an erasure begins after the source has given the slots
+// up, it first calls [Catalog.FinishHandover].
 
 // erasurePatience is how long a move of items and text ids waits for running erasures to finish.
 const erasurePatience = 10 * time.Minute
@@ -258,9 +260,9 @@ func (m *catalogMove) run(ctx context.Context, progress func(source int, rows in
 	return err
 }
 
-// Spread moves items and text ids to the databases that own their slots. Later slot moves then take these rows
-// along. If on is false, Spread moves the rows back to the first database. It returns the number of rows copied,
-// and is safe to repeat.
+// Spread moves items and text ids to the databases that own their slots. From then on, moving a slot also moves these
+// rows. If the boolean argument is false, Spread moves the rows back to the first database instead. It returns the number
+// of rows copied, and is safe to repeat.
 func (m *Mover) Spread(ctx context.Context, on bool) (rows int64, err error) {
 	release, err := m.First.LockMove(ctx)
 	if err != nil {
@@ -303,7 +305,7 @@ func (m *Mover) moveCatalog(ctx context.Context, want shard.Map) (rows int64, er
 			return rows, err
 		}
 		begun := l
-		begun.Version += 1 + rand.Int64N(1<<30) //nolint:gosec // so that two movers do not share a move
+		begun.Version += 1 + rand.Int64N(1<<30) //nolint:gosec // not a secret; it only gives each mover its own version
 		begun.Move = begun.Version
 		for slot, home := range l.Home {
 			if home != want[slot] {

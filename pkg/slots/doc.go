@@ -3,11 +3,12 @@
 //
 // # The map
 //
-// The slot map says which database owns each slot. Every database stores a copy of the map, and the highest version
-// wins. Instances poll all copies ([Follower]), and stop querying a database that has not confirmed the map within
-// [Lease]. That makes it safe to delete moved rows later. An aggregator reads its own database's copy after it
-// acquires a partition lease. A change of the map revokes those leases in the same transaction, so no batch that was
-// built from an old map can commit.
+// The slot map says which database owns each slot. Every database stores a copy of the map, and the highest version wins.
+// Instances poll all copies ([Follower]). An instance stops querying a database if it has not read that database's copy
+// within [Lease]. No instance can therefore use an old map for long, which makes it safe to delete moved rows later.
+//
+// An aggregator reads its database's copy of the map after it acquires a partition lease. The transaction that changes
+// the map also revokes the partition leases, so no batch that was built from an old map can commit.
 //
 // # Phases of a move
 //

@@ -11,8 +11,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Lease is how long a database may be queried after it last confirmed the slot map. [CleanAfter] exceeds Lease
-// by more than the duration of a call.
+// Lease is how long an instance may query a database after it last read the slot map there. [CleanAfter] is much longer,
+// so that a query which starts at the end of the lease finishes before moved rows are deleted.
 const (
 	Lease = 3 * time.Second
 	every = 500 * time.Millisecond
@@ -70,9 +70,9 @@ func (f *Follower) Behind(cluster int, e likes.Epoch) bool {
 	return f.dbs != nil && int64(e) > f.epoch[cluster].Load()
 }
 
-// Tell registers fn and calls it at once with the current slot map. After each successful poll, fn receives the
-// newest map and the epoch of the polled database. A new map reaches fn before [Follower.Map] returns it. The
-// callback must not call the follower.
+// Tell registers fn as a callback, and calls it at once with the current slot map. After each successful poll, fn
+// receives the newest map and the epoch of the polled database. A new map is passed to fn before it becomes visible
+// through [Follower.Map]. The callback must not call the follower's methods.
 func (f *Follower) Tell(fn func(m *store.SlotMap, cluster int, epoch likes.Epoch)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

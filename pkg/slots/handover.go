@@ -80,8 +80,9 @@ func (h *hold) freeze(ctx context.Context) error {
 	return nil
 }
 
-// fence returns the offset at which each partition of the moving slots resumes. Partition p resumes at to[p], or
-// at its current offset if the slice is nil. For the meaning of ahead, see [store.SlotOffset].
+// fence lists the log partitions of the moving slots, each with the offset at which a database resumes applying it.
+// Partition p resumes at to[p], or at its current offset if the slice is nil. The callback provides the Ahead field of
+// [store.SlotOffset].
 func (r *Record) fence(to []int64, ahead func(partition int) bool) (all []store.SlotOffset) {
 	for _, p := range r.parts() {
 		f := store.SlotOffset{Partition: p, To: -1}
@@ -143,7 +144,8 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 		if err != nil {
 			return report, err
 		}
-		// Always raise the epoch of the target database, because its Bloom filters lack the latest edges of the moved slots.
+		// Always raise the epoch of the target database. This invalidates its Bloom filters, which lack the latest edges
+		// of the moved slots.
 		moved, above = r.marked(newest, store.SlotFrozen), max(above, own)
 	}
 	moved.Home, moved.Cluster = was.With(r.set, r.Target), r.Target
@@ -165,8 +167,8 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	return ended, err
 }
 
-// end writes the new slot map to all databases and deletes the record of the move. The source database gets the map
-// first. It then resumes applying the log to its remaining slots, in a new epoch.
+// end writes the new slot map to all databases, and deletes the record of the move. The source database gets the map
+// first, which lets that database start a new epoch and resume applying the log to its remaining slots.
 func (m *Mover) end(ctx context.Context, r *Record, moved store.SlotMap) (Report, error) {
 	_, epoch, err := m.Databases[r.Target].SlotMap(ctx)
 	if err != nil {

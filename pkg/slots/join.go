@@ -13,9 +13,11 @@ import (
 	"likectl/pkg/store"
 )
 
-// Join returns a follower of the slot map, and a function that runs the follower. If serve is true, Join installs the
-// initial map in databases that have none, and the returned function retries the databases that were down. If serve
-// is false and no server has ever started, the follower is nil.
+// Join returns a follower of the slot map, and a function that runs the follower.
+//
+// A server passes serve as true. Join then installs the initial map in databases that have no map, and the returned
+// function retries this for databases that were down. A command passes false, and gets a nil follower if no database has
+// a map yet.
 func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool, log *slog.Logger) (f *Follower, run func(context.Context), err error) {
 	f = New(dbs, store.SlotMap{Home: first})
 	if serve {

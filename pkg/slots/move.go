@@ -26,16 +26,16 @@ const (
 	step, writeStep = 4000, 1000
 	// keepEvery is the interval between checkpoints.
 	keepEvery = 2 * time.Second
-	// near and closeBy define when the target database has caught up enough for the slots to be frozen. A pass over
-	// the log must have read at most this many records, or taken less than this time. On a busy log, the final pass
-	// during the freeze takes about as long, which is far below switchBefore.
+	// The slots are frozen once the target database has nearly caught up with the log. That is the case when one pass
+	// over the log reads at most caughtUpRecords records, or takes less than caughtUpTime. One more pass runs during the
+	// freeze and takes about as long, so caughtUpTime must be far below switchBefore.
 	near, closeBy = 500, 5 * time.Second
 	// rounds is the maximum number of passes over the log that the target database gets to catch up.
 	rounds = 20
 	// undoTimeout limits unfreezing after the caller has cancelled.
 	undoTimeout = 30 * time.Second
-	// holdEvery is the interval at which a freeze is renewed. switchBefore is the time after the last renewal
-	// within which the switch must happen. Both are far below [store.FreezeLife].
+	// holdEvery is the interval at which a freeze is renewed. After the last renewal, the slots must change their owner
+	// within switchBefore. Both durations are far below [store.FreezeLife], after which a freeze expires.
 	holdEvery, switchBefore = store.FreezeLife / 6, store.FreezeLife / 2
 	// CleanAfter is the wait before moved rows may be deleted from their old database. After this time, no instance
 	// can still be reading them.
@@ -62,11 +62,12 @@ type Mover struct {
 	// used.
 	Log   store.Log
 	Topic string
-	// Stripes is the log's stripe count ([shard.Layout]). If it is positive, each database must also be a
-	// [store.CountLedger] with tables.
+	// Stripes is the number of stripes in the log ([shard.Layout]). If it is positive, each database must also implement
+	// [store.CountLedger] and have a Tables method.
 	Stripes int
-	// MaxFrozen limits the work done during the freeze. Edges are compared again at that time only if the two
-	// databases have at most this many edges in total, over all slots. Comparing a million takes about 5 s.
+	// MaxFrozen limits the work that is done while counting is paused for the moving slots. Their edges are compared
+	// during that pause only if the source and target databases together have at most MaxFrozen edges, in all slots.
+	// Comparing a million edges takes about 5 s.
 	MaxFrozen int64
 	// Settle is the wait after a move is announced. Zero selects a default that lets every [Follower] see the announcement.
 	Settle time.Duration
@@ -231,8 +232,8 @@ func (m *Mover) Move(ctx context.Context, want Want) (done []Report, err error) 
 	}
 }
 
-// Abort cancels the current move and returns its record, or nil if there is
-// none. A move that has already switched is finished instead.
+// Abort cancels the current move and returns its record, or nil if there is no move. If the target database already owns
+// the slots, Abort finishes the move instead.
 func (m *Mover) Abort(ctx context.Context) (*Record, error) {
 	release, err := m.First.LockMove(ctx)
 	if err != nil {
@@ -435,8 +436,8 @@ func (m *Mover) clear(ctx context.Context, r *Record) error {
 	return nil
 }
 
-// drop deletes the slots' rows from a database. It returns the rows deleted and
-// an estimate of the edges scanned.
+// drop deletes the rows of the given slots from db. It returns the number of rows deleted, and about how many edges it
+// scanned.
 func drop(ctx context.Context, db Database, of shard.Set) (total, looked int64, err error) {
 	for at := (store.SlotCursor{}); at.Table != store.SlotEnd; {
 		var n int

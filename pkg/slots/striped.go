@@ -12,14 +12,15 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// From tier 4 on, all databases share the edges in Cassandra, so a move copies only the counts. A like is
-// counted by whichever database applies it first. Two databases must therefore never apply the same slot at the
-// same time:
+// From tier 4 on, all databases share the edges in Cassandra, so a move copies only the counts. A like is counted by
+// whichever database applies it first. Two databases must therefore never apply the log for the same slot at the same
+// time. These rules ensure that:
 //
-//   - A freeze does not expire. If the mover dies, [Mover.Recover] ends it.
-//   - The source's redo records are in Cassandra before the switch.
-//   - The slots arrive frozen, and the target starts only after the source has the new map.
-//   - A switch and a thaw both write the next version of the map to the target, where the first wins.
+//   - The freeze of the source database does not expire. If the mover dies, [Mover.Recover] ends the freeze.
+//   - The edges in the source's redo records are written to Cassandra before the slots change their owner.
+//   - The target receives the slots in the frozen state. It unfreezes them only after the source has the new slot map.
+//   - One process may try to switch the owner while another tries to cancel the freeze. Both must write the next version
+//     of the map to the target database, and only the first write succeeds.
 
 // countDatabase is a [Database] that has the counts of tier 4.
 type countDatabase interface {
@@ -44,7 +45,7 @@ const redoTimeout = 20 * time.Second
 func (r *Record) striped() bool { return r.Stripes > 0 }
 
 func (m *Mover) countsOf(database int) countDatabase {
-	return m.Databases[database].(countDatabase) //nolint:forcetypeassert // as Mover.Stripes demands
+	return m.Databases[database].(countDatabase) //nolint:forcetypeassert // required if Mover.Stripes is positive
 }
 
 // countPages reads the set counters of the moving slots from db. It returns a sharded counter as one row with
@@ -122,10 +123,11 @@ func (m *Mover) restoreShards(ctx context.Context, r *Record) error {
 	return err
 }
 
-// Recover lets counting resume after the process that ran a move has died in the Freeze or Switch phase. If the
-// target database already owns the slots, Recover finishes the move. Otherwise it unfreezes the source database, and
-// the move can be resumed later. It reports whether it found such a move. It returns ErrOverloaded if that process is
-// still alive.
+// Recover cleans up after a process that died in the Freeze or Switch phase of a move, so that counting can resume. If
+// the target database already owns the slots, Recover finishes the move. Otherwise it unfreezes the source database, and
+// the move can be resumed later.
+//
+// Recover reports whether it found such a move. It returns ErrOverloaded if another process is still running the move.
 func (m *Mover) Recover(ctx context.Context) (bool, error) {
 	due := func(r *Record) bool { return r != nil && (r.Phase == Freeze || r.Phase == Switch) }
 	if r, err := m.Pending(ctx); err != nil || !due(r) {

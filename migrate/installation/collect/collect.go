@@ -1,5 +1,5 @@
-// Package collect deletes the text ids of unused items, such as those created by anonymous views.
-// Servers cache keys, so no server may be running.
+// Package collect deletes the text ids of unused items, such as items that have only anonymous views. No server may be
+// running, because servers cache the mapping from text ids to keys.
 package collect
 
 import (

@@ -36,7 +36,7 @@ func (d *Databases) CheckCounters(ctx context.Context, register bool) error {
 	return db.Write(ctx, tables.Batch{Table: tables.CounterTypes, Put: added})
 }
 
-// Counters returns the service's counters, including those that have left the configuration.
+// Counters returns the service's counters, including stored counters that are no longer configured.
 func (d *Databases) Counters() likes.CounterNames {
 	if names := d.counters.Load(); names != nil {
 		return *names
@@ -89,7 +89,7 @@ func (d *Databases) CheckTypes(ctx context.Context, register bool) (err error) {
 func ItemTypes(cfg config.Config) map[string]likes.ItemType {
 	types := map[string]likes.ItemType{}
 	for name, n := range cfg.Items.Types {
-		types[name] = likes.ItemType(n) //nolint:gosec // validated
+		types[name] = likes.ItemType(n) //nolint:gosec // the configuration has validated the range
 	}
 	return types
 }

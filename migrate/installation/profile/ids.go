@@ -24,9 +24,9 @@ func (d *Databases) CheckIDs(ctx context.Context, starting bool) error {
 	}
 	for _, kind := range []ids.Kind{ids.Users, ids.Items} {
 		text, used := d.Config.IDs.Text().Of(kind), false
-		// Look for data before looking for text ids. A text id is stored before the rows that use it, so data
-		// without text ids must use integers. This holds only in the home region: other regions may receive the
-		// rows in any order.
+		// Find out whether the store has data with integer ids. A text id is stored before any row that uses it. So if we
+		// first find data and then find no text ids, the data must use integers. This holds only in the home region,
+		// because other regions may receive the rows in any order.
 		if text && !p.IDs.Of(kind) && d.Config.Region == d.Config.Home() && !d.Placed {
 			if used, err = d.uses(ctx, kind); err != nil {
 				return err
@@ -70,7 +70,7 @@ func (d *Databases) uses(ctx context.Context, kind ids.Kind) (bool, error) {
 				continue
 			}
 			err := tables.Walk(ctx, db, table, func(rows []tables.Row) error {
-				// A finished erasure has only the hash of its user.
+				// Every erasure refers to a user, even though a finished erasure stores only a hash instead of the id.
 				if table == tables.Erasures || slices.ContainsFunc(rows, func(r tables.Row) bool { return r.N[column] != 0 }) {
 					return errFound
 				}
@@ -82,7 +82,8 @@ func (d *Databases) uses(ctx context.Context, kind ids.Kind) (bool, error) {
 				return false, err
 			}
 		}
-		// From tier 4 on the database has only counts. `hot promote` can create a count that has no likes.
+		// From tier 4 on, the edges are not in this database, so check the counts. Ignore counts of zero, which `likectl
+		// hot promote` can create for an item without likes.
 		keys, err := d.Stores.Databases[n].CountKeys(ctx, store.Key{}, likes.MaxRead)
 		if err != nil || len(keys) == likes.MaxRead {
 			return true, err
@@ -95,8 +96,8 @@ func (d *Databases) uses(ctx context.Context, kind ids.Kind) (bool, error) {
 	return false, nil
 }
 
-// TextUsersMarker names an empty file that marks a service on Postgres as having text user ids. Commands that are
-// given only the data folder read it.
+// TextUsersMarker returns the path of an empty file in the data folder. The file exists if the service runs on Postgres
+// and has text ids for users. A command that is given only the data folder learns the setting from this file.
 func TextUsersMarker(cfg config.Config) string { return filepath.Join(cfg.Data, "text-users") }
 
 // checkNormalization refuses a change of ids.nfc or ids.lowercase_uuids that would make existing data

@@ -1,5 +1,5 @@
-// Package profile records in a store how it is served: its tier, regions, kinds of ids and counters.
-// It refuses a configuration that contradicts that record or the data.
+// Package profile saves in a store the settings that its servers use: the tier, the regions, the counters, and whether
+// ids are text. The package rejects a configuration that contradicts the saved settings or the data.
 package profile
 
 import (
@@ -40,8 +40,8 @@ func (d *Databases) Tables() []tables.Store {
 	return tables.Map(d.Region().Databases, tier5.Database.Tables)
 }
 
-// Profile is a store's record of how it is served. Servers write it when they start. A command
-// follows it, or refuses a configuration that contradicts it.
+// Profile holds the settings that a store's servers use. Servers save it in the store when they start. A command uses
+// these settings, or fails if its configuration contradicts them.
 type Profile struct {
 	// Tier is 0 until a server has written the profile.
 	Tier  int    `json:"tier"`
@@ -129,8 +129,8 @@ func (d *Databases) RecordIDs(ctx context.Context, text ids.Text) error {
 	return d.EditProfile(ctx, func(p *Profile) { p.IDs = text })
 }
 
-// CheckRegions refuses a configuration that lacks some of the service's regions, because an erasure would miss
-// them. A starting server of tier 5 is exempt, so that it can still accept likes.
+// CheckRegions rejects a configuration that lacks some of the service's regions, because an erasure would miss those
+// regions. A tier 5 server may still start with such a configuration, so that it can accept likes.
 func (d *Databases) CheckRegions(ctx context.Context, starting bool) error {
 	topology, err := tier5.ReadTopology(ctx, d.Tables()[0])
 	if err == nil && !topology.Exists() { // earlier releases stored no topology, so use the profile

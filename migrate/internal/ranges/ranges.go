@@ -1,9 +1,10 @@
 // Package ranges divides long copies and comparisons among instances, and resumes them after a failure.
 //
-// Work is divided into independent ranges. A checkpoint holds each range's cursor and totals, so a failure
-// repeats only the pages since the last save. With n live instances, each takes every n-th range. When
-// instances join or leave, two may claim the same range. The earlier one then stops when it next tries to save,
-// so no row is counted twice.
+// Work is divided into independent ranges of keys. A checkpoint holds the cursor and the totals of each range. After a
+// failure, only the pages since the last checkpoint are repeated.
+//
+// With n live instances, each instance takes every n-th range. When instances join or leave, two instances may claim the
+// same range. The instance with the older claim then cannot save its progress and stops, so no row is counted twice.
 package ranges
 
 import (
@@ -65,7 +66,7 @@ type Work struct {
 	Fence func(ctx context.Context, r Range) error
 	// Page processes the page at the range's cursor. It returns the next cursor, or nil after the last page.
 	Page func(ctx context.Context, r Range, t *Totals) (next []byte, err error)
-	// Settle finishes deferred work before each checkpoint.
+	// Settle is called before each checkpoint is saved. It finishes any work that Page has put off.
 	Settle func(ctx context.Context, t *Totals) error
 }
 

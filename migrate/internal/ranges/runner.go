@@ -14,9 +14,11 @@ import (
 )
 
 const (
-	// A checkpoint is saved after saveEvery, or after maxUnsettled rows, which bounds the memory for deferred work.
+	// A checkpoint is saved after the time saveEvery or after maxUnsettled rows, whichever comes first. The row limit
+	// bounds the memory for rows that wait for [Work.Settle].
 	saveEvery, maxUnsettled = time.Second, 100_000
-	// maxSavers is how many instances save within saveEvery. A larger team saves less often.
+	// maxSavers is about how many instances may save a checkpoint per saveEvery. With more instances, each saves less
+	// often.
 	maxSavers = 8
 	pollEvery = 50 * time.Millisecond
 )
@@ -30,9 +32,10 @@ type Runner struct {
 	// Helps is set on every instance except the coordinator. If it is set, Run neither divides the work nor
 	// waits for other instances.
 	Helps bool
-	// Pace reports progress and may block. Its arguments are the number of rows that the team has finished
-	// since the last call, and the number to charge to the rate limit. Resumed is called once at the start,
-	// with the number of rows that earlier runs finished.
+	// Pace reports progress, and may block to limit the rate. It receives the number of rows that all instances have
+	// finished since the last call, and the number of rows that count against the rate limit.
+	//
+	// Resumed is called once, when Run starts. It receives the number of rows that were already finished.
 	Pace    func(ctx context.Context, done, charged int) error
 	Resumed func(rows int64)
 	// Log is required only if several instances share the work.

@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// divisible is an edge store that can be scanned in token ranges.
+// divisible is an edge store that can be scanned in parts, such as Cassandra's token ranges.
 type divisible interface {
 	Part(n, of int) store.Registers
 }
@@ -93,7 +93,8 @@ func SampleOf(s tables.Reader, t *tables.Table) Sample {
 	}
 }
 
-// Keys is the rest of a range: the keys above After, up to and including Last. A nil bound is open.
+// Keys is the part of a range that has not been scanned yet: the keys above After, up to and including Last. A nil bound
+// means that there is no limit on that side.
 type Keys struct {
 	Range
 	After, Last *tables.Row
