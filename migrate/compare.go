@@ -54,7 +54,7 @@ func (m *Relayed) comparing(j *Job, e End, repair bool) ranges.Work {
 	})
 	w.Settle = func(ctx context.Context, t *ranges.Totals) error {
 		defer clear(found)
-		return m.judge(ctx, j, repair, t, found)
+		return m.recheckSuspects(ctx, j, repair, t, found)
 	}
 	return w
 }
@@ -67,10 +67,10 @@ func (m *Relayed) lookup(ctx context.Context, in End, rs []store.SlotEdge, f fun
 	return tables.Lookup(ctx, rs, func(edges []likes.Edge, out []store.EdgeAt) error { return m.Ends[in].Get(ctx, edges, out) }, f)
 }
 
-// judge waits until both tiers have applied their pending writes, and then compares the suspect edges again. A client may
-// write an edge meanwhile, so the edge's timestamps may still differ. Such an edge passes if each tier has reached the
-// timestamp that the other tier had during the scan.
-func (m *Relayed) judge(ctx context.Context, j *Job, repair bool, t *ranges.Totals, before suspects) error {
+// recheckSuspects waits until both tiers have applied their pending writes, and then compares the suspect edges again.
+// A client may write an edge meanwhile, so the edge's timestamps may still differ.
+// Such an edge passes if each tier has reached the timestamp that the other tier had during the scan.
+func (m *Relayed) recheckSuspects(ctx context.Context, j *Job, repair bool, t *ranges.Totals, before suspects) error {
 	if len(before) == 0 {
 		return nil
 	}

@@ -116,7 +116,7 @@ func (c Control) Do(ctx context.Context, q Request) (Status, error) {
 		return c.begin(ctx, s, q)
 	default:
 		err = update(ctx, c.Registry, func(r *Record) error {
-			if err := r.order(q); err != nil || q.Execute {
+			if err := r.applyRequest(q); err != nil || q.Execute {
 				return err
 			}
 			return errDryRun
@@ -179,8 +179,8 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 	return s, err
 }
 
-// order applies a request to an existing migration. Repeating a request is harmless.
-func (r *Record) order(q Request) error {
+// applyRequest applies a request to an existing migration. Repeating a request is harmless.
+func (r *Record) applyRequest(q Request) error {
 	undoing := r.Goal == RolledBack || r.Returning
 	switch {
 	case !r.Active() && r.Exists() && (q.Action == ActionRollback && undoing || !undoing && (q.Action == ActionFinish || q.Action == ActionCutover)):
@@ -231,7 +231,7 @@ func (r *Record) goalOf(q Request) (Goal, error) {
 		r.Orders++
 		return r.Goal, nil
 	case ActionCutover:
-		if r.Step != Closing || !r.lastRung() {
+		if r.Step != Closing || !r.isLastMove() {
 			return Switched, nil
 		}
 		return r.Goal, nil

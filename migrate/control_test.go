@@ -20,7 +20,7 @@ func TestACommandAfterAnInterruptedRunStopsWhereItSays(t *testing.T) {
 		{Closing, ActionCutover, Finished},
 	} {
 		r := Record{Route: []Side{{Tier: 3}, {Tier: 4}}, Step: c.step, Goal: Finished}
-		require.NoError(t, r.order(Request{Action: c.action}))
+		require.NoError(t, r.applyRequest(Request{Action: c.action}))
 		require.Equal(t, c.want, r.Goal, "%s while %s", c.action, c.step)
 	}
 }

@@ -31,7 +31,7 @@ type driver struct {
 // step, and this instance only helps with part of the work.
 func (n *Node) drive(ctx context.Context, r Record, helps bool) {
 	d := &driver{Node: n, job: &Job{Record: r, reg: n.reg, latest: n.Record, team: ranges.Alone, helps: helps, log: n.log, reported: time.Now()}, r: &r}
-	d.persist(ctx, func() (err error) { d.move, err = n.host.Move(r); return err })
+	d.retryUntilDone(ctx, func() (err error) { d.move, err = n.host.Move(r); return err })
 	shared, ok := d.move.(Shared)
 	if ok {
 		d.job.team = func() ranges.Team { return *n.team.Load() }
@@ -41,18 +41,18 @@ func (n *Node) drive(ctx context.Context, r Record, helps bool) {
 	var feeds sync.WaitGroup
 	defer feeds.Wait()
 	if r.BothOpen() {
-		feeds.Go(func() { d.persist(ctx, func() error { return d.move.Feed(ctx, d.job) }) })
+		feeds.Go(func() { d.retryUntilDone(ctx, func() error { return d.move.Feed(ctx, d.job) }) })
 	}
 	if helps {
-		d.persist(ctx, func() error { return d.help(ctx, shared) })
+		d.retryUntilDone(ctx, func() error { return d.help(ctx, shared) })
 		return
 	}
-	d.persist(ctx, func() error { return d.step(ctx) })
+	d.retryUntilDone(ctx, func() error { return d.step(ctx) })
 	n.Wake()
 }
 
-// persist retries work until it succeeds. It saves each error in the record for the operator to see.
-func (d *driver) persist(ctx context.Context, work func() error) {
+// retryUntilDone retries work until it succeeds. It saves each error in the record for the operator to see.
+func (d *driver) retryUntilDone(ctx context.Context, work func() error) {
 	said := ""
 	for {
 		err := work()
@@ -87,9 +87,9 @@ func (d *driver) step(ctx context.Context) error {
 	}
 	switch {
 	case r.Step == Starting:
-		return d.then(ctx, d.move.Prepare(ctx, d.job), Copying)
+		return d.enterIfOK(ctx, d.move.Prepare(ctx, d.job), Copying)
 	case r.Step == Copying:
-		return d.then(ctx, d.move.Copy(ctx, d.job), Prepared)
+		return d.enterIfOK(ctx, d.move.Copy(ctx, d.job), Prepared)
 	case r.Step == Prepared && back:
 		return d.enter(ctx, Aborting)
 	case r.Step == Prepared && r.Verified.recent():
@@ -97,7 +97,7 @@ func (d *driver) step(ctx context.Context) error {
 	case r.Step == Prepared:
 		return d.verify(ctx, false, true)
 	case r.Step == MixedOld && back:
-		return d.then(ctx, d.drain(ctx, Target), Prepared)
+		return d.enterIfOK(ctx, d.drain(ctx, Target), Prepared)
 	case r.Step == MixedOld:
 		return d.swap(ctx, Source, func(r *Record) { r.enter(MixedNew) })
 	case r.Step == MixedNew && back:
@@ -105,21 +105,21 @@ func (d *driver) step(ctx context.Context) error {
 			// A move between SQLite and Postgres has no cache, so it needs no new cache keys. New keys would make the
 			// tier reopen, and requests would have to wait for that.
 			if !r.Exclusive() {
-				r.renew(Source) // the target's writes have bypassed the source's cache
+				r.renewCacheKeys(Source) // the target's writes have bypassed the source's cache
 			}
 			r.enter(MixedOld)
 		})
 	case r.Step == MixedNew:
-		return d.then(ctx, d.drain(ctx, Source), Switched)
+		return d.enterIfOK(ctx, d.drain(ctx, Source), Switched)
 	case r.Step == Switched && back:
 		return d.enter(ctx, MixedNew)
 	case r.Step == Switched:
-		return d.then(ctx, d.drain(ctx, Source), Closing)
+		return d.enterIfOK(ctx, d.drain(ctx, Source), Closing)
 	default:
 		if err := d.move.Retire(ctx, d.job, r.Serving().Other()); err != nil {
 			return err
 		}
-		return d.save(ctx, (*Record).settle)
+		return d.save(ctx, (*Record).endMove)
 	}
 }
 
@@ -132,8 +132,8 @@ func (d *driver) enter(ctx context.Context, s Step) error {
 	return d.save(ctx, func(r *Record) { r.enter(s) })
 }
 
-// then enters step s if err, the result of the preceding work, is nil.
-func (d *driver) then(ctx context.Context, err error, s Step) error {
+// enterIfOK enters step s if err, the result of the preceding work, is nil.
+func (d *driver) enterIfOK(ctx context.Context, err error, s Step) error {
 	if err != nil {
 		return err
 	}

@@ -218,11 +218,11 @@ func (j *Job) Runner(prefix string) ranges.Runner {
 // verifyPrefix is the name prefix of checkpoints that are kept until a verification ends.
 const verifyPrefix = "verify "
 
-func verifying(repair bool) string { return fmt.Sprintf("%srepair=%t ", verifyPrefix, repair) }
+func verifyPrefixFor(repair bool) string { return fmt.Sprintf("%srepair=%t ", verifyPrefix, repair) }
 
 // Compare runs one part of a verification and adds its results to v.
 func (j *Job) Compare(ctx context.Context, v *Verification, w ranges.Work) error {
-	t, err := j.Runner(verifying(v.Repair)).Run(ctx, w)
+	t, err := j.Runner(verifyPrefixFor(v.Repair)).Run(ctx, w)
 	v.add(t)
 	return err
 }

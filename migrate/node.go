@@ -225,7 +225,7 @@ func (n *Node) elect(ctx context.Context, r Record, all []Member) {
 		if m.Name == n.name {
 			break
 		}
-		helping = helping || m.works()
+		helping = helping || m.healthy()
 	}
 	if helping && !r.BothOpen() {
 		n.resign()

@@ -247,12 +247,12 @@ func (r *Record) Fence() []string {
 	return writers
 }
 
-// lastRung reports whether the present move ends the route.
-func (r *Record) lastRung() bool { return r.Rung+2 == len(r.Route) }
+// isLastMove reports whether the present move ends the route.
+func (r *Record) isLastMove() bool { return r.Rung+2 == len(r.Route) }
 
 // goal returns the current move's goal. All moves but the last run to completion.
 func (r *Record) goal() Goal {
-	if r.Goal == Switched && !r.lastRung() {
+	if r.Goal == Switched && !r.isLastMove() {
 		return Finished
 	}
 	return r.Goal
@@ -270,15 +270,15 @@ func (r *Record) enter(s Step) {
 // begin starts one move of the route.
 func (r *Record) begin(rung int) {
 	r.Rung, r.Lag, r.Asked, r.Verified, r.Checkpoints = rung, 0, nil, nil, nil
-	if r.renew(Target); r.ChangesRegions() {
+	if r.renewCacheKeys(Target); r.ChangesRegions() {
 		r.Regional, r.Route[rung+1].Generation = true, r.Route[rung].Generation
 	}
 	r.enter(Starting)
 }
 
-// renew gives the source or the target a new prefix for its cache keys. The prefix is based on the time, so that a restored
-// database never reuses an old prefix.
-func (r *Record) renew(e End) {
+// renewCacheKeys gives the source or the target a new prefix for its cache keys. The prefix is based on the time,
+// so that a restored database never reuses an old prefix.
+func (r *Record) renewCacheKeys(e End) {
 	if r.ChangesRegions() {
 		return
 	}
@@ -286,16 +286,16 @@ func (r *Record) renew(e End) {
 	r.Route[r.Rung+int(e)].Generation = r.Generations
 }
 
-// settle ends the current move, after a cutover or a rollback. It then begins the next move, if there is one.
-func (r *Record) settle() {
+// endMove ends the current move, after a cutover or a rollback. It then begins the next move, if there is one.
+func (r *Record) endMove() {
 	kept := r.Serving()
 	r.Retired = slices.DeleteFunc(append(r.Retired, r.Side(kept.Other()).Topic), func(t string) bool { return t == "" || t == r.Side(kept).Topic })
 	r.Lag, r.Asked, r.Checkpoints = 0, nil, nil
 	switch {
-	case kept == Target && !r.lastRung() && r.Side(Source).Needs().Regions && !r.Side(Source).Embedded:
+	case kept == Target && !r.isLastMove() && r.Side(Source).Needs().Regions && !r.Side(Source).Embedded:
 		r.Route = r.Route[1:] // a region cannot rejoin with backends that have data, so a rollback must stop at tier 4
 		r.begin(0)
-	case kept == Target && !r.lastRung():
+	case kept == Target && !r.isLastMove():
 		r.begin(r.Rung + 1)
 	case kept == Target:
 		r.enter(Finished)

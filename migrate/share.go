@@ -20,13 +20,13 @@ type Shared interface {
 
 // teamOf returns the named instance's position among the instances that can share work.
 func teamOf(name string, all []Member) ranges.Team {
-	all = slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return m.Name != name && (!m.Grows || !m.works()) })
+	all = slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return m.Name != name && (!m.Grows || !m.healthy()) })
 	i := slices.IndexFunc(all, func(m Member) bool { return m.Name == name })
 	return ranges.Team{Index: i, Size: max(1, min(len(all), ranges.MaxTeam))}
 }
 
-// works reports whether the instance can drive or help.
-func (m Member) works() bool { return m.Silent < driverSilence && m.Problem == "" }
+// healthy reports whether the instance can drive or help.
+func (m Member) healthy() bool { return m.Silent < driverSilence && m.Problem == "" }
 
 // HasRanges reports whether this instance has unfinished ranges in any checkpoint whose name starts with prefix.
 func (j *Job) HasRanges(prefix string) bool {
@@ -46,7 +46,7 @@ func (d *driver) help(ctx context.Context, m Shared) (err error) {
 		case err != nil, d.r.Arrived(), d.Record().Paused:
 		case d.r.Step == Copying && d.job.HasRanges(""):
 			err = m.Help(ctx, d.job)
-		case d.job.HasRanges(verifying(repair)):
+		case d.job.HasRanges(verifyPrefixFor(repair)):
 			err = m.Verify(ctx, d.job, &Verification{Repair: repair})
 		}
 	}

@@ -154,20 +154,20 @@ func bad(format string, args ...any) error {
 
 // decoder reads a file.
 type decoder struct {
-	in      *watched
+	in      *errorTrackingReader
 	lines   *bufio.Reader
 	sum     hash.Hash
 	number  int64 // number of the line read last
 	summary Summary
 }
 
-// watched is a reader that remembers I/O errors, so that they are not mistaken for a corrupt file.
-type watched struct {
+// errorTrackingReader is a reader that remembers I/O errors, so that they are not mistaken for a corrupt file.
+type errorTrackingReader struct {
 	io.Reader
 	err error
 }
 
-func (w *watched) Read(p []byte) (int, error) {
+func (w *errorTrackingReader) Read(p []byte) (int, error) {
 	n, err := w.Reader.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
 		w.err = err
@@ -178,7 +178,7 @@ func (w *watched) Read(p []byte) (int, error) {
 // decode reads a whole file and passes its rows to f, up to a page at a time. The checksum comes last, so the
 // rows can be trusted only if decode returns no error.
 func decode(r io.Reader, progress *Progress, f func(*tables.Table, []tables.Row) error) (Summary, error) {
-	d := &decoder{in: &watched{Reader: r}, sum: sha256.New(), summary: Summary{justErased: map[store.UserHash]bool{}}}
+	d := &decoder{in: &errorTrackingReader{Reader: r}, sum: sha256.New(), summary: Summary{justErased: map[store.UserHash]bool{}}}
 	zip, err := zstd.NewReader(d.in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
 	if err != nil {
 		return Summary{}, err

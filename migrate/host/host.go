@@ -73,7 +73,7 @@ func (h *Host) Describe() migrate.Member {
 func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	h.Serving().Tier.SetMigration(&r)
 	wanted := sides.Open(h.Config, &r)
-	h.keep(ctx, wanted)
+	h.closeUnwanted(ctx, wanted)
 	serving, err := h.open(ctx, &r, wanted[0])
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	if err := h.serve(ctx, serving); err != nil {
 		return err
 	}
-	h.keep(ctx, wanted)
+	h.closeUnwanted(ctx, wanted)
 	if !wanted[0].Embedded {
 		text, _ := json.Marshal(r)
 		_ = os.WriteFile(installation.HintIn(h.Config.Data), text, 0o600) // at tier 1, the data folder may be read-only
@@ -145,8 +145,8 @@ func (s *Stack) forgetCatalog() {
 	s.Visibility.ForgetItem(likes.Item{}) // also drops the cached fact that no item is restricted
 }
 
-// keep closes every stack that is neither serving nor one of the given sides.
-func (h *Host) keep(ctx context.Context, wanted []migrate.Side) {
+// closeUnwanted closes every stack that is neither serving nor one of the given sides.
+func (h *Host) closeUnwanted(ctx context.Context, wanted []migrate.Side) {
 	h.stacks = slices.DeleteFunc(h.stacks, func(s *Stack) bool {
 		if s == h.Serving() || slices.ContainsFunc(wanted, s.Tier.Side.Same) {
 			return false

@@ -16,9 +16,9 @@ import (
 	"likectl/pkg/usage"
 )
 
-// backlogPatience is how long [Tier.Barrier] waits for a backlog that does not shrink. If an aggregator dies, this is
+// backlogStallTimeout is how long [Tier.Barrier] waits for a backlog that does not shrink. If an aggregator dies, this is
 // enough time for another aggregator to take over its partitions.
-const backlogPatience = 30 * time.Second
+const backlogStallTimeout = 30 * time.Second
 
 // Barrier waits until the stores have every operation that was acknowledged before the call. It waits for the spools, the other
 // regions and the log. If it gives up, the error says why.
@@ -40,7 +40,7 @@ func (t *Tier) await(ctx context.Context, appliedHere bool, backlog func() (int6
 	if t.shared == nil && !appliedHere {
 		return backup.Await(ctx, 0, backlog)
 	}
-	return backup.Await(ctx, backlogPatience, backlog)
+	return backup.Await(ctx, backlogStallTimeout, backlog)
 }
 
 func (t *Tier) awaitSpool(ctx context.Context) error {

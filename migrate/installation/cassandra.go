@@ -17,7 +17,7 @@ func (t *Tier) openCassandra(ctx context.Context) error {
 	if err != nil {
 		return usage.Mark(err)
 	}
-	t.opened.Push("cassandra", func(ctx context.Context) error { return within(ctx, edges.Close) })
+	t.opened.Push("cassandra", func(ctx context.Context) error { return closeWithin(ctx, edges.Close) })
 	t.Stores.Registers, t.Stores.RegistersFound = edges, edges.Connected()
 	t.Backend += ", " + edges.String()
 	return nil

@@ -21,7 +21,7 @@ func (t *Tier) watchDisk(ctx context.Context) error {
 	b, err := ladder.NewBackend(ladder.BackendConfig{
 		Name: "writes", Role: ladder.Primary, Vital: true, Policy: policy,
 		Means: "the disk of the data folder is full: likes and all other writes are answered 503, reads continue; acknowledged writes are safe",
-		Probe: func(context.Context) error { return checkRoom(t.Config.Data) },
+		Probe: func(context.Context) error { return checkFreeSpace(t.Config.Data) },
 	})
 	if err != nil {
 		return err
@@ -31,9 +31,9 @@ func (t *Tier) watchDisk(ctx context.Context) error {
 	return b.Do(ctx, func(context.Context) error { return nil })
 }
 
-// checkRoom fails if the disk is full. If the file system reports little free space, checkRoom tries to write a file,
+// checkFreeSpace fails if the disk is full. If the file system reports little free space, checkFreeSpace tries to write a file,
 // because the root user may still be able to use reserved blocks.
-func checkRoom(dir string) error {
+func checkFreeSpace(dir string) error {
 	if free, err := datadir.Free(dir); err == nil && free >= minFree {
 		return nil
 	}

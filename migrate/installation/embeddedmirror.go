@@ -12,8 +12,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// link restarts the mirrors between the running regions.
-func (e *embeddedRegions) link(ctx context.Context) error {
+// restartMirrors restarts the mirrors between the running regions.
+func (e *embeddedRegions) restartMirrors(ctx context.Context) error {
 	e.forwarders = nil
 	if err := errors.Join(e.mirrors.Close(ctx, e.first.log), e.first.Stores.Regions.Refresh(ctx)); err != nil {
 		return err

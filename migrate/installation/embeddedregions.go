@@ -82,7 +82,7 @@ func (t *Tier) StartEmbedded(ctx context.Context, s Server) error {
 	if err != nil {
 		return usage.Mark(err)
 	}
-	return e.link(ctx)
+	return e.restartMirrors(ctx)
 }
 
 // embeddedTier returns a region that runs in this process, or nil.
@@ -141,7 +141,7 @@ func (e *embeddedRegions) Start(ctx context.Context, name string) (string, error
 			return "", err
 		}
 	}
-	return "", e.link(ctx)
+	return "", e.restartMirrors(ctx)
 }
 
 // Mirror implements [regionsync.Operator].
@@ -170,7 +170,7 @@ func (e *embeddedRegions) stop(ctx context.Context, name string) error {
 	e.running.Store(new(slices.Concat(all[:i], all[i+1:])))
 	ctx, cancel := context.WithTimeout(ctx, e.first.Config.Stop)
 	defer cancel()
-	return errors.Join(e.link(ctx), all[i].stop(ctx))
+	return errors.Join(e.restartMirrors(ctx), all[i].stop(ctx))
 }
 
 func (r EmbeddedRegion) stop(ctx context.Context) error {

@@ -44,7 +44,7 @@ func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, i
 
 // StepErase implements [erase.Store].
 func (e checkedErasures) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
-	s, err := e.both()
+	s, err := e.erasureStore()
 	if err != nil {
 		return store.Erasure{}, err
 	}
@@ -53,16 +53,16 @@ func (e checkedErasures) StepErase(ctx context.Context, user likes.UserID, limit
 
 // Remains implements [erase.Store].
 func (e checkedErasures) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
-	s, err := e.both()
+	s, err := e.erasureStore()
 	if err != nil {
 		return store.Remains{}, err
 	}
 	return s.Remains(ctx, user)
 }
 
-// both returns the store to erase from. During a migration between tiers 3 and 4, each tier has a copy of the edges. The
+// erasureStore returns the store to erase from. During a migration between tiers 3 and 4, each tier has a copy of the edges. The
 // result is then the store of tier 4, which erases from the two copies.
-func (e checkedErasures) both() (erase.Store, error) {
+func (e checkedErasures) erasureStore() (erase.Store, error) {
 	if r := e.t.Migration(); e.t.Side.Needs().Registers || !r.BothOpen() || !r.Copies() || r.Exclusive() {
 		return e.Store, nil
 	}

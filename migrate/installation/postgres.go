@@ -40,7 +40,7 @@ func (t *Tier) openPostgres(ctx context.Context) (err error) {
 	if t.Config.Needs().Log {
 		err = t.followSlots(ctx, maps)
 	} else {
-		err = alone(ctx, t.shared)
+		err = requireSingleDatabase(ctx, t.shared)
 	}
 	switch {
 	case err != nil:
@@ -105,14 +105,14 @@ func (t *Tier) openReplica(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("postgres.replica_dsn: %w", err)
 	}
-	t.opened.Push("replica", func(ctx context.Context) error { return within(ctx, replica.Close) })
+	t.opened.Push("replica", func(ctx context.Context) error { return closeWithin(ctx, replica.Close) })
 	t.Stores.Replica, t.Stores.LogEnd = replica, t.shared.LogEnd
 	return nil
 }
 
-// alone fails if the service has other databases besides db. With a configuration that lists only db, an erasure would
-// miss likes and still report success.
-func alone(ctx context.Context, db *postgres.Store) error {
+// requireSingleDatabase fails if the service has other databases besides db. With a configuration that lists only db,
+// an erasure would miss likes and still report success.
+func requireSingleDatabase(ctx context.Context, db *postgres.Store) error {
 	m, _, err := db.SlotMap(ctx)
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func (t *Tier) openOne(ctx context.Context, dsn config.Secret) (*postgres.Store,
 	if err != nil {
 		return nil, Unreached(t.Config, err)
 	}
-	t.opened.Push("postgres", func(ctx context.Context) error { return within(ctx, db.Close) })
+	t.opened.Push("postgres", func(ctx context.Context) error { return closeWithin(ctx, db.Close) })
 	return db, nil
 }
 

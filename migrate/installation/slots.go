@@ -36,7 +36,7 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 		if err != nil {
 			return nil, nil, nil, fmt.Errorf("database %d: %w", i, Unreached(cfg, err))
 		}
-		t.opened.Push("postgres", func(ctx context.Context) error { return within(ctx, db.Close) })
+		t.opened.Push("postgres", func(ctx context.Context) error { return closeWithin(ctx, db.Close) })
 		if i == 0 {
 			m.First, first = db, db
 		}

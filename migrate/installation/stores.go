@@ -174,9 +174,9 @@ func (t *Tier) openEmbedded(ctx context.Context) error {
 	return nil
 }
 
-// within waits for a store to close, but gives up when the context ends. There is no need to wait for
+// closeWithin waits for a store to close, but gives up when the context ends. There is no need to wait for
 // a hung server, since every acknowledged write is committed.
-func within(ctx context.Context, closeStore func() error) error {
+func closeWithin(ctx context.Context, closeStore func() error) error {
 	closed := make(chan error, 1)
 	go func() { closed <- closeStore() }()
 	select {

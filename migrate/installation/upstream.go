@@ -54,7 +54,7 @@ func (s *stages) await(ctx context.Context, patience time.Duration) (left int64,
 
 func awaitStages(all ...stage) step {
 	return func(ctx context.Context) error {
-		_, err := (&stages{all, time.Now()}).await(ctx, backlogPatience)
+		_, err := (&stages{all, time.Now()}).await(ctx, backlogStallTimeout)
 		return err
 	}
 }

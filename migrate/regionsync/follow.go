@@ -55,7 +55,7 @@ func (r replica) Write(ctx context.Context, batches ...tables.Batch) (err error)
 	for i := range batches {
 		b := &batches[i]
 		if b.Put, err = withoutErased(ctx, r.own, b.Table, b.Put); err == nil {
-			err = r.keepNames(ctx, b)
+			err = r.keepLocalTextIDs(ctx, b)
 		}
 		if err != nil {
 			return err
@@ -71,12 +71,12 @@ func (r replica) Write(ctx context.Context, batches ...tables.Batch) (err error)
 	return err
 }
 
-// keepNames stops b from deleting text ids that exist only in this region, and copies those ids to the home region
+// keepLocalTextIDs stops b from deleting text ids that exist only in this region, and copies those ids to the home region
 // instead. A former home region assigned the ids, and likes refer to them.
 //
 // Ids that the home region has really deleted are still deleted here. The rows in b.Delete show which case applies: a
 // real deletion has only the key column, whereas a comparison of the catalogs produces complete rows.
-func (r replica) keepNames(ctx context.Context, b *tables.Batch) error {
+func (r replica) keepLocalTextIDs(ctx context.Context, b *tables.Batch) error {
 	if b.Table != tables.TextIDs || len(b.Delete) == 0 || b.Delete[0] == b.Table.Key(b.Delete[0]) {
 		return nil
 	}

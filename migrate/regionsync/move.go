@@ -52,13 +52,13 @@ func (m Move) rows(ctx context.Context) (int64, error) {
 	return edges + catalog, errors.Join(err1, err2)
 }
 
-// only returns the regions that exist only in the move's source or only in its target, as selected by e.
-func only(j *migrate.Job, e migrate.End) []string {
+// regionsOnlyIn returns the regions that exist only in the move's source or only in its target, as selected by e.
+func regionsOnlyIn(j *migrate.Job, e migrate.End) []string {
 	return j.Record.Side(e).RegionsBeyond(j.Record.Side(e.Other()))
 }
 
-// with opens regions for as long as f runs.
-func (m Move) with(ctx context.Context, names []string, f func(...*tier5.Stores) error) error {
+// withRegions opens regions for as long as f runs.
+func (m Move) withRegions(ctx context.Context, names []string, f func(...*tier5.Stores) error) error {
 	all := slices.Repeat([]*tier5.Stores{m.Home}, len(names))
 	for i, name := range names {
 		if name == m.Home.Region {
@@ -91,17 +91,17 @@ func (m Move) Prepare(ctx context.Context, j *migrate.Job) error {
 
 // Copy implements [migrate.Move].
 func (m Move) Copy(ctx context.Context, j *migrate.Job) error {
-	if err := m.markLogs(ctx, j); err != nil {
+	if err := m.saveLogOffsets(ctx, j); err != nil {
 		return err
 	}
-	joining := only(j, migrate.Target)
+	joining := regionsOnlyIn(j, migrate.Target)
 	rows, err := m.rows(ctx)
 	if err != nil || len(joining) == 0 {
 		return err
 	}
 	for _, name := range joining {
 		j.Begin(ctx, "filling "+name, 0, rows)
-		err := m.with(ctx, []string{name}, func(s ...*tier5.Stores) error {
+		err := m.withRegions(ctx, []string{name}, func(s ...*tier5.Stores) error {
 			_, err := join(ctx, s[0], m.Home, j.Runner(joinPrefix(name)))
 			return err
 		})
@@ -118,7 +118,7 @@ func (m Move) Copy(ctx context.Context, j *migrate.Job) error {
 	if err := await(ctx, j, func() (string, error) { return m.Operator.Mirror(ctx) }); err != nil {
 		return err
 	}
-	return m.with(ctx, joining, func(all ...*tier5.Stores) error {
+	return m.withRegions(ctx, joining, func(all ...*tier5.Stores) error {
 		return await(ctx, j, func() (string, error) {
 			for _, s := range all {
 				if left, err := Uncounted(ctx, s); left > 0 || err != nil {
@@ -138,8 +138,8 @@ func (m Move) Help(ctx context.Context, j *migrate.Job) error {
 	// Open a region only once it has key ranges for this instance to copy. Opening reads the region's key for hashing
 	// users. The instance that drives the migration replaces that key before it creates the ranges, so opening earlier
 	// could read the old key.
-	due := slices.DeleteFunc(only(j, migrate.Target), func(name string) bool { return !j.HasRanges(joinPrefix(name)) })
-	return m.with(ctx, due, func(all ...*tier5.Stores) (err error) {
+	due := slices.DeleteFunc(regionsOnlyIn(j, migrate.Target), func(name string) bool { return !j.HasRanges(joinPrefix(name)) })
+	return m.withRegions(ctx, due, func(all ...*tier5.Stores) (err error) {
 		for i := 0; err == nil && i < len(all); i++ {
 			_, err = copyRanges(ctx, all[i], m.Home, j.Runner(joinPrefix(due[i])))
 		}
@@ -157,15 +157,15 @@ func await(ctx context.Context, j *migrate.Job, check func() (string, error)) er
 	})
 }
 
-// markLogs saves how far each leaving region has applied its log. The verification covers the
+// saveLogOffsets saves how far each leaving region has applied its log. The verification covers the
 // records before these offsets, and Retire copies the rest.
-func (m Move) markLogs(ctx context.Context, j *migrate.Job) error {
+func (m Move) saveLogOffsets(ctx context.Context, j *migrate.Job) error {
 	t, err := m.Home.Topology(ctx)
 	if err != nil {
 		return err
 	}
-	leaving := slices.DeleteFunc(only(j, migrate.Source), func(name string) bool { return !t.Has(name) })
-	return m.with(ctx, leaving, func(all ...*tier5.Stores) (err error) {
+	leaving := slices.DeleteFunc(regionsOnlyIn(j, migrate.Source), func(name string) bool { return !t.Has(name) })
+	return m.withRegions(ctx, leaving, func(all ...*tier5.Stores) (err error) {
 		applied := map[string][]int64{}
 		for _, s := range all {
 			if applied[s.Region], err = s.Flush(ctx); err != nil {
@@ -187,11 +187,11 @@ func (m Move) Verify(ctx context.Context, j *migrate.Job, v *migrate.Verificatio
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	joining, leaving := only(j, migrate.Target), only(j, migrate.Source)
+	joining, leaving := regionsOnlyIn(j, migrate.Target), regionsOnlyIn(j, migrate.Source)
 	run := func(ctx context.Context, w ranges.Work) (ranges.Totals, error) { //nolint:unparam // the totals go into v
 		return ranges.Totals{}, j.Compare(ctx, v, w)
 	}
-	return m.with(ctx, t.Regions, func(all ...*tier5.Stores) error {
+	return m.withRegions(ctx, t.Regions, func(all ...*tier5.Stores) error {
 		for _, p := range (Verification{Regions: all, Grace: moveGrace, Repair: v.Repair, EventRetention: m.EventRetention}).pairs() {
 			from, to := p.from.Region, p.to.Region
 			if p.from == m.Home && slices.Contains(joining, to) || slices.Contains(leaving, from) && !slices.Contains(leaving, to) {
@@ -214,7 +214,7 @@ func (m Move) Retire(ctx context.Context, j *migrate.Job, closed migrate.End) er
 	if err != nil || t.Home != m.Home.Region { // only the current home region may remove regions
 		return err
 	}
-	leaving := only(j, closed)
+	leaving := regionsOnlyIn(j, closed)
 	staying := slices.DeleteFunc(slices.Clone(t.Regions), func(name string) bool { return slices.Contains(leaving, name) })
 	for _, name := range leaving {
 		if t.Has(name) {
@@ -235,7 +235,7 @@ func (m Move) remove(ctx context.Context, j *migrate.Job, name string, staying [
 	if err := cmp.Or(j.Load(ctx, migrate.RegionsCheckpoint, &applied), await(ctx, j, func() (string, error) { return m.Operator.Stop(ctx, name) })); err != nil {
 		return err
 	}
-	return m.with(ctx, append([]string{name}, staying...), func(all ...*tier5.Stores) error {
+	return m.withRegions(ctx, append([]string{name}, staying...), func(all ...*tier5.Stores) error {
 		if err := forwardRest(ctx, j, all[0], applied[name], all[1:]); err != nil {
 			return err
 		}

@@ -50,8 +50,8 @@ func (e tallyEvent) counter() tables.Row {
 	return tables.Counters.Key(tables.CountRow(store.Counted{Key: e.Key}))
 }
 
-// made returns the timestamp in the event's id if that is a version 7 UUID, and otherwise the zero time.
-func (e tallyEvent) made() time.Time {
+// createdAt returns the timestamp in the event's id if that is a version 7 UUID, and otherwise the zero time.
+func (e tallyEvent) createdAt() time.Time {
 	if e.id[6]>>4 != 7 {
 		return time.Time{}
 	}
@@ -79,9 +79,9 @@ func (p pair) lackingEvents(ctx context.Context, rows []tables.Row) (lacking []t
 		e, there := eventOf(r), has[tables.Events.Key(r)]
 		switch _, isTotal := e.startingTotal(); {
 		case there != nil && (!isTotal || *there == r || !p.fromHome()):
-		case isTotal, max(time.Since(e.made()), time.Since(e.applied)) < p.EventRetention/10*9:
+		case isTotal, max(time.Since(e.createdAt()), time.Since(e.applied)) < p.EventRetention/10*9:
 			lacking = append(lacking, r)
-		case e.made().IsZero() && time.Since(e.applied) < p.EventRetention/2:
+		case e.createdAt().IsZero() && time.Since(e.applied) < p.EventRetention/2:
 			doubtful[e.counter()] = append(doubtful[e.counter()], r)
 		}
 	}

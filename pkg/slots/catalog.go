@@ -33,8 +33,8 @@ import (
 // therefore keeps its slots while it has an unfinished erasure. If an erasure begins after the source has given the slots
 // up, it first calls [Catalog.FinishHandover].
 
-// erasurePatience is how long a move of items and text ids waits for running erasures to finish.
-const erasurePatience = 10 * time.Minute
+// erasureTimeout is how long a move of items and text ids waits for running erasures to finish.
+const erasureTimeout = 10 * time.Minute
 
 // Catalog lists the databases that can store items and text ids, indexed by database number.
 type Catalog []tables.LayoutStore
@@ -114,8 +114,8 @@ func (c Catalog) FinishHandover(ctx context.Context) error {
 	return err
 }
 
-// level writes the newest layout to all databases, and returns that layout.
-func (c Catalog) level(ctx context.Context) (tables.Layout, error) {
+// syncLayouts writes the newest layout to all databases, and returns that layout.
+func (c Catalog) syncLayouts(ctx context.Context) (tables.Layout, error) {
 	if err := c.FinishHandover(ctx); err != nil {
 		return tables.Layout{}, err
 	}
@@ -139,12 +139,12 @@ func (c Catalog) publish(ctx context.Context, was, next tables.Layout) (tables.L
 	if err := try(ctx, func() error { return c[was.Source].SetLayout(ctx, was.Version, next) }); err != nil {
 		return was, err
 	}
-	return next, try(ctx, func() error { _, err := c.level(ctx); return err })
+	return next, try(ctx, func() error { _, err := c.syncLayouts(ctx); return err })
 }
 
 // settle ends an unfinished move. It completes the move if the source has given up its slots, and cancels it otherwise.
 func (c Catalog) settle(ctx context.Context) (tables.Layout, error) {
-	l, err := c.level(ctx)
+	l, err := c.syncLayouts(ctx)
 	if err != nil || l.Move == 0 {
 		return l, err
 	}
@@ -252,7 +252,7 @@ func (m *catalogMove) run(ctx context.Context, progress func(source int, rows in
 		if err = try(ctx, func() error { return m.catchUp(ctx) }); err == nil {
 			_, err = m.publish(ctx, m.from, m.to)
 		}
-		if !errors.Is(err, likes.ErrNotYet) || time.Since(began) > erasurePatience {
+		if !errors.Is(err, likes.ErrNotYet) || time.Since(began) > erasureTimeout {
 			break
 		}
 		err = retry.Sleep(ctx, 200*time.Millisecond)
@@ -274,7 +274,7 @@ func (m *Mover) Spread(ctx context.Context, on bool) (rows int64, err error) {
 	}
 	newest, _, err := Newest(ctx, m.maps())
 	if err == nil {
-		err = m.spread(ctx, newest, nil)
+		err = m.publishMap(ctx, newest, nil)
 	}
 	if err != nil {
 		return 0, err

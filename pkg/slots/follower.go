@@ -14,21 +14,21 @@ import (
 // Lease is how long an instance may query a database after it last read the slot map there. [CleanAfter] is much longer,
 // so that a query which starts at the end of the lease finishes before moved rows are deleted.
 const (
-	Lease = 3 * time.Second
-	every = 500 * time.Millisecond
+	Lease     = 3 * time.Second
+	pollEvery = 500 * time.Millisecond
 )
 
 // Follower tracks the newest slot map.
 type Follower struct {
-	dbs   []store.SlotMaps
-	began time.Time
-	sure  []atomic.Int64 // time of each database's last successful poll, relative to the began field
-	epoch []atomic.Int64 // each database's highest epoch
-	now   atomic.Pointer[store.SlotMap]
+	dbs        []store.SlotMaps
+	began      time.Time
+	lastPolled []atomic.Int64 // time of each database's last successful poll, relative to the began field
+	epoch      []atomic.Int64 // each database's highest epoch
+	now        atomic.Pointer[store.SlotMap]
 
-	mu   sync.Mutex
-	told []func(m *store.SlotMap, cluster int, epoch likes.Epoch)
-	errs []error // each database's last polling error
+	mu        sync.Mutex
+	callbacks []func(m *store.SlotMap, cluster int, epoch likes.Epoch)
+	errs      []error // each database's last polling error
 }
 
 // Static returns a follower of a map that never changes.
@@ -40,7 +40,7 @@ func Static(m shard.Map) *Follower {
 
 // New returns a follower with an initial map. Databases are indexed by number. Call Run to keep it current.
 func New(dbs []store.SlotMaps, first store.SlotMap) *Follower {
-	f := &Follower{dbs: dbs, began: time.Now(), sure: make([]atomic.Int64, len(dbs)), epoch: make([]atomic.Int64, len(dbs)), errs: make([]error, len(dbs))}
+	f := &Follower{dbs: dbs, began: time.Now(), lastPolled: make([]atomic.Int64, len(dbs)), epoch: make([]atomic.Int64, len(dbs)), errs: make([]error, len(dbs))}
 	f.now.Store(&first)
 	return f
 }
@@ -53,7 +53,7 @@ func (f *Follower) Sure(cluster int) error {
 	if f.dbs == nil {
 		return nil
 	}
-	if at := f.sure[cluster].Load(); at != 0 && time.Since(f.began)-time.Duration(at) < Lease {
+	if at := f.lastPolled[cluster].Load(); at != 0 && time.Since(f.began)-time.Duration(at) < Lease {
 		return nil
 	}
 	f.mu.Lock()
@@ -76,17 +76,17 @@ func (f *Follower) Behind(cluster int, e likes.Epoch) bool {
 func (f *Follower) Tell(fn func(m *store.SlotMap, cluster int, epoch likes.Epoch)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.told = append(f.told, fn)
+	f.callbacks = append(f.callbacks, fn)
 	fn(f.now.Load(), 0, 0)
 }
 
 // Look reads one database's copy of the slot map, and adopts that copy if it is newer.
 func (f *Follower) Look(ctx context.Context, cluster int) error {
-	_, err := f.look(ctx, cluster)
+	_, err := f.poll(ctx, cluster)
 	return err
 }
 
-func (f *Follower) look(ctx context.Context, cluster int) (store.SlotMap, error) {
+func (f *Follower) poll(ctx context.Context, cluster int) (store.SlotMap, error) {
 	asked := time.Since(f.began)
 	m, epoch, err := f.dbs[cluster].SlotMap(ctx)
 	if err == nil && m.Version > 0 && m.Cluster != cluster {
@@ -106,12 +106,12 @@ func (f *Follower) look(ctx context.Context, cluster int) (store.SlotMap, error)
 	if m.Version > now.Version {
 		now = &m
 	}
-	for _, tell := range f.told {
-		tell(now, cluster, epoch)
+	for _, fn := range f.callbacks {
+		fn(now, cluster, epoch)
 	}
 	f.now.Store(now)
 	raise(&f.epoch[cluster], int64(epoch))
-	raise(&f.sure[cluster], int64(max(asked, 1)))
+	raise(&f.lastPolled[cluster], int64(max(asked, 1)))
 	return m, nil
 }
 
@@ -129,16 +129,16 @@ func (f *Follower) Run(ctx context.Context, failed func(cluster int, err error))
 	var each sync.WaitGroup
 	for c := range f.dbs {
 		each.Go(func() {
-			tick := time.NewTicker(every)
+			tick := time.NewTicker(pollEvery)
 			defer tick.Stop()
-			for told := false; ; {
+			for reported := false; ; {
 				limited, cancel := context.WithTimeout(ctx, Lease)
 				err := f.Look(limited, c)
 				cancel()
-				if err != nil && !told && ctx.Err() == nil {
+				if err != nil && !reported && ctx.Err() == nil {
 					failed(c, err)
 				}
-				told = err != nil
+				reported = err != nil
 				select {
 				case <-ctx.Done():
 					return
@@ -154,7 +154,7 @@ func (f *Follower) Run(ctx context.Context, failed func(cluster int, err error))
 func (f *Follower) LookAll(ctx context.Context) (copies []store.SlotMap, err error) {
 	copies = make([]store.SlotMap, len(f.dbs))
 	for c := range copies {
-		if copies[c], err = f.look(ctx, c); err != nil {
+		if copies[c], err = f.poll(ctx, c); err != nil {
 			return nil, err
 		}
 	}
@@ -180,7 +180,7 @@ func (f *Follower) Begin(ctx context.Context) error {
 		if _, err := f.dbs[0].PlaceSlots(ctx, store.Placing{Map: store.SlotMap{Version: 1, Home: f.Map().Home}}); err != nil {
 			return err
 		}
-		if copies[0], err = f.look(ctx, 0); err != nil {
+		if copies[0], err = f.poll(ctx, 0); err != nil {
 			return err
 		}
 	}

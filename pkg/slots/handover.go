@@ -49,9 +49,9 @@ type hold struct {
 }
 
 // freeze stops the source database from applying the log partitions of the moving slots. Later calls renew the
-// freeze, at most once per holdEvery. At tier 3 a freeze expires after [store.FreezeLife], in case this process dies.
+// freeze, at most once per renewFreezeEvery. At tier 3 a freeze expires after [store.FreezeLife], in case this process dies.
 func (h *hold) freeze(ctx context.Context) error {
-	if !h.since.IsZero() && time.Since(h.since) < holdEvery {
+	if !h.since.IsZero() && time.Since(h.since) < renewFreezeEvery {
 		return nil
 	}
 	newest, _, err := Newest(ctx, h.maps())
@@ -150,7 +150,7 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	}
 	moved.Home, moved.Cluster = was.With(r.set, r.Target), r.Target
 	r.Phase = Switch
-	if err := m.keep(ctx, r); err != nil {
+	if err := m.saveRecord(ctx, r); err != nil {
 		return report, err
 	}
 	placing := store.Placing{Map: moved, Topic: r.Topic, Partitions: r.Partitions, LeastEpoch: above, Fence: r.fence(h.next, func(p int) bool {
@@ -181,7 +181,7 @@ func (m *Mover) end(ctx context.Context, r *Record, moved store.SlotMap) (Report
 		moved.Epochs = epochs
 		moved = r.marked(moved, store.SlotSettled)
 	}
-	if err := m.spread(ctx, moved, map[int][]store.SlotOffset{r.Source: r.fence(nil, nil)}); err != nil {
+	if err := m.publishMap(ctx, moved, map[int][]store.SlotOffset{r.Source: r.fence(nil, nil)}); err != nil {
 		return Report{}, err
 	}
 	killpoint.Here("slots told")
@@ -280,7 +280,7 @@ func (m *Mover) Clean(ctx context.Context, dry bool) (all []Cleaned, err error) 
 	if err != nil {
 		return nil, err
 	}
-	if err := m.spread(ctx, newest, nil); err != nil {
+	if err := m.publishMap(ctx, newest, nil); err != nil {
 		return nil, err
 	}
 	newest, copies, err := Newest(ctx, m.maps())

@@ -29,7 +29,7 @@ func (m *Mover) catchUp(ctx context.Context, r *Record, to []int64) (total int64
 		}
 	}
 	r.Copied.Records += total
-	return total, m.keep(ctx, r)
+	return total, m.saveRecord(ctx, r)
 }
 
 // readPart applies one log partition to the target database, up to the given offset.
@@ -43,7 +43,7 @@ func (m *Mover) readPart(ctx context.Context, r *Record, partition int, to int64
 		return 0, err
 	}
 	defer func() { _ = reader.Close() }() // read-only, so a close error loses nothing
-	a := applied{to: m.Databases[r.Target]}
+	a := logBatch{to: m.Databases[r.Target]}
 	for r.Offsets[partition] < to {
 		var rs []store.Record
 		var end int64
@@ -75,8 +75,8 @@ func (m *Mover) readPart(ctx context.Context, r *Record, partition int, to int64
 	return n, nil
 }
 
-// applied collects the mutations of a batch of records.
-type applied struct {
+// logBatch collects the mutations of a batch of records.
+type logBatch struct {
 	to        Database
 	ops, adds []likes.Mutation
 	folder    fold.Folder
@@ -85,7 +85,7 @@ type applied struct {
 
 // take adds a log record to the batch if it belongs to a moving slot. It skips unreadable records, which the
 // source's aggregator sends to the dead-letter topic.
-func (a *applied) take(r *Record, rec *store.Record) {
+func (a *logBatch) take(r *Record, rec *store.Record) {
 	item, err := event.ParseKey(rec.Key)
 	if err != nil || !r.set.Has(item) {
 		return
@@ -103,7 +103,7 @@ func (a *applied) take(r *Record, rec *store.Record) {
 }
 
 // apply writes the collected mutations to the target database. Edges keep their original timestamps.
-func (a *applied) apply(ctx context.Context) error {
+func (a *logBatch) apply(ctx context.Context) error {
 	writes := a.folder.Replay(a.ops)
 	for len(writes) > 0 {
 		n := min(len(writes), writeStep)

@@ -24,19 +24,19 @@ const (
 	settle = 2 * Lease
 	// step is the number of rows to scan in one call, and writeStep is the number to write in one call.
 	step, writeStep = 4000, 1000
-	// keepEvery is the interval between checkpoints.
-	keepEvery = 2 * time.Second
+	// saveEvery is the interval between checkpoints.
+	saveEvery = 2 * time.Second
 	// The slots are frozen once the target database has nearly caught up with the log. That is the case when one pass
 	// over the log reads at most caughtUpRecords records, or takes less than caughtUpTime. One more pass runs during the
 	// freeze and takes about as long, so caughtUpTime must be far below switchBefore.
-	near, closeBy = 500, 5 * time.Second
-	// rounds is the maximum number of passes over the log that the target database gets to catch up.
-	rounds = 20
+	caughtUpRecords, caughtUpTime = 500, 5 * time.Second
+	// maxCatchUpPasses is the maximum number of passes over the log that the target database gets to catch up.
+	maxCatchUpPasses = 20
 	// undoTimeout limits unfreezing after the caller has cancelled.
 	undoTimeout = 30 * time.Second
-	// holdEvery is the interval at which a freeze is renewed. After the last renewal, the slots must change their owner
+	// renewFreezeEvery is the interval at which a freeze is renewed. After the last renewal, the slots must change their owner
 	// within switchBefore. Both durations are far below [store.FreezeLife], after which a freeze expires.
-	holdEvery, switchBefore = store.FreezeLife / 6, store.FreezeLife / 2
+	renewFreezeEvery, switchBefore = store.FreezeLife / 6, store.FreezeLife / 2
 	// CleanAfter is the wait before moved rows may be deleted from their old database. After this time, no instance
 	// can still be reading them.
 	CleanAfter = 4 * Lease
@@ -208,7 +208,7 @@ func (m *Mover) Move(ctx context.Context, want Want) (done []Report, err error) 
 			return done, err
 		}
 		if r == nil {
-			if err := m.spread(ctx, newest, nil); err != nil {
+			if err := m.publishMap(ctx, newest, nil); err != nil {
 				return done, err
 			}
 			moves, err := Plan(&newest, want, len(m.Databases))
@@ -220,7 +220,7 @@ func (m *Mover) Move(ctx context.Context, want Want) (done []Report, err error) 
 			}
 			r = &moves[0]
 			r.Topic, r.Partitions, r.Stripes, r.Started = m.Topic, m.Log.Partitions(), m.Stripes, time.Now().UTC()
-			if err := m.keep(ctx, r); err != nil {
+			if err := m.saveRecord(ctx, r); err != nil {
 				return done, err
 			}
 		}
@@ -261,7 +261,7 @@ func (m *Mover) Abort(ctx context.Context) (*Record, error) {
 	if newest, _, err = Newest(ctx, m.maps()); err != nil {
 		return nil, err
 	}
-	if err := m.spread(ctx, r.marked(newest, store.SlotSettled), nil); err != nil {
+	if err := m.publishMap(ctx, r.marked(newest, store.SlotSettled), nil); err != nil {
 		return nil, err
 	}
 	return r, m.First.PutMove(ctx, nil)
@@ -312,8 +312,8 @@ func (r *Record) in(m *store.SlotMap, state store.SlotState) bool {
 	return true
 }
 
-// keep saves the move's record.
-func (m *Mover) keep(ctx context.Context, r *Record) error {
+// saveRecord saves the move's record.
+func (m *Mover) saveRecord(ctx context.Context, r *Record) error {
 	text, err := json.Marshal(r)
 	if err != nil {
 		return err
@@ -325,7 +325,7 @@ func (m *Mover) keep(ctx context.Context, r *Record) error {
 func (m *Mover) enter(ctx context.Context, r *Record, p Phase) error {
 	r.Phase = p
 	r.Edge, r.Event, r.Edges = likes.Edge{}, store.Add{}, false
-	if err := m.keep(ctx, r); err != nil {
+	if err := m.saveRecord(ctx, r); err != nil {
 		return err
 	}
 	killpoint.Here("slots " + string(p))
@@ -335,9 +335,9 @@ func (m *Mover) enter(ctx context.Context, r *Record, p Phase) error {
 // try retries a step through short outages. All steps are idempotent.
 func try(ctx context.Context, do func() error) error { return retry.Do(ctx, do) }
 
-// spread writes a slot map to all databases that have an older version. The databases listed in fence are
+// publishMap writes a slot map to all databases that have an older version. The databases listed in fence are
 // written first, and get a new epoch.
-func (m *Mover) spread(ctx context.Context, newest store.SlotMap, fence map[int][]store.SlotOffset) error {
+func (m *Mover) publishMap(ctx context.Context, newest store.SlotMap, fence map[int][]store.SlotOffset) error {
 	place := func(c int) error {
 		of := newest
 		of.Cluster = c
@@ -402,7 +402,7 @@ func (m *Mover) announce(ctx context.Context, r *Record) error {
 	if !r.in(&newest, store.SlotMoving) {
 		newest = r.marked(newest, store.SlotMoving)
 	}
-	if err := m.spread(ctx, newest, nil); err != nil {
+	if err := m.publishMap(ctx, newest, nil); err != nil {
 		return err
 	}
 	wait := m.Settle
@@ -473,16 +473,16 @@ func (m *Mover) progress(ctx context.Context, r *Record) (next []int64, err erro
 	return next, err
 }
 
-// checkpoint returns a function that saves r, at most once per keepEvery.
+// checkpoint returns a function that saves r, at most once per saveEvery.
 func (m *Mover) checkpoint(r *Record) func(context.Context) error {
 	kept := time.Now()
 	return func(ctx context.Context) error {
-		if time.Since(kept) < keepEvery {
+		if time.Since(kept) < saveEvery {
 			return nil
 		}
 		kept = time.Now()
 		killpoint.Here("slots copying")
-		return m.keep(ctx, r)
+		return m.saveRecord(ctx, r)
 	}
 }
 
@@ -521,7 +521,7 @@ func replay(ctx context.Context, to Database, writes []store.Write) error {
 
 // follow applies the log to the target database until it has nearly caught up with the source database.
 func (m *Mover) follow(ctx context.Context, r *Record) error {
-	for range rounds {
+	for range maxCatchUpPasses {
 		began := time.Now()
 		to, err := m.progress(ctx, r)
 		if err != nil {
@@ -531,7 +531,7 @@ func (m *Mover) follow(ctx context.Context, r *Record) error {
 		if err != nil {
 			return err
 		}
-		if n <= near || time.Since(began) < closeBy {
+		if n <= caughtUpRecords || time.Since(began) < caughtUpTime {
 			return nil
 		}
 	}

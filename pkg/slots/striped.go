@@ -161,5 +161,5 @@ func (m *Mover) undoFreeze(ctx context.Context, r *Record) error {
 		return err
 	}
 	r.Phase = Follow
-	return m.keep(ctx, r)
+	return m.saveRecord(ctx, r)
 }
