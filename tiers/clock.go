@@ -18,8 +18,8 @@ const clockEvery = 10 * time.Second
 // limits the drift between two readings to 0.4 ms.
 const closeClockEvery = 2 * time.Second
 
-// clockSaidEvery rate-limits the log message about an unreachable reference clock.
-const clockSaidEvery = time.Minute
+// clockWarnEvery rate-limits the log message about an unreachable reference clock.
+const clockWarnEvery = time.Minute
 
 // followClock synchronizes clk with the database's clock until the tier closes. It does not wait for the first reading,
 // because at tier 1 the row lock orders operations.
@@ -27,7 +27,7 @@ func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Ed
 	t.opened.Go(ctx, "clock", func(ctx context.Context) {
 		var said time.Time
 		clk.Follow(ctx, edges.Now, every, func(err error) {
-			if now := time.Now(); now.Sub(said) >= clockSaidEvery {
+			if now := time.Now(); now.Sub(said) >= clockWarnEvery {
 				said = now
 				t.log.Warn("reference clock not read; the last known offset stays in use", "error", err)
 			}

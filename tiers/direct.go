@@ -35,13 +35,13 @@ func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error
 func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	cfg, s := t.cfg, t.stores
 	clk := t.followClock(ctx, clock.New(instanceID()), s.All, clockEvery)
-	full := saying(s.Spool.Full, "the spool or its disk is full (spool.max_entries, spool.max_bytes): further likes are refused with 503, "+
+	full := messageIf(s.Spool.Full, "the spool or its disk is full (spool.max_entries, spool.max_bytes): further likes are refused with 503, "+
 		"those that were accepted are applied when it is back")
 	primary, done, err := t.guardDatabase(s.All, ladder.BackendConfig{
 		Name: string(s.Engine),
 		Means: "likes are spooled on this machine and answered 202 accepted, applied when it is back; reads return the last known values, marked stale, " +
 			"or 503 if none is cached; without a replica this lasts for visibility.stale, " + cfg.Visibility.Stale.String(),
-		Instead: func() string { return cmp.Or(full(), t.withoutSight()) },
+		Instead: func() string { return cmp.Or(full(), t.visibilityOutage()) },
 		// Detect a hung database before the running commits time out, so that the likes queued behind them
 		// reach the spool while their callers are still waiting.
 		Probe: pinged(s.All),
@@ -49,14 +49,14 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	if err != nil {
 		return err
 	}
-	proven(ctx, primary)
+	markHealthy(ctx, primary)
 	cache, err := t.guardCache("counts and memberships are read from the database, exact and slower; nothing is lost",
-		saying(func() bool { return !primary.Up() }, "if the database is down too, only values cached in this process or held by a replica can be read; nothing is lost"))
+		messageIf(func() bool { return !primary.Up() }, "if the database is down too, only values cached in this process or held by a replica can be read; nothing is lost"))
 	if err != nil {
 		return err
 	}
 	deps := tier2.Deps{
-		Primary: told{roleStore{s.All, &t.role}, done}, Cells: roleCells{s.Cache, &t.role}, Clock: clk, Spool: roleSpool{s.Spool, &t.role},
+		Primary: reportingStore{roleStore{s.All, &t.role}, done}, Cells: roleCells{s.Cache, &t.role}, Clock: clk, Spool: roleSpool{s.Spool, &t.role},
 		PrimaryGuard: primary, CacheGuard: cache,
 	}
 	if source, ok := s.Databases[0].(store.SetSource); ok {

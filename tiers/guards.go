@@ -10,9 +10,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// alive is how long the health check skips its ping after a successful commit. Under overload, a ping queues behind
+// skipPingFor is how long the health check skips its ping after a successful commit. Under overload, a ping queues behind
 // other work and may time out. Reporting "not ready" then would push load onto instances that are just as busy.
-const alive = time.Second
+const skipPingFor = time.Second
 
 // watchStore adds health checks for tier 1's store: one for connectivity, and one named "writes", since a store may be
 // read-only. It returns a hook that reports each transaction's outcome to these checks, and then calls next unless next
@@ -20,7 +20,7 @@ const alive = time.Second
 func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error, next flushed) (flushed, error) {
 	writes := probe.NewWrites(db.ProbeWrite)
 	err := errors.Join(t.watch(string(t.stores.Engine), withoutStore, func(ctx context.Context) error {
-		if writes.Within(alive) {
+		if writes.Within(skipPingFor) {
 			return nil
 		}
 		return ping(ctx)
@@ -57,20 +57,20 @@ func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guar
 	}, err
 }
 
-// told wraps a database and reports each transaction's outcome. It never sees writes that go only to the spool, because
+// reportingStore wraps a database and reports each transaction's outcome. It never sees writes that go only to the spool, because
 // a spooled write says nothing about the database's health.
-type told struct {
+type reportingStore struct {
 	Store
 	done func(error)
 }
 
-func (d told) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
+func (d reportingStore) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
 	err := d.Store.Commit(ctx, c, out)
 	d.done(err)
 	return err
 }
 
-func (d told) Add(ctx context.Context, adds []store.Add, dirty *int64, out []store.Added) error {
+func (d reportingStore) Add(ctx context.Context, adds []store.Add, dirty *int64, out []store.Added) error {
 	err := d.Store.Add(ctx, adds, dirty, out)
 	d.done(err)
 	return err
@@ -103,16 +103,16 @@ func (t *Tier) guard(c ladder.BackendConfig) (*ladder.Backend, error) {
 	return b, err
 }
 
-// proven records a first success for a backend that has just been opened.
+// markHealthy records a first success for a backend that has just been opened.
 // Otherwise one slow probe during a busy startup would open the breaker and
 // spool the first likes.
-func proven(ctx context.Context, b *ladder.Backend) {
+func markHealthy(ctx context.Context, b *ladder.Backend) {
 	_ = b.Do(ctx, func(context.Context) error { return nil }) // cannot fail
 }
 
-// saying returns a function that returns text while so() is true, and ""
+// messageIf returns a function that returns text while so() is true, and ""
 // otherwise.
-func saying(so func() bool, text string) func() string {
+func messageIf(so func() bool, text string) func() string {
 	return func() string {
 		if so() {
 			return text

@@ -30,7 +30,7 @@ func TestOneLateProbeAtTheStart(t *testing.T) {
 		})
 		require.NoError(t, err)
 		if opened {
-			proven(t.Context(), b)
+			markHealthy(t.Context(), b)
 		}
 		l, err := ladder.Start(t.Context(), ladder.Config{Settle: ladder.Settle, Log: tier.log}, tier.Backends...)
 		require.NoError(t, err)
@@ -91,11 +91,11 @@ func TestAStoreThatCommitsIsNotAway(t *testing.T) {
 		require.NoError(t, err)
 		defer func() { require.NoError(t, l.Close(t.Context())) }()
 		for range 20 {
-			time.Sleep(alive / 2)
+			time.Sleep(skipPingFor / 2)
 			require.True(t, tier.Backends[0].Up())
 			committed("issue", 1, 0, nil)
 		}
-		time.Sleep(alive + 2*time.Second)
+		time.Sleep(skipPingFor + 2*time.Second)
 		require.False(t, tier.Backends[0].Up())
 	})
 }

@@ -86,14 +86,14 @@ func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func
 	guard, err := t.guard(ladder.BackendConfig{
 		Name: "kafka", Role: ladder.Log, Policy: policy, Probe: s.Log.Ping,
 		Means: "likes are spooled on this machine and answered 202 accepted, and go to the log when it is back; counts stop advancing",
-		Instead: saying(func() bool { return s.Spool != nil && s.Spool.Full() },
+		Instead: messageIf(func() bool { return s.Spool != nil && s.Spool.Full() },
 			"the spool or its disk is full: further likes are refused with 503; those that were accepted go to the log when it is back"),
 	})
 	if err != nil {
 		return b, nil, err
 	}
 	if s.Log.Found() {
-		proven(ctx, guard)
+		markHealthy(ctx, guard)
 	}
 	b.LogGuard = guard
 	return b, done, nil
@@ -130,16 +130,16 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 			Means: "likes of its items are in the log and answered 202 accepted, counted when it is back; reads of them give the last known values, marked stale",
 		}
 		if i == 0 { // the first database also supplies instance ids and visibility data
-			c.Probe, c.Instead = t.late.do, func() string { return cmp.Or(t.withoutID(), t.withoutSight()) }
+			c.Probe, c.Instead = t.late.do, func() string { return cmp.Or(t.withoutID(), t.visibilityOutage()) }
 		}
 		if len(s.Databases) > 1 {
 			c.Name = fmt.Sprintf("%s-%d", s.Engine, i)
 		}
-		guard, told, err := t.guardDatabase(db, c)
+		guard, report, err := t.guardDatabase(db, c)
 		if err != nil {
 			return nil, err
 		}
-		done[i], b.Clusters[i].Guard, guards[i] = told, guard, guard
+		done[i], b.Clusters[i].Guard, guards[i] = report, guard, guard
 	}
 	t.Guarded = guards[0].Do
 	if several, ok := s.All.(*clusters.Store); ok {
@@ -186,7 +186,7 @@ func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks lo
 	a, err := logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // its windows are nobody's call; Close ends them
 		Member: t.member,
 		Life:   cfg.Aggregate.Life, Lanes: cfg.Aggregate.Lanes, MaxEvents: cfg.Aggregate.MaxEvents, Remembered: cfg.Events.Retention,
-	}, t.loud(hooks))
+	}, t.withLogging(hooks))
 	if err != nil {
 		return err
 	}
@@ -252,8 +252,8 @@ func probed(h logtier.AggregatorHooks, done []func(error)) logtier.AggregatorHoo
 	return h
 }
 
-// loud adds logging to the hooks for events that need an operator.
-func (t *Tier) loud(h logtier.AggregatorHooks) logtier.AggregatorHooks {
+// withLogging adds logging to the hooks for events that need an operator.
+func (t *Tier) withLogging(h logtier.AggregatorHooks) logtier.AggregatorHooks {
 	letter, out := h.DeadLetter, h.OutOfLog
 	h.DeadLetter = func(cluster, partition int, offset int64, reason, err error) {
 		if err != nil {

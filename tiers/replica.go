@@ -12,8 +12,8 @@ import (
 	"likectl/tiers/tier2"
 )
 
-// proofEvery is the interval for polling the replica's position.
-const proofEvery = 250 * time.Millisecond
+// replicaPollEvery is the interval for polling the replica's position.
+const replicaPollEvery = 250 * time.Millisecond
 
 // followReplica polls the replica until the tier closes. The returned function
 // gives the time up to which the replica has all commits, or the zero time if
@@ -22,7 +22,7 @@ const proofEvery = 250 * time.Millisecond
 func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, primary *ladder.Backend) func() time.Time {
 	var asOf atomic.Pointer[time.Time]
 	t.opened.Go(ctx, "replica's place", func(ctx context.Context) {
-		tick := time.NewTicker(proofEvery)
+		tick := time.NewTicker(replicaPollEvery)
 		defer tick.Stop()
 		var end postgres.Place // a WAL position of the primary
 		var at time.Time       // when end was read; zero if it must be read again
@@ -39,8 +39,8 @@ func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, pri
 				case lag.Promoted, lag.Replayed.Timeline != end.Timeline:
 					at = time.Time{} // a timeline changed, so the positions are not comparable
 				case lag.Replayed.Reached(end):
-					proven := at
-					asOf.Store(&proven)
+					reachedAt := at
+					asOf.Store(&reachedAt)
 					at = time.Time{}
 				}
 			}

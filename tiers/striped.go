@@ -97,7 +97,7 @@ func (t *Tier) guardRegisters(ctx context.Context) (*ladder.Backend, error) {
 			"and 503 where neither knows; lists answer 503",
 	})
 	if err == nil && t.stores.RegistersFound {
-		proven(ctx, guard)
+		markHealthy(ctx, guard)
 	}
 	return guard, err
 }

@@ -16,9 +16,9 @@ type Visibility interface {
 // UseGuard registers the API's visibility check. The tier uses it only to describe how a database outage affects requests.
 func (t *Tier) UseGuard(g *visibility.Guard) { t.sight.Store(g) }
 
-// withoutSight returns the status message for a database outage that prevents visibility checks. It returns "" if the
+// visibilityOutage returns the status message for a database outage that prevents visibility checks. It returns "" if the
 // checks still work.
-func (t *Tier) withoutSight() string {
+func (t *Tier) visibilityOutage() string {
 	g := t.sight.Load()
 	if g == nil || g.Unrestricted() || t.replica != nil && t.replica.Up() {
 		return ""

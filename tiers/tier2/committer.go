@@ -31,10 +31,10 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	if s.spool != nil {
 		// These writes may have been queued before an earlier commit became
 		// uncertain.
-		if err := s.doubts.outwait(ctx, len(tx.Writes), func(i int) likes.Edge { return tx.Writes[i].Edge }); err != nil {
+		if err := s.uncertainCommits.outwait(ctx, len(tx.Writes), func(i int) likes.Edge { return tx.Writes[i].Edge }); err != nil {
 			return err
 		}
-		if !s.ofPrimary.Up() {
+		if !s.primaryGuard.Up() {
 			return s.spoolWrites(ctx, tx.Writes, out, time.Time{})
 		}
 		if err := s.raise(ctx, tx.Writes); err != nil {
@@ -129,7 +129,7 @@ func (s *Service) commit(ctx context.Context, tx func(context.Context) error) (u
 	if limited && s.spool != nil {
 		until = until.Add(-min(s.timing.spoolReserve, time.Until(until)/2))
 	}
-	err = s.ofPrimary.Do(ctx, func(ctx context.Context) error {
+	err = s.primaryGuard.Do(ctx, func(ctx context.Context) error {
 		if limited {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithDeadline(ctx, until)
@@ -147,7 +147,7 @@ func (s *Service) commit(ctx context.Context, tx func(context.Context) error) (u
 func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store.Written) error {
 	dirty := store.Dirty{Keys: make([]store.CellKey, len(tx.Writes))}
 	tx.Dirty = &dirty.ID
-	if err := s.ofPrimary.Do(ctx, func(ctx context.Context) error { return s.primary.Commit(ctx, tx, out) }); err != nil {
+	if err := s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.primary.Commit(ctx, tx, out) }); err != nil {
 		return err
 	}
 	for i := range tx.Writes {
@@ -170,7 +170,7 @@ func (c committer) Add(ctx context.Context, adds []store.Add, _ *int64, out []st
 	if s.spool == nil {
 		return s.add(ctx, adds, out)
 	}
-	if s.ofPrimary.Up() {
+	if s.primaryGuard.Up() {
 		if err := s.add(ctx, adds, out); err == nil || !spoolable(err) {
 			return err
 		}
@@ -213,7 +213,7 @@ func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) 
 // Forget implements [writepath.Store]. No count changes, so the cache needs no
 // update.
 func (c committer) Forget(ctx context.Context, before time.Time, limit int) (n int, err error) {
-	err = c.s.ofPrimary.Do(ctx, func(ctx context.Context) error {
+	err = c.s.primaryGuard.Do(ctx, func(ctx context.Context) error {
 		n, err = c.s.primary.Forget(ctx, before, limit)
 		return err
 	})

@@ -11,17 +11,17 @@ import (
 	"likectl/pkg/store"
 )
 
-// doubts tracks the edges of commits that have an unknown outcome and may still start (rule R9 in doc.go). Such a
+// uncertainCommits tracks the edges of commits that have an unknown outcome and may still start (rule R9 in doc.go). Such a
 // commit would overwrite later writes to its edges, so those writes must wait. Only the batches that failed in the last
 // few seconds are kept. The zero value is empty.
-type doubts struct {
+type uncertainCommits struct {
 	mu    sync.RWMutex
 	until map[likes.Edge]time.Time
 	last  time.Time // the latest of all deadlines
 }
 
 // add records an uncertain commit and its deadline.
-func (d *doubts) add(writes []store.Write, until time.Time) {
+func (d *uncertainCommits) add(writes []store.Write, until time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.until == nil {
@@ -41,7 +41,7 @@ func (d *doubts) add(writes []store.Write, until time.Time) {
 
 // outwait waits until no uncertain commit can still start on any of the n edges. It returns ErrUnavailable if the
 // context ends first.
-func (d *doubts) outwait(ctx context.Context, n int, edge func(i int) likes.Edge) error {
+func (d *uncertainCommits) outwait(ctx context.Context, n int, edge func(i int) likes.Edge) error {
 	var wait time.Duration
 	d.mu.RLock()
 	if now := time.Now(); d.last.After(now) {

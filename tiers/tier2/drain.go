@@ -56,7 +56,7 @@ func (s *Service) readSetRun(ctx context.Context) error {
 	if s.sets == nil {
 		return nil
 	}
-	return s.ofPrimary.Do(ctx, func(ctx context.Context) error {
+	return s.primaryGuard.Do(ctx, func(ctx context.Context) error {
 		run, err := s.setSource.SetGeneration(ctx)
 		if err == nil {
 			s.setRun.Store(run)
@@ -79,7 +79,7 @@ func (s *Service) pass(ctx context.Context) (total int, err error) {
 	}
 	for {
 		var rows []store.Dirty
-		err := s.ofPrimary.Do(ctx, func(ctx context.Context) (err error) {
+		err := s.primaryGuard.Do(ctx, func(ctx context.Context) (err error) {
 			rows, err = s.primary.Dirty(ctx, s.timing.drainAge, drainRows)
 			return err
 		})
@@ -128,7 +128,7 @@ func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int6
 
 // state reads the current values for cache entries from the primary.
 func (s *Service) state(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
-	err := s.ofPrimary.Do(ctx, func(ctx context.Context) error { return s.primary.State(ctx, keys, out) })
+	err := s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.primary.State(ctx, keys, out) })
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (s *Service) remove(ctx context.Context, ids []int64) error {
 	if len(ids) == 0 {
 		return nil
 	}
-	return s.ofPrimary.Do(ctx, func(ctx context.Context) error { return s.primary.Clean(ctx, ids) })
+	return s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.primary.Clean(ctx, ids) })
 }
 
 // cleaner collects the ids of dirty rows whose cache updates are confirmed, for deletion.

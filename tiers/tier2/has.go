@@ -86,7 +86,7 @@ func (s *Service) inMemory(e likes.Edge, set usersets.Set, epoch likes.Epoch, no
 
 // setGeneration returns the current generation of the cached user sets, or 0 if they may be too old (rule R6 in doc.go).
 func (s *Service) setGeneration(epoch likes.Epoch) usersets.Generation {
-	if !s.watching() {
+	if !s.cacheTrusted() {
 		return 0
 	}
 	return usersets.Generation(0).With(int64(epoch)).With(s.setRun.Load())
@@ -94,7 +94,7 @@ func (s *Service) setGeneration(epoch likes.Epoch) usersets.Generation {
 
 // readUserSet implements [usersets.Read].
 func (s *Service) readUserSet(ctx context.Context, user likes.UserID, limit int) (all []store.SlotEdge, err error) {
-	err = s.ofPrimary.Do(ctx, func(ctx context.Context) (err error) {
+	err = s.primaryGuard.Do(ctx, func(ctx context.Context) (err error) {
 		all, err = s.setSource.UserEdges(ctx, user, limit)
 		return err
 	})
@@ -166,9 +166,9 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 	defer cancel()
 	began := time.Now()
 	missing := make([]int, 0, len(keys))
-	if len(keys) <= fewEdges && s.watching() && s.cache.Up() {
+	if len(keys) <= fewEdges && s.cacheTrusted() && s.cache.Up() {
 		for i, v := range s.cache.Get(ctx, keys) {
-			if s.believesEdge(keys[i], v, began) {
+			if s.edgeUsable(keys[i], v, began) {
 				out[i].Value = s.edges.Offer(keys[i], edge{CellValue: v.CellValue}, began)
 				from.Hit++
 			} else {
@@ -195,9 +195,9 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 	}
 }
 
-// believesEdge reports whether an edge's cache entry, read at the given time,
+// edgeUsable reports whether an edge's cache entry, read at the given time,
 // is usable.
-func (s *Service) believesEdge(e likes.Edge, v store.Cell, at time.Time) bool {
+func (s *Service) edgeUsable(e likes.Edge, v store.Cell, at time.Time) bool {
 	return v.Err == nil && v.Present && !v.Marked && s.current(v.CellValue) && !s.edges.Disputes(e, edge{CellValue: v.CellValue}, at)
 }
 
@@ -206,7 +206,7 @@ func (s *Service) believesEdge(e likes.Edge, v store.Cell, at time.Time) bool {
 func (s *Service) registers(ctx context.Context, keys []likes.Edge, of []int) ([]edge, error) {
 	rows := make([]likes.Register, len(of))
 	epoch := likes.Epoch(s.epoch.Load())
-	err := s.ofPrimary.Do(ctx, func(ctx context.Context) error {
+	err := s.primaryGuard.Do(ctx, func(ctx context.Context) error {
 		return store.ReadRegisters(ctx, s.edgeReader, near.Pick(keys, of), rows)
 	})
 	if err != nil {
@@ -241,9 +241,9 @@ func (s *Service) edgeAfter(ctx context.Context, e likes.Edge, after likes.Clock
 	defer cancel()
 	began := time.Now()
 	keys := []likes.Edge{e}
-	if s.watching() && s.cache.Up() {
+	if s.cacheTrusted() && s.cache.Up() {
 		v := s.cache.Get(ctx, keys)[0]
-		if s.believesEdge(e, v, began) && clockOf(v.CellValue) >= after {
+		if s.edgeUsable(e, v, began) && clockOf(v.CellValue) >= after {
 			from.Hit++
 			return s.edges.Offer(e, edge{CellValue: v.CellValue}, began).answer()
 		}
@@ -263,7 +263,7 @@ func (s *Service) edgeAfter(ctx context.Context, e likes.Edge, after likes.Clock
 // lastEdges returns the last known states while the primary is down. An unknown
 // edge is an error, never "not liked".
 func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []int, cause error, out []near.Answer[edge]) {
-	ctx, cancel := s.afterwards(ctx)
+	ctx, cancel := s.fallbackContext(ctx)
 	defer cancel()
 	ask := make([]store.CellKey, len(missing))
 	for n, i := range missing {

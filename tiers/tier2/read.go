@@ -26,7 +26,7 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 	}
 	var from Reads
 	missing, places := near.UsePage(s.counts, counters, items, func(i int, k store.Key, v *count) bool {
-		if !s.current(v.CellValue) || len(seen) > 0 && !floorOf(seen, k).under(v.CellValue) {
+		if !s.current(v.CellValue) || len(seen) > 0 && !floorOf(seen, k).satisfiedBy(v.CellValue) {
 			return false
 		}
 		out[i] = v.answer(likes.FromCache)
@@ -97,13 +97,13 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 	for i, k := range keys {
 		ask[i] = store.CellOf(k)
 	}
-	if s.watching() && s.cache.Up() {
+	if s.cacheTrusted() && s.cache.Up() {
 		// The cache includes every commit that was old enough for the last scan of the dirty rows to handle.
 		then := asOf.Add(-s.sincePass() - s.timing.drainAge).UnixMicro()
 		got := s.cache.Get(ctx, ask)
 		s.counts.Prefetch(len(keys), func(i int) store.Key { return keys[i] })
 		for i, v := range got {
-			if s.believesCount(keys[i], v, began) {
+			if s.countUsable(keys[i], v, began) {
 				out[i].Value = s.counts.Offer(keys[i], count{CellValue: v.CellValue, asOf: then}, began)
 			} else {
 				missing = append(missing, i)
@@ -131,7 +131,7 @@ func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error
 		b.Keys[i] = store.CellOf(k)
 	}
 	var lease cells.Marked
-	if s.watching() {
+	if s.cacheTrusted() {
 		lease = s.cache.Mark(ctx, &b)
 	}
 	began, asOf := time.Now(), s.clock.Time()
@@ -148,9 +148,9 @@ func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error
 	return nil
 }
 
-// believesCount reports whether a count's cache entry, read at the given time,
+// countUsable reports whether a count's cache entry, read at the given time,
 // is usable.
-func (s *Service) believesCount(k store.Key, v store.Cell, at time.Time) bool {
+func (s *Service) countUsable(k store.Key, v store.Cell, at time.Time) bool {
 	return v.Err == nil && v.Present && s.current(v.CellValue) && !s.counts.Disputes(k, count{CellValue: v.CellValue}, at)
 }
 
@@ -192,12 +192,12 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Re
 
 // cachedAbove reads a count from Redis, if its version can be compared with the tokens.
 func (s *Service) cachedAbove(ctx context.Context, k store.Key, f floor) (count, bool) {
-	if len(f.edges) > 0 || !s.watching() || !s.cache.Up() {
+	if len(f.edges) > 0 || !s.cacheTrusted() || !s.cache.Up() {
 		return count{}, false
 	}
 	began, asOf := time.Now(), s.clock.Time().Add(-s.sincePass()-s.timing.drainAge)
 	v := s.cache.Get(ctx, []store.CellKey{store.CellOf(k)})[0]
-	if !s.believesCount(k, v, began) || !f.under(v.CellValue) {
+	if !s.countUsable(k, v, began) || !f.satisfiedBy(v.CellValue) {
 		return count{}, false
 	}
 	return s.counts.Offer(k, count{CellValue: v.CellValue, asOf: asOf.UnixMicro()}, began), true
@@ -210,7 +210,7 @@ func errNotYet(v likes.Version) error {
 // lastCounts returns the newest value from the replica or the caches while the
 // primary is down. An unknown count is an error, never 0.
 func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []int, cause error, out []near.Answer[count]) {
-	ctx, cancel := s.afterwards(ctx)
+	ctx, cancel := s.fallbackContext(ctx)
 	defer cancel()
 	ask := make([]store.CellKey, len(missing))
 	for n, i := range missing {
@@ -241,9 +241,9 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []in
 	}
 }
 
-// afterwards returns a fresh context for fallback reads after the primary has
+// fallbackContext returns a fresh context for fallback reads after the primary has
 // timed out.
-func (s *Service) afterwards(ctx context.Context) (context.Context, context.CancelFunc) {
+func (s *Service) fallbackContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 }
 

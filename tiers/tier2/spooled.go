@@ -27,7 +27,7 @@ import (
 // unknown or too large.
 //
 // Only the acknowledgement waits, not the lane. Later writes to the same edge
-// on this instance still stay in order; see overSpool and [doubts].
+// on this instance still stay in order; see orderAfterSpool and [uncertainCommits].
 //
 // An edge's stored clock may be further ahead, after an import or a write in
 // another region. The operation is therefore also advanced past any clock in
@@ -41,12 +41,12 @@ func spoolable(err error) bool {
 // raise advances the clocks of issued writes to an upper bound of the true time. It resynchronizes first if the clock
 // error may be too large.
 func (s *Service) raise(ctx context.Context, writes []store.Write) error {
-	if err := behind(ctx, s.overSpool(writes)); err != nil {
+	if err := behind(ctx, s.orderAfterSpool(writes)); err != nil {
 		return err
 	}
 	e, ok := s.clock.Bound()
 	if !ok || e > s.timing.clockError {
-		err := s.ofPrimary.Do(ctx, func(ctx context.Context) error { return s.clock.Measure(ctx, s.primary.Now) })
+		err := s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.clock.Measure(ctx, s.primary.Now) })
 		if err != nil {
 			return likes.Errorf(likes.ErrUnavailable, "the clock is not known well enough to order operations: %w", err)
 		}
@@ -63,10 +63,10 @@ func (s *Service) raise(ctx context.Context, writes []store.Write) error {
 	return nil
 }
 
-// overSpool raises each write's clock above that of any spooled operation on the same edge. Otherwise the spooled
-// operation would win when it is replayed. overSpool returns the time left until the spooled clocks have passed. That
+// orderAfterSpool raises each write's clock above that of any spooled operation on the same edge. Otherwise the spooled
+// operation would win when it is replayed. orderAfterSpool returns the time left until the spooled clocks have passed. That
 // wait matters if a client did not wait for its earlier response.
-func (s *Service) overSpool(writes []store.Write) (wait time.Duration) {
+func (s *Service) orderAfterSpool(writes []store.Write) (wait time.Duration) {
 	if s.spool.Len() == 0 {
 		return 0
 	}
@@ -93,7 +93,7 @@ func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Writ
 		return err
 	}
 	if errors.Is(err, likes.ErrUncertain) {
-		s.doubts.add(writes, until)
+		s.uncertainCommits.add(writes, until)
 	} else {
 		until = time.Time{} // the commit certainly failed
 	}
@@ -201,7 +201,7 @@ func (s *Service) spooled(n int, err error) {
 // later than the spooled ones.
 func (s *Service) replaySpool(ctx context.Context) {
 	if s.spool != nil {
-		spool.Replay(ctx, s.spool, s.timing.recoverEvery, s.ofPrimary.Up, s.replay, s.hooks.Replayed)
+		spool.Replay(ctx, s.spool, s.timing.recoverEvery, s.primaryGuard.Up, s.replay, s.hooks.Replayed)
 	}
 }
 

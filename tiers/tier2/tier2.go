@@ -74,7 +74,7 @@ type Service struct {
 	spool        spool.Queue
 	replica      Replica
 	replicaAsOf  func() time.Time
-	ofPrimary    ladder.Guard
+	primaryGuard ladder.Guard
 	counts       *near.Cache[store.Key, count]
 	edges        *near.Cache[likes.Edge, edge]
 	countFlights *near.Flights[store.Key, count]
@@ -84,14 +84,14 @@ type Service struct {
 	edgeReader   store.RegisterReader
 	fills        *coalesce.Reader[store.Key, count]
 
-	epoch   atomic.Int64 // the newest epoch seen from a primary
-	seen    atomic.Int64 // start of the last complete scan of dirty rows, in nanoseconds after s.started
-	setRun  atomic.Int64 // the generation of the user sets, read after the last complete scan
-	started time.Time
-	kicked  chan struct{}
-	cleaner cleaner
-	doubts  doubts
-	batches sync.Pool // reusable *cells.Batch buffers
+	epoch            atomic.Int64 // the newest epoch seen from a primary
+	seen             atomic.Int64 // start of the last complete scan of dirty rows, in nanoseconds after s.started
+	setRun           atomic.Int64 // the generation of the user sets, read after the last complete scan
+	started          time.Time
+	kicked           chan struct{}
+	cleaner          cleaner
+	uncertainCommits uncertainCommits
+	batches          sync.Pool // reusable *cells.Batch buffers
 
 	stop    context.CancelFunc
 	workers sync.WaitGroup
@@ -114,7 +114,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 		contract: contract, hooks: hooks, timing: t, started: time.Now(),
 		primary: d.Primary, cache: cells.New(d.Cells, d.CacheGuard, hooks.Told), clock: d.Clock, spool: d.Spool, replica: d.Replica, replicaAsOf: d.ReplicaAsOf,
 		countFlights: near.NewFlights[store.Key, count](board), edgeFlights: near.NewFlights[likes.Edge, edge](board),
-		ofPrimary: ladder.OrTrusted(d.PrimaryGuard), kicked: make(chan struct{}, 1),
+		primaryGuard: ladder.OrTrusted(d.PrimaryGuard), kicked: make(chan struct{}, 1),
 	}
 	s.fills = cells.Shared(s.fill)
 	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the dirty rows have been scanned once
@@ -145,7 +145,7 @@ func (s *Service) Close(ctx context.Context) error {
 	err := s.path.Close(ctx)
 	s.stop()
 	s.workers.Wait()
-	if s.ofPrimary.Up() {
+	if s.primaryGuard.Up() {
 		_ = s.remove(ctx, s.cleaner.take()) // after a failure, a later scan deletes these dirty rows
 	}
 	return err
@@ -164,7 +164,7 @@ const markBytes = 8
 // so a later read can tell whether a cached count is new enough.
 func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	// Wait here, because waiting in the lane would block other callers.
-	if err := s.doubts.outwait(ctx, len(ms), func(i int) likes.Edge { return ms[i].Edge }); err != nil {
+	if err := s.uncertainCommits.outwait(ctx, len(ms), func(i int) likes.Edge { return ms[i].Edge }); err != nil {
 		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 	}
 	out := s.path.Apply(ctx, ms)
@@ -208,12 +208,12 @@ func (g guarded) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID
 }
 
 func (g guarded) list(ctx context.Context, page func(context.Context, listing.Store) ([]likes.Member, error)) (ms []likes.Member, err error) {
-	if g.s.closeBehind() && !listing.IsExact(ctx) && g.s.ofPrimary.Up() {
+	if g.s.closeBehind() && !listing.IsExact(ctx) && g.s.primaryGuard.Up() {
 		if ms, err = page(ctx, g.s.replica); !errors.Is(err, likes.ErrUnavailable) {
 			return ms, err
 		}
 	}
-	err = g.s.ofPrimary.Do(ctx, func(ctx context.Context) error {
+	err = g.s.primaryGuard.Do(ctx, func(ctx context.Context) error {
 		ms, err = page(ctx, g.s.primary)
 		return err
 	})
@@ -246,11 +246,11 @@ type Lag struct {
 // Lag measures the current lag by querying the primary. With no dirty rows, an empty spool and no traffic, all reads
 // are exact once the in-process cache has expired.
 func (s *Service) Lag(ctx context.Context) (Lag, error) {
-	l := Lag{Pass: s.sincePass(), Blind: !s.watching()}
+	l := Lag{Pass: s.sincePass(), Blind: !s.cacheTrusted()}
 	if s.spool != nil {
 		l.Spooled = s.spool.Len()
 	}
-	err := s.ofPrimary.Do(ctx, func(ctx context.Context) (err error) {
+	err := s.primaryGuard.Do(ctx, func(ctx context.Context) (err error) {
 		l.Dirty, l.Oldest, err = s.primary.DirtyRows(ctx, lagRows)
 		return err
 	})
@@ -265,8 +265,8 @@ func (s *Service) sincePass() time.Duration {
 	return time.Since(s.started) - time.Duration(s.seen.Load())
 }
 
-// watching reports whether the last pass over the dirty rows is recent enough to trust the cache (rule R6 in doc.go).
-func (s *Service) watching() bool { return s.sincePass() <= s.timing.blind }
+// cacheTrusted reports whether the last pass over the dirty rows is recent enough to trust the cache (rule R6 in doc.go).
+func (s *Service) cacheTrusted() bool { return s.sincePass() <= s.timing.blind }
 
 // newEpoch records an epoch seen from a primary.
 func (s *Service) newEpoch(e likes.Epoch) {

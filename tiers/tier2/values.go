@@ -97,8 +97,8 @@ func parseMark(m likes.Mark) (n int64, ok bool) {
 	return n, n > 0
 }
 
-// under reports whether the cached value v is known to have at least the version that f requires. A value from another
+// satisfiedBy reports whether the cached value v is known to have at least the version that f requires. A value from another
 // epoch cannot be compared, so it does not qualify.
-func (f floor) under(v store.CellValue) bool {
+func (f floor) satisfiedBy(v store.CellValue) bool {
 	return !f.asked || len(f.edges) == 0 && v.Epoch == f.value.Epoch && v.Version >= f.value.Version
 }

@@ -13,8 +13,8 @@ import (
 	"likectl/pkg/store/clusters"
 )
 
-// erasePatience is how long an erasure waits for other regions before StepErase returns an error.
-const erasePatience = time.Minute
+// eraseTimeout is how long an erasure waits for other regions before StepErase returns an error.
+const eraseTimeout = time.Minute
 
 // HomeStore wraps a region's databases. In the home region, it delays the last step of an erasure until all other
 // regions have finished erasing the user. That last step deletes the user's id.
@@ -73,14 +73,14 @@ func pendingIn(ctx context.Context, peers []*Peer, user likes.UserID) (pending [
 // waits stores the time at which each erasure began to wait for other regions.
 type waits struct{ since sync.Map }
 
-// count returns the number of pending regions, or an error once erasePatience has passed.
+// count returns the number of pending regions, or an error once eraseTimeout has passed.
 func (w *waits) count(user likes.UserID, pending []string) (int64, error) {
 	if len(pending) == 0 {
 		w.since.Delete(user)
 		return 0, nil
 	}
 	stored, _ := w.since.LoadOrStore(user, time.Now())
-	if since, _ := stored.(time.Time); time.Since(since) > erasePatience {
+	if since, _ := stored.(time.Time); time.Since(since) > eraseTimeout {
 		return 0, likes.Errorf(likes.ErrUnavailable, "the user's likes are gone in this region, but there is no receipt until all regions have finished: %s; "+
 			"the servers continue by themselves; repeat the command later for the receipt; if a region is lost for good, run `likectl regions leave`", strings.Join(pending, "; "))
 	}

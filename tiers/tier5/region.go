@@ -115,18 +115,18 @@ type Peer struct {
 	failed time.Time
 }
 
-// askTimeout limits a short query to another region. askAgain is how long queries are suspended after a failure.
-const askTimeout, askAgain = 10 * time.Second, 2 * time.Second
+// queryTimeout limits a short query to another region. retryDelay is how long queries are suspended after a failure.
+const queryTimeout, retryDelay = 10 * time.Second, 2 * time.Second
 
 // ask runs a short query. It fails at once while the peer is known to be out of reach.
 func (p *Peer) ask(ctx context.Context, query func(context.Context, *Stores) error) error {
 	p.mu.Lock()
 	err, failed := p.err, p.failed
 	p.mu.Unlock()
-	if err != nil && (time.Since(failed) < askAgain || p.polls.Load() > 0) {
+	if err != nil && (time.Since(failed) < retryDelay || p.polls.Load() > 0) {
 		return err
 	}
-	return p.try(ctx, askTimeout, query)
+	return p.try(ctx, queryTimeout, query)
 }
 
 // try runs a query, and remembers whether the peer responded.

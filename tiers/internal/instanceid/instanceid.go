@@ -18,24 +18,24 @@ import (
 )
 
 const (
-	// tenureEvery is the lease renewal interval, and tenureAgain the retry delay.
-	tenureEvery, tenureAgain = 20 * time.Second, 2 * time.Second
+	// renewEvery is the lease renewal interval, and retryDelay the retry delay.
+	renewEvery, retryDelay = 20 * time.Second, 2 * time.Second
 	// The lease TTL equals the process's age, within these bounds. A long lease lets an instance keep writing through a
 	// database outage. A higher maximum would not help, because after 83 minutes the instance's clock error is too
 	// large for writes anyway. A short first lease keeps a crash loop from using up all 512 ids.
 	minLeaseTTL, maxLeaseTTL = 10 * time.Minute, 90 * time.Minute
-	// tenureRest is how long an expired id stays unassigned. Its last holder's clock may have been up to a second
+	// reuseDelay is how long an expired id stays unassigned. Its last holder's clock may have been up to a second
 	// ahead.
-	tenureRest = time.Minute
-	// tenureDrift allows for clock drift of one part in 500 between this machine
+	reuseDelay = time.Minute
+	// driftDivisor allows for clock drift of one part in 500 between this machine
 	// and the database. That is five times the combined bound in pkg/clock.
-	tenureDrift = 500
+	driftDivisor = 500
 	// leaveTimeout is the timeout for releasing the id. If the release fails, the lease expires by itself.
 	leaveTimeout = 2 * time.Second
 )
 
-// tenant keeps an instance id for the clock of this process.
-type tenant struct {
+// leaseholder keeps an instance id for the clock of this process.
+type leaseholder struct {
 	ids    store.Instances
 	clock  *clock.Clock
 	holder string
@@ -47,7 +47,7 @@ type tenant struct {
 // database has already responded, and Hold requests the id before it returns. Otherwise it does so in the background.
 func Hold(ctx context.Context, opened *lifecycle.Stack, ids store.Instances, clk *clock.Clock, answered bool, log *slog.Logger) {
 	host, _ := os.Hostname() // the host name is only for display
-	n := &tenant{ids: ids, clock: clk, holder: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:10]), born: time.Now(), log: log}
+	n := &leaseholder{ids: ids, clock: clk, holder: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:10]), born: time.Now(), log: log}
 	err := likes.Errorf(likes.ErrUnavailable, "the first database has not answered yet")
 	if answered {
 		if err = n.lease(ctx); err == nil {
@@ -69,20 +69,22 @@ func Hold(ctx context.Context, opened *lifecycle.Stack, ids store.Instances, clk
 }
 
 // life returns the TTL for the next lease.
-func (n *tenant) life() time.Duration { return min(max(time.Since(n.born), minLeaseTTL), maxLeaseTTL) }
+func (n *leaseholder) life() time.Duration {
+	return min(max(time.Since(n.born), minLeaseTTL), maxLeaseTTL)
+}
 
 // lease acquires an instance id, or renews the lease on the current id.
-func (n *tenant) lease(ctx context.Context) error {
+func (n *leaseholder) lease(ctx context.Context) error {
 	asked, life := time.Now(), n.life()
-	id, err := n.ids.LeaseInstance(ctx, store.InstanceAsk{Holder: n.holder, Life: life, Rest: tenureRest})
+	id, err := n.ids.LeaseInstance(ctx, store.InstanceAsk{Holder: n.holder, Life: life, Rest: reuseDelay})
 	if err == nil {
-		n.clock.Hold(id, asked.Add(life-life/tenureDrift))
+		n.clock.Hold(id, asked.Add(life-life/driftDivisor))
 	}
 	return err
 }
 
 // keep renews the instance id's lease until the context ends. The failed argument is the error of the previous attempt.
-func (n *tenant) keep(ctx context.Context, failed error) {
+func (n *leaseholder) keep(ctx context.Context, failed error) {
 	timer := time.NewTimer(pauseAfter(failed))
 	defer timer.Stop()
 	ended := failed != nil // whether the lack of an id has already been logged
@@ -115,7 +117,7 @@ func (n *tenant) keep(ctx context.Context, failed error) {
 
 func pauseAfter(err error) time.Duration {
 	if err != nil {
-		return tenureAgain
+		return retryDelay
 	}
-	return tenureEvery
+	return renewEvery
 }

@@ -14,14 +14,14 @@ import (
 // heartbeats, an instance polls the log's end offsets itself. A count that has reached a polled offset includes
 // everything acknowledged before that poll.
 
-// unsure is the assumed error of an unsynchronized clock.
-const unsure = time.Minute
+// unsyncedClockError is the assumed error of an unsynchronized clock.
+const unsyncedClockError = time.Minute
 
 // passed returns an instant that has surely passed, in microseconds since 1970.
 func (s *Service) passed() int64 {
 	e, known := s.Clock.Bound()
 	if !known {
-		e = unsure
+		e = unsyncedClockError
 	}
 	return s.Clock.Time().Add(-e).UnixMicro()
 }
@@ -32,16 +32,16 @@ func (s *Service) bound() int64 {
 	return s.Clock.Time().Add(e - s.contract.CountStaleness).UnixMicro()
 }
 
-// sight holds the information that bounds the staleness of a read. It is captured before the read.
-type sight struct {
+// freshness holds the information that bounds the staleness of a read. It is captured before the read.
+type freshness struct {
 	// at is when the database was read, or the time up to which the cache was
 	// current.
 	at      int64
 	applied *progress
 }
 
-// sightOf captures the freshness bound for a database read. Call it before the read.
-func (s *Service) sightOf(cluster, group int) sight {
+// databaseFreshness captures the freshness bound for a database read. Call it before the read.
+func (s *Service) databaseFreshness(cluster, group int) freshness {
 	applied := s.progressOf(cluster, group)
 	if s.Stripes > 0 {
 		p := s.slowest(s.beats[cluster].polled, group)
@@ -49,17 +49,17 @@ func (s *Service) sightOf(cluster, group int) sight {
 			applied = p
 		}
 	}
-	return sight{s.passed(), applied}
+	return freshness{s.passed(), applied}
 }
 
-// sightOfCell is like sightOf, but for a read from the cache.
-func (s *Service) sightOfCell(cluster, group int) sight {
-	return sight{s.told(cluster, group).UnixMicro(), s.progressOf(cluster, group)}
+// cacheFreshness is like databaseFreshness, but for a read from the cache.
+func (s *Service) cacheFreshness(cluster, group int) freshness {
+	return freshness{s.told(cluster, group).UnixMicro(), s.progressOf(cluster, group)}
 }
 
 // asOf returns the time up to which a count includes all acknowledged records,
 // or 0 if unknown.
-func (s *Service) asOf(before sight, group int, v store.CellValue) (at int64) {
+func (s *Service) asOf(before freshness, group int, v store.CellValue) (at int64) {
 	if s.Stripes == 0 {
 		at = s.ends.before(group, v.Version)
 	}
@@ -121,17 +121,17 @@ func (s *Service) watchLog(ctx context.Context) {
 			return
 		case <-timer.C:
 		}
-		if s.LogGuard.Up() && s.untold() {
-			s.lookAtLog(ctx)
+		if s.LogGuard.Up() && s.progressUnknown() {
+			s.pollLogEnds(ctx)
 			s.pollProgress(ctx)
 		}
 		timer.Reset(s.timing.watchEvery)
 	}
 }
 
-// lookAtLog polls the log's end offsets. If that fails, counts keep their last
+// pollLogEnds polls the log's end offsets. If that fails, counts keep their last
 // known age.
-func (s *Service) lookAtLog(ctx context.Context) {
+func (s *Service) pollLogEnds(ctx context.Context) {
 	if _, sure := s.Clock.Bound(); !sure {
 		return
 	}
@@ -171,8 +171,8 @@ func (s *Service) pollProgress(ctx context.Context) {
 	})
 }
 
-// untold reports whether any partition lacks a recent report of its progress.
-func (s *Service) untold() bool {
+// progressUnknown reports whether any partition lacks a recent report of its progress.
+func (s *Service) progressUnknown() bool {
 	late := s.Clock.Time().Add(-s.timing.blind).UnixMicro()
 	home := &s.slots.Map().Home
 	for c := range s.beats {

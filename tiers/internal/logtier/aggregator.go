@@ -66,8 +66,8 @@ const (
 	// leaseEvery is the maximum interval between lease renewals. It must be short, because renewals trigger the heartbeats
 	// for idle partitions and for the scan of dirty rows.
 	leaseEvery = 2 * beatEvery
-	// retryFrom and retryMost are the first and the maximum retry delay.
-	retryFrom, retryMost = 20 * time.Millisecond, time.Second
+	// retryFrom and maxRetryDelay are the first and the maximum retry delay.
+	retryFrom, maxRetryDelay = 20 * time.Millisecond, time.Second
 	// putKeys is the maximum number of entries in one request to the cache. A request of this size finishes well within
 	// the cache's timeout.
 	putKeys = 512
@@ -199,20 +199,20 @@ func (a *Aggregator) Behind() []Behind {
 
 // applier applies the log to one database.
 type applier struct {
-	n       int // the database's number
-	db      Database
-	guard   ladder.Guard
-	topic   string
-	maps    store.SlotMaps // source of the slot map; nil if slots never move
-	always  owned          // this database's slots, used only if maps is nil
-	backs   Backends
-	ofCache ladder.Guard
-	dead    store.Log
-	cfg     AggregatorConfig
-	hooks   AggregatorHooks
-	without omit
-	parts   int
-	layout  shard.Layout
+	n          int // the database's number
+	db         Database
+	guard      ladder.Guard
+	topic      string
+	maps       store.SlotMaps // source of the slot map; nil if slots never move
+	always     owned          // this database's slots, used only if maps is nil
+	backs      Backends
+	cacheGuard ladder.Guard
+	dead       store.Log
+	cfg        AggregatorConfig
+	hooks      AggregatorHooks
+	without    omit
+	parts      int
+	layout     shard.Layout
 
 	sets      *usersets.Cache
 	setSource store.SetSource
@@ -256,7 +256,7 @@ func ownedIn(m *store.SlotMap, cluster int) (o owned) {
 func newApplier(n int, c Cluster, b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks, without omit) *applier {
 	p := &applier{
 		n: n, db: c.Database, guard: ladder.OrTrusted(c.Guard), topic: b.Topic, maps: c.Slots, always: ownedIn(&store.SlotMap{Home: b.Slots}, n), backs: b,
-		ofCache: ladder.OrTrusted(b.CacheGuard), dead: dead, sets: usersets.New(b.SetCache, b.CacheGuard, nil), setSource: c.Sets,
+		cacheGuard: ladder.OrTrusted(b.CacheGuard), dead: dead, sets: usersets.New(b.SetCache, b.CacheGuard, nil), setSource: c.Sets,
 		cfg: cfg, hooks: hooks, without: without, layout: b.logLayout(), parts: b.Log.Partitions(), intakes: map[int]*intake{}, looked: make([]bool, b.Log.Partitions()), leasing: make(chan struct{}, 1),
 	}
 	for range cfg.Lanes {
@@ -420,7 +420,7 @@ func wake(c chan struct{}) {
 type pause time.Duration
 
 func (d *pause) next() time.Duration {
-	*d = pause(min(max(2*time.Duration(*d), retryFrom), retryMost))
+	*d = pause(min(max(2*time.Duration(*d), retryFrom), maxRetryDelay))
 	return time.Duration(*d)
 }
 

@@ -202,7 +202,7 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 		}, out)
 		return
 	}
-	if 2*e > s.timing.waitMost {
+	if 2*e > s.timing.maxCommitWait {
 		c.refuse(func(*operation) error {
 			return likes.Errorf(likes.ErrUnavailable,
 				"the operation was not taken: the error of this instance's clock is too large (%v), so it cannot be ordered", e)
@@ -316,7 +316,7 @@ func (s *Service) newest(o *operation, stored likes.Register) likes.Register {
 // database has the operation, because every instance then orders its own writes after that operation.
 func (s *Service) outwait(ctx context.Context, c *call, out []likes.Result) {
 	newest, ahead := likes.Clock(0), false
-	far := likes.ClockAt(s.Clock.Time().Add(s.timing.waitMost), 0)
+	far := likes.ClockAt(s.Clock.Time().Add(s.timing.maxCommitWait), 0)
 	for i := range c.ops {
 		switch o := &c.ops[i]; {
 		case !o.issued:
@@ -343,7 +343,7 @@ func (s *Service) outwait(ctx context.Context, c *call, out []likes.Result) {
 // awaitAhead waits until the databases have applied the operations whose clocks are far in the future. It skips spooled
 // operations.
 func (s *Service) awaitAhead(ctx context.Context, c *call, far likes.Clock, out []likes.Result) {
-	ctx, cancel := context.WithTimeout(ctx, s.timing.waitMost)
+	ctx, cancel := context.WithTimeout(ctx, s.timing.maxCommitWait)
 	defer cancel()
 	tick := time.NewTicker(s.timing.askEvery)
 	defer tick.Stop()

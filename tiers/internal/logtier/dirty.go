@@ -47,7 +47,7 @@ func (s *sweeper) run(ctx context.Context) {
 			return
 		case <-s.wake:
 		}
-		if !s.holds() || !s.ofCache.Up() {
+		if !s.holds() || !s.cacheGuard.Up() {
 			continue
 		}
 		began, asked := time.Now(), s.now()
@@ -66,7 +66,7 @@ func (s *sweeper) run(ctx context.Context) {
 			continue
 		}
 		// The cache now reflects everything committed before this scan began.
-		err = s.ofCache.Do(ctx, func(ctx context.Context) error {
+		err = s.cacheGuard.Do(ctx, func(ctx context.Context) error {
 			return s.backs.Beats.Beat(ctx, []store.Beat{{Cluster: s.n, Partition: s.parts, At: asked, Epoch: epoch, SetRun: run}})
 		})
 		s.hooks.beaten(s.n, 1, err)
@@ -108,7 +108,7 @@ func (s *sweeper) empty(ctx context.Context, rows []store.Dirty) (clean []int64,
 	}{{counters, s.backs.Cells.Drop}, {edges, s.backs.Recents.Drop}} {
 		for keys := range slices.Chunk(of.keys, putKeys) {
 			errs := make([]error, len(keys))
-			cells.Ask(ctx, s.ofCache, errs, func(ctx context.Context) { of.drop(ctx, keys, errs) })
+			cells.Ask(ctx, s.cacheGuard, errs, func(ctx context.Context) { of.drop(ctx, keys, errs) })
 			for i, e := range errs {
 				if e != nil {
 					failed[keys[i]], err = true, e

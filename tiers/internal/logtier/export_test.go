@@ -88,7 +88,7 @@ func StartTimed(b Backends, own Own, contract likes.Contract, cfg Config, hooks 
 		std.readTimeout = t.ReadTimeout
 	}
 	if t.WaitMost != 0 {
-		std.waitMost = t.WaitMost
+		std.maxCommitWait = t.WaitMost
 	}
 	if t.Learn != 0 {
 		std.learn = t.Learn

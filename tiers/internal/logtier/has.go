@@ -115,7 +115,7 @@ func (s *Service) overlaid(e likes.Edge, v edge, seen []likes.Version) likes.Mem
 			continue
 		}
 		switch t := s.tokenOf(version); {
-		case t.says:
+		case t.hasState:
 			m = likes.Membership{Liked: t.liked, Clock: t.Clock}
 		case !t.lost(likes.Epoch(s.beats[s.cluster(e.Item)].epoch.Load())) && t.Clock > silent.Clock:
 			silent = version
@@ -189,10 +189,10 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 // erased or the log lost the record.
 func (s *Service) doubt(ctx context.Context, cluster int, keys []likes.Edge, of []int, out []near.Answer[edge], began time.Time) {
 	edges, parts, rows := make([]likes.Edge, len(of)), make([]int, len(of)), make([]store.EdgeAt, len(of))
-	seen := make([]sight, len(of))
+	seen := make([]freshness, len(of))
 	for n, i := range of {
 		edges[n], parts[n] = keys[i], s.partition(keys[i])
-		seen[n] = s.sightOf(cluster, s.group(keys[i].Item))
+		seen[n] = s.databaseFreshness(cluster, s.group(keys[i].Item))
 	}
 	err := s.edgesAt(ctx, cluster, edges, parts, rows)
 	for n, i := range of {

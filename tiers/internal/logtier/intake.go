@@ -124,7 +124,7 @@ func (in *intake) take(ctx context.Context, rs []store.Record) error {
 			}
 			events = buf[:0]
 			// Dead-letter the record before skipping it, so that a crash cannot lose it.
-			if err := in.p.setAside(ctx, in.partition, *r, reason); err != nil {
+			if err := in.p.sendToDeadLetters(ctx, in.partition, *r, reason); err != nil {
 				return err
 			}
 		}
@@ -148,8 +148,8 @@ func (p *applier) decode(of *shard.Set, partition int, r *store.Record) (e event
 	return e, err == nil, err
 }
 
-// setAside dead-letters a record, retrying until it succeeds. The partition waits meanwhile.
-func (p *applier) setAside(ctx context.Context, partition int, r store.Record, reason error) error {
+// sendToDeadLetters dead-letters a record, retrying until it succeeds. The partition waits meanwhile.
+func (p *applier) sendToDeadLetters(ctx context.Context, partition int, r store.Record, reason error) error {
 	// The log reader reuses these buffers, but an abandoned append may still need them.
 	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
 	for wait := pause(0); ; {
@@ -251,7 +251,7 @@ func (in *intake) push(ctx context.Context, events []held, upTo int64) error {
 
 // peek copies a limited number of pending events to w, for the next window. It returns the number of events copied and the
 // offset at which the window ends.
-func (in *intake) peek(w *spare, most int) (n int, to int64) {
+func (in *intake) peek(w *windowBuffers, most int) (n int, to int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	n, to = len(in.events), in.upTo

@@ -41,7 +41,7 @@ type lane struct {
 	beaten    time.Time      // time of the last heartbeats
 	undropped []likes.UserID // users whose cached sets still need to be evicted
 	readers   sync.WaitGroup
-	spare
+	windowBuffers
 }
 
 // share is the state of one log partition that this process has leased.
@@ -55,7 +55,7 @@ type share struct {
 	owned     *owned
 	// left holds the counters that are not yet published to the cache.
 	left map[store.Key]struct{}
-	new  bool // true until lane.publishLeft sees the counters inherited from the previous lease holder
+	new  bool // true until lane.publishPending sees the counters inherited from the previous lease holder
 	// told is the time in the last heartbeat, up to which the cache was current.
 	told time.Time
 	// setRun is sent in heartbeats as [store.Beat.SetRun]. Zero requests a new value, which invalidates all cached user
@@ -67,8 +67,8 @@ type share struct {
 	keys   []store.Key // counters that the current window may change, or that still need a cache update
 }
 
-// spare holds buffers that windows reuse.
-type spare struct {
+// windowBuffers holds buffers that windows reuse.
+type windowBuffers struct {
 	ops, adds []likes.Mutation
 	notFirst  map[likes.Edge]bool // edges in ops that are not first likes
 	tallied   map[store.Key]int   // maps each counter in the adds slice to a partition with one of its events
@@ -83,7 +83,7 @@ type spare struct {
 }
 
 func newLane(p *applier) *lane {
-	return &lane{applier: p, ready: make(chan struct{}, 1), most: p.cfg.MaxEvents, of: make([]*share, p.parts), spare: spare{tallied: map[store.Key]int{}, notFirst: map[likes.Edge]bool{}}}
+	return &lane{applier: p, ready: make(chan struct{}, 1), most: p.cfg.MaxEvents, of: make([]*share, p.parts), windowBuffers: windowBuffers{tallied: map[store.Key]int{}, notFirst: map[likes.Edge]bool{}}}
 }
 
 // grant passes the latest leases to the lane.
@@ -110,7 +110,7 @@ func (l *lane) run(ctx context.Context) {
 			l.resync(ctx, false)
 		}
 		l.recover(ctx)
-		l.publishLeft(ctx)
+		l.publishPending(ctx)
 		applied := l.window(ctx)
 		l.beat(ctx)
 		if applied {
@@ -234,7 +234,7 @@ func (l *lane) recover(ctx context.Context) {
 			continue
 		}
 		lost = true
-		to, err := l.goesOn(ctx, &s.owned.home, s.partition, s.next, gone.LogBounds)
+		to, err := l.resumeOffset(ctx, &s.owned.home, s.partition, s.next, gone.LogBounds)
 		if err == nil && to < s.next {
 			err = l.guard.Do(ctx, func(ctx context.Context) error { return l.db.Rewind(ctx, l.topic, s.partition, to) })
 		}

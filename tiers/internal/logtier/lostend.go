@@ -11,22 +11,22 @@ import (
 )
 
 // lookBack is the number of records per step of a backward scan. With stripes, it is divided by the number of stripes,
-// because each record costs two edge reads when an aggregator takes over. leastBack is the minimum after that division.
-const lookBack, leastBack = 512, 32
+// because each record costs two edge reads when an aggregator takes over. minLookBack is the minimum after that division.
+const lookBack, minLookBack = 512, 32
 
-// mostEmpty limits consecutive scan steps without a record for this database.
-const mostEmpty = 64
+// maxEmptySteps limits consecutive scan steps without a record for this database.
+const maxEmptySteps = 64
 
-// goesOn returns the offset from which to reapply a partition after truncation
+// resumeOffset returns the offset from which to reapply a partition after truncation
 // or data loss. The log's new end would be wrong, because instances may already
 // have reused the lost offsets.
 //
 // It scans backwards in steps, until the database has every record of one step. A single matching record proves little,
 // since it may be a duplicate from a spool. Steps that contain only records for other databases are ignored.
-func (p *applier) goesOn(ctx context.Context, of *shard.Set, partition int, next int64, log store.LogBounds) (int64, error) {
+func (p *applier) resumeOffset(ctx context.Context, of *shard.Set, partition int, next int64, log store.LogBounds) (int64, error) {
 	first := min(log.End, next)
-	for to, empty := first, 0; to > log.First && empty < mostEmpty; {
-		from := max(to-int64(max(lookBack/max(1, p.layout.Stripes), leastBack)), log.First)
+	for to, empty := first, 0; to > log.First && empty < maxEmptySteps; {
+		from := max(to-int64(max(lookBack/max(1, p.layout.Stripes), minLookBack)), log.First)
 		missing, own, err := p.missing(ctx, of, partition, from, to)
 		if gone := (*store.OutOfLogError)(nil); errors.As(err, &gone) { // the log was truncated again, at either end
 			log = gone.LogBounds
@@ -54,7 +54,7 @@ func (p *applier) goesOn(ctx context.Context, of *shard.Set, partition int, next
 // that, the reader notices a truncation itself.
 func (in *intake) replaced(ctx context.Context) bool {
 	next := in.at()
-	if next == 0 || in.p.hasLooked(in.partition, false) {
+	if next == 0 || in.p.truncationChecked(in.partition, false) {
 		return false
 	}
 	for wait := pause(0); ; {
@@ -62,7 +62,7 @@ func (in *intake) replaced(ctx context.Context) bool {
 		if err == nil {
 			log, to := bounds[in.partition], next
 			if next <= log.End { // otherwise the reader reports the truncation
-				to, err = in.p.goesOn(ctx, &in.owned.home, in.partition, next, log)
+				to, err = in.p.resumeOffset(ctx, &in.owned.home, in.partition, next, log)
 			}
 			if err == nil && to < next {
 				gone := &store.OutOfLogError{Partition: in.partition, From: next, LogBounds: store.LogBounds{First: log.First, End: to}}
@@ -70,7 +70,7 @@ func (in *intake) replaced(ctx context.Context) bool {
 				in.lose(gone)
 			}
 			if err == nil {
-				in.p.hasLooked(in.partition, true)
+				in.p.truncationChecked(in.partition, true)
 				return to < next
 			}
 		}
@@ -81,9 +81,9 @@ func (in *intake) replaced(ctx context.Context) bool {
 	}
 }
 
-// hasLooked reports whether a partition was already checked for truncation. If now is true, it also marks the partition
+// truncationChecked reports whether a partition was already checked for truncation. If now is true, it also marks the partition
 // as checked.
-func (p *applier) hasLooked(partition int, now bool) bool {
+func (p *applier) truncationChecked(partition int, now bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	was := p.looked[partition]

@@ -43,10 +43,10 @@ func (l *lane) add(of unpublished, k store.Key, v store.CellValue) {
 	l.cells, l.values, l.owners = append(l.cells, store.CellOf(k)), append(l.values, v), append(l.owners, of)
 }
 
-// publishLeft publishes the current values of counters left unpublished by a cache outage or by the previous holder.
+// publishPending publishes the current values of counters left unpublished by a cache outage or by the previous holder.
 // For a newly leased partition it runs before the first window, since the previous holder may have crashed after a
 // commit.
-func (l *lane) publishLeft(ctx context.Context) {
+func (l *lane) publishPending(ctx context.Context) {
 	var todo []unpublished
 	again, left := !time.Now().Before(l.leftDue), 0
 	for _, s := range l.shares {
@@ -63,7 +63,7 @@ func (l *lane) publishLeft(ctx context.Context) {
 	}
 	slices.SortStableFunc(todo, func(a, b unpublished) int { return a.Compare(b.Key) })
 	for some := range slices.Chunk(todo, putKeys) {
-		if !l.ofCache.Up() || l.readLeft(ctx, some) != nil {
+		if !l.cacheGuard.Up() || l.readPending(ctx, some) != nil {
 			l.leftDue = time.Now().Add(l.leftWait.next())
 			return
 		}
@@ -73,9 +73,9 @@ func (l *lane) publishLeft(ctx context.Context) {
 	}
 }
 
-// readLeft reads the counters that still need a cache update from the database. With stripes, a counter may be sharded.
-// readLeft then also reads, in the same snapshot, the shard that belongs to the publishing partition.
-func (l *lane) readLeft(ctx context.Context, left []unpublished) error {
+// readPending reads the counters that still need a cache update from the database. With stripes, a counter may be sharded.
+// readPending then also reads, in the same snapshot, the shard that belongs to the publishing partition.
+func (l *lane) readPending(ctx context.Context, left []unpublished) error {
 	var keys []store.Key
 	var parts []int
 	for _, u := range left {
@@ -109,7 +109,7 @@ func (l *lane) offer(ctx context.Context) bool {
 	for from := 0; from < len(l.cells); from += putKeys {
 		to := min(from+putKeys, len(l.cells))
 		errs, began := l.errs[from:to], time.Now()
-		_, failed := cells.Ask(ctx, l.ofCache, errs, func(ctx context.Context) {
+		_, failed := cells.Ask(ctx, l.cacheGuard, errs, func(ctx context.Context) {
 			l.backs.Cells.Put(ctx, store.MarkID{}, l.cells[from:to], l.values[from:to], errs)
 		})
 		if l.without.unite {
@@ -173,12 +173,12 @@ func (l *lane) beat(ctx context.Context) {
 			l.beats = append(l.beats, store.Beat{Cluster: l.n, Partition: s.partition, At: at, Epoch: l.epoch, Applied: s.intake.applied(), SetRun: l.setRunOf(s)})
 		}
 	}
-	if len(l.beats) == 0 || time.Since(l.beaten) < beatEvery || !l.ofCache.Up() {
+	if len(l.beats) == 0 || time.Since(l.beaten) < beatEvery || !l.cacheGuard.Up() {
 		return
 	}
 	killpoint.Here("before beat")
 	l.beaten = time.Now()
-	err := l.ofCache.Do(ctx, func(ctx context.Context) error { return l.backs.Beats.Beat(ctx, l.beats) })
+	err := l.cacheGuard.Do(ctx, func(ctx context.Context) error { return l.backs.Beats.Beat(ctx, l.beats) })
 	l.hooks.beaten(l.n, len(l.beats), err)
 	if err != nil {
 		return

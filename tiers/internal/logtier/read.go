@@ -112,8 +112,8 @@ func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.
 
 // view holds the freshness of the cache entries of one partition group, according to the aggregators' heartbeats.
 type view struct {
-	believed bool
-	sight
+	cacheTrusted bool
+	freshness
 }
 
 // cached fills in cache hits and returns the indexes of the misses. An entry is also a miss if its partition has no
@@ -121,16 +121,16 @@ type view struct {
 func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) (missing []int) {
 	ask, at := make([]store.CellKey, 0, len(keys)), make([]int, 0, len(keys))
 	up, began := s.cache.Up(), time.Now()
-	before, views := make([]sight, 0, len(keys)), map[[2]int]view{}
+	before, views := make([]freshness, 0, len(keys)), map[[2]int]view{}
 	for i, k := range keys {
 		cluster, group := s.cluster(k.Item), s.group(k.Item)
 		v, ok := views[[2]int{cluster, group}]
 		if !ok {
-			v = view{s.believed(cluster, group), s.sightOfCell(cluster, group)}
+			v = view{s.cacheTrusted(cluster, group), s.cacheFreshness(cluster, group)}
 			views[[2]int{cluster, group}] = v
 		}
-		if up && v.believed {
-			ask, at, before = append(ask, store.CellOf(k)), append(at, i), append(before, v.sight)
+		if up && v.cacheTrusted {
+			ask, at, before = append(ask, store.CellOf(k)), append(at, i), append(before, v.freshness)
 		} else {
 			missing = append(missing, i)
 		}
@@ -167,14 +167,14 @@ func (s *Service) older(k store.Key, v store.CellValue) bool {
 // fill reads counts from a database and offers them to the cache. An empty
 // entry is filled only if this call still holds its lease.
 func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out []count) error {
-	parts, before := make([]int, len(keys)), make([]sight, len(keys))
+	parts, before := make([]int, len(keys)), make([]freshness, len(keys))
 	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
 	for i, k := range keys {
 		b.Keys[i], parts[i] = store.CellOf(k), s.group(k.Item)
 	}
 	lease := s.cache.Mark(ctx, &b)
 	for i := range keys {
-		before[i] = s.sightOf(cluster, parts[i])
+		before[i] = s.databaseFreshness(cluster, parts[i])
 	}
 	began, rows := time.Now(), make([]store.CountRow, len(keys))
 	if err := s.countsAt(ctx, cluster, keys, parts, rows); err != nil {
@@ -208,7 +208,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 			edges[i].User = 0
 		}
 	}
-	began, before, rows := time.Now(), s.sightOf(cluster, part), make([]store.EdgeAt, len(own))
+	began, before, rows := time.Now(), s.databaseFreshness(cluster, part), make([]store.EdgeAt, len(own))
 	if err := s.edgesAt(ctx, cluster, edges, parts, rows); err != nil {
 		from.Failed++
 		return likes.Count{Err: notYet(err)}
@@ -233,10 +233,10 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 // cachedAbove returns the cached count if its version shows that it includes the tokens' operations.
 func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (count, bool) {
 	cluster, part := s.cluster(k.Item), s.group(k.Item)
-	if s.Stripes > 0 || !s.cache.Up() || !s.believed(cluster, part) {
+	if s.Stripes > 0 || !s.cache.Up() || !s.cacheTrusted(cluster, part) {
 		return count{}, false
 	}
-	began, before := time.Now(), s.sightOfCell(cluster, part)
+	began, before := time.Now(), s.cacheFreshness(cluster, part)
 	v := s.getCounts(ctx, []store.CellKey{store.CellOf(k)})[0]
 	if v.Err != nil || !v.Present || !s.ofEpoch(cluster, v.CellValue) || s.older(k, v.CellValue) || !s.past(own, v.CellValue) {
 		return count{}, false
@@ -257,7 +257,7 @@ func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
 		switch {
 		case r.Count.Offset() > t.offset, t.Clock != 0 && r.Clock >= t.Clock, r.Erased, t.lost(r.Count.Version.Epoch):
 			continue // the operation is already counted, or never will be
-		case t.Clock == 0 || !t.says: // there is no way to tell whether an event is counted yet
+		case t.Clock == 0 || !t.hasState:
 			return 0, errNotYet(t.Version)
 		case t.Clock == newest[t.Edge]:
 			n += number(t.liked) - number(r.Liked)
@@ -272,9 +272,9 @@ func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
 func (s *Service) lastCounts(ctx context.Context, keys []store.Key, of []int, cause error, out []near.Answer[count]) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
-	ask, before := make([]store.CellKey, len(of)), make([]sight, len(of))
+	ask, before := make([]store.CellKey, len(of)), make([]freshness, len(of))
 	for n, i := range of {
-		ask[n], before[n] = store.CellOf(keys[i]), s.sightOfCell(s.cluster(keys[i].Item), s.group(keys[i].Item))
+		ask[n], before[n] = store.CellOf(keys[i]), s.cacheFreshness(s.cluster(keys[i].Item), s.group(keys[i].Item))
 	}
 	for n, v := range s.getCounts(ctx, ask) {
 		i := of[n]

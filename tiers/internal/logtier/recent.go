@@ -27,7 +27,7 @@ type snapshots struct {
 	cells []store.Cell
 	parts []int
 	at    []store.EdgeAt
-	seen  []sight
+	seen  []freshness
 }
 
 // readSnapshots calls [Service.snapshot] and reads recents concurrently. A
@@ -46,7 +46,7 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 		if m.parts[i] = s.partition(edges[i]); i > 0 && edges[i].Item == edges[i-1].Item {
 			m.seen[i] = m.seen[i-1]
 		} else {
-			m.seen[i] = s.sightOf(cluster, s.group(edges[i].Item))
+			m.seen[i] = s.databaseFreshness(cluster, s.group(edges[i].Item))
 		}
 	}
 	cached, err := s.snapshot(ctx, cluster, edges, m.parts, m.at)

@@ -20,7 +20,7 @@ func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.S
 	if newest.Version <= has.Version || lost.Len() == 0 {
 		return nil
 	}
-	next, err := p.stood(ctx, newest.Version)
+	next, err := p.offsetsAtMapVersion(ctx, newest.Version)
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.S
 		if !p.in(&lost, part) {
 			continue
 		}
-		to, err := p.goesOn(ctx, &lost, part, next[part], log[part])
+		to, err := p.resumeOffset(ctx, &lost, part, next[part], log[part])
 		if err != nil {
 			return err
 		}
@@ -51,9 +51,9 @@ func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.S
 	return likes.Errorf(likes.ErrUnavailable, "database %d had lost slots %v, and has them again: its leases are asked for anew", p.n, &lost)
 }
 
-// stood finds the offsets that the other databases had reached when they received the given version of the slot map. It
+// offsetsAtMapVersion finds the offsets that the other databases had reached when they received the given version of the slot map. It
 // returns the lowest offset for each partition.
-func (p *applier) stood(ctx context.Context, version int64) (next []int64, err error) {
+func (p *applier) offsetsAtMapVersion(ctx context.Context, version int64) (next []int64, err error) {
 	err = likes.Errorf(likes.ErrUnavailable, "no other database has version %d of the map of slots", version)
 	for c, of := range p.backs.Clusters {
 		if c == p.n || of.Slots == nil {

@@ -23,10 +23,10 @@ type timing struct {
 	// learn is the timeout for the database read before an append, so that a hung database does not block appends. If
 	// the read times out, the response has no count.
 	learn time.Duration
-	// waitMost is the longest commit wait. An instance with a larger clock error rejects writes, but the error grows
+	// maxCommitWait is the longest commit wait. An instance with a larger clock error rejects writes, but the error grows
 	// that large only after more than an hour without the reference clock. askEvery is the interval for polling the
-	// database about an operation whose clock is more than waitMost in the future.
-	waitMost, askEvery time.Duration
+	// database about an operation whose clock is more than maxCommitWait in the future.
+	maxCommitWait, askEvery time.Duration
 	// tries is the number of append attempts with a spool, and lastTries without
 	// one. The delay starts at retryFrom and doubles. A leader election takes a
 	// second or more, so spooling is better than waiting.
@@ -53,7 +53,7 @@ type timing struct {
 func standard() timing {
 	return timing{
 		watchEvery: 250 * time.Millisecond, blind: 2 * time.Second, nearFresh: time.Second,
-		readTimeout: 2 * time.Second, learn: time.Second, waitMost: 2 * time.Second, askEvery: 20 * time.Millisecond,
+		readTimeout: 2 * time.Second, learn: time.Second, maxCommitWait: 2 * time.Second, askEvery: 20 * time.Millisecond,
 		tries: 2, lastTries: 6, retryFrom: 100 * time.Millisecond,
 		spoolReserve: time.Second, recoverEvery: 200 * time.Millisecond, doubt: 1500 * time.Millisecond,
 		minRenewal: near.MinRenewal, minCached: 16, setItems: usersets.MinItems,

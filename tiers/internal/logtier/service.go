@@ -419,7 +419,7 @@ func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 			for p, end := range ends {
 				if s.layout.Holds(home, c, p) {
 					l.Records += max(end.End-next[p], 0)
-					l.Blind = l.Blind || !s.believed(c, s.layout.GroupOf(p))
+					l.Blind = l.Blind || !s.cacheTrusted(c, s.layout.GroupOf(p))
 				}
 			}
 			dirty, _, err := db.DirtyRows(ctx, maxDirty)

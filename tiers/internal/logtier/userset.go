@@ -57,7 +57,7 @@ func (s *Service) sumUpSets() *setState {
 
 // setGeneration returns the current generation of the cached user sets, or 0 if the sets may be too old to use.
 func (s *Service) setGeneration() usersets.Generation {
-	if state := s.setState.Load(); state != nil && state.epochs == s.epochs() && s.lately(state.asOf) {
+	if state := s.setState.Load(); state != nil && state.epochs == s.epochs() && s.isRecent(state.asOf) {
 		return state.generation
 	}
 	return 0

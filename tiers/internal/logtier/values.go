@@ -106,8 +106,8 @@ func (s *Service) mark(liked bool, partition int, offset int64) likes.Mark {
 // token is a decoded version.
 type token struct {
 	likes.Version
-	// says is true if the token records the requested state, as this tier's tokens do. Only then is liked meaningful.
-	says, liked bool
+	// hasState is true if the token records the requested state, as this tier's tokens do. Only then is liked meaningful.
+	hasState, liked bool
 	// offset is the record's log offset. If unknown, it is math.MaxInt64, so that no count appears to include the record.
 	offset    int64
 	partition int
@@ -122,7 +122,7 @@ func (s *Service) tokenOf(v likes.Version) token {
 	}
 	here := len(m) == oldMark && s.Stripes == 0 || len(m) == longMark && string(m[oldMark:]) == string(s.topicSum[:])
 	// An event from another log has no clock to fall back on, so treat it like another tier's token.
-	t.says, t.liked = here || v.Clock != 0 || len(m) == shortMark, m[0]&markLiked != 0
+	t.hasState, t.liked = here || v.Clock != 0 || len(m) == shortMark, m[0]&markLiked != 0
 	if here {
 		t.partition, here = s.partitionMarked(v.Edge, m[1])
 	}
@@ -136,7 +136,7 @@ func (s *Service) tokenOf(v likes.Version) token {
 
 // lost reports whether the token can never be satisfied: it is from an outdated
 // epoch of a tier without a log.
-func (t token) lost(now likes.Epoch) bool { return !t.says && t.Epoch != 0 && t.Epoch < now }
+func (t token) lost(now likes.Epoch) bool { return !t.hasState && t.Epoch != 0 && t.Epoch < now }
 
 // past reports whether a count's version proves that it includes all tokens' operations. With stripes, versions cannot
 // prove that.

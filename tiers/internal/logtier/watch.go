@@ -108,12 +108,12 @@ func (s *Service) told(cluster, group int) time.Time {
 	return time.UnixMicro(at)
 }
 
-// believed reports whether a partition group's heartbeats are recent enough to trust its cache entries.
-func (s *Service) believed(cluster, group int) bool { return s.lately(s.told(cluster, group)) }
+// cacheTrusted reports whether a partition group's heartbeats are recent enough to trust its cache entries.
+func (s *Service) cacheTrusted(cluster, group int) bool { return s.isRecent(s.told(cluster, group)) }
 
-// lately reports whether a heartbeat's time is recent. A time in the future does not count, because it
+// isRecent reports whether a heartbeat's time is recent. A time in the future does not count, because it
 // means that the reference clock was set back.
-func (s *Service) lately(at time.Time) bool {
+func (s *Service) isRecent(at time.Time) bool {
 	e, known := s.Clock.Bound()
 	age := s.Clock.Time().Add(e).Sub(at)
 	return known && age >= 0 && age < s.timing.blind

@@ -102,7 +102,7 @@ func (l *lane) gather() (w store.Window, stats WindowStats) {
 	for i := range l.shares {
 		s := l.shares[(l.from+i)%len(l.shares)]
 		l.of[s.partition], s.keys = s, s.keys[:0]
-		s.events, s.to = s.intake.peek(&l.spare, left)
+		s.events, s.to = s.intake.peek(&l.windowBuffers, left)
 		left -= s.events
 		stats.Events += s.events
 	}
@@ -174,7 +174,7 @@ func (l *lane) refused(ctx context.Context, reason error, events int) {
 		}
 		r, err := l.original(ctx, s.partition, e)
 		if err == nil {
-			err = l.setAside(ctx, s.partition, r, reason)
+			err = l.sendToDeadLetters(ctx, s.partition, r, reason)
 		}
 		if err == nil {
 			s.intake.remove(e.offset)

@@ -18,8 +18,8 @@ import (
 const (
 	// parallel is how many items are read from the edge store concurrently.
 	parallel = 8
-	// pauseMost limits how long a recount may block commits. Only a counter with at most pauseEdges edges may block them.
-	pauseMost, pauseEdges = 500 * time.Millisecond, 20_000
+	// maxPause limits how long a recount may block commits. Only a counter with at most maxPausedEdges edges may block them.
+	maxPause, maxPausedEdges = 500 * time.Millisecond, 20_000
 )
 
 // recounted is the result of comparing a counter with its registers. A difference is meaningful only if stable is set.
@@ -87,14 +87,14 @@ func (l *Ledger) countLiked(ctx context.Context, k store.Key, records [][]byte) 
 	return n, nil
 }
 
-// paused recounts a busy counter while no window commits, and stores the result if repair is set. The
+// recountPaused recounts a busy counter while no window commits, and stores the result if repair is set. The
 // result stays unstable if the recount would take too long.
-func (l *Ledger) paused(ctx context.Context, c recounted, repair bool) (recounted, error) {
-	if c.Edges > pauseEdges {
+func (l *Ledger) recountPaused(ctx context.Context, c recounted, repair bool) (recounted, error) {
+	if c.Edges > maxPausedEdges {
 		return c, nil
 	}
 	err := l.Reshape(ctx, c.Key, func(s *store.Shape) (bool, error) {
-		brief, cancel := context.WithTimeout(store.Passing(ctx), pauseMost)
+		brief, cancel := context.WithTimeout(store.Passing(ctx), maxPause)
 		defer cancel()
 		now, err := l.recount(brief, []store.Key{c.Key})
 		if err != nil {
@@ -112,7 +112,7 @@ func (l *Ledger) audit(ctx context.Context, keys []store.Key, a *store.Audit) er
 	for i := 0; err == nil && i < len(all); i++ {
 		c := all[i]
 		if !c.stable {
-			c, err = l.paused(ctx, c, false)
+			c, err = l.recountPaused(ctx, c, false)
 		}
 		switch {
 		case !c.stable:
@@ -145,7 +145,7 @@ func (l *Ledger) repair(ctx context.Context, k store.Key) (store.Drift, error) {
 		})
 	}
 	if err == nil && !c.stable {
-		c, err = l.paused(ctx, c, true)
+		c, err = l.recountPaused(ctx, c, true)
 	}
 	if err == nil && !c.stable {
 		err = likes.Errorf(likes.ErrUnavailable, "the %v of %v change faster than they can be recounted; nothing was changed; try again when the item is quiet", k.Counter, k.Item)
