@@ -14,7 +14,7 @@ import (
 	"likectl/tiers/tier2"
 )
 
-// Tiers 1 and 2 commit to the database before they acknowledge.
+// Tiers 1 and 2 commit a write to the database before they acknowledge it.
 
 func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error) {
 	db := t.Store
@@ -22,7 +22,7 @@ func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error
 	if hooks.Flushed, err = t.watchStore(db, pinged(db), hooks.Flushed); err != nil {
 		return err
 	}
-	service, err := tier1.Start(db, clk, Contract(t.stores.Engine), t.writes(), hooks) //nolint:contextcheck // its flushes outlive the callers; Close ends them
+	service, err := tier1.Start(db, clk, Contract(t.stores.Engine), t.writes(), hooks) //nolint:contextcheck // batches outlive ctx; Close stops them
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 		}
 		deps.Replica, deps.ReplicaAsOf = standby{s.Replica, t.StandbyGuarded}, t.followReplica(ctx, s.Replica, primary)
 	}
-	service, err := tier2.Start(deps, Tier2(), //nolint:contextcheck // its flushes outlive the callers; Close ends them
+	service, err := tier2.Start(deps, Tier2(), //nolint:contextcheck // batches outlive ctx; Close stops them
 		tier2.Config{Writes: t.writes(), NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh}, hooks)
 	if err != nil {
 		return err

@@ -31,8 +31,9 @@ func (t *Tier) spread(ctx context.Context, b *logtier.Backends) error {
 	})
 }
 
-// recoverMoves starts a worker that unfreezes slots if the command that was moving them has died. The worker acts only
-// while leads returns true.
+// recoverMoves starts a worker that cleans up after interrupted slot moves. A move freezes its slots, which stops
+// aggregators from counting their likes. The worker unfreezes the slots if the moving command has died. It acts only
+// while the leads function returns true.
 func (t *Tier) recoverMoves(ctx context.Context, leads func() bool) {
 	first, ok := t.stores.Databases[0].(store.SlotMover)
 	if !ok || len(t.stores.Databases) == 1 {
@@ -40,7 +41,7 @@ func (t *Tier) recoverMoves(ctx context.Context, leads func() bool) {
 	}
 	m := &slots.Mover{First: first, Log: t.stores.Log, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Kafka.Stripes}
 	for _, db := range t.stores.Databases {
-		m.Databases = append(m.Databases, db.(slots.Database)) //nolint:forcetypeassert // all are like the first
+		m.Databases = append(m.Databases, db.(slots.Database)) //nolint:forcetypeassert // all databases have the same type
 	}
 	t.opened.Go(ctx, "slot moves", func(ctx context.Context) {
 		for retry.Sleep(ctx, time.Second) == nil {

@@ -33,8 +33,9 @@ func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error
 	}, err
 }
 
-// guardDatabase adds a circuit breaker for a primary database. It returns the breaker and a callback for transaction
-// outcomes. It sets c.Role and c.Policy. The optional c.Probe runs after each successful write probe.
+// guardDatabase adds a circuit breaker for a primary database. It returns the breaker, and a function to call with the
+// outcome of each transaction. It overwrites c.Role and c.Policy. The breaker's health probe first checks that the
+// database accepts writes, and then runs c.Probe if that is set.
 func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guard *ladder.Backend, done func(error), err error) {
 	writes, then := probe.NewWrites(db.ProbeWrite), c.Probe
 	c.Role, c.Policy = ladder.Primary, ladder.CounterDBPolicy()
@@ -79,8 +80,8 @@ func (d reportingStore) Add(ctx context.Context, adds []store.Add, dirty *int64,
 // flushed is called after each transaction of n mutations.
 type flushed = func(kind string, n int, took time.Duration, err error)
 
-// watch adds a health check for a backend without which the process cannot serve. Tier 1's requests bypass the breaker,
-// so that callers see the store's own errors.
+// watch adds a health check for a backend without which the process cannot serve. The check is implemented as a circuit
+// breaker, but no requests go through that breaker, so callers see the store's own errors.
 func (t *Tier) watch(name, means string, probe func(context.Context) error) error {
 	policy := ladder.CounterDBPolicy()
 	policy.TripAfter = 1 // this breaker only affects the reported status
@@ -110,8 +111,7 @@ func markHealthy(ctx context.Context, b *ladder.Backend) {
 	_ = b.Do(ctx, func(context.Context) error { return nil }) // cannot fail
 }
 
-// messageIf returns a function that returns text while so() is true, and ""
-// otherwise.
+// messageIf returns a function that returns text while the given condition is true, and "" otherwise.
 func messageIf(so func() bool, text string) func() string {
 	return func() string {
 		if so() {
@@ -121,13 +121,13 @@ func messageIf(so func() bool, text string) func() string {
 	}
 }
 
-// The effects of an outage at tier 1.
+// These status messages describe the effects of an outage at tier 1.
 const (
 	withoutStore  = "requests that need the store get 503 and are not applied; acknowledged writes are safe"
 	withoutWrites = "likes and all other writes are answered 503 and not applied; reads work if the database is up; acknowledged writes are safe"
 )
 
-// guardCache puts a circuit breaker before Redis.
+// guardCache adds a circuit breaker for Redis.
 func (t *Tier) guardCache(means string, instead func() string) (*ladder.Backend, error) {
 	policy := ladder.RedisPolicy()
 	policy.Timeout, policy.ProbeTimeout = t.cfg.Redis.Timeout, t.cfg.Redis.Timeout

@@ -30,7 +30,8 @@ func (l *lateSteps) add(step func(context.Context) error) {
 	l.steps = append(l.steps, step)
 }
 
-// do runs the remaining steps. It serves as the database's probe.
+// do runs the remaining startup steps. It is part of the first database's health probe, so that database counts as down
+// until all steps have succeeded.
 func (l *lateSteps) do(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

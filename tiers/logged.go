@@ -26,9 +26,9 @@ import (
 
 // From tier 3 on an operation is acknowledged when the log has it.
 
-// appending returns the batch limits for log appends: one request at a time, four times the configured size. Kafka's
-// cost is mostly per request. With these limits a like costs Kafka 35 µs, compared with 57 µs with four concurrent
-// requests.
+// appending returns the batch limits for log appends. It allows one request at a time, with four times the configured
+// batch size, because Kafka's cost depends mostly on the number of requests. With these limits a like costs Kafka 35 µs,
+// compared with 57 µs with four concurrent requests.
 func appending(b config.Batch) batch.Config {
 	const batches = 4
 	b.Lanes, b.MaxBatch, b.MaxQueue = 1, batches*b.MaxBatch, batches*b.MaxQueue
@@ -55,11 +55,11 @@ func (t *Tier) startTier3(ctx context.Context, hooks Hooks) error {
 			return err
 		}
 	}
-	return t.startInstance(b, Tier3(), hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // its flushes outlive the callers; Close ends them
+	return t.startInstance(b, Tier3(), hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // batches outlive ctx; Close stops them
 }
 
-// logBackends starts the clock and adds circuit breakers to the stores. done
-// has one callback per database, for transaction outcomes.
+// logBackends starts the clock and adds circuit breakers to the stores. It also returns one callback per database, which
+// reports a transaction's outcome to that database's health check.
 func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func(error), err error) {
 	s := t.stores
 	clk := t.followClock(ctx, clock.NewUnheld(), s.All, closeClockEvery)
@@ -99,7 +99,7 @@ func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func
 	return b, done, nil
 }
 
-// unguarded returns the engine's backends, without circuit breakers.
+// unguarded returns the backends for package logtier, without circuit breakers.
 func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 	s := t.stores
 	b := logtier.Backends{
@@ -112,7 +112,7 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 			b.SetCache = nil
 		}
 		if s.Follow != nil {
-			of.Slots = db.(store.SlotMaps) //nolint:forcetypeassert // as it was for the follower
+			of.Slots = db.(store.SlotMaps) //nolint:forcetypeassert // s.Follow is set only if the databases implement this
 		}
 		b.Clusters = append(b.Clusters, of)
 	}
@@ -148,8 +148,8 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 	return done, nil
 }
 
-// withoutID describes an outage of the first database for an instance that
-// needs an id and has none. Otherwise it returns "".
+// withoutID returns the status message for an outage of the first database that has left this instance without an id. It
+// returns "" if the instance has an id or needs none.
 func (t *Tier) withoutID() string {
 	if t.Held == nil || t.Held() > 0 {
 		return ""
@@ -157,8 +157,8 @@ func (t *Tier) withoutID() string {
 	return "this instance takes no likes and answers 503, since it has no id until this database gives it one; instances that have theirs go on"
 }
 
-// ofInstance returns the hooks for an instance of a tier with a log. Such an instance commits nothing itself, so the
-// hooks report its acknowledged operations to h.Wrote instead.
+// ofInstance returns the hooks for an instance at tier 3 or above. Lower tiers call h.Wrote after each commit. This
+// instance commits nothing itself, so the returned hooks call h.Wrote when operations are acknowledged.
 func (h *Hooks) ofInstance(lanes int) logtier.Hooks {
 	instance := h.Instance
 	if h.Wrote == nil {
@@ -173,8 +173,8 @@ func (h *Hooks) ofInstance(lanes int) logtier.Hooks {
 	return instance
 }
 
-// startAggregator applies the log to the databases in this process. It also expires tally events,
-// which is the write path's job at the other tiers.
+// startAggregator starts an aggregator in this process. It also starts the worker that deletes expired view and share
+// events. At tiers 1 and 2, package writepath runs that worker.
 func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks logtier.AggregatorHooks, forgot func(int, time.Duration, error)) error {
 	cfg := t.cfg
 	b.Clusters = slices.Clone(b.Clusters)
@@ -183,7 +183,7 @@ func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks lo
 	}
 	host, _ := os.Hostname() // the host name is only for display
 	t.member = fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:6])
-	a, err := logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // its windows are nobody's call; Close ends them
+	a, err := logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // the aggregator runs until Close
 		Member: t.member,
 		Life:   cfg.Aggregate.Life, Lanes: cfg.Aggregate.Lanes, MaxEvents: cfg.Aggregate.MaxEvents, Remembered: cfg.Events.Retention,
 	}, t.withLogging(hooks))
@@ -203,7 +203,7 @@ func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks 
 	if err != nil {
 		return err
 	}
-	own := logtier.Own{TypeName: types.Name, Region: uint8(cfg.RegionNumber()), RegionName: cfg.Region} //nolint:gosec // at most 7
+	own := logtier.Own{TypeName: types.Name, Region: uint8(cfg.RegionNumber()), RegionName: cfg.Region} //nolint:gosec // a region's number is at most 7
 	if waiting := t.stores.Spool; waiting != nil {
 		own.Spool, t.Spool = roleSpool{waiting, &t.role}, waiting
 	}

@@ -25,8 +25,8 @@ import (
 
 // Options say what a tier is opened for.
 type Options struct {
-	// Serve opens everything that the configured roles need. Without it the tier is for a command that
-	// runs alongside the servers.
+	// Serve starts everything that a server with the configured roles needs. If Serve is false, the tier is opened for a
+	// CLI command, which may run alongside the servers.
 	Serve bool
 	// Migrating allows opening a database that holds another tier's edges or counts.
 	Migrating bool
@@ -57,20 +57,21 @@ type Tier struct {
 	Catalog store.Catalog
 	// Cache compares cached counts with the store. It is nil if there is no cache.
 	Cache reconcile.Cache
-	// People erases and merges users directly in the stores. Erasures does the same, but waits for the log.
+	// People erases and merges users directly in the stores. Erasures does the same, but delays a merge until the user's
+	// writes in the log are applied.
 	People   People
 	Erasures erase.Store
 	// LocalErasures is like Erasures, but works in any region. It is for replicating the home region's erasures.
 	LocalErasures erase.Store
 
-	// Backends holds the circuit breakers whose backends package ladder probes.
+	// Backends holds the circuit breaker of each backend. Package ladder runs their health probes.
 	Backends []*ladder.Backend
 	// Guarded runs queries to the first database behind its circuit breaker. It is nil if there is no breaker.
 	Guarded func(context.Context, func(context.Context) error) error
 	// Standby, if not nil, serves visibility checks while the database is down. StandbyGuarded is its circuit breaker.
 	Standby        Visibility
 	StandbyGuarded func(context.Context, func(context.Context) error) error
-	// Spool is where operations wait during an outage. If it is nil, they are refused.
+	// Spool stores operations during an outage. If Spool is nil, such operations are rejected.
 	Spool ladder.Spool
 
 	// Queued returns how many operations wait for a transaction.
@@ -94,7 +95,8 @@ type Tier struct {
 	Flush func(context.Context) ([]int64, error)
 	// Store combines all of the tier's stores. From tier 4 on, replays that are committed to it go through the log.
 	Store Store
-	// Changes collects the counters and likers in the commits of this process's aggregator. Only tier 5 uses it.
+	// Changes collects the counters that this process's aggregator has changed, and the users who liked hot items. Only
+	// tier 5 uses it.
 	Changes tier5.Changes
 	// Ledgers holds the databases in the form needed to compare them with the log.
 	Ledgers fromlog.Stores

@@ -6,8 +6,9 @@ import (
 	"likectl/pkg/placement"
 )
 
-// checkPlacement refuses a database whose likes the configured tier would not see, or would count
-// again. The first process of tier 4 on an empty database records where the edges are stored.
+// checkPlacement returns an error if the existing likes are not stored where the configured tier expects them. The tier
+// would then miss those likes or count them twice. If tier 4 starts on an empty database, checkPlacement records where
+// the edges will be stored.
 func (t *Tier) checkPlacement(ctx context.Context, migrating bool) error {
 	db := t.stores.Databases[0]
 	unplaced, err := placement.Check(ctx, t.cfg, db, t.stores.All, migrating)

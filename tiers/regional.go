@@ -79,7 +79,7 @@ func (t *Tier) databases() clusters.DB {
 	return t.stores.All
 }
 
-// observed adds tier 5's observer to a ledger.
+// observed returns an observer that notifies o. At tier 5, the observer also passes each commit to t.Changes.
 func (t *Tier) observed(o splitledger.Observer) splitledger.Observer {
 	if !t.cfg.Needs().Regions {
 		return o
@@ -105,8 +105,8 @@ func (t *Tier) followHome() {
 	}
 }
 
-// Leads reports whether this process holds the lowest leased partition. While leases move, it may be true for two
-// processes or for none.
+// Leads reports whether this process is the leader among the aggregators. The leader holds the lowest-numbered partition
+// that has a lease. While leases change hands, there may be two leaders or none.
 func (t *Tier) Leads(ctx context.Context) bool {
 	for _, db := range t.stores.Databases {
 		leases, err := db.Progress(ctx, t.cfg.Kafka.Topic)
@@ -128,7 +128,7 @@ type regionalIDs struct {
 
 func (r regionalIDs) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (uint16, error) {
 	id, err := r.Instances.LeaseInstance(ctx, ask)
-	return id + uint16(r.region*store.InstanceIDs), err //nolint:gosec // of at most 8 regions
+	return id + uint16(r.region*store.InstanceIDs), err //nolint:gosec // there are at most 8 regions
 }
 
 // Region returns the stores for cross-region work.
@@ -137,7 +137,7 @@ func (s Stores) Region(cfg config.Config) *tier5.Stores {
 		Region: cfg.Region, Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Slots: s.Ledgers("").Slots, All: s.All, Registers: s.Registers, Log: s.Log,
 	}
 	for _, db := range s.Databases {
-		r.Databases = append(r.Databases, db.(tier5.Database)) //nolint:forcetypeassert // both SQL stores have tables
+		r.Databases = append(r.Databases, db.(tier5.Database)) //nolint:forcetypeassert // both SQL stores implement it
 	}
 	r.Flush = func(ctx context.Context) ([]int64, error) {
 		ledgers := make([]*splitledger.Ledger, len(s.Databases))

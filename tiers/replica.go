@@ -15,10 +15,11 @@ import (
 // replicaPollEvery is the interval for polling the replica's position.
 const replicaPollEvery = 250 * time.Millisecond
 
-// followReplica polls the replica until the tier closes. The returned function
-// gives the time up to which the replica has all commits, or the zero time if
-// unknown. It compares WAL positions on one timeline, because the age of the
-// last replayed commit is meaningless on an idle primary.
+// followReplica polls the replica until the tier closes. The returned function gives the time up to which the replica has
+// all commits, or the zero time if unknown.
+//
+// To find that time, followReplica reads the primary's WAL position and waits for the replica to reach it on the same
+// timeline. It does not use the age of the last replayed commit, because that age also grows while the primary is idle.
 func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, primary *ladder.Backend) func() time.Time {
 	var asOf atomic.Pointer[time.Time]
 	t.opened.Go(ctx, "replica's place", func(ctx context.Context) {

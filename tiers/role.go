@@ -13,18 +13,18 @@ import (
 	"likectl/tiers/tier2"
 )
 
-// Role is how a tier shares its data with another one during a migration.
+// Role says whether another tier uses the same data, as happens during a migration.
 type Role int32
 
 // The roles.
 const (
-	// Alone: no other tier takes writes.
+	// Alone means that no other tier accepts writes.
 	Alone Role = iota
-	// Mixed: other instances may serve another tier, whose writes bypass this tier's cache. The cache is kept up to
-	// date, but neither read nor filled.
+	// Mixed means that other instances may run another tier, whose writes bypass this tier's cache. This tier still
+	// updates existing cache entries, but it does not read them or add new ones.
 	Mixed
-	// Standby: this tier gets no requests, because another tier serves them. The cache is treated as in the Mixed role.
-	// Only the serving tier replays the spool and processes the dirty rows.
+	// Standby means that another tier serves all requests. Only that tier replays the spool and processes the dirty rows.
+	// This tier treats its cache as in the Mixed role.
 	Standby
 )
 
@@ -39,8 +39,8 @@ func (r *role) is(o Role) bool { return Role(r.Load()) == o }
 // SetRole changes the role that the tier was opened with.
 func (t *Tier) SetRole(r Role) { t.role.Store(int32(r)) }
 
-// roleCells wraps the count cache. Unless the role is Alone, every read misses and no leases are granted, so nothing
-// is filled.
+// roleCells wraps the cache of counts. Unless the role is Alone, every read is a miss. Requests for cache leases are then
+// ignored too, which prevents new entries.
 type roleCells struct {
 	store.Cells
 	role *role
@@ -120,13 +120,14 @@ func (d roleDatabase) Dirty(ctx context.Context, age time.Duration, limit int) (
 	return d.role.dirty(ctx, d.Database, age, limit)
 }
 
-// maxOutwait is the longest wait for an operation's clock to pass. A clock that is further ahead comes from an import. A
-// tier with a log finds such a clock in the edge's row, and gives the next operation a higher clock.
+// maxOutwait is the longest wait for an operation's timestamp to pass. A timestamp that is further in the future comes
+// from an import, and needs no wait. A tier with a log finds that timestamp in the edge's row, and gives the next
+// operation a higher one.
 const maxOutwait = 2 * time.Second
 
-// outwaiting wraps tier 2 while it runs alongside a log tier, which orders
-// operations only by clock. It delays each response until the operation's clock
-// has passed, so that the next operation gets a greater one.
+// outwaiting wraps tier 2 for migrations to or from a tier with a log. Such a tier orders operations by timestamp alone.
+// During a migration, the wrapper delays each response until the operation's timestamp is in the past. The client's next
+// operation then gets a higher timestamp from either tier.
 type outwaiting struct {
 	*tier2.Service
 	clock *clock.Clock

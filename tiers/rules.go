@@ -46,6 +46,6 @@ func (t *Tier) CheckSpooled(apply spool.ApplyFunc) spool.ApplyFunc {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		e, _, err := t.stores.Databases[0].Erasure(ctx, user)
-		return !e.Begun.IsZero(), err // an announced merge waits for the user's spooled writes
+		return !e.Begun.IsZero(), err // keep the share if a merge has not begun yet: the merge waits for spooled writes
 	}}.Apply
 }

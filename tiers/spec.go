@@ -5,7 +5,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Built is the highest tier there is.
+// Built is the number of the highest implemented tier.
 const Built = 5
 
 // Spec describes a tier.

@@ -72,10 +72,10 @@ type Stores struct {
 
 	// Log and Dead are the topics of the operations and of the dead letters.
 	Log, Dead Log
-	// Ends returns where the log ends. Unlike Log it is set for commands too.
+	// Ends returns the log's end offsets. Unlike Log, it is also set for CLI commands.
 	Ends func(context.Context) ([]store.LogBounds, error)
-	// Upstream, if set, returns a function that a user merge polls. A result of 0 means that no other instance or
-	// region holds writes of the user.
+	// Upstream, if set, returns a function that is polled before a user is merged. That function returns 0 once no other
+	// instance or region has pending writes by the user.
 	Upstream func(likes.UserID) func(context.Context) (int64, error)
 }
 

@@ -59,7 +59,7 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 		t.Sharded = s.count
 		t.recoverMoves(ctx, s.ledgers[0].Leads)
 	}
-	return t.startInstance(b, t.contract(), o.Hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // its flushes outlive the callers; Close ends them
+	return t.startInstance(b, t.contract(), o.Hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // batches outlive ctx; Close stops them
 }
 
 // startCommand starts the write path for a CLI command, which writes through the log. If no aggregator is running, it
@@ -89,7 +89,7 @@ func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
 
 func (t *Tier) guardRegisters(ctx context.Context) (*ladder.Backend, error) {
 	policy, statement := ladder.CassandraPolicy(), t.cfg.Cassandra.Timeout
-	// A probe can queue behind the aggregator's statements.
+	// Give the health probe a long timeout, because it can queue behind the aggregator's statements.
 	policy.Timeout, policy.ProbeTimeout = max(policy.Timeout, statement), statement/2
 	guard, err := t.guard(ladder.BackendConfig{
 		Name: "cassandra", Role: ladder.Edges, Policy: policy, Probe: t.stores.Registers.Ping,
@@ -129,7 +129,7 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.Config, hooks Hooks) *st
 		filters.Cache = new(edgefilter.Memory)
 	}
 	for i, db := range t.stores.Databases {
-		if t.cfg.Filter.Enabled && c.Guard != nil { // commands have no circuit breaker, so a hung Redis would block them
+		if t.cfg.Filter.Enabled && c.Guard != nil { // CLI commands have no breaker, so a hung Redis would block them
 			c.Filter = edgefilter.New(i, filters)
 		}
 		if t.cfg.Has(config.RoleAggregator) && c.Guard != nil { // a command runs no detector

@@ -4,27 +4,26 @@
 //
 // # Design
 //
-// A like must be durable and counted before it is acknowledged. With one
-// transaction per like, each like of a popular item would wait for the
-// counter's row lock during the previous flush. Tier 1 therefore batches
-// (pkg/writepath):
+// A like must be durable and counted before it is acknowledged. With one transaction per like, each like of a popular
+// item would wait for the counter's row lock until the previous commit had reached the disk. Tier 1 therefore commits
+// likes in batches (pkg/writepath):
 //
 //	Apply → validate → lane by item → batch → fold → one transaction → results
 //	Counts, Has, Likers, LikedBy → one query
 //
 // Each batch locks edges and then counters, in key order.
 //
-// A view or share is a row keyed by tally, item and event id, and the counter grows by the rows inserted. A throttled
-// worker deletes rows older than events.retention, which must exceed any client's retry period. Deleting these rows
-// does not change the counts.
+// Each view or share is stored as a row, keyed by counter, item and event id. The counter grows by the number of rows
+// inserted, so a retried event counts once. A throttled worker deletes rows older than events.retention, which must
+// exceed any client's retry period. Deleting these rows does not change the counts.
 //
 // # Invariants
 //
 //   - I1: A successful write was committed and flushed before the response.
 //   - I2: An edge has one row, so a user counts at most once.
-//   - I3: In every snapshot a set counter equals its liked edges, because both
-//     change in one transaction. A tally equals the events ever inserted, and
-//     an event counts once within the retention.
+//   - I3: In every snapshot, a counter such as likes equals the number of its liked edges, because both change in one
+//     transaction. A tally equals the number of events ever inserted. An event that is repeated within events.retention
+//     counts once.
 //   - I4: A count was exact at some instant during the read.
 //   - I5: A read includes every write acknowledged before it began, on every
 //     instance.

@@ -46,7 +46,7 @@ func sharedCounts(db Store) *coalesce.Reader[itemKey, []store.CountRow] {
 		keys := make([]store.Key, 0, len(items)*len(items[0].counters))
 		for _, k := range items {
 			for _, c := range k.counters {
-				keys = append(keys, store.Key{Counter: likes.Counter(c), Item: k.item}) //nolint:gosec // the rune was a counter
+				keys = append(keys, store.Key{Counter: likes.Counter(c), Item: k.item}) //nolint:gosec // itemKeys made the rune from a likes.Counter
 			}
 		}
 		rows := make([]store.CountRow, len(keys))
@@ -60,7 +60,8 @@ func sharedCounts(db Store) *coalesce.Reader[itemKey, []store.CountRow] {
 }
 
 // sharedRegisters returns a reader that merges concurrent reads of edges, or nil if the store cannot read for several
-// users at once. Each key is a whole page of edges, because different users have no edges in common to deduplicate.
+// users at once. The reader's key is a request's whole list of edges. A key per edge would find no duplicates, because
+// different users have no edges in common.
 func sharedRegisters(db Store) *coalesce.Reader[*[]likes.Edge, []likes.Register] {
 	mixed, ok := db.(store.MixedReader)
 	if !ok {

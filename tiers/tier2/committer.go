@@ -12,15 +12,14 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// committer is the write path's store. It wraps each commit with cache leases
-// and updates.
+// committer is the store that package writepath commits to. It takes cache leases before each commit, and updates the
+// cache afterwards.
 type committer struct{ s *Service }
 
 var _ writepath.Store = committer{}
 
-// Commit implements [writepath.Store]. It takes cache leases, commits, and
-// updates the cache. Clocks of issued writes are raised to an upper bound of
-// the true time; see spooled.go.
+// Commit implements [writepath.Store]. It takes cache leases, commits, and updates the cache. If the instance has a
+// spool, Commit first raises the timestamps of new writes to an upper bound of the true time; spooled.go explains why.
 //
 // If the cache is down, the transaction's dirty row remains, and a later scan of the dirty rows updates the cache.
 func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Written) error {
@@ -29,8 +28,8 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 		return s.commitReplay(ctx, tx, out)
 	}
 	if s.spool != nil {
-		// These writes may have been queued before an earlier commit became
-		// uncertain.
+		// Wait for earlier commits with an unknown outcome. Apply has checked for them too, but a commit may have failed
+		// while these writes were queued.
 		if err := s.uncertainCommits.outwait(ctx, len(tx.Writes), func(i int) likes.Edge { return tx.Writes[i].Edge }); err != nil {
 			return err
 		}
@@ -41,7 +40,7 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 			return s.spoolAfter(ctx, err, tx.Writes, out, time.Time{})
 		}
 	}
-	b := s.batches.Get().(*cells.Batch) //nolint:forcetypeassert // the pool holds nothing else
+	b := s.batches.Get().(*cells.Batch) //nolint:forcetypeassert // the pool holds only this type
 	defer s.batches.Put(b)
 	b.Reset()
 	bulk := len(tx.Writes) >= s.timing.bulk
@@ -70,8 +69,8 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	return nil
 }
 
-// correct updates a batch's cached counts and evicts its edges, and reports whether all of that succeeded. It is much
-// cheaper than filling entries, most of which would never be read.
+// correct updates the cache after a large commit, and reports whether it succeeded. It updates the counts that are
+// already cached and evicts the edges. That is much cheaper than adding entries, most of which would never be read.
 func (s *Service) correct(ctx context.Context, b *cells.Batch) bool {
 	edges := cells.Batch{Keys: make([]store.CellKey, 0, len(b.Keys))}
 	keys, values := b.Keys, b.Values
@@ -141,9 +140,9 @@ func (s *Service) commit(ctx context.Context, tx func(context.Context) error) (u
 	return until, err
 }
 
-// commitReplay commits writes with fixed clocks. Such a commit returns no counts, so the cache is refreshed from the
-// primary, as for any dirty row. The refresh takes no leases, so imports fill no empty entries. Replays are not
-// spooled, because the sender still has them.
+// commitReplay commits writes that keep their original timestamps. Such a commit returns no counts, so commitReplay reads
+// the new values from the primary to update the cache. It updates only existing entries, so an import does not fill the
+// cache. If the primary is down, the writes are not spooled, because the sender can retry them.
 func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store.Written) error {
 	dirty := store.Dirty{Keys: make([]store.CellKey, len(tx.Writes))}
 	tx.Dirty = &dirty.ID
@@ -180,7 +179,7 @@ func (c committer) Add(ctx context.Context, adds []store.Add, _ *int64, out []st
 
 // add takes cache leases, commits the events to the primary, and then updates the cache.
 func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) error {
-	b := s.batches.Get().(*cells.Batch) //nolint:forcetypeassert // the pool holds nothing else
+	b := s.batches.Get().(*cells.Batch) //nolint:forcetypeassert // the pool holds only this type
 	defer s.batches.Put(b)
 	b.Reset()
 	for i := range adds {

@@ -4,11 +4,10 @@
 //
 // # Problem
 //
-// Reads outnumber likes a hundred to one. With plain cache-aside, an entry can
-// stay wrong until it expires, an hour later: a process dies between the
-// database and cache writes, a slow fill overwrites a newer value, a key is
-// evicted between a read and its fill, or Redis or Postgres fails over and
-// loses writes.
+// Reads outnumber likes a hundred to one. With plain cache-aside, an entry can stay wrong until it expires an hour later.
+// This can happen in four ways. A process dies between writing the database and writing the cache. A slow reader
+// overwrites a newer value. A newer value is evicted just before a reader stores an older one. Or Redis or Postgres fails
+// over and loses writes.
 //
 // # Flow
 //
@@ -18,9 +17,11 @@
 //	pass    every 0.5 s on each instance: rows older than 0.3 s → update cache → delete rows
 //
 // A cache entry (cell) holds a count or an edge, plus the leases (marks) of operations that are changing it; see
-// [store.Cells]. A commit adds three Redis round trips per batch. A large batch takes no leases: it updates counts that
-// are already cached, and deletes the entries of its edges. That revokes other leases and so preserves rule R2 below. A
-// miss costs four round trips, which concurrent reads share (pkg/near, [cells.Shared]).
+// [store.Cells]. Committing a batch costs three round trips to Redis. A cache miss costs four round trips, which
+// concurrent reads share (pkg/near, [cells.Shared]).
+//
+// A large batch takes no leases. It updates counts that are already cached, and deletes the entries of its edges. This
+// revokes the leases of concurrent readers, so they cannot store an outdated value (rule R2 below).
 //
 // # Rules
 //
@@ -33,21 +34,21 @@
 //   - R2: Filling an empty entry requires a lease that was confirmed before the
 //     database access and is still in the entry.
 //   - R3: A value is replaced only by a newer one, by epoch and version.
-//   - R4: Data from another Redis replication id is a miss, and TTLs are short
-//     while an id is new (pkg/store/redis).
+//   - R4: Data written under another Redis replication id, as before a failover, counts as a miss. TTLs are short while
+//     the id is new (pkg/store/redis).
 //   - R5: A value from an outdated epoch is a miss. Each pass reads the epoch.
 //   - R6: An instance bypasses the cache if its last complete pass began over
 //     1.5 s ago.
 //   - R7: A read may join a fetch in progress only if that began less than a
 //     second ago.
-//   - R8: A spooled operation's clock is advanced past any other instance's
-//     skew. Its acknowledgement and its replay wait until that time has passed.
+//   - R8: A spooled operation gets a timestamp that is ahead of every instance's clock. The operation is neither
+//     acknowledged nor replayed until that time has passed.
 //   - R9: An operation with an uncertain commit is spooled, but acknowledged
 //     only after that commit's deadline. Until then its instance holds back
 //     other writes to the edge.
 //
-// Ignoring a leased edge entry is not required for correctness. It only makes
-// results fresher.
+// Reads ignore an edge's cache entry while a writer has a lease on it. This makes results fresher, but is not required
+// for correctness.
 //
 // # Invariants
 //
@@ -65,11 +66,9 @@
 //
 // # Outages and crashes
 //
-// Without Redis, dirty rows accumulate and reads go to the primary. Without the
-// primary, issued operations are spooled with fixed clocks and replays are
-// rejected. Reads then return the newest value from a replica or a cache,
-// flagged as stale, or a per-item error. Each instance detects outages for
-// itself ([ladder.Guard]).
+// While Redis is down, dirty rows accumulate and reads go to the primary. While the primary is down, new operations get a
+// timestamp and are spooled, and replays are rejected. Reads then return the newest value from a replica or a cache,
+// flagged as stale. An item with no known value gets an error. Each instance detects outages for itself ([ladder.Guard]).
 //
 // A crash of the process or of Redis loses nothing. A Postgres crash has the same effect as at tier 1. Losing an
 // instance's disk loses the operations in its spool.

@@ -11,9 +11,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// uncertainCommits tracks the edges of commits that have an unknown outcome and may still start (rule R9 in doc.go). Such a
-// commit would overwrite later writes to its edges, so those writes must wait. Only the batches that failed in the last
-// few seconds are kept. The zero value is empty.
+// uncertainCommits tracks the edges of commits whose outcome is unknown (rule R9 in doc.go). Such a commit may still
+// reach the database until its deadline, and would then overwrite newer writes. New writes to its edges must therefore
+// wait for that deadline. Entries expire after a few seconds. The zero value is ready to use.
 type uncertainCommits struct {
 	mu    sync.RWMutex
 	until map[likes.Edge]time.Time
@@ -53,7 +53,8 @@ func (d *uncertainCommits) outwait(ctx context.Context, n int, edge func(i int) 
 	return behind(ctx, wait)
 }
 
-// behind waits until an earlier operation on an edge can no longer override a later one.
+// behind sleeps for the given duration, which the caller chooses so that an earlier operation can no longer override a
+// later one. It returns ErrUnavailable if the context ends first.
 func behind(ctx context.Context, wait time.Duration) error {
 	if wait > 0 && retry.Sleep(ctx, wait) != nil {
 		return likes.Errorf(likes.ErrUnavailable, "an earlier operation on the edge was not over in time; nothing was applied: %w", ctx.Err())

@@ -20,8 +20,8 @@ func (s *Service) Kick() {
 	}
 }
 
-// drain scans the dirty rows until the context ends. Every instance does so, because it may read the cache only after a
-// recent pass (rule R6 in doc.go).
+// drain scans the dirty rows periodically until the context ends. Every instance runs its own scans, because an instance
+// may read the cache only if it has completed a scan recently (rule R6 in doc.go).
 func (s *Service) drain(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -50,8 +50,9 @@ func (s *Service) drain(ctx context.Context) {
 	}
 }
 
-// readSetRun reads the generation of the user sets. It must run after a scan of the dirty rows, so that the generation
-// covers every row that the scan did not find.
+// readSetRun reads the generation number that cached user sets must have. The number changes if another process deletes
+// dirty rows without evicting the sets. Call readSetRun after a scan of the dirty rows, so that it detects deletions made
+// during the scan.
 func (s *Service) readSetRun(ctx context.Context) error {
 	if s.sets == nil {
 		return nil
@@ -65,14 +66,14 @@ func (s *Service) readSetRun(ctx context.Context) error {
 	})
 }
 
-// pass updates the cache for every dirty row that is old enough that its writer should have deleted it. A nil error
-// means that all such rows were handled.
+// pass updates the cache for each dirty row that is older than drainAge, and deletes the row. Younger rows are left to
+// their writers. A nil error means that all older rows were handled.
 func (s *Service) pass(ctx context.Context) (total int, err error) {
 	if !s.cache.Up() { // no instance can update the cache now
 		return 0, likes.Errorf(likes.ErrUnavailable, "the cache is down")
 	}
-	// Without dirty rows, this is the only way for a read-only instance to learn
-	// of a new epoch.
+	// Read an arbitrary counter to get the database's epoch. An instance that serves only cache hits and finds no dirty
+	// rows would otherwise never notice a new epoch.
 	someCell := []store.CellKey{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}}
 	if err := s.state(ctx, someCell, make([]store.CellValue, 1)); err != nil {
 		return 0, err

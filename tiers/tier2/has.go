@@ -159,8 +159,9 @@ func (s *Service) overlay(e likes.Edge, v edge) edge {
 	return v
 }
 
-// fetchEdges reads edges from Redis, and falls back to the primary for entries that are missing or leased. A read of
-// many edges skips Redis. Only writers fill edge entries, so such a read would nearly always need the primary anyway.
+// fetchEdges reads edges from Redis, and falls back to the primary for entries that are missing or being written. Redis
+// has only recently written edges, so a read of many edges would nearly always need the primary too. Such a read skips
+// Redis.
 func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.Answer[edge], from *Reads) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
@@ -231,7 +232,8 @@ func edgeFrom(r likes.Register, epoch likes.Epoch) edge {
 	return v
 }
 
-// edgeAfter reads an edge whose version token the in-process cache cannot satisfy.
+// edgeAfter reads an edge's state that is at least as new as the timestamp from a version token. It tries the spool, then
+// Redis, then the primary.
 func (s *Service) edgeAfter(ctx context.Context, e likes.Edge, after likes.Clock, lost bool, from *Reads) likes.Membership {
 	if v, ok := s.latest(e); ok && likes.Clock(v.Version) >= after {
 		from.Stale++

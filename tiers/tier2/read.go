@@ -89,7 +89,7 @@ func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.
 	}
 }
 
-// cached fills in cache hits and returns the indexes of the misses.
+// cached reads counts from Redis into out, and returns the indexes of the misses.
 func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) []int {
 	began, asOf := time.Now(), s.clock.Time()
 	missing := make([]int, 0, len(keys))
@@ -98,7 +98,7 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 		ask[i] = store.CellOf(k)
 	}
 	if s.cacheTrusted() && s.cache.Up() {
-		// The cache includes every commit that was old enough for the last scan of the dirty rows to handle.
+		// The cache has every commit that was at least drainAge old when the last complete scan of the dirty rows began.
 		then := asOf.Add(-s.sincePass() - s.timing.drainAge).UnixMicro()
 		got := s.cache.Get(ctx, ask)
 		s.counts.Prefetch(len(keys), func(i int) store.Key { return keys[i] })

@@ -13,9 +13,9 @@ type timing struct {
 	// drainEvery is the interval between scans of the dirty rows. drainAge is the minimum age of the rows that a scan
 	// handles, which lets writers delete their own rows first. Both durations are short, because they add to staleness.
 	drainEvery, drainAge time.Duration
-	// blind is how long an instance trusts the cache after the start of its last complete scan of the dirty rows. It spans
-	// three scans, so one scan may fail. A cached value is wrong for at most blind + drainAge, plus any delay at a Redis
-	// node.
+	// blind is how long an instance trusts the cache, measured from the start of its last complete scan of the dirty
+	// rows. It equals three times drainEvery, so a single failed scan does not disable the cache. A cached value is wrong
+	// for at most blind + drainAge, plus any delay at a Redis node.
 	blind time.Duration
 	// cleanEvery is the interval between deletions of the dirty rows whose cache updates are confirmed. It must be below
 	// drainAge, or every scan would process those rows again.
@@ -25,16 +25,17 @@ type timing struct {
 	// readTimeout limits the wait for the primary, or for a shared fetch. After
 	// it, the last known value is returned.
 	readTimeout time.Duration
-	// spoolReserve is the part of a flush's timeout that is reserved for
-	// spooling: an fsync and the wait for the clock.
+	// spoolReserve is the part of a batch's timeout that is reserved for spooling in case the commit fails. It covers an
+	// fsync and the wait for the timestamps to pass.
 	spoolReserve time.Duration
-	// nearFresh is the TTL of the in-process cache, and the maximum age of a fetch that a read may join (rule R7 in
-	// doc.go). Tests set board to override that maximum age.
+	// nearFresh is the TTL of the in-process cache. A read may also share the result of a running fetch, if that fetch
+	// began at most this long ago (rule R7 in doc.go). Tests set the board field to override this second limit.
 	nearFresh, board time.Duration
-	// clockError is the maximum clock error of an instance that writes to the
-	// primary. It would take a round trip of 250 ms to exceed it. spoolMargin is
-	// how far spooled clocks are advanced: twice clockError, plus the spread
-	// within a batch.
+	// clockError is the largest clock error with which an instance may write to the primary. The error depends on the
+	// round-trip time to the primary, and it would take a round trip of 250 ms to exceed the limit.
+	//
+	// spoolMargin is added to the timestamp of a spooled write; see spooled.go. It is twice clockError, plus the largest
+	// difference between the timestamps in one batch.
 	clockError, spoolMargin time.Duration
 	// spoolWait limits how long a write waits for its timestamp to pass. A write that would wait longer is rejected.
 	// The wait grows with the clock's error, which gains 0.2 ms a second while the primary is down. The default of
@@ -63,9 +64,11 @@ func standard() timing {
 }
 
 const (
-	// drainRows is the number of dirty rows that a scan reads at a time. A row lists up to a thousand edges, so these rows
-	// need up to 25 MB. stateKeys is the number of cache entries per round trip. A round trip then takes about 3 ms, far
-	// below the cache's timeout, so a large scan still completes.
+	// drainRows is the number of dirty rows that a scan reads at a time. A row lists up to a thousand edges, so these
+	// rows need up to 25 MB.
+	//
+	// stateKeys is the number of cache entries that a scan updates in one request. Such a request takes about 3 ms, which
+	// is far below the cache's timeout.
 	drainRows, stateKeys = 100, 256
 	// fewEdges is the maximum number of edges for which a read tries Redis before the primary.
 	fewEdges = 4

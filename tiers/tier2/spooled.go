@@ -13,33 +13,32 @@ import (
 	"likectl/pkg/writepath"
 )
 
-// While the primary is down, writes are spooled as replays with fixed clocks.
-// Clock order must match acknowledgement order, even against instances that
-// still reach the primary. Let t be the true time, e this instance's maximum
-// clock error, and E the maximum for any instance (clockError):
+// While the primary is down, each write gets its final timestamp (clock) and is spooled. Timestamps must be in the same
+// order as acknowledgements, even if other instances still reach the primary. Let t be the true time, and estimate this
+// instance's reading of it. Let e be the maximum error of that reading, and E the maximum for any instance that writes to
+// the primary (clockError):
 //
 //	sent to the primary  clock = estimate + e, which is between t and t + 2E
 //	spooled              clock = estimate + e + 2E, acknowledged once estimate − e > clock
 //
-// A spooled operation thus follows every earlier acknowledged one, whose clock
-// is at most 2E ahead. It precedes every later one, because its clock has
-// passed before it is acknowledged. An instance does not spool if its error is
-// unknown or too large.
+// A spooled operation sorts after every operation acknowledged earlier, because their timestamps are at most t + 2E. It
+// sorts before every later operation, because it is acknowledged only after its timestamp has passed. An instance does
+// not spool if e is unknown or too large.
 //
-// Only the acknowledgement waits, not the lane. Later writes to the same edge
-// on this instance still stay in order; see orderAfterSpool and [uncertainCommits].
+// Only the response is delayed; the lane continues with its next batch. Later writes to the same edge on this instance
+// still stay in order; see orderAfterSpool and [uncertainCommits].
 //
-// An edge's stored clock may be further ahead, after an import or a write in
-// another region. The operation is therefore also advanced past any clock in
-// the caches, the spool and the client's token.
+// After an import or a write in another region, an edge's stored timestamp may be more than 2E in the future. A spooled
+// operation's timestamp is therefore also raised above any timestamp of that edge in the caches, the spool or the
+// client's version token.
 
 // spoolable reports whether err means that the primary is down.
 func spoolable(err error) bool {
 	return errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)
 }
 
-// raise advances the clocks of issued writes to an upper bound of the true time. It resynchronizes first if the clock
-// error may be too large.
+// raise advances the timestamps of new writes to an upper bound of the true time. If the local clock's error may be too
+// large, raise first synchronizes that clock with the primary.
 func (s *Service) raise(ctx context.Context, writes []store.Write) error {
 	if err := behind(ctx, s.orderAfterSpool(writes)); err != nil {
 		return err
@@ -63,9 +62,9 @@ func (s *Service) raise(ctx context.Context, writes []store.Write) error {
 	return nil
 }
 
-// orderAfterSpool raises each write's clock above that of any spooled operation on the same edge. Otherwise the spooled
-// operation would win when it is replayed. orderAfterSpool returns the time left until the spooled clocks have passed. That
-// wait matters if a client did not wait for its earlier response.
+// orderAfterSpool raises each write's timestamp above that of any spooled operation on the same edge. Otherwise the
+// spooled operation would win when it is replayed. The result is the time until the spooled timestamps have passed. It
+// can be positive if a client sent a write without waiting for the response to its previous one.
 func (s *Service) orderAfterSpool(writes []store.Write) (wait time.Duration) {
 	if s.spool.Len() == 0 {
 		return 0
@@ -113,8 +112,9 @@ func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Writ
 	return nil
 }
 
-// spoolWrites spools issued writes and marks them as accepted. After an uncertain commit, the acknowledgement waits for
-// that commit's deadline, since the commit could otherwise overwrite later writes.
+// spoolWrites spools new writes and marks them as accepted. If their commit had an unknown outcome, the caller passes
+// that commit's deadline, and the responses are delayed until then. Otherwise the commit could arrive late and overwrite
+// the client's next write.
 func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []store.Written, until time.Time) (err error) {
 	kept := len(writes)
 	defer func() { s.spooled(kept, err) }()
@@ -218,7 +218,8 @@ func (s *Service) replay(ctx context.Context, ms []likes.Mutation) []likes.Resul
 			ops, opAt, wait = append(ops, m), append(opAt, i), max(wait, s.ahead(m.Fixed))
 		}
 	}
-	// Never store a future clock: later writes would inherit it without waiting.
+	// Wait until the timestamps have passed. If the primary stored a future timestamp, it would give later writes an even
+	// higher one, and those writes would be acknowledged before their timestamps had passed.
 	if err := behind(ctx, wait); err != nil {
 		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 	}

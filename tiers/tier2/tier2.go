@@ -29,8 +29,8 @@ type Deps struct {
 	Primary Primary
 	Cells   store.Cells
 	Clock   *clock.Clock
-	// SetCache, unless it is nil, keeps each active user's edges, which SetSource reads from the primary. Either all
-	// instances that share a database set SetCache, or none does.
+	// SetCache, if not nil, caches the edges of each active user. SetSource reads those edges from the primary. If one
+	// instance has a SetCache, all instances that use the same database must have one.
 	SetCache  store.SetCache
 	SetSource store.SetSource
 	// Sets is ignored.
@@ -131,7 +131,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	if s.path, err = writepath.Start(committer{s}, d.Clock, cfg.Writes, hooks.Hooks); err != nil {
 		return nil, err
 	}
-	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers are nobody's call; Close ends them
+	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers belong to no request; Close stops them
 	s.stop = stop
 	for _, work := range []func(context.Context){s.drain, s.clean, s.replaySpool, s.renew} {
 		s.workers.Go(func() { work(ctx) })
@@ -160,17 +160,18 @@ func (s *Service) Contract() likes.Contract { return s.contract }
 // markBytes is the length of a version token's Mark field. At this tier, the field holds the count's version.
 const markBytes = 8
 
-// Apply implements [likes.Service]. A write's version token includes the version of the first count that reflects it,
-// so a later read can tell whether a cached count is new enough.
+// Apply implements [likes.Service]. The token returned for a write contains the version that the count had after that
+// write. A later read uses this version to tell whether a cached count is new enough.
 func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
-	// Wait here, because waiting in the lane would block other callers.
+	// Wait for earlier commits of these edges whose outcome is unknown. Do so before queuing the writes, because waiting
+	// in the lane would block other callers.
 	if err := s.uncertainCommits.outwait(ctx, len(ms), func(i int) likes.Edge { return ms[i].Edge }); err != nil {
 		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 	}
 	out := s.path.Apply(ctx, ms)
 	b := make([]byte, 0, markBytes*len(out))
 	for i := range out {
-		b = binary.BigEndian.AppendUint64(b, uint64(out[i].Count.Version.N)) //nolint:gosec // the bits are the number
+		b = binary.BigEndian.AppendUint64(b, uint64(out[i].Count.Version.N)) //nolint:gosec // the conversion preserves all bits
 	}
 	marks := likes.Mark(b)
 	for i := range out {
@@ -191,8 +192,9 @@ func (s *Service) LikedBy(ctx context.Context, c likes.Counter, user likes.UserI
 	return listing.LikedBy(ctx, guarded{s}, c, user, cur, limit)
 }
 
-// guarded routes listings, which are the most expensive reads. It prefers a fresh replica unless there is a version
-// token, then the primary, then a stale replica. [likes.Contract] does not limit staleness while the primary is down.
+// guarded chooses the database for listings, which are the most expensive reads. It uses the replica if the replica is
+// current and the request has no version token. Otherwise it uses the primary. While the primary is down, it uses even a
+// stale replica, as [likes.Contract] allows.
 type guarded struct{ s *Service }
 
 func (g guarded) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) ([]likes.Member, error) {
@@ -223,19 +225,19 @@ func (g guarded) list(ctx context.Context, page func(context.Context, listing.St
 	return ms, err
 }
 
-// closeBehind reports whether a listing from the replica is within the contract's bound. The replica
-// only advances, so the result still holds when the listing is read.
+// closeBehind reports whether the replica's lag is small enough for it to serve listings. The replica never moves
+// backwards, so a listing that is read afterwards is at least as fresh.
 func (s *Service) closeBehind() bool {
 	return s.replica != nil && s.replicaAsOf != nil && time.Since(s.replicaAsOf()) <= s.timing.closeBehind
 }
 
 // Lag describes acknowledged writes that have not fully propagated.
 type Lag struct {
-	// Dirty counts the transactions that may not have reached the cache, up to a limit. Oldest is the age of the oldest
-	// such transaction.
+	// Dirty is the number of transactions that may not have reached the cache, up to a limit. Oldest is the age of the
+	// oldest such transaction.
 	Dirty  int
 	Oldest time.Duration
-	// Spooled is how many operations wait on this machine for the primary.
+	// Spooled is the number of operations in this instance's spool.
 	Spooled int
 	// Blind means that this instance bypasses the cache because its last complete scan of the dirty rows is too old. Pass
 	// is the time since that scan began.

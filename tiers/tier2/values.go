@@ -63,8 +63,8 @@ type floor struct {
 	asked bool
 	// value holds the required epoch and the minimum version.
 	value store.CellValue
-	// edges holds tokens with a clock but no count version: those of tier 1, replays and spooled operations. Only the
-	// primary can check them.
+	// edges holds the tokens that lack the version of a count. Such tokens come from tier 1, replays and spooled
+	// operations. They can be checked only by reading the edge's timestamp from the primary.
 	edges []likes.Version
 }
 

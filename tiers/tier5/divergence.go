@@ -12,8 +12,9 @@ import (
 
 // Divergence describes how a sample of like and save counters differs between two regions.
 type Divergence struct {
-	// Compared is the sample size. Diverged is the number of counters that differed and then stayed unchanged in both
-	// regions, so that likes in transit cannot be the cause. Likes is the sum of the differences.
+	// Compared is the sample size. Diverged is the number of counters that differ between the regions. It excludes
+	// counters that changed between two reads, since their likes may still be in transit. Likes is the sum of the
+	// differences.
 	Compared, Diverged int
 	Likes              int64
 }

@@ -12,8 +12,8 @@
 //     carries its region, so clocks of different regions are never equal.
 //   - A version token names its region. Other regions ignore the token's offset, and use the token's
 //     clock to order the user's next operation.
-//   - A keyspace of edges belongs to one region. If Cassandra replicated an edge before its log record
-//     arrived, the record would look like a duplicate and would not be counted.
+//   - Each region has its own Cassandra keyspace, which is not replicated to other regions. If an edge reached a region
+//     before its log record, the record would look like a duplicate and would not be counted.
 //   - Only the home region accepts catalog changes and erasures. Other regions forward such requests
 //     to it and copy the results (package regionsync). The [Topology] with the greatest epoch names
 //     the home region.

@@ -11,9 +11,9 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// atHome runs change against the stores of the home region. Afterwards it reads that region's topology to check that no
-// other region has been promoted meanwhile. A promotion updates the topology before it copies any data. So if the check
-// passes, any later promotion will copy the change.
+// atHome runs the change function against the stores of the home region. It then checks that the same region is still
+// home, because a change in a former home region could be lost. Promoting a new home region updates the stored topology
+// first, and copies the data afterwards. So if the check passes, any later promotion will copy the change.
 func (r *Regions) atHome(ctx context.Context, change func(context.Context, *Stores) error) error {
 	v := r.View()
 	if !v.TakesChanges(v.Home) {
@@ -47,7 +47,7 @@ func (r *Regions) checkHome(ctx context.Context, home *Stores) error {
 	return err
 }
 
-// FollowerName returns the name under which the home region records changes for a region.
+// FollowerName returns the name that identifies a region as a reader of the home region's table changes.
 func FollowerName(region string) string { return "region " + region }
 
 // copyWait is how long a request waits for its change to be copied from the home region to this region.

@@ -87,8 +87,8 @@ func (w *waits) count(user likes.UserID, pending []string) (int64, error) {
 	return int64(len(pending)), nil
 }
 
-// Erasures returns a store that begins erasures in the home region. An erasure counts as finished only
-// if every region confirms it, so that neither a receipt nor a check overlooks a region.
+// Erasures returns a store that begins erasures in the home region. The store reports an erasure as finished only once
+// every region has confirmed it. An erasure receipt or a status check therefore covers all regions.
 func (r *Regions) Erasures(own erase.Store) erase.Store { return &erasures{Store: own, regions: r} }
 
 type erasures struct {
@@ -125,7 +125,8 @@ func (e *erasures) StepErase(ctx context.Context, user likes.UserID, limit int) 
 	return at, err
 }
 
-// confirm marks a finished erasure as waiting if other regions have not finished it.
+// confirm asks the other regions about an erasure that has finished locally. If any region has not finished, confirm
+// marks the erasure as unfinished and returns a description of each such region.
 func (e *erasures) confirm(ctx context.Context, user likes.UserID, at *store.Erasure) (pending []string) {
 	if !at.Finished.IsZero() {
 		pending = pendingIn(ctx, e.regions.Peers(), user)

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// NamesCopy is the dictionary of text ids outside the home region. Only the home region assigns keys, so two regions
-// that see a new text id at the same time get the same key.
+// NamesCopy is a region's copy of the dictionary that maps text ids to numeric keys. Only the home region assigns keys,
+// so two regions that see a new text id at the same time get the same key.
 type NamesCopy struct {
 	Own  ids.Store
 	Home *Peer
@@ -65,7 +65,7 @@ func (n NamesCopy) find(
 		atHome = n.regions.atHome
 	}
 	err = atHome(ctx, func(ctx context.Context, s *Stores) (err error) {
-		home, err = ask(ctx, s.Databases[0].(ids.Store), missing) //nolint:forcetypeassert // both SQL stores are one
+		home, err = ask(ctx, s.Databases[0].(ids.Store), missing) //nolint:forcetypeassert // both SQL stores implement ids.Store
 		return err
 	})
 	if err != nil {

@@ -17,13 +17,14 @@ import (
 )
 
 const (
-	// Between two flushes, up to maxChanged counters and maxLikers likers are remembered.
+	// maxChanged and maxLikers limit the counters and users that Changes buffers until they are published.
 	maxChanged, maxLikers = 100_000, 1_000_000
 	// page is how many counters or likers are read and written at a time.
 	page = 500
 	// scanRate limits Scan, in counters per second. seedRate limits Seed, in likers per second.
 	scanRate, seedRate = 2000, 50_000
-	// seedAfter is how long all aggregators are given to notice that a counter is hot.
+	// seedAfter is how long Seed waits before it reads a hot item's likers. By then, all aggregators should have noticed
+	// that the item is hot, and be collecting its new likers.
 	seedAfter = 3 * time.Second
 )
 
@@ -37,7 +38,8 @@ func originOf(e likes.Edge, c likes.Clock) origin {
 	return origin{store.KeyOf(e), int(c.Instance()) / store.InstanceIDs}
 }
 
-// Changes collects the counters and likers in an aggregator's commits, for its [Publisher]. The zero value is ready.
+// Changes collects data from an aggregator's commits for its [Publisher]: the changed counters, and the users who liked
+// hot items. The zero value is ready to use.
 type Changes struct {
 	mu       sync.Mutex
 	counters map[store.Key]bool // counters changed since the last Publisher.Flush; nil before the first one
@@ -62,8 +64,8 @@ func (c *Changes) Committed(writes []store.Write) {
 	}
 }
 
-// Publisher writes derived data that requests never read: the global counter
-// store with its audit trail, and the sketches of hot items.
+// Publisher writes derived data that requests never read. It copies this region's counts, and their history, to a store
+// that all regions share. It also updates the sketches that estimate how many distinct users liked each hot item.
 type Publisher struct {
 	Own      *Stores
 	Changes  *Changes

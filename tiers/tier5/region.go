@@ -32,9 +32,8 @@ type Stores struct {
 	// All presents the Databases as a single store.
 	All clusters.DB
 
-	// Registers and Log are nil in a server's view of a remote region. Flush
-	// writes committed edges to Registers, and returns the offsets up to which
-	// Registers is complete.
+	// Registers is the edge store. Registers and Log are nil when a server opens another region's stores. Flush copies
+	// committed edges to the edge store, and returns the log offsets up to which that store is complete.
 	Registers store.Registers
 	Log       store.Log
 	Flush     func(context.Context) ([]int64, error)
@@ -43,8 +42,8 @@ type Stores struct {
 // Tables returns the tables of the region's first database. They hold the catalog and metadata such as the topology.
 func (s *Stores) Tables() tables.Store { return s.Databases[0].Tables() }
 
-// SameService reports whether two regions belong to the same service. It compares a user hash, because a region
-// receives the service's hash key when it joins.
+// SameService reports whether two regions belong to the same service. All regions of a service share one key for hashing
+// user ids, so SameService compares their hashes of the same id.
 func (s *Stores) SameService(o *Stores) bool {
 	return s.Databases[0].HashUser(1) == o.Databases[0].HashUser(1)
 }

@@ -94,9 +94,9 @@ func (r *Regions) Refresh(ctx context.Context) error {
 	return err
 }
 
-// Start reads the topology. If consult is set and this is the home region, Start also polls the other regions, because
-// one of them may have been promoted while this region was down. If record is set and the database has no topology,
-// Start stores the configured one.
+// Start reads the stored topology. If consult is true and this is the home region, Start also polls the other regions,
+// because one of them may have become home while this region was down. If record is true and the database has no
+// topology, Start stores the topology from the configuration.
 func (r *Regions) Start(ctx context.Context, consult, record bool) error {
 	if err := r.Refresh(ctx); err != nil {
 		return err

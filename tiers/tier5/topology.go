@@ -19,7 +19,8 @@ type Topology struct {
 	Revision int64    `json:"revision"`
 	Home     string   `json:"home"`
 	Regions  []string `json:"regions"`
-	// Replacing names the previous home during a promotion. While it is set, no region accepts or copies catalog changes.
+	// Replacing names the previous home region while a new one is being promoted. During that time, no region accepts or
+	// copies changes to items, blocks and follows.
 	Replacing string `json:"replacing,omitempty"`
 	// Files lists configuration files for regions that are missing from a server's own configuration.
 	Files []string `json:"files,omitempty"`
@@ -46,8 +47,8 @@ func (t Topology) TakesChanges(region string) bool {
 	return !t.Exists() || t.Home == region && t.Replacing == ""
 }
 
-// After reports whether t replaces o. If both sides of a network partition have promoted a region, the
-// region's name breaks the tie.
+// After reports whether t is newer than o. If the two sides of a network partition have chosen different home regions in
+// the same epoch, the region whose name sorts first wins.
 func (t Topology) After(o Topology) bool {
 	if !t.Exists() || !o.Exists() {
 		return t.Exists()

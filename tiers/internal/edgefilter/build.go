@@ -18,7 +18,7 @@ const (
 	// checkEvery is the pause between two maintenance steps. leaseEvery is how often a builder without partitions
 	// checks whether it has acquired any.
 	checkEvery, leaseEvery = time.Second, 100 * time.Millisecond
-	// logPage limits the log records that one write adds to a lagging filter.
+	// logPage is the maximum number of log records that are added to a lagging filter at a time.
 	logPage = 2048
 	// maxLength is the maximum number of blocks in a filter. It amounts to half of Redis's size limit for a string.
 	maxLength = 256 << 20 / store.BlockSize
@@ -33,8 +33,10 @@ type Database interface {
 }
 
 // Builder does one aggregator's part of maintaining the Bloom filters of all databases. The aggregator that leases
-// partition n maintains that partition's filters. During a rebuild, the edge store is divided into ranges, and that
-// aggregator also scans range n. If two aggregators work on the same partition, they waste work but do no harm.
+// partition n maintains that partition's filters.
+//
+// Rebuilding a filter requires a scan of the edge store. A large scan is divided into numbered ranges, and the aggregator
+// that leases partition n scans range n. If two aggregators work on the same partition, they waste work but do no harm.
 type Builder struct {
 	Databases []Database
 	Slots     func() *shard.Map
@@ -43,8 +45,8 @@ type Builder struct {
 	Estimate func(context.Context) (int64, error)
 	// MinKeys and MaxBytes bound the size of all filters together.
 	MinKeys, MaxBytes int64
-	// ShareFrom is a threshold for the total capacity of the filters, in edges. At or above it, a rebuild's scan is
-	// divided into ranges, which the aggregators share.
+	// ShareFrom is the size at which the aggregators start to divide the work of a rebuild among themselves. The size is
+	// the total capacity of all filters, in edges.
 	ShareFrom int64
 	Log       *slog.Logger
 
@@ -119,7 +121,7 @@ func (b *Builder) Size(ctx context.Context) (keys, bytes int64) {
 	return keys, bytes
 }
 
-// longest returns the most blocks that a filter may have.
+// longest returns the maximum number of blocks in one filter.
 func (b *Builder) longest() int64 {
 	var filters int64
 	for n := range b.Databases {
@@ -152,8 +154,8 @@ func (b *Builder) followLog(ctx context.Context, held []int) {
 	}
 }
 
-// follow adds log records to a filter until the filter reaches offset next or stops advancing. Normally a filter
-// catches up when a window is applied, but an idle partition has no windows.
+// follow adds log records to a filter until the filter reaches the given offset or stops advancing. An idle partition
+// needs this, because a filter otherwise catches up only when a window is applied.
 func (f *Filter) follow(ctx context.Context, v *view, next int64) (err error) {
 	for epoch, before := v.epoch, int64(-1); err == nil && v.epoch == epoch && v.ahead < next && v.sure > before; {
 		before = v.sure

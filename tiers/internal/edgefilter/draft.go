@@ -53,7 +53,8 @@ func (b *Builder) tend(ctx context.Context, j job) error {
 		return err
 	}
 	if h.job != j.id {
-		// If the plan has changed, the draft may belong to a later job.
+		// The existing draft belongs to another job. Do not overwrite it if the list of jobs has changed, since that job
+		// may be newer than j.
 		if now, _, err := b.planArray().read(ctx); err != nil || now != b.plan.header {
 			return err
 		}
@@ -70,8 +71,9 @@ func (b *Builder) tend(ctx context.Context, j job) error {
 	return draft.discard(ctx)
 }
 
-// draftWriter adds the edges of one scan range to a draft. A write proceeds only if the draft still has the previous
-// write's checkpoint. A range is therefore marked done only if all of its edges are in the draft.
+// draftWriter adds one range of the edge store to a filter under construction (a draft). With each write, it stores a
+// checkpoint in the draft. Before the next write, it verifies that the checkpoint is still there. This detects writes
+// that the cache has lost, so a range is marked as done only if all of its edges are in the draft.
 type draftWriter struct {
 	job
 	array

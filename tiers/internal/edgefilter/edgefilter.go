@@ -1,15 +1,15 @@
 // Package edgefilter keeps Bloom filters of all edges in the shared cache, one for each database and log partition.
 // When a filter rules out an edge, neither requests nor aggregators need to read that edge from Cassandra.
 //
-// The cache may lose writes, so each filter's header states what its bits cover: the database's epoch and a log offset.
-// Header and bits change atomically. A reader compares the header with the database. If the filter is missing or
-// outdated, the answer is "maybe".
+// The cache may lose writes. Each filter therefore has a header that states how current the filter is, as a database
+// epoch and a log offset. The header and the filter's bits change atomically. A reader compares the header with the
+// database's own epoch and offset. A missing or outdated filter rules out no edges.
 //
 //   - A partition's aggregator adds a window's edges before it commits them (window.go).
 //   - A filter that has missed windows catches up from the log.
-//   - Filters that are lost, full, or of an earlier epoch are rebuilt. One aggregator lists them
-//     (plan.go). All aggregators scan ranges of the edges (scan.go) into drafts in the cache, and a
-//     complete draft replaces its filter (draft.go).
+//   - Filters that are lost, full, or from an earlier epoch are rebuilt. One aggregator makes a list of these filters
+//     (plan.go). All aggregators then scan the edge store and fill new filters, called drafts (scan.go). A complete draft
+//     replaces the old filter (draft.go).
 package edgefilter
 
 import (

@@ -7,8 +7,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// All bits of an edge are in one block, so a lookup is one read. With these numbers a full filter
-// has 1 % false positives. Running processes share this format: a change needs new filter names.
+// All bits of an edge are in the same block of the filter, so a lookup needs only one read. With these parameters, a full
+// filter has 1% false positives. Processes of different releases share the filters, so a changed format must be stored
+// under new cache keys.
 const (
 	bitsPerKey, bitsSet = 10, 7
 	blockBits           = 8 * store.BlockSize
@@ -52,13 +53,13 @@ func (h hash) in(b *store.FilterBlock) bool {
 type header struct {
 	// epoch is the database's epoch. Offsets from different epochs are not comparable.
 	epoch likes.Epoch
-	// sure and ahead are log offsets. The filter has every edge that was committed below the first offset. The records
-	// between the two offsets were added too, but their window may have failed. The log may then have lost those records
-	// and reused their offsets.
+	// sure and ahead are log offsets. The filter has every edge that was committed below h.sure. The records from h.sure
+	// to h.ahead were added before their window's commit, which may have failed. That range is not reliable, because the
+	// log may since have lost those records and given their offsets to other records.
 	sure, ahead int64
-	// nonce differs for every write, so that equal headers mean equal bits.
+	// nonce changes with every write. If two reads find equal headers, the filter has not changed between them.
 	nonce int64
-	// keys is about how many edges were added, and length the number of blocks.
+	// keys is the approximate number of edges in the filter. length is the number of blocks.
 	keys, length int64
 	// job identifies the rebuild that made the filter.
 	job int64

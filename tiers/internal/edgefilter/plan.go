@@ -18,7 +18,8 @@ type job struct {
 	// below that offset, so any later scan finds those edges.
 	epoch  likes.Epoch
 	offset int64
-	// length is the filter's number of blocks, and ranges the number of scans that together read all edges.
+	// length is the number of blocks in the new filter. ranges is the number of parts into which the scan of the edge
+	// store is divided.
 	length, ranges int64
 }
 

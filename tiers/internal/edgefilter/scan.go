@@ -18,7 +18,8 @@ type divisible interface {
 	Part(n, of int) store.Registers
 }
 
-// scanRanges scans each range of edges that is assigned to this process and that a filter under construction still lacks.
+// scanRanges does this process's part of scanning the edge store for a rebuild. It scans range n if the process leases
+// partition n and a new filter still needs that range.
 func (b *Builder) scanRanges(ctx context.Context, held func() []int) error {
 	for _, ranges := range slices.Compact([]int{1, b.config().Layout.Partitions}) {
 		for n := 0; n < ranges && len(b.plan.jobs) > 0; n++ {

@@ -18,8 +18,8 @@ import (
 const catchUpRecords, catchUpTimeout = 256, 250 * time.Millisecond
 
 // Add adds a window's edges to the filters, and reports which edges were certainly not stored before the window. The
-// epoch must come from a snapshot taken at the window's start offsets. The caller calls committed once it is certain
-// that the window has committed.
+// epoch must come from a database snapshot whose applied offsets equal the window's start offsets. Call the returned
+// function only if the window's commit is known to have succeeded.
 func (f *Filter) Add(ctx context.Context, epoch likes.Epoch, advances []store.Advance, edges []likes.Edge) (absent []bool, committed func()) {
 	absent = make([]bool, len(edges))
 	if !f.usable() || epoch == 0 {
@@ -38,7 +38,7 @@ func (f *Filter) Add(ctx context.Context, epoch likes.Epoch, advances []store.Ad
 			lagging.Go(func() {
 				ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 				defer cancel()
-				// On failure, the caller reads the edge store.
+				// If the filter cannot catch up, it rules out nothing, and the caller reads the edge store.
 				_ = f.catchUp(ctx, v, min(a.From, v.sure+2*(a.To-a.From)+catchUpRecords))
 			})
 		}

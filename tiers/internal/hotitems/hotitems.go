@@ -1,10 +1,10 @@
 // Package hotitems shards counters that are written very often. Promoting a counter gives it one row and one cache
 // entry per stripe. Folding merges these shards again once the counter is quiet.
 //
-// Aggregators see the writes of all instances. Users are spread evenly over an item's stripes, so each
-// aggregator estimates the item's whole rate from the stripes that it holds, without coordination.
-// Promoting twice changes nothing. A counter is folded only if all aggregators find it quiet, so each
-// one records in the database when it sees the counter busy.
+// Detection runs in the aggregators, which see the writes of all instances. Users are spread evenly over an item's
+// stripes, so each aggregator can estimate the item's total rate from its own stripes. Aggregators need not coordinate a
+// promotion, because promoting twice changes nothing. Folding requires that all aggregators find the counter quiet, so
+// each aggregator stores in the database when it last found the counter busy.
 package hotitems
 
 import (
@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Promote shards a counter, and reports whether it was unsharded.
+// Promote splits a counter into shards. It returns false if the counter already had shards.
 func Promote(ctx context.Context, db store.CountLedger, k store.Key, shards int, cause string, rate float64) (changed bool, err error) {
 	err = db.Reshape(ctx, k, func(s *store.Shape) (bool, error) {
 		changed = s.Shards == 0
@@ -63,7 +63,7 @@ type Detector struct {
 	rates map[store.Key]*history // recent write rates of busy counters; only Run uses this map
 }
 
-// New returns a detector that does nothing until Run.
+// New returns a Detector. Call Run to start it.
 func New(db store.CountLedger, cfg Config) *Detector {
 	return &Detector{
 		cfg: cfg, db: db, writes: map[store.Key]int{}, held: make([]int, cfg.Layout.Groups()),
@@ -169,7 +169,7 @@ func (d *Detector) review(ctx context.Context) {
 		return
 	}
 	sharded, now := make(map[store.Key]bool, len(all)), time.Now()
-	// Allow one extra review interval, since other aggregators report only that often.
+	// Other aggregators report busy counters only once per call of review, so allow for one more such interval.
 	quietSince := now.Add(-d.cfg.FoldAfter - d.cfg.Window/4)
 	for _, s := range all {
 		folded := false

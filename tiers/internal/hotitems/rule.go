@@ -45,8 +45,9 @@ func (r Rule) cause(h *history) string {
 	if h.mean(steps, 0) >= r.Threshold {
 		return ByRate
 	}
-	// The trend covers the last three fifths of the window. The rate must start above zero and rise in each fifth, so a
-	// jump to a plateau does not count. The rate is then extrapolated into the future by 30% of the window's length.
+	// Look for a rising trend in the last three fifths of r.Window. The rate must start at a tenth of the threshold or
+	// more, and rise from each fifth to the next, so a single jump does not count. The counter is promoted if the trend
+	// would reach the threshold within another 30% of r.Window.
 	const fifth, rise, ahead = steps / 5, 1.1, 1.5
 	a, b, c := h.mean(fifth, 2*fifth), h.mean(fifth, fifth), h.mean(fifth, 0)
 	if r.Predict && a >= r.Threshold/10 && b >= rise*a && c >= rise*b && c+ahead*min(c-b, b-a) >= r.Threshold {

@@ -1,6 +1,8 @@
-// Package instanceid leases the id that an instance's clocks carry, for the tiers that order
-// operations by clock alone. The id comes from the first database, which is also the reference clock.
-// An instance needs both, so it accepts no likes until it has reached that database once.
+// Package instanceid leases a unique id for an instance. The id is part of each timestamp that the instance assigns, so
+// two instances never assign the same timestamp. Tiers that order operations by timestamp alone depend on this.
+//
+// The first database supplies both the id and the reference time. An instance accepts no likes until it has reached that
+// database once.
 package instanceid
 
 import (
@@ -18,23 +20,24 @@ import (
 )
 
 const (
-	// renewEvery is the lease renewal interval, and retryDelay the retry delay.
+	// renewEvery is the lease renewal interval. After a failure, retryDelay applies instead.
 	renewEvery, retryDelay = 20 * time.Second, 2 * time.Second
-	// The lease TTL equals the process's age, within these bounds. A long lease lets an instance keep writing through a
-	// database outage. A higher maximum would not help, because after 83 minutes the instance's clock error is too
-	// large for writes anyway. A short first lease keeps a crash loop from using up all 512 ids.
+	// The lease TTL equals the age of the process, within these bounds. A short first lease keeps a crash loop from using
+	// up all 512 ids. A long lease later lets an instance keep writing through a database outage. A higher maximum would
+	// not help: after 83 minutes without the database's time, the local clock may have drifted so far that the instance
+	// rejects writes anyway.
 	minLeaseTTL, maxLeaseTTL = 10 * time.Minute, 90 * time.Minute
-	// reuseDelay is how long an expired id stays unassigned. Its last holder's clock may have been up to a second
-	// ahead.
+	// reuseDelay is how long an expired id stays unassigned. The previous holder may have assigned timestamps up to a
+	// second in the future, and the next holder must not repeat them.
 	reuseDelay = time.Minute
-	// driftDivisor allows for clock drift of one part in 500 between this machine
-	// and the database. That is five times the combined bound in pkg/clock.
+	// driftDivisor makes this process treat its lease as shorter by one part in 500, to allow for clock drift between
+	// this machine and the database. That is five times the combined drift that pkg/clock assumes.
 	driftDivisor = 500
 	// leaveTimeout is the timeout for releasing the id. If the release fails, the lease expires by itself.
 	leaveTimeout = 2 * time.Second
 )
 
-// leaseholder keeps an instance id for the clock of this process.
+// leaseholder acquires and renews the instance id of this process.
 type leaseholder struct {
 	ids    store.Instances
 	clock  *clock.Clock

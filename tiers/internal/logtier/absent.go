@@ -12,8 +12,8 @@ type filtered interface {
 	Absent(ctx context.Context, edges []likes.Edge) []bool
 }
 
-// absentDespite reports which edges a Bloom filter rules out after a read of them has failed. It
-// returns nil if there was no failure or there is no filter.
+// absentDespite is the fallback for a failed read of edges. For each selected edge, it reports whether a Bloom filter
+// proves that the edge does not exist. It returns nil if failure is nil or no filter can be used.
 func (s *Service) absentDespite(ctx context.Context, failure error, cluster int, edges []likes.Edge, of []int) []bool {
 	c := &s.Clusters[cluster]
 	f, ok := c.Database.(filtered)

@@ -11,13 +11,13 @@ import (
 
 // The staleness of a count depends on two things: when the count was read from the database or cached, and how far the
 // database had applied the log by then. Aggregators report their progress through the log in heartbeats. Without
-// heartbeats, an instance polls the log's end offsets itself. A count that has reached a polled offset includes
-// everything acknowledged before that poll.
+// heartbeats, an instance polls the log's end offsets itself. Once the database has applied the log up to those offsets,
+// its counts include every write that was acknowledged before the poll.
 
 // unsyncedClockError is the assumed error of an unsynchronized clock.
 const unsyncedClockError = time.Minute
 
-// passed returns an instant that has surely passed, in microseconds since 1970.
+// passed returns the current time minus the clock's maximum error, in Unix microseconds. That time is certainly past.
 func (s *Service) passed() int64 {
 	e, known := s.Clock.Bound()
 	if !known {
@@ -57,8 +57,8 @@ func (s *Service) cacheFreshness(cluster, group int) freshness {
 	return freshness{s.told(cluster, group).UnixMicro(), s.progressOf(cluster, group)}
 }
 
-// asOf returns the time up to which a count includes all acknowledged records,
-// or 0 if unknown.
+// asOf returns a time such that the count v includes every record acknowledged before that time. It returns 0 if no such
+// time is known.
 func (s *Service) asOf(before freshness, group int, v store.CellValue) (at int64) {
 	if s.Stripes == 0 {
 		at = s.ends.before(group, v.Version)
@@ -95,8 +95,8 @@ func (e *ends) add(at int64, bounds []store.LogBounds) {
 	e.looks.Store(&looks)
 }
 
-// before returns the latest known time at which the partition ended at or below
-// offset, or 0 if there is none.
+// before returns the time of the newest poll in which the partition's end was at or below offset. It returns 0 if there
+// was no such poll.
 func (e *ends) before(partition int, offset int64) int64 {
 	looks := e.looks.Load()
 	if looks == nil {
@@ -129,8 +129,8 @@ func (s *Service) watchLog(ctx context.Context) {
 	}
 }
 
-// pollLogEnds polls the log's end offsets. If that fails, counts keep their last
-// known age.
+// pollLogEnds reads and stores the log's end offsets. If the read fails, the staleness of counts is computed from earlier
+// polls.
 func (s *Service) pollLogEnds(ctx context.Context) {
 	if _, sure := s.Clock.Bound(); !sure {
 		return
@@ -146,15 +146,15 @@ func (s *Service) pollLogEnds(ctx context.Context) {
 	}
 }
 
-// pollProgress asks the databases how far they have applied the log. With stripes a count's version is not an offset,
-// and cannot be compared with the log's end.
+// pollProgress asks the databases how far they have applied the log. Only tiers with stripes need this. Without stripes,
+// a count's version is a log offset, which already shows the progress.
 func (s *Service) pollProgress(ctx context.Context) {
 	if s.Stripes == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(store.Passing(ctx), s.timing.learn)
 	defer cancel()
-	_ = s.each(func(c int) error { // on failure, counts keep their last known age
+	_ = s.each(func(c int) error { // on failure, the progress from earlier polls stays in use
 		return s.on(ctx, c, func(ctx context.Context, db Database) error {
 			epoch, err := epochOf(ctx, db, s.Topic, s.layout) // read the epoch first, since a new epoch can rewind offsets
 			if err != nil {
@@ -189,8 +189,8 @@ func (s *Service) progressUnknown() bool {
 	return false
 }
 
-// late reports whether a database is further behind the log, in any of the partition groups, than the contract allows
-// for listings. It skips the query if heartbeats show that the database is current.
+// late reports whether a listing from the given database would be staler than the contract allows. It considers only the
+// given groups of log partitions. It queries the database only if heartbeats do not show that it is current.
 func (s *Service) late(ctx context.Context, cluster int, groups []int) bool {
 	bound, epoch := s.bound(), s.beats[cluster].epoch.Load()
 	groups = slices.DeleteFunc(groups, func(g int) bool {

@@ -50,7 +50,7 @@ func (c AggregatorConfig) Check() error {
 
 const (
 	minLife, maxLife = 100 * time.Millisecond, time.Minute
-	// maxWindow keeps a transaction below about a second.
+	// maxWindow is the upper limit for MaxEvents. It keeps a transaction shorter than about a second.
 	maxWindow = 100_000
 	// maxHeld limits each partition's buffer of decoded events. An event takes about 130 bytes.
 	maxHeld = 1024
@@ -63,17 +63,17 @@ const (
 	closeTimeout = 2 * time.Second
 	// beatEvery is the minimum interval between a busy lane's heartbeats. A heartbeat stays valid for eight such intervals.
 	beatEvery = 250 * time.Millisecond
-	// leaseEvery is the maximum interval between lease renewals. It must be short, because renewals trigger the heartbeats
-	// for idle partitions and for the scan of dirty rows.
+	// leaseEvery is the maximum interval between lease renewals. It must be short, because an idle partition gets a
+	// heartbeat only after a renewal. The scan of dirty rows and its heartbeat also run only after a renewal.
 	leaseEvery = 2 * beatEvery
 	// retryFrom and maxRetryDelay are the first and the maximum retry delay.
 	retryFrom, maxRetryDelay = 20 * time.Millisecond, time.Second
 	// putKeys is the maximum number of entries in one request to the cache. A request of this size finishes well within
 	// the cache's timeout.
 	putKeys = 512
-	// maxUnpublished limits each partition's list of counters that still need a cache update. The list must stay short
-	// because every window stores it. If it grows longer, the database's epoch is raised instead, which invalidates all
-	// cache entries of that database.
+	// maxUnpublished limits how many counters of one partition may be waiting for a cache update. Every window writes the
+	// list of these counters to the database, so the list must stay short. If it exceeds the limit, the aggregator raises
+	// the database's epoch, which invalidates all cache entries of that database, and discards the list.
 	maxUnpublished = 1024
 )
 
@@ -84,8 +84,8 @@ type omit struct {
 	applied     bool // if set, heartbeats claim that the log is fully applied
 }
 
-// Aggregator applies the log to the databases and updates the cache. Any number
-// may run: leases give each partition of each database one holder at a time.
+// Aggregator applies the log to the databases and updates the cache. Any number of aggregators may run. Leases ensure
+// that only one of them at a time applies a given partition to a given database.
 type Aggregator struct {
 	appliers []*applier
 	stop     context.CancelFunc
@@ -108,7 +108,7 @@ func startAggregator(b Backends, dead store.Log, cfg AggregatorConfig, hooks Agg
 	if n := b.follower().Map().Home.Clusters(); n > len(b.Clusters) {
 		return nil, likes.Errorf(likes.ErrInvalid, "slots are given to %d databases, and there are %d: what is in the others would not be counted", n, len(b.Clusters))
 	}
-	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers are nobody's call; Close ends them
+	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers belong to no request; Close stops them
 	a := &Aggregator{stop: stop}
 	for n, c := range b.Clusters {
 		p := newApplier(n, c, b, dead, cfg, hooks, without)
@@ -123,9 +123,9 @@ func startAggregator(b Backends, dead store.Log, cfg AggregatorConfig, hooks Agg
 	return a, nil
 }
 
-// watchLog polls the log's end offsets for the heartbeats, until the context
-// ends. The offsets in fetch responses are not good enough: fetches block, and
-// a new leader may report an outdated high watermark in them.
+// watchLog polls the log's end offsets until the context ends. Heartbeats use these offsets to report how far the log is
+// applied. Kafka's fetch responses also contain end offsets, but those may be outdated: a fetch can block, and a new
+// leader can report an old high watermark.
 func (a *Aggregator) watchLog(ctx context.Context, b Backends, every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -184,7 +184,7 @@ type Behind struct {
 	// last fetch.
 	Held    int
 	Records int64
-	// Oldest is the age of the oldest record that is read and not applied.
+	// Oldest is the age of the oldest record that has been read but not yet applied.
 	Oldest time.Duration
 }
 
@@ -235,7 +235,8 @@ type grant struct {
 	asked time.Time
 	// history is the database's epoch, read after the lease request.
 	history likes.Epoch
-	// owned holds the database's slots, read after the lease request. The slots change only when the lease's epoch does.
+	// owned holds the slots assigned to the database, read after the lease request. Any change to these slots also
+	// changes Share.Epoch.
 	owned *owned
 }
 
@@ -337,8 +338,8 @@ func (p *applier) in(set *shard.Set, partition int) bool {
 	return set.In(p.layout.GroupOf(partition), p.layout.Groups())
 }
 
-// blind reports whether the log has been unreachable for longer than the lease TTL. Other aggregators should then take
-// over. A brief outage, such as a leader election, moves no partition.
+// blind reports whether this process has been unable to reach the log for longer than the lease TTL. Other aggregators
+// should then take over its partitions. The delay avoids a takeover during a brief outage, such as a leader election.
 func (p *applier) blind() bool {
 	if ladder.OrTrusted(p.backs.LogGuard).Up() {
 		p.blindAt = time.Time{}
@@ -379,7 +380,7 @@ func (p *applier) readSlots(ctx context.Context) (epoch likes.Epoch, of *owned, 
 	if err == nil {
 		err = p.regain(ctx, newest, &m)
 	}
-	if p.layout.Stripes > 0 { // frozen slots must stay frozen: their new database may be writing the same edges
+	if p.layout.Stripes > 0 { // never let a slot move's freeze expire: the new database may be writing the same edges
 		m.Age = 0
 	}
 	o := ownedIn(&m, p.n)

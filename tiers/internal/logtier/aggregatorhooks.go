@@ -7,8 +7,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// AggregatorHooks are optional callbacks for metrics. They may be called concurrently. cluster is the database's
-// number.
+// AggregatorHooks are optional callbacks for metrics. They may be called concurrently. Their cluster argument is the
+// number of the database.
 type AggregatorHooks struct {
 	// Leased is called after each lease request, with the number of leases held.
 	Leased func(cluster, shares int, err error)
@@ -28,8 +28,8 @@ type AggregatorHooks struct {
 	// OutOfLog is called when unapplied records are missing from the log. Data
 	// may be lost, so an operator should be alerted.
 	OutOfLog func(cluster int, what *store.OutOfLogError)
-	// Regained is called when slots are reassigned to a database that forgot them in a failover or restore. An operator
-	// should check the data in those slots.
+	// Regained is called when a database's slot assignments are restored after a failover or restore lost them. An
+	// operator should check the data in those slots.
 	Regained func(cluster int, slots shard.Set)
 }
 

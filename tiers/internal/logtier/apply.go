@@ -13,7 +13,7 @@ import (
 
 // operation is the state of one mutation in the write pipeline.
 type operation struct {
-	likes.Mutation      // Fixed holds the clock once it is assigned
+	likes.Mutation      // Mutation.Fixed holds the timestamp once it is assigned
 	at             int  // index of the mutation in the slice passed to Apply
 	issued         bool // false for a replay, which has a fixed clock
 	known          known
@@ -65,9 +65,9 @@ func size[T any](s []T, n int) []T {
 	return s[:n]
 }
 
-// Apply implements [likes.Service]. An operation is acknowledged once it is in
-// the log and its clock has certainly passed (commit wait). Any later
-// operation, on any instance, then gets a greater clock.
+// Apply implements [likes.Service]. It acknowledges an operation once the log has the operation and its timestamp is
+// certainly in the past (commit wait). The wait ensures that any later operation, on any instance, gets a higher
+// timestamp.
 func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	out := make([]likes.Result, len(ms))
 	err := likes.CheckApply(len(ms))
@@ -81,7 +81,7 @@ func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
 		return out
 	}
 	defer s.calls.leave()
-	c := s.scratch.Get().(*call) //nolint:forcetypeassert // the pool holds nothing else
+	c := s.scratch.Get().(*call) //nolint:forcetypeassert // the pool holds only this type
 	c.ops = c.ops[:0]
 	for i := range ms {
 		if err := ms[i].Validate(); err != nil {
@@ -105,8 +105,8 @@ func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
 	return out
 }
 
-// stages is the write pipeline. An operation that fails a stage gets its result
-// and skips the rest.
+// stages lists the steps of the write pipeline. If an operation fails in one step, that step stores the error as its
+// result, and later steps skip the operation.
 var stages = [...]func(*Service, context.Context, *call, []likes.Result){
 	(*Service).learn, (*Service).order, (*Service).keep, (*Service).outwait, (*Service).tell,
 }
@@ -140,8 +140,9 @@ func (c *call) refuse(of func(*operation) error, out []likes.Result) {
 	c.ops = left
 }
 
-// learn reads each operation's edge and count, on a best-effort basis, to build the response. It rejects operations of
-// users known to be erased. If it misses an erasure, the database drops the operation later.
+// learn reads each operation's edge and count, which are needed for the response. An operation can proceed even if the
+// database is down. learn also rejects operations of erased users. If it misses an erasure, the database drops the
+// operation later.
 func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 	n := len(c.ops)
 	c.edges, c.lanes, c.known = size(c.edges, n), size(c.lanes, n), size(c.known, n)
@@ -192,8 +193,8 @@ func (s *Service) within(ctx context.Context, most time.Duration) (context.Conte
 	return context.WithTimeout(ctx, most)
 }
 
-// order assigns clocks to issued operations, and computes the count after each operation. Operations
-// of one call on the same edge or item take effect in sequence.
+// order assigns timestamps to new operations; replays keep theirs. It also computes the count after each operation. If a
+// call has several operations on the same edge or item, each sees the effect of the earlier ones.
 func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 	e, sure := s.Clock.Bound()
 	if !sure {
@@ -209,7 +210,7 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 		}, out)
 		return
 	}
-	if s.Clock.Held() == 0 { // this instance holds no id, but replays, views and shares need no id
+	if s.Clock.Held() == 0 { // without an instance id, accept only replays, views and shares
 		c.refuse(func(o *operation) error {
 			if !o.issued || o.Op == likes.Add {
 				return nil
@@ -259,7 +260,7 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 				stored = r
 			}
 		}
-		if o.count = count; cached { // the call may undo a like that the cached count lacks
+		if o.count = count; cached { // an unlike could make the count negative if the cached count lacks the like
 			o.count = max(count, 0)
 		}
 		if several {
@@ -272,8 +273,8 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 	}, out)
 }
 
-// orderOne gives an operation a clock later than any known for its edge, and
-// predicts its effect. A repeated like keeps the original LikedAt.
+// orderOne predicts an operation's effect. Unless the operation is a replay, orderOne first gives it a timestamp above
+// every known timestamp of its edge. A repeated like keeps the original LikedAt.
 func (s *Service) orderOne(o *operation, clock likes.Clock, stored likes.Register) error {
 	now, liked := s.newest(o, stored), o.Op == likes.Set
 	if o.issued {
@@ -311,9 +312,11 @@ func (s *Service) newest(o *operation, stored likes.Register) likes.Register {
 	return now
 }
 
-// outwait performs the commit wait: it blocks until the true time has certainly passed the clocks of the operations. A
-// clock can be far in the future after an import or a write in another region. In that case outwait waits until the
-// database has the operation, because every instance then orders its own writes after that operation.
+// outwait performs the commit wait: it blocks until the timestamps of the new operations are certainly in the past.
+//
+// An import or a write in another region can push an edge's timestamp too far into the future to wait for. In that case
+// outwait waits until the database has the operation. Other instances then find the timestamp there, and assign a higher
+// one to their next write.
 func (s *Service) outwait(ctx context.Context, c *call, out []likes.Result) {
 	newest, ahead := likes.Clock(0), false
 	far := likes.ClockAt(s.Clock.Time().Add(s.timing.maxCommitWait), 0)

@@ -13,8 +13,9 @@ var _ reconcile.Cache = (*Service)(nil)
 // Compare implements [reconcile.Cache]. It compares nothing while the cache is
 // down, and skips databases that are down.
 //
-// A repair changes a count but not the count's version, which is a log offset. The repair's dirty row normally causes
-// the cache entry to be evicted. Compare finds wrong entries that no longer have a dirty row.
+// A cache entry can be wrong even if its version is current, because repairing a count does not change its version, which
+// is a log offset. Normally the repair writes a dirty row, which causes the entry to be evicted. Compare finds wrong
+// entries that this eviction has missed.
 func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (reconcile.Cached, error) {
 	if !s.CacheGuard.Up() {
 		return reconcile.Cached{Skipped: len(keys)}, nil

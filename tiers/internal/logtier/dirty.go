@@ -11,8 +11,10 @@ import (
 )
 
 // sweeper evicts cache entries after changes that bypass the log: repairs, imports and erasures. It cannot update the
-// entries in place, because an entry's version is a log offset, which such changes do not advance. A lease on one extra
-// partition elects a single sweeper, although two would be harmless.
+// entries in place. An update needs a higher version, but versions are log offsets, which such changes do not advance.
+//
+// Each database grants one more lease than the log has partitions. Only the holder of that extra lease runs its sweeper,
+// although two sweepers would do no harm.
 type sweeper struct {
 	*applier
 	wake chan struct{}
@@ -58,7 +60,7 @@ func (s *sweeper) run(ctx context.Context) {
 			rows, err = s.pass(passing)
 		}
 		var run int64
-		if err == nil && s.sets != nil { // read the user sets' generation last, so that it covers rows that the scan missed
+		if err == nil && s.sets != nil { // read the generation last, in case another process deleted rows during the scan
 			err = s.guard.Do(passing, func(ctx context.Context) (err error) { run, err = s.setSource.SetGeneration(ctx); return err })
 		}
 		s.hooks.drained(s.n, rows, began, err)

@@ -4,10 +4,9 @@
 //
 // # Problem
 //
-// A log accepts likes faster than a database, and while databases are down. But
-// an append does not return the count, records may be duplicated, delayed or
-// reordered, and an aggregator may crash at any step or be replaced without
-// noticing.
+// A log accepts likes faster than a database does, and keeps accepting them while databases are down. But it brings three
+// problems. An append does not return the new count. Records may be duplicated, delayed or reordered. And an aggregator
+// may crash at any step, or be replaced without noticing.
 //
 // # Flow
 //
@@ -24,22 +23,22 @@
 //
 // The tests disable each rule in turn and show a simulation that fails.
 //
-//   - latest: An operation's clock is an upper bound of the true time, and the
-//     response waits until it has passed. If it had to exceed a clock far in
-//     the future, the response waits until the database has the operation.
-//   - snap: A response's edge, count and offset come from one snapshot. The
-//     caller's change is added if the snapshot's edge is older. If the snapshot
-//     lacks the edge, an earlier cached count is enough.
+//   - latest: An operation's timestamp is an upper bound of the true time, and the response waits until that time has
+//     passed. If the edge's previous timestamp is far in the future, the response waits until the database has the
+//     operation instead.
+//   - snap: The edge, count and offset for a response come from one database snapshot. If the caller's operation is newer
+//     than that edge, its effect is added to the count. If the snapshot lacks the edge, a count that was cached before
+//     the snapshot may be used.
 //   - newest: A membership is the state with the highest clock among recents,
 //     database, token and spool.
 //   - after: Recents are written only after the append.
 //   - one: Offsets, edges and counts change in one transaction, fenced by the
 //     lease's epoch.
 //   - no-ops: An operation is recorded even if it changes nothing.
-//   - noblind: An aggregator never fills an empty cache entry; it revokes the
-//     entry's leases.
-//   - redo: A window's transaction lists the counters that it may change, so
-//     that a successor can publish them.
+//   - noblind: An aggregator never fills an empty cache entry. It revokes the entry's leases instead, so that readers
+//     cannot fill the entry with an older count.
+//   - redo: A window's transaction stores a list of the counters that it may change. After a crash, the next aggregator
+//     publishes those counters to the cache.
 //   - unite: Counters stay on that list until they are published.
 //   - beat: Readers bypass the cache if the last heartbeat is over 2 s old.
 //   - share: A count read from the database is offered to the cache.
@@ -48,19 +47,16 @@
 //   - monotone: An instance never returns a count older than one still in its
 //     in-process cache.
 //
-// Slots may move between databases meanwhile; see pkg/slots. Aggregators learn
-// their slots with the lease, and instances learn the map from the databases
-// that they query.
+// Slots may move between databases while the service runs; see pkg/slots. An aggregator reads a database's slots whenever
+// it renews its leases. An instance gets the slot map from the databases that it queries.
 //
 // # Invariants
 //
-// I1: An acknowledged operation is in the log or in its instance's spool. Tier
-// 1's I2, I3 and I6 hold in every database snapshot, for the log up to its
-// offset.
+// I1: An acknowledged operation is in the log or in its instance's spool. The invariants I2, I3 and I6 of package tier1
+// hold in every database snapshot, for the records that the database has applied.
 //
 // # Crashes
 //
-// A crash of an instance or aggregator loses nothing. A database loses only
-// data that the log no longer has. Losing the log loses the operations that
-// were acknowledged but not yet applied.
+// A crash of an instance or aggregator loses nothing. If a database loses data, the data is restored from the log unless
+// the records have expired. Losing the log loses the operations that were acknowledged but not yet applied.
 package logtier

@@ -8,10 +8,10 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// After each window, a lane evicts the cached sets of the users who wrote in that window. The database records which
-// counters still need a cache update, but not which users. So if a partition may have missed an eviction, its
-// heartbeats carry a new [store.Beat.SetRun], which invalidates all sets. That costs one read per active user, and
-// happens only after a fault or a takeover.
+// After each window, a lane evicts the cached set of each user who wrote in that window. Pending evictions are kept only
+// in memory, so a fault or a takeover by another aggregator can lose them. In that case the partition's heartbeats carry
+// a new [store.Beat.SetRun] value, which invalidates the sets of all users. Reloading the sets costs one database read
+// for each active user.
 
 // maxUndropped limits how many evictions of user sets a lane keeps for a retry while the cache is down.
 const maxUndropped = 1 << 16
@@ -29,17 +29,19 @@ func (l *lane) dropSets(ctx context.Context, writes []store.Write) {
 	}
 }
 
-// lateWriter is a ledger that writes edges after their window's commit. After a crash, the delay can be long.
+// lateWriter is a database that writes a window's edges to a separate store after the commit, as at tier 4. After a
+// crash, the edges may arrive much later.
 type lateWriter interface{ Written(store.Share) bool }
 
-// setRunOf returns the SetRun for a partition's heartbeat. It returns 0 if a cached user set may lack a committed write.
+// setRunOf returns the [store.Beat.SetRun] value for a partition's heartbeat. It returns 0 if a committed write may be
+// missing from a user's cached set.
 func (l *lane) setRunOf(s *share) int64 {
 	if l.sets == nil || len(l.undropped) > 0 {
 		return 0
 	}
 	split, ok := l.setSource.(lateWriter)
 	if s.setRun == 0 && (!ok || split.Written(store.Share{Partition: s.partition, Epoch: s.epoch, Next: s.next})) {
-		s.setRun = rand.Int64() //nolint:gosec // needs no secrecy
+		s.setRun = rand.Int64() //nolint:gosec // the value need not be unpredictable
 	}
 	return s.setRun
 }

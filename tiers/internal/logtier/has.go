@@ -67,7 +67,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	s.hooks.read(Edges, from)
 }
 
-// answerEdge returns the fetched state, or a newer one known locally.
+// answerEdge returns the fetched state of an edge, unless this process knows a newer state.
 func (s *Service) answerEdge(ctx context.Context, e likes.Edge, a near.Answer[edge], seen []likes.Version, from *Reads) likes.Membership {
 	if v, _, ok := s.edges.Last(e); ok && a.Err == nil && a.Value.Version < v.Version && !a.Value.erased {
 		v.stale = a.Value.stale
@@ -87,8 +87,9 @@ func (s *Service) answerEdge(ctx context.Context, e likes.Edge, a near.Answer[ed
 	return m
 }
 
-// checked is like overlaid, but also detects erased users. If the newest state comes from the spool or a token and
-// should have been applied long ago, checked asks the database whether the user was erased.
+// checked is like [Service.overlaid], but also detects erased users. The database drops the operations of such users. So
+// if an old operation from the spool or a version token is still unapplied, checked asks the database whether the user
+// was erased.
 func (s *Service) checked(ctx context.Context, e likes.Edge, v edge, seen []likes.Version) likes.Membership {
 	m := s.overlaid(e, v, seen)
 	if m.Err != nil || int64(m.Clock) <= v.Version || !m.Clock.Time().Before(s.Clock.Time().Add(-s.timing.doubt)) {
@@ -184,9 +185,9 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 	})
 }
 
-// doubt rechecks cached edges that the database should have received by now.
-// Either the log is lagging, or the cached state is wrong because the user is
-// erased or the log lost the record.
+// doubt reads edges from the database again if the cache has an operation that the database should have applied by now.
+// The aggregator may just be lagging, and the cached state is then kept. The cached state is discarded if the user is
+// erased or the log has lost the record.
 func (s *Service) doubt(ctx context.Context, cluster int, keys []likes.Edge, of []int, out []near.Answer[edge], began time.Time) {
 	edges, parts, rows := make([]likes.Edge, len(of)), make([]int, len(of)), make([]store.EdgeAt, len(of))
 	seen := make([]freshness, len(of))
@@ -228,8 +229,8 @@ func (s *Service) registers(ctx context.Context, cluster int, keys []likes.Edge,
 	}
 }
 
-// lastEdge returns the recent or last known state while a database is down. An
-// unknown edge is an error, never "not liked".
+// lastEdge returns the last known state of an edge while its database is down. If no reliable state is known, it returns
+// an error, never "not liked".
 func (s *Service) lastEdge(e likes.Edge, recent edge, set usersets.Set, cause error) near.Answer[edge] {
 	if set != "" && !recent.erased {
 		if stored := edgeOf(set.Register(e)); stored.Version > recent.Version {

@@ -19,8 +19,8 @@ type held struct {
 	likes.Mutation
 	offset int64
 	at     int64 // when the record was appended, in milliseconds since 1970
-	// mirrored means that the timestamp is from another region's log, so it does not show which records
-	// were acknowledged in this region.
+	// mirrored means that the record was copied from another region's log. Its append time then says nothing about how
+	// far this region's own records have been applied.
 	mirrored bool
 	first    bool // see [event.Event.First]
 }
@@ -41,9 +41,12 @@ type intake struct {
 	end    int64 // the log's last known end offset
 	lost   *store.OutOfLogError
 
-	// seen is the newest append time read so far. asked is when the log's end was last polled, and askedEnd is the
-	// result: every record acknowledged before that poll has a lower offset. told is the latest result of the applied
-	// method.
+	// seen is the newest append time of any record read so far.
+	//
+	// asked is when the log's end offset was last polled, and askedEnd is that offset. Every record that was acknowledged
+	// before the poll is below askedEnd.
+	//
+	// told is the latest result of [intake.applied].
 	seen, asked, told time.Time
 	askedEnd          int64
 }
@@ -135,8 +138,8 @@ func (in *intake) take(ctx context.Context, rs []store.Record) error {
 	return in.push(ctx, events, rs[len(rs)-1].Offset+1)
 }
 
-// decode parses a record and reports whether it belongs to the given slots. For
-// other slots it parses only the key. Errors are permanent.
+// decode parses a record and reports whether it belongs to the given slots. For a record of another slot, it parses only
+// the key. An error means that the record is invalid, so a retry cannot help.
 func (p *applier) decode(of *shard.Set, partition int, r *store.Record) (e event.Event, mine bool, reason error) {
 	item, err := parseKey(r.Key)
 	if err == nil && !of.Has(item) {
@@ -169,14 +172,15 @@ func mirrored(r *store.Record) bool {
 	return ok
 }
 
-// forgotten reports whether a record is a mirrored event that is too old for the database to
-// deduplicate. A joining region receives such events, but its snapshot already includes them.
+// forgotten reports whether a record is a view or share from another region that is too old to be checked for duplicates.
+// Such records are skipped. A region receives them when it joins the service, and its initial copy of the data already
+// includes them.
 func (p *applier) forgotten(m likes.Mutation, r *store.Record) bool {
 	return m.Op == likes.Add && mirrored(r) && time.Since(r.Time) > p.cfg.Remembered
 }
 
-// noted records the newest append time, capped at now in case the producer's
-// clock is ahead.
+// noted updates in.seen with the newest append time in rs. It uses at most the current time, because the producer's clock
+// may be ahead.
 func (in *intake) noted(rs []store.Record) {
 	newest, now := time.Time{}, in.p.now()
 	for i := range rs {
@@ -192,12 +196,13 @@ func (in *intake) noted(rs []store.Record) {
 	in.mu.Unlock()
 }
 
-// applied returns the time up to which all of this database's acknowledged
-// records are committed, or zero if unknown.
+// applied returns a time such that this database has committed every record of the partition that was acknowledged before
+// that time. It returns zero if no such time is known.
 //
-// A record's timestamp is taken before its append. So every record acknowledged before that timestamp comes earlier in
-// the log. The result is therefore the timestamp of the first pending record or, if none is pending, of the newest
-// record read. The time of the last poll of the log's end also qualifies, if no record below that end is pending.
+// A record gets its timestamp before it is appended, so every record acknowledged before that timestamp comes earlier in
+// the log. applied can therefore return the timestamp of the first uncommitted record. If all records read so far are
+// committed, it uses the newest of their timestamps. If all records below the last polled end offset are committed, the
+// result is at least the time of that poll.
 func (in *intake) applied() time.Time {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -288,8 +293,7 @@ func (in *intake) first() (held, bool) {
 	return in.events[0], true
 }
 
-// commit drops the records below an offset, which are committed or
-// dead-lettered.
+// commit removes the records below the given offset from the buffer. They must be committed or dead-lettered.
 func (in *intake) commit(to int64) {
 	in.mu.Lock()
 	n := 0
@@ -330,7 +334,7 @@ func (in *intake) ended(at time.Time, end int64) {
 	in.asked, in.askedEnd = at, end
 }
 
-// skip advances past records that expired unread.
+// skip advances past records that expired from the log before they were read.
 func (in *intake) skip(first int64) {
 	in.mu.Lock()
 	in.upTo = max(in.upTo, first)

@@ -51,8 +51,8 @@ func (s *Service) partitionOf(m *likes.Mutation) int {
 	return s.partition(m.Edge)
 }
 
-// markedPartition returns the byte that identifies a record's partition in a version token. For an
-// event it also encodes the stripe, which cannot be derived from the edge.
+// markedPartition returns the byte that identifies a record's partition in a version token. For a view or share, the byte
+// also encodes the stripe, which depends on the event id and cannot be derived from e.
 func (s *Service) markedPartition(e likes.Edge, partition int) int {
 	return (s.partition(e) + s.layout.StripeOf(partition) - s.layout.StripeOf(s.partition(e))) & 0xff
 }
@@ -167,7 +167,7 @@ func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) er
 		p := rs[i].partition
 		if at[p] == 0 {
 			parts = append(parts, store.Part{Partition: p})
-			at[p] = int16(len(parts)) //nolint:gosec // at most 4096
+			at[p] = int16(len(parts)) //nolint:gosec // a log has at most 4096 partitions
 		}
 		part := &parts[at[p]-1]
 		out[i].offset = int64(len(part.Records)) // relative for now; part.First is added after the append

@@ -27,8 +27,8 @@ type lane struct {
 	of     []*share // the same states, indexed by partition; an entry may outlive its lease
 	from   int      // rotates the partition that each window starts with
 	most   int      // maximum events in the next window; lowered after a window fails
-	// passing allows a window without events, to advance offsets past other
-	// databases' records.
+	// passing allows the next window to be committed even if it has no events. Such a window only advances the offsets
+	// past records that belong to other databases.
 	passing bool
 	epoch   likes.Epoch // the database's newest known epoch
 	over    bool        // true if the epoch changed, so that the offsets must be reloaded
@@ -55,8 +55,8 @@ type share struct {
 	owned     *owned
 	// left holds the counters that are not yet published to the cache.
 	left map[store.Key]struct{}
-	new  bool // true until lane.publishPending sees the counters inherited from the previous lease holder
-	// told is the time in the last heartbeat, up to which the cache was current.
+	new  bool // true until lane.publishPending has picked up the previous lease holder's unpublished counters
+	// told is the time sent in the last heartbeat. The cache had all of the partition's commits up to that time.
 	told time.Time
 	// setRun is sent in heartbeats as [store.Beat.SetRun]. Zero requests a new value, which invalidates all cached user
 	// sets.
@@ -177,8 +177,8 @@ func (l *lane) adopt(ctx context.Context) {
 	}
 }
 
-// history records the database's epoch. A new epoch may mean that offsets were rewound, which would otherwise go
-// unnoticed on an idle partition.
+// history records the database's epoch, and requests a reload of the offsets if the epoch is new. The database may have
+// rewound its offsets, and an idle partition has no commit that would reveal this.
 func (l *lane) history(e likes.Epoch) {
 	l.over = l.over || l.epoch != 0 && e > l.epoch
 	l.epoch = max(l.epoch, e)
@@ -251,8 +251,9 @@ func (l *lane) recover(ctx context.Context) {
 // resync reloads the offsets from the database, retrying until it succeeds. It runs after a window was fenced or had an
 // unknown outcome, and when the database's epoch changes.
 //
-// After a fenced window, resync resets all of the lane's partitions, which is cheaper than finding the partition that
-// caused the rejection. Pending cache updates are made before the next window.
+// If the database rejected the window because of a lost lease (fenced), resync restarts reading all of the lane's
+// partitions. That is cheaper than finding out which partition caused the rejection. Pending cache updates are kept, and
+// are made before the next window.
 func (l *lane) resync(ctx context.Context, fenced bool) {
 	for again := true; again; again = l.over { // repeat if the epoch changed meanwhile, since the offsets may be outdated
 		l.over = true
@@ -280,8 +281,8 @@ func (l *lane) resync(ctx context.Context, fenced bool) {
 	}
 }
 
-// settle moves l.shares[i] to the offset that the database reported in g. If anew is set, it always discards the
-// buffered records.
+// settle moves the partition l.shares[i] to the offset that the database reported in g. It keeps the partition's buffered
+// records if possible, unless the anew argument is true.
 func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
 	s := l.shares[i]
 	switch {

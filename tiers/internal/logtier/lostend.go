@@ -10,19 +10,21 @@ import (
 	"likectl/pkg/store"
 )
 
-// lookBack is the number of records per step of a backward scan. With stripes, it is divided by the number of stripes,
-// because each record costs two edge reads when an aggregator takes over. minLookBack is the minimum after that division.
+// lookBack is the number of log records that resumeOffset checks in each step. With stripes, checking a record costs two
+// reads of the edge store, which slows down a takeover. The number is then divided by the number of stripes, but is at
+// least minLookBack.
 const lookBack, minLookBack = 512, 32
 
-// maxEmptySteps limits consecutive scan steps without a record for this database.
+// maxEmptySteps stops resumeOffset after this many consecutive steps that find no record for this database.
 const maxEmptySteps = 64
 
-// resumeOffset returns the offset from which to reapply a partition after truncation
-// or data loss. The log's new end would be wrong, because instances may already
-// have reused the lost offsets.
+// resumeOffset returns the offset from which to apply a partition again after the log or the database has lost data.
+// Resuming at the end of a truncated log could skip records, because instances may have appended more since the
+// truncation.
 //
-// It scans backwards in steps, until the database has every record of one step. A single matching record proves little,
-// since it may be a duplicate from a spool. Steps that contain only records for other databases are ignored.
+// It reads the log backwards, one batch at a time, until it finds a batch that the database has applied completely. A
+// single applied record is not enough, since it may be a duplicate that was appended later from a spool. Batches that
+// contain only records for other databases are ignored.
 func (p *applier) resumeOffset(ctx context.Context, of *shard.Set, partition int, next int64, log store.LogBounds) (int64, error) {
 	first := min(log.End, next)
 	for to, empty := first, 0; to > log.First && empty < maxEmptySteps; {
@@ -49,9 +51,9 @@ func (p *applier) resumeOffset(ctx context.Context, of *shard.Set, partition int
 	return first, nil
 }
 
-// replaced reports whether the log was truncated and has since regrown past the applied offset. It checks that the
-// database has the records before that offset. The check is needed only when a process first reads a partition. After
-// that, the reader notices a truncation itself.
+// replaced reports whether the log was truncated and has since grown past the applied offset again. Offsets cannot show
+// this, so replaced checks that the database has the records just below that offset. The check is needed only when a
+// process first reads a partition. After that, the log reader notices a truncation itself.
 func (in *intake) replaced(ctx context.Context) bool {
 	next := in.at()
 	if next == 0 || in.p.truncationChecked(in.partition, false) {
@@ -81,8 +83,8 @@ func (in *intake) replaced(ctx context.Context) bool {
 	}
 }
 
-// truncationChecked reports whether a partition was already checked for truncation. If now is true, it also marks the partition
-// as checked.
+// truncationChecked reports whether a partition was already checked for truncation. If the second argument is true, it
+// also marks the partition as checked.
 func (p *applier) truncationChecked(partition int, now bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -15,9 +15,9 @@ type People interface {
 	store.Merges
 }
 
-// Merges implements erasures and user merges for the tiers that have a log. A merge is announced first, which stops new
-// writes by the user. It begins only after the user's earlier writes are applied. Otherwise those writes would be
-// dropped instead of moved.
+// Merges implements erasures and user merges for the tiers that have a log. A merge has three steps. First it is
+// announced in the databases, which stops new writes by the user. Then it waits until the user's earlier writes are
+// applied. Finally it moves the user's edges. Without the wait, the earlier writes would be dropped instead of moved.
 type Merges struct {
 	People
 	// Ends returns the log's end offsets. Spooled counts the operations in this machine's spool. Left
@@ -42,7 +42,8 @@ type awaited struct {
 	ends     []store.LogBounds // the log's end offsets; nil until they are read
 }
 
-// BeginErase implements [erase.Store]. It only announces a merge; StepErase starts it.
+// BeginErase implements [erase.Store]. For a merge, it only stores the announcement that stops the user's new writes.
+// StepErase starts the merge later.
 func (a *Merges) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	if into == 0 || len(users) != 1 {
 		return a.People.BeginErase(ctx, users, into)
@@ -50,8 +51,8 @@ func (a *Merges) BeginErase(ctx context.Context, users []likes.UserID, into like
 	return a.AnnounceMerge(ctx, users[0], into)
 }
 
-// StepErase implements [erase.Store]. Until a merge can begin, it reports the
-// backlog. Losing the in-memory state only makes the merge wait longer.
+// StepErase implements [erase.Store]. While a merge is waiting for earlier operations to be applied, the result's Waits
+// field is the number of those operations. The wait is tracked in memory, and starts again if the process restarts.
 func (a *Merges) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	at, there, err := a.Erasure(ctx, user)
 	if err != nil {
@@ -74,7 +75,7 @@ func (a *Merges) wait(ctx context.Context, user, into likes.UserID) (int64, erro
 	defer a.mu.Unlock()
 	w := a.waits[user]
 	if w == nil {
-		// The announcing process may have crashed before reaching all databases.
+		// Announce the merge again, in case the first process crashed before it had updated all databases.
 		if err := a.AnnounceMerge(ctx, user, into); err != nil {
 			return 0, err
 		}

@@ -53,7 +53,7 @@ type Backends struct {
 	Recents      store.Recents
 	Beats        store.Beats
 	Clock        *clock.Clock
-	// SetCache, unless it is nil, keeps each active user's edges.
+	// SetCache, if not nil, caches the edges of each active user.
 	SetCache store.SetCache
 	// Feed is ignored.
 	//

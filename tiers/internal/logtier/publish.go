@@ -43,9 +43,9 @@ func (l *lane) add(of unpublished, k store.Key, v store.CellValue) {
 	l.cells, l.values, l.owners = append(l.cells, store.CellOf(k)), append(l.values, v), append(l.owners, of)
 }
 
-// publishPending publishes the current values of counters left unpublished by a cache outage or by the previous holder.
-// For a newly leased partition it runs before the first window, since the previous holder may have crashed after a
-// commit.
+// publishPending writes the current values of counters whose cache update is still pending. An update stays pending if
+// the cache was down, or if the previous lease holder crashed after a commit. For a newly leased partition,
+// publishPending runs before the first window.
 func (l *lane) publishPending(ctx context.Context) {
 	var todo []unpublished
 	again, left := !time.Now().Before(l.leftDue), 0
@@ -73,8 +73,8 @@ func (l *lane) publishPending(ctx context.Context) {
 	}
 }
 
-// readPending reads the counters that still need a cache update from the database. With stripes, a counter may be sharded.
-// readPending then also reads, in the same snapshot, the shard that belongs to the publishing partition.
+// readPending queries the database for the counters that still need a cache update, and queues their cache entries. If a
+// counter is split into shards, it also queues the shard that the partition writes to. All values come from one snapshot.
 func (l *lane) readPending(ctx context.Context, left []unpublished) error {
 	var keys []store.Key
 	var parts []int
@@ -100,8 +100,8 @@ func (l *lane) readPending(ctx context.Context, left []unpublished) error {
 	return nil
 }
 
-// offer updates existing cache entries with the lane's values, and reports whether all updates succeeded. It takes no
-// lease, so it never fills an empty entry.
+// offer writes the queued values to the cache, and reports whether all writes succeeded. It updates only existing
+// entries, because filling an empty entry would require a cache lease.
 func (l *lane) offer(ctx context.Context) bool {
 	l.errs = size(l.errs, len(l.cells))
 	clear(l.errs)
@@ -136,9 +136,11 @@ func (l *lane) offer(ctx context.Context) bool {
 	return false
 }
 
-// outdate invalidates the database's cache entries when too many counters of one partition need a cache update. It rewinds
-// that partition by one record, which raises the epoch. Readers already bypass the cache, because heartbeats have stopped.
-// The next heartbeat carries the new epoch.
+// outdate invalidates all cache entries of the database if too many counters of one partition need a cache update. It
+// does so by rewinding that partition by one record, since a rewind raises the database's epoch.
+//
+// Readers learn the new epoch from the next heartbeat. Until then they bypass the cache, because a partition with pending
+// cache updates sends no heartbeats.
 func (l *lane) outdate(ctx context.Context) {
 	for _, s := range l.shares {
 		if len(s.left) <= maxUnpublished || s.next == 0 {
@@ -155,10 +157,12 @@ func (l *lane) outdate(ctx context.Context) {
 	}
 }
 
-// beat sends a heartbeat for each partition that has no unpublished counters. A heartbeat carries a time at which this
-// process certainly held the lease. For an idle partition, that is the time of the last renewal. A process that has
-// lost its lease therefore cannot claim that the cache has its successor's commits. The Applied field needs no lease,
-// because commits are permanent within an epoch.
+// beat sends a heartbeat for each partition that has no pending cache updates. A heartbeat tells readers that the cache
+// has all of the partition's commits up to a given time.
+//
+// This process must have held the lease at that time, because it knows nothing about the commits of a later lease holder.
+// So beat uses the start of the last successful commit or lease renewal. Beat.Applied needs no such limit, because
+// applied records stay applied within an epoch.
 func (l *lane) beat(ctx context.Context) {
 	l.beats = l.beats[:0]
 	for _, s := range l.shares {

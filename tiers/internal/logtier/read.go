@@ -78,16 +78,16 @@ func (s *Service) answerCount(k store.Key, a near.Answer[count], bound int64, fr
 		source, kind = likes.FromStore, &from.Miss
 	}
 	c := a.Value.answer(source, bound)
-	// A higher version is at least as fresh as the fetched one, whenever it was
-	// cached.
+	// Prefer a higher version from the in-process cache. Even if it was cached long ago, it is at least as fresh as the
+	// fetched count.
 	if v, _, ok := s.counts.Last(k); ok && a.Value.Before(v.CellValue) {
 		c = v.answer(likes.FromCache, bound)
 	}
 	return from.count(kind, c)
 }
 
-// fetchCounts reads from Redis and fills misses from the databases, under cache
-// leases. It has its own timeout, because other callers may share the fetch.
+// fetchCounts reads counts from Redis. It reads any missing counts from the databases and caches them. It has its own
+// timeout, because other callers may be waiting for the same fetch.
 func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.Answer[count]) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
@@ -116,8 +116,8 @@ type view struct {
 	freshness
 }
 
-// cached fills in cache hits and returns the indexes of the misses. An entry is also a miss if its partition has no
-// recent heartbeat, or if this instance has already served a newer value.
+// cached reads counts from Redis into out, and returns the indexes of the misses. An entry also counts as a miss if its
+// partition has no recent heartbeat, or if this instance has already served a newer value.
 func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) (missing []int) {
 	ask, at := make([]store.CellKey, 0, len(keys)), make([]int, 0, len(keys))
 	up, began := s.cache.Up(), time.Now()
@@ -164,8 +164,8 @@ func (s *Service) older(k store.Key, v store.CellValue) bool {
 	return ok && v.Before(last.CellValue)
 }
 
-// fill reads counts from a database and offers them to the cache. An empty
-// entry is filled only if this call still holds its lease.
+// fill takes leases on the cache entries, reads the counts from a database, and writes them to the cache. An empty entry
+// is filled only if no writer has revoked its lease meanwhile.
 func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out []count) error {
 	parts, before := make([]int, len(keys)), make([]freshness, len(keys))
 	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
@@ -245,8 +245,8 @@ func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (co
 	return c, s.past(own, c.CellValue)
 }
 
-// overlay returns the amount to add to the snapshot's count for operations that the tokens name but the snapshot lacks.
-// It uses only the newest token of each edge.
+// overlay returns the amount to add to a count so that it includes the operations in the version tokens. Operations that
+// the database rows already reflect add nothing. Only the newest token of each edge is used.
 func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
 	newest := make(map[likes.Edge]likes.Clock, len(own))
 	for i := range own {
@@ -257,7 +257,7 @@ func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
 		switch {
 		case r.Count.Offset() > t.offset, t.Clock != 0 && r.Clock >= t.Clock, r.Erased, t.lost(r.Count.Version.Epoch):
 			continue // the operation is already counted, or never will be
-		case t.Clock == 0 || !t.hasState:
+		case t.Clock == 0 || !t.hasState: // there is no way to tell whether an event is counted yet
 			return 0, errNotYet(t.Version)
 		case t.Clock == newest[t.Edge]:
 			n += number(t.liked) - number(r.Liked)

@@ -18,7 +18,7 @@ type known struct {
 	liked  bool        // whether the newest operation in recents was a like
 	asOf   int64       // time up to which the count is current, in microseconds since 1970
 	err    error       // non-nil if the database read failed
-	// refused means that the read was shed to protect the database.
+	// refused means that the read was rejected because of overload.
 	refused bool
 }
 
@@ -68,9 +68,9 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 	return nil
 }
 
-// snapshot is like edgesAt, but under load the database may omit counts that are cached. Such rows have NoCount set,
-// and their counts are in the returned map. snapshot reads the cache first, so that a cached count cannot include an
-// edge that the database lacks.
+// snapshot is like edgesAt, but for a large batch it lets the database omit counts that are cached. Such rows have
+// NoCount set, and their counts are in the returned map. The cache is read before the database. Otherwise a cached count
+// could include a like that is missing from the returned edges.
 func (s *Service) snapshot(ctx context.Context, cluster int, edges []likes.Edge, parts []int, out []store.EdgeAt) (map[store.Key]count, error) {
 	if _, ok := s.Clusters[cluster].Database.(store.EdgeQuerier); !ok || len(edges) < s.timing.minCached {
 		return nil, s.edgesAt(ctx, cluster, edges, parts, out)
@@ -81,7 +81,7 @@ func (s *Service) snapshot(ctx context.Context, cluster int, edges []likes.Edge,
 		queries[i] = store.EdgeQuery{Edge: e, Cached: ok}
 	}
 	query := func(db Database, ctx context.Context, topic string, qs []store.EdgeQuery, parts []int, out []store.EdgeAt) error {
-		return db.(store.EdgeQuerier).QueryEdges(ctx, topic, qs, parts, out) //nolint:forcetypeassert // all databases are of one kind
+		return db.(store.EdgeQuerier).QueryEdges(ctx, topic, qs, parts, out) //nolint:forcetypeassert // all databases have the same type
 	}
 	err := readAt(ctx, s, cluster, queries, parts, out, query,
 		func(q store.EdgeQuery) likes.Item { return q.Item }, func(r store.EdgeAt) likes.Epoch { return r.Count.Version.Epoch })

@@ -8,10 +8,14 @@ import (
 	"likectl/pkg/store"
 )
 
-// regain gives slots back to a database that forgot them in a failover or restore. Until then, no aggregator counts the
-// likes in those slots. A slot move updates the new owner's map first, so an owner with an older map must have lost
-// commits. The caller must obtain the newest map before it reads the database's own map. An error means that the current
-// leases are no longer valid.
+// regain restores slot assignments that this database lost in a failover or restore. While they are missing, no
+// aggregator counts the likes in those slots.
+//
+// A slot move updates the slot map in the receiving database first. So if a newer map assigns a slot to this database,
+// but the database's own map does not, the database has lost commits. This test is valid only if the caller obtained the
+// newest map before it read the database's own map.
+//
+// After an error, the caller must request its leases again.
 func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.SlotMap) error {
 	lost, was := newest.Home.Of(p.n), has.Home.Of(p.n)
 	for s := range lost {
@@ -51,8 +55,8 @@ func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.S
 	return likes.Errorf(likes.ErrUnavailable, "database %d had lost slots %v, and has them again: its leases are asked for anew", p.n, &lost)
 }
 
-// offsetsAtMapVersion finds the offsets that the other databases had reached when they received the given version of the slot map. It
-// returns the lowest offset for each partition.
+// offsetsAtMapVersion finds the offsets that the other databases had reached when they received the given version of
+// the slot map. It returns the lowest offset for each partition.
 func (p *applier) offsetsAtMapVersion(ctx context.Context, version int64) (next []int64, err error) {
 	err = likes.Errorf(likes.ErrUnavailable, "no other database has version %d of the map of slots", version)
 	for c, of := range p.backs.Clusters {

@@ -10,12 +10,11 @@ import (
 // timing holds the protocol's intervals and timeouts. Only tests change them,
 // to show that each is needed.
 type timing struct {
-	// watchEvery is the interval for polling heartbeats. blind is the age at
-	// which a heartbeat expires: eight heartbeat intervals. blind plus nearFresh
-	// is the contract's staleness.
+	// watchEvery is the interval for polling heartbeats. blind is the age at which a heartbeat expires, and equals eight
+	// heartbeat intervals. The sum of blind and nearFresh is the maximum staleness that the tier's contract allows.
 	watchEvery, blind time.Duration
-	// nearFresh is the TTL of the in-process cache, and the maximum age of a
-	// fetch that a read may join.
+	// nearFresh is the TTL of the in-process cache. A read may also share the result of a running fetch, if that fetch
+	// began at most this long ago.
 	nearFresh time.Duration
 	// readTimeout limits the wait for a database. After it, the last known value
 	// is returned.
@@ -23,13 +22,16 @@ type timing struct {
 	// learn is the timeout for the database read before an append, so that a hung database does not block appends. If
 	// the read times out, the response has no count.
 	learn time.Duration
-	// maxCommitWait is the longest commit wait. An instance with a larger clock error rejects writes, but the error grows
-	// that large only after more than an hour without the reference clock. askEvery is the interval for polling the
-	// database about an operation whose clock is more than maxCommitWait in the future.
+	// maxCommitWait limits how long a write waits for its timestamp to pass. The wait is twice the clock's error, and the
+	// write is rejected if that exceeds the limit. The error grows so large only after more than an hour without the
+	// reference clock.
+	//
+	// askEvery applies to a write whose timestamp is more than maxCommitWait in the future. The instance polls the
+	// database at this interval until the write is applied.
 	maxCommitWait, askEvery time.Duration
-	// tries is the number of append attempts with a spool, and lastTries without
-	// one. The delay starts at retryFrom and doubles. A leader election takes a
-	// second or more, so spooling is better than waiting.
+	// tries is the number of attempts to append to the log before an operation is spooled. It is low because spooling is
+	// faster than waiting for a Kafka leader election, which takes a second or more. lastTries is the number of attempts
+	// if there is no spool. The delay between attempts starts at retryFrom and doubles.
 	tries, lastTries int
 	retryFrom        time.Duration
 	// spoolReserve is the part of a write's timeout that is reserved for
@@ -37,9 +39,9 @@ type timing struct {
 	spoolReserve time.Duration
 	// recoverEvery is the interval between attempts to replay the spool.
 	recoverEvery time.Duration
-	// doubt is how long an operation may be in recents but not in its database before it is rechecked. The value is
-	// above the normal lag. It is below the contract's EdgeStaleness minus nearFresh, so that erasures become visible
-	// in time.
+	// doubt is how long a cached operation is trusted although its database has not applied it. After that, a read checks
+	// whether the user was erased or the log lost the record. The value must exceed the aggregators' normal lag. It must
+	// be below the contract's EdgeStaleness minus nearFresh, so that erasures become visible in time.
 	doubt time.Duration
 	// minRenewal is the minimum batch size for refreshing counts in the in-process cache in the background.
 	minRenewal int
@@ -63,8 +65,7 @@ func standard() timing {
 const (
 	// noteLanes is the number of concurrent writes to recents. With two, one batch fills while the other is sent.
 	noteLanes = 2
-	// logged is the maximum delay between an operation's clock and its arrival in
-	// the log.
+	// logged is the maximum time from assigning an operation's timestamp until the operation reaches the log.
 	logged = 10 * time.Second
 	// maxDirty limits the dirty rows that Lag counts.
 	maxDirty = 1000

@@ -33,7 +33,8 @@ type Own struct {
 	Region uint8
 	// RegionName identifies this region's log in version tokens. It is needed because all regions use the same topic name.
 	RegionName string
-	// TypeName names item types in events, for other tools. If it is nil, events carry no type names.
+	// TypeName returns the name of an item type. Log records include the name for external consumers, unless TypeName is
+	// nil.
 	TypeName func(likes.ItemType) string
 }
 
@@ -139,7 +140,7 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	if err := s.openBatchers(cfg); err != nil {
 		return nil, err
 	}
-	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers are nobody's call; Close ends them
+	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers belong to no request; Close stops them
 	s.stop = stop
 	for _, work := range []func(context.Context){s.watch, s.watchLog, s.replaySpool, s.renew} {
 		s.workers.Go(func() { work(ctx) })
@@ -195,14 +196,14 @@ func (s *Service) Queued() int { return s.reads.Queued() + s.appends.Queued() }
 // Contract implements [likes.Service].
 func (s *Service) Contract() likes.Contract { return s.contract }
 
-// group and cluster locate an item, and partition locates an edge. Without stripes a group is one
-// partition.
+// group returns the group of log partitions that receives an item's records. A group has one partition for each stripe,
+// or a single partition if there are no stripes.
 func (s *Service) group(item likes.Item) int   { return s.layout.Group(item) }
 func (s *Service) partition(e likes.Edge) int  { return s.layout.Partition(e) }
 func (s *Service) cluster(item likes.Item) int { return s.slots.Map().Home.Cluster(item) }
 
-// placed stores the epochs listed in slot map m, and the epoch of the database that m was read from. That invalidates the
-// cache entries of a slot's previous owner.
+// placed receives the newest slot map after a database is polled. It records that database's epoch and the epochs listed in the
+// map. A slot move raises epochs, so this invalidates the entries that were cached from a slot's previous database.
 func (s *Service) placed(m *store.SlotMap, cluster int, epoch likes.Epoch) {
 	s.newEpoch(cluster, epoch)
 	for c := range s.Clusters {
@@ -299,8 +300,8 @@ func (s *Service) LikedBy(ctx context.Context, c likes.Counter, user likes.UserI
 	return listing.LikedBy(ctx, lister{s}, c, user, cur, limit)
 }
 
-// arrived returns ErrNotYet if the caller has seen an operation that affects the list, but the databases have not
-// applied it.
+// arrived checks the request's version tokens before a listing. It returns ErrNotYet if a token's operation affects the
+// listing but has not been applied yet.
 func (s *Service) arrived(ctx context.Context, of func(likes.Edge) bool) error {
 	for _, v := range listing.Seen(ctx) {
 		if v.Clock == 0 || !of(v.Edge) {
@@ -351,7 +352,7 @@ func (l lister) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 	return all[:min(len(all), limit)], nil
 }
 
-// likedHere returns a page of a user's likes in one database, without the rows of slots that it does not own.
+// likedHere returns a page of a user's likes from one database. It skips rows whose slots belong to another database.
 func likedHere(ctx context.Context, db Database, home *shard.Map, cluster int, c likes.Counter, user likes.UserID, after likes.Item, limit int) (page []likes.Member, err error) {
 	for {
 		all, err := db.LikedBy(ctx, c, user, after, limit)
@@ -385,9 +386,9 @@ func (s *Service) each(f func(cluster int) error) error {
 type Lag struct {
 	// Records is the number of unapplied log records.
 	Records int64
-	// Dirty counts changes that bypassed the log and may not have reached the cache.
+	// Dirty is the number of changes that bypassed the log and may not have reached the cache.
 	Dirty int
-	// Spooled is how many operations wait on this machine for the log.
+	// Spooled is the number of operations in this instance's spool.
 	Spooled int
 	// Blind means that this instance bypasses the cache for some partition.
 	Blind bool

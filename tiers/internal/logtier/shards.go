@@ -7,11 +7,13 @@ import (
 	"likectl/pkg/store"
 )
 
-// A hot counter has one cache entry (shard) per stripe, which spreads its load over the cache's nodes. The counter's
-// main entry then holds only the generation of the shards. A read is a hit only if it finds the main entry and all
-// shards of that generation. A change of generation writes a dirty row, which causes the main entry to be evicted.
+// A hot counter has one cache entry (shard) per stripe, which spreads its load over the cache's nodes. The counter's main
+// entry then holds only a generation number, which changes whenever the counter is split or merged. A read is a hit only
+// if it finds the main entry and all shards of that generation. When the generation changes, the database writes a dirty
+// row, which causes the main entry to be evicted.
 
-// baseOf returns the value to store in a counter's main cache entry, as opposed to those of its shards.
+// baseOf returns the value to store in a counter's main cache entry. For a counter with shards, that value holds no
+// count, only the generation that identifies the current shards.
 func baseOf(v store.CellValue, stripes int) store.CellValue {
 	if stripes > 0 && store.Sharded(v.Version) {
 		v.Version, v.N = store.FirstVersion(store.Generation(v.Version)), 0

@@ -9,15 +9,17 @@ import (
 	"likectl/pkg/near"
 )
 
-// steps handles edges whose stored clock is in the future. An operation on such an edge gets a clock just above the
-// stored one. steps remembers these assigned clocks, so that two concurrent operations never get the same clock.
+// steps assigns timestamps for edges whose stored timestamp is in the future. An operation on such an edge gets a
+// timestamp just above the stored one. Two concurrent operations would compute the same value, so the last assigned
+// timestamp of each edge is remembered.
 type steps struct {
 	newest atomic.Int64 // the highest future clock assigned to any edge
 	mu     sync.Mutex
 	last   *near.Cache[likes.Edge, likes.Clock]
 }
 
-// maxSteps is the maximum number of edges that steps remembers. Far fewer edges have both a future clock and concurrent writes.
+// maxSteps limits how many edges have their last assigned timestamp remembered. In practice, far fewer edges have both a
+// future timestamp and concurrent writes.
 const maxSteps = 4096
 
 func newSteps() (*steps, error) {
@@ -25,9 +27,9 @@ func newSteps() (*steps, error) {
 	return &steps{last: last}, err
 }
 
-// clock returns the clock for a new operation on e. The result is greater than seen, and greater than any clock
-// remembered for e. It equals present if possible. Otherwise it is this instance's lowest clock that meets both
-// conditions.
+// clock returns the timestamp for a new operation on e. The result must exceed both the seen argument and any timestamp
+// remembered for e. clock returns the present time if that is high enough. Otherwise it returns the next higher timestamp
+// that carries this instance's id.
 func (s *steps) clock(e likes.Edge, present, seen likes.Clock, instance uint16) likes.Clock {
 	if present > seen && int64(present) > s.newest.Load() {
 		return present

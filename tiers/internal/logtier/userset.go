@@ -11,8 +11,9 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// A user's cached set is built from the databases alone, without recents. It is therefore used only while recent
-// heartbeats show two things: the log has been applied, and the sets of the users who wrote have been evicted.
+// A user's cached set is built from the databases alone, so it lacks operations that are only in the log. Sets are
+// therefore used only while recent heartbeats show two things: the aggregators are keeping up with the log, and they have
+// evicted the set of every user whose edges changed.
 
 // setState describes how current the cached user sets are. It combines the heartbeats of all partitions in use.
 type setState struct {
@@ -22,7 +23,7 @@ type setState struct {
 	epochs usersets.Generation
 }
 
-// epochs returns a generation that changes whenever a database's epoch or the slot map does.
+// epochs returns a hash of the epochs of all databases, including the epochs listed in the slot map.
 func (s *Service) epochs() (g usersets.Generation) {
 	m := s.slots.Map()
 	for c := range s.Clusters {

@@ -75,9 +75,9 @@ func (e edge) register() likes.Register {
 	return r
 }
 
-// A mark is the tier-specific part of a version token. It starts with a byte that holds its kind and the requested
-// state. A logged operation adds the partition, the offset and a checksum of the topic name. Older marks have no
-// checksum, and all come from tier 3.
+// A mark is the tier-specific part of a version token. Its first byte identifies the format, and says whether the
+// operation was a like. For an operation in the log, the partition, the offset and a checksum of the topic name follow.
+// Marks from older releases lack the checksum. Only tier 3 produced such marks.
 const (
 	markLiked = 1 << 0
 	markKind  = 1 << 7
@@ -97,8 +97,8 @@ func (s *Service) mark(liked bool, partition int, offset int64) likes.Mark {
 	if offset < 0 {
 		return likes.Mark(b[:shortMark])
 	}
-	b[1] = byte(partition)                            //nolint:gosec // of at most 256
-	binary.BigEndian.PutUint64(b[2:], uint64(offset)) //nolint:gosec // the bits are the number
+	b[1] = byte(partition)                            //nolint:gosec // markedPartition returns a value below 256
+	binary.BigEndian.PutUint64(b[2:], uint64(offset)) //nolint:gosec // the conversion preserves all bits
 	copy(b[oldMark:], s.topicSum[:])
 	return likes.Mark(b[:])
 }
@@ -106,40 +106,41 @@ func (s *Service) mark(liked bool, partition int, offset int64) likes.Mark {
 // token is a decoded version.
 type token struct {
 	likes.Version
-	// hasState is true if the token records the requested state, as this tier's tokens do. Only then is liked meaningful.
+	// hasState is true if the token says whether its operation was a like, as this tier's tokens do. The liked field is
+	// valid only if hasState is true.
 	hasState, liked bool
 	// offset is the record's log offset. If unknown, it is math.MaxInt64, so that no count appears to include the record.
 	offset    int64
 	partition int
 }
 
-// tokenOf decodes a version. It ignores positions from another tier, topic or partition; only the edge's clock is used
-// then.
+// tokenOf decodes a version token. It ignores a log position that belongs to another tier, topic or partition. Reads then
+// rely on the token's timestamp alone.
 func (s *Service) tokenOf(v likes.Version) token {
 	t, m := token{Version: v, offset: math.MaxInt64, partition: s.partition(v.Edge)}, v.Mark
 	if len(m) != shortMark && len(m) != oldMark && len(m) != longMark || m[0]&^markLiked != markKind {
 		return t
 	}
 	here := len(m) == oldMark && s.Stripes == 0 || len(m) == longMark && string(m[oldMark:]) == string(s.topicSum[:])
-	// An event from another log has no clock to fall back on, so treat it like another tier's token.
+	// A view or share has no timestamp. If its offset is from another log, treat its token like that of another tier.
 	t.hasState, t.liked = here || v.Clock != 0 || len(m) == shortMark, m[0]&markLiked != 0
 	if here {
 		t.partition, here = s.partitionMarked(v.Edge, m[1])
 	}
 	if here {
-		if n := int64(binary.BigEndian.Uint64([]byte(m[2:]))); n >= 0 { //nolint:gosec // checked
+		if n := int64(binary.BigEndian.Uint64([]byte(m[2:]))); n >= 0 { //nolint:gosec // a negative result is ignored
 			t.offset = n
 		}
 	}
 	return t
 }
 
-// lost reports whether the token can never be satisfied: it is from an outdated
-// epoch of a tier without a log.
+// lost reports whether the token's operation may have been lost for good, so that reads must not wait for it. That is the
+// case if a tier without a log created the token, and the database's epoch has changed since.
 func (t token) lost(now likes.Epoch) bool { return !t.hasState && t.Epoch != 0 && t.Epoch < now }
 
-// past reports whether a count's version proves that it includes all tokens' operations. With stripes, versions cannot
-// prove that.
+// past reports whether the count v is known to include the operations of all the tokens. It compares the count's version
+// with the log offset in each token. With stripes, versions are not offsets, so any token makes the result false.
 func (s *Service) past(own []token, v store.CellValue) bool {
 	for i := range own {
 		if s.Stripes > 0 || v.Version <= own[i].offset {

@@ -148,9 +148,9 @@ func (s *Service) current(cluster int, v store.CellValue) bool {
 	return int64(v.Epoch) >= s.beats[cluster].epoch.Load()
 }
 
-// ofEpoch reports whether a cache entry has exactly the database's known epoch. A newer entry may come from the item's
-// new database after a slot move. Such an entry can be ahead of the old database, which this instance reads until it
-// loads the new slot map.
+// ofEpoch reports whether a cache entry's epoch equals the known epoch of the database. Even a higher epoch is rejected,
+// because the item may have moved to another database. This instance reads the old database until it loads the new slot
+// map, so a later read could return an older count than the entry.
 func (s *Service) ofEpoch(cluster int, v store.CellValue) bool {
 	return int64(v.Epoch) == s.beats[cluster].epoch.Load()
 }

@@ -65,17 +65,19 @@ func (l *lane) window(ctx context.Context) bool {
 	return true
 }
 
-// linger returns the minimum interval between windows when there is no backlog. Much of a transaction's cost is the
-// same for any size, so windows grow with the load. A lone like is applied at once, and so is a partition whose buffer
-// is full. Longer windows would be cheaper still, but a listing request with a version token waits only 200 ms for its
-// write to be applied.
+// linger returns the minimum time from the start of a window with the given number of events to the start of the next.
+// Much of a transaction's cost is fixed, so a busy lane saves work by collecting larger windows. There is no delay after
+// a single event, or when a partition's buffer is full.
+//
+// A longer delay would save more, but a listing request with a version token waits only 200 ms for its write to be
+// applied.
 func linger(events int) time.Duration {
 	const perEvent, most = 4 * time.Millisecond, 100 * time.Millisecond
 	return min(time.Duration(events-1)*perEvent, most)
 }
 
-// grown returns the size limit after a window that succeeded. It does not double the limit after a
-// slow window, because every second window would then time out and waste the store's work.
+// grown returns the new limit on a window's size after a successful commit. The limit normally doubles. After a slow
+// commit it grows only slightly, because a window of twice the size would probably time out and waste the store's work.
 func grown(most int, took time.Duration) int {
 	if took > time.Second {
 		return most + 1 + most/16
@@ -131,7 +133,7 @@ func (l *lane) gather() (w store.Window, stats WindowStats) {
 	return w, stats
 }
 
-// touches records that a partition's records in this window may change a counter. Calls must be in key order.
+// touches adds k to the partition's list of counters that the current window may change. Calls must be in key order.
 func (l *lane) touches(k store.Key, partition int) {
 	s := l.of[partition]
 	if len(s.keys) > 0 && s.keys[len(s.keys)-1] == k {
@@ -160,8 +162,9 @@ func (l *lane) failed(ctx context.Context, err error, events int) {
 	}
 }
 
-// refused bisects a rejected window to find the bad record, and dead-letters it. The pause grows with each dead letter,
-// so that a database that rejects everything does not quickly dead-letter the whole log.
+// refused handles a window that the database rejected as invalid. Each call halves the window's size until only the bad
+// record remains, and that record is dead-lettered. The lane then pauses, for longer each time. Otherwise a database that
+// rejects everything would quickly send the whole log to the dead-letter topic.
 func (l *lane) refused(ctx context.Context, reason error, events int) {
 	if events > 1 {
 		l.most, l.due = events/2, time.Now() // retry at once with half as many events

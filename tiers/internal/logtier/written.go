@@ -17,10 +17,10 @@ type written struct {
 
 var writtens = sync.Pool{New: func() any { return new(written) }}
 
-// TellWritten passes logged edge operations to the wrote callback. Like package writepath, it groups them by lane and
-// sorts them by key. A counter always uses the same lane.
+// TellWritten passes acknowledged operations, except for views and shares, to the given callback. Like package writepath,
+// it groups the operations by lane and sorts them by key. A counter always uses the same lane.
 func TellWritten(ms []likes.Mutation, results []likes.Result, lanes int, wrote func(lane int, writes []store.Write, done []store.Written)) {
-	w := writtens.Get().(*written) //nolint:forcetypeassert // nothing else is in there
+	w := writtens.Get().(*written) //nolint:forcetypeassert // the pool holds only this type
 	defer writtens.Put(w)
 	if len(ms) == 1 { // fast path: most calls have one operation
 		if ms[0].Op != likes.Add {

@@ -32,8 +32,8 @@ func (s *Store) keysAfter(ctx context.Context, after store.Key, limit int) (keys
 	return keys[:min(len(keys), limit)], nil
 }
 
-// registersFirst is the cursor with which an audit starts to scan the edge store, after it has scanned all counters. Later
-// cursors are shard keys.
+// registersFirst is a special cursor. It means that an audit has checked all counters and must now scan the edge store.
+// During that scan, the cursor is the key of the last stripe read.
 var registersFirst = store.Key{Counter: -1}
 
 // Audit implements [store.Auditor] in two passes, since the edge store cannot be scanned in key order. The first pass
@@ -59,8 +59,8 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (a store.
 // EdgeRegisters returns the edge store.
 func (s *Store) EdgeRegisters() store.Registers { return s.cfg.Registers }
 
-// AuditUncounted finds items that have edges but no counter. Each call scans the next Cassandra partitions of r, which
-// is the edge store or a part of it.
+// AuditUncounted finds items that have edges but no counter. Each call scans one page of Cassandra partitions, starting
+// after the given cursor. The r argument is the edge store or a range of it.
 func (s *Store) AuditUncounted(ctx context.Context, r store.Registers, after store.Key, limit int) (a store.Audit, err error) {
 	if after == registersFirst {
 		after = store.Key{}

@@ -1,5 +1,5 @@
-// Package splitledger keeps counts exact although edges and counts share no transaction: the edges are in
-// [store.Registers] (Cassandra), counts and offsets in a SQL database.
+// Package splitledger keeps counts exact although edges and counts cannot change in one transaction. The edges are in the
+// edge store, [store.Registers] (Cassandra). Counts and log offsets are in a SQL database.
 //
 // # Commit first, write afterwards
 //

@@ -14,15 +14,17 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// Erasures go through the log too. Once the erasure is recorded and the log is applied to its current end, the user's
-// edges are final. Each step appends records that delete some of these edges and lower their counts. For a merge, it
-// also appends likes for the target user. Once the records are applied, the step deletes the edges from the by-user
-// table. Blocks, follows and items are erased last, in the database.
+// Only aggregators write edges, so an erasure goes through the log. First the erasure is recorded, and the log is applied
+// to its current end. After that, the user's own writes can no longer change any edge.
+//
+// Each step then appends records that delete some of the user's edges and lower the counts. For a merge, it also appends
+// likes for the target user. Once these records are applied, the step deletes the edges from the table that lists edges
+// by user. Blocks, follows and items are erased last, in the SQL database.
 
 // stepWait is how long StepErase waits for the log to be applied before it returns and reports the backlog.
 const stepWait = time.Second
 
-// erasure is this process's progress on one erasure. Losing it only repeats some work.
+// erasure holds this process's progress on one erasure. It is not persisted, so some work is repeated after a restart.
 type erasure struct {
 	user likes.UserID
 	mu   sync.Mutex
@@ -188,8 +190,8 @@ func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, 
 	return rest, err
 }
 
-// setCounters returns the counters that have edges, including those that only other processes
-// are configured with.
+// setCounters returns the counters that have edges, such as likes and saves. It includes counters that appear only in the
+// configuration of other processes.
 func (s *Store) setCounters(ctx context.Context) ([]likes.Counter, error) {
 	counters, err := tables.CountersIn(ctx, s.ledgers[0].Database)
 	return slices.DeleteFunc(counters, likes.Counter.IsTally), err

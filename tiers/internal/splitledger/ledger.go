@@ -68,7 +68,7 @@ type Ledger struct {
 	flushedIn atomic.Int64
 	tidying   atomic.Bool
 	workers   sync.WaitGroup
-	open      context.Context //nolint:containedctx // ends the background work
+	open      context.Context //nolint:containedctx // canceled by Close to stop the background work
 	close     context.CancelFunc
 }
 
@@ -79,7 +79,7 @@ func New(db Database, cfg Config) *Ledger {
 		cfg.Looked = func(string, int, int) {}
 	}
 	l := &Ledger{Database: db, cfg: cfg, held: make([]progress, cfg.Layout.Partitions)}
-	l.open, l.close = context.WithCancel(context.Background()) //nolint:forbidigo // the work is nobody's call; Close ends it
+	l.open, l.close = context.WithCancel(context.Background()) //nolint:forbidigo // background work; Close stops it
 	return l
 }
 

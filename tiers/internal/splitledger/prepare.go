@@ -7,9 +7,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// prepare copies the stored redo records to the edge store, because window w will replace those records. For each write,
-// it returns the user's erasure state and the edge's current register. The caller must call committed after the commit
-// succeeds.
+// prepare does the reads that window w needs. First it copies the stored redo records to the edge store, because w will
+// replace those records. Then, for each write, it reads the user's erasure state and the edge's current register. The
+// caller must call the returned function after the commit succeeds.
 func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Floor, old []likes.Register, committed func(), err error) {
 	q := store.CountQuery{Topic: w.Topic}
 	for _, a := range w.Advances {
@@ -29,7 +29,7 @@ func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Fl
 	}
 	epoch := l.filterEpoch(&snap)
 	for i, a := range w.Advances {
-		if snap.Next[i] != a.From { // the commit will be fenced
+		if snap.Next[i] != a.From { // the offset has moved, so the database will reject this window
 			epoch = 0
 		}
 		if l.written(a.Partition, position{a.Epoch, a.From}) {
@@ -45,8 +45,8 @@ func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Fl
 	absent, committed := l.cfg.Filter.Add(ctx, epoch, w.Advances, edges)
 	var unknown []int
 	for i := range edges {
-		// Read the register for every unlike: erasures and repairs must also remove registers that bypassed the log and
-		// the filter.
+		// For an unlike, read the register even if the Bloom filter rules it out. Erasures and repairs use unlikes, and
+		// must also remove edges that were written without the log, which the filter does not know.
 		if !absent[i] || !w.Writes[i].Liked {
 			unknown = append(unknown, i)
 		}

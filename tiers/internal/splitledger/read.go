@@ -46,10 +46,13 @@ func edgesOf(lookups []*lookup) []likes.Edge {
 	return edges
 }
 
-// EdgesAt implements [store.Ledger], although the two stores have no common snapshot. It reads the registers, then a
-// database snapshot with counts and redo records, then the registers again. The first read, combined with the redo
-// record, is a lower bound of an edge's state at the snapshot. The second read is an upper bound. If the bounds differ,
-// the item is read again. No register is read for an edge that the filter rules out at the snapshot's offset.
+// EdgesAt implements [store.Ledger]. Each edge must be consistent with its count, although the two are in different
+// stores. EdgesAt therefore reads the edge store, then a database snapshot with counts and redo records, then the edge
+// store again.
+//
+// The first read, combined with the redo record, gives the oldest state that an edge can have had at the snapshot. The
+// second read gives the newest. If the two states differ, EdgesAt tries again for that item. It skips the edge store if
+// the Bloom filter proves that an edge did not exist at the snapshot.
 func (l *Ledger) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.EdgeAt) error {
 	all := make([]lookup, len(edges))
 	todo := make([]*lookup, len(edges))
@@ -81,8 +84,8 @@ func (l *Ledger) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, 
 	return nil
 }
 
-// snapshot resolves lookups from the database and the registers read so far. It
-// returns the lookups that need another read to confirm them.
+// snapshot reads counts and redo records from the database, and combines them with the registers read so far. It returns
+// the lookups whose results must be confirmed by reading the edge store again.
 func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (unsure []*lookup, err error) {
 	var keys set[store.Key]
 	var parts set[int]

@@ -11,18 +11,21 @@ import (
 	"likectl/pkg/store"
 )
 
-// To check a counter, read its version and the redo records, count its registers, and read the version again. The
-// version changes whenever a like is added or removed. If the version keeps changing, the database's windows are paused
-// during the recount, provided that the counter is small enough to keep the pause brief.
+// A recount reads a counter's version and the redo records, counts the liked edges, and reads the version again. Every
+// added or removed like changes the version, so the result is valid only if both versions are equal. Otherwise the
+// recount is repeated while commits to the database are blocked. That is done only for counters that are small enough to
+// keep the pause brief.
 
 const (
 	// parallel is how many items are read from the edge store concurrently.
 	parallel = 8
-	// maxPause limits how long a recount may block commits. Only a counter with at most maxPausedEdges edges may block them.
+	// maxPause limits how long a recount may block commits. A recount of more than maxPausedEdges edges never blocks
+	// them.
 	maxPause, maxPausedEdges = 500 * time.Millisecond, 20_000
 )
 
-// recounted is the result of comparing a counter with its registers. A difference is meaningful only if stable is set.
+// recounted is the result of comparing a counter with its edges. The result is valid only if the stable field is true,
+// which means that the counter did not change during the comparison.
 type recounted struct {
 	store.Drift
 	version int64
@@ -87,8 +90,8 @@ func (l *Ledger) countLiked(ctx context.Context, k store.Key, records [][]byte) 
 	return n, nil
 }
 
-// recountPaused recounts a busy counter while no window commits, and stores the result if repair is set. The
-// result stays unstable if the recount would take too long.
+// recountPaused counts the edges of a busy counter while commits are blocked. If repair is true, it stores the new count.
+// If counting would take too long, it returns c unchanged.
 func (l *Ledger) recountPaused(ctx context.Context, c recounted, repair bool) (recounted, error) {
 	if c.Edges > maxPausedEdges {
 		return c, nil
@@ -98,7 +101,7 @@ func (l *Ledger) recountPaused(ctx context.Context, c recounted, repair bool) (r
 		defer cancel()
 		now, err := l.recount(brief, []store.Key{c.Key})
 		if err != nil {
-			return false, nil // the counter is reported as busy; an outage shows in the next step
+			return false, nil // report the counter as busy; if a store is down, the next read reports that
 		}
 		c, s.N = now[0], now[0].Edges
 		return repair && c.stable, nil

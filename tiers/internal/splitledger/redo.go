@@ -23,7 +23,7 @@ const (
 
 func appendWords(b []byte, words ...int64) []byte {
 	for _, w := range words {
-		b = binary.BigEndian.AppendUint64(b, uint64(w)) //nolint:gosec // the bits are the number
+		b = binary.BigEndian.AppendUint64(b, uint64(w)) //nolint:gosec // the conversion preserves all bits
 	}
 	return b
 }
@@ -35,12 +35,12 @@ func appendEdge(b []byte, e likes.Edge) []byte {
 
 // add appends a register. Registers must be added in key order.
 func (r redo) add(e store.SlotEdge) redo {
-	return append(appendWords(appendEdge(r, e.Edge), int64(e.Clock), e.LikedAt.UnixMicro()), byte(one(e.Liked))) //nolint:gosec // 0 or 1
+	return append(appendWords(appendEdge(r, e.Edge), int64(e.Clock), e.LikedAt.UnixMicro()), byte(one(e.Liked))) //nolint:gosec // the value is 0 or 1
 }
 
 func (r redo) len() int { return len(r) / entryLen }
 
-//nolint:gosec // the bits are the numbers
+//nolint:gosec // the conversions preserve all bits
 func (r redo) at(i int) store.SlotEdge {
 	b := r[i*entryLen:]
 	word := func(n int) int64 { return int64(binary.BigEndian.Uint64(b[4+8*n:])) }
@@ -65,7 +65,7 @@ func (r redo) over(e likes.Edge, stored likes.Register) likes.Register {
 	return stored
 }
 
-// newer returns the newer of two registers, and whether that is the second.
+// newer returns the newer of two registers, and reports whether it is b.
 func newer(a, b likes.Register) (likes.Register, bool) { return a.Replay(b.Liked, b.Clock, b.LikedAt) }
 
 func one(yes bool) int64 {
@@ -128,9 +128,9 @@ func (l *Ledger) addWriters(of []store.Advance, n int) {
 // tidyTimeout limits the background cleanup of redo records after a lease renewal.
 const tidyTimeout = 10 * time.Second
 
-// Lease implements [store.Ledger]. It also writes and clears the redo records of new and idle partitions, since these
-// partitions may not get another window. That work runs in the background, so that an outage of the edge store cannot
-// make the leases expire.
+// Lease implements [store.Ledger]. For newly leased and idle partitions, it also copies the redo records to the edge
+// store and then deletes them. Normally the next window replaces a redo record, but these partitions may not get another
+// window. The work runs in the background, so that an outage of the edge store cannot delay lease renewals.
 func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, error) {
 	shares, err := l.Database.Lease(ctx, ask)
 	l.mu.Lock()
@@ -157,7 +157,7 @@ func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, 
 			defer l.tidying.Store(false)
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidyTimeout)
 			defer cancel()
-			defer context.AfterFunc(l.open, cancel)() //nolint:contextcheck // a second reason to end
+			defer context.AfterFunc(l.open, cancel)() //nolint:contextcheck // Close must also cancel this work
 			_ = l.tidy(ctx, idle)                     // the next renewal tries again
 		})
 	}

@@ -41,7 +41,7 @@ func (s *Store) Follow(f *slots.Follower) { s.slots = f }
 // Slots returns the current slot map.
 func (s *Store) Slots() *shard.Map { return &s.slots.Map().Home }
 
-// Of returns the ledger that has an item.
+// Of returns the ledger of the database that holds the item's counts.
 func (s *Store) Of(item likes.Item) *Ledger { return s.ledgers[s.Slots().Cluster(item)] }
 
 // each groups n items by ledger. It calls f once per group, with the indexes of the group's items.
@@ -118,9 +118,9 @@ func (s *Store) await(ctx context.Context, ends []store.LogBounds, most time.Dur
 	}
 }
 
-// Commit implements [store.Edges] for replays. Only aggregators write edges, so Commit appends the writes to the log
-// and waits until they are applied. The results come from a read before the append, and are exact unless the edges are
-// written concurrently.
+// Commit implements [store.Edges], but accepts only replays. Only aggregators write edges, so Commit appends the writes
+// to the log and waits until they are applied. It predicts the results by reading the edges before the append. The
+// results are exact unless another writer changes the same edges meanwhile.
 func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
 	if !c.Replay {
 		return likes.Errorf(likes.ErrInvalid, "at this tier only a running server takes new likes; nothing was applied")
@@ -155,7 +155,8 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 	return nil
 }
 
-// committed returns each write's erasure state and current register, including all earlier commits.
+// committed returns, for each write, the user's erasure state and the edge's current register. The registers include
+// committed changes that have not reached the edge store yet.
 func (l *Ledger) committed(ctx context.Context, ws []store.Write) ([]store.Floor, []likes.Register, error) {
 	q := store.CountQuery{Topic: l.cfg.Topic, Partitions: l.partitions(), Redo: true}
 	edges := make([]likes.Edge, len(ws))

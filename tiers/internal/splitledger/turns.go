@@ -8,12 +8,12 @@ import (
 	"likectl/pkg/store"
 )
 
-// While a service moves to a topic with more partitions, both topics have records of the same edges.
-// Two windows that read the same register would both count it, so the topics take turns in each
-// database:
+// While a service moves to a topic with more partitions, both topics have records for the same edges. If a window from
+// each topic read the same old state of an edge, both windows would count the change. So in each database, only one topic
+// at a time may change edges. That period is the topic's turn:
 //
-//   - A window with edges needs its topic's turn in the snapshot that it is prepared from.
-//   - Taking the turn fences the other topic's windows ([store.TopicTurns]).
+//   - A window may change edges only if its database snapshot shows that its topic has the turn.
+//   - When a topic takes the turn, the database rejects the other topic's running windows ([store.TopicTurns]).
 //   - Before a process reads the edge store, it copies the other topic's redo records there.
 
 // minTurn is the minimum length of a topic's turn. It lets the topic commit some windows before the other topic takes over.

@@ -8,9 +8,11 @@ import (
 	"likectl/pkg/store"
 )
 
-// UserEdges implements [store.SetSource]. The result may lack a committed window until [Ledger.Written] reports true.
-// UserEdges fails for a user whose erasure has begun. An erasure deletes the by-user rows last, so no later window
-// would evict a set that was cached from them.
+// UserEdges implements [store.SetSource]. The result may lack the edges of a committed window until [Ledger.Written]
+// reports true.
+//
+// UserEdges fails once the user's erasure has begun, so that erased edges are not cached. The rows that it reads are
+// deleted only after the erasure's last window, and no later window would evict the cached copy.
 func (l *Ledger) UserEdges(ctx context.Context, user likes.UserID, limit int) (all []store.SlotEdge, err error) {
 	edges, ok := l.cfg.Registers.(store.UserEdges)
 	if !ok {

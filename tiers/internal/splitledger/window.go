@@ -46,7 +46,8 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	return done, nil
 }
 
-// decide applies the writes to the old registers. Any record of an erased user deletes the edge.
+// decide computes a window's effects without storing them. It returns the changes for the database, and the changed
+// registers for the edge store. If a user is erased, any write by that user deletes the edge.
 func (l *Ledger) decide(w store.Window, floors []store.Floor, old []likes.Register) (c store.CountWindow, changed []store.SlotEdge) {
 	c = store.CountWindow{Window: w, Redo: make([][]byte, len(w.Advances))}
 	c.Writes, changed = nil, make([]store.SlotEdge, 0, len(w.Writes))
@@ -97,7 +98,8 @@ func sum(deltas []store.Delta) []store.Delta {
 	return sums
 }
 
-// nameStripes sets the Stripe of each changed row to a stripe whose partition is part of the window.
+// nameStripes sets the Stripe field of each changed count to a stripe that the window wrote to. The aggregator uses the
+// field to find the partition that must update the cache.
 func nameStripes(changed []store.Counted, deltas []store.Delta) {
 	for i := range changed {
 		c := &changed[i]

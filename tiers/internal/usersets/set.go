@@ -24,13 +24,13 @@ const (
 	edgeLen   = keyLen + 8 + 8 + 1
 )
 
-//nolint:gosec // the bits are the numbers
+//nolint:gosec // the conversions preserve all bits
 func appendKey(b []byte, e likes.Edge) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(e.Item.ID))
 	return binary.BigEndian.AppendUint32(b, uint32(e.Item.Type)<<16|uint32(e.Counter))
 }
 
-//nolint:gosec // the bits are the numbers
+//nolint:gosec // the conversions preserve all bits
 func encode(generation Generation, edges []store.SlotEdge) Set {
 	rows := make([][edgeLen]byte, len(edges))
 	for i, e := range edges {
@@ -51,7 +51,7 @@ func encode(generation Generation, edges []store.SlotEdge) Set {
 
 func (s Set) wellFormed() bool { return len(s)%edgeLen == headerLen }
 
-func (s Set) word(at int) int64 { return int64(binary.BigEndian.Uint64([]byte(s[at : at+8]))) } //nolint:gosec // the bits are the number
+func (s Set) word(at int) int64 { return int64(binary.BigEndian.Uint64([]byte(s[at : at+8]))) } //nolint:gosec // the conversion preserves all bits
 
 // from returns the rows whose keys are greater than or equal to key.
 func (s Set) from(key Set) Set {

@@ -1,11 +1,11 @@
 // Package usersets keeps all edges of each active user in the shared cache, so that any instance can answer has_liked
 // for a page of items without a database. Three rules keep a set correct:
 //
-//   - The process that publishes a commit to the cache also drops the sets of its users.
-//   - A reader takes a lease before it reads the database, and stores the set only if the lease is
-//     still there. A drop removes the lease, so a read that races a commit is not stored.
-//   - A set is used only in the [Generation] in which it was read. The generation changes whenever
-//     drops may have been missed, and no set is used while drops are delayed.
+//   - After a commit, the process that updates the cache also evicts the sets of the users who wrote.
+//   - A reader takes a cache lease before it reads the database, and stores the set only if it still has the lease. An
+//     eviction revokes the lease, so a read that races with a commit is not stored.
+//   - A set is used only in the [Generation] in which it was read. The generation changes whenever evictions may have
+//     been missed. No set is used while evictions are delayed.
 package usersets
 
 import (
@@ -39,7 +39,7 @@ const (
 // Generation identifies a period in which no eviction of a set was missed. Zero means that sets must not be used.
 type Generation int64
 
-// With returns a generation that also depends on n.
+// With returns a nonzero hash of g and n, for use as a new generation.
 func (g Generation) With(n int64) Generation {
 	g = (g ^ Generation(n)) * 0x2545f4914f6cdd1d
 	return g ^ g>>29 | 1
@@ -122,7 +122,7 @@ func (c *Cache) cached(ctx context.Context, user likes.UserID) (set Set, reached
 	return set, true
 }
 
-// Last returns a user's set of any generation, for stale answers while the database is down.
+// Last returns a user's cached set even if it is outdated. It is the fallback while the database is down.
 func (c *Cache) Last(ctx context.Context, user likes.UserID) Set {
 	set, _ := c.cached(ctx, user)
 	return set
