@@ -16,11 +16,13 @@ import (
 const auditTimeout = 10 * time.Minute
 
 const (
-	// walkSQL lists the keys to audit, with a loose index scan. Each step finds the next row in counters for every set
-	// counter, and the next item in edges. It then takes the lowest of these keys. Each lookup is one index descent, so
-	// the cost does not depend on an item's number of edges, and tallies cost nothing. The lookup in counters keeps the
-	// counter column out of the row comparison; otherwise it would scan from that counter's first row. $1 to $3 are the
-	// key to start after, $4 is the limit, and $5 lists the set counters.
+	// walkSQL lists the keys to audit. It starts after the key in $1 to $3, and returns at most $4 keys. $5 lists the
+	// counters that have edges, such as likes and saves, so the rows of tallies are never read.
+	//
+	// The query is a loose index scan. Each step looks up the next key in the edges table, and the next key of each
+	// listed counter in the counters table. It keeps the lowest of these keys. Each lookup descends an index once,
+	// however many edges an item has. In the counters table, the counter column is compared on its own. If it were
+	// part of the row comparison, Postgres would scan from that counter's first row.
 	walkSQL = `
 with recursive sets as materialized (
 	select id from unnest($5::smallint[]) as possible(id)
@@ -90,7 +92,7 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Au
 	return a, err
 }
 
-// setCounters returns the numbers of the counters that are derived from edges.
+// setCounters returns the ids of the counters that have edges, such as likes and saves.
 func setCounters() []int16 {
 	sets := likes.PossibleSetCounters()
 	numbers := make([]int16, len(sets))
@@ -164,8 +166,8 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	return d, nil
 }
 
-// patiently runs f in a transaction with the longer audit timeout. An error
-// before the commit means that nothing was applied.
+// patiently runs f in a transaction that may last as long as auditTimeout. An error before the commit means that
+// nothing was applied.
 func (s *Store) patiently(ctx context.Context, options pgx.TxOptions, f func(pgx.Tx) error) error {
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout+grace)
 	defer cancel()

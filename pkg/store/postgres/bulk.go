@@ -24,9 +24,10 @@ w as materialized (
 select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint * interval '1 microsecond')::int,
 	array(select id from erased) from changed`
 
-	// mergedItemSQL merges an input row into the stored item. EXCLUDED does not show which fields the input omitted,
-	// because it has defaults in their place. The query therefore looks up the input row again. A jsonb object serves
-	// as the index, since scanning w for each conflict would take quadratic time.
+	// mergedItemSQL computes the new values of an item that already exists. Fields that the input row omits keep
+	// their stored values. EXCLUDED has defaults in those fields, so the query must find the original input row. It
+	// uses a jsonb object that maps each item to its position in the input. Scanning the input for each item would
+	// take quadratic time.
 	mergedItemSQL = `(
 		select case when ($3::bigint[])[n] > 0 then excluded.owner_id else i.owner_id end,
 			coalesce(nullif(($5::smallint[])[n], 0), i.level), coalesce(nullif(($6::smallint[])[n], 0), i.state),

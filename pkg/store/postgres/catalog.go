@@ -39,7 +39,7 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 		changed = boolean(v[0])
 		now = visibility.Item{
 			Item: c.Item, Owner: likes.UserID(bigint(v[1])),
-			Level: visibility.Level(smallint(v[2])), State: visibility.State(smallint(v[3])), HideCounts: boolean(v[4]), //nolint:gosec // as they were stored
+			Level: visibility.Level(smallint(v[2])), State: visibility.State(smallint(v[3])), HideCounts: boolean(v[4]), //nolint:gosec // the values were stored from these types
 		}
 	})
 	if err != nil {
@@ -86,8 +86,9 @@ func (s *Store) putMember(ctx context.Context, what, statement string, names []l
 	return changed && err == nil, err
 }
 
-// put runs a catalog write with retries. The write carries a deadline, because
-// an abandoned write that arrived late could make a private item public again.
+// put runs a statement that changes an item, a block or a follow, and retries while that is safe. The statement
+// carries a deadline. Otherwise it could reach the server after the caller has given up, and make a private item
+// public again.
 func (s *Store) put(ctx context.Context, what, statement string, names []likes.UserID, encode func(*params), row func([][]byte)) error {
 	var fixed int
 	var refused error
@@ -119,7 +120,8 @@ func (s *Store) put(ctx context.Context, what, statement string, names []likes.U
 	return errors.Join(err, refused)
 }
 
-// anyErased returns the ErrErased of the first user who is erased.
+// anyErased reports whether any of the users has been erased. If so, it also returns ErrErased for the first such
+// user.
 func (s *Store) anyErased(ctx context.Context, users []likes.UserID) (refused error, any bool) {
 	for _, user := range users {
 		if _, gone, err := s.Erasure(ctx, user); err == nil && gone {
@@ -148,7 +150,7 @@ func (s *Store) FactsEach(ctx context.Context, viewers []likes.UserID, items []l
 	}, func(v [][]byte) {
 		out[bigint(v[0])-1] = visibility.Facts{
 			Known: boolean(v[1]), Owner: likes.UserID(bigint(v[2])),
-			Level: visibility.Level(smallint(v[3])), State: visibility.State(smallint(v[4])), HideCounts: boolean(v[5]), //nolint:gosec // as they were stored
+			Level: visibility.Level(smallint(v[3])), State: visibility.State(smallint(v[4])), HideCounts: boolean(v[5]), //nolint:gosec // the values were stored from these types
 			Follows: boolean(v[6]), Blocked: boolean(v[7]),
 		}
 	})
@@ -223,7 +225,7 @@ func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item,
 	}, func(v [][]byte) {
 		items = append(items, visibility.Item{
 			Item:  likes.Item{Type: likes.ItemType(smallint(v[0])), ID: likes.ItemID(bigint(v[1]))},
-			Owner: owner, Level: visibility.Level(smallint(v[2])), State: visibility.Live, HideCounts: boolean(v[3]), //nolint:gosec // as it was stored
+			Owner: owner, Level: visibility.Level(smallint(v[2])), State: visibility.Live, HideCounts: boolean(v[3]), //nolint:gosec // the value was stored from this type
 		})
 	})
 	if err != nil {

@@ -42,7 +42,7 @@ func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items [
 		}
 		items = append(items, visibility.Item{
 			Item: likes.Item{Type: of, ID: likes.ItemID(id)}, Owner: user,
-			Level: visibility.Level(smallint(v[3])), State: visibility.State(smallint(v[4])), HideCounts: boolean(v[5]), //nolint:gosec // as they were stored
+			Level: visibility.Level(smallint(v[3])), State: visibility.State(smallint(v[4])), HideCounts: boolean(v[5]), //nolint:gosec // the values were stored from these types
 		})
 	})
 	return items, ties, err

@@ -37,9 +37,9 @@ const (
 	// To keep a stored value, pass -1 for owner_id or hide_counts, and 0 for level or state. New rows get the defaults
 	// of store.ItemChange.
 	//
-	// ON CONFLICT locks the current row even if it changes nothing, so the locking read in "same" returns the row that
-	// was compared. That read cannot see a row inserted after the statement's snapshot. The statement then returns
-	// nothing, and is retried.
+	// If the upsert changes nothing, the CTE "same" reads the item instead. ON CONFLICT has locked the row even then,
+	// so "same" sees the values that the upsert compared. However, it cannot see a row that was inserted after the
+	// statement began. In that case the statement returns nothing, and the caller retries it.
 	putItemSQL = `
 with t as materialized (
 	select likectl_keeps(array[$1::smallint], array[$2::bigint], $7::bool)
@@ -100,8 +100,8 @@ gone as (
 )
 
 const (
-	// factsSQL always makes five primary key lookups per item. EXISTS and OR would short-circuit, and the timing would
-	// reveal private items. User 0 stands for no user.
+	// factsSQL always makes five primary key lookups per item, so that its duration does not reveal private items. It
+	// avoids EXISTS and OR, which would skip some lookups. For a missing item, it uses user 0 as the owner.
 	factsSQL = `
 select n, i.owner_id is not null, coalesce(i.owner_id, 0), coalesce(i.level, 0::smallint), coalesce(i.state, 0::smallint),
 	coalesce(i.hide_counts, false),` + tieColumnsSQL + `

@@ -55,15 +55,15 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 		})
 }
 
-// write encodes a transaction's parameters and calls the attempt function, retrying while that is safe. The function
-// must discard the results of its earlier calls.
+// write encodes a transaction's parameters and calls the attempt function, retrying while that is safe. On each call,
+// the attempt function must discard any results of its earlier calls.
 func (s *Store) write(ctx context.Context, what string, encode func(*params), attempt func(context.Context, *params) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	if err := s.ready(ctx); err != nil {
 		return s.writeErr(what, err)
 	}
-	p := s.params.Get().(*params) //nolint:forcetypeassert // the pool makes nothing else
+	p := s.params.Get().(*params) //nolint:forcetypeassert // the pool holds only *params
 	defer s.params.Put(p)
 	p.reset()
 	encode(p)
@@ -142,8 +142,8 @@ func (a *answer) row(v [][]byte) {
 	a.out[i].Applied, a.out[i].Was, a.out[i].Clock = true, boolean(v[4]), likes.Clock(bigint(v[5]))
 }
 
-// late reports whether a batch of new operations missed its deadline. Such a batch returns no edges, whereas a timely
-// batch returns a row for every edge whose user is not erased.
+// late reports whether a batch of new operations missed its deadline. Such a batch returns no edges. A batch that met
+// its deadline returns a row for every edge whose user is not erased.
 func (a *answer) late() bool {
 	return a.next == 0 && slices.ContainsFunc(a.out, func(w store.Written) bool { return !w.Erased })
 }
@@ -169,7 +169,7 @@ func (a *answer) counter(first likes.Edge, n, version int64) {
 	}
 }
 
-// find returns the position of the edge, or of the first one after it.
+// find returns the index of the first write whose edge is e or sorts after e.
 func (a *answer) find(e likes.Edge) int {
 	i, _ := slices.BinarySearchFunc(a.writes, e, func(w store.Write, e likes.Edge) int { return w.Edge.Compare(e) })
 	return i

@@ -16,11 +16,12 @@ import (
 
 // Config holds the connection settings and limits. None of the limits can be disabled.
 type Config struct {
-	// DSN is a connection string in URL or key=value form; PGHOST and the other variables of libpq fill in
-	// missing settings. It may name several hosts, a primary and its replicas. Each connection goes to the first
-	// one that takes writes, so a replica that was promoted is found without a restart. Unresponsive hosts are
-	// tried last. The DSN may name a pooler in any mode. Its search_path parameter selects the schema that holds
-	// the tables.
+	// DSN is a connection string in URL or key=value form. Missing settings come from PGHOST and libpq's other
+	// environment variables. The search_path parameter selects the schema that holds the tables. The host may be a
+	// connection pooler in any pooling mode.
+	//
+	// The DSN may list several hosts: a primary and its replicas. Each connection goes to the first host that accepts
+	// writes, so the store finds a promoted replica without a restart. Unresponsive hosts are tried last.
 	DSN string
 	// MaxConns is the maximum size of the pool, and must be at least 1. Each write queue (lane) uses one connection.
 	MaxConns int
@@ -30,12 +31,12 @@ type Config struct {
 	// StatementTimeout is the server's statement_timeout, at least 1 ms. The client gives up a second later. Audits
 	// and repairs have [auditTimeout] instead.
 	StatementTimeout time.Duration
-	// Cached makes every write transaction insert a row into the
-	// [store.DirtyLog], for the cache in front of the database. All processes
-	// that write to the database must agree on it.
+	// Cached means that a cache is in front of the database. Every write transaction then lists its changes in the
+	// [store.DirtyLog]. All processes that write to the database must use the same value.
 	Cached bool
-	// FollowCached enables Cached if any process has written to the database with Cached set. It is for commands, whose
-	// configuration may omit the cache. If such a database is opened with neither option, Open logs a warning.
+	// FollowCached enables Cached if any process has written to the database with Cached set. It is for CLI commands,
+	// whose configuration may omit the cache. Open logs a warning if the database has been used with a cache and
+	// neither Cached nor FollowCached is set.
 	FollowCached bool
 	// AllowUnsafe lets Open succeed even if the server can lose acknowledged writes (see [Store.CheckDurability]).
 	AllowUnsafe bool
@@ -46,11 +47,12 @@ type Config struct {
 	// Passive keeps Open from writing to the database. It is for callers that only run checks. Without it, the first
 	// connection after each server start stores the server's identity in likectl_meta.
 	Passive bool
-	// Accept, if not nil, is called with the hash of user 1 before the database is first used. It rejects the database
-	// by returning an error. Callers use it to verify that all their databases have the same hash key.
+	// Accept, if not nil, lets the caller verify that all its databases hash user ids with the same key. Before the
+	// database is first used, Accept is called with the hash of user id 1. If it returns an error, the database is
+	// rejected.
 	Accept func(store.UserHash) error
-	// Topic, if set, is the topic of the caller's log. Open returns ErrInvalid if the database has offsets for other
-	// topics but none for this one.
+	// Topic, if set, is the Kafka topic that the caller uses. Open returns ErrInvalid if the database has offsets for
+	// other topics but none for this one.
 	Topic string
 	// Writer is the name under which this store writes. During a migration between tiers, the database accepts writes
 	// only from the names that the migration allows ([registry.Registry]). A store without a name is never rejected.
@@ -62,8 +64,8 @@ type Config struct {
 }
 
 const (
-	// grace is how much longer the client waits than the server. A server-side
-	// timeout is preferable, because it proves that nothing was applied.
+	// grace is how long the client keeps waiting after the server's statement timeout. The server should time out
+	// first, because its error proves that nothing was applied.
 	grace = time.Second
 	// connectTimeout limits a dial if the DSN has no connect_timeout. With
 	// several hosts, the shorter hostTimeout applies, so that a dead host does
@@ -99,7 +101,7 @@ func (c Config) pool() (*pgxpool.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("postgres: %w", err) // pgx omits the password from its error
 	}
-	p.MaxConns = int32(min(c.MaxConns, 1<<15)) //nolint:gosec // bounded
+	p.MaxConns = int32(min(c.MaxConns, 1<<15)) //nolint:gosec // min limits the value
 	p.MinConns = min(p.MinConns, p.MaxConns)
 	p.PingTimeout = pingTimeout
 	if params := p.ConnConfig.RuntimeParams; params["application_name"] == "" && c.Writer != "" {
@@ -125,7 +127,8 @@ func dial(c *pgx.ConnConfig) {
 	}
 }
 
-// primary makes a multi-host connection choose a writable host, unless target_session_attrs is set.
+// primary configures c to choose a host that accepts writes. It does nothing if c has only one host or sets
+// target_session_attrs.
 func primary(c *pgx.ConnConfig) {
 	if hosts(c) > 1 && c.ValidateConnect == nil {
 		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite

@@ -17,9 +17,11 @@ import (
 
 var _ store.CountLedger = (*Store)(nil)
 
-// CommitCounts implements [store.CountLedger] in one round trip, as CommitWindow does. It omits the outbox entries
-// unless the change feed is known to be on. If the feed has been turned on meanwhile, the insert into the outbox
-// violates a not-null constraint. CommitCounts then sends the window again, with the entries.
+// CommitCounts implements [store.CountLedger], normally in one round trip.
+//
+// It sends the window's entries for the change feed only if it knows that the feed is on. If another process has
+// turned the feed on meanwhile, the missing entries violate a not-null constraint of the outbox table. CommitCounts
+// then sends the window again, with the entries.
 func (s *Store) CommitCounts(ctx context.Context, w store.CountWindow) (store.Committed, error) {
 	done, err := s.commitCounts(ctx, w)
 	if refused := (*pgconn.PgError)(nil); errors.As(err, &refused) && refused.Code == "23502" && refused.TableName == "change_outbox" { // not_null_violation
@@ -82,11 +84,11 @@ func countedOf(v [][]byte) store.Counted {
 
 func encodeDeltas(p *params, w store.CountWindow) {
 	p.text(w.Topic)
-	p.int2s(len(w.Advances), func(i int) int16 { return int16(w.Advances[i].Partition) }) //nolint:gosec // checked
+	p.int2s(len(w.Advances), func(i int) int16 { return int16(w.Advances[i].Partition) }) //nolint:gosec // the partition number has been validated
 	p.byteas(len(w.Advances), func(i int, b []byte) []byte { return append(b, w.Redo[i]...) })
 	ds := w.Deltas
 	encodeKeys(p, len(ds), func(i int) store.Key { return ds[i].Key })
-	p.int2s(len(ds), func(i int) int16 { return int16(ds[i].Stripe) }) //nolint:gosec // of 64
+	p.int2s(len(ds), func(i int) int16 { return int16(ds[i].Stripe) }) //nolint:gosec // there are at most 64 stripes
 	p.int8s(len(ds), func(i int) int64 { return ds[i].N })
 }
 
@@ -111,10 +113,10 @@ func (s *Store) ReadCounts(ctx context.Context, q store.CountQuery) (store.Count
 		n := len(q.Keys)
 		p.text(q.Topic)
 		encodeKeys(p, n, func(i int) store.Key { k, _ := q.Keys[i].Whole(); return k })
-		p.int2s(n, func(i int) int16 { _, stripe := q.Keys[i].Whole(); return int16(stripe + 1) }) //nolint:gosec // of 64
+		p.int2s(n, func(i int) int16 { _, stripe := q.Keys[i].Whole(); return int16(stripe + 1) }) //nolint:gosec // there are at most 64 stripes
 		p.bools(n, func(i int) bool { return q.Keys[i].Counter.IsTally() })
 		p.uuids(len(q.Users), func(i int) [16]byte { return s.hash(q.Users[i]) })
-		p.int2s(len(q.Partitions), func(i int) int16 { return int16(q.Partitions[i]) }) //nolint:gosec // of 256
+		p.int2s(len(q.Partitions), func(i int) int16 { return int16(q.Partitions[i]) }) //nolint:gosec // partition numbers fit in 16 bits
 		p.bool(q.Redo)
 	}, func(on session, v [][]byte) {
 		if on != last { // this is a new attempt, so discard the rows from the previous snapshot
@@ -126,7 +128,7 @@ func (s *Store) ReadCounts(ctx context.Context, q store.CountQuery) (store.Count
 		case 1:
 			out.Counts[i].N, out.Counts[i].Version = bigint(v[2]), bigint(v[3])
 		case 2:
-			out.Floors[i] = store.MergeAnnounced + store.Floor(bigint(v[2])) //nolint:gosec // 0 or 1
+			out.Floors[i] = store.MergeAnnounced + store.Floor(bigint(v[2])) //nolint:gosec // the column is 0 or 1
 		default:
 			out.Next[i], out.Redo[i] = bigint(v[2]), bytes.Clone(v[4])
 		}

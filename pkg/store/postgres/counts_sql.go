@@ -17,11 +17,11 @@ func countStatements() []statement {
 	}
 }
 
-// In these statements, a counter's version has the generation in its high bits and the number of changes in its low 40
-// bits. See store.Generation.
+// In these statements, the low 40 bits of a counter's version hold its number of changes. The high bits hold its
+// generation, which grows whenever Reshape rewrites the counter. See store.Generation.
 const (
-	// deltasSQL runs after likectl_advance, which takes a lock that keeps the counters' generations from changing until
-	// the commit. Rows are locked in key order.
+	// deltasSQL adds a window's changes to the counters, locking their rows in key order. It runs after the SQL
+	// function likectl_advance, whose lock keeps Reshape from rewriting any counter until the commit.
 	deltasSQL = `
 with redo as (
 	insert into likectl_redo as r (topic, partition, redo)
@@ -76,8 +76,9 @@ select 3::smallint, n, l.next, 0, (select redo from likectl_redo where $9::bool 
 from unnest($8::smallint[]) with ordinality as i(p, n)
 cross join lateral (select next from likectl_log where topic = $1::text and partition = i.p offset 0) l`
 
-	// clearRedoSQL locks the partition's row in likectl_log. It therefore waits for any window that is being committed,
-	// and sees the offset after that window.
+	// clearRedoSQL clears a partition's redo record if the lease and the offset are still the given ones. It locks
+	// the partition's row in likectl_log. If a window is being committed, it therefore waits and compares the new
+	// offset.
 	clearRedoSQL = `
 with held as materialized (
 	select from likectl_log where topic = $1::text and partition = $2::smallint and epoch = $3::bigint and next = $4::bigint for share)

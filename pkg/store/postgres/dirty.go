@@ -9,10 +9,12 @@ import (
 	"likectl/pkg/store"
 )
 
-// The id of a dirty row consists of 8 bits of the timeline and a 47-bit row number, so it is at most store.MaxDirtyID.
-// The timeline is included because row numbers are reused after a failover that loses transactions, and an old id must
-// not delete a new row. Eight bits suffice, since no id is held across 256 failovers. The row numbers last 160 days at
-// ten million rows a second, or 4,460 years at a thousand.
+// The id of a dirty row consists of the low 8 bits of the server's timeline and a 47-bit row number. It never exceeds
+// store.MaxDirtyID.
+//
+// A failover that loses transactions causes row numbers to be reused. It also changes the timeline, so an old id
+// cannot match a new row. Eight bits suffice, since no process keeps an id across 256 failovers. The row numbers last
+// 160 days at ten million rows a second, or 4,460 years at a thousand.
 const (
 	dirtyBits    = 47
 	timelineMask = 1<<8 - 1

@@ -17,9 +17,9 @@ func dirtyStatements() []statement {
 	}
 }
 
-// With a cache, each write statement also inserts a dirty row that lists its changes. The insert depends on d, the CTE
-// with the counter deltas. The row therefore gets its timestamp only after the locks are held, and is omitted if
-// nothing was applied.
+// With a cache, each write statement also inserts a dirty row that lists its changes. The insert reads from d, the
+// CTE with the counter deltas, so it runs only after the edges or events are locked. The row's timestamp is thus
+// taken after any wait for those locks. If nothing was applied, d is empty and no row is inserted.
 //
 // Inserting and later deleting the dirty row costs 350 bytes of WAL and 12% more CPU for a single like. In a batch of
 // 64 likes, the cost falls to 25 bytes per like and 5% (BenchmarkLayouts).
@@ -69,17 +69,17 @@ union all select -1::smallint, 0::smallint, id, null::uuid, 0::bigint, 0::bigint
 const dirtyCounter = -1
 
 const (
-	// Ids are assigned almost in time order, so the primary key finds the oldest rows first. A row dated in the future
-	// comes from a former primary with a faster clock, and counts as old.
+	// dirtySQL reads the dirty rows that are at least $1 microseconds old. It sorts by id, which is almost time
+	// order. It also returns rows dated in the future, which come from a former primary whose clock was ahead.
 	dirtySQL = `
 select id, counters, types, items, users
 from cache_dirty cross join (select clock_timestamp() as now offset 0) c
 where at <= now - $1::bigint * interval '1 microsecond' or at > now
 order by id limit $2::bigint`
 
-	// stateSQL returns nothing for a key that is not stored; the caller fills in zeros. An erased user's edge gets the
-	// maximum version, so that it replaces any cached like. $5 holds the positions of the keys that are edges, and $6
-	// holds the user hash for each of them.
+	// stateSQL reads the current value and version for each cache key. It returns no row for a key that is not
+	// stored. An erased user's edge gets the maximum version, so that it replaces any cached like. $5 holds the
+	// positions of the keys that are edges, and $6 holds the user hash for each of them.
 	stateSQL = `
 select n, false, k.count, k.version
 from unnest($1::smallint[], $2::smallint[], $3::bigint[], $4::bigint[]) with ordinality as i(c, t, id, u, n)
@@ -97,9 +97,10 @@ select n, true, 0::bigint, 9223372036854775807
 from unnest($5::bigint[], $6::uuid[]) as i(n, h)
 cross join lateral (select from erasures where user_hash = i.h and begun_at > '-infinity' offset 0) e`
 
-	// The commit need not be durable, so it waits neither for the disk nor for a replica. set_config affects this
-	// transaction only. Rows that another process is deleting are skipped. Migration 16 explains the setting
-	// likectl.drops_sets.
+	// cleanSQL deletes dirty rows, except those that another process is deleting. If the deletion is lost, the rows
+	// are just processed again, so the commit waits neither for the disk nor for a replica. The setting
+	// likectl.drops_sets tells the database that this process also invalidates the cached user sets; see
+	// store.SetSource. Both settings last only for this transaction.
 	cleanSQL = `
 delete from cache_dirty where ctid = any(array(
 	select ctid from cache_dirty where id = any($1::bigint[]) and (select set_config('synchronous_commit', 'off', true)) = 'off'

@@ -4,18 +4,19 @@
 // # Concurrent batches are exact
 //
 // Transactions are READ COMMITTED. INSERT … ON CONFLICT DO UPDATE waits for the
-// row lock and then sees the current row, not the statement's snapshot. The old
-// state is therefore taken from that row (was = e.liked), and the counter
-// changes by liked − was. Reading it from the snapshot would count two
-// concurrent first likes by one user twice.
+// row lock and then sees the current row, not the statement's snapshot. The
+// statement takes an edge's old state from that row (was = e.liked), and
+// changes the counter by liked − was. If the old state came from the snapshot,
+// a like that is sent twice at once would be counted twice.
 //
 // If a batch leaves a count unchanged, a volatile function reads that count
 // after all edges are locked. A volatile function gets a newer snapshot than
 // its statement. Without it, a response could say "already liked" with a count
 // that does not yet include the like.
 //
-// Tally events are never updated, and INSERT … ON CONFLICT DO NOTHING waits for
-// a concurrent duplicate.
+// Tally events, such as views, are never updated. If two batches insert the
+// same event, ON CONFLICT DO NOTHING makes the second batch wait and then skip
+// the event.
 //
 // # Writers do not deadlock
 //
@@ -46,28 +47,33 @@
 // cache_dirty; see [store.DirtyLog]. Deleting that row does not wait for the
 // disk, since a row that reappears is just processed again.
 //
-// A failover can set versions and clocks back, so they are comparable only
-// within one history, the period between two failovers. Results carry the epoch
-// of their connection: the epoch in likectl_meta combined with the server's
+// A failover can lose commits, which sets counter versions and edge timestamps
+// back. They are therefore comparable only within one history, the period
+// between two failovers. Each result carries an epoch that identifies its
+// history. The epoch combines a number in likectl_meta with the server's
 // timeline. Once the store has seen a newer history, it discards connections to
 // an older one. This guards against split brain.
 //
 // # Each log record counts once
 //
-// A window ([Store.CommitWindow]) is a pipeline of statements in one
-// transaction. The first statement locks the partitions' rows, and fails unless
-// the leases and offsets match. It calls a SQL function, so that the rows are
-// read after they are locked. The next statements write first-time likes, other
-// replays, and events. Each statement locks in key order, but the window as a
-// whole does not. A window can therefore deadlock with an import, and one of
-// the two is then retried. An advisory lock keeps rewinds and windows from
-// overlapping, because a rewind raises the epoch of all partitions.
+// [Store.CommitWindow] applies a window, a batch of log records, with several
+// statements in one transaction. The first statement locks the row of each log
+// partition, and fails unless the stored lease and offset match the window's.
+// It does so in a SQL function, so that the rows are read after they are
+// locked. The next statements write new edges, other edges, and events.
+//
+// Each statement locks rows in key order, but the window as a whole does not. A
+// window can therefore deadlock with an import, and one of the two is then
+// retried.
+//
+// [Store.Rewind] raises the epoch, which all partitions share. An advisory lock
+// keeps it from running during any window.
 //
 // # Session settings
 //
 // Each connection sets the isolation level, synchronous_commit and the
-// statement timeout, and prepares its statements. It forces nested loops over
-// primary keys, because a table scan planned for a small table would stay
-// cached as the table grows. Behind a pooler, each transaction sets these
-// itself; see settings.go.
+// statement timeout, and prepares its statements. It also disables sequential
+// scans, hash joins and merge joins. Otherwise a plan that suits a small table
+// would stay cached as the table grows. Behind a connection pooler, each
+// transaction applies these settings itself; see settings.go.
 package postgres

@@ -33,8 +33,8 @@ func (s *Store) CheckDurability(ctx context.Context) ([]Finding, error) {
 	return found, nil
 }
 
-// serviceSQL selects the name of the hosted service, if it is one that replaces Postgres's storage with
-// replicated storage. Otherwise it selects "".
+// serviceSQL detects Neon and Aurora, two hosted services that replace Postgres's storage with replicated storage. It
+// selects the name of the service, or "" on any other server.
 const serviceSQL = `case when coalesce(current_setting('neon.timeline_id', true), '') <> '' then 'Neon'
 	when to_regproc('aurora_version') is not null then 'Aurora' else '' end`
 

@@ -45,7 +45,7 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 		p.text(topic)
 		encodeKeys(p, n, func(i int) store.Key { return store.KeyOf(qs[order[i]].Edge) })
 		p.int8s(n, func(i int) int64 { return int64(qs[order[i]].User) })
-		p.int2s(n, func(i int) int16 { return int16(partitions[order[i]]) }) //nolint:gosec // of 256
+		p.int2s(n, func(i int) int16 { return int16(partitions[order[i]]) }) //nolint:gosec // partition numbers fit in 16 bits
 		p.int2s(n, func(i int) int16 { return wants[order[i]] })
 		p.uuids(n, func(i int) [16]byte { return s.hash(qs[order[i]].User) })
 	}, func(on session, v [][]byte) {
@@ -78,8 +78,8 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 	return err
 }
 
-// wanted returns the extra data that edgesAtSQL should read for each query. It requests each uncached counter only
-// once, and likewise the offset of each partition that has such a counter.
+// wanted returns, for each query, whether edgesAtSQL should also read the item's count and the partition's offset.
+// Each count and each offset is requested only once. Queries with Cached set need neither.
 func wanted(qs []store.EdgeQuery, partitions []int) []int16 {
 	wants, counts, offsets := make([]int16, len(qs)), map[store.Key]bool{}, map[int]bool{}
 	for i, q := range qs {

@@ -38,8 +38,9 @@ select count(*) filter (where liked), count(*) filter (where not liked) from gon
 d as materialized (
 	select counter, item_type, item_id, -1 as n from gone where liked order by 1, 2, 3),` + lowerSQL
 
-	// The conflict clause implements likes.Register.Union. If both users liked the item, its count drops by one.
-	// The cause 02 is likes.ByMerge.
+	// mergeSQL moves edges from user $1 to user $3. Its conflict clause implements likes.Register.Union. If both
+	// users liked an item, the item's count drops by one. The value '02' makes the change feed report likes.ByMerge
+	// as the cause.
 	mergeSQL = takeSQL + `
 up as (
 	insert into edges as e (counter, item_type, item_id, user_id, clock, liked_at, liked, was)
@@ -83,9 +84,9 @@ func takeRelation(ctx context.Context, tx pgx.Tx, r tables.Relation, user, into 
 	return int64(len(rows)), err
 }
 
-// StepErase implements [store.People] with one transaction. When no rows remain, it waits for any writes that began
-// before the erasure, and then finishes the erasure in a second transaction. BeginErase also waits for those writes,
-// but its process may have crashed while waiting.
+// StepErase implements [store.People] with one transaction. When the user has no rows left, it waits for any writes
+// that began before the erasure, since they could add rows. It then finishes the erasure in a second transaction.
+// StepErase cannot rely on the same wait in BeginErase, because that call may have been interrupted by a crash.
 func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
@@ -101,8 +102,9 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	return e, err
 }
 
-// stepErase runs one step of an erasure, and reports whether the erasure was unfinished but has no rows left. It marks
-// such an erasure as finished only if settled is true, which means that all earlier writes have ended.
+// stepErase runs one step of an erasure. The result empty is true if the erasure was still open and the user now has
+// no rows. The caller sets settled once all writes that began before the erasure have ended. Only then does stepErase
+// mark an empty erasure as finished.
 func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, settled bool) (e store.Erasure, empty bool, err error) {
 	err = s.transact(ctx, "erase a user's likes", func(tx pgx.Tx) (err error) {
 		empty = false

@@ -27,9 +27,8 @@ type unsentError struct{ err error }
 func (e *unsentError) Error() string { return "no connection: " + e.err.Error() }
 func (e *unsentError) Unwrap() error { return e.err }
 
-// rolledBack reports whether the server returned an ERROR, which always rolls
-// the transaction back. FATAL does not qualify: a shutdown can arrive after the
-// commit but before ReadyForQuery.
+// rolledBack reports whether the server returned an error of severity ERROR, which always rolls the transaction back.
+// Severity FATAL proves nothing, because the server may shut down after committing but before confirming the commit.
 func rolledBack(err error) (*pgconn.PgError, bool) {
 	var pgErr *pgconn.PgError
 	if !errors.As(err, &pgErr) {
@@ -52,7 +51,7 @@ func unsent(err error) bool {
 // again reports whether a retry may succeed and cannot apply anything twice.
 func again(err error) bool {
 	if pgErr, ok := rolledBack(err); ok {
-		return pgErr.Code == "40001" || pgErr.Code == "40P01" || serverChanged(err) // serialisation failure, deadlock
+		return pgErr.Code == "40001" || pgErr.Code == "40P01" || serverChanged(err) // serialization_failure, deadlock_detected
 	}
 	if errors.Is(err, errLate) {
 		return true // Store.late has refreshed the estimate of the server's clock
@@ -88,9 +87,9 @@ func persist(ctx context.Context, again func(error) bool, call func() error) err
 	}
 }
 
-// attempt returns the error of the last connection attempt in err. The driver reports an error for every address, with
-// and without TLS, and that list buries the real cause, such as a wrong password. The function also converts the error
-// that likectl_holds raises to tables.ErrElsewhere.
+// attempt reduces err to the cause that is worth reporting. For a failure to connect, that is the error of the last
+// try. The driver lists an error for every address, with and without TLS, which would hide a cause such as a wrong
+// password. If the server reports that an item belongs to another database, the result is tables.ErrElsewhere.
 func attempt(err error) error {
 	if pgErr, ok := rolledBack(err); ok && pgErr.Code == elsewhereCode {
 		return tables.ErrElsewhere

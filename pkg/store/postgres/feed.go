@@ -45,8 +45,8 @@ create or replace trigger likectl_feed after insert or update or delete on %[1]s
 when (current_setting('` + copierSetting + `', true) is distinct from 'on') execute function likectl_feed_%[1]s()`
 )
 
-// locking runs f in a transaction that takes table locks. A waiting lock request blocks other writers, so the
-// transaction uses a short lock timeout and is retried later.
+// locking runs f in a transaction that takes table locks. While the transaction waits for a lock, other writers queue
+// behind it. It therefore gives up after a short wait, and is retried later.
 func (ts tableStore) locking(ctx context.Context, what string, f func(pgx.Tx) error) error {
 	busy := func(err error) bool {
 		pgErr, _ := rolledBack(err)

@@ -27,8 +27,9 @@ const (
 select epoch, pg_is_in_recovery(), current_setting('transaction_read_only')::bool, ` + startedSQL + `,
 	history, server_started, server_id, server_timeline from likectl_meta`
 
-	// This update does not wait for a synchronous standby, because an outage of the standby would then block reads. If
-	// a standby is promoted before it receives the update, its history number is derived from the previous record.
+	// putRecordSQL stores the history number and the server's identity. It does not wait for a synchronous standby:
+	// it runs while a connection is opened, so an outage of the standby would block even reads. A standby that is
+	// promoted without this update computes its history number from the older values.
 	putRecordSQL = `
 set local synchronous_commit = local;
 update likectl_meta set history = %d, server_started = %d, server_id = nullif(%s, ''), server_timeline = nullif(%d, 0)
@@ -51,10 +52,10 @@ type record struct {
 	standby, readOnly bool
 }
 
-// next returns the history number to use after the server has changed. That number identifies the period between two
-// failovers. A restart keeps the number. A promotion raises it by as much as the timeline has advanced. An upgrade or a
-// restore into another cluster raises it by one. So does a restart if the timeline cannot be read, because that restart
-// may have been a failover.
+// next returns the history number for a server that has started since r was stored. The number identifies the period
+// between two failovers. A promotion raises it by as much as the Postgres timeline has advanced. An upgrade or a
+// restore into another cluster raises it by one. A restart normally keeps the number. If the timeline is unreadable,
+// however, a restart cannot be distinguished from a failover, and raises the number by one.
 func (r record) next(now incarnation) int64 {
 	switch sameCluster := now.system == r.last.system || now.system == "" || r.last.system == ""; {
 	case r.history == 0:
@@ -68,8 +69,8 @@ func (r record) next(now incarnation) int64 {
 	}
 }
 
-// locate reads likectl_meta and computes the current history number. If the write argument is true and the role has
-// permission, it also stores the number. That happens once after each start of a primary.
+// locate reads likectl_meta and computes the current history number, which grows with each failover. The first call
+// after a primary has started also stores the number, if write is true and the role has permission.
 func locate(ctx context.Context, conn *pgconn.PgConn, scope string, write bool) (record, error) {
 	r, err := readRecord(ctx, conn, scope)
 	if err != nil || r.started == r.last.started {

@@ -63,9 +63,9 @@ type Inspection struct {
 	Service string
 	// NoTimeline means that the role may not read the timeline, so every restart counts as a failover.
 	NoTimeline bool
-	// Grantees are the roles that have privileges on likectl's tables, except this role and the owner. Denied are the
-	// privileges that this role lacks, such as "update on edges". Namespace is the Postgres schema that holds the
-	// tables. These fields are set only if Schema is nil.
+	// The next three fields are set only if Schema is nil. Grantees lists the roles that have privileges on likectl's
+	// tables, except this role and the owner. Denied lists the privileges that this role lacks, such as "update on
+	// edges". Namespace is the Postgres schema that holds the tables.
 	Grantees, Denied []string
 	Namespace        string
 }

@@ -12,8 +12,8 @@ import (
 
 var _ store.Instances = (*Store)(nil)
 
-// The table lock serializes lease requests, so two callers cannot get the same
-// id. Leases use the server's clock, which also orders operations.
+// The table lock serializes lease requests, so two callers cannot get the same instance id. Leases expire by the
+// database server's clock, the same clock on which the timestamps of operations are based.
 const (
 	lockInstancesSQL = "lock table likectl_instances in share row exclusive mode"
 

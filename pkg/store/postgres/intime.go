@@ -9,14 +9,14 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A statement can arrive after its sender has timed out, from a socket buffer or after a server stall. A new (issued)
-// operation always overwrites the edge, so a late statement would undo newer, acknowledged operations. Every batch of
-// new operations therefore carries its sender's deadline, in server time, and applies nothing after it. The deadline is
-// checked again for each existing edge, since the batch may have waited for locks. Replays need no deadline, because
-// they are ordered by their clocks.
+// A statement can reach the server after its sender has timed out, for example from a socket buffer or after a server
+// stall. A new operation from a client always overwrites the edge, so a late statement would undo newer, acknowledged
+// operations. Every batch of new operations therefore carries its sender's deadline, in server time, and applies
+// nothing once the deadline has passed. The deadline is checked again for each existing edge, since the batch may
+// have waited for locks. Replays need no deadline, because they never overwrite an edge that has a later timestamp.
 
-// errLate means that a batch arrived after its deadline and was not applied. A sender sees it only if its estimate of
-// the server's clock was wrong.
+// errLate means that a batch arrived after its deadline and was not applied. The sender has normally stopped waiting
+// by then, so it sees this error only if its estimate of the server's clock was wrong.
 var errLate = errors.New("it reached the server after its deadline")
 
 // overdue reports whether a batch was rolled back because its deadline passed while it waited for the lock on an edge.
@@ -25,14 +25,14 @@ func overdue(err error) bool {
 	return ok && pgErr.Code == "22012" // division_by_zero, raised by issueRule
 }
 
-// late reads the server's clock anew, for the next attempt, and returns errLate.
+// late handles a missed deadline. It refreshes the estimate of the server's clock for the next attempt, and returns
+// errLate.
 func (s *Store) late(ctx context.Context) error {
 	_, err := s.Now(ctx)
 	return errors.Join(errLate, err)
 }
 
-// serverClock estimates the server's clock on top of this process's monotonic
-// clock.
+// serverClock estimates the server's time as an offset from this process's monotonic clock.
 type serverClock struct {
 	started time.Time    // reference point on this process's monotonic clock
 	ahead   atomic.Int64 // the server's clock minus time.Since(started), in microseconds
@@ -58,7 +58,8 @@ func (s *Store) inTime(ctx context.Context) int64 {
 	return s.server.at(end) - epoch2000
 }
 
-// observe reads the server's clock on each new connection, since a failover changes the clock.
+// observe reads the server's clock. It runs on each new connection, which may lead to another server after a
+// failover.
 func (s *Store) observe(ctx context.Context, conn *pgx.Conn) error {
 	var now time.Time
 	if err := conn.QueryRow(ctx, "select clock_timestamp()").Scan(&now); err != nil {

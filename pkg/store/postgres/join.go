@@ -45,9 +45,10 @@ var errOtherKey = errors.New("it has erased users under a key of its own, so it 
 // copies the user hash key and missing erasure records from there, so that erased users are rejected everywhere. It
 // returns the number of records copied.
 //
-// Join is idempotent. If the database was restored from a backup, Join copies the lost records again and reopens the
-// erasures of users whose rows have reappeared ([Store.Unfinished]). Both databases need the schema, and the new
-// database must not be used until it has the hash key.
+// Both databases must have the schema, and the new one must not be used before Join has copied the hash key.
+//
+// Join is idempotent, and can also repair a database that was restored from a backup. It then copies the lost erasure
+// records again. If an erased user's rows have reappeared, it reopens that erasure ([Store.Unfinished]).
 func Join(ctx context.Context, first, dsn string) (copied int64, err error) {
 	from, err := connectTo(ctx, first)
 	if err != nil {
@@ -99,7 +100,8 @@ func takeKey(ctx context.Context, from, to session) (key userhash.Key, err error
 }
 
 // eraseAgain finds users who are erased in the source database but still have edges in the target, and reopens their
-// erasures in the target. Simply copying the erasure records would mark the erasures as finished.
+// erasures in the target. A copy of the source's record would say that the erasure is finished, so the edges would
+// never be deleted.
 func eraseAgain(ctx context.Context, from, to session, key userhash.Key) (begun int64, err error) {
 	var all, there int64
 	const count = "select count(*) from erasures"

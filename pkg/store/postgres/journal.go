@@ -15,10 +15,13 @@ const (
 	// everything as changed.
 	maxChanges = 100_000
 
-	// journalSQL reads the rows committed since the previous snapshot, $1. Such a row comes from a transaction that was
-	// still running, or had not begun, when that snapshot was taken. The upper bound on the writer column skips rows
-	// that were restored from a dump of another cluster. Crash recovery can reuse transaction ids without a restart of
-	// the postmaster. To reveal a recovery, the query also returns the time at which the statistics were last reset.
+	// journalSQL reads the journal rows committed since $1, the snapshot of the previous poll. Their transactions
+	// were still running, or had not begun, when that snapshot was taken. The writer column holds the transaction id.
+	// Rows with an id in the future are skipped, because they were restored from a dump of another cluster.
+	//
+	// The query also returns a value that changes whenever transaction ids may have been reused. It consists of the
+	// server's start time and the time of the last statistics reset. The reset reveals a crash recovery that did not
+	// restart the postmaster.
 	journalSQL = `
 select pg_current_snapshot()::text, concat(` + startedSQL + `, ' ', (select extract(epoch from stats_reset) from pg_stat_bgwriter)), array(
 	select unnest(buckets) from likectl_journal
@@ -48,7 +51,8 @@ type journalPosition struct {
 
 type journalReader struct {
 	s *Store
-	// last is the position of the latest poll. When the time trimAt comes, the rows before the position trimTo are deleted.
+	// last is the position of the latest poll. Rows before the position trimTo may be deleted from the time trimAt
+	// on.
 	last, trimTo journalPosition
 	trimAt       time.Time
 }
@@ -58,7 +62,8 @@ func (s *Store) FollowJournal() journal.Reader { return (&journalReader{s: s}).r
 
 func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err error) {
 	now := journalPosition{at: time.Now()}
-	// Skip the read queue. A poll delayed by cache misses would cause more misses.
+	// Skip the read queue. The caches depend on recent polls, so a poll that waited behind cache misses would cause
+	// more misses.
 	err = r.s.ask(store.Passing(ctx), "read the journal", func(ctx context.Context) error {
 		return r.s.pool.QueryRow(ctx, journalSQL, r.last.snapshot, maxChanges).Scan(&now.snapshot, &now.server, &buckets)
 	})

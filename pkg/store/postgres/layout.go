@@ -12,26 +12,28 @@ import (
 
 var _ tables.LayoutStore = tableStore{}
 
-// elsewhereCode is the SQLSTATE that likectl_holds raises.
+// elsewhereCode is the SQLSTATE that the SQL function likectl_holds raises if an item or text id belongs to another
+// database.
 const elsewhereCode = "LK004"
 
 const (
 	layoutSQL = "select catalog_version, catalog_home, catalog_spread, catalog_move, catalog_source from likectl_slots where id"
-	// When items move to another database, later changes to the items appear in that database's journal. A change of
-	// catalog_home therefore adds a journal row that invalidates all cached rows.
+	// setLayoutSQL stores the layout, in which catalog_home assigns items to databases. If that assignment changes,
+	// this database's journal no longer reports changes to the items that moved away. The statement then adds a
+	// journal row that invalidates all cached rows.
 	setLayoutSQL = `
 with outdated as (insert into likectl_journal (buckets) select '{-1}' from likectl_slots where catalog_home is distinct from $2::bytea)
 update likectl_slots set (catalog_version, catalog_home, catalog_spread, catalog_move, catalog_source) =
 	($1::bigint, $2::bytea, $3::bool, $4::bigint, $5::smallint)`
 
-	// Writers take this lock in shared mode; see likectl_keeps. The timeout releases the lock if the process that
-	// paused the writes hangs.
+	// pauseWritesSQL blocks writes to items and text ids, which take the same lock in shared mode (in the SQL
+	// function likectl_keeps). The timeout releases the lock if the process that holds it hangs.
 	pauseWritesSQL = "set local idle_in_transaction_session_timeout = '3s'; select pg_advisory_xact_lock(hashtextextended('likectl_catalog', 0))"
 )
 
-// RequireLayout makes the store reject an item or text id unless the stored layout assigns it to this database. Call it
-// for every database except the first. Otherwise, if a database were replaced by an empty one, it would report private
-// items as unknown.
+// RequireLayout makes the store reject an item or text id unless the stored [tables.Layout] assigns it to this
+// database. Call it for every database except the first. Without this check, a database that was replaced by an empty
+// one would report private items as unknown, and they would be treated as public.
 func (s *Store) RequireLayout() { s.divided.Store(true) }
 
 func readLayout(ctx context.Context, tx pgx.Tx, lock string) (l tables.Layout, err error) {

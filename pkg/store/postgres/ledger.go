@@ -30,7 +30,7 @@ func encodeAdvances(p *params, w store.Window) {
 	as := w.Advances
 	n := len(as)
 	p.text(w.Topic)
-	p.int2s(n, func(i int) int16 { return int16(as[i].Partition) }) //nolint:gosec // checked
+	p.int2s(n, func(i int) int16 { return int16(as[i].Partition) }) //nolint:gosec // the partition number has been validated
 	p.int8s(n, func(i int) int64 { return as[i].Epoch })
 	p.int8s(n, func(i int) int64 { return as[i].From })
 	p.int8s(n, func(i int) int64 { return as[i].To })
@@ -44,9 +44,9 @@ const keyBytes = 2 + 2 + 8
 
 func appendKeys(b []byte, keys []store.Key) []byte {
 	for _, k := range keys {
-		b = binary.BigEndian.AppendUint16(b, uint16(k.Counter))   //nolint:gosec // the bits are the number
-		b = binary.BigEndian.AppendUint16(b, uint16(k.Item.Type)) //nolint:gosec // the bits are the number
-		b = binary.BigEndian.AppendUint64(b, uint64(k.Item.ID))   //nolint:gosec // the bits are the number
+		b = binary.BigEndian.AppendUint16(b, uint16(k.Counter))   //nolint:gosec // only the signedness changes; no bits are lost
+		b = binary.BigEndian.AppendUint16(b, uint16(k.Item.Type)) //nolint:gosec // only the signedness changes; no bits are lost
+		b = binary.BigEndian.AppendUint64(b, uint64(k.Item.ID))   //nolint:gosec // only the signedness changes; no bits are lost
 	}
 	return b
 }
@@ -73,7 +73,8 @@ func (s *Store) lease(ctx context.Context, statement string, ask store.LeaseAsk)
 	return shares, err
 }
 
-// runServer is like run, for statements whose results carry no epoch.
+// runServer is like run, but does not fail if likectl_meta.epoch grows meanwhile. It is for statements whose results
+// do not depend on the epoch.
 func (s *Store) runServer(ctx context.Context, statement string, p *params, row func([][]byte)) error {
 	return s.withServer(ctx, func(c session) error { return c.run(ctx, statement, p, row) })
 }
@@ -99,7 +100,7 @@ func (s *Store) Rewind(ctx context.Context, topic string, partition int, to int6
 	}
 	return s.write(ctx, fmt.Sprintf("rewind partition %d of topic %s", partition, topic), func(p *params) {
 		p.text(topic)
-		p.int2(int16(partition)) //nolint:gosec // checked
+		p.int2(int16(partition)) //nolint:gosec // the partition number has been validated
 		p.int8(to)
 	}, func(ctx context.Context, p *params) error {
 		return s.runServer(ctx, rewindStatement, p, func([][]byte) {})
@@ -149,7 +150,7 @@ func (s *Store) CountsAt(ctx context.Context, topic string, keys []store.Key, pa
 		p.int2s(n, func(i int) int16 { return int16(keys[i].Counter) })
 		p.int2s(n, func(i int) int16 { return int16(keys[i].Item.Type) })
 		p.int8s(n, func(i int) int64 { return int64(keys[i].Item.ID) })
-		p.int2s(n, func(i int) int16 { return int16(partitions[i]) }) //nolint:gosec // of 256
+		p.int2s(n, func(i int) int16 { return int16(partitions[i]) }) //nolint:gosec // partition numbers fit in 16 bits
 	}, func(on session, v [][]byte) { out[bigint(v[0])-1] = countRow(on, v[1], v[2], v[3]) })
 }
 
@@ -165,7 +166,7 @@ func (s *Store) EventsAt(ctx context.Context, topic string, adds []store.Add, pa
 		p.int2s(n, func(i int) int16 { return int16(adds[i].Item.Type) })
 		p.int8s(n, func(i int) int64 { return int64(adds[i].Item.ID) })
 		p.uuids(n, func(i int) [16]byte { return adds[i].Event })
-		p.int2s(n, func(i int) int16 { return int16(partitions[i]) }) //nolint:gosec // of 256
+		p.int2s(n, func(i int) int16 { return int16(partitions[i]) }) //nolint:gosec // partition numbers fit in 16 bits
 	}, func(_ session, v [][]byte) {
 		out[bigint(v[0])-1] = store.EventAt{Known: v[1] != nil, Next: bigintOrZero(v[2])}
 	})
@@ -185,7 +186,7 @@ func (s *Store) at(ctx context.Context, what, statement string, encode func(*par
 		return s.readErr(what, err)
 	}
 	defer s.leave(ctx)
-	p := s.params.Get().(*params) //nolint:forcetypeassert // the pool makes nothing else
+	p := s.params.Get().(*params) //nolint:forcetypeassert // the pool holds only *params
 	defer s.params.Put(p)
 	p.reset()
 	encode(p)

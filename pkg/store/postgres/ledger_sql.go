@@ -35,9 +35,10 @@ func ledgerStatements() []statement {
 	}...)
 }
 
-// Per event, a window costs the same as a batch of replays. In addition, it takes 100 µs to advance one partition, or
-// 350 µs to advance 64. It also writes 150 bytes of WAL per advanced partition, and 12 bytes per unpublished counter.
-// This overhead is negligible for 512 events, but doubles the cost of 16 events over 64 partitions (BenchmarkWindow).
+// A window costs as much per log record as a batch of replays, plus the cost of storing the new offsets. That takes
+// 100 µs for one partition, or 350 µs for 64. It writes 150 bytes of WAL per partition, and 12 bytes per counter in
+// store.Advance.Unpublished. This overhead is negligible for 512 records, but doubles the cost of 16 records over 64
+// partitions (BenchmarkWindow).
 const (
 	advanceSQL = `
 select likectl_advance($1::text, $2::smallint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bytea[], $7::bigint * interval '1 microsecond'),
@@ -82,11 +83,15 @@ select p, e, n, u from likectl_lease($1::text, $2::bigint::int, $3::text, $4::bi
 	progressSQL = `
 select partition, epoch, next, unpublished, coalesce(member, ''), coalesce(until, 'epoch') from likectl_log where topic = $1::text order by partition`
 
-	// edgesAtSQL runs before every like. Plan startup dominates its cost, so it makes only one pass over the input. It
-	// always returns a row for the first edge. Any other edge gets a row if it exists, if its user is erased, or if $7
-	// requests data for it (1: the count; 2: the count and the offset). An existing edge always gets the count and the
-	// offset. The query reads the epoch itself, because a rewind may have raised it. A user with an announced merge
-	// counts as erased. The condition on begun_at is always true and only guides the planner; see insertSQL.
+	// edgesAtSQL reads edges with their counts and log offsets. It runs before every like. Most of its cost is the
+	// startup of the plan's nodes, so it makes only one pass over the input.
+	//
+	// A stored edge always gets a row with the count and the offset. A missing edge gets a row if its user is erased
+	// or about to be merged, or if $7 requests data for it (1: the count; 2: the count and the offset). The first
+	// edge gets a row in any case, to deliver the epoch, which a rewind may have raised since the connection was
+	// opened.
+	//
+	// The condition on begun_at is always true and only guides the planner; see insertSQL.
 	edgesAtSQL = `
 select n, (select epoch from likectl_meta where id), e.clock, e.liked, e.liked_at, g.erased,
 	case when wants > 0 or e.clock is not null then coalesce((select count from counters where counter = i.c and item_type = i.t and item_id = i.id), 0) end,

@@ -17,8 +17,8 @@ insert into text_ids (key_number, digest, name) select * from unnest($1::bigint[
 where (select likectl_keeps(null, $1::bigint[], $4::bool))
 on conflict do nothing returning key_number`
 
-	// If user ids are integers, a user's id may equal the key of an item's text id. The bound in $2 keeps the item's
-	// name from being erased.
+	// eraseNameSQL clears the text id of user $1. If user ids are integers, $1 may by chance equal the key of an
+	// item's text id. Item keys start at $2, so the second condition protects them.
 	eraseNameSQL = `update text_ids set name = '' where key_number = $1::bigint and key_number < $2::bigint`
 )
 

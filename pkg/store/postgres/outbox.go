@@ -15,8 +15,8 @@ import (
 
 var _ outbox.Store = (*Store)(nil)
 
-// Triggers fill the outbox. They see each row as it was when it was locked, and they also cover
-// the processes that are not configured for the feed.
+// The outbox is filled by triggers, for two reasons. A trigger sees the state that a row had when it was locked. It
+// also records the writes of processes that have no change feed configured.
 const (
 	recordingSQL = "exists (select from pg_trigger where tgrelid = 'tally_events'::regclass and tgname = 'likectl_record_insert')"
 
@@ -38,8 +38,8 @@ drop trigger likectl_record_insert on tally_events; drop trigger likectl_record_
 select setval(name, greatest(nextval(name), (select max(id) from change_outbox))) from pg_get_serial_sequence('change_outbox', 'id') as name`
 )
 
-// encodeCauses adds a parameter with the causes of the writes. The statement stores it in the setting likectl.causes,
-// and the triggers copy it from there into the outbox.
+// encodeCauses adds a parameter with the cause of each write, such as a merge. The statement stores this parameter in
+// the Postgres setting likectl.causes, from which the triggers copy it into the outbox.
 func encodeCauses(p *params, ws []store.Write) { p.text(hex.EncodeToString(outbox.Causes(ws))) }
 
 // Recording implements [outbox.Store].

@@ -18,9 +18,9 @@ from (select unnest($1::smallint[]) as c, unnest($2::smallint[]) as t, unnest($3
 	generate_series(1::bigint, cardinality($3::bigint[])) as n) i
 cross join lateral (select count, version from counters where counter = i.c and item_type = i.t and item_id = i.id offset 0) k`
 
-	// Each row of r requests a range of the item ids in $6, for one user and counter. Often the user has fewer edges
-	// for that counter than there are items in the range. In that case the query looks up the items of those edges
-	// instead, so the result may include items that were not requested.
+	// mixedRegistersSQL reads the edges of several users. Each row of r names a user, a counter and a slice of the
+	// item ids in $6. Often the user has fewer edges than the slice has items. It is then cheaper to read all of the
+	// user's edges for that counter, so the result may include items that were not requested.
 	mixedRegistersSQL = `
 select r.skip, r.size, i.id, e.liked, e.clock, e.liked_at
 from (select unnest($1::bigint[]) as u, unnest($2::smallint[]) as c, unnest($3::smallint[]) as t,

@@ -7,10 +7,11 @@ import (
 	"likectl/pkg/likes"
 )
 
-// At tier 2, edges are hash-partitioned by user. Checking for a duplicate or listing a user's likes then reads the
-// index of one partition, which is a sixteenth of the size. Vacuum works in smaller pieces, and a partition can move to
-// another server. Listing an item's likers must merge all partitions. The SQL statements are the same as without
-// partitions. A like costs 5 to 15% more CPU and 2% less WAL (BenchmarkLayouts).
+// At tier 2, the edges table is hash-partitioned by user. Checking for a duplicate or listing a user's likes then
+// reads the index of only one partition. With 16 partitions, that is a sixteenth of the whole index. Vacuum works in
+// smaller pieces, and a partition can move to another server. The drawback is that listing an item's likers must read
+// all partitions. A like costs 5 to 15% more CPU and 2% less WAL (BenchmarkLayouts). The SQL statements stay the
+// same.
 
 // MaxPartitions limits the partition count, since reading an item's edges visits every partition.
 const MaxPartitions = 64

@@ -23,8 +23,8 @@ from unnest($1::bigint[], $2::uuid[]) with ordinality as u(id, hash, n)
 left join erasures e on e.user_hash = u.hash
 order by n`
 
-	// A merge that is announced but has not begun gets begun_at = -infinity. The user's edges can then still be
-	// written; see insertSQL.
+	// beginEraseSQL inserts erasure records. For AnnounceMerge ($4), it sets begun_at to -infinity. That value still
+	// lets the user's edges be written, so that records already in the log are applied; see insertSQL.
 	beginEraseSQL = `
 insert into erasures as e (user_hash, begun_at, user_id, into_id, merged)
 select hash, case when $4::bool then '-infinity' else clock_timestamp() end, id, nullif($3::bigint, 0), $3::bigint <> 0
@@ -112,7 +112,8 @@ type begunRow struct {
 	Receives      bool
 }
 
-// refusedError rolls back a transaction because the request is invalid.
+// refusedError wraps the error for an invalid request. Store.transact rolls back and returns the wrapped error
+// unchanged.
 type refusedError struct{ err error }
 
 func (e *refusedError) Error() string { return e.err.Error() }

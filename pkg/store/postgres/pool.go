@@ -12,8 +12,8 @@ import (
 // pool wraps the driver's pool, to hide the methods that would bypass a session's settings.
 type pool struct{ driver *pgxpool.Pool }
 
-// use runs a function on a pooled connection. If the connection goes through a pooler that now leads to another server,
-// the whole pool is reset.
+// use runs f on a connection from the pool. It resets the pool if an external pooler, such as PgBouncer, has switched
+// to another server.
 func (p pool) use(ctx context.Context, f func(session) error) error {
 	conn, err := p.driver.Acquire(ctx)
 	if err != nil {

@@ -10,9 +10,9 @@ import (
 
 var _ store.WriteProber = (*Store)(nil)
 
-// probeSQL emits a WAL message, which commits and flushes like a batch without
-// touching a table. It first checks for a read-only server, because the message
-// would succeed even in a read-only transaction.
+// probeSQL tests writing without changing a table. It emits a WAL message, which is committed and flushed like any
+// other write. It first checks for a read-only server, because the message would succeed even in a read-only
+// transaction.
 const probeSQL = `
 select case when pg_is_in_recovery() or current_setting('transaction_read_only')::bool then null
 	else pg_logical_emit_message(true, 'likectl', 'probe') end is not null`

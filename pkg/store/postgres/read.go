@@ -29,8 +29,8 @@ func (s *Store) readIn(ctx context.Context, what, statement string, encode func(
 	return s.query(ctx, what, statement, encode, begin, row)
 }
 
-// admit waits until a connection is available for reading, not counting those reserved for commits. Readers wait here
-// instead of in the pool. The pool is FIFO, so commits would otherwise queue behind the readers.
+// admit implements the read queue. It waits until one of the connections that are not reserved for commits is free.
+// Readers must not wait in the pool itself: the pool serves callers in order, so commits would queue behind them.
 func (s *Store) admit(ctx context.Context) error {
 	if err := s.ready(ctx); err != nil || store.IsPassing(ctx) {
 		return err
@@ -53,7 +53,7 @@ func (s *Store) leave(ctx context.Context) {
 func (s *Store) query(ctx context.Context, what, statement string, encode func(*params), begin func(likes.Epoch), row func([][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	p := s.params.Get().(*params) //nolint:forcetypeassert // the pool makes nothing else
+	p := s.params.Get().(*params) //nolint:forcetypeassert // the pool holds only *params
 	defer s.params.Put(p)
 	p.reset()
 	encode(p)

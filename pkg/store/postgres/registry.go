@@ -40,8 +40,8 @@ func (s *Store) LoadMigration(ctx context.Context) (record []byte, err error) {
 }
 
 const (
-	// fenceLockSQL waits for writes in progress by taking the same lock as likectl_fence. It skips the lock if the new
-	// list of allowed writers, $1, includes every writer that is allowed now.
+	// fenceLockSQL waits for the writes in progress, which hold the same lock through the trigger likectl_fence. $1
+	// is the new list of allowed writers. If it includes every writer that is allowed now, there is no need to wait.
 	fenceLockSQL = `
 select pg_advisory_xact_lock(hashtextextended('likectl_fence', 'counters'::regclass::oid::bigint))
 where not exists (select from likectl_migration where id and (writers <@ $1::text[] or version >= $2::bigint))`
@@ -51,8 +51,9 @@ insert into likectl_migration as m (version, record, writers) values ($1::bigint
 on conflict (id) do update set version = excluded.version, record = excluded.record, writers = excluded.writers
 where m.version < excluded.version`
 
-	// While a transaction waits for the lock in fenceLockSQL, it blocks all new writes. The lock timeout therefore
-	// starts short and grows with each retry. It becomes long only on a database that is slow anyway.
+	// firstFenceWait and lastFenceWait bound the lock timeout for fenceLockSQL. All new writes are blocked while that
+	// statement waits, so the timeout starts short and grows with each retry. It becomes long only on a database that
+	// is slow anyway.
 	firstFenceWait, lastFenceWait = 30 * time.Millisecond, 2 * time.Second
 )
 

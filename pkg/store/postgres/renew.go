@@ -8,10 +8,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// renewSQL is a fast path for likectl_lease. That function scans all of a topic's partitions under one lock, which
-// would limit a topic of 4,096 partitions to about 50 aggregators. An aggregator that already holds the right number of
-// partitions has nothing to take or release. For such an aggregator, renewSQL only extends the leases, as committing a
-// window does. For any other aggregator, it returns nothing.
+// renewSQL extends an aggregator's leases if the aggregator already holds its fair number of partitions. Otherwise it
+// returns no rows, and the caller falls back to the SQL function likectl_lease. That function scans all of a topic's
+// partitions under one lock. Using it for every renewal would limit a topic of 4,096 partitions to about 50
+// aggregators.
 const renewSQL = `
 with mine as materialized (select partition from likectl_log where topic = $1::text and member = $3::text),
 me as (

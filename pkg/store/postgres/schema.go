@@ -21,8 +21,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// The migration files and the version table use goose's format. This package applies the migrations itself,
-// because goose holds a session lock, which a pooler would leave on another client's session.
+// The migration files and the version table have the format of the migration tool goose, but this package applies the
+// files itself. Goose takes a session-level lock, and a connection pooler could pass the session to another client
+// with the lock still held.
 //
 //go:embed migrations/*.sql
 var migrations embed.FS

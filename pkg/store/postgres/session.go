@@ -14,9 +14,8 @@ import (
 	"likectl/pkg/retry"
 )
 
-// A history is a period in which a database's versions and clocks only
-// increase. A failover starts a new one, since it may lose commits. So does a
-// copy to another cluster (history.go).
+// A history is a period in which a database's counter versions and edge timestamps only increase. A failover starts a
+// new history, since it may lose commits. Copying the database to another cluster also starts one; see history.go.
 //
 // An epoch has the value of likectl_meta.epoch in its high bits, and the history number in its low bits. This file
 // calls the history number the timeline, because it equals the Postgres timeline until the first upgrade. Each
@@ -44,9 +43,9 @@ type session struct {
 // link holds the metadata determined when a connection opens.
 type link struct {
 	epoch likes.Epoch // epoch of all reads and writes on this connection
-	// The next two fields are empty if the settings and prepared statements last for the whole session. Otherwise, as
-	// behind a pooler, local holds the SQL that applies the settings in each transaction, and texts maps statement
-	// names to SQL.
+	// On a direct connection, local and texts are empty, because settings and prepared statements last for the whole
+	// session. Behind a pooler, local holds the SQL that applies the settings in each transaction, and texts maps
+	// statement names to SQL.
 	local string
 	texts map[string]string
 	path  searchPath
@@ -60,11 +59,12 @@ func sessionOf(conn *pgx.Conn) session {
 	return session{conn, l}
 }
 
-// timeline and metaEpoch are the parts of an epoch.
+// timeline and metaEpoch extract the two parts of an epoch: the history number and the value of likectl_meta.epoch.
 func timeline(e likes.Epoch) int64  { return int64(e) & (1<<timelineBits - 1) }
 func metaEpoch(e likes.Epoch) int64 { return int64(e) >> timelineBits }
 
-// age returns a sort key for an epoch's history. Despite the name, a newer history has a greater value.
+// age returns a sort key that orders epochs by timeline, and then by likectl_meta.epoch. A newer epoch has a greater
+// key.
 func age(e likes.Epoch) int64 { return timeline(e)<<(63-timelineBits) | metaEpoch(e) }
 
 // histories tracks the newest history (the period between two failovers) that any connection has seen.
@@ -92,8 +92,9 @@ func (h *histories) ofServer(epoch likes.Epoch) error {
 	return nil
 }
 
-// lost reports whether a failover has set likectl_meta.epoch back, and returns the value seen before the failover. The
-// caller must restore that value, or old cache entries would win over new counts.
+// lost reports whether a failover has set likectl_meta.epoch back, and returns the value seen before the failover.
+// The caller must restore that value. Otherwise old cache entries would have a higher epoch than new counts, and
+// would not be replaced.
 func (h *histories) lost(epoch likes.Epoch) (meta int64, lost bool) {
 	newest := h.newest.Load()
 	meta = newest & (1<<(63-timelineBits) - 1)
@@ -144,9 +145,9 @@ func (s *Store) current(_ context.Context, conn *pgx.Conn) (bool, error) {
 	return age(sessionOf(conn).epoch) >= s.history.newest.Load(), nil
 }
 
-// with calls f on a connection to the newest known history. It fails if a failover or another change of history is seen
-// before f returns. In that case f may have read invalid data, and its writes may be lost. A write reports this failure
-// as ErrUncertain.
+// with calls f on a connection that has the newest known epoch. It fails if the store sees a newer epoch before f
+// returns, for example after a failover. In that case f may have read invalid data, and its writes may be lost.
+// Callers that write report this failure as ErrUncertain.
 func (s *Store) with(ctx context.Context, f func(session) error) error {
 	return s.lend(ctx, f, s.history.see)
 }

@@ -10,10 +10,11 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// A pooler in transaction mode lends each transaction whichever server session is free, and the next borrower
-// may be another application. So behind a pooler nothing may outlive a transaction: no SET, no named statement,
-// no session lock. A pooler's mode cannot be queried, so every pooler is treated that way. Each transaction then
-// sends its own settings, in the same round trip, and its statement is planned anew.
+// A connection pooler in transaction mode runs each transaction on any free server session. Another application may
+// use that session next. Behind a pooler, the store must therefore leave nothing in the session: no SET, no named
+// statement and no session lock. A client cannot query the pooler's mode, so the store always assumes transaction
+// mode. Each transaction then sends the settings together with its statement, and the statement is planned every
+// time.
 
 // pooled reports whether conn goes through a connection pooler. A pooler announces a process id at startup that differs
 // from pg_backend_pid().
@@ -37,9 +38,9 @@ func settingsSQL(timeout time.Duration, local bool) string {
 		timeout.Milliseconds(), local)
 }
 
-// sessionSQL initializes a direct connection. Without its keepalives, a client
-// that vanishes in mid-pipeline would hold its locks for two hours, because no
-// server timeout runs between pipeline messages.
+// sessionSQL returns the SQL that initializes a direct connection. It shortens the TCP keepalives, because no server
+// timeout runs between the messages of a pipeline. With the default keepalives, a client that vanished at that point
+// would hold its locks for two hours.
 func sessionSQL(timeout time.Duration) string {
 	return `set default_transaction_isolation = 'read committed';
 	set tcp_keepalives_idle = 5; set tcp_keepalives_interval = 2; set tcp_keepalives_count = 3;

@@ -11,9 +11,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// A dead machine drops packets instead of refusing connections. Without the code in this file, that would slow the
-// driver long after a failover. Each abandoned connection would hold its pool slot for 15 s while cancelling its
-// statement (see asyncClose in pgconn). Each new connection would try the dead host first.
+// This file limits the delays caused by a dead host, which drops packets instead of refusing connections. By default,
+// such a host slows the driver in two ways, even long after a failover. Each abandoned connection occupies the pool
+// for 15 s while the driver tries to cancel its statement (see asyncClose in pgconn). Also, each new connection tries
+// the dead host first.
 
 // farewell is the timeout for sending a cancel request. If the request fails, statement_timeout ends the statement.
 const farewell = 500 * time.Millisecond
@@ -41,7 +42,8 @@ func allowHangUp(ctx context.Context, c *pgx.ConnConfig) {
 	}
 }
 
-// hangUp closes a broken connection's sockets, so that the driver stops waiting for the server.
+// hangUp runs when the pool discards a connection. If the connection is broken, the driver may still be trying to
+// cancel its statement. hangUp waits briefly for that, and then closes the sockets so that the driver gives up.
 func hangUp(conn *pgx.Conn) {
 	end, ok := conn.PgConn().CustomData()[hangUpKey].(context.CancelFunc)
 	if !ok || !conn.IsClosed() {
@@ -54,7 +56,7 @@ func hangUp(conn *pgx.Conn) {
 	}
 }
 
-// rota says which of several hosts is dialled first.
+// rota decides which of the DSN's hosts is dialled first.
 type rota struct{ turns atomic.Int64 }
 
 // order sets the host order for one connection. If the first host times out and

@@ -21,9 +21,9 @@ var (
 // misplacedCode is the SQLSTATE that likectl_place raises for a wrong database number.
 const misplacedCode = "LK002"
 
-// epochsAbove is a safety margin. A database that receives a slot raises its epoch this far above the epoch of the
-// slot's previous owner. The previous owner's epoch also rises, with each rewind. The margin keeps it from catching up
-// while an instance still uses the old slot map.
+// epochsAbove is a safety margin for moving a slot between databases. Counts from the target must have a higher epoch
+// than counts from the source, so the target sets its epoch this far above the source's. Each rewind raises the
+// source's epoch too. The margin keeps the source from catching up while an instance still uses the old slot map.
 const epochsAbove = 16
 
 const (
@@ -83,7 +83,7 @@ func (s *Store) PlaceSlots(ctx context.Context, p store.Placing) (placed store.P
 	n := len(p.Fence)
 	parts, tos, ahead := make([]int16, n), make([]int64, n), make([]bool, n)
 	for i, f := range p.Fence {
-		parts[i], tos[i], ahead[i] = int16(f.Partition), f.To, f.Ahead //nolint:gosec // of 256
+		parts[i], tos[i], ahead[i] = int16(f.Partition), f.To, f.Ahead //nolint:gosec // partition numbers fit in 16 bits
 	}
 	raised := int64(0)
 	if p.NewEpoch {

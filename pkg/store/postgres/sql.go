@@ -44,10 +44,13 @@ func statements(cached bool) []statement {
 // hashes. A batch of new (issued) operations also takes a deadline, and the clocks of the writes that have Restarted
 // set. A batch of replays also takes the causes of its writes.
 const (
-	// The CTE "gone" finds the erased users in the batch, with one hash lookup per write. The condition on begun_at
-	// skips merges that are only announced. It also stops the planner from choosing an index-only scan of the primary
-	// key. The statement misses an erasure that commits after its snapshot; settle handles that case. unnest is in the
-	// select list, because in a FROM clause it would materialize each array.
+	// insertSQL begins the upsert of a batch's edges, and omits the edges of erased users. It calls unnest in the
+	// select list, because in a FROM clause unnest would materialize each array.
+	//
+	// The CTE "gone" finds the erased users, with one lookup per write. Its condition on begun_at excludes users
+	// whose merge is announced but has not begun. The condition also stops the planner from choosing an index-only
+	// scan of the primary key. The CTE misses an erasure that commits after the statement starts, so erasures wait
+	// for running writes; see Store.settle.
 	insertSQL = `
 with gone as materialized (
 	select distinct w.u as user_id from (select unnest($4::bigint[]), unnest($8::uuid[])) as w(u, h)` + onlyErasedSQL + `),
@@ -68,20 +71,24 @@ up as (
 	conflictSQL = `
 	on conflict (counter, item_type, item_id, user_id) do update set was = e.liked, liked = excluded.liked,`
 
-	// Adding 4096 advances a clock by one microsecond (likes.Clock.Next). $9 holds the clocks of the writes that have
-	// store.Write.Restarted set. The statement may have waited for the edge's lock, so it checks the deadline again. If
-	// the deadline has passed, it divides by zero, because plain SQL can abort only by raising an error; see overdue.
+	// issueRule applies a new operation to an existing edge. The edge's timestamp grows by at least 4096, which is
+	// one microsecond (likes.Clock.Next). A repeated like keeps the stored liked_at, unless an unlike preceded it in
+	// the batch (store.Write.Restarted). $9 identifies such likes by their timestamps.
+	//
+	// The statement may have waited for the edge's lock, so it checks the deadline again. If the deadline has passed,
+	// it divides by zero, because plain SQL can abort only by raising an error; see overdue.
 	issueRule = `
 		clock = greatest(excluded.clock, e.clock + 4096 / (clock_timestamp() <= $10::timestamptz)::int),
 		liked_at = case when e.liked and excluded.liked and excluded.clock <> all($9::bigint[]) then e.liked_at else excluded.liked_at end`
 
-	// On equal clocks the unlike wins; see likes.Register.Replay.
+	// replayRule overwrites an edge only if the replay has a later timestamp. On a tie, an unlike wins; see
+	// likes.Register.Replay.
 	replayRule = `
 		clock = excluded.clock, liked_at = excluded.liked_at
 	where excluded.clock > e.clock or (excluded.clock = e.clock and e.liked and not excluded.liked)`
 
-	// The sorted deltas (d) are complete only once every edge is locked. The counters (c) are then locked in that
-	// order.
+	// countersSQL updates the counters. The CTE d sums and sorts the changes, so it returns no row until every edge
+	// is locked. The CTE c then locks the counters in sorted order.
 	countersSQL = returningSQL + `
 d as materialized (
 	select counter, item_type, item_id, sum(liked::int - was::int) as n
@@ -127,9 +134,10 @@ union all select 0::smallint, 0::smallint, 0::bigint, user_id, false, 0::bigint,
 
 // The statements for tally events take parallel arrays: counters, item types, items, event ids and event times.
 const (
-	// An insert waits for any concurrent insert of the same event, so the CTE "new" holds exactly the events that this
-	// statement added. The deltas (d) are complete only once every event is locked. As in issueSQL, unchanged counters
-	// are read with a newer snapshot, so that the counts include the concurrently inserted events.
+	// addSQL inserts events and adds the new ones to their counters. An insert waits for any concurrent insert of the
+	// same event, so the CTE "new" holds exactly the events that this statement added. The counters are locked only
+	// after all events. Unchanged counters are read with a newer snapshot, so that they include the concurrently
+	// inserted events.
 	addSQL       = addBatchSQL + addRowsSQL
 	cachedAddSQL = addBatchSQL + markAddsSQL + addRowsSQL + markedAddsSQL
 

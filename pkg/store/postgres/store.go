@@ -218,5 +218,5 @@ func (s *Store) soon(ctx context.Context, trip func(context.Context) error) erro
 
 // timestamp decodes a timestamptz: microseconds since 2000.
 func timestamp(b []byte) time.Time {
-	return time.UnixMicro(int64(binary.BigEndian.Uint64(b)) + epoch2000).UTC() //nolint:gosec // the bits are the number
+	return time.UnixMicro(int64(binary.BigEndian.Uint64(b)) + epoch2000).UTC() //nolint:gosec // only the signedness changes; no bits are lost
 }

@@ -168,8 +168,8 @@ func (r tableReader) Get(ctx context.Context, t *tables.Table, keys []tables.Row
 		tables.Names("t.", t.Columns), wanted, t.Name, tables.Names("", t.KeyColumns()), tables.Names("k.", t.KeyColumns())), args)
 }
 
-// snapshotSQL lets the transaction idle while other databases are read. It is the transaction's first query, so
-// Postgres takes the snapshot when it runs.
+// snapshotSQL turns off the idle timeout, because the transaction is idle while the caller reads other databases. As
+// the transaction's first query, it also makes Postgres take the snapshot.
 const snapshotSQL = `select set_config('idle_in_transaction_session_timeout', '0', true), set_config('statement_timeout', $1, true)`
 
 func (ts tableStore) Snapshot(ctx context.Context, f func(tables.Reader) error) (result error) {

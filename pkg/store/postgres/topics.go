@@ -13,9 +13,9 @@ import (
 var _ store.TopicTurns = (*Store)(nil)
 
 const (
-	// topicTurnSQL reports whether the topic has the turn, which is the exclusive right to change edges. It also
-	// reports whether another topic may take the turn yet. A start time in the future means that the clock was set
-	// back, so it does not prevent a handover.
+	// topicTurnSQL reports whether topic $1 has the turn, which is the exclusive right to change edges. It also
+	// reports whether the turn may be handed over, which is the case once it has lasted for the interval $2. A turn
+	// that began in the future may be handed over too, since the clock must have been set back.
 	topicTurnSQL = `
 select turn_since is not null, not exists (
 	select from likectl_placements where turn_since between clock_timestamp() - $2::interval and clock_timestamp())
@@ -55,8 +55,8 @@ func (s *Store) TakeTurn(ctx context.Context, topic string, least time.Duration)
 	return has && err == nil, err
 }
 
-// Spread reports whether all readers of the topic support the spread layout, according to likectl_placements. In that
-// layout, view events may be in any stripe, and each database has its own heartbeat key.
+// Spread reports whether all readers of the topic support two features: view events in any stripe, and a separate
+// heartbeat key for each database. The flag is stored in likectl_placements.
 func (s *Store) Spread(ctx context.Context, topic string) (bool, error) {
 	found, err := list(ctx, s, "read the topic's layout", func(b *bool) []any { return []any{b} }, "select spread from likectl_placements where topic = $1::text", topic)
 	return slices.Contains(found, true), err

@@ -47,13 +47,15 @@ func noRow(err error) (bool, error) {
 	return false, err
 }
 
-// writersSQL finds the transactions that are writing, by their table locks, as CREATE INDEX CONCURRENTLY does. A writer
-// locks the table before it takes its snapshot, and holds the lock until it ends. So only a writer that holds the lock
-// now can have a snapshot that lacks an earlier commit. Unlike pg_stat_activity, pg_locks shows every role and lets the
-// query omit readers.
+// writersSQL lists the transactions that are writing to the tables in $2. If $1 is not null, it considers only the
+// transactions in $1.
+//
+// Like CREATE INDEX CONCURRENTLY, it finds writers by their table locks. A writer locks the table before taking its
+// snapshot, and keeps the lock until its transaction ends. Any writer that is not listed will therefore see
+// everything committed so far. Unlike pg_stat_activity, pg_locks shows every role and lets the query omit readers.
 //
 // A write to a table partition also locks the parent table. Table names are resolved each time, since partitioning
-// replaces the table. $1 lists the transactions to wait for (null for all), and $2 the tables.
+// replaces the table.
 const writersSQL = `
 select coalesce(array_agg(distinct virtualtransaction), '{}') from pg_locks
 where locktype = 'relation' and database = (select oid from pg_database where datname = current_database())
@@ -63,7 +65,7 @@ and ($1::text[] is null or virtualtransaction = any($1::text[]))`
 // firstLook and lastLook are the shortest and the longest pause between two polls in settle.
 const firstLook, lastLook = time.Millisecond, 100 * time.Millisecond
 
-// settle waits until the transactions that are now writing edges or relations have ended. Every later write then sees
+// settle waits for the transactions that are now writing edges, items, blocks or follows. Every later write then sees
 // the erasures committed so far. The wait is limited to the timeout of one statement.
 func (s *Store) settle(ctx context.Context) error {
 	const what = "wait for the writes under way"

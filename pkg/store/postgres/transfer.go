@@ -18,8 +18,9 @@ select exists(select from items where level <> 1 or state <> 1 or hide_counts), 
 	exists(select from counters where counter = 2 and count > 0), exists(select from counters where counter = 3 and count > 0),
 	exists(select from counters where counter >= 192 and count > 0)`
 
-	// $6 is the time that stands for a total of 0; see [store.StartingTotal]. Counters
-	// are locked in key order, as every writer locks them.
+	// startingTotalsSQL stores imported totals and adjusts the counters. Each total is encoded in the time of an
+	// event, as microseconds after $6; see [store.StartingTotal]. Like every other write, the statement locks
+	// counters in key order.
 	startingTotalsSQL = `
 with w as materialized (
 	select * from (

@@ -14,8 +14,8 @@ var (
 	_ store.Sampler = (*Store)(nil)
 )
 
-// turnSQL returns a row to only one of several concurrent callers. The others wait for the row lock. They then find
-// that the winner's timestamp is too recent, and update nothing.
+// turnSQL takes a job lock, unless the lock was taken within the interval $2. Only one of several concurrent callers
+// gets a row. The others wait for that caller's commit, see its new timestamp, and update nothing.
 const turnSQL = `
 insert into likectl_turns as t (name, taken_at) values ($1, clock_timestamp())
 on conflict (name) do update set taken_at = excluded.taken_at where t.taken_at <= excluded.taken_at - $2::interval

@@ -18,9 +18,9 @@ const (
 	fencedCode = "LK001"
 	// minFirst is the number of first-time likes at which a separate insert becomes cheaper than the upsert.
 	minFirst = 16
-	// hintPause is how long the hint store.Write.First is ignored after it has proved wrong. All hints are wrong while
-	// log records are being applied a second time. Each failure costs a transaction and an error message in the
-	// Postgres log.
+	// hintPause is how long store.Write.First, the hint that an edge is new, is ignored after it has proved wrong.
+	// Wrong hints come in series, because every hint is wrong while log records are applied a second time. Each
+	// failure costs a transaction and makes Postgres log an error.
 	hintPause = 2 * time.Second
 )
 
@@ -75,7 +75,7 @@ func wrongHint(err error) bool {
 func (s *Store) commitWindow(ctx context.Context, w store.Window, first, rest []store.Write) (done store.Committed, err error) {
 	var all [3]*params
 	for i := range all {
-		all[i] = s.params.Get().(*params) //nolint:forcetypeassert // the pool makes nothing else
+		all[i] = s.params.Get().(*params) //nolint:forcetypeassert // the pool holds only *params
 		all[i].reset()
 	}
 	inserts, writes, adds := all[0], all[1], all[2]

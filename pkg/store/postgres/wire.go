@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// A batch's arrays are encoded in binary into one reused buffer. pgx would allocate an interface value per element, or
-// 7,000 for a full batch.
+// This file encodes a batch's arrays in Postgres's binary format, into one reused buffer. The encoder in pgx would
+// allocate once per element, which is 7,000 times for a full batch.
 
 // epoch2000 is the Postgres epoch, 2000-01-01, in Unix microseconds.
 const epoch2000 = 946_684_800_000_000
@@ -48,12 +48,12 @@ func (p *params) all() [][]byte {
 func (p *params) end() { p.ends = append(p.ends, len(p.buf)) }
 
 func (p *params) int2(v int16) {
-	p.buf = binary.BigEndian.AppendUint16(p.buf, uint16(v)) //nolint:gosec // the bits are the number
+	p.buf = binary.BigEndian.AppendUint16(p.buf, uint16(v)) //nolint:gosec // only the signedness changes; no bits are lost
 	p.end()
 }
 
 func (p *params) int8(v int64) {
-	p.buf = binary.BigEndian.AppendUint64(p.buf, uint64(v)) //nolint:gosec // the bits are the number
+	p.buf = binary.BigEndian.AppendUint64(p.buf, uint64(v)) //nolint:gosec // only the signedness changes; no bits are lost
 	p.end()
 }
 
@@ -73,7 +73,7 @@ func (p *params) byteas(n int, appendTo func(i int, b []byte) []byte) {
 	for i := range n {
 		at := len(p.buf)
 		p.buf = appendTo(i, append(p.buf, 0, 0, 0, 0))
-		binary.BigEndian.PutUint32(p.buf[at:], uint32(len(p.buf)-at-4)) //nolint:gosec // a window's counters
+		binary.BigEndian.PutUint32(p.buf[at:], uint32(len(p.buf)-at-4)) //nolint:gosec // an element is far smaller than 4 GB
 	}
 	p.end()
 }
@@ -98,7 +98,7 @@ func (p *params) int2s(n int, at func(i int) int16) {
 	p.header(pgtype.Int2OID, n)
 	for i := range n {
 		p.buf = append(p.buf, 0, 0, 0, 2)
-		p.buf = binary.BigEndian.AppendUint16(p.buf, uint16(at(i))) //nolint:gosec // the bits are the number
+		p.buf = binary.BigEndian.AppendUint16(p.buf, uint16(at(i))) //nolint:gosec // only the signedness changes; no bits are lost
 	}
 	p.end()
 }
@@ -113,7 +113,7 @@ func (p *params) wide(oid uint32, n int, at func(i int) int64) {
 	p.header(oid, n)
 	for i := range n {
 		p.buf = append(p.buf, 0, 0, 0, 8)
-		p.buf = binary.BigEndian.AppendUint64(p.buf, uint64(at(i))) //nolint:gosec // the bits are the number
+		p.buf = binary.BigEndian.AppendUint64(p.buf, uint64(at(i))) //nolint:gosec // only the signedness changes; no bits are lost
 	}
 	p.end()
 }
@@ -142,8 +142,8 @@ func (p *params) uuids(n int, at func(i int) [16]byte) {
 	p.end()
 }
 
-func smallint(b []byte) int16 { return int16(binary.BigEndian.Uint16(b)) } //nolint:gosec // the bits are the number
-func bigint(b []byte) int64   { return int64(binary.BigEndian.Uint64(b)) } //nolint:gosec // the bits are the number
+func smallint(b []byte) int16 { return int16(binary.BigEndian.Uint16(b)) } //nolint:gosec // only the signedness changes; no bits are lost
+func bigint(b []byte) int64   { return int64(binary.BigEndian.Uint64(b)) } //nolint:gosec // only the signedness changes; no bits are lost
 func boolean(b []byte) bool   { return b[0] != 0 }
 
 // bigintOrZero reads null as 0.

@@ -73,9 +73,9 @@ func (c *conn) side(ctx context.Context, page statement, after store.Key, limit 
 	return all, err
 }
 
-// merge compares the stored counts with the counted edges in key order, for up to limit keys. Both pages were
-// read with the same start and limit, so a key that is missing from a page in this range is also missing from
-// its table.
+// merge compares the stored counts with the numbers of edges, for the lowest keys in the two lists. It stops after
+// limit keys. Both lists were read from the same start with that limit, so neither was cut off before that point. A
+// key that is missing from a list is therefore also missing from its table.
 func merge(stored, counted []keyed, limit int) store.Audit {
 	var a store.Audit
 	for a.Checked < limit && len(stored)+len(counted) > 0 {
@@ -110,8 +110,8 @@ func compareHeads(a, b []keyed) int {
 	return a[0].Compare(b[0].Key)
 }
 
-// add records in the audit that one counter was checked, and records its drift if it has any. A missing counter row is
-// not a drift if all of the item's edges are unlikes.
+// add appends a checked counter to the audit, along with its drift if it has any. A missing counter row is not a
+// drift if all of the item's edges are unlikes.
 func add(a *store.Audit, d store.Drift) {
 	a.Checked++
 	a.Keys = append(a.Keys, d.Key)
@@ -182,7 +182,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	return d, nil
 }
 
-// Estimate counts the counters; see [store.Auditor].
+// Estimate returns the number of counters that a full audit would check; see [store.Auditor].
 func (s *Store) Estimate(ctx context.Context) (int64, error) {
 	var n int64
 	err := s.read(ctx, "count counters", func(r *conn) error {

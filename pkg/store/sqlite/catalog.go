@@ -244,7 +244,7 @@ func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item,
 		r.bind(int64(limit))
 		return r.query(ctx, selectOwned, 1, func(v []driver.Value) {
 			items = append(items, visibility.Item{
-				Item:  likes.Item{Type: likes.ItemType(number(v[0])), ID: likes.ItemID(number(v[1]))}, //nolint:gosec // as it was stored
+				Item:  likes.Item{Type: likes.ItemType(number(v[0])), ID: likes.ItemID(number(v[1]))}, //nolint:gosec // the value was stored from this type
 				Owner: owner, Level: level(v[2]), State: visibility.Live, HideCounts: number(v[3]) != 0,
 			})
 		})
@@ -254,5 +254,5 @@ func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item,
 
 func (c *conn) bindItem(i likes.Item) { c.bind(int64(i.Type), int64(i.ID)) }
 
-func level(v driver.Value) visibility.Level { return visibility.Level(number(v)) } //nolint:gosec // as it was stored
-func state(v driver.Value) visibility.State { return visibility.State(number(v)) } //nolint:gosec // as it was stored
+func level(v driver.Value) visibility.Level { return visibility.Level(number(v)) } //nolint:gosec // the value was stored from this type
+func state(v driver.Value) visibility.State { return visibility.State(number(v)) } //nolint:gosec // the value was stored from this type

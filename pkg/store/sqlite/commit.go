@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// With OR FAIL, SQLite never has to undo just this statement, so it does not copy the changed pages as it
-	// does for an upsert. After an error, the store rolls back the whole transaction.
+	// insertEdges is a faster alternative to upsertEdges for new edges. With OR FAIL, SQLite never has to undo this
+	// statement alone, so it need not save copies of the pages that it changes. After an error, the store rolls back
+	// the whole transaction.
 	insertEdges statement = `INSERT OR FAIL INTO edges (counter, item_type, item_id, user_id, clock, liked_at, liked)
 		VALUES {(?,?,?,?,?,?,?)}`
 
@@ -145,8 +146,8 @@ func (b *batch) settle(ctx context.Context, w *conn, replay bool, out []store.Wr
 	return w.storeCounters(ctx, b.keys[:changed], b.count[:changed])
 }
 
-// move adds the deltas to the loaded counters and calls tell with each new value. It moves the changed counters
-// to the front of b.keys and b.count, and returns how many there are.
+// move adds the deltas to the counters in b.count, and passes each item with its new count to the callback. It puts
+// the changed counters at the front of b.keys and b.count, and returns how many there are.
 func (b *batch) move(epoch likes.Epoch, tell func(itemRow, store.CountRow)) (changed int) {
 	for i, item := range b.items {
 		row := b.count[i]

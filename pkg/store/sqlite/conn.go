@@ -28,8 +28,9 @@ const maxRows = 1024
 //     faster.
 //   - secure_delete zeroes deleted rows, so that an erased user's edges are not
 //     left in the file. Page splits still leave copies of under 1% of rows,
-//     until an offline VACUUM. It costs 4 to 9% of a batch's time. Enabling it
-//     only during erasures would leave a third of the rows.
+//     until an offline VACUUM. The setting costs 4 to 9% of a batch's time.
+//     If it were on only during erasures, copies of a third of the erased rows
+//     would remain.
 const (
 	commonPragmas = "?_pragma=busy_timeout(5000)&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)"
 	writerPragmas = commonPragmas +
@@ -126,8 +127,7 @@ func (c *conn) close() error {
 	return errors.Join(append(errs, c.Close())...)
 }
 
-// prepare returns the statement for n rows, prepared once per connection. Arguments bound between this call and
-// the execution are passed to that statement.
+// prepare returns the prepared form of s for n rows. Each connection prepares it only once.
 func (c *conn) prepare(ctx context.Context, s statement, n int) (driver.Stmt, error) {
 	key := preparedKey{s, n}
 	if stmt, ok := c.prepared[key]; ok {
@@ -229,11 +229,12 @@ func (c *conn) unbind() { c.args = c.args[:0] }
 // that SQLite has already rolled back.
 func (c *conn) rollback(ctx context.Context) { _ = c.exec(ctx, rollback, 1) }
 
-// padded rounds n up to a power of two. Statements are prepared only for those sizes, and padded with NULL keys.
+// padded rounds n up to a power of two. Queries are prepared only for those numbers of keys, so callers fill the rest
+// with NULL.
 func padded(n int) int { return 1 << bits.Len(uint(n-1)) }
 
-// chunk returns how many of n rows the next statement writes. Written rows cannot be padded, so n is split into
-// powers of two.
+// chunk returns how many of n rows the next statement should write: the largest power of two that fits, up to
+// maxRows. Statements are prepared only for those sizes, and a write cannot be padded with NULL rows as a query can.
 func chunk(n int) int { return min(maxRows, 1<<(bits.Len(uint(n))-1)) }
 
 // number returns an integer column's value, or 0 for NULL. The tables are STRICT, so no other type can occur.

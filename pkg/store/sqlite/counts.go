@@ -176,7 +176,7 @@ func (s *Store) Reshape(ctx context.Context, k store.Key, change func(*store.Sha
 		}
 		var ok bool
 		if ok, refused = change(&shape); !ok || refused != nil {
-			return nil //nolint:nilerr // nothing was written, and the caller gets it as it is
+			return nil //nolint:nilerr // nothing was written; the callback's error is returned below
 		}
 		s.dirty.name(store.CellOf(k))
 		w.bindKey(k)

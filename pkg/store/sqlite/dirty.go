@@ -35,8 +35,8 @@ func (d *dirtyLog) name(k store.CellKey) {
 	}
 	d.cells = binary.BigEndian.AppendUint16(d.cells, uint16(k.Counter))
 	d.cells = binary.BigEndian.AppendUint16(d.cells, uint16(k.Item.Type))
-	d.cells = binary.BigEndian.AppendUint64(d.cells, uint64(k.Item.ID)) //nolint:gosec // the bits are the number
-	d.cells = binary.BigEndian.AppendUint64(d.cells, uint64(k.User))    //nolint:gosec // the bits are the number
+	d.cells = binary.BigEndian.AppendUint64(d.cells, uint64(k.Item.ID)) //nolint:gosec // only the signedness changes; no bits are lost
+	d.cells = binary.BigEndian.AppendUint64(d.cells, uint64(k.User))    //nolint:gosec // only the signedness changes; no bits are lost
 }
 
 func (d *dirtyLog) nameEdges(rows []edgeRow) {
@@ -89,12 +89,12 @@ func (s *Store) Dirty(ctx context.Context, age time.Duration, limit int) ([]stor
 			d := store.Dirty{ID: number(v[0])}
 			for ; len(cells) >= cellSize; cells = cells[cellSize:] {
 				d.Keys = append(d.Keys, store.CellKey{
-					Counter: likes.Counter(binary.BigEndian.Uint16(cells)), //nolint:gosec // the bits are the number
+					Counter: likes.Counter(binary.BigEndian.Uint16(cells)), //nolint:gosec // only the signedness changes; no bits are lost
 					Item: likes.Item{
-						Type: likes.ItemType(binary.BigEndian.Uint16(cells[2:])), //nolint:gosec // the bits are the number
-						ID:   likes.ItemID(binary.BigEndian.Uint64(cells[4:])),   //nolint:gosec // the bits are the number
+						Type: likes.ItemType(binary.BigEndian.Uint16(cells[2:])), //nolint:gosec // only the signedness changes; no bits are lost
+						ID:   likes.ItemID(binary.BigEndian.Uint64(cells[4:])),   //nolint:gosec // only the signedness changes; no bits are lost
 					},
-					User: likes.UserID(binary.BigEndian.Uint64(cells[12:])), //nolint:gosec // the bits are the number
+					User: likes.UserID(binary.BigEndian.Uint64(cells[12:])), //nolint:gosec // only the signedness changes; no bits are lost
 				})
 			}
 			rows = append(rows, d)
@@ -152,7 +152,7 @@ func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.Cel
 	return nil
 }
 
-// Clean implements [store.DirtyLog]. Each call costs one flush.
+// Clean implements [store.DirtyLog]. Each call costs one fsync.
 func (s *Store) Clean(ctx context.Context, ids []int64) error {
 	if len(ids) == 0 {
 		return nil

@@ -36,8 +36,8 @@ func takeRelation(r tables.Relation) statement {
 		change, tables.Names("", t.KeyColumns()), t.Name, r.Match("?"), tables.Names("", t.Columns))
 }
 
-// StepErase implements [store.People] in one transaction. Finishing the last erasure also truncates the WAL, where an
-// idle server would keep the deleted data indefinitely.
+// StepErase implements [store.People] in one transaction. When no unfinished erasure remains, it also truncates the
+// WAL. On an idle server, the deleted data would otherwise stay in the WAL indefinitely.
 func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
@@ -83,11 +83,11 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	return e, nil
 }
 
-// emptyWAL checkpoints and truncates the WAL, unless another erasure is unfinished. It is best effort: if a long read
-// blocks it, a later checkpoint or restart does the same.
+// emptyWAL checkpoints and truncates the WAL, unless an erasure is unfinished. It ignores failures. If a long read
+// blocks the checkpoint, the WAL is cleared by a later checkpoint or a restart.
 func (s *Store) emptyWAL(ctx context.Context) {
 	if s.snapshots.Load() > 0 {
-		return // the checkpoint would hold up all writes for the busy timeout, and then fail
+		return // with a snapshot open, the checkpoint would block all writes until busy_timeout, and then fail
 	}
 	if rest, err := s.Unfinished(ctx, 1); err != nil || len(rest) > 0 {
 		return

@@ -32,7 +32,7 @@ func mayHaveCommitted(err error) bool {
 	return full&primary != lib.SQLITE_FULL && full&primary != lib.SQLITE_BUSY && full != lib.SQLITE_IOERR_WRITE
 }
 
-// primary extracts the primary result code from an extended one.
+// primary is the bit mask that extracts SQLite's primary result code from an extended code.
 const primary = 0xff
 
 // code returns SQLite's extended result code, 0 if err is not SQLite's.

@@ -116,7 +116,8 @@ func (ts tableStore) Changes(ctx context.Context, follower string, after int64, 
 	return changes, err
 }
 
-// Acknowledge deletes a whole range of ids. That is safe because, with one writer, ids commit in order.
+// Acknowledge deletes the follower's changes from the first given id to the last. There is only one writer, so
+// changes commit in id order, and the range cannot hold a change that the follower has not seen.
 func (ts tableStore) Acknowledge(ctx context.Context, follower string, ids []int64) error {
 	if len(ids) == 0 {
 		return nil

@@ -65,7 +65,7 @@ func Verify(ctx context.Context, path string) (types map[string]likes.ItemType, 
 	types = make(map[string]likes.ItemType)
 	err = c.query(ctx, "SELECT name, type FROM item_types", 1, func(v []driver.Value) {
 		name, _ := v[0].(string)
-		types[name] = likes.ItemType(number(v[1])) //nolint:gosec // stored as one
+		types[name] = likes.ItemType(number(v[1])) //nolint:gosec // the value was stored from an ItemType
 	})
 	return types, explain(path, err)
 }

@@ -17,9 +17,9 @@ const (
 	leaveInstance statement = "UPDATE likectl_instances SET holder = '', until = ? WHERE holder = ?"
 )
 
-// LeaseInstance implements [store.Instances] with the local clock. Only one
-// process has the file open, but after a restart it can take a new id without
-// waiting for the old lease.
+// LeaseInstance implements [store.Instances] with the local clock. Only one process has the file open at a time.
+// Several ids are still useful, because a restarted process can take a new id instead of waiting for its old lease to
+// end.
 func (s *Store) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (id uint16, err error) {
 	if err := ask.Check(); err != nil {
 		return 0, err
@@ -48,7 +48,7 @@ func (s *Store) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (id ui
 		if full = mine < 0; full {
 			return nil
 		}
-		id = uint16(mine) //nolint:gosec // of 512
+		id = uint16(mine) //nolint:gosec // instance ids are below 512
 		w.bind(mine)
 		w.bindText(ask.Holder)
 		w.bind(now.Add(ask.Life).UnixMicro())

@@ -17,7 +17,7 @@ func (s *Store) FollowJournal() journal.Reader {
 		err = s.read(ctx, "read the journal", func(r *conn) error {
 			r.bind(last)
 			return r.query(ctx, selectJournal, 1, func(v []driver.Value) {
-				end, buckets = number(v[0]), append(buckets, journal.Bucket(number(v[1]))) //nolint:gosec // as the triggers computed it
+				end, buckets = number(v[0]), append(buckets, journal.Bucket(number(v[1]))) //nolint:gosec // the triggers store only valid buckets
 			})
 		})
 		if err != nil {

@@ -191,7 +191,7 @@ func appendKeys(b []byte, keys []store.Key) []byte {
 	for _, k := range keys {
 		b = binary.BigEndian.AppendUint16(b, uint16(k.Counter))
 		b = binary.BigEndian.AppendUint16(b, uint16(k.Item.Type))
-		b = binary.BigEndian.AppendUint64(b, uint64(k.Item.ID)) //nolint:gosec // the bits are the number
+		b = binary.BigEndian.AppendUint64(b, uint64(k.Item.ID)) //nolint:gosec // only the signedness changes; no bits are lost
 	}
 	return b
 }
@@ -199,10 +199,10 @@ func appendKeys(b []byte, keys []store.Key) []byte {
 func parseKeys(b []byte) (keys []store.Key) {
 	for ; len(b) >= keyBytes; b = b[keyBytes:] {
 		keys = append(keys, store.Key{
-			Counter: likes.Counter(binary.BigEndian.Uint16(b)), //nolint:gosec // the bits are the number
+			Counter: likes.Counter(binary.BigEndian.Uint16(b)), //nolint:gosec // only the signedness changes; no bits are lost
 			Item: likes.Item{
-				Type: likes.ItemType(binary.BigEndian.Uint16(b[2:])), //nolint:gosec // the bits are the number
-				ID:   likes.ItemID(binary.BigEndian.Uint64(b[4:])),   //nolint:gosec // the bits are the number
+				Type: likes.ItemType(binary.BigEndian.Uint16(b[2:])), //nolint:gosec // only the signedness changes; no bits are lost
+				ID:   likes.ItemID(binary.BigEndian.Uint64(b[4:])),   //nolint:gosec // only the signedness changes; no bits are lost
 			},
 		})
 	}

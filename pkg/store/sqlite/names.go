@@ -14,7 +14,8 @@ const (
 	selectNames statement = `SELECT n.key_number, n.digest, n.name FROM (VALUES {(?)}) AS k CROSS JOIN text_ids AS n ON n.key_number = k.column1`
 	insertNames statement = `INSERT INTO text_ids (key_number, digest, name) VALUES {(?,?,?)} ON CONFLICT DO NOTHING`
 
-	// The upper bound protects the text ids of items, because an integer user id may equal an item's key.
+	// eraseName clears a user's text id. An integer user id may by chance equal the key of an item's text id, so the
+	// second condition excludes item keys.
 	eraseName statement = `UPDATE text_ids SET name = '' WHERE key_number = ? AND key_number < ?`
 )
 

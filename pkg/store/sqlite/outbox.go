@@ -14,8 +14,8 @@ var _ outbox.Store = (*Store)(nil)
 const (
 	recordingNote = "recording"
 
-	// The first parameter keeps ids increasing even after the table has been emptied. AUTOINCREMENT would do the
-	// same, but writes an extra page.
+	// The first parameter is a lower bound for the new id. It keeps ids increasing even after the table has been
+	// emptied. AUTOINCREMENT would do the same, but would write an extra page.
 	insertOutbox statement = "INSERT INTO change_outbox VALUES (max(?, (SELECT coalesce(max(id), 0) + 1 FROM change_outbox)), ?)"
 )
 

@@ -53,7 +53,7 @@ func (s *Store) DropEdgeCounts(ctx context.Context) error {
 	})
 }
 
-// Each statement deletes only a few rows, because it blocks the service's writes.
+// Each statement deletes at most 1,000 rows, because all other writes wait while it runs.
 const (
 	dropSomeEdges statement = `DELETE FROM edges WHERE (counter, item_type, item_id, user_id) IN
 		(SELECT counter, item_type, item_id, user_id FROM edges WHERE counter = ? LIMIT 1000) RETURNING 1`

@@ -1,9 +1,9 @@
 // Package sqlite keeps edges and counters in one SQLite file: the store of the
 // embedded server, with nothing to install.
 //
-// One connection writes and a few read. SQLite has one writer at a time in any case, and a single connection
-// makes the caller's batches queue instead of retrying. In WAL mode readers work on snapshots, never wait for
-// the writer, and see every commit that was acknowledged before they began.
+// The store has one write connection and several read connections. SQLite allows only one writer at a time. With a
+// single write connection, batches wait in a queue instead of retrying for the lock. In WAL mode, readers work on
+// snapshots, never wait for the writer, and see every commit that was acknowledged before they began.
 //
 // A batch is one BEGIN IMMEDIATE transaction: all registers are read in one statement, the rules of
 // [likes.Register] are applied in Go, and rows are written many per statement. New tally events are inserted,
@@ -123,9 +123,9 @@ func (s *Store) connect(ctx context.Context, readers int) error {
 	return err
 }
 
-// createPrivate creates a missing file readable by its owner only. SQLite gives the WAL the same permissions. An
-// existing file is not touched, because closing a descriptor of it would drop the locks that other connections
-// of this process hold.
+// createPrivate creates the file if it is missing, with access for its owner only. SQLite gives the WAL the same
+// permissions. An existing file is not even opened: closing any descriptor of a file releases all POSIX locks that
+// the process holds on it, including those of SQLite.
 func createPrivate(path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, os.ErrExist) {

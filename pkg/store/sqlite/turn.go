@@ -15,8 +15,8 @@ var (
 	_ store.Sampler = (*Store)(nil)
 )
 
-// turns holds the time at which each job last ran. Memory is enough, since only one process has the file open.
-// After a restart, each job's first run comes early.
+// turns holds the time at which each periodic job last ran. The times are kept in memory, since no other process has
+// the file open. A restart loses them, so each job may then run once before it is due.
 type turns struct {
 	mu    sync.Mutex
 	taken map[string]time.Time

@@ -35,6 +35,6 @@ func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, user l
 	return all, err
 }
 
-// SetGeneration implements [store.SetSource]. The generation is constant, since two releases of likectl never use a
-// database file at the same time.
+// SetGeneration implements [store.SetSource], and always returns 1. The number has to change only when an older
+// release of likectl shares the database, and a SQLite file is never shared.
 func (*Store) SetGeneration(context.Context) (int64, error) { return 1, nil }

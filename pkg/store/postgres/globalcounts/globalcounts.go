@@ -23,7 +23,8 @@ const (
 	putSQL = "insert into like_counts as c" + values + ` on conflict (counter, item_type, item_id, region)
 		do update set count = excluded.count, version = excluded.version, as_of = excluded.as_of where c.as_of <= excluded.as_of`
 	recordSQL = "insert into like_count_versions" + values + " on conflict do nothing"
-	// Examine only the oldest versions, so that the cost does not grow with the history.
+	// expireSQL examines only a counter's four oldest versions, so that its cost does not grow with the number of
+	// versions.
 	expireSQL = "delete from like_count_versions" + ofKey + " and region = $4 and as_of < $5 and version in (select version from like_count_versions" +
 		ofKey + " and region = $4 order by version limit 4)"
 	getSQL      = "select region, count, version, as_of from like_counts" + ofKey + " order by region"

@@ -65,7 +65,7 @@ func Open(ctx context.Context, dsn, query string) (*Rows, error) {
 		return nil, fmt.Errorf("%s: %w", r.place, err)
 	}
 	if err := r.start(query); err != nil {
-		return nil, errors.Join(fmt.Errorf("%s: %w", r.place, err), r.Close()) //nolint:contextcheck // it closes even if ctx has ended
+		return nil, errors.Join(fmt.Errorf("%s: %w", r.place, err), r.Close()) //nolint:contextcheck // Close must work even if ctx has ended
 	}
 	return r, nil
 }
