@@ -119,7 +119,7 @@ func (s *Store) AuditItem(ctx context.Context, keys []store.Key) (store.Audit, e
 
 // compare runs an audit query and collects the keys that it checked and the drifts that it found.
 func (s *Store) compare(ctx context.Context, query string, args ...any) (a store.Audit, err error) {
-	err = s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
+	err = s.withLongTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, query, args...)
 		if err != nil {
 			return err
@@ -152,7 +152,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	if s.cached {
 		repair += markRepairedSQL
 	}
-	err := s.patiently(ctx, pgx.TxOptions{}, func(tx pgx.Tx) error {
+	err := s.withLongTx(ctx, pgx.TxOptions{}, func(tx pgx.Tx) error {
 		name := fmt.Sprintf("likectl repair %d/%d/%d", k.Counter, k.Item.Type, k.Item.ID)
 		if _, err := tx.Exec(ctx, "select pg_advisory_xact_lock(hashtextextended($1, 0))", name); err != nil {
 			return fmt.Errorf("wait for other repairs: %w", err)
@@ -166,15 +166,15 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	return d, nil
 }
 
-// patiently runs f in a transaction that may last as long as auditTimeout. An error before the commit means that
+// withLongTx runs f in a transaction that may last as long as auditTimeout. An error before the commit means that
 // nothing was applied.
-func (s *Store) patiently(ctx context.Context, options pgx.TxOptions, f func(pgx.Tx) error) error {
+func (s *Store) withLongTx(ctx context.Context, options pgx.TxOptions, f func(pgx.Tx) error) error {
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout+grace)
 	defer cancel()
-	if err := s.admit(ctx); err != nil {
+	if err := s.acquireRead(ctx); err != nil {
 		return err
 	}
-	defer s.leave(ctx)
+	defer s.releaseRead(ctx)
 	return s.with(ctx, func(on session) error {
 		tx, err := on.BeginTx(ctx, options)
 		if err != nil {

@@ -19,7 +19,8 @@ w as materialized (
 	from unnest($1::smallint[], $2::bigint[], $3::bigint[], $4::bigint[], $5::smallint[], $6::smallint[], $7::bool[], $8::bool[])
 	with ordinality as k(type, item, usr, target, lvl, st, hide, remove, n)),`
 
-	// If the deadline in $11 has passed, the statement divides by zero on purpose, which rolls the batch back. See inTime.
+	// If the deadline in $11 has passed, the statement divides by zero on purpose, which rolls the batch back.
+	// See serverDeadline.
 	bulkResultSQL = `
 select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint * interval '1 microsecond')::int,
 	array(select id from erased) from changed`
@@ -87,7 +88,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 			columnOf(rows, func(r bulk.Row) bool { return r.Remove }),
 			columnOf(users, func(u likes.UserID) int64 { return int64(u) }),
 			columnOf(users, func(u likes.UserID) [16]byte { return s.hash(u) }),
-			s.inTime(ctx),
+			s.serverDeadline(ctx),
 		}
 		if b.Table == bulk.Items {
 			args = append(args, s.divided.Load())

@@ -98,7 +98,7 @@ func (s *Store) put(ctx context.Context, what, statement string, names []likes.U
 		fixed = p.mark()
 	}, func(ctx context.Context, p *params) error {
 		p.back(fixed)
-		p.int8(s.inTime(ctx))
+		p.int8(s.serverDeadline(ctx))
 		answered := false
 		err := s.withServer(ctx, func(on session) error {
 			return on.run(ctx, statement, p, func(v [][]byte) { answered = true; row(v) })

@@ -30,7 +30,7 @@ func catalogStatements() []statement {
 	}
 }
 
-// The last two parameters of each statement below are the hashes of the users in the row, and a deadline (see inTime).
+// The last two parameters of each statement below are the hashes of the users in the row, and a deadline (see serverDeadline).
 // Each statement normally returns one row. If a user is erased or the deadline has passed, it changes nothing and
 // returns no row.
 const (

@@ -35,11 +35,11 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 	}
 	return s.write(ctx, fmt.Sprintf("write %d edges", len(c.Writes)), encode,
 		func(ctx context.Context, p *params) error {
-			a := answer{writes: c.Writes, out: out[:len(c.Writes)]}
+			a := commitResults{writes: c.Writes, out: out[:len(c.Writes)]}
 			clear(a.out)
 			if !c.Replay {
 				p.back(fixed)
-				p.int8(s.inTime(ctx))
+				p.int8(s.serverDeadline(ctx))
 			}
 			err := s.with(ctx, func(on session) error {
 				a.epoch = on.epoch
@@ -67,7 +67,7 @@ func (s *Store) write(ctx context.Context, what string, encode func(*params), at
 	defer s.params.Put(p)
 	p.reset()
 	encode(p)
-	if err := persist(ctx, again, func() error { return attempt(ctx, p) }); err != nil {
+	if err := withRetries(ctx, retryable, func() error { return attempt(ctx, p) }); err != nil {
 		return s.writeErr(what, err)
 	}
 	return nil
@@ -108,8 +108,8 @@ func (s *Store) encode(p *params, c store.Commit) {
 	p.int8s(len(restarted), func(i int) int64 { return int64(restarted[i]) })
 }
 
-// answer maps a batch's result rows to its writes.
-type answer struct {
+// commitResults maps a batch's result rows to its writes.
+type commitResults struct {
 	writes []store.Write
 	out    []store.Written
 	epoch  likes.Epoch
@@ -117,7 +117,7 @@ type answer struct {
 	next   int // index of the write that the next result row probably belongs to
 }
 
-func (a *answer) row(v [][]byte) {
+func (a *commitResults) row(v [][]byte) {
 	e := likes.Edge{
 		Counter: likes.Counter(smallint(v[0])),
 		Item:    likes.Item{Type: likes.ItemType(smallint(v[1])), ID: likes.ItemID(bigint(v[2]))},
@@ -144,11 +144,11 @@ func (a *answer) row(v [][]byte) {
 
 // late reports whether a batch of new operations missed its deadline. Such a batch returns no edges. A batch that met
 // its deadline returns a row for every edge whose user is not erased.
-func (a *answer) late() bool {
+func (a *commitResults) late() bool {
 	return a.next == 0 && slices.ContainsFunc(a.out, func(w store.Written) bool { return !w.Erased })
 }
 
-func (a *answer) erased(user likes.UserID) {
+func (a *commitResults) erased(user likes.UserID) {
 	for i := range a.writes {
 		if a.writes[i].Edge.User == user {
 			a.out[i].Erased = true
@@ -157,7 +157,7 @@ func (a *answer) erased(user likes.UserID) {
 }
 
 // counter copies an item's count into the result of each write that was applied to that item.
-func (a *answer) counter(first likes.Edge, n, version int64) {
+func (a *commitResults) counter(first likes.Edge, n, version int64) {
 	for i := a.find(first); i < len(a.writes); i++ {
 		e := &a.writes[i].Edge
 		if e.Counter != first.Counter || e.Item != first.Item {
@@ -170,7 +170,7 @@ func (a *answer) counter(first likes.Edge, n, version int64) {
 }
 
 // find returns the index of the first write whose edge is e or sorts after e.
-func (a *answer) find(e likes.Edge) int {
+func (a *commitResults) find(e likes.Edge) int {
 	i, _ := slices.BinarySearchFunc(a.writes, e, func(w store.Write, e likes.Edge) int { return w.Edge.Compare(e) })
 	return i
 }

@@ -127,9 +127,9 @@ func dial(c *pgx.ConnConfig) {
 	}
 }
 
-// primary configures c to choose a host that accepts writes. It does nothing if c has only one host or sets
+// requirePrimary configures c to choose a host that accepts writes. It does nothing if c has only one host or sets
 // target_session_attrs.
-func primary(c *pgx.ConnConfig) {
+func requirePrimary(c *pgx.ConnConfig) {
 	if hosts(c) > 1 && c.ValidateConnect == nil {
 		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 	}

@@ -146,7 +146,7 @@ func (s *Store) change(ctx context.Context, what, sql string, args ...any) error
 
 // list runs a query and returns one T per row. The scan function returns the fields of a T that receive the columns.
 func list[T any](ctx context.Context, s *Store, what string, scan func(*T) []any, sql string, args ...any) (all []T, err error) {
-	err = s.ask(ctx, what, func(ctx context.Context) error {
+	err = s.smallRead(ctx, what, func(ctx context.Context) error {
 		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
 			all, err = pgx.CollectRows(rows, func(r pgx.CollectableRow) (v T, err error) {
 				err = r.Scan(scan(&v)...)
@@ -212,7 +212,7 @@ func (s *Store) SampleCounts(ctx context.Context, n int) (keys []store.Key, tota
 	if keys, err = list(ctx, s, "pick counters", keyColumns, sampleCountsSQL, n); err != nil {
 		return nil, 0, err
 	}
-	err = s.ask(ctx, "estimate the counters", func(ctx context.Context) error { return s.pool.QueryRow(ctx, estimateCountsSQL).Scan(&total) })
+	err = s.smallRead(ctx, "estimate the counters", func(ctx context.Context) error { return s.pool.QueryRow(ctx, estimateCountsSQL).Scan(&total) })
 	return keys, max(total, int64(len(keys))), err
 }
 

@@ -97,8 +97,8 @@ func (c Config) refuseUnsafe(ctx context.Context, found []Finding) error {
 
 // readErr classifies the error of a read. It never returns ErrUncertain, because a read changes nothing.
 func (s *Store) readErr(what string, err error) error {
-	if ofData(err) {
-		return store.Refusedf("%s in %s: refused for its data, and repeating will not help: %w", what, s.place, attempt(err))
+	if isDataError(err) {
+		return store.Refusedf("%s in %s: refused for its data, and repeating will not help: %w", what, s.place, rootCause(err))
 	}
-	return likes.Errorf(likes.ErrUnavailable, "%s in %s: no response, nothing was changed: %w", what, s.place, attempt(err))
+	return likes.Errorf(likes.ErrUnavailable, "%s in %s: no response, nothing was changed: %w", what, s.place, rootCause(err))
 }

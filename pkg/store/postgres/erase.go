@@ -95,7 +95,7 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	if err != nil || !empty {
 		return e, err
 	}
-	if err := s.settle(ctx); err != nil {
+	if err := s.waitForWriters(ctx); err != nil {
 		return store.Erasure{}, err
 	}
 	e, _, err = s.stepErase(ctx, user, limit, true)

@@ -48,8 +48,8 @@ func unsent(err error) bool {
 	return errors.As(err, &e) || pgconn.SafeToRetry(err)
 }
 
-// again reports whether a retry may succeed and cannot apply anything twice.
-func again(err error) bool {
+// retryable reports whether a retry may succeed and cannot apply anything twice.
+func retryable(err error) bool {
 	if pgErr, ok := rolledBack(err); ok {
 		return pgErr.Code == "40001" || pgErr.Code == "40P01" || serverChanged(err) // serialization_failure, deadlock_detected
 	}
@@ -60,20 +60,20 @@ func again(err error) bool {
 	return !errors.As(err, &e) && pgconn.SafeToRetry(err) // true if the connection had died while in the pool
 }
 
-// ended reports whether the server closed the session. After a restart, each pooled connection fails this way on its
+// sessionEnded reports whether the server closed the session. After a restart, each pooled connection fails this way on its
 // next use.
-func ended(err error) bool {
+func sessionEnded(err error) bool {
 	pgErr, answered := rolledBack(err)
 	return pgErr != nil && !answered && !unsent(err)
 }
 
-// persist runs call until it succeeds. It gives up if again(err) is false, after maxAttempts attempts, or when the
+// withRetries runs call until it succeeds. It gives up if retryable(err) is false, after maxAttempts attempts, or when the
 // context ends. Delays are jittered so that conflicting transactions do not collide a second time.
-func persist(ctx context.Context, again func(error) bool, call func() error) error {
+func withRetries(ctx context.Context, retryable func(error) bool, call func() error) error {
 	delay := firstDelay
 	for attempt := 1; ; attempt++ {
 		err := call()
-		if err == nil || attempt == maxAttempts || !again(err) || ctx.Err() != nil {
+		if err == nil || attempt == maxAttempts || !retryable(err) || ctx.Err() != nil {
 			return err
 		}
 		timer := time.NewTimer(rand.N(delay)) //nolint:gosec // jitter needs no secrecy
@@ -87,10 +87,10 @@ func persist(ctx context.Context, again func(error) bool, call func() error) err
 	}
 }
 
-// attempt reduces err to the cause that is worth reporting. For a failure to connect, that is the error of the last
+// rootCause reduces err to the cause that is worth reporting. For a failure to connect, that is the error of the last
 // try. The driver lists an error for every address, with and without TLS, which would hide a cause such as a wrong
 // password. If the server reports that an item belongs to another database, the result is tables.ErrElsewhere.
-func attempt(err error) error {
+func rootCause(err error) error {
 	if pgErr, ok := rolledBack(err); ok && pgErr.Code == elsewhereCode {
 		return tables.ErrElsewhere
 	}
@@ -106,18 +106,18 @@ func attempt(err error) error {
 	return errs[len(errs)-1]
 }
 
-// ofData reports whether the server rejected a statement's data: SQLSTATE class
+// isDataError reports whether the server rejected a statement's data: SQLSTATE class
 // 22 (data exception) or 23 (constraint violation). The server is healthy, and
 // a retry would fail too.
-func ofData(err error) bool {
+func isDataError(err error) bool {
 	pgErr, ok := rolledBack(err)
 	return ok && (strings.HasPrefix(pgErr.Code, "22") || strings.HasPrefix(pgErr.Code, "23"))
 }
 
 // writeErr classifies a failed write by whether it may have been applied.
 func (s *Store) writeErr(what string, err error) error {
-	cause := attempt(err)
-	if ofData(err) {
+	cause := rootCause(err)
+	if isDataError(err) {
 		return store.Refusedf("%s in %s: refused for its data and rolled back, nothing was applied, and repeating will not help: %w", what, s.place, cause)
 	}
 	if _, ok := rolledBack(err); ok || errors.Is(err, errLate) {

@@ -38,7 +38,7 @@ const (
 const AuditTimeout = auditTimeout
 
 // SeeEpoch makes the store believe that a server has answered from this history.
-func SeeEpoch(s *Store, epoch likes.Epoch) { s.history.newest.Store(age(epoch)) }
+func SeeEpoch(s *Store, epoch likes.Epoch) { s.history.newest.Store(epochRank(epoch)) }
 
 // CloseIdle closes the connections that no call uses.
 func CloseIdle(s *Store) { s.pool.driver.Reset() }

@@ -45,9 +45,9 @@ create or replace trigger likectl_feed after insert or update or delete on %[1]s
 when (current_setting('` + copierSetting + `', true) is distinct from 'on') execute function likectl_feed_%[1]s()`
 )
 
-// locking runs f in a transaction that takes table locks. While the transaction waits for a lock, other writers queue
+// withLockRetries runs f in a transaction that takes table locks. While the transaction waits for a lock, other writers queue
 // behind it. It therefore gives up after a short wait, and is retried later.
-func (ts tableStore) locking(ctx context.Context, what string, f func(pgx.Tx) error) error {
+func (ts tableStore) withLockRetries(ctx context.Context, what string, f func(pgx.Tx) error) error {
 	busy := func(err error) bool {
 		pgErr, _ := rolledBack(err)
 		return pgErr != nil && pgErr.Code == "55P03" // lock_not_available
@@ -64,7 +64,7 @@ func (ts tableStore) locking(ctx context.Context, what string, f func(pgx.Tx) er
 }
 
 func (ts tableStore) SetNote(ctx context.Context, name, text string) error {
-	return ts.locking(ctx, "write the note "+name, func(tx pgx.Tx) error {
+	return ts.withLockRetries(ctx, "write the note "+name, func(tx pgx.Tx) error {
 		prepare := createNotesSQL
 		if name == tables.Closed && text != "" {
 			// Every write reads likectl_notes in its trigger, so locking this table waits for all writes in progress.
@@ -104,7 +104,7 @@ func (ts tableStore) Follow(ctx context.Context, follower string, followed []*ta
 			}
 			return fmt.Sprint("k", i+1)
 		})
-		err := ts.locking(ctx, "start recording the changes of "+t.Name, func(tx pgx.Tx) error {
+		err := ts.withLockRetries(ctx, "start recording the changes of "+t.Name, func(tx pgx.Tx) error {
 			if _, err := tx.Exec(ctx, createFeedSQL); err != nil {
 				return err
 			}
@@ -123,7 +123,7 @@ func (ts tableStore) Follow(ctx context.Context, follower string, followed []*ta
 
 func (ts tableStore) Unfollow(ctx context.Context, follower string) error {
 	for _, t := range tables.Migrated() {
-		err := ts.locking(ctx, "stop recording the changes of "+t.Name, func(tx pgx.Tx) error {
+		err := ts.withLockRetries(ctx, "stop recording the changes of "+t.Name, func(tx pgx.Tx) error {
 			if _, err := tx.Exec(ctx, createFeedSQL); err != nil {
 				return err
 			}

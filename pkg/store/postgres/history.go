@@ -36,8 +36,8 @@ update likectl_meta set history = %d, server_started = %d, server_id = nullif(%s
 where server_started is distinct from %[2]d`
 )
 
-// incarnation identifies one run of a server. A field is zero if the role may not read its value.
-type incarnation struct {
+// serverRun identifies one run of a server. A field is zero if the role may not read its value.
+type serverRun struct {
 	started  int64
 	system   string
 	timeline int64
@@ -47,7 +47,7 @@ type incarnation struct {
 type record struct {
 	meta              int64
 	history           int64
-	last              incarnation // the server that recorded the history number
+	last              serverRun // the server that recorded the history number
 	started           int64
 	standby, readOnly bool
 }
@@ -56,7 +56,7 @@ type record struct {
 // between two failovers. A promotion raises it by as much as the Postgres timeline has advanced. An upgrade or a
 // restore into another cluster raises it by one. A restart normally keeps the number. If the timeline is unreadable,
 // however, a restart cannot be distinguished from a failover, and raises the number by one.
-func (r record) next(now incarnation) int64 {
+func (r record) next(now serverRun) int64 {
 	switch sameCluster := now.system == r.last.system || now.system == "" || r.last.system == ""; {
 	case r.history == 0:
 		return cmp.Or(now.timeline, 1)
@@ -69,9 +69,9 @@ func (r record) next(now incarnation) int64 {
 	}
 }
 
-// locate reads likectl_meta and computes the current history number, which grows with each failover. The first call
+// loadHistory reads likectl_meta and computes the current history number, which grows with each failover. The first call
 // after a primary has started also stores the number, if write is true and the role has permission.
-func locate(ctx context.Context, conn *pgconn.PgConn, scope string, write bool) (record, error) {
+func loadHistory(ctx context.Context, conn *pgconn.PgConn, scope string, write bool) (record, error) {
 	r, err := readRecord(ctx, conn, scope)
 	if err != nil || r.started == r.last.started {
 		return r, err
@@ -100,12 +100,12 @@ func readRecord(ctx context.Context, conn *pgconn.PgConn, scope string) (record,
 	}
 	return record{
 		meta: number(v[0]), standby: v[1] == "t", readOnly: v[2] == "t", started: number(v[3]),
-		history: number(v[4]), last: incarnation{number(v[5]), v[6], number(v[7])},
+		history: number(v[4]), last: serverRun{number(v[5]), v[6], number(v[7])},
 	}, nil
 }
 
 // identify reads as much of the server's identity as the role and the service permit.
-func identify(ctx context.Context, conn *pgconn.PgConn) (incarnation, error) {
+func identify(ctx context.Context, conn *pgconn.PgConn) (serverRun, error) {
 	ask := func(expression string) (string, error) {
 		v, err := texts(ctx, conn, "select "+expression)
 		if forbidden(err) {
@@ -117,10 +117,10 @@ func identify(ctx context.Context, conn *pgconn.PgConn) (incarnation, error) {
 	}
 	system, err := ask(systemSQL)
 	if err != nil {
-		return incarnation{}, err
+		return serverRun{}, err
 	}
 	timeline, err := ask(timelineSQL)
-	return incarnation{system: system, timeline: number(timeline)}, err
+	return serverRun{system: system, timeline: number(timeline)}, err
 }
 
 // forbidden reports whether the server will never run a statement for this role. Either the role lacks a privilege, or

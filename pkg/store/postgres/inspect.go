@@ -130,7 +130,7 @@ func Inspect(ctx context.Context, c Config) (*Inspector, error) {
 	if err != nil {
 		return nil, err
 	}
-	primary(config.ConnConfig)
+	requirePrimary(config.ConnConfig)
 	i := &Inspector{place: place(config.ConnConfig)}
 	settings := fmt.Sprintf("set local transaction_read_only = on; select set_config('statement_timeout', '%d', true)", c.StatementTimeout.Milliseconds())
 	if i.conn, err = connect(ctx, config.ConnConfig, takePath(config.ConnConfig), settings); err != nil {

@@ -49,8 +49,8 @@ func (c *serverClock) at(t time.Time) int64 {
 	return t.Sub(c.started).Microseconds() + c.ahead.Load()
 }
 
-// inTime returns the latest time at which a statement may start: the context's deadline, in server time.
-func (s *Store) inTime(ctx context.Context) int64 {
+// serverDeadline returns the latest time at which a statement may start: the context's deadline, in server time.
+func (s *Store) serverDeadline(ctx context.Context) int64 {
 	end, ok := ctx.Deadline()
 	if !ok { // Commit always sets a deadline
 		end = time.Now().Add(s.timeout)
@@ -58,9 +58,9 @@ func (s *Store) inTime(ctx context.Context) int64 {
 	return s.server.at(end) - epoch2000
 }
 
-// observe reads the server's clock. It runs on each new connection, which may lead to another server after a
+// syncClock reads the server's clock. It runs on each new connection, which may lead to another server after a
 // failover.
-func (s *Store) observe(ctx context.Context, conn *pgx.Conn) error {
+func (s *Store) syncClock(ctx context.Context, conn *pgx.Conn) error {
 	var now time.Time
 	if err := conn.QueryRow(ctx, "select clock_timestamp()").Scan(&now); err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/userhash"
 )
 
-// joinBatch is the number of users that eraseAgain checks for erasure in one query.
+// joinBatch is the number of users that reopenErasures checks for erasure in one query.
 const joinBatch = 5000
 
 const (
@@ -33,7 +33,7 @@ select user_id from u where user_id is not null limit $2::bigint`
 select u.id, u.hash, e.begun_at from unnest($1::bigint[], $2::uuid[]) as u(id, hash)
 join erasures e on e.user_hash = u.hash where e.finished_at is not null and not e.merged`
 
-	againSQL = `
+	reopenErasureSQL = `
 insert into erasures (user_hash, begun_at, user_id, merged) values ($1::uuid, $2::timestamptz, $3::bigint, false) on conflict (user_hash) do nothing`
 )
 
@@ -64,7 +64,7 @@ func Join(ctx context.Context, first, dsn string) (copied int64, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("join %s to %s: %w", place(to.Config()), place(from.Config()), err)
 	}
-	back, err := eraseAgain(ctx, from, to, key)
+	back, err := reopenErasures(ctx, from, to, key)
 	for _, t := range tables.All() {
 		if err == nil && t.Home == tables.Everywhere {
 			err = copyMissing(ctx, from, to, t, &copied)
@@ -99,10 +99,10 @@ func takeKey(ctx context.Context, from, to session) (key userhash.Key, err error
 	})
 }
 
-// eraseAgain finds users who are erased in the source database but still have edges in the target, and reopens their
+// reopenErasures finds users who are erased in the source database but still have edges in the target, and reopens their
 // erasures in the target. A copy of the source's record would say that the erasure is finished, so the edges would
 // never be deleted.
-func eraseAgain(ctx context.Context, from, to session, key userhash.Key) (begun int64, err error) {
+func reopenErasures(ctx context.Context, from, to session, key userhash.Key) (begun int64, err error) {
 	var all, there int64
 	const count = "select count(*) from erasures"
 	if err := errors.Join(from.QueryRow(ctx, count).Scan(&all), to.QueryRow(ctx, count).Scan(&there)); err != nil || there >= all {
@@ -130,7 +130,7 @@ func eraseAgain(ctx context.Context, from, to session, key userhash.Key) (begun 
 			return begun, err
 		}
 		for _, e := range erased {
-			tag, err := to.Exec(ctx, againSQL, e.Hash, e.Begun, e.User)
+			tag, err := to.Exec(ctx, reopenErasureSQL, e.Hash, e.Begun, e.User)
 			if err != nil {
 				return begun, err
 			}

@@ -15,15 +15,15 @@ func (s *Store) ready(ctx context.Context) error {
 		return nil
 	}
 	select {
-	case s.looking <- struct{}{}:
-		defer func() { <-s.looking }()
+	case s.checking <- struct{}{}:
+		defer func() { <-s.checking }()
 	case <-ctx.Done():
 		return &unsentError{ctx.Err()}
 	}
 	if s.key.Load() != nil {
 		return nil
 	}
-	err := s.look(ctx)
+	err := s.runChecks(ctx)
 	if err == nil {
 		return nil
 	}

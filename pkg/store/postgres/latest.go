@@ -57,7 +57,7 @@ func IndexByTime(ctx context.Context, dsn string) (made bool, err error) {
 
 // IndexedByTime reports whether [IndexByTime] has been completed.
 func (s *Store) IndexedByTime(ctx context.Context) (indexed bool, err error) {
-	err = s.ask(ctx, "look for the index of likers by time", func(ctx context.Context) error {
+	err = s.smallRead(ctx, "look for the index of likers by time", func(ctx context.Context) error {
 		return s.pool.QueryRow(ctx, "select not exists ("+unindexedSQL+")").Scan(&indexed)
 	})
 	return indexed, err
@@ -65,7 +65,7 @@ func (s *Store) IndexedByTime(ctx context.Context) (indexed bool, err error) {
 
 // LatestLikers implements listing.ByTime.
 func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, item likes.Item, after likes.Member, limit int) (page []likes.Member, err error) {
-	err = s.ask(ctx, "read the latest likers", func(ctx context.Context) error {
+	err = s.smallRead(ctx, "read the latest likers", func(ctx context.Context) error {
 		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
 			page, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (likes.Member, error) {
 				m := likes.Member{Edge: likes.Edge{Counter: c, Item: item}}

@@ -53,7 +53,7 @@ func (ts tableStore) otherLayout(has, want int64) error {
 }
 
 func (ts tableStore) SetLayout(ctx context.Context, was int64, l tables.Layout) error {
-	return ts.locking(ctx, fmt.Sprintf("store version %d of the layout of items", l.Version), func(tx pgx.Tx) error {
+	return ts.withLockRetries(ctx, fmt.Sprintf("store version %d of the layout of items", l.Version), func(tx pgx.Tx) error {
 		switch has, err := readLayout(ctx, tx, " for update"); {
 		case err != nil || has == l:
 			return err

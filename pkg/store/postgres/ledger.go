@@ -182,15 +182,15 @@ func countRow(on session, count, next, meta []byte) store.CountRow {
 func (s *Store) at(ctx context.Context, what, statement string, encode func(*params), row func(session, [][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	if err := s.admit(ctx); err != nil {
+	if err := s.acquireRead(ctx); err != nil {
 		return s.readErr(what, err)
 	}
-	defer s.leave(ctx)
+	defer s.releaseRead(ctx)
 	p := s.params.Get().(*params) //nolint:forcetypeassert // the pool holds only *params
 	defer s.params.Put(p)
 	p.reset()
 	encode(p)
-	err := persist(ctx, func(err error) bool { return again(err) || ended(err) }, func() error {
+	err := withRetries(ctx, func(err error) bool { return retryable(err) || sessionEnded(err) }, func() error {
 		return s.withServer(ctx, func(on session) error {
 			return on.run(ctx, statement, p, func(v [][]byte) { row(on, v) })
 		})

@@ -24,7 +24,7 @@ on conflict do nothing returning key_number`
 
 // Names implements [ids.Store].
 func (s *Store) Names(ctx context.Context, keys []int64) (entries []ids.Entry, err error) {
-	err = s.ask(ctx, "read text ids", func(ctx context.Context) error {
+	err = s.smallRead(ctx, "read text ids", func(ctx context.Context) error {
 		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
 			entries, err = pgx.CollectRows(rows, pgx.RowToStructByPos[ids.Entry])
 			return err
@@ -43,7 +43,7 @@ func (s *Store) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Entry,
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	var inserted []int64
-	err := persist(ctx, again, func() error {
+	err := withRetries(ctx, retryable, func() error {
 		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
 			inserted, err = pgx.CollectRows(rows, pgx.RowTo[int64])
 			return err

@@ -44,7 +44,7 @@ func encodeCauses(p *params, ws []store.Write) { p.text(hex.EncodeToString(outbo
 
 // Recording implements [outbox.Store].
 func (s *Store) Recording(ctx context.Context) (on bool, err error) {
-	err = s.ask(ctx, "check whether changes are recorded", func(ctx context.Context) error {
+	err = s.smallRead(ctx, "check whether changes are recorded", func(ctx context.Context) error {
 		return s.pool.QueryRow(ctx, "select "+recordingSQL).Scan(&on)
 	})
 	if err == nil {
@@ -68,7 +68,7 @@ func (s *Store) Record(ctx context.Context, on, keep bool) error {
 			change += "delete from " + t.Name + ";"
 		}
 	}
-	return tableStore{s: s}.locking(ctx, "change the triggers of the change feed", func(tx pgx.Tx) error {
+	return tableStore{s: s}.withLockRetries(ctx, "change the triggers of the change feed", func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, pauseWindowsSQL); err != nil {
 			return err
 		}

@@ -42,8 +42,8 @@ func Partitions(ctx context.Context, dsn string) (n int, err error) {
 	return n, nil
 }
 
-// dividable reports whether the edge table is empty and unpartitioned.
-func dividable(ctx context.Context, q querier) (ok bool, err error) {
+// canPartition reports whether the edge table is empty and unpartitioned.
+func canPartition(ctx context.Context, q querier) (ok bool, err error) {
 	err = q.QueryRow(ctx, "select ("+partitionsSQL+") = 1 and not exists(select from edges)").Scan(&ok)
 	return ok, err
 }
@@ -53,13 +53,13 @@ func dividable(ctx context.Context, q querier) (ok bool, err error) {
 func partition(ctx context.Context, on session, n int) (done bool, err error) {
 	// Check before taking the blocking lock, since the table is usually
 	// partitioned already.
-	if ok, err := dividable(ctx, on); err != nil || !ok || n == 1 {
+	if ok, err := canPartition(ctx, on); err != nil || !ok || n == 1 {
 		return false, err
 	}
 	if _, err := on.Exec(ctx, "lock table edges in access exclusive mode"); err != nil {
 		return false, err
 	}
-	if ok, err := dividable(ctx, on); err != nil || !ok {
+	if ok, err := canPartition(ctx, on); err != nil || !ok {
 		return false, err
 	}
 	for _, statement := range partitionSQL(n) {

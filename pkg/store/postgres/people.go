@@ -55,7 +55,7 @@ func (s *Store) BeginErase(ctx context.Context, users []likes.UserID, into likes
 	if err := s.transact(ctx, what, func(tx pgx.Tx) error { return s.beginErase(ctx, tx, users, into, false) }); err != nil {
 		return err
 	}
-	return s.settle(ctx)
+	return s.waitForWriters(ctx)
 }
 
 // AnnounceMerge implements [store.Merges].
@@ -144,7 +144,7 @@ func (s *Store) erasure(ctx context.Context, db querier, user likes.UserID, lock
 
 // Erasure implements [store.People].
 func (s *Store) Erasure(ctx context.Context, user likes.UserID) (e store.Erasure, there bool, err error) {
-	err = s.ask(ctx, "read an erasure", func(ctx context.Context) (err error) {
+	err = s.smallRead(ctx, "read an erasure", func(ctx context.Context) (err error) {
 		e, there, err = s.erasure(ctx, s.pool, user, "")
 		return err
 	})
@@ -156,7 +156,7 @@ func (s *Store) Unfinished(ctx context.Context, limit int) (users []likes.UserID
 	if err := store.CheckStep(limit); err != nil {
 		return nil, err
 	}
-	err = s.ask(ctx, "read unfinished erasures", func(ctx context.Context) error {
+	err = s.smallRead(ctx, "read unfinished erasures", func(ctx context.Context) error {
 		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
 			users, err = pgx.CollectRows(rows, pgx.RowTo[likes.UserID])
 			return err
@@ -167,7 +167,7 @@ func (s *Store) Unfinished(ctx context.Context, limit int) (users []likes.UserID
 
 // Remains implements [store.People].
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (rest store.Remains, err error) {
-	err = s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
+	err = s.withLongTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		rest, err = remains(ctx, tx, user)
 		return err
 	})

@@ -71,7 +71,7 @@ func connectTo(ctx context.Context, dsn string) (session, error) {
 		return session{}, err
 	}
 	dial(c)
-	primary(c)
+	requirePrimary(c)
 	on, err := connect(ctx, c, takePath(c), "select 1")
 	if err != nil {
 		return session{}, likes.Errorf(likes.ErrUnavailable, "%s: %w", place(c), err)
@@ -83,7 +83,7 @@ func connectTo(ctx context.Context, dsn string) (session, error) {
 func connect(ctx context.Context, c *pgx.ConnConfig, path searchPath, settings string) (session, error) {
 	conn, err := pgx.ConnectConfig(ctx, c)
 	if err != nil {
-		return session{}, attempt(err)
+		return session{}, rootCause(err)
 	}
 	return session{conn, &link{local: settings + path.column(true), path: path}}, nil
 }

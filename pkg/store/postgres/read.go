@@ -22,16 +22,16 @@ func (s *Store) readCatalog(ctx context.Context, what, statement string, encode 
 func (s *Store) readIn(ctx context.Context, what, statement string, encode func(*params), begin func(likes.Epoch), row func([][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	if err := s.admit(ctx); err != nil {
+	if err := s.acquireRead(ctx); err != nil {
 		return s.readErr(what, err)
 	}
-	defer s.leave(ctx)
+	defer s.releaseRead(ctx)
 	return s.query(ctx, what, statement, encode, begin, row)
 }
 
-// admit implements the read queue. It waits until one of the connections that are not reserved for commits is free.
+// acquireRead implements the read queue. It waits until one of the connections that are not reserved for commits is free.
 // Readers must not wait in the pool itself: the pool serves callers in order, so commits would queue behind them.
-func (s *Store) admit(ctx context.Context) error {
+func (s *Store) acquireRead(ctx context.Context) error {
 	if err := s.ready(ctx); err != nil || store.IsPassing(ctx) {
 		return err
 	}
@@ -43,7 +43,7 @@ func (s *Store) admit(ctx context.Context) error {
 	}
 }
 
-func (s *Store) leave(ctx context.Context) {
+func (s *Store) releaseRead(ctx context.Context) {
 	if !store.IsPassing(ctx) {
 		<-s.reading
 	}
@@ -61,12 +61,12 @@ func (s *Store) query(ctx context.Context, what, statement string, encode func(*
 	if begin == nil { // the result does not depend on the epoch
 		with, begin = s.withServer, func(likes.Epoch) {}
 	}
-	told := false // once a row is delivered, the query cannot be retried
-	err := persist(ctx, func(err error) bool { return again(err) || ended(err) && !told }, func() error {
+	delivered := false // once a row is delivered, the query cannot be retried
+	err := withRetries(ctx, func(err error) bool { return retryable(err) || sessionEnded(err) && !delivered }, func() error {
 		return with(ctx, func(on session) error {
 			begin(on.epoch)
 			return on.run(ctx, statement, p, func(values [][]byte) {
-				told = true
+				delivered = true
 				row(values)
 			})
 		})

@@ -24,7 +24,7 @@ func (s *Store) writerColumn(local bool) string {
 func (s *Store) registryCall(ctx context.Context, what string, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	if err := persist(ctx, again, func() error { return f(ctx) }); err != nil {
+	if err := withRetries(ctx, retryable, func() error { return f(ctx) }); err != nil {
 		return s.readErr(what, err)
 	}
 	return nil

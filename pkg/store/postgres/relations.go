@@ -48,7 +48,7 @@ func (s *Store) relations(ctx context.Context, query string, items []likes.Item,
 	for i, item := range items {
 		types[i], keys[i] = int16(item.Type), int64(item.ID)
 	}
-	err = s.ask(ctx, "read the relations of items", func(ctx context.Context) error {
+	err = s.smallRead(ctx, "read the relations of items", func(ctx context.Context) error {
 		return s.pool.collect(ctx, func(rows pgx.Rows) (err error) {
 			all, err = pgx.CollectRows(rows, pgx.RowToStructByPos[visibility.Relation])
 			return err

@@ -32,7 +32,7 @@ func (s *Store) RestrictedPart(ctx context.Context, users []likes.UserID, limit 
 }
 
 func (s *Store) restricted(ctx context.Context, users []likes.UserID, part bool, limit int) (list *visibility.Restricted, err error) {
-	err = s.ask(ctx, "list what is restricted", func(ctx context.Context) error {
+	err = s.smallRead(ctx, "list what is restricted", func(ctx context.Context) error {
 		return s.pool.collect(ctx, func(rows pgx.Rows) error {
 			list = &visibility.Restricted{}
 			var kind string

@@ -33,7 +33,7 @@ const (
 	schemaVersion = 20
 	// A migration that waits for a table lock, for example during a dump, blocks all later statements on that
 	// table. It therefore waits only briefly, and retries for up to a minute.
-	tableWait, tablePause, tablePatience = "500ms", 2 * time.Second, time.Minute
+	tableWait, tablePause, tableRetryLimit = "500ms", 2 * time.Second, time.Minute
 
 	// migrationLockSQL makes concurrent migrations run one at a time.
 	migrationLockSQL = `
@@ -109,7 +109,7 @@ func SchemaUpPartitioned(ctx context.Context, dsn string, n int) (done []store.M
 				done = append(done, m)
 			case pgErr == nil || pgErr.Code != "55P03": // lock_not_available
 				return err
-			case time.Since(began) > tablePatience || retry.Sleep(ctx, tablePause) != nil:
+			case time.Since(began) > tableRetryLimit || retry.Sleep(ctx, tablePause) != nil:
 				return fmt.Errorf("a table that must be changed is in use, for example by a dump or a long query; the remaining migrations were not started; "+
 					"run it again when that is over: %w", err)
 			}

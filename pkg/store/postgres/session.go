@@ -63,9 +63,9 @@ func sessionOf(conn *pgx.Conn) session {
 func timeline(e likes.Epoch) int64  { return int64(e) & (1<<timelineBits - 1) }
 func metaEpoch(e likes.Epoch) int64 { return int64(e) >> timelineBits }
 
-// age returns a sort key that orders epochs by timeline, and then by likectl_meta.epoch. A newer epoch has a greater
+// epochRank returns a sort key that orders epochs by timeline, and then by likectl_meta.epoch. A newer epoch has a greater
 // key.
-func age(e likes.Epoch) int64 { return timeline(e)<<(63-timelineBits) | metaEpoch(e) }
+func epochRank(e likes.Epoch) int64 { return timeline(e)<<(63-timelineBits) | metaEpoch(e) }
 
 // histories tracks the newest history (the period between two failovers) that any connection has seen.
 type histories struct{ newest atomic.Int64 }
@@ -75,17 +75,17 @@ func (h *histories) see(epoch likes.Epoch) error {
 	for {
 		newest := h.newest.Load()
 		switch {
-		case age(epoch) < newest:
+		case epochRank(epoch) < newest:
 			return errOldHistory
-		case age(epoch) == newest || h.newest.CompareAndSwap(newest, age(epoch)):
+		case epochRank(epoch) == newest || h.newest.CompareAndSwap(newest, epochRank(epoch)):
 			return nil
 		}
 	}
 }
 
-// ofServer returns errOldHistory if a newer timeline has been seen. It ignores increases of likectl_meta.epoch, because
+// checkTimeline returns errOldHistory if a newer timeline has been seen. It ignores increases of likectl_meta.epoch, because
 // it is used for statements that read that value themselves.
-func (h *histories) ofServer(epoch likes.Epoch) error {
+func (h *histories) checkTimeline(epoch likes.Epoch) error {
 	if timeline(epoch) < h.newest.Load()>>(63-timelineBits) {
 		return errOldHistory
 	}
@@ -101,10 +101,10 @@ func (h *histories) lost(epoch likes.Epoch) (meta int64, lost bool) {
 	return meta, timeline(epoch) > newest>>(63-timelineBits) && metaEpoch(epoch) < meta
 }
 
-// enter determines a new connection's epoch, and rejects a server that must not be used, such as a former primary. It
+// validateConn determines a new connection's epoch, and rejects a server that must not be used, such as a former primary. It
 // runs while dialing, so after a rejection the driver tries the next host.
-func (s *Store) enter(ctx context.Context, conn *pgconn.PgConn) error {
-	r, err := locate(ctx, conn, s.path.scope(), !s.replica && !s.passive)
+func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
+	r, err := loadHistory(ctx, conn, s.path.scope(), !s.replica && !s.passive)
 	switch {
 	case err != nil:
 		return err
@@ -119,7 +119,7 @@ func (s *Store) enter(ctx context.Context, conn *pgconn.PgConn) error {
 		if _, err := conn.Exec(ctx, s.path.scope()+raise).ReadAll(); err != nil {
 			return fmt.Errorf("raise the epoch to what it was before the promotion: %w", err)
 		}
-		return s.enter(ctx, conn)
+		return s.validateConn(ctx, conn)
 	}
 	if err := s.history.see(l.epoch); err != nil {
 		return err
@@ -142,23 +142,23 @@ func (s *Store) enter(ctx context.Context, conn *pgconn.PgConn) error {
 // current reports whether a connection is usable. A connection becomes unusable once a newer epoch has been seen, for
 // example after a failover. The pool then closes it.
 func (s *Store) current(_ context.Context, conn *pgx.Conn) (bool, error) {
-	return age(sessionOf(conn).epoch) >= s.history.newest.Load(), nil
+	return epochRank(sessionOf(conn).epoch) >= s.history.newest.Load(), nil
 }
 
 // with calls f on a connection that has the newest known epoch. It fails if the store sees a newer epoch before f
 // returns, for example after a failover. In that case f may have read invalid data, and its writes may be lost.
 // Callers that write report this failure as ErrUncertain.
 func (s *Store) with(ctx context.Context, f func(session) error) error {
-	return s.lend(ctx, f, s.history.see)
+	return s.withEpochCheck(ctx, f, s.history.see)
 }
 
 // withServer is like [Store.with], but tolerates an increase of likectl_meta.epoch. It is for statements that read that
 // value themselves.
 func (s *Store) withServer(ctx context.Context, f func(session) error) error {
-	return s.lend(ctx, f, s.history.ofServer)
+	return s.withEpochCheck(ctx, f, s.history.checkTimeline)
 }
 
-func (s *Store) lend(ctx context.Context, f func(session) error, still func(likes.Epoch) error) error {
+func (s *Store) withEpochCheck(ctx context.Context, f func(session) error, still func(likes.Epoch) error) error {
 	s.slowStart(ctx)
 	return s.pool.use(ctx, func(c session) error {
 		if err := f(c); err != nil {

@@ -16,8 +16,8 @@ import (
 // for 15 s while the driver tries to cancel its statement (see asyncClose in pgconn). Also, each new connection tries
 // the dead host first.
 
-// farewell is the timeout for sending a cancel request. If the request fails, statement_timeout ends the statement.
-const farewell = 500 * time.Millisecond
+// cancelTimeout is the timeout for sending a cancel request. If the request fails, statement_timeout ends the statement.
+const cancelTimeout = 500 * time.Millisecond
 
 // hangUpKey is the CustomData key of the function that closes a connection's sockets.
 const hangUpKey = "likectl hang up"
@@ -51,17 +51,17 @@ func hangUp(conn *pgx.Conn) {
 	}
 	select {
 	case <-conn.PgConn().CleanupDone():
-	case <-time.After(farewell):
+	case <-time.After(cancelTimeout):
 		end()
 	}
 }
 
-// rota decides which of the DSN's hosts is dialled first.
-type rota struct{ turns atomic.Int64 }
+// hostRotation decides which of the DSN's hosts is dialled first.
+type hostRotation struct{ turns atomic.Int64 }
 
 // order sets the host order for one connection. If the first host times out and
 // a later one responds, future connections start with the next host.
-func (r *rota) order(c *pgx.ConnConfig) {
+func (r *hostRotation) order(c *pgx.ConnConfig) {
 	n := hosts(c)
 	if n == 1 {
 		return

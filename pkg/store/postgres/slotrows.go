@@ -49,7 +49,7 @@ func (s *Store) slotRows(ctx context.Context, t *tables.Table, of *shard.Set, af
 	if err := store.CheckWalk(limit); err != nil {
 		return store.SlotPage[tables.Row, tables.Row]{}, err
 	}
-	err = s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) (err error) {
+	err = s.withLongTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) (err error) {
 		page, err = scanSlots(ctx, tx, t, of, after, limit)
 		return err
 	})
@@ -157,7 +157,7 @@ func (s *Store) DropSlots(ctx context.Context, of *shard.Set, after store.SlotCu
 
 // SlotSizes implements [store.SlotRows].
 func (s *Store) SlotSizes(ctx context.Context) (sizes [shard.Slots]store.SlotSize, bytes int64, err error) {
-	err = s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
+	err = s.withLongTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, "set local enable_seqscan = on"); err != nil {
 			return err
 		}

@@ -21,10 +21,10 @@ var (
 // misplacedCode is the SQLSTATE that likectl_place raises for a wrong database number.
 const misplacedCode = "LK002"
 
-// epochsAbove is a safety margin for moving a slot between databases. Counts from the target must have a higher epoch
+// epochMargin is a safety margin for moving a slot between databases. Counts from the target must have a higher epoch
 // than counts from the source, so the target sets its epoch this far above the source's. Each rewind raises the
 // source's epoch too. The margin keeps the source from catching up while an instance still uses the old slot map.
-const epochsAbove = 16
+const epochMargin = 16
 
 const (
 	slotMapSQL = `
@@ -49,7 +49,7 @@ func (s *Store) SlotMap(ctx context.Context) (m store.SlotMap, epoch likes.Epoch
 	defer cancel()
 	var home, states []byte
 	var epochs []int64
-	err = persist(ctx, func(err error) bool { return again(err) || ended(err) }, func() error {
+	err = withRetries(ctx, func(err error) bool { return retryable(err) || sessionEnded(err) }, func() error {
 		return s.withServer(ctx, func(on session) error {
 			var meta, age int64
 			err := on.QueryRow(ctx, slotMapSQL).Scan(&m.Version, &home, &states, &epochs, &age, &m.Cluster, &meta)
@@ -90,7 +90,7 @@ func (s *Store) PlaceSlots(ctx context.Context, p store.Placing) (placed store.P
 		raised = -1
 	}
 	if p.LeastEpoch != 0 {
-		raised = metaEpoch(p.LeastEpoch) + epochsAbove
+		raised = metaEpoch(p.LeastEpoch) + epochMargin
 	}
 	err = s.write(ctx, fmt.Sprintf("place version %d of the map of slots", p.Map.Version), func(*params) {}, func(ctx context.Context, _ *params) error {
 		return s.withServer(ctx, func(on session) error {
@@ -153,7 +153,7 @@ func (s *Store) LockMove(ctx context.Context) (release func(), err error) {
 
 // Move implements [store.SlotMover].
 func (s *Store) Move(ctx context.Context) (record []byte, err error) {
-	err = s.ask(ctx, "read the move of slots", func(ctx context.Context) error {
+	err = s.smallRead(ctx, "read the move of slots", func(ctx context.Context) error {
 		var text string
 		none, err := noRow(s.pool.QueryRow(ctx, "select record::text from likectl_move").Scan(&text))
 		if record = nil; !none && err == nil {

@@ -50,7 +50,7 @@ const (
 	// The CTE "gone" finds the erased users, with one lookup per write. Its condition on begun_at excludes users
 	// whose merge is announced but has not begun. The condition also stops the planner from choosing an index-only
 	// scan of the primary key. The CTE misses an erasure that commits after the statement starts, so erasures wait
-	// for running writes; see Store.settle.
+	// for running writes; see Store.waitForWriters.
 	insertSQL = `
 with gone as materialized (
 	select distinct w.u as user_id from (select unnest($4::bigint[]), unnest($8::uuid[])) as w(u, h)` + onlyErasedSQL + `),
@@ -64,8 +64,8 @@ up as (
 	cross join lateral (select from erasures where user_hash = w.h and begun_at > '-infinity' offset 0) e
 	where exists (select from erasures)`
 
-	// inTimeSQL skips all writes if the deadline in $10 has passed; see inTime. The sub-select is evaluated only once.
-	inTimeSQL = `
+	// deadlineSQL skips all writes if the deadline in $10 has passed; see serverDeadline. The sub-select is evaluated only once.
+	deadlineSQL = `
 	and (select clock_timestamp() <= $10::timestamptz)`
 
 	conflictSQL = `
@@ -109,7 +109,7 @@ c as (
 	issueSQL       = issueBatchSQL + issueRowsSQL
 	cachedIssueSQL = issueBatchSQL + markWritesSQL + issueRowsSQL + markedWritesSQL
 
-	issueBatchSQL = insertSQL + inTimeSQL + conflictSQL + issueRule + countersSQL
+	issueBatchSQL = insertSQL + deadlineSQL + conflictSQL + issueRule + countersSQL
 	issueRowsSQL  = `,
 k as (
 	select f.counter, f.item_type, f.item_id, f.count, f.version

@@ -22,31 +22,31 @@ import (
 
 // Store keeps edges and counters in one Postgres database.
 type Store struct {
-	pool    pool
-	path    searchPath
-	passive bool
-	writer  string
-	place   string
-	cached  bool
-	replica bool                         // true if the store only reads, and may use a standby
-	hosts   int                          // number of hosts in the DSN
-	key     atomic.Pointer[userhash.Key] // user hash key; nil until the startup checks pass
-	timeout time.Duration                // time limit for one call, including its retries
-	server  serverClock
-	history histories
-	rota    rota
-	reading chan struct{} // semaphore for reads; excludes the connections reserved for writes
-	params  sync.Pool     // reusable *params
-	log     *slog.Logger
+	pool         pool
+	path         searchPath
+	passive      bool
+	writer       string
+	place        string
+	cached       bool
+	replica      bool                         // true if the store only reads, and may use a standby
+	hosts        int                          // number of hosts in the DSN
+	key          atomic.Pointer[userhash.Key] // user hash key; nil until the startup checks pass
+	timeout      time.Duration                // time limit for one call, including its retries
+	server       serverClock
+	history      histories
+	hostRotation hostRotation
+	reading      chan struct{} // semaphore for reads; excludes the connections reserved for writes
+	params       sync.Pool     // reusable *params
+	log          *slog.Logger
 
 	divided   atomic.Bool  // items and text ids must be assigned to this database; see RequireLayout
 	probeRow  atomic.Bool  // WAL messages are forbidden, so ProbeWrite uses probeRowSQL
 	recording atomic.Bool  // the change feed is known to be on; see CommitCounts
 	hintsFrom atomic.Int64 // store.Write.First is ignored until this time, in Unix nanoseconds
 
-	look    func(context.Context) error // runs the startup checks
-	looking chan struct{}               // held while the startup checks run
-	refusal string                      // the last logged failure of those checks; guarded by looking
+	runChecks func(context.Context) error // runs the startup checks
+	checking  chan struct{}               // held while the startup checks run
+	refusal   string                      // the last logged failure of those checks; guarded by checking
 }
 
 var (
@@ -75,26 +75,26 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		return nil, err
 	}
 	if !replica {
-		primary(config.ConnConfig)
+		requirePrimary(config.ConnConfig)
 	}
 	s := &Store{
 		place: place(config.ConnConfig), hosts: hosts(config.ConnConfig), replica: replica, cached: c.Cached, timeout: c.StatementTimeout + grace,
 		reading: make(chan struct{}, int(config.MaxConns)-c.Writers), server: serverClock{started: time.Now()},
-		path: takePath(config.ConnConfig), passive: c.Passive, writer: c.Writer, log: c.Logger, looking: make(chan struct{}, 1),
+		path: takePath(config.ConnConfig), passive: c.Passive, writer: c.Writer, log: c.Logger, checking: make(chan struct{}, 1),
 	}
 	s.params.New = func() any { return new(params) }
 	plain := config.ConnConfig.Copy()
-	s.look = func(ctx context.Context) error { return s.inspect(ctx, c, plain.Copy()) }
-	away := s.look(ctx)
-	if away != nil && (!c.Late || !errors.Is(away, likes.ErrUnavailable)) {
-		return nil, fmt.Errorf("open %s: %w", s.place, away)
+	s.runChecks = func(ctx context.Context) error { return s.inspect(ctx, c, plain.Copy()) }
+	checkErr := s.runChecks(ctx)
+	if checkErr != nil && (!c.Late || !errors.Is(checkErr, likes.ErrUnavailable)) {
+		return nil, fmt.Errorf("open %s: %w", s.place, checkErr)
 	}
 	config.BeforeConnect = func(ctx context.Context, c *pgx.ConnConfig) error {
 		if err := s.ready(ctx); err != nil {
 			return err
 		}
 		allowHangUp(ctx, c)
-		s.rota.order(c)
+		s.hostRotation.order(c)
 		return nil
 	}
 	config.BeforeClose = hangUp
@@ -105,22 +105,22 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 				return err
 			}
 		}
-		return s.enter(ctx, conn)
+		return s.validateConn(ctx, conn)
 	}
 	setup := sessionSQL(c.StatementTimeout) + s.path.column(false) + s.writerColumn(false)
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
 		if err := s.prepare(ctx, conn, setup); err != nil {
 			return err
 		}
-		return s.soon(ctx, func(ctx context.Context) error { return s.observe(ctx, conn) })
+		return s.withSetupTimeout(ctx, func(ctx context.Context) error { return s.syncClock(ctx, conn) })
 	}
 	config.PrepareConn = s.current
 	s.pool.driver, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", s.place, err)
 	}
-	if away != nil {
-		c.Logger.WarnContext(ctx, "the database is down; it will be opened when it is back", "database", s.place, "error", away)
+	if checkErr != nil {
+		c.Logger.WarnContext(ctx, "the database is down; it will be opened when it is back", "database", s.place, "error", checkErr)
 		return s, nil
 	}
 	if err := s.pool.driver.Ping(ctx); err != nil {
@@ -195,12 +195,12 @@ func (s *Store) prepare(ctx context.Context, conn *pgx.Conn, setup string) error
 	if sessionOf(conn).local != "" {
 		return nil
 	}
-	err := s.soon(ctx, func(ctx context.Context) error { _, err := conn.PgConn().Exec(ctx, setup).ReadAll(); return err })
+	err := s.withSetupTimeout(ctx, func(ctx context.Context) error { _, err := conn.PgConn().Exec(ctx, setup).ReadAll(); return err })
 	if err != nil {
 		return fmt.Errorf("set up the session: %w", err)
 	}
 	for _, st := range statements(s.cached) {
-		err := s.soon(ctx, func(ctx context.Context) error { _, err := conn.Prepare(ctx, st.name, st.sql); return err })
+		err := s.withSetupTimeout(ctx, func(ctx context.Context) error { _, err := conn.Prepare(ctx, st.name, st.sql); return err })
 		if err != nil {
 			return fmt.Errorf("prepare %s: %w", st.name, err)
 		}
@@ -208,9 +208,9 @@ func (s *Store) prepare(ctx context.Context, conn *pgx.Conn, setup string) error
 	return nil
 }
 
-// soon runs one round trip of session setup with a timeout. The pool sets no deadline during setup, so a connection to
-// a hung server would otherwise occupy its pool slot forever.
-func (s *Store) soon(ctx context.Context, trip func(context.Context) error) error {
+// withSetupTimeout runs one round trip of session setup with a timeout. The pool sets no deadline during setup, so
+// a connection to a hung server would otherwise occupy its pool slot forever.
+func (s *Store) withSetupTimeout(ctx context.Context, trip func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	return trip(ctx)

@@ -16,7 +16,7 @@ import (
 // Tables returns a view of the store that reads and writes raw table rows.
 func (s *Store) Tables() tables.Store {
 	read := func(ctx context.Context, what string, f func(pgx.Tx) error) error {
-		err := persist(ctx, again, func() error { return s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, f) })
+		err := withRetries(ctx, retryable, func() error { return s.withLongTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, f) })
 		if err != nil {
 			return s.readErr(what, err)
 		}
@@ -174,10 +174,10 @@ const snapshotSQL = `select set_config('idle_in_transaction_session_timeout', '0
 
 func (ts tableStore) Snapshot(ctx context.Context, f func(tables.Reader) error) (result error) {
 	s := ts.s
-	if err := s.admit(ctx); err != nil {
+	if err := s.acquireRead(ctx); err != nil {
 		return s.readErr("open a snapshot", err)
 	}
-	defer s.leave(ctx)
+	defer s.releaseRead(ctx)
 	err := s.with(ctx, func(on session) error {
 		return pgx.BeginTxFunc(ctx, on, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 			if _, err := tx.Exec(ctx, snapshotSQL, fmt.Sprint(auditTimeout.Milliseconds())); err != nil {

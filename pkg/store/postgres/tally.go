@@ -22,7 +22,7 @@ func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []s
 	}
 	return s.write(ctx, fmt.Sprintf("add %d events", len(adds)), func(p *params) { encodeAdds(p, adds) },
 		func(ctx context.Context, p *params) error {
-			a := addAnswer{adds: adds, out: out[:len(adds)]}
+			a := addResults{adds: adds, out: out[:len(adds)]}
 			clear(a.out)
 			err := s.with(ctx, func(on session) error {
 				a.epoch = on.epoch
@@ -44,15 +44,15 @@ func encodeAdds(p *params, adds []store.Add) {
 	p.times(n, func(i int) time.Time { return adds[i].At })
 }
 
-// addAnswer matches result rows to the events of a batch. There is one row per new event, and one per counter.
-type addAnswer struct {
+// addResults matches result rows to the events of a batch. There is one row per new event, and one per counter.
+type addResults struct {
 	adds  []store.Add
 	out   []store.Added
 	epoch likes.Epoch
 	dirty int64
 }
 
-func (a *addAnswer) row(v [][]byte) {
+func (a *addResults) row(v [][]byte) {
 	of := store.Add{Key: store.Key{
 		Counter: likes.Counter(smallint(v[0])),
 		Item:    likes.Item{Type: likes.ItemType(smallint(v[1])), ID: likes.ItemID(bigint(v[2]))},

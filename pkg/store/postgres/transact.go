@@ -13,7 +13,7 @@ import (
 
 // transact runs f in a transaction, and retries while that is safe.
 func (s *Store) transact(ctx context.Context, what string, f func(pgx.Tx) error) error {
-	err := persist(ctx, again, func() error { return s.patiently(ctx, pgx.TxOptions{}, f) })
+	err := withRetries(ctx, retryable, func() error { return s.withLongTx(ctx, pgx.TxOptions{}, f) })
 	var refused *refusedError
 	switch {
 	case err == nil:
@@ -25,15 +25,15 @@ func (s *Store) transact(ctx context.Context, what string, f func(pgx.Tx) error)
 	}
 }
 
-// ask runs a small query through the read queue.
-func (s *Store) ask(ctx context.Context, what string, f func(context.Context) error) error {
+// smallRead runs a small query through the read queue.
+func (s *Store) smallRead(ctx context.Context, what string, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	if err := s.admit(ctx); err != nil {
+	if err := s.acquireRead(ctx); err != nil {
 		return s.readErr(what, err)
 	}
-	defer s.leave(ctx)
-	if err := persist(ctx, again, func() error { return f(ctx) }); err != nil {
+	defer s.releaseRead(ctx)
+	if err := withRetries(ctx, retryable, func() error { return f(ctx) }); err != nil {
 		return s.readErr(what, err)
 	}
 	return nil
@@ -62,21 +62,21 @@ where locktype = 'relation' and database = (select oid from pg_database where da
 and relation in (select to_regclass(name) from unnest($2::text[]) as name) and mode = 'RowExclusiveLock' and granted
 and ($1::text[] is null or virtualtransaction = any($1::text[]))`
 
-// firstLook and lastLook are the shortest and the longest pause between two polls in settle.
-const firstLook, lastLook = time.Millisecond, 100 * time.Millisecond
+// minPollDelay and maxPollDelay are the shortest and the longest pause between two polls in waitForWriters.
+const minPollDelay, maxPollDelay = time.Millisecond, 100 * time.Millisecond
 
-// settle waits for the transactions that are now writing edges, items, blocks or follows. Every later write then sees
+// waitForWriters waits for the transactions that are now writing edges, items, blocks or follows. Every later write then sees
 // the erasures committed so far. The wait is limited to the timeout of one statement.
-func (s *Store) settle(ctx context.Context) error {
+func (s *Store) waitForWriters(ctx context.Context) error {
 	const what = "wait for the writes under way"
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	personal := append(tables.Map(tables.Relations(), func(r tables.Relation) string { return r.Table.Name }), tables.Edges.Name)
 	var writers []string
-	for pause := firstLook; ; pause = min(2*pause, lastLook) {
-		err := persist(ctx, again, func() error { return s.pool.QueryRow(ctx, writersSQL, writers, personal).Scan(&writers) })
+	for pause := minPollDelay; ; pause = min(2*pause, maxPollDelay) {
+		err := withRetries(ctx, retryable, func() error { return s.pool.QueryRow(ctx, writersSQL, writers, personal).Scan(&writers) })
 		if err != nil {
-			return s.unsettled(what, len(writers), err)
+			return s.writersErr(what, len(writers), err)
 		}
 		if len(writers) == 0 {
 			return nil
@@ -85,13 +85,13 @@ func (s *Store) settle(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			timer.Stop()
-			return s.unsettled(what, len(writers), ctx.Err())
+			return s.writersErr(what, len(writers), ctx.Err())
 		case <-timer.C:
 		}
 	}
 }
 
-func (s *Store) unsettled(what string, writers int, err error) error {
+func (s *Store) writersErr(what string, writers int, err error) error {
 	return likes.Errorf(likes.ErrUnavailable, "%s in %s: the erasure is recorded, but %d transactions that began to write before have not ended "+
-		"(see pg_locks and pg_stat_activity); repeat it: %w", what, s.place, writers, attempt(err))
+		"(see pg_locks and pg_stat_activity); repeat it: %w", what, s.place, writers, rootCause(err))
 }

@@ -46,7 +46,7 @@ var _ store.Transfer = (*Store)(nil)
 
 // Contents implements [store.Transfer].
 func (s *Store) Contents(ctx context.Context) (c store.Contents, err error) {
-	err = s.patiently(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
+	err = s.withLongTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, contentsSQL).Scan(&c.RestrictedItems, &c.Items, &c.Blocks, &c.Follows, &c.Erasures, &c.Views, &c.Shares, &c.Tallies)
 	})
 	if err != nil {

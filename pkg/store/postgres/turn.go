@@ -40,7 +40,7 @@ where counter = any($2::smallint[]) limit $1::int`
 
 // Sample implements [store.Sampler] by sampling table pages.
 func (s *Store) Sample(ctx context.Context, n int) (keys []store.Key, err error) {
-	err = s.ask(ctx, "pick counters", func(ctx context.Context) error {
+	err = s.smallRead(ctx, "pick counters", func(ctx context.Context) error {
 		keys = keys[:0]
 		return s.pool.collect(ctx, func(rows pgx.Rows) error {
 			var k store.Key

@@ -46,7 +46,7 @@ func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, user l
 
 // SetGeneration implements [store.SetSource].
 func (s *Store) SetGeneration(ctx context.Context) (n int64, err error) {
-	err = s.ask(ctx, "read the generation of users' sets", func(ctx context.Context) error {
+	err = s.smallRead(ctx, "read the generation of users' sets", func(ctx context.Context) error {
 		return s.pool.QueryRow(ctx, "select last_value from likectl_set_generation").Scan(&n)
 	})
 	return n, err

@@ -29,7 +29,7 @@ func (s *Store) CommitWindow(ctx context.Context, w store.Window) (store.Committ
 	if err := cmp.Or(w.Check(), check(w.Writes)); err != nil {
 		return store.Committed{}, err
 	}
-	first, rest := s.hinted(w.Writes)
+	first, rest := s.splitNewLikes(w.Writes)
 	done, err := s.commitWindow(ctx, w, first, rest)
 	if len(first) > 0 && wrongHint(err) {
 		s.hintsFrom.Store(time.Now().Add(hintPause).UnixNano())
@@ -45,9 +45,9 @@ func (s *Store) CommitWindow(ctx context.Context, w store.Window) (store.Committ
 	return done, nil
 }
 
-// hinted separates the likes that are marked as new (store.Write.First) from the other writes. It returns all writes in
+// splitNewLikes separates the likes that are marked as new (store.Write.First) from the other writes. It returns all writes in
 // rest if there are too few new likes, or if a hint was wrong recently.
-func (s *Store) hinted(ws []store.Write) (first, rest []store.Write) {
+func (s *Store) splitNewLikes(ws []store.Write) (first, rest []store.Write) {
 	if len(ws) < minFirst || time.Now().UnixNano() < s.hintsFrom.Load() {
 		return nil, ws
 	}

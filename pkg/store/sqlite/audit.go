@@ -27,8 +27,8 @@ const (
 	countCounters statement = `SELECT count(*) FROM counters WHERE counter = ?`
 )
 
-// keyed is a counter's key with either its stored count or its number of edges.
-type keyed struct {
+// keyCount is a counter's key with either its stored count or its number of edges.
+type keyCount struct {
 	store.Key
 	n int64
 }
@@ -36,7 +36,7 @@ type keyed struct {
 // Audit compares the next counters in one snapshot; see [store.Auditor].
 // Writers do not wait for it.
 func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Audit, error) {
-	var stored, counted []keyed
+	var stored, counted []keyCount
 	err := s.snapshot(ctx, "audit counters", func(r *conn) error {
 		for _, c := range likes.PossibleSetCounters() {
 			from := store.Key{Counter: c}
@@ -46,14 +46,14 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Au
 			case c == after.Counter:
 				from = after
 			}
-			page, err := r.side(ctx, selectCounterPage, from, limit-len(stored))
+			page, err := r.auditPage(ctx, selectCounterPage, from, limit-len(stored))
 			if err != nil {
 				return err
 			}
 			stored = append(stored, page...)
 		}
 		var err error
-		counted, err = r.side(ctx, selectEdgePage, after, limit)
+		counted, err = r.auditPage(ctx, selectEdgePage, after, limit)
 		return err
 	})
 	if err != nil {
@@ -62,13 +62,13 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Au
 	return merge(stored, counted, limit), nil
 }
 
-// side reads one page of stored counts or of edge totals, depending on the statement.
-func (c *conn) side(ctx context.Context, page statement, after store.Key, limit int) ([]keyed, error) {
-	var all []keyed
+// auditPage reads one page of stored counts or of edge totals, depending on the statement.
+func (c *conn) auditPage(ctx context.Context, page statement, after store.Key, limit int) ([]keyCount, error) {
+	var all []keyCount
 	c.bindKey(after)
 	c.bind(int64(limit))
 	err := c.query(ctx, page, 1, func(v []driver.Value) {
-		all = append(all, keyed{keyOf(v), number(v[3])})
+		all = append(all, keyCount{keyOf(v), number(v[3])})
 	})
 	return all, err
 }
@@ -76,7 +76,7 @@ func (c *conn) side(ctx context.Context, page statement, after store.Key, limit 
 // merge compares the stored counts with the numbers of edges, for the lowest keys in the two lists. It stops after
 // limit keys. Both lists were read from the same start with that limit, so neither was cut off before that point. A
 // key that is missing from a list is therefore also missing from its table.
-func merge(stored, counted []keyed, limit int) store.Audit {
+func merge(stored, counted []keyCount, limit int) store.Audit {
 	var a store.Audit
 	for a.Checked < limit && len(stored)+len(counted) > 0 {
 		var d store.Drift
@@ -100,7 +100,7 @@ func merge(stored, counted []keyed, limit int) store.Audit {
 }
 
 // compareHeads compares the first keys of a and b. An empty list sorts last. At least one list must not be empty.
-func compareHeads(a, b []keyed) int {
+func compareHeads(a, b []keyCount) int {
 	switch {
 	case len(a) == 0:
 		return 1
@@ -165,8 +165,8 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 		return store.Drift{}, err
 	}
 	var d store.Drift
-	err := s.logged(ctx, "repair counter", nil, func(ctx context.Context, w *conn) error {
-		s.dirty.name(store.CellOf(k)) // refresh the cache even without drift; see [store.DirtyLog]
+	err := s.writeWithDirtyRow(ctx, "repair counter", nil, func(ctx context.Context, w *conn) error {
+		s.dirty.addKey(store.CellOf(k)) // refresh the cache even without drift; see [store.DirtyLog]
 		var row store.CountRow
 		var err error
 		if d, row, err = w.drift(ctx, k); err != nil || d.Stored == d.Edges {

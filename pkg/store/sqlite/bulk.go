@@ -77,7 +77,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Res
 // erasedAmong returns the given users who have been erased. An in-memory filter avoids the query for nearly all other users.
 func (s *Store) erasedAmong(ctx context.Context, w *conn, users []likes.UserID) (erased []likes.UserID, err error) {
 	for _, user := range users {
-		if hash := s.HashUser(user); s.floors.mayHave(hash) {
+		if hash := s.HashUser(user); s.erasedFilter.mayHave(hash) {
 			if _, found, err := w.erasure(ctx, hash); err != nil {
 				return nil, err
 			} else if found {

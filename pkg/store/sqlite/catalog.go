@@ -64,7 +64,7 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 	if err := c.Validate(); err != nil {
 		return visibility.Item{}, false, err
 	}
-	err = s.putNaming(ctx, "put an item", c.Names(), func(ctx context.Context, w *conn) error {
+	err = s.writeUnlessErased(ctx, "put an item", c.Names(), func(ctx context.Context, w *conn) error {
 		var was visibility.Item
 		w.bindItem(c.Item)
 		err := w.query(ctx, selectItem, 1, func(v []driver.Value) { was = decodeItem(c.Item, v) })
@@ -110,12 +110,12 @@ func choose(on bool, put, remove statement) statement {
 	return remove
 }
 
-// putNaming runs work in a write transaction. It fails instead if any of the given users has been erased.
-func (s *Store) putNaming(ctx context.Context, op string, names []likes.UserID, work func(context.Context, *conn) error) error {
+// writeUnlessErased runs work in a write transaction. It fails instead if any of the given users has been erased.
+func (s *Store) writeUnlessErased(ctx context.Context, op string, names []likes.UserID, work func(context.Context, *conn) error) error {
 	var refused error
 	err := s.write(ctx, op, func(ctx context.Context, w *conn) error {
 		for _, user := range names {
-			if hash := s.HashUser(user); s.floors.mayHave(hash) {
+			if hash := s.HashUser(user); s.erasedFilter.mayHave(hash) {
 				if _, gone, err := w.erasure(ctx, hash); err != nil {
 					return err
 				} else if gone {
@@ -135,7 +135,7 @@ func (s *Store) putNaming(ctx context.Context, op string, names []likes.UserID, 
 // put runs a statement that returns a row if it changed anything.
 func (s *Store) put(ctx context.Context, op string, names []likes.UserID, stmt statement, key ...int64) (bool, error) {
 	changed := false
-	err := s.putNaming(ctx, op, names, func(ctx context.Context, w *conn) error {
+	err := s.writeUnlessErased(ctx, op, names, func(ctx context.Context, w *conn) error {
 		w.bind(key...)
 		return w.query(ctx, stmt, 1, func([]driver.Value) { changed = true })
 	})

@@ -62,14 +62,14 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 	if len(c.Writes) == 0 {
 		return nil
 	}
-	return s.logged(ctx, "commit likes", c.Dirty, func(ctx context.Context, w *conn) error {
-		err := s.batch.commit(ctx, w, s.hashKey, s.floors, c, out)
-		s.dirty.nameEdges(s.batch.rows)
+	return s.writeWithDirtyRow(ctx, "commit likes", c.Dirty, func(ctx context.Context, w *conn) error {
+		err := s.batch.commit(ctx, w, s.hashKey, s.erasedFilter, c, out)
+		s.dirty.addEdges(s.batch.rows)
 		return err
 	})
 }
 
-func (b *batch) commit(ctx context.Context, w *conn, key userhash.Key, f floors, c store.Commit, out []store.Written) error {
+func (b *batch) commit(ctx context.Context, w *conn, key userhash.Key, f erasedFilter, c store.Commit, out []store.Written) error {
 	b.edges, b.old = b.edges[:0], b.old[:0]
 	for _, write := range c.Writes {
 		b.edges = append(b.edges, write.Edge)
@@ -85,7 +85,7 @@ func (b *batch) commit(ctx context.Context, w *conn, key userhash.Key, f floors,
 	if err := w.storeEdges(ctx, b.rows); err != nil {
 		return err
 	}
-	return b.settle(ctx, w, c.Replay, out)
+	return b.updateCounters(ctx, w, c.Replay, out)
 }
 
 // decide works out which writes replace the stored state of their edge, and sums the changes to each item's count.
@@ -111,9 +111,9 @@ func (b *batch) decide(c store.Commit, r *recorder, out []store.Written) {
 	}
 }
 
-// settle updates the counters of changed items. For new writes from clients, it also puts the counts into the results.
+// updateCounters updates the counters of changed items. For new writes from clients, it also puts the counts into the results.
 // Replays return no count, so a batch of replays does not read the counters of unchanged items.
-func (b *batch) settle(ctx context.Context, w *conn, replay bool, out []store.Written) error {
+func (b *batch) updateCounters(ctx context.Context, w *conn, replay bool, out []store.Written) error {
 	if replay {
 		n := 0
 		for _, item := range b.items {
@@ -133,7 +133,7 @@ func (b *batch) settle(ctx context.Context, w *conn, replay bool, out []store.Wr
 	if err != nil {
 		return err
 	}
-	changed := b.move(epoch, func(item itemRow, row store.CountRow) {
+	changed := b.applyDeltas(epoch, func(item itemRow, row store.CountRow) {
 		if replay {
 			return
 		}
@@ -146,9 +146,9 @@ func (b *batch) settle(ctx context.Context, w *conn, replay bool, out []store.Wr
 	return w.storeCounters(ctx, b.keys[:changed], b.count[:changed])
 }
 
-// move adds the deltas to the counters in b.count, and passes each item with its new count to the callback. It puts
+// applyDeltas adds the deltas to the counters in b.count, and passes each item with its new count to the callback. It puts
 // the changed counters at the front of b.keys and b.count, and returns how many there are.
-func (b *batch) move(epoch likes.Epoch, tell func(itemRow, store.CountRow)) (changed int) {
+func (b *batch) applyDeltas(epoch likes.Epoch, tell func(itemRow, store.CountRow)) (changed int) {
 	for i, item := range b.items {
 		row := b.count[i]
 		if item.delta != 0 {

@@ -53,7 +53,7 @@ func (s *Store) CommitCounts(ctx context.Context, w store.CountWindow) (done sto
 	if err := w.Check(); err != nil {
 		return done, err
 	}
-	err = s.logged(ctx, "apply the log", nil, func(ctx context.Context, c *conn) error {
+	err = s.writeWithDirtyRow(ctx, "apply the log", nil, func(ctx context.Context, c *conn) error {
 		if done, err = s.applyWindow(ctx, c, w.Window); err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func (s *Store) CommitCounts(ctx context.Context, w store.CountWindow) (done sto
 			}
 		}
 		for _, r := range w.Removed {
-			s.dirty.name(r.Edge)
+			s.dirty.addKey(r.Edge)
 			hash := s.HashUser(r.User)
 			c.bind(number01(r.Liked), number01(!r.Liked), 0)
 			c.bindBytes(hash[:])
@@ -168,7 +168,7 @@ func (s *Store) ClearRedo(ctx context.Context, topic string, of store.Share) err
 // must not write to the store.
 func (s *Store) Reshape(ctx context.Context, k store.Key, change func(*store.Shape) (bool, error)) error {
 	var refused error
-	err := s.logged(ctx, "rewrite a counter", nil, func(ctx context.Context, w *conn) error {
+	err := s.writeWithDirtyRow(ctx, "rewrite a counter", nil, func(ctx context.Context, w *conn) error {
 		shape := store.Shape{Key: k}
 		w.bindKey(k)
 		if err := w.query(ctx, selectShape, 1, func(v []driver.Value) { shape = shapeOf(v) }); err != nil {
@@ -178,7 +178,7 @@ func (s *Store) Reshape(ctx context.Context, k store.Key, change func(*store.Sha
 		if ok, refused = change(&shape); !ok || refused != nil {
 			return nil //nolint:nilerr // nothing was written; the callback's error is returned below
 		}
-		s.dirty.name(store.CellOf(k))
+		s.dirty.addKey(store.CellOf(k))
 		w.bindKey(k)
 		err := w.exec(ctx, deleteCount, 1)
 		for shard := 0; err == nil && shard <= shape.Shards; shard++ {

@@ -28,8 +28,8 @@ type dirtyLog struct {
 	cells  []byte
 }
 
-// name adds a cache key to this transaction's dirty row.
-func (d *dirtyLog) name(k store.CellKey) {
+// addKey adds a cache key to this transaction's dirty row.
+func (d *dirtyLog) addKey(k store.CellKey) {
 	if !d.cached {
 		return
 	}
@@ -39,9 +39,9 @@ func (d *dirtyLog) name(k store.CellKey) {
 	d.cells = binary.BigEndian.AppendUint64(d.cells, uint64(k.User))    //nolint:gosec // only the signedness changes; no bits are lost
 }
 
-func (d *dirtyLog) nameEdges(rows []edgeRow) {
+func (d *dirtyLog) addEdges(rows []edgeRow) {
 	for i := range rows {
-		d.name(rows[i].edge)
+		d.addKey(rows[i].edge)
 	}
 }
 
@@ -57,8 +57,9 @@ func (d *dirtyLog) insert(ctx context.Context, w *conn) (id int64, err error) {
 	return id, err
 }
 
-// logged runs fn in a write transaction. Before committing, it inserts a dirty row with the cache keys that fn added to s.dirty.
-func (s *Store) logged(ctx context.Context, op string, dirty *int64, fn func(context.Context, *conn) error) error {
+// writeWithDirtyRow runs fn in a write transaction. Before committing, it inserts a dirty row with the cache keys
+// that fn added to s.dirty.
+func (s *Store) writeWithDirtyRow(ctx context.Context, op string, dirty *int64, fn func(context.Context, *conn) error) error {
 	var id int64
 	err := s.write(ctx, op, func(ctx context.Context, w *conn) (err error) {
 		s.dirty.cells = s.dirty.cells[:0]

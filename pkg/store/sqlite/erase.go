@@ -45,7 +45,7 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	hash := s.HashUser(user)
 	var e store.Erasure
 	begun := true
-	err := s.logged(ctx, "erase a user's likes", nil, func(ctx context.Context, w *conn) (err error) {
+	err := s.writeWithDirtyRow(ctx, "erase a user's likes", nil, func(ctx context.Context, w *conn) (err error) {
 		if e, begun, err = w.erasure(ctx, hash); err != nil || !begun || !e.Finished.IsZero() {
 			return err
 		}
@@ -118,23 +118,23 @@ func (b *batch) erase(ctx context.Context, w *conn, d *dirtyLog, user, into like
 	if err := w.deleteEdges(ctx, b.rows); err != nil {
 		return done, err
 	}
-	d.nameEdges(b.rows)
-	if err := b.give(ctx, w, into); err != nil {
+	d.addEdges(b.rows)
+	if err := b.releaseEdges(ctx, w, into); err != nil {
 		return done, err
 	}
 	if into != 0 {
-		d.nameEdges(b.rows)
+		d.addEdges(b.rows)
 	}
-	if err := b.settle(ctx, w, true, nil); err != nil {
+	if err := b.updateCounters(ctx, w, true, nil); err != nil {
 		return done, err
 	}
 	done.Relations, err = w.takeRelations(ctx, user, into, int64(limit)-done.Edges-done.Tombstones)
 	return done, err
 }
 
-// give computes the counter changes for the deleted edges in b.rows. In a merge (into != 0), it also stores
+// releaseEdges computes the counter changes for the deleted edges in b.rows. In a merge (into != 0), it also stores
 // these edges for the target user.
-func (b *batch) give(ctx context.Context, w *conn, into likes.UserID) error {
+func (b *batch) releaseEdges(ctx context.Context, w *conn, into likes.UserID) error {
 	cause := likes.ByErasure
 	if into != 0 {
 		cause = likes.ByMerge

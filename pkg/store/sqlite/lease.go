@@ -53,7 +53,7 @@ func (s *Store) Lease(ctx context.Context, ask store.LeaseAsk) (shares []store.S
 		if err != nil {
 			return err
 		}
-		shares, err = w.divide(ctx, ask, all, fair, now, until)
+		shares, err = w.rebalance(ctx, ask, all, fair, now, until)
 		return err
 	})
 	return shares, err
@@ -89,9 +89,9 @@ func (c *conn) join(ctx context.Context, ask store.LeaseAsk, now, until int64) (
 	return (ask.Partitions + int(members) - 1) / int(members), err
 }
 
-// divide brings the number of partitions that the aggregator holds towards the given target. It releases the
+// rebalance brings the number of partitions that the aggregator holds towards the given target. It releases the
 // highest-numbered partitions or takes free ones. It returns the leases that the aggregator then holds.
-func (c *conn) divide(ctx context.Context, ask store.LeaseAsk, all []store.Progress, fair int, now time.Time, until int64) ([]store.Share, error) {
+func (c *conn) rebalance(ctx context.Context, ask store.LeaseAsk, all []store.Progress, fair int, now time.Time, until int64) ([]store.Share, error) {
 	held := 0
 	for i := range all {
 		if all[i].Member == ask.Member {

@@ -93,11 +93,11 @@ func (c *conn) advance(ctx context.Context, w store.Window) error {
 func (b *batch) window(ctx context.Context, c *conn, s *Store, w store.Window, done *store.Committed) error {
 	if len(w.Writes) > 0 {
 		written := make([]store.Written, len(w.Writes))
-		if err := b.commit(ctx, c, s.hashKey, s.floors, store.Commit{Replay: true, Writes: w.Writes}, written); err != nil {
+		if err := b.commit(ctx, c, s.hashKey, s.erasedFilter, store.Commit{Replay: true, Writes: w.Writes}, written); err != nil {
 			return err
 		}
 		done.Applied += len(b.rows)
-		b.tell(done)
+		b.appendChanged(done)
 	}
 	if len(w.Adds) > 0 {
 		added := make([]store.Added, len(w.Adds))
@@ -110,14 +110,14 @@ func (b *batch) window(ctx context.Context, c *conn, s *Store, w store.Window, d
 		for i := range added {
 			done.Applied += int(number01(added[i].New))
 		}
-		b.tell(done)
+		b.appendChanged(done)
 	}
 	return nil
 }
 
-// tell appends the counters that were just changed to done.Changed. [batch.move] has put them at the front of
+// appendChanged appends the counters that were just changed to done.Changed. [batch.applyDeltas] has put them at the front of
 // b.keys and b.count.
-func (b *batch) tell(done *store.Committed) {
+func (b *batch) appendChanged(done *store.Committed) {
 	changed := 0
 	for _, item := range b.items {
 		if item.delta != 0 {

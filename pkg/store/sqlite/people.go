@@ -38,20 +38,20 @@ func selectRemains() statement {
 // HashUser implements [store.People].
 func (s *Store) HashUser(user likes.UserID) store.UserHash { return s.hashKey.Hash(user) }
 
-// floors is an in-memory filter of erased users. It holds the first half of each user's hash, so a match must be
+// erasedFilter is an in-memory filter of erased users. It holds the first half of each user's hash, so a match must be
 // confirmed in the erasures table. There are no false negatives, since only this process writes to the database. The
 // filter takes about 20 bytes per erased user, and saves a lookup that would be a fifth of a like's cost.
-type floors map[uint64]struct{}
+type erasedFilter map[uint64]struct{}
 
-func (f floors) add(h store.UserHash) { f[binary.LittleEndian.Uint64(h[:])] = struct{}{} }
+func (f erasedFilter) add(h store.UserHash) { f[binary.LittleEndian.Uint64(h[:])] = struct{}{} }
 
-func (f floors) mayHave(h store.UserHash) bool {
+func (f erasedFilter) mayHave(h store.UserHash) bool {
 	_, there := f[binary.LittleEndian.Uint64(h[:])]
 	return there
 }
 
-// loadFloors loads the user hash key and the filter of erased users.
-func (s *Store) loadFloors(ctx context.Context, w *conn) error {
+// loadErasedFilter loads the user hash key and the filter of erased users.
+func (s *Store) loadErasedFilter(ctx context.Context, w *conn) error {
 	err := w.query(ctx, selectHashKey, 1, func(v []driver.Value) {
 		key, _ := v[0].([]byte)
 		copy(s.hashKey[:], key)
@@ -59,17 +59,17 @@ func (s *Store) loadFloors(ctx context.Context, w *conn) error {
 	if err != nil {
 		return err
 	}
-	s.floors = make(floors)
+	s.erasedFilter = make(erasedFilter)
 	return w.query(ctx, selectHashes, 1, func(v []driver.Value) {
 		var hash store.UserHash
 		bytes, _ := v[0].([]byte)
 		copy(hash[:], bytes)
-		s.floors.add(hash)
+		s.erasedFilter.add(hash)
 	})
 }
 
 // findErased sets b.erased for each write whose user has been erased.
-func (b *batch) findErased(ctx context.Context, w *conn, key userhash.Key, f floors) error {
+func (b *batch) findErased(ctx context.Context, w *conn, key userhash.Key, f erasedFilter) error {
 	b.erased = slices.Grow(b.erased[:0], len(b.edges))[:len(b.edges)]
 	clear(b.erased)
 	if len(f) == 0 {
@@ -164,7 +164,7 @@ func (s *Store) recordErasures(ctx context.Context, w *conn, users []likes.UserI
 		case receivers[user]:
 			return store.ErrReceives(user), nil
 		}
-		s.floors.add(hash)
+		s.erasedFilter.add(hash)
 		w.bindBytes(hash[:])
 		w.bind(at, int64(user), int64(into), number01(into != 0))
 		if err := w.exec(ctx, insertErasure, 1); err != nil {

@@ -48,8 +48,8 @@ type Store struct {
 	once   sync.Once
 	// hashKey is the key with which the ids of erased users are hashed.
 	hashKey userhash.Key
-	// floors is the filter of erased users. Only the holder of the write connection may use it.
-	floors floors
+	// erasedFilter is the filter of erased users. Only the holder of the write connection may use it.
+	erasedFilter erasedFilter
 	// batch holds reusable buffers. Only the holder of the write connection may use it.
 	batch batch
 	// dirty collects the changed cache keys. Only the holder of the write connection may use it.
@@ -109,7 +109,7 @@ func (s *Store) connect(ctx context.Context, readers int) error {
 		return err
 	}
 	s.writer <- w
-	if err := s.loadFloors(ctx, w); err != nil {
+	if err := s.loadErasedFilter(ctx, w); err != nil {
 		return err
 	}
 	for range readers {

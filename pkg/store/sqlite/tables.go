@@ -172,7 +172,7 @@ func (ts tableStore) write(ctx context.Context, w *conn, b tables.Batch) error {
 	}
 	if t == tables.Erasures {
 		for _, r := range b.Put {
-			ts.s.floors.add(store.UserHash([]byte(r.Bytes)))
+			ts.s.erasedFilter.add(store.UserHash([]byte(r.Bytes)))
 		}
 	}
 	return w.insertRows(ctx, t, b.Put, "REPLACE")

@@ -28,7 +28,7 @@ func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []s
 	if len(adds) == 0 {
 		return nil
 	}
-	return s.logged(ctx, "add events", dirty, func(ctx context.Context, w *conn) error {
+	return s.writeWithDirtyRow(ctx, "add events", dirty, func(ctx context.Context, w *conn) error {
 		clear(out[:len(adds)])
 		if err := w.insertEvents(ctx, adds, out); err != nil {
 			return err
@@ -36,7 +36,7 @@ func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []s
 		err := s.batch.tally(ctx, w, adds, out)
 		for _, item := range s.batch.items {
 			if item.delta != 0 {
-				s.dirty.name(store.CellKey{Counter: item.Counter, Item: item.Item})
+				s.dirty.addKey(store.CellKey{Counter: item.Counter, Item: item.Item})
 			}
 		}
 		return err
@@ -85,7 +85,7 @@ func (b *batch) tally(ctx context.Context, w *conn, adds []store.Add, out []stor
 	if err != nil {
 		return err
 	}
-	changed := b.move(epoch, func(item itemRow, row store.CountRow) {
+	changed := b.applyDeltas(epoch, func(item itemRow, row store.CountRow) {
 		for i := item.first; i < item.end; i++ {
 			out[i].Count, out[i].Version = row.N, row.Version
 		}

@@ -46,13 +46,13 @@ func (s *Store) SetStartingTotals(ctx context.Context, totals []store.StartingTo
 		return nil, err
 	}
 	changed := make([]bool, len(totals))
-	err := s.logged(ctx, "set starting totals", nil, func(ctx context.Context, w *conn) (err error) {
+	err := s.writeWithDirtyRow(ctx, "set starting totals", nil, func(ctx context.Context, w *conn) (err error) {
 		for i, t := range totals {
 			if changed[i], err = w.setStartingTotal(ctx, t, t.Event()); err != nil {
 				return err
 			}
 			if changed[i] {
-				s.dirty.name(store.CellKey{Counter: t.Counter, Item: t.Item})
+				s.dirty.addKey(store.CellKey{Counter: t.Counter, Item: t.Item})
 			}
 		}
 		return nil
