@@ -18,8 +18,8 @@ const (
 	// MaxInstance is the greatest instance id a clock can carry.
 	MaxInstance = 1<<instanceBits - 1
 
-	// MaxClock is the greatest clock that a replayed operation may carry (the year 2091). Another 2^40 microseconds fit
-	// in 63 bits, so a new operation can always get a later clock than a stored one without overflow.
+	// MaxClock is the greatest clock that a replayed operation may carry (the year 2091). It is 2^40 microseconds below
+	// the limit of 63 bits. This margin lets a new operation get a later clock than any stored clock without overflow.
 	MaxClock Clock = (1<<51 - 1<<40) << instanceBits
 
 	// maxAfter is the greatest clock that a version token may carry. It exceeds MaxClock, because a new operation gets

@@ -62,8 +62,8 @@ type Contract struct {
 	CountStaleness time.Duration `json:"count_staleness_ns"`
 	// EdgeStaleness is the maximum age of the results of Has, Likers and LikedBy, unless they are flagged as stale.
 	EdgeStaleness time.Duration `json:"edge_staleness_ns"`
-	// ReadYourWrites is true if a read that carries the version token of a write sees that write, on any instance. If
-	// CountStaleness is 0, the read needs no token.
+	// ReadYourWrites is true if clients can read their own writes on any instance. To do so, a client sends the write's
+	// version token with its read request. If CountStaleness is 0, no token is needed.
 	ReadYourWrites bool `json:"read_your_writes"`
 	// ExactChanged is true if exactly one of several concurrent identical operations is reported as Changed.
 	ExactChanged bool `json:"exact_changed"`

@@ -23,8 +23,9 @@ const (
 	Shares Counter = 3
 )
 
-// A configured counter has an id from MinCounterID to MaxCounterID. Its stored number combines the id with the kind
-// (set or tally). A process can therefore apply the counter's log records even if it lacks the configuration.
+// A counter that is defined in the configuration has an id from MinCounterID to MaxCounterID. Its [Counter] value encodes
+// both that id and its kind (set or tally). The kind is all that a process needs to apply the counter's log records, so
+// even a process without the configuration can apply them.
 const (
 	MinCounterID = 5
 	MaxCounterID = 63

@@ -33,8 +33,8 @@ type Edge struct {
 	User    UserID
 }
 
-// String formats the edge for reports. Do not use it in request errors, because it contains the user id. Such errors
-// are logged next to a hash of that id, so the log would reveal which user the hash stands for.
+// String formats the edge for reports. Do not use it in request errors, because it contains the user id. The server logs
+// each request error together with a hash of the user id, and the text would reveal which user the hash stands for.
 func (e Edge) String() string {
 	return fmt.Sprintf("%s user %d %v", e.Counter, e.User, e.Item)
 }

@@ -147,8 +147,8 @@ type Version struct {
 type Result struct {
 	Outcome Outcome
 	Version Version
-	// Count is the item's count just after the operation. It includes the operation, and is a value that the count
-	// really had. It is not set for a replayed operation.
+	// Count is the item's count just after the operation, with the operation included. The counter really had this value
+	// at some moment. Count is not set for a replayed operation.
 	Count Count
 	Err   error
 }

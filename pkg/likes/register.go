@@ -11,13 +11,13 @@ type Register struct {
 	LikedAt time.Time
 }
 
-// There are two kinds of write. An issued operation comes from a waiting
-// client, so it must take effect even if this instance's clock is behind. A
-// replay has already happened elsewhere, so it must not undo later operations.
+// There are two kinds of write. An issued operation is a new request from a client. It must take effect even if this
+// instance's system time is behind the stored timestamp. A replay is an operation that has already happened elsewhere. It
+// must not undo later operations.
 
 // Issue applies a new operation from a client. It returns the new register and reports whether Liked changed. The
-// operation always takes effect. The clock advances even if Liked stays the same, so that an older operation cannot
-// override this one when it is replayed.
+// operation always takes effect. The register's clock advances even if Liked stays the same. Otherwise the replay of an
+// older operation could override the new operation.
 func (r Register) Issue(liked bool, clock Clock, likedAt time.Time) (Register, bool) {
 	if clock < r.Clock.Next() && r.Clock != 0 {
 		clock = r.Clock.Next()
@@ -38,9 +38,11 @@ func (r Register) Replay(liked bool, clock Clock, likedAt time.Time) (Register, 
 	return Register{Liked: liked, Clock: clock, LikedAt: likedAt}, true
 }
 
-// Union combines two registers in a merge. The result is liked if either register is liked, and keeps the earlier
-// LikedAt. It takes the clock of the newer register; on equal clocks, an unlike is the newer one. If the result differs
-// from the newer register, the clock advances by a microsecond, so that one clock never stands for two states.
+// Union combines the registers of two edges when their users or items are merged. The result is liked if either register
+// is liked, and keeps the earlier LikedAt.
+//
+// The result takes the clock of the newer register. On equal clocks, an unlike counts as newer. If the result differs
+// from the newer register, its clock is one microsecond later, so that two different states never have the same clock.
 func (r Register) Union(o Register) Register {
 	newer, older := r, o
 	if o.Clock > r.Clock || o.Clock == r.Clock && !o.Liked {

@@ -48,8 +48,8 @@ type Count struct {
 	N       int64
 	Version CountVersion
 	// AsOf is the time, by the service's clock, up to which the count is complete. The count includes every operation
-	// acknowledged before then, except Accepted operations that are still in a spool. AsOf is the Unix epoch if the
-	// time is unknown. If a single store updates counts synchronously, the count had exactly this value at AsOf.
+	// acknowledged before then, except Accepted operations that are still in a spool. AsOf is 1970-01-01 if the time is
+	// unknown. At tiers where one database updates the count with each write, N was the exact count at AsOf.
 	AsOf   time.Time
 	Source Source
 	Err    error
@@ -105,9 +105,11 @@ type Service interface {
 	// expired.
 	Apply(ctx context.Context, ms []Mutation) []Result
 
-	// Counts returns the count of each item, or 0 if the item was never liked. Items may repeat. The seen argument
-	// lists writes that the caller expects to see. If a count does not include such a write to its item yet, its Err is
-	// ErrNotYet. Counts accepts tallies, whereas Has, Likers and LikedBy need edges and return ErrInvalid for a tally.
+	// Counts returns the count of each item, or 0 if the item was never liked. Items may repeat. Counts accepts tallies,
+	// whereas Has, Likers and LikedBy need edges and return ErrInvalid for a tally.
+	//
+	// The seen argument holds the versions of earlier writes that the results must include. If an item's count does not
+	// include such a write yet, the result for that item has the error ErrNotYet.
 	Counts(ctx context.Context, c Counter, items []Item, seen []Version) []Count
 
 	// Has reports whether the user likes each item. It treats its arguments as Counts does. It never misses a like that

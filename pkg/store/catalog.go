@@ -56,9 +56,10 @@ type Owner interface {
 // Catalog stores items, blocks and follows. All methods are idempotent, safe for concurrent use, and durable on return.
 // The result named changed reports whether the row was modified. The last concurrent write to a row wins.
 //
-// Errors are as for [Edges]. In addition, ErrInvalid rejects non-positive ids, unknown levels and states, blocking or
-// following oneself, and more than [likes.MaxRead] items or [likes.MaxPage] users. ErrErased rejects a row that would
-// refer to an erased user ([People]). After either error, nothing has changed.
+// Errors are as for [Edges]. In addition, a method returns ErrInvalid for an id that is not positive, an unknown level or
+// state, or a user who blocks or follows themselves. It also returns ErrInvalid for more than [likes.MaxRead] items or
+// [likes.MaxPage] users. It returns ErrErased if a row would refer to an erased user ([People]). After either error,
+// nothing has changed.
 type Catalog interface {
 	// PutItem creates or updates an item and returns its new state.
 	PutItem(ctx context.Context, c ItemChange) (now visibility.Item, changed bool, err error)
@@ -67,13 +68,13 @@ type Catalog interface {
 	// PutFollow adds the follow if on is true, and removes it otherwise.
 	PutFollow(ctx context.Context, f Follow, on bool) (changed bool, err error)
 
-	// Facts loads each item's visibility settings and the viewer's relation to
-	// its owner, in one query and snapshot. Viewer 0 is anonymous. It skips no
-	// lookup, so timing does not distinguish a forbidden item from a missing one.
+	// Facts loads each item's visibility settings and the viewer's relation to the item's owner, in one query and
+	// snapshot. Viewer 0 is anonymous. Facts always performs every lookup, so that the response time does not reveal
+	// whether an item is forbidden or missing.
 	Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []visibility.Facts) error
-	// Restricts reports whether any item is registered or any user is blocked
-	// from an item. If not, everything is public and callers may skip Facts:
-	// blocks between users only affect items that have an owner.
+	// Restricts reports whether any item is registered or any user is blocked from an item. If it returns false, all
+	// items are public and callers may skip Facts. Blocks between users do not matter then: they apply only to items with
+	// an owner, and only registered items have owners.
 	Restricts(ctx context.Context) (bool, error)
 	// Blocked sets out[i] to true if users[i] blocks the viewer or is blocked by the viewer.
 	Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error

@@ -58,10 +58,12 @@ func Repeated(ctx context.Context) context.Context { return context.WithValue(ct
 // IsRepeated says whether the context is from [Repeated].
 func IsRepeated(ctx context.Context) bool { return ctx.Value(repeated{}) != nil }
 
-// Cells is the cache that instances share. Each entry holds a value and the leases (marks) of the operations that are
-// about to change it. The value and the leases expire together. A caller takes a lease before it reads or writes the
-// database, and may fill an empty entry only while that lease is still there. A stale value therefore cannot appear
-// after a newer one was evicted. Package tiers/tier2 explains the protocol.
+// Cells is the cache that instances share. Each entry holds a value and any number of leases, which the method names call
+// marks. A lease announces that an operation is about to change the entry.
+//
+// A caller takes a lease before it reads or writes the database. It may fill an empty entry only if its lease is still
+// there. Expiry and eviction remove an entry's leases together with its value. A slow caller therefore cannot store a
+// stale value after a newer value was evicted. Package tiers/tier2 explains the protocol.
 //
 // All methods are safe for concurrent use and make one round trip per node.
 // out[i] belongs to keys[i]. If a node is down, only its own entries fail.
@@ -72,11 +74,10 @@ type Cells interface {
 	// Mark takes a lease on each entry, including empty ones. After an error the
 	// lease may or may not exist; both are safe.
 	Mark(ctx context.Context, id MarkID, keys []CellKey, out []error)
-	// Put offers a value to each entry and releases the lease. An existing value
-	// is replaced according to [CellValue.YieldsTo]. An empty entry is filled
-	// only if it still has the lease; otherwise all its leases are revoked. The
-	// zero MarkID offers a value without a lease. A nil error guarantees that the
-	// entry holds nothing older than the offered value.
+	// Put tries to store a value in each entry, and releases the lease with the given id. An existing value is replaced
+	// according to [CellValue.YieldsTo]. An empty entry is filled only if it still holds that lease. Otherwise it stays
+	// empty, and its other leases are revoked. A caller without a lease passes the zero MarkID. A nil error guarantees
+	// that the entry holds nothing older than the given value.
 	Put(ctx context.Context, id MarkID, keys []CellKey, values []CellValue, out []error)
 	// Drop deletes entries that are known to be wrong, with their leases. After
 	// an error the entry may still exist.

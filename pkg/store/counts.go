@@ -9,28 +9,32 @@ import (
 )
 
 // generationShift is the bit position at which a counter's version is split in two. This applies only to counters whose
-// edges are in [Registers]. The high bits hold a generation, which increases whenever the counter is rewritten. The low
-// bits hold the number of changes to the counter's rows in that generation. In an even generation the counter has one
-// row. In an odd generation it is sharded because it is hot, and has one row per stripe.
+// edges are in [Registers]. The high bits hold the generation, a number that increases whenever the counter's rows are
+// replaced, as in [CountLedger.Reshape]. The low bits hold the number of updates since then.
+//
+// An even generation means that the counter has one row. An odd generation means that the counter is sharded to spread
+// heavy write traffic. It then has one row for each stripe (group of users).
 const generationShift = 40
 
-// Generation extracts the generation from a counter's version.
+// Generation returns the high bits of a counter's version. This number increases whenever the counter's rows are
+// replaced, for example to shard the counter.
 func Generation(version int64) int64 { return version >> generationShift }
 
-// FirstVersion returns the version that a generation begins with.
+// FirstVersion returns the lowest counter version that has the given [Generation].
 func FirstVersion(generation int64) int64 { return generation << generationShift }
 
 // Sharded reports whether version belongs to a counter with one row per stripe.
 func Sharded(version int64) bool { return Generation(version)&1 == 1 }
 
-// Shard returns the key of one stripe of a sharded counter. The stripe is encoded in the upper byte of Counter, so that
-// caches treat a shard like any other counter.
+// Shard returns the key of one shard of counter k: the shard that counts the users in the given stripe. The stripe's
+// number is encoded in the upper byte of Counter, so that caches treat a shard like any other counter.
 func (k Key) Shard(stripe int) Key {
-	k.Counter = k.Counter&0xff | likes.Counter(stripe+1)<<8 //nolint:gosec // at most shard.MaxStripes
+	k.Counter = k.Counter&0xff | likes.Counter(stripe+1)<<8 //nolint:gosec // stripe is at most shard.MaxStripes
 	return k
 }
 
-// Whole is the inverse of [Key.Shard]. The stripe is -1 if k is not a shard.
+// Whole is the inverse of [Key.Shard]. It returns the key of the whole counter and the shard's stripe. The stripe is -1
+// if k does not name a shard.
 func (k Key) Whole() (whole Key, stripe int) {
 	return Key{Counter: k.Counter & 0xff, Item: k.Item}, int(k.Counter>>8) - 1
 }
@@ -51,12 +55,12 @@ type CountWindow struct {
 	Redo [][]byte
 	// Deltas are sorted by key and stripe.
 	Deltas []Delta
-	// Removed holds the edges of erased users that this window deletes. Each element has the edge's state from before
-	// the deletion. The store adds the number of these edges to each user's erasure record, and lists the edges in a
-	// dirty row.
+	// Removed holds the edges that this window deletes because their users are erased. Each element has the edge's state
+	// from before the deletion. The store adds the number of deleted edges to each user's [Erasure]. It also lists the
+	// edges in a dirty row, so that the cache is updated.
 	Removed []SlotEdge
-	// Changes encodes an outbox entry for each register that this window writes. The field is nil if the window writes
-	// no register. The store calls it only if the change feed may be on.
+	// Changes returns the window's entries for the change feed, encoded for the outbox. There is one entry for each
+	// register that is written. Changes is nil if there are none. The store calls it only if the change feed may be on.
 	Changes func() []byte
 }
 
@@ -119,8 +123,8 @@ type Shape struct {
 	BusyAt time.Time
 }
 
-// NextGeneration returns the generation that the counter gets when it is rewritten with this shape. That is the next
-// odd number if the shape has shards, and otherwise the next even number.
+// NextGeneration returns the [Generation] that the counter gets when it is rewritten with this shape. Odd generations
+// mark sharded counters, so the result is the next odd number if s.Shards > 0, and otherwise the next even number.
 func (s Shape) NextGeneration() int64 {
 	g := Generation(s.Version) + 1
 	if Sharded(FirstVersion(g)) != (s.Shards > 0) {
@@ -129,7 +133,8 @@ func (s Shape) NextGeneration() int64 {
 	return g
 }
 
-// Placement describes where the edges of a topic are stored, when the database holds only their counts.
+// Placement describes where the edges written through a log topic are stored. It is used when the SQL database holds only
+// the counts.
 type Placement struct {
 	Topic string
 	shard.Layout
@@ -149,9 +154,12 @@ type CountLedger interface {
 	// given in s.
 	ClearRedo(ctx context.Context, topic string, s Share) error
 
-	// Reshape passes the counter's current Shape to the change function. No window can commit meanwhile. If the
-	// function returns true, Reshape rewrites the counter with the modified Shape, starts its next generation and
-	// inserts a dirty row. If the new Shape has shards, stripe 0 receives the whole count.
+	// Reshape changes a counter's value or its number of shards. It reads the counter's current [Shape] and lets the
+	// callback modify it. No window can commit during the call.
+	//
+	// If the callback returns true, Reshape replaces the counter's rows to match the modified Shape. If there are shards,
+	// the first gets the whole count and the others start at 0. Reshape also raises the counter's version (see
+	// [Shape.NextGeneration]) and inserts a dirty row, so that the cache is updated.
 	Reshape(ctx context.Context, k Key, change func(*Shape) (bool, error)) error
 	// ShardedCounts returns the counters that have shards, in key order.
 	ShardedCounts(ctx context.Context) ([]Shape, error)

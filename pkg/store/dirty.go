@@ -12,15 +12,17 @@ type Dirty struct {
 	// ID identifies the row for [DirtyLog.Clean], and ranges from 1 to MaxDirtyID. It includes a number that changes
 	// with each failover, so an ID from before a failover matches no row.
 	ID int64
-	// Keys lists the changed edges. The counter of each edge's item may have changed too. A counter is listed itself,
-	// with User 0, only if it changed without an edge.
+	// Keys lists the changed edges. Each edge implies that its item's count may have changed too. A count has its own key
+	// in the list, with User 0, only if it changed while none of its edges did.
 	Keys []CellKey
 }
 
 // DirtyLog records which cache entries may be out of date, in the manner of a transactional outbox. Every transaction
-// that may change counters or edges also inserts a "dirty row" that lists the affected keys. The row is deleted once
-// the cache is updated. After a crash, stall or lost reply, a wrong cache entry therefore lasts only until the next
-// scan of the dirty rows. A repair ([Auditor]) always inserts a row, so that manual changes reach the cache too.
+// that may change counters or edges also inserts a "dirty row" that lists the affected keys. The row is deleted once the
+// cache is updated.
+//
+// A crash, a stall or a lost reply can leave a row behind. A periodic scan finds such rows and corrects their cache
+// entries. [Auditor.Repair] always inserts a row, so that manual changes to the database reach the cache too.
 type DirtyLog interface {
 	// Dirty returns up to limit rows that were inserted at least age ago, oldest
 	// first.
@@ -40,9 +42,9 @@ type DirtyLog interface {
 
 type passing struct{}
 
-// Passing returns a context whose database reads skip this process's read queue. It is meant for scanning the dirty
-// rows; only one such scan runs at a time. The cache is usable only after a recent scan. If the scan had to queue
-// behind cache misses, it would therefore cause further misses.
+// Passing returns a context that lets database queries bypass this process's read queue. It is meant for the scan of
+// dirty rows, of which only one runs at a time. Readers use the cache only if such a scan has finished recently. A scan
+// that waited in the queue would make them stop using the cache, and the queue would grow further.
 func Passing(ctx context.Context) context.Context { return context.WithValue(ctx, passing{}, true) }
 
 // IsPassing says whether the context is from [Passing].

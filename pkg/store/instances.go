@@ -14,9 +14,9 @@ const InstanceIDs = 1 << 9
 type InstanceAsk struct {
 	// Holder is the calling process's name, which must never be reused.
 	Holder string
-	// Life is the lease TTL. Rest is how long the id stays unassigned after the lease ends. The pause is needed because
-	// the last holder may have issued timestamps up to Rest in the future. Both durations are measured by the store's
-	// clock.
+	// Life is the lease TTL. Rest is how long the id stays unassigned after the lease ends. The last holder may have
+	// issued timestamps up to Rest in the future, and the pause keeps the next holder from issuing the same timestamps.
+	// Both durations are measured by the store's clock.
 	Life, Rest time.Duration
 	// NoRegions means that the service has no regions, so the region bits of a [likes.Clock] are free. A store that has
 	// run out of ids may then use these bits to assign ids up to [likes.MaxInstance].

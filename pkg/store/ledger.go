@@ -13,8 +13,8 @@ const MaxLogPartitions = 1<<15 - 1
 // Share is an aggregator's lease on one log partition for one database.
 type Share struct {
 	Partition int
-	// Epoch increases whenever the lease changes hands, fencing the previous
-	// holder.
+	// Epoch increases whenever the lease passes to another aggregator. The database rejects commits that carry an older
+	// epoch.
 	Epoch int64
 	// Next is the offset of the first record that is not applied.
 	Next int64
@@ -102,8 +102,8 @@ func CheckRewind(topic string, partition int, to int64) error {
 	return nil
 }
 
-// Counted is a counter's value after a window. Its version consists of
-// [Committed.Epoch] and the [Advance.To] of the item's partition.
+// Counted is a counter's value after a window was committed. The value's [likes.CountVersion] consists of
+// [Committed.Epoch] and the new offset ([Advance.To]) of the item's log partition.
 type Counted struct {
 	Key
 	N int64
@@ -138,15 +138,15 @@ type EdgeAt struct {
 // EdgeQuery names an edge.
 type EdgeQuery struct {
 	likes.Edge
-	// Cached means that the caller read the item's count before this query. If the query finds that the edge is not
-	// stored, the count that was read earlier cannot include the edge either.
+	// Cached means that the caller already has the item's count, from a read before this query. If the edge turns out not
+	// to be stored, that count cannot include the edge, so the store need not read the count again.
 	Cached bool
 }
 
 // EdgeQuerier is a [Ledger] that can leave out counts which its caller has cached.
 type EdgeQuerier interface {
-	// QueryEdges is like [Ledger.EdgesAt], but may skip counts. If all queries for an item are Cached and find
-	// no register, their results have NoCount set.
+	// QueryEdges is like [Ledger.EdgesAt], but may skip an item's count and set [EdgeAt.NoCount] instead. It does so if
+	// every query for the item has Cached set and none of the queried edges is stored.
 	QueryEdges(ctx context.Context, topic string, queries []EdgeQuery, partitions []int, out []EdgeAt) error
 }
 
@@ -192,12 +192,13 @@ type Ledger interface {
 	// CommitWindow applies a window atomically. It returns ErrFenced if the window does not match the aggregator's
 	// current leases; call Lease to refresh them. Other errors are as for [Edges.Commit].
 	//
-	// After ErrUncertain, the offsets that Lease returns show whether the window has committed so far. The window may
-	// still commit later, unless the aggregator called Leave first. If it does, the next window fails with ErrFenced.
+	// After ErrUncertain, call Lease: its offsets show whether the window has committed so far. An uncommitted window may
+	// still commit later, unless the aggregator has called Leave. After such a late commit, the aggregator's next window
+	// fails with ErrFenced.
 	CommitWindow(ctx context.Context, w Window) (Committed, error)
-	// Rewind moves a partition's offset back, so that its next holder applies the
-	// records again. This is safe because replays are idempotent. An offset at or
-	// above Next changes nothing.
+	// Rewind moves a partition's offset back, so that the next aggregator to lease the partition applies the records
+	// again. This is safe because replays are idempotent. Rewind does nothing unless the given offset is below
+	// [Share.Next].
 	Rewind(ctx context.Context, topic string, partition int, to int64) error
 	// Progress returns all partitions of the log that were ever leased.
 	Progress(ctx context.Context, topic string) ([]Progress, error)

@@ -10,8 +10,8 @@ import (
 type Record struct {
 	// Offset is the record's position in its partition. [Log.Append] ignores it.
 	Offset int64
-	// Time is when the record was appended, to the millisecond. The producer sets it. To allow for clock skew,
-	// instances choose a time that has certainly passed on the reference clock.
+	// Time is when the record was appended, to the millisecond. The appending instance sets it. The instance's own clock
+	// may be fast, so it chooses a time that has certainly passed on the reference clock (see [Edges.Now]).
 	Time time.Time
 	// Key and Value must not be modified by the receiver.
 	Key, Value []byte
@@ -19,8 +19,9 @@ type Record struct {
 	Headers map[string]string
 }
 
-// Mirrored is the name of a header. It marks a record that was copied from another log, or that must stay in this log.
-// Such a record is never forwarded, and its time says nothing about the times of the records around it.
+// Mirrored is the name of a record header that keeps a record from being forwarded to other logs. It is set on records
+// that were copied from another log, and on records meant only for this log. The time of such a record says nothing about
+// the times of the records around it.
 const Mirrored = "mirrored"
 
 // Part holds the records that one Append adds to one partition.

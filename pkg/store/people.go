@@ -57,20 +57,21 @@ type People interface {
 	// BeginErase atomically and durably records the erasure of up to MaxErase users. After it returns, no process can
 	// commit a write for these users, even if the write was already in flight.
 	//
-	// If the argument into is nonzero, users must hold a single user, who is merged into that target. The target must
-	// be a different user who is not erased. The target cannot be erased until the merge finishes. A call that breaks
-	// these rules returns ErrInvalid.
+	// A nonzero into argument turns the erasure into a merge, and names the target user who receives the likes. The users
+	// slice must then hold a single user. The target must be a different user who is not erased. The target cannot be
+	// erased until the merge finishes. A call that breaks these rules returns ErrInvalid.
 	//
-	// The call is idempotent. Repeating it with a different target returns ErrInvalid. A finished merge no longer
-	// stores its target, so it accepts any nonzero one. ErrUnavailable can mean that the erasure was recorded but
-	// in-flight writes did not end; retry the call.
+	// The call is idempotent. Repeating it with a different target returns ErrInvalid. Once a merge has finished, its
+	// target is no longer stored, so a repeated call succeeds with any nonzero target. ErrUnavailable can mean that the
+	// erasure was recorded but some writes are still in flight. Retry the call in that case.
 	BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error
 
-	// StepErase deletes up to limit of the user's rows, or moves them to the
-	// merge target, and updates the counters. It handles edges first, then
-	// relations, and returns the updated record. It returns ErrInvalid before
-	// BeginErase. Edges that both users have are combined by
-	// [likes.Register.Union].
+	// StepErase deletes up to limit of the user's rows, updates the counters, and returns the erasure's progress. It
+	// handles edges first, and then blocks, follows and owned items. It returns ErrInvalid if BeginErase has not been
+	// called.
+	//
+	// In a merge, StepErase moves the rows to the target user instead of deleting them. Edges that both users have are
+	// combined by [likes.Register.Union].
 	StepErase(ctx context.Context, user likes.UserID, limit int) (Erasure, error)
 
 	// Erasure returns the record of the user's erasure, and whether there is one.
@@ -84,13 +85,17 @@ type People interface {
 	Remains(ctx context.Context, user likes.UserID) (Remains, error)
 }
 
-// Merges is implemented by stores that are both [People] and [Ledger]. With such a store, an operation is acknowledged
-// when it is in the log, and applied later. After BeginErase, the user's unapplied operations are discarded. A merge
-// must therefore wait until these operations are applied, or the target user would lose them.
+// Merges lets a merge of two users wait for the log. It is implemented by stores that are both [People] and [Ledger].
+//
+// With such a store, an operation is acknowledged when it is in the log, and applied later. After BeginErase, the user's
+// unapplied operations are discarded, so the target user would not receive them. A merge is therefore announced first,
+// and begins once those operations have been applied.
 type Merges interface {
 	// AnnounceMerge records a pending merge. From then on [Ledger.EdgesAt] reports the user as erased, so instances
-	// accept no new writes for the user. The user's relations are frozen too. Records already in the log are still
-	// applied until [People.BeginErase] is called with the same target. Until then, [Erasure.Begun] is zero and
+	// accept no new writes for the user. The user's blocks, follows and owned items are frozen too. Operations that are
+	// already in the log are still applied.
+	//
+	// The merge begins when [People.BeginErase] is called with the same target. Until then, [Erasure.Begun] is zero and
 	// StepErase fails. AnnounceMerge validates its arguments like BeginErase, and does nothing if the merge has begun.
 	AnnounceMerge(ctx context.Context, user, into likes.UserID) error
 }

@@ -31,8 +31,9 @@ type Beat struct {
 	// Applied is a time up to which the database has applied all of the partition's acknowledged records, or zero if
 	// unknown. It does not cover writes that bypass the log.
 	Applied time.Time
-	// SetRun, if nonzero, identifies an unbroken series of heartbeats. Throughout that series, the aggregator has
-	// removed the [SetCache] entry of every user affected by a commit.
+	// SetRun stays the same from one heartbeat to the next as long as the aggregator has evicted the [SetCache] entry of
+	// every user affected by a commit. A new value means that an eviction may have been missed, and invalidates all
+	// entries. Zero means that the heartbeat makes no promise about the SetCache.
 	SetRun int64
 }
 

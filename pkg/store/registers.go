@@ -22,8 +22,9 @@ type Registers interface {
 	Get(ctx context.Context, edges []likes.Edge, out []likes.Register) error
 	// GetOfUser reads one user's registers from the by-user table.
 	GetOfUser(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error
-	// Put writes registers to both tables. A register with the clock [Gone] is deleted instead, but only from the
-	// by-item table. The erasure still needs the by-user table to find its remaining work.
+	// Put writes registers to both tables. A register with the clock [Gone] belongs to an erased user, and is deleted
+	// instead. Put deletes it only from the by-item table, because the erasure reads the by-user table to find its
+	// remaining work. DropUser deletes from that table.
 	Put(ctx context.Context, rs []SlotEdge) error
 
 	// ByItem returns up to limit registers of an item with user > after, by ascending user. A page may be short even if

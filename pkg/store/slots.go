@@ -19,9 +19,9 @@ const (
 	// SlotMoving marks a slot that is being copied to another database. Writes
 	// that bypass the log are rejected, because they might miss the copy.
 	SlotMoving
-	// SlotFrozen pauses the slot's log partition while the final rows are copied.
-	// A database freezes all of a partition's slots or none, because counts are
-	// versioned by the partition's offset.
+	// SlotFrozen marks the last step of a move. The slot's log partition is not applied while the final rows are copied.
+	// A database freezes all slots of a partition together. The partition's offset is the version of the counts in all
+	// those slots, so it cannot advance for only some of them.
 	SlotFrozen
 )
 
@@ -37,8 +37,9 @@ type SlotMap struct {
 	// Home maps each slot to the database that owns it. That database applies the slot's log records and serves its reads.
 	Home   shard.Map
 	States [shard.Slots]SlotState
-	// Epochs holds a minimum epoch for each database. A cache entry with a lower epoch is invalid, because it may come
-	// from the slot's previous owner. If a database's element is zero or missing, any epoch is valid.
+	// Epochs holds a minimum epoch for each database. A cache entry is invalid if its epoch is below the minimum of its
+	// item's database, because the entry may come from a database that owned the item earlier. If a database's element is
+	// zero or missing, any epoch is valid.
 	Epochs []likes.Epoch
 	// Cluster is the database that this copy was read from. Age is how long the
 	// copy had been stored there.
@@ -83,8 +84,8 @@ type Placing struct {
 // SlotOffset is the offset at which a partition resumes.
 type SlotOffset struct {
 	Partition int
-	// To is the new offset, or -1 to keep the current one. The offset moves forward only if Ahead is set. By setting
-	// Ahead, the caller asserts that the database applies no other slots from this partition.
+	// To is the new offset, or -1 to keep the current one. The offset moves forward only if Ahead is set. Moving forward
+	// skips records, so set Ahead only if the database needs this partition for no slots except those being moved.
 	To    int64
 	Ahead bool
 }
@@ -104,10 +105,9 @@ type Placed struct {
 type SlotMaps interface {
 	// SlotMap returns the database's copy of the map, and the database's epoch. The map's version is 0 if no map is stored.
 	SlotMap(ctx context.Context) (m SlotMap, epoch likes.Epoch, err error)
-	// PlaceSlots applies a [Placing] in one transaction. Repeating the stored
-	// version changes nothing and returns the original result. It returns
-	// ErrFenced if a newer map is stored, and ErrInvalid if Cluster is not this
-	// database.
+	// PlaceSlots applies a [Placing] in one transaction. If this version of the map is already stored, PlaceSlots changes
+	// nothing and returns the result of the earlier call. It returns ErrFenced if a newer map is stored, and ErrInvalid
+	// if p.Map.Cluster is not the number of this database.
 	PlaceSlots(ctx context.Context, p Placing) (Placed, error)
 }
 

@@ -51,13 +51,13 @@ type Written struct {
 	// later. It is set by a tier that spools during an outage, never by a store.
 	// Only Clock and Hold are set with it.
 	Accepted bool
-	// Hold is how long to delay acknowledging an accepted write, so that later
-	// operations are sure to be ordered after it.
+	// Hold is how long to wait before acknowledging an Accepted write. The wait ensures that any operation sent after the
+	// acknowledgement gets a later timestamp.
 	Hold time.Duration
 	// Err is set if this write alone was rejected. The other fields are then zero. Stores never set it, since
 	// they apply all writes or none.
 	Err error
-	// Was is the edge's previous state, read under the row lock.
+	// Was is true if the edge was liked before the write. It is read under the row lock.
 	Was bool
 	// Clock is the register's clock after the write.
 	Clock likes.Clock
@@ -83,8 +83,8 @@ type Commit struct {
 type CountRow struct {
 	N       int64
 	Version likes.CountVersion
-	// OwnVersion means that Version.N is based on the number of changes to the row, and is not a log offset. A [Ledger]
-	// that sets it returns the offset in Next.
+	// OwnVersion means that Version.N is based on the number of changes to the row, and is not a log offset. In that
+	// case, a [Ledger] returns the applied offset of the item's log partition in Next.
 	OwnVersion bool
 	Next       int64
 }
@@ -152,10 +152,9 @@ type EdgePage struct {
 // writes no edge appears twice, and an edge that stays liked throughout always
 // appears. An edge that changes during the scan may or may not appear.
 type Walker interface {
-	// WalkEdges examines up to limit edges after the given one, in the order of
-	// [likes.Edge.Compare], and returns the liked ones. limit is 1 to MaxWalk and
-	// includes tombstones, so it bounds the work. The zero Edge starts at the
-	// beginning; an Edge with only Counter set starts at that counter.
+	// WalkEdges examines the edges that follow the given edge, in the order of [likes.Edge.Compare], and returns those
+	// that are liked. The limit, from 1 to MaxWalk, is the number of edges to examine, including unliked ones. Pass the
+	// zero Edge to start at the beginning, or an Edge with only Counter set to start at that counter.
 	WalkEdges(ctx context.Context, after likes.Edge, limit int) (EdgePage, error)
 	// LikedBy is the same as [Edges.LikedBy].
 	LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error)
@@ -164,7 +163,7 @@ type Walker interface {
 	EstimateEdges(ctx context.Context, c likes.Counter) (int64, error)
 }
 
-// CheckWalk returns ErrInvalid unless a step has 1 to MaxWalk edges.
+// CheckWalk returns ErrInvalid unless the limit for [Walker.WalkEdges] is from 1 to MaxWalk.
 func CheckWalk(limit int) error {
 	if limit < 1 || limit > MaxWalk {
 		return likes.Errorf(likes.ErrInvalid, "a step of %d edges, want 1 to %d", limit, MaxWalk)

@@ -53,8 +53,8 @@ const MaxStartingTotal = 1_000_000_000_000_000
 type StartingTotal struct {
 	Key
 	N int64
-	// From is the item whose tally was merged into this tally. It is zero for an imported total. An item has one total
-	// from each source.
+	// From is the item whose tally was merged into this tally. It is zero for an imported total. A tally has at most one
+	// starting total for each value of From.
 	From likes.Item
 }
 
@@ -68,7 +68,8 @@ func (t StartingTotal) Event() likes.EventID {
 	return e
 }
 
-// startingEpoch is the year 3000 in microseconds since 1970.
+// startingEpoch is the start of the year 3000, in Unix microseconds. A starting total of N is stored as an event whose
+// time is N microseconds later.
 const startingEpoch = 32503680000_000000
 
 // StartingEvent returns the event id under which starting totals are stored.
@@ -76,11 +77,12 @@ func StartingEvent() likes.EventID {
 	return likes.EventID{'l', 'i', 'k', 'e', 'c', 't', 0x80, 0, 0x80, 0, 't', 'o', 't', 'a', 'l', 0}
 }
 
-// At returns the time of the event that stores the total.
+// At returns the time of the event that stores the total. This is not a real time: it encodes t.N as microseconds after
+// the start of the year 3000.
 func (t StartingTotal) At() time.Time { return time.UnixMicro(startingEpoch + t.N).UTC() }
 
-// StartingTotalAt decodes a total from an event's time. It returns 0 for a real
-// event, in case a client has used the reserved id.
+// StartingTotalAt is the inverse of [StartingTotal.At]: it decodes a total from an event's time. It returns 0 for a time
+// before the year 3000. Such a time occurs if a client has sent a real event with the id reserved for totals.
 func StartingTotalAt(at time.Time) int64 { return max(at.UnixMicro()-startingEpoch, 0) }
 
 // CheckStartingTotals returns ErrInvalid unless there are 1 to [likes.MaxApply] valid totals, for distinct tallies.

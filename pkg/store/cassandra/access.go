@@ -20,7 +20,7 @@ func CheckAccess(ctx context.Context, c Config) error {
 	const none = " WHERE counter = 0 AND item_type = 0 AND item_id = 0 AND user_id = 0"
 	rows := [][2]string{{"item_likes", none + " AND stripe = 0"}, {"user_likes", none}}
 	if c.ByTime {
-		rows = append(rows, [2]string{latestTable, none + " AND stripe = 1 AND liked_at = 0"}) // filledRow is in stripe 0
+		rows = append(rows, [2]string{latestTable, none + " AND stripe = 1 AND liked_at = 0"}) // stripe 0 would match filledRow
 	}
 	s := &Store{cfg: c}
 	s.session.Store(on)

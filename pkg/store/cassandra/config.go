@@ -39,7 +39,8 @@ type Config struct {
 	SchemaUp string
 	Logger   *slog.Logger
 
-	// anyNode is set if the keyspace may have no replica in this data centre yet; see ownKeyspace.
+	// anyNode turns off token-aware routing. It is set if the keyspace may have no replica in this data centre yet,
+	// because the driver's routing panics on such a keyspace.
 	anyNode bool
 }
 
@@ -139,7 +140,7 @@ func (c Config) open(cluster *gocql.ClusterConfig) (*gocql.Session, error) {
 	if err == nil {
 		return s, nil
 	}
-	// The driver flattens errors into text, so match on words.
+	// The driver keeps only the text of the underlying error, so search that text.
 	has := func(words ...string) bool {
 		return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(err.Error(), w) })
 	}

@@ -75,9 +75,9 @@ func (s *Store) watch(ctx context.Context) {
 	}
 }
 
-// toProbe chooses the nodes to probe. After a slow statement it returns all nodes. Otherwise it returns the
-// first few nodes and the hung nodes. If every process always probed every node, the load on each node would
-// grow with the number of processes.
+// toProbe chooses the nodes to probe. Normally it returns the first few nodes and those already known to hang. It returns
+// all nodes only after a statement was slow. If every process always probed every node, the load on each node would grow
+// with the number of processes.
 func (s *Store) toProbe(all, hung []string) []string {
 	const few = 8
 	if s.slow.Swap(false) || len(all) <= few {
@@ -124,7 +124,7 @@ func (s *Store) aroundHung(ctx context.Context, statements func(context.Context)
 	if h := s.health.Load(); h != nil {
 		first, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
-		defer context.AfterFunc(h.valid, func() { cancel(errNodeHangs) })() //nolint:contextcheck // it is the probes' signal
+		defer context.AfterFunc(h.valid, func() { cancel(errNodeHangs) })() //nolint:contextcheck // h.valid only signals a hung node
 		if err := statements(first); err == nil || !errors.Is(context.Cause(first), errNodeHangs) {
 			return err
 		}

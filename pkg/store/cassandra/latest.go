@@ -14,9 +14,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// latestTable holds the current likes from item_likes, ordered by time. The table is optional, and every store
-// that finds it keeps it up to date. It has the same partition key as item_likes, so one batch writes both
-// tables at once.
+// latestTable names an optional table that holds the current likes from item_likes, ordered by time. A Store keeps the
+// table up to date if the table exists when the Store first connects. Both tables have the same partition key, so one
+// batch writes them at once.
 const (
 	latestTable  = "item_latest"
 	createLatest = `CREATE TABLE IF NOT EXISTS %s.item_latest (
@@ -89,8 +89,8 @@ func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, item likes.It
 	return page[:min(len(page), limit)], err
 }
 
-// IndexByTime creates and fills the table that LatestLikers needs, and reports whether it was
-// missing or incomplete. Stores that were opened before the table existed must not write meanwhile.
+// IndexByTime creates and fills the table that LatestLikers needs, and reports whether the table was missing or
+// incomplete. A Store that was opened before the table existed does not update it, and must not write during this call.
 func IndexByTime(ctx context.Context, c Config) (made bool, err error) {
 	c.Timeout = max(c.Timeout, schemaTimeout)
 	on, err := c.connect(c.Keyspace)

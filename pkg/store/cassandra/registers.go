@@ -100,8 +100,8 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 	live := slices.DeleteFunc(slices.Clone(rs), func(r store.SlotEdge) bool { return r.Clock == store.Gone })
 	items := byPartition(len(rs), perStatement, func(i int) stripe { return s.stripeOf(rs[i].Edge) })
 	users := byPartition(len(live), perStatement, func(i int) likes.UserID { return live[i].User })
-	// A request costs Cassandra several times as much as a row, so use few requests. A single request would be slow,
-	// however, because each partition in it may wait for a separate commit log sync.
+	// A request costs Cassandra several times as much as a row, so combine the rows into a few requests. Do not combine
+	// them into just one: each partition in a request may wait for a separate sync of the commit log.
 	const requests = 4
 	each := min((len(items)+len(users)+requests-1)/requests, sharedPartitions)
 	items = share(items, each, func(i int) *gocql.HostInfo { return s.nodeOf(s.stripeOf(rs[i].Edge).routingKey()) })
@@ -138,12 +138,13 @@ func (s *Store) putByItem(batch *gocql.Batch, r store.SlotEdge) {
 		itemArgs(of.Key, of.n, int64(r.User), stateOf(r.Register), int64(r.Clock))...)
 }
 
-// forGood gives a deletion a timestamp above every write, including writes in flight.
+// forGood is a CQL clause that makes a deletion permanent. Its timestamp is above that of every write, including writes
+// in flight.
 const forGood = " USING TIMESTAMP 9223372036854775806"
 
-// ByItem implements [store.Registers] with one statement over all stripes. Users are spread evenly, so each stripe is
-// asked for a little more than the limit divided by the number of stripes. If a stripe returns all the rows requested,
-// it may have more, so the page ends at that stripe's last row.
+// ByItem implements [store.Registers] with one statement over all stripes of the item. Users are spread evenly over the
+// stripes, so each stripe is asked for a little more than an equal share of the limit. A stripe that returns its full
+// share may have more rows. The page then ends at that stripe's last returned row, so that no user is skipped.
 func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, limit int) (rs []store.SlotEdge, more bool, err error) {
 	stripes := make([]int, max(1, s.cfg.Stripes))
 	for i := range stripes {

@@ -8,8 +8,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Requests cost Cassandra more than rows, and most partitions get one like per batch. Small partitions on the same
-// node therefore share a request, which adds no forwarding between nodes.
+// A request costs Cassandra more than a row does, and a batch of likes has only one row for most partitions. Several
+// partitions therefore share a request. Only partitions on the same node are combined, so that sharing causes no extra
+// forwarding between nodes.
 
 // sharedPartitions and sharedRows limit the size of a request that covers several partitions. Cassandra warns of a
 // batch with over 10 partitions or 5 KiB.
@@ -17,7 +18,7 @@ const sharedPartitions, sharedRows = 10, 24
 
 // routingKey returns the partition key in Cassandra's encoding. Each column is written as its length, its value and a zero byte.
 //
-//nolint:gosec // the bits are the numbers
+//nolint:gosec // the conversions keep the bit patterns
 func (p stripe) routingKey() []byte {
 	b := binary.BigEndian.AppendUint16(append(make([]byte, 0, 26), 0, 2), uint16(p.Counter))
 	b = binary.BigEndian.AppendUint16(append(b, 0, 0, 2), uint16(p.Item.Type))
@@ -26,7 +27,7 @@ func (p stripe) routingKey() []byte {
 }
 
 func userRoutingKey(user likes.UserID) []byte {
-	return binary.BigEndian.AppendUint64(nil, uint64(user)) //nolint:gosec // the bits are the number
+	return binary.BigEndian.AppendUint64(nil, uint64(user)) //nolint:gosec // the conversion keeps the bit pattern
 }
 
 // nodeOf returns the node to which the driver would send a request for a partition, or nil. The result may be
@@ -44,8 +45,8 @@ func (s *Store) nodeOf(routingKey []byte) *gocql.HostInfo {
 	return nil
 }
 
-// share merges groups from [byPartition] into requests. The groups in one request have the same key. Merging
-// stops at the given number of partitions, or at sharedRows rows.
+// share combines the groups that [byPartition] returns into fewer requests. It combines groups only if the key function
+// returns the same value for them. A combined request has at most the given number of partitions and sharedRows rows.
 func share[K comparable](groups [][]int, partitions int, key func(int) K) (requests [][]int) {
 	if len(groups) < 2 || partitions < 2 {
 		return groups

@@ -23,7 +23,7 @@ func stateOf(r likes.Register) []byte {
 	if !r.Liked {
 		state[0] = 1
 	}
-	return binary.BigEndian.AppendUint64(state, uint64(r.LikedAt.UnixMicro())) //nolint:gosec // the bits are the number
+	return binary.BigEndian.AppendUint64(state, uint64(r.LikedAt.UnixMicro())) //nolint:gosec // the conversion keeps the bit pattern
 }
 
 // collect decodes the rows of a query that begins with registerColumns.
@@ -40,7 +40,7 @@ func collect(rows *gocql.Iter) (rs []store.SlotEdge, err error) {
 			Edge: likes.Edge{Counter: likes.Counter(counter), Item: likes.Item{Type: likes.ItemType(itemType), ID: likes.ItemID(item)}, User: likes.UserID(user)},
 			Register: likes.Register{
 				Liked: state[0] == 0, Clock: likes.Clock(clock),
-				LikedAt: time.UnixMicro(int64(binary.BigEndian.Uint64(state[1:]))).UTC(), //nolint:gosec // the bits are the number
+				LikedAt: time.UnixMicro(int64(binary.BigEndian.Uint64(state[1:]))).UTC(), //nolint:gosec // the conversion keeps the bit pattern
 			},
 		})
 	}

@@ -65,8 +65,8 @@ func (f Found) Replicas(datacenter string) (n int, others []string) {
 	return n, others
 }
 
-// Durable reports whether the node's settings sync the commit log before acknowledging. ScyllaDB treats every mode but
-// batch as periodic.
+// Durable reports whether the node syncs its commit log to disk before it acknowledges a write. Cassandra does so in
+// every commitlog_sync mode except "periodic". ScyllaDB does so only in the mode "batch".
 func (f Found) Durable() bool {
 	return f.CommitLog != "periodic" && (!f.scylla || f.CommitLog == "batch")
 }

@@ -10,9 +10,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// Audit implements [store.Auditor]. The limit is divided among the databases. The page ends at the last key of
-// the database that is furthest behind, and later keys are audited again with the next page. Items are spread
-// evenly, so the overlap is small.
+// Audit implements [store.Auditor]. Each database audits an equal share of the limit, and so stops at a different key.
+// The merged page ends at the lowest of those keys. Results beyond that key are dropped, and the next page audits them
+// again. Items are spread evenly over the databases, so little work is repeated.
 func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Audit, error) {
 	s = s.now()
 	if limit < 1 {

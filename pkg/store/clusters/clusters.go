@@ -38,10 +38,13 @@ type Store struct {
 
 var _ DB = (*Store)(nil)
 
-// New returns a store over dbs, partitioned by m. The caller must close the databases. New returns ErrInvalid if
-// m refers to a missing database, or if there are more databases than the id of a dirty row can encode. It also
-// returns ErrInvalid if the databases hash users with different keys, which would hide erasures. For a database
-// that has not connected yet, the caller must check the key, as pkg/store/postgres does.
+// New returns a store that divides the items among dbs according to m. The caller must close the databases. New returns
+// ErrInvalid if m refers to a missing database, or if there are more than [shard.MaxClusters] databases. The id of a
+// dirty row cannot encode a higher database number.
+//
+// Erased users are recognized by a keyed hash of their id, so New also returns ErrInvalid if the databases have different
+// hash keys. It cannot check a database that has not connected yet. The caller must do that later, as pkg/store/postgres
+// does.
 func New(m shard.Map, dbs []DB) (*Store, error) { return Following(slots.Static(m), dbs) }
 
 // Following is like New, but follows the slot map as slots move between the databases.
@@ -70,8 +73,8 @@ func Following(f *slots.Follower, dbs []DB) (*Store, error) {
 	return &Store{slots: home, follow: f, dbs: dbs, router: newRouter(dbs)}, nil
 }
 
-// now returns a view of the store with the slot map pinned. A call must use one
-// map throughout, or it could miss a moving slot in both databases.
+// now returns a view of the store that keeps using the current slot map. A call must use one map throughout. Otherwise it
+// could skip a moving slot's rows in both the old and the new database.
 func (s *Store) now() *Store {
 	home := &s.follow.Map().Home
 	if home == s.slots {
@@ -170,9 +173,9 @@ func (s *Store) named(c int, err error) error {
 	return fmt.Errorf("database %d: %w", c, err)
 }
 
-// share returns the number of rows to request from each database: the limit divided evenly, rounded up. Despite the
-// rounding, the merged page fits the limit. The page ends at the last key of the database that is furthest behind, so
-// the last row from every other database is dropped.
+// share returns the number of rows to request from each database: the limit divided evenly, rounded up. Rounding up
+// cannot make the merged page exceed the limit. That page ends at the lowest key at which an unfinished database stopped,
+// so every other unfinished database loses at least its last row.
 func (s *Store) share(limit int) int { return (limit + len(s.dbs) - 1) / len(s.dbs) }
 
 // clusterShift is the bit position of the database number in a dirty row's id, above store.MaxDirtyID.

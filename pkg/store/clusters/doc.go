@@ -5,12 +5,12 @@
 //
 // # Data placement
 //
-// Edges, counters, events and dirty rows live in the database that owns the
-// item's slot. Rows left behind by a slot move are ignored. Each call uses the
-// slot map as of its start ([Following]), and writes to a moving slot are
-// rejected. Database 0 alone has blocks, follows, item types, job locks,
-// instance ids and the reference clock. It also has the items and text ids until
-// they are spread by slot (tables.Layout). Every database records erasures.
+// Edges, counters, events and dirty rows are stored in the database that owns the item's slot. Rows left behind by a slot
+// move are ignored. Each call uses the slot map that was current when the call began ([Following]). Writes to a moving
+// slot are rejected.
+//
+// Only database 0 has blocks, follows, item types, job locks, instance ids and the reference clock. It also has the items
+// and text ids, until these are spread over the databases by slot (tables.Layout). Every database records erasures.
 //
 // # Weaker guarantees
 //

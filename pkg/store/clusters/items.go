@@ -24,7 +24,7 @@ type catalogPart interface {
 }
 
 // as converts db to T, an interface that the SQL stores implement but [DB] does not include.
-func as[T any](db DB) T { return any(db).(T) } //nolint:forcetypeassert // see above
+func as[T any](db DB) T { return any(db).(T) } //nolint:forcetypeassert // every SQL store implements T
 
 // PutItem implements [store.Catalog] in the item's database.
 func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility.Item, changed bool, err error) {
@@ -120,7 +120,8 @@ func (s *Store) Facts(ctx context.Context, viewer likes.UserID, items []likes.It
 		func(first catalogPart) error { return first.TiesTo(ctx, viewer, items, out) })
 }
 
-// Relations implements [visibility.Relations] as Facts does.
+// Relations implements [visibility.Relations]. If the items are spread over several databases, it reads the items first,
+// and then the blocks and follows.
 func (s *Store) Relations(ctx context.Context, items []likes.Item, limit int) (all []visibility.Relation, err error) {
 	facts := make([]visibility.Facts, len(items))
 	err = s.joined(ctx, items, facts, func(ctx context.Context) (err error) {
@@ -146,7 +147,7 @@ func (s *Store) Restricts(ctx context.Context) (bool, error) {
 func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Restricted, err error) {
 	first, ok := s.dbs[0].(visibility.Lister)
 	if !ok {
-		return nil, nil //nolint:nilnil // there is no list
+		return nil, nil //nolint:nilnil // nil means that the database cannot provide the list
 	}
 	err = s.routed(ctx, func(l *tables.Layout) error {
 		if !l.Divided() {

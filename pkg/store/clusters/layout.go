@@ -72,9 +72,9 @@ type otherError struct{ error }
 
 func (e otherError) Unwrap() error { return e.error }
 
-// Guard sets a circuit breaker for each database, to protect reads and writes of items and text ids. The store
-// does not apply the first database's breaker itself. The caller does that with the returned function, which
-// does not count failures of the other databases.
+// Guard sets one circuit breaker per database, to protect reads and writes of items and text ids. The store applies all
+// breakers itself, except that of the first database. Guard returns a function that applies this remaining breaker, and
+// the caller wraps its calls to the store in that function. Failures of other databases do not trip that breaker.
 func (s *Store) Guard(all []ladder.Guard) func(context.Context, func(context.Context) error) error {
 	s.guards.Store(&all)
 	return func(ctx context.Context, step func(context.Context) error) error { return guard(ctx, all[0], step) }
@@ -178,12 +178,14 @@ func (s *Store) byHome(ctx context.Context, n int, item func(int) likes.Item, wi
 // hasCatalog reports whether database c stores any part of the catalog. Database 0 always does, since it has the
 // blocks and follows.
 func hasCatalog(l *tables.Layout, c int) bool {
-	return c == 0 || slices.Contains(l.Home[:], uint8(c)) //nolint:gosec // at most 256 databases
+	return c == 0 || slices.Contains(l.Home[:], uint8(c)) //nolint:gosec // there are at most 256 databases
 }
 
-// inEach calls f for each database in the layout, one at a time. It is meant for scans. A scan names no keys, so
-// a database cannot check that it owns the rows. Instead, inEach checks the database's layout before and after
-// f. It bypasses the circuit breakers, because a long scan would trip them.
+// inEach calls f for each database in the layout, one at a time. It is meant for scans, and bypasses the circuit breakers
+// because a long scan would trip them.
+//
+// A database normally rejects a query for keys that it does not own, but a scan names no keys. Instead, inEach reads the
+// database's layout before and after calling f. It fails if that layout has changed or disagrees with l.
 func (s *Store) inEach(ctx context.Context, l *tables.Layout, f func(ctx context.Context, c int) error) error {
 	for c := range s.dbs {
 		if !hasCatalog(l, c) {

@@ -10,9 +10,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// An erasure begins in database 0 first and finishes there last, so database 0
-// is authoritative. After a crash the other databases may be at any stage, and
-// [Store.StepErase] resumes from there.
+// Database 0 is the first to begin an erasure and the last to finish it, so its record gives the state of the whole
+// erasure. After a crash the other databases may be at any stage. [Store.StepErase] resumes each where it stopped.
 
 // HashUser implements [store.People]. All databases use the same hash key, so it asks only the first.
 func (s *Store) HashUser(user likes.UserID) store.UserHash { return s.dbs[0].HashUser(user) }
@@ -127,8 +126,8 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 			return store.Erasure{}, err
 		}
 	}
-	// Now that the erasure has begun everywhere, no database will hand over the user's items or text id to another
-	// database. A handover may have started just before the erasure, so finish that handover first.
+	// A database with an unfinished erasure refuses to hand over items and text ids to another database, so no new
+	// handover can start now. A handover may have started just before the erasure began. Finish it before erasing rows.
 	if err := s.catalog.FinishHandover(ctx); err != nil {
 		return store.Erasure{}, err
 	}
@@ -170,9 +169,9 @@ func (s *Store) begin(ctx context.Context, c int, user likes.UserID, all []recor
 	return nil
 }
 
-// Unfinished implements [store.People]. It returns database 0's list, plus
-// erasures that other databases must redo after a restore. An unreachable
-// secondary database is skipped until the next call.
+// Unfinished implements [store.People]. It returns the users whose erasure is unfinished in database 0. It adds the users
+// whose erasure another database must repeat because it was restored from a backup. If one of those other databases is
+// unreachable, this call skips it.
 func (s *Store) Unfinished(ctx context.Context, limit int) ([]likes.UserID, error) {
 	users, err := s.dbs[0].Unfinished(ctx, limit)
 	for _, db := range s.dbs[1:] {

@@ -16,7 +16,7 @@ func (s *Store) Counts(ctx context.Context, c likes.Counter, items []likes.Item,
 	})
 }
 
-// Registers implements [store.Edges] as Counts does.
+// Registers implements [store.Edges] with one query in each database that owns any of the items; see [PartialError].
 func (s *Store) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
 	s = s.now()
 	return byItem(s, items, out, func(db DB, items []likes.Item, out []likes.Register) error {

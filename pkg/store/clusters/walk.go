@@ -14,9 +14,9 @@ type strand struct {
 	next    likes.Edge // where the scan continues; zero once it has ended
 }
 
-// WalkEdges implements [store.Walker]. The limit is divided among the databases, and the page ends at the last
-// key of the database that is furthest behind. That database also gets any unused part of the limit, so that an
-// item with many edges is still read in full pages.
+// WalkEdges implements [store.Walker]. Each database scans an equal share of the limit, and so stops at a different key.
+// The merged page ends at the lowest of those keys. If some databases run out of edges, the rest of the limit goes to the
+// database that stopped at the lowest key. Pages thus stay full even when one item has most of the edges.
 func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
 	s = s.now()
 	if err := store.CheckWalk(limit); err != nil {

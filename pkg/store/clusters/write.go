@@ -36,7 +36,7 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 	return s.unwritten(fmt.Sprintf("commit %d edges", len(c.Writes)), parts, errs)
 }
 
-// Add implements [store.Tallies] as Commit does.
+// Add implements [store.Tallies] with one transaction per affected database, like [Store.Commit].
 func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []store.Added) error {
 	s = s.now()
 	parts := s.divide(len(adds), func(i int) likes.Item { return adds[i].Item })
@@ -61,8 +61,8 @@ func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []s
 	return s.unwritten(fmt.Sprintf("add %d events", len(adds)), parts, errs)
 }
 
-// settled returns ErrUnavailable if an item's slot is being moved. A write that bypasses the log might not reach
-// the slot's new database.
+// settled returns ErrUnavailable if an item's slot is being moved. This store writes directly to the databases and not
+// through the log, so a write during a move might not reach the slot's new database.
 func (s *Store) settled(parts []part, n int, item func(i int) likes.Item) error {
 	for _, p := range parts {
 		if err := s.follow.Sure(p.cluster); err != nil {

@@ -20,7 +20,7 @@ import (
 type request struct {
 	leader int
 	at     []int // indexes of the parts that go to this broker
-	lost   bool  // no response arrived
+	lost   bool  // true if no response arrived
 	msg    produce.Request
 	topics [1]produce.RequestTopic
 	reads  []records
@@ -109,7 +109,7 @@ func (l *Log) request(all *[]*request, leader int) *request {
 			return r
 		}
 	}
-	r := l.requests.Get().(*request) //nolint:forcetypeassert // the pool holds nothing else
+	r := l.requests.Get().(*request) //nolint:forcetypeassert // the pool holds only this type
 	r.leader, r.at = leader, r.at[:0]
 	*all = append(*all, r)
 	return r
@@ -124,12 +124,12 @@ func (l *Log) send(ctx context.Context, r *request, parts []store.Part) {
 	}
 	for n, i := range r.at {
 		t.Partitions = append(t.Partitions, produce.RequestPartition{
-			Partition: int32(parts[i].Partition), //nolint:gosec // at most 4096
+			Partition: int32(parts[i].Partition), //nolint:gosec // there are at most 4096 partitions
 			RecordSet: protocol.RecordSet{Records: &r.reads[n], Attributes: l.packed},
 		})
 	}
 	deadline, _ := ctx.Deadline()
-	r.msg = produce.Request{Acks: acksAll, Timeout: int32(max(time.Until(deadline).Milliseconds(), 1)), Topics: r.topics[:]} //nolint:gosec // seconds
+	r.msg = produce.Request{Acks: acksAll, Timeout: int32(max(time.Until(deadline).Milliseconds(), 1)), Topics: r.topics[:]} //nolint:gosec // a timeout of seconds fits in 32 bits
 	answer, err := l.transport.RoundTrip(ctx, l.client.Addr, &r.msg)
 	if err != nil {
 		r.lost = true

@@ -110,7 +110,7 @@ func (c *Config) check() error {
 
 func (c *Config) login() (sasl.Mechanism, error) {
 	if c.Username == "" {
-		return nil, nil //nolint:nilnil // no login is no error
+		return nil, nil //nolint:nilnil // a nil mechanism disables SASL
 	}
 	var hash scram.Algorithm
 	switch c.Mechanism {

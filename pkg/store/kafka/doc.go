@@ -11,22 +11,23 @@
 // Compression is off by default. LZ4 adds no CPU time for batches of 64
 // records, and doubles it for single records.
 //
-// The driver has no idempotent producer, so after a lost response
-// (ErrUncertain) the records may appear once, twice, or late. That is safe,
-// because operations have fixed clocks and events have ids. A request that was
-// rejected or never sent is ErrUnavailable.
+// The driver has no idempotent producer. After a lost response (ErrUncertain), the records may appear once, twice, or
+// late. That is safe: an operation keeps its original timestamp, so it cannot override a newer one, and events are
+// deduplicated by id. A request that was rejected or never sent fails with ErrUnavailable.
 //
 // Leaders move when a broker restarts. Appends to the affected partitions fail until the driver refreshes its metadata.
 // It does so about four times a second, and offers no way to force a refresh.
 //
 // # Reading
 //
-// Offsets are stored in the database with the counts. Consumer groups are not
-// used, because a member that has lost its partitions can still commit and
-// rewind the group. Transaction markers from other tools may leave gaps in the
-// offsets.
+// Consumer offsets are stored in the database, together with the counts. Consumer groups are not used, because a member
+// that has lost its partitions can still commit an old offset and so rewind the group. Record offsets may have gaps if
+// other tools write transaction markers to the topic.
 //
-// Readers that have caught up share one fetch per broker. The fetch is delayed by 50 ms so that they can join it. As a
-// result, likes arrive in batches, and an idle aggregator polls twice a second. A lagging reader fetches alone, without
-// the delay. Batches are decoded one at a time, which limits a reader's memory to a few times MaxFetch.
+// Readers that have reached the end of their partitions share one fetch per broker. The fetch waits 50 ms for readers to
+// join, which also makes likes arrive in batches. If there are no records, the broker holds the fetch for 450 ms, so an
+// idle aggregator polls twice a second.
+//
+// A lagging reader sends its own fetch, without waiting. Record batches are decoded one at a time, which limits a
+// reader's memory to a few times MaxFetch.
 package kafka

@@ -41,11 +41,11 @@ type fetched struct {
 func (l *Log) fetch(ctx context.Context, from []position) []fetched {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout+idle)
 	defer cancel()
-	most := int32(min(l.cfg.MaxFetch, math.MaxInt32)) //nolint:gosec // bounded here
+	most := int32(min(l.cfg.MaxFetch, math.MaxInt32)) //nolint:gosec // min keeps the value within 32 bits
 	asked := make([]fetch.RequestPartition, len(from))
 	for i, at := range from {
 		asked[i] = fetch.RequestPartition{
-			Partition:   int32(at.partition), //nolint:gosec // at most 4096
+			Partition:   int32(at.partition), //nolint:gosec // there are at most 4096 partitions
 			FetchOffset: at.offset, PartitionMaxBytes: most, CurrentLeaderEpoch: -1, LogStartOffset: -1,
 		}
 	}

@@ -153,7 +153,7 @@ func (i *Inspection) settings(ctx context.Context, l *Log, kind driver.ResourceT
 }
 
 func (i *Inspection) set(name, value string) {
-	n, _ := strconv.ParseInt(value, 10, 64) // 0 is "not known"
+	n, _ := strconv.ParseInt(value, 10, 64) // n is 0, meaning unknown, if the value is not a number
 	switch name {
 	case "auto.create.topics.enable":
 		i.AutoCreate = i.AutoCreate || value == "true"

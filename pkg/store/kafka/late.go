@@ -22,8 +22,9 @@ const (
 	seekEvery = time.Second
 )
 
-// Late is a topic whose brokers may be down when an instance starts. It is opened on first use. Opening is also
-// retried in the background, because the dead-letter topic may go unused for a long time.
+// Late is a [store.Log] that can open its topic after startup, in case the brokers are down when an instance starts.
+// Until the topic is open, each use tries to open it. A background goroutine also keeps trying, because some topics, such
+// as the dead-letter topic, may go unused for a long time.
 type Late struct {
 	cfg   Config
 	found atomic.Pointer[Log]

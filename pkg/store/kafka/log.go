@@ -39,7 +39,7 @@ type Log struct {
 	leaders    atomic.Pointer[[]int]
 	refreshing sync.Mutex
 	warned     bool      // the current outage was logged; guarded by refreshing
-	requests   sync.Pool // of *request
+	requests   sync.Pool // holds *request values for reuse
 	packed     protocol.Attributes
 	polls      *polls
 }

@@ -71,7 +71,7 @@ func (l *Log) offsets(ctx context.Context, at int64) ([]int64, error) {
 		return nil, l.readErr("ask for offsets", errOther)
 	}
 	all := make([]int64, l.cfg.Partitions)
-	for n, p := range res.Topics[0].Partitions { // the driver has sorted them
+	for n, p := range res.Topics[0].Partitions { // the driver has sorted the partitions by number
 		if int(p.Partition) != n {
 			return nil, l.readErr("ask for offsets", errOther)
 		}
@@ -100,7 +100,7 @@ func (*offsetsRequest) ApiKey() protocol.ApiKey { return protocol.ListOffsets }
 func (r *offsetsRequest) Split(cluster protocol.Cluster) ([]protocol.Message, protocol.Merger, error) {
 	known := cluster.Topics[r.topic].Partitions
 	byLeader := map[int32][]listoffsets.RequestPartition{}
-	for p := range int32(r.partitions) { //nolint:gosec // at most 4096
+	for p := range int32(r.partitions) { //nolint:gosec // there are at most 4096 partitions
 		leader := known[p].Leader
 		byLeader[leader] = append(byLeader[leader], listoffsets.RequestPartition{Partition: p, CurrentLeaderEpoch: -1, Timestamp: r.at})
 	}

@@ -10,9 +10,10 @@ import (
 )
 
 // linger is how long a shared fetch waits for more readers to join. Without this delay, every like would get its own
-// fetch and transaction. The delay takes a fifth of the 250 ms within which a like should be counted, and does not
-// affect API responses. On an idle system a fetch is usually waiting at the broker already, so a like is read
-// immediately.
+// fetch and database transaction.
+//
+// The goal is to count a like within 250 ms, and the delay uses a fifth of that time. API responses do not wait for it.
+// On an idle system a like is usually not delayed at all, because a fetch is already waiting at the broker.
 const linger = 50 * time.Millisecond
 
 // poll is one fetch from one broker, shared by readers that have reached the end of their partitions. A reader that
@@ -27,7 +28,7 @@ type poll struct {
 // polls coordinates the shared fetches of one log.
 type polls struct {
 	fetch   func(context.Context, []position) []fetched
-	ctx     context.Context //nolint:containedctx // of all polls: they outlive the readers that began them
+	ctx     context.Context //nolint:containedctx // a poll can outlive the reader that started it
 	stop    context.CancelFunc
 	running sync.WaitGroup
 

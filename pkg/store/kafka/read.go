@@ -63,9 +63,9 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 	if r.next >= r.high {
 		err = r.take(r.log.poll(ctx, position{r.partition, r.next}))
 	}
-	// A reader that is behind the high watermark sends its own fetch. This also happens when other partitions filled
-	// the shared response. Repeat while the response holds only transaction markers, because callers take an empty
-	// result to mean that the reader has caught up.
+	// If the partition has unread records and none were received above, send a fetch for this partition alone. Either the
+	// reader is lagging, or other partitions used up the size limit of the shared fetch. Repeat while the response holds
+	// only transaction markers, because callers take an empty result to mean that the reader has caught up.
 	for from := int64(-1); err == nil && len(r.rs) == 0 && from < r.next && r.next < r.high; {
 		from = r.next
 		f := r.log.fetch(ctx, []position{{r.partition, from}})[0]
@@ -88,9 +88,8 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 	return r.rs, max(r.high, r.next), nil // the broker may report a watermark below the records that it sent
 }
 
-// Field offsets in a record batch (Kafka documentation, "Message Format"). A
-// batch starts with its base offset, and its length excludes the first
-// batchHead bytes.
+// These constants are byte positions in a record batch (Kafka documentation, "Message Format"). The first batchHead bytes
+// hold the batch's base offset and its length field. The length field counts only the bytes that follow it.
 const lengthAt, batchHead, magicAt, lastDeltaAt = 8, 12, 16, 23
 
 // take decodes the fetched batches into r.rs. It leaves a truncated last batch for the next fetch. It stops at a
@@ -124,7 +123,7 @@ func (r *reader) take(f fetched) error {
 // its buffers for the next batch.
 func (r *reader) decode(batch []byte) error {
 	r.batch.Reset()
-	r.batch.Write(binary.BigEndian.AppendUint32(r.batch.AvailableBuffer(), uint32(len(batch)))) //nolint:gosec // a part of an answer, whose length has 32 bits
+	r.batch.Write(binary.BigEndian.AppendUint32(r.batch.AvailableBuffer(), uint32(len(batch)))) //nolint:gosec // the batch comes from a response whose length fits in 32 bits
 	r.batch.Write(batch)
 	var set protocol.RecordSet
 	if _, err := set.ReadFrom(&r.batch); err != nil || set.Records == nil {

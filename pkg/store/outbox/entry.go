@@ -14,8 +14,8 @@ import (
 // then the causes, and then the entries. The Postgres triggers write the same format.
 type Kind byte
 
-// Rows of the kinds SQL and Registers hold entries, and the kind says where the edges are stored. Rows of the other
-// kinds are markers without entries.
+// The kinds of outbox rows. A row of kind SQL has entries for edges in the SQL database. A row of kind Registers has
+// entries for edges in [store.Registers]. Rows of the other kinds are markers without entries.
 const (
 	SQL       Kind = 1
 	Registers Kind = 2
@@ -125,8 +125,9 @@ func Entries(b []byte) []Entry {
 	return all
 }
 
-// Causes encodes the reason for each write, because a database trigger cannot see it. The result holds the cause of the
-// first write, followed by an entry for each write with a different cause.
+// Causes encodes the [likes.Cause] of each write. The database trigger that writes the outbox row needs this list,
+// because the edges table does not store causes. The result holds the cause of the first write, followed by an [Entry]
+// for each write with a different cause.
 func Causes(ws []store.Write) []byte {
 	if len(ws) == 0 {
 		return nil
@@ -144,7 +145,7 @@ func Causes(ws []store.Write) []byte {
 func Decode(row []byte) (Kind, []Entry) {
 	end := 5 + binary.BigEndian.Uint32(row[1:])
 	causes, entries := row[5:end], Entries(row[end:])
-	others := Entries(causes[min(1, len(causes)):]) // sorted by key, because the writes were
+	others := Entries(causes[min(1, len(causes)):]) // sorted by edge, like the writes passed to Causes
 	for i := range entries {
 		e := &entries[i]
 		if at, ok := slices.BinarySearchFunc(others, e.Edge, Entry.Compare); ok {

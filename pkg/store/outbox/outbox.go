@@ -1,8 +1,8 @@
 // Package outbox defines how the SQL stores record their writes for the change feed (pkg/changes).
 //
-// While recording is on, each transaction that writes edges or tallies also adds a row to its outbox. The row packs all
-// of the transaction's writes, which costs far less than a row for each. The row gets its id while the edges are
-// locked, so the outbox rows that mention an edge are in commit order.
+// While recording is on, each transaction that writes edges or tallies also adds one row to the database's outbox table.
+// That row holds all of the transaction's writes, which costs far less than one row per write. The row gets its id while
+// the edges are locked. For any one edge, the order of the ids is therefore the order of the commits.
 package outbox
 
 import (

@@ -48,8 +48,9 @@ if redis.call('GETRANGE', KEYS[1], '0', '63') ~= ARGV[1] then return '' end
 for i = 2, #ARGV, 2 do redis.call('SETRANGE', KEYS[1], ARGV[i], ARGV[i + 1]) end
 return ''`)
 
-	// uploadScript appends ARGV[2] to the temporary key KEYS[1], which must already hold ARGV[1] bytes, and sets
-	// its TTL to ARGV[3]. Once the key holds ARGV[4] bytes, it is renamed to KEYS[2] and gets the TTL ARGV[5].
+	// uploadScript uploads one part of a Bloom filter. It appends the part, ARGV[2], to the temporary key KEYS[1], which
+	// must already hold ARGV[1] bytes. If the key is still shorter than the full size ARGV[4], it gets the TTL ARGV[3].
+	// Otherwise it is renamed to KEYS[2] and gets the TTL ARGV[5].
 	uploadScript = driver.NewScript(`
 if redis.call('STRLEN', KEYS[1]) ~= tonumber(ARGV[1]) then return redis.error_reply('ERR part of the upload was lost') end
 if redis.call('APPEND', KEYS[1], ARGV[2]) < tonumber(ARGV[4]) then return redis.call('EXPIRE', KEYS[1], ARGV[3]) end

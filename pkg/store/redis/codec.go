@@ -7,17 +7,18 @@ import (
 	"likectl/pkg/store"
 )
 
-// The text of a value is fixed-width lower-case hexadecimal, so that scripts can compare it as a string. Lua
-// numbers are doubles, which cannot tell 2^53+1 from 2^53.
+// A cached value is encoded in fixed-width lower-case hexadecimal, so that Lua scripts can compare values as strings.
+// They cannot use numbers, because Lua numbers are doubles, which cannot tell 2^53+1 from 2^53. These are the fields,
+// with their widths in digits:
 //
-//	label    12   the replication id's first 48 bits: identifies the history
+//	label    12   the replication id's first 48 bits, which change at each failover
 //	epoch    16
 //	version  16   the count's version, or the edge's clock
 //	number   1-16 the count, or 0 and 1 for an edge; two's complement
 //
-// A value is at most 64 bytes (hash-max-listpack-value), so Redis stores an entry with few leases as a compact listpack
-// instead of a hash table. If the count is below 2^32, the whole listpack fits in 64 bytes. With a longer label it
-// would not.
+// Redis stores a small hash in a compact form, the listpack, if no value exceeds 64 bytes (hash-max-listpack-value). An
+// encoded value stays within that limit, so an entry with few leases is a listpack. The label is kept short so that the
+// whole listpack also fits in 64 bytes, provided that the count is below 2^32.
 const (
 	labelLen   = 12
 	wordLen    = 16
@@ -54,9 +55,9 @@ func appendKey(b []byte, prefix string, k store.CellKey) []byte {
 // appendValue appends the encoding of v to b. The label is the start of the node's replication id.
 func appendValue(b []byte, label string, v store.CellValue) []byte {
 	b = append(b, label...)
-	b = appendWord(b, uint64(v.Epoch))            //nolint:gosec // checked: not negative
-	b = appendWord(b, uint64(v.Version))          //nolint:gosec // checked: not negative
-	return strconv.AppendUint(b, uint64(v.N), 16) //nolint:gosec // two's complement
+	b = appendWord(b, uint64(v.Epoch))            //nolint:gosec // putCells rejects a negative epoch
+	b = appendWord(b, uint64(v.Version))          //nolint:gosec // putCells rejects a negative version
+	return strconv.AppendUint(b, uint64(v.N), 16) //nolint:gosec // a negative N is stored in two's complement
 }
 
 func appendWord(b []byte, n uint64) []byte {
@@ -76,7 +77,7 @@ func parseValue(text string) (label string, v store.CellValue, ok bool) {
 	epoch, ok1 := parseWord(text[labelLen : labelLen+wordLen])
 	version, ok2 := parseWord(text[labelLen+wordLen : labelLen+2*wordLen])
 	n, ok3 := parseWord(text[labelLen+2*wordLen:])
-	v = store.CellValue{Epoch: likes.Epoch(epoch), Version: int64(version), N: int64(n)} //nolint:gosec // checked below; two's complement
+	v = store.CellValue{Epoch: likes.Epoch(epoch), Version: int64(version), N: int64(n)} //nolint:gosec // the signs are checked below; N may be negative
 	return label, v, ok0 && ok1 && ok2 && ok3 && v.Epoch >= 0 && v.Version >= 0
 }
 

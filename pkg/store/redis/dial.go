@@ -45,7 +45,7 @@ func (d *dialer) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &socket{conn.(*net.TCPConn), addr, d} //nolint:forcetypeassert // that of "tcp"
+	s := &socket{conn.(*net.TCPConn), addr, d} //nolint:forcetypeassert // dialing "tcp" always returns a *net.TCPConn
 	d.mu.Lock()
 	d.open[s] = true
 	d.mu.Unlock()

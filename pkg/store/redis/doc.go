@@ -4,9 +4,9 @@
 //
 // # One key per entry
 //
-// An entry is a hash, with its value in field v and one field per lease (mark).
-// Value and leases thus expire and are evicted together, and no command spans
-// cluster slots. codec.go has the value format.
+// A cache entry is one Redis hash. The field v holds the value, and each lease (mark) has a field of its own. The value
+// and the leases thus expire and are evicted together, and no command spans cluster slots. codec.go describes the format
+// of the value. The methods send these commands:
 //
 //	Get   INFO replication, then HGET (counters) or HGETALL (edges)
 //	Mark  HSET, and PEXPIRE NX in case the entry is new
@@ -21,6 +21,7 @@
 //
 // # Misses
 //
-// A value written under another replication id is treated as a miss; see history.go. Malformed values and keys of the
-// wrong type are misses too. Their keys are deleted so that they can be refilled.
+// Each value carries the replication id of the master that it was written to. A value whose id is not the current one
+// predates a failover or restart, and is treated as a miss; see history.go. Malformed values and keys of the wrong type
+// are misses too. Their keys are deleted so that they can be refilled.
 package redis

@@ -16,8 +16,8 @@ import (
 type getCell struct {
 	key  string
 	edge bool
-	// shared is the counter to read if all counts of the item share one hash (Config.KeyPerItem), and 0 otherwise. The
-	// hash is read only once per call. The field first points to the getCell that reads it.
+	// shared is the counter to read if all counts of the item share one hash (Config.KeyPerItem), and 0 otherwise. A call
+	// reads each such hash only once. The field named first points to the getCell whose command reads it.
 	shared  likes.Counter
 	first   *getCell
 	counter *driver.StringCmd
@@ -52,7 +52,7 @@ func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKe
 	limited, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
 	clear(out)
-	b := s.gets.Get().(*batch[getCell]) //nolint:forcetypeassert // nothing else is in there
+	b := s.gets.Get().(*batch[getCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.gets.Put(b)
 	b.split(limited, s, prefix, keys,
 		func(c *getCell, i int, key string) {

@@ -16,12 +16,13 @@ import (
 // the reported id is valid for the reads that follow. Values read from a replica are ignored, because a replica reports
 // the same id as its master.
 //
-// Writes use the node's last known id, and refresh it only if it is unknown or a connection has failed. A wrong label
-// is safe, because it only causes misses.
+// A write is labelled with the node's last known id. The writer asks the node for its id only if none is known or a
+// connection has failed. A wrong label is safe, because it only causes misses.
 //
-// Clients do not all switch to a promoted replica at once, and a client that switches late could store an outdated
-// count. Values therefore get a short TTL (youngTTL) during the first seconds (youngFor) after a new id is seen. All
-// clients switch within that time, because they reload the topology twice a second and after every rejected command.
+// After a failover, clients do not all switch to the new master at once. A client that switches late could store an
+// outdated count. To make such a count expire quickly, values get the short TTL youngTTL for a period of youngFor after a
+// new id is seen. All clients switch within that period, because they reload the topology twice a second and after every
+// rejected command.
 const (
 	youngFor = 3 * time.Second
 	youngTTL = 2 * time.Second

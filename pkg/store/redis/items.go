@@ -15,7 +15,8 @@ import (
 //	COUNTER           VERSION:COUNT
 //	m LEASE COUNTER   the label
 //
-// Each count keeps its own version and leases. The shards of a hot counter keep their own keys.
+// The label is the start of the node's replication id; see history.go. A field that starts with m is a lease. Each count
+// has its own version and leases. The shards of a hot counter are not in this hash, but have their own keys.
 
 const headerField = "h"
 
@@ -54,5 +55,5 @@ func parseItem(fields map[string]string, c likes.Counter, h *history) (cell stor
 	if err1 != nil || err2 != nil || err3 != nil {
 		return cell, false
 	}
-	return store.Cell{CellValue: store.CellValue{Epoch: likes.Epoch(epoch), Version: int64(version), N: int64(n)}, Present: true}, true //nolint:gosec // two's complement
+	return store.Cell{CellValue: store.CellValue{Epoch: likes.Epoch(epoch), Version: int64(version), N: int64(n)}, Present: true}, true //nolint:gosec // N is stored in two's complement
 }

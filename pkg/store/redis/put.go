@@ -28,7 +28,7 @@ type putCell struct {
 // putMode holds the arguments shared by all entries of a script call.
 type putMode struct {
 	field, label string
-	how          string // "note" fills empty entries without a lease and renews the TTL; "" is a normal Put
+	how          string // "note" for Recents.Note, which needs no lease and renews the TTL; "" for Put
 }
 
 // Put implements [store.Cells].
@@ -50,7 +50,7 @@ func (s *Store) putCells(ctx context.Context, prefix, how, field string, keys []
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	b := s.puts.Get().(*batch[putCell]) //nolint:forcetypeassert // nothing else is in there
+	b := s.puts.Get().(*batch[putCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.puts.Put(b)
 	b.split(ctx, s, prefix, keys,
 		func(c *putCell, i int, key string) {
@@ -145,5 +145,5 @@ func ttl(long time.Duration, young bool) time.Duration {
 	if young {
 		return youngTTL
 	}
-	return long - long/10 + rand.N(long/5) //nolint:gosec // jitter needs no secrecy
+	return long - long/10 + rand.N(long/5) //nolint:gosec // jitter does not need secure random numbers
 }

@@ -39,12 +39,15 @@ func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
 	r.unlink(ctx, len(keys), r.names(r.prefix, keys), out)
 }
 
-// appliedSuffix is appended to a heartbeat's field name to name the field that stores [store.Beat.Applied]. A separate
-// field lets older versions of likectl still parse the heartbeat. The value is MICROS:APPLIED. It is ignored unless
-// MICROS equals the heartbeat's time, because an older version may have replaced only the heartbeat.
+// appliedSuffix ends the name of the hash field that stores [store.Beat.Applied]. The name starts with that of the
+// heartbeat's main field. The two fields are separate so that earlier releases of likectl can still parse the main field.
+//
+// The value is MICROS:APPLIED, where MICROS repeats the heartbeat's time. An earlier release updates only the main field,
+// so readers ignore the value if the times in the two fields differ.
 const appliedSuffix = ":applied"
 
-// setsSuffix is appended to a heartbeat's field name to name the field that stores [store.Beat.SetRun], as MICROS:RUN.
+// setsSuffix ends the name of the hash field that stores [store.Beat.SetRun]. The value is MICROS:RUN, where MICROS
+// repeats the heartbeat's time, as for appliedSuffix.
 const setsSuffix = ":sets"
 
 // beatScript stores each heartbeat if it is newer than the stored one. ARGV has four values per heartbeat: the field

@@ -30,7 +30,7 @@ var shardTags = sync.OnceValue(func() (tags [shard.Slots]string) {
 // shardTag returns the hash tag for one shard (stripe) of an item's counter. It reverses the bits of the stripe's
 // index, which spaces the tags evenly whenever the number of stripes is a power of two.
 func shardTag(item likes.Item, stripe int) string {
-	return shardTags()[(shard.Slot(item)+int(bits.Reverse8(uint8(stripe))))%shard.Slots] //nolint:gosec // at most shard.MaxStripes
+	return shardTags()[(shard.Slot(item)+int(bits.Reverse8(uint8(stripe))))%shard.Slots] //nolint:gosec // stripe is at most shard.MaxStripes
 }
 
 // crc16 is the checksum by which Redis Cluster assigns slots (XMODEM).

@@ -16,8 +16,8 @@ import (
 // it comes back.
 type singleHook struct {
 	client *driver.Client
-	// alone is true if exactly one address is configured. Otherwise a standalone server is rejected, because different
-	// likectl instances could pick different servers and would not share a cache.
+	// alone is true if exactly one address is configured. A standalone server is accepted only in that case. Given
+	// several standalone servers, likectl instances could pick different ones and would not share a cache.
 	alone bool
 	// standalone is set once the server is known not to be a cluster.
 	standalone *atomic.Bool

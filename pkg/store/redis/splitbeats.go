@@ -10,9 +10,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// BeatsByDatabase returns a heartbeat store that uses one Redis key per database, so that adding databases does not
-// make any key larger. While split returns false, all heartbeats are written to the first key, because older versions
-// of likectl read only that key.
+// BeatsByDatabase returns a heartbeat store that uses one Redis key per database, so that adding databases does not make
+// any key larger. Earlier releases of likectl read only the key of the first database. To support them, all heartbeats
+// are written to that key for as long as the split function returns false.
 func (s *Store) BeatsByDatabase(databases int, split func() bool) store.Beats {
 	b := splitBeats{s: s, split: split, keys: []string{s.beatsKey()}}
 	for n := 1; n < databases; n++ {

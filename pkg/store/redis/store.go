@@ -161,8 +161,8 @@ func (s *Store) Ping(ctx context.Context) error {
 	return nil
 }
 
-// Now returns the time on the Redis server. In a cluster it always asks the master of the same slot, so after a
-// failover the time comes from a different machine.
+// Now returns the time on the Redis server. In a cluster, it asks the master that owns one fixed key. The time thus comes
+// from the same machine until that master is replaced.
 func (s *Store) Now(ctx context.Context) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()

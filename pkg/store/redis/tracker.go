@@ -22,21 +22,21 @@ const (
 	// maxTracked is the maximum number of counts that this process caches for one Redis node. Each count takes about 100 bytes.
 	maxTracked = 1 << 18
 	// trackedFor is how long this process caches a count before reading it from Redis again. The new read keeps Redis
-	// from evicting the key, and detects an expiry that Redis has not reported. After a failure, tracking resumes
-	// within this time.
+	// from evicting the key, and detects an expiry that Redis has not reported. trackedFor is also the longest wait
+	// before a failed tracker reconnects.
 	trackedFor = time.Minute
-	// trackedFrom is how long after a Redis failover this process starts caching counts again. During that time Redis
-	// may hold wrong values that only expiry removes. Redis reports expiries late, so a local copy would stay wrong for
-	// longer.
+	// trackedFrom is how long this process waits after a Redis failover before it caches counts in memory again. Just
+	// after a failover, Redis may hold outdated values, which have a short TTL (see history.go). Redis reports expired
+	// keys late, so a copy in memory would stay outdated beyond that TTL.
 	trackedFrom = youngFor + youngTTL + time.Second
 	// maxIdle is how long a tracker stays open when its node is no longer read, as happens to a former master.
 	maxIdle = 10 * time.Minute
 )
 
-// tracker is an in-process cache of the counts on one Redis node. It keeps each count until the count changes. It reads
-// counts over a single connection with CLIENT TRACKING, so Redis sends an invalidation when a key that was read
-// changes. Invalidations and replies arrive in order. After any reply, the values that are still cached therefore match
-// Redis.
+// tracker is an in-process cache of the counts on one Redis node. It fetches the counts over a single connection with
+// CLIENT TRACKING. When a fetched key changes, Redis sends an invalidation, and the tracker drops the count.
+// Invalidations and replies arrive in order. Once a reply has arrived, all earlier changes have therefore been reported,
+// and the remaining counts match Redis.
 //
 // The driver's own client-side cache supports neither clusters nor pipelines, and does not wait for pending invalidations.
 type tracker struct {
@@ -44,7 +44,7 @@ type tracker struct {
 	client *driver.Client // nil before the first read and after a failure
 	until  time.Time      // when to clear the cache, or to reconnect after a failure
 	idle   *time.Timer
-	label  string // identifies the period between failovers in which the counts were read
+	label  string // the node's replication id when the counts were read
 	seed   maphash.Seed
 	// counts is indexed by a hash of the Redis key. A zero entry is a placeholder for a count that is still being read.
 	counts *capped.Map[uint64, trackedCount]
@@ -139,7 +139,7 @@ func (s *Store) catchUp(ctx context.Context, t *tracker, g *group[getCell]) bool
 // open makes the client, which has a single connection.
 func (t *tracker) open(of *driver.Options, c Config) {
 	t.seed, t.counts = maphash.MakeSeed(), capped.New[uint64, trackedCount](maxTracked, nil)
-	t.idle = time.AfterFunc(maxIdle, func() { _ = t.end() }) // nobody could act on the error
+	t.idle = time.AfterFunc(maxIdle, func() { _ = t.end() }) // a timer has no caller to report the error to
 	reports := push.NewProcessor()
 	_ = reports.RegisterHandler("invalidate", t, true) // fails only for a duplicate handler
 	t.client = driver.NewClient(&driver.Options{
@@ -175,7 +175,7 @@ func (t *tracker) HandlePushNotification(_ context.Context, _ push.NotificationH
 }
 
 func (t *tracker) nameOf(c *getCell) uint64 {
-	counter := uint64(c.shared) //nolint:gosec // not negative
+	counter := uint64(c.shared) //nolint:gosec // counter numbers are not negative
 	if !slices.Contains(t.shared, counter) {
 		t.shared = append(t.shared, counter)
 	}

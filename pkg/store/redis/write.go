@@ -36,7 +36,7 @@ func (s *Store) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey,
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	b := s.marks.Get().(*batch[markCell]) //nolint:forcetypeassert // nothing else is in there
+	b := s.marks.Get().(*batch[markCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.marks.Put(b)
 	field := markField(id)
 	b.split(ctx, s, s.cfg.Prefix, keys,
@@ -128,7 +128,7 @@ func (s *Store) unlink(ctx context.Context, keys int, name namer, out []error) {
 	clear(out)
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	b := s.drops.Get().(*batch[dropCell]) //nolint:forcetypeassert // nothing else is in there
+	b := s.drops.Get().(*batch[dropCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.drops.Put(b)
 	b.splitNamed(ctx, s, keys, name,
 		func(c *dropCell, _ int, key string) { c.key = key },

@@ -19,9 +19,9 @@ type Peer struct {
 type Registry interface {
 	// LoadMigration returns the record of the latest move between tiers, or nil if there is none.
 	LoadMigration(ctx context.Context) ([]byte, error)
-	// SaveMigration stores a record durably unless the stored one has this version or a later one. From then on
-	// the store accepts edges and counts only from the given writers. When it returns, no other writer has a
-	// write in progress.
+	// SaveMigration durably stores the record of a move between tiers, unless the stored record has the same or a later
+	// version. Once the record is saved, the store accepts edges and counts only from the named writers. SaveMigration
+	// waits until all other writers have finished their running writes.
 	SaveMigration(ctx context.Context, version int64, record []byte, writers []string) (saved bool, err error)
 	// Heartbeat adds an instance to the list of peers, or renews its entry.
 	Heartbeat(ctx context.Context, name string, state []byte) error

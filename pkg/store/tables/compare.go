@@ -77,9 +77,9 @@ func (b *Batch) Repair(source, target *Row) {
 	}
 }
 
-// Sync compares a whole table in two stores. For each page, it calls differ on every difference to fill a batch,
-// and then passes the batch to write. Using [Batch.Repair] as differ makes the target an exact copy. Sync
-// returns the number of rows in the source.
+// Sync compares a whole table in two stores, page by page. It calls the differ callback for each row that differs, and
+// the callback may add changes to a batch. After each page, Sync passes that batch to the write callback. With
+// [Batch.Repair] as the differ callback, the target becomes an exact copy. Sync returns the number of rows in the source.
 func Sync(ctx context.Context, from, to Pager, t *Table, differ func(b *Batch, source, target *Row), write func(Batch) error) (rows int64, err error) {
 	for after, more := (*Row)(nil), true; more && err == nil; more = after != nil {
 		var n int

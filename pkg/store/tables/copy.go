@@ -55,9 +55,11 @@ type Snapshot struct {
 	layout  Layout
 }
 
-// Snapshot calls f with a snapshot of each database. Together, the snapshots contain the text ids and visibility
-// settings for all the users and items that appear in any row. To ensure this, the snapshot of the first database is
-// taken last. Until then, the other databases pause their writes of items and text ids.
+// Snapshot calls f with a snapshot of each database. The snapshots are taken one after another. Even so, if a row in one
+// snapshot refers to a user or item, the snapshots also contain the matching text id and visibility settings.
+//
+// To ensure this, Snapshot first pauses the writes of items and text ids in all databases except the first. It then takes
+// the snapshots, ending with the first database. The writes resume before f is called.
 func (d Databases) Snapshot(ctx context.Context, f func(Snapshot) error) error {
 	layout, err := settledLayout(ctx, d.Stores)
 	if err != nil {

@@ -93,7 +93,7 @@ func settledLayout[R Reader](ctx context.Context, all []R) (first Layout, _ erro
 		if err != nil {
 			return l, err
 		}
-		added := l.Version == 0 && !slices.Contains(first.Home[:], uint8(n)) //nolint:gosec // at most 256 databases
+		added := l.Version == 0 && !slices.Contains(first.Home[:], uint8(n)) //nolint:gosec // there are at most 256 databases
 		if l.Move != 0 || l.Home != first.Home && !added {
 			return l, errMoving
 		}

@@ -23,9 +23,9 @@ type Batch struct {
 	Put, Delete []Row
 }
 
-// Closed is the name of the note ([Store.SetNote]) that takes a store out of service. The note's text gives the
-// reason and the remedy. Servers and commands refuse to open a closed store. Tables whose changes a [Feed]
-// records reject every write except [Store.Write].
+// Closed is the name of the note ([Store.SetNote]) that takes a store out of service. The note's text gives the reason
+// and the remedy. Servers and commands refuse to open a closed store. If a [Feed] follows a table of a closed store, only
+// [Store.Write] can change that table.
 const Closed = "closed"
 
 // Store gives row-level access to a SQL store. It creates the tables for notes and changes on first use.
@@ -42,9 +42,9 @@ type Store interface {
 
 	// HashKey returns the key with which the ids of erased users are hashed.
 	HashKey(ctx context.Context) (userhash.Key, error)
-	// Adopt prepares an offline store to receive another store's rows. It sets the hash key. It also raises the
-	// epoch above the epoch of any store created earlier, because a cache may still hold counts from such a
-	// store.
+	// Adopt prepares an offline store to receive another store's rows. It sets the key with which the ids of erased users
+	// are hashed. It also gives the store a higher epoch than any store created earlier. A cache may still hold counts
+	// from such a store, and the higher epoch makes readers ignore them.
 	Adopt(ctx context.Context, key userhash.Key) error
 
 	// Note returns the text that SetNote stored under name, or "" if there is none.
@@ -68,8 +68,8 @@ type Feed interface {
 	Follow(ctx context.Context, follower string, tables []*Table) error
 	// Unfollow deletes the changes recorded for a consumer of the feed. It also drops the triggers that no other consumer needs.
 	Unfollow(ctx context.Context, follower string) error
-	// Changes returns up to limit unacknowledged changes that follow the given id, in id order. Changes do not
-	// commit in id order, so each new pass must start from 0.
+	// Changes returns up to limit unacknowledged changes that follow the given id, in id order. A change with a lower id
+	// may commit later, so each new scan of the changes must start again from id 0.
 	Changes(ctx context.Context, follower string, after int64, limit int) ([]Change, error)
 	// Acknowledge removes the changes that one call of Changes returned.
 	Acknowledge(ctx context.Context, follower string, ids []int64) error

@@ -1,6 +1,6 @@
-// Package tables declares every table of the SQL stores once, and reads, copies and compares them as
-// plain rows that are the same in SQLite and Postgres. Backups, migrations, regions, slot moves and
-// erasures derive their work from the declarations.
+// Package tables declares every table of the SQL stores in one place. It reads, copies and compares the tables in a row
+// format that is the same for SQLite and Postgres. Backups, migrations, region synchronization, slot moves and erasures
+// use the declarations to find the tables that they must handle.
 package tables
 
 import (
@@ -70,9 +70,9 @@ type Table struct {
 	Keys    int
 	Home    Home
 	Regions Regions
-	// Merge is set for a table that records merges of users or items. It reports whether a row is a merge, and whether
-	// that merge has finished. A backup that overlaps a merge is refused. The merge moves likes from one edge to
-	// another, and the backup could miss a like in both places.
+	// Merge is set for a table that records merges of users or items. It reports whether a row describes a merge, and
+	// whether that merge has finished. Backups use it to detect a concurrent merge, and then fail. A merge moves each
+	// like from one edge to another, so a concurrent backup could miss the like in both places.
 	Merge func(Row) (isMerge, finished bool)
 }
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Relation is a column that holds a user id. If the column is part of the key, erasing the user deletes the row.
-// Otherwise it sets the column to 0. A merge replaces the id with the target user's id.
+// Relation is a column that holds a user id. When that user is erased, the row is deleted if the column is part of the
+// key. Otherwise the column is set to 0. When the user is merged into another, the column gets the other user's id.
 type Relation struct {
 	Table *Table
 	// Name and Index identify the column.
@@ -53,8 +53,8 @@ func (r Relation) Give(rows []Row, into int64) []Row {
 
 // CountRelations returns the SQL expression for the number of rows in [Relations] that name a user.
 func CountRelations(user string) string {
-	var counts []string            //nolint:prealloc // a few, built once
-	counted := map[*Table]string{} // a row that names the user twice counts once
+	var counts []string            //nolint:prealloc // the slice is short and is built only once
+	counted := map[*Table]string{} // conditions that exclude the rows already counted for an earlier column
 	for _, r := range Relations() {
 		counts = append(counts, fmt.Sprintf("(select count(*) from %s where %s%s)", r.Table.Name, r.Match(user), counted[r.Table]))
 		counted[r.Table] += fmt.Sprintf(" and %s <> %s", r.Name, user)

@@ -1,9 +1,11 @@
 // Package limits stores rate-limit usage in Redis or Redis Cluster, so that limits hold across instances.
 //
-// There is one key for each rate-limit bucket and user or address. It holds the usage in all time windows, and a script
-// checks them atomically. The script sets value and expiry together, so a crash cannot leave a key without expiry.
-// Existing libraries check one window at a time, so a call rejected by the daily limit still uses up the per-minute
-// limit. They also mishandle a limit that has been lowered.
+// Each user or client address has one Redis key per rate-limit bucket. The key holds the usage in all time windows, such
+// as a minute and a day, and a script checks all windows atomically. The script sets value and expiry together, so a
+// crash cannot leave a key without expiry.
+//
+// Existing libraries are not used, because they check one window at a time: a call rejected by the daily limit still uses
+// up the per-minute limit. They also mishandle a limit that has been lowered.
 //
 // Only Redis's clock is used. A failover may forget the latest calls. A call whose reply is lost may have been
 // counted.
@@ -42,8 +44,8 @@ type Config struct {
 	Secret []byte
 }
 
-// Default returns the default configuration. It has few enough lanes that requests share pipelines, but more than one
-// so that round trips overlap.
+// Default returns the default configuration. The number of queues (Lanes) is small, so that many requests share a
+// pipeline. It is greater than one, so that round trips overlap.
 func Default(secret []byte) Config {
 	return Config{Lanes: 4, MaxBatch: 256, MaxQueue: 4096, Timeout: limit.DefaultShared().Timeout, Secret: secret}
 }
@@ -90,7 +92,7 @@ func Start(client redis.UniversalClient, cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("limits in redis: %w", err)
 	}
-	s.lanes = uint64(cfg.Lanes) //nolint:gosec // at least 1, which Start has checked
+	s.lanes = uint64(cfg.Lanes) //nolint:gosec // batch.Start has checked that Lanes is positive
 	return s, nil
 }
 
@@ -122,5 +124,5 @@ func (s *Store) name(bucket, key string) (string, int) {
 	b := make([]byte, 0, 64)
 	b = base64.RawURLEncoding.AppendEncode(append(b, "l:{"...), sum[:])
 	b = append(append(b, "}:"...), bucket...)
-	return string(b), int(low % s.lanes) //nolint:gosec // below the number of lanes
+	return string(b), int(low % s.lanes) //nolint:gosec // the remainder is less than the number of lanes
 }
