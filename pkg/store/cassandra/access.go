@@ -26,6 +26,6 @@ func CheckAccess(ctx context.Context, c Config) error {
 	s.session.Store(on)
 	return s.do(ctx, "read and write", likes.ErrUnavailable, len(rows), func(ctx context.Context, on *gocql.Session, i int) error {
 		table, where := rows[i][0], rows[i][1]
-		return errors.Join(on.Query("DELETE FROM "+table+forGood+where).WithContext(ctx).Exec(), on.Query("SELECT user_id FROM "+table+where).WithContext(ctx).Exec())
+		return errors.Join(on.Query("DELETE FROM "+table+usingMaxTimestamp+where).WithContext(ctx).Exec(), on.Query("SELECT user_id FROM "+table+where).WithContext(ctx).Exec())
 	})
 }

@@ -118,9 +118,9 @@ func (s *Store) hungNodes(ctx context.Context, before []string) (hung []string) 
 	return hung
 }
 
-// aroundHung calls the given function. If a node hangs meanwhile, aroundHung cancels the call and retries once, instead
+// retryIfNodeHangs calls the given function. If a node hangs meanwhile, the call is cancelled and retried once, instead
 // of waiting for the timeout.
-func (s *Store) aroundHung(ctx context.Context, statements func(context.Context) error) error {
+func (s *Store) retryIfNodeHangs(ctx context.Context, statements func(context.Context) error) error {
 	if h := s.health.Load(); h != nil {
 		first, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)

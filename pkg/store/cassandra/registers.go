@@ -131,16 +131,16 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 func (s *Store) putByItem(batch *gocql.Batch, r store.SlotEdge) {
 	of := s.stripeOf(r.Edge)
 	if r.Clock == store.Gone {
-		batch.Query("DELETE FROM item_likes"+forGood+ofItem+" AND stripe = ? AND user_id = ?", itemArgs(of.Key, of.n, int64(r.User))...)
+		batch.Query("DELETE FROM item_likes"+usingMaxTimestamp+ofItem+" AND stripe = ? AND user_id = ?", itemArgs(of.Key, of.n, int64(r.User))...)
 		return
 	}
 	batch.Query("INSERT INTO item_likes (counter, item_type, item_id, stripe, user_id, state) VALUES (?, ?, ?, ?, ?, ?) USING TIMESTAMP ?",
 		itemArgs(of.Key, of.n, int64(r.User), stateOf(r.Register), int64(r.Clock))...)
 }
 
-// forGood is a CQL clause that makes a deletion permanent. Its timestamp is above that of every write, including writes
+// usingMaxTimestamp is a CQL clause that makes a deletion permanent. Its timestamp is above that of every write, including writes
 // in flight.
-const forGood = " USING TIMESTAMP 9223372036854775806"
+const usingMaxTimestamp = " USING TIMESTAMP 9223372036854775806"
 
 // ByItem implements [store.Registers] with one statement over all stripes of the item. Users are spread evenly over the
 // stripes, so each stripe is asked for a little more than an equal share of the limit. A stripe that returns its full
@@ -184,7 +184,7 @@ func (s *Store) DropUser(ctx context.Context, c likes.Counter, user likes.UserID
 		through = likes.Item{Type: math.MaxInt16}
 	}
 	return s.do(ctx, "erase a user's likes", likes.ErrUncertain, 1, func(ctx context.Context, on *gocql.Session, _ int) error {
-		const from = "DELETE FROM user_likes" + forGood + ofUser
+		const from = "DELETE FROM user_likes" + usingMaxTimestamp + ofUser
 		batch := on.NewBatch(gocql.UnloggedBatch).WithContext(ctx)
 		batch.Query(from+" AND item_type < ?", int64(user), int16(c), int16(through.Type))
 		batch.Query(from+" AND item_type = ? AND item_id >= ?", int64(user), int16(c), int16(through.Type), int64(through.ID))

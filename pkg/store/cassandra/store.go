@@ -128,14 +128,14 @@ func (s *Store) do(ctx context.Context, what string, kind error, n int, statemen
 	}
 	const pause = 100 * time.Millisecond
 	policy := retry.Policy{Retries: 3, Base: pause, Max: pause}
-	err := s.aroundHung(ctx, func(ctx context.Context) error {
+	err := s.retryIfNodeHangs(ctx, func(ctx context.Context) error {
 		group, ctx := errgroup.WithContext(ctx)
 		var next atomic.Int64
 		work := func() (err error) {
 			slow := time.AfterFunc(probeEvery, func() { s.slow.Store(true) })
 			defer slow.Stop()
 			for i := next.Add(1) - 1; err == nil && i < int64(n); i = next.Add(1) - 1 {
-				err = policy.Do(ctx, worthRepeating, func(ctx context.Context) error { return statement(ctx, on, int(i)) })
+				err = policy.Do(ctx, isRetryable, func(ctx context.Context) error { return statement(ctx, on, int(i)) })
 				slow.Reset(probeEvery)
 			}
 			return err
@@ -151,8 +151,8 @@ func (s *Store) do(ctx context.Context, what string, kind error, n int, statemen
 	return nil
 }
 
-// worthRepeating reports whether a retry may succeed.
-func worthRepeating(err error) bool {
+// isRetryable reports whether a retry may succeed.
+func isRetryable(err error) bool {
 	var refused gocql.RequestError
 	if errors.As(err, &refused) {
 		return refused.Code() < gocql.ErrCodeSyntax

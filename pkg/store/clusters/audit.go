@@ -14,13 +14,13 @@ import (
 // The merged page ends at the lowest of those keys. Results beyond that key are dropped, and the next page audits them
 // again. Items are spread evenly over the databases, so little work is repeated.
 func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Audit, error) {
-	s = s.now()
+	s = s.pinned()
 	if limit < 1 {
 		return s.dbs[0].Audit(ctx, after, limit)
 	}
 	parts := make([]store.Audit, len(s.dbs))
-	err := s.all(func(c int, db DB) (err error) {
-		parts[c], err = db.Audit(ctx, after, s.share(limit))
+	err := s.forEachDB(func(c int, db DB) (err error) {
+		parts[c], err = db.Audit(ctx, after, s.limitPerDB(limit))
 		return err
 	})
 	if err != nil {
@@ -32,7 +32,7 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Au
 			end = p.Next
 		}
 	}
-	all := s.own(parts)
+	all := s.mergeAudits(parts)
 	if end != (store.Key{}) {
 		beyond := func(k store.Key) bool { return k.Compare(end) > 0 }
 		all.Keys = slices.DeleteFunc(all.Keys, beyond)
@@ -42,17 +42,17 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (store.Au
 	return all, nil
 }
 
-// own merges the audit results of all databases in key order. It drops a database's results for items that another
+// mergeAudits merges the audit results of all databases in key order. It drops a database's results for items that another
 // database owns.
-func (s *Store) own(parts []store.Audit) (all store.Audit) {
+func (s *Store) mergeAudits(parts []store.Audit) (all store.Audit) {
 	for c, p := range parts {
 		for _, k := range p.Keys {
-			if s.has(c, k.Item) {
+			if s.owns(c, k.Item) {
 				all.Keys = append(all.Keys, k)
 			}
 		}
 		for _, d := range p.Drifts {
-			if s.has(c, d.Item) {
+			if s.owns(c, d.Item) {
 				all.Drifts = append(all.Drifts, d)
 			}
 		}
@@ -65,26 +65,26 @@ func (s *Store) own(parts []store.Audit) (all store.Audit) {
 
 // AuditItem implements [store.Auditor] with one snapshot per database.
 func (s *Store) AuditItem(ctx context.Context, keys []store.Key) (store.Audit, error) {
-	s = s.now()
+	s = s.pinned()
 	if err := store.CheckAudit(keys...); err != nil {
 		return store.Audit{}, err
 	}
 	parts := s.divide(len(keys), func(i int) likes.Item { return keys[i].Item })
 	audits := make([]store.Audit, len(s.dbs))
-	errs := together(len(parts), func(i int) (err error) {
+	errs := runConcurrently(len(parts), func(i int) (err error) {
 		p := parts[i]
 		audits[p.cluster], err = s.dbs[p.cluster].AuditItem(ctx, pick(p, keys))
 		return err
 	})
-	if err := s.unread(parts, errs); err != nil {
+	if err := s.readError(parts, errs); err != nil {
 		return store.Audit{}, err
 	}
-	return s.own(audits), nil
+	return s.mergeAudits(audits), nil
 }
 
 // Repair implements [store.Auditor] in the item's database.
 func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
-	return s.now().of(k.Item).Repair(ctx, k)
+	return s.pinned().dbOf(k.Item).Repair(ctx, k)
 }
 
 // Estimate implements [store.Auditor] by summing over the databases.
@@ -95,9 +95,9 @@ func (s *Store) Estimate(ctx context.Context) (int64, error) {
 // Sample implements [store.Sampler], drawing evenly from the databases. It
 // skips unreachable ones, and fails only if all are down.
 func (s *Store) Sample(ctx context.Context, n int) ([]store.Key, error) {
-	s = s.now()
+	s = s.pinned()
 	each := make([][]store.Key, len(s.dbs))
-	errs := together(len(s.dbs), func(c int) (err error) {
+	errs := runConcurrently(len(s.dbs), func(c int) (err error) {
 		each[c], err = s.dbs[c].Sample(ctx, n)
 		return err
 	})
@@ -106,7 +106,7 @@ func (s *Store) Sample(ctx context.Context, n int) ([]store.Key, error) {
 	for c := range each {
 		answered = answered || errs[c] == nil
 		for _, k := range each[c] {
-			if s.has(c, k.Item) {
+			if s.owns(c, k.Item) {
 				keys = append(keys, k)
 			}
 		}

@@ -58,14 +58,14 @@ func SumTotalsOf(ctx context.Context, s DB, first any, user likes.UserID) (store
 	}
 	t := store.NewTotals()
 	for _, c := range slices.DeleteFunc(slices.Clone(counters), likes.Counter.IsTally) {
-		n, err := given(ctx, s, c, user, restricts)
+		n, err := countGiven(ctx, s, c, user, restricts)
 		if err != nil {
 			return store.Totals{}, err
 		}
 		add(t.Given, c, n)
 	}
 	if restricts {
-		if err := received(ctx, s, counters, user, &t); err != nil {
+		if err := sumReceived(ctx, s, counters, user, &t); err != nil {
 			return store.Totals{}, err
 		}
 	}
@@ -80,8 +80,8 @@ func add(sums map[likes.Counter]int64, c likes.Counter, n int64) {
 	}
 }
 
-// given counts a user's edges on items that are not hidden or deleted.
-func given(ctx context.Context, s DB, c likes.Counter, user likes.UserID, restricts bool) (n int64, err error) {
+// countGiven counts a user's edges on items that are not hidden or deleted.
+func countGiven(ctx context.Context, s DB, c likes.Counter, user likes.UserID, restricts bool) (n int64, err error) {
 	items, facts := make([]likes.Item, 0, likes.MaxRead), make([]visibility.Facts, likes.MaxRead)
 	for after, more := (likes.Item{}), true; more; {
 		page, err := s.LikedBy(ctx, c, user, after, totalsPage)
@@ -116,8 +116,8 @@ func given(ctx context.Context, s DB, c likes.Counter, user likes.UserID, restri
 	return n, nil
 }
 
-// received adds up the counters of the live items that a user owns.
-func received(ctx context.Context, s DB, counters []likes.Counter, user likes.UserID, t *store.Totals) error {
+// sumReceived adds up the counters of the live items that a user owns.
+func sumReceived(ctx context.Context, s DB, counters []likes.Counter, user likes.UserID, t *store.Totals) error {
 	items, rows := make([]likes.Item, 0, totalsPage), make([]store.CountRow, totalsPage)
 	for after, more := (likes.Item{}), true; more; {
 		owned, err := s.Owned(ctx, user, after, totalsPage)

@@ -73,9 +73,9 @@ func Following(f *slots.Follower, dbs []DB) (*Store, error) {
 	return &Store{slots: home, follow: f, dbs: dbs, router: newRouter(dbs)}, nil
 }
 
-// now returns a view of the store that keeps using the current slot map. A call must use one map throughout. Otherwise it
+// pinned returns a view of the store that keeps using the current slot map. A call must use one map throughout. Otherwise it
 // could skip a moving slot's rows in both the old and the new database.
-func (s *Store) now() *Store {
+func (s *Store) pinned() *Store {
 	home := &s.follow.Map().Home
 	if home == s.slots {
 		return s
@@ -91,11 +91,11 @@ func (s *Store) String() string {
 	return fmt.Sprintf("%d databases, the first %v", len(s.dbs), s.dbs[0])
 }
 
-// of returns the database that has an item.
-func (s *Store) of(item likes.Item) DB { return s.dbs[s.slots.Cluster(item)] }
+// dbOf returns the database that has an item.
+func (s *Store) dbOf(item likes.Item) DB { return s.dbs[s.slots.Cluster(item)] }
 
-// has reports whether a database owns an item.
-func (s *Store) has(cluster int, item likes.Item) bool { return s.slots.Cluster(item) == cluster }
+// owns reports whether a database owns an item.
+func (s *Store) owns(cluster int, item likes.Item) bool { return s.slots.Cluster(item) == cluster }
 
 // part holds the indexes of a call's arguments that belong to one database.
 type part struct {
@@ -139,9 +139,9 @@ func put[T any](p part, some, all []T) {
 	}
 }
 
-// together calls f(0) to f(n-1) concurrently and returns their errors by index. The last call runs in the
+// runConcurrently calls f(0) to f(n-1) concurrently and returns their errors by index. The last call runs in the
 // caller's goroutine, so that a call for one database starts no goroutine.
-func together(n int, f func(i int) error) []error {
+func runConcurrently(n int, f func(i int) error) []error {
 	errs := make([]error, n)
 	var others sync.WaitGroup
 	for i := range n - 1 {
@@ -154,29 +154,29 @@ func together(n int, f func(i int) error) []error {
 	return errs
 }
 
-// all calls f on every database concurrently, and returns the error of the
+// forEachDB calls f on every database concurrently, and returns the error of the
 // lowest-numbered one that failed.
-func (s *Store) all(f func(c int, db DB) error) error {
-	for c, err := range together(len(s.dbs), func(c int) error { return f(c, s.dbs[c]) }) {
+func (s *Store) forEachDB(f func(c int, db DB) error) error {
+	for c, err := range runConcurrently(len(s.dbs), func(c int) error { return f(c, s.dbs[c]) }) {
 		if err != nil {
-			return s.named(c, err)
+			return s.wrapDBError(c, err)
 		}
 	}
 	return nil
 }
 
-// named adds the database's number to err, if there are several databases.
-func (s *Store) named(c int, err error) error {
+// wrapDBError adds the database's number to err, if there are several databases.
+func (s *Store) wrapDBError(c int, err error) error {
 	if err == nil || len(s.dbs) == 1 {
 		return err
 	}
 	return fmt.Errorf("database %d: %w", c, err)
 }
 
-// share returns the number of rows to request from each database: the limit divided evenly, rounded up. Rounding up
+// limitPerDB returns the number of rows to request from each database: the limit divided evenly, rounded up. Rounding up
 // cannot make the merged page exceed the limit. That page ends at the lowest key at which an unfinished database stopped,
 // so every other unfinished database loses at least its last row.
-func (s *Store) share(limit int) int { return (limit + len(s.dbs) - 1) / len(s.dbs) }
+func (s *Store) limitPerDB(limit int) int { return (limit + len(s.dbs) - 1) / len(s.dbs) }
 
 // clusterShift is the bit position of the database number in a dirty row's id, above store.MaxDirtyID.
 const clusterShift = 55

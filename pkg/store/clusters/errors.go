@@ -55,8 +55,8 @@ func ErrorOf(err error, item likes.Item) error {
 	return err
 }
 
-// unread combines the databases' read errors.
-func (s *Store) unread(parts []part, errs []error) error {
+// readError combines the databases' read errors.
+func (s *Store) readError(parts []part, errs []error) error {
 	if len(s.dbs) == 1 {
 		return errors.Join(errs...)
 	}
@@ -76,9 +76,9 @@ func (s *Store) unread(parts []part, errs []error) error {
 	return partial
 }
 
-// unwritten combines the errors of a write to several databases. It returns ErrUncertain if the write failed but
+// writeError combines the errors of a write to several databases. It returns ErrUncertain if the write failed but
 // some database may have applied its part.
-func (s *Store) unwritten(what string, parts []part, errs []error) error {
+func (s *Store) writeError(what string, parts []part, errs []error) error {
 	var failed, uncertain int
 	var first error
 	var texts []string
@@ -91,7 +91,7 @@ func (s *Store) unwritten(what string, parts []part, errs []error) error {
 			uncertain++
 		}
 		if first == nil {
-			first = s.named(parts[i].cluster, err)
+			first = s.wrapDBError(parts[i].cluster, err)
 		}
 		texts = append(texts, fmt.Sprintf("database %d: %v", parts[i].cluster, err))
 	}

@@ -90,7 +90,7 @@ func (s *Store) joined(ctx context.Context, items []likes.Item, facts []visibili
 		if isDivided = l.Divided(); isDivided {
 			return nil
 		}
-		return s.in(ctx, 0, whole)
+		return s.runOnDB(ctx, 0, whole)
 	})
 	if !isDivided {
 		return err
@@ -151,10 +151,10 @@ func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Res
 	}
 	err = s.routed(ctx, func(l *tables.Layout) error {
 		if !l.Divided() {
-			return s.in(ctx, 0, func(ctx context.Context) (err error) { list, err = first.Restricted(ctx, limit); return err })
+			return s.runOnDB(ctx, 0, func(ctx context.Context) (err error) { list, err = first.Restricted(ctx, limit); return err })
 		}
 		list = new(visibility.Restricted)
-		return s.inEach(ctx, l, func(ctx context.Context, c int) error {
+		return s.scanEachDB(ctx, l, func(ctx context.Context, c int) error {
 			if list == nil {
 				return nil
 			}

@@ -44,8 +44,8 @@ func newRouter(dbs []DB) *router {
 	return r
 }
 
-// learn reads the layout stored in database c. The router adopts that layout if it is newer than the one in use.
-func (r *router) learn(ctx context.Context, c int) (tables.Layout, error) {
+// refreshLayout reads the layout stored in database c. The router adopts that layout if it is newer than the one in use.
+func (r *router) refreshLayout(ctx context.Context, c int) (tables.Layout, error) {
 	if r.catalog == nil {
 		return tables.Layout{}, nil
 	}
@@ -63,7 +63,7 @@ func (r *router) learn(ctx context.Context, c int) (tables.Layout, error) {
 func (s *Store) Layout(ctx context.Context) tables.Layout {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	together(len(s.dbs), func(c int) error { _, err := s.learn(ctx, c); return err })
+	runConcurrently(len(s.dbs), func(c int) error { _, err := s.refreshLayout(ctx, c); return err })
 	return *s.layout.Load()
 }
 
@@ -94,8 +94,8 @@ func guard(ctx context.Context, g ladder.Guard, step func(context.Context) error
 	return cmp.Or(hidden, err)
 }
 
-// in runs step against database c, behind that database's circuit breaker unless c is 0.
-func (s *Store) in(ctx context.Context, c int, step func(context.Context) error) (err error) {
+// runOnDB runs step against database c, behind that database's circuit breaker unless c is 0.
+func (s *Store) runOnDB(ctx context.Context, c int, step func(context.Context) error) (err error) {
 	if guards := s.guards.Load(); c > 0 && guards != nil {
 		err = guard(ctx, (*guards)[c], step)
 	} else {
@@ -133,7 +133,7 @@ func (s *Store) routed(ctx context.Context, call func(*tables.Layout) error) err
 			if pause >= takeOverAt {
 				_ = s.catalog.TakeOver(ctx, *l, refused.database) // if it fails, the call is refused again
 			}
-			return s.learn(ctx, refused.database)
+			return s.refreshLayout(ctx, refused.database)
 		}):
 		}
 		if s.layout.Load() == l && retry.Sleep(ctx, pause) != nil {
@@ -159,9 +159,9 @@ func (s *Store) byHome(ctx context.Context, n int, item func(int) likes.Item, wi
 		if withFirst && first.at == nil {
 			parts = append(parts, first)
 		}
-		return cmp.Or(together(len(parts), func(i int) error {
+		return cmp.Or(runConcurrently(len(parts), func(i int) error {
 			p := parts[i]
-			if err := s.in(ctx, p.cluster, func(ctx context.Context) error { return f(ctx, p) }); err != nil {
+			if err := s.runOnDB(ctx, p.cluster, func(ctx context.Context) error { return f(ctx, p) }); err != nil {
 				return err
 			}
 			if p.cluster == 0 {
@@ -181,24 +181,24 @@ func hasCatalog(l *tables.Layout, c int) bool {
 	return c == 0 || slices.Contains(l.Home[:], uint8(c)) //nolint:gosec // there are at most 256 databases
 }
 
-// inEach calls f for each database in the layout, one at a time. It is meant for scans, and bypasses the circuit breakers
+// scanEachDB calls f for each database in the layout, one at a time. It is meant for scans, and bypasses the circuit breakers
 // because a long scan would trip them.
 //
-// A database normally rejects a query for keys that it does not own, but a scan names no keys. Instead, inEach reads the
+// A database normally rejects a query for keys that it does not own, but a scan names no keys. Instead, scanEachDB reads the
 // database's layout before and after calling f. It fails if that layout has changed or disagrees with l.
-func (s *Store) inEach(ctx context.Context, l *tables.Layout, f func(ctx context.Context, c int) error) error {
+func (s *Store) scanEachDB(ctx context.Context, l *tables.Layout, f func(ctx context.Context, c int) error) error {
 	for c := range s.dbs {
 		if !hasCatalog(l, c) {
 			continue
 		}
-		before, err := s.learn(ctx, c)
+		before, err := s.refreshLayout(ctx, c)
 		if err == nil {
 			err = f(ctx, c)
 		}
 		if err != nil {
 			return err
 		}
-		if after, err := s.learn(ctx, c); err != nil {
+		if after, err := s.refreshLayout(ctx, c); err != nil {
 			return err
 		} else if after != before || after.Home.Of(c) != l.Home.Of(c) {
 			return refusedError{errElsewhere, c}
@@ -216,7 +216,7 @@ func scanHomes[R any](ctx context.Context, s *Store, limit int, home func(*table
 ) (all []R, err error) {
 	err = s.routed(ctx, func(l *tables.Layout) error {
 		all = nil
-		return s.inEach(ctx, l, func(ctx context.Context, c int) error {
+		return s.scanEachDB(ctx, l, func(ctx context.Context, c int) error {
 			for last, enough := (*R)(nil), len(all)+limit; ; {
 				page, err := read(ctx, c, last)
 				for _, r := range page {

@@ -56,9 +56,9 @@ func (s *Store) record(begin func(DB) error) error {
 		return err
 	}
 	others := s.dbs[1:]
-	for i, err := range together(len(others), func(i int) error { return begin(others[i]) }) {
+	for i, err := range runConcurrently(len(others), func(i int) error { return begin(others[i]) }) {
 		if err != nil {
-			return fmt.Errorf("erasures are recorded in database 0 and not in all: %w", s.named(i+1, err))
+			return fmt.Errorf("erasures are recorded in database 0 and not in all: %w", s.wrapDBError(i+1, err))
 		}
 	}
 	return nil
@@ -76,7 +76,7 @@ func (r record) finished() bool { return r.there && !r.Finished.IsZero() }
 
 func (s *Store) records(ctx context.Context, user likes.UserID) ([]record, error) {
 	all := make([]record, len(s.dbs))
-	err := s.all(func(c int, db DB) (err error) {
+	err := s.forEachDB(func(c int, db DB) (err error) {
 		all[c].Erasure, all[c].there, err = db.Erasure(ctx, user)
 		return err
 	})
@@ -138,7 +138,7 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 		}
 		before := all[c].rows()
 		if all[c].Erasure, err = s.dbs[c].StepErase(ctx, user, limit); err != nil {
-			return store.Erasure{}, s.named(c, err)
+			return store.Erasure{}, s.wrapDBError(c, err)
 		}
 		all[c].there = true
 		limit -= int(all[c].rows() - before)
@@ -164,7 +164,7 @@ func (s *Store) begin(ctx context.Context, c int, user likes.UserID, all []recor
 			"where it is forgotten who received the likes; `likectl schema up` copies the record, and what the user has there stays", c, first.User)
 	}
 	if err := s.dbs[c].BeginErase(ctx, []likes.UserID{user}, into); err != nil {
-		return fmt.Errorf("resume an erasure that database 0 has begun: %w", s.named(c, err))
+		return fmt.Errorf("resume an erasure that database 0 has begun: %w", s.wrapDBError(c, err))
 	}
 	return nil
 }
@@ -202,7 +202,7 @@ func (s *Store) Unfinished(ctx context.Context, limit int) ([]likes.UserID, erro
 // left behind by slot moves.
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
 	each := make([]store.Remains, len(s.dbs))
-	err := s.all(func(c int, db DB) (err error) {
+	err := s.forEachDB(func(c int, db DB) (err error) {
 		each[c], err = db.Remains(ctx, user)
 		return err
 	})

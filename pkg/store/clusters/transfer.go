@@ -22,7 +22,7 @@ func transferOf(db DB) (store.Transfer, error) {
 // Contents implements [store.Transfer] over all databases.
 func (s *Store) Contents(ctx context.Context) (all store.Contents, err error) {
 	each := make([]store.Contents, len(s.dbs))
-	err = s.all(func(c int, db DB) error {
+	err = s.forEachDB(func(c int, db DB) error {
 		t, err := transferOf(db)
 		if err == nil {
 			each[c], err = t.Contents(ctx)
@@ -40,13 +40,13 @@ func (s *Store) SetStartingTotals(ctx context.Context, totals []store.StartingTo
 	if err := store.CheckStartingTotals(totals); err != nil {
 		return nil, err
 	}
-	s = s.now()
+	s = s.pinned()
 	changed := make([]bool, len(totals))
-	err := s.all(func(c int, db DB) error {
+	err := s.forEachDB(func(c int, db DB) error {
 		var own []store.StartingTotal
 		var at []int
 		for i, t := range totals {
-			if s.has(c, t.Item) {
+			if s.owns(c, t.Item) {
 				own, at = append(own, t), append(at, i)
 			}
 		}

@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// strand is a scan's position in one database.
-type strand struct {
+// edgeScan is a scan's position in one database.
+type edgeScan struct {
 	members []likes.Member
 	next    likes.Edge // where the scan continues; zero once it has ended
 }
@@ -18,37 +18,37 @@ type strand struct {
 // The merged page ends at the lowest of those keys. If some databases run out of edges, the rest of the limit goes to the
 // database that stopped at the lowest key. Pages thus stay full even when one item has most of the edges.
 func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
-	s = s.now()
+	s = s.pinned()
 	if err := store.CheckWalk(limit); err != nil {
 		return store.EdgePage{}, err
 	}
-	strands, share := make([]strand, len(s.dbs)), s.share(limit)
-	err := s.all(func(c int, _ DB) error { return s.extend(ctx, &strands[c], c, after, share) })
+	scans, share := make([]edgeScan, len(s.dbs)), s.limitPerDB(limit)
+	err := s.forEachDB(func(c int, _ DB) error { return s.extend(ctx, &scans[c], c, after, share) })
 	if err != nil {
 		return store.EdgePage{}, err
 	}
-	for left := limit - looked(strands, share); left > 0; {
-		c, going := behind(strands)
+	for left := limit - examinedEdges(scans, share); left > 0; {
+		c, going := slowestScan(scans)
 		if !going {
 			break
 		}
 		n := min(share, left)
-		if err := s.extend(ctx, &strands[c], c, strands[c].next, n); err != nil {
-			return store.EdgePage{}, s.named(c, err)
+		if err := s.extend(ctx, &scans[c], c, scans[c].next, n); err != nil {
+			return store.EdgePage{}, s.wrapDBError(c, err)
 		}
 		left -= n
 	}
-	return join(strands), nil
+	return join(scans), nil
 }
 
 // extend continues the scan of database c. It keeps only the edges of items that this database owns.
-func (s *Store) extend(ctx context.Context, st *strand, c int, after likes.Edge, n int) error {
+func (s *Store) extend(ctx context.Context, st *edgeScan, c int, after likes.Edge, n int) error {
 	page, err := s.dbs[c].WalkEdges(ctx, after, n)
 	if err != nil {
 		return err
 	}
 	for _, m := range page.Members {
-		if s.has(c, m.Edge.Item) {
+		if s.owns(c, m.Edge.Item) {
 			st.members = append(st.members, m)
 		}
 	}
@@ -56,10 +56,10 @@ func (s *Store) extend(ctx context.Context, st *strand, c int, after likes.Edge,
 	return nil
 }
 
-// looked estimates how many edges the scans have examined. The estimate may be low, because a finished scan does
+// examinedEdges estimates how many edges the scans have examined. The estimate may be low, because a finished scan does
 // not report the tombstones that it skipped.
-func looked(strands []strand, share int) (n int) {
-	for _, st := range strands {
+func examinedEdges(scans []edgeScan, share int) (n int) {
+	for _, st := range scans {
 		if st.next == (likes.Edge{}) {
 			n += len(st.members)
 		} else {
@@ -69,10 +69,10 @@ func looked(strands []strand, share int) (n int) {
 	return n
 }
 
-// behind returns the index of the unfinished scan that is furthest behind. It returns false if all scans have finished.
-func behind(strands []strand) (least int, going bool) {
-	for c, st := range strands {
-		if st.next != (likes.Edge{}) && (!going || st.next.Compare(strands[least].next) < 0) {
+// slowestScan returns the index of the unfinished scan that is furthest behind. It returns false if all scans have finished.
+func slowestScan(scans []edgeScan) (least int, going bool) {
+	for c, st := range scans {
+		if st.next != (likes.Edge{}) && (!going || st.next.Compare(scans[least].next) < 0) {
 			least, going = c, true
 		}
 	}
@@ -80,11 +80,11 @@ func behind(strands []strand) (least int, going bool) {
 }
 
 // join merges the edges from all databases in key order, up to the position of the slowest scan.
-func join(strands []strand) (page store.EdgePage) {
-	if c, going := behind(strands); going {
-		page.Next = strands[c].next
+func join(scans []edgeScan) (page store.EdgePage) {
+	if c, going := slowestScan(scans); going {
+		page.Next = scans[c].next
 	}
-	for _, st := range strands {
+	for _, st := range scans {
 		for _, m := range st.members {
 			if page.Next == (likes.Edge{}) || m.Edge.Compare(page.Next) <= 0 {
 				page.Members = append(page.Members, m)
@@ -103,7 +103,7 @@ func (s *Store) EstimateEdges(ctx context.Context, c likes.Counter) (int64, erro
 // sum adds up one value from each database.
 func (s *Store) sum(ask func(DB) (int64, error)) (sum int64, err error) {
 	each := make([]int64, len(s.dbs))
-	err = s.all(func(c int, db DB) (err error) {
+	err = s.forEachDB(func(c int, db DB) (err error) {
 		each[c], err = ask(db)
 		return err
 	})
@@ -125,7 +125,7 @@ type source struct {
 
 // LikedBy implements [store.Edges] by merging the pages of all databases.
 func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error) {
-	s = s.now()
+	s = s.pinned()
 	if limit < 1 {
 		return s.dbs[0].LikedBy(ctx, c, user, after, limit)
 	}
@@ -140,7 +140,7 @@ func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 		of.page = page[:0]
 		for _, m := range page {
 			of.read = m.Edge.Item
-			if s.has(cluster, m.Edge.Item) {
+			if s.owns(cluster, m.Edge.Item) {
 				of.page = append(of.page, m)
 			}
 		}
@@ -149,7 +149,7 @@ func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 	for c := range sources {
 		sources[c].read = after
 	}
-	if err := s.all(func(c int, _ DB) error { return fill(c) }); err != nil {
+	if err := s.forEachDB(func(c int, _ DB) error { return fill(c) }); err != nil {
 		return nil, err
 	}
 	merged := make([]likes.Member, 0, limit)
@@ -157,7 +157,7 @@ func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 		for c := range sources { // refill empty pages first, since any database may have the next item
 			for len(sources[c].page) == 0 && !sources[c].done {
 				if err := fill(c); err != nil {
-					return nil, s.named(c, err)
+					return nil, s.wrapDBError(c, err)
 				}
 			}
 		}

@@ -13,13 +13,13 @@ import (
 // Commit implements [store.Edges] with one concurrent transaction per affected database. Partial success is
 // ErrUncertain. It returns the id of only one dirty row; the periodic scan of dirty rows finds the others.
 func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
-	s = s.now()
+	s = s.pinned()
 	parts := s.divide(len(c.Writes), func(i int) likes.Item { return c.Writes[i].Edge.Item })
-	if err := s.settled(parts, len(c.Writes), func(i int) likes.Item { return c.Writes[i].Edge.Item }); err != nil {
+	if err := s.checkNotMoving(parts, len(c.Writes), func(i int) likes.Item { return c.Writes[i].Edge.Item }); err != nil {
 		return err
 	}
 	ids := make([]int64, len(parts))
-	errs := together(len(parts), func(i int) error {
+	errs := runConcurrently(len(parts), func(i int) error {
 		p := parts[i]
 		mine := store.Commit{Replay: c.Replay, Writes: pick(p, c.Writes)}
 		if c.Dirty != nil {
@@ -32,19 +32,19 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 		put(p, written, out)
 		return nil
 	})
-	tell(c.Dirty, parts, ids)
-	return s.unwritten(fmt.Sprintf("commit %d edges", len(c.Writes)), parts, errs)
+	setDirtyID(c.Dirty, parts, ids)
+	return s.writeError(fmt.Sprintf("commit %d edges", len(c.Writes)), parts, errs)
 }
 
 // Add implements [store.Tallies] with one transaction per affected database, like [Store.Commit].
 func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []store.Added) error {
-	s = s.now()
+	s = s.pinned()
 	parts := s.divide(len(adds), func(i int) likes.Item { return adds[i].Item })
-	if err := s.settled(parts, len(adds), func(i int) likes.Item { return adds[i].Item }); err != nil {
+	if err := s.checkNotMoving(parts, len(adds), func(i int) likes.Item { return adds[i].Item }); err != nil {
 		return err
 	}
 	ids := make([]int64, len(parts))
-	errs := together(len(parts), func(i int) error {
+	errs := runConcurrently(len(parts), func(i int) error {
 		p := parts[i]
 		var mine *int64
 		if dirty != nil {
@@ -57,13 +57,13 @@ func (s *Store) Add(ctx context.Context, adds []store.Add, dirty *int64, out []s
 		put(p, added, out)
 		return nil
 	})
-	tell(dirty, parts, ids)
-	return s.unwritten(fmt.Sprintf("add %d events", len(adds)), parts, errs)
+	setDirtyID(dirty, parts, ids)
+	return s.writeError(fmt.Sprintf("add %d events", len(adds)), parts, errs)
 }
 
-// settled returns ErrUnavailable if an item's slot is being moved. This store writes directly to the databases and not
+// checkNotMoving returns ErrUnavailable if an item's slot is being moved. This store writes directly to the databases and not
 // through the log, so a write during a move might not reach the slot's new database.
-func (s *Store) settled(parts []part, n int, item func(i int) likes.Item) error {
+func (s *Store) checkNotMoving(parts []part, n int, item func(i int) likes.Item) error {
 	for _, p := range parts {
 		if err := s.follow.Sure(p.cluster); err != nil {
 			return err
@@ -79,8 +79,8 @@ func (s *Store) settled(parts []part, n int, item func(i int) likes.Item) error 
 	return nil
 }
 
-// tell sets *dirty to the id of one of the dirty rows that the databases inserted.
-func tell(dirty *int64, parts []part, ids []int64) {
+// setDirtyID sets *dirty to the id of one of the dirty rows that the databases inserted.
+func setDirtyID(dirty *int64, parts []part, ids []int64) {
 	if dirty == nil {
 		return
 	}
@@ -97,7 +97,7 @@ func tell(dirty *int64, parts []part, ids []int64) {
 func (s *Store) Forget(ctx context.Context, before time.Time, limit int) (forgotten int, err error) {
 	n := len(s.dbs)
 	asked, got := make([]int, n), make([]int, n)
-	err = s.all(func(c int, db DB) (err error) {
+	err = s.forEachDB(func(c int, db DB) (err error) {
 		asked[c] = limit / n
 		if c < limit%n {
 			asked[c]++
@@ -117,7 +117,7 @@ func (s *Store) Forget(ctx context.Context, before time.Time, limit int) (forgot
 		if got[c] == asked[c] {
 			var more int
 			more, err = db.Forget(ctx, before, limit-forgotten)
-			forgotten, err = forgotten+more, s.named(c, err)
+			forgotten, err = forgotten+more, s.wrapDBError(c, err)
 		}
 	}
 	return forgotten, err
@@ -125,5 +125,5 @@ func (s *Store) Forget(ctx context.Context, before time.Time, limit int) (forgot
 
 // ProbeWrite implements [store.WriteProber]. Every database must accept writes.
 func (s *Store) ProbeWrite(ctx context.Context) error {
-	return s.all(func(_ int, db DB) error { return db.ProbeWrite(ctx) })
+	return s.forEachDB(func(_ int, db DB) error { return db.ProbeWrite(ctx) })
 }

@@ -133,12 +133,12 @@ func (l *Log) send(ctx context.Context, r *request, parts []store.Part) {
 	answer, err := l.transport.RoundTrip(ctx, l.client.Addr, &r.msg)
 	if err != nil {
 		r.lost = true
-		l.all(ctx, r, parts, err)
+		l.failAll(ctx, r, parts, err)
 		return
 	}
 	res, ok := answer.(*produce.Response)
 	if !ok || len(res.Topics) != 1 || len(res.Topics[0].Partitions) != len(r.at) {
-		l.all(ctx, r, parts, errOther)
+		l.failAll(ctx, r, parts, errResponseMismatch)
 		return
 	}
 	var moved error
@@ -159,18 +159,18 @@ func (l *Log) send(ctx context.Context, r *request, parts []store.Part) {
 		}
 	}
 	if moved != nil {
-		l.moved(ctx)
+		l.tryRefresh(ctx)
 	}
 }
 
-// all reports err for every part of the request, and refreshes the partition leaders if they may have changed.
-func (l *Log) all(ctx context.Context, r *request, parts []store.Part, err error) {
+// failAll reports err for every part of the request, and refreshes the partition leaders if they may have changed.
+func (l *Log) failAll(ctx context.Context, r *request, parts []store.Part, err error) {
 	for _, i := range r.at {
 		parts[i].Err = l.appendErr(parts[i].Partition, len(parts[i].Records), err)
 	}
 	if stale(err) {
-		l.moved(context.WithoutCancel(ctx))
+		l.tryRefresh(context.WithoutCancel(ctx))
 	}
 }
 
-var errOther = errors.New("the response does not match the request")
+var errResponseMismatch = errors.New("the response does not match the request")

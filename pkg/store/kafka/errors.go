@@ -77,11 +77,11 @@ func (l *Log) appendErr(partition, n int, err error) error {
 }
 
 func (l *Log) readErr(what string, err error) error {
-	return likes.Errorf(likes.ErrUnavailable, "%s in %s: %w", what, &l.cfg, bare(err))
+	return likes.Errorf(likes.ErrUnavailable, "%s in %s: %w", what, &l.cfg, trimDriverPrefix(err))
 }
 
-// bare strips the function name that the driver prefixes to its errors.
-func bare(err error) error {
+// trimDriverPrefix strips the function name that the driver prefixes to its errors.
+func trimDriverPrefix(err error) error {
 	for strings.HasPrefix(err.Error(), "kafka.(*") {
 		inner := errors.Unwrap(err)
 		if inner == nil {

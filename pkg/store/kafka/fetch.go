@@ -90,7 +90,7 @@ func (r *fetchRequest) RawExchange(conn io.ReadWriter) (protocol.Message, error)
 		return nil, err
 	}
 	if int64(size) > int64(r.MaxBytes)+maxBatch {
-		return nil, fmt.Errorf("%w: it has %d bytes", errOther, size)
+		return nil, fmt.Errorf("%w: it has %d bytes", errResponseMismatch, size)
 	}
 	frame, res := make([]byte, size), new(fetchResponse)
 	if _, err := io.ReadFull(conn, frame); err != nil {
@@ -100,7 +100,7 @@ func (r *fetchRequest) RawExchange(conn io.ReadWriter) (protocol.Message, error)
 		return nil, err
 	}
 	if res.Correlation != correlation {
-		return nil, errOther
+		return nil, errResponseMismatch
 	}
 	return res, nil
 }
@@ -137,12 +137,12 @@ func (r *fetchResponse) of(partition int) fetched {
 		return fetched{err: driver.Error(r.ErrorCode)}
 	}
 	if len(r.Topics) != 1 {
-		return fetched{err: errOther}
+		return fetched{err: errResponseMismatch}
 	}
 	all := r.Topics[0].Partitions
 	switch i := slices.IndexFunc(all, func(p fetchPartition) bool { return int(p.Partition) == partition }); {
 	case i < 0:
-		return fetched{err: errOther}
+		return fetched{err: errResponseMismatch}
 	case all[i].ErrorCode != 0:
 		return fetched{err: driver.Error(all[i].ErrorCode)}
 	default:

@@ -71,12 +71,12 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 	defer cancel()
 	m, err := l.bootstrap(ctx)
 	if err != nil {
-		return nil, likes.Errorf(kindOf(err), "inspect %s: %w", &l.cfg, bare(err))
+		return nil, likes.Errorf(kindOf(err), "inspect %s: %w", &l.cfg, trimDriverPrefix(err))
 	}
 	i := &Inspection{Brokers: len(m.Brokers)}
 	versions, err := l.client.ApiVersions(ctx, &driver.ApiVersionsRequest{})
 	if err != nil {
-		return nil, likes.Errorf(kindOf(err), "inspect %s: %w", &l.cfg, bare(err))
+		return nil, likes.Errorf(kindOf(err), "inspect %s: %w", &l.cfg, trimDriverPrefix(err))
 	}
 	for _, v := range versions.ApiKeys {
 		if v.ApiKey == int(protocol.Fetch) {
@@ -103,7 +103,7 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 	}
 	i.Hidden = i.settings(ctx, l, driver.ResourceTypeTopic, l.cfg.Topic, "min.insync.replicas", "unclean.leader.election.enable",
 		"retention.ms", "retention.bytes", "cleanup.policy", "message.timestamp.type", "max.message.bytes")
-	i.rights(ctx, l)
+	i.checkPermissions(ctx, l)
 	return i, nil
 }
 
@@ -120,9 +120,9 @@ func (i *Inspection) replicas(t driver.Topic) {
 	}
 }
 
-// rights checks whether the user may read and write the topic. To test writing without adding a record, it sends an
+// checkPermissions checks whether the user may read and write the topic. To test writing without adding a record, it sends an
 // empty produce request. A broker checks permissions before it rejects such a request as invalid.
-func (i *Inspection) rights(ctx context.Context, l *Log) {
+func (i *Inspection) checkPermissions(ctx context.Context, l *Log) {
 	const none = "\x00\x00\x00\x00" // a record set of length 0
 	if r, err := l.client.RawProduce(ctx, &driver.RawProduceRequest{
 		Topic: l.cfg.Topic, RequiredAcks: driver.RequireOne, RawRecords: protocol.RawRecordSet{Reader: bytes.NewReader([]byte(none))},

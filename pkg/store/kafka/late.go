@@ -15,29 +15,29 @@ import (
 )
 
 const (
-	// lookTimeout is how long startup waits for Kafka before continuing without
+	// startupTimeout is how long startup waits for Kafka before continuing without
 	// it. openTimeout limits each later attempt, including topic creation.
-	lookTimeout, openTimeout = 5 * time.Second, 15 * time.Second
-	// seekEvery is the pause between background attempts to open the topic.
-	seekEvery = time.Second
+	startupTimeout, openTimeout = 5 * time.Second, 15 * time.Second
+	// reopenInterval is the pause between background attempts to open the topic.
+	reopenInterval = time.Second
 )
 
 // Late is a [store.Log] that can open its topic after startup, in case the brokers are down when an instance starts.
 // Until the topic is open, each use tries to open it. A background goroutine also keeps trying, because some topics, such
 // as the dead-letter topic, may go unused for a long time.
 type Late struct {
-	cfg   Config
-	found atomic.Pointer[Log]
-	mu    sync.Mutex
-	look  *look // the running attempt, or nil
-	ended bool
+	cfg         Config
+	found       atomic.Pointer[Log]
+	mu          sync.Mutex
+	openAttempt *openAttempt // the running attempt, or nil
+	ended       bool
 
-	stop    context.CancelFunc // stops the background retries; nil if there are none
-	seeking sync.WaitGroup
+	stop      context.CancelFunc // stops the background retries; nil if there are none
+	reopening sync.WaitGroup
 }
 
-// look is one attempt to open the topic.
-type look struct {
+// openAttempt is one attempt to open the topic.
+type openAttempt struct {
 	done   chan struct{}
 	cancel context.CancelFunc
 	err    error
@@ -49,13 +49,13 @@ var _ store.Log = (*Late)(nil)
 // the configuration.
 func OpenLate(ctx context.Context, cfg Config, log *slog.Logger) (*Late, error) {
 	l := &Late{cfg: cfg}
-	look, cancel := context.WithTimeout(ctx, lookTimeout)
+	startup, cancel := context.WithTimeout(ctx, startupTimeout)
 	defer cancel()
-	_, err := l.get(look)
+	_, err := l.get(startup)
 	switch {
 	case errors.Is(err, likes.ErrUnavailable):
 		log.Warn("the log is unavailable: likes are spooled on this machine until it is back", "topic", cfg.Topic, "error", err)
-		l.seek(ctx, log)
+		l.openInBackground(ctx, log)
 	case err != nil:
 		return nil, errors.Join(err, l.Close(ctx))
 	}
@@ -68,11 +68,11 @@ func (l *Late) Found() bool { return l.found.Load() != nil }
 // String names the topic and its brokers.
 func (l *Late) String() string { return l.cfg.String() }
 
-// seek retries opening the topic until it succeeds, the topic proves
+// openInBackground retries opening the topic until it succeeds, the topic proves
 // misconfigured, or the log is closed.
-func (l *Late) seek(ctx context.Context, log *slog.Logger) {
+func (l *Late) openInBackground(ctx context.Context, log *slog.Logger) {
 	ctx, l.stop = context.WithCancel(context.WithoutCancel(ctx))
-	l.seeking.Go(func() {
+	l.reopening.Go(func() {
 		for {
 			_, err := l.get(ctx)
 			switch {
@@ -82,7 +82,7 @@ func (l *Late) seek(ctx context.Context, log *slog.Logger) {
 			case errors.Is(err, likes.ErrInvalid):
 				log.Error("the log cannot be used", "topic", l.cfg.Topic, "error", err)
 				return
-			case retry.Sleep(ctx, seekEvery) != nil:
+			case retry.Sleep(ctx, reopenInterval) != nil:
 				return
 			}
 		}
@@ -107,13 +107,13 @@ func (l *Late) get(ctx context.Context) (*Log, error) {
 }
 
 // try returns the running attempt to open the topic, or starts a new one. Cancelling ctx does not stop the attempt.
-func (l *Late) try(ctx context.Context) *look {
+func (l *Late) try(ctx context.Context) *openAttempt {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.look != nil {
-		return l.look
+	if l.openAttempt != nil {
+		return l.openAttempt
 	}
-	try := &look{done: make(chan struct{})}
+	try := &openAttempt{done: make(chan struct{})}
 	if l.ended {
 		try.err = likes.Errorf(likes.ErrUnavailable, "%s is closed", &l.cfg)
 		close(try.done)
@@ -123,7 +123,7 @@ func (l *Late) try(ctx context.Context) *look {
 		close(try.done)
 		return try
 	}
-	l.look = try
+	l.openAttempt = try
 	ctx, try.cancel = context.WithTimeout(context.WithoutCancel(ctx), openTimeout)
 	go func() {
 		defer try.cancel()
@@ -133,7 +133,7 @@ func (l *Late) try(ctx context.Context) *look {
 		if err == nil {
 			l.found.Store(found)
 		}
-		try.err, l.look = err, nil
+		try.err, l.openAttempt = err, nil
 		close(try.done)
 	}()
 	return try
@@ -143,11 +143,11 @@ func (l *Late) try(ctx context.Context) *look {
 func (l *Late) Close(ctx context.Context) error {
 	l.mu.Lock()
 	l.ended = true
-	try := l.look
+	try := l.openAttempt
 	l.mu.Unlock()
 	if l.stop != nil {
 		l.stop()
-		l.seeking.Wait()
+		l.reopening.Wait()
 	}
 	if try != nil {
 		try.cancel()

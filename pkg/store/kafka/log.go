@@ -90,7 +90,7 @@ func (l *Log) open(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout+createWait)
 	defer cancel()
 	if _, err := l.bootstrap(ctx); err != nil {
-		return likes.Errorf(kindOf(err), "%s: %w", &l.cfg, bare(err))
+		return likes.Errorf(kindOf(err), "%s: %w", &l.cfg, trimDriverPrefix(err))
 	}
 	n, err := l.partitions(ctx)
 	if errors.Is(err, driver.UnknownTopicOrPartition) {
@@ -101,11 +101,11 @@ func (l *Log) open(ctx context.Context) error {
 			return err
 		}
 		n, err = l.await(ctx)
-	} else if err == nil && n == l.cfg.Partitions && l.unled(ctx) {
+	} else if err == nil && n == l.cfg.Partitions && l.leaderNotReady(ctx) {
 		n, err = l.await(ctx)
 	}
 	if err != nil {
-		return likes.Errorf(kindOf(err), "%s: %w", &l.cfg, bare(err))
+		return likes.Errorf(kindOf(err), "%s: %w", &l.cfg, trimDriverPrefix(err))
 	}
 	if n != l.cfg.Partitions {
 		return likes.Errorf(likes.ErrInvalid, "%s has %d partitions, want %d: %s", &l.cfg, n, l.cfg.Partitions, Remedy(n))
@@ -155,17 +155,17 @@ func (l *Log) create(ctx context.Context, onlyAsk bool) error {
 	}
 	if errors.Is(kindOf(err), likes.ErrInvalid) {
 		return likes.Errorf(likes.ErrInvalid, "%s does not exist, and the brokers refuse to create it; grant this user Create, or have it created with "+
-			"%d partitions, cleanup.policy=delete and unclean.leader.election.enable=false: %w", &l.cfg, l.cfg.Partitions, bare(err))
+			"%d partitions, cleanup.policy=delete and unclean.leader.election.enable=false: %w", &l.cfg, l.cfg.Partitions, trimDriverPrefix(err))
 	}
 	if err != nil && !errors.Is(err, driver.TopicAlreadyExists) {
-		return likes.Errorf(likes.ErrUnavailable, "%s cannot be created with %d partitions and %d replicas: %w", &l.cfg, l.cfg.Partitions, l.cfg.Replication, bare(err))
+		return likes.Errorf(likes.ErrUnavailable, "%s cannot be created with %d partitions and %d replicas: %w", &l.cfg, l.cfg.Partitions, l.cfg.Replication, trimDriverPrefix(err))
 	}
 	return nil
 }
 
-// unled reports whether a partition's leader is not ready yet, as in a newly
+// leaderNotReady reports whether a partition's leader is not ready yet, as in a newly
 // created topic.
-func (l *Log) unled(ctx context.Context) bool {
+func (l *Log) leaderNotReady(ctx context.Context) bool {
 	_, err := l.offsets(ctx, driver.LastOffset)
 	return errors.Is(err, driver.NotLeaderForPartition) || errors.Is(err, driver.UnknownTopicOrPartition)
 }
@@ -228,8 +228,8 @@ func (l *Log) refresh(ctx context.Context) error {
 	return nil
 }
 
-// moved refreshes the leaders, unless another caller is already doing so.
-func (l *Log) moved(ctx context.Context) {
+// tryRefresh refreshes the leaders, unless another caller is already doing so.
+func (l *Log) tryRefresh(ctx context.Context) {
 	if l.refreshing.TryLock() {
 		defer l.refreshing.Unlock()
 		err := l.refresh(ctx)

@@ -16,7 +16,7 @@ import (
 func (l *Log) Ping(ctx context.Context) error {
 	_, err := l.offsets(ctx, driver.LastOffset)
 	if err != nil && stale(err) {
-		l.moved(ctx)
+		l.tryRefresh(ctx)
 	}
 	return err
 }
@@ -68,12 +68,12 @@ func (l *Log) offsets(ctx context.Context, at int64) ([]int64, error) {
 	}
 	res, ok := answer.(*listoffsets.Response)
 	if !ok || len(res.Topics) != 1 || len(res.Topics[0].Partitions) != l.cfg.Partitions {
-		return nil, l.readErr("ask for offsets", errOther)
+		return nil, l.readErr("ask for offsets", errResponseMismatch)
 	}
 	all := make([]int64, l.cfg.Partitions)
 	for n, p := range res.Topics[0].Partitions { // the driver has sorted the partitions by number
 		if int(p.Partition) != n {
-			return nil, l.readErr("ask for offsets", errOther)
+			return nil, l.readErr("ask for offsets", errResponseMismatch)
 		}
 		if p.ErrorCode != 0 {
 			return nil, l.readErr(fmt.Sprintf("ask for offsets of partition %d", n), driver.Error(p.ErrorCode))

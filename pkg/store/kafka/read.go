@@ -33,11 +33,11 @@ func (l *Log) Read(ctx context.Context, partition int, from int64) (store.LogRea
 		return nil, likes.Errorf(likes.ErrInvalid, "read partition %d of %s from offset %d: there are partitions 0 to %d", partition, &l.cfg, from, l.cfg.Partitions-1)
 	}
 	r := &reader{log: l, partition: partition, next: from}
-	return r, r.within(ctx)
+	return r, r.checkBounds(ctx)
 }
 
-// within returns an OutOfLogError if the next offset is outside the log.
-func (r *reader) within(ctx context.Context) error {
+// checkBounds returns an OutOfLogError if the next offset is outside the log.
+func (r *reader) checkBounds(ctx context.Context) error {
 	bounds, err := r.log.Bounds(ctx)
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 	r.rs, r.text, r.ends = r.rs[:0], r.text[:0], r.ends[:0]
 	var err error
 	if r.next >= r.high {
-		err = r.take(r.log.poll(ctx, position{r.partition, r.next}))
+		err = r.decodeFetched(r.log.poll(ctx, position{r.partition, r.next}))
 	}
 	// If the partition has unread records and none were received above, send a fetch for this partition alone. Either the
 	// reader is lagging, or other partitions used up the size limit of the shared fetch. Repeat while the response holds
@@ -69,19 +69,19 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 	for from := int64(-1); err == nil && len(r.rs) == 0 && from < r.next && r.next < r.high; {
 		from = r.next
 		f := r.log.fetch(ctx, []position{{r.partition, from}})[0]
-		if err = r.take(f); err == nil && r.next == from && len(f.batches) > 0 {
+		if err = r.decodeFetched(f); err == nil && r.next == from && len(f.batches) > 0 {
 			err = fmt.Errorf("the batch at offset %d of partition %d is damaged", from, r.partition)
 		}
 	}
 	if errors.Is(err, driver.OffsetOutOfRange) {
-		if err := r.within(ctx); err != nil {
+		if err := r.checkBounds(ctx); err != nil {
 			return nil, 0, err
 		}
 		return nil, 0, r.log.readErr("read", err) // the offset is in range again
 	}
 	if err != nil {
 		if stale(err) && ctx.Err() == nil {
-			r.log.moved(ctx)
+			r.log.tryRefresh(ctx)
 		}
 		return nil, 0, r.log.readErr("read", err)
 	}
@@ -92,9 +92,9 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 // hold the batch's base offset and its length field. The length field counts only the bytes that follow it.
 const lengthAt, batchHead, magicAt, lastDeltaAt = 8, 12, 16, 23
 
-// take decodes the fetched batches into r.rs. It leaves a truncated last batch for the next fetch. It stops at a
+// decodeFetched decodes the fetched batches into r.rs. It leaves a truncated last batch for the next fetch. It stops at a
 // corrupt batch, but returns the error only if there are no earlier records to deliver.
-func (r *reader) take(f fetched) error {
+func (r *reader) decodeFetched(f fetched) error {
 	if f.err != nil {
 		return f.err
 	}
@@ -132,7 +132,7 @@ func (r *reader) decode(batch []byte) error {
 	for {
 		rec, err := set.Records.ReadRecord()
 		if errors.Is(err, io.EOF) {
-			r.pass(batch)
+			r.advancePast(batch)
 			return nil
 		}
 		if err != nil {
@@ -150,9 +150,9 @@ func (r *reader) decode(batch []byte) error {
 	}
 }
 
-// pass advances past a decoded batch. Otherwise a batch without records, such
+// advancePast advances past a decoded batch. Otherwise a batch without records, such
 // as a mirroring tool's transaction marker, would be fetched forever.
-func (r *reader) pass(batch []byte) {
+func (r *reader) advancePast(batch []byte) {
 	if len(batch) >= lastDeltaAt+4 && batch[magicAt] == 2 { // older formats have no empty batches
 		last := binary.BigEndian.Uint64(batch) + uint64(binary.BigEndian.Uint32(batch[lastDeltaAt:]))
 		r.next = max(r.next, int64(last)+1) //nolint:gosec // Kafka's offsets have 63 bits

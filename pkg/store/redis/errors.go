@@ -41,8 +41,8 @@ func unsent(err error) bool {
 	return errors.As(err, &op) && op.Op == "dial" || errors.Is(err, driver.ErrPoolTimeout) || errors.Is(err, errReplica)
 }
 
-// answered reports whether err affects only one key. Such an error shows that the node is up and owns the key.
-func answered(err error) bool {
+// isKeyError reports whether err affects only one key. Such an error shows that the node is up and owns the key.
+func isKeyError(err error) bool {
 	return wrongType(err) || errors.Is(err, driver.Nil) || strings.HasPrefix(err.Error(), "OOM ")
 }
 
@@ -50,8 +50,8 @@ func wrongType(err error) bool { return strings.HasPrefix(err.Error(), "WRONGTYP
 
 func noScript(err error) bool { return strings.HasPrefix(err.Error(), "NOSCRIPT ") }
 
-// mendable reports whether an error may be temporary.
-func mendable(err error) bool {
+// isTemporary reports whether an error may be temporary.
+func isTemporary(err error) bool {
 	if errors.Is(err, errNoCluster) || errors.Is(err, errOld) || errors.Is(err, errSentinel) {
 		return false
 	}
@@ -81,7 +81,7 @@ func writeErr(what, name string, err error) error {
 // taken over the slots.
 func (s *Store) failed(ctx context.Context, n *node, err error) {
 	if n != nil && !refused(err) {
-		n.doubt.Store(true)
+		n.needsRecheck.Store(true)
 	}
 	if n != nil && (errors.Is(err, errReplica) || strings.Contains(err.Error(), "READONLY ")) {
 		s.dialer.drop(n.addr)
@@ -94,13 +94,13 @@ func (s *Store) failed(ctx context.Context, n *node, err error) {
 // errOld is the error for a server that does not support PEXPIRE NX.
 var errOld = errors.New("too old")
 
-// oldest is the minimum supported Redis version.
-const oldest = 7
+// minVersion is the minimum supported Redis version.
+const minVersion = 7
 
 func checkVersion(version string) error {
 	major, _, _ := strings.Cut(version, ".")
-	if n, err := strconv.Atoi(major); err != nil || n < oldest {
-		return fmt.Errorf("version %q is %w, want Redis %d or later: what likectl keeps there uses PEXPIRE with NX", version, errOld, oldest)
+	if n, err := strconv.Atoi(major); err != nil || n < minVersion {
+		return fmt.Errorf("version %q is %w, want Redis %d or later: what likectl keeps there uses PEXPIRE with NX", version, errOld, minVersion)
 	}
 	return nil
 }

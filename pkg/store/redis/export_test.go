@@ -39,7 +39,7 @@ func (s *Store) Key(k store.CellKey) string {
 }
 
 // TTL returns a value's time to live.
-func TTL(long time.Duration, young bool) time.Duration { return ttl(long, young) }
+func TTL(baseTTL time.Duration, young bool) time.Duration { return ttl(baseTTL, young) }
 
 // AppendValue and ParseValue are the text of values.
 func AppendValue(label string, v store.CellValue) string { return string(appendValue(nil, label, v)) }

@@ -108,7 +108,7 @@ func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
 		return c.cmd()
 	})
 	var errs shared
-	var spoilt []string
+	var malformed []string
 	for n, i := range g.at {
 		c := g.cells[n]
 		cell, ok, err := c.read(h)
@@ -118,10 +118,10 @@ func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
 		}
 		out[i] = cell
 		if !ok {
-			spoilt = append(spoilt, c.key)
+			malformed = append(malformed, c.key)
 		}
 	}
-	s.remove(ctx, g.client, spoilt)
+	s.remove(ctx, g.client, malformed)
 }
 
 // read parses the reply for one cache entry. The entry is a miss if h is nil, or if the value was written under a

@@ -42,8 +42,8 @@ func (h *history) young(now time.Time) bool { return now.Sub(h.since) < youngFor
 type node struct {
 	name, addr string
 	seen       atomic.Pointer[history]
-	// doubt is set after a connection failure, since a different server may answer next.
-	doubt atomic.Bool
+	// needsRecheck is set after a connection failure, since a different server may answer next.
+	needsRecheck atomic.Bool
 	// oneKeyUntil is the Unix time until which scripts are sent with one key each.
 	oneKeyUntil atomic.Int64
 	tracker     tracker
@@ -51,7 +51,7 @@ type node struct {
 
 // known returns the node's cached replication id, or nil if the id must be read from the node first.
 func (n *node) known() *history {
-	if n.doubt.Load() {
+	if n.needsRecheck.Load() {
 		return nil
 	}
 	return n.seen.Load()
@@ -65,7 +65,7 @@ func (n *node) observe(info string, now time.Time) *history {
 		n.seen.Store(nil)
 		return nil
 	}
-	n.doubt.Store(false)
+	n.needsRecheck.Store(false)
 	h := n.seen.Load()
 	if h == nil || h.label != label {
 		h = &history{label: label, since: now}

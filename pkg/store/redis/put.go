@@ -21,7 +21,7 @@ type putCell struct {
 	key, text string
 	ttl       int64  // milliseconds
 	kind      string // "u" for an unlike, the field name for a count in an item's hash, or else empty
-	long      time.Duration
+	baseTTL   time.Duration
 	err       error
 }
 
@@ -54,12 +54,12 @@ func (s *Store) putCells(ctx context.Context, prefix, how, field string, keys []
 	defer s.puts.Put(b)
 	b.split(ctx, s, prefix, keys,
 		func(c *putCell, i int, key string) {
-			c.key, c.long = key, s.cfg.RecentTTL
+			c.key, c.baseTTL = key, s.cfg.RecentTTL
 			if c.kind = counterField(s.sharedCounter(keys[i])); keys[i].User != 0 && values[i].N == 0 {
 				c.kind = "u"
 			}
 			if keys[i].User == 0 {
-				c.long = s.cfg.CounterTTL
+				c.baseTTL = s.cfg.CounterTTL
 			}
 		},
 		func(i int, err error) { out[i] = writeErr("put", "cluster", err) })
@@ -81,7 +81,7 @@ func (s *Store) put(ctx context.Context, g *group[putCell], field, how string, v
 	for n, end := range g.ends {
 		c := g.cells[n]
 		c.text, from = all[from:end], end
-		c.ttl = ttl(c.long, young).Milliseconds()
+		c.ttl = ttl(c.baseTTL, young).Milliseconds()
 	}
 	s.runPuts(ctx, g, &putMode{field: field, label: h.label, how: how})
 	var errs shared
@@ -141,9 +141,9 @@ func (s *Store) putCommand(ctx context.Context, mode *putMode, cells []*putCell)
 
 // ttl returns the given TTL with 10% jitter, so that entries filled together do not expire together. It returns
 // youngTTL instead if the node's replication id is new.
-func ttl(long time.Duration, young bool) time.Duration {
+func ttl(baseTTL time.Duration, young bool) time.Duration {
 	if young {
 		return youngTTL
 	}
-	return long - long/10 + rand.N(long/5) //nolint:gosec // jitter does not need secure random numbers
+	return baseTTL - baseTTL/10 + rand.N(baseTTL/5) //nolint:gosec // jitter does not need secure random numbers
 }

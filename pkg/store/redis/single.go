@@ -16,9 +16,9 @@ import (
 // it comes back.
 type singleHook struct {
 	client *driver.Client
-	// alone is true if exactly one address is configured. A standalone server is accepted only in that case. Given
+	// singleAddr is true if exactly one address is configured. A standalone server is accepted only in that case. Given
 	// several standalone servers, likectl instances could pick different ones and would not share a cache.
-	alone bool
+	singleAddr bool
 	// standalone is set once the server is known not to be a cluster.
 	standalone *atomic.Bool
 }
@@ -46,7 +46,7 @@ func (h singleHook) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
 			c.SetErr(err)
 			return err
 		}
-		if !h.alone {
+		if !h.singleAddr {
 			c.SetErr(errNoCluster)
 			return errNoCluster
 		}

@@ -70,7 +70,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	}
 	s.client = driver.NewClusterClient(options)
 	s.client.OnNewNode(func(n *driver.Client) {
-		n.AddHook(singleHook{client: n, alone: len(c.Addrs) == 1, standalone: &s.standalone})
+		n.AddHook(singleHook{client: n, singleAddr: len(c.Addrs) == 1, standalone: &s.standalone})
 	})
 	s.gets.New = func() any { return &batch[getCell]{fresh: s.newGet} }
 	s.marks.New = func() any { return &batch[markCell]{fresh: s.newMark} }
@@ -78,7 +78,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	s.drops.New = func() any { return &batch[dropCell]{fresh: s.newDrop} }
 	switch err := s.start(ctx); {
 	case err == nil:
-	case mendable(err):
+	case isTemporary(err):
 		c.Logger.WarnContext(ctx, "redis is down; reads go to the database until it is back", "redis", s.String(), "error", err)
 	default:
 		return nil, errors.Join(likes.Errorf(likes.ErrUnavailable, "open %s: %w", s, err), s.Close())

@@ -59,20 +59,20 @@ func (s *Store) mark(ctx context.Context, g *group[markCell], out []error) {
 		g.cmds = append(g.cmds, c.set, c.expire)
 	}
 	g.exec(ctx)
-	var spoilt []string
+	var malformed []string
 	var errs shared
 	for n, i := range g.at {
 		c := g.cells[n]
 		if err := c.set.Err(); err != nil {
 			if wrongType(err) {
-				spoilt = append(spoilt, c.key)
+				malformed = append(malformed, c.key)
 			}
 			out[i] = s.writeFailed(ctx, "mark", g.node, err, &errs)
 		} else if err := c.expire.Err(); err != nil {
 			out[i] = s.writeFailed(ctx, "mark", g.node, err, &errs)
 		}
 	}
-	s.remove(ctx, g.client, spoilt)
+	s.remove(ctx, g.client, malformed)
 }
 
 // history returns the replication id with which to label values written to a node. It queries the node if needed.
@@ -93,7 +93,7 @@ func (s *Store) history(ctx context.Context, client *driver.Client, n *node) (*h
 // writeFailed translates one entry's error. If a node is down, all its entries share one error.
 func (s *Store) writeFailed(ctx context.Context, what string, n *node, err error, errs *shared) error {
 	return errs.of(err, func(err error) error {
-		if !answered(err) {
+		if !isKeyError(err) {
 			s.failed(ctx, n, err)
 		}
 		return writeErr(what, n.name, err)

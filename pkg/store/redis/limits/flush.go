@@ -18,9 +18,9 @@ type group struct {
 	cmd *redis.Cmd
 }
 
-// question is the map key by which identical requests are grouped. Limits can be compared by pointer, because changing
+// groupKey is the map key by which identical requests are grouped. Limits can be compared by pointer, because changing
 // the limits always creates a new slice.
-type question struct {
+type groupKey struct {
 	key    string
 	limits *limit.Limit
 	look   bool
@@ -28,9 +28,9 @@ type question struct {
 
 func grouped(ops []op) []*group {
 	groups := make([]*group, 0, len(ops))
-	known := make(map[question]*group, len(ops))
+	known := make(map[groupKey]*group, len(ops))
 	for i := range ops {
-		q := question{ops[i].key, &ops[i].Limits[0], ops[i].Look}
+		q := groupKey{ops[i].key, &ops[i].Limits[0], ops[i].Look}
 		g := known[q]
 		if g == nil {
 			g = &group{}
