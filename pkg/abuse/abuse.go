@@ -14,8 +14,8 @@ import (
 	"likectl/pkg/reload"
 )
 
-// ErrRefused means that the reputation list or the scorer rejected the attempt.
-// The client is not told which.
+// ErrRefused means that the reputation list or the scorer rejected the attempt. The error does not
+// reveal which of the two did.
 var ErrRefused = errors.New("refused")
 
 // LimitError is returned when a velocity limit is exhausted.
@@ -64,8 +64,8 @@ type OwnerFunc func(ctx context.Context, items []likes.Item) ([]likes.UserID, er
 // Config holds the abuse rules. Only Refresh and Log are required.
 type Config struct {
 	Velocity Velocity
-	// List is the path of the reputation list. For a client that the list marks as slow, the
-	// velocity limits are divided by SlowFactor, but still allow at least one call per window.
+	// List is the path of the reputation list. For a client with a "slow" entry in that list, the velocity limits are
+	// divided by SlowFactor. Each reduced limit still allows at least one attempt per time window.
 	List       string
 	SlowFactor int
 	Scorer     Scorer
@@ -105,7 +105,7 @@ type Guard struct {
 	list   atomic.Pointer[list]
 	file   *reload.File // the reputation list; may be nil
 
-	mu      sync.Mutex // held from checking an attempt's limits until they are charged
+	mu      sync.Mutex // makes checking the limits and counting the attempt one atomic step
 	buckets buckets
 }
 
@@ -192,8 +192,8 @@ func (g *Guard) Check(ctx context.Context, a Attempt, owners OwnerFunc) error {
 	}
 	keys := g.buckets.keys(ctx, a, owner, standing == slowed)
 	if g.scorer != nil {
-		// Check the limits before calling the scorer, but charge them only after it
-		// allows the attempt.
+		// Check the limits first, to avoid a needless call to the scorer. The attempt counts against the limits only
+		// after the scorer has allowed it.
 		if err := g.look(ctx, keys); err != nil {
 			return err
 		}
@@ -204,8 +204,8 @@ func (g *Guard) Check(ctx context.Context, a Attempt, owners OwnerFunc) error {
 	return g.take(ctx, keys)
 }
 
-// CheckBatch checks each attempt in order. It skips the scorer, because batches
-// come from backends, which can score in bulk themselves.
+// CheckBatch checks each attempt in order. It skips the scorer, because batches come from the application's backend,
+// which can score the attempts itself.
 func (g *Guard) CheckBatch(ctx context.Context, as []Attempt, owners OwnerFunc) []error {
 	errs, of := make([]error, len(as)), make([]likes.UserID, len(as))
 	var err error
@@ -242,7 +242,7 @@ func ask(ctx context.Context, items []likes.Item, owners OwnerFunc) ([]likes.Use
 	return of, nil
 }
 
-// look returns a LimitError if any limit is exhausted. It charges nothing.
+// look returns a LimitError if any limit is exhausted. It does not count the attempt against the limits.
 func (g *Guard) look(ctx context.Context, keys []key) error {
 	var refused LimitError
 	for _, k := range keys {
@@ -260,7 +260,7 @@ func (g *Guard) look(ctx context.Context, keys []key) error {
 	return nil
 }
 
-// take charges one attempt to every key. If any limit is exhausted, it charges
+// take counts one attempt against the limit of every key. If any limit is exhausted, take changes
 // nothing and returns a LimitError.
 func (g *Guard) take(ctx context.Context, keys []key) error {
 	if len(keys) == 0 {

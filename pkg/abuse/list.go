@@ -131,8 +131,8 @@ func put[K comparable](m map[K]standing, key K, s standing) error {
 	return nil
 }
 
-// parseNet parses an IP address or a network. It rejects IPv4-mapped IPv6 addresses.
-// They would never match, because such client addresses are converted to IPv4.
+// parseNet parses an IP address or a network. It rejects IPv4-mapped IPv6 addresses. Such an entry would never match,
+// because the server converts a client's mapped address to IPv4 before the lookup.
 func parseNet(text string) (netip.Prefix, error) {
 	net, err := netip.ParsePrefix(text)
 	if addr, bad := netip.ParseAddr(text); bad == nil && addr.Zone() == "" {

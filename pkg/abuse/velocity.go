@@ -27,8 +27,8 @@ func (v Velocity) empty() bool {
 	return len(v.UserOwner)+len(v.Item)+len(v.IP)+len(v.Device) == 0
 }
 
-// bucket enforces one velocity limit with two limiters. Every attempt is charged to the normal limiter.
-// If the reputation list marks the client as slow, the attempt is also charged to the stricter limiter.
+// bucket enforces one velocity limit with a normal limiter and a stricter limiter. The normal limiter counts every
+// attempt. The stricter limiter counts only attempts by clients that have a "slow" entry in the reputation list.
 type bucket struct {
 	name      string
 	all, slow *limit.Limiter
@@ -37,7 +37,7 @@ type bucket struct {
 // newBucket returns a bucket that enforces the limits, or nil if there are none.
 func newBucket(name string, maxKeys, factor int, limits []limit.Limit) (*bucket, error) {
 	if len(limits) == 0 {
-		return nil, nil //nolint:nilnil // no limit is no error
+		return nil, nil //nolint:nilnil // a nil bucket means that there is no limit
 	}
 	all, err := limit.New(name, maxKeys, limits...)
 	if err != nil {
@@ -79,9 +79,9 @@ type key struct {
 	key     string
 }
 
-// keys returns the limiter keys that an attempt is charged to.
+// keys returns each limiter that applies to an attempt, with the attempt's key in that limiter.
 func (b *buckets) keys(ctx context.Context, a Attempt, owner likes.UserID, slow bool) []key {
-	const most = 8 // four limits, and four more for slowed clients
+	const most = 8 // four limits, each with a normal and a stricter limiter
 	keys := make([]key, 0, most)
 	counter := byte(a.Edge.Counter) // likes and saves are counted separately
 	add := func(b *bucket, text []byte) {

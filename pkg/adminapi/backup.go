@@ -18,7 +18,8 @@ type backupRequest struct {
 	NoWait bool `json:"no_wait"`
 }
 
-// WithBackup adds the route that streams a backup. The write function must report its own failures in the stream.
+// WithBackup adds the route that streams a backup. Status 200 is sent before the write function is called, so that
+// function must report any failure inside the stream.
 func (h *Handler) WithBackup(write func(ctx context.Context, w io.Writer, noWait bool) error) *Handler {
 	var running sync.Mutex
 	h.mux.HandleFunc("POST "+pathBackup, func(w http.ResponseWriter, r *http.Request) {
@@ -60,8 +61,8 @@ func (p deadlineWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Backup returns the stream of a backup, which the caller must check and close. With noWait the
-// server does not wait for its log and spool to be applied.
+// Backup requests a backup and returns it as a stream. The caller must check that the backup is complete, and close the
+// stream. If noWait is true, the server does not first wait for the writes in its log and spool to be applied.
 func (c *Client) Backup(ctx context.Context, noWait bool) (io.ReadCloser, error) {
 	response, err := c.send(ctx, http.MethodPost, pathBackup, backupRequest{noWait})
 	if err != nil {

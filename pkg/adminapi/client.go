@@ -155,7 +155,7 @@ func (c *Client) call(ctx context.Context, method, path string, request, answer 
 	if err := json.NewDecoder(response.Body).Decode(answer); err != nil {
 		return likes.Errorf(likes.ErrUncertain, "%s%s: read the response: %w", c.base, path, err)
 	}
-	// The connection is used again only if the body was read to its end.
+	// Read the body to its end, so that the connection can be reused.
 	_, _ = io.Copy(io.Discard, response.Body)
 	return nil
 }
@@ -197,7 +197,8 @@ func transport(err error) error {
 	return likes.Errorf(likes.ErrUncertain, "the connection to the admin listener broke, retrying is safe: %w", err)
 }
 
-// noRoute is the public API's error for an unknown path. It shows that the URL is not the admin listener.
+// noRoute is the public API's error code for an unknown path. If the client receives this code, it was given the URL of
+// the public API instead of the admin listener.
 const noRoute = "no_such_route"
 
 var errNoRoute = errors.New("this is not a likectl admin listener; set --admin to the admin address that the server prints at startup, not to its API")

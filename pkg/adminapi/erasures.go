@@ -14,8 +14,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// Each route below pathErasures is one method of [erase.Registry]. `likectl erase` requests each step of an erasure
-// separately, so it sets the pace and can be interrupted. Ids are sent in bodies, because paths get logged.
+// These are the routes under pathErasures. Each calls one method of [erase.Registry]. `likectl erase` requests each
+// step of an erasure separately, so the command sets the pace and can be interrupted. User ids are sent in request
+// bodies, because URL paths often end up in logs.
 const (
 	callBegin      = "begin"
 	callStep       = "step"
@@ -63,10 +64,10 @@ type erasureRequest struct {
 
 func (e erasureRequest) user() likes.UserID { return likes.UserID(e.User) }
 
-// erasure is a store.Erasure on the wire.
+// erasure is the JSON form of [store.Erasure].
 type erasure struct {
 	Hash       string    `json:"user_hash"`
-	Begun      time.Time `json:"begun_at"`    // zero while the erasure is only announced
+	Begun      time.Time `json:"begun_at"`    // zero if the erasure has been requested but has not begun
 	Finished   time.Time `json:"finished_at"` // zero until the erasure has finished
 	Merged     bool      `json:"merged"`
 	Into       int64     `json:"into,string,omitempty"`
@@ -91,7 +92,7 @@ func (e erasure) store() (store.Erasure, error) {
 	return out, nil
 }
 
-// recordAnswer has no Record if no erasure has begun.
+// recordAnswer is the response with the state of a user's erasure. Record is nil if no erasure has begun.
 type recordAnswer struct {
 	Record *erasure `json:"record,omitempty"`
 }
@@ -110,7 +111,7 @@ type remainsAnswer struct {
 	Relations  int64 `json:"relations"`
 }
 
-// receiptAnswer has an Error if there is no receipt, or none yet.
+// receiptAnswer is the response with an erasure's receipt. Error is set if the erasure is unknown or has not finished.
 type receiptAnswer struct {
 	Receipt erase.Receipt `json:"receipt"`
 	Error   *fault        `json:"error,omitempty"`

@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// MaxHot is how many hot items can be asked for at once.
+// MaxHot is the maximum number of hot items that one request can return.
 const MaxHot = 100
 
 // HotItem is a frequently written counter, in its display form.
@@ -20,7 +20,8 @@ type HotItem struct {
 	Counter  string `json:"counter"`
 	ItemType string `json:"item_type"`
 	ItemID   string `json:"item_id"`
-	// PerSecond is an upper bound on the last minute's write rate. It overestimates by at most Error.
+	// PerSecond estimates the writes per second during the last minute. It is never too low. The Error field is the
+	// largest amount by which it may be too high.
 	PerSecond float64 `json:"per_second"`
 	Error     float64 `json:"error"`
 }

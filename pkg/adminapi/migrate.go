@@ -7,8 +7,8 @@ import (
 	"net/http"
 )
 
-// PathMigrate is the route of `likectl migrate`. The handler from [New] does not serve it, because the route must stay
-// available while the migration replaces the running tier.
+// PathMigrate is the route that `likectl migrate` calls. It has its own handler, [Migrate]. The handler from [New]
+// belongs to the running tier, and this route must stay available while a migration replaces that tier.
 const PathMigrate = "/admin/v1/migrate"
 
 type migrateAnswer[A any] struct {

@@ -90,12 +90,12 @@ func (h *Handler) run(ctx context.Context, walk *reconcile.Walk, c reconcile.Con
 	return sum, err
 }
 
-// stream sends events and heartbeats until there are no more events or the
-// client does not read them.
+// stream sends the scan's events to the client, along with periodic progress reports. It returns when the channel is
+// closed or a write to the client fails.
 func (h *Handler) stream(w http.ResponseWriter, walk *reconcile.Walk, events <-chan event) {
 	w.Header().Set("Content-Type", "application/x-ndjson")
-	// Override the server's timeouts, which suit short calls. That fails only if the connection does not support
-	// deadlines.
+	// A scan can outlast the server's timeouts, so override them. Errors from setting a deadline are ignored: they only
+	// mean that the connection does not support deadlines.
 	rc, enc := http.NewResponseController(w), json.NewEncoder(w)
 	_ = rc.SetReadDeadline(time.Time{})
 	tick := time.NewTicker(heartbeat)

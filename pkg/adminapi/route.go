@@ -39,7 +39,7 @@ func (h *Handler) answerOr(w http.ResponseWriter, err error, body any) {
 	}
 }
 
-// ask calls a route that [post] has added.
+// ask sends a JSON request to a route that was registered with [post], and decodes the response.
 func ask[Answer any](ctx context.Context, c *Client, path string, request any) (answer Answer, err error) {
 	err = c.call(ctx, http.MethodPost, path, request, &answer)
 	return answer, err

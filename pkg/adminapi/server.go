@@ -32,7 +32,7 @@ type Config struct {
 	Shards hot.Shards
 	// Transfer is nil if only edges can be imported and exported.
 	Transfer store.Transfer
-	// Cache, if not nil, is checked during reconciliation.
+	// Cache, if not nil, lets reconciliation check the cached counts too.
 	Cache reconcile.Cache
 	// Votes, if not nil, is checked during reconciliation.
 	Votes reconcile.Votes
@@ -149,7 +149,7 @@ func LocalOnly(h http.Handler) http.Handler {
 	})
 }
 
-// loopback says whether a Host header names this machine.
+// loopback reports whether a Host header is localhost or a loopback address.
 func loopback(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -192,8 +192,9 @@ func (h *Handler) replay(ctx context.Context, request replayRequest) (replayAnsw
 	return answer, nil
 }
 
-// read strictly decodes a JSON request body. It requires the JSON content type, which browsers do not send across
-// origins without a preflight.
+// read decodes a JSON request body, and rejects unknown fields. On failure it sends an error response and returns
+// false. It requires the JSON content type to prevent cross-site requests: a browser sends that type to another origin
+// only after a CORS preflight.
 func (h *Handler) read(w http.ResponseWriter, r *http.Request, into any) bool {
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != "application/json" {
 		h.refuse(w, http.StatusUnsupportedMediaType, "the body must be application/json")

@@ -10,8 +10,8 @@ const MaxDiscard = 10_000
 
 // Spool holds the operations that a server accepted during an outage.
 type Spool interface {
-	// Discard deletes the rejected entries with the given ids. Without ids, it deletes all rejected
-	// entries. It returns the number deleted.
+	// Discard deletes spool entries that the store has rejected. It deletes the entries with the given ids, or all
+	// rejected entries if there are no ids. It returns the number deleted.
 	Discard(ctx context.Context, ids ...int64) (int, error)
 }
 
@@ -43,8 +43,7 @@ func (h *Handler) discard(w http.ResponseWriter, r *http.Request) {
 	h.answerOr(w, err, discardAnswer{n})
 }
 
-// Discard deletes the rejected entries with the given ids from the server's spool. Without ids, it deletes all rejected
-// entries. It returns the number deleted.
+// Discard calls [Spool.Discard] on the server, and returns the number of deleted entries.
 func (c *Client) Discard(ctx context.Context, ids ...int64) (int, error) {
 	answer, err := ask[discardAnswer](ctx, c, pathDiscard, discardRequest{ids, len(ids) == 0})
 	return answer.Discarded, err

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// edge is a likes.Edge on the wire.
+// edge is the JSON form of [likes.Edge].
 type edge struct {
 	key
 	User int64 `json:"user_id,string"`
@@ -24,7 +24,7 @@ func (e edge) edge() likes.Edge {
 	return likes.Edge{Counter: k.Counter, Item: k.Item, User: likes.UserID(e.User)}
 }
 
-// member is a liked edge; LikedAt is in microseconds since 1970.
+// member is the JSON form of [likes.Member]. LikedAt is in Unix microseconds.
 type member struct {
 	edge
 	LikedAt int64 `json:"liked_at,string"`

@@ -17,7 +17,8 @@
 //	POST /admin/v1/erasures/…  begin, step, record, unfinished, remains, receipt and
 //	                           verify: see [likectl/pkg/erase.Registry]
 //
-// Every call needs an admin token. Its Host header must be loopback, to prevent DNS rebinding.
+// Every request needs an admin token. To prevent DNS rebinding, the Host header must be localhost or a
+// loopback address.
 package adminapi
 
 import (
@@ -46,7 +47,7 @@ const (
 	maxBody = 1 << 20
 )
 
-// problem is the answer to a call that failed as a whole (RFC 9457).
+// problem is the body of an error response (RFC 9457).
 type problem struct {
 	Title  string `json:"title"`
 	Status int    `json:"status"`
@@ -55,7 +56,7 @@ type problem struct {
 	Error string `json:"error,omitempty"`
 }
 
-// fault is an error on the wire.
+// fault is the JSON form of an error.
 type fault struct {
 	Kind   string `json:"kind"`
 	Detail string `json:"detail"`
@@ -137,7 +138,7 @@ func newReplay(m likes.Mutation) replay {
 	return r
 }
 
-// mutation converts the replay, or returns ErrInvalid.
+// mutation converts r to a [likes.Mutation]. It returns ErrInvalid if r is malformed.
 func (r *replay) mutation() (likes.Mutation, error) {
 	m := likes.Mutation{Fixed: likes.Clock(r.Clock), Edge: likes.Edge{
 		Counter: r.Counter, User: likes.UserID(r.User),
@@ -160,7 +161,7 @@ func (r *replay) mutation() (likes.Mutation, error) {
 	return m, m.Validate()
 }
 
-// outcome returns the outcome of that name, 0 if there is none.
+// outcome returns the outcome with the given name, or 0 if the name is unknown.
 func outcome(name string) likes.Outcome {
 	for _, o := range []likes.Outcome{likes.Changed, likes.Unchanged, likes.Accepted, likes.Superseded} {
 		if o.String() == name {
@@ -170,7 +171,7 @@ func outcome(name string) likes.Outcome {
 	return 0
 }
 
-// key is a store.Key on the wire.
+// key is the JSON form of [store.Key].
 type key struct {
 	Counter likes.Counter `json:"counter"`
 	Type    int16         `json:"item_type"`
@@ -191,8 +192,8 @@ type reconcileRequest struct {
 	PerSecond int   `json:"per_second"`
 }
 
-// event is one line of a streamed reconcile response, with one member set. The
-// last line has Summary, plus an error if the scan was cut short.
+// event is one line of the streamed response to a reconcile request. Each line has either Progress or Found, except for
+// the last line, which has Summary. The last line also has Error if the scan failed.
 type event struct {
 	Progress *progress          `json:"progress,omitempty"`
 	Found    *found             `json:"found,omitempty"`

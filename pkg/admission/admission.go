@@ -1,10 +1,10 @@
 // Package admission limits the requests in progress. Excess requests queue for
 // a limited time and are then rejected.
 //
-// Rejecting them immediately would be worse. Reading and rejecting a request costs up
-// to two thirds as much as serving it, so clients that retry in a loop could use all
-// the CPU. A queued request uses no CPU and keeps its connection busy. With a wait of
-// one second, each connection therefore causes at most one rejection per second.
+// Rejecting excess requests immediately would be worse. Reading and rejecting a request costs up to two thirds as much
+// as serving it, so clients that retry in a loop could use all the CPU. A queued request uses no CPU, and its client
+// cannot send another request on the same connection. With a wait of one second, each connection causes at most one
+// rejection per second.
 //
 // The queue is normally FIFO. It becomes LIFO while its oldest request has waited for more than half of the
 // maximum wait (adaptive LIFO; Maurer, Fail at Scale, ACM Queue 13.8, 2015). Under overload, FIFO would
@@ -36,8 +36,8 @@ type waiter struct {
 	turn  chan struct{} // closed when the request is admitted
 }
 
-// New returns a gate with a concurrency limit. Further requests wait for at most maxWait. Both values must be
-// positive, or it returns ErrInvalid.
+// New returns a gate that admits up to limit requests at a time. Further requests wait for at most maxWait. New returns
+// ErrInvalid unless both values are positive.
 func New(limit int, maxWait time.Duration) (*Gate, error) {
 	switch {
 	case limit < 1:
@@ -48,8 +48,8 @@ func New(limit int, maxWait time.Duration) (*Gate, error) {
 	return &Gate{limit: limit, maxWait: maxWait}, nil
 }
 
-// Enter waits for admission. After a nil error the caller must call Leave. It
-// returns ErrOverloaded if the wait times out or the context ends.
+// Enter waits until the request is admitted. It returns ErrOverloaded if the wait times out or the context ends. If
+// Enter succeeds, the caller must call Leave when the request is done.
 func (g *Gate) Enter(ctx context.Context) error {
 	g.mu.Lock()
 	if g.in < g.limit {
@@ -79,7 +79,7 @@ func (g *Gate) Enter(ctx context.Context) error {
 	return likes.Errorf(likes.ErrOverloaded, "%d requests are in flight and %d are queued; nothing was applied", g.in, g.line.Len())
 }
 
-// Leave frees the caller's slot.
+// Leave marks an admitted request as done, and admits a queued request if there is one.
 func (g *Gate) Leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -92,7 +92,7 @@ func (g *Gate) Leave() {
 		next = g.line.Back()
 	}
 	w, _ := g.line.Remove(next).(*waiter)
-	close(w.turn) // hand the slot directly to the waiter
+	close(w.turn) // the waiter replaces the caller, so the number of admitted requests is unchanged
 }
 
 // Waiting returns the number of queued requests.

@@ -73,9 +73,9 @@ type Authority struct {
 	keys  *keeper // nil unless created by Open
 }
 
-// state pairs a key ring with a cache of the tokens that its keys have verified.
-// When a key is removed, both are replaced together. A Verify call that still uses
-// the removed key can then write only to the discarded cache.
+// state holds the current verification keys and a cache of the tokens that they have verified. When a key is removed,
+// the keys and the cache are replaced together. A concurrent Verify call may still accept a token with the removed key,
+// but it adds that token only to the discarded cache.
 type state struct {
 	ring  ring
 	cache *cache
@@ -98,7 +98,7 @@ func New(cfg Config) (*Authority, error) {
 	cfg.Secret = slices.Clone(cfg.Secret)
 	a := &Authority{cfg: cfg, now: time.Now}
 	a.parser = jwt.NewParser(
-		// Reject unknown algorithms early. The key's own algorithm is checked later.
+		// Reject unknown algorithms early. ring.find checks later that the algorithm matches the key.
 		jwt.WithValidMethods([]string{jwt.SigningMethodHS256.Alg(), EdDSA, ES256, RS256}),
 		// The cache is keyed by the token's text, so allow only one encoding.
 		jwt.WithStrictDecoding(),
@@ -108,7 +108,7 @@ func New(cfg Config) (*Authority, error) {
 	p := a.policy(&Source{Issuer: cfg.Issuer, Audience: cfg.Audience, Scopes: scopes[:], ScopeClaim: "scope"})
 	p.exact = true
 	a.secret = &key{method: jwt.SigningMethodHS256, verify: cfg.Secret, policy: p}
-	a.state.Store(&state{newRing(nil, []*key{a.secret}), newCache(cfg.CacheSize)}) // a single key cannot clash
+	a.state.Store(&state{newRing(nil, []*key{a.secret}), newCache(cfg.CacheSize)}) // one key has no duplicates, so no callback is needed
 	return a, nil
 }
 
@@ -126,9 +126,8 @@ var (
 	ErrToken = errors.New("token is not valid")
 )
 
-// Verify returns the token's identity, or ErrExpired or ErrToken. A cached
-// token costs one lookup and no allocation. For an unknown key, Verify waits
-// briefly while the issuer's keys are reloaded.
+// Verify returns the identity in a token. It fails with ErrExpired or ErrToken. A cached token costs one lookup and no
+// allocation. If the token's signing key is unknown, Verify may wait briefly while the issuer's keys are reloaded.
 func (a *Authority) Verify(token string) (Identity, error) {
 	s := a.state.Load()
 	if id, ok := s.cache.get(token, a.now().UnixNano()); ok {
@@ -138,7 +137,7 @@ func (a *Authority) Verify(token string) (Identity, error) {
 		return Identity{}, fmt.Errorf("%w: it has %d bytes, at most %d are read", ErrToken, len(token), maxRead)
 	}
 	if strings.ContainsAny(token, "\r\n") {
-		// Base64 decoders skip line breaks, so allowing them would give one token many spellings.
+		// Base64 decoders skip line breaks. Without this check, many different strings would pass as the same token.
 		return Identity{}, ErrToken
 	}
 	issuer, id, err := a.verify(s, token)

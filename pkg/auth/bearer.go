@@ -20,7 +20,7 @@ func Bearer(headers []string) (string, error) {
 			scheme, token, _ := strings.Cut(strings.TrimSpace(credentials), " ")
 			switch token = strings.TrimSpace(token); {
 			case !strings.EqualFold(scheme, "Bearer"):
-			case token == "", token == "null", token == "undefined": // scripts send these for a signed-out visitor
+			case token == "", token == "null", token == "undefined": // JavaScript clients send these for a signed-out visitor
 			case strings.ContainsAny(token, " \t"):
 				return "", fmt.Errorf("%w: it must be one token without blanks", ErrToken)
 			case found != "" && token != found:

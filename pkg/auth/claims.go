@@ -49,7 +49,7 @@ const maxDate = 253402300799
 func date(members map[string]json.RawMessage, name string) (*jwt.NumericDate, error) {
 	raw, ok := members[name]
 	if !ok {
-		return nil, nil //nolint:nilnil // jwt.Claims has it so
+		return nil, nil //nolint:nilnil // jwt.Claims represents a missing claim as nil
 	}
 	seconds, err := strconv.ParseFloat(string(raw), 64)
 	if err != nil || math.Abs(seconds) > maxDate {

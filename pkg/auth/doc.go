@@ -19,8 +19,7 @@
 // token is used as a path, URL or key. JSON names are case-sensitive and must
 // be unique.
 //
-// An [Authority] from [Open] reloads its sources periodically. A source that
-// fails keeps its last good keys. An unknown kid triggers a reload of the
-// issuer's URLs, at most every ten seconds. Verified tokens are cached, and
-// removing a key clears the cache.
+// An [Authority] created by [Open] reloads its keys periodically. If a source cannot be read, its previous keys stay in
+// use. A token with an unknown key id (kid) triggers a reload of the issuer's URLs, at most every ten seconds. Verified
+// tokens are cached, and removing a key clears the cache.
 package auth

@@ -37,7 +37,7 @@ type feed struct {
 	reading chan struct{} // closed when the current reload ends; nil if there is none
 }
 
-// load reads a file for the first time.
+// load reads the source's key file at startup. It fails if the file has no usable key.
 func (f *feed) load() error {
 	doc, err := bounded.ReadFile(f.source.File, maxDocument)
 	keys, _, err := f.parse(doc, err)
@@ -63,9 +63,9 @@ func (f *feed) read(ctx context.Context) (keys []*key, bad []error, err error) {
 	return f.parse(doc, err)
 }
 
-// parse parses a key document, and adds its path or URL to any error. In a file,
-// every key must be valid, since the operator can fix the file. At a URL, a bad key
-// is skipped, so that changes to the provider's other keys still take effect.
+// parse parses the keys in doc. The err argument is the error, if any, from reading doc. If the source is a file, one
+// bad key fails the whole call, since the operator can fix the file. If the source is a URL, bad keys are skipped and
+// reported in the second result, so that the provider's other keys still take effect.
 func (f *feed) parse(doc []byte, err error) (keys []*key, bad []error, _ error) {
 	if err == nil {
 		keys, bad, err = parseKeys(doc, f.source, f.policy)
@@ -103,7 +103,7 @@ func fetch(ctx context.Context, url string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer resp.Body.Close() //nolint:errcheck // it has been read
+	defer resp.Body.Close() //nolint:errcheck // a failed Close does not affect the data that was read
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("answered %s, want 200 and no redirect", resp.Status)
 	}
@@ -123,7 +123,7 @@ func (f *feed) ask(now time.Time) <-chan struct{} {
 		return nil
 	}
 	f.begun, f.reading = now, make(chan struct{})
-	f.wake <- struct{}{} // never blocks, because begin has drained the channel
+	f.wake <- struct{}{} // never blocks: the previous reload emptied the channel when it began
 	return f.reading
 }
 

@@ -42,7 +42,7 @@ type keeper struct {
 	ended sync.WaitGroup
 	done  <-chan struct{} // closed when reloading stops
 
-	mu sync.Mutex // guards changes to the ring and to the feeds' keys
+	mu sync.Mutex // guards the keys of each feed, and serializes updates of the authority's keys
 }
 
 // Open returns an authority that verifies tokens with the secret and the public keys. It returns

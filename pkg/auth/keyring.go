@@ -29,9 +29,9 @@ func (k *key) same(o *key) bool {
 	return ok && k.kid == o.kid && k.method == o.method && k.policy == o.policy && public.Equal(o.verify)
 }
 
-// keyID identifies the key that verifies a token. Both fields come from untrusted
-// input and are used only for a map lookup. The issuer is included so that one
-// provider cannot replace another provider's key by publishing the same kid.
+// keyID identifies the key that verifies a token. During a lookup, both fields come from the unverified token, so they
+// serve only as a map key. The issuer is included so that one provider cannot replace another provider's key by
+// publishing the same key id (kid).
 type keyID struct{ issuer, kid string }
 
 // ring is an immutable set of keys. A change of keys replaces the whole ring.

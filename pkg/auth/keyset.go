@@ -88,8 +88,8 @@ func parseCertificates(members map[string]json.RawMessage, s *Source, p *policy)
 	return keys, bad, nil
 }
 
-// parsePEM parses the single public key in a PEM text. A certificate's signer and dates are
-// not checked, because the key is trusted on the basis of its source.
+// parsePEM parses the single public key in a PEM text. If the text is a certificate, its signer and dates are not
+// checked. The key is trusted because it comes from a file or URL that the operator has configured.
 func parsePEM(doc []byte, kid, alg string, p *policy) (_ *key, err error) {
 	block, rest := pem.Decode(doc)
 	var public any
@@ -188,8 +188,8 @@ func parseJWK(raw json.RawMessage, s *Source, p *policy) (*key, error) {
 	return newKey(kid, s.Alg, public, p)
 }
 
-// publicKey decodes the key material of a JWK. It is given only the members that
-// likectl uses, so a provider's malformed x5c or x5t does not disable a good key.
+// publicKey decodes the public key of a JWK. The caller passes only the JSON members that likectl uses, so an error in
+// an unused member, such as the certificate chain (x5c), does not disable a good key.
 func publicKey(value map[string]string) (any, error) {
 	maps.DeleteFunc(value, func(_, v string) bool { return v == "" })
 	doc, err := json.Marshal(value)

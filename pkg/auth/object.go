@@ -8,9 +8,9 @@ import (
 	"io"
 )
 
-// object parses a JSON object. Member names are case-sensitive and must be unique (RFC
-// 7519, 4; RFC 7515, 4). In contrast, json.Unmarshal accepts duplicates and reads "Sub" as
-// "sub". With it, likectl and another parser could see different users in the same token.
+// object parses a JSON object. Member names are case-sensitive and must be unique (RFC 7519, 4; RFC 7515, 4).
+// json.Unmarshal is not strict enough: it accepts duplicates and reads "Sub" as "sub". An attacker could then craft a
+// token in which likectl and another parser see different users.
 func object(b []byte) (map[string]json.RawMessage, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	if open, err := d.Token(); err != nil || open != json.Delim('{') {

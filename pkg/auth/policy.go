@@ -26,11 +26,12 @@ type policy struct {
 	audience, audienceClaim string
 	// scope names the claim that holds the scopes. If it is empty, every token gets grants[0].
 	scope string
-	// names maps claim values to scopes.
+	// names translates each value of the scope claim to a Scope.
 	names map[string]Scope
-	// grants are the scopes that the key may give.
+	// grants holds the scopes that a token signed with this key may have.
 	grants []Scope
-	// exact is true if the scope claim must consist of one scope name and nothing else.
+	// exact is true for likectl's own tokens. Their scope claim must be a single scope name, and their
+	// user id must be a string.
 	exact bool
 	// textUsers is true if user ids are text rather than integers.
 	textUsers bool
@@ -63,8 +64,7 @@ func newPolicy(s *Source, leeway time.Duration, now func() time.Time) *policy {
 	return p
 }
 
-// identity validates claims whose signature has been verified, and returns the
-// caller.
+// identity validates a token's claims, and returns its user and scope. The signature must already have been verified.
 func (p *policy) identity(c *claims) (Identity, error) {
 	if err := p.times.Validate(c); err != nil {
 		return Identity{}, err

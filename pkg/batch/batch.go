@@ -40,13 +40,13 @@ type Config struct {
 	MaxQueue int
 	// FlushTimeout limits the duration of one flush.
 	FlushTimeout time.Duration
-	// Lead lets Do run the flush in the caller's goroutine, if the call has a single operation
-	// and the lane is idle. That saves two goroutine wake-ups, about 5% of the time of a fast
-	// commit. Do cannot return during such a flush, so the flush function must honor its context.
+	// Lead lets Do run the flush in the caller's goroutine, if the call has a single operation and the lane is idle.
+	// That saves two goroutine wake-ups, about 5% of the time of a fast commit. Do blocks until such a flush ends, so
+	// the flush function must return promptly when its context ends.
 	Lead bool
-	// Linger, if set, returns the minimum interval between two flushes of a busy lane. It is
-	// called after a flush that served many calls, unless a full batch is already waiting.
-	// The pause lets batches grow when a flush is much faster than the callers' other work.
+	// Linger, if set, returns the minimum interval between two flushes of a busy lane. Its argument is the number of Do
+	// calls that the last flush served. Linger is used only if that number is large and no full batch is waiting.
+	// Without the pause, a very fast flush function would only ever get small batches.
 	Linger func(calls int) time.Duration
 	// Observe, if set, is called by Do once for each flush that included operations of that
 	// call. It receives Do's context, the time at which the operations were queued, and a
@@ -54,7 +54,7 @@ type Config struct {
 	Observe func(ctx context.Context, queued time.Time, f Flight)
 }
 
-// Flight is a flush that has ended.
+// Flight describes a completed flush.
 type Flight struct {
 	// Lane is the lane's number. Ops is the batch size, including other callers' operations.
 	Lane, Ops    int
@@ -92,7 +92,7 @@ type Batcher[Op, Res any] struct {
 
 	stop    chan struct{} // closed by the first Close; the lanes then empty their queues and stop
 	stopped sync.Once
-	ctx     context.Context //nolint:containedctx // of all flushes: they outlive the callers that caused them
+	ctx     context.Context //nolint:containedctx // parent context of all flushes, which may outlive their callers
 	abort   context.CancelFunc
 	running sync.WaitGroup
 }
@@ -103,7 +103,7 @@ func Start[Op, Res any](cfg Config, flush FlushFunc[Op, Res]) (*Batcher[Op, Res]
 		return nil, err
 	}
 	b := &Batcher[Op, Res]{cfg: cfg, flush: flush, stop: make(chan struct{})}
-	b.ctx, b.abort = context.WithCancel(context.Background()) //nolint:forbidigo // see ctx; Close cancels it when its patience ends
+	b.ctx, b.abort = context.WithCancel(context.Background()) //nolint:forbidigo // flushes outlive callers; Close cancels them
 	b.calls.New = func() any { return &call[Op, Res]{done: make(chan struct{}, 1)} }
 	for i := range cfg.Lanes {
 		l := &lane[Op, Res]{
@@ -126,10 +126,10 @@ type Answer[Res any] struct {
 	Err error
 }
 
-// Do submits each ops[i] to the lane numbered lanes[i], waits for the results, and stores them in out.
-// Operations for the same lane are queued together and in order. If they do not all fit, they all get
-// likes.ErrOverloaded. If the context ends early, unfinished operations get likes.ErrUncertain. When
-// Do runs the flush itself ([Config.Lead]), it always waits for that flush to end.
+// Do submits each ops[i] to the lane numbered lanes[i], waits for the results, and stores them in out. Operations for
+// the same lane are queued together and in order. If the lane's queue has no room for all of them, they all fail with
+// likes.ErrOverloaded. If the context ends early, unfinished operations fail with likes.ErrUncertain. When Do runs the
+// flush itself ([Config.Lead]), it always waits for that flush to end.
 func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []Answer[Res]) {
 	c := b.calls.Get().(*call[Op, Res]) //nolint:forcetypeassert // the pool holds nothing else
 	c.reset(ops)
@@ -189,10 +189,9 @@ func (b *Batcher[Op, Res]) Queued() int {
 	return n
 }
 
-// Close rejects new operations, flushes the queues and waits for all lanes to
-// stop. If the context ends first, it cancels running flushes, fails queued
-// operations with likes.ErrUnavailable, and returns the context's error.
-// Calling it again waits again.
+// Close rejects new operations, flushes the queues and waits for all lanes to stop. If the context ends first, Close
+// cancels running flushes, fails queued operations with likes.ErrUnavailable, and returns the context's error. Close
+// may be called more than once, and each call waits for the lanes.
 func (b *Batcher[Op, Res]) Close(ctx context.Context) error {
 	for _, l := range b.lanes {
 		l.mu.Lock()

@@ -40,8 +40,9 @@ func (c *call[Op, Res]) reset(ops []Op) {
 	c.pending.Store(int32(len(ops)))
 }
 
-// finish makes the entry's result visible to Do. If Do has timed out, it checks e.done. Otherwise it
-// waits for the pending counter to reach 0, and may then reuse the entry. So e.done must be set first.
+// finish makes the entry's result visible to Do. It must set e.done before it decrements the pending
+// counter, because Do may reuse the entry as soon as that counter reaches 0. Do needs e.done to find the
+// finished entries after a timeout.
 func (e *entry[Op, Res]) finish() {
 	e.done.Store(true)
 	if e.call.pending.Add(-1) == 0 {

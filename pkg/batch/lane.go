@@ -47,8 +47,8 @@ func (l *lane[Op, Res]) lead(c *call[Op, Res], by time.Time) bool {
 	return true
 }
 
-// submit queues the call's operations for this lane, starting at index first,
-// or rejects them all.
+// submit queues the operations of c that belong to this lane, starting at c.entries[first]. If the lane is closed or
+// has too little room, submit fails all of these operations.
 func (l *lane[Op, Res]) submit(c *call[Op, Res], first int, lanes []int) {
 	n := 0
 	for i := first; i < len(c.entries); i++ {

@@ -1,15 +1,16 @@
 // Package cells is an instance's client for the shared cache. It adds a circuit breaker
 // and manages leases on cache entries. The code calls an entry a cell, and a lease a mark.
 //
-// To fill an empty entry, the caller must take a lease on it before accessing the
-// database; see [store.Cells] and tiers/tier2. The sequence is:
+// To fill an empty entry, the caller must take a lease on it before accessing the database. The lease lets the cache
+// reject a value that has become stale in the meantime; see [store.Cells] and tiers/tier2. The sequence is:
 //
 //	m := cache.Mark(ctx, &b) // lease b.Keys
 //	…                        // read or write the database into b.Values
 //	cache.Put(ctx, m, &b)    // fill, using only the confirmed leases
 //
-// A lease is used only if the cache has confirmed it. An unconfirmed lease request could
-// reach the cache after the database access, and the cache would then accept a stale value.
+// A lease is used only if the cache has confirmed it. An unconfirmed request for a lease may still be in
+// transit, and arrive after the database access. Such a lease would miss any write in between, and the
+// cache would accept a stale value.
 package cells
 
 import (
@@ -73,7 +74,8 @@ func (c *Cache) Up() bool { return c.guard.Up() }
 // a round trip that has already started. If the cache is down, every entry has an error.
 func (c *Cache) Get(ctx context.Context, keys []store.CellKey) []store.Cell {
 	out := make([]store.Cell, len(keys))
-	// A shared round trip has a single context, so this hint would be lost or would affect other callers.
+	// The IsRepeated hint is carried by the context. Callers that share a round trip also share one context, so a call
+	// with the hint needs its own round trip.
 	if store.IsRepeated(ctx) {
 		Read(ctx, c.guard, out, func(ctx context.Context) { c.cells.Get(ctx, keys, out) })
 	} else if err := c.gets.Read(ctx, keys, out); err != nil {
@@ -194,10 +196,12 @@ func (c *Cache) tell(kind string, n, failed int, began time.Time) {
 	}
 }
 
-// Ask runs a cache request through the circuit breaker. The request must store each entry's
-// error in errs. Ask returns whether the request ran, and how many entries failed. The
-// breaker counts a failure only if every entry failed, because a partial failure may mean
-// that just one cluster node is down. If the breaker is open, every entry gets an error.
+// Ask runs call, which sends a cache request, through the circuit breaker. The call must store each
+// entry's error in errs. Ask returns whether the call ran, and how many entries failed. If the breaker
+// is open, every entry gets an error.
+//
+// The breaker treats the request as failed only if every entry failed, because a partial failure may mean that just one
+// cluster node is down.
 func Ask(ctx context.Context, guard ladder.Guard, errs []error, call func(context.Context)) (asked bool, failed int) {
 	err := guard.Do(ctx, func(ctx context.Context) error {
 		asked = true

@@ -54,9 +54,9 @@ func (f *Feed) trim(ctx context.Context, j *Job[cleaner]) error {
 	}
 }
 
-// scrub anonymizes all feed entries of newly erased users. It finds those users through the entries that each erasure
-// adds to the feed. It rewrites an erasure's own entries last, so that it can find the user again after an
-// interruption.
+// scrub anonymizes all feed entries of newly erased users. An erasure adds entries of its own to the feed, and scrub
+// first reads those entries to learn who was erased. It then rewrites the feed from oldest to newest. The erasure's
+// entries are thus anonymized last, and still identify the user if scrub is interrupted and has to start again.
 func (f *Feed) scrub(ctx context.Context, j *Job[cleaner]) error {
 	h, err := f.head(ctx)
 	if err != nil || h.LastErased <= j.State.Scrubbed {
@@ -104,8 +104,8 @@ func (p page) anonymize(users map[likes.UserID]bool, hash func(outbox.Entry) uin
 	return changed
 }
 
-// Hasher returns a function that computes a keyed hash of an entry's edge or event. The hash stays the
-// same when the user is erased.
+// Hasher returns a function that computes a keyed hash of an entry's edge or event. Anonymizing an entry does not
+// change the result, because the hash is then stored in place of the user id.
 func (f *Feed) Hasher() func(outbox.Entry) uint64 {
 	key := f.Databases[0].HashUser(-1) // no user has this id, so its hash serves as a secret key
 	k0, k1 := binary.LittleEndian.Uint64(key[:]), binary.LittleEndian.Uint64(key[8:])

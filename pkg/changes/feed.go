@@ -33,7 +33,8 @@ type Database interface {
 // Feed is one process's access to the feed. It must not be copied.
 type Feed struct {
 	Databases []Database
-	// Registers reports whether a new feed should follow tier 4's edge store instead of the SQL edges.
+	// Registers reports whether a new feed should take its entries from tier 4's edge store, rather than from the SQL
+	// tables that the lower tiers use.
 	Registers func() bool
 	// Instance is the name under which this process holds leases. Alone is true if no other process can open the store.
 	Instance  string
@@ -42,14 +43,14 @@ type Feed struct {
 	Log       *slog.Logger
 
 	Edges store.Edges
-	// StartingTotals maps a set counter, such as likes, to the tally that holds its imported totals.
-	// That tally is added to the count.
+	// StartingTotals maps a counter, such as likes, to a second counter that holds the totals imported from another
+	// system. The feed reports the sum of the two.
 	StartingTotals map[likes.Counter]likes.Counter
 	Catalog        visibility.Source
 	IDs            ids.Codec
 	Types          likes.ItemTypes
 
-	behind sync.Map // time of each job's oldest pending work
+	behind sync.Map // maps a job's id to the time of its oldest pending work
 }
 
 // pollEvery is how often idle jobs check for changes.
@@ -65,7 +66,8 @@ func (f *Feed) Record(ctx context.Context) error {
 	return nil
 }
 
-// gapNote is the key of a stored flag. The flag is set when the feed is removed, or is lost in a restore.
+// gapNote is the key of a flag in the first database. The flag is set when the feed is removed, or is lost in a
+// restore. Webhooks that start afterwards warn their receivers that changes may be missing.
 const gapNote = "feed gap"
 
 // Remove stops recording, and deletes the feed and the top lists.
@@ -73,7 +75,7 @@ func (f *Feed) Remove(ctx context.Context) error {
 	if err := f.Databases[0].Tables().SetNote(ctx, gapNote, "yes"); err != nil {
 		return err
 	}
-	for n := len(f.Databases) - 1; n >= 0; n-- { // database 0 goes last, since its state marks the removal as done
+	for n := len(f.Databases) - 1; n >= 0; n-- { // database 0 goes last: while it records, a failed removal is retried
 		if err := f.Databases[n].Record(ctx, false, false); err != nil {
 			return err
 		}
@@ -104,8 +106,8 @@ func (f *Feed) Settle(ctx context.Context) error {
 		return err
 	}
 	err := runOnce(ctx, f, sequencerJob, func(ctx context.Context, j *Job[head]) error {
-		// Run two passes. Except in the first database, one pass copies outbox rows to the feed and the next pass
-		// deletes them.
+		// Run two passes. The first pass copies outbox rows to the feed, but deletes them only from the first database.
+		// The second pass deletes them from the other databases.
 		if err := f.catchUp(ctx, j); err != nil {
 			return err
 		}
@@ -121,8 +123,8 @@ func (f *Feed) Settle(ctx context.Context) error {
 // or a short run with the wrong configuration.
 const unusedFor = 10 * time.Minute
 
-// RemoveIfUnused runs on servers that have the feed disabled. It removes the feed if no other instance maintains it,
-// because the outboxes would grow forever.
+// RemoveIfUnused runs on servers that have the feed disabled. It removes the feed if no other instance maintains it.
+// Otherwise writes would keep adding rows to the outboxes, and nothing would delete those rows.
 func (f *Feed) RemoveIfUnused(ctx context.Context) {
 	var last *string
 	for ; ctx.Err() == nil; _ = retry.Sleep(ctx, unusedFor) {

@@ -9,13 +9,15 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// handover decides which tier's entries enter the feed during a migration, while tiers 3 and 4 both
-// apply every like, each at its own pace.
+// handover decides which tier's entries enter the feed during a migration between tiers 3 and 4. At that time both
+// tiers apply every like and add it to the outbox, each at its own pace, but the feed must get each like only once.
 //
-// The feed takes the old tier's entries until that tier closes. Shortly before then, the migration writes two markers
-// to the outbox. After each marker, it waits until the tiers have caught up with each other. From the HoldOld marker
-// on, the old tier's entries are also saved in a side table. From HoldBoth on, the entries of both tiers are saved. At
-// a final marker, the feed receives exactly those saved writes that the old tier never applied.
+// The feed takes the old tier's entries until that tier closes. The migration controls the switch with three marker
+// rows in the outbox. After each of the first two, it waits until the tiers have caught up with each other.
+//
+// After the first marker, HoldOld, the old tier's entries are also saved in tables.HeldChanges. After the second,
+// HoldBoth, the new tier's entries are saved there too. The third, UseSQL or UseRegisters, switches the feed to the new
+// tier. At that point the feed receives the saved writes that only the new tier has applied.
 type handover struct {
 	// Registers is true if the feed takes tier 4's entries.
 	Registers bool
@@ -50,7 +52,8 @@ func (h *handover) admit(ctx context.Context, first Database, n int, rows []outb
 				edit.Put = append(edit.Put, outbox.Row{Table: held.Table, ID: held.From + h.Held, Data: row.Data})
 				h.Held++
 			}
-			// Admit tally entries from either tier. The tiers share the tally tables, so each event appears only once.
+			// Accept views and other tally events from either tier. The tiers share the tables that deduplicate events,
+			// so only one tier reports each event.
 			admitted = append(admitted, slices.DeleteFunc(entries, func(e outbox.Entry) bool { return !h.counts(kind) && !e.Counter.IsTally() })...)
 		}
 	}

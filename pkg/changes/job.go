@@ -21,8 +21,8 @@ const (
 	firstWebhookJob = 1 << 32
 )
 
-// leaseTTL is how long a job's row must stay unchanged before another instance may take the job over. This rule works
-// without synchronized clocks.
+// leaseTTL is how long a job's row must stay unchanged before another instance may take the job over. Each instance
+// measures this time itself, so their clocks need not be synchronized.
 const leaseTTL = 8 * time.Second
 
 var errTakenOver = errors.New("another instance has taken the job over")

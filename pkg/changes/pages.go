@@ -13,7 +13,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// ErrExpired means that the feed cannot continue from a cursor without a gap.
+// ErrExpired means that the changes after a cursor are no longer in the feed, or that the cursor belongs
+// to another feed.
 var ErrExpired = errors.New("the changes after this cursor are older than changes.retention, or belong to another store or region; " +
 	"to catch up, get the cursor `now`, reload your copy from `likectl export`, and continue from that cursor")
 
@@ -22,8 +23,8 @@ type Cursor struct {
 	// Feed is the id of the feed. A store that is restored from a backup gets a new id.
 	Feed     int64
 	Position int64
-	// Stamp is the time at which the page containing Position was written. It detects a failover that has lost the
-	// page and reused its positions.
+	// Stamp is the time at which the page containing Position was written. A database failover can lose the newest
+	// pages, and other entries then get the same positions. Comparing Stamp with the stored page detects this.
 	Stamp int64
 }
 

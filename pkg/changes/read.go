@@ -42,8 +42,8 @@ type Page struct {
 	More bool `json:"more"`
 }
 
-// A read makes at most maxScans scans of scanSize entries each. It may need many scans because it skips view events,
-// which are in the feed only for the top lists.
+// One read of the feed calls Scan at most maxScans times, for scanSize entries each. It may need many calls to fill a
+// page, because it skips view events, which are in the feed only for the top lists.
 const maxScans, scanSize = 100, 1000
 
 // Read returns up to limit changes that follow the cursor. [Feed.ParseCursor] describes the valid cursors.
@@ -153,7 +153,8 @@ func userOf(e outbox.Entry) int64 {
 	return int64(e.User)
 }
 
-// timeOf returns when the user acted, if that is known.
+// timeOf returns the time at which the user liked or unliked the item. If that is unknown, it returns
+// its second argument.
 func timeOf(e outbox.Entry, otherwise time.Time) time.Time {
 	switch {
 	case e.After.Liked() && likes.Member{LikedAt: e.After.Time()}.Dated():

@@ -26,7 +26,8 @@ import (
 // Webhook is an HTTP endpoint that receives the feed. Messages follow the Standard Webhooks specification.
 type Webhook struct {
 	URL string
-	// SecretFile has one secret, or several during a rotation. It is read for each message.
+	// SecretFile is the path of a file with the signing secret, or with several secrets during a rotation. The file is
+	// read again for each message.
 	SecretFile string
 	MaxBatch   int
 	Timeout    time.Duration
@@ -48,7 +49,7 @@ func (h Webhook) job() int64 {
 	return int64(binary.BigEndian.Uint64(sum[:])>>2) + firstWebhookJob
 }
 
-// host names the webhook in logs. The rest of a URL may be a secret.
+// host returns the host of the webhook's URL, for use in logs. The rest of the URL may contain a secret.
 func (h Webhook) host() string {
 	u, err := url.Parse(h.URL)
 	if err != nil {
@@ -92,9 +93,9 @@ func startAtEnd(ctx context.Context, j *Job[subscription]) error {
 	return j.Save(ctx, outbox.Edit{})
 }
 
-// trail keeps the cursor of a standby webhook one to two minutes behind the end of the feed. If this
-// region becomes the home region, the webhook sends those changes again. It also reports a gap, because
-// the previous home region may have been further behind.
+// trail advances a webhook's cursor while another region is responsible for sending. It keeps the cursor one to two
+// minutes behind the end of the feed. If this region takes over, it starts by sending those last minutes again. The
+// other region may have been even further behind, so trail also sets Gap to warn the receiver.
 func trail(ctx context.Context, j *Job[subscription]) error {
 	j.feed.behind.Delete(j.id)
 	j.State.Gap = true

@@ -13,10 +13,12 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Changes returns a page of the changes that follow the cursor. The cursor "" starts at
-// the oldest change, and "now" starts at the present. If there are no changes yet, the
-// server waits for one, for at most the given duration. Changes needs a service token.
-// An [Error] with the code cursor_expired means that the consumer has to start over.
+// Changes returns a page of the changes that follow the cursor. The cursor "" starts at the oldest change, and "now"
+// starts at the present. If there are no changes yet, the server waits for one, for at most the given duration. Changes
+// needs a service token.
+//
+// An [Error] with the code cursor_expired means that changes were missed. The consumer must then get a new cursor and
+// reload its data from an export.
 func (c *Client) Changes(ctx context.Context, cursor string, limit int, wait time.Duration) (page changes.Page, err error) {
 	seconds := min(wait, c.cfg.Timeout/2, time.Minute) / time.Second
 	err = c.get(ctx, "/v1/changes", url.Values{"cursor": {cursor}, "limit": {strconv.Itoa(limit)}, "wait": {strconv.Itoa(int(seconds))}}, &page)

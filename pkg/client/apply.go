@@ -34,9 +34,11 @@ type batchAnswer struct {
 	Results []applied `json:"results"`
 }
 
-// Apply implements [likes.Service]. With a user token it sends one request per mutation. With a service token
-// it batches all mutations except events. Mutations of the same edge or tally are sent in order. If one of
-// them fails with ErrUncertain, the later ones are not sent, because the server could apply them out of order.
+// Apply implements [likes.Service]. With a user token, it sends one request per mutation. With a service token, it
+// sends the mutations as one batch, except for events such as views and shares.
+//
+// Mutations of the same edge or tally are sent in order. If one fails with ErrUncertain, it may still be in progress.
+// The later mutations of that edge or tally are then not sent, because the server could apply them out of order.
 func (c *Client) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	out := make([]likes.Result, len(ms))
 	whole := likes.CheckApply(len(ms))

@@ -52,9 +52,9 @@ func (q *request) unclear(format string, args ...any) error {
 	return likes.Errorf(likes.ErrUncertain, "%v: it may have been applied, retrying is safe: %w", q, fmt.Errorf(format, args...))
 }
 
-// attempt tracks whether a request may have been sent. The request was certainly
-// not sent if the transport asked for a connection and never got one. A custom
-// RoundTripper may report neither event, and the request then counts as sent.
+// attempt tracks whether a request may have been sent. The request was certainly not sent if the
+// transport asked for a connection and never got one. A custom RoundTripper may not call the httptrace
+// hooks at all, and the request then counts as sent.
 type attempt struct{ asked, got atomic.Bool }
 
 func (a *attempt) trace() *httptrace.ClientTrace {

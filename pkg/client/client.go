@@ -21,8 +21,8 @@ type Config struct {
 	// User is the token's user; calls for other users return ErrInvalid. Use 0 with a service token, which may act for
 	// any user.
 	User likes.UserID
-	// HTTP sends the requests. Redirects are never followed. If it is nil, a client with MaxConns connections is
-	// created.
+	// HTTP is the client that sends the requests. If HTTP is nil, Open creates a client with up to MaxConns
+	// connections. In either case, redirects are not followed.
 	HTTP *http.Client
 	// MaxConns limits the connections. Further calls wait for a free one.
 	MaxConns int
@@ -53,7 +53,8 @@ type Client struct {
 	counters map[string]likes.Counter
 	names    Names // nil with integer ids
 	latest   bool
-	// after holds the version tokens from [Client.After]. They are sent with writes to order them.
+	// after holds the version tokens from [Client.After]. Each write sends them, so that the server
+	// orders it after those versions.
 	after []string
 }
 
@@ -67,9 +68,9 @@ type description struct {
 	Counters  map[string]likes.Counter  `json:"x-likectl-counters"`
 }
 
-// Open fetches the contract and item types of the server at cfg.URL and returns
-// a client. It returns ErrInvalid for a bad configuration, and ErrUnavailable
-// if the server is unreachable or is not a compatible likectl.
+// Open returns a client for the server at cfg.URL. It fetches the server's item types and its guarantees
+// ([likes.Contract]). It returns ErrInvalid for a bad configuration, and ErrUnavailable if the server is unreachable or
+// is not a compatible likectl.
 func Open(ctx context.Context, cfg Config) (*Client, error) {
 	base, err := baseURL(cfg.URL)
 	if err != nil {
@@ -114,8 +115,8 @@ func newHTTP(cfg Config) *http.Client {
 		client.Transport = &http.Transport{
 			Proxy:           http.ProxyFromEnvironment,
 			MaxConnsPerHost: cfg.MaxConns, MaxIdleConns: cfg.MaxConns, MaxIdleConnsPerHost: cfg.MaxConns,
-			// Shorter than the server's http.idle_timeout, so that requests rarely use a connection that is being
-			// closed.
+			// This is shorter than the server's http.idle_timeout, so that a request rarely uses a
+			// connection that the server is closing.
 			IdleConnTimeout:   30 * time.Second,
 			ForceAttemptHTTP2: true,
 		}

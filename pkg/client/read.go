@@ -50,8 +50,8 @@ func (c *Client) Counts(ctx context.Context, counter likes.Counter, items []like
 	return out
 }
 
-// parts splits a read into requests. It fails if err is not nil, or if an item
-// type or version is invalid.
+// parts splits a read into requests. The err argument is the result of the caller's own validation, and is returned if
+// it is not nil. parts also fails if an item type or a version is invalid.
 func (c *Client) parts(err error, items []likes.Item, seen []likes.Version, byType bool) ([]*part, error) {
 	if err != nil {
 		return nil, err

@@ -46,8 +46,8 @@ type sample struct {
 	err    time.Duration // maximum error of the offset: half of the round trip
 }
 
-// New returns a clock with a permanent instance id (0 to [likes.MaxInstance]). It uses the local time until it has
-// measured a reference.
+// New returns a clock with a permanent instance id (0 to [likes.MaxInstance]). The clock uses the local time until
+// [Clock.Measure] first succeeds.
 func New(instance uint16) *Clock {
 	c := &Clock{started: time.Now()}
 	c.tenure.Store(&tenure{instance & likes.MaxInstance, math.MaxInt64})
@@ -67,8 +67,8 @@ func (c *Clock) Hold(instance uint16, until time.Time) {
 	c.tenure.Store(&tenure{instance & likes.MaxInstance, until.Sub(c.started)})
 }
 
-// Held returns the time until the lease on the instance id expires. Once it returns 0, the clock
-// must not be used for new operations, because another instance could issue the same timestamps.
+// Held returns the time that is left of the lease on the instance id. Once Held returns 0, the clock must not be used
+// for new operations. Another instance could then get the same id and issue the same timestamps.
 func (c *Clock) Held() time.Duration {
 	return max(c.tenure.Load().until-time.Since(c.started), 0)
 }
@@ -79,9 +79,11 @@ func (c *Clock) Instance() uint16 { return c.tenure.Load().instance }
 // Now returns the estimated reference time as a strictly increasing timestamp.
 func (c *Clock) Now() likes.Clock { return c.Ahead(0) }
 
-// Ahead is like Now, but adds the given duration. If that duration is the error bound from
-// [Clock.Bound], the timestamp is not earlier than the true time. Once [Clock.Outwait] has
-// returned for that timestamp, every instance issues greater timestamps.
+// Ahead is like Now, but adds the given duration.
+//
+// To order operations across instances, pass the error bound from [Clock.Bound]. The timestamp is then not earlier than
+// the true reference time. After [Clock.Outwait] returns for that timestamp, any instance that calls Ahead in this way
+// gets a greater timestamp.
 func (c *Clock) Ahead(by time.Duration) likes.Clock {
 	instance := c.Instance()
 	now := likes.ClockAt(c.Time().Add(by), instance)
@@ -149,7 +151,7 @@ func (s *sample) bound(now time.Duration) time.Duration {
 	return s.err + (now-s.at)*driftPPM/1e6
 }
 
-// Offset returns the reference time minus the machine's clock, 0 if unmeasured.
+// Offset returns the reference time minus the local time, or 0 before the first measurement.
 func (c *Clock) Offset() time.Duration {
 	if s := c.sample.Load(); s != nil {
 		return s.offset

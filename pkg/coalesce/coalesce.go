@@ -1,11 +1,10 @@
-// Package coalesce merges concurrent reads into one round trip. A few reads run
-// directly, in their callers' goroutines. Further ones are merged into a batch,
-// which starts when a running read ends or the batch is full. An idle reader
-// adds no delay.
+// Package coalesce merges concurrent reads into one round trip. Up to a concurrency limit, reads run
+// directly in their callers' goroutines, without delay. Further reads are merged into a batch, which
+// starts when a running read ends or the batch is full.
 //
-// Unlike single flight (pkg/near), a call never joins a read that has started,
-// so its result includes all earlier writes. Unlike a write in pkg/batch, a
-// read is cancelled once all its callers have left.
+// Unlike in the singleflight pattern (pkg/near), a call never joins a read that has already started. Its result
+// therefore reflects all writes that finished before the call. Unlike a write in pkg/batch, a read is cancelled once
+// all its callers have stopped waiting.
 package coalesce
 
 import (
@@ -23,8 +22,8 @@ import (
 // patience is the longest time that a batch waits for earlier reads, which may be stuck on bad connections.
 const patience = 50 * time.Millisecond
 
-// ReadFunc stores the result for keys[i] in out[i], or fails as a whole. It
-// must honor its context, which ends when all callers have left.
+// ReadFunc stores the result for keys[i] in out[i]. An error applies to all keys. The function must return when its
+// context ends, which happens when all callers have stopped waiting.
 type ReadFunc[K comparable, V any] func(ctx context.Context, keys []K, out []V) error
 
 // Reader coalesces the calls of a ReadFunc. It is safe for concurrent use.

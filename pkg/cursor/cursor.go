@@ -1,7 +1,6 @@
-// Package cursor encodes pagination cursors. A cursor identifies its listing,
-// so using it with another item, user or counter is an error. Cursors are not
-// signed, because they only select a position in a listing that the caller may
-// already read.
+// Package cursor encodes pagination cursors. A cursor records which list it belongs to, such as the likers of one item.
+// Using it with another item, user or counter is an error. Cursors are not signed, because a forged cursor can only
+// select a position in a list that the caller is allowed to read anyway.
 package cursor
 
 import (
@@ -75,8 +74,8 @@ func ParseLikedBy(cur likes.Cursor, c likes.Counter, user likes.UserID) (likes.I
 	return after, nil
 }
 
-// Latest returns a cursor that continues a time-ordered listing after the given member. An edge identifies the
-// listing. Its User is zero for a list of an item's likers, and its Item is zero for a list of a user's likes.
+// Latest returns a cursor that continues a time-ordered list after the given member. The listing argument identifies
+// the list. It has a zero User for the likers of an item, and a zero Item for the likes of a user.
 func Latest(listing likes.Edge, after likes.Member) likes.Cursor {
 	b := appendEdge(appendEdge([]byte{latest}, listing), after.Edge)
 	return encode(binary.BigEndian.AppendUint64(b, uint64(after.LikedAt.UnixMicro())))

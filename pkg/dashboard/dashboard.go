@@ -26,8 +26,8 @@ var web embed.FS
 const (
 	interval = 2 * time.Second
 	history  = 15 * time.Minute
-	// judged is the period of recent metrics from which findings are computed. It
-	// spans several samples, so that findings do not keep appearing and disappearing.
+	// judged is the period of recent metrics that is checked for problems. It spans several samples, so that warnings
+	// on the page do not flicker.
 	judged = 30 * time.Second
 )
 
@@ -71,7 +71,7 @@ type Dashboard struct {
 	instance func() Instance
 
 	mu       sync.Mutex
-	readings []*scrape.Reading // recent raw metrics, from which findings are computed
+	readings []*scrape.Reading // recent raw metrics, which are checked for problems
 	samples  []scrape.Signals  // the history, one sample per interval
 }
 
@@ -124,8 +124,8 @@ type state struct {
 	Backends []backend   `json:"backends"`
 	Peers    []peer      `json:"peers"`
 	Findings []finding   `json:"findings"`
-	// Interval is the duration of one sample, and Judged is the period that the
-	// findings cover. Both are in seconds.
+	// Interval is the time between two samples. Judged is the recent period that was checked to produce
+	// Findings. Both are in seconds.
 	Interval float64 `json:"interval_s"`
 	Judged   float64 `json:"judged_s"`
 	// Times holds the end time of each sample, in Unix seconds.

@@ -145,8 +145,9 @@ func (f *finding) rank() int {
 	return 1
 }
 
-// lag returns how far the counts are behind the log, in seconds. An instance that serves only the API learns
-// the lag from the aggregators' heartbeats in Redis. That value, s.Told, is ignored while Redis is down.
+// lag returns how far the counts are behind the log, in seconds. An instance without an aggregator knows the lag only
+// from s.Told, which is based on the heartbeats that aggregators write to Redis. While Redis is down, no heartbeats
+// arrive, so s.Told is ignored.
 func lag(s *scrape.Signals) float64 {
 	if redisDown(s) {
 		return s.LagSeconds

@@ -6,10 +6,9 @@
 //	  secret            32 random bytes, 0600
 //	  likes.db          the database (and likes.db-wal, likes.db-shm beside it)
 //
-// The lock is advisory and belongs to the open file. The kernel releases it when
-// the process ends, even after kill -9, so it is never stale. The pid in the file
-// is only informational. The package needs a Unix system and a local file system,
-// as SQLite's WAL does.
+// The lock is advisory. The kernel releases it when the process ends, even after kill -9, so a crash never leaves the
+// folder locked. The pid in the lock file is only informational. The package needs a Unix system. Like SQLite's
+// write-ahead log, it also needs a local file system.
 package datadir
 
 import (

@@ -13,8 +13,8 @@ import (
 // Info is the result of a read-only inspection of a data folder.
 type Info struct {
 	Path string
-	// Exists is false if the folder has not been created. Then only the space on
-	// its file system is known.
+	// Exists is false if the folder has not been created. Writable, Free and Size then describe its
+	// nearest existing ancestor.
 	Exists bool
 	Mode   fs.FileMode
 	// Writable is true if the current user can create files in the folder, or can

@@ -108,9 +108,9 @@ func readSecret(f *os.File) ([]byte, error) {
 	return secret, nil
 }
 
-// createSecret writes a new secret to a temporary file and hard-links that file to
-// path. A rename could replace a secret that another process has just created. Writing
-// to path directly with O_EXCL could let another process read an incomplete secret.
+// createSecret writes a new secret to a temporary file and hard-links that file to path. The link is atomic, and keeps
+// any secret that another process has just created. A rename would replace that secret. Writing to path directly with
+// O_EXCL could let another process read an incomplete file.
 func createSecret(path string) (err error) {
 	dir := filepath.Dir(path)
 	tmp, err := os.CreateTemp(dir, secretName+".new-*") // with mode 0600

@@ -14,8 +14,8 @@ type batch struct {
 	bytes int
 }
 
-// maxBatchBytes is the maximum size of a batch. All records may go to the same
-// partition, so it is below Kafka's default limit of 1 MB per partition.
+// maxBatchBytes is the maximum size of a batch. It is below Kafka's default limit of 1 MB for one append to a
+// partition, because all records of a batch may go to the same partition.
 const maxBatchBytes = 256 << 10
 
 // full reports whether the record does not fit in this batch.

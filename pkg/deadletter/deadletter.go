@@ -1,18 +1,18 @@
-// Package deadletter stores log records that could not be applied, because they
-// are malformed or come from a newer likectl. They stay in a separate log until
-// an operator replays them.
+// Package deadletter stores log records that could not be applied, because they are malformed or come
+// from a newer likectl. These dead letters stay in a separate log until an operator replays them, that
+// is, sends them back to the main log.
 //
-// A dead letter has the original key and value. Its headers give the original
-// topic, partition, offset and time, and the reason. Its own timestamp is when
-// it was dead-lettered, so that an old record does not expire on arrival.
+// A dead letter has the key and value of the original record. Its headers give the record's topic, partition, offset
+// and time, and the reason for the failure. The letter's own timestamp is the time of the failure. With the original
+// timestamp, the log's retention policy could delete the letter at once.
 //
-// The log is append-only, so a replayed letter cannot be deleted. Instead, [Replay]
-// appends a marker with the letter's fingerprint. The fingerprint also detects duplicate
-// letters, which arise if an aggregator crashes before it commits its offset. The original
-// offset alone would not identify a letter, because a truncated log reuses offsets.
+// The dead-letter log is append-only, so a replayed letter cannot be deleted. Instead, [Replay] appends a replay
+// marker: a record with the letter's fingerprint, which is a hash of the original position and content. The position
+// alone would not identify a letter, because a truncated log reuses offsets. Fingerprints also reveal duplicate
+// letters, which arise if an aggregator crashes before it commits its offset.
 //
-// Views, shares and other tally events are deduplicated by id. If such an event was
-// already counted and is replayed after its id has expired, it is counted again.
+// Views, shares and other tally events are deduplicated by id, but the ids are kept only for a limited time. If an
+// event was already counted and is replayed after that time, it is counted again.
 package deadletter
 
 import (
@@ -80,7 +80,7 @@ const (
 	hReason    = "reason"
 	hTime      = "time"
 	hCut       = "cut"
-	hReplayed  = "replayed" // set on a record which notes that a dead letter has been replayed
+	hReplayed  = "replayed" // set only on a marker record, which says that a letter was sent back to the main log
 )
 
 // Size limits for the parts of a dead letter, in bytes. A valid event has about 300
@@ -166,11 +166,11 @@ func letterOf(partition int, r *store.Record) Letter {
 type fingerprint [16]byte
 
 func (l *Letter) fingerprint() (f fingerprint) {
-	b := binary.BigEndian.AppendUint64(nil, uint64(l.Partition)) //nolint:gosec // any number does
-	b = binary.BigEndian.AppendUint64(b, uint64(l.Offset))       //nolint:gosec // as above
+	b := binary.BigEndian.AppendUint64(nil, uint64(l.Partition)) //nolint:gosec // only hashed, so wraparound is harmless
+	b = binary.BigEndian.AppendUint64(b, uint64(l.Offset))       //nolint:gosec // only hashed
 	if l.Topic == "" {
-		b = binary.BigEndian.AppendUint64(b, uint64(l.Place.Partition)) //nolint:gosec // as above
-		b = binary.BigEndian.AppendUint64(b, uint64(l.Place.Offset))    //nolint:gosec // as above
+		b = binary.BigEndian.AppendUint64(b, uint64(l.Place.Partition)) //nolint:gosec // only hashed
+		b = binary.BigEndian.AppendUint64(b, uint64(l.Place.Offset))    //nolint:gosec // only hashed
 	}
 	for _, part := range [...][]byte{[]byte(l.Topic), l.Key, l.Value} {
 		b = append(binary.BigEndian.AppendUint64(b, uint64(len(part))), part...)
@@ -180,7 +180,8 @@ func (l *Letter) fingerprint() (f fingerprint) {
 	return f
 }
 
-// markOf returns the fingerprint in a replay marker.
+// markOf reports whether r is a valid marker, which says that a letter was sent back to the main log. If so, it also
+// returns that letter's fingerprint.
 func markOf(r *store.Record) (f fingerprint, is bool) {
 	text, is := r.Headers[hReplayed]
 	if !is {
@@ -190,7 +191,7 @@ func markOf(r *store.Record) (f fingerprint, is bool) {
 	return f, err == nil && n == len(f)
 }
 
-// mark returns the replay marker for a letter.
+// mark returns a marker record, which says that the letter with this fingerprint was sent back to the main log.
 func (f fingerprint) mark(at time.Time) store.Record {
 	return store.Record{Time: at, Headers: map[string]string{hReplayed: hex.EncodeToString(f[:])}}
 }

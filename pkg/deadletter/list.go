@@ -109,15 +109,16 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 	return letters, more, nil
 }
 
-// maxHeld is the maximum number of bytes of letters that are buffered while a
-// partition is searched for replay markers. It is enough for about 30,000 letters.
+// maxHeld is the maximum total size, in bytes, of the letters that are buffered during the scan of a partition. It is
+// enough for about 30,000 letters.
 const maxHeld = 16 << 20
 
 // waiting calls fn once for each letter that has not been replayed. It reads one
 // partition after another, up to the log's current end. fn must not retain the letter.
 //
-// A replay marker comes later in the partition than its letter, so letters are buffered until the whole
-// partition has been read. Letters that do not fit in maxHeld bytes are read again in a second pass.
+// [Replay] marks a letter as done by appending a marker record to the same partition. A letter's state is thus known
+// only at the end of the partition, and letters are buffered until then. Letters that do not fit in maxHeld bytes are
+// read again in a second pass.
 func waiting(ctx context.Context, log store.Log, fn func(*Letter, fingerprint) error) error {
 	bounds, err := log.Bounds(ctx)
 	if err != nil {
@@ -173,8 +174,8 @@ func waiting(ctx context.Context, log store.Log, fn func(*Letter, fingerprint) e
 	return nil
 }
 
-// isLetter reports whether a record is a dead letter. It returns false for any
-// replay marker, even a malformed one.
+// isLetter reports whether a record is a dead letter. It returns false for the marker records that [Replay] adds to the
+// same log, even if they are malformed.
 func isLetter(r *store.Record) bool {
 	_, mark := r.Headers[hReplayed]
 	return !mark

@@ -137,9 +137,9 @@ func (r *replay) take(ctx context.Context, l *Letter, f fingerprint, item likes.
 	return nil
 }
 
-// flush appends the buffered letters to the main log, and writes a replay marker for each one
-// that succeeded. If a partition fails, its error is saved in r.refused and the other partitions
-// proceed. flush itself fails only if the context ends or the markers cannot be written.
+// flush appends the buffered letters to the main log. It then marks each appended letter as replayed in the dead-letter
+// log. If a partition of the main log fails, its error is saved in r.refused and the other partitions proceed. flush
+// itself fails only if the context ends or the letters cannot be marked.
 func (r *replay) flush(ctx context.Context) error {
 	var events, marks batch
 	for i := range r.held {

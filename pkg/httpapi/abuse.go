@@ -30,8 +30,8 @@ func (c *call) device(op likes.Op) (abuse.Device, error) {
 	}
 }
 
-// attempt describes a write for the abuse rules. It omits a service's address,
-// which is not the address of the user.
+// attempt describes a write for the abuse rules. If the client has a service token, its IP address is omitted, because
+// that address does not belong to the user.
 func (c *call) attempt(w *write, d abuse.Device) abuse.Attempt {
 	a := abuse.Attempt{Edge: likes.Edge{Counter: w.Edge.Counter, Item: w.Edge.Item, User: w.viewer}, Device: d}
 	if c.caller.Scope < auth.Service {
@@ -41,8 +41,8 @@ func (c *call) attempt(w *write, d abuse.Device) abuse.Attempt {
 	return a
 }
 
-// abuseProblem turns an exceeded velocity limit into a 429. It adds no RateLimit header, which would
-// reveal how often others like the item, or that the user has been slowed.
+// abuseProblem turns an exceeded velocity limit into a 429. It adds no RateLimit header. That header would reveal how
+// often other users like the item, or that the reputation list has lowered this user's limits.
 func abuseProblem(err error) error {
 	used, ok := errors.AsType[*abuse.LimitError](err)
 	if !ok {

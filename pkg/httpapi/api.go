@@ -56,8 +56,8 @@ type Limits struct {
 	MaxWait     time.Duration
 }
 
-// DefaultLimits returns the default limits. 1 MiB holds the largest batch, 1000 operations of about 150 bytes, several
-// times over.
+// DefaultLimits returns the default limits. The body limit of 1 MiB is several times the size of the largest batch,
+// which has 1000 operations of about 150 bytes each.
 func DefaultLimits() Limits {
 	return Limits{MaxBody: 1 << 20, RequestTimeout: 5 * time.Second, MinVersionWait: 200 * time.Millisecond, MaxInFlight: 1024, MaxWait: time.Second}
 }
@@ -74,12 +74,14 @@ type Config struct {
 	Auth     Verifier
 	Versions *version.Codec
 	Types    likes.ItemTypes
-	// IDs maps text ids to keys. Auth must use the same kind of user id.
+	// IDs converts text ids to the integer keys that the store uses. IDs and Auth must agree on whether
+	// user ids are text.
 	IDs      ids.Codec
 	Counters []Counter
-	// Likers says who may list the users of each counter. By default, everyone who can see the count may list them.
+	// Likers says, for each counter, who may list an item's likers. The default is everyone who can see the count.
 	Likers map[likes.Counter]Audience
-	// Writer applies all writes. The default writer calls Service, and enforces the exclusive groups defined in Counters.
+	// Writer applies all writes. The default writer calls Service. It also ensures that a user sets at most one counter
+	// of each group on an item; see [Counter].
 	Writer *rules.Writer
 	// Deferrer stores a like for later if its text ids cannot be resolved. If Deferrer is nil, such a request gets 503.
 	Deferrer Deferrer
@@ -109,8 +111,8 @@ type Config struct {
 	Gzip     bool
 	Observer Observer
 	Tracer   trace.Tracer
-	// UserHash returns a keyed hash of a user for the log, which never contains ids. If it is nil, users are not
-	// logged.
+	// UserHash returns a keyed hash of a user id. The hash is logged instead of the id, because ids must never appear
+	// in the log. If UserHash is nil, users are not logged.
 	UserHash func(likes.UserID) string
 	Logger   *slog.Logger
 }
@@ -134,7 +136,7 @@ type API struct {
 
 var _ http.Handler = (*API)(nil)
 
-// access says whose token a route needs.
+// access is the kind of token that a route requires.
 type access uint8
 
 const (
@@ -301,8 +303,8 @@ func (a *API) Waiting() int { return a.gate.Waiting() }
 // ServeHTTP answers a request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.entry.ServeHTTP(w, r) }
 
-// known passes a request to its route. Paths with empty or dot segments get 404, because the mux would redirect them
-// and API clients do not follow redirects. Requests without a path, such as CONNECT, get 404 too.
+// known passes a request to its route. A path with an empty, "." or ".." segment gets 404. The mux would redirect such
+// a request, but API clients do not follow redirects. Requests without a path, such as CONNECT, get 404 too.
 func (a *API) known(w http.ResponseWriter, r *http.Request) {
 	if base := a.cfg.BasePath; base != "" {
 		if rest, ok := strings.CutPrefix(r.URL.Path, base); ok && strings.HasPrefix(rest, "/") {
@@ -320,7 +322,8 @@ func (a *API) known(w http.ResponseWriter, r *http.Request) {
 	a.mux.ServeHTTP(w, r)
 }
 
-// serve runs a request from its first check to the last byte of its answer.
+// serve handles a request and sends the response. It also recovers from panics, and records the trace
+// span and the metrics.
 func (a *API) serve(w http.ResponseWriter, r *http.Request, name string, rt *route) {
 	start := time.Now()
 	c, _ := a.calls.Get().(*call)
@@ -347,9 +350,9 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, name string, rt *rou
 	}
 }
 
-// run performs the checks common to all routes, and then calls the route's handler. The cheapest checks
-// come first: token, rate limit, body, admission. A request with a bad token counts against the rate
-// limit of its IP address, and its body is not read.
+// run performs the checks common to all routes, and then calls the route's handler. The cheapest checks come first: the
+// token, the rate limit, the body, and the limit on concurrent requests. A request with a bad token counts against the
+// rate limit of its IP address, and its body is not read.
 func (a *API) run(ctx context.Context, c *call, rt *route) error {
 	refused := c.authorise(rt.access)
 	if err := c.takeRequest(ctx); err != nil {

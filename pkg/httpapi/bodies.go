@@ -15,7 +15,8 @@ type entry struct {
 	event   likes.EventID
 }
 
-// entry reads an entry with the allowed members.
+// entry parses a JSON object that refers to an item. The object must have all required members, and only
+// allowed members.
 func (d *decoder) entry(allowed, required fields) (e entry, err error) {
 	if err := d.open(); err != nil {
 		return e, err
@@ -183,7 +184,7 @@ func (d *decoder) counts() (body countsBody, err error) {
 	}
 }
 
-// maxCounterTypes bounds a list of counters.
+// maxCounterTypes is the maximum number of names in the counter_types parameter.
 const maxCounterTypes = 16
 
 // hasBody is the body of POST /v1/has_liked.

@@ -7,7 +7,8 @@ type buffer[T any] struct {
 	taken bool
 }
 
-// maxBuffered limits the elements of a buffer, so that a few large pages do not hold memory forever.
+// maxBuffered is the maximum number of elements that a buffer keeps, so that a few large requests do not
+// hold memory forever.
 const maxBuffered = 256
 
 // take returns a slice of n elements, which are not zeroed. The slice is valid until the request ends. Only the first

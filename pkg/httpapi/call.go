@@ -31,7 +31,7 @@ type call struct {
 	route  string
 	id     string
 	caller auth.Identity
-	user   likes.UserID // the acting user, once known
+	user   likes.UserID // the user on whose behalf the request runs; 0 until known
 
 	names names
 
@@ -73,8 +73,8 @@ var (
 	likeModes   = [...][]string{ladder.ReadOnly: {"2"}, ladder.Degraded: {"3"}, ladder.CacheOnly: {"4"}, ladder.Static: {"5"}}
 	noStore     = []string{"no-store"}
 	private     = []string{"private, no-store"}
-	// Shared caches may serve a response for one second, one more while
-	// revalidating, and a minute during an outage.
+	// Shared caches, such as a CDN, may serve a response for one second. They may serve it for another second while
+	// they revalidate it, and for a minute while the server fails.
 	shared = []string{"public, s-maxage=1, stale-while-revalidate=1, stale-if-error=60"}
 	// A cached response must not be served to a client that requires a newer
 	// version or has different permissions.
@@ -274,8 +274,8 @@ func (c *call) answer(ctx context.Context, err error) {
 	}
 }
 
-// recovered responds to a request whose handler panicked. A response is written in one piece after the handler
-// returns, so nothing has been sent yet, unless the panic happened while sending.
+// recovered sends an error response for a request whose handler panicked. Handlers only fill a buffer, so the client
+// has not received any part of another response. The exception is a panic while that buffer is being sent.
 func (c *call) recovered(ctx context.Context, p any) {
 	if err, ok := p.(error); ok && errors.Is(err, http.ErrAbortHandler) {
 		panic(p)

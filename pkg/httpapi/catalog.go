@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// These routes control visibility, so only the product's backend may call them.
+// The routes in this file decide who may see an item, so they require a service token.
 
 // putItem answers PUT /v1/items.
 func (a *API) putItem(ctx context.Context, c *call) error {
@@ -68,8 +68,8 @@ func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange) 
 	return nil
 }
 
-// resolveRelation resolves the text ids of an item and its users to stored keys, in place. It creates missing keys when
-// a row is added, but not when a row is removed.
+// resolveRelation replaces the text ids of an item and of the given users with their stored keys. The argument "on" is
+// true if a row is being added, and false if it is being removed. Missing keys are created only for an added row.
 func (c *call) resolveRelation(ctx context.Context, on bool, item *likes.Item, users ...*likes.UserID) error {
 	mode, items, keys := ids.Fresh, []likes.Item{*item}, make([]likes.UserID, len(users))
 	if on {

@@ -34,8 +34,8 @@ func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error 
 		if err != nil {
 			return err
 		}
-		// Resolve the ids of added rows first. A removed row creates no key, but may refer to a key created by the
-		// same batch.
+		// Resolve the text ids of the rows to add first, which creates their keys. A row to remove never creates a key,
+		// but may need a key that this batch creates.
 		for _, mode := range []ids.Mode{ids.Create, ids.Fresh} {
 			if err := c.resolveRows(ctx, mode, b.Rows); err != nil {
 				return err

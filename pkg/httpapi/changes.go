@@ -13,7 +13,8 @@ import (
 	"likectl/pkg/top"
 )
 
-// Activity holds the data sources for changes, top lists and followed likers. A route whose source is nil is disabled.
+// Activity holds the functions behind /v1/changes, /v1/top and /v1/followed_likers. A route is disabled
+// if its function is nil.
 type Activity struct {
 	Changes  func(ctx context.Context, cursor string, limit int) (changes.Page, error)
 	Top      func(context.Context, top.Query) (top.List, error)
@@ -62,8 +63,8 @@ func (a *API) changes(ctx context.Context, c *call) error {
 	return err
 }
 
-// idle pauses a long poll, and reports whether to poll again. It returns false as soon as other requests or a
-// migration are waiting, or the context ends.
+// idle pauses a long poll, and reports whether to poll again. A long poll counts as a request in flight, so it can
+// delay queued requests or a migration. idle returns false as soon as either is waiting, or the context ends.
 func (a *API) idle(ctx context.Context) bool {
 	for range 10 {
 		if a.gate.Waiting() > 0 || a.cfg.Draining != nil && a.cfg.Draining() || retry.Sleep(ctx, 10*time.Millisecond) != nil {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// listener limits the number of open connections, and closes any extra connection immediately. If extra connections
-// stayed in the accept backlog, new clients would have to wait for the slowest clients.
+// listener limits the number of open connections. It accepts any extra connection and closes it immediately. If it left
+// the connection in the kernel's backlog, the client would hang until some other client disconnected.
 type listener struct {
 	net.Listener
 	limit   int
@@ -106,9 +106,10 @@ const (
 	lingerBytes = 256 << 10
 )
 
-// Close closes the connection, which then no longer counts against the listener's limit. If the client is still
-// sending, Close first discards input for a short time. Otherwise a TCP reset would make the client's kernel drop the
-// response, such as a 413 or 408. Close skips this wait during shutdown.
+// Close closes the connection, which then no longer counts against the listener's limit.
+//
+// Closing a socket with unread input causes a TCP reset, which can make the client lose the response, such as a 413 or
+// 408. So if the client may still be sending, Close first discards input for a short time, except during shutdown.
 func (c *conn) Close() error {
 	c.once.Do(func() {
 		if c.unread.Load() && !c.from.closing.Load() && c.CloseWrite() == nil && c.SetReadDeadline(time.Now().Add(lingerTime)) == nil {

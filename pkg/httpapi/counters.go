@@ -13,15 +13,16 @@ import (
 type Counter struct {
 	Name    string
 	Counter likes.Counter
-	// Group, if set, names a group of mutually exclusive counters.
+	// Group, if not empty, is the name of the counter's group. A user can set only one counter of a group on each item.
 	Group string
-	// Weight is what each user adds to the score of the group.
+	// Weight is this counter's factor in the group's score, which is the weighted sum of the group's counts.
 	Weight int
-	// StartingTotals is the tally that holds this counter's imported totals, or 0. Responses add it to the count.
+	// StartingTotals is a second counter that holds the totals imported from another system, or 0 if there is none.
+	// Responses show the sum of both counters.
 	StartingTotals likes.Counter
 }
 
-// Audience says who may list the users of a counter. A service token without user_id may always list them.
+// Audience says who may list an item's likers. A request with a service token and no user_id may always list them.
 type Audience uint8
 
 // The audiences.
@@ -34,7 +35,7 @@ const (
 // counters are the configured counters of an API.
 type counters []Counter
 
-// name returns a counter's name on the wire.
+// name returns the name that a counter has in requests and responses.
 func (cs counters) name(c likes.Counter) string {
 	for i := range cs {
 		if cs[i].Counter == c {
@@ -80,7 +81,8 @@ func (cs counters) parseSet(name []byte) (likes.Counter, error) {
 	return cs.names().ParseSet(clip(name))
 }
 
-// parseView parses the name of a tally that clients may add to without a token.
+// parseView parses the counter name in a request to /v1/view. It accepts views and the configured tallies. It rejects
+// shares, because they require a token and this route does not.
 func (cs counters) parseView(name []byte) (likes.Counter, error) {
 	c, err := cs.parse(name)
 	if err == nil && (!c.IsTally() || c == likes.Shares) {

@@ -9,34 +9,35 @@ import (
 // deadlines shares one timeout context among requests that start at about the same time. A context per request would
 // cost 1.2 µs, or 5% of serving a like.
 type deadlines struct {
-	base context.Context //nolint:containedctx // whose requests share
+	base context.Context //nolint:containedctx // only requests with exactly this context share deadlines
 	now  atomic.Pointer[slot]
 }
 
 // slot is the context shared by the requests of one short interval.
 type slot struct {
-	parent  context.Context //nolint:containedctx // it is lent, not kept
+	parent  context.Context //nolint:containedctx // kept only to compare it with each request's context
 	timeout time.Duration
 	until   time.Time
-	ctx     context.Context //nolint:containedctx // the same
+	ctx     context.Context //nolint:containedctx // shared by many requests
 }
 
 // deadlinesKey is the context key for deadlines that requests share.
 type deadlinesKey struct{}
 
-// sharing returns a context for which [timed] uses shared deadlines. Contexts derived from it, as in traced requests,
-// still get their own deadline.
+// sharing returns a context that makes [timed] share deadlines among requests. This works only for the returned context
+// itself. A context derived from it, such as that of a traced request, gets its own deadline.
 func sharing(ctx context.Context) context.Context {
 	d := &deadlines{}
 	d.base = context.WithValue(ctx, deadlinesKey{}, d)
 	return d.base
 }
 
-// slots is the number of intervals per timeout. A request may get up to one interval of extra time.
+// slots is the number of intervals into which the request timeout is divided. Requests that start in the same interval
+// share a deadline, so a request may get up to one interval of extra time.
 const slots = 64
 
-// timed is like [context.WithTimeout], but uses a shared deadline if ctx
-// provides them.
+// timed is like [context.WithTimeout]. If ctx comes from [sharing], requests that start at about the
+// same time get the same context.
 func timed(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	if d, ok := ctx.Value(deadlinesKey{}).(*deadlines); ok && d.base == ctx {
 		return d.of(ctx, timeout), func() {}

@@ -9,9 +9,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// decoder parses a request body, which is one JSON object of a known shape. It
-// therefore needs no recursion or depth limit. It accepts a strict subset of
-// JSON (RFC 8259):
+// decoder parses a request body, which is one JSON object. Each route fixes how deeply its objects are nested, so the
+// decoder needs no recursion or depth limit. It accepts a strict subset of JSON (RFC 8259):
 //
 //   - No duplicate members, unknown members or trailing data.
 //   - Strings are plain ASCII without escapes, except for text ids and counters.

@@ -9,11 +9,12 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Group scores and imported starting totals are added only when a response is built. The stored count of a set
-// counter thus still equals the number of its edges, which reconciliation checks.
+// This file computes values that are not stored: the score of a group of counters, and the sum of a count and its
+// imported starting total. They are computed for each response, because a stored count of likes must equal the number
+// of edges. Reconciliation would treat any difference as drift.
 
-// expand appends the counters that a name in counter_types selects. The name of a group selects all of
-// the group's weighted counters.
+// expand appends the counters that one name in the counter_types parameter selects. If the name is that of a group, it
+// selects every counter in the group that has a weight.
 func (cs counters) expand(list []likes.Counter, name []byte) ([]likes.Counter, error) {
 	before := len(list)
 	for _, c := range cs {
@@ -38,8 +39,9 @@ func (cs counters) scored() (groups []string) {
 	return groups
 }
 
-// appendScores appends the score of each group whose counters have all been read. count(i) is the
-// count of read[i].
+// appendScores appends the score of each group, which is the weighted sum of the group's counts. The
+// slice named read holds the available counters, and count(i) returns the count of read[i]. A group is
+// skipped if it needs any other counter.
 func (cs counters) appendScores(b []byte, read []likes.Counter, count func(int) int64) []byte {
 groups:
 	for _, group := range cs.scored() {

@@ -23,7 +23,7 @@ func (a *API) eraseUser(ctx context.Context, c *call) error {
 	if a.cfg.Erase == nil {
 		return errEraseOff
 	}
-	if c.r.URL.RawQuery != "" || carriesBody(c.r) { // ignoring something like dry_run would destroy data
+	if c.r.URL.RawQuery != "" || carriesBody(c.r) { // ignoring an unsupported option, such as dry_run, would destroy data
 		return likes.Errorf(likes.ErrInvalid, "this route takes no query and no body; nothing was erased")
 	}
 	id, err := c.names.parse(ids.Users, c.r.PathValue("id"))

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// The kinds of errors that only HTTP has.
+// These kinds of error arise in the HTTP layer, not in the service.
 var (
 	errRoute    = errors.New("no such route")
 	errMethod   = errors.New("method not allowed")
@@ -128,7 +128,8 @@ func (r *row) detailOf(err error) string {
 func (c *call) problem(ctx context.Context, h http.Header, err error) {
 	row := find(err)
 	c.log(ctx, "request failed", row.status, row, err)
-	// Shared caches may store a 404 for an item if they could have stored the item's count. Other errors are not cacheable.
+	// A "not found" response for an item stays cacheable if a successful response would have been. It then replaces the
+	// item's old count in shared caches. Other errors are never cacheable.
 	if row.code != "not_found" || !c.isShared() {
 		c.cache, c.vary = noStore, nil
 	}

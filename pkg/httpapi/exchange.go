@@ -11,8 +11,9 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// exchange adapts a fasthttp request to a net/http handler. Exchanges are pooled. A handler may keep the request's
-// strings, so the exchange copies them for each request, in a single allocation.
+// exchange adapts a fasthttp request to a net/http handler. Exchanges are pooled. fasthttp reuses its
+// buffers, but a handler may keep strings from the request. The exchange therefore copies the method,
+// URI and headers, in a single allocation.
 type exchange struct {
 	fast *fasthttp.RequestCtx
 	conn *conn

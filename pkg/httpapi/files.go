@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// spareFiles is how many file descriptors are left for everything that is not a
-// client: the store's connections, database files, the listeners.
+// spareFiles is the number of file descriptors that client connections may not use. They are reserved for connections
+// to the store, database files and listeners.
 const spareFiles = 256
 
 // connsWithin returns how many connections a process may hold under the given limit on open files. The process must

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// client returns the client's address. Behind trusted proxies, that is the last
-// forwarded address that is not itself a trusted proxy. Earlier entries could
-// be forged by the client.
+// client returns the client's IP address. Each proxy appends the address of its peer to a header such as
+// X-Forwarded-For. If the request comes from a trusted proxy, the result is the last address in that header that is not
+// a trusted proxy. The client could have forged any earlier address.
 func (c *call) client() netip.Addr {
 	peer := parseAddr(c.r.RemoteAddr)
 	proxies := c.api.cfg.Rates.Proxies
@@ -29,7 +29,7 @@ func (c *call) client() netip.Addr {
 			}
 			addr := parseHop(last)
 			if !addr.IsValid() {
-				return peer // such as "unknown": the proxy did not identify its client
+				return peer // the proxy sent something like "unknown", so use the proxy's own address
 			}
 			if peer = addr; !within(proxies, peer) {
 				return peer

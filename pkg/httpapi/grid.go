@@ -1,6 +1,7 @@
 package httpapi
 
-// grid holds a page's results by counter and item. Some items may not have been read.
+// grid holds the results of a multi-item read, by counter and item. Items that were skipped, such as hidden items, get
+// the value in the unread field.
 type grid[T any] struct {
 	answers []T // the results, in the order that a [likes.PageReader] uses
 	read    int // the number of items in answers
@@ -10,8 +11,8 @@ type grid[T any] struct {
 	unread T
 }
 
-// newGrid returns a grid for the given number of items. The slice at holds the indexes of the items that were read. It
-// is nil if all items were read.
+// newGrid returns a grid for the given number of items. The second argument holds the indexes of the items that were
+// read, or is nil if all items were read.
 func newGrid[T any](items int, at []int, answers []T, unread T) grid[T] {
 	g := grid[T]{answers: answers, read: items, unread: unread}
 	if at != nil {

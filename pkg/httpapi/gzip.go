@@ -28,8 +28,8 @@ type zipper struct {
 	out bytes.Buffer
 }
 
-// zippers is a pool of gzip writers. They use stateless compression, which needs no window memory. For a single write,
-// it is as fast and compact as level 1.
+// zippers is a pool of gzip writers. They use stateless compression, which keeps no history between writes and so saves
+// memory. A response takes a single write, for which this mode is as fast and compact as gzip level 1.
 type zippers struct{ pool sync.Pool }
 
 func (z *zippers) get() *zipper {
@@ -50,8 +50,8 @@ func (z *zippers) put(one *zipper) {
 
 // compress gzips a large response if the client accepts it. The caller must release the compressor afterwards.
 //
-// Personal responses are compressed too. BREACH does not apply, because no response contains a credential and browsers
-// never attach the token automatically.
+// Responses with personal data are compressed too. The BREACH attack, which infers secrets from compressed sizes, does
+// not apply: no response contains a credential, and browsers never attach the token automatically.
 func (c *call) compress(h http.Header) (body []byte, release func()) {
 	if !c.api.cfg.Gzip || len(c.out) < minGzip || c.status == http.StatusNotModified {
 		return c.out, func() {}

@@ -36,7 +36,8 @@ func (h *Health) register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /readyz", h.readyz)
 }
 
-// live reports that the process is running. It checks no backend, because a restart would not fix one.
+// live handles /healthz, and always responds with 200. A failed liveness check gets the process restarted, which would
+// not fix a backend, so backends are not checked.
 func (h *Health) live(w http.ResponseWriter, _ *http.Request) {
 	h.write(w, http.StatusOK, []byte(`{"status":"ok"}`))
 }
@@ -47,10 +48,12 @@ func (h *Health) Stopping() { h.stopping.Store(true) }
 // Warming sets whether the instance is warming up. During warm-up, /readyz returns 503 but requests are still served.
 func (h *Health) Warming(is bool) { h.warming.Store(is) }
 
-// readyz responds with the degradation mode and the state of each backend. The status is 200 if the process can serve
-// in any mode. It is 503 if the process is stopping or warming up, or if it must spool writes and the spool is full.
-// The query can exclude a backend, as in Kubernetes' /readyz?exclude=etcd. The response uses the latest probe results,
-// so health checks add no load to backends.
+// readyz responds with the degradation mode and the state of each backend. It uses the results of the latest background
+// probes, so it adds no load to the backends.
+//
+// The status is 200 if the process can serve requests, even in a degraded mode. It is 503 if the process
+// is stopping or warming up, or if it needs the spool and the spool is full. As in Kubernetes,
+// ?exclude=NAME makes the check ignore a backend.
 func (h *Health) readyz(w http.ResponseWriter, r *http.Request) {
 	s := h.ladder.Status()
 	status, b := http.StatusOK, []byte(`{"status":"ready"`)

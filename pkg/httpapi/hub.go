@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// Live holds the limits on live count streams.
+// Live holds the limits for the streams that push count updates to clients.
 type Live struct {
 	// Interval is the pause between two readings of the watched counts.
 	Interval time.Duration
@@ -51,9 +51,9 @@ type round struct {
 	number  int64
 	items   map[topic]*reading
 	viewers map[string]likes.UserID // keys of viewers with text ids, if visibility needs them
-	// viewersErr is the error from resolving viewers.
+	// viewersErr is the error from looking up the keys in the viewers map.
 	viewersErr error
-	// superseded is closed when the next round is published.
+	// superseded is closed when the results of the next poll are available.
 	superseded chan struct{}
 }
 
@@ -65,8 +65,8 @@ type reading struct {
 	err      error
 }
 
-// hub reads the watched counts once for all streams. It polls the service, because polling works at every tier and sees
-// writes from every instance, region and import. The hub runs only while there are streams.
+// hub polls the counts of all watched items, and shares the results among the open streams. Polling works at every
+// tier, and sees writes from every instance, region and import. The hub runs only while there are streams.
 type hub struct {
 	api    *API
 	latest atomic.Pointer[round]
@@ -88,13 +88,14 @@ type streamClient struct {
 	address string // only for anonymous clients
 }
 
-// watcher is one stream.
+// watcher is the hub's state for one open stream.
 type watcher struct {
 	end    context.CancelFunc
 	client streamClient
 	// The fields below are guarded by hub.mu. Only this watcher's own stream changes them.
 	interest
-	// since is the number of the last poll that started before the stream chose its current items.
+	// since is the number of the last poll that started before the stream chose its current items. Only later polls are
+	// sure to include those items.
 	since int64
 }
 
@@ -170,8 +171,9 @@ func (h *hub) replace(w *watcher, want interest) error {
 	return nil
 }
 
-// overLimit returns the reason why a client may not watch more items, or "". The per-client limit applies only when
-// more than half of MaxItems is in use, because many visitors may share one address.
+// overLimit returns the reason why a client may not watch more items, or "" if it may. Many visitors can share one IP
+// address and so count as one client. To avoid rejecting them needlessly, the per-client limit applies only when more
+// than half of MaxItems is in use.
 func (h *hub) overLimit(client streamClient) string {
 	switch watched, limit := len(h.topics), h.api.cfg.Live.MaxItems; {
 	case watched > limit:
@@ -241,8 +243,8 @@ func (h *hub) begin() (*round, []string) {
 	return r, slices.Collect(maps.Keys(h.viewers))
 }
 
-// read fetches the counts and the visibility of all items in r. It reads visibility last, so that no
-// count leaks after an item is hidden.
+// read fetches the counts and then the visibility of all items in r. In the opposite order, an item could be hidden
+// between the two steps, and clients would get a count from after it was hidden.
 func (h *hub) read(ctx context.Context, r *round, viewers []string) {
 	cfg := &h.api.cfg
 	all, names := make([]*reading, 0, len(r.items)), make([]ids.Name, 0, len(r.items))

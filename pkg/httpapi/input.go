@@ -19,9 +19,9 @@ const (
 	jsonBody
 	// bodyOrQuery accepts a JSON body or a query string. DELETE needs it, because many gateways and clients drop the body.
 	bodyOrQuery
-	// beacon also accepts the bodies that navigator.sendBeacon sends without a preflight: JSON as text/plain, or a
-	// form. Use it only for routes that need no token, because any web page can send such bodies. If a gateway turns
-	// cookies into tokens, a page could use them to forge likes.
+	// beacon is like bodyOrQuery, but also accepts a form, or JSON sent as text/plain. A browser's navigator.sendBeacon
+	// can send these bodies from any web page, without a CORS preflight. Use beacon only for routes that need no token.
+	// Otherwise, behind a gateway that turns cookies into tokens, any page could forge requests in its visitor's name.
 	beacon
 )
 
@@ -52,7 +52,7 @@ func (c *call) readInput(in input) error {
 	return nil
 }
 
-// maxFormPairs exceeds the number of parameters of any route.
+// maxFormPairs is the maximum number of name=value pairs in a form. No route has that many parameters.
 const maxFormPairs = 16
 
 // fromForm rewrites name=value pairs as a JSON object, so that the JSON decoder can validate forms too.

@@ -35,8 +35,8 @@ func byTime(of likes.Edge, read func(after likes.Member, limit int) ([]likes.Mem
 func (a *API) latestLikers(ctx context.Context, l *listing, item likes.Item) pager {
 	return byTime(likes.Edge{Counter: l.counter, Item: item}, func(after likes.Member, limit int) ([]likes.Member, error) {
 		if a.cfg.ByTime != nil {
-			// Call the service before using the index. Only the service checks the client's version tokens and marks
-			// the response as stale.
+			// The index does not check the client's version tokens, and never marks a response as stale. Read one liker
+			// from the service first, because the service does both.
 			if _, _, err := a.cfg.Service.Likers(ctx, l.counter, item, "", 1); err != nil {
 				return nil, err
 			}

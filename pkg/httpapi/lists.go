@@ -54,7 +54,7 @@ func (c *call) page(ctx context.Context, l *listing, ask func(context.Context) e
 	w := c.waiter(l.seen)
 	defer w.stop()
 	ctx = pages.Noting(l.in(ctx), &c.stale)
-	whole := make([]likes.Item, 1) // treat the whole page as a single item
+	whole := make([]likes.Item, 1) // the retry loop works on items, so one placeholder item stands for the page
 	return reached(ctx, w, whole, func([]likes.Item) []error { return []error{ask(ctx)} }, func(err error) error { return err })[0]
 }
 
@@ -106,9 +106,9 @@ func (a *API) likers(ctx context.Context, c *call) error {
 	return nil
 }
 
-// shownLikers returns the next page of likers, without the users that a block hides from the viewer. It
-// reads further to fill the page, and ends the page at a visible user. Otherwise the cursor or an empty
-// page could reveal a hidden user.
+// shownLikers returns the next page of likers. It omits users who block the viewer or whom the viewer blocks, and reads
+// more likers to replace them. The returned cursor always refers to a visible user. A short page, or a cursor with an
+// omitted user's id, would reveal that such a user likes the item.
 func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, viewer likes.UserID) (shown []likes.Member, next likes.Cursor, err error) {
 	read := func(from likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error) {
 		return a.cfg.Service.Likers(ctx, l.counter, item, from, limit)

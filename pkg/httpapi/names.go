@@ -18,8 +18,8 @@ type names struct {
 	known ids.Known
 	// failed is the error from looking up the ids, if any.
 	failed error
-	// page maps the handles and keys of items to text ids. It is reused across read requests. A write request
-	// allocates its own map, since a write queue may keep that map after the request ends.
+	// page is a reusable map from an item's handle or stored key to its text id. Only read requests use it. A write
+	// request allocates its own map, since a write queue may keep that map after the request ends.
 	page map[int64]string
 }
 
@@ -55,8 +55,9 @@ func (n *names) parse(kind ids.Kind, text string) (int64, error) {
 	return n.handle(kind, text), nil
 }
 
-// maxEchoed is the length of the longest oversized id that gets a per-item error. A longer id makes the whole request
-// fail. Most web servers reject longer URLs anyway.
+// maxEchoed is the maximum length of an invalid id that a response repeats, in bytes. In a multi-item read, an id that
+// is too long normally fails only its own item. An id longer than maxEchoed fails the whole request. Most web servers
+// reject such long URLs anyway.
 const maxEchoed = 8 << 10
 
 // parseInPage is like parse, for one item of a multi-item read. An id that is too long, such as
@@ -113,7 +114,7 @@ func (n *names) appendID(b []byte, prefix string, kind ids.Kind, id int64) []byt
 	if n.text.Of(kind) {
 		return append(appendEscaped(b, n.known[kind][id]), '"')
 	}
-	return append(strconv.AppendInt(b, id, 10), '"') // JavaScript rounds numbers above 2^53
+	return append(strconv.AppendInt(b, id, 10), '"') // quoted, because JavaScript rounds numbers above 2^53
 }
 
 func (c *call) appendUser(b []byte, u likes.UserID) []byte {
@@ -129,8 +130,8 @@ func (c *call) appendItemKey(b []byte, item likes.Item) []byte {
 	return c.names.appendID(b, c.api.cfg.Types.Name(item.Type), ids.Items, int64(item.ID))
 }
 
-// spellings returns the items as the client spelled them. Call it before resolving the ids. Two spellings of an id
-// resolve to the same key, but each spelling needs its own entry in the response.
+// spellings returns the items with their ids as the client wrote them. Call it before resolving the ids. If text ids
+// are normalized, two different spellings can resolve to the same key, but each needs its own entry in the response.
 func (n *names) spellings(items []likes.Item) []likes.Item {
 	if n.text.Normalizes() {
 		return slices.Clone(items)
@@ -175,8 +176,8 @@ func (c *call) resolve(ctx context.Context, mode ids.Mode, users []likes.UserID,
 	return err
 }
 
-// reading returns the id lookup mode for a read. A client with a version token
-// must find the ids that it has just created.
+// reading returns the mode in which a read looks up text ids. A client that sends a version token may have just created
+// an id that is still cached as unknown, so it gets a fresh lookup.
 func (c *call) reading() ids.Mode {
 	if len(c.r.Header["Like-Min-Version"]) > 0 {
 		return ids.Fresh
@@ -184,9 +185,11 @@ func (c *call) reading() ids.Mode {
 	return ids.Cached
 }
 
-// find returns the viewer's stored key, and resolves the ids of the items in place. While the store of text ids is
-// down, find uses cached keys, and [names.missing] reports the unresolved ids. It fails only if the viewer is
-// unresolved and visibility depends on the viewer.
+// find looks up the stored keys for the text ids of a viewer and of items. It returns the viewer's key,
+// and updates the items in place.
+//
+// If the store is down, only cached keys are found, and the caller must check each id with [names.missing]. find itself
+// fails only if the viewer's key is unknown and the visibility checks need it.
 func (c *call) find(ctx context.Context, viewer likes.UserID, items []likes.Item) (likes.UserID, error) {
 	if !c.names.text.Any() {
 		return viewer, nil

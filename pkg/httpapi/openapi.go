@@ -14,9 +14,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// openAPI is the OpenAPI 3.1 description, which is not generated. Tests
-// validate every response against it, and compare its routes, limits and error
-// codes with the code.
+// openAPI is the OpenAPI 3.1 description of the API. It is not generated from the code. To keep it accurate, tests
+// validate every response against it, and compare its routes, limits and error codes with the code.
 //
 //go:embed openapi.json
 var openAPI string
@@ -44,8 +43,8 @@ func newDocument(cfg *Config, contract likes.Contract) (document, error) {
 	if len(names) == 0 {
 		return document{}, likes.Errorf(likes.ErrInvalid, "no item types, want at least one")
 	}
-	// Names need no escaping (likes.NewItemTypes). The colon distinguishes the
-	// example value "post" from the HTTP method.
+	// Replace the example item types and counters with this server's own. likes.NewItemTypes allows only names that
+	// need no JSON escaping. The colons in the patterns keep them from matching the HTTP method "post".
 	cs := counters(cfg.Counters)
 	text := strings.NewReplacer(
 		`["post", "reel", "comment"]`, `["`+strings.Join(names, `","`)+`"]`,

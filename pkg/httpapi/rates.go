@@ -14,8 +14,8 @@ import (
 
 // Rates holds the rate limiters. A nil limiter allows everything.
 type Rates struct {
-	// IP is the per-address limiter for requests without a valid service token. Service is the per-subject limiter for
-	// requests with a service token.
+	// IP limits the requests without a valid service token, per client address. Service limits the requests with a
+	// service token, per token subject (the sub claim).
 	IP, Service *limit.Limiter
 	// These limiters apply per user, to valid requests with user tokens. Unlikes have a separate limiter, so that a
 	// user who has reached the limit on likes can still unlike.
@@ -116,14 +116,13 @@ func (c *call) rateHeaders(h http.Header) {
 	h["Ratelimit-Policy"], h["Ratelimit"] = []string{policy}, []string{string(status)}
 }
 
-// userKey and addrKey return limiter keys: 8 bytes for a user or an IPv6 network, and 4 for an IPv4 address.
+// userKey returns the rate limiter key of a user, which has 8 bytes.
 func userKey(u likes.UserID) string {
 	return string(binary.BigEndian.AppendUint64(make([]byte, 0, 8), uint64(u)))
 }
 
-// addrKey returns the limiter key of an address. IPv6 is truncated to /64,
-// since one customer controls that many addresses (RFC 6177). All invalid
-// addresses share one key.
+// addrKey returns the rate limiter key of an IP address. An IPv6 address is truncated to its /64 network, because one
+// subscriber usually controls that whole network (RFC 6177). All invalid addresses share one key.
 func addrKey(a netip.Addr) string {
 	switch {
 	case a.Is4():

@@ -36,8 +36,8 @@ func (a *API) count(ctx context.Context, c *call) error {
 		return err
 	}
 	if viewer == visibility.Anonymous {
-		// Anonymous responses are cacheable. A 404 must be cacheable too. Otherwise a cache would keep
-		// serving the previous count.
+		// Responses to anonymous requests are cacheable. Set this before the visibility check, so that a 404 is
+		// cacheable too. Otherwise a cache could keep serving the old count of an item that is now hidden.
 		c.cache, c.vary = shared, varyCount
 	}
 	sight, err := c.findAndSee(ctx, &viewer, &item)
@@ -141,7 +141,7 @@ func (a *API) countsInput(c *call) (countsBody, error) {
 	return countsBody{items: items, user: likes.UserID(user), counters: counters}, err
 }
 
-// totals are the counts of items in several counters.
+// totals holds the counts that one request has read, for each item and counter.
 type totals struct {
 	configured counters
 	counters   []likes.Counter

@@ -26,8 +26,8 @@ type ServerConfig struct {
 	WriteTimeout time.Duration
 	// IdleTimeout is how long a connection without a request is kept.
 	IdleTimeout time.Duration
-	// MaxHeader is the size of a request's line and headers in bytes. Each open
-	// connection of the API holds a buffer of that size.
+	// MaxHeader is the maximum size of the request line and headers, in bytes. Each open connection to the API holds a
+	// buffer of that size.
 	MaxHeader int
 	// MaxConns limits open connections. Further ones are closed immediately. It
 	// is lowered to fit the process's limit on open files.
@@ -84,9 +84,8 @@ func (c ServerConfig) fitted(log *slog.Logger) (ServerConfig, error) {
 	return c, nil
 }
 
-// Server serves the API with fasthttp, whose overhead per request is a third of
-// net/http's. The cost is that a request's context ends only on timeout, not
-// when the client disconnects.
+// Server serves the API with fasthttp, which has a third of the per-request overhead of net/http. The drawback is that
+// a request's context is not cancelled when the client disconnects.
 type Server struct {
 	fast    fasthttp.Server
 	handler http.Handler
@@ -109,7 +108,7 @@ func NewServer(h http.Handler, cfg ServerConfig, log *slog.Logger) (*Server, err
 	if err != nil {
 		return nil, err
 	}
-	ctx, cut := context.WithCancel(context.Background()) //nolint:forbidigo // requests are nobody's call; Shutdown ends them
+	ctx, cut := context.WithCancel(context.Background()) //nolint:forbidigo // root context of all requests; Shutdown cancels it
 	s := &Server{handler: h, log: log, cfg: cfg, cut: cut}
 	s.base = new(http.Request).WithContext(sharing(ctx))
 	s.exchanges.New = func() any { return newExchange() }
@@ -220,9 +219,9 @@ func (s *Server) refuse(fast *fasthttp.RequestCtx, err error) {
 	case errors.As(err, &small):
 		status = http.StatusRequestHeaderFieldsTooLarge
 	case errors.As(err, &late) && late.Timeout():
-		// fasthttp wraps errors from reading headers, but not errors from reading
-		// the body.
-		if _, body := err.(*net.OpError); !body || !c.heard { //nolint:errorlint // see above
+		// Respond only if the body timed out. fasthttp wraps errors from reading the headers, so an unwrapped
+		// *net.OpError comes from reading the body.
+		if _, body := err.(*net.OpError); !body || !c.heard { //nolint:errorlint // must not match a wrapped error
 			_ = c.Close() // no response will be sent, so the error does not matter
 			return
 		}

@@ -9,8 +9,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// viewer returns the user whose permissions apply. That is the token's user, or the user that a service names. It
-// returns Backend for a service that names no user, and Anonymous for a request without a token.
+// viewer returns the user whose permissions apply. With a user token, that is the token's user. With a service token,
+// it is the user in user_id, or [visibility.Backend] if there is none. Without a token, it is [visibility.Anonymous].
 func (c *call) viewer(named likes.UserID) (likes.UserID, error) {
 	user, err := c.causer(named)
 	if user == 0 && c.caller.Scope >= auth.Service {
@@ -38,16 +38,17 @@ func (c *call) findAndSee(ctx context.Context, viewer *likes.UserID, item *likes
 	return c.see(ctx, *viewer, *item)
 }
 
-// look decides the visibility of items. A stale decision marks the response as stale.
+// look decides whether the viewer may see each item. If a decision is based on stale data, the response
+// is marked as stale.
 func (c *call) look(ctx context.Context, viewer likes.UserID, items []likes.Item) (visibility.Decisions, error) {
 	look, err := c.api.cfg.Guard.Look(ctx, viewer, items)
 	c.stale = c.stale || slices.ContainsFunc(look, stale)
 	return look, err
 }
 
-// lookAtEach is like [call.look], for responses with per-item errors. While the store is down, only uncached items
-// fail. In that case lookAtEach returns the decisions, the indexes of the failed items, and the error. If all items
-// fail, the decisions are nil.
+// lookAtEach is like [call.look], but can return partial results. If the store fails, it uses the last cached
+// decisions. It then returns those decisions, the indexes of the items that have none, and the store's error. If no
+// item has a cached decision, it returns only the error.
 func (c *call) lookAtEach(ctx context.Context, viewer likes.UserID, items []likes.Item) (look visibility.Decisions, unknown []int, err error) {
 	if look, err = c.look(ctx, viewer, items); err == nil {
 		return look, nil, nil

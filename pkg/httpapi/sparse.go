@@ -8,7 +8,7 @@ import (
 // sparse limits logging to one line per second. During an outage every request
 // fails, and 10,000 requests a second would write 3 MB of logs a second.
 type sparse struct {
-	until   atomic.Int64 // Unix nanoseconds
+	until   atomic.Int64 // no line is logged before this time, in Unix nanoseconds
 	skipped atomic.Int64
 }
 

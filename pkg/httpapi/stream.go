@@ -159,8 +159,9 @@ func (a *API) readInterests(ctx context.Context, socket *websocket.Conn, caller 
 	}
 }
 
-// watch registers a stream, runs the first callback, and hijacks the connection. The second callback serves the
-// stream outside the request handler, so a stream neither counts as a request in flight nor blocks a migration.
+// watch starts a stream. It registers the stream with the hub, calls accepted to prepare the response, and hijacks the
+// connection. It then runs serve in another goroutine. Because the request handler returns, an open stream does not
+// count as a request in flight, and does not block a migration.
 func (c *call) watch(body countsBody, accepted func(), serve func(context.Context, *feed, *wire)) error {
 	want, err := c.interest(body)
 	if err != nil {
@@ -194,7 +195,8 @@ func (c *call) watch(body countsBody, accepted func(), serve func(context.Contex
 	return err
 }
 
-// sendBuffer limits the kernel's buffer for a client that does not read.
+// sendBuffer is the size of a stream's socket send buffer, in bytes. It limits the kernel memory that a
+// slow client can hold.
 const sendBuffer = 64 << 10
 
 // takeOver runs serve with the request's connection, in another goroutine.

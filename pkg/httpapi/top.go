@@ -34,7 +34,8 @@ func (a *API) top(ctx context.Context, c *call) error {
 	if viewer == visibility.Anonymous {
 		c.cache, c.vary = shared, varyCount
 	}
-	// List only public items for a service, which could otherwise show private items to its users by accident.
+	// Treat a service token without user_id as anonymous, so that it gets only public items. Otherwise the service
+	// could accidentally show private items to its users.
 	if viewer == visibility.Backend {
 		viewer = visibility.Anonymous
 	}

@@ -33,8 +33,7 @@ func (c *call) endSpan(span trace.Span) {
 	span.End()
 }
 
-// method returns the method for a span. All nonstandard methods share one
-// value.
+// method returns the HTTP method to record in a span. Uncommon methods are all recorded as "_OTHER".
 func method(m string) string {
 	switch m {
 	case http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodDelete, http.MethodOptions, http.MethodPatch:

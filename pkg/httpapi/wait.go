@@ -9,14 +9,16 @@ import (
 	"likectl/pkg/likes"
 )
 
-// These constants bound the pause between retries of a read that waits for a version. The first pause is short, since
-// most writes become readable within a few milliseconds. A wait of 200 ms makes 11 retries.
+// A read is retried while a write named in its version tokens is not visible yet. The pause between retries doubles
+// from firstPause to maxPause. It starts short, since most writes become visible within a few milliseconds. A wait of
+// 200 ms makes 11 retries.
 const (
 	firstPause = time.Millisecond
 	maxPause   = 32 * time.Millisecond
 )
 
-// waiter lets a read wait for the versions that the client has seen. It applies one timeout to all of its retries.
+// waiter paces the retries of a read that waits for the client's earlier writes to become visible. All
+// retries share one timeout.
 type waiter struct {
 	atMost time.Duration
 	until  time.Time // the deadline; zero before the first pause

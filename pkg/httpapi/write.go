@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// write is one mutation of a request on its way to the service.
+// write holds one mutation of a request, and its state while it is checked and applied.
 type write struct {
 	likes.Mutation
 	// viewer is the user who must be allowed to see the item. For a like, that is the user who likes it.
@@ -152,8 +152,8 @@ func (c *call) checkAbuse(ctx context.Context, ws []write, device abuse.Device, 
 	}
 }
 
-// limitNewItems rate-limits views that would store a new text id, because anyone can
-// send views without a token.
+// limitNewItems rate-limits the views and shares that would store a new text id. Views need no token, so anyone could
+// otherwise fill the store with invented ids.
 func (c *call) limitNewItems(ctx context.Context, ws []write) {
 	for _, w := range remaining(ws) {
 		if c.limitsNewItem(w) {
