@@ -178,23 +178,23 @@ func (g *Guard) Batch() bool { return g.cfg.Batch }
 // set. The owners function may be nil. If that function fails, Check returns its error.
 func (g *Guard) Check(ctx context.Context, a Attempt, owners OwnerFunc) error {
 	known := g.list.Load()
-	standing := known.of(known.listed(ctx, a))
-	if standing == denied {
+	reputation := known.of(known.listed(ctx, a))
+	if reputation == denied {
 		return g.refuse(reasonList, ErrRefused)
 	}
 	var owner likes.UserID
 	if owners != nil && g.buckets.userOwner != nil {
-		of, err := ask(ctx, []likes.Item{a.Edge.Item}, owners)
+		of, err := lookUpOwners(ctx, []likes.Item{a.Edge.Item}, owners)
 		if err != nil {
 			return err
 		}
 		owner = of[0]
 	}
-	keys := g.buckets.keys(ctx, a, owner, standing == slowed)
+	keys := g.buckets.keys(ctx, a, owner, reputation == slowed)
 	if g.scorer != nil {
 		// Check the limits first, to avoid a needless call to the scorer. The attempt counts against the limits only
 		// after the scorer has allowed it.
-		if err := g.look(ctx, keys); err != nil {
+		if err := g.checkLimits(ctx, keys); err != nil {
 			return err
 		}
 		if err := g.score(ctx, a); err != nil {
@@ -214,24 +214,23 @@ func (g *Guard) CheckBatch(ctx context.Context, as []Attempt, owners OwnerFunc) 
 		for i, a := range as {
 			items[i] = a.Edge.Item
 		}
-		of, err = ask(ctx, items, owners)
+		of, err = lookUpOwners(ctx, items, owners)
 	}
 	known := g.list.Load()
 	for i, a := range as {
-		switch standing := known.of(known.listed(ctx, a)); {
-		case standing == denied:
+		switch reputation := known.of(known.listed(ctx, a)); {
+		case reputation == denied:
 			errs[i] = g.refuse(reasonList, ErrRefused)
 		case err != nil:
 			errs[i] = err
 		default:
-			errs[i] = g.take(ctx, g.buckets.keys(ctx, a, of[i], standing == slowed))
+			errs[i] = g.take(ctx, g.buckets.keys(ctx, a, of[i], reputation == slowed))
 		}
 	}
 	return errs
 }
 
-// ask looks up the items' owners.
-func ask(ctx context.Context, items []likes.Item, owners OwnerFunc) ([]likes.UserID, error) {
+func lookUpOwners(ctx context.Context, items []likes.Item, owners OwnerFunc) ([]likes.UserID, error) {
 	of, err := owners(ctx, items)
 	if err != nil {
 		return nil, fmt.Errorf("owners for the limit %s: %w", reasonUserOwner, err)
@@ -242,8 +241,8 @@ func ask(ctx context.Context, items []likes.Item, owners OwnerFunc) ([]likes.Use
 	return of, nil
 }
 
-// look returns a LimitError if any limit is exhausted. It does not count the attempt against the limits.
-func (g *Guard) look(ctx context.Context, keys []key) error {
+// checkLimits returns a LimitError if any limit is exhausted. It does not count the attempt against the limits.
+func (g *Guard) checkLimits(ctx context.Context, keys []key) error {
 	var refused LimitError
 	for _, k := range keys {
 		d, err := k.limiter.Look(ctx, k.key)
@@ -268,7 +267,7 @@ func (g *Guard) take(ctx context.Context, keys []key) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if err := g.look(ctx, keys); err != nil {
+	if err := g.checkLimits(ctx, keys); err != nil {
 		return err
 	}
 	for _, k := range keys {

@@ -17,20 +17,20 @@ import (
 // size holds about 700,000 users, which take 60 MB of memory.
 const maxList = 16 << 20
 
-// standing is the reputation of a user, a device or a network. Higher values are worse.
-type standing uint8
+// reputation is the rating of a user, a device or a network. Higher values are worse.
+type reputation uint8
 
 const (
-	good standing = iota
+	good reputation = iota
 	slowed
 	denied
 )
 
 // list is a reputation list. The zero value is empty.
 type list struct {
-	users   map[likes.UserID]standing
-	devices map[Device]standing
-	nets    bart.Table[standing]
+	users   map[likes.UserID]reputation
+	devices map[Device]reputation
+	nets    bart.Table[reputation]
 	// textUsers is true if user ids are text. The users map is then keyed by the [ids.Handle] of each id.
 	textUsers bool
 }
@@ -40,7 +40,7 @@ func (l *list) size() int { return len(l.users) + len(l.devices) + l.nets.Size()
 
 // of looks up the attempt's user, address and device, and returns the worst of their
 // reputations. If several listed networks contain the address, the longest prefix wins.
-func (l *list) of(a Attempt) standing {
+func (l *list) of(a Attempt) reputation {
 	s := max(l.users[a.Edge.User], l.devices[a.Device])
 	if a.Addr.IsValid() {
 		net, _ := l.nets.Lookup(a.Addr)
@@ -60,7 +60,7 @@ func (l *list) listed(ctx context.Context, a Attempt) Attempt {
 // parseList parses a reputation list. Each line has a kind, a value and an action, such as
 // "user 42 deny". Blank lines and # comments are skipped. The first bad line causes ErrInvalid.
 func parseList(doc []byte, textUsers bool) (*list, error) {
-	l := &list{users: make(map[likes.UserID]standing), devices: make(map[Device]standing), textUsers: textUsers}
+	l := &list{users: make(map[likes.UserID]reputation), devices: make(map[Device]reputation), textUsers: textUsers}
 	n := 0
 	for line := range bytes.Lines(doc) {
 		n++
@@ -81,7 +81,7 @@ func (l *list) add(fields []string) error {
 		return fmt.Errorf("%d words, want 3, such as: user 42 deny", len(fields))
 	}
 	what, which := fields[0], fields[1]
-	var s standing
+	var s reputation
 	switch fields[2] {
 	case "deny":
 		s = denied
@@ -123,7 +123,7 @@ func (l *list) add(fields []string) error {
 
 var errTwice = likes.Errorf(likes.ErrInvalid, "duplicates an earlier line")
 
-func put[K comparable](m map[K]standing, key K, s standing) error {
+func put[K comparable](m map[K]reputation, key K, s reputation) error {
 	if _, twice := m[key]; twice {
 		return errTwice
 	}

@@ -36,7 +36,7 @@ device `+hashed.String()+` slow`), false)
 		user   likes.UserID
 		addr   string
 		device Device
-		want   standing
+		want   reputation
 	}{
 		{1, "", Device{}, good},
 		{42, "", Device{}, denied},

@@ -105,8 +105,8 @@ func resultOf(allow bool, err error) string {
 	}
 }
 
-// question is the body of a scorer request.
-type question struct {
+// scoreRequest is the body of a scorer request.
+type scoreRequest struct {
 	User   string `json:"user_id"`
 	Item   string `json:"item_id"`
 	Type   string `json:"item_type"`
@@ -117,7 +117,7 @@ type question struct {
 
 // decide asks the scorer once.
 func (s *scorer) decide(ctx context.Context, a Attempt) (allow bool, err error) {
-	q := question{
+	q := scoreRequest{
 		User: ids.Format(ctx, ids.Users, int64(a.Edge.User)), Item: ids.Format(ctx, ids.Items, int64(a.Edge.Item.ID)),
 		Type: s.types.Name(a.Edge.Item.Type), Device: a.Device.String(), Action: "like",
 	}

@@ -25,6 +25,6 @@ func (h *Handler) WithCatalog(catalog bulk.Writer) *Handler {
 
 // WriteCatalog implements [bulk.Writer].
 func (c *Client) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
-	answer, err := ask[catalogAnswer](ctx, c, pathCatalog, b)
+	answer, err := postJSON[catalogAnswer](ctx, c, pathCatalog, b)
 	return answer.Result, cmp.Or(err, answer.Error.err())
 }

@@ -20,5 +20,5 @@ func (h *Handler) WithChanges(read func(ctx context.Context, cursor string) (cha
 
 // ReadChanges returns the page of the change feed after a cursor.
 func (c *Client) ReadChanges(ctx context.Context, cursor string) (changes.Page, error) {
-	return ask[changes.Page](ctx, c, pathChanges, changesRequest{cursor})
+	return postJSON[changes.Page](ctx, c, pathChanges, changesRequest{cursor})
 }

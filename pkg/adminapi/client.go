@@ -48,12 +48,12 @@ func BaseURL(text string) (string, error) {
 // Close closes the idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// firstAnswer is the timeout for cheap calls, so that a hung server does not hang the command.
-const firstAnswer = 10 * time.Second
+// quickCallTimeout is the timeout for cheap calls, so that a hung server does not hang the command.
+const quickCallTimeout = 10 * time.Second
 
 // ItemTypes returns the server's item types and counters.
 func (c *Client) ItemTypes(ctx context.Context) (likes.ItemTypes, error) {
-	ctx, cancel := context.WithTimeout(ctx, firstAnswer)
+	ctx, cancel := context.WithTimeout(ctx, quickCallTimeout)
 	defer cancel()
 	var answer typesAnswer
 	if err := c.call(ctx, http.MethodGet, pathTypes, nil, &answer); err != nil {

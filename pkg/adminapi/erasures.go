@@ -196,7 +196,7 @@ func (c *Client) StepErase(ctx context.Context, user likes.UserID, limit int) (s
 
 // Erasure implements [erase.Store].
 func (c *Client) Erasure(ctx context.Context, user likes.UserID) (store.Erasure, bool, error) {
-	answer, err := ask[recordAnswer](ctx, c, pathErasures+callRecord, erasureRequest{User: int64(user)})
+	answer, err := postJSON[recordAnswer](ctx, c, pathErasures+callRecord, erasureRequest{User: int64(user)})
 	if err != nil || answer.Record == nil {
 		return store.Erasure{}, false, err
 	}
@@ -206,24 +206,24 @@ func (c *Client) Erasure(ctx context.Context, user likes.UserID) (store.Erasure,
 
 // Unfinished implements [erase.Store].
 func (c *Client) Unfinished(ctx context.Context, limit int) ([]likes.UserID, error) {
-	answer, err := ask[unfinishedAnswer](ctx, c, pathErasures+callUnfinished, unfinishedRequest{limit})
+	answer, err := postJSON[unfinishedAnswer](ctx, c, pathErasures+callUnfinished, unfinishedRequest{limit})
 	return usersOf(answer.Users), err
 }
 
 // Remains implements [erase.Store].
 func (c *Client) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
-	answer, err := ask[remainsAnswer](ctx, c, pathErasures+callRemains, erasureRequest{User: int64(user)})
+	answer, err := postJSON[remainsAnswer](ctx, c, pathErasures+callRemains, erasureRequest{User: int64(user)})
 	return store.Remains(answer), err
 }
 
 // Receipt implements [erase.Registry].
 func (c *Client) Receipt(ctx context.Context, user likes.UserID) (erase.Receipt, error) {
-	answer, err := ask[receiptAnswer](ctx, c, pathErasures+callReceipt, erasureRequest{User: int64(user)})
+	answer, err := postJSON[receiptAnswer](ctx, c, pathErasures+callReceipt, erasureRequest{User: int64(user)})
 	return answer.Receipt, cmp.Or(err, answer.Error.err())
 }
 
 // Verify implements [erase.Registry].
 func (c *Client) Verify(ctx context.Context, user likes.UserID, r *erase.Receipt) ([]erase.Finding, error) {
-	answer, err := ask[verifyAnswer](ctx, c, pathErasures+callVerify, erasureRequest{User: int64(user), Receipt: r})
+	answer, err := postJSON[verifyAnswer](ctx, c, pathErasures+callVerify, erasureRequest{User: int64(user), Receipt: r})
 	return answer.Findings, err
 }

@@ -61,7 +61,7 @@ func (h *Handler) hot(w http.ResponseWriter, r *http.Request) {
 
 // Hot returns the n counters that are written most often. n must be between 1 and MaxHot.
 func (c *Client) Hot(ctx context.Context, n int) ([]HotItem, error) {
-	ctx, cancel := context.WithTimeout(ctx, firstAnswer)
+	ctx, cancel := context.WithTimeout(ctx, quickCallTimeout)
 	defer cancel()
 	var answer hotAnswer
 	query := url.Values{"n": {strconv.Itoa(n)}}

@@ -21,6 +21,6 @@ func (h *Handler) mergeItems(ctx context.Context, request itemmerge.Request) (me
 
 // MergeItems runs [itemmerge.Stores.Merge] in the server.
 func (c *Client) MergeItems(ctx context.Context, request itemmerge.Request) ([]itemmerge.Moved, error) {
-	answer, err := ask[mergeAnswer](ctx, c, pathMergeItems, request)
+	answer, err := postJSON[mergeAnswer](ctx, c, pathMergeItems, request)
 	return answer.Moved, cmp.Or(err, answer.Error.err())
 }

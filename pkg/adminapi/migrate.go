@@ -29,7 +29,7 @@ func Migrate[Q, A any](c Config, do func(context.Context, Q) (A, error)) http.Ha
 
 // Migrate sends a request to the server's [Migrate] handler and decodes the status that it returns.
 func (c *Client) Migrate(ctx context.Context, request, status any) error {
-	answer, err := ask[migrateAnswer[json.RawMessage]](ctx, c, PathMigrate, request)
+	answer, err := postJSON[migrateAnswer[json.RawMessage]](ctx, c, PathMigrate, request)
 	if err := cmp.Or(err, answer.Error.err()); err != nil {
 		return err
 	}

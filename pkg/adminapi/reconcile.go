@@ -36,7 +36,7 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	select {
-	case h.walking <- struct{}{}:
+	case h.reconciling <- struct{}{}:
 	default:
 		h.refuse(w, http.StatusConflict, "a reconcile is running already; wait for it to end")
 		return
@@ -57,14 +57,14 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 		}
 	})
 	if err != nil { // cannot happen after the validation above
-		<-h.walking
+		<-h.reconciling
 		h.refuse(w, http.StatusBadRequest, "%v", err)
 		return
 	}
 	go func() {
 		defer close(events)
 		sum, err := h.run(ctx, walk, c)
-		<-h.walking // release the semaphore first: the client may start another scan right after the summary
+		<-h.reconciling // release the semaphore first: the client may start another scan right after the summary
 		select {
 		case events <- event{Summary: &sum, Error: newFault(err)}:
 		case <-ctx.Done():

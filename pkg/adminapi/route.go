@@ -39,8 +39,8 @@ func (h *Handler) answerOr(w http.ResponseWriter, err error, body any) {
 	}
 }
 
-// ask sends a JSON request to a route that was registered with [post], and decodes the response.
-func ask[Answer any](ctx context.Context, c *Client, path string, request any) (answer Answer, err error) {
+// postJSON sends a JSON request to a route that was registered with [post], and decodes the response.
+func postJSON[Answer any](ctx context.Context, c *Client, path string, request any) (answer Answer, err error) {
 	err = c.call(ctx, http.MethodPost, path, request, &answer)
 	return answer, err
 }

@@ -83,10 +83,10 @@ func AdminOnly(a *auth.Authority) func(*http.Request) error {
 type Handler struct {
 	config Config
 	mux    *http.ServeMux
-	// walking is a semaphore that allows one reconciliation at a time. Running two would only double the load.
-	walking chan struct{}
+	// reconciling is a semaphore that allows one reconciliation at a time. Running two would only double the load.
+	reconciling chan struct{}
 	// rightAt is the start time of the last reconciliation that left all counters correct, or zero. Only the holder of
-	// the walking semaphore may use it.
+	// the reconciling semaphore may use it.
 	rightAt time.Time
 }
 
@@ -97,7 +97,7 @@ func New(c Config) *Handler {
 	if c.Counters == nil {
 		c.Counters = func() likes.CounterNames { return nil }
 	}
-	h := &Handler{config: c, mux: http.NewServeMux(), walking: make(chan struct{}, 1)}
+	h := &Handler{config: c, mux: http.NewServeMux(), reconciling: make(chan struct{}, 1)}
 	h.mux.HandleFunc("GET "+pathTypes, h.types)
 	post(h, pathReplay, h.replay)
 	h.mux.HandleFunc("POST "+pathReconcile, h.reconcile)

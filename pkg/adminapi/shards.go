@@ -76,6 +76,6 @@ func (c *Client) Reshard(ctx context.Context, k store.Key, sharded bool) (bool, 
 	if sharded {
 		request.Shards = 1
 	}
-	answer, err := ask[shardsAnswer](ctx, c, pathShards, request)
+	answer, err := postJSON[shardsAnswer](ctx, c, pathShards, request)
 	return answer.Changed, err
 }

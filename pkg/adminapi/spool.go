@@ -45,6 +45,6 @@ func (h *Handler) discard(w http.ResponseWriter, r *http.Request) {
 
 // Discard calls [Spool.Discard] on the server, and returns the number of deleted entries.
 func (c *Client) Discard(ctx context.Context, ids ...int64) (int, error) {
-	answer, err := ask[discardAnswer](ctx, c, pathDiscard, discardRequest{ids, len(ids) == 0})
+	answer, err := postJSON[discardAnswer](ctx, c, pathDiscard, discardRequest{ids, len(ids) == 0})
 	return answer.Discarded, err
 }

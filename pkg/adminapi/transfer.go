@@ -66,7 +66,7 @@ func (c *Client) SetStartingTotals(ctx context.Context, totals []store.StartingT
 	for i, t := range totals {
 		request.Totals[i] = startingTotal{newKey(t.Key), t.N}
 	}
-	answer, err := ask[totalsAnswer](ctx, c, pathTotals, request)
+	answer, err := postJSON[totalsAnswer](ctx, c, pathTotals, request)
 	if err := cmp.Or(err, answer.Error.err()); err != nil {
 		return nil, err
 	}

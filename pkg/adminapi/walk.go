@@ -96,7 +96,7 @@ var _ store.Walker = (*Client)(nil)
 
 // WalkEdges implements [store.Walker].
 func (c *Client) WalkEdges(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
-	answer, err := ask[membersAnswer](ctx, c, pathWalk, walkRequest{newEdge(after), limit})
+	answer, err := postJSON[membersAnswer](ctx, c, pathWalk, walkRequest{newEdge(after), limit})
 	if err != nil {
 		return store.EdgePage{}, err
 	}
@@ -117,6 +117,6 @@ func (c *Client) LikedBy(ctx context.Context, counter likes.Counter, user likes.
 
 // EstimateEdges implements [store.Walker].
 func (c *Client) EstimateEdges(ctx context.Context, counter likes.Counter) (int64, error) {
-	answer, err := ask[estimateAnswer](ctx, c, pathEstimate, estimateRequest{counter})
+	answer, err := postJSON[estimateAnswer](ctx, c, pathEstimate, estimateRequest{counter})
 	return answer.Edges, err
 }

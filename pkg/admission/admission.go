@@ -25,15 +25,15 @@ type Gate struct {
 	limit   int
 	maxWait time.Duration
 
-	mu   sync.Mutex
-	in   int
-	line list.List // queue of *waiter values, oldest first
+	mu    sync.Mutex
+	in    int
+	queue list.List // queue of *waiter values, oldest first
 }
 
 // waiter is a queued request.
 type waiter struct {
-	since time.Time
-	turn  chan struct{} // closed when the request is admitted
+	since    time.Time
+	admitted chan struct{} // closed when the request is admitted
 }
 
 // New returns a gate that admits up to limit requests at a time. Further requests wait for at most maxWait. New returns
@@ -57,47 +57,47 @@ func (g *Gate) Enter(ctx context.Context) error {
 		g.mu.Unlock()
 		return nil
 	}
-	turn := make(chan struct{})
-	place := g.line.PushBack(&waiter{since: time.Now(), turn: turn})
+	admitted := make(chan struct{})
+	place := g.queue.PushBack(&waiter{since: time.Now(), admitted: admitted})
 	g.mu.Unlock()
-	patience := time.NewTimer(g.maxWait)
-	defer patience.Stop()
+	timeout := time.NewTimer(g.maxWait)
+	defer timeout.Stop()
 	select {
-	case <-turn:
+	case <-admitted:
 		return nil
-	case <-patience.C:
+	case <-timeout.C:
 	case <-ctx.Done():
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	select {
-	case <-turn: // admitted just as the wait ended
+	case <-admitted: // admitted just as the wait ended
 		return nil
 	default:
 	}
-	g.line.Remove(place)
-	return likes.Errorf(likes.ErrOverloaded, "%d requests are in flight and %d are queued; nothing was applied", g.in, g.line.Len())
+	g.queue.Remove(place)
+	return likes.Errorf(likes.ErrOverloaded, "%d requests are in flight and %d are queued; nothing was applied", g.in, g.queue.Len())
 }
 
 // Leave marks an admitted request as done, and admits a queued request if there is one.
 func (g *Gate) Leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	next := g.line.Front()
+	next := g.queue.Front()
 	if next == nil {
 		g.in--
 		return
 	}
 	if oldest, _ := next.Value.(*waiter); time.Since(oldest.since) > g.maxWait/2 {
-		next = g.line.Back()
+		next = g.queue.Back()
 	}
-	w, _ := g.line.Remove(next).(*waiter)
-	close(w.turn) // the waiter replaces the caller, so the number of admitted requests is unchanged
+	w, _ := g.queue.Remove(next).(*waiter)
+	close(w.admitted) // the waiter replaces the caller, so the number of admitted requests is unchanged
 }
 
 // Waiting returns the number of queued requests.
 func (g *Gate) Waiting() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.line.Len()
+	return g.queue.Len()
 }

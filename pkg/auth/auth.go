@@ -108,7 +108,7 @@ func New(cfg Config) (*Authority, error) {
 	p := a.policy(&Source{Issuer: cfg.Issuer, Audience: cfg.Audience, Scopes: scopes[:], ScopeClaim: "scope"})
 	p.exact = true
 	a.secret = &key{method: jwt.SigningMethodHS256, verify: cfg.Secret, policy: p}
-	a.state.Store(&state{newRing(nil, []*key{a.secret}), newCache(cfg.CacheSize)}) // one key has no duplicates, so no callback is needed
+	a.state.Store(&state{newRing(nil, []*key{a.secret}), newCache(cfg.CacheSize)}) // one key cannot have a duplicate id
 	return a, nil
 }
 

@@ -24,10 +24,10 @@ type feed struct {
 	policy *policy
 	pause  time.Duration
 	wake   chan struct{} // requests a reload; capacity 1
-	// failed is true if the last reload failed. complaint describes the problems of
+	// failed is true if the last reload failed. lastProblem describes the problems of
 	// that reload, and is kept so that they are not logged again.
-	failed    bool
-	complaint string
+	failed      bool
+	lastProblem string
 	// keys are the active keys. loaded is set after the first successful read.
 	keys   []*key
 	loaded bool
@@ -110,10 +110,10 @@ func fetch(ctx context.Context, url string) ([]byte, error) {
 	return bounded.ReadAll(resp.Body, maxDocument)
 }
 
-// ask requests a reload, unless one is already running. It returns a channel that
+// requestReload requests a reload, unless one is already running. It returns a channel that
 // is closed when the reload ends. It returns nil if the last reload was too recent,
 // so that tokens with invented key ids cannot flood the provider with requests.
-func (f *feed) ask(now time.Time) <-chan struct{} {
+func (f *feed) requestReload(now time.Time) <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.reading != nil {

@@ -130,7 +130,7 @@ func (k *keeper) publish(clash func(*feed, *key)) {
 	}, sets...)
 	was := k.a.state.Load()
 	remembered := was.cache
-	if !r.keeps(was.ring) {
+	if !r.containsAll(was.ring) {
 		remembered = newCache(k.a.cfg.CacheSize)
 	}
 	k.a.state.Store(&state{r, remembered})
@@ -192,22 +192,22 @@ func (k *keeper) refresh(ctx context.Context, f *feed) {
 
 // log reports a reload's problems, unless they are the same as last time.
 func (k *keeper) log(f *feed, bad []error, err error) {
-	was, complaint := f.complaint, ""
+	was, lastProblem := f.lastProblem, ""
 	f.failed = err != nil
 	switch {
 	case err != nil:
-		complaint = err.Error()
+		lastProblem = err.Error()
 	case len(bad) > 0:
-		complaint = errors.Join(bad...).Error()
+		lastProblem = errors.Join(bad...).Error()
 	}
-	f.complaint = complaint
+	f.lastProblem = lastProblem
 	switch {
-	case complaint == was:
+	case lastProblem == was:
 	case err != nil:
 		k.cfg.Log.Warn("token keys not read; the last good ones stay in force",
 			"source", f.source.Name, "keys", len(f.keys), "error", err)
-	case complaint != "":
-		k.cfg.Log.Warn("some token keys are not accepted, the others are", "source", f.source.Name, "error", complaint)
+	case lastProblem != "":
+		k.cfg.Log.Warn("some token keys are not accepted, the others are", "source", f.source.Name, "error", lastProblem)
 	default:
 		k.cfg.Log.Info("token keys are read again", "source", f.source.Name)
 	}
@@ -227,7 +227,7 @@ func (k *keeper) await(issuer string) bool {
 	var reading []<-chan struct{}
 	for _, f := range k.feeds {
 		if f.source.URL != "" && f.source.Issuer == issuer {
-			if read := f.ask(time.Now()); read != nil {
+			if read := f.requestReload(time.Now()); read != nil {
 				reading = append(reading, read)
 			}
 		}

@@ -52,8 +52,8 @@ func newRing(clash func(*key), sets ...[]*key) ring {
 	return r
 }
 
-// keeps reports whether r still contains every key of the earlier ring.
-func (r ring) keeps(earlier ring) bool {
+// containsAll reports whether r still contains every key of the earlier ring.
+func (r ring) containsAll(earlier ring) bool {
 	for id, k := range earlier {
 		if !k.same(r[id]) {
 			return false
@@ -109,15 +109,15 @@ func header(token string) (kid string, err error) {
 			return "", fmt.Errorf("%s is not supported", name)
 		}
 	}
-	if err := typed(h); err != nil {
+	if err := checkTokenType(h); err != nil {
 		return "", err
 	}
 	return text(h, "kid")
 }
 
-// typed checks the typ field of a token's header. It rejects tokens that are not access
+// checkTokenType checks the typ field of a token's header. It rejects tokens that are not access
 // tokens, such as logout tokens (RFC 8725, 3.11). The type "at+jwt" is defined by RFC 9068.
-func typed(h map[string]json.RawMessage) error {
+func checkTokenType(h map[string]json.RawMessage) error {
 	typ, err := text(h, "typ")
 	if err != nil {
 		return err

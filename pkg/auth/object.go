@@ -41,17 +41,17 @@ func object(b []byte) (map[string]json.RawMessage, error) {
 	return members, nil
 }
 
-// holder follows a dotted path through nested objects. It returns the object that
+// findClaim follows a dotted path through nested objects. It returns the object that
 // contains the claim, and the claim's name within that object. A name may itself
 // contain dots, as in the path https://hasura.io/jwt/claims.x-hasura-user-id.
-func holder(members map[string]json.RawMessage, path string) (map[string]json.RawMessage, string) {
+func findClaim(members map[string]json.RawMessage, path string) (map[string]json.RawMessage, string) {
 	if _, ok := members[path]; ok {
 		return members, path
 	}
 	for i := len(path) - 1; i > 0; i-- {
 		if raw, ok := members[path[:i]]; ok && path[i] == '.' {
 			inner, _ := object(raw) // nil if it is not an object
-			return holder(inner, path[i+1:])
+			return findClaim(inner, path[i+1:])
 		}
 	}
 	return nil, path

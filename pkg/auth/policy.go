@@ -73,11 +73,11 @@ func (p *policy) identity(c *claims) (Identity, error) {
 		return Identity{}, fmt.Errorf("%w: its exp is more than ten years ahead", ErrToken)
 	}
 	if p.audienceClaim != "" {
-		if named, err := texts(holder(c.members, p.audienceClaim)); err != nil || !slices.Contains(named, p.audience) {
+		if named, err := texts(findClaim(c.members, p.audienceClaim)); err != nil || !slices.Contains(named, p.audience) {
 			return Identity{}, fmt.Errorf("%w: its %s is another audience", ErrToken, p.audienceClaim)
 		}
 	}
-	members, member := holder(c.members, p.user)
+	members, member := findClaim(c.members, p.user)
 	name, err := text(members, member)
 	if err != nil && !p.exact && members[member][0] >= '0' && members[member][0] <= '9' {
 		name, err = string(members[member]), nil // keep the digits as text, because a float64 would round a large id
@@ -121,7 +121,7 @@ func (p *policy) scopeOf(c *claims) (Scope, error) {
 			return 0, err
 		}
 	} else {
-		values, err := texts(holder(c.members, p.scope))
+		values, err := texts(findClaim(c.members, p.scope))
 		if err != nil {
 			return 0, err
 		}

@@ -107,7 +107,7 @@ func Start[Op, Res any](cfg Config, flush FlushFunc[Op, Res]) (*Batcher[Op, Res]
 	b.calls.New = func() any { return &call[Op, Res]{done: make(chan struct{}, 1)} }
 	for i := range cfg.Lanes {
 		l := &lane[Op, Res]{
-			batcher: b, id: i, wake: make(chan struct{}, 1), turn: make(chan struct{}, 1),
+			batcher: b, id: i, wake: make(chan struct{}, 1), flushLock: make(chan struct{}, 1),
 			ops: make([]Op, cfg.MaxBatch), out: make([]Res, cfg.MaxBatch),
 		}
 		b.lanes = append(b.lanes, l)
@@ -144,7 +144,7 @@ func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []
 			}
 		}
 	}
-	if !c.wait(ctx) || !c.outwait(ctx) {
+	if !c.wait(ctx) || !c.waitForHolds(ctx) {
 		// Lanes may still write to the call, so it must not go back into the pool.
 		c.answerUnfinished(out, context.Cause(ctx))
 		b.observe(ctx, queued, c)
@@ -169,13 +169,13 @@ func (b *Batcher[Op, Res]) observe(ctx context.Context, queued time.Time, c *cal
 	if b.cfg.Observe == nil {
 		return
 	}
-	var told []*Flight
+	var reported []*Flight
 	for i := range c.entries {
 		e := &c.entries[i]
-		if !e.done.Load() || e.flight == nil || slices.Contains(told, e.flight) {
+		if !e.done.Load() || e.flight == nil || slices.Contains(reported, e.flight) {
 			continue
 		}
-		told = append(told, e.flight)
+		reported = append(reported, e.flight)
 		b.cfg.Observe(ctx, queued, *e.flight)
 	}
 }

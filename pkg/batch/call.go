@@ -68,9 +68,9 @@ func (c *call[Op, Res]) wait(ctx context.Context) bool {
 	}
 }
 
-// outwait sleeps until every delay that [Batcher.Hold] put on the call's results
+// waitForHolds sleeps until every delay that [Batcher.Hold] put on the call's results
 // has passed. All entries must be done. It returns false if the context ends first.
-func (c *call[Op, Res]) outwait(ctx context.Context) bool {
+func (c *call[Op, Res]) waitForHolds(ctx context.Context) bool {
 	for i := range c.entries {
 		if due := c.entries[i].due; !due.IsZero() && retry.Sleep(ctx, time.Until(due)) != nil {
 			return false

@@ -14,11 +14,11 @@ type lane[Op, Res any] struct {
 	id      int
 	wake    chan struct{} // buffered; signals that the queue is no longer empty
 
-	turn  chan struct{} // a lock, held while a batch is flushed
-	taken []*entry[Op, Res]
-	ops   []Op
-	out   []Res
-	due   time.Time // set by Hold: the earliest time at which the current results may be returned
+	flushLock chan struct{} // a lock, held while a batch is flushed
+	taken     []*entry[Op, Res]
+	ops       []Op
+	out       []Res
+	due       time.Time // set by Hold: the earliest time at which the current results may be returned
 
 	mu     sync.Mutex
 	queue  []*entry[Op, Res]
@@ -28,8 +28,8 @@ type lane[Op, Res any] struct {
 // lead flushes a call's single operation if the lane is idle, and reports whether it did.
 func (l *lane[Op, Res]) lead(c *call[Op, Res], by time.Time) bool {
 	select {
-	case l.turn <- struct{}{}:
-		defer func() { <-l.turn }()
+	case l.flushLock <- struct{}{}:
+		defer func() { <-l.flushLock }()
 	default:
 		return false
 	}
@@ -137,8 +137,8 @@ func (l *lane[Op, Res]) queued() int {
 // next flushes up to MaxBatch queued entries, and returns how many calls they
 // came from.
 func (l *lane[Op, Res]) next() (calls int) {
-	l.turn <- struct{}{}
-	defer func() { <-l.turn }()
+	l.flushLock <- struct{}{}
+	defer func() { <-l.flushLock }()
 	l.take()
 	for i, e := range l.taken {
 		if i == 0 || e.call != l.taken[i-1].call {

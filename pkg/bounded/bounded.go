@@ -11,16 +11,16 @@ import (
 )
 
 // ReadAll reads until EOF, and fails if the input exceeds the limit.
-func ReadAll(r io.Reader, most int64) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(r, most+1))
-	if err == nil && int64(len(b)) > most {
-		return nil, fmt.Errorf("it has more than %d bytes", most)
+func ReadAll(r io.Reader, limit int64) ([]byte, error) {
+	b, err := io.ReadAll(io.LimitReader(r, limit+1))
+	if err == nil && int64(len(b)) > limit {
+		return nil, fmt.Errorf("it has more than %d bytes", limit)
 	}
 	return b, err
 }
 
 // ReadFile reads a regular file, and fails if it exceeds the limit.
-func ReadFile(name string, most int64) ([]byte, error) {
+func ReadFile(name string, limit int64) ([]byte, error) {
 	// O_NONBLOCK avoids blocking on a named pipe. The file type is checked on the open
 	// file, because with an earlier check the file could be replaced before it is opened.
 	file, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
@@ -35,5 +35,5 @@ func ReadFile(name string, most int64) ([]byte, error) {
 	case !info.Mode().IsRegular():
 		return nil, errors.New("it is no regular file")
 	}
-	return ReadAll(file, most)
+	return ReadAll(file, limit)
 }

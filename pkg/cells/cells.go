@@ -115,7 +115,7 @@ func (b *Batch) errs() []error {
 type Marked struct {
 	id store.MarkID
 	// The keys for which the cache did not confirm the lease, or nil if there are none.
-	not map[store.CellKey]struct{}
+	unconfirmed map[store.CellKey]struct{}
 }
 
 // Placed reports whether a lease was taken.
@@ -129,14 +129,14 @@ func (c *Cache) Mark(ctx context.Context, b *Batch) Marked {
 	}
 	m, began, errs := Marked{id: c.nextMark()}, time.Now(), b.errs()
 	_, failed := Ask(ctx, c.guard, errs, func(ctx context.Context) { c.cells.Mark(ctx, m.id, b.Keys, errs) })
-	c.tell(Marks, len(b.Keys), failed, began)
+	c.observe(Marks, len(b.Keys), failed, began)
 	if failed == 0 {
 		return m
 	}
-	m.not = make(map[store.CellKey]struct{}, failed)
+	m.unconfirmed = make(map[store.CellKey]struct{}, failed)
 	for i, err := range errs {
 		if err != nil {
-			m.not[b.Keys[i]] = struct{}{}
+			m.unconfirmed[b.Keys[i]] = struct{}{}
 		}
 	}
 	return m
@@ -152,13 +152,13 @@ func (c *Cache) nextMark() (id store.MarkID) {
 // Put writes a batch to the cache. It uses the lease only for the keys for which the lease was confirmed.
 // It returns false if any write failed, in which case the cache may still hold an older value.
 func (c *Cache) Put(ctx context.Context, m Marked, b *Batch) bool {
-	if m.not == nil {
+	if m.unconfirmed == nil {
 		return c.put(ctx, m.id, b)
 	}
 	var sure, unsure Batch
 	for i, k := range b.Keys {
 		part := &sure
-		if _, not := m.not[k]; not {
+		if _, unconfirmed := m.unconfirmed[k]; unconfirmed {
 			part = &unsure
 		}
 		part.Add(k, b.Values[i])
@@ -178,7 +178,7 @@ func (c *Cache) put(ctx context.Context, id store.MarkID, b *Batch) bool {
 	began, errs := time.Now(), b.errs()
 	asked, failed := Ask(ctx, c.guard, errs, func(ctx context.Context) { c.cells.Put(ctx, id, b.Keys, b.Values, errs) })
 	if asked {
-		c.tell(Puts, len(b.Keys), failed, began)
+		c.observe(Puts, len(b.Keys), failed, began)
 	}
 	return failed == 0
 }
@@ -190,7 +190,7 @@ func (c *Cache) Drop(ctx context.Context, b *Batch) (failed int) {
 	return failed
 }
 
-func (c *Cache) tell(kind string, n, failed int, began time.Time) {
+func (c *Cache) observe(kind string, n, failed int, began time.Time) {
 	if c.told != nil {
 		c.told(kind, n, failed, time.Since(began))
 	}

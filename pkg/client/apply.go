@@ -62,9 +62,9 @@ func (c *Client) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	if batch {
 		rows = append(rows, operations)
 	} else {
-		rows = inRows(ms, operations)
+		rows = groupByEdge(ms, operations)
 	}
-	rows = append(rows, inRows(ms, events)...)
+	rows = append(rows, groupByEdge(ms, events)...)
 	each(len(rows), func(n int) {
 		if batch && n == 0 {
 			c.batch(ctx, ms, rows[n], out)
@@ -105,8 +105,8 @@ func (c *Client) checkType(t likes.ItemType) error {
 	return likes.Errorf(likes.ErrInvalid, "item_type %d: the server has no type with that number", t)
 }
 
-// inRows groups the given indexes of ms by edge or tally. The mutations within a group must be sent in order.
-func inRows(ms []likes.Mutation, at []int) [][]int {
+// groupByEdge groups the given indexes of ms by edge or tally. The mutations within a group must be sent in order.
+func groupByEdge(ms []likes.Mutation, at []int) [][]int {
 	var rows [][]int
 	by := make(map[likes.Edge]int, len(at))
 	for _, i := range at {

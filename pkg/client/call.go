@@ -64,7 +64,7 @@ func (a *attempt) trace() *httptrace.ClientTrace {
 	}
 }
 
-func (a *attempt) left() bool { return a.got.Load() || !a.asked.Load() }
+func (a *attempt) maybeSent() bool { return a.got.Load() || !a.asked.Load() }
 
 // call sends a request once, decodes a successful response and returns its
 // header.
@@ -81,7 +81,7 @@ func (c *Client) call(ctx context.Context, q request, into any) (http.Header, er
 	}
 	response, err := c.http.Do(r)
 	switch {
-	case err != nil && a.left():
+	case err != nil && a.maybeSent():
 		return nil, q.unclear("no response: %w", err)
 	case err != nil:
 		return nil, q.unsent(err)

@@ -64,15 +64,15 @@ type problem struct {
 	RequestID  string `json:"request_id"`
 }
 
-// ours is the prefix of likectl's problem types.
-const ours = "urn:likectl:error:"
+// problemTypePrefix is the prefix of likectl's problem types.
+const problemTypePrefix = "urn:likectl:error:"
 
 // refused converts an unsuccessful response into an error. If a proxy responded to a write, the
 // error is ErrUncertain, because the proxy may have forwarded the request before it sent a 502
 // or 404. The exception is status 429, which means that the request was not admitted (RFC 6585).
 func refused(q *request, r *http.Response, body []byte) error {
 	var p problem
-	if err := json.Unmarshal(body, &p); err == nil && strings.HasPrefix(p.Type, ours) {
+	if err := json.Unmarshal(body, &p); err == nil && strings.HasPrefix(p.Type, problemTypePrefix) {
 		return p.err(q, r.StatusCode)
 	}
 	e := &Error{Status: r.StatusCode, kind: likes.ErrUnavailable, where: q.String(), RetryAfter: seconds(headerSeconds(r.Header))}

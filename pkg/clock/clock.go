@@ -28,13 +28,13 @@ type Reference func(ctx context.Context) (time.Time, error)
 // Clock issues one instance's timestamps. It is safe for concurrent use.
 type Clock struct {
 	started time.Time // creation time, including a monotonic clock reading
-	tenure  atomic.Pointer[tenure]
+	idLease atomic.Pointer[idLease]
 	last    atomic.Int64
 	sample  atomic.Pointer[sample]
 }
 
-// tenure is a leased instance id and its expiry.
-type tenure struct {
+// idLease is a leased instance id and its expiry.
+type idLease struct {
 	instance uint16
 	until    time.Duration // expiry, relative to Clock.started
 }
@@ -50,31 +50,31 @@ type sample struct {
 // [Clock.Measure] first succeeds.
 func New(instance uint16) *Clock {
 	c := &Clock{started: time.Now()}
-	c.tenure.Store(&tenure{instance & likes.MaxInstance, math.MaxInt64})
+	c.idLease.Store(&idLease{instance & likes.MaxInstance, math.MaxInt64})
 	return c
 }
 
 // NewUnheld is like New, but the clock has no instance id until [Clock.Hold].
 func NewUnheld() *Clock {
 	c := &Clock{started: time.Now()}
-	c.tenure.Store(new(tenure))
+	c.idLease.Store(new(idLease))
 	return c
 }
 
 // Hold gives the clock an instance id that is leased until the given time. That time
 // must be derived from time.Now, so that it includes a monotonic clock reading.
 func (c *Clock) Hold(instance uint16, until time.Time) {
-	c.tenure.Store(&tenure{instance & likes.MaxInstance, until.Sub(c.started)})
+	c.idLease.Store(&idLease{instance & likes.MaxInstance, until.Sub(c.started)})
 }
 
 // Held returns the time that is left of the lease on the instance id. Once Held returns 0, the clock must not be used
 // for new operations. Another instance could then get the same id and issue the same timestamps.
 func (c *Clock) Held() time.Duration {
-	return max(c.tenure.Load().until-time.Since(c.started), 0)
+	return max(c.idLease.Load().until-time.Since(c.started), 0)
 }
 
 // Instance returns the instance id that is embedded in each timestamp.
-func (c *Clock) Instance() uint16 { return c.tenure.Load().instance }
+func (c *Clock) Instance() uint16 { return c.idLease.Load().instance }
 
 // Now returns the estimated reference time as a strictly increasing timestamp.
 func (c *Clock) Now() likes.Clock { return c.Ahead(0) }

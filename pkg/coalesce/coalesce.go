@@ -19,8 +19,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// patience is the longest time that a batch waits for earlier reads, which may be stuck on bad connections.
-const patience = 50 * time.Millisecond
+// maxBatchWait is the longest time that a batch waits for earlier reads, which may be stuck on bad connections.
+const maxBatchWait = 50 * time.Millisecond
 
 // ReadFunc stores the result for keys[i] in out[i]. An error applies to all keys. The function must return when its
 // context ends, which happens when all callers have stopped waiting.
@@ -28,9 +28,9 @@ type ReadFunc[K comparable, V any] func(ctx context.Context, keys []K, out []V) 
 
 // Reader coalesces the calls of a ReadFunc. It is safe for concurrent use.
 type Reader[K comparable, V any] struct {
-	read    ReadFunc[K, V]
-	maxKeys int
-	turns   chan struct{} // semaphore for concurrent reads
+	read      ReadFunc[K, V]
+	maxKeys   int
+	semaphore chan struct{} // semaphore for concurrent reads
 	// busy is true if the last batched read had several callers. More callers are then likely, so every call joins a
 	// batch instead of reading directly.
 	busy atomic.Bool
@@ -56,7 +56,7 @@ type group[K comparable, V any] struct {
 // New returns a Reader. The concurrency limits the simultaneous reads, and must be positive. Calls that have to wait
 // share a read of up to maxKeys keys. A call with more keys gets its own read.
 func New[K comparable, V any](concurrency, maxKeys int, read ReadFunc[K, V]) *Reader[K, V] {
-	return &Reader[K, V]{read: read, maxKeys: maxKeys, at: map[K]int{}, turns: make(chan struct{}, concurrency)}
+	return &Reader[K, V]{read: read, maxKeys: maxKeys, at: map[K]int{}, semaphore: make(chan struct{}, concurrency)}
 }
 
 // Read stores the result for keys[i] in out[i]. It returns the read's error, or ErrUnavailable if the context ends
@@ -64,8 +64,8 @@ func New[K comparable, V any](concurrency, maxKeys int, read ReadFunc[K, V]) *Re
 func (r *Reader[K, V]) Read(ctx context.Context, keys []K, out []V) error {
 	if !r.busy.Load() {
 		select {
-		case r.turns <- struct{}{}:
-			defer func() { <-r.turns }()
+		case r.semaphore <- struct{}{}:
+			defer func() { <-r.semaphore }()
 			return r.read(ctx, keys, out)
 		default:
 		}
@@ -137,10 +137,10 @@ func (r *Reader[K, V]) seal(g *group[K, V]) {
 func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V]) {
 	defer g.cancel()
 	select {
-	case r.turns <- struct{}{}:
-		defer func() { <-r.turns }()
+	case r.semaphore <- struct{}{}:
+		defer func() { <-r.semaphore }()
 	case <-g.full:
-	case <-time.After(patience):
+	case <-time.After(maxBatchWait):
 	case <-ctx.Done():
 		return
 	}

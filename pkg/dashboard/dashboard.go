@@ -26,9 +26,9 @@ var web embed.FS
 const (
 	interval = 2 * time.Second
 	history  = 15 * time.Minute
-	// judged is the period of recent metrics that is checked for problems. It spans several samples, so that warnings
+	// findingsPeriod is the period of recent metrics that is checked for problems. It spans several samples, so that warnings
 	// on the page do not flicker.
-	judged = 30 * time.Second
+	findingsPeriod = 30 * time.Second
 )
 
 // Instance holds facts about the process that are not in its metrics.
@@ -92,7 +92,7 @@ func (d *Dashboard) sample() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.samples = keep(d.samples, scrape.SignalsBetween(d.readings[len(d.readings)-1], now), int(history/interval))
-	d.readings = keep(d.readings, now, int(judged/interval)+1)
+	d.readings = keep(d.readings, now, int(findingsPeriod/interval)+1)
 }
 
 // keep appends a value, and drops the oldest values if the slice would exceed the limit. It
@@ -152,9 +152,9 @@ func (d *Dashboard) state() state {
 	d.mu.Unlock()
 	in, recent := d.instance(), scrape.SignalsBetween(readings[0], readings[len(readings)-1])
 	s := state{
-		Instance: in, Mode: in.Status.Mode, Findings: judge(&in, &recent), Panels: plots(&in, samples),
+		Instance: in, Mode: in.Status.Mode, Findings: findProblems(&in, &recent), Panels: plots(&in, samples),
 		Backends: []backend{}, Peers: []peer{}, Times: make([]float64, len(samples)),
-		Interval: interval.Seconds(), Judged: judged.Seconds(),
+		Interval: interval.Seconds(), Judged: findingsPeriod.Seconds(),
 	}
 	for i := range samples {
 		s.Times[i] = float64(samples[i].At.UnixMilli()) / 1000

@@ -65,9 +65,9 @@ func TestEachFaultGivesOneFinding(t *testing.T) {
 		},
 	} {
 		in, s := healthy()
-		require.Empty(t, judge(&in, &s))
+		require.Empty(t, findProblems(&in, &s))
 		c.fault(&in, &s)
-		found := judge(&in, &s)
+		found := findProblems(&in, &s)
 		require.Len(t, found, 1, what)
 		require.Equal(t, finding{c.urgent, what, found[0].Means, c.run, found[0].Panel}, found[0])
 		require.Contains(t, append(titles(), ""), found[0].Panel)
@@ -80,17 +80,17 @@ func TestAnOutageIsReportedOnce(t *testing.T) {
 		{Name: "postgres", Means: "requests get 503"}, {Name: "writes", Means: "reads work"},
 	}}
 	s.Errors = s.Writes
-	require.Equal(t, []finding{{true, "postgres is down", "requests get 503. 50 % of requests fail", "likectl doctor -c file", "Error rate"}}, judge(&in, &s))
+	require.Equal(t, []finding{{true, "postgres is down", "requests get 503. 50 % of requests fail", "likectl doctor -c file", "Error rate"}}, findProblems(&in, &s))
 
 	in.Status.Backends[0].Up, s.Errors = true, 0
-	require.Equal(t, []finding{{true, "The database refuses writes", "reads work", "likectl doctor -c file", ""}}, judge(&in, &s))
+	require.Equal(t, []finding{{true, "The database refuses writes", "reads work", "likectl doctor -c file", ""}}, findProblems(&in, &s))
 }
 
 func TestUrgentFindingsComeFirstAndFewRequestsAreNotJudged(t *testing.T) {
 	in, s := healthy()
 	in.Status.Spooled, s.LagSeconds = 1, 60
 	s.Writes, s.Errors, s.RateLimited, s.WriteLatency.P99 = 1, 0, 0, new(900.0)
-	found := judge(&in, &s)
+	found := findProblems(&in, &s)
 	require.Len(t, found, 2)
 	require.Equal(t, "Kafka lag", found[0].Panel)
 }

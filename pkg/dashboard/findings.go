@@ -20,11 +20,11 @@ type finding struct {
 	Panel string `json:"panel"`
 }
 
-// enough is the minimum number of events for a meaningful ratio or quantile.
-const enough = 100
+// minEvents is the minimum number of events for a meaningful ratio or quantile.
+const minEvents = 100
 
-// judge checks the instance's status and recent metrics for problems. It returns the urgent findings first.
-func judge(in *Instance, s *scrape.Signals) []finding {
+// findProblems checks the instance's status and recent metrics for problems. It returns the urgent findings first.
+func findProblems(in *Instance, s *scrape.Signals) []finding {
 	online := fmt.Sprintf("--admin %s --data %s", in.Admin, in.Data)
 	doctor, top := "likectl doctor "+in.Store, "likectl top "+online
 	found := outages(&in.Status, doctor)
@@ -52,7 +52,7 @@ func judge(in *Instance, s *scrape.Signals) []finding {
 
 	// sampled returns *v, or 0 if it is based on too few events.
 	sampled := func(v *float64, rate float64) float64 {
-		if v == nil || rate*s.Seconds < enough {
+		if v == nil || rate*s.Seconds < minEvents {
 			return 0
 		}
 		return *v

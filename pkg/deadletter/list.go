@@ -28,7 +28,7 @@ type Filter struct {
 	Since, Until time.Time
 }
 
-func (f *Filter) chooses(l *Letter) bool {
+func (f *Filter) matches(l *Letter) bool {
 	return (f.Topic == "" || f.Topic == l.Topic) &&
 		(len(f.Partitions) == 0 || slices.Contains(f.Partitions, l.Partition)) &&
 		(len(f.Offsets) == 0 || slices.Contains(f.Offsets, l.Offset)) &&
@@ -89,10 +89,10 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 			last = &c
 		}
 	}
-	err = waiting(ctx, log, func(l *Letter, _ fingerprint) error {
+	err = forEachPending(ctx, log, func(l *Letter, _ fingerprint) error {
 		at := l.Cursor()
 		switch {
-		case !f.chooses(l) || at.compare(after) <= 0:
+		case !f.matches(l) || at.compare(after) <= 0:
 			return nil
 		case last != nil && at.compare(*last) > 0: // shrink has already set more = true
 			return nil
@@ -113,13 +113,13 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 // enough for about 30,000 letters.
 const maxHeld = 16 << 20
 
-// waiting calls fn once for each letter that has not been replayed. It reads one
+// forEachPending calls fn once for each letter that has not been replayed. It reads one
 // partition after another, up to the log's current end. fn must not retain the letter.
 //
 // [Replay] marks a letter as done by appending a marker record to the same partition. A letter's state is thus known
 // only at the end of the partition, and letters are buffered until then. Letters that do not fit in maxHeld bytes are
 // read again in a second pass.
-func waiting(ctx context.Context, log store.Log, fn func(*Letter, fingerprint) error) error {
+func forEachPending(ctx context.Context, log store.Log, fn func(*Letter, fingerprint) error) error {
 	bounds, err := log.Bounds(ctx)
 	if err != nil {
 		return err

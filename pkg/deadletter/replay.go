@@ -41,14 +41,14 @@ type Report struct {
 // or refused so far. Call Replay again to retry the rest.
 func Replay(ctx context.Context, dead, log store.Log, o Options) (Report, error) {
 	r := replay{dead: dead, log: log, o: o, refused: map[int]error{}}
-	err := waiting(ctx, dead, func(l *Letter, f fingerprint) error {
-		if !o.chooses(l) {
+	err := forEachPending(ctx, dead, func(l *Letter, f fingerprint) error {
+		if !o.matches(l) {
 			return nil
 		}
 		item, reason := Readable(l)
 		if reason != nil {
 			r.done.Refused++
-			r.tell(l, reason)
+			r.notify(l, reason)
 			return nil
 		}
 		return r.take(ctx, l, f, item)
@@ -105,7 +105,7 @@ type heldLetter struct {
 	record      store.Record
 }
 
-func (r *replay) tell(l *Letter, err error) {
+func (r *replay) notify(l *Letter, err error) {
 	if r.o.Each != nil {
 		r.o.Each(l, err)
 	}
@@ -115,7 +115,7 @@ func (r *replay) tell(l *Letter, err error) {
 func (r *replay) take(ctx context.Context, l *Letter, f fingerprint, item likes.Item) error {
 	if r.o.DryRun {
 		r.done.Replayed++
-		r.tell(l, nil)
+		r.notify(l, nil)
 		return nil
 	}
 	e, err := event.Parse(l.Value)
@@ -164,7 +164,7 @@ func (r *replay) flush(ctx context.Context) error {
 	}
 	for _, l := range back {
 		r.done.Replayed++
-		r.tell(l, nil)
+		r.notify(l, nil)
 	}
 	return nil
 }

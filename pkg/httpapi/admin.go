@@ -18,7 +18,7 @@ type AdminServer struct {
 
 // NewAdminServer returns a server for the handler. It returns ErrInvalid if a limit is out of range.
 func NewAdminServer(h http.Handler, cfg ServerConfig, log *slog.Logger) (*AdminServer, error) {
-	cfg, err := cfg.fitted(log)
+	cfg, err := cfg.withinFileLimit(log)
 	if err != nil {
 		return nil, err
 	}

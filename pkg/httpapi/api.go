@@ -119,19 +119,19 @@ type Config struct {
 
 // API is the handler of the public listener.
 type API struct {
-	cfg      Config
-	contract likes.Contract
-	mux      *http.ServeMux
-	exact    map[target]http.HandlerFunc // the routes without wildcards, which need no mux
-	entry    http.Handler                // the mux, wrapped for CORS if that is enabled
-	methods  []string                    // all methods that routes use
-	zippers  zippers
-	ids      requestIDs
-	gate     *admission.Gate
-	calls    sync.Pool          // holds *call values
-	proxy    sync.Once          // warns once about an untrusted proxy
-	sparse   [len(table)]sparse // a log throttle for each kind of error
-	hub      *hub
+	cfg         Config
+	contract    likes.Contract
+	mux         *http.ServeMux
+	exact       map[target]http.HandlerFunc // the routes without wildcards, which need no mux
+	entry       http.Handler                // the mux, wrapped for CORS if that is enabled
+	methods     []string                    // all methods that routes use
+	zippers     zippers
+	ids         requestIDs
+	gate        *admission.Gate
+	calls       sync.Pool               // holds *call values
+	proxy       sync.Once               // warns once about an untrusted proxy
+	logThrottle [len(table)]logThrottle // a log throttle for each kind of error
+	hub         *hub
 }
 
 var _ http.Handler = (*API)(nil)
@@ -228,7 +228,7 @@ func New(cfg Config) (*API, error) {
 	if cfg.Demo != nil {
 		a.mux.Handle("GET /demo", cfg.Demo)
 	}
-	a.entry = corsHandler(cfg.CORS, a.methods, http.HandlerFunc(a.known))
+	a.entry = corsHandler(cfg.CORS, a.methods, http.HandlerFunc(a.dispatch))
 	return a, nil
 }
 
@@ -303,9 +303,9 @@ func (a *API) Waiting() int { return a.gate.Waiting() }
 // ServeHTTP answers a request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.entry.ServeHTTP(w, r) }
 
-// known passes a request to its route. A path with an empty, "." or ".." segment gets 404. The mux would redirect such
+// dispatch passes a request to its route. A path with an empty, "." or ".." segment gets 404. The mux would redirect such
 // a request, but API clients do not follow redirects. Requests without a path, such as CONNECT, get 404 too.
-func (a *API) known(w http.ResponseWriter, r *http.Request) {
+func (a *API) dispatch(w http.ResponseWriter, r *http.Request) {
 	if base := a.cfg.BasePath; base != "" {
 		if rest, ok := strings.CutPrefix(r.URL.Path, base); ok && strings.HasPrefix(rest, "/") {
 			r.URL.Path, r.URL.RawPath = rest, strings.TrimPrefix(r.URL.RawPath, base)
@@ -371,7 +371,7 @@ func (a *API) run(ctx context.Context, c *call, rt *route) error {
 	}
 	defer a.gate.Leave()
 	// This timeout covers only the service call. ReadTimeout covers receiving the body.
-	ctx, cancel := timed(ctx, a.cfg.Limits.RequestTimeout)
+	ctx, cancel := withRequestTimeout(ctx, a.cfg.Limits.RequestTimeout)
 	defer cancel()
 	if c.names.text.Any() {
 		ctx = c.names.text.WithKnown(ctx, &c.names.known)

@@ -314,7 +314,7 @@ func (c *call) log(ctx context.Context, what string, status int, row *row, err e
 	var skipped int64
 	if level == slog.LevelWarn {
 		var ok bool
-		if skipped, ok = c.api.sparse[row.index()].allow(time.Now()); !ok {
+		if skipped, ok = c.api.logThrottle[row.index()].allow(time.Now()); !ok {
 			return
 		}
 	}

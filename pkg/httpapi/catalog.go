@@ -53,7 +53,7 @@ func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange) 
 	b := c.appendItem(append(c.out, `{"item_id":`...), now.Item.ID)
 	b = append(append(append(b, `,"item_type":"`...), a.cfg.Types.Name(now.Item.Type)...), '"')
 	if now.Owner != 0 {
-		owners, err := c.spell(ctx, ids.Users, []likes.Member{{Edge: likes.Edge{User: now.Owner}}})
+		owners, err := c.loadTextIDs(ctx, ids.Users, []likes.Member{{Edge: likes.Edge{User: now.Owner}}})
 		if err != nil {
 			return likes.Errorf(likes.ErrUncertain, "the item is stored, but its owner's id was not read: %w", err)
 		}
@@ -144,7 +144,7 @@ func (a *API) userTotals(ctx context.Context, c *call) error {
 			sums[counter.Counter] += sums[counter.StartingTotals]
 		}
 		for _, n := range sums {
-			if !a.possible(n) {
+			if !a.validCount(n) {
 				return errImpossible
 			}
 		}

@@ -76,7 +76,7 @@ type conn struct {
 	from   *listener
 	remote string // the client's address
 
-	heard bool // at least one byte was received
+	receivedData bool // at least one byte was received
 	// bodyTime, if positive, is the timeout for the reads that follow.
 	bodyTime time.Duration
 
@@ -95,7 +95,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		c.bodyTime = 0
 	}
 	n, err := c.Conn.Read(b)
-	c.heard = c.heard || n > 0
+	c.receivedData = c.receivedData || n > 0
 	return n, err
 }
 

@@ -24,9 +24,10 @@ type slot struct {
 // deadlinesKey is the context key for deadlines that requests share.
 type deadlinesKey struct{}
 
-// sharing returns a context that makes [timed] share deadlines among requests. This works only for the returned context
-// itself. A context derived from it, such as that of a traced request, gets its own deadline.
-func sharing(ctx context.Context) context.Context {
+// withSharedDeadlines returns a context that makes [withRequestTimeout] share deadlines among requests. This works
+// only for the returned context itself. A context derived from it, such as that of a traced request, gets its own
+// deadline.
+func withSharedDeadlines(ctx context.Context) context.Context {
 	d := &deadlines{}
 	d.base = context.WithValue(ctx, deadlinesKey{}, d)
 	return d.base
@@ -36,9 +37,9 @@ func sharing(ctx context.Context) context.Context {
 // share a deadline, so a request may get up to one interval of extra time.
 const slots = 64
 
-// timed is like [context.WithTimeout]. If ctx comes from [sharing], requests that start at about the
+// withRequestTimeout is like [context.WithTimeout]. If ctx comes from [withSharedDeadlines], requests that start at about the
 // same time get the same context.
-func timed(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+func withRequestTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	if d, ok := ctx.Value(deadlinesKey{}).(*deadlines); ok && d.base == ctx {
 		return d.of(ctx, timeout), func() {}
 	}

@@ -84,7 +84,7 @@ func (a *API) appendResult(b []byte, m likes.Mutation, r likes.Result, shown boo
 // appendCountOf appends a result's count, if it has one, or marks the count as hidden.
 func (a *API) appendCountOf(b []byte, r likes.Result, shown bool) []byte {
 	switch {
-	case r.Outcome == likes.Accepted || r.Count.Err != nil || !a.possible(r.Count.N):
+	case r.Outcome == likes.Accepted || r.Count.Err != nil || !a.validCount(r.Count.N):
 		return b
 	case !shown:
 		return append(b, `,"hidden":true`...)

@@ -27,7 +27,7 @@ func (a *API) followedLikers(ctx context.Context, c *call) error {
 	}
 	items, users := unique(body.items), []likes.UserID{user}
 	asked := c.names.spellings(items)
-	if err := c.resolve(ctx, c.reading(), users, items); err != nil {
+	if err := c.resolve(ctx, c.lookupMode(), users, items); err != nil {
 		return err
 	}
 	listable, err := c.listable(ctx, body.counter, users[0], unique(slices.Clone(items)))
@@ -36,7 +36,7 @@ func (a *API) followedLikers(ctx context.Context, c *call) error {
 	}
 	found, partial, err := a.cfg.Followed(ctx, body.counter, users[0], listable)
 	if err == nil {
-		found, err = c.spell(ctx, ids.Users, found)
+		found, err = c.loadTextIDs(ctx, ids.Users, found)
 	}
 	if err != nil {
 		return err
@@ -58,9 +58,9 @@ func (a *API) followedLikers(ctx context.Context, c *call) error {
 
 // listable returns the items whose likers the viewer could get from /v1/likers.
 func (c *call) listable(ctx context.Context, counter likes.Counter, viewer likes.UserID, items []likes.Item) (listable []likes.Item, err error) {
-	look, err := c.look(ctx, viewer, items)
+	decisions, err := c.decideVisibility(ctx, viewer, items)
 	for i := 0; err == nil && i < len(items); i++ {
-		allowed := look.At(i).CountsShown
+		allowed := decisions.At(i).CountsShown
 		if allowed {
 			allowed, err = c.listsLikers(ctx, counter, viewer, items[i])
 		}

@@ -87,17 +87,17 @@ func acceptsGzip(lines []string) bool {
 			name = strings.TrimSpace(name)
 			switch {
 			case strings.EqualFold(name, "gzip"), strings.EqualFold(name, "x-gzip"):
-				return weighs(params)
+				return hasPositiveWeight(params)
 			case name == "*":
-				star = weighs(params)
+				star = hasPositiveWeight(params)
 			}
 		}
 	}
 	return star
 }
 
-// weighs reports whether an encoding's q value is valid and positive.
-func weighs(params string) bool {
+// hasPositiveWeight reports whether an encoding's q value is valid and positive.
+func hasPositiveWeight(params string) bool {
 	params = strings.TrimSpace(params)
 	if params == "" {
 		return true

@@ -271,7 +271,7 @@ func (h *hub) read(ctx context.Context, r *round, viewers []string) {
 			counts := cfg.Service.Counts(ctx, c, items, nil)
 			h.api.addStartingTotals(ctx, c, items, counts)
 			for i, n := range counts {
-				if n.Err == nil && !h.api.possible(n.N) {
+				if n.Err == nil && !h.api.validCount(n.N) {
 					n = likes.Count{Err: errImpossible}
 				}
 				part[i].counts[c] = n

@@ -14,8 +14,8 @@ var errImpossible = &problemError{
 	detail: "the stored count of this item is damaged and is not served until it has been recounted",
 }
 
-// possible reports whether a count is in the valid range. If it is not, the [DriftObserver] is notified.
-func (a *API) possible(n int64) bool {
+// validCount reports whether a count is in the valid range. If it is not, the [DriftObserver] is notified.
+func (a *API) validCount(n int64) bool {
 	if n >= 0 && n < maxCount {
 		return true
 	}

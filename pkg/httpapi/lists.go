@@ -55,7 +55,7 @@ func (c *call) page(ctx context.Context, l *listing, ask func(context.Context) e
 	defer w.stop()
 	ctx = pages.Noting(l.in(ctx), &c.stale)
 	whole := make([]likes.Item, 1) // the retry loop works on items, so one placeholder item stands for the page
-	return reached(ctx, w, whole, func([]likes.Item) []error { return []error{ask(ctx)} }, func(err error) error { return err })[0]
+	return readWithRetry(ctx, w, whole, func([]likes.Item) []error { return []error{ask(ctx)} }, func(err error) error { return err })[0]
 }
 
 // likers answers GET /v1/likers.
@@ -76,7 +76,7 @@ func (a *API) likers(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	sight, err := c.findAndSee(ctx, &viewer, &item)
+	decision, err := c.resolveVisible(ctx, &viewer, &item)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (a *API) likers(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	if !allowed || !sight.CountsShown { // the list would reveal a hidden count
+	if !allowed || !decision.CountsShown { // the list would reveal a hidden count
 		c.out = append(c.out, `{"hidden":true,"likers":[],"next_cursor":""}`...)
 		return nil
 	}
@@ -97,7 +97,7 @@ func (a *API) likers(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	if page, err = c.spell(ctx, ids.Users, page); err != nil {
+	if page, err = c.loadTextIDs(ctx, ids.Users, page); err != nil {
 		return err
 	}
 	c.appendPage(`{"likers":[`, page, next, func(b []byte, m likes.Member) []byte {
@@ -173,12 +173,12 @@ func (a *API) likedBy(ctx context.Context, c *call) error {
 		return err
 	})
 	if err == nil {
-		page, err = c.spell(ctx, ids.Items, page)
+		page, err = c.loadTextIDs(ctx, ids.Items, page)
 	}
 	if err != nil {
 		return err
 	}
-	if page, err = a.seen(ctx, c, user, page); err != nil {
+	if page, err = a.filterVisible(ctx, c, user, page); err != nil {
 		return err
 	}
 	c.appendPage(`{"likes":[`, page, next, func(b []byte, m likes.Member) []byte {

@@ -176,9 +176,9 @@ func (c *call) resolve(ctx context.Context, mode ids.Mode, users []likes.UserID,
 	return err
 }
 
-// reading returns the mode in which a read looks up text ids. A client that sends a version token may have just created
+// lookupMode returns the mode in which a read looks up text ids. A client that sends a version token may have just created
 // an id that is still cached as unknown, so it gets a fresh lookup.
-func (c *call) reading() ids.Mode {
+func (c *call) lookupMode() ids.Mode {
 	if len(c.r.Header["Like-Min-Version"]) > 0 {
 		return ids.Fresh
 	}
@@ -195,7 +195,7 @@ func (c *call) find(ctx context.Context, viewer likes.UserID, items []likes.Item
 		return viewer, nil
 	}
 	users := []likes.UserID{viewer}
-	c.names.failed = c.resolve(ctx, c.reading(), users, items)
+	c.names.failed = c.resolve(ctx, c.lookupMode(), users, items)
 	if guard := c.api.cfg.Guard; c.names.failed == nil || guard.Open() || guard.Unrestricted() {
 		return users[0], nil
 	}
@@ -215,13 +215,13 @@ func (c *call) findOne(ctx context.Context, viewer *likes.UserID, item *likes.It
 // findUser resolves one user's id to its stored key. Unlike find, it fails whenever the lookup fails.
 func (c *call) findUser(ctx context.Context, user likes.UserID) (likes.UserID, error) {
 	users := []likes.UserID{user}
-	err := c.resolve(ctx, c.reading(), users, nil)
+	err := c.resolve(ctx, c.lookupMode(), users, nil)
 	return users[0], err
 }
 
-// spell looks up the text ids of the users or items on a page. It drops members without a text id. Those are erased
+// loadTextIDs looks up the text ids of the users or items on a page. It drops members without a text id. Those are erased
 // users, or ids that have not been replicated to this region yet.
-func (c *call) spell(ctx context.Context, kind ids.Kind, page []likes.Member) ([]likes.Member, error) {
+func (c *call) loadTextIDs(ctx context.Context, kind ids.Kind, page []likes.Member) ([]likes.Member, error) {
 	if !c.names.text.Of(kind) || len(page) == 0 {
 		return page, nil
 	}

@@ -16,7 +16,7 @@ func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item
 	}
 	mine := make([][]likes.Counter, len(items))
 	sets := slices.DeleteFunc(slices.Clone(t.counters), likes.Counter.IsTally)
-	members := c.memberships(ctx, sets, viewer, items, t.look, seen)
+	members := c.memberships(ctx, sets, viewer, items, t.decisions, seen)
 	for n := range sets {
 		for i := range items {
 			if m := members.at(n, i); m.Err != nil && t.err(i) == nil {
@@ -31,14 +31,14 @@ func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item
 
 // memberships reads whether the user has set each of the counters on each visible item.
 func (c *call) memberships(
-	ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, look visibility.Decisions, seen []likes.Version,
+	ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, decisions visibility.Decisions, seen []likes.Version,
 ) grid[likes.Membership] {
-	some, at := those(look, items, visible)
+	some, at := filterByDecision(decisions, items, visible)
 	var members []likes.Membership
 	if len(some) > 0 && len(counters) > 0 {
 		w := c.waiter(seen)
 		defer w.stop()
-		members = reached(ctx, w, some, func(items []likes.Item) []likes.Membership {
+		members = readWithRetry(ctx, w, some, func(items []likes.Item) []likes.Membership {
 			out := c.members.take(len(counters) * len(items))
 			likes.Pages(c.api.cfg.Service).PageHas(ctx, counters, user, items, seen, out)
 			return out

@@ -40,13 +40,13 @@ func (a *API) count(ctx context.Context, c *call) error {
 		// cacheable too. Otherwise a cache could keep serving the old count of an item that is now hidden.
 		c.cache, c.vary = shared, varyCount
 	}
-	sight, err := c.findAndSee(ctx, &viewer, &item)
+	decision, err := c.resolveVisible(ctx, &viewer, &item)
 	if err != nil {
 		return err
 	}
 	b := c.appendItem(append(c.out, `{"item_id":`...), item.ID)
 	b = append(append(b, `,"item_type":"`...), a.cfg.Types.Name(item.Type)...)
-	if !sight.CountsShown {
+	if !decision.CountsShown {
 		b = append(b, `","hidden":true}`...)
 		c.out = b
 		return nil
@@ -89,11 +89,11 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 		if viewer, err = c.find(ctx, viewer, items); err != nil {
 			return err
 		}
-		look, unknown, err := c.lookAtEach(ctx, viewer, items)
-		if err != nil && look == nil {
+		decisions, unknown, err := c.decideVisibilityPartial(ctx, viewer, items)
+		if err != nil && decisions == nil {
 			return err
 		}
-		totals := c.totals(ctx, orLikes(body.counters), items, look, seen)
+		totals := c.totals(ctx, orLikes(body.counters), items, decisions, seen)
 		for _, i := range unknown {
 			totals.fail(i, err)
 		}
@@ -146,7 +146,7 @@ type totals struct {
 	configured counters
 	counters   []likes.Counter
 	counts     grid[likes.Count]
-	look       visibility.Decisions
+	decisions  visibility.Decisions
 	failed     []error // each item's error; nil if no item has failed
 	items      int
 }
@@ -160,22 +160,22 @@ func (t *totals) fail(item int, err error) {
 
 // totals reads only the counts that the viewer may see.
 func (c *call) totals(
-	ctx context.Context, counters []likes.Counter, items []likes.Item, look visibility.Decisions, seen []likes.Version,
+	ctx context.Context, counters []likes.Counter, items []likes.Item, decisions visibility.Decisions, seen []likes.Version,
 ) totals {
-	t := totals{configured: c.api.cfg.Counters, counters: counters, look: look, items: len(items)}
-	shown, at := those(look, items, countsShown)
+	t := totals{configured: c.api.cfg.Counters, counters: counters, decisions: decisions, items: len(items)}
+	shown, at := filterByDecision(decisions, items, countsShown)
 	w := c.waiter(seen)
 	defer w.stop()
 	var counts []likes.Count
 	if len(shown) > 0 {
-		counts = reached(ctx, w, shown, func(items []likes.Item) []likes.Count {
+		counts = readWithRetry(ctx, w, shown, func(items []likes.Item) []likes.Count {
 			out := c.counts.take(len(counters) * len(items))
 			likes.Pages(c.api.cfg.Service).PageCounts(ctx, counters, items, seen, out)
 			return out
 		}, func(n likes.Count) error { return n.Err })
 	}
 	for i := range counts {
-		if n := &counts[i]; n.Err == nil && !c.api.possible(n.N) {
+		if n := &counts[i]; n.Err == nil && !c.api.validCount(n.N) {
 			*n = likes.Count{Err: errImpossible}
 		}
 	}
@@ -197,7 +197,7 @@ func (c *call) totals(
 
 // hidden reports whether an item is visible but its counts are hidden.
 func (t *totals) hidden(item int) bool {
-	d := t.look.At(item)
+	d := t.decisions.At(item)
 	return d.Visible && !d.CountsShown
 }
 
@@ -271,11 +271,11 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	look, unknown, err := c.lookAtEach(ctx, user, items)
-	if err != nil && look == nil {
+	decisions, unknown, err := c.decideVisibilityPartial(ctx, user, items)
+	if err != nil && decisions == nil {
 		return err
 	}
-	members := c.memberships(ctx, []likes.Counter{body.counter}, user, items, look, seen)
+	members := c.memberships(ctx, []likes.Counter{body.counter}, user, items, decisions, seen)
 	undecided := make(map[int]error, len(unknown))
 	for _, i := range unknown {
 		undecided[i] = err

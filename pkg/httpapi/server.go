@@ -67,8 +67,8 @@ func (c ServerConfig) check() error {
 	return nil
 }
 
-// fitted validates the limits, and lowers MaxConns to fit the limit on open files.
-func (c ServerConfig) fitted(log *slog.Logger) (ServerConfig, error) {
+// withinFileLimit validates the limits, and lowers MaxConns to fit the limit on open files.
+func (c ServerConfig) withinFileLimit(log *slog.Logger) (ServerConfig, error) {
 	if err := c.check(); err != nil {
 		return c, err
 	}
@@ -104,13 +104,13 @@ type Server struct {
 // NewServer returns a server for h, or ErrInvalid if a limit is out of range.
 // If h is a [Refuser], it also responds to unreadable requests.
 func NewServer(h http.Handler, cfg ServerConfig, log *slog.Logger) (*Server, error) {
-	cfg, err := cfg.fitted(log)
+	cfg, err := cfg.withinFileLimit(log)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cut := context.WithCancel(context.Background()) //nolint:forbidigo // root context of all requests; Shutdown cancels it
 	s := &Server{handler: h, log: log, cfg: cfg, cut: cut}
-	s.base = new(http.Request).WithContext(sharing(ctx))
+	s.base = new(http.Request).WithContext(withSharedDeadlines(ctx))
 	s.exchanges.New = func() any { return newExchange() }
 	s.fast = fasthttp.Server{
 		Handler: s.serve, ErrorHandler: s.refuse,
@@ -221,7 +221,7 @@ func (s *Server) refuse(fast *fasthttp.RequestCtx, err error) {
 	case errors.As(err, &late) && late.Timeout():
 		// Respond only if the body timed out. fasthttp wraps errors from reading the headers, so an unwrapped
 		// *net.OpError comes from reading the body.
-		if _, body := err.(*net.OpError); !body || !c.heard { //nolint:errorlint // must not match a wrapped error
+		if _, body := err.(*net.OpError); !body || !c.receivedData { //nolint:errorlint // must not match a wrapped error
 			_ = c.Close() // no response will be sent, so the error does not matter
 			return
 		}

@@ -35,7 +35,7 @@ func TestLog_ManyFailuresOfOneKindAreOneLine(t *testing.T) {
 }
 
 func TestSparse_CountsWhatItLeavesOut(t *testing.T) {
-	var q sparse
+	var q logThrottle
 	now := time.Unix(1_800_000_000, 0)
 	for i := range 10 {
 		_, ok := q.allow(now.Add(time.Duration(i) * 99 * time.Millisecond))

@@ -38,14 +38,14 @@ func (a *API) stream(_ context.Context, c *call) error {
 			_, err := out.Write(slices.Concat([]byte("data: "), message, []byte("\n\n")))
 			return err
 		})
-		if last := farewell(err); last != nil {
+		if last := finalMessage(err); last != nil {
 			_, _ = out.Write(slices.Concat([]byte("event: end\ndata: "), last, []byte("\n\n"))) // the stream ends anyway
 		}
 	})
 }
 
-// farewell returns a final error message, if the stream ends for a reason that the client can fix.
-func farewell(err error) []byte {
+// finalMessage returns a final error message, if the stream ends for a reason that the client can fix.
+func finalMessage(err error) []byte {
 	if row := find(err); row.status < http.StatusInternalServerError || errors.Is(err, likes.ErrOverloaded) {
 		return appendEntryError(nil, err)
 	}
@@ -101,7 +101,7 @@ func (a *API) webSocket(ctx context.Context, c *call) (err error) {
 		if err = f.run(running, changes, send); running.Err() != nil {
 			err = context.Cause(running)
 		}
-		if last := farewell(err); last != nil && send(last) == nil {
+		if last := finalMessage(err); last != nil && send(last) == nil {
 			_ = socket.Close(websocket.StatusPolicyViolation, find(err).code) // the stream ends anyway
 		}
 	})

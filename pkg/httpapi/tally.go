@@ -36,7 +36,7 @@ func (a *API) tally(counter likes.Counter) func(context.Context, *call) error {
 		r := w.result
 		switch {
 		case r.Err != nil && minted:
-			return repeatable(r.Err, m.Event)
+			return withEventID(r.Err, m.Event)
 		case r.Err != nil:
 			return r.Err
 		case r.Outcome == likes.Accepted:
@@ -47,9 +47,9 @@ func (a *API) tally(counter likes.Counter) func(context.Context, *call) error {
 	}
 }
 
-// causer returns the user behind an event, or 0 for an anonymous request or a
+// optionalActor returns the user behind an event, or 0 for an anonymous request or a
 // service that names no user.
-func (c *call) causer(named likes.UserID) (likes.UserID, error) {
+func (c *call) optionalActor(named likes.UserID) (likes.UserID, error) {
 	switch {
 	case c.caller == auth.Identity{} && named != 0:
 		return 0, likes.Errorf(likes.ErrInvalid, "user_id: not allowed here: only a service token may name a user")
@@ -60,9 +60,9 @@ func (c *call) causer(named likes.UserID) (likes.UserID, error) {
 	}
 }
 
-// repeatable adds the generated event id to err if the event may have been counted. The client needs that id to retry
+// withEventID adds the generated event id to err if the event may have been counted. The client needs that id to retry
 // without counting the event twice.
-func repeatable(err error, event likes.EventID) error {
+func withEventID(err error, event likes.EventID) error {
 	for _, kind := range []error{likes.ErrUncertain, context.DeadlineExceeded, context.Canceled} {
 		if errors.Is(err, kind) {
 			return &problemError{kind: err, detail: fmt.Sprintf(

@@ -109,7 +109,7 @@ func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.U
 	for i, r := range ranked {
 		members[i].Edge.Item, counts[r.ID] = likes.Item{Type: which.Type, ID: r.ID}, r.Count
 	}
-	members, err := c.spell(ctx, ids.Items, members)
+	members, err := c.loadTextIDs(ctx, ids.Items, members)
 	if err != nil || len(members) == 0 {
 		return shown, err
 	}
@@ -117,11 +117,11 @@ func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.U
 	for i, m := range members {
 		items[i] = m.Edge.Item
 	}
-	look, err := c.look(ctx, viewer, items)
+	decisions, err := c.decideVisibility(ctx, viewer, items)
 	if err != nil {
 		return nil, err
 	}
-	if items, _ = those(look, items, countsShown); which.Window == top.AllTime { // use the same counts as /v1/count
+	if items, _ = filterByDecision(decisions, items, countsShown); which.Window == top.AllTime { // match the counts of /v1/count
 		current := c.totals(ctx, []likes.Counter{which.Counter}, items, nil, nil)
 		for i, item := range items {
 			if current.err(i) == nil {

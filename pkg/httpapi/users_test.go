@@ -122,7 +122,7 @@ func TestLog_NamesUsersByTheirHashOnly(t *testing.T) {
 				if body != "" {
 					body += "}"
 				}
-				f.api.sparse = [len(table)]sparse{} // every line is wanted
+				f.api.logThrottle = [len(table)]logThrottle{} // every line is wanted
 				before := len(f.log.String())
 				a := f.do(f.request(method, strings.Replace(path, "{id}", "3", 1)+query, body, caller.token))
 				line := f.log.String()[before:]

@@ -60,9 +60,9 @@ func (w *waiter) pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// reached reads items by calling ask, which must order its results like a [likes.PageReader]. It retries the items that
+// readWithRetry reads items by calling ask, which must order its results like a [likes.PageReader]. It retries the items that
 // fail with ErrNotYet, until the waiter or the context times out. A read without version tokens is never retried.
-func reached[T any](ctx context.Context, w *waiter, items []likes.Item, ask func([]likes.Item) []T, errOf func(T) error) []T {
+func readWithRetry[T any](ctx context.Context, w *waiter, items []likes.Item, ask func([]likes.Item) []T, errOf func(T) error) []T {
 	answers := ask(items)
 	if len(w.seen) == 0 {
 		return answers

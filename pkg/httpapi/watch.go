@@ -80,13 +80,13 @@ func (f *feed) message(ctx context.Context, r *round, due bool) []byte {
 	var counts, errs []byte
 	var scratch [128]byte
 	stale := false
-	look, failed := f.look(ctx, r)
+	decisions, failed := f.decideVisibility(ctx, r)
 	for i, t := range f.topics {
 		one := r.items[t]
 		if one == nil { // the stream has just ended
 			return nil
 		}
-		value, old, err := f.appendCounts(scratch[:0], one, look[i])
+		value, old, err := f.appendCounts(scratch[:0], one, decisions[i])
 		to := &counts
 		if err = cmp.Or(checkLength(t.text), one.err, failed[i], err); err != nil {
 			value, to = appendEntryError(scratch[:0], err), &errs
@@ -133,10 +133,10 @@ func (f *feed) appendCounts(b []byte, one *reading, d visibility.Decision) (_ []
 	return append(b, '}'), stale, err
 }
 
-// look decides whether the viewer may see each watched item. It uses the poll results in r where possible, and
+// decideVisibility decides whether the viewer may see each watched item. It uses the poll results in r where possible, and
 // otherwise asks the visibility guard.
-func (f *feed) look(ctx context.Context, r *round) (look []visibility.Decision, failed []error) {
-	look, failed = make([]visibility.Decision, len(f.topics)), make([]error, len(f.topics))
+func (f *feed) decideVisibility(ctx context.Context, r *round) (decisions []visibility.Decision, failed []error) {
+	decisions, failed = make([]visibility.Decision, len(f.topics)), make([]error, len(f.topics))
 	viewer, found := r.viewers[f.viewerText]
 	if !found {
 		viewer = f.viewer
@@ -152,12 +152,12 @@ func (f *feed) look(ctx context.Context, r *round) (look []visibility.Decision, 
 			failed[i] = r.viewersErr
 		}
 		var decided bool
-		if look[i], decided = one.audience.Decide(viewer); !decided {
+		if decisions[i], decided = one.audience.Decide(viewer); !decided {
 			items, at = append(items, one.item), append(at, i)
 		}
 	}
 	if len(items) == 0 {
-		return look, failed
+		return decisions, failed
 	}
 	known := ids.Known{{int64(viewer): f.viewerText}, {}}
 	for j, i := range at {
@@ -165,9 +165,9 @@ func (f *feed) look(ctx context.Context, r *round) (look []visibility.Decision, 
 	}
 	ctx, cancel := context.WithTimeout(f.api.cfg.IDs.WithKnown(ctx, &known), f.api.cfg.Limits.RequestTimeout)
 	defer cancel()
-	decisions, err := f.api.cfg.Guard.Look(ctx, viewer, items)
+	fetched, err := f.api.cfg.Guard.Look(ctx, viewer, items)
 	for j, i := range at {
-		look[i], failed[i] = decisions.At(j), cmp.Or(failed[i], err)
+		decisions[i], failed[i] = fetched.At(j), cmp.Or(failed[i], err)
 	}
-	return look, failed
+	return decisions, failed
 }

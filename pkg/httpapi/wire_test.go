@@ -263,28 +263,28 @@ func TestDeadlines_AreSharedForAWhile(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		parent, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		shared := sharing(parent)
+		shared := withSharedDeadlines(parent)
 		const timeout = 640 * time.Millisecond
-		first, _ := timed(shared, timeout)
-		second, _ := timed(shared, timeout)
+		first, _ := withRequestTimeout(shared, timeout)
+		second, _ := withRequestTimeout(shared, timeout)
 		require.Same(t, first, second)
 		at, ok := first.Deadline()
 		require.True(t, ok)
 		require.GreaterOrEqual(t, time.Until(at), timeout-timeout/10)
 		require.LessOrEqual(t, time.Until(at), timeout+timeout/slots)
 		require.Eventually(t, func() bool {
-			next, _ := timed(shared, timeout)
+			next, _ := withRequestTimeout(shared, timeout)
 			return next != first
 		}, time.Second, time.Millisecond, "a later request has more time")
 		<-first.Done()
 		require.ErrorIs(t, first.Err(), context.DeadlineExceeded)
-		last, _ := timed(shared, timeout)
+		last, _ := withRequestTimeout(shared, timeout)
 		cancel()
 		<-last.Done()
 		require.ErrorIs(t, last.Err(), context.Canceled)
 		type traced struct{}
-		for _, ctx := range []context.Context{t.Context(), context.WithValue(sharing(t.Context()), traced{}, true)} {
-			own, stop := timed(ctx, timeout)
+		for _, ctx := range []context.Context{t.Context(), context.WithValue(withSharedDeadlines(t.Context()), traced{}, true)} {
+			own, stop := withRequestTimeout(ctx, timeout)
 			stop()
 			require.ErrorIs(t, own.Err(), context.Canceled, "nothing of it is left")
 		}

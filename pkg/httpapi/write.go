@@ -79,7 +79,7 @@ func (c *call) lookUpIDs(ctx context.Context, ws []write) {
 		return
 	}
 	viewers, items := viewersAndItems(ws)
-	err := c.resolve(ctx, c.reading(), viewers, items)
+	err := c.resolve(ctx, c.lookupMode(), viewers, items)
 	for i, w := range remaining(ws) {
 		if w.viewer, w.Edge.Item = viewers[i], items[i]; err == nil {
 			continue
@@ -101,7 +101,7 @@ func (c *call) checkVisibility(ctx context.Context, ws []write) {
 		return
 	}
 	if w := &ws[0]; len(ws) == 1 && w.result.Err == nil {
-		d, err := c.see(ctx, w.viewer, w.Edge.Item)
+		d, err := c.requireVisible(ctx, w.viewer, w.Edge.Item)
 		w.countsHidden, w.result.Err = !d.CountsShown, err
 		return
 	}
