@@ -1,9 +1,8 @@
 // Package erase erases or merges users, and issues signed receipts.
 //
-// An erasure is recorded first, which blocks all further writes by the user
-// ([store.People]). The user's rows are then deleted in steps that each keep
-// counters equal to edges. The service keeps running, and an interrupted
-// erasure resumes when it is run again.
+// An erasure is first recorded in the store ([store.People]), which then rejects all writes by the user. Next, the
+// user's rows are deleted in steps. After each step, every counter still equals the number of its edges. The service
+// keeps running meanwhile, and an interrupted erasure resumes when it is run again.
 //
 // Steps are short and throttled, because they lock items that other users are
 // liking.
@@ -32,14 +31,14 @@ const (
 	// MaxUsers is the maximum number of users in one run.
 	MaxUsers = 1_000_000
 
-	// stepTime is the target duration of one deletion step. A like may have to wait for a step, so the step should be
-	// shorter than the disk flush that every like waits for anyway.
+	// stepTime is the target duration of one deletion step. A step locks items, which delays likes of those items.
+	// That delay should be shorter than the disk flush that every like needs anyway.
 	stepTime = 10 * time.Millisecond
 	// minStep is the smallest step size in rows, since each step costs a commit. firstStep is the initial step size.
 	minStep   = 50
 	firstStep = 200
-	// A merge waits for earlier operations to be applied. askEvery is the interval for polling that backlog. patience
-	// is how long the backlog may stay unchanged before the merge gives up.
+	// A merge waits until the operations that were accepted before it have been applied. It checks this backlog once
+	// per pollInterval, and gives up if the size of the backlog does not change for stallTimeout.
 	askEvery, patience = 200 * time.Millisecond, 90 * time.Second
 	// rest is the pause after a step, as a multiple of the step's duration. The rate limit alone would not protect a
 	// slow store.
@@ -93,7 +92,7 @@ func (c Config) Validate() error {
 type Summary struct {
 	// Users is the number of erasures that this run finished. Already is the number that had finished before the run.
 	Users, Already int64
-	// Removed counts the rows deleted or moved to the other user.
+	// Removed holds the numbers of rows that were deleted or, in a merge, moved to the target user.
 	Removed store.Remains
 }
 

@@ -76,8 +76,9 @@ func ReadReceipt(r io.Reader) (Receipt, error) {
 	return out, nil
 }
 
-// checkNames requires each receipt field exactly once, correctly cased and not null. encoding/json is more lenient, so
-// another parser could otherwise show a value that was never signed.
+// checkNames checks that the JSON text has each receipt field exactly once, in the right letter case and not null.
+// encoding/json does not enforce this. Without the check, a receipt could pass verification here while another JSON
+// parser shows a value that was never signed.
 func checkNames(text []byte, r Receipt) error {
 	whole, err := json.Marshal(Receipt{Remains: r.Remains})
 	if err != nil {

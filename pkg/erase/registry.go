@@ -108,7 +108,7 @@ func (l *Local) compare(r Receipt, e store.Erasure, begun bool) []Finding {
 		return []Finding{{"signature", "the receipt's signature is not that of this store's instances: it was changed, is another store's, or is from before the secret was replaced"}}
 	}
 	if !begun || e.Finished.IsZero() {
-		return nil // already reported
+		return nil // Verify has already reported the missing or unfinished erasure
 	}
 	want := l.signer.receipt(e)
 	if r.UserHash != want.UserHash {

@@ -52,8 +52,8 @@ const (
 	add    = "add"
 )
 
-// Of converts a mutation to an event with the given id. The mutation must have its Fixed clock set,
-// unless it is an Add. An Add already has an event id, which is used instead of the given one.
+// Of converts a mutation to an event. A Set or Clear must have its timestamp in m.Fixed, and gets the given event
+// id. An Add keeps the event id that it already has.
 func Of(m likes.Mutation, id likes.EventID, typeName string, region uint8) Event {
 	if m.Op == likes.Add {
 		id = m.Event

@@ -2,9 +2,9 @@
 // package ingest reads. An export that is imported into an empty store gives the same
 // counts, edges and times, to the microsecond.
 //
-// An export can run during writes. Each page of edges is then a consistent snapshot,
-// but the whole export is not; see [store.Walker]. An unlike made after the export does
-// not reach a store that imports the file, so stop writes before the final export.
+// An export can run during writes. Each page of edges is then a consistent snapshot, but the whole export is not;
+// see [store.Walker]. When moving to a new store, stop writes before the final export. An unlike made after the
+// export would not reach the new store.
 package export
 
 import (

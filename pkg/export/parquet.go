@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/ids"
 )
 
-// rowsPerGroup is the number of rows in a Parquet row group. DuckDB recommends 100,000 to a million. A
-// value at the low end saves memory, since the writer buffers a whole compressed group (about 3 MB).
+// rowsPerGroup is the number of rows in a Parquet row group. DuckDB recommends between 100,000 and a million rows. A
+// small group saves memory, because the writer buffers a whole compressed group (about 3 MB).
 const rowsPerGroup = 1 << 17
 
 // likeRow is the Parquet schema of an export with integer ids. Adjacent rows have

@@ -1,9 +1,9 @@
 // Package fold reduces a batch of mutations to one write per edge, and maps the
 // store's results back to the mutations.
 //
-// Folding is required, because one SQL statement cannot modify a row twice. It is
-// invisible to callers: the outcomes, the counts and the final state of each edge
-// are the same as if the mutations had run one by one, in order.
+// This reduction, called folding, is required because one SQL statement cannot modify a row twice. Callers cannot
+// observe it: the outcomes, the counts and the final state of each edge are the same as if the mutations had run one
+// by one, in order.
 package fold
 
 import (
@@ -28,9 +28,9 @@ type Folder struct {
 	version []likes.CountVersion
 }
 
-// Issue merges new mutations, as opposed to replays, into one write per edge. It
-// calls the clock function once per edge to get a timestamp. If necessary, it
-// raises that timestamp above the After field of every mutation of the edge.
+// Issue merges new mutations, which have no timestamps yet, into one write per edge. It calls the clock function
+// once per edge to get a timestamp. If necessary, it raises that timestamp so that it exceeds m.After for every
+// mutation m of the edge.
 func (f *Folder) Issue(ms []likes.Mutation, clock func() likes.Clock) []store.Write {
 	f.group(ms)
 	for w := range f.writes {
@@ -63,8 +63,8 @@ func (f *Folder) Replay(ms []likes.Mutation) []store.Write {
 	return f.writes
 }
 
-// began returns the time to store for a like. It is the given time, truncated to the stores'
-// precision of one microsecond. If the given time is zero, the clock's time is used.
+// began returns the time to store for a like. It truncates the given time to microseconds, which is the precision of
+// the stores. If the given time is zero, it uses the operation's timestamp instead.
 func began(at time.Time, clock likes.Clock) time.Time {
 	if at.IsZero() {
 		return clock.Time()
@@ -118,10 +118,11 @@ func sameCounter(a, b likes.Edge) bool { return a.Counter == b.Counter && a.Item
 
 // Issued computes the result of each mutation that was passed to [Folder.Issue], from the store's results.
 //
-// The store returns each item's count after the whole batch. Issued subtracts the batch's changes and
-// reapplies them in order, so that each result has the count just after its mutation. These intermediate
-// counts were never stored, so they carry the version of the count after the batch. A mutation by an
-// erased user gets ErrErased and is not counted. A result with the outcome Accepted has no count.
+// The store returns only each item's count after the whole batch. Issued subtracts the batch's changes and reapplies
+// them in order, so that each result has the count just after its mutation. These intermediate counts were never
+// stored and have no versions of their own. They get the version of the final count.
+//
+// A mutation by an erased user gets ErrErased and is not counted. A result with the outcome Accepted has no count.
 func (f *Folder) Issued(ms []likes.Mutation, written []store.Written, asOf time.Time, out []likes.Result) {
 	f.state = slices.Grow(f.state[:0], len(f.writes))[:len(f.writes)]
 	for w := range f.writes {

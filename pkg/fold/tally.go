@@ -65,9 +65,9 @@ func (f *Tally) Added() []store.Added {
 	return f.added
 }
 
-// Results derives each mutation's result from the store's results. The first
-// mutation of a new event is counted, and the others are duplicates. Counts are
-// computed as in [Folder.Issued].
+// Results derives each mutation's result from the store's results. If several mutations carry the same new event,
+// the first gets the outcome Changed and the others get Unchanged. Each result holds the count just after its
+// mutation, as in [Folder.Issued].
 func (f *Tally) Results(ms []likes.Mutation, added []store.Added, asOf time.Time, out []likes.Result) {
 	f.taken = slices.Grow(f.taken[:0], len(f.adds))[:len(f.adds)]
 	clear(f.taken)

@@ -31,9 +31,10 @@ type Finder struct {
 	Catalog   store.Catalog
 }
 
-// Find returns, for each item, up to PerItem likes by users that the viewer follows. It prefers the lowest
-// user ids, and omits users who block the viewer or whom the viewer blocks. The items must be distinct. The
-// partial result is true if the viewer follows more than MaxFollows users, so that some were not checked.
+// Find returns, for each item, up to PerItem likes by users that the viewer follows. It prefers the lowest user ids,
+// and omits users who block the viewer or whom the viewer blocks. The items must be distinct.
+//
+// Find checks at most MaxFollows users. If the viewer follows more, it sets partial to true.
 func (f Finder) Find(ctx context.Context, c likes.Counter, viewer likes.UserID, items []likes.Item) (found []likes.Member, partial bool, err error) {
 	users, partial, err := f.follows(ctx, viewer)
 	if err != nil || len(users) == 0 || len(items) == 0 {

@@ -24,7 +24,7 @@ type pass struct {
 	folder        fold.Folder
 	tally         fold.Tally
 	edges         []likes.Edge
-	partitions    []int // copies of the partition number, because queries take one per edge or event
+	partitions    []int // the partition number, repeated because queries take a number for each edge or event
 	at            []store.EdgeAt
 	events        []store.EventAt
 }
@@ -123,7 +123,8 @@ func (p *pass) lostEdges(ctx context.Context, c int, ops []op, writes []store.Wr
 			if _, missing := w.Over(e.Register, true); !missing {
 				continue
 			}
-			// Skip the record if the database was rewound past it during the scan. An aggregator will apply it again.
+			// Skip the record if the database's applied offset was moved back during the scan, and no longer covers
+			// the record. An aggregator will apply the record again.
 			if offset := offsetOf(w); offset < e.Count.Offset() && p.list(w.Edge) {
 				lost = append(lost, lostEdge{w, offset, e.Register})
 			}

@@ -13,19 +13,19 @@
 //
 // # Repair
 //
-// A missing record is applied as a replay, with its original timestamp. It never overwrites a
-// newer write or restores data of an erased user. The affected counters are then reconciled
-// ([reconcile]), since a counter may still have included the lost edge. Repairs are idempotent.
+// A missing record is applied as a replay, with its original timestamp. It never overwrites a newer write or
+// restores data of an erased user. If a counter still included a lost edge, restoring the edge counts it twice.
+// Package [reconcile] therefore checks the affected counters afterwards. Repairs are idempotent.
 //
 // Alternatively, [Walk.Rewind] makes the aggregators apply the records again.
 // That restores edges without a comparison, but repairs no counters.
 //
 // # Order and memory
 //
-// Each partition is read in chunks, from newest to oldest. The scan therefore sees each edge's
-// newest record first. It also finds recent losses early, and those are the most likely. It
-// keeps in memory the current chunk, up to [maxListed] reported edges and up to [maxCompared]
-// checked counters. Beyond those limits, an edge or counter may be handled twice.
+// Each partition is read in chunks, from newest to oldest, so the scan sees the newest record of each edge first.
+// Recent records are also the most likely to have been lost. The scan keeps the current chunk in memory. To avoid
+// repeating work, it also remembers up to [maxListed] reported edges and up to [maxCompared] checked counters.
+// Beyond those limits, an edge or counter may be handled twice.
 package fromlog
 
 import (
@@ -51,7 +51,7 @@ const (
 
 	// step is the number of offsets that are read and compared as one chunk, which takes about 2 MB.
 	step = 16_384
-	// Batch sizes: the number of edges or events per query (asked) and per repair transaction (written).
+	// queryBatch is the number of edges or events per query. repairBatch is their number per repair transaction.
 	asked, written = 1000, 500
 	// workers is the number of partitions that are compared concurrently, so that log
 	// reads overlap with database queries.
@@ -177,7 +177,7 @@ type Walk struct {
 	found  func(Difference) error
 
 	spans []span
-	skew  time.Duration // reference clock minus local clock
+	skew  time.Duration // the first database's clock minus the local clock
 	total int64         // number of offsets to scan
 	done  atomic.Int64
 
@@ -297,7 +297,7 @@ func (s *Stores) progress(ctx context.Context, partitions int) ([][]int64, error
 	return next, nil
 }
 
-// times converts Since and Until to offsets, or to nil if unset.
+// times converts Config.Since and Config.Until to one offset per partition. It returns nil for a time that is zero.
 func (w *Walk) times(ctx context.Context) (since, until []int64, err error) {
 	if !w.config.Since.IsZero() {
 		if since, err = w.Log.Since(ctx, w.config.Since); err != nil {

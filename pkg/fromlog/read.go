@@ -42,9 +42,9 @@ func (p *pass) read(ctx context.Context, from, to int64) error {
 // as a gap. Mirrored topics have such gaps, because Kafka's transaction markers occupy offsets.
 const empty = 4
 
-// towards reads the next records. It returns ErrUnavailable if there are none and the
-// partition seems to end before the given offset. This happens when a new leader reports
-// an outdated high watermark, and the missing offsets must not be mistaken for a gap.
+// towards reads the next records of a partition, which is known to reach the given offset. If there are no records
+// and Kafka reports an earlier end, it returns ErrUnavailable so that the caller retries. A new partition leader can
+// report such an outdated end. The missing offsets must not be mistaken for a gap.
 func towards(ctx context.Context, r store.LogReader, to int64) ([]store.Record, error) {
 	rs, end, err := r.Next(ctx)
 	if err == nil && len(rs) == 0 && end < to {

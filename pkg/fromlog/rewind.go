@@ -29,9 +29,10 @@ const (
 
 // Rewinding plans a rewind to the start of the selected range, for use with [Walk.Rewind]. It changes nothing.
 //
-// An event whose id has expired would be counted twice. A rewind therefore goes back by at most 90% of
-// Config.Remembered, which leaves time to apply the records before their ids expire. If Config.Since is
-// zero, the rewind stops at that limit. If Since selects older records, Rewinding returns ErrInvalid.
+// The databases detect duplicate events by their ids, which expire after Config.Remembered. Applying an older event
+// again would count it twice. A rewind therefore goes back by at most 90% of that period, which leaves time to apply
+// the records. If Config.Since is zero, the rewind stops at that limit. If Config.Since selects older records,
+// Rewinding returns ErrInvalid.
 func (w *Walk) Rewinding(ctx context.Context) ([]Rewound, error) {
 	oldest := w.now().Add(-w.config.Remembered / 10 * 9)
 	least, err := w.Log.Since(ctx, oldest)

@@ -6,8 +6,8 @@
 // entries contains every key that had more than N/m writes. It overestimates a count by at most N/m, and
 // stores each key's maximum error. The result for a time window is the sum over the window's slices.
 //
-// Count-Min would need a separate key list and has only a probabilistic bound.
-// Sampling would miss a spike that has just begun.
+// Two alternatives were rejected. A Count-Min sketch needs a separate list of keys, and its error bound is only
+// probabilistic. Sampling would miss a spike that has just begun.
 //
 // Each write lane updates its own sketches once per batch, so it competes for a lock only
 // with readers. Tracking a write costs about 50 ns, or 100 ns if all items differ. All writes
@@ -160,8 +160,9 @@ func (t *Tracker) Above(threshold float64, window time.Duration) (n int) {
 // bounds holds a lower and an upper bound on the number of writes to a key.
 type bounds struct{ least, most int64 }
 
-// bounds sums each key's writes over the time slices numbered first to last. A key that is missing from
-// a full sketch may have been evicted, so the sketch's smallest count is added to the key's upper bound.
+// bounds returns bounds on the number of writes to each key during the time slices in [first, last]. A key that is
+// missing from a full sketch may have been evicted. The smallest count in that sketch is therefore added to the
+// key's upper bound.
 func (l *lane) bounds(first, last int64) map[store.Key]bounds {
 	all := make(map[store.Key]bounds)
 	var missed int64

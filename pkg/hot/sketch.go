@@ -9,7 +9,7 @@ func pack(k store.Key) packed {
 	return packed{uint64(k.Item.ID), uint64(k.Counter)<<32 | uint64(uint16(k.Item.Type))}
 }
 
-// slot is one entry of a sketch. The key's true number of writes is between count-over and count.
+// slot is one entry of a sketch. The true number of writes to the key is in the range [count - over, count].
 type slot struct {
 	key         store.Key
 	count, over int64
@@ -60,7 +60,7 @@ func (s *sketch) add(key store.Key, n int64) {
 	case len(s.slots) < cap(s.slots):
 		i = len(s.slots)
 		s.slots = append(s.slots, slot{key: key, count: n, at: i})
-		s.heap = append(s.heap, node{slot: i}) // rises with count 0, then sinks once its count is set below
+		s.heap = append(s.heap, node{slot: i}) // starts with count 0; the real count is set below
 		s.index[p] = i
 		s.up(i)
 	default:

@@ -50,8 +50,8 @@ type Config struct {
 }
 
 const (
-	// recheck is how long a cached key is trusted if the journal does not confirm it. Resolving the id again restores
-	// its row if a database failover has lost the row.
+	// recheck is how long a cached key is used while the journal of changes cannot be polled. After that, the text
+	// id is resolved again, which restores its row if a database failover has lost the row.
 	recheck  = 10 * time.Minute
 	maxBatch = 2 * likes.MaxApply
 	// maxAttempts limits the keys tried for one id, in case the table is corrupt. Among a billion ids, only about one
@@ -70,8 +70,8 @@ func digestOf(secret [16]byte, kind Kind, text []byte) (sum digest) {
 	return sum
 }
 
-// cached is the result of looking up a text id. A positive cached.key is the id's stored key. A negative value means
-// that the id was not found. Its absolute value is then the unused key at which the search ended.
+// cached is the result of looking up a text id. If the id was found, the key field holds its key. Otherwise the
+// search ended at an unused key k, and the field holds -k.
 type cached struct {
 	key int64
 	journal.Stamp
@@ -203,7 +203,7 @@ func (d *Dictionary) read(ctx context.Context, wanted []Entry, mode Mode) ([]Ent
 		answers := make([]batch.Answer[Entry], len(wanted))
 		d.adds.Do(ctx, wanted, make([]int, len(wanted)), answers)
 		for i, a := range answers {
-			// The id may have been stored, but the caller's write was certainly not applied.
+			// Do not pass on ErrUncertain. The id may have been stored, but the caller's own write has not begun.
 			if errors.Is(a.Err, likes.ErrUncertain) {
 				return nil, likes.Errorf(likes.ErrUnavailable, "store a text id: %s", a.Err.Error())
 			}
@@ -274,7 +274,7 @@ func Split(entries []Entry, keys []int64) (listed, others []Entry) {
 	return listed, others
 }
 
-// Texts implements [Resolver]. It caches nothing, so an erased name is gone at once.
+// Texts implements [Resolver]. It caches nothing, so the text id of an erased user disappears immediately.
 func (d *Dictionary) Texts(ctx context.Context, keys []int64) (map[int64]string, error) {
 	texts := make(map[int64]string, len(keys))
 	for part := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(keys))), maxBatch) {

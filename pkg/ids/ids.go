@@ -1,9 +1,12 @@
 // Package ids maps text ids to the 64-bit keys that the tiers store.
 //
 // A key is a hash of the text and a shared secret, so every instance computes the same key. A table in the first
-// database records which text owns each key. After a collision, a lookup tries the text's next candidate key. An unused
-// key ends the lookup, so a row must not be deleted if the lookup of another text passes over it. Erasing a user clears
-// the text but keeps a second hash of it. Later writes by that user find the key through this hash, and are refused.
+// database records which text owns each key. If a key belongs to another text, the lookup tries the next candidate
+// key. It stops at the first unused key. A row that caused a collision must therefore be kept, or the lookup would
+// stop too early.
+//
+// Erasing a user clears the text in the user's row, but keeps a second hash of the text. Later writes by that user
+// find the key through this hash, and are refused.
 package ids
 
 import (

@@ -1,9 +1,9 @@
-// Package itemmerge merges one item into another. The target gets the union of their likers, and the sum of their
-// tallies.
+// Package itemmerge merges a source item into a target item. Afterwards, every user who liked either item likes the
+// target. Tallies such as views are added together.
 //
-// A merge is recorded before it changes anything, and every step can be repeated, so anybody can finish an
-// interrupted one. The record stays, and directs later imports to the target. The source item keeps its
-// tombstones, so that those imports skip outdated rows.
+// A merge is recorded before it changes anything, and every step can be repeated. Any process can therefore finish
+// an interrupted merge. The record is kept afterwards, so that later imports can redirect rows from the source to
+// the target. The source keeps its tombstones, which let those imports recognize outdated rows.
 package itemmerge
 
 import (
@@ -40,13 +40,14 @@ type Moved struct {
 type Stores struct {
 	Edges   store.Edges
 	Catalog store.Catalog
-	// Apply applies writes that already have a timestamp. SetTotal stores a starting total.
+	// Apply applies writes that already have a timestamp. SetTotal stores a starting total, which is an amount that
+	// a tally includes without individual events.
 	Apply    func(context.Context, []likes.Mutation) []likes.Result
 	SetTotal func(context.Context, store.StartingTotal) error
 	// Settle is how long servers may still accept writes for an item after it was deleted.
 	Settle time.Duration
-	// Drain, if set, is called instead of waiting for Settle. It returns once no other machine accepts or holds writes
-	// for a deleted item.
+	// Drain, if not nil, replaces the fixed wait that Settle specifies. It returns once all other machines have
+	// stopped accepting writes for the deleted item, and have none pending.
 	Drain func(ctx context.Context, item likes.Item, settle time.Duration) error
 	// Barrier waits until all acknowledged operations are applied. It is nil if writes are synchronous.
 	Barrier func(context.Context) error
@@ -121,9 +122,9 @@ func (s Stores) begin(ctx context.Context, r Request) error {
 	return retry.Sleep(ctx, s.Settle)
 }
 
-// forgetIfRestored deletes the merge record of an item that was merged and then restored. Such an item still has its
-// tallies, so forgetIfRestored subtracts them from the target of the old merge. A new merge would otherwise count
-// those tallies twice.
+// forgetIfRestored deletes the merge record of an item that was merged and later restored. The old merge copied the
+// item's tallies to its target, and the item still has them too. So that a new merge does not count them twice,
+// forgetIfRestored first subtracts them from the old target.
 func (s Stores) forgetIfRestored(ctx context.Context, item likes.Item) error {
 	old, err := s.state(ctx, item)
 	if err != nil || !old.restored() {

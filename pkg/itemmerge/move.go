@@ -24,8 +24,8 @@ func (s Stores) ForwardTotals(ctx context.Context, totals []store.StartingTotal)
 	return err
 }
 
-// carryTally passes a tally along a chain of merged items. It stores each item's count as a starting total of the next
-// item. Repeating this is safe, because an item keeps only one starting total per source.
+// carryTally adds the count of each item in a chain of merges to the next item, as a [store.StartingTotal]. It is
+// safe to repeat, because a new total replaces the earlier total from the same source item.
 func (s Stores) carryTally(ctx context.Context, c likes.Counter, path []likes.Item) error {
 	for i, into := range path[1:] {
 		n, err := s.tally(ctx, c, path[i])
@@ -58,9 +58,9 @@ func (s Stores) moveTally(ctx context.Context, c likes.Counter, path []likes.Ite
 	return s.carryTally(ctx, c, path)
 }
 
-// moveLikers moves the likers of every item in a chain of merges to the last item. Afterwards it checks that no liker
-// is left. The check is needed because a liker's account may be merged at the same time. Moving that like can then be
-// rejected, and the like can reappear under the other account.
+// moveLikers moves the likes of every item in a chain of merges to the last item. It retries if any like is left
+// behind. That can happen when a user is merged into another user at the same time. The store then rejects writes
+// for the old user, and the like reappears on the source item under the new user.
 func (s Stores) moveLikers(ctx context.Context, c likes.Counter, path []likes.Item, dryRun bool, moved *Moved) error {
 	last := len(path) - 1
 	for _, from := range path[:last] {
@@ -120,7 +120,7 @@ type liker struct {
 	user likes.UserID
 	from rules.Vote
 	into likes.Register
-	// rivals are the user's votes on the target item for other counters of the same group.
+	// rivals are the user's votes on the target item that exclude the moved vote, as a downvote excludes an upvote.
 	rivals []rules.Vote
 }
 
@@ -128,8 +128,8 @@ func (l liker) outvoted() bool {
 	return slices.ContainsFunc(l.rivals, func(v rules.Vote) bool { return v.Beats(l.from) })
 }
 
-// appendCopy appends the replays that copy the like to the target item, unless the user has a
-// later vote there.
+// appendCopy appends the mutations that copy the like to the target item and clear conflicting votes there. It
+// appends nothing if a conflicting vote is newer than the like.
 func (l liker) appendCopy(ms []likes.Mutation, into likes.Item) []likes.Mutation {
 	if l.outvoted() {
 		return ms

@@ -68,8 +68,8 @@ func (r *Records) get(ctx context.Context, from likes.Item) (record, error) {
 	return r.unrecorded(ctx, from)
 }
 
-// unrecorded detects a merge made by an earlier release, which did not record merges. It looks for the starting totals
-// that such a merge stored on the target.
+// unrecorded detects a merge made by an earlier release, which did not record merges. Such a merge copied the
+// source's tallies to the target as [store.StartingTotal] rows, and those rows identify the source.
 func (r *Records) unrecorded(ctx context.Context, from likes.Item) (record, error) {
 	none := store.StartingTotal{From: from}
 	event, at := none.Event(), tables.Events.Index("at")

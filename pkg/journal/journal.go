@@ -1,9 +1,9 @@
 // Package journal lets a process cache items, blocks, follows and text ids until they change.
 //
-// Triggers in each database record every change, whoever makes it. A [Follower] polls these
-// journals. A cache takes a [Stamp] before it reads a row and keeps it with the value. The value is
-// current as of the last poll unless its key has changed since the stamp, so a read that races a
-// change is never trusted.
+// In each database, triggers record every change in a journal table, whichever program makes the change. A
+// [Follower] polls these tables. A cache takes a [Stamp] before it reads a row, and stores the stamp with the value.
+// If the follower has seen no change to the key since the stamp, the value was still current at the last poll.
+// Because the stamp comes first, a change during the read also invalidates the value.
 //
 // The journal records only the hash bucket of each changed key, so a follower needs a fixed amount of memory. In
 // exchange, a change invalidates all cached keys in the same bucket.
@@ -21,7 +21,8 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Bucket groups keys of one kind by their remainder modulo perKind.
+// Bucket identifies a group of keys. The keys are of the same kind (item, user or text id), and are equal modulo
+// perKind.
 type Bucket int32
 
 // perKind is the number of buckets for each kind of key. It is a prime, and must match the triggers of both SQL stores.
@@ -39,7 +40,7 @@ func OfUser(user likes.UserID) Bucket { return perKind + bucket(int64(user)) }
 // OfName returns the bucket of a text id's key.
 func OfName(key int64) Bucket { return 2*perKind + bucket(key) }
 
-func bucket(key int64) Bucket { return Bucket(uint64(key) % perKind) } //nolint:gosec // below perKind
+func bucket(key int64) Bucket { return Bucket(uint64(key) % perKind) } //nolint:gosec // the result is below perKind
 
 // Store is a database with a journal.
 type Store interface {
@@ -151,8 +152,8 @@ func (f *Follower) PollAll(ctx context.Context, all []Reader) {
 	concurrently(len(all), func(n int) { _ = f.poll(ctx, all, n) })
 }
 
-// FollowAll is like Follow, for several databases. While any database is down, no cached value is confirmed, so values
-// expire. Changes in the other databases are still detected without delay.
+// FollowAll is like Follow, for several databases. Cached values stay fresh only while the polls of all databases
+// succeed, so they expire if any database is down. Changes in the other databases are still detected without delay.
 func (f *Follower) FollowAll(ctx context.Context, all []Reader, maxAge time.Duration, log *slog.Logger) {
 	concurrently(len(all), func(n int) { f.follow(ctx, all, n, maxAge, log) })
 }

@@ -20,13 +20,13 @@ type BackendConfig struct {
 	// Means tells operators how an outage affects likes and counts. It starts in
 	// lower case and has no final period.
 	Means string
-	// Instead, if not nil, is called during an outage to describe its current effect. A non-empty result replaces
-	// the text of Means in Status and in the log.
+	// Instead is an optional function that describes the current effect of an outage. A non-empty result replaces
+	// the Means field in [Status] and in the log.
 	Instead func() string
 	// Vital marks a required backend. While it is down, the process cannot serve and fails its readiness check.
 	Vital bool
-	// Part is set if the data of the role is partitioned over several backends. As long as one of them is up, an
-	// outage of the others degrades the mode only to ReadOnly.
+	// Part is true if this backend is one of several with the same role, each holding a part of the data. As long as
+	// one of them is up, an outage of the others degrades the mode only to ReadOnly.
 	Part   bool
 	Policy Policy
 	// Probe is a cheap health check that fails whenever real requests would. Any
@@ -226,7 +226,7 @@ func (b *Backend) probe(ctx context.Context) {
 func (b *Backend) ask(ctx context.Context) error {
 	if b.probing != nil {
 		select {
-		case <-b.probing: //nolint:errcheck // that was then: this round asks anew
+		case <-b.probing: //nolint:errcheck // the result of the earlier probe is out of date
 			b.probing = nil
 		default:
 		}

@@ -131,7 +131,7 @@ func (l *Ladder) Mode() Mode {
 	if l == nil {
 		return Full
 	}
-	return Mode(l.mode.Load()) //nolint:gosec // 1 to 5
+	return Mode(l.mode.Load()) //nolint:gosec // a mode is between 1 and 5
 }
 
 // update logs backend changes and recomputes the mode.
@@ -184,7 +184,7 @@ func (l *Ladder) wanted() Mode {
 	return mode
 }
 
-// move degrades the mode immediately, and improves it only after Settle.
+// move switches to a worse mode immediately. It switches to a better mode only after Config.Settle has passed.
 func (l *Ladder) move(to Mode) {
 	switch now := l.Mode(); {
 	case to > now:

@@ -60,8 +60,8 @@ func (r Role) String() string {
 	return text
 }
 
-// rules map outages to modes. The first match wins, and the default is Full. A
-// role without a backend is neither down nor up.
+// rules maps outages to modes. The first matching rule applies. If none matches, the mode is Full. A role without a
+// backend is neither down nor up.
 var rules = [...]struct {
 	mode  Mode
 	away  Role // all these roles are down

@@ -44,10 +44,13 @@ func (p Policy) Check() error {
 	return p.Retry.Check()
 }
 
-// A healthy backend is probed twice a second, so that an idle process notices an outage. Even a healthy backend
-// sometimes misses a short timeout, so the breaker of a fast backend opens only after five consecutive failures.
-// The breaker of a slow backend opens after three. With probes alone, that takes 1.5 s if connections are refused,
-// or 3 s if they hang. Faster backends have shorter backoffs, so more retries fit into one request.
+// All policies below probe a healthy backend twice a second, so that an idle process notices an outage.
+//
+// Redis has a short timeout, which even a healthy server sometimes exceeds. Its breaker therefore opens only after
+// five consecutive failures. The other breakers open after three. In an idle process, three failures take 1.5 s if
+// connections are refused, or 3 s if they hang.
+//
+// Faster backends have shorter pauses between retries, so that more retries fit into one request.
 
 // RedisPolicy returns the policy for Redis.
 func RedisPolicy() Policy {

@@ -1,9 +1,9 @@
 // Package limit rate-limits keys, such as users or addresses. It uses the generic cell rate algorithm (GCRA) of
 // github.com/throttled/throttled.
 //
-// A key may make a burst of calls, by default as many as its limit. Its quota then refills evenly. With a limit of
-// 100 per minute, for example, it regains one call every 0.6 s. The limit is the sustained rate, so the first
-// window can admit up to limit + burst - 1 calls.
+// An idle key may make a burst of calls at once. By default, the burst size equals the limit. The used quota then
+// refills at a constant rate: with a limit of 100 per minute, the key regains one call every 0.6 s. The first window
+// has both the burst and the refill, so it can admit up to limit + burst - 1 calls.
 //
 // Usage is kept in memory, unless instances share a [Store]; see [Shared]. A limiter starts no goroutine, and its
 // memory is bounded; see [New].
@@ -32,8 +32,8 @@ type Limit struct {
 // AtOnce returns how many calls a key that has been idle may make at once.
 func (l Limit) AtOnce() int { return cmp.Or(l.Burst, l.Max) }
 
-// Upper bounds for limits. Windows must also be whole seconds, as in the HTTP headers. MaxCalls ensures that
-// refilling one call takes at least a nanosecond.
+// Upper bounds for a [Limit]. Its window must also be a whole number of seconds, the unit of the HTTP headers.
+// MaxCalls ensures that a key regains at most one call per nanosecond.
 const (
 	MaxWindow = 366 * 24 * time.Hour
 	MaxCalls  = 1_000_000_000
@@ -66,7 +66,7 @@ func Check(limits []Limit) error {
 	return nil
 }
 
-// interval returns the time to refill one call.
+// interval returns the time in which a key regains the quota for one call.
 func (l Limit) interval() time.Duration { return l.Window / time.Duration(l.Max) }
 
 // Limiter tracks usage per key for one named set of limits. It is safe for
@@ -90,8 +90,8 @@ type window struct {
 	gcra  *throttled.GCRARateLimiterCtx
 }
 
-// New returns a limiter for the named bucket, or ErrInvalid. Each limit tracks up to maxKeys keys, using about 150
-// bytes per key. Beyond that, it evicts the least recently used key, which gets its full quota back.
+// New returns a limiter with the given name, or ErrInvalid. Each limit tracks up to maxKeys keys, using about 150
+// bytes per key. Beyond that, the least recently used key is evicted, and so regains its full quota.
 func New(name string, maxKeys int, limits ...Limit) (*Limiter, error) {
 	if maxKeys < 1 {
 		return nil, likes.Errorf(likes.ErrInvalid, "%s: max keys %d, want at least 1", name, maxKeys)
@@ -103,12 +103,14 @@ func New(name string, maxKeys int, limits ...Limit) (*Limiter, error) {
 	return l, nil
 }
 
-// Name returns the name of the bucket.
+// Name returns the name that was passed to [New].
 func (l *Limiter) Name() string { return l.name }
 
-// SetLimits replaces the limits immediately, or returns ErrInvalid. Usage carries over as a number of calls. For
-// example, a key that has used 5 of 10 calls has none left under a new limit of 3. A window of a new length takes
-// its usage from the next longer old window, or from the longest if none is longer.
+// SetLimits replaces the limits immediately, or returns ErrInvalid. Calls that a key has already made still count.
+// For example, a key that has used 5 of 10 calls has none left under a new limit of 3.
+//
+// Each new limit takes this usage from the shortest old window that is at least as long as its own. If all old
+// windows are shorter, it uses the longest.
 func (l *Limiter) SetLimits(limits ...Limit) error {
 	if err := Check(limits); err != nil {
 		return likes.Errorf(likes.ErrInvalid, "%s: %w", l.name, err)

@@ -61,8 +61,9 @@ func DefaultShared() SharedConfig {
 	return SharedConfig{Timeout: 50 * time.Millisecond, OpenFor: 500 * time.Millisecond}
 }
 
-// The circuit breaker opens when tripAfter calls fail within tripWithin, and they make up at least 1/tripShare of
-// all calls. The failures need not be consecutive, so it also opens when only one shard of the store is down.
+// The circuit breaker opens when at least tripAfter calls fail within the period tripWithin, and these failures make
+// up at least 1/tripShare of all calls. The failures need not be consecutive, so the breaker also opens when only
+// one node of the store is down.
 const (
 	tripAfter  = 3
 	tripShare  = 10
@@ -108,9 +109,10 @@ func NewShared(store Store, cfg SharedConfig) (*Shared, error) {
 // New is like the function [New], but the limiter keeps its usage in the shared store. If s is nil, it returns a
 // local limiter.
 //
-// When SetLimits lowers a limit, usage carries over as a number of calls. When it raises a limit, usage carries
-// over as a fraction: 10 of 10 becomes 100 of 100, and the quota refills ten times as fast. If instances have
-// different limits during a rollout, the lower limit therefore applies.
+// A shared limiter differs in how usage carries over to a new limit. If the limit is lowered, a key keeps the number
+// of calls that it has used. If the limit is raised, the key keeps the used fraction: 10 of 10 becomes 100 of 100,
+// and the quota refills ten times as fast. While instances have different limits during a rollout, the lower limit
+// applies.
 func (s *Shared) New(name string, maxKeys int, limits ...Limit) (*Limiter, error) {
 	l, err := New(name, maxKeys, limits...)
 	if err == nil {

@@ -8,9 +8,9 @@ import (
 	"github.com/throttled/throttled/v2"
 )
 
-// store holds, for each key, the time at which its quota is full again. GCRA calls this the theoretical arrival
-// time. The throttled library has its own store, but that one cannot carry usage over to a new limit, and
-// allocates to wrap each key in an interface.
+// store holds, for each key, the time at which its quota is full again. The rate-limiting algorithm, GCRA, calls
+// this the theoretical arrival time. Package throttled has a similar store, but it cannot carry usage over to a new
+// limit, and it allocates memory to wrap each key in an interface.
 //
 // Callers hold the limiter's mutex.
 type store struct {

@@ -23,8 +23,8 @@ func Newest(a, b likes.Member) int {
 	return cmp.Or(b.LikedAt.Compare(a.LikedAt), b.Edge.Compare(a.Edge))
 }
 
-// ScanLatest reads a whole listing, and returns up to limit members after the given one, in the order of
-// [UndatedLast].
+// ScanLatest returns up to limit likes that follow the given like, newest first and with undated likes last. It
+// needs no index by time, because it reads every page of the listing.
 func ScanLatest(after likes.Member, limit int, page func(likes.Cursor) ([]likes.Member, likes.Cursor, error)) (best []likes.Member, err error) {
 	for cur, more := likes.Cursor(""), true; more; more = cur != "" {
 		var members []likes.Member

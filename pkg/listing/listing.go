@@ -18,9 +18,9 @@ type Store interface {
 // [likes.Service] have no parameter for them.
 type exactKey struct{}
 
-// Exact returns a context that requests up-to-date listings. Such a listing includes every acknowledged write. At
-// tiers with a log, it only has to include the given versions. If it cannot include them yet, it fails with
-// ErrNotYet.
+// Exact returns a context that requests up-to-date listings. At tiers without a log, such a listing includes every
+// acknowledged write. At tiers with a log, it includes at least the writes that the given versions identify. The
+// listing fails with ErrNotYet if it cannot include them yet.
 func Exact(ctx context.Context, seen ...likes.Version) context.Context {
 	return context.WithValue(ctx, exactKey{}, seen)
 }

@@ -19,9 +19,9 @@ func newestThenUndated(a, b likes.Member) int {
 	}
 }
 
-// UndatedLast returns a page in the order of [Newest], except that members without a date come last. It reads an
-// index in which those members have a placeholder time in the first second of 2020, and so lie between dated
-// members.
+// UndatedLast returns a page of likes, newest first, followed by the likes whose time is unknown. The read function
+// must return likes in the order of [Newest]. That order puts the undated likes in the middle, because they are
+// stored with a placeholder time in the first second of 2020.
 func UndatedLast(after likes.Member, limit int, read func(after likes.Member, limit int) ([]likes.Member, error)) (page []likes.Member, err error) {
 	endOfUndated := likes.Member{LikedAt: likes.Undated()}
 	startOfUndated := likes.Member{LikedAt: likes.Undated().Truncate(time.Second).Add(time.Second)}

@@ -238,7 +238,7 @@ func (s *Service) Contract() likes.Contract {
 	}
 }
 
-// begun returns the time of the like: m.LikedAt if it is set, and otherwise the time of the clock.
+// begun returns the time of the like: m.LikedAt if it is set, and otherwise the operation's timestamp.
 func begun(m likes.Mutation, clock likes.Clock) time.Time {
 	if m.LikedAt.IsZero() {
 		return clock.Time()

@@ -22,9 +22,12 @@ const (
 
 // Delivery checks whether all records that the Origin region accepted have been mirrored to another region's log.
 //
-// Comparing offsets does not work, because they differ between regions. Heartbeats do not help either, because
-// they can overtake a backlog. But mirroring keeps the order within a partition. So for each partition, Delivery
-// finds the last record that the origin itself accepted, and looks for its copy in the target log.
+// For each partition, Delivery finds the last record that the origin itself accepted, and looks for its copy in the
+// target log. Mirroring keeps the order within a partition, so that copy proves that all earlier records have
+// arrived.
+//
+// Comparing offsets would not work, because a record has a different offset in each region. Heartbeats would not
+// work either, because they use another topic and can arrive before older records.
 type Delivery struct {
 	Origin   string
 	From, To store.Log
@@ -38,8 +41,8 @@ type Delivery struct {
 type search struct {
 	done bool
 	span int64
-	// last is the last record that the origin itself accepted. Until it is found, top is the lowest offset of the
-	// source log that has been searched.
+	// The source log is searched backwards for the last record that the origin itself accepted. The top field is the
+	// lowest offset searched so far. The last field holds the record once it is found.
 	top  int64
 	last *store.Record
 	// The offsets [low, high) of the target log are known not to hold the copy.

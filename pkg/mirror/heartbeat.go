@@ -12,14 +12,15 @@ import (
 	"likectl/pkg/store/kafka"
 )
 
-// ProbePartitions is the number of partitions in the probe topic. MirrorMaker assigns partitions to its tasks
-// round-robin, so a probe tests every task as long as there are no more tasks than this.
+// ProbePartitions is the number of partitions in the probe topic. A probe writes a record to each partition, and
+// MirrorMaker assigns the partitions to its tasks round-robin. A probe therefore tests every task, unless there are
+// more tasks than partitions.
 const ProbePartitions = 8
 
 // Probes derives the configuration of the probe topic from that of the likes topic. The probe topic also carries
 // the heartbeats.
 func Probes(c kafka.Config) kafka.Config {
-	c.Topic += "-probes" // MirrorMaker treats a topic specially if its name ends in "heartbeats"
+	c.Topic += "-probes" // not "-heartbeats", because MirrorMaker treats topics with that suffix specially
 	c.Partitions, c.Retention = ProbePartitions, time.Hour
 	return c
 }

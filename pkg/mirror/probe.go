@@ -55,7 +55,7 @@ func (m Mesh) Probe(ctx context.Context, timeout time.Duration) []Flow {
 	flows := Probe(ctx, topics, timeout)
 	for _, t := range topics {
 		if t.Err == nil {
-			_ = t.Log.(*kafka.Log).Close() //nolint:forcetypeassert // as opened above
+			_ = t.Log.(*kafka.Log).Close() //nolint:forcetypeassert // kafka.Open returned this log above
 		}
 	}
 	return flows
@@ -123,8 +123,8 @@ type probe struct {
 type arrival struct {
 	partitions map[int]bool
 	last       time.Time
-	// unmarked is true if a copy lacked the mirror header. If a region other than the origin forwarded a copy, via
-	// is the name of that region.
+	// unmarked is true if a copy lacked the [store.Mirrored] header. The via field is normally empty. If a region
+	// other than the origin forwarded a copy, it holds the name of that region.
 	unmarked bool
 	via      string
 }

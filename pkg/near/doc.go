@@ -23,7 +23,7 @@
 //
 // # Layout
 //
-// Entries are sharded, with a mutex per shard to make compare-and-replace atomic. Entries hold no
-// pointers, so the garbage collector does not scan them. It would have to scan the linked list of an LRU
-// library. bench_test.go measures the costs.
+// The cache is divided into shards. Each shard has a mutex, so that comparing and replacing a value is atomic.
+// Unlike the linked list of an LRU library, the entries hold no pointers, so the garbage collector does not scan
+// them. bench_test.go measures the costs.
 package near

@@ -16,8 +16,8 @@ type Flights[K comparable, V any] struct {
 	seats map[K]seat[V]
 }
 
-// NewFlights returns an empty Flights. The argument is the maximum age of a fetch that callers may still join. The
-// result of a fetch may be as old as the fetch itself.
+// NewFlights returns an empty Flights. A caller shares a running fetch only if that fetch began less than the given
+// duration ago. An older fetch could return values that are too stale.
 func NewFlights[K comparable, V any](fresh time.Duration) *Flights[K, V] {
 	return &Flights[K, V]{fresh: fresh, seats: make(map[K]seat[V])}
 }
@@ -64,8 +64,9 @@ type seat[V any] struct {
 }
 
 // Do stores the result for keys[i] in out[i]. If another caller is already fetching a key, Do waits for that result
-// until ctx ends. It passes all remaining keys to one call of fetch. That call runs in the current goroutine. Other
-// callers may depend on it, so it must use its own timeout instead of ctx.
+// until ctx ends. For all other keys, Do calls fetch once, in the current goroutine.
+//
+// The fetch function must use its own timeout instead of ctx, because other callers may be waiting for its result.
 func (f *Flights[K, V]) Do(ctx context.Context, keys []K, out []Answer[V], fetch func(keys []K, out []Answer[V])) {
 	seats, mine, own := f.board(keys)
 	if own != nil {

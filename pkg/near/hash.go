@@ -12,16 +12,16 @@ import (
 // hasher returns a randomly seeded hash function for K. store.Key and likes.Edge get faster custom functions, because
 // the runtime hashes padded structs field by field.
 func hasher[K comparable]() func(K) uint64 {
-	a, b, c := rand.Uint64(), rand.Uint64(), rand.Uint64() //nolint:gosec // seeded by the system
+	a, b, c := rand.Uint64(), rand.Uint64(), rand.Uint64() //nolint:gosec // the runtime seeds this generator randomly
 	mix := func(x, y uint64) uint64 {
 		hi, lo := bits.Mul64(x, y)
 		return hi ^ lo
 	}
 	ofKey := func(k store.Key) uint64 {
-		return withCounter(mix(mix(uint64(k.Item.ID)^a, uint64(k.Item.Type)^b), c), k.Counter) //nolint:gosec // only the bits matter
+		return withCounter(mix(mix(uint64(k.Item.ID)^a, uint64(k.Item.Type)^b), c), k.Counter) //nolint:gosec // overflow is harmless in a hash
 	}
 	ofEdge := func(e likes.Edge) uint64 {
-		return mix(mix(ofKey(store.KeyOf(e))^a, uint64(e.User)^b), c) //nolint:gosec // bits
+		return mix(mix(ofKey(store.KeyOf(e))^a, uint64(e.User)^b), c) //nolint:gosec // overflow is harmless in a hash
 	}
 	for _, f := range []any{ofKey, ofEdge} {
 		if f, ok := f.(func(K) uint64); ok {
@@ -35,5 +35,5 @@ func hasher[K comparable]() func(K) uint64 {
 // withCounter combines an item's hash with a counter. It leaves the low bits unchanged, because they select the shard.
 // All counts of an item are thus read under one lock, and refreshed by one command.
 func withCounter(item uint64, c likes.Counter) uint64 {
-	return item + uint64(c)*0x9e3779b1<<32 //nolint:gosec // only the bits matter
+	return item + uint64(c)*0x9e3779b1<<32 //nolint:gosec // overflow is harmless in a hash
 }

@@ -53,8 +53,8 @@ type shard[K comparable, V any] struct {
 
 type entry[V any] struct {
 	value V
-	// The field at is the last time the value was known to be current. The field came is the time it was first stored.
-	// Both are relative to Cache.origin.
+	// The at field is the last time that the value was known to be current. storedAt is when the value was first
+	// stored. Both are relative to Cache.origin.
 	at, came time.Duration
 }
 
@@ -135,17 +135,20 @@ func (c *Cache[K, V]) Offer(key K, value V, at time.Time) V {
 	return c.put(key, value, at, false)
 }
 
-// Disputes reports whether an expired local value is newer than a value read from the shared cache. In that case
-// neither value can be served. The shared cache may be behind, or it may have been repaired, so that the local value is
-// wrong. The caller must read the database and pass the result to [Cache.Truth].
+// Disputes reports whether this cache holds an expired value that is newer than the given value from the shared
+// cache. If so, neither value can be served. Either the shared cache is behind, or the data was repaired and the
+// local value is wrong. The caller must read the database and pass the result to [Cache.Truth].
 func (c *Cache[K, V]) Disputes(key K, value V, at time.Time) bool {
 	known, since, ok := c.Last(key)
 	return ok && at.Sub(since) >= c.fresh && c.older(value, known)
 }
 
-// Truth stores a value that was read from the database at or after the given time, and returns the value that is now
-// cached. It replaces any value stored before that time, even one with a higher version, since erased data has no
-// version. If the cached value was stored after that time, Truth keeps the value with the higher version.
+// Truth stores a value from the database, and returns the value that is now cached. The given time must not be later
+// than the start of the database read.
+//
+// A value that was cached before that time is always replaced, even if its version is higher. This is needed after
+// an erasure, which deletes the version along with the data. A value that was cached later is kept if its version is
+// higher.
 func (c *Cache[K, V]) Truth(key K, value V, at time.Time) V {
 	return c.put(key, value, at, true)
 }

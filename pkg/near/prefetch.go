@@ -8,8 +8,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Prefetch loads the entries of n keys into the CPU cache before they are looked up. The loads run in parallel. Lookups
-// take locks, so they would wait for memory one at a time.
+// Prefetch loads the entries of n keys into the CPU cache, so that the following lookups are faster. The CPU can
+// overlap these memory reads. It cannot overlap the reads of lookups, because each lookup takes a lock.
 func (c *Cache[K, V]) Prefetch(n int, key func(int) K) {
 	capped.Prefetch(n, func(i int) *capped.Slot[K, entry[V]] {
 		s, hash := c.shard(key(i))
@@ -17,9 +17,11 @@ func (c *Cache[K, V]) Prefetch(n int, key func(int) K) {
 	})
 }
 
-// UsePage is like [Cache.Use], for every combination of the counters and items. It calls accept for each fresh value.
-// That callback runs under a lock and must not use the cache. UsePage returns the keys that were missing, expired or
-// rejected, and their indexes. The indexes follow the layout of [likes.PageReader].
+// UsePage is like [Cache.Use], for every combination of the counters and items. It calls accept for each fresh
+// value. That callback runs under a lock and must not use the cache.
+//
+// UsePage returns the keys that were missing, expired or not accepted, and their indexes. The index for counters[n]
+// and items[i] is n*len(items)+i, as in [likes.PageReader].
 func UsePage[V any](
 	c *Cache[store.Key, V], counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *V) bool,
 ) (missing []store.Key, at []int) {

@@ -54,9 +54,9 @@ func (s *shard[K, V]) use(hash uint32, key K, expired time.Duration) (value *V, 
 	return &known.Value.value, fresh
 }
 
-// Renew refreshes recently used keys just before they expire, until the context ends. The second argument is the
-// minimum batch size: if fewer keys are due, Renew skips them. The fetch function should call [Cache.Offer] with any
-// values that it can get cheaply.
+// Renew refreshes recently used keys just before they expire, until the context ends. It periodically collects the
+// keys that are about to expire, and passes them to fetch. If there are fewer keys than the given minimum, it skips
+// them. The fetch function should call [Cache.Offer] with any values that it can get cheaply.
 func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func([]K)) {
 	tick := time.NewTicker(max(c.fresh/20, minRenewalPause))
 	defer tick.Stop()

@@ -180,7 +180,7 @@ func (s *Service) post(ctx context.Context, question, answer any) error {
 	if err != nil {
 		return err
 	}
-	defer resp.Body.Close() //nolint:errcheck // it has been read
+	defer resp.Body.Close() //nolint:errcheck // an error from closing a response body loses no data
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("it returned %s, want 200", resp.Status)
 	}

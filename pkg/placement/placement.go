@@ -21,9 +21,11 @@ func Of(cfg config.Config) store.Placement {
 	return store.Placement{Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Keyspace: cfg.Cassandra.Keyspace}
 }
 
-// Check returns ErrInvalid if the configured tier would miss or double-count the stored likes. The edges argument
-// must cover all databases. Check writes nothing. If unplaced is true, the result of [Of] has yet to be recorded
-// in the database.
+// Check returns ErrInvalid if the configured tier would miss the stored likes or count them twice. The walker must
+// read the edges of all databases.
+//
+// Check writes nothing. It sets unplaced to true if the caller still has to record the configured topic and keyspace
+// (see [Of]) in the database.
 func Check(ctx context.Context, cfg config.Config, db Database, edges store.Walker, migrating bool) (unplaced bool, err error) {
 	all, err := db.Placements(ctx)
 	if err != nil {
@@ -61,7 +63,8 @@ func checkUnused(ctx context.Context, cfg config.Config, db Database, edges stor
 			"start with that tier's configuration, and move them with `likectl migrate run --to %[1]d`", cfg.Tier)
 	}
 	used, err := db.Progress(ctx, cfg.Kafka.Topic)
-	// Read the placements again. The progress may come from another process of this tier that has just started.
+	// Stored log offsets without a placement mean that tier 3 has used the topic. Read the placements again, because
+	// another process of this tier may have just started and stored both.
 	if all, e := db.Placements(ctx); err == nil && e == nil && len(used) > 0 && len(all) == 0 {
 		return likes.Errorf(likes.ErrInvalid, "tier 3 has used this database with topic %q, and the two tiers divide a topic differently; nothing was changed; "+
 			"start with tier 3's configuration, and move up with `likectl migrate run --to %d`", cfg.Kafka.Topic, cfg.Tier)

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// quiet is how long probing pauses if a transaction fails again after a successful probe. This happens on a
-	// nearly full disk, where a small write may succeed while batches fail. There is no pause after the first
-	// failure, because every outage would then last at least this long.
+	// quiet is how long probing pauses after a misleading probe: a transaction failed, a probe succeeded, and the
+	// next transaction failed again. This happens on a nearly full disk, where a small write may succeed while
+	// batches fail. The first failure causes no pause, because every outage would then last at least this long.
 	quiet = 2 * time.Second
 	// trusted is how long a successful transaction counts as proof of health. An idle process probes at this interval.
 	trusted = 10 * time.Second

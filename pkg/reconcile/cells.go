@@ -58,8 +58,9 @@ type Cells struct {
 // tries to update such a value. A value from a newer epoch cannot be compared.
 //
 // A cached value is wrong if it has a newer version than the database, or the same version but a different count.
-// A repair can cause this at tiers that use log offsets as versions. No update would replace such a value, so
-// Compare deletes it. ErrUnavailable means that some deletions failed.
+// This can happen at tiers that use log offsets as versions, where a repair changes the count without a new log
+// record. The cache accepts only newer versions, so Compare deletes a wrong value instead of updating it.
+// ErrUnavailable means that some deletions failed.
 func (c Cells) Compare(ctx context.Context, keys []store.Key, dryRun bool) (sum Cached, err error) {
 	ask := make([]store.CellKey, len(keys))
 	for i, k := range keys {

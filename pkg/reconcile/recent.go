@@ -8,7 +8,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// maxBig is the maximum number of large counters that are remembered per write lane between two passes.
+// maxBig limits how many large counters each write lane remembers until the next reconciliation. A counter is large
+// if its value is at least Recent.bigFrom.
 const maxBig = 1000
 
 // Recent tracks the counters that an instance wrote recently. They are checked first, because idle counters rarely go

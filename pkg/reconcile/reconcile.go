@@ -4,9 +4,9 @@
 // repair adds the difference instead of setting a value, so concurrent changes are kept. The scan takes no locks,
 // and is throttled.
 //
-// Counters are scanned once, in key order. There is no durable list of recently written counters, because it would
-// add a write to every like. Also, drift has external causes, which affect idle counters too. Callers that have
-// such a list pass it as Config.Keys.
+// By default, a scan visits every counter once, in key order. Scanning only recently written counters would need a
+// durable list of them, which would add a write to every like. It would also miss damage to idle counters, for
+// example from manual SQL. To check only some counters, set Config.Keys.
 package reconcile
 
 import (
@@ -50,9 +50,9 @@ type Votes interface {
 type Config struct {
 	// Keys lists the counters to check. Empty means all.
 	Keys []store.Key
-	// Cache, if not nil, is checked for the counters in Keys after they have been repaired. A full scan skips the
-	// cache to avoid false alarms. At tiers that use log offsets as versions, a cache entry looks wrong for a
-	// moment after a user is erased.
+	// Cache, if not nil, is compared with the database after the counters in Keys have been repaired. If Keys is
+	// empty, the cache is not checked, because a full scan would raise false alarms. They occur at tiers that use
+	// log offsets as versions, where a cache entry briefly looks wrong after a user is erased.
 	Cache Cache
 	// Votes, if not nil, checks the items in Keys for conflicting votes. It runs after the counters have been
 	// compared.
@@ -104,8 +104,8 @@ type Summary struct {
 	Checked, Drifted, Repaired int64
 	// Busy is the number of counters that changed too fast to be compared ([store.Audit]).
 	Busy int64 `json:",omitempty"`
-	// ExtraVotes is the number of votes that conflict with a later vote in the same exclusive group. They are
-	// cleared unless this is a dry run.
+	// ExtraVotes is the number of votes that conflict with a later vote by the same user, such as an upvote followed
+	// by a downvote. The earlier votes are cleared unless this is a dry run.
 	ExtraVotes int64 `json:",omitempty"`
 	// Magnitude is the sum of the absolute differences.
 	Magnitude int64

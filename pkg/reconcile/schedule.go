@@ -59,7 +59,7 @@ func StartSchedule(c ScheduleConfig, d Deps) (*Schedule, error) {
 	if c.Sample < 1 || c.Every <= 0 || c.BigEvery <= 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "%d counters every %v, big ones every %v: want 1 or more, and times above 0", c.Sample, c.Every, c.BigEvery)
 	}
-	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // nobody's call; Close ends it
+	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // background work, which Close cancels
 	s := &Schedule{config: c, deps: d, stop: stop}
 	s.running.Go(func() { s.every(ctx, c.Every, turnSample, c.Tolerance, s.sampled) })
 	// Each instance checks the large counters that it wrote itself, so this pass needs no job lock.
@@ -154,8 +154,8 @@ func (s *Schedule) compare(ctx context.Context, keys []store.Key, tolerance floa
 	return nil
 }
 
-// found reports a wrong counter. The tolerance applies to the difference divided by the number of edges, or by 1
-// if there are no edges.
+// found logs a wrong counter, as an error if the relative difference exceeds the tolerance. The relative difference
+// is the absolute difference divided by the number of edges, or by 1 if there are no edges.
 func (s *Schedule) found(ctx context.Context, f Found, tolerance float64) {
 	if s.deps.Drifted != nil {
 		s.deps.Drifted(f)

@@ -37,7 +37,7 @@ func (p Policy) Check() error {
 // or the next delay would pass the context's deadline, and returns the step's last error. If the context ends
 // during a delay, it returns the context's error.
 func (p Policy) Do(ctx context.Context, again func(error) bool, step func(context.Context) error) error {
-	pauses := retry.WithMaxRetries(uint64(p.Retries), retry.WithCappedDuration(p.Max, retry.NewExponential(p.Base))) //nolint:gosec // checked
+	pauses := retry.WithMaxRetries(uint64(p.Retries), retry.WithCappedDuration(p.Max, retry.NewExponential(p.Base))) //nolint:gosec // Check rejects a negative Retries
 	return retry.Do(ctx, within(ctx, pauses), func(ctx context.Context) error {
 		err := step(ctx)
 		if err != nil && again(err) {

@@ -11,7 +11,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// Vote is a user's state for one counter of an exclusive group.
+// Vote is a user's state for one counter of an exclusive group, such as upvotes and downvotes. A user may set only
+// one counter of such a group on each item.
 type Vote struct {
 	Counter likes.Counter
 	likes.Register

@@ -7,8 +7,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Shares rejects share events from erased users. A share is stored without its user, so the user must be checked before
-// the share is applied. Views and custom tallies are exempt, since they need no token.
+// Shares rejects share events from erased users. The stores cannot do this, because a share is stored without its
+// user. Views and custom tallies are not checked, since clients may send them without authenticating.
 type Shares struct {
 	Next   func(context.Context, []likes.Mutation) []likes.Result
 	Erased func(context.Context, likes.UserID) (bool, error)

@@ -20,9 +20,9 @@ func (w *Writer) UserMerges(erasures erase.Store) erase.Store {
 	return &userMerges{Store: erasures, writer: w}
 }
 
-// userMerges resolves conflicting votes after a merge has moved all edges, but before the final step of
-// the merge. The final step removes the target user's id from the record. After a crash at that point,
-// nothing would say whose conflicts to resolve.
+// userMerges resolves conflicting votes after a merge has moved all edges, but before the merge's final step. That
+// step removes the target user's id from the merge record. If conflicts were resolved only afterwards, a crash in
+// between would lose the id of the user who has them.
 type userMerges struct {
 	erase.Store
 	writer *Writer
@@ -45,9 +45,10 @@ func (u *userMerges) StepErase(ctx context.Context, user likes.UserID, limit int
 		return after, err
 	}
 	u.edgesLeft.Delete(user)
-	// Another process or region may have moved edges meanwhile.
+	// Resolve conflicts again, because another process or region may have moved more edges meanwhile.
 	if err := u.writer.resolveUser(ctx, before.Into); err != nil {
-		// Do not wrap the error, because a retry would find the merge finished and hide the failure.
+		// Do not wrap the error, so that the caller does not retry. A retry would find the merge finished and report
+		// success.
 		return after, fmt.Errorf("the users are merged, but their votes were not checked (%s); run `likectl reconcile --all`", err.Error())
 	}
 	return after, nil

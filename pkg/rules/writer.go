@@ -117,14 +117,14 @@ func (w *Writer) appendRedirected(ctx context.Context, all []likes.Mutation, m l
 	return all, nil
 }
 
-// appendPostdated appends an imported like that is dated in the future, unless the user has changed that edge through
-// the API. A future-dated like gets the time of the import as its timestamp. Without this check, repeating an import
-// would undo the changes that the user made in between.
+// appendPostdated appends an imported like that is dated in the future, unless the user has changed that edge
+// through the API. Such a like gets the time of the import as its timestamp, so it is newer each time the import is
+// repeated. Without this check, it would overwrite the changes that the user made between two imports.
 func (w *Writer) appendPostdated(ctx context.Context, all []likes.Mutation, m likes.Mutation) ([]likes.Mutation, error) {
 	var stored [1]likes.Register
 	err := w.Edges.Registers(ctx, m.Edge.Counter, m.Edge.User, []likes.Item{m.Edge.Item}, stored[:])
-	// The instance number in an imported timestamp is 0, or MaxInstance if the timestamp was decremented. Any other
-	// number means that the user wrote the edge.
+	// A timestamp includes the number of the instance that issued it. Imports use 0, which becomes MaxInstance when
+	// appendExclusive decrements the timestamp. Any other number means that the write came through the API.
 	if by := stored[0].Clock.Instance(); err != nil || by != 0 && by != likes.MaxInstance {
 		return all, err
 	}

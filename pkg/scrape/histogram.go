@@ -71,8 +71,8 @@ func (r *Reading) byLabel(name, label string) map[string]float64 {
 	return values
 }
 
-// without finds the series of a gauge that are 0, and returns their values for the given label. The result is
-// sorted and never nil.
+// without returns the value of the given label for each series in which the gauge is 0. The result is sorted and
+// never nil.
 func (r *Reading) without(name, label string) []string {
 	names := []string{}
 	for _, m := range r.families[name].GetMetric() {

@@ -22,8 +22,8 @@ type Layout struct {
 	Stripes int
 }
 
-// Check returns ErrInvalid unless Partitions and Stripes are powers of two within their limits, and form 1 to
-// Slots groups. Stripes may also be 0.
+// Check returns ErrInvalid unless Partitions and Stripes are powers of two within their limits. Partitions divided
+// by Stripes must be between 1 and [Slots]. Stripes may also be 0.
 func (l Layout) Check() error {
 	if l.Stripes == 0 {
 		return CheckPartitions(l.Partitions)
@@ -105,6 +105,6 @@ func (l Layout) Holds(m *Map, cluster, partition int) bool {
 // Stripe maps a user to one of n stripes. User 0 maps to stripe 0. Stored data depends on this function, so it
 // must never change.
 func Stripe(user likes.UserID, n int) int {
-	h := uint64(user) * golden //nolint:gosec // the bits are the number
+	h := uint64(user) * golden //nolint:gosec // overflow is harmless in a hash
 	return Spread(h^h>>32, n)
 }

@@ -105,7 +105,7 @@ func (m *Map) Of(cluster int) (set Set) {
 func (m Map) With(set Set, cluster int) Map {
 	for s, in := range set {
 		if in {
-			m[s] = uint8(cluster) //nolint:gosec // below MaxClusters
+			m[s] = uint8(cluster) //nolint:gosec // a database number is below MaxClusters
 		}
 	}
 	return m

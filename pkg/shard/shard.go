@@ -1,8 +1,9 @@
 // Package shard hashes each item to one of 256 fixed slots, and maps slots to
 // log partitions and databases.
 //
-// Because both follow from the slot, an edge, its counter and its log offset are in the same database and can be
-// written in one transaction. Adding a database moves whole slots and needs no rehashing.
+// The slot determines both the partition and the database. An edge, its counter and the applied log offset are
+// therefore in the same database, and can be written in one transaction. Adding a database moves whole slots and
+// needs no rehashing.
 package shard
 
 import (
@@ -19,7 +20,7 @@ const Slots = 256
 // numbers evenly (Knuth, TAOCP 6.4).
 const golden = 0x9e3779b97f4a7c15
 
-func number(item likes.Item) uint64 { return uint64(item.ID) ^ uint64(item.Type)<<48 } //nolint:gosec // the bits are the number
+func number(item likes.Item) uint64 { return uint64(item.ID) ^ uint64(item.Type)<<48 } //nolint:gosec // overflow is harmless
 
 // Slot returns the item's slot. Two rounds of multiplication spread both
 // consecutive ids and ids that differ only in their high bits. Stored data
@@ -60,7 +61,7 @@ func Even(n int) (m Map, err error) {
 		return m, likes.Errorf(likes.ErrInvalid, "%d databases, want 1 to %d", n, MaxClusters)
 	}
 	for s := range m {
-		m[s] = uint8(s * n / Slots) //nolint:gosec // below n
+		m[s] = uint8(s * n / Slots) //nolint:gosec // the result is below n, which is at most 256
 	}
 	return m, nil
 }
@@ -85,7 +86,7 @@ func ParseMap(ranges []string) (m Map, err error) {
 				if taken[s] {
 					return m, likes.Errorf(likes.ErrInvalid, "slot %d is given to two databases, %d and %d", s, m[s], cluster)
 				}
-				taken[s], m[s] = true, uint8(cluster) //nolint:gosec // below MaxClusters
+				taken[s], m[s] = true, uint8(cluster) //nolint:gosec // a database number is below MaxClusters
 			}
 		}
 	}

@@ -52,10 +52,12 @@ func (s *Spool) load(ctx context.Context) error {
 // error must be durable.
 type ApplyFunc func(ctx context.Context, ms []likes.Mutation) []likes.Result
 
-// Drain calls apply with the oldest entries, in order. It takes at most max entries, where max is 1 to
-// likes.MaxApply. Entries that succeed or belong to erased users are deleted. Entries that can never succeed
-// (ErrInvalid, ErrNotFound, corruption) move to the rejected list. Other failed entries stay queued, and Drain
-// returns the first of their errors. The next call then continues with the entries after them, if there are any.
+// Drain passes a batch of the oldest entries to apply, in order. The max argument limits the batch size, and must be
+// between 1 and likes.MaxApply.
+//
+// An entry is deleted if it was applied or its user is erased. It moves to the rejected list if it can never be
+// applied (ErrInvalid, ErrNotFound, corruption). After any other error the entry stays queued, and Drain returns the
+// first such error. The next call then starts after this batch, if there are later entries.
 //
 // Drain returns how many entries left the queue. Drains are serialized but do
 // not block Append. After a crash or file error, entries may be applied again.
@@ -105,7 +107,7 @@ func (s *Spool) Drain(ctx context.Context, max int, apply ApplyFunc) (int, error
 		return 0, errors.Join(failed, err)
 	}
 	if slices.ContainsFunc(whole, func(e Entry) bool { return e.texts != texts{} }) {
-		failed = cmp.Or(failed, s.emptyWAL(ctx)) // remove the text ids: an erasure on another instance cannot reach this WAL
+		failed = cmp.Or(failed, s.emptyWAL(ctx)) // the WAL must not keep text ids: erasures elsewhere cannot clear it
 	}
 	return len(v.all), failed
 }

@@ -125,7 +125,7 @@ func (f *fields) number(most uint64) int64 {
 		return 0
 	}
 	f.rest = f.rest[size:]
-	return int64(n) //nolint:gosec // most is at most 2^63-1
+	return int64(n) //nolint:gosec // callers pass a limit that fits in an int64
 }
 
 func (f *fields) time() time.Time {

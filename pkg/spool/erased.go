@@ -11,9 +11,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// When a user is erased, replay drops that user's queued entries. Rejected entries are never replayed, so they
-// must be deleted explicitly. The instance that handles the erasure deletes them immediately. Other instances
-// check for them once per forgetEvery.
+// Draining the spool drops the queued entries of erased users. Rejected entries are never drained, so they must be
+// deleted separately. The instance that handles an erasure deletes them from its own spool immediately. Every other
+// instance checks its spool once per forgetEvery.
 
 const (
 	forgetEvery = time.Minute
@@ -27,9 +27,9 @@ type Erasures struct {
 	Spool *Spool
 }
 
-// BeginErase implements [erase.Store]. It also deletes the users' spooled entries, which can no longer be applied.
-// The exception is a merge that is announced but has not begun: it waits for these entries to be applied, so they
-// are kept.
+// BeginErase implements [erase.Store]. It also deletes the users' spooled entries, because the store would now
+// reject them. A merge, however, may first wait for the user's earlier operations to be applied. If the merge is
+// still waiting, the entries are kept.
 func (e Erasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
 	if err := e.Registry.BeginErase(ctx, users, into); err != nil {
 		return err

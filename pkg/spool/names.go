@@ -90,9 +90,9 @@ type Deferrer struct {
 // LikelyKey calls [ids.Dictionary.LikelyKey].
 func (d Deferrer) LikelyKey(name ids.Name) int64 { return d.Dictionary.LikelyKey(name) }
 
-// Defer spools mutations together with their text ids. It gives them timestamps slightly in the future, to allow
-// for clock skew, and waits until that time has passed. A later operation on any instance therefore wins over
-// them.
+// Defer spools mutations together with their text ids. It gives them timestamps slightly in the future, to allow for
+// clock skew between instances, and waits until that time has passed. An operation that starts after Defer returns
+// therefore gets a higher timestamp, on any instance.
 func (d Deferrer) Defer(ctx context.Context, ms []likes.Mutation, known ids.Known) error {
 	bound, ok := d.Clock.Bound()
 	if !ok || bound > time.Second {

@@ -11,9 +11,10 @@ import (
 )
 
 // DeleteUsers deletes the users' queued and rejected entries, and returns how many it deleted. Afterwards, neither
-// the file nor its write-ahead log holds any bytes of their entries, even of entries that were applied earlier.
-// The caller must record the erasure in the store first, so that the store rejects any entry that is being
-// replayed concurrently.
+// the file nor its write-ahead log holds any trace of these users' entries, including those applied earlier.
+//
+// The caller must first record the erasure in the store. The store then rejects any entry that a concurrent Drain
+// has already read.
 func (s *Spool) DeleteUsers(ctx context.Context, users []likes.UserID) (int, error) {
 	erased := make(map[likes.UserID]bool, len(users))
 	for _, u := range users {

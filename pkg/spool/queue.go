@@ -23,9 +23,9 @@ type Queue interface {
 
 var _ Queue = (*Spool)(nil)
 
-// Replay applies the entries of q, oldest first, until the context ends. It pauses when the queue is empty, a
-// batch fails or up() is false. After each batch, it passes the number of removed entries and any error to the
-// told callback, which may be nil.
+// Replay applies the entries of q, oldest first, until the context ends. It pauses when the queue is empty, a batch
+// fails or up() is false. The last argument is an optional callback. After each batch, it receives the number of
+// removed entries and any error.
 func Replay(ctx context.Context, q Queue, pause time.Duration, up func() bool, apply ApplyFunc, told func(n int, err error)) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

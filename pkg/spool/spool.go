@@ -179,9 +179,11 @@ func (s *Spool) drop() error {
 	return nil
 }
 
-// Append queues 1 to likes.MaxApply mutations, atomically and durably. Each must have a fixed clock or be an event
-// with an id. An event's user is not stored. After ErrInvalid, ErrOverloaded (the spool is full) or
-// ErrUnavailable, nothing was stored. After ErrUncertain, it is safe to append the mutations again.
+// Append queues between 1 and likes.MaxApply mutations, atomically and durably. Each mutation must have a fixed
+// timestamp, or be an event with an id. The user id of an event is not stored.
+//
+// After ErrInvalid, ErrOverloaded (the spool is full) or ErrUnavailable, nothing was stored. After ErrUncertain, it
+// is safe to append the mutations again.
 func (s *Spool) Append(ctx context.Context, ms []likes.Mutation) error {
 	return s.append(ctx, ms, ids.Known{}, false)
 }
@@ -209,7 +211,8 @@ func (s *Spool) append(ctx context.Context, ms []likes.Mutation, known ids.Known
 	return errors.Join(out[0].Err, out[0].Res) // at most one is set
 }
 
-// AppendWithUsers is like Append, but keeps the users of events, so that they can be checked on replay.
+// AppendWithUsers is like Append, but also stores the user id of each event. Events of erased users can then be
+// dropped when the spool is drained.
 func (s *Spool) AppendWithUsers(ctx context.Context, ms []likes.Mutation) error {
 	return s.append(ctx, ms, ids.Known{}, true)
 }

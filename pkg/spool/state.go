@@ -24,7 +24,8 @@ type state struct {
 	latest map[likes.Edge]pending
 }
 
-// pending holds the state that an edge's queued entries will give it, and the id of the entry whose clock wins.
+// pending holds the state that an edge will have once its queued entries are applied. The id identifies the entry
+// with the highest timestamp.
 type pending struct {
 	id       int64
 	register likes.Register
@@ -131,8 +132,9 @@ func (s *Spool) Full() bool {
 const (
 	// minFree is the free disk space below which the spool counts as full.
 	minFree = 64 << 10
-	// retryDisk is how long the spool counts as full after a failed write. This state must expire by itself. An
-	// instance that is not ready gets no writes, so it would never notice that the disk has recovered.
+	// retryDisk is how long the spool counts as full after a failed write. A full spool can fail the readiness
+	// check, which stops all traffic to the instance. No write would then show that the disk has recovered, so this
+	// state must expire by itself.
 	retryDisk = 10 * time.Second
 )
 

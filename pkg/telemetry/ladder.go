@@ -56,7 +56,7 @@ func (l *ladderMetrics) Collect(ch chan<- prometheus.Metric) {
 		if b.Up {
 			up = 1
 		} else {
-			closed-- // the breaker is still open
+			closed-- // the breaker has not closed since it last opened
 		}
 		gauge(l.up, up, b.Name)
 		counter(l.transitions, float64(b.Opened), b.Name, "down")

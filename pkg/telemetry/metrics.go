@@ -14,9 +14,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// latencyBuckets are the histogram bounds, in seconds. They include the service's latency goals and alert
-// thresholds: 50 and 100 ms for writes, 20 and 50 ms for reads, and 15 ms for batches. The share of requests that
-// meet a goal is therefore exact, not interpolated.
+// latencyBuckets are the histogram bounds, in seconds. Each latency goal and alert threshold is one of the bounds,
+// so the fraction of requests that meet it needs no interpolation. These values are 50 and 100 ms for writes, 20 and
+// 50 ms for reads, and 15 ms for batches.
 var latencyBuckets = []float64{.0005, .001, .002, .003, .005, .01, .015, .02, .03, .05, .1, .2, .5, 1, 2.5, 5}
 
 // Metrics holds the instruments of one process. It is safe for concurrent use.

@@ -36,7 +36,8 @@ func (r *Regions) Diverged(peer string, counters int) {
 	r.diverged.WithLabelValues(peer).Set(float64(counters))
 }
 
-// ForgetLeader removes the values that only a region's leader measures.
+// ForgetLeader removes the values set by CatalogLag and Diverged. Only one process in each region, the leader,
+// measures them.
 func (r *Regions) ForgetLeader() {
 	r.catalog.Reset()
 	r.diverged.Reset()

@@ -16,8 +16,9 @@ type bucket struct {
 	minute int64
 }
 
-// Changes to buckets are appended to a table, in rows of up to about rowBytes. All buckets in a row belong to the
-// same span, a period of spanMinutes. The upper 32 bits of the row's id hold the number of that span.
+// Changes to the per-minute counts (buckets) are appended to a table. Each row holds up to about rowBytes of
+// changes, all for the same period of spanMinutes minutes. Such a period is called a span. The upper 32 bits of the
+// row's id hold the number of the span.
 const spanMinutes, rowBytes = 10, 16 << 10
 
 // spans returns the range of rows that covers the given minutes.

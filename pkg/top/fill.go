@@ -31,9 +31,10 @@ type Stores struct {
 // with the hash of its edge.
 var staged = outbox.Range{Table: tables.TopBuckets, From: math.MinInt64, To: -1}
 
-// fill builds the buckets and lists from scratch, as of one position in the change feed. Cassandra has no
-// snapshots, so the scan may see later writes. For each edge that is written during the scan, fill therefore takes
-// the earlier state from the feed instead.
+// fill builds the per-minute counts and the lists from scratch. It notes the current position in the change feed,
+// and then scans all edges. The result must reflect exactly that position, but Cassandra has no snapshots, so the
+// scan may see later writes. For each edge that changed during the scan, fill therefore uses the previous state that
+// the feed has recorded.
 func (w *worker) fill(ctx context.Context) error {
 	w.windows.now = w.minute()
 	if err := w.job.Save(ctx, outbox.Edit{Delete: []outbox.Range{outbox.All(tables.TopBuckets)}}); err != nil {
@@ -80,8 +81,8 @@ func (w *worker) stage(ctx context.Context) error {
 	})
 }
 
-// unstage adds up the temporary rows into buckets, and deletes the rows. If an edge has changed since the start
-// cursor, its state at that cursor is counted instead.
+// unstage sums the likes in the temporary rows by item and minute, and then deletes those rows. If an edge has
+// changed since the given position in the change feed, unstage uses the state that the edge had at that position.
 func (w *worker) unstage(ctx context.Context, start changes.Cursor) error {
 	hash, written, deltas := w.Feed.Hasher(), map[uint64]bool{}, map[bucket]int64{}
 	end, err := w.Feed.Sync(ctx)

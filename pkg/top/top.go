@@ -1,12 +1,14 @@
 // Package top keeps the lists of the most liked and the trending items.
 //
-// One instance follows the change feed and stores each list as a single row, so reading a list costs
-// the same for any number of items. An index on the counts would instead slow every like down.
+// A worker on one instance follows the change feed, and stores each list as a single row. The cost of reading a list
+// thus does not depend on the number of items. The alternative, an index on the counts, would slow down every like.
 //
-// A list for a time window counts the likes that were made in that window and have not been undone. The worker
-// keeps these sums in memory. It also stores them per minute, so that it can expire old likes and recover after a
-// restart. For the all-time list, the worker keeps the highest-ranked items as candidates, and reads the stored
-// count of each item that changes.
+// For a time window, items are ranked by the number of likes that were made in that window and have not been undone.
+// The worker keeps these sums in memory. It also stores a count for each item and minute, called a bucket, so that
+// it can expire old likes and recover after a restart.
+//
+// For the all-time list, the worker tracks only the highest-ranked items. When any item changes, the worker reads
+// its stored count and ranks it against them.
 package top
 
 import (

@@ -37,9 +37,9 @@ func decay(w int, age int64) float64 { return math.Exp2(-4 * float64(age) / floa
 // have not been counted before.
 const never = math.MinInt64 / 2
 
-// count updates the sums for a bucket with n likes. It compares the windows at ws.now with the windows at the
-// given earlier minute. The likes are added to each window that the bucket has entered since then, and subtracted
-// from each window that it has left.
+// count updates an item's sums for the n likes that it received in minute b.minute. The time windows have moved
+// forward from the given earlier minute to ws.now. The likes are added to each window that has begun to cover
+// b.minute, and subtracted from each window that no longer covers it.
 func (ws *windows) count(b bucket, n, earlier int64) {
 	board := Board{b.Counter, b.Item.Type}
 	s := ws.boards[board][b.Item.ID]

@@ -108,8 +108,8 @@ func (w *worker) step(ctx context.Context) (more bool, err error) {
 	return more, w.publish(ctx, next, w.bucketRows(deltas))
 }
 
-// exhausted reports whether so many candidates have dropped out that untracked items may belong
-// in the list.
+// exhausted reports whether an all-time list must be rebuilt. That is the case if it has shrunk below Depth items,
+// and there may be liked items that it does not track.
 func (r *ranking) exhausted() bool { return len(r.items) < Depth && r.floor.Count > 0 }
 
 // recount reads the stored counts of the given keys, and updates the all-time lists with them.

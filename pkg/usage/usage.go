@@ -1,5 +1,5 @@
-// Package usage reports mistakes in flags, configuration or input. Such an error is exit code 2 in a
-// command, and status 400 on the admin listener.
+// Package usage reports mistakes in flags, configuration or input. After such an error, a command exits with code 2,
+// and the admin listener responds with status 400.
 package usage
 
 import (
@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// markedError is a [likes.ErrInvalid] that changed nothing.
+// markedError wraps a [likes.ErrInvalid] to mark it as a usage error. The failed operation has changed nothing.
 type markedError struct{ error }
 
 func (e markedError) Unwrap() error { return e.error }
@@ -31,5 +31,5 @@ func Mark(err error) error {
 	return err
 }
 
-// Quoted returns any text in a shell's single quotes.
+// Quoted puts text in single quotes, escaped so that a shell reads it as one literal word.
 func Quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

@@ -19,7 +19,7 @@ type Key [16]byte
 // in the paper by Aumasson and Bernstein (https://www.aumasson.jp/siphash/siphash.pdf). Hash does not allocate.
 func (k Key) Hash(user likes.UserID) store.UserHash {
 	var id [8]byte
-	binary.LittleEndian.PutUint64(id[:], uint64(user)) //nolint:gosec // the bits are the id
+	binary.LittleEndian.PutUint64(id[:], uint64(user)) //nolint:gosec // the conversion keeps all bits of the id
 	low, high := siphash.Hash128(binary.LittleEndian.Uint64(k[:8]), binary.LittleEndian.Uint64(k[8:]), id[:])
 	var h store.UserHash
 	binary.LittleEndian.PutUint64(h[:8], low)

@@ -16,9 +16,10 @@
 // Without the tag, a client could forge a clock far in the future. That would block later changes to the edge, and
 // make reads wait for a version that never arrives.
 //
-// The edge is not encrypted, because the client already knows it. The mark must stay secret: it may be a count's
-// version, which reveals how often a hidden count has changed. The mark is encrypted with AES-CTR, using the tag
-// of the plaintext as the nonce, as in SIV (RFC 5297). This reveals only whether two versions are equal.
+// The counter, item and user are not encrypted, because the client already knows them. The mark must stay secret. It
+// can equal the version of the item's count, and so reveal how often a hidden count has changed. The mark is
+// encrypted with AES-CTR. The tag is computed before encryption and serves as the nonce, as in SIV (RFC 5297). The
+// ciphertext reveals only whether two tokens have the same contents.
 package version
 
 import (

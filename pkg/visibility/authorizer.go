@@ -20,7 +20,8 @@ type AuthorizerConfig struct {
 	Log   *slog.Logger
 }
 
-// maxAnswer limits a response to three times the size of [likes.MaxRead] decisions.
+// maxAnswer is the maximum size of a response in bytes. It is three times the size needed for [likes.MaxRead]
+// decisions.
 const maxAnswer = 64 << 10
 
 const (

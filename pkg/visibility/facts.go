@@ -22,7 +22,8 @@ type RowQuery struct {
 	Limit               int
 }
 
-// Tie is a block that affects User, in either direction, or a follow by User.
+// Tie is a block or a follow. For a block, User may be either the blocking or the blocked user. For a follow, User
+// is the follower.
 type Tie struct {
 	User   likes.UserID
 	Follow bool
@@ -65,7 +66,7 @@ func (o origin) age(v *journal.View) time.Duration {
 	return v.Age(o.Stamp)
 }
 
-// itemKey has no padding, so that it is hashed in one step.
+// itemKey holds an item's type and id. Unlike likes.Item, it has no struct padding, which makes it faster to hash.
 type itemKey [2]int64
 
 func keyOf(item likes.Item) itemKey { return itemKey{int64(item.Type), int64(item.ID)} }

@@ -61,12 +61,12 @@ type Config struct {
 	StandbyDo func(context.Context, func(context.Context) error) error
 }
 
-// Guard decides who may see an item, from memory where it can. It fails closed: if it cannot
-// find out, it returns an error, never "visible" or "not found".
+// Guard decides who may see an item, using cached data where possible. If it cannot get the data for a decision, it
+// returns an error. It never guesses that the item is visible or does not exist.
 //
-// While the catalog has no items, a decision costs one atomic load. Otherwise the guard decides from cached rows. That
-// is not possible without Config.Rows, or for a viewer with very many blocks or follows. In those cases it queries the
-// source, and caches the decision for Config.Cache.
+// While no item is registered, a decision costs one atomic load. Otherwise the guard decides from cached items,
+// blocks and follows. It cannot do so if Config.Rows is nil, or if the viewer has too many blocks or follows to
+// cache. It then queries the source, and caches the decision for the duration Config.Cache.
 //
 // If the source goes down, the guard keeps working for up to Config.Stale. It allows the items that were last known to
 // be public, and repeats its earlier decisions about restricted items. Such decisions are marked as stale.
@@ -88,10 +88,10 @@ type Guard struct {
 
 	journal *journal.Follower // times in this struct are nanoseconds since the follower was created
 
-	// until caches the result of the restricts function. It is positive if nothing is restricted, negative if something
-	// is, and 0 if unknown. Its absolute value is the time at which the result expires.
+	// until caches whether any item is restricted. The value is positive if no item is restricted, negative if some
+	// item is, and 0 if this is unknown. Its absolute value is the time at which this information expires.
 	until  atomic.Int64
-	mu     sync.Mutex // held to update the fields until and rows together
+	mu     sync.Mutex // held while g.until and g.rows are updated together
 	rows   uint64     // number of calls to ForgetItem, to detect a change during a query
 	flight singleflight.Group
 

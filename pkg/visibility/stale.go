@@ -58,7 +58,7 @@ func (g *Guard) lastRestricted() restriction {
 func (g *Guard) Unrestricted() bool { return g.lastRestricted() != restricted }
 
 // looksWhileStale is the number of times that Watch polls during one period of Config.Stale. When an outage begins,
-// even an idle guard can thus use its data for at least 29/30 of that period.
+// the last result is thus at most 1/30 of that period old, and stays usable for the rest of the period.
 const looksWhileStale = 30
 
 // Watch polls for restrictions until the context ends, so that an idle guard

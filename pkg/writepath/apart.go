@@ -10,9 +10,10 @@ import (
 // is invalid, so that the others should be retried without it. See [Apart].
 func Refused(err error, n int) bool { return n > 1 && errors.Is(err, likes.ErrInvalid) }
 
-// Apart retries a rejected batch by splitting it in half recursively, so that one invalid write does not fail
-// other users' writes. Each split costs two transactions. Apart stores the result of in[i] in out[i]. The result
-// of a failed write is answer(err).
+// Apart retries a rejected batch, so that one invalid write does not make other users' writes fail. It calls try for
+// each half of the batch, and splits any rejected half again. Each split costs two transactions.
+//
+// Apart stores the result of in[i] in out[i]. For a failed write, it calls answer to convert the error to a result.
 func Apart[In, Out any](in []In, out []Out, try func([]In, []Out) error, answer func(error) Out) {
 	half := len(in) / 2
 	for _, part := range [...][2]int{{0, half}, {half, len(in)}} {

@@ -3,10 +3,12 @@
 //
 //	Apply → validate → lane by item → batch → fold → Store → results
 //
-// Mutations are batched (pkg/batch) and reduced to one write per edge or event (pkg/fold). There are separate
-// batchers for new operations from clients, for replays, and for events such as views. This is because their rules
-// differ (see likes.Register), and because a bulk import must not delay users. All operations on an edge share a
-// write queue, called a lane. So do all operations on a counter, unless its item saturates the lane.
+// Mutations are batched (pkg/batch) and reduced to one write per edge or event (pkg/fold). New operations from
+// clients, replays, and events such as views are batched separately. They follow different rules (see
+// likes.Register), and a bulk import must not delay users.
+//
+// Each batcher has several write queues, called lanes. All operations on an item normally use the same lane. If an
+// item overloads its lane, its edges are spread over all lanes, and each edge still uses a single lane.
 //
 // Batches go to a [Store], which is the database or a tier's wrapper around it.
 package writepath

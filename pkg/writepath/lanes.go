@@ -10,15 +10,16 @@ import (
 // lanes assigns mutations to write queues (lanes) by item. Transactions of the same process thus do not contend
 // for row locks, and each counter is written once per batch.
 //
-// If one item saturates its lane and the store runs transactions concurrently, the item's mutations are spread
-// over all lanes by user id. Each edge still maps to one lane. The transactions write their edges in parallel.
-// They wait for each other only at the counter row, which they lock for at most the last third of their duration.
+// If one item overloads its lane and the store runs transactions concurrently, the item's mutations are spread over
+// all lanes by user id. Each edge still maps to one lane, so the transactions can write their edges in parallel.
+// They contend only for the item's counter row. A transaction holds that lock for at most the last third of its
+// duration.
 type lanes struct {
-	// wide holds, for each lane, its hot item that is now spread over all lanes, or nil.
+	// wide[i] is the hot item that belongs to lane i but is currently spread over all lanes, or nil.
 	wide []atomic.Pointer[likes.Item]
-	// many and few are the thresholds for spreading an item. Spreading starts when the item makes up over half of
-	// a batch of size >= many. It stops when the item has n < few mutations in a batch. If many is 0, spreading is
-	// off.
+	// An item is spread over all lanes once it fills more than half of a batch that has at least spreadFrom
+	// mutations. Spreading stops when the item has fewer than stopBelow mutations in a batch. If spreadFrom is 0, no
+	// item is ever spread.
 	many, few int
 }
 

@@ -19,8 +19,8 @@ type Config struct {
 	Issue  batch.Config
 	Replay batch.Config
 	Tally  batch.Config
-	// Retention is how long event ids are kept for deduplication. It must be
-	// positive, and exceed the delay of any retry, spool or mirror.
+	// Retention is how long event ids are kept for deduplication. It must be positive. It must also exceed the
+	// longest time by which a retry, the spool or mirroring can delay a duplicate.
 	Retention time.Duration
 	// Spread lets a hot item use all write queues (lanes) when it saturates its own. This helps if the store runs
 	// transactions concurrently.
@@ -101,7 +101,7 @@ func Start(db Store, clk *clock.Clock, cfg Config, hooks Hooks) (*Path, error) {
 			return nil, err // cannot happen after the validation above
 		}
 	}
-	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // forgetting is nobody's call; Close ends it
+	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // background work, which Close cancels
 	p.stopForgetting = stop
 	p.forgetting.Go(func() { Forget(ctx, p.store, clk, cfg.Retention, hooks.Forgot) })
 	return p, nil

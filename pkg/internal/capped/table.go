@@ -5,9 +5,9 @@ import (
 	"unsafe"
 )
 
-// Table is a bounded hash table with linear probing. A lookup touches one place in memory, whereas a Go map with an LRU
-// list touches six. A full table evicts a key that was not used since the last sweep (the CLOCK algorithm). The caller
-// supplies the hashes, which must not be 0.
+// Table is a bounded hash table with linear probing. A lookup accesses one place in memory, compared with six for a
+// Go map with an LRU list. A full table evicts a key that has not been used recently, chosen by the CLOCK algorithm.
+// The caller supplies the hashes, which must not be 0.
 type Table[K comparable, V any] struct {
 	most, len int
 	slots     []Slot[K, V]
@@ -48,7 +48,7 @@ func (t *Table[K, V]) Home(hash uint32) *Slot[K, V] {
 func (t *Table[K, V]) home(hash uint32) int { return scale(hash, len(t.slots)) }
 
 // scale maps a hash to the range [0, n).
-func scale(hash uint32, n int) int { return int(uint64(hash) * uint64(n) >> 32) } //nolint:gosec // below n
+func scale(hash uint32, n int) int { return int(uint64(hash) * uint64(n) >> 32) } //nolint:gosec // the result is below n
 
 // allocate replaces the slots by n empty ones.
 func (t *Table[K, V]) allocate(n int) {
@@ -153,7 +153,7 @@ func Prefetch[K comparable, V any](n int, slot func(int) *Slot[K, V]) {
 //go:noinline
 func touch[K comparable, V any](slots []*Slot[K, V]) (sum byte) {
 	for _, s := range slots {
-		b := unsafe.Slice((*byte)(unsafe.Pointer(s)), unsafe.Sizeof(*s)) //nolint:gosec // the slot's own bytes
+		b := unsafe.Slice((*byte)(unsafe.Pointer(s)), unsafe.Sizeof(*s)) //nolint:gosec // the slice covers only the slot
 		sum += b[0] + b[len(b)-1]
 	}
 	return sum
