@@ -39,7 +39,7 @@ const (
 	firstStep = 200
 	// A merge waits until the operations that were accepted before it have been applied. It checks this backlog once
 	// per pollInterval, and gives up if the size of the backlog does not change for stallTimeout.
-	askEvery, patience = 200 * time.Millisecond, 90 * time.Second
+	pollInterval, stallTimeout = 200 * time.Millisecond, 90 * time.Second
 	// rest is the pause after a step, as a multiple of the step's duration. The rate limit alone would not protect a
 	// slow store.
 	rest = 2
@@ -144,7 +144,7 @@ func (w *Work) Run(ctx context.Context) (Summary, error) {
 	var stands error
 	for _, u := range w.config.Users {
 		err := w.user(ctx, u)
-		if errors.Is(err, errStands) { // continue with the other users
+		if errors.Is(err, errStalled) { // continue with the other users
 			stands = err
 			continue
 		}
@@ -198,8 +198,8 @@ func (w *Work) user(ctx context.Context, u likes.UserID) error {
 	return w.ended(u, at)
 }
 
-// errStands means that a merge is stuck, because the earlier operations that it waits for are not being applied.
-var errStands = errors.New("none of them was applied for so long")
+// errStalled means that a merge is stuck, because the earlier operations that it waits for are not being applied.
+var errStalled = errors.New("none of them was applied for so long")
 
 // wait polls a merge until the user's earlier operations have all been applied.
 func (w *Work) wait(ctx context.Context, u likes.UserID, now store.Erasure) (store.Erasure, error) {
@@ -209,11 +209,11 @@ func (w *Work) wait(ctx context.Context, u likes.UserID, now store.Erasure) (sto
 		if now.Waits != before {
 			last = time.Now()
 		}
-		if time.Since(last) > patience {
+		if time.Since(last) > stallTimeout {
 			return now, likes.Errorf(likes.ErrUnavailable, "the merge waits until %d operations are applied that were accepted before it, and for %v: %w; check that an aggregator runs, "+
-				"and that the log, all databases, all instances and at tier 5 MirrorMaker are up; nothing was moved and nothing is lost", now.Waits, patience, errStands)
+				"and that the log, all databases, all instances and at tier 5 MirrorMaker are up; nothing was moved and nothing is lost", now.Waits, stallTimeout, errStalled)
 		}
-		if err := retry.Sleep(ctx, askEvery); err != nil {
+		if err := retry.Sleep(ctx, pollInterval); err != nil {
 			return now, err
 		}
 		var err error

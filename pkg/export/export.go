@@ -65,7 +65,7 @@ func New(w store.Walker, out io.Writer, c Config) (*Export, error) {
 		return nil, err
 	}
 	if c.Pseudonyms != nil {
-		sink = newPseudonyms(sink, *c.Pseudonyms, shuffled)
+		sink = newPseudonyms(sink, *c.Pseudonyms, maxSortRows)
 	}
 	return &Export{
 		walker: w, config: c, out: sink,

@@ -17,8 +17,8 @@ type Pseudonyms struct {
 	ExactTime bool
 }
 
-// shuffled is the maximum number of rows that are buffered and sorted by pseudonym together (about 14 MB).
-const shuffled = 1 << 17
+// maxSortRows is the maximum number of rows that are buffered and sorted by pseudonym together (about 14 MB).
+const maxSortRows = 1 << 17
 
 // pseudonyms is a sink wrapper that replaces user ids with pseudonyms.
 //

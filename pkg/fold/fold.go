@@ -41,7 +41,7 @@ func (f *Folder) Issue(ms []likes.Mutation, clock func() likes.Clock) []store.Wr
 		w.Clock = max(w.Clock, m.After.Next())
 		liked := m.Op == likes.Set
 		if liked && !w.Liked {
-			w.LikedAt = began(m.LikedAt, w.Clock)
+			w.LikedAt = likeTime(m.LikedAt, w.Clock)
 		}
 		w.Restarted = w.Restarted || !liked
 		w.Liked = liked
@@ -58,14 +58,14 @@ func (f *Folder) Replay(ms []likes.Mutation) []store.Write {
 		if !newer(m, w) {
 			continue
 		}
-		w.Clock, w.Liked, w.LikedAt, w.Cause = m.Fixed, m.Op == likes.Set, began(m.LikedAt, m.Fixed), m.Cause
+		w.Clock, w.Liked, w.LikedAt, w.Cause = m.Fixed, m.Op == likes.Set, likeTime(m.LikedAt, m.Fixed), m.Cause
 	}
 	return f.writes
 }
 
-// began returns the time to store for a like. It truncates the given time to microseconds, which is the precision of
+// likeTime returns the time to store for a like. It truncates the given time to microseconds, which is the precision of
 // the stores. If the given time is zero, it uses the operation's timestamp instead.
-func began(at time.Time, clock likes.Clock) time.Time {
+func likeTime(at time.Time, clock likes.Clock) time.Time {
 	if at.IsZero() {
 		return clock.Time()
 	}

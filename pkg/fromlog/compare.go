@@ -33,8 +33,8 @@ type pass struct {
 func (p *pass) step(ctx context.Context, from, to int64) error {
 	if p.ops == nil {
 		p.ops = make([][]op, len(p.Databases))
-		p.partitions = slices.Repeat([]int{p.partition}, asked)
-		p.at, p.events = make([]store.EdgeAt, asked), make([]store.EventAt, asked)
+		p.partitions = slices.Repeat([]int{p.partition}, queryBatch)
+		p.at, p.events = make([]store.EdgeAt, queryBatch), make([]store.EventAt, queryBatch)
 	}
 	if err := p.read(ctx, from, to); err != nil {
 		return err
@@ -102,7 +102,7 @@ func (p *pass) lostEdges(ctx context.Context, c int, ops []op, writes []store.Wr
 		}
 		return places[w.Edge]
 	}
-	for some := range slices.Chunk(writes, asked) {
+	for some := range slices.Chunk(writes, queryBatch) {
 		p.edges = p.edges[:0]
 		for i := range some {
 			p.edges = append(p.edges, some[i].Edge)
@@ -185,7 +185,7 @@ func (p *pass) lostEvents(ctx context.Context, c int, ops []op, adds []store.Add
 			}
 		}
 	}
-	for some := range slices.Chunk(adds, asked) {
+	for some := range slices.Chunk(adds, queryBatch) {
 		err := retry.Do(ctx, func() error {
 			return p.Databases[c].EventsAt(ctx, p.Topic, some, p.partitions[:len(some)], p.events[:len(some)])
 		})
@@ -230,7 +230,7 @@ func (p *pass) counters(ctx context.Context, c int, writes []store.Write) error 
 	p.mu.Unlock()
 	for some := range slices.Chunk(keys, reconcile.MaxKeys/2) {
 		walk, err := reconcile.New(p.Databases[c], reconcile.Config{Keys: some, DryRun: p.config.DryRun, PerSecond: reconcile.MaxPerSecond},
-			func(f reconcile.Found) error { return p.tell(p.counter(c, f)) })
+			func(f reconcile.Found) error { return p.reportDifference(p.counter(c, f)) })
 		if err != nil {
 			return err
 		}

@@ -6,4 +6,4 @@ import "time"
 const Step = step
 
 // SetPatience sets how long rewound partitions may stay unleased.
-func (w *Walk) SetPatience(d time.Duration) { w.patience = d }
+func (w *Walk) SetPatience(d time.Duration) { w.awaitTimeout = d }

@@ -52,7 +52,7 @@ const (
 	// step is the number of offsets that are read and compared as one chunk, which takes about 2 MB.
 	step = 16_384
 	// queryBatch is the number of edges or events per query. repairBatch is their number per repair transaction.
-	asked, written = 1000, 500
+	queryBatch, repairBatch = 1000, 500
 	// workers is the number of partitions that are compared concurrently, so that log
 	// reads overlap with database queries.
 	workers = 4
@@ -185,10 +185,10 @@ type Walk struct {
 	sum      Summary
 	compared map[store.Key]struct{}
 
-	paying sync.Mutex // serializes waits for the rate limit
-	pacer  *pace.Pacer
+	throttleMu sync.Mutex // serializes waits for the rate limit
+	pacer      *pace.Pacer
 
-	patience time.Duration // how long Await waits for an aggregator; only tests change it
+	awaitTimeout time.Duration // how long Await waits for an aggregator; only tests change it
 }
 
 // New prepares a scan, or returns ErrInvalid for a bad configuration. The scan
@@ -198,7 +198,7 @@ func New(ctx context.Context, s Stores, c Config, found func(Difference) error) 
 	if err := c.Check(s.Log.Partitions()); err != nil {
 		return nil, err
 	}
-	w := &Walk{Stores: s, config: c, found: found, pacer: pace.New(c.PerSecond), compared: map[store.Key]struct{}{}, patience: abandoned}
+	w := &Walk{Stores: s, config: c, found: found, pacer: pace.New(c.PerSecond), compared: map[store.Key]struct{}{}, awaitTimeout: defaultAwaitTimeout}
 	if err := w.plan(ctx); err != nil {
 		return nil, err
 	}
@@ -369,8 +369,8 @@ func (w *Walk) add(add func(sum *Summary)) {
 	add(&w.sum)
 }
 
-// tell reports a difference.
-func (w *Walk) tell(d Difference) error {
+// reportDifference adds a difference to the summary, and passes it to the callback.
+func (w *Walk) reportDifference(d Difference) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sum.Differences++
@@ -380,9 +380,9 @@ func (w *Walk) tell(d Difference) error {
 	return w.found(d)
 }
 
-// pay waits until the rate limit allows n more records.
-func (w *Walk) pay(ctx context.Context, n int) error {
-	w.paying.Lock()
-	defer w.paying.Unlock()
+// throttle waits until the rate limit allows n more records.
+func (w *Walk) throttle(ctx context.Context, n int) error {
+	w.throttleMu.Lock()
+	defer w.throttleMu.Unlock()
 	return w.pacer.Wait(ctx, n)
 }

@@ -38,14 +38,14 @@ func (p *pass) read(ctx context.Context, from, to int64) error {
 	return nil
 }
 
-// empty is how many reads in a row may return no records before the remaining offsets are treated
+// maxEmptyReads is how many reads in a row may return no records before the remaining offsets are treated
 // as a gap. Mirrored topics have such gaps, because Kafka's transaction markers occupy offsets.
-const empty = 4
+const maxEmptyReads = 4
 
-// towards reads the next records of a partition, which is known to reach the given offset. If there are no records
+// nextRecords reads the next records of a partition, which is known to reach the given offset. If there are no records
 // and Kafka reports an earlier end, it returns ErrUnavailable so that the caller retries. A new partition leader can
 // report such an outdated end. The missing offsets must not be mistaken for a gap.
-func towards(ctx context.Context, r store.LogReader, to int64) ([]store.Record, error) {
+func nextRecords(ctx context.Context, r store.LogReader, to int64) ([]store.Record, error) {
 	rs, end, err := r.Next(ctx)
 	if err == nil && len(rs) == 0 && end < to {
 		err = likes.Errorf(likes.ErrUnavailable, "the partition ends at offset %d, and had reached %d", end, to)
@@ -63,10 +63,10 @@ func (p *pass) follow(ctx context.Context, at, to int64) (int64, error) {
 	defer func() { _ = r.Close() }() // read-only, so a close error loses nothing
 	for nothing := 0; at < to; {
 		var rs []store.Record
-		if err := retry.Do(ctx, func() (err error) { rs, err = towards(ctx, r, to); return err }); err != nil {
+		if err := retry.Do(ctx, func() (err error) { rs, err = nextRecords(ctx, r, to); return err }); err != nil {
 			return at, err
 		}
-		if nothing++; len(rs) == 0 && nothing == empty {
+		if nothing++; len(rs) == 0 && nothing == maxEmptyReads {
 			p.add(func(sum *Summary) { sum.Gaps += to - at })
 			return to, nil
 		}
@@ -81,7 +81,7 @@ func (p *pass) follow(ctx context.Context, at, to int64) (int64, error) {
 			p.add(func(sum *Summary) { sum.Records += int64(n); sum.Gaps += last - at - int64(n) })
 			at = last
 		}
-		if err := p.pay(ctx, n); err != nil {
+		if err := p.throttle(ctx, n); err != nil {
 			return at, err
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // repairEdges writes the lost edges to database c, and reports each one as a
 // difference. In a dry run it only reports them.
 func (p *pass) repairEdges(ctx context.Context, c int, lost []lostEdge) error {
-	for some := range slices.Chunk(lost, written) {
+	for some := range slices.Chunk(lost, repairBatch) {
 		states, errs := make([]State, len(some)), make([]error, len(some))
 		if !p.config.DryRun {
 			if err := p.replay(ctx, c, some, states, errs); err != nil {
@@ -25,7 +25,7 @@ func (p *pass) repairEdges(ctx context.Context, c int, lost []lostEdge) error {
 				p.add(func(sum *Summary) { sum.Erased++ })
 				continue
 			}
-			err := p.tell(Difference{
+			err := p.reportDifference(Difference{
 				Kind: Edge, State: states[i], Err: errs[i], Database: c, Edge: l.Edge, Partition: p.partition, Offset: l.offset,
 				Log: likes.Register{Liked: l.Liked, Clock: l.Clock, LikedAt: l.LikedAt}, Stored: l.stored,
 			})
@@ -76,7 +76,7 @@ func (p *pass) replay(ctx context.Context, c int, lost []lostEdge, states []Stat
 // repairEvents adds the lost events to database c, and reports each one as a
 // difference. In a dry run it only reports them.
 func (p *pass) repairEvents(ctx context.Context, c int, lost []lostEvent) error {
-	for some := range slices.Chunk(lost, written) {
+	for some := range slices.Chunk(lost, repairBatch) {
 		states, errs := make([]State, len(some)), make([]error, len(some))
 		if !p.config.DryRun {
 			if err := p.count(ctx, c, some, states, errs); err != nil {
@@ -84,7 +84,7 @@ func (p *pass) repairEvents(ctx context.Context, c int, lost []lostEvent) error 
 			}
 		}
 		for i, l := range some {
-			err := p.tell(Difference{
+			err := p.reportDifference(Difference{
 				Kind: Event, State: states[i], Err: errs[i], Database: c, Edge: likes.Edge{Counter: l.Counter, Item: l.Item},
 				Partition: p.partition, Offset: l.offset, Event: l.Event,
 			})

@@ -22,9 +22,9 @@ type Rewound struct {
 const (
 	// pollEvery is the interval for polling the databases' offsets.
 	pollEvery = 500 * time.Millisecond
-	// abandoned is how long Await waits for an aggregator to lease a rewound
+	// defaultAwaitTimeout is how long Await waits for an aggregator to lease a rewound
 	// partition. It is longer than any lease, which lasts at most a minute.
-	abandoned = 90 * time.Second
+	defaultAwaitTimeout = 90 * time.Second
 )
 
 // Rewinding plans a rewind to the start of the selected range, for use with [Walk.Rewind]. It changes nothing.
@@ -90,9 +90,9 @@ func (w *Walk) Await(ctx context.Context, all []Rewound, done *atomic.Int64) err
 			idle = time.Now()
 		}
 		done.Store(sum)
-		if time.Since(idle) > w.patience {
+		if time.Since(idle) > w.awaitTimeout {
 			return likes.Errorf(likes.ErrUnavailable, "%d partitions are rewound and nobody applies them: no aggregator has held one since %v; start one (`likectl serve --roles "+
-				"aggregator`), and it applies them without this command", left, abandoned)
+				"aggregator`), and it applies them without this command", left, defaultAwaitTimeout)
 		}
 		if err := retry.Sleep(ctx, pollEvery); err != nil {
 			return err

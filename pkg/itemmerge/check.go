@@ -10,7 +10,7 @@ import (
 
 var (
 	errMergedElsewhere = likes.Errorf(likes.ErrInvalid, "the first item is already merged into another one; merge that one instead")
-	errCircle          = likes.Errorf(likes.ErrInvalid, "another merge of these items runs in the opposite direction")
+	errCycle           = likes.Errorf(likes.ErrInvalid, "another merge of these items runs in the opposite direction")
 )
 
 // check validates a merge and returns the item to merge into. If the source was already merged, check returns the

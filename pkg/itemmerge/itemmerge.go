@@ -108,7 +108,7 @@ func (s Stores) begin(ctx context.Context, r Request) error {
 		return err
 	}
 	// Check for a cycle again. If A is merged into B while B is merged into A, at least one merge now sees the other.
-	if _, err := s.follow(ctx, r.From, r.Into); errors.Is(err, errCircle) {
+	if _, err := s.follow(ctx, r.From, r.Into); errors.Is(err, errCycle) {
 		return errors.Join(err, s.Records.put(ctx, r.From, record{}))
 	} else if err != nil {
 		return err

@@ -131,7 +131,7 @@ func (s Stores) follow(ctx context.Context, path ...likes.Item) ([]likes.Item, e
 			return path, err
 		}
 		if slices.Contains(path, last.into) {
-			return nil, errCircle
+			return nil, errCycle
 		}
 		path = append(path, last.into)
 	}

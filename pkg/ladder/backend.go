@@ -77,7 +77,7 @@ func NewBackend(cfg BackendConfig) (*Backend, error) {
 	b.state.Store(&state{since: time.Now()})
 	b.breaker = gobreaker.NewCircuitBreaker[struct{}](gobreaker.Settings{
 		// Become half-open in time for the next probe.
-		Timeout: cfg.Policy.probeAway() / 2,
+		Timeout: cfg.Policy.outageProbeInterval() / 2,
 		ReadyToTrip: func(c gobreaker.Counts) bool {
 			return c.ConsecutiveFailures >= cfg.Policy.TripAfter || !b.proven.Load()
 		},
@@ -134,7 +134,7 @@ func (b *Backend) Retry(ctx context.Context, step func(context.Context) error) e
 
 // execute runs a step through the breaker.
 func (b *Backend) execute(parent context.Context, timeout time.Duration, step func(context.Context) error) (err error) {
-	defer b.tell()
+	defer b.notifyLadder()
 	ctx, cancel := context.WithTimeout(parent, timeout)
 	defer cancel()
 	_, refused := b.breaker.Execute(func() (struct{}, error) {
@@ -195,9 +195,9 @@ func (b *Backend) moved(_ string, from, to gobreaker.State) {
 	}
 }
 
-// tell notifies the ladder of a change. It must not be called under the
+// notifyLadder notifies the ladder of a change. It must not be called under the
 // breaker's lock.
-func (b *Backend) tell() {
+func (b *Backend) notifyLadder() {
 	if b.changed.Swap(false) {
 		if l := b.ladder.Load(); l != nil {
 			l.update()
@@ -206,8 +206,8 @@ func (b *Backend) tell() {
 }
 
 var (
-	errSilent   = errors.New("timed out")
-	errPanicked = errors.New("a step panicked")
+	errProbeTimeout = errors.New("timed out")
+	errPanicked     = errors.New("a step panicked")
 )
 
 // probe runs a health check through the breaker. An open breaker skips it, and
@@ -241,7 +241,7 @@ func (b *Backend) ask(ctx context.Context) error {
 		b.probing = nil
 		return err
 	case <-ctx.Done():
-		return errSilent
+		return errProbeTimeout
 	}
 }
 

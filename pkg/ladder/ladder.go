@@ -107,9 +107,9 @@ func Start(ctx context.Context, cfg Config, backends ...*Backend) (*Ladder, erro
 // watch probes until the context ends, with jitter so that instances do not all
 // hit a recovering backend at once.
 func (b *Backend) watch(ctx context.Context) {
-	tick := b.cfg.Policy.probeAway()
+	tick := b.cfg.Policy.outageProbeInterval()
 	for n := 1; retry.Sleep(ctx, tick*3/4+rand.N(tick/2+1)) == nil; n++ {
-		if n%hurry == 0 || !b.Up() {
+		if n%outageSpeedup == 0 || !b.Up() {
 			b.probe(ctx)
 		}
 	}
@@ -120,7 +120,7 @@ func (l *Ladder) Close(context.Context) error {
 	l.stop()
 	l.mu.Lock()
 	l.closed = true
-	l.calm()
+	l.cancelRecovery()
 	l.mu.Unlock()
 	l.probes.Wait()
 	return nil
@@ -139,13 +139,13 @@ func (l *Ladder) update() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.closed {
-		l.notice()
+		l.logChanges()
 		l.move(l.wanted())
 	}
 }
 
-// notice logs the backends that went down or recovered.
-func (l *Ladder) notice() {
+// logChanges logs the backends that went down or recovered.
+func (l *Ladder) logChanges() {
 	for i, b := range l.backends {
 		was, is := l.known[i], b.state.Load()
 		l.known[i] = is
@@ -188,10 +188,10 @@ func (l *Ladder) wanted() Mode {
 func (l *Ladder) move(to Mode) {
 	switch now := l.Mode(); {
 	case to > now:
-		l.calm()
+		l.cancelRecovery()
 		l.set(to)
 	case to == now:
-		l.calm()
+		l.cancelRecovery()
 	case l.waiting == nil:
 		l.due = to
 		var t *time.Timer
@@ -200,7 +200,7 @@ func (l *Ladder) move(to Mode) {
 			defer l.mu.Unlock()
 			if l.waiting == t { // otherwise the timer was cancelled after it fired
 				due := l.due
-				l.calm()
+				l.cancelRecovery()
 				l.set(due)
 				l.move(l.wanted())
 			}
@@ -211,8 +211,7 @@ func (l *Ladder) move(to Mode) {
 	}
 }
 
-// calm cancels a pending recovery.
-func (l *Ladder) calm() {
+func (l *Ladder) cancelRecovery() {
 	if l.waiting != nil {
 		l.waiting.Stop()
 	}

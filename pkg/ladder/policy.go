@@ -23,11 +23,11 @@ type Policy struct {
 	ProbeTimeout time.Duration
 }
 
-// probeAway returns the probe interval during an outage. It is short because waiting for the next probe prolongs
+// outageProbeInterval returns the probe interval during an outage. It is short because waiting for the next probe prolongs
 // the outage, and because the backend has no other traffic then.
-func (p Policy) probeAway() time.Duration { return p.ProbeEvery / hurry }
+func (p Policy) outageProbeInterval() time.Duration { return p.ProbeEvery / outageSpeedup }
 
-const hurry = 5
+const outageSpeedup = 5
 
 // Check returns ErrInvalid if a field is out of range. The message names the field.
 func (p Policy) Check() error {

@@ -52,9 +52,9 @@ func Pick[K any](keys []K, at []int) []K {
 
 // flight is a running fetch of a batch of keys.
 type flight[V any] struct {
-	began   time.Time
-	landed  chan struct{}
-	answers []Answer[V]
+	began    time.Time
+	finished chan struct{}
+	answers  []Answer[V]
 }
 
 // seat identifies the fetch that includes a key, and the key's index in that fetch.
@@ -68,13 +68,13 @@ type seat[V any] struct {
 //
 // The fetch function must use its own timeout instead of ctx, because other callers may be waiting for its result.
 func (f *Flights[K, V]) Do(ctx context.Context, keys []K, out []Answer[V], fetch func(keys []K, out []Answer[V])) {
-	seats, mine, own := f.board(keys)
+	seats, mine, own := f.assignKeys(keys)
 	if own != nil {
-		f.fly(own, mine, fetch)
+		f.runFetch(own, mine, fetch)
 	}
 	for i, s := range seats {
 		select {
-		case <-s.flight.landed:
+		case <-s.flight.finished:
 			out[i] = s.flight.answers[s.at]
 		default:
 			out[i] = s.wait(ctx)
@@ -84,16 +84,16 @@ func (f *Flights[K, V]) Do(ctx context.Context, keys []K, out []Answer[V], fetch
 
 func (s seat[V]) wait(ctx context.Context) Answer[V] {
 	select {
-	case <-s.flight.landed:
+	case <-s.flight.finished:
 		return s.flight.answers[s.at]
 	case <-ctx.Done():
 		return Answer[V]{Err: likes.Errorf(likes.ErrUnavailable, "a shared fetch timed out: %w", ctx.Err())}
 	}
 }
 
-// board assigns each key to a running fetch, or else to a new fetch. It returns the assignments, the keys of the new
+// assignKeys assigns each key to a running fetch, or else to a new fetch. It returns the assignments, the keys of the new
 // fetch, and the new fetch itself, which may be nil.
-func (f *Flights[K, V]) board(keys []K) (seats []seat[V], mine []K, own *flight[V]) {
+func (f *Flights[K, V]) assignKeys(keys []K) (seats []seat[V], mine []K, own *flight[V]) {
 	seats = make([]seat[V], len(keys))
 	now := time.Now()
 	f.mu.Lock()
@@ -102,7 +102,7 @@ func (f *Flights[K, V]) board(keys []K) (seats []seat[V], mine []K, own *flight[
 		s, ok := f.seats[k]
 		if !ok || now.Sub(s.flight.began) >= f.fresh && s.flight != own {
 			if own == nil {
-				own = &flight[V]{began: now, landed: make(chan struct{})}
+				own = &flight[V]{began: now, finished: make(chan struct{})}
 				mine = make([]K, 0, len(keys)-i)
 			}
 			s = seat[V]{flight: own, at: len(mine)}
@@ -114,8 +114,8 @@ func (f *Flights[K, V]) board(keys []K) (seats []seat[V], mine []K, own *flight[
 	return seats, mine, own
 }
 
-// fly calls fetch, and then wakes the callers that wait for the result. It wakes them even if fetch panics.
-func (f *Flights[K, V]) fly(own *flight[V], keys []K, fetch func([]K, []Answer[V])) {
+// runFetch calls fetch, and then wakes the callers that wait for the result. It wakes them even if fetch panics.
+func (f *Flights[K, V]) runFetch(own *flight[V], keys []K, fetch func([]K, []Answer[V])) {
 	own.answers = make([]Answer[V], len(keys))
 	done := false
 	defer func() {
@@ -131,7 +131,7 @@ func (f *Flights[K, V]) fly(own *flight[V], keys []K, fetch func([]K, []Answer[V
 			}
 		}
 		f.mu.Unlock()
-		close(own.landed)
+		close(own.finished)
 	}()
 	fetch(keys, own.answers)
 	done = true

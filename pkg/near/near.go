@@ -55,7 +55,7 @@ type entry[V any] struct {
 	value V
 	// The at field is the last time that the value was known to be current. storedAt is when the value was first
 	// stored. Both are relative to Cache.origin.
-	at, came time.Duration
+	at, storedAt time.Duration
 }
 
 // New returns an empty cache. The callback compares two values of the same key, and reports whether a is older than b.
@@ -154,9 +154,9 @@ func (c *Cache[K, V]) Truth(key K, value V, at time.Time) V {
 }
 
 func (c *Cache[K, V]) put(key K, value V, at time.Time, truth bool) V {
-	e := entry[V]{value: value, at: at.Sub(c.origin), came: time.Since(c.origin)}
+	e := entry[V]{value: value, at: at.Sub(c.origin), storedAt: time.Since(c.origin)}
 	if edge, ok := any(&key).(*likes.Edge); ok {
-		c.users.of(edge.User).Store(seconds(e.came + recentFor))
+		c.users.of(edge.User).Store(seconds(e.storedAt + recentFor))
 	}
 	s, hash := c.shard(key)
 	s.mu.Lock()
@@ -169,11 +169,11 @@ func (c *Cache[K, V]) put(key K, value V, at time.Time, truth bool) V {
 	known := &found.Value
 	switch {
 	case c.older(value, known.value):
-		if !truth || e.at < known.came {
+		if !truth || e.at < known.storedAt {
 			return known.value
 		}
 	case !c.older(known.value, value): // same version: keep the later time
-		e.at, e.came = max(e.at, known.at), known.came
+		e.at, e.storedAt = max(e.at, known.at), known.storedAt
 	}
 	*known = e
 	return value

@@ -9,9 +9,9 @@ import (
 const (
 	// MinRenewal is the default minimum batch size for a background refresh.
 	MinRenewal = 64
-	// credit is the number of times that a key is refreshed in the background after its last use. One cache miss costs
+	// maxRefreshes is the number of times that a key is refreshed in the background after its last use. One cache miss costs
 	// more than all these refreshes, and delays a whole page.
-	credit = 4
+	maxRefreshes = 4
 	// renewalBatch is the maximum number of keys per refresh. It keeps a round trip at a few milliseconds. With smaller
 	// batches, keys would expire before a busy process reaches them.
 	renewalBatch = 1024
@@ -45,11 +45,11 @@ func (s *shard[K, V]) use(hash uint32, key K, expired time.Duration) (value *V, 
 		return nil, false
 	}
 	switch fresh = known.Value.at > expired; {
-	case !fresh || known.Tag == credit:
+	case !fresh || known.Tag == maxRefreshes:
 	case known.Tag > 0:
-		known.Tag = credit
+		known.Tag = maxRefreshes
 	case len(s.renewals) < s.most:
-		known.Tag, s.renewals = credit, append(s.renewals, renewal[K]{key, known.Value.at})
+		known.Tag, s.renewals = maxRefreshes, append(s.renewals, renewal[K]{key, known.Value.at})
 	}
 	return &known.Value.value, fresh
 }

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// quiet is how long probing pauses after a misleading probe: a transaction failed, a probe succeeded, and the
+	// probeBackoff is how long probing pauses after a misleading probe: a transaction failed, a probe succeeded, and the
 	// next transaction failed again. This happens on a nearly full disk, where a small write may succeed while
 	// batches fail. The first failure causes no pause, because every outage would then last at least this long.
-	quiet = 2 * time.Second
+	probeBackoff = 2 * time.Second
 	// trusted is how long a successful transaction counts as proof of health. An idle process probes at this interval.
 	trusted = 10 * time.Second
 )
@@ -30,8 +30,8 @@ type Writes struct {
 	good   time.Time // time of the last success
 	failed time.Time // time of the last failure; zero after a success
 	err    error     // the last failure
-	// excused is true if a probe has cleared a failure, and no real transaction has succeeded since.
-	excused bool
+	// clearedByProbe is true if a probe has cleared a failure, and no real transaction has succeeded since.
+	clearedByProbe bool
 }
 
 // NewWrites returns a tracker. The probe function must make a small durable write.
@@ -44,7 +44,7 @@ func (w *Writes) Done(err error) {
 	defer w.mu.Unlock()
 	switch {
 	case err == nil:
-		w.good, w.failed, w.err, w.excused = time.Now(), time.Time{}, nil, false
+		w.good, w.failed, w.err, w.clearedByProbe = time.Now(), time.Time{}, nil, false
 	case errors.Is(err, likes.ErrUnavailable), errors.Is(err, likes.ErrUncertain):
 		w.failed, w.err = time.Now(), err
 	}
@@ -69,9 +69,9 @@ func (w *Writes) Check(ctx context.Context) error {
 // Ask is like Check, but ignores earlier successes. Use it after an outage.
 func (w *Writes) Ask(ctx context.Context) error {
 	w.mu.Lock()
-	failed, err, excused := w.failed, w.err, w.excused
+	failed, err, clearedByProbe := w.failed, w.err, w.clearedByProbe
 	w.mu.Unlock()
-	if err != nil && excused && time.Since(failed) < quiet {
+	if err != nil && clearedByProbe && time.Since(failed) < probeBackoff {
 		return err
 	}
 	if err := w.write(ctx); err != nil {
@@ -80,7 +80,7 @@ func (w *Writes) Ask(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.failed.Equal(failed) { // no transaction failed during the probe
-		w.excused = w.excused || w.err != nil
+		w.clearedByProbe = w.clearedByProbe || w.err != nil
 		w.good, w.failed, w.err = time.Now(), time.Time{}, nil
 	}
 	return w.err

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// patience is the delay before progress is first shown.
-	patience = 2 * time.Second
+	// initialDelay is the delay before progress is first shown.
+	initialDelay = 2 * time.Second
 	// barEvery is the interval between redraws of the bar on a terminal. Other outputs get a line every lineEvery,
 	// which is rare enough for a log.
 	barEvery  = 200 * time.Millisecond
@@ -75,7 +75,7 @@ func (r *Reporter) run() {
 	select {
 	case <-r.stop:
 		return
-	case <-time.After(patience):
+	case <-time.After(initialDelay):
 	}
 	before, after, every := "", "\n", lineEvery
 	if r.terminal {

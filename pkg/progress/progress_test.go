@@ -19,7 +19,7 @@ func TestNothingIsSaidOfShortWork(t *testing.T) {
 		bubbletest.Run(t, func(t *testing.T) {
 			var out logtest.Buffer
 			r := start(&out, "lines", func() Sample { return Sample{Done: 1} }, terminal)
-			time.Sleep(patience - time.Millisecond)
+			time.Sleep(initialDelay - time.Millisecond)
 			r.Stop()
 			require.Empty(t, out.String())
 		})
@@ -73,7 +73,7 @@ func TestTheBarIsDrawnOnOneLineAndTakenOff(t *testing.T) {
 			bubbletest.Run(t, func(t *testing.T) {
 				var out logtest.Buffer
 				r := start(&out, "lines", func() Sample { return Sample{Done: 200, Total: total} }, true)
-				time.Sleep(patience + barEvery/2)
+				time.Sleep(initialDelay + barEvery/2)
 				r.Stop()
 				require.Equal(t, clearLine+want+clearLine, out.String())
 			})

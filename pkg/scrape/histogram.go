@@ -71,9 +71,9 @@ func (r *Reading) byLabel(name, label string) map[string]float64 {
 	return values
 }
 
-// without returns the value of the given label for each series in which the gauge is 0. The result is sorted and
+// labelsAtZero returns the value of the given label for each series in which the gauge is 0. The result is sorted and
 // never nil.
-func (r *Reading) without(name, label string) []string {
+func (r *Reading) labelsAtZero(name, label string) []string {
 	names := []string{}
 	for _, m := range r.families[name].GetMetric() {
 		if m.GetGauge().GetValue() == 0 {

@@ -8,20 +8,20 @@ import (
 
 // Metric names, as exported by the server.
 const (
-	requests   = "likectl_http_request_duration_seconds"
-	operations = "likectl_commit_operations"
-	commits    = "likectl_commit_duration_seconds"
-	failures   = "likectl_commit_failures_total"
-	queued     = "likectl_queued_operations"
-	mode       = "likectl_mode"
-	backendUp  = "likectl_backend_up"
-	spooled    = "likectl_spool_operations"
-	events     = "likectl_window_events"
-	windows    = "likectl_window_duration_seconds"
-	unwindowed = "likectl_window_failures_total"
-	behind     = "likectl_log_lag_records"
-	behindFor  = "likectl_log_lag_seconds"
-	told       = "likectl_cache_told_age_seconds"
+	requests       = "likectl_http_request_duration_seconds"
+	operations     = "likectl_commit_operations"
+	commits        = "likectl_commit_duration_seconds"
+	failures       = "likectl_commit_failures_total"
+	queued         = "likectl_queued_operations"
+	mode           = "likectl_mode"
+	backendUp      = "likectl_backend_up"
+	spooled        = "likectl_spool_operations"
+	events         = "likectl_window_events"
+	windows        = "likectl_window_duration_seconds"
+	windowFailures = "likectl_window_failures_total"
+	behind         = "likectl_log_lag_records"
+	behindFor      = "likectl_log_lag_seconds"
+	heartbeatAge   = "likectl_cache_told_age_seconds"
 )
 
 // appends is the value of the "kind" label for appends to the log. These are not counted as transactions.
@@ -98,10 +98,10 @@ func Between(old, now *Reading) View {
 	// Do not count transactions that were rejected because the partition's lease moved. The new holder commits
 	// their records.
 	unfenced := func(l labels) bool { return l["reason"] != "fenced" }
-	v.FailedCommits = rate(now.increase(old, failures, transaction) + now.increase(old, unwindowed, unfenced))
+	v.FailedCommits = rate(now.increase(old, failures, transaction) + now.increase(old, windowFailures, unfenced))
 	v.Queued = now.total(queued, all)
-	v.Mode, v.Away, v.Spooled = int(now.total(mode, all)), now.without(backendUp, "backend"), now.total(spooled, all)
-	v.Lag, v.LagSeconds, v.Told = now.total(behind, all), now.total(behindFor, all), now.total(told, all)
+	v.Mode, v.Away, v.Spooled = int(now.total(mode, all)), now.labelsAtZero(backendUp, "backend"), now.total(spooled, all)
+	v.Lag, v.LagSeconds, v.Told = now.total(behind, all), now.total(behindFor, all), now.total(heartbeatAge, all)
 	return v
 }
 

@@ -48,9 +48,9 @@ const (
 	// TestBytesAreThoseOfTheFile checks it.
 	rowBytes = 24
 
-	// sayFullEvery is the minimum interval between log messages about a full spool. A slowly draining spool can
+	// logFullEvery is the minimum interval between log messages about a full spool. A slowly draining spool can
 	// fill up many times a second.
-	sayFullEvery = time.Minute
+	logFullEvery = time.Minute
 )
 
 // Config holds the limits of a Spool. Every limit is at least 1.
@@ -95,8 +95,8 @@ type Spool struct {
 	// state thus change in the same order.
 	writing sync.Mutex
 	state   state
-	// saidFull is when a full spool was last logged. The writing mutex guards it.
-	saidFull time.Time
+	// loggedFull is when a full spool was last logged. The writing mutex guards it.
+	loggedFull time.Time
 	// failed is the time of the last append if it failed, and otherwise nil.
 	failed     atomic.Pointer[time.Time]
 	dictionary atomic.Pointer[ids.Resolver]
@@ -242,7 +242,7 @@ func (s *Spool) flush(ctx context.Context, _ int, rs []request, out []error) err
 		if !room.take(r) {
 			out[i] = likes.Errorf(likes.ErrOverloaded, "the spool %s is full: it has %s, and its limits are %d operations and %d bytes; nothing was kept; it drains by itself when "+
 				"the database is back", s.path, s.state.describe(), s.cfg.MaxEntries, s.cfg.MaxBytes)
-			s.sayFull()
+			s.logFull()
 			continue
 		}
 		fits = append(fits, r)
@@ -266,12 +266,12 @@ func (s *Spool) flush(ctx context.Context, _ int, rs []request, out []error) err
 	return nil
 }
 
-// sayFull logs that the spool is full, unless it did so recently. The caller holds s.writing.
-func (s *Spool) sayFull() {
-	if time.Since(s.saidFull) < sayFullEvery {
+// logFull logs that the spool is full, unless it did so recently. The caller holds s.writing.
+func (s *Spool) logFull() {
+	if time.Since(s.loggedFull) < logFullEvery {
 		return
 	}
-	s.saidFull = time.Now()
+	s.loggedFull = time.Now()
 	s.cfg.Log.Error("the spool is full: new operations are refused, spooled ones are kept; restore the backend that /readyz reports as down; "+
 		"likectl spool status shows what uses the space", "max_entries", s.cfg.MaxEntries, "max_bytes", s.cfg.MaxBytes, "spool", s.path)
 }

@@ -50,8 +50,8 @@ func (r *room) take(q request) bool {
 	return true
 }
 
-// fewBytes is the typical size of an encoded like.
-const fewBytes = 32
+// typicalBytes is the typical size of an encoded like.
+const typicalBytes = 32
 
 // size returns an entry's contribution to MaxBytes.
 func size(data []byte) int64 { return int64(len(data)) + rowBytes }
@@ -126,7 +126,7 @@ func (s *state) deleted(d deletion) {
 // or failing.
 func (s *Spool) Full() bool {
 	r := s.state.room(s.cfg)
-	return r.entries < 1 || r.bytes < fewBytes+rowBytes || s.diskFails()
+	return r.entries < 1 || r.bytes < typicalBytes+rowBytes || s.diskFails()
 }
 
 const (

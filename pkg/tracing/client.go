@@ -33,8 +33,8 @@ var _ otlptrace.Client = (*client)(nil)
 const (
 	// uploadTimeout bounds one request to the collector.
 	uploadTimeout = 10 * time.Second
-	// complainEvery is the minimum interval between log messages about lost spans.
-	complainEvery = time.Minute
+	// logLostEvery is the minimum interval between log messages about lost spans.
+	logLostEvery = time.Minute
 )
 
 func newClient(c Config) *client {
@@ -64,7 +64,7 @@ func (c *client) UploadTraces(ctx context.Context, spans []*tracepb.ResourceSpan
 		err = c.post(ctx, body)
 	}
 	if err != nil {
-		c.complain(err, spans)
+		c.logLost(err, spans)
 	}
 	return nil
 }
@@ -89,8 +89,8 @@ func (c *client) post(ctx context.Context, body []byte) error {
 	return nil
 }
 
-// complain logs the number of lost spans, at most once a minute.
-func (c *client) complain(err error, spans []*tracepb.ResourceSpans) {
+// logLost logs the number of lost spans, at most once a minute.
+func (c *client) logLost(err error, spans []*tracepb.ResourceSpans) {
 	n := 0
 	for _, r := range spans {
 		for _, s := range r.GetScopeSpans() {
@@ -102,6 +102,6 @@ func (c *client) complain(err error, spans []*tracepb.ResourceSpans) {
 	c.lost += n
 	if now := time.Now(); now.After(c.next) {
 		c.log.Warn("traces were not sent; requests are not affected", "error", err, "spans_lost", c.lost)
-		c.next, c.lost = now.Add(complainEvery), 0
+		c.next, c.lost = now.Add(logLostEvery), 0
 	}
 }

@@ -61,7 +61,7 @@ func (g *Guard) Audiences(ctx context.Context, items []likes.Item) []Audience {
 		return slices.Repeat([]Audience{{complete: true, stale: is == wasUnrestricted}}, len(items))
 	}
 	out := make([]Audience, len(items))
-	for from := 0; from < len(items) && g.audiences != nil && !g.resting(); from += likes.MaxRead {
+	for from := 0; from < len(items) && g.audiences != nil && !g.backingOff(); from += likes.MaxRead {
 		if g.audiences(ctx, items[from:min(from+likes.MaxRead, len(items))], out[from:]) != nil {
 			break
 		}

@@ -80,9 +80,9 @@ type Guard struct {
 	keep      time.Duration
 	// stale is how long an expired decision stays usable during an outage.
 	stale time.Duration
-	// rest is the time at which the backoff after a failed query ends. Until then, the guard uses stale decisions
+	// backoffUntil is the time at which the backoff after a failed query ends. Until then, the guard uses stale decisions
 	// without querying the database.
-	rest atomic.Int64
+	backoffUntil atomic.Int64
 
 	listing *listing // nil if Config.Source is not a Lister
 
@@ -134,10 +134,10 @@ func New(cfg Config) (*Guard, error) {
 		return nil, err
 	}
 	if cfg.Do == nil {
-		cfg.Do = straight
+		cfg.Do = callDirectly
 	}
 	if cfg.StandbyDo == nil {
-		cfg.StandbyDo = straight
+		cfg.StandbyDo = callDirectly
 	}
 	if cfg.Journal == nil {
 		cfg.Journal = journal.New()
@@ -149,7 +149,7 @@ func New(cfg Config) (*Guard, error) {
 	default:
 		g.stale = cfg.Stale - cfg.Cache
 		source := guarded{&cfg}
-		g.ask = asking(source, cfg.Registered)
+		g.ask = sourceDecider(source, cfg.Registered)
 		if cfg.Rows != nil {
 			g.facts = newFactCache(cfg, cfg.MaxEntries-decisions)
 		}
@@ -166,8 +166,8 @@ func New(cfg Config) (*Guard, error) {
 	return g, nil
 }
 
-// asking returns a decision function that queries a source.
-func asking(source Source, registered bool) func(context.Context, likes.UserID, []likes.Item, []Decision) error {
+// sourceDecider returns a decision function that queries a source.
+func sourceDecider(source Source, registered bool) func(context.Context, likes.UserID, []likes.Item, []Decision) error {
 	return func(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Decision) error {
 		facts := make([]Facts, len(items))
 		if err := source.Facts(ctx, max(viewer, Anonymous), items, facts); err != nil {
@@ -205,7 +205,7 @@ func (g *Guard) restricted(ctx context.Context) (restriction, error) {
 	// A "restricted" result never expires if rows are cached. Deciding from cached rows costs less than repeating the query.
 	case until < 0 && (g.facts != nil || g.now() < -until):
 		return restricted, nil
-	case g.resting():
+	case g.backingOff():
 		return g.lastRestricted(), nil
 	}
 	g.mu.Lock()

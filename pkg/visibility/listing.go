@@ -104,7 +104,7 @@ func (l *listing) refresh(ctx context.Context, began journal.Stamp) {
 // this process, and otherwise at intervals of Config.Cache. A slow refresh delays the next one, to limit the load.
 func (g *Guard) keepListed(ctx context.Context) {
 	for {
-		if began := g.journal.View().Stamp; g.until.Load() <= 0 && !g.resting() {
+		if began := g.journal.View().Stamp; g.until.Load() <= 0 && !g.backingOff() {
 			g.listing.refresh(ctx, began)
 			if retry.Sleep(ctx, min(listPause*(g.journal.View().At-began.At), g.stale/2)) != nil {
 				return

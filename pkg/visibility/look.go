@@ -71,7 +71,7 @@ func (g *Guard) look(ctx context.Context, q request) (Decisions, error) {
 	}
 	l := lookup{factCache: g.facts, view: g.journal.View(), maxAge: g.keep}
 	switch missing = g.fromMemory(&l, &q, missing); {
-	case len(missing) == 0, (err != nil || g.resting()) && g.lastKnown(&q, missing):
+	case len(missing) == 0, (err != nil || g.backingOff()) && g.lastKnown(&q, missing):
 		return q.out, nil
 	case err != nil:
 		return nil, err

@@ -37,12 +37,12 @@ func (r restriction) all(n int) Decisions {
 // querying the database.
 func (g *Guard) failed() {
 	if g.stale > 0 {
-		g.rest.Store(g.now() + int64(g.keep))
+		g.backoffUntil.Store(g.now() + int64(g.keep))
 	}
 }
 
-// resting reports whether the guard is backing off after a failed query.
-func (g *Guard) resting() bool { return g.now() < g.rest.Load() }
+// backingOff reports whether the guard is backing off after a failed query.
+func (g *Guard) backingOff() bool { return g.now() < g.backoffUntil.Load() }
 
 // lastRestricted returns the last known answer to whether any item is restricted. Without a recent answer, it assumes
 // that some item is restricted.
@@ -57,9 +57,9 @@ func (g *Guard) lastRestricted() restriction {
 // check within the last Config.Stale found no restrictions.
 func (g *Guard) Unrestricted() bool { return g.lastRestricted() != restricted }
 
-// looksWhileStale is the number of times that Watch polls during one period of Config.Stale. When an outage begins,
+// pollsPerStalePeriod is the number of times that Watch polls during one period of Config.Stale. When an outage begins,
 // the last result is thus at most 1/30 of that period old, and stays usable for the rest of the period.
-const looksWhileStale = 30
+const pollsPerStalePeriod = 30
 
 // Watch polls for restrictions until the context ends, so that an idle guard
 // has recent data when an outage begins.
@@ -70,8 +70,8 @@ func (g *Guard) Watch(ctx context.Context) {
 		defer lister.Wait()
 	}
 	for g.restricts != nil && g.stale > 0 {
-		pause := g.stale / looksWhileStale
-		if _, err := g.restricted(ctx); err != nil || g.resting() {
+		pause := g.stale / pollsPerStalePeriod
+		if _, err := g.restricted(ctx); err != nil || g.backingOff() {
 			pause = min(pause, time.Second) // retry soon, before the cached state expires
 		}
 		if retry.Sleep(ctx, max(g.keep, pause)) != nil {
@@ -134,5 +134,5 @@ func (g guarded) Restricts(ctx context.Context) (some bool, err error) {
 	return some, err
 }
 
-// straight calls ask without a circuit breaker.
-func straight(ctx context.Context, ask func(context.Context) error) error { return ask(ctx) }
+// callDirectly calls ask without a circuit breaker.
+func callDirectly(ctx context.Context, ask func(context.Context) error) error { return ask(ctx) }

@@ -20,20 +20,20 @@ type lanes struct {
 	// An item is spread over all lanes once it fills more than half of a batch that has at least spreadFrom
 	// mutations. Spreading stops when the item has fewer than stopBelow mutations in a batch. If spreadFrom is 0, no
 	// item is ever spread.
-	many, few int
+	spreadFrom, stopBelow int
 }
 
 func newLanes(n, largest int, spread bool) *lanes {
 	l := &lanes{wide: make([]atomic.Pointer[likes.Item], n)}
 	if spread && n > 1 {
-		l.many, l.few = max(largest/2, 2), largest/8
+		l.spreadFrom, l.stopBelow = max(largest/2, 2), largest/8
 	}
 	return l
 }
 
-// look appends a snapshot of l.wide to the slice. An Apply call uses one snapshot for all its mutations, so that
+// snapshot appends a snapshot of l.wide to the slice. An Apply call uses one snapshot for all its mutations, so that
 // mutations of the same edge go to the same lane and stay in order.
-func (l *lanes) look(to []*likes.Item) []*likes.Item {
+func (l *lanes) snapshot(to []*likes.Item) []*likes.Item {
 	for i := range l.wide {
 		to = append(to, l.wide[i].Load())
 	}
@@ -51,17 +51,17 @@ func (l *lanes) of(e *likes.Edge, wide []*likes.Item) int {
 
 // wrote examines a lane's batch, and starts or stops spreading a hot item over all lanes.
 func (l *lanes) wrote(lane int, ms []likes.Mutation) {
-	if l.many == 0 {
+	if l.spreadFrom == 0 {
 		return
 	}
 	switch w := l.wide[lane].Load(); {
-	case w == nil && len(ms) >= l.many:
+	case w == nil && len(ms) >= l.spreadFrom:
 		// If one item dominates the batch, the middle mutation probably belongs to it. Count that item's mutations
 		// to be sure.
 		if item := ms[len(ms)/2].Edge.Item; 2*share(ms, item) > len(ms) && shard.Lane(item, len(l.wide)) == lane {
 			l.wide[lane].Store(&item)
 		}
-	case w != nil && share(ms, *w) < l.few:
+	case w != nil && share(ms, *w) < l.stopBelow:
 		l.wide[lane].Store(nil)
 	}
 }

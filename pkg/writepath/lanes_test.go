@@ -35,7 +35,7 @@ func TestItemThatFillsItsLaneGoesToAllLanes(t *testing.T) {
 	l := newLanes(n, largest, true)
 	home := shard.Lane(likes.Item{Type: 1, ID: hot}, n)
 	used := func() map[int]bool {
-		wide, all := l.look(nil), make(map[int]bool)
+		wide, all := l.snapshot(nil), make(map[int]bool)
 		for _, m := range likesOf(hot, 1000) {
 			all[l.of(&m.Edge, wide)] = true
 		}
@@ -46,12 +46,12 @@ func TestItemThatFillsItsLaneGoesToAllLanes(t *testing.T) {
 	require.Len(t, used(), 1, "the batch was not large enough")
 	l.wrote(home, append(likesOf(hot, largest/2), likesOf(1_000_000, largest/2)...))
 	require.Len(t, used(), 1, "half of the batch was another item's")
-	before := l.look(nil)
+	before := l.snapshot(nil)
 	l.wrote(home, likesOf(hot, largest/2))
 	require.Len(t, used(), n)
 	for item := range likes.ItemID(1000) {
 		if m := like(item+1, 1); item+1 != hot {
-			require.Equal(t, shard.Lane(m.Edge.Item, n), l.of(&m.Edge, l.look(nil)), "all others stay where they are")
+			require.Equal(t, shard.Lane(m.Edge.Item, n), l.of(&m.Edge, l.snapshot(nil)), "all others stay where they are")
 		}
 	}
 	for _, m := range likesOf(hot, 100) {

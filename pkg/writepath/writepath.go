@@ -138,7 +138,7 @@ func (p *Path) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 		return out
 	}
 	sc := p.scratch.Get().(*scratch) //nolint:forcetypeassert // the pool holds nothing else
-	sc.wide = p.issueLanes.look(sc.wide[:0])
+	sc.wide = p.issueLanes.snapshot(sc.wide[:0])
 	for from := 0; from < len(ms); {
 		from = p.applyRun(ctx, sc, ms, from, out)
 	}
