@@ -7,8 +7,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
+	"likectl/pkg/memory"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/storetest"
@@ -77,6 +79,12 @@ func TestNothingOutlivesATransactionBehindAPooler(t *testing.T) {
 	require.NoError(t, commit(t.Context(), s, like(1, 7), like(2, 7)))
 	require.Equal(t, int64(2), countOf(t, s).N)
 	requireExact(t, s)
+	names := []ids.Entry{{Key: 5, Digest: 6, Text: "/article"}}
+	_, err = s.AddNames(t.Context(), names)
+	require.NoError(t, err)
+	stored, err := s.Names(t.Context(), ids.KeysOf(names))
+	require.NoError(t, err)
+	require.Equal(t, names, stored)
 	release, err := s.LockMove(t.Context())
 	require.NoError(t, err)
 	release()
@@ -97,6 +105,9 @@ func TestHostedSuitesBehindAPooler(t *testing.T) {
 	t.Run("store", func(t *testing.T) {
 		storetest.Run(t, func(tb testing.TB) storetest.Store { return behind(tb, false) })
 	})
+	t.Run("bulk", func(t *testing.T) { storetest.RunBulk(t, behind(t, false), memory.New()) })
+	t.Run("journal", func(t *testing.T) { storetest.RunJournal(t, behind(t, false), 100_000) })
+	t.Run("transfer", func(t *testing.T) { storetest.RunTransfer(t, behind(t, false)) })
 	t.Run("ledger", func(t *testing.T) {
 		storetest.RunLedger(t, func(tb testing.TB) storetest.LedgerStore { return behind(tb, true) })
 	})

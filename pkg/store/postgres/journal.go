@@ -65,7 +65,9 @@ func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err
 	// Skip the read queue. The caches depend on recent polls, so a poll that waited behind cache misses would cause
 	// more misses.
 	err = r.s.smallRead(store.Passing(ctx), "read the journal", func(ctx context.Context) error {
-		return r.s.pool.QueryRow(ctx, journalSQL, r.last.snapshot, maxChanges).Scan(&now.snapshot, &now.server, &buckets)
+		return r.s.pool.useCurrent(ctx, func(on session) error {
+			return on.poll(ctx, journalSQL, r.last.snapshot, maxChanges).Scan(&now.snapshot, &now.server, &buckets)
+		})
 	})
 	if err != nil {
 		return nil, err

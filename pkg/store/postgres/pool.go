@@ -47,15 +47,17 @@ func (p pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	})
 }
 
-// collect runs a statement and passes its rows to f. The statement must be safe to retry.
+// collect runs a statement, passes its rows to f, and commits. The statement must be safe to retry.
 func (p pool) collect(ctx context.Context, f func(pgx.Rows) error, sql string, args ...any) error {
 	return p.useCurrent(ctx, func(on session) error {
-		rows, err := on.Query(ctx, sql, args...)
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
-		return f(rows)
+		return on.scoped(ctx, func() error {
+			rows, err := on.Conn.Query(ctx, sql, args...)
+			if err != nil {
+				return err
+			}
+			defer rows.Close()
+			return f(rows)
+		})
 	})
 }
 

@@ -126,22 +126,27 @@ func (c session) Exec(ctx context.Context, sql string, args ...any) (tag pgconn.
 
 // QueryRow returns a lazy row. The statement runs only when Scan is called.
 func (c session) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	// Prepare and cache these three statements. Every process polls every database with these statements, which cost
-	// more to plan than to run.
-	if c.local == "" && (sql == journalSQL || sql == slotMapSQL || sql == probeSQL) {
-		args = append([]any{pgx.QueryExecModeCacheStatement}, args...)
-	}
 	return lazyRow(func(dest ...any) error {
 		return c.scoped(ctx, func() error { return c.Conn.QueryRow(ctx, sql, args...).Scan(dest...) })
 	})
 }
 
-// Query runs a statement that changes nothing.
+// poll is like QueryRow, but keeps the statement prepared on a direct connection. It is for statements that every
+// process repeats, and that cost more to plan than to run.
+func (c session) poll(ctx context.Context, sql string, args ...any) pgx.Row {
+	if c.local == "" {
+		args = append([]any{pgx.QueryExecModeCacheStatement}, args...)
+	}
+	return c.QueryRow(ctx, sql, args...)
+}
+
+// Query runs a statement that changes nothing. Behind a pooler its transaction is never committed. That transaction
+// is read-only, so that a write fails instead of being lost.
 func (c session) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	if c.local == "" || c.PgConn().TxStatus() != 'I' {
 		return c.Conn.Query(ctx, sql, args...)
 	}
-	tx, err := c.Begin(ctx)
+	tx, err := c.BeginTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly})
 	if err != nil {
 		return nil, err
 	}

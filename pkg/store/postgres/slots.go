@@ -52,7 +52,7 @@ func (s *Store) SlotMap(ctx context.Context) (m store.SlotMap, epoch likes.Epoch
 	err = withRetries(ctx, func(err error) bool { return retryable(err) || sessionEnded(err) }, func() error {
 		return s.withServer(ctx, func(on session) error {
 			var meta, age int64
-			err := on.QueryRow(ctx, slotMapSQL).Scan(&m.Version, &home, &states, &epochs, &age, &m.Cluster, &meta)
+			err := on.poll(ctx, slotMapSQL).Scan(&m.Version, &home, &states, &epochs, &age, &m.Cluster, &meta)
 			m.Age = time.Duration(age) * time.Microsecond
 			epoch = on.epochOf(meta)
 			return err
