@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
@@ -41,24 +42,21 @@ func (s *Store) SetStartingTotals(ctx context.Context, totals []store.StartingTo
 		return nil, err
 	}
 	s = s.pinned()
-	changed := make([]bool, len(totals))
-	err := s.forEachDB(func(c int, db DB) error {
-		var own []store.StartingTotal
-		var at []int
-		for i, t := range totals {
-			if s.owns(c, t.Item) {
-				own, at = append(own, t), append(at, i)
-			}
-		}
-		t, err := transferOf(db)
-		if err != nil || len(own) == 0 {
+	item := func(i int) likes.Item { return totals[i].Item }
+	parts, changed := s.divide(len(totals), item), make([]bool, len(totals))
+	if err := s.checkNotMoving(parts, len(totals), item); err != nil {
+		return nil, err
+	}
+	errs := runConcurrently(len(parts), func(i int) error {
+		t, err := transferOf(s.dbs[parts[i].cluster])
+		if err != nil {
 			return err
 		}
-		part, err := t.SetStartingTotals(ctx, own)
-		for j := range part {
-			changed[at[j]] = part[j]
+		some, err := t.SetStartingTotals(ctx, pick(parts[i], totals))
+		if err == nil {
+			put(parts[i], some, changed)
 		}
 		return err
 	})
-	return changed, err
+	return changed, s.writeError("set starting totals", parts, errs)
 }
