@@ -143,7 +143,7 @@ func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
 			limit, backoff, err = max(1, len(b.changes)), min(2*backoff, lastRetry), retry.Sleep(ctx, pause)
 			continue
 		}
-		if limit, backoff, err = h.MaxBatch, firstRetry, ctx.Err(); err == nil && b.next != j.State.Sent {
+		if limit, backoff, err = h.MaxBatch, firstRetry, ctx.Err(); err == nil && (b.next != j.State.Sent || j.State.Gap) {
 			j.State = subscription{Sent: b.next}
 			err = j.Save(ctx, outbox.Edit{})
 		}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -98,4 +99,20 @@ func TestWebhooks(t *testing.T) {
 	require.True(t, next().Data.Gap)
 	statuses <- http.StatusOK
 	require.Eventually(t, func() bool { _, lag := r.Feed.Lag(); return lag == 0 }, time.Minute, 10*time.Millisecond)
+}
+
+func TestAGapInAnIdleFeedIsReportedOnce(t *testing.T) {
+	var messages atomic.Int64
+	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { messages.Add(1) }))
+	t.Cleanup(receiver.Close)
+	hook := changes.Webhook{URL: receiver.URL, SecretFile: filepath.Join(t.TempDir(), "secret"), MaxBatch: 2, Timeout: time.Minute}
+	require.NoError(t, os.WriteFile(hook.SecretFile, []byte("whsec_"+strings.Repeat("a", 32)), 0o600))
+	r := feedtest.SQLite(t)
+	require.NoError(t, r.Feed.Remove(t.Context())) // as a restore does
+	require.NoError(t, r.Feed.Record(t.Context()))
+	r.Go(func(ctx context.Context) { r.Feed.Run(ctx, []changes.Webhook{hook}) })
+
+	require.Eventually(t, func() bool { return messages.Load() > 0 }, time.Minute, 10*time.Millisecond)
+	require.Eventually(t, func() bool { _, gap := subscription(r); return !gap || messages.Load() > 1 }, time.Minute, 10*time.Millisecond)
+	require.EqualValues(t, 1, messages.Load())
 }
