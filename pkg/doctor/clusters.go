@@ -22,6 +22,7 @@ func (r *Report) clusters(ctx context.Context, cfg config.Config, instances int)
 		}
 	}
 	if first := all[0]; first != nil && first.Schema == nil {
+		r.moves(first)
 		for i, found := range all[1:] {
 			if found != nil && found.Schema == nil {
 				r.erasures(i+1, first, found)
@@ -48,5 +49,18 @@ func (r *Report) erasures(i int, first, found *postgres.Inspection) {
 				"what the backup brought back of them stays until it is erased by hand")
 	default:
 		r.ok(check, fmt.Sprintf("%d finished, under the key of database 0", found.Erased), "erasures agree across the databases")
+	}
+}
+
+// moves warns about a move between databases that has not finished.
+func (r *Report) moves(first *postgres.Inspection) {
+	const abort = "; `likectl slots move --abort` cancels it"
+	switch {
+	case first.MovingSlots:
+		r.bad(Warn, "slots", "a move of slots is running or was interrupted", "no data is lost; imports and merges are refused until it ends",
+			"if it was interrupted, repeat `likectl slots move`"+abort)
+	case first.MovingItems:
+		r.bad(Warn, "slots", "a move of items and text ids is running or was interrupted", "no data is lost; backups are refused until it ends",
+			"if it was interrupted, repeat `likectl slots spread` or `likectl slots move`"+abort)
 	}
 }

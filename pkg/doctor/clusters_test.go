@@ -43,6 +43,13 @@ func TestClusters(t *testing.T) {
 		require.Equal(t, OK, all[check], check)
 	}
 
+	require.Empty(t, all["slots"])
+	exec(first, "insert into likectl_move (record) values ('{}')")
+	require.Equal(t, Warn, look()["slots"])
+	exec(first, `delete from likectl_move; insert into likectl_slots (cluster, version, home, states, epochs, offsets, epoch, catalog_move)
+		select 0, 1, zeros, zeros, '{}', '{}', 1, 1 from decode(repeat('00', 256), 'hex') as zeros`)
+	require.Equal(t, Warn, look()["slots"])
+
 	exec(first, "insert into erasures (user_hash, begun_at, finished_at, merged) values (gen_random_uuid(), now(), now(), false)")
 	require.Equal(t, Fail, look()["database 1: erasures"], "a record is missing")
 	_, err := postgres.Join(t.Context(), first, second)

@@ -56,6 +56,9 @@ type Inspection struct {
 	Erased   int64
 	// Secret is the fingerprint of the instances' secret, or "" until the first instance has started.
 	Secret string
+	// MovingSlots means that a move of slots is unfinished, and MovingItems the same for items and text ids. Both
+	// fields are set only if Schema is nil.
+	MovingSlots, MovingItems bool
 	// Pooled means that the connection goes through a pooler, which manages the
 	// server's connection limit.
 	Pooled bool
@@ -101,8 +104,10 @@ select current_setting('server_version'),
 
 	replicasSQL = "select count(*), count(*) filter (where sync_state in ('sync', 'quorum')), count(sync_state) from pg_stat_replication"
 
-	erasedSQL = `
-select user_hash_key, (select count(*) from erasures where finished_at is not null), coalesce(secret, '') from likectl_meta`
+	stateOfStoreSQL = `
+select user_hash_key, (select count(*) from erasures where finished_at is not null), coalesce(secret, ''),
+	exists (table likectl_move), exists (select from likectl_slots where catalog_move <> 0)
+from likectl_meta`
 
 	grantsSQL = `
 with t as (select * from pg_class where oid in (select to_regclass(name) from unnest($1::text[]) as name) or oid in (` + edgeTablesSQL + `))
@@ -179,7 +184,7 @@ func (i *Inspector) Look(ctx context.Context) (*Inspection, error) {
 	}
 	if found.Schema == nil && !slices.ContainsFunc(found.Denied, func(p string) bool { return strings.HasPrefix(p, "select") }) {
 		var key userhash.Key
-		if err := i.conn.QueryRow(ctx, erasedSQL).Scan((*[16]byte)(&key), &found.Erased, &found.Secret); err != nil {
+		if err := i.conn.QueryRow(ctx, stateOfStoreSQL).Scan((*[16]byte)(&key), &found.Erased, &found.Secret, &found.MovingSlots, &found.MovingItems); err != nil {
 			return nil, fmt.Errorf("inspect %s: %w", i.place, err)
 		}
 		found.UserHash = key.Hash(0)
