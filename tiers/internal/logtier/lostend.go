@@ -10,9 +10,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// lookBack is the number of log records that resumeOffset checks in each step. With stripes, checking a record costs two
-// reads of the edge store, which slows down a takeover. The number is then divided by the number of stripes, but is at
-// least minLookBack.
+// lookBack is the number of log records that resumeOffset checks in each step. A striped log uses smaller steps, of
+// max(lookBack/stripes, minLookBack) records, because each of its checks costs two reads of the edge store.
 const lookBack, minLookBack = 512, 32
 
 // maxEmptySteps stops resumeOffset after this many consecutive steps that find no record for this database.

@@ -226,7 +226,7 @@ func (s *Service) edgesAt(ctx context.Context, cluster int, edges []likes.Edge, 
 		func(e likes.Edge) likes.Item { return e.Item }, func(r store.EdgeAt) likes.Epoch { return r.Count.Version.Epoch })
 }
 
-// countsAt does for counters what edgesAt does for edges.
+// countsAt calls [store.Ledger.CountsAt]. If a counter's slot has moved, it reads the counter from the new database.
 func (s *Service) countsAt(ctx context.Context, cluster int, keys []store.Key, parts []int, out []store.CountRow) error {
 	return readAt(ctx, s, cluster, keys, parts, out, Database.CountsAt,
 		func(k store.Key) likes.Item { return k.Item }, func(r store.CountRow) likes.Epoch { return r.Version.Epoch })

@@ -119,8 +119,8 @@ func (s *Service) isRecent(at time.Time) bool {
 	return known && age >= 0 && age < s.timing.blind
 }
 
-// progressOf returns how far all of a group's partitions are applied, according to their heartbeats,
-// or nil if unknown.
+// progressOf returns the progress of a group's slowest partition according to the heartbeats, or nil if it is unknown.
+// A group is the set of log partitions that hold the records of one item.
 func (s *Service) progressOf(cluster, group int) *progress {
 	return s.slowest(s.beats[cluster].applied, group)
 }
