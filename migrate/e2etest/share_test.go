@@ -107,6 +107,7 @@ func TestInstancesShareTheMoveToTier3(t *testing.T) {
 
 func TestInstancesShareAJoin(t *testing.T) {
 	p := fourInstances(t, 4)
+	p.await("(select count(*) >= 600 from edge_counts)") // an import ends before its likes are counted
 	require.NoError(t, p.sql(`insert into counters (counter, item_type, item_id, count, version) select 2, item_type, item_id, 1, 1 from edge_counts`))
 	region := func(name, dsn, redis, kafka, keyspace string) string {
 		return fmt.Sprintf("  - {name: %s, postgres: [%q], redis: [%q], kafka: [%q], cassandra: [%q], keyspace: %s_%s}\n",
