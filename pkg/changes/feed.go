@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/ids"
@@ -50,7 +51,8 @@ type Feed struct {
 	IDs            ids.Codec
 	Types          likes.ItemTypes
 
-	behind sync.Map // maps a job's id to the time of its oldest pending work
+	behind sync.Map               // maps a job's id to the time of its oldest pending work
+	seen   atomic.Pointer[Cursor] // the end of the feed when this process last read it
 }
 
 // pollEvery is how often idle jobs check for changes.
@@ -96,6 +98,7 @@ func (f *Feed) Run(ctx context.Context, hooks []Webhook) {
 		jobs.Go(func() { RunJob(ctx, f, h.job(), "webhook "+h.host(), h.deliver) })
 	}
 	jobs.Go(func() { RunJob(ctx, f, cleanerJob, "change feed cleanup", f.clean) })
+	jobs.Go(func() { f.watch(ctx) })
 	RunJob(ctx, f, sequencerJob, "change feed", f.sequence)
 }
 

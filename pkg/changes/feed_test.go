@@ -115,8 +115,12 @@ func TestACursorNeverSkipsChanges(t *testing.T) {
 		_, err = r.DB.EditRows(t.Context(), outbox.Edit{Delete: []outbox.Range{outbox.All(tables.ChangePages)}, Put: jobs})
 		require.NoError(t, err)
 		r.Replay(like(2, 1), like(3, 1))
-		end := read(r, start, 10).NextCursor
+		fresh := read(r, "", 10).NextCursor
 		require.ErrorIs(t, errorOf(lost), changes.ErrExpired)
+		require.ErrorIs(t, errorOf(start), changes.ErrExpired, "webhooks and top lists have rolled back to this cursor")
+		start = fresh
+		r.Replay(like(6, 1))
+		end := read(r, start, 10).NextCursor
 
 		r.Feed.Retention = time.Microsecond
 		stop := r.Go(func(ctx context.Context) { r.Feed.Run(ctx, nil) })

@@ -13,11 +13,13 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// The ids of the jobs.
+// The ids of the jobs, and of two rows that are stored like jobs to detect rollbacks.
 const (
 	sequencerJob int64 = iota + 1
 	cleanerJob
 	TopJob
+	timelineRow
+	batchesRow
 	firstWebhookJob = 1 << 32
 )
 

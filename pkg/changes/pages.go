@@ -15,12 +15,12 @@ import (
 
 // ErrExpired means that the changes after a cursor are no longer in the feed, or that the cursor belongs
 // to another feed.
-var ErrExpired = errors.New("the changes after this cursor are older than changes.retention, or belong to another store or region; " +
+var ErrExpired = errors.New("the changes after this cursor are older than changes.retention, were lost in a failover or restore, or belong to another store or region; " +
 	"to catch up, get the cursor `now`, reload your copy from `likectl export`, and continue from that cursor")
 
 // Cursor is a position in the feed, just after an entry. The zero Cursor means the start of the oldest retained entry.
 type Cursor struct {
-	// Feed is the id of the feed. A store that is restored from a backup gets a new id.
+	// Feed is the id of the feed. A store that is restored from a backup, or loses changes in a failover, gets a new id.
 	Feed     int64
 	Position int64
 	// Stamp is the time at which the page containing Position was written. A database failover can lose the newest
@@ -76,7 +76,7 @@ func (p page) row() outbox.Row {
 func (f *Feed) Scan(ctx context.Context, c Cursor, limit int, visit func(outbox.Entry, time.Time) bool) (next Cursor, more bool, err error) {
 	h, err := f.head(ctx)
 	if err == nil && c == (Cursor{}) {
-		c, err = f.oldest(ctx, h.End)
+		c, err = f.oldest(ctx, h)
 	}
 	if err != nil || c == h.End {
 		return c, false, err
@@ -104,10 +104,13 @@ func (f *Feed) Scan(ctx context.Context, c Cursor, limit int, visit func(outbox.
 	return c, false, ErrExpired
 }
 
-func (f *Feed) oldest(ctx context.Context, end Cursor) (Cursor, error) {
-	rows, err := f.Databases[0].ReadRows(ctx, outbox.Range{Table: tables.ChangePages, To: end.Position}, 1)
+func (f *Feed) oldest(ctx context.Context, h head) (Cursor, error) {
+	rows, err := f.Databases[0].ReadRows(ctx, outbox.Range{Table: tables.ChangePages, To: h.End.Position}, 1)
 	if len(rows) == 0 {
-		return end, err
+		return h.End, err
 	}
-	return Cursor{Feed: end.Feed, Position: pageOf(rows[0]).start()}, err
+	if start := pageOf(rows[0]).start(); start >= h.Start.Position {
+		return Cursor{Feed: h.End.Feed, Position: start}, err
+	}
+	return h.Start, err
 }

@@ -14,7 +14,9 @@ import (
 
 // head is the state of the sequencer, the job that moves entries from the outboxes to the feed.
 type head struct {
-	End Cursor
+	// Start is where the feed began again after a rollback, or zero. Earlier pages are no longer served.
+	Start Cursor
+	End   Cursor
 	// LastErased is the end position of the latest page that contains an entry written by a user erasure.
 	LastErased int64
 	Sources    []source
@@ -24,6 +26,8 @@ type head struct {
 type source struct {
 	// Taken holds the id ranges of outbox rows that were copied to the feed, but may not have been deleted yet.
 	Taken [][2]int64
+	// Batches is a copy of the counter that [Feed.countBatch] keeps in the database.
+	Batches int64
 	handover
 }
 
@@ -34,9 +38,16 @@ const outboxRows = 500
 // head returns the saved state of the job that appends to the feed. It creates the feed if there is none.
 func (f *Feed) head(ctx context.Context) (head, error) {
 	for {
+		seen := f.seen.Load()
 		j, err := LoadJob[head](ctx, f, sequencerJob)
 		if err == nil {
 			err = begin(ctx, j)
+		}
+		if err == nil {
+			err = f.checkEnd(ctx, j, seen)
+		}
+		if err == nil {
+			f.seen.CompareAndSwap(seen, new(j.State.End))
 		}
 		if !errors.Is(err, errTakenOver) {
 			return j.State, err
@@ -88,6 +99,9 @@ func (f *Feed) sequenceAll(ctx context.Context, j *Job[head]) (more bool, down e
 			}
 		}
 		rows, err := db.ReadRows(ctx, outbox.All(tables.Outbox), outboxRows)
+		if err == nil && n > 0 && len(rows) > 0 {
+			err = f.countBatch(ctx, j, n)
+		}
 		if err != nil {
 			down = err
 			continue
