@@ -98,15 +98,16 @@ func (r *Record) fence(to []int64, ahead func(partition int) bool) (all []store.
 // verifies the copied rows, and assigns the slots to the target.
 func (h *hold) complete(ctx context.Context) (Report, error) {
 	m, r := h.Mover, h.r
+	if err := h.freeze(ctx); err != nil {
+		return Report{}, err
+	}
+	// Check after freezing: an erasure that begins later sees the freeze, and waits until it ends.
 	users, err := m.Databases[0].Unfinished(ctx, 1)
 	if err != nil {
 		return Report{}, err
 	}
 	if len(users) > 0 {
 		return Report{}, likes.Errorf(likes.ErrUnavailable, "an erasure or merge of a user has begun meanwhile and is not finished: repeat the move when it is")
-	}
-	if err := h.freeze(ctx); err != nil {
-		return Report{}, err
 	}
 	killpoint.Here("slots frozen")
 	if _, err := m.catchUp(ctx, r, h.next); err != nil {

@@ -126,6 +126,9 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 			return store.Erasure{}, err
 		}
 	}
+	if err := s.checkNotFrozen(ctx); err != nil {
+		return store.Erasure{}, err
+	}
 	// A database with an unfinished erasure refuses to hand over items and text ids to another database, so no new
 	// handover can start now. A handover may have started just before the erasure began. Finish it before erasing rows.
 	if err := s.catalog.FinishHandover(ctx); err != nil {
@@ -147,6 +150,21 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 		}
 	}
 	return sum(all), nil
+}
+
+// checkNotFrozen returns ErrUnavailable while slots are about to change their database. Only a slot's owner reports
+// deleted likes to the change feed, so an erasure that spans the switch could report them twice or not at all.
+func (s *Store) checkNotFrozen(ctx context.Context) error {
+	copies, err := s.follow.LookAll(ctx)
+	for c := range copies {
+		for slot, state := range copies[c].States {
+			if state == store.SlotFrozen && int(copies[c].Home[slot]) == c {
+				return likes.Errorf(likes.ErrUnavailable, "a slot move is in its final step; the erasure is recorded, repeat it when the move has ended; "+
+					"if `likectl slots move` was interrupted, run it again or add --abort")
+			}
+		}
+	}
+	return err
 }
 
 // begin copies database 0's erasure record to a database that lacks it.

@@ -1,0 +1,48 @@
+package clusters_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/shard"
+	"likectl/pkg/slots"
+	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
+)
+
+// lastCheck runs a function in place of a move's check for erasures, and then interrupts the move.
+type lastCheck struct {
+	slots.Database
+	run func()
+}
+
+func (c lastCheck) Unfinished(context.Context, int) ([]likes.UserID, error) {
+	c.run()
+	return nil, context.Canceled
+}
+
+type onePartition struct{ store.Log }
+
+func (onePartition) Partitions() int { return 1 }
+
+func TestAnErasureWaitsForASlotSwitch(t *testing.T) {
+	ctx, pg := t.Context(), newSpreading(t).pg
+	s, err := clusters.Following(slots.New([]store.SlotMaps{pg[0], pg[1], pg[2]}, store.SlotMap{Home: spread(3)}), []clusters.DB{pg[0], pg[1], pg[2]})
+	require.NoError(t, err)
+	first := lastCheck{pg[0], func() {
+		require.NoError(t, s.BeginErase(ctx, []likes.UserID{1}, 0))
+		_, err := s.StepErase(ctx, 1, 10)
+		require.ErrorIs(t, err, likes.ErrUnavailable)
+	}}
+	require.NoError(t, pg[0].PutMove(ctx, []byte(`{"slots":"0","source":0,"target":1,"topic":"likes","partitions":1,"phase":"freeze"}`)))
+	m := slots.Mover{Databases: []slots.Database{first, pg[1], pg[2]}, First: pg[0], Log: onePartition{}, Topic: "likes"}
+	_, err = m.Move(ctx, slots.Want{Slots: shard.Set{true}, Target: 1})
+	require.ErrorIs(t, err, context.Canceled)
+
+	e, err := s.StepErase(ctx, 1, 10)
+	require.NoError(t, err)
+	require.NotZero(t, e.Finished)
+}
