@@ -3,6 +3,7 @@ package clusters_test
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -45,4 +46,18 @@ func TestAnErasureWaitsForASlotSwitch(t *testing.T) {
 	e, err := s.StepErase(ctx, 1, 10)
 	require.NoError(t, err)
 	require.NotZero(t, e.Finished)
+}
+
+func TestAnErasureCountsAMovedLikeOnce(t *testing.T) {
+	ctx, s := t.Context(), newSpreading(t)
+	like := store.Write{Edge: likes.Edge{Counter: likes.Likes, Item: s.items[0], User: 1}, Liked: true, Clock: likes.ClockAt(time.Now(), 1), LikedAt: time.Now()}
+	for _, db := range s.pg {
+		require.NoError(t, db.Commit(ctx, store.Commit{Replay: true, Writes: []store.Write{like}}, make([]store.Written, 1)))
+	}
+	all := s.instance()
+	require.NoError(t, all.BeginErase(ctx, []likes.UserID{1}, 0))
+	e, err := all.StepErase(ctx, 1, 10)
+	require.NoError(t, err)
+	require.NotZero(t, e.Finished)
+	require.EqualValues(t, 1, e.Edges)
 }

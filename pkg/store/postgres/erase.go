@@ -31,8 +31,12 @@ c as (
 	select counter, item_type, item_id, n, 1 from d where n <> 0
 	on conflict (counter, item_type, item_id) do update set count = c.count + excluded.count, version = c.version + 1)`
 
+	// takenSQL counts the deleted likes and tombstones of this database's slots, and then all deleted edges. The
+	// others are copies from a slot move, which the slot's owner counts.
 	takenSQL = `
-select count(*) filter (where liked), count(*) filter (where not liked) from gone`
+select count(*) filter (where owned and liked), count(*) filter (where owned and not liked), count(*)
+from (select g.liked, m.home is null or get_byte(m.home, likectl_slot(g.item_type, g.item_id)) = m.cluster as owned
+	from gone g left join likectl_slots m on m.id) taken`
 
 	eraseSQL = takeSQL + `
 d as materialized (
@@ -164,10 +168,11 @@ func (s *Store) take(ctx context.Context, tx pgx.Tx, user, into likes.UserID, li
 	if s.cached {
 		query += mark
 	}
-	if err := tx.QueryRow(ctx, query+takenSQL, args...).Scan(&done.Edges, &done.Tombstones); err != nil {
+	var deleted int64
+	if err := tx.QueryRow(ctx, query+takenSQL, args...).Scan(&done.Edges, &done.Tombstones, &deleted); err != nil {
 		return done, err
 	}
-	left := int64(limit) - done.Edges - done.Tombstones
+	left := int64(limit) - deleted
 	for _, r := range tables.Relations() {
 		if left == 0 {
 			break
