@@ -53,8 +53,8 @@ func (h *handover) admit(ctx context.Context, first Database, n int, rows []outb
 				h.Held++
 			}
 			// Accept views and other tally events from either tier. The tiers share the tables that deduplicate events,
-			// so only one tier reports each event.
-			admitted = append(admitted, slices.DeleteFunc(entries, func(e outbox.Entry) bool { return !h.counts(kind) && !e.Counter.IsTally() })...)
+			// so only one tier reports each event. Repairs are harmless if repeated.
+			admitted = append(admitted, slices.DeleteFunc(entries, func(e outbox.Entry) bool { return !h.counts(kind) && !e.Counter.IsTally() && !e.Repaired() })...)
 		}
 	}
 	return admitted, nil

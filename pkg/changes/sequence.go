@@ -127,7 +127,7 @@ func (f *Feed) move(ctx context.Context, j *Job[head], n int, rows []outbox.Row)
 	if err != nil {
 		return err
 	}
-	entries = slices.DeleteFunc(entries, func(e outbox.Entry) bool { return e.Before == e.After && !e.Erased() })
+	entries = slices.DeleteFunc(entries, func(e outbox.Entry) bool { return e.Before == e.After && !e.Erased() && !e.Repaired() })
 	for part := range slices.Chunk(entries, pageSize) {
 		h.End.Position, h.End.Stamp = h.End.Position+int64(len(part)), max(h.End.Stamp, time.Now().UnixMicro())
 		edit.Put = append(edit.Put, page{h.End.Position, h.End.Stamp, part}.row())

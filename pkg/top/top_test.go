@@ -19,6 +19,7 @@ import (
 	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
 	"likectl/pkg/top"
 	containers "likectl/testcontainers"
 )
@@ -203,5 +204,20 @@ func TestStartingTotalsRankButDoNotTrend(t *testing.T) {
 			require.NoError(t, err)
 			requireList(t, lists, top.Query{Board: posts, Window: top.AllTime}, []top.Item{{ID: 2, Count: n}, {ID: 1, Count: 1}})
 		}
+	})
+}
+
+func TestARepairedCountIsRanked(t *testing.T) {
+	feedtest.Each(t, func(t *testing.T, r feedtest.Rig) {
+		like := feedtest.Write(likes.Set, 1, 1, time.Now())
+		r.Replay(like)
+		key := store.KeyOf(like.Edge)
+		require.NoError(t, r.DB.Tables().Write(t.Context(), tables.Batch{Table: tables.Counters, Delete: []tables.Row{tables.CountRow(store.Counted{Key: key})}}))
+		lists, q := start(r), top.Query{Board: posts, Window: top.AllTime}
+		r.Go(lists.Run)
+		requireList(t, lists, q, []top.Item{})
+		_, err := r.DB.Repair(t.Context(), key)
+		require.NoError(t, err)
+		requireList(t, lists, q, []top.Item{{ID: 1, Count: 1}})
 	})
 }

@@ -8,10 +8,12 @@ package outbox
 import (
 	"context"
 	"math"
+	"math/rand/v2"
 	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
+	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 )
 
@@ -97,3 +99,17 @@ func Drain(ctx context.Context, db Store, tick func(context.Context) error) erro
 	}
 	return err
 }
+
+// RecordRepair tells the top lists that a count has changed without a write. The row's order does not matter, so it
+// gets a random id below those of the writes.
+func RecordRepair(ctx context.Context, db Store, k store.Key) error {
+	on, err := db.Recording(ctx)
+	if on {
+		e := Entry{Edge: store.CellOf(k), Before: NotLiked, After: NotLiked}
+		_, err = db.EditRows(ctx, Edit{Put: []Row{{Table: tables.Outbox, ID: -rand.Int64(), Data: SQL.Row(e.Append(nil))}}})
+	}
+	return err
+}
+
+// Repaired reports whether the entry comes from [RecordRepair].
+func (e Entry) Repaired() bool { return e.User == 0 && !e.Counter.IsTally() }

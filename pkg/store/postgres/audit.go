@@ -9,6 +9,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
 )
 
 // auditTimeout limits one audit step or repair. It exceeds the usual timeout, because counting a million edges in one
@@ -163,7 +164,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	if err != nil {
 		return store.Drift{}, s.writeErr(fmt.Sprintf("repair the counter of %s item %d:%d", k.Counter, k.Item.Type, k.Item.ID), err)
 	}
-	return d, nil
+	return d, outbox.RecordRepair(ctx, s, k)
 }
 
 // withLongTx runs f in a transaction that may last as long as auditTimeout. An error before the commit means that

@@ -6,6 +6,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
 )
 
 // The two paging queries read in primary key order, so they need no sort and can stop at the limit. The counters table
@@ -179,7 +180,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	if err != nil {
 		return store.Drift{}, err
 	}
-	return d, nil
+	return d, outbox.RecordRepair(ctx, s, k)
 }
 
 // Estimate returns the number of counters that a full audit would check; see [store.Auditor].

@@ -7,6 +7,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
 )
 
 // keysAfter returns up to limit counters of all databases, in key order.
@@ -125,7 +126,12 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	if err := store.CheckAudit(k); err != nil {
 		return store.Drift{}, err
 	}
-	return s.Of(k.Item).repair(ctx, k)
+	l := s.Of(k.Item)
+	d, err := l.repair(ctx, k)
+	if db, ok := l.Database.(outbox.Store); ok && err == nil {
+		err = outbox.RecordRepair(ctx, db, k)
+	}
+	return d, err
 }
 
 // sample returns up to n counters of each database, and an estimate of the total number of counters.
