@@ -29,7 +29,7 @@ func (t *Tier) ItemMerges() itemmerge.Stores {
 		Edges: t.Store, Catalog: t.Catalog, Apply: t.Service.Apply, SetTotal: t.setTotalEverywhere,
 		Settle: t.Config.Visibility.Cache + t.Service.Contract().EdgeStaleness, Barrier: t.localBarrier, Drain: t.drainItem,
 		Records: &itemmerge.Records{Recorder: recorder, Databases: t.Tables()},
-		Groups:  t.Rules().Groups, Registered: t.Config.Items.Registered,
+		Groups:  t.Rules().Groups, Registered: t.Config.Items.Registered, OwnerOnlyLikers: len(t.Config.Likers.Owner) > 0,
 	}
 }
 

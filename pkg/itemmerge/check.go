@@ -41,6 +41,9 @@ func (s Stores) check(ctx context.Context, r Request) (into likes.Item, err erro
 		return refuse("the item to merge into is deleted, or has itself been merged; restore it with PUT /v1/items if it is the right one")
 	case s.Registered && !target.Known:
 		return refuse("the item to merge into is not registered; check its id, or register it with PUT /v1/items")
+	case s.OwnerOnlyLikers && target.Owner != 0 && target.Owner != source.Owner:
+		return refuse("the merge would show the first item's owner-only likers (likers.owner) to another owner; " +
+			"first give both items the same owner with PUT /v1/items")
 	case exposes(source.Facts, target.Facts):
 		return refuse("the merge would show the first item's likes to users who may not see them; " +
 			"first give both items the same owner, visibility, state and counts with PUT /v1/items")
@@ -48,7 +51,8 @@ func (s Stores) check(ctx context.Context, r Request) (into likes.Item, err erro
 	return r.Into, nil
 }
 
-// exposes reports whether a merge would show an item's likers to users who cannot see them now.
+// exposes reports whether a merge would show an item's likers to users who cannot see them now. A deleted source
+// is judged as if it were live, because duplicates are often deleted before they are merged.
 func exposes(from, into visibility.Facts) bool {
 	switch {
 	case into.State == visibility.Hidden:

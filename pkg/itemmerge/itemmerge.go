@@ -55,6 +55,8 @@ type Stores struct {
 	Groups  rules.Groups
 	// Registered treats items without a catalog row as nonexistent.
 	Registered bool
+	// OwnerOnlyLikers is true if some counter shows its likers only to the item's owner.
+	OwnerOnlyLikers bool
 
 	counters likes.CounterNames
 }
