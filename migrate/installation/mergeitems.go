@@ -6,7 +6,9 @@ import (
 
 	"likectl/pkg/config"
 	"likectl/pkg/itemmerge"
+	"likectl/pkg/likes"
 	"likectl/pkg/retry"
+	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/tiers/tier5"
 )
@@ -16,10 +18,28 @@ func (t *Tier) MergeItems(ctx context.Context, r itemmerge.Request) ([]itemmerge
 	if err := t.Stores.Regions.RequireHome("items are merged"); err != nil && !r.DryRun {
 		return nil, err
 	}
+	if err := t.checkSlotsSettled(r.From, r.Into); err != nil && !r.DryRun {
+		return nil, err
+	}
 	if err := t.checkUpstream(ctx); err != nil {
 		return nil, err
 	}
 	return t.ItemMerges().Merge(ctx, r)
+}
+
+// checkSlotsSettled fails if an item's slot is being moved. Such a slot refuses writes that bypass the log, so a merge
+// would delete its source item and then stop halfway.
+func (t *Tier) checkSlotsSettled(items ...likes.Item) error {
+	if t.Stores.Follow == nil {
+		return nil
+	}
+	for _, item := range items {
+		if slot := shard.Slot(item); t.Stores.Follow.Map().States[slot] != store.SlotSettled {
+			return likes.Errorf(likes.ErrInvalid, "slot %d holds one of the items and is being moved to another database; "+
+				"merge them when `likectl slots list` shows no move", slot)
+		}
+	}
+	return nil
 }
 
 // ItemMerges returns the stores that merge items.
