@@ -18,6 +18,8 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
 	"likectl/pkg/memory"
+	"likectl/pkg/store"
+	"likectl/pkg/visibility"
 )
 
 // ticking has counts that change with every read, and counts the items that were read.
@@ -98,6 +100,23 @@ func TestLive_SendsAllThenOnlyChangesAsTheViewerSeesThem(t *testing.T) {
 	require.Contains(t, s.next(), `"error":"invalid"`)
 	require.NoError(t, s.CloseNow())
 	requireStreams(t, f, 1, 1)
+}
+
+func TestLive_OnlyUndecidedItemsFailInAnOutage(t *testing.T) {
+	_, addr := serveLive(t, func(c *Config) {
+		source, public, private := &leaves{Catalog: c.Catalog}, likes.Item{Type: 1, ID: 1}, likes.Item{Type: 1, ID: 2}
+		_, _, err := source.PutItem(t.Context(), store.ItemChange{Item: private, Level: visibility.Private})
+		require.NoError(t, err)
+		c.Guard, err = visibility.New(visibility.Config{Source: source, Cache: time.Second, MaxEntries: 10, Stale: time.Hour})
+		require.NoError(t, err)
+		_, err = c.Guard.Look(t.Context(), visibility.Anonymous, []likes.Item{public, private})
+		require.NoError(t, err)
+		source.gone = true
+	})
+	s, _ := dialSocket(t, addr, "?item_type=post&item_ids=1,2,3", nil)
+	message := s.next()
+	require.Contains(t, message, `{"counts":{"post:1":{"likes":0}},`)
+	require.Regexp(t, `"post:2":.*"not_found".*"post:3":.*"unavailable".*"stale":true`, message)
 }
 
 func TestLive_ReadsEachItemOnceInARound(t *testing.T) {

@@ -134,7 +134,7 @@ func (f *feed) appendCounts(b []byte, one *reading, d visibility.Decision) (_ []
 }
 
 // decideVisibility decides whether the viewer may see each watched item. It uses the poll results in r where possible, and
-// otherwise asks the visibility guard.
+// otherwise asks the visibility guard. In an outage, only the items without a last known decision fail.
 func (f *feed) decideVisibility(ctx context.Context, r *round) (decisions []visibility.Decision, failed []error) {
 	decisions, failed = make([]visibility.Decision, len(f.topics)), make([]error, len(f.topics))
 	viewer, found := r.viewers[f.viewerText]
@@ -166,8 +166,15 @@ func (f *feed) decideVisibility(ctx context.Context, r *round) (decisions []visi
 	ctx, cancel := context.WithTimeout(f.api.cfg.IDs.WithKnown(ctx, &known), f.api.cfg.Limits.RequestTimeout)
 	defer cancel()
 	fetched, err := f.api.cfg.Guard.Look(ctx, viewer, items)
+	if err != nil {
+		var unknown []int
+		fetched, unknown = f.api.cfg.Guard.LastKnown(viewer, items)
+		for _, j := range unknown {
+			failed[at[j]] = cmp.Or(failed[at[j]], err)
+		}
+	}
 	for j, i := range at {
-		decisions[i], failed[i] = fetched.At(j), cmp.Or(failed[i], err)
+		decisions[i] = fetched.At(j)
 	}
 	return decisions, failed
 }

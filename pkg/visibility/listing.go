@@ -131,7 +131,7 @@ func (g *Guard) LastKnown(viewer likes.UserID, items []likes.Item) (known Decisi
 	known = make(Decisions, len(items))
 	q := request{viewer: viewer, items: items, out: known}
 	for i := range items {
-		if g.listing == nil || !g.lastKnown(&q, []int{i}) {
+		if g.stale == 0 || !g.lastKnown(&q, []int{i}) {
 			unknown = append(unknown, i)
 		}
 	}

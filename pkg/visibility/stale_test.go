@@ -125,6 +125,9 @@ func TestStale_WhereSomethingIsRestrictedOnlyKnownDecisionsGoOn(t *testing.T) {
 				unknown(t, g, 9, noItem)           // nor for this item
 				unknown(t, g, 9, noItem, openItem) // nor for all of these
 				unknown(t, g, visibility.Backend, openItem)
+				known, missing := g.LastKnown(9, []likes.Item{openItem, secretItem, noItem})
+				require.Equal(t, visibility.Decisions{{Visible: true, CountsShown: true, Stale: true}, {Stale: true}, {}}, known, name)
+				require.Equal(t, []int{2}, missing, name)
 			}
 			time.Sleep(10 * time.Second)
 			unknown(t, g, 9, openItem)
