@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/journal"
 	"likectl/pkg/spool"
 	"likectl/pkg/usage"
+	"likectl/tiers/tier2"
 )
 
 // Collide is [ids.Config.Collide], for tests.
@@ -59,7 +60,11 @@ func (t *Tier) openIDs(context.Context) error {
 		t.Codec.Resolver = t.Codec.Normalizing(dictionary)
 		t.opened.Push("text ids", dictionary.Close)
 		if t.Stores.Spool != nil {
-			t.Deferrer = spool.Deferrer{Spool: t.Stores.Spool, Clock: t.Clock, Dictionary: dictionary}
+			deferrer := spool.Deferrer{Spool: t.Stores.Spool, Clock: t.Clock, Dictionary: dictionary}
+			if !t.Config.Needs().Log { // tiers with a log acknowledge a write only after its timestamp has passed
+				deferrer.Margin = tier2.SpoolMargin()
+			}
+			t.Deferrer = deferrer
 		}
 	}
 	return err

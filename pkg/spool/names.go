@@ -85,6 +85,8 @@ type Deferrer struct {
 	Spool      *Spool
 	Clock      *clock.Clock
 	Dictionary *ids.Dictionary
+	// Margin is how far in the future the timestamp of an acknowledged write can be. Deferred writes sort after it.
+	Margin time.Duration
 }
 
 // LikelyKey calls [ids.Dictionary.LikelyKey].
@@ -102,7 +104,8 @@ func (d Deferrer) Defer(ctx context.Context, ms []likes.Mutation, known ids.Know
 	var now, last likes.Clock
 	for i := range ms {
 		m := &ms[i]
-		now = d.Clock.Ahead(bound)
+		// Passing the margin to Ahead would also push this instance's other writes into the future.
+		now = likes.ClockAt(d.Clock.Ahead(bound).Time().Add(d.Margin), d.Clock.Instance())
 		if last = max(now, last.Next(), m.After.Next()); m.Op == likes.Set && m.LikedAt.IsZero() {
 			m.LikedAt = now.Time()
 		}

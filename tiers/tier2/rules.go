@@ -52,6 +52,9 @@ type timing struct {
 	bulk int
 }
 
+// SpoolMargin returns the time to add to the timestamp of a spooled write, so that it sorts after every acknowledged write.
+func SpoolMargin() time.Duration { return standard().spoolMargin }
+
 func standard() timing {
 	const clockError, maxBatch = 100 * time.Millisecond, 10_000 // maxBatch is the upper limit of write.max_batch
 	return timing{
