@@ -150,6 +150,15 @@ func TestCachedCounts(t *testing.T) {
 	}
 	many.Wait()
 	require.NoError(t, errors.Join(errs...))
+
+	// A refusal replaces the cached copy, which would otherwise be served during every revalidation and outage.
+	told = answered(t, http.MethodPut, cache+"/v1/items", service, `{"item_id":"2","item_type":"post","owner_id":"7","visibility":"private"}`)
+	require.Equal(t, http.StatusOK, told.status, told.body)
+	require.Eventually(t, func() bool {
+		a := ask(t, http.MethodGet, countURL(cache, 2), "", "")
+		return a.status == http.StatusNotFound && a.header.Get("X-Cache") == "HIT"
+	}, isBack, 20*time.Millisecond)
+	require.Zero(t, answered(t, http.MethodGet, countURL(cache, 2), user, "").likesOf(t), "the owner still sees it")
 }
 
 // hidden replaces the numbers in a response.
