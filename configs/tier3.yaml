@@ -70,3 +70,9 @@ aggregate:
   # Add lanes if the lag grows while the database has idle cores.
   lanes: 2
   max_events: 4096
+
+visibility:
+  # How long an instance uses the last known visibility while the first database is down,
+  # before it returns 503 (the default is 5m). An instance that is cut off does not learn
+  # for this long that an item became private.
+  stale: 1h

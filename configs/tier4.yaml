@@ -72,3 +72,9 @@ hot:
   # Its shards are folded when it has been below this rate for this long.
   fold_below: 100
   fold_after: 1h
+
+visibility:
+  # How long an instance uses the last known visibility while the first database is down,
+  # before it returns 503 (the default is 5m). An instance that is cut off does not learn
+  # for this long that an item became private.
+  stale: 1h

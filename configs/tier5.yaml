@@ -63,3 +63,9 @@ global:
   # Also keep each count's versions, up to one a second from each aggregator, for this long.
   audit: false
   audit_retention: 720h
+
+visibility:
+  # How long an instance uses the last known visibility while the first database is down,
+  # before it returns 503 (the default is 5m). An instance that is cut off does not learn
+  # for this long that an item became private.
+  stale: 1h

@@ -103,12 +103,21 @@ func TestTheExampleOfTier3IsTheDefaultsPlusItsStores(t *testing.T) {
 	want := Default()
 	want.Tier, want.Postgres.DSN, want.Postgres.Clusters, want.file = 3, got.Postgres.Clusters[0].DSN, got.Postgres.Clusters, example3
 	want.Likers.Service = []string{"saves"}
+	want.Visibility.Stale = time.Hour
 	want.Redis.Addrs, want.Kafka.Addrs = []string{"127.0.0.1:6379"}, []string{"127.0.0.1:9092"}
 	require.Equal(t, want, got)
 	require.Len(t, got.Postgres.DSNs(), 2)
 	slots, err := got.Postgres.Slots()
 	require.NoError(t, err)
 	require.Equal(t, 2, slots.Clusters())
+}
+
+func TestTheExamplesOfTiers4And5OutlastADatabaseOutage(t *testing.T) {
+	for file, flags := range map[string]map[string]any{"tier4.yaml": nil, "tier5.yaml": {"region": "eu-west"}} {
+		got, err := Load("../../configs/"+file, flags)
+		require.NoError(t, err)
+		require.Equal(t, time.Hour, got.Visibility.Stale, file)
+	}
 }
 
 func TestBadValuesOfTier3AreNamed(t *testing.T) {
