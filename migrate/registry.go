@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"likectl/pkg/store/registry"
@@ -38,9 +39,9 @@ type Member struct {
 }
 
 const (
-	// An instance is presumed dead if it sends no heartbeat for silentAfter. After forgetAfter, it is removed from the
-	// registry. That is safe because the lease on its instance id has expired by then, and appending to a log needs that
-	// lease.
+	// An instance is presumed dead if it sends no heartbeat for silentAfter. After forgetAfter, it is ignored unless it
+	// reported spooled operations. That is safe because the lease on its instance id has expired by then, and appending to
+	// a log needs that lease.
 	silentAfter = 20 * time.Second
 	forgetAfter = 2 * time.Hour
 )
@@ -92,13 +93,14 @@ func update(ctx context.Context, reg Registry, change func(*Record) error) error
 	}
 }
 
-// members lists the instances by name.
+// members lists the instances by name. An instance with spooled operations is listed until it returns or is evicted.
 func members(ctx context.Context, reg Registry) ([]Member, error) {
-	peers, err := reg.Peers(ctx, forgetAfter)
+	const anyAge = 100 * 365 * 24 * time.Hour
+	peers, err := reg.Peers(ctx, anyAge)
 	all := make([]Member, len(peers))
 	for i, p := range peers {
 		err = errors.Join(err, json.Unmarshal(p.State, &all[i]))
 		all[i].Name, all[i].Silent = p.Name, p.Silent
 	}
-	return all, err
+	return slices.DeleteFunc(all, func(m Member) bool { return m.Silent >= forgetAfter && m.Spooled == 0 }), err
 }

@@ -86,6 +86,15 @@ func TestInstancesOnOnePostgres(t *testing.T) {
 		_, err := tier.MergeItems(ctx, itemmerge.Request{From: likes.Item{Type: 1, ID: 1}, Into: likes.Item{Type: 1, ID: 2}})
 		require.ErrorContains(t, err, "migrate evict '"+other)
 
+		const age = "update likectl_peers set heard = heard - interval '2 days' where name = '" + other + "'"
+		sql(age)
+		_, err = migrate.Spooled(ctx, tier.Postgres[0], time.Now(), func(name string) bool { return name != other })
+		require.NoError(t, err, "an instance with an empty spool is forgotten")
+		report(3)
+		sql(age)
+		require.NoError(t, tier.Postgres[0].RemovePeer(ctx, "a third instance"))
+		require.ErrorContains(t, tier.Barrier(ctx), "migrate evict '"+other)
+
 		report(0)
 		merged := make(chan error, 1)
 		go func() { merged <- merge(ctx) }()

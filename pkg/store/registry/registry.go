@@ -15,7 +15,7 @@ type Peer struct {
 }
 
 // Registry keeps the record of the latest move between tiers and the list of instances that take part. The record and
-// each instance's state are JSON, which the store does not interpret.
+// each instance's state are JSON. A store may delete old heartbeats, unless their state has the field "spooled".
 type Registry interface {
 	// LoadMigration returns the record of the latest move between tiers, or nil if there is none.
 	LoadMigration(ctx context.Context) ([]byte, error)
