@@ -37,6 +37,7 @@ func (s *Server) openHooks(context.Context) (err error) {
 			m.LogWindow(cluster, w.Events, w.Applied, took, err)
 		},
 		Published:  m.LogPublished,
+		Drained:    func(_, rows int, took time.Duration, err error) { m.CacheDrained(rows, took, err) },
 		DeadLetter: func(_, _ int, _ int64, _, err error) { m.LogDeadLetter(err) },
 		OutOfLog:   func(_ int, what *store.OutOfLogError) { m.LogOutOf(what.From >= what.First) },
 	}

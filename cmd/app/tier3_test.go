@@ -52,6 +52,9 @@ func TestTierThreeInOneProcess(t *testing.T) {
 			require.Eventually(t, func() bool { return strings.Contains(scrape(t, cfg.AdminListen), line+"\n") },
 				time.Minute, 20*time.Millisecond, line)
 		}
+		require.Eventually(t, func() bool {
+			return !strings.Contains(scrape(t, cfg.AdminListen), `likectl_cache_passes_total{result="ok"} 0`)
+		}, time.Minute, 20*time.Millisecond, "repair passes are counted")
 		admin, err := installation.AdminClient(cfg, "http://"+cfg.AdminListen)
 		require.NoError(t, err)
 		defer admin.Close()
