@@ -41,6 +41,13 @@ func newMetrics(queue float64) *telemetry.Metrics {
 	return m
 }
 
+// answer records n operations with the same result.
+func answer(m *telemetry.Metrics, n int, c likes.Counter, op likes.Op, err error) {
+	for range n {
+		m.Answered([]likes.Mutation{{Op: op, Edge: likes.Edge{Counter: c}}}, []likes.Result{{Outcome: likes.Changed, Err: err}})
+	}
+}
+
 func TestViewBetweenTwoReadings(t *testing.T) {
 	var at atomic.Pointer[telemetry.Metrics]
 	m := newMetrics(7)
@@ -58,6 +65,8 @@ func TestViewBetweenTwoReadings(t *testing.T) {
 	m.Request("GET /v1/count", 200, 700*time.Microsecond)
 	m.Request("POST /v1/has_liked", 200, 700*time.Microsecond)
 	m.Flushed("write", 60, 4*time.Millisecond, nil)
+	answer(m, 60, likes.Likes, likes.Set, nil)
+	answer(m, 2, likes.Likes, likes.Set, likes.ErasedError(1))
 	m.Flushed("write", 20, 4*time.Millisecond, likes.Errorf(likes.ErrUncertain, "lost"))
 	m.Flushed("replay", 100, 4*time.Millisecond, nil)
 	now := read(t, c)
@@ -111,13 +120,16 @@ func TestTheLagOfALog(t *testing.T) {
 	m.LogWatched(4*time.Second, nil)
 	m.Flushed("append", 30, time.Millisecond, nil)
 	m.Flushed("write", 10, 40*time.Millisecond, nil)
+	answer(m, 25, likes.Likes, likes.Set, nil)
+	answer(m, 10, likes.Views, likes.Add, nil)
+	answer(m, 5, likes.Shares, likes.Add, nil)
 	m.LogWindow(1, 90, 80, 40*time.Millisecond, nil)
 	m.LogWindow(1, 90, 0, time.Millisecond, likes.Errorf(likes.ErrFenced, "another has it"))
 	m.LogWindow(0, 90, 0, time.Millisecond, likes.Errorf(likes.ErrUnavailable, "away"))
 	now := read(t, c)
 	now.at = old.at.Add(time.Second)
 	v := Between(old, now)
-	require.InDelta(t, 40, v.Likes, 0.001)
+	require.InDelta(t, 25, v.Likes, 0.001, "views and shares are not likes")
 	require.InDelta(t, 2, v.Commits, 0.001)
 	require.InDelta(t, 50, *v.Batch, 0.001)
 	require.InDelta(t, 40, *v.CommitLatency.P50, 0.001)

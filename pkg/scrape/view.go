@@ -10,6 +10,7 @@ import (
 const (
 	requests       = "likectl_http_request_duration_seconds"
 	operations     = "likectl_commit_operations"
+	outcomes       = "likectl_operations_total"
 	commits        = "likectl_commit_duration_seconds"
 	failures       = "likectl_commit_failures_total"
 	queued         = "likectl_queued_operations"
@@ -37,7 +38,7 @@ type Latency struct {
 type View struct {
 	At      time.Time `json:"at"`
 	Seconds float64   `json:"seconds"`
-	// Likes is the rate of edge operations that were committed or appended to the log. Replays is the rate of
+	// Likes is the rate of edge operations that were committed or, from tier 3 on, acknowledged. Replays is the rate of
 	// imported operations.
 	Likes   float64 `json:"likes_per_s"`
 	Replays float64 `json:"replays_per_s"`
@@ -85,7 +86,9 @@ func Between(old, now *Reading) View {
 	v.Reads, v.ReadLatency = rate(reads.count), latency(reads)
 	v.Errors = rate(delta(requests, func(l labels) bool { return strings.HasPrefix(l["status"], "5") }).count)
 	v.Refused = rate(delta(requests, func(l labels) bool { return strings.HasPrefix(l["status"], "4") }).count)
-	v.Likes = rate(delta(operations, func(l labels) bool { return l["kind"] == "write" || l["kind"] == appends }).sum)
+	v.Likes = rate(now.increase(old, outcomes, func(l labels) bool {
+		return l["operation"] != "view" && l["operation"] != "share" && l["outcome"] != "refused"
+	}))
 	v.Replays = rate(delta(operations, func(l labels) bool { return l["kind"] == "replay" }).sum)
 	all := func(labels) bool { return true }
 	transaction := func(l labels) bool { return l["kind"] != appends }
