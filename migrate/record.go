@@ -302,10 +302,25 @@ func (r *Record) endMove() {
 	case r.Rung > 0:
 		r.Route = r.Route[:r.Rung+1]
 		slices.Reverse(r.Route)
+		r.renameRetiredTopics()
 		r.Goal, r.Returning = Finished, true
 		r.begin(0)
 	default:
 		r.enter(RolledBack)
+	}
+}
+
+// renameRetiredTopics gives a new topic to each embedded tier of the route whose topic is retired. The edges of that
+// topic may have been deleted, which its aggregators would report as data loss.
+//
+// Tiers on real servers keep their topic and replay it. The brokers might refuse to create another topic, and the
+// rollback could then never finish.
+func (r *Record) renameRetiredTopics() {
+	for i := range r.Route {
+		if side := &r.Route[i]; side.Embedded && slices.Contains(r.Retired, side.Topic) {
+			side.Topic = fmt.Sprintf("%s-r%d", side.Topic, r.Sequence)
+			side.Fingerprint = "" // it covered the old topic
+		}
 	}
 }
 

@@ -52,6 +52,20 @@ func TestEmbeddedToRegionsAndBack(t *testing.T) {
 	require.NoDirExists(t, filepath.Join(f.data(0), "regions"))
 }
 
+func TestEmbeddedJumpToRegionsRollsBack(t *testing.T) {
+	longtest.Only(t, "migrate")
+	f := embedded(t, 3)
+	l := startLoad(f)
+	f.do("start", f.to(5)...)
+	f.do("cutover")
+	f.do("rollback")
+	f.requireAt("rolled back", 3)
+	l.finish()
+	log, err := f.servers[0].Log()
+	require.NoError(t, err)
+	require.NotContains(t, log, "the log has lost records")
+}
+
 func TestEmbeddedRegionsComeAndGo(t *testing.T) {
 	longtest.Only(t, "migrate")
 	f := embedded(t, 4)
