@@ -18,15 +18,21 @@ import (
 // runFromLog compares the databases with the log. With --rewind, it instead moves back the log offsets that the
 // databases have stored, so that the aggregators apply the records again.
 func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
-	if !o.Config.Needs().Log {
-		return cli.Usagef("nothing was compared: tier %d has no log: each like is in its database when it is acknowledged; "+
-			"pass the configuration of a tier 3 service, as in -c configs/tier3.yaml", o.Config.Tier)
+	if !o.Config.Needs().Log && installation.RequireStore(o.Config) != nil {
+		return noLog(o.Config.Tier)
 	}
 	t, err := installation.OpenTier(ctx, o.Config, installation.Options{KeepBacklog: true})
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
 	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
+	o.Config = t.Config // a migration may have changed the tier
+	switch {
+	case !o.Config.Needs().Log:
+		return noLog(o.Config.Tier)
+	case !o.Config.Embedded && !t.Side.Embedded && len(o.Config.Kafka.Addrs) == 0:
+		return cli.Usagef("nothing was compared: the service runs tier %d, but kafka.addrs is not set; pass its configuration with -c", o.Config.Tier)
+	}
 	stores, err := t.WithLog(ctx)
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
@@ -42,6 +48,11 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err erro
 		return rewind(ctx, p, errOut, o, walk)
 	}
 	return compareLog(ctx, p, errOut, o, walk)
+}
+
+func noLog(tier int) error {
+	return cli.Usagef("nothing was compared: tier %d has no log: each like is in its database when it is acknowledged; "+
+		"pass the configuration of a tier 3 service, as in -c configs/tier3.yaml", tier)
 }
 
 func compareLog(ctx context.Context, p *logPrinter, errOut io.Writer, o Options, walk *fromlog.Walk) error {

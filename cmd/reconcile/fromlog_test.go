@@ -21,6 +21,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/migrate/sides"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/event"
@@ -385,6 +386,19 @@ func (s *service) badInput() {
 	require.Equal(t, offsets, s.int("select sum(next)::bigint from likectl_log"))
 	r := s.reconcile(cli.Difference, "--dry-run")
 	require.Positive(t, r.Found, "without a running server, too")
+}
+
+func TestFromLogFollowsAMigration(t *testing.T) {
+	cfg := config.Default()
+	cfg.Tier, cfg.Embedded = 3, true
+	cfg.Data, cfg.Listen, cfg.AdminListen = filepath.Join(t.TempDir(), "data"), "127.0.0.1:0", "127.0.0.1:0"
+	s := &service{t: t, cfg: cfg}
+	s.start()
+	s.stop()
+	record := fmt.Appendf(nil, `{"step":"finished","route":[{"tier":2,"embedded":true},{"tier":3,"embedded":true,"topic":%q}]}`, cfg.Kafka.Topic)
+	require.NoError(t, os.WriteFile(sides.RecordIn(cfg.Data), record, 0o600))
+	_, _, err := execute(t, "--from-log", "--data", cfg.Data)
+	require.NoError(t, err)
 }
 
 // TestFromLogNeedsALog: other tiers have none, and other flags no log.
