@@ -119,31 +119,52 @@ func decodeProblems(err error) (problems []Problem) {
 	}
 }
 
+// keyPart matches one name or one index in a key such as auth.keys[0].alg.
+var keyPart = regexp.MustCompile(`\[[^\]]*\]|[^.\[]+`)
+
+// typeOfKey returns the type of a key's value. For an entry in a list or map of plain values, it returns the type of
+// the list or map.
+func typeOfKey(key string) reflect.Type {
+	t := reflect.TypeFor[Config]()
+	for _, part := range keyPart.FindAllString(key, -1) {
+		if t.Kind() == reflect.Struct {
+			for _, f := range reflect.VisibleFields(t) {
+				if f.Tag.Get("mapstructure") == part {
+					t = f.Type
+				}
+			}
+		} else if (t.Kind() == reflect.Slice || t.Kind() == reflect.Map) && t.Elem().Kind() == reflect.Struct {
+			t = t.Elem()
+		}
+	}
+	return t
+}
+
 // expectedForm says what a key's value must look like.
 func expectedForm(key string) string {
-	text := "is a section, want keys below it"
-	walk(reflect.ValueOf(Config{}), "", func(known string, v reflect.Value) {
-		if key != known && !strings.HasPrefix(key, known+"[") {
-			return
-		}
-		switch v.Interface().(type) {
-		case time.Duration:
-			text = "want a duration with its unit, such as 5s, 2h or 7d"
-		case bool:
-			text = "want true or false"
-		case map[string]int:
-			text = "want names with a whole number each"
-		case string, Secret:
-			text = "want a string"
-		case float64:
-			text = "want a number"
-		case []string:
-			text = "want a list of strings"
-		default:
-			text = "want a whole number"
-		}
-	})
-	return text
+	t := typeOfKey(key)
+	switch reflect.Zero(t).Interface().(type) {
+	case time.Duration:
+		return "want a duration with its unit, such as 5s, 2h or 7d"
+	case bool:
+		return "want true or false"
+	case int, int64:
+		return "want a whole number"
+	case float64:
+		return "want a number"
+	case string, Secret:
+		return "want a string"
+	case []string, []Secret:
+		return "want a list of strings"
+	case map[string]int:
+		return "want names with a whole number each"
+	case map[string]string:
+		return "want names with a string each"
+	}
+	if t.Kind() == reflect.Slice {
+		return "want a list of sections"
+	}
+	return "is a section, want keys below it"
 }
 
 // Upper limits for a batcher, far above useful values. Each lane allocates its batch at startup, so larger values
