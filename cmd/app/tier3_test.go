@@ -40,7 +40,7 @@ func TestTierThreeInOneProcess(t *testing.T) {
 	serve(func(s *app.Server) {
 		outcome := "changed"
 		if like(t, cfg.Data, s.Addr()) == http.StatusAccepted {
-			outcome = "unchanged" // as far as was known
+			outcome = "accepted"
 		}
 		counted(s)
 		for _, line := range []string{

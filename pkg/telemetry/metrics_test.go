@@ -33,6 +33,7 @@ func TestScrapeShowsWhatHappened(t *testing.T) {
 	m.Answered(
 		[]likes.Mutation{like(likes.Likes, likes.Set), like(likes.Likes, likes.Set), like(likes.Likes, likes.Set), like(likes.Saves, likes.Clear), like(likes.Views, likes.Add)},
 		[]likes.Result{{Outcome: likes.Changed}, {Outcome: likes.Unchanged}, {Err: likes.Errorf(likes.ErrErased, "gone")}, {Outcome: likes.Changed}, {Outcome: likes.Unchanged}})
+	m.Answered([]likes.Mutation{like(likes.Likes, likes.Set)}, []likes.Result{{Outcome: likes.Accepted}})
 	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return 7 })
 	rec := httptest.NewRecorder()
 	m.Handler().ServeHTTP(rec, httptest.NewRequest("GET", "/metrics", nil))
@@ -56,6 +57,7 @@ func TestScrapeShowsWhatHappened(t *testing.T) {
 		`likectl_operations_total{operation="like",outcome="changed"} 1`,
 		`likectl_operations_total{operation="like",outcome="unchanged"} 1`,
 		`likectl_operations_total{operation="like",outcome="refused"} 1`,
+		`likectl_operations_total{operation="like",outcome="accepted"} 1`,
 		`likectl_operations_total{operation="unsave",outcome="changed"} 1`,
 		`likectl_operations_total{operation="view",outcome="unchanged"} 1`,
 		`likectl_operations_total{operation="share",outcome="changed"} 0`,

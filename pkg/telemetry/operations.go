@@ -11,6 +11,7 @@ const (
 	changed = iota
 	unchanged
 	refused
+	accepted // acknowledged before its effect was known
 	outcomes
 )
 
@@ -22,7 +23,7 @@ type operations struct {
 func newOperations(r prometheus.Registerer) *operations {
 	vec := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "likectl_operations_total",
-		Help: "Committed operations, by outcome: changed, unchanged or refused.",
+		Help: "Operations, by outcome: changed, unchanged, refused, or accepted with an unknown effect.",
 	}, []string{"operation", "outcome"})
 	r.MustRegister(vec)
 	o := &operations{}
@@ -38,14 +39,14 @@ func newOperations(r prometheus.Registerer) *operations {
 		{"view", likes.Views, likes.Add},
 		{"share", likes.Shares, likes.Add},
 	} {
-		for outcome, name := range []string{"changed", "unchanged", "refused"} {
+		for outcome, name := range []string{"changed", "unchanged", "refused", "accepted"} {
 			o.byKind[op.counter][op.op][outcome] = vec.WithLabelValues(op.name, name)
 		}
 	}
 	return o
 }
 
-// Answered records the mutations of a committed transaction and their results.
+// Answered records valid mutations and their results.
 func (m *Metrics) Answered(ms []likes.Mutation, results []likes.Result) {
 	var n [likes.Saves + 1][likes.Add + 1][outcomes]int
 	for i := range ms {
@@ -53,6 +54,8 @@ func (m *Metrics) Answered(ms []likes.Mutation, results []likes.Result) {
 		switch {
 		case results[i].Err != nil:
 			outcome = refused
+		case results[i].Outcome == likes.Accepted:
+			outcome = accepted
 		case results[i].Outcome != likes.Changed:
 			outcome = unchanged
 		}

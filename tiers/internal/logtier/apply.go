@@ -111,19 +111,20 @@ var stages = [...]func(*Service, context.Context, *call, []likes.Result){
 	(*Service).learn, (*Service).order, (*Service).keep, (*Service).outwait, (*Service).tell,
 }
 
-// answered passes the successful operations, except for replays, to the Answered hook.
+// answered passes the acknowledged operations and those of erased users to the Answered hook. As at the lower tiers, it
+// leaves out replays, invalid operations and backend failures.
 func (s *Service) answered(ms []likes.Mutation, out []likes.Result) {
 	if s.hooks.Answered == nil {
 		return
 	}
-	good, results := make([]likes.Mutation, 0, len(ms)), make([]likes.Result, 0, len(ms))
+	decided, results := make([]likes.Mutation, 0, len(ms)), make([]likes.Result, 0, len(ms))
 	for i := range out {
-		if out[i].Err == nil && ms[i].Fixed == 0 {
-			good, results = append(good, ms[i]), append(results, out[i])
+		if (out[i].Err == nil || errors.Is(out[i].Err, likes.ErrErased)) && ms[i].Fixed == 0 {
+			decided, results = append(decided, ms[i]), append(results, out[i])
 		}
 	}
-	if len(good) > 0 {
-		s.hooks.Answered(good, results)
+	if len(decided) > 0 {
+		s.hooks.Answered(decided, results)
 	}
 }
 

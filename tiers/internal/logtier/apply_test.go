@@ -102,6 +102,16 @@ func TestApply_ErasedUsersAreRefused(t *testing.T) {
 		require.NoError(t, replayed.Err)
 		require.Equal(t, likes.Superseded, replayed.Outcome)
 		require.Len(t, b.records(edgeOf(1, 1).Item), 1)
+
+		var reported []likes.Result
+		s, err := logtier.Start(b.Backends, logtier.Own{}, tier3Contract, small, logtier.Hooks{
+			Answered: func(_ []likes.Mutation, results []likes.Result) { reported = append(reported, results...) },
+		})
+		require.NoError(t, err)
+		s.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: edgeOf(1, 1)}, {}})
+		require.NoError(t, s.Close(t.Context()))
+		require.Len(t, reported, 1, "the invalid operation is left out")
+		require.ErrorIs(t, reported[0].Err, likes.ErrErased)
 	})
 }
 

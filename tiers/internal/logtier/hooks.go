@@ -15,8 +15,8 @@ type Hooks struct {
 	// Waited is called each time an operation has waited for a request to a database or the log. It
 	// receives the call's context and the time at which the operation was queued.
 	Waited func(ctx context.Context, kind string, queued time.Time, f batch.Flight)
-	// Answered is called with each call's acknowledged mutations and their results. It must not retain the
-	// slices.
+	// Answered is called with each call's mutations that were acknowledged, or refused because their user is erased, and
+	// with their results. It must not retain the slices.
 	Answered func(ms []likes.Mutation, results []likes.Result)
 	// Read is called for every call that asked for counts or edges.
 	Read func(kind string, from Reads)
