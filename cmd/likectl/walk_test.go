@@ -34,17 +34,22 @@ func TestWalk(t *testing.T) {
 	}
 }
 
-// TestWalkWithSlotMoves walks on real servers, since only Postgres has slots.
+// TestWalkWithSlotMoves walks on real servers, since only Postgres has slots. The databases are behind a pooler, and
+// items and text ids are spread over them, as in a large service.
 func TestWalkWithSlotMoves(t *testing.T) {
 	longtest.Only(t, "walk")
 	s, pg := newService(t, 3), containers.StartPostgres(t)
+	pooler := containers.StartPgBouncer(t, pg.Addr(), 12)
+	database := func() string { return pooler.Through(t, pg.Database(t)) }
 	s.writeFile("walk.yaml", strings.NewReplacer(
-		"embedded: true", fmt.Sprintf(`postgres: {clusters: [{dsn: %q, slots: "0-127"}, {dsn: %q, slots: "128-255"}]}`, pg.Database(t), pg.Database(t)),
+		"embedded: true", fmt.Sprintf(`postgres: {clusters: [{dsn: %q, slots: "0-127"}, {dsn: %q, slots: "128-255"}]}`, database(), database()),
 		"redis: {", fmt.Sprintf("redis: {addrs: [%q], ", containers.StartRedis(t).Addr()),
 		"kafka: {", fmt.Sprintf("kafka: {addrs: [%q], replication: 1, min_isr: 1, ", containers.StartKafka(t).Addr()),
 	).Replace(walkConfig))
 	s.external = true
 	s.run("schema", "up")
+	s.start()
+	s.must(s.beginDirect("slots", "spread")())
 	takeWalk(s, 1, append(commonSteps(), (*walk).moveSlots, (*walk).moveSlots, (*walk).moveSlots))
 }
 
