@@ -105,7 +105,7 @@ func (p planner) addRepartition(ctx context.Context, to migrate.Side, q migrate.
 		return nil
 	}
 	now := p.t.Config
-	cfg, err := config.Load(q.Target, nil)
+	cfg, err := loadFile(q.Target)
 	if err != nil || placement.Of(cfg) == placement.Of(now) {
 		return err
 	}
