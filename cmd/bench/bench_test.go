@@ -102,7 +102,7 @@ func TestAWrongCountMakesARunInvalid(t *testing.T) {
 
 // The generator's delay only adds to the latency, so a limit that is met despite it is really met.
 func TestALateGeneratorDoesNotMissALimitThatIsKept(t *testing.T) {
-	limit, err := parseExpectation("write.p99<=50ms")
+	limit, err := parseExpectation("limit", "write.p99<=50ms")
 	require.NoError(t, err)
 	run := func(p99 float64, invalid ...string) *result.Run {
 		return &result.Run{Invalid: invalid, Limited: true, Kinds: []result.Kind{{Name: "write", Latency: result.Latency{P99: p99}}}}

@@ -118,7 +118,7 @@ func (o *CapacityOptions) limits() ([]expectation, error) {
 	limits := make([]expectation, len(texts))
 	for i, text := range texts {
 		var err error
-		if limits[i], err = parseExpectation(text); err != nil {
+		if limits[i], err = parseExpectation("limit", text); err != nil {
 			return nil, err
 		}
 	}

@@ -36,10 +36,10 @@ func measures() map[string]func(result.Kind) float64 {
 }
 
 // parseExpectation parses KIND.MEASURE<=VALUE or KIND.MEASURE>=VALUE.
-func parseExpectation(text string) (e expectation, err error) {
+func parseExpectation(flag, text string) (e expectation, err error) {
 	fail := func() (expectation, error) {
-		return e, cli.Usagef("--expect %s: want KIND.MEASURE<=VALUE, such as write.p99<=50ms, counts.rate>=1000 or write.errors<=0; KIND is one of %s, "+
-			"MEASURE p50, p90, p99, p999, max, rate or errors", text, strings.Join(workload.KindNames(), ", "))
+		return e, cli.Usagef("--%s %s: want KIND.MEASURE<=VALUE, such as write.p99<=50ms, counts.rate>=1000 or write.errors<=0; KIND is one of %s, "+
+			"MEASURE p50, p90, p99, p999, max, rate or errors", flag, text, strings.Join(workload.KindNames(), ", "))
 	}
 	left, right, ok := strings.Cut(text, "<=")
 	if !ok {

@@ -95,7 +95,7 @@ func parseWatch(texts []string) (map[string]int, error) {
 // server checks the syntax of o.Expect, and stores the server's addresses and configuration in o.
 func (f *flags) server(o *Options) (err error) {
 	for _, text := range o.Expect {
-		if _, err := parseExpectation(text); err != nil {
+		if _, err := parseExpectation("expect", text); err != nil {
 			return err
 		}
 	}

@@ -134,7 +134,7 @@ func verdict(r *result.Run, expect []string) error {
 		missed = append(missed, "the run is invalid: "+strings.Join(r.Invalid, "; "))
 	}
 	for _, text := range expect {
-		e, err := parseExpectation(text)
+		e, err := parseExpectation("expect", text)
 		if err != nil {
 			return err
 		}
