@@ -33,24 +33,26 @@ func StartNginx(tb testing.TB, config func(addr string) string) *Container {
 
 func startEdge(tb testing.TB, image, path string, config func(addr string) string) *Container {
 	tb.Helper()
-	return start(tb, func(ctx context.Context) (*Container, error) {
-		ports, err := porttest.Free(ctx, 1)
-		if err != nil {
-			return nil, err
-		}
-		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[0]))
-		return run(ctx, spec{
-			image: image, hostPorts: ports, onHost: true,
-			options: []testcontainers.ContainerCustomizer{testcontainers.WithFiles(testcontainers.ContainerFile{
-				Reader: strings.NewReader(config(addr)), ContainerFilePath: path, FileMode: 0o644,
-			})},
-			ready: func(ctx context.Context) error {
-				conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-				if err == nil {
-					err = conn.Close()
-				}
-				return err
-			},
-		})
+	return start(tb, func(ctx context.Context) (*Container, error) { return openEdge(ctx, image, path, config) })
+}
+
+func openEdge(ctx context.Context, image, path string, config func(addr string) string) (*Container, error) {
+	ports, err := porttest.Free(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[0]))
+	return run(ctx, spec{
+		image: image, hostPorts: ports, onHost: true,
+		options: []testcontainers.ContainerCustomizer{testcontainers.WithFiles(testcontainers.ContainerFile{
+			Reader: strings.NewReader(config(addr)), ContainerFilePath: path, FileMode: 0o644,
+		})},
+		ready: func(ctx context.Context) error {
+			conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+			if err == nil {
+				err = conn.Close()
+			}
+			return err
+		},
 	})
 }

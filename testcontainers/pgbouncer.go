@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/url"
@@ -9,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const pgbouncerImage = "likectl/pgbouncer:1"
+const pgbouncerImage, pgbouncerFile = "likectl/pgbouncer:1", "/etc/pgbouncer/pgbouncer.ini"
 
 // PgBouncer is a pooler in transaction mode in front of every database of one server.
 type PgBouncer struct{ *Container }
@@ -19,7 +20,17 @@ type PgBouncer struct{ *Container }
 // before has left.
 func StartPgBouncer(tb testing.TB, upstream string, size int) PgBouncer {
 	tb.Helper()
-	return PgBouncer{startEdge(tb, pgbouncerImage, "/etc/pgbouncer/pgbouncer.ini", func(addr string) string {
+	return PgBouncer{startEdge(tb, pgbouncerImage, pgbouncerFile, pgbouncerConfig(upstream, size))}
+}
+
+// OpenPgBouncer is [StartPgBouncer] for a program.
+func OpenPgBouncer(ctx context.Context, upstream string, size int) (PgBouncer, error) {
+	c, err := openEdge(ctx, pgbouncerImage, pgbouncerFile, pgbouncerConfig(upstream, size))
+	return PgBouncer{c}, err
+}
+
+func pgbouncerConfig(upstream string, size int) func(addr string) string {
+	return func(addr string) string {
 		host, port, _ := net.SplitHostPort(upstream)
 		_, listen, _ := net.SplitHostPort(addr)
 		return fmt.Sprintf(`[databases]
@@ -34,7 +45,7 @@ default_pool_size = %d
 max_client_conn = 500
 server_login_retry = 0.1
 `, host, port, listen, size)
-	})}
+	}
 }
 
 // Through returns the DSN of the same database through the pooler.

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -25,6 +26,7 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/visibility"
+	containers "likectl/testcontainers"
 )
 
 // The size of the large deployment that fleetCosts simulates.
@@ -41,6 +43,7 @@ insert into text_ids (key_number, digest, name) select id, id, gen_random_uuid()
 func (l *lab) fleetCosts(tier4 *system) part {
 	p := part{name: "fleet costs", rounds: fewRounds, timeout: 3 * time.Minute, about: fmt.Sprintf(
 		`One client repeats a step that every process of a fleet takes; the load generator's CPU time is that process's.
+Postgres is behind PgBouncer, which a large fleet needs.
 Leases are those of %d partitions among %d aggregators, and heartbeats those of %d databases. Lookups come %d in a statement.`,
 		fleetPartitions, fleetAggregators, fleetDatabases, pageSize)}
 	f := &fleet{system: tier4}
@@ -115,7 +118,13 @@ func (f *fleet) openDatabase(ctx context.Context) (err error) {
 	if err := cmp.Or(err, pg.Do(ctx, name, fmt.Sprintf(fleetCatalogSQL, fleetItems))); err != nil {
 		return err
 	}
-	if f.db, err = postgres.Open(ctx, postgres.Config{DSN: pg.DSN(name), MaxConns: 4, Writers: 2, StatementTimeout: time.Minute, Cached: true}); err != nil {
+	pooler, err := containers.OpenPgBouncer(ctx, pg.Addr(), 4)
+	if err != nil {
+		return err
+	}
+	f.closeOnLeave(pooler)
+	pooled := strings.Replace(pg.DSN(name), pg.Addr(), pooler.Addr(), 1)
+	if f.db, err = postgres.Open(ctx, postgres.Config{DSN: pooled, MaxConns: 4, Writers: 2, StatementTimeout: time.Minute, Cached: true}); err != nil {
 		return err
 	}
 	f.closeOnLeave(f.db)
