@@ -50,34 +50,34 @@ const (
 )
 
 // builtInCosts returns a tier's built-in costs, for the machine described in docs/performance.md. The figures for "write",
-// "counts" and "feed" requests come from benchmarks/results/product.md. The figures for "count" and "has" requests
+// "counts" and "feed" requests come from benchmarks/results/tiers.md. The figures for "count" and "has" requests
 // come from knees.md in the same folder, and were measured without signed-in users.
 func builtInCosts(tier int) Costs {
 	const measured = "measured"
 	type cpu = map[string]float64
 	cpus := [len(kinds)]cpu{
-		{api: 131, postgres: 76, generator: 49},
+		{api: 117, postgres: 70, generator: 47},
 		{api: 56, postgres: 16, generator: 22},
-		{api: 307, postgres: 167, generator: 57},
+		{api: 231, postgres: 148, generator: 53},
 		{api: 155, postgres: 216, generator: 50},
-		{api: 314, postgres: 308, generator: 56},
+		{api: 282, postgres: 302, generator: 59},
 	}
 	if tier >= 2 {
 		cpus = [len(kinds)]cpu{
-			{api: 155, postgres: 63, redis: 65, generator: 43},
+			{api: 194, postgres: 75, redis: 75, generator: 56},
 			{api: 50, redis: 7, generator: 20},
-			{api: 224, postgres: 10, redis: 5, generator: 59},
+			{api: 176, postgres: 9, redis: 4, generator: 50},
 			{api: 348, postgres: 229, redis: 2, generator: 59},
-			{api: 298, postgres: 12, redis: 25, generator: 53},
+			{api: 314, postgres: 16, redis: 26, generator: 68},
 		}
 	}
 	read := measured
 	if tier >= 3 {
-		cpus[0] = cpu{api: 267, aggregator: 52, postgres: 92, redis: 106, kafka: 265, generator: 83}
+		cpus[0] = cpu{api: 163, aggregator: 24, postgres: 49, redis: 69, kafka: 56, generator: 45}
 		read = "extrapolated from tier 2"
 	}
 	if tier >= 4 {
-		cpus[0] = cpu{api: 320, aggregator: 189, postgres: 132, redis: 135, kafka: 167, cassandra: 723, generator: 138}
+		cpus[0] = cpu{api: 160, aggregator: 58, postgres: 48, redis: 68, kafka: 65, cassandra: 298, generator: 53}
 		cpus[3][cassandra], cpus[3][postgres] = cpus[3][postgres], 0
 	}
 	costs := Costs{{kinds[0], cpus[0], measured}}

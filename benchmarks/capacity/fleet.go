@@ -5,22 +5,20 @@ import "math"
 // step is the CPU time, in microseconds, of an operation whose load cannot be spread over more machines.
 type step struct{ server, client float64 }
 
-// These costs were measured by the "fleet costs" part of benchmarks/tiers, under pessimistic conditions. The polls
-// ran as unprepared statements, as they do behind a connection pooler. Every lease renewal took the database lock
-// that protects the leases. Polling the assignment of slots to databases is assumed to cost as much as polling the
-// journal.
+// These costs come from "Fleet costs" in benchmarks/results/tiers.md. They were measured through a connection pooler,
+// because they matter only in a fleet that is large enough to need one.
 var (
-	journalPoll, slotMapPoll, writeProbe = step{308, 115}, step{308, 115}, step{164, 89}
+	journalPoll, slotMapPoll, writeProbe = step{490, 238}, step{371, 248}, step{330, 229}
 	// renewal is the average cost of renewing an aggregator's leases when the log has the maximum number of partitions.
-	renewal                          = step{5289, 352}
-	lookup, heartbeat, logEnd, probe = step{4.1, 1.5}, step{0.76, 3.6}, step{8.7, 5.3}, step{386, 143}
+	renewal                          = step{2093, 235}
+	lookup, heartbeat, logEnd, probe = step{14.8, 2.7}, step{0.8, 2.4}, step{7, 5.4}, step{413, 190}
 )
 
 const (
 	// rebalanceTime is how long an aggregator locks the leases while it searches for unowned partitions, in microseconds.
 	rebalanceTime = 6400
 	itemBytes     = 258
-	scanRate      = 147_000
+	scanRate      = 208_000
 
 	// requestsPerVisit is how many requests a user is assumed to send for each time that the server loads their block list.
 	requestsPerVisit = 100
@@ -29,9 +27,10 @@ const (
 	journalBuckets, maxFilterBytes = 262_139, 256 << 20
 )
 
-// polls returns the CPU time spent each second when one process polls one database.
+// polls returns the CPU time spent each second when one process polls one database. A process reads the journal four
+// times a second and the slot map twice, and makes a test write every ten seconds.
 func polls() step {
-	return step{4*journalPoll.server + 2*slotMapPoll.server + 2*writeProbe.server, 4*journalPoll.client + 2*slotMapPoll.client + 2*writeProbe.client}
+	return step{4*journalPoll.server + 2*slotMapPoll.server + writeProbe.server/10, 4*journalPoll.client + 2*slotMapPoll.client + writeProbe.client/10}
 }
 
 // pollCores returns the cores that each database spends on polls and lease renewals. This cost does not depend
@@ -66,9 +65,10 @@ func (p *Plan) checkShared() {
 	// there are not enough partitions to fill them all, and up to this many aggregators never stop searching.
 	searching := min(aggregators, aggregators*aggregators/partitions)
 	p.ceilingPerService("% of each database's lock on leases", 100*2*searching*rebalanceTime*min(1, partitions/maxPartitions)/1e6, 100*headroom)
-	// Each process also polls the first database for the migration state and the current time. The cost of storing
-	// likes is left out, because an operator can move all of that work to the other databases.
-	first := polled + (2*p.processes()*slotMapPoll.server+(l.Likes+l.Reads)/requestsPerVisit*lookup.server)/1e6
+	// Each process also polls the first database for the migration state, the current time and the change feed. The cost
+	// of storing likes is left out, because an operator can move all of that work to the other databases.
+	const extraPolls = 5 // per second
+	first := polled + (extraPolls*p.processes()*slotMapPoll.server+(l.Likes+l.Reads)/requestsPerVisit*lookup.server)/1e6
 	p.ceilingPerService("cores of the first database for blocks, follows and polls", first, usable)
 	if !p.spreadsItems() {
 		p.ceilingPerService("GB in the first database for items and text ids", p.itemsDisk()/1e9, p.Machine.Disk*headroom/1e9)

@@ -108,7 +108,8 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("Cores, memory and disks are %.0f %% used at the peak. The day's average is 1/%d of the peak.", 100*headroom, peakToAverage),
 		fmt.Sprintf("An item has %d likes, %.0f %% of the counts are cached, and databases cache a day's likes.", edgesPerItem, 100*cachedShare),
 		fmt.Sprintf("Kafka (for %d days) and Cassandra keep %d copies, each at the full cost. A like in Cassandra is as large as in Postgres.", logDays, copies),
-		"Batches stay as large as on one machine. Polling the slot map costs as much as polling the journal.",
+		"Batches stay as large as on one machine.",
+		"Likes and reads cost the same through a pooler; only polls, leases and lookups were measured with one.",
 		fmt.Sprintf("A user sends %d requests to an instance for each time that it reads their blocks.", requestsPerVisit),
 		"Standbys, load balancers and MirrorMaker are not counted.",
 	}
@@ -127,6 +128,23 @@ func Lowest(l Load, m Machine, own *Measured) Plan {
 		}
 		lower = append(lower, fmt.Sprintf("tier %d: %s", tier, p.Exceeds[0]))
 	}
+}
+
+// maxCores is the largest machine that [Fit] proposes.
+const maxCores = 64
+
+// Fit is like [Lowest], but proposes machines with more cores than m if the load then fits one service. Larger
+// machines help because fewer processes poll each database.
+func Fit(l Load, m Machine, own *Measured) Plan {
+	first := Lowest(l, m, own)
+	for m.Cores *= 2; len(first.Exceeds) > 0 && m.Cores <= maxCores; m.Cores *= 2 {
+		if p := Lowest(l, m, own); len(p.Exceeds) == 0 {
+			why := fmt.Sprintf("This needs machines with %.0f cores. With %.0f, %s.", m.Cores, first.Machine.Cores, first.Exceeds[0])
+			p.Notes = append([]string{why}, p.Notes...)
+			return p
+		}
+	}
+	return first
 }
 
 // Size returns a plan for handling the load on the given tier. If the measurements are nil, it uses the built-in costs.

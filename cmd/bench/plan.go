@@ -46,7 +46,7 @@ the runs replace.`,
 	set.Var((*quantity)(&load.Edges), "edges", "likes stored")
 	set.Var((*quantity)(&load.Hot), "hot", "likes per second of the busiest item (default: 1 % of --likes)")
 	set.IntVar(&load.Regions, "regions", 1, "active regions")
-	set.Var((*quantity)(&machine.Cores), "cores", "cores of a machine")
+	set.Var((*quantity)(&machine.Cores), "cores", "cores of a machine; if omitted, up to 64 are tried when no tier fits")
 	set.Var((*quantity)(&machine.Memory), "memory", "bytes of memory of a machine")
 	set.Var((*quantity)(&machine.Disk), "disk", "bytes of disk of a machine")
 	tier := set.Int("tier", 0, "size this tier instead of the lowest")
@@ -75,9 +75,14 @@ the runs replace.`,
 		if err != nil {
 			return cli.Usagef("--from: %w", err)
 		}
-		plan := capacity.Lowest(load, machine, own)
-		if *tier != 0 {
+		var plan capacity.Plan
+		switch {
+		case *tier != 0:
 			plan = capacity.Size(*tier, load, machine, own)
+		case set.Changed("cores"):
+			plan = capacity.Lowest(load, machine, own)
+		default:
+			plan = capacity.Fit(load, machine, own)
 		}
 		return printPlan(cmd.OutOrStdout(), output, &plan)
 	}
