@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
@@ -244,4 +245,16 @@ func TestStepsLockAsWritersDo(t *testing.T) {
 			require.Zero(t, deadlocks(t, r))
 		})
 	}
+}
+
+func TestTheTextIDOfAnErasedUserIsNeverStored(t *testing.T) {
+	ctx, s := t.Context(), newRaw(t, containers.SharedPostgres(t))
+	require.NoError(t, s.BeginErase(ctx, []likes.UserID{5}, 0))
+	erasure, err := s.StepErase(ctx, 5, 10)
+	require.NoError(t, err)
+	require.NotZero(t, erasure.Finished)
+
+	stored, err := s.AddNames(ctx, []ids.Entry{{Key: 5, Digest: 1, Text: "erased"}, {Key: 6, Digest: 2, Text: "active"}})
+	require.NoError(t, err)
+	require.ElementsMatch(t, []ids.Entry{{Key: 5, Digest: 1}, {Key: 6, Digest: 2, Text: "active"}}, stored)
 }
