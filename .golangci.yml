@@ -57,8 +57,7 @@ linters:
         - name: package-comments
     exhaustive:
       default-signifies-exhaustive: true
-      ignore-types:
-        - ^likectl/pkg/httpapi\.fields$ # a set of bits; each body knows a few of them, the decoder refuses the rest
+      ignore-enum-types: ^likectl/pkg/httpapi\.fields$ # a set of bits; each body knows a few of them, the decoder refuses the rest
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -360,7 +359,6 @@ formatters:
   settings:
     gofumpt:
       module-path: likectl # has no dot, and would be taken for the standard library
-      extra:
-        group-params: true
+      extra-rules: true
     gci:
       sections: [standard, default, localmodule]

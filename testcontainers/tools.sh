@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 home=${LIKECTL_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/likectl-tools}
-declare -A version=([golangci-lint]=v2.15.0 [apidiff]=v0.0.0-20261211212107-2c960c75c82f [schemathesis]=4.32.5 [promtool]=debian
+declare -A version=([golangci-lint]=2.12.2 [apidiff]=v0.0.0-20261211212107-2c960c75c82f [schemathesis]=4.32.5 [promtool]=debian
   [prometheus]=debian [openapi-python-client]=0.29.1 [kube-apiserver]=1.34.3 [docker-compose]=5.5.1)
 
 python_packages() { # FOLDER PACKAGE...
@@ -14,14 +14,16 @@ python_packages() { # FOLDER PACKAGE...
   python3 -m venv --clear "$1"
   "$1/bin/pip" install --quiet --disable-pip-version-check "${@:2}"
 }
-conda_packages() { # FOLDER PACKAGE...: only nightly shards need these
+conda_packages() { # FOLDER PACKAGE...
   command -v micromamba >/dev/null || { echo "install micromamba, to get ${*:2} from conda-forge" >&2; exit 1; }
   micromamba create -q -y -p "$1" -c conda-forge "${@:2}"
 }
 
 fetch() { # TOOL FOLDER
   case $1 in
-    golangci-lint) GOBIN=$2/bin go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@${version[$1]}" ;;
+    golangci-lint) # compiling it takes minutes
+      { command -v micromamba >/dev/null && conda_packages "$2" "$1=${version[$1]}"; } ||
+        GOBIN=$2/bin go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v${version[$1]}" ;;
     apidiff) GOBIN=$2/bin go install "golang.org/x/exp/cmd/apidiff@${version[$1]}" ;;
     schemathesis) python_packages "$2" "$1==${version[$1]}" ;;
     openapi-python-client) python_packages "$2" "$1==${version[$1]}" PyJWT==2.15.1 ;; # the manual signs tokens with PyJWT
