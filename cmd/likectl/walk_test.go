@@ -5,6 +5,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path"
+	"reflect"
+	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -19,7 +23,7 @@ import (
 
 // TestWalk runs commands in a seeded random order, each after some traffic, on a server that is
 // running, stopped, killed, or has left a backlog in its log. The store must then equal the model.
-// To cover a new feature, add a step.
+// To cover a new feature, call [addSteps]. LIKECTL_WALK_STEPS, a regular expression, selects steps by name.
 func TestWalk(t *testing.T) {
 	for _, tier := range longtest.Pick([]int{1, 3, 5}, []int{1, 2, 3, 4, 5}) {
 		t.Run(fmt.Sprint("from tier ", tier), func(t *testing.T) {
@@ -55,11 +59,21 @@ func TestWalkWithSlotMoves(t *testing.T) {
 
 type step = func(*walk)
 
-func commonSteps() []step {
-	return []step{
-		(*walk).importRows, (*walk).importAgain, (*walk).importAhead, (*walk).mergeItems, (*walk).mergeUsers, (*walk).erase, (*walk).purge,
-		(*walk).hideItem, (*walk).reconcile, (*walk).collectIDs, (*walk).overlap, (*walk).crashDuringMerge,
-	}
+var addedSteps []step
+
+// addSteps adds steps to every walk. Call it from an init function. A step may find the server running or stopped, and
+// must update the model.
+func addSteps(steps ...step) { addedSteps = append(addedSteps, steps...) }
+
+func commonSteps() []step { return slices.Clone(addedSteps) }
+
+func init() {
+	addSteps((*walk).importRows, (*walk).importAgain, (*walk).importAhead, (*walk).mergeItems, (*walk).mergeUsers, (*walk).erase, (*walk).purge,
+		(*walk).hideItem, (*walk).reconcile, (*walk).collectIDs, (*walk).overlap, (*walk).crashDuringMerge)
+}
+
+func nameOf(s step) string {
+	return strings.TrimPrefix(path.Ext(runtime.FuncForPC(reflect.ValueOf(s).Pointer()).Name()), ".")
 }
 
 func takeWalk(s *service, rounds int, steps []step) {
@@ -69,9 +83,12 @@ func takeWalk(s *service, rounds int, steps []step) {
 	for range 3 {
 		w.users, w.items = append(w.users, w.name("user")), append(w.items, w.name("/item"))
 	}
+	selected := regexp.MustCompile(os.Getenv("LIKECTL_WALK_STEPS"))
+	steps = slices.DeleteFunc(steps, func(s step) bool { return !selected.MatchString(nameOf(s)) })
 	for range rounds {
 		for _, i := range w.random.Perm(len(steps)) {
 			w.prepare()
+			s.t.Log("step:", nameOf(steps[i]))
 			steps[i](w)
 			w.checkExport()
 			w.checkChanges()
