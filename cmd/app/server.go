@@ -112,7 +112,7 @@ func (s *Server) openTier(ctx context.Context, adopt bool) error {
 		return err
 	}
 	s.opened.Push("token keys", s.tokens.Close)
-	if err := t.WhenAnswered(ctx, t.RecordProfile); err != nil { // not fatal: a read-only database can still serve reads
+	if err := t.WhenAnswered(ctx, t.RecordServer); err != nil { // not fatal: a read-only database can still serve reads
 		s.log.Warn("the store's record of its tier and regions was not updated; commands go by the earlier one until the next start", "error", err)
 	}
 	t.WarnUnapplied(ctx)

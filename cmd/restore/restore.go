@@ -93,6 +93,9 @@ func run(ctx context.Context, in io.Reader, out, errOut io.Writer, o options) er
 		if config.NeedsOf(sum.Header.Tier).Registers && !o.config.Needs().Registers {
 			_, _ = fmt.Fprintln(errOut, "note: this store is for tiers 1 to 3; for tier 4, restore with its -c, or with --tier 4 --embedded")
 		}
+		for _, key := range profile.PolicyOf(o.config).Lifts(sum.Header.Policy) {
+			_, _ = fmt.Fprintf(errOut, "warning: the backup's service restricted access with %s; give the new servers the same setting\n", key)
+		}
 		for _, name := range slices.Sorted(maps.Keys(sum.Header.ItemTypes)) {
 			if _, ok := o.config.Items.Types[name]; !ok {
 				_, _ = fmt.Fprintf(errOut, "warning: add `%s: %d` to items.types, or the likes of that item type cannot be read\n", name, sum.Header.ItemTypes[name])
@@ -182,7 +185,8 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	if o.dryRun {
 		return tier.Backend, nil
 	}
-	if err := tier.RecordIDs(ctx, sum.Header.IDs); err != nil {
+	h := sum.Header
+	if err := tier.RecordRules(ctx, h.IDs, profile.CountersOf(o.config).Or(h.Counters), profile.PolicyOf(o.config).Or(h.Policy)); err != nil {
 		return "", unchanged(ctx, err)
 	}
 	if resumes {

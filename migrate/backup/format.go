@@ -24,6 +24,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/profile"
 	"likectl/pkg/store/tables"
 )
 
@@ -65,6 +66,8 @@ type Header struct {
 	ItemTypes map[string]likes.ItemType `json:"item_types"`
 	HashKey   string                    `json:"user_hash_key"`
 	IDs       ids.Text                  `json:"text_ids,omitzero"`
+	Counters  profile.Counters          `json:"counters,omitempty"`
+	Policy    profile.Policy            `json:"policy,omitzero"`
 	// Estimate is the approximate number of rows in the file.
 	Estimate int64 `json:"estimated_rows"`
 }

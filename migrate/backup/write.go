@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/profile"
 	"likectl/pkg/store/tables"
 )
 
@@ -34,6 +35,9 @@ type Source struct {
 	Votes     Votes
 	// IDs says which ids are text and how they are normalized.
 	IDs ids.Text
+	// Counters and Policy are those of the store's profile.
+	Counters profile.Counters
+	Policy   profile.Policy
 }
 
 // Write writes a backup from one snapshot of each database. If it fails, the output ends with the
@@ -81,7 +85,7 @@ func (s Source) write(ctx context.Context, e *encoder) error {
 }
 
 func (s Source) header(ctx context.Context) (Header, error) {
-	h := Header{Format: formatName, Version: catalogFirst, CreatedAt: time.Now().UTC(), Tier: s.Tier, IDs: s.IDs}
+	h := Header{Format: formatName, Version: catalogFirst, CreatedAt: time.Now().UTC(), Tier: s.Tier, IDs: s.IDs, Counters: s.Counters, Policy: s.Policy}
 	if s.Registers != nil {
 		h.Version = edgesFirst
 	}

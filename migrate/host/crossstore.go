@@ -9,6 +9,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/migrate/sides"
 	"likectl/pkg/datadir"
+	"likectl/pkg/store/profile"
 	"likectl/pkg/store/tables"
 )
 
@@ -31,13 +32,25 @@ func (h *Host) crossStore(r *migrate.Record) (migrate.Move, error) {
 			return err
 		}
 		if err = f(t.Tables()[0]); err == nil {
-			err = t.RecordIDs(ctx, serving.Config.IDs.Text())
+			err = copyRules(ctx, serving, t)
 		}
 		if err == nil && !t.Side.Embedded { // register the current secret, so that tokens stay valid
 			err = t.Postgres[0].ClaimSecret(ctx, datadir.Fingerprint(serving.Secret), true)
 		}
 		return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}), nil
+}
+
+// copyRules gives the target of a move the rules that the source has recorded.
+func copyRules(ctx context.Context, from, to *installation.Tier) error {
+	p, err := profile.Read(ctx, from.Tables()[0])
+	if err != nil {
+		return err
+	}
+	if from.Config.IDs.Text().Any() { // a store of an earlier release has no profile
+		p.IDs = from.Config.IDs.Text()
+	}
+	return to.RecordRules(ctx, p.IDs, p.Counters, p.Policy)
 }
 
 // takeOver moves the migration record and write access to the store that is about to serve. It does so only in a move

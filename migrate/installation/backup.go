@@ -8,10 +8,10 @@ import (
 	"io"
 
 	"likectl/migrate/backup"
-	"likectl/migrate/installation/profile"
 	"likectl/migrate/sides"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/profile"
 )
 
 // Backup returns the stream of a backup, which the caller must check and close.
@@ -36,7 +36,8 @@ func (t *Tier) BackupSource(ctx context.Context, noWait bool) backup.Source {
 	}
 	p, profileErr := profile.Read(ctx, t.Tables()[0])
 	return backup.Source{
-		Tier: t.Config.Tier, Databases: t.Tables(), Registers: t.Stores.Registers, Slots: t.settledSlots, IDs: p.IDs,
+		Tier: t.Config.Tier, Databases: t.Tables(), Registers: t.Stores.Registers, Slots: t.settledSlots,
+		IDs: p.IDs, Counters: p.Counters, Policy: p.Policy,
 		Votes: backup.Votes{Groups: t.Rules().Groups, Log: t.Stores.Log, Flush: t.Flush},
 		// profileErr is reported in the backup stream.
 		CatchUp: func(ctx context.Context) error { return cmp.Or(profileErr, catchUp(ctx)) },

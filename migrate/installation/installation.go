@@ -120,10 +120,7 @@ func (at Target) Describe(ctx context.Context) (types likes.ItemTypes, text ids.
 		err = at.With(ctx, Options{}, func(in *Installation) error { types, text = in.Types, in.IDs.Text; return nil })
 		return types, text, err
 	}
-	if len(at.Config.Counters) == 0 {
-		at.Config.Counters = peekProfile(ctx, at.Config).Counters
-	}
-	types, err = at.Config.ItemTypes()
+	types, err = peekProfile(ctx, at.Config).Complete(at.Config).ItemTypes()
 	return types, at.Config.IDs.Text(), err
 }
 

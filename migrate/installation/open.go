@@ -61,11 +61,7 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 	if err != nil || o.Serve || !o.Register {
 		return t, err
 	}
-	err = t.EditProfile(ctx, func(p *profile.Profile) {
-		if p.IDs = cfg.IDs.Text(); p.Tier == 0 { // do not overwrite the counters that a server has recorded
-			p.Counters = t.Config.Counters
-		}
-	})
+	err = t.RecordRules(ctx, cfg.IDs.Text(), profile.CountersOf(t.Config), profile.PolicyOf(t.Config))
 	if err == nil && RecordsChanges(cfg) {
 		err = t.NewFeed().Record(ctx)
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"likectl/migrate"
+	"likectl/migrate/installation/profile"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/ladder"
@@ -69,6 +70,16 @@ func (t *Tier) WarnMoved(own config.Config) {
 	}
 }
 
+// RecordServer records the settings of a starting server, and warns if they lift a recorded restriction.
+func (t *Tier) RecordServer(ctx context.Context) error {
+	before, _ := profile.Read(ctx, t.Tables()[0]) // RecordProfile reports the error
+	if keys := profile.PolicyOf(t.Config).Lifts(before.Policy); len(keys) > 0 {
+		t.log.Warn("this configuration lifts restrictions that the store had, so users can see more than before; "+
+			"if that is not intended, set these keys and restart", "keys", keys)
+	}
+	return t.RecordProfile(ctx)
+}
+
 // AsSide returns t as a [sides.Tier], for use in a migration.
 func (t *Tier) AsSide() *sides.Tier {
 	s := &sides.Tier{Tier: t.Tier, Side: t.Side, Config: t.Config, Stores: &t.Stores, Postgres: t.Postgres, OpenRegion: t.openOther}
@@ -79,18 +90,15 @@ func (t *Tier) AsSide() *sides.Tier {
 }
 
 // followProfile completes a command's configuration with the settings that are recorded in the store. These settings are
-// the counters and, for an embedded store, the tier and the regions. If the configuration changes, followProfile returns
-// it in a [reopenError].
+// the counters, the policy and, for an embedded store, the tier and the regions. If the tier changes, followProfile returns
+// the configuration in a [reopenError].
 func (t *Tier) followProfile(ctx context.Context) error {
 	p, err := t.Profile(ctx)
 	if err != nil {
 		return err
 	}
+	t.Config = p.Complete(t.Config)
 	cfg := t.Config
-	if len(cfg.Counters) == 0 && len(p.Counters) > 0 {
-		cfg.Counters = p.Counters
-		return &reopenError{cfg}
-	}
 	if t.shared != nil {
 		return nil
 	}

@@ -1,12 +1,10 @@
-// Package profile saves in a store the settings that its servers use: the tier, the regions, the counters, and whether
-// ids are text. The package rejects a configuration that contradicts the saved settings or the data.
+// Package profile connects a configuration with the profile that pkg/store/profile keeps in a store. It records a server's
+// settings, completes those of a command, and rejects a configuration that contradicts the profile or the data.
 package profile
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +14,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	stored "likectl/pkg/store/profile"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
 	"likectl/tiers"
@@ -50,32 +49,27 @@ type Profile struct {
 	Regions  []string        `json:"regions,omitempty"`
 	IDs      ids.Text        `json:"text_ids"`
 	Counters config.Counters `json:"counters,omitempty"`
+	Policy   stored.Policy   `json:"-"`
 }
 
-const profileNote = "profile"
+func fromStored(p stored.Profile) Profile {
+	return Profile{p.Tier, p.Topic, p.Regions, p.IDs, configCounters(p.Counters), p.Policy}
+}
 
 // Read returns the profile stored in db, which must be the service's first database. Without one it returns the
 // zero Profile.
 func Read(ctx context.Context, db tables.Store) (p Profile, err error) {
-	text, err := db.Note(ctx, profileNote)
-	if err == nil && text != "" {
-		err = json.Unmarshal([]byte(text), &p)
-	}
-	return p, err
+	read, err := stored.Read(ctx, db)
+	return fromStored(read), err
 }
 
 // EditProfile writes the profile if edit changes it.
 func (d *Databases) EditProfile(ctx context.Context, edit func(*Profile)) error {
-	p, err := Read(ctx, d.Tables()[0])
-	if err != nil {
-		return err
-	}
-	before, _ := json.Marshal(p)
-	edit(&p)
-	if after, _ := json.Marshal(p); !bytes.Equal(before, after) {
-		return d.Tables()[0].SetNote(ctx, profileNote, string(after))
-	}
-	return nil
+	return stored.Edit(ctx, d.Tables()[0], func(s *stored.Profile) {
+		p := fromStored(*s)
+		edit(&p)
+		*s = stored.Profile{Tier: p.Tier, Topic: p.Topic, Regions: p.Regions, IDs: p.IDs, Counters: storedCounters(p.Counters), Policy: p.Policy}
+	})
 }
 
 // RecordProfile records the tier's configuration as the one that serves the store.
@@ -85,7 +79,7 @@ func (d *Databases) RecordProfile(ctx context.Context) error {
 	}
 	return d.EditProfile(ctx, func(p *Profile) {
 		// A tier without a log keeps the topic, which may still have unapplied records.
-		*p = Profile{d.Config.Tier, cmp.Or(sides.Of(d.Config).Topic, p.Topic), d.Config.RegionNames(), d.Config.IDs.Text(), d.Config.Counters}
+		*p = Profile{d.Config.Tier, cmp.Or(sides.Of(d.Config).Topic, p.Topic), d.Config.RegionNames(), d.Config.IDs.Text(), d.Config.Counters, PolicyOf(d.Config)}
 	})
 }
 

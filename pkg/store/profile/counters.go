@@ -1,0 +1,100 @@
+package profile
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/usage"
+)
+
+// Counters are the configured counters by name.
+type Counters map[string]Counter
+
+// Counter is the definition of a counter. config.Counter documents the fields.
+type Counter struct {
+	ID          int    `json:"id"`
+	Kind        string `json:"kind"`
+	Group       string `json:"group,omitempty"`
+	Weight      int    `json:"weight,omitempty"`
+	RenamedFrom string `json:"renamed_from,omitempty"`
+	AddsTo      string `json:"adds_to,omitempty"`
+}
+
+// Stored returns the number under which the counter is stored.
+func (c Counter) Stored() likes.Counter {
+	if c.ID < likes.MinCounterID {
+		return likes.Counter(c.ID)
+	}
+	return likes.ConfiguredCounter(c.ID, c.Kind == "tally")
+}
+
+// Or returns the counters of cs, and those of other whose ids and names cs does not use.
+func (cs Counters) Or(other Counters) Counters {
+	names := likes.CounterNames{}
+	for name, c := range cs {
+		names[c.Stored()] = name
+	}
+	all := other.renamed(names)
+	maps.Copy(all, cs)
+	return all
+}
+
+// renamed returns a copy in which the given counters have the given names.
+func (cs Counters) renamed(names likes.CounterNames) Counters {
+	all := Counters{}
+	for name, c := range cs {
+		c.AddsTo = cmp.Or(names[cs[c.AddsTo].Stored()], c.AddsTo)
+		all[cmp.Or(names[c.Stored()], name)] = c
+	}
+	return all
+}
+
+// Check refuses counters that contradict those of the store. If register is set, it stores the new ones. It returns the
+// names of all counters, including stored ones that cs lacks.
+func (cs Counters) Check(ctx context.Context, db tables.Store, register bool) (likes.CounterNames, error) {
+	stored, err := db.Scan(ctx, tables.CounterTypes, nil, tables.Page)
+	if err != nil {
+		return nil, err
+	}
+	added, err := cs.New(stored, "the store")
+	if err != nil {
+		return nil, err
+	}
+	names := likes.CounterNames{}
+	for _, row := range slices.Concat(stored, added) {
+		names[likes.Counter(row.N[0])] = row.Bytes
+		likes.DeclareCounter(likes.Counter(row.N[0]), row.Bytes) // this lets logs and error messages name the counter
+	}
+	if register && len(added) > 0 {
+		err = db.Write(ctx, tables.Batch{Table: tables.CounterTypes, Put: added})
+	}
+	return names, err
+}
+
+// New returns the counters that a store or backup does not have yet, including renamed ones. It
+// rejects counters that conflict with stored ones.
+func (cs Counters) New(stored []tables.Row, where string) (added []tables.Row, err error) {
+	for name, c := range cs {
+		row := tables.Row{N: [9]int64{int64(c.Stored())}, Bytes: name}
+		for _, other := range stored {
+			switch was := likes.Counter(other.N[0]); {
+			case other == row, was == c.Stored() && likes.FoldCounterName(other.Bytes) == likes.FoldCounterName(c.RenamedFrom):
+			case was == c.Stored():
+				return nil, usage.Errorf("counters.%s contradicts %s, where the id %d is %s; nothing was changed; "+
+					"to rename that counter add renamed_from: %[4]q, and give a new counter an id that was never used", name, where, c.ID, other.Bytes)
+			case other.Bytes == name, was.ID() == c.ID:
+				return nil, usage.Errorf("counters.%s contradicts %s, where %s is a %s with the id %d; nothing was changed; "+
+					"keep a counter's id and kind, and give a new one a name and an id that were never used",
+					name, where, other.Bytes, map[bool]string{true: "set", false: "tally"}[was.IsSet()], was.ID())
+			}
+		}
+		if c.Stored().IsConfigured() && !slices.Contains(stored, row) {
+			added = append(added, row)
+		}
+	}
+	return added, nil
+}
