@@ -114,7 +114,7 @@ func (p pair) catalog(t *tables.Table) ranges.Work {
 			n := min(len(keys), scanPage)
 			b, err := differences(ctx, keys[:n])
 			if keys = slices.Concat(b.Put, b.Delete, keys[n:]); err == nil {
-				err = replica{p.to.Tables(), p.to, p.from, p.topology}.Write(ctx, b)
+				err = replica{p.to.Tables(), p.from, p.topology}.Write(ctx, b)
 			}
 			if err != nil {
 				return err

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
@@ -161,40 +160,7 @@ func (a adopter) writeEverywhere(ctx context.Context, b tables.Batch) error {
 
 // withoutErased drops or anonymizes the rows of users whom region s has finished erasing. The home region keeps such rows
 // until all regions have finished. If they were copied to s and the home region were then lost, nothing would delete
-// them.
-func withoutErased(ctx context.Context, s *tier5.Stores, t *tables.Table, rows []tables.Row) (kept []tables.Row, err error) {
-	var columns []int
-	users := map[tables.Row]bool{}
-	for i, c := range t.Columns {
-		if c.IsUser() || t == tables.TextIDs && i == 0 {
-			columns = append(columns, i)
-			for _, r := range rows {
-				users[erasureKey(s, likes.UserID(r.N[i]))] = true
-			}
-		}
-	}
-	if len(users) == 0 {
-		return rows, nil
-	}
-	erased, err := tables.ByKey(ctx, s.Tables(), tables.Erasures, slices.Collect(maps.Keys(users)))
-	for _, r := range rows {
-		keep := true
-		for _, i := range columns {
-			switch e := erased[erasureKey(s, likes.UserID(r.N[i]))]; {
-			case e == nil || !tables.IsFinished(*e):
-			case t == tables.TextIDs:
-				if r.N[i] < ids.FirstItem {
-					r.Bytes = ""
-				}
-			case i < t.Keys:
-				keep = false
-			case !tables.IsMerge(*e): // after a user merge, the home region sends the item's new owner
-				r.N[i] = 0
-			}
-		}
-		if keep {
-			kept = append(kept, r)
-		}
-	}
-	return kept, err
+// them. It is for comparisons; a write needs [tables.Batch.SkipErased].
+func withoutErased(ctx context.Context, s *tier5.Stores, t *tables.Table, rows []tables.Row) ([]tables.Row, error) {
+	return tables.WithoutErased(ctx, s.Tables(), s.Databases[0].HashUser, t, rows)
 }

@@ -32,14 +32,14 @@ func followedTables() []*tables.Table {
 
 // catalogCopier returns a copier that works only while the region's topology matches the given one.
 func catalogCopier(own, home *tier5.Stores, under tier5.Topology) *copier.Copier {
-	return &copier.Copier{Name: tier5.FollowerName(own.Region), From: home.Tables(), To: replica{own.Tables(), own, home, under}, Tables: followedTables()}
+	return &copier.Copier{Name: tier5.FollowerName(own.Region), From: home.Tables(), To: replica{own.Tables(), home, under}, Tables: followedTables()}
 }
 
 // replica is a region's copy of the catalog.
 type replica struct {
 	tables.Store
-	own, home *tier5.Stores
-	under     tier5.Topology
+	home  *tier5.Stores
+	under tier5.Topology
 }
 
 // fenced is a store that can make a write conditional on a note, which is a named text value in the database. Both SQL
@@ -51,13 +51,10 @@ type fenced interface {
 var errTopologyChanged = likes.Errorf(likes.ErrUnavailable, "the regions or their home have changed meanwhile")
 
 // Write writes the batches. It fails if the topology has changed, so that no process copies from a former home region.
-func (r replica) Write(ctx context.Context, batches ...tables.Batch) (err error) {
+func (r replica) Write(ctx context.Context, batches ...tables.Batch) error {
 	for i := range batches {
-		b := &batches[i]
-		if b.Put, err = withoutErased(ctx, r.own, b.Table, b.Put); err == nil {
-			err = r.keepLocalTextIDs(ctx, b)
-		}
-		if err != nil {
+		batches[i].SkipErased = true
+		if err := r.keepLocalTextIDs(ctx, &batches[i]); err != nil {
 			return err
 		}
 	}

@@ -30,6 +30,7 @@ func (p Promotion) salvage(ctx context.Context, from *tier5.Stores, out *Promote
 			if out.Rows += changed; err != nil || !p.Execute || changed == 0 {
 				return err
 			}
+			b.SkipErased = true
 			return p.Home.Tables().Write(ctx, b)
 		})
 		if err != nil {

@@ -68,6 +68,9 @@ d as materialized (
 	addToErasureSQL = `
 update erasures set edges = edges + $2, tombstones = tombstones + $3, relations = relations + $4 where user_hash = $1::uuid`
 
+	// finishLock is the key of the advisory lock that keeps an erasure from finishing while copied rows are written.
+	finishLock = "hashtextextended('likectl finish erasure', 0)"
+
 	finishErasureSQL = `
 update erasures set finished_at = clock_timestamp(), user_id = null, into_id = null where user_hash = $1::uuid`
 )
@@ -112,6 +115,11 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, settled bool) (e store.Erasure, empty bool, err error) {
 	err = s.transact(ctx, "erase a user's likes", func(tx pgx.Tx) (err error) {
 		empty = false
+		if settled {
+			if _, err := tx.Exec(ctx, "select pg_advisory_xact_lock("+finishLock+")"); err != nil {
+				return err
+			}
+		}
 		var begun bool
 		e, begun, err = s.erasure(ctx, tx, user, " for update")
 		if err != nil {

@@ -19,7 +19,7 @@ const (
 	addNamesSQL = `
 with added as (
 	insert into text_ids (key_number, digest, name)
-	select k, d, case when k < $6::bigint and (select finished_at from erasures where user_hash = h) is not null then '' else n end
+	select k, d, case when k < $6::bigint and (select true from erasures where user_hash = h) then '' else n end
 	from unnest($1::bigint[], $2::bigint[], $3::text[], $5::uuid[]) as e(k, d, n, h)
 	where (select likectl_keeps(null, $1::bigint[], $4::bool))
 	on conflict do nothing returning key_number, name)

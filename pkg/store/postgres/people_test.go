@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
@@ -247,14 +246,6 @@ func TestStepsLockAsWritersDo(t *testing.T) {
 	}
 }
 
-func TestTheTextIDOfAnErasedUserIsNeverStored(t *testing.T) {
-	ctx, s := t.Context(), newRaw(t, containers.SharedPostgres(t))
-	require.NoError(t, s.BeginErase(ctx, []likes.UserID{5}, 0))
-	erasure, err := s.StepErase(ctx, 5, 10)
-	require.NoError(t, err)
-	require.NotZero(t, erasure.Finished)
-
-	stored, err := s.AddNames(ctx, []ids.Entry{{Key: 5, Digest: 1, Text: "erased"}, {Key: 6, Digest: 2, Text: "active"}})
-	require.NoError(t, err)
-	require.ElementsMatch(t, []ids.Entry{{Key: 5, Digest: 1}, {Key: 6, Digest: 2, Text: "active"}}, stored)
+func TestLateCopiesOfErasedUsers(t *testing.T) {
+	storetest.RunLateCopies(t, newRaw(t, containers.SharedPostgres(t)))
 }

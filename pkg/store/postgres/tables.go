@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -220,9 +221,30 @@ func (ts tableStore) WriteIf(ctx context.Context, note, text string, batches ...
 				return err
 			}
 		}
+		batches, err := ts.skipErased(ctx, tx, batches)
+		if err != nil {
+			return err
+		}
 		return writeBatches(ctx, tx, batches)
 	})
 	return written, err
+}
+
+// skipErased applies [tables.Batch.SkipErased] to a copy of the batches.
+func (ts tableStore) skipErased(ctx context.Context, tx pgx.Tx, batches []tables.Batch) (_ []tables.Batch, err error) {
+	inTx := tableReader{func(ctx context.Context, _ string, read func(pgx.Tx) error) error {
+		if _, err := tx.Exec(ctx, "select pg_advisory_xact_lock_shared("+finishLock+")"); err != nil {
+			return err
+		}
+		return read(tx)
+	}}
+	batches = slices.Clone(batches)
+	for i, b := range batches {
+		if b.SkipErased && err == nil {
+			batches[i].Put, err = tables.WithoutErased(ctx, inTx, ts.s.HashUser, b.Table, b.Put)
+		}
+	}
+	return batches, err
 }
 
 func writeBatches(ctx context.Context, tx pgx.Tx, batches []tables.Batch) error {

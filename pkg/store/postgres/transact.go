@@ -65,13 +65,13 @@ and ($1::text[] is null or virtualtransaction = any($1::text[]))`
 // minPollDelay and maxPollDelay are the shortest and the longest pause between two polls in waitForWriters.
 const minPollDelay, maxPollDelay = time.Millisecond, 100 * time.Millisecond
 
-// waitForWriters waits for the transactions that are now writing edges, items, blocks or follows. Every later write then sees
+// waitForWriters waits for the transactions that are now writing tables that name users. Every later write then sees
 // the erasures committed so far. The wait is limited to the timeout of one statement.
 func (s *Store) waitForWriters(ctx context.Context) error {
 	const what = "wait for the writes under way"
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	personal := append(tables.Map(tables.Relations(), func(r tables.Relation) string { return r.Table.Name }), tables.Edges.Name)
+	personal := append(tables.Map(tables.Relations(), func(r tables.Relation) string { return r.Table.Name }), tables.Edges.Name, tables.TextIDs.Name)
 	var writers []string
 	for pause := minPollDelay; ; pause = min(2*pause, maxPollDelay) {
 		err := withRetries(ctx, retryable, func() error { return s.pool.QueryRow(ctx, writersSQL, writers, personal).Scan(&writers) })

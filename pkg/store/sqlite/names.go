@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"likectl/pkg/ids"
+	"likectl/pkg/likes"
 )
 
 var _ ids.Store = (*Store)(nil)
@@ -47,6 +48,10 @@ func (c *conn) names(ctx context.Context, keys []int64) (entries []ids.Entry, er
 // AddNames implements [ids.Store].
 func (s *Store) AddNames(ctx context.Context, entries []ids.Entry) (stored []ids.Entry, err error) {
 	err = s.write(ctx, "store text ids", func(ctx context.Context, w *conn) error {
+		entries, err := s.withoutErasedNames(ctx, w, entries)
+		if err != nil {
+			return err
+		}
 		var inserted int64
 		for rest := entries; len(rest) > 0; {
 			n := chunk(len(rest))
@@ -62,10 +67,26 @@ func (s *Store) AddNames(ctx context.Context, entries []ids.Entry) (stored []ids
 			}
 			rest = rest[n:]
 		}
-		if stored = slices.Clone(entries); inserted < int64(len(entries)) {
+		if stored = entries; inserted < int64(len(entries)) {
 			stored, err = w.names(ctx, ids.KeysOf(entries))
 		}
 		return err
 	})
 	return stored, err
+}
+
+// withoutErasedNames returns a copy of the entries without the texts of erased users. Such a user's row may have been
+// missing when the erasure cleared it.
+func (s *Store) withoutErasedNames(ctx context.Context, w *conn, entries []ids.Entry) ([]ids.Entry, error) {
+	entries = slices.Clone(entries)
+	for i, e := range entries {
+		if hash := s.HashUser(likes.UserID(e.Key)); e.Key < ids.FirstItem && s.erasedFilter.mayHave(hash) {
+			if _, erased, err := w.erasure(ctx, hash); err != nil {
+				return nil, err
+			} else if erased {
+				entries[i].Text = ""
+			}
+		}
+	}
+	return entries, nil
 }

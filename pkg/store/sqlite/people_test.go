@@ -88,3 +88,5 @@ func TestAnErasedUserIsGoneFromTheDisk(t *testing.T) {
 	require.Greater(t, onDisk(other), items)
 	require.Less(t, onDisk(gone), items/20, "bytes that spell the user's id")
 }
+
+func TestLateCopiesOfErasedUsers(t *testing.T) { storetest.RunLateCopies(t, newRaw(t)) }

@@ -175,6 +175,13 @@ func (ts tableStore) write(ctx context.Context, w *conn, b tables.Batch) error {
 			ts.s.erasedFilter.add(store.UserHash([]byte(r.Bytes)))
 		}
 	}
+	if b.SkipErased {
+		inTx := tableReader{func(_ context.Context, _ string, read func(*conn) error) error { return read(w) }}
+		var err error
+		if b.Put, err = tables.WithoutErased(ctx, inTx, ts.s.HashUser, t, b.Put); err != nil {
+			return err
+		}
+	}
 	return w.insertRows(ctx, t, b.Put, "REPLACE")
 }
 

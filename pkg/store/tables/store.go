@@ -21,6 +21,9 @@ type Reader interface {
 type Batch struct {
 	Table       *Table
 	Put, Delete []Row
+	// SkipErased makes [Store.Write] pass Put through [WithoutErased]. No erasure can finish between that check and the
+	// commit.
+	SkipErased bool
 }
 
 // Closed is the name of the note ([Store.SetNote]) that takes a store out of service. The note's text gives the reason
