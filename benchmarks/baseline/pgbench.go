@@ -17,13 +17,13 @@ import (
 // Unix socket, and uses prepared statements.
 func (d *Postgres) Pgbench(ctx context.Context, s Scheme, t runner.Traffic, clients int, length time.Duration) (runner.Sample, error) {
 	return d.Round(ctx, s, func(name string) (runner.Sample, int64, error) {
-		out, err := d.RunScript(ctx, name, pick(t)+s.like, clients, length)
+		out, err := d.runScript(ctx, name, pick(t)+s.like, clients, length)
 		return out, 0, err
 	})
 }
 
-// RunScript runs a pgbench script on a database.
-func (d *Postgres) RunScript(ctx context.Context, name, script string, clients int, length time.Duration) (runner.Sample, error) {
+// runScript runs a pgbench script on a database.
+func (d *Postgres) runScript(ctx context.Context, name, script string, clients int, length time.Duration) (runner.Sample, error) {
 	if err := d.Copy(ctx, "/tmp/script.sql", []byte(script)); err != nil {
 		return runner.Sample{}, err
 	}

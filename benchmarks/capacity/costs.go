@@ -1,11 +1,14 @@
 package capacity
 
 import (
+	_ "embed"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
@@ -49,43 +52,33 @@ const (
 	readKnee  = 0.73
 )
 
-// builtInCosts returns a tier's built-in costs, for the machine described in docs/performance.md. The figures for "write",
-// "counts" and "feed" requests come from benchmarks/results/tiers.md. The figures for "count" and "has" requests
-// come from knees.md in the same folder, and were measured without signed-in users.
-func builtInCosts(tier int) Costs {
-	const measured = "measured"
-	type cpu = map[string]float64
-	cpus := [len(kinds)]cpu{
-		{api: 117, postgres: 70, generator: 47},
-		{api: 56, postgres: 16, generator: 22},
-		{api: 231, postgres: 148, generator: 53},
-		{api: 155, postgres: 216, generator: 50},
-		{api: 282, postgres: 302, generator: 59},
+// costs.json holds CPU times by kind of request, tier and part, for the machine described in docs/performance.md.
+// The flag -costs of benchmarks/tiers updates "write" and "feed". "counts" comes from benchmarks/results/tiers.md.
+// "count" and "has" come from knees.md in the same folder, and were measured without signed-in users.
+//
+//go:embed costs.json
+var costsFile []byte
+
+var shippedCosts = sync.OnceValue(func() (all map[string]map[int]map[string]float64) {
+	if err := json.Unmarshal(costsFile, &all); err != nil {
+		panic(err) // the file is embedded
 	}
-	if tier >= 2 {
-		cpus = [len(kinds)]cpu{
-			{api: 194, postgres: 75, redis: 75, generator: 56},
-			{api: 50, redis: 7, generator: 20},
-			{api: 176, postgres: 9, redis: 4, generator: 50},
-			{api: 348, postgres: 229, redis: 2, generator: 59},
-			{api: 314, postgres: 16, redis: 26, generator: 68},
+	return all
+})
+
+// builtInCosts returns a tier's built-in costs. A cost that was not measured is that of the next lower tier.
+func builtInCosts(tier int) (costs Costs) {
+	for i, kind := range kinds {
+		from, basis := max(tier, 1), "measured"
+		for from > 1 && shippedCosts()[kind][from] == nil {
+			from--
+			basis = fmt.Sprint("extrapolated from tier ", from)
 		}
-	}
-	read := measured
-	if tier >= 3 {
-		cpus[0] = cpu{api: 163, aggregator: 24, postgres: 49, redis: 69, kafka: 56, generator: 45}
-		read = "extrapolated from tier 2"
-	}
-	if tier >= 4 {
-		cpus[0] = cpu{api: 160, aggregator: 58, postgres: 48, redis: 68, kafka: 65, cassandra: 298, generator: 53}
-		cpus[3][cassandra], cpus[3][postgres] = cpus[3][postgres], 0
-	}
-	costs := Costs{{kinds[0], cpus[0], measured}}
-	if tier == 5 {
-		costs[0].Basis = "extrapolated from tier 4"
-	}
-	for i := 1; i < len(costs); i++ {
-		costs[i] = Cost{kinds[i], cpus[i], read}
+		cpu := maps.Clone(shippedCosts()[kind][from])
+		if kind == "has" && tier >= 4 {
+			cpu[cassandra], cpu[postgres] = cpu[postgres], 0
+		}
+		costs[i] = Cost{kind, cpu, basis}
 	}
 	return costs
 }

@@ -24,7 +24,7 @@ type Lab struct {
 	closers []func() error
 }
 
-// Open builds likectl and mints a token. Call Close even after an error.
+// Open builds likectl, unless Likectl is set, and mints a token. Call Close even after an error.
 func (l *Lab) Open(ctx context.Context) (err error) {
 	if l.Dir, err = os.MkdirTemp("", "likectl-benchmark"); err != nil {
 		return err
@@ -33,9 +33,11 @@ func (l *Lab) Open(ctx context.Context) (err error) {
 	if l.Self, err = os.Executable(); err != nil {
 		return err
 	}
-	l.Likectl, l.Data = filepath.Join(l.Dir, "likectl"), filepath.Join(l.Dir, "data")
-	if err := Build(ctx, "", l.Likectl, "likectl/cmd/likectl"); err != nil {
-		return err
+	if l.Data = filepath.Join(l.Dir, "data"); l.Likectl == "" {
+		l.Likectl = filepath.Join(l.Dir, "likectl")
+		if err := Build(ctx, "", l.Likectl, "likectl/cmd/likectl"); err != nil {
+			return err
+		}
 	}
 	l.Token, err = l.Command(ctx, nil, "token", "--user", "1", "--scope", "service", "--create", "--data", l.Data)
 	return err

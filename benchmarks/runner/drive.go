@@ -51,7 +51,7 @@ func Drive(ctx context.Context, l Load) (s Sample, unsure int64, err error) {
 	if l.Rate == 0 {
 		threads = 1 // more threads would take CPU time from the servers just to wake each other
 	}
-	m := NewMeter(true, l.PIDs)
+	m := NewMeter(false, l.PIDs)
 	got, err := load.Run(ctx, load.Config{
 		Network: "tcp", Address: l.Address, Connections: l.Connections, Rate: l.Rate, Poisson: l.Rate > 0, Requests: l.Requests,
 		Warmup: l.Warmup, Duration: l.Duration - l.Warmup, Timeout: 30 * time.Second, Seed: 1, Kinds: 1, Threads: threads,
@@ -70,6 +70,7 @@ func Drive(ctx context.Context, l Load) (s Sample, unsure int64, err error) {
 		took += time.Since(began)
 	}
 	s.Rate, s.CPU = measured/took.Seconds(), m.PerLike(s.Done)
+	s.CPU[Own] = PerOne(got.CPU, int64(measured)) // without the cost of the meter
 	s.P50, s.P99 = float64(k.Latency.ValueAtQuantile(50))/1000, float64(k.Latency.ValueAtQuantile(99))/1000
 	if l.Rate > 0 {
 		s.Set(Slowest, float64(k.Latency.Max())/1000)

@@ -15,13 +15,10 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// javaWarmup is roughly how long a new JVM under load needs to finish its JIT compilation.
-const javaWarmup = time.Minute
-
 // warmJava puts Kafka and Cassandra under load before their first measurement, so that the JVM compiles their hot
 // code. It writes to a separate topic and keyspace, so that it adds no data to the systems that are measured.
 func (l *lab) warmJava(ctx context.Context, tier int) error {
-	if tier = min(tier, 4); tier < 3 || tier <= l.warmTier {
+	if tier = min(tier, 4); tier < 3 || tier <= l.warmTier || l.javaWarmup <= 0 {
 		return nil
 	}
 	l.warmTier = tier
@@ -29,7 +26,7 @@ func (l *lab) warmJava(ctx context.Context, tier int) error {
 	err := s.Enter(ctx)
 	s.prioritizeCompilers(-15)
 	defer s.prioritizeCompilers(0)
-	for began := time.Now(); err == nil && time.Since(began).Seconds() < javaWarmup.Seconds()*min(l.scale, 1); {
+	for began := time.Now(); err == nil && time.Since(began).Seconds() < l.javaWarmup.Seconds()*min(l.scale, 1); {
 		load, _ := s.writes(runner.Spread, 2*time.Second)
 		load.Connections = 16 // fewer connections give smaller batches, and so more calls to trigger the JIT
 		if _, err = s.write(ctx, load); err == nil {

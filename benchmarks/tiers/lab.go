@@ -47,7 +47,7 @@ type server interface {
 }
 
 func newLab(o options) *lab {
-	return &lab{options: o, servers: map[string]server{}, frozen: map[string]bool{}}
+	return &lab{Lab: process.Lab{Likectl: o.binary}, options: o, servers: map[string]server{}, frozen: map[string]bool{}}
 }
 
 // open builds likectl and creates an auth token for each active user.

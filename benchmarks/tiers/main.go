@@ -2,7 +2,7 @@
 // on this machine, and checks the results against the performance goals.
 //
 //	make bench-tiers                                            # everything but the optional parts
-//	go run ./benchmarks/tiers -only 'tier 2 product, feed'      # one case
+//	go run ./benchmarks/tiers -only 'large, tier 2, feed'       # one case
 //	go run ./benchmarks/tiers -only 'tier 3, batch' -profile p  # with CPU profiles
 //	go run ./benchmarks/tiers -list                             # the names of the cases
 //
@@ -19,8 +19,10 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"regexp"
+	"syscall"
 	"time"
 
 	"likectl/benchmarks/process"
@@ -29,12 +31,16 @@ import (
 
 // options are the flags.
 type options struct {
-	length  time.Duration
-	rounds  int
-	only    *regexp.Regexp
-	list    bool
-	out     string
-	profile string
+	length        time.Duration
+	rounds        int
+	only          *regexp.Regexp
+	list          bool
+	out           string
+	profile       string
+	binary, costs string
+	merge, repeat bool
+	// javaWarmup is roughly how long a new JVM under load needs to finish its JIT compilation.
+	javaWarmup time.Duration
 	// scale multiplies the sizes of import files, preloaded stores and Kafka backlogs.
 	scale float64
 	// quota is the fraction of a core that each database gets in the scale-out benchmark.
@@ -48,15 +54,17 @@ func main() {
 	o := options{only: regexp.MustCompile("")}
 	flag.DurationVar(&o.length, "length", 3*time.Second, "how long each case measures in a round")
 	flag.IntVar(&o.rounds, "rounds", mostRounds, "the most rounds; slow parts have fewer")
-	flag.Func("only", "run the cases whose names match this `regexp`; an optional part runs if the regexp contains its name", func(text string) (err error) {
-		o.only, err = regexp.Compile(text)
-		return err
-	})
+	flag.TextVar(o.only, "only", o.only, "run the cases whose names match this `regexp`; an optional part runs if the regexp contains its name")
 	flag.BoolVar(&o.list, "list", false, "print the names of all cases")
 	flag.StringVar(&o.out, "out", "", "store the result as `PATH`.md, .json and .png; without -only the default is benchmarks/results/tiers")
 	flag.StringVar(&o.profile, "profile", "", "store a CPU profile of each likectl process for each closed-loop run in this `folder`")
 	flag.Float64Var(&o.scale, "scale", 1, "multiplies the sizes of imports, backlogs and large stores; use 0.05 to see that they work")
 	flag.Float64Var(&o.quota, "quota", 0.1, "`cores` of each database in the part scale-out, 0.1 or more")
+	flag.StringVar(&o.binary, "likectl", "", "measure this `binary` instead of building one")
+	flag.StringVar(&o.costs, "costs", "", "update the costs of the capacity model in this `file`, benchmarks/capacity/costs.json")
+	flag.BoolVar(&o.merge, "merge", false, "keep the other cases of the report that -out names")
+	flag.BoolVar(&o.repeat, "repeat", false, "keep the stores, and measure again at each SIGUSR1; the binary may be replaced meanwhile")
+	flag.DurationVar(&o.javaWarmup, "java-warmup", time.Minute, "how long Kafka and Cassandra are warmed up before likes are measured")
 	flag.Parse()
 	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.scale < 0.01 || o.quota < 0.1 {
 		fmt.Fprintln(os.Stderr, "tiers: want flags only, with at least -length 1s, -rounds 1, -scale 0.01 and -quota 0.1")
@@ -84,23 +92,50 @@ func run(ctx context.Context, o options) (err error) {
 			return err // fail before the long run
 		}
 	}
-	r := runner.NewReport(o.rounds, o.length)
 	defer func() { err = errors.Join(err, l.Close()) }()
 	if err := l.open(ctx); err != nil {
 		return err
 	}
-	for _, p := range parts {
-		fmt.Fprintf(os.Stderr, "== %s, after %.0f s\n", p.name, time.Since(r.Started).Seconds())
-		rounds := runner.Rounds{N: min(p.rounds, o.rounds), Length: o.length, Timeout: p.timeout + 2*javaWarmup, Progress: os.Stderr}
-		if err := rounds.Run(ctx, p.cases); err != nil {
-			return fmt.Errorf("nothing is published: %w", err)
+	again := make(chan os.Signal, 1)
+	signal.Notify(again, syscall.SIGUSR1)
+	defer signal.Stop(again)
+	for {
+		r, err := measureAll(ctx, parts, o)
+		if err == nil {
+			err = r.publish(o)
 		}
+		if !o.repeat {
+			return err
+		}
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+		}
+		fmt.Fprintf(os.Stderr, "waiting; `kill -USR1 %d` measures again, and `kill %[1]d` removes the servers\n", os.Getpid())
+		select {
+		case <-again:
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+func measureAll(ctx context.Context, parts []part, o options) (results, error) {
+	r := results{runner.NewReport(o.rounds, o.length), []string{command()}}
+	for i, p := range parts {
+		fmt.Fprintf(os.Stderr, "== %s, after %.0f s\n", p.name, time.Since(r.Started).Seconds())
+		for _, c := range p.cases {
+			c.Samples, c.Missing = nil, nil
+		}
+		err := runner.Rounds{N: min(p.rounds, o.rounds), Length: o.length, Timeout: p.timeout + 2*o.javaWarmup, Progress: os.Stderr}.Run(ctx, p.cases)
+		if c := p.comparison; c != nil && (err != nil || i+1 == len(parts) || parts[i+1].comparison != c) {
+			err = errors.Join(err, c.finish(ctx))
+		}
+		if err != nil {
+			return r, fmt.Errorf("nothing is published: %w", err)
+		}
+		addRatios(p.cases)
 		r.Cases = append(r.Cases, p.cases...)
 	}
 	r.Took, r.Targets = time.Since(r.Started).Seconds(), judge(r.Cases, o)
-	text := markdown(&r, parts, o)
-	if _, err := os.Stdout.WriteString(text); err != nil || o.out == "" {
-		return err
-	}
-	return errors.Join(runner.Store(o.out, text, r), storePlot(o.out+".png", r.Cases))
+	return r, nil
 }

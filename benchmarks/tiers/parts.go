@@ -20,6 +20,8 @@ type part struct {
 	rounds  int
 	timeout time.Duration
 	cases   []*runner.Case
+	// comparison, if set, holds servers that this part shares with its neighbours.
+	comparison *comparison
 }
 
 // Numbers of rounds. More rounds average out changes in the machine's speed, but only the quick parts have time for many.
@@ -50,7 +52,7 @@ func (l *lab) parts() []part {
 	for i, tier := range tiers {
 		systems[i] = l.system(fmt.Sprint("tier", tier), tier, population)
 	}
-	return slices.Concat(l.sites(), []part{
+	return slices.Concat(l.comparisons(), l.sites(), []part{
 		l.pages(systems), l.likes(systems), l.otherLoads(systems), l.edgeStores(systems[2], systems[3]), l.fleetCosts(systems[3]),
 		l.latency(systems), l.space(systems[0]), l.scaleOut(), l.imports(), l.shards(), l.moves(),
 	}, l.size())

@@ -1,156 +1,131 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
-	"iter"
+	"maps"
 	"net/http"
 	"os"
-	"path/filepath"
-	"sync"
 	"time"
 
 	"likectl/benchmarks/runner"
-	"likectl/benchmarks/workload"
-	"likectl/pkg/auth"
-	"likectl/pkg/ids"
 )
 
-// The configurations of a simulated application. "bare" registers no items, and "deleted" only marks one item as
-// deleted. "product" has item owners, blocks, follows, text ids and rate limits.
-const (
-	bare    = "bare"
-	deleted = "deleted"
-	product = "product"
-)
-
-// reactions lists the counters that a feed request reads.
-var reactions = []string{"likes", "saves", "heart", "laugh"}
-
-// reaction identifies one user's reaction to one item. The counter field is an index into reactions.
-type reaction struct {
-	user, item int64
-	counter    int
-}
-
-// site is a system that simulates an application with signed-in users and four kinds of reaction. Its initial data is
-// loaded with `likectl import`.
+// site is a system that serves a simulated application with signed-in users. Its dataset is loaded with `likectl import`.
 type site struct {
 	*system
-	workload.Naming
+	audience
 
-	setup string
-	of    workload.Population
-	// userTokens holds each user's auth token, indexed by user id.
-	userTokens []string
 	// warmed is the API process whose caches were last filled. After a restart, the new process must be warmed again.
 	warmed *instance
-
-	mu sync.Mutex
-	// sent holds every reaction sent. The value is true if it was acknowledged, and false if its outcome is unknown.
-	sent     map[reaction]bool
-	newItems int64
+	// imported is the measurement of the import of items.
+	imported runner.Sample
 }
 
-func (l *lab) site(tier int, setup string) *site {
-	s := &site{system: l.system(fmt.Sprint(setup, tier), tier, nil), setup: setup, of: l.sitePopulation()}
-	s.more, s.redisMore = "counters: {heart: {id: 10, kind: set}, laugh: {id: 11, kind: set}}\n", ", key_per_item: true"
-	if setup == product {
-		s.Text = ids.Text{Users: true, Items: true}
+func (l *lab) site(tier int, d *dataset) *site {
+	s := &site{system: l.system(fmt.Sprint(d.setup, tier), tier, nil), audience: audience{dataset: d}}
+	s.more = "counters: {heart: {id: 10, kind: set}, up: {id: 11, kind: set}, down: {id: 12, kind: set}}\n"
+	if d.hasCatalog() {
 		s.more += "ids: {users: text, items: text}\n"
 		s.limits = "ip: [{limit: 100000000, window: 1m}], like: [{limit: 10000, window: 1m}]"
 	}
-	s.entered, s.audit = s.load, s.recount
+	s.entered, s.script = s.load, s.likeScript
+	s.audit = func(ctx context.Context) error { return s.recount(ctx, s.Items) }
 	return s
-}
-
-func (l *lab) sitePopulation() workload.Population {
-	return workload.Population{Users: int64(l.scaled(20_000)), Items: int64(l.scaled(30_000))}
 }
 
 func (s *site) title() string { return siteName(s.tier, s.setup) }
 
 func siteName(tier int, setup string) string { return tierName(tier) + " " + setup }
 
-// drawItem returns a random item. Half of the time, it picks one of the popular items.
-func drawItem(pick *runner.Picker, of workload.Population) int64 {
-	if pick.IntN(2) == 0 {
-		return 1 + pick.Int64N(runner.Popular)
-	}
-	return runner.Popular + 1 + pick.Int64N(of.Items-runner.Popular)
-}
-
-// firstReactions returns the initial reactions, three per user on average. Every 400th user is very active;
-// together these users make about a quarter of the reactions.
-func firstReactions(of workload.Population) map[reaction]bool {
-	all, pick := map[reaction]bool{}, runner.SeededPicker(runner.Spread, 1)
-	for int64(len(all)) < 3*of.Users {
-		r := reaction{user: 1 + pick.Int64N(of.Users), item: drawItem(pick, of), counter: max(pick.IntN(10)-6, 0)}
-		if pick.IntN(4) == 0 {
-			r.user -= (r.user - 1) % 400
-		}
-		all[r] = true
-	}
-	return all
-}
-
-// load imports the initial data into a running site. Later calls do nothing.
+// load imports the dataset into a running site, unless it is there already.
 func (s *site) load(ctx context.Context) error {
-	if s.sent != nil {
+	if s.address, s.serviceToken = s.api.Addr, s.Token; s.sent != nil {
 		return nil
 	}
-	authority, err := auth.New(auth.Default(s.secret))
-	s.userTokens = make([]string, 1+s.of.Users)
-	for user := int64(1); user <= s.of.Users && err == nil; user++ {
-		s.userTokens[user], err = authority.MintText(s.User(user), auth.User, 24*time.Hour)
-	}
-	for _, kind := range workload.CatalogKinds {
-		if s.setup == product && err == nil {
-			err = s.importRows(ctx, kind, s.of.Catalog(kind, s.Naming, "post"))
-		}
+	err := s.generate(s.lab)
+	kinds := []string{"items", "blocks", "likes"}
+	switch {
+	case s.setup == product:
+		kinds = append(kinds, "follows")
+	case !s.hasCatalog():
+		kinds = []string{"likes"}
 	}
 	if s.setup == deleted && err == nil {
 		err = s.call(ctx, http.MethodDelete, "/v1/items", s.Token, `{"item_id":"999999999","item_type":"post"}`, nil)
 	}
-	if err != nil {
-		return err
-	}
-	s.sent, s.unchecked = firstReactions(s.of), true
-	err = s.importRows(ctx, "likes", func(yield func(map[string]string) bool) {
-		for r := range s.sent {
-			if !yield(map[string]string{"user_id": s.User(r.user), "item_id": s.Item(r.item), "item_type": "post", "counter": reactions[r.counter]}) {
-				return
-			}
+	for _, kind := range kinds {
+		if err == nil {
+			err = s.importKind(ctx, kind)
 		}
-	})
+	}
+	if err == nil {
+		err = s.drain(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	return s.endRound(ctx)
+	s.sent, s.unchecked = maps.Clone(s.first), true
+	return s.pg[0].Do(ctx, s.name, "vacuum analyze")
 }
 
-func (s *site) importRows(ctx context.Context, kind string, rows iter.Seq[map[string]string]) error {
-	var file bytes.Buffer
-	for row := range rows {
-		if err := json.NewEncoder(&file).Encode(row); err != nil {
-			return err
-		}
+func (s *site) importKind(ctx context.Context, kind string) error {
+	args := []string{"import", s.file(kind), "--kind", kind}
+	if kind == "items" || kind == "likes" {
+		args = append(args, "--item-type", "post")
 	}
-	path := filepath.Join(s.Dir, kind+".jsonl")
-	if err := os.WriteFile(path, file.Bytes(), 0o600); err != nil {
-		return err
+	meter, began := runner.NewMeter(false, s.pids), time.Now()
+	_, err := s.admin(ctx, args...)
+	fmt.Fprintf(os.Stderr, "%s: the import of %s took %.1f s\n", s.title(), kind, time.Since(began).Seconds())
+	if kind == "items" {
+		s.imported = timed(int(s.Items), began)
+		s.imported.CPU = meter.PerLike(s.Items)
 	}
-	_, err := s.admin(ctx, "import", path, "--kind", kind)
 	return err
 }
 
-// call sends one request to the API, and decodes its response into answer unless that is nil.
-func (s *site) call(ctx context.Context, method, path, token, body string, answer any) error {
-	text, err := send(ctx, method, "http://"+s.api.Addr+path, token, body)
-	if err != nil || answer == nil {
-		return err
+// firstWarmup is how long a new process serves feeds before its first measurement.
+const firstWarmup = 4 * time.Second
+
+// warm fills the caches of a new process.
+func (s *site) warm(ctx context.Context) error {
+	if s.warmed == s.api {
+		return nil
 	}
-	return json.Unmarshal(text, answer)
+	s.warmed, s.unchecked = s.api, true
+	if s.tier >= 2 {
+		time.Sleep(time.Until(s.api.started.Add(pageWarmup)))
+	}
+	err := s.warmCaches(ctx)
+	if err == nil {
+		_, err = s.read(ctx, s.readLoad(feed, max(warmup, time.Duration(s.scaled(int(firstWarmup))))))
+	}
+	return err
+}
+
+// reads measures pages or feeds with warm caches.
+func (s *site) reads(load runner.Traffic) measure {
+	return func(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
+		if err = s.warm(ctx); err == nil {
+			_, err = s.read(ctx, s.readLoad(load, warmup))
+		}
+		if err != nil {
+			return got, err
+		}
+		return s.readNow(ctx, load, s.readLoad(load, d))
+	}
+}
+
+// readNow measures a load without a warm-up. The name is that of its profile.
+func (s *site) readNow(ctx context.Context, name runner.Traffic, l runner.Load) (got runner.Sample, err error) {
+	s.unchecked = true
+	err = s.profiled(ctx, name, l.Duration, func() (err error) { got, err = s.read(ctx, l); return err })
+	return got, err
+}
+
+func (s *site) likeClosedLoop(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	if err := s.warm(ctx); err != nil {
+		return runner.Sample{}, err
+	}
+	return s.closedLoop(like)(ctx, d)
 }

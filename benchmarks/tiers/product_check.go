@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"likectl/benchmarks/runner"
 	"likectl/pkg/retry"
@@ -17,60 +20,87 @@ type feedResponse struct {
 	Mine   map[string][]string
 }
 
-// recount checks the API's responses against the reactions that were sent. It reads the counts of all items, and the
-// feeds of 100 users. After a mismatch it waits and checks once more, because cached counts may be stale.
-func (s *site) recount(ctx context.Context) error {
-	if s.compare(ctx) == nil {
+// call sends one request to the API, and decodes its response into answer unless that is nil.
+func (a *audience) call(ctx context.Context, method, path, token, body string, answer any) error {
+	text, err := send(ctx, method, "http://"+a.address+path, token, body)
+	if err != nil || answer == nil {
+		return err
+	}
+	return json.Unmarshal(text, answer)
+}
+
+// recount checks the server's responses against the reactions that were sent. It reads the feeds of 100 users, and the
+// counts of the items up to last. After a mismatch it waits and checks once more, because cached counts may be stale.
+func (a *audience) recount(ctx context.Context, last int64) error {
+	if a.compare(ctx, last) == nil {
 		return nil
 	}
 	const staleness = 3 * time.Second
 	if err := retry.Sleep(ctx, staleness); err != nil {
 		return err
 	}
-	return s.compare(ctx)
+	return a.compare(ctx, last)
 }
 
-func (s *site) compare(ctx context.Context) error {
-	least, most, own := map[reaction]int64{}, map[reaction]int64{}, map[int64][]int64{}
-	for r, acknowledged := range s.sent {
-		own[r.user] = append(own[r.user], r.item)
-		r.user = 0
-		if most[r]++; acknowledged {
-			least[r]++
+// bounds holds the range of each count of an item. It is one number unless a like had no response.
+type bounds struct{ least, most [len(reactions)]int32 }
+
+// Beyond the first alwaysChecked items, a recount reads all that have reactions, and one in emptyEvery of the others.
+const alwaysChecked, emptyEvery = 30_000, 101
+
+func (a *audience) compare(ctx context.Context, last int64) error {
+	want, own, step := make([]bounds, 1+a.Items), map[int64][]int64{}, max(1, a.active/100)
+	for r, acknowledged := range a.sent {
+		if r.user%step == 0 && len(own[r.user]) < 10 {
+			own[r.user] = append(own[r.user], r.item)
+		}
+		if want[r.item].most[r.counter]++; acknowledged {
+			want[r.item].least[r.counter]++
 		}
 	}
-	check := func(user int64, token string, items []int64) error {
-		var got feedResponse
-		if err := s.call(ctx, http.MethodGet, string(s.appendPath(nil, feed, items)), token, "", &got); err != nil {
-			return err
+	var all []int64
+	for item := int64(1); item <= min(last, a.Items); item++ {
+		if item <= alwaysChecked || item%emptyEvery == 0 || want[item] != (bounds{}) {
+			all = append(all, item)
 		}
-		for _, item := range items {
-			key := "post:" + s.Item(item)
-			counts, shown := got.Counts[key]
-			right := shown == (user == 0 || s.sees(user, item))
-			for c := 0; shown && c < len(reactions); c++ {
-				n, total, mine := counts[reactions[c]], reaction{0, item, c}, slices.Contains(got.Mine[key], reactions[c])
-				acknowledged, sent := s.sent[reaction{user, item, c}]
-				right = right && least[total] <= n && n <= most[total] && (mine == acknowledged || mine == sent)
-			}
-			if !right {
-				return fmt.Errorf("%w: user %d gets %v and %v for item %d", runner.ErrWrong, user, counts, got.Mine[key], item)
-			}
-		}
-		return nil
-	}
-	for first := int64(1); first <= s.of.Items; first += pageSize {
-		items := consecutive(first)
-		if err := check(0, s.Token, items[:]); err != nil {
-			return err
+		if user := a.Owner(item) + 1; user%step == 0 && a.blocks(user) && len(own[user]) < 12 {
+			own[user] = append(own[user], item) // the block must hide it
 		}
 	}
-	for user, popular := int64(1), consecutive(1); user <= s.of.Users; user += s.of.Users / 100 {
-		if err := check(user, s.userTokens[user], slices.Concat(popular[:], own[user][:min(len(own[user]), pageSize)])); err != nil {
-			return err
+	checks, ctx := errgroup.WithContext(ctx)
+	checks.SetLimit(http.DefaultMaxIdleConnsPerHost)
+	for items := range slices.Chunk(all, pageSize) {
+		checks.Go(func() error { return a.compareFeed(ctx, 0, items, want) })
+	}
+	for user, popular := step, consecutive(1); user <= a.active; user += step {
+		checks.Go(func() error { return a.compareFeed(ctx, user, slices.Concat(popular[:], own[user]), want) })
+	}
+	return checks.Wait()
+}
+
+// compareFeed checks one response. User 0 is the service, who sees every item.
+func (a *audience) compareFeed(ctx context.Context, user int64, items []int64, want []bounds) error {
+	token := a.serviceToken
+	if user > 0 || token == "" {
+		user = max(user, 1)
+		token = a.userTokens[user]
+	}
+	var got feedResponse
+	if err := a.call(ctx, http.MethodGet, string(a.appendPath(nil, feed, items)), token, "", &got); err != nil {
+		return err
+	}
+	for _, item := range items {
+		key := "post:" + a.Item(item)
+		counts, shown := got.Counts[key]
+		right := shown == (user == 0 || a.sees(user, item))
+		for c := 0; shown && c < len(reactions); c++ {
+			n, mine := counts[reactions[c]], slices.Contains(got.Mine[key], reactions[c])
+			acknowledged, sent := a.sent[reaction{user, item, c}]
+			right = right && int64(want[item].least[c]) <= n && n <= int64(want[item].most[c]) && (mine == acknowledged || mine == sent)
+		}
+		if !right {
+			return fmt.Errorf("%w: user %d gets %v and %v for item %d, whose counts are %v", runner.ErrWrong, user, counts, got.Mine[key], item, want[item].least)
 		}
 	}
 	return nil
 }
-
-func (s *site) sees(user, item int64) bool { return s.setup != product || s.of.Sees(user, item) }

@@ -40,7 +40,7 @@ Meanwhile one client likes new items in turn, and waits for each to appear among
 }
 
 func (s *site) likesAt(ctx context.Context, rate float64, d time.Duration) (got runner.Sample, err error) {
-	if err := s.warm(ctx, page); err != nil {
+	if err := s.warm(ctx); err != nil {
 		return got, err
 	}
 	var probe errgroup.Group
@@ -64,7 +64,7 @@ func (s *site) likesAt(ctx context.Context, rate float64, d time.Duration) (got 
 // count. That list is never cached, and the user appears in it only once the like is counted.
 func (s *site) lagOfOneLike(ctx context.Context) (time.Duration, error) {
 	item := s.newItem()
-	if err := s.call(ctx, http.MethodPost, "/v1/like", s.userTokens[2], s.itemBody(item, ""), nil); err != nil {
+	if err := s.call(ctx, http.MethodPost, "/v1/like", s.userTokens[2], string(s.appendItem(nil, item, "")), nil); err != nil {
 		return 0, err
 	}
 	began := time.Now()

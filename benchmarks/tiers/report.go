@@ -1,28 +1,45 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
 	"likectl/benchmarks/runner"
 )
 
-// markdown renders the report: the verdict on each goal, and a table for each part.
-func markdown(r *runner.Report, parts []part, o options) string {
-	command := "go run ./benchmarks/tiers"
-	for _, arg := range os.Args[1:] {
-		if strings.ContainsAny(arg, " |()[]*^$") {
-			arg = "'" + arg + "'"
+// command returns a command that repeats this run. It leaves out the flags that name local files.
+func command() string {
+	text := "go run ./benchmarks/tiers"
+	flag.Visit(func(f *flag.Flag) {
+		switch f.Name {
+		case "only":
+			text += fmt.Sprintf(" -only '%s'", f.Value)
+		case "length", "rounds", "scale", "quota", "java-warmup":
+			text += fmt.Sprintf(" -%s %s", f.Name, f.Value)
 		}
-		command += " " + arg
-	}
-	text := r.Head("The tiers beside each other") + "Counts equalled edges, and edges what was acknowledged, whenever a system was stopped.\n\n    " + command + "\n" + r.Verdicts()
-	for _, p := range parts {
-		text += fmt.Sprintf("\n## %s\n\n%s\n\nRounds: %d. Medians; rates in likes or items, CPU in microseconds for each.\n\n%s",
-			strings.ToUpper(p.name[:1])+p.name[1:], p.about, min(p.rounds, o.rounds), table(slices.SortedStableFunc(slices.Values(p.cases), bySystem)))
+	})
+	return text
+}
+
+// markdown renders the report: the verdict on each goal, and a table for each part.
+func (r *results) markdown(o options) string {
+	text := r.Head("The tiers beside each other") + "Counts equalled what was acknowledged whenever a system was stopped. Each ratio is from one run.\n\n    " +
+		strings.Join(r.Commands, "\n    ") + "\n" + r.Verdicts()
+	for _, p := range newLab(o).parts() {
+		var cases []*runner.Case
+		rounds := 0
+		for _, c := range r.Cases {
+			if slices.ContainsFunc(p.cases, func(of *runner.Case) bool { return of.Name() == c.Name() }) {
+				cases, rounds = append(cases, c), max(rounds, len(c.Samples))
+			}
+		}
+		if slices.SortStableFunc(cases, bySystem); len(cases) > 0 {
+			text += fmt.Sprintf("\n## %s\n\n%s\n\nRounds: %d. Medians; rates in likes or items, CPU in microseconds for each.\n\n%s",
+				strings.ToUpper(p.name[:1])+p.name[1:], p.about, rounds, table(cases))
+		}
 	}
 	return text
 }

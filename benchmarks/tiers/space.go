@@ -3,18 +3,18 @@ package main
 import (
 	"context"
 	"errors"
-	"net/http"
 	"strconv"
 	"time"
 
 	"likectl/benchmarks/baseline"
+	"likectl/benchmarks/process"
 	"likectl/benchmarks/runner"
-	"likectl/pkg/retry"
 )
 
 const (
 	edgeBytes   runner.Traffic = "edges"
-	cacheBytes  runner.Traffic = "cached items"
+	liveHeap                   = "live_heap_MB"
+	redisMemory                = "Redis_MB"
 	perMillion                 = "MB_per_million"
 	spaceSuffix                = " space"
 )
@@ -31,44 +31,23 @@ func (l *lab) space(tier1 *system) part {
 	return p
 }
 
-// itemSpace measures how much memory Redis needs to cache the four counts of one item.
-func (l *lab) itemSpace(s *site) part {
-	p := part{name: "space in Redis", rounds: 1, timeout: 10 * time.Minute, about: "The growth of used_memory while four counts of every item are read, with `redis.key_per_item`."}
-	p.add(s.title(), cacheBytes, s, s.cacheSize)
-	return p
-}
-
-func (s *site) cacheSize(ctx context.Context, _ time.Duration) (got runner.Sample, err error) {
+// footprint reads every item, and then measures the API's live heap and the memory of Redis.
+func (s *site) footprint(ctx context.Context, _ time.Duration) (got runner.Sample, err error) {
+	if err := errors.Join(s.warm(ctx), s.browse(ctx, s.Items/pageSize, pageSize)); err != nil {
+		return got, err
+	}
+	if _, err := get(ctx, s.api.admin+"/debug/pprof/heap?gc=1"); err != nil {
+		return got, err
+	}
+	m, err := s.api.metrics(ctx)
+	got.Set(liveHeap, m.sum("go_memstats_heap_alloc_bytes")/1e6)
+	got.Set(peakMemory, float64(process.PeakMemory(s.api.PID()))/1e6)
+	if err != nil || s.tier < 2 {
+		return got, err
+	}
 	c := baseline.RedisClient(s.redis.Addr(), 1)
-	defer func() { err = errors.Join(err, c.Close()) }()
-	used := func() (float64, error) {
-		info, err := c.InfoMap(ctx, "memory").Result()
-		all, e1 := strconv.ParseFloat(info["Memory"]["used_memory"], 64)
-		buffers, e2 := strconv.ParseFloat(info["Memory"]["mem_clients_normal"], 64)
-		return all - buffers, errors.Join(err, e1, e2)
-	}
-	if err := c.FlushAll(ctx).Err(); err != nil {
-		return got, err
-	}
-	before, err := used()
-	if err != nil {
-		return got, err
-	}
-	// Before each pass, let the in-process cache expire. A pass without misses then proves that Redis has all counts.
-	err = eventually(ctx, "Redis has all counts", 0, func() (bool, error) {
-		if err := retry.Sleep(ctx, refreshAfterUse); err != nil {
-			return false, err
-		}
-		misses, err := s.increase(ctx, countMisses, func() (err error) {
-			for first := int64(1); first <= s.of.Items && err == nil; first += pageSize {
-				items := consecutive(first)
-				err = s.call(ctx, http.MethodGet, string(s.appendPath(nil, feed, items[:])), s.Token, "", nil)
-			}
-			return err
-		})
-		return misses == 0, err
-	})
-	after, failed := used()
-	got.Set(perMillion, (after-before)/float64(s.of.Items))
-	return got, errors.Join(err, failed)
+	info, err := c.InfoMap(ctx, "memory").Result()
+	used, notNumber := strconv.ParseFloat(info["Memory"]["used_memory"], 64)
+	got.Set(redisMemory, used/1e6)
+	return got, errors.Join(err, notNumber, c.Close())
 }

@@ -31,8 +31,10 @@ type system struct {
 	tier int
 	// config is the path of the configuration file. It is empty until the schema has been created.
 	config string
-	// These fields hold extra YAML for the top level, the redis section and the limits section of the configuration.
-	more, redisMore, limits string
+	// These fields hold extra YAML for the top level and the limits section of the configuration.
+	more, limits string
+	// coldJava skips the warm-up of Kafka and Cassandra at the start.
+	coldJava bool
 	// Optional hooks:
 	//   - entered runs at the end of Enter.
 	//   - audit replaces the default check of the counts.
@@ -72,8 +74,9 @@ type contents struct {
 type instance struct {
 	*process.Process
 
-	admin string // base URL of the admin listener
-	due   int64  // number of likes acknowledged since this process started
+	started time.Time
+	admin   string // base URL of the admin listener
+	due     int64  // number of likes acknowledged since this process started
 }
 
 func (l *lab) system(name string, tier int, preload iter.Seq[likes.Edge]) *system {
@@ -167,8 +170,10 @@ func (s apiAlone) Enter(ctx context.Context) error {
 
 // prepare starts the backends of a tier. The first call also creates the schema and stores the initial edges.
 func (s *system) prepare(ctx context.Context, tier int) (err error) {
-	if err := s.warmJava(ctx, tier); err != nil {
-		return err
+	if !s.coldJava {
+		if err := s.warmJava(ctx, tier); err != nil {
+			return err
+		}
 	}
 	began := time.Now()
 	if err := s.startBackends(ctx, tier); err != nil {
@@ -243,7 +248,7 @@ func (s *system) configure(ctx context.Context, tier int, topic string) (path st
 		text += fmt.Sprintf("postgres: {dsn: %q}\n", s.pg[0].DSN(s.name))
 	}
 	if tier >= 2 && tier < 5 {
-		text += fmt.Sprintf("redis: {addrs: [%q]%s}\n", s.redis.Addr(), s.redisMore)
+		text += fmt.Sprintf("redis: {addrs: [%q]}\n", s.redis.Addr())
 	}
 	if tier == 3 || tier == 4 {
 		text += fmt.Sprintf("kafka: {addrs: [%q], %s}\n", s.kafka.Addr(), kafka)
@@ -281,7 +286,7 @@ func (s *system) serve(ctx context.Context, name, roles string) (*instance, erro
 		return nil, err
 	}
 	s.pids[name] = p.PID()
-	return &instance{Process: p, admin: "http://" + admin}, nil
+	return &instance{Process: p, admin: "http://" + admin, started: time.Now()}, nil
 }
 
 // startAPI starts the API process and waits until it reaches all its backends. From tier 4 on, it also waits for

@@ -32,6 +32,11 @@ func (v *verdicts) of(system string, load runner.Traffic) *runner.Case {
 // judge compares the measurements with their goals.
 func judge(cases []*runner.Case, o options) []runner.Target {
 	v := &verdicts{runner.Judge{Cases: cases}}
+	for _, dataset := range comparedDatasets {
+		for _, tier := range siteTiers {
+			v.comparison(dataset, tier)
+		}
+	}
 	v.sites()
 	v.loads()
 	v.log(o)
@@ -49,6 +54,30 @@ func judge(cases []*runner.Case, o options) []runner.Target {
 	return v.Targets
 }
 
+func (v *verdicts) comparison(dataset string, tier int) {
+	of := func(system string, load runner.Traffic) *runner.Case { return v.of(compared(dataset, system), load) }
+	name, tier1 := tierName(tier), tierName(1)
+	feeds := []float64{1.5, 3, 3, 3}
+	if dataset == large {
+		feeds = []float64{1.2, 2.5, 2.5, 2.5}
+	}
+	v.Ratio(atLeast("feed", "rate over the SQL service", feeds[tier-1]), of(name, feed), of(ownSQL, feed), runner.Rate)
+	v.Ratio(atLeast("import", "rate of items over COPY", 0.25), of(name, itemImport), of(ownSQL, itemImport), runner.Rate)
+	v.Absolute(in("MB", atMost("memory", "live heap", 256)), of(name, footprint), runner.Extra(liveHeap))
+	if tier == 1 {
+		return
+	}
+	v.Absolute(in("MB", atMost("memory", "Redis", 200)), of(name, footprint), runner.Extra(redisMemory))
+	if dataset == large {
+		v.Ratio(atMost("feed", "Postgres CPU over the SQL service", 0.2), of(name, feed), of(ownSQL, feed), runner.CPU(database))
+	}
+	v.Ratio(atLeast("like", "rate over tier 1", []float64{0.8, 0.65, 0.45}[tier-2]), of(name, like), of(tier1, like), runner.Rate)
+	warm := of(tier1, emptyRedis) // tier 1 has no Redis to lose
+	v.Ratio(atLeast("cold", "rate over a warm tier 1", 0.67), of(name, emptyRedis), warm, runner.Rate)
+	v.Ratio(atLeast("cold", "rate over a warm tier 1", 0.67), of(name, newInstance), warm, runner.Rate)
+	v.Ratio(atLeast("cold", "rate over a new tier 1", 0.67), of(name, newInstance), of(tier1, newInstance), runner.Rate)
+}
+
 func (v *verdicts) sites() {
 	for _, tier := range siteTiers {
 		of := func(setup string, load runner.Traffic) *runner.Case { return v.of(siteName(tier, setup), load) }
@@ -56,10 +85,8 @@ func (v *verdicts) sites() {
 			v.Ratio(atLeast(deleted, "rate after one deletion", 0.9), of(deleted, load), of(bare, load), runner.Rate)
 			v.Ratio(atLeast(product, "rate with all features", 0.6), of(product, load), of(bare, load), runner.Rate)
 		}
-		v.Ratio(atLeast("feed", "rate over one plain query", map[bool]float64{true: 1, false: 4}[tier == 1]), of(product, feed), of(plain, feed), runner.Rate)
 		v.Ratio(atMost("half load", "P99 of a like", 1.5), of(product, halfOf(tier)), v.of(siteName(1, product), halfOf(tier)), runner.P99)
 		v.Absolute(in("ms", atMost("half load", "time until a like is counted", 250)), of(product, halfOf(tier)), runner.Extra(countedWithin))
-		v.Absolute(in("MB", atMost("memory", "Redis for a million items with four counters", 200)), of(product, cacheBytes), runner.Extra(perMillion))
 	}
 }
 

@@ -2,8 +2,11 @@ package main
 
 import (
 	"io"
+	"maps"
+	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -30,13 +33,14 @@ func TestOptionalPartsRunOnlyByName(t *testing.T) {
 
 // A target is left out if the name of its case is misspelt.
 func TestEveryTargetIsReported(t *testing.T) {
-	o, r := testOptions(""), runner.Report{}
+	o, r := testOptions(""), results{}
 	parts := newLab(o).parts()
 	for _, p := range parts {
 		r.Cases = append(r.Cases, p.cases...)
 	}
+	require.Len(t, replace(nil, r.Cases, (*runner.Case).Name), len(r.Cases), "the report finds a case by its name")
 	r.Cases[0].Missing = []string{"round 1: no server"}
-	for _, p := range parts[:14] {
+	for _, p := range parts[:23] {
 		for _, c := range p.cases {
 			c.Samples = []runner.Sample{{Rate: 1000, CPU: map[string]float64{api: 10, database: 20}}}
 		}
@@ -47,10 +51,10 @@ func TestEveryTargetIsReported(t *testing.T) {
 		lines[target.ID]++
 	}
 	require.Equal(t, map[string]int{
-		"deleted": 12, "product": 12, "feed": 4, "half load": 4, "memory": 1,
-		"batches": 1, "pages": 4, "has_liked": 8, "cache": 2, "edge store": 1, "scale-out": 2, "import": 3, "latency": 10, "size": 6,
+		"deleted": 12, "product": 12, "feed": 15, "like": 9, "cold": 9, "half load": 4, "memory": 7,
+		"batches": 1, "pages": 4, "has_liked": 8, "cache": 2, "edge store": 1, "scale-out": 2, "import": 7, "latency": 10, "size": 6,
 	}, lines)
-	text := markdown(&r, parts, o)
+	text := r.markdown(o)
 	for _, want := range []string{"| met |", "**missed**", "**missing**", "round 1: no server", "| tier 3, hot | 1,000 | 10 | 20 | 30 |"} {
 		require.Contains(t, text, want)
 	}
@@ -80,18 +84,61 @@ func TestTier4IsMeasuredAndChecked(t *testing.T) {
 
 func TestAProductIsImportedServedAndRecounted(t *testing.T) {
 	longtest.Only(t, "benchmarks")
-	o := testOptions("")
-	o.scale = 0.05
+	o := testOptions("^large|tier 1 (product|deleted), feed")
+	o.scale = 0.01
 	l := newLab(o)
 	defer func() { require.NoError(t, l.Close()) }()
 	require.NoError(t, l.open(t.Context()))
-	for _, tier := range siteTiers {
-		s := l.site(tier, product)
-		require.NoError(t, s.Enter(t.Context()))
-		_, err := s.reads(feed)(t.Context(), time.Second)
-		require.NoError(t, err)
-		require.NoError(t, s.check(t.Context()))
-		s.sent[reaction{user: s.of.Users + 1, item: 1}] = true
-		require.ErrorIs(t, s.Leave(t.Context()), runner.ErrWrong)
+	r, err := measureAll(t.Context(), selected(l.parts(), o.only), o)
+	require.NoError(t, err)
+	for _, c := range r.Cases {
+		require.Empty(t, c.Missing, c.Name())
 	}
+	s := l.site(1, l.dataset(history))
+	require.NoError(t, s.Enter(t.Context()))
+	require.NoError(t, s.check(t.Context()))
+	s.sent[reaction{user: s.Users + 1, item: s.Items}] = true
+	require.ErrorIs(t, s.Leave(t.Context()), runner.ErrWrong)
+}
+
+func TestDatasetsHaveTheirShapes(t *testing.T) {
+	d, r := testOptions("").dataset(history), runner.SeededPicker(runner.Spread, 1).Rand
+	sizes := make([]int, 10_000)
+	for i := range sizes {
+		sizes[i] = d.reactionsOf(r, 1)
+	}
+	slices.Sort(sizes)
+	require.InEpsilon(t, 200, sizes[5000], 0.1)
+	require.InEpsilon(t, 2000, sizes[9600], 0.1)
+
+	d = testOptions("").dataset(large)
+	for i := range sizes {
+		sizes[i] = int(d.drawItem(r))
+	}
+	slices.Sort(sizes)
+	require.InEpsilon(t, 1000, sizes[5000], 0.2, "each power of ten takes a sixth of the traffic")
+}
+
+func TestSeparateRunsMergeIntoOneReportAndTheCosts(t *testing.T) {
+	o := testOptions("")
+	o.out, o.costs, o.merge = filepath.Join(t.TempDir(), "report"), filepath.Join(t.TempDir(), "costs.json"), true
+	require.NoError(t, os.WriteFile(o.costs, []byte(`{"feed": {"1": {"likectl": 9}, "4": {"likectl": 9}}}`), 0o600))
+	for _, rates := range []map[string]float64{{ownSQL: 100, "tier 1": 200, "tier 2": 100}, {ownSQL: 50, "tier 2": 250}} {
+		var r results
+		for _, system := range slices.Sorted(maps.Keys(rates)) {
+			sample := runner.Sample{Rate: rates[system], CPU: map[string]float64{database: 1000 / rates[system], runner.Own: 1}}
+			r.Cases = append(r.Cases, &runner.Case{System: compared(large, system), Traffic: feed, Samples: []runner.Sample{sample}})
+		}
+		addRatios(r.Cases)
+		r.Targets = judge(r.Cases, o)
+		require.NoError(t, r.publish(o))
+	}
+	text, err := os.ReadFile(o.out + ".md")
+	require.NoError(t, err)
+	require.Contains(t, string(text), "| large, tier 1, feed | 200 | 5 | 5 | 1 | 0.5 | 2 |\n| large, tier 2, feed | 250 | 4 | 4 | 1 | 0.2 | 5 |")
+	require.Contains(t, string(text), "| rate over the SQL service | 2 x |")
+	require.NotContains(t, string(text), "missed")
+	text, err = os.ReadFile(o.costs)
+	require.NoError(t, err)
+	require.JSONEq(t, `{"feed": {"1": {"bench": 1, "postgres": 5}, "2": {"bench": 1, "postgres": 4}, "4": {"likectl": 9}}}`, string(text))
 }

@@ -1,0 +1,150 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"likectl/benchmarks/runner"
+	"likectl/benchmarks/workload"
+	"likectl/pkg/ids"
+)
+
+// The kinds of traffic that only the simulated applications receive.
+const (
+	feed runner.Traffic = "feed"
+	like runner.Traffic = "like"
+)
+
+// Among reads, one request in 200 is a like. With the dataset "product", one in 2000 adds an item.
+const likeEvery, itemEvery = 200, 2000
+
+// audience plays the users of one server, which is likectl or a yardstick, and remembers their reactions.
+type audience struct {
+	*dataset
+
+	address string
+	// serviceToken is empty for a yardstick.
+	serviceToken string
+	newItems     atomic.Int64
+
+	mu sync.Mutex
+	// sent holds every reaction sent. The value is true if it was acknowledged, and false if its outcome is unknown.
+	sent map[reaction]bool
+}
+
+func newRand() *rand.Rand { return rand.New(rand.NewPCG(rand.Uint64(), 0)) }
+
+var feedPath = "/v1/reactions?counter_types=" + strings.Join(reactions[:], ",") + "&"
+
+func (a *audience) appendPath(b []byte, load runner.Traffic, items []int64) []byte {
+	path := "/v1/counts?"
+	if load == feed {
+		path = feedPath
+	}
+	b = append(append(b, path...), "item_type=post&item_ids="...)
+	for _, item := range items {
+		b = append(a.Append(b, ids.Items, item), ',')
+	}
+	return b[:len(b)-1]
+}
+
+func (a *audience) appendRead(b []byte, load runner.Traffic, user int64, items []int64) []byte {
+	b = append(append(a.appendPath(append(b, "GET "...), load, items), " HTTP/1.1\r\nHost: "...), a.address...)
+	return append(append(append(b, "\r\nAuthorization: Bearer "...), a.userTokens[user]...), "\r\n\r\n"...)
+}
+
+func goodRead(status int, body []byte) bool {
+	return status == http.StatusOK && workload.OnlyHidden(body)
+}
+
+// browse sends n feeds, which go through the active users and through the items in order.
+func (a *audience) browse(ctx context.Context, n, size int64) error {
+	var next atomic.Int64
+	_, _, err := runner.Drive(ctx, runner.Load{Address: a.address, Connections: 16, Duration: time.Hour, Requests: n, Script: func(int) runner.Script {
+		items := make([]int64, size)
+		return runner.Script{Good: goodRead, Next: func(b []byte) ([]byte, int64) {
+			n := next.Add(1) - 1
+			for i := range size {
+				items[i] = 1 + (n*size+i)%a.Items
+			}
+			return a.appendRead(b, feed, 1+n%a.active, items), 1
+		}}
+	}})
+	return err
+}
+
+// warmCaches gives every active user a feed. Together they read 400,000 items of the large dataset, and all of another.
+func (a *audience) warmCaches(ctx context.Context) error {
+	if a.setup == product { // a viewer's follows are loaded with the first restricted item, and every page has one
+		return a.browse(ctx, a.active, pageSize)
+	}
+	return a.browse(ctx, a.active, min(workload.FeedSize, 1+a.Items/a.active))
+}
+
+// likeScript returns a script in which random users like items that are visible to them.
+func (a *audience) likeScript(int) runner.Script {
+	pick, r := newRand(), reaction{}
+	note := func(acknowledged bool) {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.sent[r] = acknowledged || a.sent[r]
+	}
+	var body []byte
+	return runner.Script{
+		Next: func(b []byte) ([]byte, int64) {
+			for r.item = 0; r.item == 0 || !a.sees(r.user, r.item); {
+				r = reaction{user: 1 + pick.Int64N(a.active), item: a.drawItem(pick)}
+			}
+			note(false)
+			body = a.appendItem(body[:0], r.item, "")
+			return runner.Post(b, a.address, "/v1/like", "\r\nAuthorization: Bearer "+a.userTokens[r.user], body), 1
+		},
+		Good: func(status int, _ []byte) bool {
+			note(status == http.StatusOK)
+			return status == http.StatusOK
+		},
+	}
+}
+
+// appendItem appends a JSON object that names an item and has more members.
+func (a *audience) appendItem(b []byte, item int64, more string) []byte {
+	b = a.Append(append(b, `{"item_type":"post","item_id":"`...), ids.Items, item)
+	return append(append(append(b, '"'), more...), '}')
+}
+
+// newItem returns an unused item id, outside the range that the benchmark's pages and feeds read.
+func (a *audience) newItem() int64 { return 2*a.Items + a.newItems.Add(1) }
+
+// readLoad returns a closed loop of pages or feeds.
+func (a *audience) readLoad(load runner.Traffic, d time.Duration) runner.Load {
+	return runner.Load{Connections: batches, Duration: d, Script: func(int) runner.Script { return a.readScript(load) }}
+}
+
+func (a *audience) readScript(load runner.Traffic) runner.Script {
+	pick, liker, good := newRand(), a.likeScript(0), goodRead
+	items := make([]int64, 0, map[runner.Traffic]int{page: pageSize, feed: workload.FeedSize}[load])
+	return runner.Script{Good: func(status int, body []byte) bool { return good(status, body) }, Next: func(b []byte) ([]byte, int64) {
+		user := 1 + pick.Int64N(a.active)
+		switch good = goodRead; {
+		case pick.IntN(likeEvery) == 0:
+			good = liker.Good
+			return liker.Next(b)
+		case a.setup == product && pick.IntN(itemEvery) == 0:
+			body := fmt.Appendf(nil, `{"ops":[%s]}`, a.appendItem(nil, a.newItem(), `,"owner_id":"`+a.User(user)+`"`))
+			return runner.Post(b, a.address, "/v1/items:batch", "\r\nAuthorization: Bearer "+a.serviceToken, body), 1
+		}
+		for items = items[:0]; len(items) < cap(items); {
+			if item := a.drawItem(pick); !slices.Contains(items, item) {
+				items = append(items, item)
+			}
+		}
+		return a.appendRead(b, load, user, items), 1
+	}}
+}

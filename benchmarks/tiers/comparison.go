@@ -1,0 +1,162 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"likectl/benchmarks/runner"
+)
+
+// The cases of a comparison besides feed and like.
+const (
+	itemImport  runner.Traffic = "import"
+	footprint   runner.Traffic = "space"
+	emptyRedis  runner.Traffic = "emptied Redis"
+	newInstance runner.Traffic = "new instance"
+)
+
+var comparedDatasets = []string{large, small, history}
+
+// comparison runs the yardsticks and the tiers on one dataset. Its servers stay up through several parts, because
+// warming them takes longer than measuring them.
+type comparison struct {
+	*lab
+
+	chosen []*contender
+}
+
+// contender is one server of a comparison, and the [runner.Stage] of its cases.
+type contender struct {
+	*comparison
+
+	name     string
+	users    *audience
+	up, down func(context.Context) error
+	cases    map[runner.Traffic]measure
+
+	started bool
+	failure error // of up
+}
+
+func compared(dataset, system string) string { return dataset + ", " + system }
+
+// comparisons returns the parts that compare the tiers with the yardsticks.
+func (l *lab) comparisons() (parts []part) {
+	for _, name := range comparedDatasets {
+		c, d := &comparison{lab: l}, l.dataset(name)
+		all := []*contender{c.yardstick(inMemory, d), c.yardstick(ownSQL, d)}
+		for _, tier := range siteTiers {
+			all = append(all, c.tier(tier, d))
+		}
+		add := func(load runner.Traffic, rounds int, about string) {
+			parts = append(parts, c.part(all, load, part{name: compared(name, string(load)), rounds: rounds, about: about}))
+		}
+		const requests = "Closed loop; rates in requests. The CPU time of a yardstick's server is listed under likectl."
+		add(feed, someRounds, requests)
+		add(like, someRounds, requests)
+		if name == large {
+			add(itemImport, 1, "`likectl import --kind items` through a running server, and COPY of the same file into the table of *sql*.")
+			add(footprint, 1, "Memory after the four counts of every item were read once.")
+			add(emptyRedis, 1, "Feeds from the moment of a FLUSHALL. Tier 1 and *sql* are warm.")
+			add(newInstance, 1, "Feeds from the moment at which a new process is ready. *sql* is warm.")
+		}
+	}
+	return parts
+}
+
+// part adds the contenders' cases for one load to p.
+func (c *comparison) part(all []*contender, load runner.Traffic, p part) part {
+	p.comparison, p.timeout = c, 30*time.Minute
+	for _, one := range all {
+		if one.cases[load] == nil {
+			continue
+		}
+		p.add(one.name, load, one, one.cases[load])
+		if c.only.MatchString(p.cases[len(p.cases)-1].Name()) && !slices.Contains(c.chosen, one) {
+			c.chosen = append(c.chosen, one)
+		}
+	}
+	return p
+}
+
+func (c *comparison) yardstick(kind string, d *dataset) *contender {
+	y := &yardstick{lab: c.lab, kind: kind, audience: audience{dataset: d}}
+	cases := map[runner.Traffic]measure{feed: y.feeds, like: y.likes}
+	if kind == ownSQL {
+		cases[itemImport], cases[emptyRedis], cases[newInstance] = recorded(&y.imported), y.feeds, y.feeds
+	}
+	return &contender{comparison: c, name: compared(d.setup, kind), users: &y.audience, up: y.up, down: y.down, cases: cases}
+}
+
+func (c *comparison) tier(tier int, d *dataset) *contender {
+	s := c.site(tier, d)
+	s.coldJava = true
+	up := func(ctx context.Context) error {
+		s.config = "" // with -repeat, the binary may have a newer schema
+		return s.Enter(ctx)
+	}
+	return &contender{comparison: c, name: compared(d.setup, tierName(tier)), users: &s.audience, up: up, down: s.end, cases: map[runner.Traffic]measure{
+		feed: s.reads(feed), itemImport: recorded(&s.imported), footprint: s.footprint, emptyRedis: s.afterFlush, newInstance: s.afterRestart,
+		like: func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+			if err := s.warmJava(ctx, tier); err != nil {
+				return runner.Sample{}, err
+			}
+			return s.likeClosedLoop(ctx, d)
+		},
+	}}
+}
+
+// recorded reports a measurement that was taken while the dataset was loaded.
+func recorded(s *runner.Sample) measure {
+	return func(context.Context, time.Duration) (runner.Sample, error) { return *s, nil }
+}
+
+// Enter starts all servers of the comparison, so that no import comes between the cases of a round.
+func (c *contender) Enter(ctx context.Context) error {
+	for _, one := range c.chosen {
+		if began := time.Now(); !one.started {
+			one.started, one.failure = true, one.up(ctx)
+			fmt.Fprintf(os.Stderr, "%s: the set-up took %.1f s\n", one.name, time.Since(began).Seconds())
+		}
+	}
+	return c.failure
+}
+
+// Leave recounts only the most popular items. Reading all of them would warm the caches for the next round.
+func (c *contender) Leave(ctx context.Context) error {
+	if c.failure != nil {
+		return nil //nolint:nilerr // Enter has reported it
+	}
+	return c.users.recount(ctx, 1000)
+}
+
+// finish recounts the tiers in full, and stops the servers.
+func (c *comparison) finish(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	for _, one := range c.chosen {
+		err, one.started = errors.Join(err, one.down(ctx)), false
+	}
+	return errors.Join(err, c.Leave(ctx))
+}
+
+// addRatios gives each sample its rate and CPU time over those of the SQL service in the same round.
+func addRatios(cases []*runner.Case) {
+	at := slices.IndexFunc(cases, func(c *runner.Case) bool { return strings.HasSuffix(c.System, ownSQL) })
+	if at < 0 {
+		return
+	}
+	for _, base := range cases[at].Samples {
+		for _, c := range cases {
+			if i := slices.IndexFunc(c.Samples, func(s runner.Sample) bool { return s.Round == base.Round }); i >= 0 && servers(base) > 0 {
+				c.Samples[i].Set("rate_over_sql", c.Samples[i].Rate/base.Rate)
+				c.Samples[i].Set("CPU_over_sql", servers(c.Samples[i])/servers(base))
+			}
+		}
+	}
+}

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"likectl/benchmarks/baseline"
+	"likectl/benchmarks/process"
+	"likectl/benchmarks/runner"
+	"likectl/pkg/datadir"
+)
+
+// The servers of the command in ./yardstick.
+const (
+	ownSQL   = "sql"
+	inMemory = "memory"
+)
+
+const (
+	ownSchemaSQL = `
+create type visibility as enum ('public', 'private');
+create type counter as enum ('likes', 'heart', 'up', 'down');
+create table items (item_id uuid primary key, owner_id uuid, visibility visibility,
+	likes int default 0, heart int default 0, up int default 0, down int default 0);
+create table reactions (user_id uuid, item_id uuid, created_at timestamptz default now(), counter counter, primary key (user_id, item_id, counter));
+create index likers on reactions (item_id, counter, created_at);
+create table blocks (blocker_id uuid, blocked_id uuid, primary key (blocker_id, blocked_id));
+create index on blocks (blocked_id, blocker_id)`
+
+	ownCountsSQL = `
+update items i set (likes, heart, up, down) = (a, b, c, d) from (
+	select item_id, count(*) filter (where counter = 'likes'), count(*) filter (where counter = 'heart'),
+		count(*) filter (where counter = 'up'), count(*) filter (where counter = 'down')
+	from reactions group by 1) r(id, a, b, c, d) where item_id = id`
+)
+
+// yardstick is a server that the tiers are compared with.
+type yardstick struct {
+	*lab
+	audience
+
+	kind     string
+	server   *process.Process
+	pids     map[string]int
+	imported runner.Sample
+}
+
+func (y *yardstick) up(ctx context.Context) error {
+	binary := filepath.Join(y.Dir, "yardstick")
+	if err := errors.Join(y.generate(y.lab), process.Build(ctx, "", binary, "likectl/benchmarks/tiers/yardstick")); err != nil {
+		return err
+	}
+	source, err := y.load(ctx)
+	if err != nil {
+		return err
+	}
+	y.server, err = process.Start(ctx, y.folder, nil, binary, func(address string) []string {
+		return []string{y.kind, address, datadir.SecretIn(y.Data), source}
+	})
+	if err != nil {
+		return err
+	}
+	if y.address, y.pids[api] = y.server.Addr, y.server.PID(); y.kind == ownSQL {
+		return nil // it has no cache, and loading has filled that of Postgres
+	}
+	return y.warmCaches(ctx)
+}
+
+// load returns where the server finds the dataset.
+func (y *yardstick) load(ctx context.Context) (source string, err error) {
+	if y.pids = map[string]int{}; y.kind == inMemory {
+		y.sent = maps.Clone(y.first)
+		return y.folder, nil
+	}
+	pg, err := use(ctx, y.lab, y.setup+y.kind, baseline.OpenPostgres)
+	if err != nil {
+		return "", err
+	}
+	if y.pids[database] = pg.PID; y.sent == nil {
+		y.sent = maps.Clone(y.first)
+		err = errors.Join(pg.Do(ctx, "postgres", ownSchemaSQL), y.copyFiles(ctx, pg), pg.Do(ctx, "postgres", ownCountsSQL, "vacuum analyze"))
+	}
+	return pg.DSN("postgres"), err
+}
+
+func (y *yardstick) copyFiles(ctx context.Context, pg *baseline.Postgres) error {
+	return pg.On(ctx, "postgres", func(conn *pgx.Conn) error {
+		copyTo := func(table, kind string) error {
+			file, err := os.Open(y.file(kind))
+			if err != nil {
+				return err
+			}
+			_, err = conn.PgConn().CopyFrom(ctx, file, "copy "+table+" from stdin (format csv, header)")
+			return errors.Join(err, file.Close())
+		}
+		meter, began := runner.NewMeter(false, y.pids), time.Now()
+		err := copyTo("items (item_id, owner_id, visibility)", "items")
+		y.imported = timed(int(y.Items), began)
+		y.imported.CPU = meter.PerLike(y.Items)
+		return errors.Join(err, copyTo("blocks", "blocks"), copyTo("reactions (user_id, item_id, counter)", "likes"))
+	})
+}
+
+func (y *yardstick) down(context.Context) error {
+	if y.server == nil {
+		return nil
+	}
+	defer func() { y.server = nil }()
+	return y.server.Stop()
+}
+
+func (y *yardstick) feeds(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	return y.drive(ctx, y.readLoad(feed, d))
+}
+
+func (y *yardstick) likes(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	return y.drive(ctx, runner.Load{Connections: singles, Duration: d, Script: y.likeScript})
+}
+
+func (y *yardstick) drive(ctx context.Context, l runner.Load) (got runner.Sample, err error) {
+	l.Address, l.PIDs = y.address, y.pids
+	for _, l.Duration = range []time.Duration{warmup, l.Duration} {
+		if got, _, err = runner.Drive(ctx, l); err != nil {
+			break
+		}
+	}
+	return got, err
+}
