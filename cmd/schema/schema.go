@@ -82,10 +82,16 @@ func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 		if err != nil {
 			return done, err
 		}
-		if done, err = withKeyspace(ctx, cfg, done, true); err != nil || !cfg.Lists.LatestLikers {
+		if done, err = withKeyspace(ctx, cfg, done, true); err != nil {
 			return done, err
 		}
-		indexes, err := indexByTime(ctx, cfg)
+		indexes, err := eachDatabase(cfg, func(dsn string) ([]store.Migration, error) {
+			return listedAs("indexes by item")(postgres.IndexByItem(ctx, dsn))
+		})
+		if done = append(done, indexes...); err != nil || !cfg.Lists.LatestLikers {
+			return done, err
+		}
+		indexes, err = indexByTime(ctx, cfg)
 		return append(done, indexes...), err
 	}
 	dir, err := datadir.Open(cfg.Data)
@@ -96,14 +102,19 @@ func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 	return sqlite.SchemaUp(ctx, dir.Database())
 }
 
-// indexByTime creates the indexes that the setting lists.latest_likers needs.
-func indexByTime(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
-	listed := func(made bool, err error) ([]store.Migration, error) {
+// listedAs returns a function that reports the building of an index as a migration.
+func listedAs(name string) func(made bool, err error) ([]store.Migration, error) {
+	return func(made bool, err error) ([]store.Migration, error) {
 		if !made {
 			return nil, err
 		}
-		return []store.Migration{{Name: "index of likers by time", AppliedAt: time.Now().UTC()}}, err
+		return []store.Migration{{Name: name, AppliedAt: time.Now().UTC()}}, err
 	}
+}
+
+// indexByTime creates the indexes that the setting lists.latest_likers needs.
+func indexByTime(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
+	listed := listedAs("index of likers by time")
 	if !cfg.Needs().Registers {
 		return eachDatabase(cfg, func(dsn string) ([]store.Migration, error) { return listed(postgres.IndexByTime(ctx, dsn)) })
 	}

@@ -10,13 +10,13 @@ import (
 )
 
 // mine returns the viewer's own reactions to each item. If an item cannot be read, mine stores the error in t.
-func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item, t *totals, seen []likes.Version) ([][]likes.Counter, error) {
+func (c *call) mine(ctx context.Context, pages likes.PageReader, viewer likes.UserID, items []likes.Item, t *totals, seen []likes.Version) ([][]likes.Counter, error) {
 	if err := c.names.missing(ids.Users, int64(viewer)); err != nil {
 		return nil, err
 	}
 	mine := make([][]likes.Counter, len(items))
 	sets := slices.DeleteFunc(slices.Clone(t.counters), likes.Counter.IsTally)
-	members := c.memberships(ctx, sets, viewer, items, t.decisions, seen)
+	members := c.memberships(ctx, pages, sets, viewer, items, t.decisions, seen)
 	for n := range sets {
 		for i := range items {
 			if m := members.at(n, i); m.Err != nil && t.err(i) == nil {
@@ -31,7 +31,7 @@ func (c *call) mine(ctx context.Context, viewer likes.UserID, items []likes.Item
 
 // memberships reads whether the user has set each of the counters on each visible item.
 func (c *call) memberships(
-	ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, decisions visibility.Decisions, seen []likes.Version,
+	ctx context.Context, pages likes.PageReader, counters []likes.Counter, user likes.UserID, items []likes.Item, decisions visibility.Decisions, seen []likes.Version,
 ) grid[likes.Membership] {
 	some, at := filterByDecision(decisions, items, visible)
 	var members []likes.Membership
@@ -40,7 +40,7 @@ func (c *call) memberships(
 		defer w.stop()
 		members = readWithRetry(ctx, w, some, func(items []likes.Item) []likes.Membership {
 			out := c.members.take(len(counters) * len(items))
-			likes.Pages(c.api.cfg.Service).PageHas(ctx, counters, user, items, seen, out)
+			pages.PageHas(ctx, counters, user, items, seen, out)
 			return out
 		}, func(m likes.Membership) error { return m.Err })
 	}

@@ -51,7 +51,7 @@ func (a *API) count(ctx context.Context, c *call) error {
 		c.out = b
 		return nil
 	}
-	totals := c.totals(ctx, orLikes(counters), []likes.Item{item}, nil, seen)
+	totals := c.totals(ctx, a.pages(), orLikes(counters), []likes.Item{item}, nil, seen)
 	if err := totals.err(0); err != nil {
 		return err
 	}
@@ -93,13 +93,18 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 		if err != nil && decisions == nil {
 			return err
 		}
-		totals := c.totals(ctx, orLikes(body.counters), items, decisions, seen)
+		pages := a.pages()
+		if feeds, ok := pages.(feedReader); ok && reactions && viewer > 0 {
+			some, _ := filterByDecision(decisions, items, visible)
+			pages = feeds.Feed(viewer, some)
+		}
+		totals := c.totals(ctx, pages, orLikes(body.counters), items, decisions, seen)
 		for _, i := range unknown {
 			totals.fail(i, err)
 		}
 		var mine [][]likes.Counter
 		if reactions && viewer > 0 {
-			if mine, err = c.mine(ctx, viewer, items, &totals, seen); err != nil {
+			if mine, err = c.mine(ctx, pages, viewer, items, &totals, seen); err != nil {
 				return err
 			}
 		}
@@ -119,6 +124,13 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 		return nil
 	}
 }
+
+// feedReader is a service that can read a user's reactions to some items together with the counts.
+type feedReader interface {
+	Feed(user likes.UserID, items []likes.Item) likes.PageReader
+}
+
+func (a *API) pages() likes.PageReader { return likes.Pages(a.cfg.Service) }
 
 func (a *API) countsInput(c *call) (countsBody, error) {
 	if c.r.Method == http.MethodPost {
@@ -160,7 +172,7 @@ func (t *totals) fail(item int, err error) {
 
 // totals reads only the counts that the viewer may see.
 func (c *call) totals(
-	ctx context.Context, counters []likes.Counter, items []likes.Item, decisions visibility.Decisions, seen []likes.Version,
+	ctx context.Context, pages likes.PageReader, counters []likes.Counter, items []likes.Item, decisions visibility.Decisions, seen []likes.Version,
 ) totals {
 	t := totals{configured: c.api.cfg.Counters, counters: counters, decisions: decisions, items: len(items)}
 	shown, at := filterByDecision(decisions, items, countsShown)
@@ -170,7 +182,7 @@ func (c *call) totals(
 	if len(shown) > 0 {
 		counts = readWithRetry(ctx, w, shown, func(items []likes.Item) []likes.Count {
 			out := c.counts.take(len(counters) * len(items))
-			likes.Pages(c.api.cfg.Service).PageCounts(ctx, counters, items, seen, out)
+			pages.PageCounts(ctx, counters, items, seen, out)
 			return out
 		}, func(n likes.Count) error { return n.Err })
 	}
@@ -275,7 +287,7 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 	if err != nil && decisions == nil {
 		return err
 	}
-	members := c.memberships(ctx, []likes.Counter{body.counter}, user, items, decisions, seen)
+	members := c.memberships(ctx, a.pages(), []likes.Counter{body.counter}, user, items, decisions, seen)
 	undecided := make(map[int]error, len(unknown))
 	for _, i := range unknown {
 		undecided[i] = err

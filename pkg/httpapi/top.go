@@ -122,7 +122,7 @@ func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.U
 		return nil, err
 	}
 	if items, _ = filterByDecision(decisions, items, countsShown); which.Window == top.AllTime { // match the counts of /v1/count
-		current := c.totals(ctx, []likes.Counter{which.Counter}, items, nil, nil)
+		current := c.totals(ctx, c.api.pages(), []likes.Counter{which.Counter}, items, nil, nil)
 		for i, item := range items {
 			if current.err(i) == nil {
 				counts[item.ID] = current.counts.at(0, i).N

@@ -6,6 +6,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/store"
+	"likectl/pkg/store/pages"
 )
 
 // Reads go to the primary, so they include every acknowledged write. Version
@@ -21,6 +22,10 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 // PageCounts implements [likes.PageReader].
 func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, _ []likes.Version, out []likes.Count) {
 	if !likes.ValidCountsPage(counters, items, out) {
+		return
+	}
+	if len(counters) > 1 && s.indexedByItem(ctx) {
+		s.countsByItem(ctx, counters, pages.Query{CountsOf: items}, out)
 		return
 	}
 	// Read the clock first, so that the snapshot is at least as new as asOf.
@@ -50,15 +55,15 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	if !likes.ValidHasPage(counters, user, items, out) {
 		return
 	}
+	if s.indexedByItem(ctx) {
+		page, err := s.readPage(ctx, pages.Query{User: user, EdgesOf: items})
+		fillMemberships(out, counters, page.Edges, err)
+		return
+	}
 	rows, err := s.readRegisters(ctx, store.PageEdges(counters, user, items))
 	for i := range out {
-		switch {
-		case err != nil:
-			out[i] = likes.Membership{Err: err}
-		case rows[i].Liked:
-			out[i] = likes.Membership{Liked: true, Clock: rows[i].Clock, LikedAt: rows[i].LikedAt}
-		default:
-			out[i] = likes.Membership{Clock: rows[i].Clock}
+		if out[i] = (likes.Membership{Err: err}); err == nil {
+			out[i] = membership(rows[i])
 		}
 	}
 }

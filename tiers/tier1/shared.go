@@ -18,6 +18,8 @@ const (
 	maxSharedPages = 64
 	// maxSharedEdges limits the edges in a read that may be merged with other reads. A larger read gets its own statement.
 	maxSharedEdges = 400
+	// maxSharedPage is that limit in items, for a store that reads by item.
+	maxSharedPage = 100
 )
 
 // concurrentReads is how many statements of one kind may run before further requests are merged.

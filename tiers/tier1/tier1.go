@@ -5,6 +5,7 @@ import (
 	"likectl/pkg/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/pages"
 	"likectl/pkg/writepath"
 )
 
@@ -22,6 +23,7 @@ type Service struct {
 	contract  likes.Contract
 	counts    *coalesce.Reader[itemKey, []store.CountRow]
 	registers *coalesce.Reader[*[]likes.Edge, []likes.Register]
+	pages     *coalesce.Reader[*pages.Query, pages.Result]
 }
 
 var _ likes.Service = (*Service)(nil)
@@ -32,7 +34,11 @@ func Start(db Store, clk *clock.Clock, contract likes.Contract, cfg writepath.Co
 	if err != nil {
 		return nil, err
 	}
-	return &Service{Path: path, store: db, clock: clk, contract: contract, counts: sharedCounts(db), registers: sharedRegisters(db)}, nil
+	s := &Service{Path: path, store: db, clock: clk, contract: contract, counts: sharedCounts(db), registers: sharedRegisters(db)}
+	if byItem, ok := db.(pages.Reader); ok {
+		s.pages = coalesce.New(concurrentReads(), maxSharedPages, byItem.ReadPages)
+	}
+	return s, nil
 }
 
 // Contract implements [likes.Service].

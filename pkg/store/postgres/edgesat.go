@@ -35,7 +35,7 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 	}
 	var epoch likes.Epoch
 	wants, counts, next := wanted(qs, partitions), map[store.Key]int64{}, map[int]int64{}
-	// Sort by user, as the index edges_by_user does, so that successive lookups share the upper pages of that index.
+	// Sort by user, as the index of edges by user does, so that successive lookups share the upper pages of that index.
 	order := make([]int, n)
 	for i := range order {
 		order[i] = i

@@ -19,7 +19,7 @@ const (
 	takeSQL = `
 with v as materialized (
 	select counter, item_type, item_id from edges where user_id = $1::bigint
-	order by counter, item_type, item_id desc limit $2::bigint),
+	order by item_type, item_id desc limit $2::bigint),
 gone as (
 	delete from edges e using (select * from v order by counter, item_type, item_id) v
 	where e.counter = v.counter and e.item_type = v.item_type and e.item_id = v.item_id and e.user_id = $1

@@ -63,3 +63,6 @@ func (s *Store) TrimJournalNow(ctx context.Context) {
 	r.trimAt = time.Time{}
 	r.trim(ctx)
 }
+
+// CheckIndexesAgain makes the next call of IndexedByItem ask the database.
+func (s *Store) CheckIndexesAgain() { s.byItem.due.Store(0) }

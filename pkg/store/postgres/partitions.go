@@ -71,16 +71,15 @@ func partition(ctx context.Context, on session, n int) (done bool, err error) {
 }
 
 // partitionSQL replaces the empty table with a partitioned one that has the
-// same columns and indexes. The fillfactor (see the first migration) is set on
+// same columns and primary key. The fillfactor (see the first migration) is set on
 // the partitions.
 func partitionSQL(n int) []string {
 	all := make([]string, 0, n+6)
 	all = append(all,
-		"create table edges_divided (like edges including all) partition by hash (user_id)",
+		"create table edges_divided (like edges including all excluding indexes) partition by hash (user_id)",
 		"drop table edges",
 		"alter table edges_divided rename to edges",
-		"alter index edges_divided_pkey rename to edges_pkey",
-		"alter index edges_divided_user_id_counter_item_type_item_id_idx rename to edges_by_user")
+		"alter table edges add primary key (counter, item_type, item_id, user_id)")
 	for i := range n {
 		all = append(all, fmt.Sprintf(
 			"create table edges_%d partition of edges for values with (modulus %d, remainder %d) with (fillfactor = 95)", i, n, i))

@@ -139,7 +139,7 @@ func (s *Store) Likers(ctx context.Context, c likes.Counter, item likes.Item, af
 	return page, nil
 }
 
-// LikedBy implements [store.Edges] with two range scans of the index edges_by_user.
+// LikedBy implements [store.Edges] with two range scans of the index of edges by user.
 func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]likes.Member, error) {
 	var page []likes.Member
 	err := s.read(ctx, "read a user's likes", likedByStatement, func(p *params) {

@@ -133,7 +133,11 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	}
 	pending := pendingSteps(applied)
 	if len(pending) == 0 {
-		if divided, err := partition(ctx, on, partitions); err != nil || !divided {
+		divided, err := partition(ctx, on, partitions)
+		if err == nil {
+			err = indexEmptyTables(ctx, on)
+		}
+		if err != nil || !divided {
 			return store.Migration{}, err
 		}
 		return store.Migration{Version: schemaVersion, Name: fmt.Sprintf("edges in %d partitions", partitions)}, nil

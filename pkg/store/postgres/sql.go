@@ -31,6 +31,7 @@ func statements(cached bool) []statement {
 		{registersStatement, registersSQL},
 		{mixedCountsStatement, mixedCountsSQL},
 		{mixedRegistersStatement, mixedRegistersSQL},
+		{pagesStatement, pagesSQL},
 		{likersStatement, likersSQL},
 		{likedByStatement, likedBySQL},
 		{walkStatement, walkEdgesSQL},

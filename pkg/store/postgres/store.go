@@ -35,6 +35,7 @@ type Store struct {
 	server       serverClock
 	history      histories
 	hostRotation hostRotation
+	byItem       indexCheck
 	reading      chan struct{} // semaphore for reads; excludes the connections reserved for writes
 	params       sync.Pool     // reusable *params
 	log          *slog.Logger
@@ -167,6 +168,7 @@ func (s *Store) inspect(ctx context.Context, c Config, config *pgx.ConnConfig) e
 	if err := c.refuseUnsafe(ctx, found); err != nil {
 		return err
 	}
+	s.byItem.refresh(conn.QueryRow(ctx, indexedSQL(itemIndexes...)))
 	s.key.Store(&key)
 	return nil
 }

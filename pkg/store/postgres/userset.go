@@ -10,10 +10,10 @@ import (
 
 const (
 	userSetStatement = "likectl_user_set"
-	// The ORDER BY clause makes the planner use the index edges_by_user.
+	// The ORDER BY clause makes the planner use the index of edges by user.
 	userSetSQL = `
 select item_type, item_id, liked, clock, liked_at, counter from edges
-where user_id = $1::bigint and counter between $2::smallint and $3::smallint order by counter, item_type, item_id desc limit $4::bigint`
+where user_id = $1::bigint and counter between $2::smallint and $3::smallint order by item_type, item_id desc limit $4::bigint`
 )
 
 var _ store.UserSets = (*Store)(nil)

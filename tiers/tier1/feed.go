@@ -1,0 +1,100 @@
+package tier1
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store/pages"
+)
+
+// Feed returns a reader for one request. When it reads counts, the same statement also reads the user's edges to the
+// items, and the next PageHas for them needs none.
+func (s *Service) Feed(user likes.UserID, items []likes.Item) likes.PageReader {
+	return &feed{Service: s, user: user, items: items}
+}
+
+type feed struct {
+	*Service
+	user  likes.UserID
+	items []likes.Item
+	edges []pages.Edge
+	read  bool
+}
+
+func (f *feed) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, seen []likes.Version, out []likes.Count) {
+	if !f.indexedByItem(ctx) {
+		f.Service.PageCounts(ctx, counters, items, seen, out)
+	} else if likes.ValidCountsPage(counters, items, out) {
+		f.edges, f.read = f.countsByItem(ctx, counters, pages.Query{CountsOf: items, User: f.user, EdgesOf: f.items}, out)
+	}
+}
+
+func (f *feed) PageHas(ctx context.Context, counters []likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version, out []likes.Membership) {
+	if !f.read || user != f.user || !slices.Equal(items, f.items) {
+		f.Service.PageHas(ctx, counters, user, items, seen, out)
+	} else if f.read = false; likes.ValidHasPage(counters, user, items, out) {
+		fillMemberships(out, counters, f.edges, nil)
+	}
+}
+
+func (s *Service) indexedByItem(ctx context.Context) bool {
+	db, ok := s.store.(pages.Reader)
+	return ok && db.IndexedByItem(ctx)
+}
+
+func (s *Service) readPage(ctx context.Context, q pages.Query) (pages.Result, error) {
+	var out [1]pages.Result
+	if len(q.CountsOf)+len(q.EdgesOf) == 0 {
+		return out[0], nil
+	}
+	if max(len(q.CountsOf), len(q.EdgesOf)) > maxSharedPage {
+		err := s.store.(pages.Reader).ReadPages(ctx, []*pages.Query{&q}, out[:]) //nolint:forcetypeassert // indexedByItem has checked it
+		return out[0], err
+	}
+	q.CountsOf, q.EdgesOf = slices.Clone(q.CountsOf), slices.Clone(q.EdgesOf) // a shared read can outlast this caller
+	err := s.pages.Read(ctx, []*pages.Query{&q}, out[:])
+	return out[0], err
+}
+
+// countsByItem stores the counts of a query in out, and returns its edges.
+func (s *Service) countsByItem(ctx context.Context, counters []likes.Counter, q pages.Query, out []likes.Count) (edges []pages.Edge, ok bool) {
+	zero := likes.Count{AsOf: s.clock.Time(), Source: likes.FromStore}
+	page, err := s.readPage(ctx, q)
+	if err != nil {
+		zero, page = likes.Count{Err: err}, pages.Result{}
+	}
+	for i := range out {
+		out[i] = zero
+	}
+	for i, rows := range page.Counts {
+		for _, row := range rows {
+			for n, c := range counters {
+				if count := &out[n*len(page.Counts)+i]; c == row.Counter {
+					count.N, count.Version = row.N, row.Version
+				}
+			}
+		}
+	}
+	return page.Edges, err == nil
+}
+
+func fillMemberships(out []likes.Membership, counters []likes.Counter, edges []pages.Edge, err error) {
+	for i := range out {
+		out[i] = likes.Membership{Err: err}
+	}
+	for _, e := range edges {
+		for n, c := range counters {
+			if c == e.Counter && err == nil {
+				out[n*len(out)/len(counters)+e.At] = membership(e.Register)
+			}
+		}
+	}
+}
+
+func membership(r likes.Register) likes.Membership {
+	if !r.Liked {
+		return likes.Membership{Clock: r.Clock}
+	}
+	return likes.Membership{Liked: true, Clock: r.Clock, LikedAt: r.LikedAt}
+}
