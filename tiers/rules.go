@@ -11,15 +11,11 @@ import (
 
 // Rules returns a writer that enforces the groups of mutually exclusive counters and rejects erased users.
 func (t *Tier) Rules() *rules.Writer {
-	groups := map[likes.Counter]string{}
-	for _, c := range t.cfg.Counters {
-		groups[c.Stored()] = c.Group
-	}
 	shares := rules.Shares{Next: t.Service.Apply, Erased: t.erasedNow}
 	if t.stores.Spool != nil {
 		shares.Defer = t.stores.Spool.AppendWithUsers
 	}
-	return &rules.Writer{Next: shares.Apply, Groups: rules.NewGroups(groups), Edges: t.Store}
+	return &rules.Writer{Next: shares.Apply, Groups: rules.NewGroups(t.cfg.Counters.Recorded().Groups()), Edges: t.Store}
 }
 
 // erasedNow reports whether the user of a request is erased. At tiers with a spool it uses a short timeout, to leave

@@ -186,7 +186,7 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 		return tier.Backend, nil
 	}
 	h := sum.Header
-	if err := tier.RecordRules(ctx, h.IDs, profile.CountersOf(o.config).Or(h.Counters), profile.PolicyOf(o.config).Or(h.Policy)); err != nil {
+	if err := tier.RecordRules(ctx, h.IDs, o.config.Counters.Recorded().Or(h.Counters), profile.PolicyOf(o.config).Or(h.Policy)); err != nil {
 		return "", unchanged(ctx, err)
 	}
 	if resumes {

@@ -61,7 +61,7 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 	if err != nil || o.Serve || !o.Register {
 		return t, err
 	}
-	err = t.RecordRules(ctx, cfg.IDs.Text(), profile.CountersOf(t.Config), profile.PolicyOf(t.Config))
+	err = t.RecordRules(ctx, cfg.IDs.Text(), t.Config.Counters.Recorded(), profile.PolicyOf(t.Config))
 	if err == nil && RecordsChanges(cfg) {
 		err = t.NewFeed().Record(ctx)
 	}

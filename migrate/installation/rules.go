@@ -3,7 +3,6 @@ package installation
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"likectl/pkg/config"
@@ -27,24 +26,9 @@ func (t *Tier) Conflicts() rules.Conflicts {
 	return rules.Conflicts{Writer: t.Rules(), Walker: t.Walker, Barrier: t.localBarrier}
 }
 
-// APICounters returns the counters that the API exposes. It omits the tallies that hold the imported counts (starting
-// totals) of other counters, so that no request can increase those tallies.
+// APICounters returns the counters that the API exposes.
 func APICounters(cfg config.Config) (all []httpapi.Counter) {
-	starts := map[string]likes.Counter{}
-	names := make([]string, 0, len(cfg.Counters))
-	for name, c := range cfg.Counters {
-		if c.AddsTo != "" {
-			name, starts[c.AddsTo] = c.AddsTo, c.Stored()
-		}
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
-		c := cfg.Counters[name] // c is the zero value for the built-in likes and saves
-		counter, _ := cfg.Counters.Names().Parse(name)
-		all = append(all, httpapi.Counter{Name: name, Counter: counter, Group: c.Group, Weight: c.Weight, StartingTotals: starts[name]})
-	}
-	return all
+	return httpapi.CountersOf(cfg.Counters.Recorded())
 }
 
 // Apply applies replays, subject to the same rules as other writes.

@@ -42,6 +42,6 @@ func (c Config) checkFeatures(check func(ok bool, key, want string)) {
 	check(!c.Demo || isLoopback(c.Listen), "demo", "hands out tokens, so listen must be a loopback address, such as 127.0.0.1:8080")
 	check(!c.IDs.NFC || c.IDs.Text().Any(), "ids.nfc", "needs ids.users or ids.items to be text")
 	check(!c.IDs.LowercaseUUIDs || c.IDs.Text().Any(), "ids.lowercase_uuids", "needs ids.users or ids.items to be text")
-	c.Counters.check(check)
+	c.Counters.Recorded().Validate(check)
 	c.Changes.check(check)
 }

@@ -17,12 +17,7 @@ type Likers struct {
 
 // Set returns the built-in or custom counter with the given name, if it counts each user once, as likes do. Otherwise
 // it returns 0.
-func (cs Counters) Set(name string) likes.Counter {
-	if c, ok := cs[name]; ok && c.Stored().IsSet() {
-		return c.Stored()
-	}
-	return builtInSets[name]
-}
+func (cs Counters) Set(name string) likes.Counter { return cs.Recorded().Set(name) }
 
 func (c Config) checkLikers(check func(ok bool, key, want string)) {
 	var named []string

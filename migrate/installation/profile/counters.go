@@ -14,7 +14,7 @@ import (
 // CheckCounters refuses configured counters that contradict those of the store. If register is set, it
 // adds the new ones.
 func (d *Databases) CheckCounters(ctx context.Context, register bool) error {
-	names, err := CountersOf(d.Config).Check(ctx, d.Tables()[0], register)
+	names, err := d.Config.Counters.Recorded().Check(ctx, d.Tables()[0], register)
 	if err == nil {
 		d.counters.Store(&names)
 	}
@@ -32,7 +32,7 @@ func (d *Databases) Counters() likes.CounterNames {
 // NewCounters returns the configured counters that a store or backup does not have yet, including renamed ones. It
 // rejects counters that conflict with stored ones.
 func NewCounters(cfg config.Config, known []tables.Row, where string) (added []tables.Row, err error) {
-	return CountersOf(cfg).New(known, where)
+	return cfg.Counters.Recorded().New(known, where)
 }
 
 // CheckTypes returns a configuration error for item types that conflict with the stored ones.

@@ -46,7 +46,7 @@ func TestEveryKeyIsRecordedOrDeclaredLocal(t *testing.T) {
 
 func TestCommandsFollowEveryRecordedKey(t *testing.T) {
 	of := func(cfg config.Config) Profile {
-		return Profile{Counters: configCounters(CountersOf(cfg)), Policy: PolicyOf(cfg)}
+		return Profile{Counters: configCounters(cfg.Counters.Recorded()), Policy: PolicyOf(cfg)}
 	}
 	for key, value := range recorded {
 		served, err := config.Load("", map[string]any{key: value})

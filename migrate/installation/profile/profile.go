@@ -68,7 +68,7 @@ func (d *Databases) EditProfile(ctx context.Context, edit func(*Profile)) error 
 	return stored.Edit(ctx, d.Tables()[0], func(s *stored.Profile) {
 		p := fromStored(*s)
 		edit(&p)
-		*s = stored.Profile{Tier: p.Tier, Topic: p.Topic, Regions: p.Regions, IDs: p.IDs, Counters: storedCounters(p.Counters), Policy: p.Policy}
+		*s = stored.Profile{Tier: p.Tier, Topic: p.Topic, Regions: p.Regions, IDs: p.IDs, Counters: p.Counters.Recorded(), Policy: p.Policy}
 	})
 }
 

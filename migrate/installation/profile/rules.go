@@ -11,17 +11,6 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// CountersOf returns the configured counters in their recorded form.
-func CountersOf(cfg config.Config) stored.Counters { return storedCounters(cfg.Counters) }
-
-func storedCounters(cs config.Counters) stored.Counters {
-	all := stored.Counters{}
-	for name, c := range cs {
-		all[name] = stored.Counter(c)
-	}
-	return all
-}
-
 func configCounters(cs stored.Counters) config.Counters {
 	if len(cs) == 0 {
 		return nil
@@ -59,7 +48,7 @@ func PolicyOf(cfg config.Config) stored.Policy {
 // Complete returns a command's configuration with the recorded counters and policy that it lacks.
 func (p Profile) Complete(cfg config.Config) config.Config {
 	policy := PolicyOf(cfg).Or(p.Policy)
-	cfg.Counters = configCounters(CountersOf(cfg).Or(storedCounters(p.Counters)))
+	cfg.Counters = configCounters(cfg.Counters.Recorded().Or(p.Counters.Recorded()))
 	name := cfg.Counters.Names().Name
 	cfg.Likers.Owner, cfg.Likers.Service = tables.Map(policy.OwnerLikers, name), tables.Map(policy.ServiceLikers, name)
 	cfg.Items.Registered = policy.Registered

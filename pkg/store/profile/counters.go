@@ -26,10 +26,29 @@ type Counter struct {
 
 // Stored returns the number under which the counter is stored.
 func (c Counter) Stored() likes.Counter {
-	if c.ID < likes.MinCounterID {
+	if c.ID == int(likes.Likes) || c.ID == int(likes.Saves) {
 		return likes.Counter(c.ID)
 	}
 	return likes.ConfiguredCounter(c.ID, c.Kind == "tally")
+}
+
+var builtInSets = map[string]likes.Counter{"likes": likes.Likes, "saves": likes.Saves}
+
+// Set returns the built-in or configured set with the given name, or 0.
+func (cs Counters) Set(name string) likes.Counter {
+	if c, ok := cs[name]; ok && c.Stored().IsSet() {
+		return c.Stored()
+	}
+	return builtInSets[name]
+}
+
+// Groups maps each counter to the name of its exclusive group, if any.
+func (cs Counters) Groups() map[likes.Counter]string {
+	groups := map[likes.Counter]string{}
+	for _, c := range cs {
+		groups[c.Stored()] = c.Group
+	}
+	return groups
 }
 
 // Or returns the counters of cs, and those of other whose ids and names cs does not use.
@@ -47,7 +66,7 @@ func (cs Counters) Or(other Counters) Counters {
 func (cs Counters) renamed(names likes.CounterNames) Counters {
 	all := Counters{}
 	for name, c := range cs {
-		c.AddsTo = cmp.Or(names[cs[c.AddsTo].Stored()], c.AddsTo)
+		c.AddsTo = cmp.Or(names[cs.Set(c.AddsTo)], c.AddsTo)
 		all[cmp.Or(names[c.Stored()], name)] = c
 	}
 	return all

@@ -1,0 +1,29 @@
+package httpapi
+
+import (
+	"cmp"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store/profile"
+)
+
+// CountersOf returns the counters that the API exposes. It omits the tallies that hold the imported counts (starting
+// totals) of other counters, so that no request can increase those tallies.
+func CountersOf(cs profile.Counters) (all []Counter) {
+	starts := map[string]likes.Counter{}
+	names := make([]string, 0, len(cs))
+	for name, c := range cs {
+		if c.AddsTo != "" {
+			name, starts[c.AddsTo] = c.AddsTo, c.Stored()
+		}
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		c := cs[name] // c is the zero value for the built-in likes and saves
+		counter := cmp.Or(cs.Set(name), c.Stored())
+		all = append(all, Counter{Name: name, Counter: counter, Group: c.Group, Weight: c.Weight, StartingTotals: starts[name]})
+	}
+	return all
+}
