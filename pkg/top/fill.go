@@ -3,6 +3,7 @@ package top
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -163,6 +164,7 @@ func (w *worker) walk(ctx context.Context, s Stores, t *tables.Table, visit func
 
 // recountAll builds the all-time lists from all stored counts.
 func (w *worker) recountAll(ctx context.Context) error {
+	w.job.State.StartingTotals = maps.Clone(w.Feed.StartingTotals)
 	for b := range w.allTime {
 		w.allTime[b], w.windows.dirty[b] = new(ranking), true
 	}

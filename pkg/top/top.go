@@ -114,6 +114,8 @@ type progress struct {
 	Minute int64
 	// Rows is the last sequence number that was used in the id of a bucket row.
 	Rows uint32
+	// StartingTotals is the setting of [changes.Feed] under which the all-time lists were built.
+	StartingTotals map[likes.Counter]likes.Counter `json:",omitempty"`
 }
 
 // Read returns a list. If the lists have not been built yet, it waits up to two seconds, which is enough for a new

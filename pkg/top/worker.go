@@ -71,7 +71,14 @@ func (w *worker) load(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	return w.loadWindows(ctx, w.minute())
+	if err := w.loadWindows(ctx, w.minute()); err != nil || maps.Equal(w.job.State.StartingTotals, w.Feed.StartingTotals) {
+		return err
+	}
+	// The setting has changed counts without an entry in the feed.
+	if err := w.recountAll(ctx); err != nil {
+		return err
+	}
+	return w.publish(ctx, w.job.State.Cursor, nil)
 }
 
 // step applies the next entries of the change feed to the lists, and reports whether the feed has more.
