@@ -40,6 +40,7 @@ type report struct {
 	Kind     bulk.Table `json:"kind,omitzero"`
 	Filtered int64      `json:"filtered,omitzero"`
 	Erased   int64      `json:"of_erased_users,omitzero"`
+	Merged   int64      `json:"of_merged_items,omitzero"`
 }
 
 type badLine struct {
@@ -61,7 +62,7 @@ func newReport(o Options, target string, sum ingest.Summary, found ingest.Findin
 		Seconds: math.Round(took.Seconds()*1000) / 1000, PerSecond: math.Round(float64(lines) / max(took.Seconds(), 1e-6)),
 		Ignored: append([]string{}, found.Ignored...), Undated: found.Undated,
 		Zoneless: found.Zoneless, Future: found.Future, Latest: found.Latest,
-		Kind: o.Reading.Table, Filtered: found.Filtered, Erased: sum.Erased,
+		Kind: o.Reading.Table, Filtered: found.Filtered, Erased: sum.Erased, Merged: sum.Merged,
 	}
 	for _, b := range sum.Bad {
 		r.Bad = append(r.Bad, badLine{b.Line, b.Err.Error(), b.Place()})
@@ -163,9 +164,13 @@ func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 		b.WriteString("warning: --where left out every row\n")
 	}
 	if sum.Erased > 0 && o.Reading.Table == bulk.Items {
-		fmt.Fprintf(&b, "note: stored %s without an owner, because the owner is erased\n", cli.Count(sum.Erased, "item"))
+		fmt.Fprintf(&b, "note: the owner of %s is erased or merged; a stored item stays with the user who got it in a merge, "+
+			"and any other is stored without an owner, so that no owner's blocks apply to it\n", cli.Count(sum.Erased, "item"))
 	} else if sum.Erased > 0 {
-		fmt.Fprintf(&b, "note: left out %s of erased users\n", cli.Count(sum.Erased, "row"))
+		fmt.Fprintf(&b, "note: left out %s of erased users; for a merged user, import them under the new id\n", cli.Count(sum.Erased, "row"))
+	}
+	if sum.Merged > 0 {
+		fmt.Fprintf(&b, "note: kept %s deleted; PUT /v1/items restores one\n", cli.Count(sum.Merged, "merged item"))
 	}
 	if found.Zoneless > 0 && o.Reading.Zone == nil {
 		fmt.Fprintf(&b, "note: read %s without a zone as UTC; --timezone ZONE says otherwise\n", cli.Count(found.Zoneless, "time"))

@@ -93,11 +93,19 @@ func (m *model) keepLatestVotes() {
 	}
 }
 
-// mergeItems keeps the earlier of two equal reactions.
+// unite sets an edge that may be set already. Of two equal reactions it keeps the earlier, and of two equal votes the later.
+func (m *model) unite(e edge, since int64) {
+	if had := cmp.Or(m.since(e), since); e.rival().counter == "" {
+		m.put(e, min(since, had))
+	} else {
+		m.put(e, max(since, had))
+	}
+}
+
 func (m *model) mergeItems(from, into string) {
 	for e := range m.touched {
 		if since, to := m.since(e), (edge{e.user, into, e.counter}); e.item == from && since > 0 {
-			m.put(to, min(since, cmp.Or(m.since(to), since)))
+			m.unite(to, since)
 			m.put(e, 0)
 		}
 	}
@@ -110,8 +118,9 @@ func (m *model) mergeItems(from, into string) {
 
 func (m *model) mergeUsers(from, into string) {
 	for e := range m.touched {
-		if e.user == from {
-			m.touched[edge{into, e.item, e.counter}] = true
+		if since := m.since(e); e.user == from && since > 0 {
+			m.unite(edge{into, e.item, e.counter}, since)
+			m.put(e, 0)
 		}
 	}
 	m.eraseInto(from, m.names.User(into))

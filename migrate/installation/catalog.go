@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 
+	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
@@ -16,7 +18,8 @@ import (
 // home region.
 func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Result, err error) {
 	write := func(ctx context.Context, s *tier5.Stores) (err error) {
-		result, err = s.All.(bulk.Writer).WriteCatalog(ctx, b) //nolint:forcetypeassert // all SQL stores implement it
+		merges := itemmerge.Stores{Catalog: s.All, Records: &itemmerge.Records{Databases: tables.Map(s.Databases, tier5.Database.Tables)}}
+		result, err = merges.WriteCatalog(ctx, s.All.(bulk.Writer), b) //nolint:forcetypeassert // all SQL stores implement it
 		return err
 	}
 	if t.Stores.Regions == nil {

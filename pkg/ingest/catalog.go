@@ -136,6 +136,7 @@ func (i *Import) flushCatalog(ctx context.Context) error {
 	}
 	i.done.Add(int64(len(rows)))
 	i.sum.Changed += int64(result.Changed)
+	i.sum.Merged += int64(len(result.Merged))
 	i.sum.Erased += int64(len(result.Erased))
 	if i.reader.config.Table != bulk.Items { // an item is still stored if its owner is erased, only without the owner
 		i.sum.Superseded = i.sum.Erased

@@ -67,6 +67,8 @@ type Summary struct {
 	Changed, Unchanged, Superseded, Accepted int64
 	// Erased is the number of items, blocks or follows that name an erased user.
 	Erased int64
+	// Merged is the number of items that stay deleted because they were merged into others.
+	Merged int64
 	// Skipped is the number of bad lines. Bad holds the errors of the first MaxBad of them.
 	Skipped int64
 	Bad     []*LineError

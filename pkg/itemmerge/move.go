@@ -101,7 +101,7 @@ func (s Stores) movePages(ctx context.Context, c likes.Counter, r Request, moved
 			} else {
 				moved.Added++
 			}
-			copies, removals = l.appendCopy(copies, r.Into), append(removals, l.from.Undo(l.user, r.From))
+			copies, removals = l.appendCopy(copies, r.Into, s.Groups), append(removals, l.from.Undo(l.user, r.From))
 		}
 		if r.DryRun {
 			continue
@@ -122,37 +122,27 @@ type liker struct {
 	into likes.Register
 	// rivals are the user's votes on the target item that exclude the moved vote, as a downvote excludes an upvote.
 	rivals []rules.Vote
-	// exclusive is true if the counter belongs to an exclusive group.
-	exclusive bool
 }
 
 func (l liker) outvoted() bool {
 	return slices.ContainsFunc(l.rivals, func(v rules.Vote) bool { return v.Beats(l.from) })
 }
 
-// union returns the user's state on the target item after the merge. A vote on both items keeps the later time,
-// because that time decides against a conflicting vote in a later merge.
-func (l liker) union() likes.Register {
-	union := l.into.Union(l.from.Register)
-	for _, r := range []likes.Register{l.into, l.from.Register} {
-		if l.exclusive && r.Liked && r.LikedAt.After(union.LikedAt) {
-			union.LikedAt, union.Clock = r.LikedAt, union.Clock.Next() // different states never share a clock
-		}
-	}
-	return union
-}
-
 // appendCopy appends the mutations that copy the like to the target item and clear conflicting votes there. It
 // appends nothing if a conflicting vote is newer than the like.
-func (l liker) appendCopy(ms []likes.Mutation, into likes.Item) []likes.Mutation {
+func (l liker) appendCopy(ms []likes.Mutation, into likes.Item, groups rules.Groups) []likes.Mutation {
 	if l.outvoted() {
 		return ms
 	}
 	for _, v := range l.rivals {
 		ms = append(ms, v.Undo(l.user, into))
 	}
-	union := l.union()
-	return append(ms, likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: l.from.Counter, Item: into, User: l.user}, Fixed: union.Clock, LikedAt: union.LikedAt})
+	union := l.into.Union(l.from.Register)
+	if len(groups[l.from.Counter]) > 0 {
+		union = l.into.UnionVote(l.from.Register)
+	}
+	// Like any vote, it leaves tombstones for its rivals. Otherwise an older rival could be imported beside it.
+	return groups.AppendExclusive(ms, likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: l.from.Counter, Item: into, User: l.user}, Fixed: union.Clock, LikedAt: union.LikedAt})
 }
 
 // read returns the next page of the source item's likers.
@@ -173,7 +163,7 @@ func (s Stores) read(ctx context.Context, c likes.Counter, r Request, after like
 			}
 			rivals, err := rules.Votes(ctx, s.Edges, s.Groups[c], m.Edge.User, r.Into)
 			if err == nil {
-				page[i] = liker{m.Edge.User, rules.Vote{Counter: c, Register: both[0]}, both[1], rivals[0], len(s.Groups[c]) > 0}
+				page[i] = liker{m.Edge.User, rules.Vote{Counter: c, Register: both[0]}, both[1], rivals[0]}
 			}
 			return err
 		})

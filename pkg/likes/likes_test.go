@@ -313,6 +313,7 @@ func TestUnionOfRegisters(t *testing.T) {
 		"the newer taken back":              {liked(early, day(1)), gone(late), liked(late.Next(), day(1))},
 		"the older taken back":              {gone(early), liked(late, day(2)), liked(late, day(2))},
 		"both taken back":                   {gone(early), gone(late), gone(late)},
+		"one without a time":                {liked(early, likes.Undated()), liked(late, day(2)), liked(late, day(2))},
 		"equal clocks":                      {liked(late, day(1)), gone(late), liked(late.Next(), day(1))},
 	} {
 		require.Equal(t, c.want, c.a.Union(c.b), name)

@@ -1,6 +1,9 @@
 package likes
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Register is the stored state of an edge. The zero Register is an edge that no
 // operation has ever touched.
@@ -39,17 +42,57 @@ func (r Register) Replay(liked bool, clock Clock, likedAt time.Time) (Register, 
 }
 
 // Union combines the registers of two edges when their users or items are merged. The result is liked if either register
-// is liked, and keeps the earlier LikedAt.
+// is liked, and keeps the earlier LikedAt. A known time is preferred to an unknown one.
 //
 // The result takes the clock of the newer register. On equal clocks, an unlike counts as newer. If the result differs
 // from the newer register, its clock is one microsecond later, so that two different states never have the same clock.
 func (r Register) Union(o Register) Register {
-	newer, older := r, o
-	if o.Clock > r.Clock || o.Clock == r.Clock && !o.Liked {
-		newer, older = o, r
-	}
-	if !older.Liked || newer.Liked && !older.LikedAt.Before(newer.LikedAt) {
+	newer, older := r.byClock(o)
+	if !older.Liked || newer.Liked && cmp.Or(older.compareDated(newer), newer.LikedAt.Compare(older.LikedAt)) <= 0 {
 		return newer
 	}
 	return Register{Liked: true, Clock: newer.Clock.Next(), LikedAt: older.LikedAt}
+}
+
+// UnionVote is like [Register.Union], for a counter of an exclusive group. It keeps the later vote's time, because that
+// time decides against a rival vote.
+func (r Register) UnionVote(o Register) Register {
+	newer, older := r.byClock(o)
+	if !older.Liked || newer.Liked && older.CompareVote(newer) <= 0 {
+		return newer
+	}
+	return Register{Liked: true, Clock: newer.Clock.Next(), LikedAt: older.castAt()}
+}
+
+// CompareVote orders two standing votes by when they were cast. A vote without a time is older than all others. Clocks
+// alone cannot decide, because a merge raises them.
+func (r Register) CompareVote(o Register) int {
+	return cmp.Or(r.compareDated(o), r.castAt().Compare(o.castAt()))
+}
+
+// castAt returns LikedAt, or the time of the write if an import dated the vote in the future.
+func (r Register) castAt() time.Time {
+	if written := r.Clock.Time(); r.Clock != 0 && written.Before(r.LikedAt) {
+		return written
+	}
+	return r.LikedAt
+}
+
+// compareDated orders a like without a time before one with a time.
+func (r Register) compareDated(o Register) int {
+	switch dated := (Member{LikedAt: r.LikedAt}).Dated(); {
+	case dated == Member{LikedAt: o.LikedAt}.Dated():
+		return 0
+	case dated:
+		return 1
+	default:
+		return -1
+	}
+}
+
+func (r Register) byClock(o Register) (newer, older Register) {
+	if o.Clock > r.Clock || o.Clock == r.Clock && !o.Liked {
+		return o, r
+	}
+	return r, o
 }

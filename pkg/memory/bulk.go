@@ -19,6 +19,9 @@ func (s *Service) WriteCatalog(_ context.Context, b bulk.Batch) (bulk.Result, er
 	erased := slices.DeleteFunc(b.Users(), func(u likes.UserID) bool { return s.anyErased([]likes.UserID{u}) == nil })
 	result := b.Result(0, erased)
 	for _, r := range rows {
+		if b.Table == bulk.Items && r.Stores(erased) && s.erased[r.User].Merged {
+			r.User = 0
+		}
 		if s.catalog.write(b.Table, r, r.Stores(erased)) {
 			result.Changed++
 		}

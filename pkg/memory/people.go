@@ -71,7 +71,7 @@ func (s *Service) anyErased(users []likes.UserID) error {
 }
 
 // StepErase implements [store.People]. It handles all of the user's items, blocks and follows in the last step.
-func (s *Service) StepErase(_ context.Context, user likes.UserID, limit int) (store.Erasure, error) {
+func (s *Service) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
 	}
@@ -97,7 +97,7 @@ func (s *Service) StepErase(_ context.Context, user likes.UserID, limit int) (st
 		if e.Into != 0 {
 			g.User = e.Into
 			was = number01(s.edges[g].Liked)
-			s.edges[g] = s.edges[g].Union(r)
+			s.edges[g] = store.Union(ctx, g.Counter, s.edges[g], r)
 		}
 		if by := number01(s.edges[g].Liked) - was - number01(r.Liked); by != 0 {
 			s.step(key, by)

@@ -18,10 +18,9 @@ type Vote struct {
 	likes.Register
 }
 
-// Beats reports whether v is set and wins over the other vote. The later vote wins. Beats compares LikedAt instead of
-// Clock, because a merge can raise the clocks.
+// Beats reports whether v is set and wins over the other vote. The later vote wins; see [likes.Register.CompareVote].
 func (v Vote) Beats(other Vote) bool {
-	return v.Liked && cmp.Or(v.LikedAt.Compare(other.LikedAt), cmp.Compare(v.Counter, other.Counter)) > 0
+	return v.Liked && cmp.Or(v.CompareVote(other.Register), cmp.Compare(v.Counter, other.Counter)) > 0
 }
 
 // Undo returns a mutation that clears the vote. Its timestamp is just after the vote's, so any later

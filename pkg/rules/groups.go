@@ -23,13 +23,13 @@ func NewGroups(names map[likes.Counter]string) Groups {
 	return groups
 }
 
-// appendExclusive appends m. If m is a Set, it then appends a Clear for each counter that excludes m's counter.
+// AppendExclusive appends m. If m is a Set, it then appends a Clear for each counter that excludes m's counter.
 // Because the Set comes first, concurrent requests can leave a user with no vote in the group, but never with two.
 //
 // If m has a fixed timestamp, the Clears use it too, so the latest vote wins in any order of arrival. Two votes with
 // the same timestamp would then clear each other. To break that tie, the Clear for a counter with a higher number
 // gets a slightly earlier timestamp, so that this counter wins.
-func (g Groups) appendExclusive(all []likes.Mutation, m likes.Mutation) []likes.Mutation {
+func (g Groups) AppendExclusive(all []likes.Mutation, m likes.Mutation) []likes.Mutation {
 	all = append(all, m)
 	if m.Op != likes.Set {
 		return all

@@ -3,7 +3,9 @@ package rules
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"sync"
 
 	"likectl/pkg/erase"
@@ -40,7 +42,7 @@ func (u *userMerges) StepErase(ctx context.Context, user likes.UserID, limit int
 	if err != nil {
 		return store.Erasure{}, err
 	}
-	after, err := u.Store.StepErase(ctx, user, limit)
+	after, err := u.Store.StepErase(store.WithVotes(ctx, slices.Collect(maps.Keys(u.writer.Groups))), user, limit)
 	if err != nil || before.Into == 0 || after.Finished.IsZero() {
 		return after, err
 	}

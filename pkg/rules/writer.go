@@ -47,13 +47,11 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	results, first, all := make([]likes.Result, len(ms)), make([]int, len(ms)+1), make([]likes.Mutation, 0, len(ms))
 	now := time.Now()
 	for i, m := range ms {
-		switch path := merged[m.Edge.Item]; {
-		case path != nil && isReplay(m):
-			all, results[i].Err = w.appendRedirected(ctx, all, m, path)
-		case w.Edges != nil && isReplay(m) && m.LikedAt.After(now):
-			all, results[i].Err = w.appendPostdated(ctx, all, m)
-		default:
-			all = w.Groups.appendExclusive(all, m)
+		path, postdated := merged[m.Edge.Item], w.Edges != nil && m.LikedAt.After(now)
+		if isReplay(m) && (path != nil || postdated) {
+			all, results[i].Err = w.appendChecked(ctx, all, m, path, postdated)
+		} else {
+			all = w.Groups.AppendExclusive(all, m)
 		}
 		first[i+1] = len(all)
 	}
@@ -93,21 +91,35 @@ func (w *Writer) mergedItems(ctx context.Context, ms []likes.Mutation) (merged m
 	return merged, err
 }
 
-// appendRedirected redirects m to the last item in a chain of merges, and appends the result. It skips m if a
-// tombstone on a merged item shows that the like was already imported or undone before the merge.
-func (w *Writer) appendRedirected(ctx context.Context, all []likes.Mutation, m likes.Mutation, path []likes.Item) ([]likes.Mutation, error) {
-	last := len(path) - 1
-	stored := make([]likes.Register, last)
-	if err := w.Edges.Registers(ctx, m.Edge.Counter, m.Edge.User, path[:last], stored); err != nil {
-		return all, err
+// appendChecked appends a replay that its clock alone cannot order, unless the stored edges show that it is outdated.
+//
+// If the item was merged, path is its chain of merges, and m goes to the last item. A tombstone on an earlier item shows
+// that the like was already imported or undone before the merge.
+//
+// A postdated row has the time of the import as its clock, so it is newer each time the import is repeated. It never
+// overrides the user's own request on any item of the path.
+func (w *Writer) appendChecked(ctx context.Context, all []likes.Mutation, m likes.Mutation, path []likes.Item, postdated bool) ([]likes.Mutation, error) {
+	if path == nil {
+		path = []likes.Item{m.Edge.Item}
 	}
+	last, stored := len(path)-1, make([]likes.Register, len(path))
+	counters := []likes.Counter{m.Edge.Counter}
+	if postdated {
+		counters = slices.Concat(w.Groups[m.Edge.Counter], counters)
+	}
+	for _, c := range counters { // m's own counter is read last
+		if err := w.Edges.Registers(ctx, c, m.Edge.User, path, stored); err != nil || postdated && slices.ContainsFunc(stored, byRequest) {
+			return all, err
+		}
+	}
+	stored = stored[:last]
 	for _, r := range stored {
 		if _, newer := r.Replay(m.Op == likes.Set, m.Fixed, m.LikedAt); !newer {
 			return all, nil
 		}
 	}
 	m.Edge.Item = path[last]
-	all = w.Groups.appendExclusive(all, m)
+	all = w.Groups.AppendExclusive(all, m)
 	for i, r := range stored {
 		// Apply an unlike to the merged item too. Otherwise an unfinished merge would still move the like.
 		if m.Edge.Item = path[i]; r.Liked && m.Op == likes.Clear {
@@ -117,18 +129,11 @@ func (w *Writer) appendRedirected(ctx context.Context, all []likes.Mutation, m l
 	return all, nil
 }
 
-// appendPostdated appends an imported like that is dated in the future, unless the user has changed that edge
-// through the API. Such a like gets the time of the import as its timestamp, so it is newer each time the import is
-// repeated. Without this check, it would overwrite the changes that the user made between two imports.
-func (w *Writer) appendPostdated(ctx context.Context, all []likes.Mutation, m likes.Mutation) ([]likes.Mutation, error) {
-	var stored [1]likes.Register
-	err := w.Edges.Registers(ctx, m.Edge.Counter, m.Edge.User, []likes.Item{m.Edge.Item}, stored[:])
-	// A timestamp includes the number of the instance that issued it. Imports use 0, which becomes MaxInstance when
-	// appendExclusive decrements the timestamp. Any other number means that the write came through the API.
-	if by := stored[0].Clock.Instance(); err != nil || by != 0 && by != likes.MaxInstance {
-		return all, err
-	}
-	return w.Groups.appendExclusive(all, m), nil
+// byRequest reports whether a register was last written through the API. A clock includes the number of the instance
+// that issued it. Imports use 0, which becomes MaxInstance when AppendExclusive decrements the clock.
+func byRequest(r likes.Register) bool {
+	by := r.Clock.Instance()
+	return by != 0 && by != likes.MaxInstance
 }
 
 // combine merges a mutation's result with the results of the mutations that it caused.

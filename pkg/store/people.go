@@ -71,7 +71,7 @@ type People interface {
 	// called.
 	//
 	// In a merge, StepErase moves the rows to the target user instead of deleting them. Edges that both users have are
-	// combined by [likes.Register.Union].
+	// combined by [Union].
 	StepErase(ctx context.Context, user likes.UserID, limit int) (Erasure, error)
 
 	// Erasure returns the record of the user's erasure, and whether there is one.

@@ -91,8 +91,10 @@ type Result struct {
 	Changed int `json:"changed"`
 	// Erased holds the indexes of the rows that refer to an erased user. If such a row is a block or a follow, it is
 	// skipped. If it is an item, the item is stored without an owner, because skipping the row would leave the item
-	// public.
+	// public. If that user was merged, the item keeps its stored owner, to whom the merge gave it.
 	Erased []int `json:"erased"`
+	// Merged holds the indexes of the rows that would have revived a merged item, which stays deleted. Stores leave it empty.
+	Merged []int `json:"merged,omitempty"`
 }
 
 // Writer stores batches.

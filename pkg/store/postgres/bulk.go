@@ -12,8 +12,8 @@ const (
 	// $1 to $8 hold the rows, one array per column. $9 lists the users in the rows, and $10 holds the hash of each user.
 	bulkRowsSQL = `
 with erased as materialized (
-	select u.id from unnest($9::bigint[], $10::uuid[]) as u(id, hash)
-	cross join lateral (select from erasures where user_hash = u.hash offset 0) e),
+	select u.id, e.merged from unnest($9::bigint[], $10::uuid[]) as u(id, hash)
+	cross join lateral (select merged from erasures where user_hash = u.hash offset 0) e),
 w as materialized (
 	select *, array[usr, target] && array(select id from erased) as erased
 	from unnest($1::smallint[], $2::bigint[], $3::bigint[], $4::bigint[], $5::smallint[], $6::smallint[], $7::bool[], $8::bool[])
@@ -28,9 +28,9 @@ select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint 
 	// mergedItemSQL computes the new values of an item that already exists. Fields that the input row omits keep
 	// their stored values. EXCLUDED has defaults in those fields, so the query must find the original input row. It
 	// uses a jsonb object that maps each item to its position in the input. Scanning the input for each item would
-	// take quadratic time.
+	// take quadratic time. An owner who was merged into another user counts as omitted.
 	mergedItemSQL = `(
-		select case when ($3::bigint[])[n] > 0 then excluded.owner_id else i.owner_id end,
+		select case when ($3::bigint[])[n] <> all(array(select id from erased where merged) || 0::bigint) then excluded.owner_id else i.owner_id end,
 			coalesce(nullif(($5::smallint[])[n], 0), i.level), coalesce(nullif(($6::smallint[])[n], 0), i.state),
 			coalesce(($7::bool[])[n], i.hide_counts)
 		from (select ((select by_key from positions) -> (i.item_type || ':' || i.item_id))::int as n offset 0) p)`

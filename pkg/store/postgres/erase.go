@@ -42,7 +42,21 @@ from (select g.liked, m.home is null or get_byte(m.home, likectl_slot(g.item_typ
 d as materialized (
 	select counter, item_type, item_id, -1 as n from gone where liked order by 1, 2, 3),` + lowerSQL
 
-	// mergeSQL moves edges from user $1 to user $3. Its conflict clause implements likes.Register.Union. If both
+	// unionSQL implements store.Union for the rows e and excluded; $4 lists the counters of exclusive groups. It picks the
+	// row whose time is kept, and raises the clock unless that row is also the newer one.
+	unionSQL = `
+		select greatest(e.clock, excluded.clock) + 4096 * (not r.newer)::int, case when k.vote and not r.newer then t.cast_at else r.liked_at end
+		from (select e.counter = any($4::smallint[]) as vote,
+			excluded.clock > e.clock or (excluded.clock = e.clock and not excluded.liked) as moved_is_newer) k,
+		lateral (values (e.liked, e.clock, e.liked_at, not k.moved_is_newer),
+			(excluded.liked, excluded.clock, excluded.liked_at, k.moved_is_newer)) r(liked, clock, liked_at, newer),
+		lateral (select least(r.liked_at, timestamptz '2020-01-01Z' + (r.clock >> 12) * interval '1 microsecond') as cast_at,
+			r.liked_at > '2020-01-01 00:00:00Z' and r.liked_at < '2020-01-01 00:00:01Z' as undated) t
+		where r.liked or r.newer
+		order by r.liked desc, t.undated, case when k.vote then t.cast_at end desc, case when not k.vote then r.liked_at end, r.newer desc
+		limit 1`
+
+	// mergeSQL moves edges from user $1 to user $3. If both
 	// users liked an item, the item's count drops by one. The value '02' makes the change feed report likes.ByMerge
 	// as the cause.
 	mergeSQL = takeSQL + `
@@ -52,12 +66,7 @@ up as (
 	from (select * from gone order by counter, item_type, item_id) g
 	where (select set_config('likectl.causes', '02', true)) is not null
 	on conflict (counter, item_type, item_id, user_id) do update set was = e.liked, liked = e.liked or excluded.liked,
-		liked_at = case when e.liked and excluded.liked then least(e.liked_at, excluded.liked_at)
-			when e.liked then e.liked_at else excluded.liked_at end,
-		clock = greatest(e.clock, excluded.clock) + 4096 *
-			case when excluded.clock > e.clock or (excluded.clock = e.clock and not excluded.liked)
-			then (e.liked and not (excluded.liked and excluded.liked_at <= e.liked_at))::int
-			else (excluded.liked and not (e.liked and e.liked_at <= excluded.liked_at))::int end
+		(clock, liked_at) = (` + unionSQL + `)
 	returning counter, item_type, item_id, liked, was),
 d as materialized (
 	select counter, item_type, item_id, sum(n) as n
@@ -171,7 +180,7 @@ func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, set
 func (s *Store) take(ctx context.Context, tx pgx.Tx, user, into likes.UserID, limit int) (done store.Remains, err error) {
 	query, mark, args := eraseSQL, markErasedSQL, []any{user, limit}
 	if into != 0 {
-		query, mark, args = mergeSQL, markMergedSQL, append(args, into)
+		query, mark, args = mergeSQL, markMergedSQL, append(args, into, columnOf(store.Votes(ctx), func(c likes.Counter) int16 { return int16(c) }))
 	}
 	if s.cached {
 		query += mark

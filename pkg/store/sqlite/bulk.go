@@ -50,12 +50,15 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Res
 		return result, err
 	}
 	err = s.write(ctx, fmt.Sprintf("write %d %s", len(rows), b.Table), func(ctx context.Context, w *conn) error {
-		erased, err := s.erasedAmong(ctx, w, b.Users())
+		erased, merged, err := s.erasedAmong(ctx, w, b.Users())
 		if err != nil {
 			return err
 		}
 		values := make([][]any, len(rows))
 		for i, r := range rows {
+			if b.Table == bulk.Items && r.Stores(merged) {
+				r.User = 0 // keep the stored owner
+			}
 			values[i] = []any{r.Item.Type, int64(r.Item.ID), int64(r.User), int64(r.Target), r.Level, r.State, r.HideCounts, r.Remove, r.Stores(erased)}
 		}
 		text, err := json.Marshal(values)
@@ -74,16 +77,19 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Res
 	return result, err
 }
 
-// erasedAmong returns the given users who have been erased. An in-memory filter avoids the query for nearly all other users.
-func (s *Store) erasedAmong(ctx context.Context, w *conn, users []likes.UserID) (erased []likes.UserID, err error) {
+// erasedAmong returns the given users who have been erased, and those of them who were merged.
+// An in-memory filter avoids the query for nearly all other users.
+func (s *Store) erasedAmong(ctx context.Context, w *conn, users []likes.UserID) (erased, merged []likes.UserID, err error) {
 	for _, user := range users {
 		if hash := s.HashUser(user); s.erasedFilter.mayHave(hash) {
-			if _, found, err := w.erasure(ctx, hash); err != nil {
-				return nil, err
+			if e, found, err := w.erasure(ctx, hash); err != nil {
+				return nil, nil, err
 			} else if found {
-				erased = append(erased, user)
+				if erased = append(erased, user); e.Merged {
+					merged = append(merged, user)
+				}
 			}
 		}
 	}
-	return erased, nil
+	return erased, merged, nil
 }

@@ -157,7 +157,7 @@ func (b *batch) releaseEdges(ctx context.Context, w *conn, into likes.UserID) er
 		return err
 	}
 	for i, had := range b.old {
-		b.rows[i].Register = had.Union(b.rows[i].Register)
+		b.rows[i].Register = store.Union(ctx, b.edges[i].Counter, had, b.rows[i].Register)
 		w.recorder.add(outbox.Written(b.edges[i], had, b.rows[i].Register, cause))
 		b.items[i].delta += number01(b.rows[i].Liked) - number01(had.Liked)
 	}

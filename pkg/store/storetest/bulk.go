@@ -25,6 +25,7 @@ func RunBulk(t *testing.T, s BulkStore, reference store.Catalog) {
 	t.Helper()
 	t.Run("a batch equals its rows written one by one", func(t *testing.T) { bulkEqualsSingles(t, s, reference) })
 	t.Run("erased users", func(t *testing.T) { bulkErased(t, s) })
+	t.Run("a merged owner", func(t *testing.T) { bulkMergedOwner(t, s) })
 	t.Run("concurrent batches keep each other's fields", func(t *testing.T) { bulkConcurrent(t, s) })
 }
 
@@ -89,6 +90,23 @@ func bulkErased(t *testing.T, s BulkStore) {
 		require.Equal(t, bulk.Result{Changed: 1, Erased: []int{0, 1}}, result, table)
 	}
 	require.Equal(t, visibility.Facts{Known: true, Level: visibility.Private, State: visibility.Live}, bulkFacts(t, s, gone, item)[0])
+}
+
+func bulkMergedOwner(t *testing.T, s BulkStore) {
+	const from, into = 70, 71
+	ctx, item := t.Context(), likes.Item{Type: 1, ID: 60}
+	b := bulk.Batch{Table: bulk.Items, Rows: []bulk.Row{{Item: item, User: from}}}
+	_, err := s.WriteCatalog(ctx, b)
+	require.NoError(t, err)
+	require.NoError(t, s.BeginErase(ctx, []likes.UserID{from}, into))
+	for _, b.Rows[0].Level = range []visibility.Level{visibility.Followers, visibility.Private} { // during the merge, and after it
+		result, err := s.WriteCatalog(ctx, b)
+		require.NoError(t, err)
+		require.Equal(t, bulk.Result{Changed: 1, Erased: []int{0}}, result)
+		_, err = s.StepErase(ctx, from, store.MaxErase)
+		require.NoError(t, err)
+		require.Equal(t, visibility.Facts{Known: true, Owner: into, Level: b.Rows[0].Level, State: visibility.Live}, bulkFacts(t, s, 0, item)[0])
+	}
 }
 
 func bulkConcurrent(t *testing.T, s BulkStore) {

@@ -61,11 +61,21 @@ func testMerge(t *testing.T, all []PeopleStore) {
 
 // testMergeRegisters compares every pair of registers with [likes.Register.Union].
 func testMergeRegisters(t *testing.T, all []PeopleStore) {
-	s := all[0]
+	mergeRegisters(t, all[0], nil, likes.Register.Union)
+}
+
+// testMergeVotes does the same for a counter of an exclusive group.
+func testMergeVotes(t *testing.T, all []PeopleStore) {
+	mergeRegisters(t, all[0], []likes.Counter{likes.Likes}, likes.Register.UnionVote)
+}
+
+func mergeRegisters(t *testing.T, s PeopleStore, votes []likes.Counter, unite func(a, b likes.Register) likes.Register) {
 	kinds := []store.Write{{}, set(1, 1, 10), set(1, 1, 20), clear(1, 1, 10), clear(1, 1, 20)}
-	sinceBefore := set(1, 1, 20)
-	sinceBefore.LikedAt = at(5)
-	kinds = append(kinds, sinceBefore)
+	for micros, since := range map[int64]time.Time{20: at(5), 12: likes.Undated(), 14: at(0).AddDate(-27, 0, 0), 16: at(1e9)} {
+		w := set(1, 1, micros)
+		w.LikedAt = since
+		kinds = append(kinds, w)
+	}
 	var ws []store.Write
 	var want []likes.Register
 	for _, a := range kinds {
@@ -81,14 +91,19 @@ func testMergeRegisters(t *testing.T, all []PeopleStore) {
 				union = likes.Register{Liked: b.Liked, Clock: b.Clock, LikedAt: b.LikedAt}
 			}
 			if a.Clock != 0 {
-				union = union.Union(likes.Register{Liked: a.Liked, Clock: a.Clock, LikedAt: a.LikedAt})
+				union = unite(union, likes.Register{Liked: a.Liked, Clock: a.Clock, LikedAt: a.LikedAt})
 			}
 			want = append(want, union)
 		}
 	}
 	applied(t, s, true, ws...)
 	begin(t, s, 2, 1)
-	e := erase(t, s, 1, 4)
+	var e store.Erasure
+	for e.Finished.IsZero() {
+		var err error
+		e, err = s.StepErase(store.WithVotes(t.Context(), votes), 1, 16)
+		require.NoError(t, err)
+	}
 	require.EqualValues(t, (len(kinds)-1)*len(kinds), e.Edges+e.Tombstones)
 	n := int64(len(want))
 	counts := likesOf(t, s, n)

@@ -34,6 +34,7 @@ func RunPeople(t *testing.T, open func(testing.TB) []PeopleStore) {
 		{"EraseLeavesTheCountsThatUnlikesLeave", testEraseEqualsUnlikes},
 		{"MergeIsTheUnion", testMerge},
 		{"MergeOfTombstones", testMergeRegisters},
+		{"MergeOfVotes", testMergeVotes},
 		{"ManyUsersAtOnce", testManyUsers},
 		{"ErasersOfOneUserAtOnce", testErasersAtOnce},
 		{"EraseUnderWriters", testEraseUnderWriters},

@@ -147,7 +147,7 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 		return err
 	}
 	for i, old := range had {
-		if now, changed := newer(old, old.Union(rs[i].Register)); changed {
+		if now, changed := newer(old, store.Union(ctx, rs[i].Counter, old, rs[i].Register)); changed {
 			unions = append(unions, replayOf(theirs[i], now))
 		}
 	}
