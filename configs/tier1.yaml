@@ -314,7 +314,11 @@ auth:
   #     # own, this service would accept tokens made for others.
   #     issuer: https://login.example.com/
   #     audience: likes
-  #     # The claim that must contain it, such as client_id or azp. Default: aud.
+  #     # Further audiences, such as a mobile client. A token needs one.
+  #     audiences: [likes-mobile]
+  #     # Conditions that every token must meet: CLAIM=VALUE or CLAIM!=VALUE.
+  #     required_claims: [email_verified=true]
+  #     # The claim that must contain the audience, such as client_id or azp. Default: aud.
   #     audience_claim: aud
   #     # The scopes that these keys may give: user, service, admin.
   #     scopes: [user]

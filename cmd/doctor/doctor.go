@@ -72,6 +72,7 @@ The exit code is 1 if anything failed, else 0.`,
 func Run(ctx context.Context, w io.Writer, o Options) error {
 	report := doctor.Run(ctx, o.Config, o.Instances)
 	report.CheckLikers(o.Config)
+	report.CheckSignIn(o.Config)
 	if err := installation.Refusal(ctx, o.Config); err != nil {
 		report.Findings = append(report.Findings, doctor.Finding{
 			Check: "tier", State: doctor.Fail, Found: err.Error(), Means: "the service does not start",

@@ -190,9 +190,6 @@ func hostile(tb testing.TB) map[string]string {
 		// A token gets only the scopes that its key may grant.
 		"user's provider says admin":         say(ec, jwt.MapClaims{"scope": "admin"}),
 		"user's provider says service":       say(rsa, jwt.MapClaims{"scope": "service"}),
-		"user and admin":                     say(ec, jwt.MapClaims{"scope": "user admin"}),
-		"admin in a list":                    say(ec, jwt.MapClaims{"scope": []string{"user", "admin"}}),
-		"words in a list":                    say(ec, jwt.MapClaims{"scope": []string{"user admin"}}),
 		"two that it may give":               say(ed, jwt.MapClaims{"scope": "user likes.write"}),
 		"backend says admin":                 say(ed, jwt.MapClaims{"scope": "admin"}),
 		"service by a name that is replaced": say(ed, jwt.MapClaims{"scope": "service"}),

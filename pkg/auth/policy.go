@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,7 +22,9 @@ type policy struct {
 	user string
 	// audienceClaim is the name of the claim that must contain the audience. If the
 	// name is empty, the jwt.Validator checks the aud claim instead.
-	audience, audienceClaim string
+	audienceClaim string
+	audiences     []string
+	required      []requirement
 	// scope names the claim that holds the scopes. If it is empty, every token gets grants[0].
 	scope string
 	// names translates each value of the scope claim to a Scope.
@@ -42,13 +43,17 @@ func newPolicy(s *Source, leeway time.Duration, now func() time.Time) *policy {
 	p := &policy{
 		issuer: s.Issuer, now: now, user: s.UserClaim, scope: s.ScopeClaim,
 		names: make(map[string]Scope), grants: slices.Clone(s.Scopes),
-		audience: s.Audience, audienceClaim: s.AudienceClaim,
+		audiences: s.audiences(), audienceClaim: s.AudienceClaim,
+	}
+	for _, text := range s.RequiredClaims {
+		r, _ := parseRequirement(text) // Source.Check reports mistakes
+		p.required = append(p.required, r)
 	}
 	checks := []jwt.ParserOption{
 		jwt.WithIssuer(s.Issuer), jwt.WithLeeway(leeway), jwt.WithExpirationRequired(), jwt.WithIssuedAt(), jwt.WithTimeFunc(now),
 	}
 	if p.audienceClaim == "" {
-		checks = append(checks, jwt.WithAudience(s.Audience))
+		checks = append(checks, jwt.WithAudience(p.audiences...))
 	}
 	p.times = jwt.NewValidator(checks...)
 	if p.user == "" {
@@ -73,8 +78,14 @@ func (p *policy) identity(c *claims) (Identity, error) {
 		return Identity{}, fmt.Errorf("%w: its exp is more than ten years ahead", ErrToken)
 	}
 	if p.audienceClaim != "" {
-		if named, err := texts(findClaim(c.members, p.audienceClaim)); err != nil || !slices.Contains(named, p.audience) {
+		named, err := texts(findClaim(c.members, p.audienceClaim))
+		if err != nil || !slices.ContainsFunc(named, func(a string) bool { return slices.Contains(p.audiences, a) }) {
 			return Identity{}, fmt.Errorf("%w: its %s is another audience", ErrToken, p.audienceClaim)
+		}
+	}
+	for _, r := range p.required {
+		if !r.metBy(c) {
+			return Identity{}, fmt.Errorf("%w: its %s is missing, or has a value that this server does not accept", ErrToken, r.claim)
 		}
 	}
 	members, member := findClaim(c.members, p.user)
@@ -104,42 +115,35 @@ func (p *policy) userOf(name string) (Identity, error) {
 	return Identity{User: likes.UserID(user)}, err
 }
 
-// scopeOf returns the token's scope, which the key must be allowed to grant. It
-// ignores the scopes of other services, and rejects a token with two likectl
-// scopes.
+// scopeOf returns the token's scope. It ignores scopes that the key may not grant, and rejects a token with two that
+// it may.
 func (p *policy) scopeOf(c *claims) (Scope, error) {
 	if p.scope == "" {
 		return p.grants[0], nil
 	}
-	var found Scope
 	if p.exact {
 		name, err := text(c.members, p.scope)
 		if err != nil {
 			return 0, err
 		}
-		if found, err = ParseScope(name); err != nil {
-			return 0, err
-		}
-	} else {
-		values, err := texts(findClaim(c.members, p.scope))
-		if err != nil {
-			return 0, err
-		}
-		for _, name := range strings.Fields(strings.Join(values, " ")) {
-			s, ok := p.names[name]
-			if ok && found != 0 && found != s {
-				return 0, fmt.Errorf("%s names both %v and %v", p.scope, found, s)
-			}
-			found = max(found, s)
+		return ParseScope(name)
+	}
+	values, err := texts(findClaim(c.members, p.scope))
+	if err != nil {
+		return 0, err
+	}
+	var found Scope
+	for name := range strings.FieldsSeq(strings.Join(values, " ")) {
+		switch s := p.names[name]; {
+		case !slices.Contains(p.grants, s):
+		case found != 0 && found != s:
+			return 0, fmt.Errorf("%s names both %v and %v", p.scope, found, s)
+		default:
+			found = s
 		}
 	}
-	switch {
-	case found == 0:
-		return 0, fmt.Errorf("%s names no scope of this service", p.scope)
-	case !slices.Contains(p.grants, found):
-		return 0, errGrant
+	if found == 0 {
+		return 0, fmt.Errorf("%s names no scope of this service that its key may give", p.scope)
 	}
 	return found, nil
 }
-
-var errGrant = errors.New("its key may not give the scope that it names")

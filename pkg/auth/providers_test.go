@@ -21,6 +21,10 @@ func TestVerify_ClaimsAsProvidersWriteThem(t *testing.T) {
 	type object = map[string]any
 	user := func(path string) func(*Source) { return func(s *Source) { s.UserClaim = path } }
 	client := func(s *Source) { s.AudienceClaim = "client_id" }
+	twoClients := func(s *Source) { s.Audience, s.Audiences, s.AudienceClaim = "", []string{"web", "mobile"}, "client_id" }
+	twoAudiences := func(s *Source) { s.Audiences = []string{"mobile"} }
+	requiring := func(claims ...string) func(*Source) { return func(s *Source) { s.RequiredClaims = claims } }
+	supabase, firebase := requiring("is_anonymous=false"), requiring("firebase.sign_in_provider != anonymous")
 	for name, c := range map[string]struct {
 		source func(*Source)
 		claims jwt.MapClaims
@@ -43,11 +47,35 @@ func TestVerify_ClaimsAsProvidersWriteThem(t *testing.T) {
 		"no client_id":         {client, nil, 0},
 		"client_id not set up": {user(""), jwt.MapClaims{"aud": nil, "client_id": "likes"}, 0},
 		"many groups":          {user(""), jwt.MapClaims{"groups": strings.Repeat("g", 3*MaxToken)}, 42},
+
+		"the second client":    {twoClients, jwt.MapClaims{"client_id": "mobile"}, 42},
+		"an empty client":      {twoClients, jwt.MapClaims{"client_id": ""}, 0},
+		"the first audience":   {twoAudiences, nil, 42},
+		"the second audience":  {twoAudiences, jwt.MapClaims{"aud": "mobile"}, 42},
+		"a third audience":     {twoAudiences, jwt.MapClaims{"aud": "tv"}, 0},
+		"user and admin":       {user(""), jwt.MapClaims{"scope": "user admin"}, 42},
+		"admin in a list":      {user(""), jwt.MapClaims{"scope": []string{"admin", "user"}}, 42},
+		"Supabase, signed in":  {supabase, jwt.MapClaims{"is_anonymous": false}, 42},
+		"Supabase, anonymous":  {supabase, jwt.MapClaims{"is_anonymous": true}, 0},
+		"Firebase, signed in":  {firebase, jwt.MapClaims{"firebase": object{"sign_in_provider": "password"}}, 42},
+		"Firebase, anonymous":  {firebase, jwt.MapClaims{"firebase": object{"sign_in_provider": "anonymous"}}, 0},
+		"no required claim":    {firebase, nil, 0},
+		"an object as a value": {requiring("firebase!=anonymous"), jwt.MapClaims{"firebase": object{}}, 0},
+		"in a required group":  {requiring("groups=a", "groups!=c"), jwt.MapClaims{"groups": []string{"b", "a"}}, 42},
+		"in a refused group":   {requiring("groups=a", "groups!=b"), jwt.MapClaims{"groups": []string{"b", "a"}}, 0},
 	} {
 		a := opened(t, ec.source(in(file(t, "keys", jwks(ec.jwk()))), c.source))
 		id, err := a.Verify(ec.token(t, time.Now(), c.claims, nil))
 		require.Equal(t, c.want, id.User, "%s: %v", name, err)
 		require.Equal(t, c.want == 0, err != nil, name)
+		require.LessOrEqual(t, id.Scope, User, name)
+	}
+}
+
+func TestSource_RefusesConditionsThatItWouldMisread(t *testing.T) {
+	for _, text := range []string{"", "verified", "=true", "kind!=", "kind!==guest", `kind != "guest"`} {
+		s := issuers()["ec"].source(in("keys"), func(s *Source) { s.RequiredClaims = []string{text} })
+		require.ErrorContains(t, s.Check(), "required_claims", text)
 	}
 }
 

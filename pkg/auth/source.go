@@ -31,6 +31,10 @@ type Source struct {
 	KID string
 	// Issuer and Audience are the required iss and aud claims.
 	Issuer, Audience string
+	// Audiences lists further audiences. A token needs one of them, or Audience, which may then be empty.
+	Audiences []string
+	// RequiredClaims lists conditions that every token must meet, as CLAIM=VALUE or CLAIM!=VALUE.
+	RequiredClaims []string
 	// AudienceClaim is the claim that must contain Audience. The default is aud, but
 	// some providers use client_id or azp instead.
 	AudienceClaim string
@@ -56,7 +60,7 @@ func (s *Source) Check() error {
 		return likes.Errorf(likes.ErrInvalid, "alg: %.20q, want EdDSA, ES256 or RS256", s.Alg)
 	case s.Issuer == "":
 		return likes.Errorf(likes.ErrInvalid, "issuer: must not be empty")
-	case s.Audience == "":
+	case len(s.audiences()) == 0 || slices.Contains(s.Audiences, ""):
 		return likes.Errorf(likes.ErrInvalid, "audience: must not be empty, or tokens for other services are accepted")
 	case len(s.Scopes) == 0:
 		return likes.Errorf(likes.ErrInvalid, "scopes: want at least one of user, service and admin")
@@ -70,6 +74,11 @@ func (s *Source) Check() error {
 			return likes.Errorf(likes.ErrInvalid, "scopes: %v is unknown", scope)
 		}
 	}
+	for _, text := range s.RequiredClaims {
+		if _, ok := parseRequirement(text); !ok {
+			return likes.Errorf(likes.ErrInvalid, "required_claims: %q: want CLAIM=VALUE or CLAIM!=VALUE, with no quotes around the value", text)
+		}
+	}
 	if err := s.checkValues(); err != nil {
 		return err
 	}
@@ -79,6 +88,10 @@ func (s *Source) Check() error {
 		}
 	}
 	return nil
+}
+
+func (s *Source) audiences() []string {
+	return slices.DeleteFunc(append([]string{s.Audience}, s.Audiences...), func(a string) bool { return a == "" })
 }
 
 // checkValues requires a distinct, single-word value for each scope.

@@ -194,6 +194,9 @@ type AuthKey struct {
 	ScopeClaim    string            `mapstructure:"scope_claim" doc:"the claim with the scope; empty: all tokens have the one in scopes"`
 	ScopeValues   map[string]string `mapstructure:"scope_values" doc:"for a scope, the value that stands for it in the claim"`
 	UserClaim     string            `mapstructure:"user_claim" doc:"the claim with the user id, or a path such as app_metadata.id; empty: sub"`
+
+	Audiences      []string `mapstructure:"audiences" doc:"several audiences, of which a token needs one; instead of audience, or beside it"`
+	RequiredClaims []string `mapstructure:"required_claims" doc:"conditions that its tokens must meet, as CLAIM=VALUE or CLAIM!=VALUE"`
 }
 
 // Log configures logging.

@@ -207,7 +207,8 @@ func TestTheExampleShowsEveryKeyOfTheEntriesOfAuthKeys(t *testing.T) {
 		{
 			Name: "auth.keys[0]", URL: "https://login.example.com/.well-known/jwks.json", Alg: auth.RS256,
 			Issuer: "https://login.example.com/", Audience: "likes", Scopes: []auth.Scope{auth.User},
-			UserClaim: "like_user_id", AudienceClaim: "aud", ScopeValues: map[auth.Scope]string{},
+			UserClaim: "like_user_id",
+			Audiences: []string{"likes-mobile"}, RequiredClaims: []string{"email_verified=true"}, AudienceClaim: "aud", ScopeValues: map[auth.Scope]string{},
 		},
 		{
 			Name: "auth.keys[1]", File: "/etc/likectl/feed.pem", Alg: auth.EdDSA, KID: "feed-2026", Issuer: "feed", Audience: "likes",

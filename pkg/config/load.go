@@ -307,6 +307,7 @@ func (a Auth) Sources() ([]auth.Source, error) {
 func (k AuthKey) source(name string) (auth.Source, error) {
 	s := auth.Source{
 		Name: name, File: k.File, URL: k.JWKSURL, Alg: k.Alg, KID: k.KID, Issuer: k.Issuer, Audience: k.Audience,
+		Audiences: k.Audiences, RequiredClaims: k.RequiredClaims,
 		ScopeClaim: k.ScopeClaim, UserClaim: k.UserClaim, AudienceClaim: k.AudienceClaim, ScopeValues: make(map[auth.Scope]string),
 	}
 	for _, word := range k.Scopes {
