@@ -1,6 +1,7 @@
 package config
 
 import (
+	_ "embed" // for short.yaml
 	"fmt"
 	"io"
 	"strings"
@@ -13,6 +14,9 @@ import (
 	"likectl/tiers"
 )
 
+//go:embed short.yaml
+var shortExample string
+
 func newInitCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init",
@@ -20,21 +24,29 @@ func newInitCmd() *cobra.Command {
 		Long: `Print a commented configuration for the tier given with --tier. Its backends have example
 addresses: put in yours. The other flags do not apply.
 
-Tier 1 lists the keys that all tiers have. A higher tier lists only what it adds.`,
-		Example: "  likectl config init --tier 2 > likectl.yaml",
+Tier 1 lists the keys that all tiers have. A higher tier lists only what it adds.
+--short prints only the keys that an app needs, for tier 1 on SQLite. It runs as it is.`,
+		Example: "  likectl config init --short > likectl.yaml\n  likectl config init --tier 2 > likectl.yaml",
 		Args:    cobra.NoArgs,
 	}
+	short := cmd.Flags().Bool("short", false, "print only the keys that an app needs")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		tier, err := cmd.Flags().GetInt("tier")
 		cmd.Flags().Visit(func(f *pflag.Flag) {
-			if f.Name != "tier" {
-				err = cli.Usagef("config init takes only --tier, not --%s; edit the file that it prints", f.Name)
+			if f.Name != "tier" && f.Name != "short" {
+				err = cli.Usagef("config init takes only --tier or --short, not --%s; edit the file that it prints", f.Name)
 			}
 		})
-		if err != nil {
-			return err
+		switch {
+		case err != nil:
+		case !*short:
+			err = printExample(cmd.OutOrStdout(), tier)
+		case tier != 1:
+			err = cli.Usagef("--short is for tier 1; leave it out to see the keys that tier %d adds", tier)
+		default:
+			_, err = io.WriteString(cmd.OutOrStdout(), shortExample)
 		}
-		return printExample(cmd.OutOrStdout(), tier)
+		return err
 	}
 	return cmd
 }

@@ -38,6 +38,9 @@ import (
 	"likectl/pkg/telemetry"
 )
 
+// The help lists commands in the order in which they are added.
+func init() { cobra.EnableCommandSorting = false }
+
 // NewCmd returns likectl with all its commands. Errors of flags and arguments
 // carry the exit code 2.
 func NewCmd() *cobra.Command {
@@ -54,34 +57,23 @@ Start with likectl serve. It needs no setup and prints a curl command to try.`,
 		Version:       version(),
 	}
 	cmd.SetHelpCommand(help())
+	group := func(title string, commands ...*cobra.Command) {
+		cmd.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+		for _, c := range commands {
+			c.GroupID = title
+			cmd.AddCommand(c)
+		}
+	}
+	group("First steps", serve.NewCmd(), token.NewCmd(), config.NewCmd(), schema.NewCmd())
+	group("Move data in and out", imports.NewCmd(), export.NewCmd(), changes.NewCmd(), backup.NewCmd(), restore.NewCmd())
+	group("Users and items", erase.NewCmd(), purge.NewCmd(), erase.NewMergeCmd(), mergeitems.NewCmd(), key.NewCmd())
+	group("Check a service", doctor.NewCmd(), ready.NewCmd(), top.NewCmd(), reconcile.NewCmd())
+	group("Choose and change the tier", tiers.NewCmd(), bench.NewCmd(), migrate.NewCmd())
+	group("From tier 2 (Redis)", spool.NewCmd())
+	group("From tier 3 (Kafka)", dlq.NewCmd(), slots.NewCmd())
+	group("From tier 4 (Cassandra)", hot.NewCmd())
+	group("Tier 5 (regions)", regions.NewCmd(), audit.NewCmd())
 	cmd.AddCommand(
-		serve.NewCmd(),
-		token.NewCmd(),
-		imports.NewCmd(),
-		export.NewCmd(),
-		backup.NewCmd(),
-		restore.NewCmd(),
-		reconcile.NewCmd(),
-		erase.NewCmd(),
-		purge.NewCmd(),
-		erase.NewMergeCmd(),
-		mergeitems.NewCmd(),
-		key.NewCmd(),
-		changes.NewCmd(),
-		migrate.NewCmd(),
-		schema.NewCmd(),
-		config.NewCmd(),
-		spool.NewCmd(),
-		dlq.NewCmd(),
-		slots.NewCmd(),
-		hot.NewCmd(),
-		regions.NewCmd(),
-		audit.NewCmd(),
-		doctor.NewCmd(),
-		ready.NewCmd(),
-		top.NewCmd(),
-		bench.NewCmd(),
-		tiers.NewCmd(),
 		man.NewCmd(),
 		exitCodes(),
 		&cobra.Command{

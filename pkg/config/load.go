@@ -62,6 +62,9 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 			return nil, Config{}, nil, likes.Errorf(likes.ErrInvalid, "read configuration file %s: %w", file, err)
 		}
 	}
+	if fmt.Sprint(overrides["embedded"]) == "true" {
+		tree.dropBackends()
+	}
 	for key, value := range overrides {
 		v.Set(key, value)
 	}

@@ -101,6 +101,25 @@ func section(tree map[string]any, name string) map[string]any {
 	return nil
 }
 
+// dropBackends removes the backends of a file that names a Postgres, for the flag --embedded. Redis, Kafka and Cassandra
+// go too, because they hold that database's data.
+func (t *fileTree) dropBackends() {
+	postgres := section(t.root, "postgres")
+	dsn, _ := postgres["dsn"].(string)
+	if clusters, _ := postgres["clusters"].([]any); dsn != "" || len(clusters) > 0 {
+		for _, name := range []string{"postgres", "redis", "kafka", "cassandra"} {
+			delete(t.root, name)
+		}
+	}
+	regions, _ := t.root["regions"].([]any)
+	for _, entry := range regions {
+		if region, _ := entry.(map[string]any); region["postgres"] != nil {
+			maps.DeleteFunc(region, func(key string, _ any) bool { return oneOf(key, "postgres", "redis", "kafka", "cassandra") })
+			delete(t.root, "global")
+		}
+	}
+}
+
 // restoreCase restores the letter case that item type names have in the file. Viper has converted them to lower case.
 func (t *fileTree) restoreCase(types map[string]int) {
 	read := maps.Clone(types)

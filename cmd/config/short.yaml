@@ -1,0 +1,17 @@
+# Start with `likectl serve -c FILE`. `likectl config init` prints every key.
+embedded: true # SQLite. For Postgres, write postgres: {dsn: "postgres://..."} instead
+
+ids: {users: text, items: text} # or integer; fixed once there is data
+items:
+  types: {post: 1, reel: 2, comment: 3} # never renumber
+counters: # besides likes, saves, views and shares; never renumber
+  upvote: {id: 10, kind: set, group: vote, weight: 1}
+  downvote: {id: 11, kind: set, group: vote, weight: -1}
+  "❤️": {id: 12, kind: set}
+likers: {service: [saves, downvote], everyone: [upvote]} # who may list a counter's users
+
+changes: {enabled: true} # the feed of likes, for notifications
+top: {enabled: true} # most liked and trending items
+erase: {api: true} # your backend may erase users
+http:
+  cors: {origins: ["http://localhost:3000"]} # the pages that show buttons
