@@ -28,7 +28,7 @@ build: ## build bin/likectl
 	go build -buildvcs=auto -ldflags='$(GO_LDFLAGS)' -o bin/likectl ./cmd/likectl
 
 .PHONY: install
-install: build ## install the binary, man pages, completions, alert rules and Grafana dashboard under PREFIX (/usr/local)
+install: build ## install the binary, manual, examples, man pages, completions, alert rules and Grafana dashboard under PREFIX (/usr/local)
 	install -d "$(DESTDIR)$(PREFIX)/bin"
 	install bin/likectl "$(DESTDIR)$(PREFIX)/bin"
 	@$(MAKE) -s install-files
@@ -39,13 +39,18 @@ install-files:
 	install -d "$(SHARE)"/{likectl,bash-completion/completions,zsh/site-functions,fish/vendor_completions.d}
 	install -m 644 configs/alerts/*.rules.yml "$(SHARE)/likectl"
 	install -m 644 configs/grafana/likectl.json "$(SHARE)/likectl/grafana.json"
-	umask 022 && $(LIKECTL) man "$(SHARE)/man/man1" && \
+	@find *.md docs configs -type f ! -name '*.go' | while read -r file; do \
+		to="$(SHARE)/doc/likectl/$$file"; mode=644; [ ! -x "$$file" ] || mode=755; \
+		install -d "$${to%/*}" && install -m $$mode "$$file" "$$to" || exit 1; \
+	done
+	umask 022 && $(LIKECTL) man --doc-dir "$(PREFIX)/share/doc/likectl" "$(SHARE)/man/man1" && \
 	$(LIKECTL) completion bash >"$(SHARE)/bash-completion/completions/likectl" && \
 	$(LIKECTL) completion zsh >"$(SHARE)/zsh/site-functions/_likectl" && \
 	$(LIKECTL) completion fish >"$(SHARE)/fish/vendor_completions.d/likectl.fish"
 
 .PHONY: uninstall
 uninstall: ## remove what install has put under PREFIX
+	rm -rf "$(SHARE)/doc/likectl"
 	rm -f "$(DESTDIR)$(PREFIX)/bin/likectl" "$(SHARE)"/{likectl/{*.rules.yml,grafana.json},man/man1/likectl{,-*}.1} \
 		"$(SHARE)"/{bash-completion/completions/likectl,zsh/site-functions/_likectl,fish/vendor_completions.d/likectl.fish}
 
