@@ -134,7 +134,7 @@ func printPlan(w io.Writer, output cli.Output, p *capacity.Plan) error {
 		ceilings[i] = []string{fmt.Sprintf("%.0f %%", 100*c.Used), strings.TrimPrefix(c.Name, "% of ")}
 	}
 	section("Limits that more machines do not raise; the first saturates first:", "used limit", ceilings)
-	section("Rules of thumb, not measured; * marks their tier for this load:", "tier likes/s stored servers backends", referenceRows(p.Load))
+	section("Rules of thumb, which ignore reads and are not measured; * marks the tier above:", "tier likes/s stored servers backends", referenceRows(p.Tier))
 	section("CPU time of a request, in microseconds:", "request "+strings.Join(capacity.Parts, " ")+" basis", costRows(&p.Costs))
 	fmt.Fprintf(&b, "\nMeasured:\n  %s\nExtrapolated or assumed:\n  %s\n", strings.Join(measured, "\n  "), strings.Join(extrapolated, "\n  "))
 	_, err := io.WriteString(w, b.String())
@@ -172,12 +172,12 @@ func partRows(p *capacity.Plan) [][]string {
 	return rows
 }
 
-func referenceRows(load capacity.Load) [][]string {
+func referenceRows(tier int) [][]string {
 	rows := make([][]string, 0, len(capacity.References))
 	for _, r := range capacity.References {
 		rows = append(rows, []string{strconv.Itoa(r.Tier), short(r.Likes), short(r.Edges), r.Servers, r.Backends})
 	}
-	rows[capacity.ReferenceTier(load)-1][0] += " *"
+	rows[tier-1][0] += " *"
 	return rows
 }
 
