@@ -27,7 +27,7 @@ func TestHotItems(t *testing.T) {
 		if i < 200 {
 			ws[i].Edge.Item = likes.Item{Type: 3, ID: 7}
 		}
-		done[i].Applied = true
+		ws[i].Liked, done[i].Applied = true, true
 	}
 	for range 2 {
 		tracker.Wrote(0, ws, done)

@@ -94,7 +94,8 @@ type timeSlice struct {
 }
 
 // Wrote adds a batch of writes to the tracker, skipping those that were not
-// applied. Writes to the same counter must be adjacent.
+// applied. It also skips unlikes that removed nothing, since every vote sends one to
+// each other counter of its group. Writes to the same counter must be adjacent.
 func (t *Tracker) Wrote(lane int, writes []store.Write, written []store.Written) {
 	l := &t.lanes[lane]
 	number := int64(time.Since(t.began) / slice)
@@ -109,7 +110,7 @@ func (t *Tracker) Wrote(lane int, writes []store.Write, written []store.Written)
 		key := store.KeyOf(writes[from].Edge)
 		var n int64
 		for ; from < len(writes) && store.KeyOf(writes[from].Edge) == key; from++ {
-			if written[from].Applied {
+			if written[from].Applied && (writes[from].Liked || written[from].Was) {
 				n++
 			}
 		}

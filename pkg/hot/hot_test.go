@@ -26,7 +26,7 @@ func batch(ids ...int64) ([]store.Write, []store.Written) {
 	for i, id := range ids {
 		k := key(id)
 		ws[i].Edge = likes.Edge{Counter: k.Counter, Item: k.Item, User: likes.UserID(i + 1)}
-		done[i].Applied = true
+		ws[i].Liked, done[i].Applied = true, true
 	}
 	return ws, done
 }

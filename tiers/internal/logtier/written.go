@@ -50,7 +50,8 @@ func TellWritten(ms []likes.Mutation, results []likes.Result, lanes int, wrote f
 
 func (w *written) add(m *likes.Mutation, r *likes.Result) {
 	w.writes = append(w.writes, store.Write{Edge: m.Edge, Liked: m.Op == likes.Set, Clock: r.Version.Clock, LikedAt: m.LikedAt})
-	w.done = append(w.done, store.Written{Applied: r.Err == nil, Clock: r.Version.Clock, Count: r.Count.N, Version: r.Count.Version})
+	was := m.Op == likes.Clear && r.Outcome == likes.Changed || m.Op == likes.Set && r.Outcome == likes.Unchanged
+	w.done = append(w.done, store.Written{Applied: r.Err == nil, Was: was, Clock: r.Version.Clock, Count: r.Count.N, Version: r.Count.Version})
 }
 
 func (w *written) tell(lane int, wrote func(lane int, writes []store.Write, done []store.Written)) {
