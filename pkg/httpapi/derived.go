@@ -61,6 +61,20 @@ groups:
 	return b
 }
 
+// appendWeights appends the member "weights", if there are scores. With it, a client can show a vote's effect at once.
+func (cs counters) appendWeights(b []byte) []byte {
+	if !slices.ContainsFunc(cs, func(c Counter) bool { return c.Weight != 0 }) {
+		return b
+	}
+	b = append(b, `,"weights":{`...)
+	for _, c := range cs {
+		if c.Weight != 0 {
+			b = strconv.AppendInt(append(appendString(separate(b), c.Name), ':'), int64(c.Weight), 10)
+		}
+	}
+	return append(b, '}')
+}
+
 // addStartingTotals adds each item's imported starting total, if any, to its count. It accepts up to [likes.MaxRead] items.
 func (a *API) addStartingTotals(ctx context.Context, counter likes.Counter, items []likes.Item, counts []likes.Count) {
 	for _, c := range a.cfg.Counters {

@@ -9,9 +9,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/tables"
 )
 
 // openAPI is the OpenAPI 3.1 description of the API. It is not generated from the code. To keep it accurate, tests
@@ -85,15 +87,42 @@ func documentOf(body []byte) document {
 	return document{body: body, etag: fmt.Sprintf(`W/"%x"`, sum[:8])}
 }
 
+// enum returns the members of a schema that lists counters. Generators name a constant by its position if its value is
+// not a word, so that adding a counter would change its meaning. x-enum-varnames gives them lasting names.
 func (cs counters) enum(list []likes.Counter, more ...string) string {
-	b := []byte(`"enum": [`)
-	for _, c := range list {
-		b = appendString(separate(b), cs.name(c))
+	values, constants := []byte(`"enum": [`), []byte(`"x-enum-varnames": [`)
+	words := true
+	for _, name := range append(tables.Map(list, cs.name), more...) {
+		values, constants = appendString(separate(values), name), appendString(separate(constants), constantName(name))
+		words = words && strings.IndexFunc(name, unicode.IsLetter) == 0
 	}
-	for _, name := range more {
-		b = appendString(separate(b), name)
+	if words {
+		return string(values) + "]"
 	}
-	return string(b) + "]"
+	return fmt.Sprintf("%s], %s]", values, constants)
+}
+
+// constantName returns an identifier for a counter, such as UPVOTE, MINUS_1 or, for a heart, EMOJI_10084. Code points are
+// decimal, because generators split words between digits and letters.
+func constantName(counter string) string {
+	var name strings.Builder
+	for i, r := range likes.FoldCounterName(counter) {
+		switch {
+		case r > unicode.MaxASCII && i == 0:
+			fmt.Fprintf(&name, "EMOJI_%d", r)
+		case r > unicode.MaxASCII:
+			fmt.Fprintf(&name, "_%d", r)
+		case r == '+':
+			name.WriteString("PLUS_")
+		case r == '-' && i == 0:
+			name.WriteString("MINUS_")
+		case r == '-':
+			name.WriteByte('_')
+		default:
+			name.WriteRune(unicode.ToUpper(r))
+		}
+	}
+	return name.String()
 }
 
 // forAMinute is the Cache-Control value for the OpenAPI document and the widget script, which change only on restart.

@@ -50,8 +50,8 @@ func (c *call) memberships(
 	return newGrid(len(items), at, members, likes.Membership{Err: likes.ErrNotFound})
 }
 
-// appendReactions appends two JSON members. "mine" has the viewer's reactions, and is omitted without a viewer.
-// "groups" maps counters to their groups.
+// appendReactions appends up to three JSON members. "mine" has the viewer's reactions, and is omitted without a viewer.
+// "groups" maps counters to their groups, and "weights" to their part in a score.
 func (c *call) appendReactions(b []byte, items []likes.Item, t *totals, mine [][]likes.Counter) []byte {
 	if mine != nil {
 		b = append(b, `,"mine":{`...)
@@ -73,7 +73,7 @@ func (c *call) appendReactions(b []byte, items []likes.Item, t *totals, mine [][
 			b = appendString(append(appendString(separate(b), counter.Name), ':'), counter.Group)
 		}
 	}
-	return append(b, '}')
+	return counters(c.api.cfg.Counters).appendWeights(append(b, '}'))
 }
 
 // separate appends a comma, unless an object or a list has just been opened.
