@@ -4,7 +4,6 @@ import {
   headersWith,
   type Item,
   keyOf,
-  LikeError,
   query,
   type Reactions,
   type Token,
@@ -14,15 +13,10 @@ import {
   type Written,
   wire,
 } from "./protocol.js";
+import { request } from "./request.js";
 import { Stream } from "./stream.js";
 
 const maxVersions = 16;
-const requestTimeout = 15_000;
-
-const parameters = (values: Record<string, unknown>) =>
-  new URLSearchParams(
-    Object.entries(values).flatMap(([name, value]) => [value ?? []].flat().map((one) => [name, String(one)])),
-  );
 
 /** A client of likectl's HTTP API. Its reads include its own earlier writes. */
 export class Client {
@@ -101,26 +95,9 @@ export class Client {
     for (const version of new Set(items.map((item) => this.version(item)))) {
       if (version) headers.append("Like-Min-Version", version);
     }
-    // Some gateways drop the body of DELETE.
-    const search = method === "POST" ? "" : `?${parameters(body)}`;
-    let response: Response;
-    let answer: T & { error?: string; detail?: string; retry_after?: number };
-    try {
-      response = await fetch(`${this.url}/v1/${route}${search}`, {
-        method,
-        headers,
-        body: search ? null : JSON.stringify(body),
-        signal: AbortSignal.timeout(requestTimeout),
-        keepalive: method !== "GET" && route !== "reactions", // a click survives leaving the page
-      });
-      answer = await response.json();
-    } catch (cause) {
-      throw new LikeError(0, "network", String(cause));
-    }
-    if (!response.ok) {
-      throw new LikeError(response.status, answer.error ?? "unknown", answer.detail ?? "", answer.retry_after);
-    }
-    const version = response.headers.get("Like-Version");
+    const keepalive = method !== "GET" && route !== "reactions"; // a click survives leaving the page
+    const [answer, received] = await request<T>(method, `${this.url}/v1/${route}`, body, { headers, keepalive });
+    const version = received.get("Like-Version");
     if (version && items[0]) this.remember(items[0], version);
     return answer;
   }

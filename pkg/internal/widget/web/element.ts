@@ -1,6 +1,6 @@
+import { page, pageListeners } from "./current.js";
 import type { Entry, View } from "./entry.js";
-import type { Page } from "./page.js";
-import type { LikeError } from "./protocol.js";
+import { fold, type LikeError } from "./protocol.js";
 
 /** Server-side rendering imports this module without a DOM. */
 const Base: typeof HTMLElement = globalThis.HTMLElement ?? Object;
@@ -53,16 +53,6 @@ export function reflect(type: { prototype: HTMLElement }, defaults: Record<strin
 
 /** An element that shows one live count of an item. Ids and labels are only ever set as text. */
 export abstract class ItemElement extends Base implements View {
-  static readonly #connected = new Set<ItemElement>();
-  protected static page: Page | undefined;
-
-  /** Moves all elements to a page, such as that of a visitor who has just signed in. */
-  static use(page: Page) {
-    ItemElement.page?.close();
-    ItemElement.page = page;
-    for (const element of ItemElement.#connected) element.#attach();
-  }
-
   declare itemType: string;
   declare itemId: string;
   declare counter: string;
@@ -77,9 +67,8 @@ export abstract class ItemElement extends Base implements View {
     this.attachShadow({ mode: "open", delegatesFocus: true }).adoptedStyleSheets = [style];
   }
 
-  /** The counter as responses spell it: in lower case, and without an emoji's variation selector. */
   get counterName(): string {
-    return this.counter.toLowerCase().replaceAll("\ufe0f", "");
+    return fold(this.counter);
   }
 
   connectedCallback() {
@@ -89,22 +78,22 @@ export abstract class ItemElement extends Base implements View {
       Reflect.deleteProperty(this, property);
       Reflect.set(this, property, value);
     }
-    ItemElement.#connected.add(this);
+    pageListeners.add(this.#attach);
     this.#attach();
   }
 
   disconnectedCallback() {
-    ItemElement.#connected.delete(this);
+    pageListeners.delete(this.#attach);
     this.#detach();
   }
 
   attributeChangedCallback(_name: string, before: string | null, now: string | null) {
-    if (before !== now && ItemElement.#connected.has(this)) this.#attach();
+    if (before !== now && pageListeners.has(this.#attach)) this.#attach();
   }
 
   render() {
     // A listener may attach the element anew, so the state is read after the events.
-    this.report(ItemElement.page?.tokenError);
+    this.report(page?.tokenError);
     this.report(this.#error);
     const [count, error] = [this.entry?.count(this.counterName), this.#error];
     this.number.textContent = count === undefined ? "" : compact.format(count);
@@ -115,7 +104,7 @@ export abstract class ItemElement extends Base implements View {
 
   /** Why the server refuses this element's attributes. */
   protected get mistake(): LikeError | undefined {
-    return this.entry && ItemElement.page?.mistakes.of(this.entry.item, this.counterName);
+    return this.entry && page?.mistakes.of(this.entry.item, this.counterName);
   }
 
   /** Dispatches `like-error`, once for each error. */
@@ -130,15 +119,15 @@ export abstract class ItemElement extends Base implements View {
     return this.mistake ?? this.entry?.failure(this.counterName);
   }
 
-  #attach() {
+  readonly #attach = () => {
     this.#detach();
     const item = { type: this.itemType, id: this.itemId };
-    if (item.type && item.id) this.entry = ItemElement.page?.add(item, this);
+    if (item.type && item.id) this.entry = page?.add(item, this);
     this.render();
-  }
+  };
 
   #detach() {
-    if (this.entry) ItemElement.page?.remove(this.entry, this);
+    if (this.entry) page?.remove(this.entry, this);
     this.entry = undefined;
   }
 }

@@ -14,6 +14,7 @@ export interface View {
 export interface Host {
   readonly client: Client;
   readonly groups: Record<string, string>;
+  readonly weights: Record<string, number>;
   readonly signedIn: boolean;
   load(entry: Entry): void;
   wrote(entry: Entry): void;
@@ -54,11 +55,18 @@ export class Entry {
     return this.#wanted.get(counter) ?? this.#mine.has(counter);
   }
 
-  /** The count with the clicks that are not confirmed yet; undefined if it is hidden or unknown. */
+  /** The count or score with the clicks that are not confirmed yet; undefined if it is hidden or unknown. */
   count(counter: string): number | undefined {
     const n = this.#counts[counter];
     if (typeof n !== "number" || this.state !== "ready") return undefined;
+    const weights = this.weights(counter);
+    if (weights.length > 0) return weights.reduce((sum, [part, weight]) => sum + weight * (this.count(part) ?? 0), 0);
     return Math.max(0, n + Number(this.isOn(counter)) - Number(this.#mine.has(counter)));
+  }
+
+  /** The counters that make up a score, with their weights. It is empty if the name is not that of a score. */
+  weights(score: string): [string, number][] {
+    return Object.entries(this.host.weights).filter(([counter]) => this.host.groups[counter] === score);
   }
 
   failure(counter: string): LikeError | undefined {

@@ -11,8 +11,9 @@ if (!customElements.get("like-button")) {
   const likectl = {
     Client,
     LikeError,
-    configure: ({ token, url = home }: { token?: Token; url?: string }) => configure({ token, url }),
+    configure: ({ url = home, ...rest }: { token?: Token; tokenUrl?: string; url?: string }) =>
+      configure({ url, ...rest }),
   };
   Object.assign(globalThis, { likectl });
-  likectl.configure({ token: script?.dataset.token });
+  likectl.configure({ token: script?.dataset.token, tokenUrl: script?.dataset.tokenUrl });
 }

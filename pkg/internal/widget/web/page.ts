@@ -1,7 +1,18 @@
 import { Client } from "./client.js";
 import { Entry, type Host, type View } from "./entry.js";
 import { Mistakes } from "./mistakes.js";
-import { asError, backoff, type Item, keyOf, LikeError, maxItems, type Reactions, type Update } from "./protocol.js";
+import {
+  asError,
+  backoff,
+  fold,
+  foldKeys,
+  type Item,
+  keyOf,
+  LikeError,
+  maxItems,
+  type Reactions,
+  type Update,
+} from "./protocol.js";
 import { Stream } from "./stream.js";
 
 /** How long buttons are gathered into one request. */
@@ -10,6 +21,7 @@ const gather = 20;
 /** The items of a page: one request loads them all, and one stream keeps them up to date. */
 export class Page implements Host {
   groups: Record<string, string> = {};
+  weights: Record<string, number> = {};
   signedIn = false;
   /** Why the page shows public counts although it was given a token. */
   tokenError: LikeError | undefined;
@@ -118,7 +130,7 @@ export class Page implements Host {
     let again = entries;
     try {
       const answer = await this.orPublic((client) => client.reactions(items, counters));
-      this.groups = answer.groups;
+      [this.groups, this.weights] = [foldKeys(answer.groups), foldKeys(answer.weights ?? {})];
       this.#setSignedIn(answer.mine !== undefined);
       for (const counter of counters) this.#accepted.add(counter);
       again = entries.filter((entry, i) => entry.sending || entry.writes !== writes[i] || !this.#take(entry, answer));
@@ -154,7 +166,7 @@ export class Page implements Host {
     const error = errors?.[key];
     if (error?.error === "not_found") entry.unavailable();
     else if (error?.error === "invalid") this.#refuse(new LikeError(400, error.error, error.detail), [entry.item], []);
-    else if (counts[key]) entry.loaded(counts[key], mine && (mine[key] ?? []));
+    else if (counts[key]) entry.loaded(foldKeys(counts[key]), mine && (mine[key] ?? []).map(fold));
     else return false;
     return true;
   }
@@ -180,7 +192,7 @@ export class Page implements Host {
     for (const entry of this.#watched) {
       const key = keyOf(entry.item);
       if (errors?.[key]?.error === "not_found") entry.unavailable();
-      else if (errors?.[key] || counts[key]) entry.live(counts[key]);
+      else if (errors?.[key] || counts[key]) entry.live(counts[key] && foldKeys(counts[key]));
     }
   }
 }

@@ -18,6 +18,8 @@ export interface Update {
 export interface Reactions extends Update {
   mine?: Record<string, string[]>;
   groups: Record<string, string>;
+  /** What each counter adds to the score of its group. */
+  weights?: Record<string, number>;
 }
 
 export interface Written {
@@ -82,6 +84,12 @@ export class LikeError extends Error {
 }
 
 export const keyOf = (item: Item) => `${item.type}:${item.id}`;
+
+/** Returns the spelling by which counters are compared: in lower case, and without an emoji's variation selector. */
+export const fold = (counter: string) => counter.toLowerCase().replaceAll("\ufe0f", "");
+
+export const foldKeys = <T>(byCounter: Record<string, T>): Record<string, T> =>
+  Object.fromEntries(Object.entries(byCounter).map(([counter, value]) => [fold(counter), value]));
 
 /** The most items in one request or stream. */
 export const maxItems = 500;

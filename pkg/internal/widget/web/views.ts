@@ -1,3 +1,4 @@
+import { page } from "./current.js";
 import { ItemElement, reflect, sheet } from "./element.js";
 import { asError, keyOf } from "./protocol.js";
 
@@ -30,8 +31,8 @@ export class LikeViews extends ItemElement {
     if (!this.#onScreen || this.readonly || this.mistake || this.entry?.state !== "ready") return;
     const [item, counter] = [this.entry.item, this.counterName];
     const key = `${counter} ${keyOf(item)}`;
-    if (counted.has(key)) return;
+    if (counted.has(key) || this.entry.weights(counter).length > 0) return;
     counted.add(key);
-    ItemElement.page?.orPublic((client) => client.view(item, counter)).catch((cause) => this.report(asError(cause)));
+    page?.orPublic((client) => client.view(item, counter)).catch((cause) => this.report(asError(cause)));
   }
 }
