@@ -35,6 +35,10 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 		if r.Err != nil {
 			return r.Err
 		}
+		if w.unseen {
+			c.out = appendUnseen(c.out, counter)
+			return nil
+		}
 		if !w.deferred { // a deferred write has no version that a read could wait for
 			c.version(r.Version)
 		}
@@ -45,6 +49,13 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 		c.out = a.appendResult(c.out, m, r, !w.countsHidden)
 		return nil
 	}
+}
+
+// appendUnseen appends the response to an unlike of an item that the user may not see.
+func appendUnseen(b []byte, counter likes.Counter) []byte {
+	w := wordsOf(counter)
+	b = appendString(append(b, `{"status":`...), w.undid)
+	return append(appendBool(append(b, ','), w.now, false), '}')
 }
 
 // version adds a version token to the response. If encoding fails it omits the
@@ -88,11 +99,14 @@ func (a *API) batch(ctx context.Context, c *call) error {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		if failed.add(r.Err); r.Err != nil {
+		switch failed.add(r.Err); {
+		case r.Err != nil:
 			b = appendEntryError(b, r.Err)
-			continue
+		case ws[i].unseen:
+			b = appendUnseen(b, ms[i].Edge.Counter)
+		default:
+			b = a.appendResult(b, ms[i], r, !ws[i].countsHidden)
 		}
-		b = a.appendResult(b, ms[i], r, !ws[i].countsHidden)
 	}
 	b = append(b, "]}"...)
 	c.out = b

@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	"likectl/pkg/abuse"
 	"likectl/pkg/auth"
@@ -16,6 +18,8 @@ type write struct {
 	// viewer is the user who must be allowed to see the item. For a like, that is the user who likes it.
 	viewer       likes.UserID
 	countsHidden bool
+	// unseen marks an unlike of an item that its user may not see. It is applied, but the response says nothing about the item.
+	unseen bool
 	// deferred is true if the write must be applied later, because its text ids cannot be looked up now.
 	deferred bool
 	// result holds an error once any step of [call.write] has refused this write. Later steps then skip the write.
@@ -30,10 +34,12 @@ func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch
 	// Check visibility before abuse. Otherwise an abuse error would reveal that a private item exists.
 	c.checkAbuse(ctx, ws, device, batch)
 	c.limitNewItems(ctx, ws)
+	c.skipUnknownItems(ctx, ws)
 	c.createIDs(ctx, ws) // last, so that a refused write stores nothing
 	c.apply(ctx, ws)
 	c.applyDeferred(ctx, ws)
 	c.api.addStartingTotalsToResults(ctx, ws)
+	concealUnseen(ws)
 }
 
 // writeOne is like [call.write], for a single mutation.
@@ -94,15 +100,17 @@ func (c *call) lookUpIDs(ctx context.Context, ws []write) {
 func (c *call) isNewUser(u likes.UserID) bool { return c.names.isHandle(ids.Users, int64(u)) }
 func (c *call) isNewItem(i likes.Item) bool   { return c.names.isHandle(ids.Items, int64(i.ID)) }
 
-// checkVisibility refuses writes to items that their viewers cannot see.
+// checkVisibility refuses writes to items that their viewers cannot see, except for unlikes.
 func (c *call) checkVisibility(ctx context.Context, ws []write) {
 	guard := c.api.cfg.Guard
 	if guard.Open() {
 		return
 	}
 	if w := &ws[0]; len(ws) == 1 && w.result.Err == nil {
-		d, err := c.requireVisible(ctx, w.viewer, w.Edge.Item)
-		w.countsHidden, w.result.Err = !d.CountsShown, err
+		d, err := guard.One(ctx, w.viewer, w.Edge.Item)
+		if w.result.Err = err; err == nil {
+			c.enforce(w, d)
+		}
 		return
 	}
 	viewers, items := viewersAndItems(ws)
@@ -120,8 +128,47 @@ func (c *call) checkVisibility(ctx context.Context, ws []write) {
 			w.result.Err = err
 			continue
 		}
-		if c.stale, w.countsHidden = c.stale || d.Stale, !d.CountsShown; !d.Visible {
-			w.result.Err = likes.ErrNotFound
+		c.enforce(w, d)
+	}
+}
+
+func (c *call) enforce(w *write, d visibility.Decision) {
+	c.stale, w.countsHidden = c.stale || d.Stale, !d.CountsShown
+	switch {
+	case d.Visible:
+	case w.Op == likes.Clear:
+		w.unseen = true
+	default:
+		w.result.Err = likes.ErrNotFound
+	}
+}
+
+// skipUnknownItems drops each unseen unlike whose item has no stored text id, and therefore no likes. It bypasses the
+// cache, because another instance may just have stored the id.
+func (c *call) skipUnknownItems(ctx context.Context, ws []write) {
+	var unknown []*write
+	var items []likes.Item
+	for _, w := range remaining(ws) {
+		if w.unseen && c.isNewItem(w.Edge.Item) {
+			unknown, items = append(unknown, w), append(items, w.Edge.Item)
+		}
+	}
+	if len(items) == 0 {
+		return
+	}
+	err := c.resolve(ctx, ids.Fresh, nil, items)
+	for i, w := range unknown {
+		if w.Edge.Item = items[i]; c.isNewItem(items[i]) {
+			w.result.Err = cmp.Or(err, likes.ErrNotFound)
+		}
+	}
+}
+
+// concealUnseen gives the same result to all unseen unlikes that leave no like behind.
+func concealUnseen(ws []write) {
+	for i := range ws {
+		if err := ws[i].result.Err; ws[i].unseen && (err == nil || errors.Is(err, likes.ErrNotFound) || errors.Is(err, likes.ErrErased)) {
+			ws[i].result = likes.Result{}
 		}
 	}
 }

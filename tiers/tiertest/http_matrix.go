@@ -100,6 +100,10 @@ func (w *webCase) sees(v viewer, item likes.ItemID, level string, want bool) {
 		}
 		a, err := v.do(w.Context(), call.method, call.path, call.body)
 		require.NoError(w, err)
+		if call.method == http.MethodDelete && !want {
+			require.Regexp(w, `^{"status":"un(lik|sav)ed","user_(lik|sav)ed":false}\s*$`, string(a.body), "%s: %s", call.name, name)
+			continue
+		}
 		batch := strings.Contains(call.name, "counts") && call.name != "all counts" || strings.HasPrefix(call.name, "has")
 		if !batch && !want {
 			require.Equal(w, http.StatusNotFound, a.status, "%s: %s: %s", call.name, name, a.body)

@@ -202,7 +202,7 @@ func (w *webCase) alike(c client, items ...likes.ItemID) {
 			text := transcript(a, item)
 			if i == 0 {
 				first = text
-				require.Contains(w, text, "not_found", call.name)
+				require.Equal(w, call.method != http.MethodDelete, strings.Contains(text, "not_found"), "%s: %s", call.name, text)
 			}
 			require.Equal(w, first, text, "%s tells items apart", call.name)
 		}
