@@ -35,6 +35,11 @@ create or replace function likectl_feed_%[1]s() returns trigger language plpgsql
 declare
 	r record := coalesce(new, old);
 begin
+	if current_setting('session_replication_role') = 'replica' then
+		if exists (select from pg_subscription_rel where srrelid = 'likectl_changes'::regclass) then
+			return null; -- the publisher has recorded this change
+		end if;
+	end if;
 	if exists (select from likectl_notes where name = '` + tables.Closed + `') then
 		raise exception 'this database is out of service: %%', (select text from likectl_notes where name = '` + tables.Closed + `');
 	end if;
@@ -43,14 +48,22 @@ begin
 end $$;
 create or replace trigger likectl_feed after insert or update or delete on %[1]s for each row
 when (current_setting('` + copierSetting + `', true) is distinct from 'on') execute function likectl_feed_%[1]s()`
+
+	// replicatedSQL makes the trigger fire under logical replication too, whose workers have an empty search path.
+	replicatedSQL = `;
+alter function likectl_feed_%[1]s set search_path from current;
+alter table %[1]s enable always trigger likectl_feed`
+	// hasTriggerSQL reports whether table $1 has the trigger. If $2 is true, it must fire under replication.
+	hasTriggerSQL = "select exists (select from pg_trigger where tgrelid = to_regclass($1::text) and tgname = 'likectl_feed' and (tgenabled = 'A' or not $2::bool))"
 )
 
 // withLockRetries runs f in a transaction that takes table locks. While the transaction waits for a lock, other writers queue
 // behind it. It therefore gives up after a short wait, and is retried later.
 func (ts tableStore) withLockRetries(ctx context.Context, what string, f func(pgx.Tx) error) error {
+	began := time.Now()
 	busy := func(err error) bool {
 		pgErr, _ := rolledBack(err)
-		return pgErr != nil && pgErr.Code == "55P03" // lock_not_available
+		return pgErr != nil && pgErr.Code == "55P03" && time.Since(began) < 2*time.Minute // lock_not_available
 	}
 	policy := retry.Policy{Retries: 120, Base: 10 * time.Millisecond, Max: time.Second}
 	return policy.Do(ctx, busy, func(ctx context.Context) error {
@@ -104,14 +117,26 @@ func (ts tableStore) Follow(ctx context.Context, follower string, followed []*ta
 			}
 			return fmt.Sprint("k", i+1)
 		})
+		create, catalog := createTriggerSQL, t.Regions == tables.Followed
+		if catalog {
+			create += replicatedSQL
+		}
 		err := ts.withLockRetries(ctx, "start recording the changes of "+t.Name, func(tx pgx.Tx) error {
 			if _, err := tx.Exec(ctx, createFeedSQL); err != nil {
 				return err
 			}
 			added, err := tx.Exec(ctx, "insert into likectl_followers values ($1, $2) on conflict do nothing", t.Name, follower)
-			if err == nil && added.RowsAffected() > 0 {
-				_, err = tx.Exec(ctx, fmt.Sprintf(createTriggerSQL, t.Name, slots, tables.Names("r.", t.KeyColumns())))
+			var done bool
+			if err == nil && added.RowsAffected() == 0 {
+				err = tx.QueryRow(ctx, hasTriggerSQL, t.Name, catalog).Scan(&done)
 			}
+			if err != nil || done {
+				return err
+			}
+			if err := interruptAutovacuum(ctx, tx, t.Name); err != nil {
+				return err
+			}
+			_, err = tx.Exec(ctx, fmt.Sprintf(create, t.Name, slots, tables.Names("r.", t.KeyColumns())))
 			return err
 		})
 		if err != nil {
@@ -133,7 +158,15 @@ func (ts tableStore) Unfollow(ctx context.Context, follower string) error {
 			if err := tx.QueryRow(ctx, leave, t.Name, follower).Scan(&others); err != nil || others {
 				return err
 			}
-			_, err := tx.Exec(ctx, "drop function if exists likectl_feed_"+t.Name+" cascade")
+			var exists bool
+			err := tx.QueryRow(ctx, hasTriggerSQL, t.Name, false).Scan(&exists)
+			if exists {
+				err = interruptAutovacuum(ctx, tx, t.Name)
+			}
+			if err != nil {
+				return err
+			}
+			_, err = tx.Exec(ctx, "drop function if exists likectl_feed_"+t.Name+" cascade")
 			return err
 		})
 		if err != nil {

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"likectl/pkg/journal"
@@ -31,13 +32,15 @@ select pg_current_snapshot()::text, concat(` + startedSQL + `, ' ', (select extr
 	limit $2::bigint)
 where not pg_is_in_recovery()`
 
-	trimRows       = 10_000
+	trimRows = 10_000
+	// trimJournalSQL keeps other readers out with an advisory lock, because row locks would need the UPDATE privilege.
 	trimJournalSQL = `
 with gone as (
 	delete from likectl_journal where ctid = any(array(
 		select ctid from likectl_journal
 		where writer < pg_snapshot_xmin($1::text::pg_snapshot) and (select set_config('synchronous_commit', 'off', true)) = 'off'
-		limit $2::bigint for update skip locked))
+		and (select pg_try_advisory_xact_lock(hashtextextended('likectl_journal', 'likectl_journal'::regclass::oid::bigint)))
+		limit $2::bigint))
 	returning 1)
 select count(*) from gone`
 )
@@ -86,8 +89,11 @@ func (r *journalReader) trim(ctx context.Context) {
 	}
 	var removed int
 	if r.trimTo.server == r.last.server {
-		// On failure, a later trim deletes these rows.
-		_ = r.s.pool.QueryRow(ctx, trimJournalSQL, r.trimTo.snapshot, trimRows).Scan(&removed)
+		err := r.s.pool.QueryRow(ctx, trimJournalSQL, r.trimTo.snapshot, trimRows).Scan(&removed)
+		if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
+			r.s.log.WarnContext(ctx, "old rows of likectl_journal were not deleted, so the table grows; "+
+				"if this repeats, check that this role has select and delete on it", "database", r.s.place, "error", err)
+		}
 	}
 	if removed < trimRows {
 		r.trimTo, r.trimAt = r.last, time.Now().Add(journalKept)

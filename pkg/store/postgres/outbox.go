@@ -69,6 +69,9 @@ func (s *Store) Record(ctx context.Context, on, keep bool) error {
 		}
 	}
 	return tableStore{s: s}.withLockRetries(ctx, "change the triggers of the change feed", func(tx pgx.Tx) error {
+		if err := interruptAutovacuum(ctx, tx, "edges, tally_events"); err != nil {
+			return err
+		}
 		if _, err := tx.Exec(ctx, pauseWindowsSQL); err != nil {
 			return err
 		}

@@ -54,6 +54,9 @@ func (s *Store) DropEdgeCounts(ctx context.Context) error {
 // truncate empties tables. It uses a short lock timeout, because other statements queue behind it while it waits.
 func (s *Store) truncate(ctx context.Context, tables string) error {
 	return s.transact(ctx, "empty "+tables, func(tx pgx.Tx) error {
+		if err := interruptAutovacuum(ctx, tx, tables); err != nil {
+			return err
+		}
 		_, err := tx.Exec(ctx, "set local lock_timeout = 100; truncate "+tables)
 		return err
 	})

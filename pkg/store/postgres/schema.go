@@ -30,7 +30,7 @@ var migrations embed.FS
 
 const (
 	// schemaVersion is the schema version that this program requires.
-	schemaVersion = 20
+	schemaVersion = 21
 	// A migration that waits for a table lock, for example during a dump, blocks all later statements on that
 	// table. It therefore waits only briefly, and retries for up to a minute.
 	tableWait, tablePause, tableRetryLimit = "500ms", 2 * time.Second, time.Minute
@@ -110,7 +110,7 @@ func SchemaUpPartitioned(ctx context.Context, dsn string, n int) (done []store.M
 			case pgErr == nil || pgErr.Code != "55P03": // lock_not_available
 				return err
 			case time.Since(began) > tableRetryLimit || retry.Sleep(ctx, tablePause) != nil:
-				return fmt.Errorf("a table that must be changed is in use, for example by a dump or a long query; the remaining migrations were not started; "+
+				return fmt.Errorf("a table that must be changed is in use, for example by a dump, a long query or a vacuum that cannot be interrupted; the remaining migrations were not started; "+
 					"run it again when that is over: %w", err)
 			}
 		}
@@ -149,6 +149,9 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	sql := next.sql + fmt.Sprintf("\n;insert into likectl_schema (version_id, is_applied) values (%d, true)", next.Version)
 	if applied == nil {
 		sql = schemaTableSQL + ";\n" + sql
+	}
+	if err := interruptAutovacuum(ctx, on, next.sql); err != nil {
+		return store.Migration{}, err
 	}
 	if _, err := on.Exec(ctx, sql); err != nil {
 		return store.Migration{}, fmt.Errorf("migration %s was rolled back: %w", next.Name, err)
