@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/url"
 	"os"
 	"reflect"
 	"slices"
@@ -87,7 +88,7 @@ func Explain(file string, overrides map[string]any) (*Explained, error) {
 	docs := docsOf(reflect.TypeFor[Config](), "")
 	walk(reflect.ValueOf(cfg), "", func(key string, value reflect.Value) {
 		variable := envPrefix + "_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
-		s := Setting{Key: key, Value: printable(value), Origin: "default", Doc: docs[key]}
+		s := Setting{Key: key, Value: printable(key, value), Origin: "default", Doc: docs[key]}
 		_, overridden := overrides[key]
 		switch {
 		case overridden:
@@ -102,15 +103,53 @@ func Explain(file string, overrides map[string]any) (*Explained, error) {
 	return e, nil
 }
 
-func printable(v reflect.Value) any {
+func printable(key string, v reflect.Value) any {
 	switch value := v.Interface().(type) {
 	case Secret:
 		return value.String()
 	case time.Duration:
 		return value.String()
+	case []Webhook:
+		value = slices.Clone(value)
+		for i := range value {
+			value[i].URL = redactURL(value[i].URL, "/?#") // many receivers put their token in the path
+		}
+		return value
+	case []AuthKey:
+		value = slices.Clone(value)
+		for i := range value {
+			value[i].JWKSURL = redactURL(value[i].JWKSURL, "?#")
+		}
+		return value
+	case string:
+		if strings.HasPrefix(key, "changes.webhooks[") && strings.HasSuffix(key, "url") {
+			return redactURL(value, "/?#")
+		}
+		if strings.HasSuffix(key, "url") || strings.HasSuffix(key, "_endpoint") {
+			return redactURL(value, "?#")
+		}
+		return value
 	default:
 		return value
 	}
+}
+
+// redactURL hides a URL's credentials, and everything after the first of the separators that follows its host.
+func redactURL(text, separators string) string {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" {
+		return Secret(text).String()
+	}
+	origin := u.Scheme + "://" + u.Host
+	if u.User != nil {
+		origin = u.Scheme + "://" + Secret(u.User.String()).String() + "@" + u.Host
+	}
+	u.Scheme, u.User, u.Host = "", nil, ""
+	rest := u.String()
+	if i := strings.IndexAny(rest, separators); i >= 0 {
+		rest = rest[:i+1] + Secret(rest[i+1:]).String()
+	}
+	return origin + rest
 }
 
 // docsOf returns the doc tag of every key.

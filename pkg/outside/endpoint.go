@@ -47,7 +47,7 @@ func CheckURL(s string) error {
 	u, err := url.Parse(s)
 	switch {
 	case err != nil:
-		return err
+		return errors.Unwrap(err) // drop the URL, which may contain a secret
 	case u.Host == "" || u.Opaque != "" || u.Fragment != "" || u.User != nil:
 		return errors.New("want https://HOST/PATH without a password")
 	case u.Scheme != "https" && (u.Scheme != "http" || !loopback(u.Hostname())):
