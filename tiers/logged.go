@@ -105,6 +105,7 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 	b := logtier.Backends{
 		Slots: s.Slots, Follow: s.Follow, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Layout().Stripes,
 		Log: s.Log, Cells: roleCells{s.Cache, &t.role}, Recents: s.Cache.Recents(), Beats: s.Cache, SetCache: roleSets{s.Cache, &t.role}, Clock: clk,
+		Standby: func() bool { return t.role.is(Standby) },
 	}
 	for _, db := range s.Databases {
 		of := logtier.Cluster{Database: db}

@@ -84,7 +84,7 @@ func gauges(m *telemetry.Metrics, t func() *installation.Tier) {
 	}
 	m.Gauge("likectl_log_lag_records", "Unapplied log records of the database that is furthest behind.",
 		behind(func(b tier3.Behind) float64 { return float64(b.Records) }))
-	m.Gauge("likectl_log_lag_seconds", "Age of the oldest log record that has been read but not applied.",
+	m.Gauge("likectl_log_lag_seconds", "Age of the oldest unapplied log record, or how long the aggregator has been stalled.",
 		behind(func(b tier3.Behind) float64 { return b.Oldest.Seconds() }))
 	m.Gauge("likectl_replica_lag_seconds", "Age of the last commit that the replica has replayed; it also grows while nothing is written.", func() float64 {
 		return t().ReplicaLag().Seconds()

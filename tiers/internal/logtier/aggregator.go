@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/ladder"
@@ -66,6 +67,8 @@ const (
 	// leaseEvery is the maximum interval between lease renewals. It must be short, because an idle partition gets a
 	// heartbeat only after a renewal. The scan of dirty rows and its heartbeat also run only after a renewal.
 	leaseEvery = 2 * beatEvery
+	// stalledAfter is how long lease renewals or polls of the log may fail before that time counts as lag.
+	stalledAfter = 4 * leaseEvery
 	// retryFrom and maxRetryDelay are the first and the maximum retry delay.
 	retryFrom, maxRetryDelay = 20 * time.Millisecond, time.Second
 	// putKeys is the maximum number of entries in one request to the cache. A request of this size finishes well within
@@ -137,7 +140,7 @@ func (a *Aggregator) watchLog(ctx context.Context, b Backends, every time.Durati
 		case <-tick.C:
 		}
 		at := a.appliers[0].now()
-		if at.IsZero() || !guard.Up() {
+		if !guard.Up() {
 			continue
 		}
 		var bounds []store.LogBounds
@@ -180,11 +183,11 @@ func (a *Aggregator) Close(ctx context.Context) error {
 
 // Behind describes a database's backlog in the partitions that this process holds.
 type Behind struct {
-	// Held is the number of leased partitions. Records is the number of unapplied records in those partitions, as of the
-	// last fetch.
+	// Held is the number of leased partitions. Records is the number of unapplied records in those partitions.
 	Held    int
 	Records int64
-	// Oldest is the age of the oldest record that has been read but not yet applied.
+	// Oldest is the age of the oldest unapplied record. While the backlog is unknown, because the database or the log is
+	// down or slots are frozen, it is at least the duration of that stall.
 	Oldest time.Duration
 }
 
@@ -225,6 +228,12 @@ type applier struct {
 	mu      sync.Mutex
 	intakes map[int]*intake // the log reader of each partition that this process has leased
 	looked  []bool          // whether each partition was checked for truncation; see intake.replaced
+	// leasedAt is the time of the last lease renewal with no frozen partition. polledAt is when the log's end offsets
+	// were last read.
+	leasedAt, polledAt time.Time
+
+	lookups    chan struct{} // limits the concurrent calls of applier.lookUp
+	lookupSize atomic.Int64  // maximum number of records in one of its queries
 }
 
 // grant is a partition lease, as the database last reported it.
@@ -259,7 +268,9 @@ func newApplier(n int, c Cluster, b Backends, dead store.Log, cfg AggregatorConf
 		n: n, db: c.Database, guard: ladder.OrTrusted(c.Guard), topic: b.Topic, maps: c.Slots, always: ownedIn(&store.SlotMap{Home: b.Slots}, n), backs: b,
 		cacheGuard: ladder.OrTrusted(b.CacheGuard), dead: dead, sets: usersets.New(b.SetCache, b.CacheGuard, nil), setSource: c.Sets,
 		cfg: cfg, hooks: hooks, without: without, layout: b.logLayout(), parts: b.Log.Partitions(), intakes: map[int]*intake{}, looked: make([]bool, b.Log.Partitions()), leasing: make(chan struct{}, 1),
+		leasedAt: time.Now(), polledAt: time.Now(), lookups: make(chan struct{}, maxLookups),
 	}
+	p.lookupSize.Store(lookBack)
 	for range cfg.Lanes {
 		p.lanes = append(p.lanes, newLane(p))
 	}
@@ -315,12 +326,14 @@ func (p *applier) lease(ctx context.Context) error {
 		return err
 	}
 	granted := make([][]grant, len(p.lanes))
-	dirty := false
+	dirty, frozen := false, false
 	for _, s := range shares {
 		switch {
 		case s.Partition >= p.parts:
 			dirty = true
-		case p.in(&of.home, s.Partition) && !p.in(&of.frozen, s.Partition):
+		case p.in(&of.frozen, s.Partition):
+			frozen = true
+		case p.in(&of.home, s.Partition):
 			l := s.Partition % len(p.lanes)
 			granted[l] = append(granted[l], grant{s, asked, epoch, of})
 		}
@@ -330,6 +343,11 @@ func (p *applier) lease(ctx context.Context) error {
 		l.grant(granted[i])
 	}
 	p.sweeper.grant(dirty)
+	if !frozen {
+		p.mu.Lock()
+		p.leasedAt = time.Now()
+		p.mu.Unlock()
+	}
 	return nil
 }
 
@@ -352,6 +370,9 @@ func (p *applier) blind() bool {
 // ended passes the log's end offsets to the reader of each leased partition. The offsets must have been read after the
 // given time.
 func (p *applier) ended(at time.Time, bounds []store.LogBounds) {
+	p.mu.Lock()
+	p.polledAt = time.Now()
+	p.mu.Unlock()
 	for _, in := range p.all() {
 		if in.partition < len(bounds) {
 			in.ended(at, bounds[in.partition].End)
@@ -394,17 +415,14 @@ func (p *applier) all() []*intake {
 }
 
 func (p *applier) behind() (b Behind) {
-	var oldest time.Time
-	for _, in := range p.all() {
-		records, since := in.behind()
-		b.Held++
-		b.Records += records
-		if !since.IsZero() && (oldest.IsZero() || since.Before(oldest)) {
-			oldest = since
-		}
+	p.mu.Lock()
+	if stalled := max(time.Since(p.leasedAt), time.Since(p.polledAt)); stalled > stalledAfter {
+		b.Oldest = stalled
 	}
-	if !oldest.IsZero() {
-		b.Oldest = max(p.backs.Clock.Time().Sub(oldest), 0)
+	p.mu.Unlock()
+	for _, in := range p.all() {
+		records, age := in.behind()
+		b.Held, b.Records, b.Oldest = b.Held+1, b.Records+records, max(b.Oldest, age)
 	}
 	return b
 }

@@ -221,6 +221,9 @@ func (l ledger) EdgesAt(ctx context.Context, _ string, edges []likes.Edge, at []
 		}()
 	}
 	return l.step(ctx, l.database, "read", func() error {
+		if l.timesOutAt > 0 && len(edges) >= l.timesOutAt {
+			return likes.Errorf(likes.ErrUnavailable, "timeout")
+		}
 		for i, e := range edges {
 			out[i] = store.EdgeAt{Register: l.edges[e], Erased: slices.Contains(l.erased, e.User), Count: l.row(store.Key{Counter: e.Counter, Item: e.Item})}
 			if at[i] != shard.Partition(e.Item, partitions) {

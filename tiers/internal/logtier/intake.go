@@ -40,6 +40,8 @@ type intake struct {
 	upTo   int64 // offset of the first unread record
 	end    int64 // the log's last known end offset
 	lost   *store.OutOfLogError
+	// advanced is when the reader last read a record, or was known to have none to read.
+	advanced time.Time
 
 	// seen is the newest append time of any record read so far.
 	//
@@ -52,7 +54,7 @@ type intake struct {
 }
 
 func newIntake(p *applier, of *owned, partition int, next int64, ready chan struct{}) *intake {
-	return &intake{p: p, owned: of, partition: partition, ready: ready, room: make(chan struct{}, 1), next: next, upTo: next, end: next}
+	return &intake{p: p, owned: of, partition: partition, ready: ready, room: make(chan struct{}, 1), next: next, upTo: next, end: next, advanced: time.Now()}
 }
 
 // read consumes the partition until the context ends or the log is truncated.
@@ -239,6 +241,7 @@ func (in *intake) push(ctx context.Context, events []held, upTo int64) error {
 		} else {
 			in.upTo = upTo
 		}
+		in.advanced = time.Now()
 		in.mu.Unlock()
 		if n > 0 {
 			wake(in.ready)
@@ -332,6 +335,9 @@ func (in *intake) ended(at time.Time, end int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.asked, in.askedEnd = at, end
+	if !in.unread() {
+		in.advanced = time.Now()
+	}
 }
 
 // skip advances past records that expired from the log before they were read.
@@ -355,11 +361,19 @@ func (in *intake) wasLost() *store.OutOfLogError {
 	return in.lost
 }
 
-func (in *intake) behind() (records int64, since time.Time) {
+// unread reports whether the log is known to have records that must still be read. The caller holds in.mu.
+func (in *intake) unread() bool { return in.upTo < max(in.end, in.askedEnd) || in.lost != nil }
+
+// behind returns the number of unapplied records and the age of the oldest. If that record has not been read, its age
+// is the time for which the reader has stood still.
+func (in *intake) behind() (records int64, age time.Duration) {
+	now := in.p.backs.Clock.Time()
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if len(in.events) > 0 {
-		since = time.UnixMilli(in.events[0].at)
+		age = now.Sub(time.UnixMilli(in.events[0].at))
+	} else if in.unread() {
+		age = time.Since(in.advanced)
 	}
-	return max(in.end-in.next, 0), since
+	return max(in.end, in.askedEnd, in.next) - in.next, age
 }

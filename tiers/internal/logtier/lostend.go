@@ -3,7 +3,9 @@ package logtier
 import (
 	"context"
 	"errors"
+	"time"
 
+	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
@@ -13,6 +15,10 @@ import (
 // lookBack is the number of log records that resumeOffset checks in each step. A striped log uses smaller steps, of
 // max(lookBack/stripes, minLookBack) records, because each of its checks costs two reads of the edge store.
 const lookBack, minLookBack = 512, 32
+
+// maxLookups is the number of partitions that are compared with a database at once. A starting aggregator checks all of
+// its partitions, which would otherwise overload a slow store.
+const maxLookups = 4
 
 // maxEmptySteps stops resumeOffset after this many consecutive steps that find no record for this database.
 const maxEmptySteps = 64
@@ -67,7 +73,10 @@ func (in *intake) replaced(ctx context.Context) bool {
 			}
 			if err == nil && to < next {
 				gone := &store.OutOfLogError{Partition: in.partition, From: next, LogBounds: store.LogBounds{First: log.First, End: to}}
-				in.p.hooks.outOfLog(in.p.n, gone)
+				// A rollback reopens a tier whose edges were deleted when it was retired. Its log has lost nothing.
+				if standby := in.p.backs.Standby; standby == nil || !standby() {
+					in.p.hooks.outOfLog(in.p.n, gone)
+				}
 				in.lose(gone)
 			}
 			if err == nil {
@@ -125,12 +134,14 @@ func (p *applier) missing(ctx context.Context, of *shard.Set, partition int, fro
 	for i := range events {
 		adds[i] = store.Add{Key: store.KeyOf(events[i].Edge), Event: events[i].Event}
 	}
-	err = p.guard.Do(ctx, func(ctx context.Context) error {
-		if err := p.db.EdgesAt(ctx, p.topic, keys, parts[:len(keys)], at); err != nil {
-			return err
-		}
-		return p.db.EventsAt(ctx, p.topic, adds, parts[:len(adds)], known)
+	err = p.lookUp(ctx, len(keys), func(ctx context.Context, i, j int) error {
+		return p.db.EdgesAt(ctx, p.topic, keys[i:j], parts[i:j], at[i:j])
 	})
+	if err == nil {
+		err = p.lookUp(ctx, len(adds), func(ctx context.Context, i, j int) error {
+			return p.db.EventsAt(ctx, p.topic, adds[i:j], parts[i:j], known[i:j])
+		})
+	}
 	if err != nil {
 		return 0, false, err
 	}
@@ -146,6 +157,34 @@ func (p *applier) missing(ctx context.Context, of *shard.Set, partition int, fro
 		}
 	}
 	return first, own, nil
+}
+
+// lookUp calls query for consecutive ranges [i, j) of n records. After a timeout it keeps the results so far and
+// continues with smaller ranges, since a slow store would time out on the same query again.
+func (p *applier) lookUp(ctx context.Context, n int, query func(ctx context.Context, i, j int) error) error {
+	if n == 0 {
+		return nil
+	}
+	select {
+	case p.lookups <- struct{}{}:
+		defer func() { <-p.lookups }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	most, began := p.lookupSize.Load(), time.Now()
+	for i := 0; i < n; {
+		j := min(i+int(p.lookupSize.Load()), n)
+		switch err := p.guard.Do(ctx, func(ctx context.Context) error { return query(ctx, i, j) }); {
+		case err == nil:
+			i = j
+		case j-i == 1 || !retry.Temporary(err) || ladder.Refused(err) || ctx.Err() != nil:
+			return err
+		default:
+			p.lookupSize.Store(int64(max((j-i)/4, 1)))
+		}
+	}
+	p.lookupSize.CompareAndSwap(most, int64(min(grown(int(most), time.Since(began)), lookBack))) // unless a query has failed
+	return nil
 }
 
 // each reads the records in a half-open offset range.

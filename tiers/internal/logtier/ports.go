@@ -46,6 +46,8 @@ type Backends struct {
 	// Stripes is the number of partitions per item ([shard.Layout]). If it is positive, the databases keep a version
 	// for each count and may split a count into shards ([store.CountLedger]).
 	Stripes int
+	// Standby, if set, reports whether another tier serves during a migration.
+	Standby func() bool
 	// SpreadEvents reports whether views and shares go to all stripes. If it is nil, they go to stripe 0.
 	SpreadEvents func() bool
 	Log          store.Log

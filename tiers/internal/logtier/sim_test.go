@@ -142,7 +142,7 @@ func start(t *testing.T, k *node, cfg logtier.AggregatorConfig, hooks logtier.Ag
 	c := clock.New(uint16(100 + k.N)) //nolint:gosec // a few
 	b := logtier.Backends{
 		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: simtest.Cells{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
-		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: k.ofLog, SetCache: k.setCache(),
+		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: k.ofLog, SetCache: k.setCache(), Standby: k.standby.Load,
 	}
 	for _, db := range k.dbs {
 		of := k.cluster(db)

@@ -3,6 +3,7 @@ package logtier_test
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/ladder"
@@ -50,6 +51,8 @@ type world struct {
 	quiet     time.Time         // until then nobody reaches the log
 	noLetters bool              // the dead-letter topic is unreachable
 	slow      *[]store.Record   // what its first append is still sending; nil: nothing
+
+	standby atomic.Bool // another tier serves
 }
 
 // database is one of the databases with a ledger.
@@ -68,6 +71,8 @@ type database struct {
 	rows    map[store.Key]store.Counted // at tier 4, by shard
 	redo    [partitions][]byte
 	refuse  func(store.Window) error
+	// timesOutAt, if not 0, is the number of edges from which a read fails.
+	timesOutAt int
 
 	truth  map[store.Key][]simtest.State
 	states map[likes.Edge][]simtest.State
