@@ -1,9 +1,15 @@
 package migrate
 
 import (
+	"context"
+	"log/slog"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/bubbletest"
+	"likectl/pkg/retry"
 )
 
 func TestACommandAfterAnInterruptedRunStopsWhereItSays(t *testing.T) {
@@ -36,4 +42,33 @@ func TestAnEmbeddedRollbackAvoidsRetiredTopics(t *testing.T) {
 		require.Equal(t, "b", r.Side(Source).Topic)
 		require.Equal(t, want, r.Side(Target).Topic)
 	}
+}
+
+func TestAFirstMigrationLeavesTier5(t *testing.T) {
+	r := Record{Route: []Side{{Tier: 5}, {Tier: 4}}, Started: time.Now()}
+	r.begin(0)
+	r.enter(Finished)
+	require.Equal(t, Side{Tier: 4}, Control{Current: Side{Tier: 5}}.serving(&r), "tier 4 serves, with the same cache keys")
+}
+
+// slowHost takes two minutes to open a tier.
+type slowHost struct{ Host }
+
+func (slowHost) Describe() Member                           { return Member{Tier: 3} }
+func (slowHost) Follow(ctx context.Context, _ Record) error { return retry.Sleep(ctx, 2*time.Minute) }
+
+func TestAnInstanceReportsWhileItOpensATier(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		ctx, reg, r := t.Context(), newWorld(1), Record{Route: []Side{{Tier: 3}, {Tier: 4}}, Step: Copying}
+		reg.faulty, reg.prompt = false, true
+		n, followed := NewNode("a", reg, slowHost{}, slog.New(slog.DiscardHandler)), make(chan bool, 1)
+		require.NoError(t, n.heartbeat(ctx))
+		go func() { followed <- n.follow(ctx, r) }()
+		time.Sleep(time.Minute)
+		all, err := members(ctx, reg)
+		require.NoError(t, err)
+		require.True(t, <-followed)
+		require.Equal(t, "instance a has not confirmed this step yet", r.blocker(all))
+		require.False(t, all[0].healthy(), "the others do its share of the copy")
+	})
 }

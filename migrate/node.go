@@ -10,6 +10,7 @@ import (
 
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/killpoint"
+	"likectl/pkg/retry"
 )
 
 // Host is the process that a [Node] belongs to.
@@ -180,7 +181,7 @@ func (n *Node) follow(ctx context.Context, r Record) bool {
 	}
 	if r.Exists() {
 		killpoint.Here("migrate: before following " + string(r.Step))
-		if err := n.host.Follow(ctx, r); err != nil {
+		if err := n.followWithHeartbeats(ctx, r); err != nil {
 			if err.Error() != n.self.Problem && ctx.Err() == nil {
 				n.log.Error("cannot follow the migration; this instance serves as before and keeps trying", "step", r.Step, "error", err)
 			}
@@ -195,6 +196,22 @@ func (n *Node) follow(ctx context.Context, r Record) bool {
 	return true
 }
 
+// followWithHeartbeats calls [Host.Follow], which can take minutes while the instance keeps serving. The heartbeats repeat the
+// last state, because the host may be locked.
+func (n *Node) followWithHeartbeats(ctx context.Context, r Record) error {
+	var beating sync.WaitGroup
+	defer beating.Wait()
+	following, stop := context.WithCancel(ctx)
+	defer stop()
+	beating.Go(func() {
+		for retry.Sleep(following, driverSilence) == nil {
+			n.sent.Opening = true
+			_ = n.send(following, n.sent) // the tier reports database outages
+		}
+	})
+	return n.host.Follow(ctx, r)
+}
+
 // heartbeat reports the instance's state if that has changed or a report is due.
 func (n *Node) heartbeat(ctx context.Context) error {
 	m := n.host.Describe()
@@ -206,6 +223,10 @@ func (n *Node) heartbeat(ctx context.Context) error {
 	if m == n.sent && time.Since(n.sentAt) < every {
 		return nil
 	}
+	return n.send(ctx, m)
+}
+
+func (n *Node) send(ctx context.Context, m Member) error {
 	state, err := json.Marshal(m)
 	if err == nil {
 		err = n.reg.Heartbeat(ctx, n.name, state)

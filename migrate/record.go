@@ -270,10 +270,10 @@ func (r *Record) enter(s Step) {
 // begin starts one move of the route.
 func (r *Record) begin(rung int) {
 	r.Rung, r.Lag, r.Asked, r.Verified, r.Checkpoints = rung, 0, nil, nil, nil
+	r.enter(Starting) // first, because a record without a step has no current move
 	if r.renewCacheKeys(Target); r.ChangesRegions() {
 		r.Regional, r.Route[rung+1].Generation = true, r.Route[rung].Generation
 	}
-	r.enter(Starting)
 }
 
 // renewCacheKeys gives the source or the target a new prefix for its cache keys. The prefix is based on the time,

@@ -32,6 +32,8 @@ type Member struct {
 	Spooled int `json:"spooled,omitempty"`
 	// Problem says why the instance cannot follow the migration record.
 	Problem string `json:"problem,omitempty"`
+	// Opening is true while the instance takes long to open or close a tier. It cannot drive or help meanwhile.
+	Opening bool `json:"opening,omitempty"`
 	// Down names a backend that the instance cannot reach.
 	Down string `json:"down,omitempty"`
 	// Silent is the time since the instance's last heartbeat.

@@ -26,7 +26,7 @@ func teamOf(name string, all []Member) ranges.Team {
 }
 
 // healthy reports whether the instance can drive or help.
-func (m Member) healthy() bool { return m.Silent < driverSilence && m.Problem == "" }
+func (m Member) healthy() bool { return m.Silent < driverSilence && m.Problem == "" && !m.Opening }
 
 // HasRanges reports whether this instance has unfinished ranges in any checkpoint whose name starts with prefix.
 func (j *Job) HasRanges(prefix string) bool {
