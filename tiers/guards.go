@@ -38,7 +38,7 @@ func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error
 // database accepts writes, and then runs c.Probe if that is set.
 func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guard *ladder.Backend, done func(error), err error) {
 	writes, then := probe.NewWrites(db.ProbeWrite), c.Probe
-	c.Role, c.Policy = ladder.Primary, ladder.CounterDBPolicy()
+	c.Role, c.Policy = ladder.Primary, t.databasePolicy()
 	c.Probe = func(ctx context.Context) error {
 		ask := writes.Check
 		if !guard.Up() { // during an outage, check reads too: they may be the only thing failing
@@ -56,6 +56,14 @@ func (t *Tier) guardDatabase(db store.WriteProber, c ladder.BackendConfig) (guar
 			writes.Done(err)
 		}
 	}, err
+}
+
+// databasePolicy returns a policy whose timeout does not cut the configured ones short. The store itself gives up a second
+// after the statement timeout, with a more exact error.
+func (t *Tier) databasePolicy() ladder.Policy {
+	p := ladder.CounterDBPolicy()
+	p.Timeout = max(p.Timeout, t.cfg.Postgres.StatementTimeout+2*time.Second, t.cfg.Write.Timeout, t.cfg.Tally.Timeout)
+	return p
 }
 
 // reportingStore wraps a database and reports each transaction's outcome. It never sees writes that go only to the spool, because

@@ -16,6 +16,7 @@ import (
 	"likectl/pkg/bubbletest"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/telemetry"
 )
 
@@ -134,5 +135,16 @@ func TestModeFollowsTheBackends(t *testing.T) {
 		require.Contains(t, shown(), "likectl_mode 1\n")
 		require.NoError(t, l.Close(t.Context()))
 		require.Equal(t, 1, strings.Count(log.String(), "backend is down"))
+	})
+}
+
+func TestTheBreakerWaitsForTheConfiguredStatementTimeout(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		tier := &Tier{}
+		tier.cfg.Postgres.StatementTimeout = 20 * time.Second
+		guard, _, err := tier.guardDatabase(&writable{}, ladder.BackendConfig{Name: "postgres", Means: "much"})
+		require.NoError(t, err)
+		require.NoError(t, guard.Do(t.Context(), func(ctx context.Context) error { return retry.Sleep(ctx, 19*time.Second) }))
+		require.Error(t, guard.Do(t.Context(), func(ctx context.Context) error { return retry.Sleep(ctx, 30*time.Second) }))
 	})
 }

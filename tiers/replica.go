@@ -63,7 +63,7 @@ func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, pri
 // guardReplica adds a circuit breaker for the replica, which serves reads while the primary is down.
 func (t *Tier) guardReplica(replica *postgres.Replica) (err error) {
 	t.replica, err = t.guard(ladder.BackendConfig{
-		Name: "replica", Role: ladder.Replica, Policy: ladder.CounterDBPolicy(),
+		Name: "replica", Role: ladder.Replica, Policy: t.databasePolicy(),
 		Means: "no effect while the primary is up; without both, reads return the last values cached in this process and in redis",
 		Probe: func(ctx context.Context) error {
 			lag, err := replica.Lag(ctx)

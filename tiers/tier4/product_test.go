@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,7 +20,6 @@ import (
 	"likectl/pkg/httpapi"
 	"likectl/pkg/ids"
 	"likectl/pkg/journal"
-	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/clusters"
@@ -44,8 +42,6 @@ type front struct {
 func (p *process) serve(t *testing.T) front {
 	ctx, secret, follower := t.Context(), make([]byte, auth.SecretSize), journal.New()
 	all := p.stores.All.(*clusters.Store) //nolint:forcetypeassert // as opened
-	// Four cold instances on two cores can exceed the circuit breakers' fixed timeout.
-	all.Guard(slices.Repeat([]ladder.Guard{ladder.OrTrusted(nil)}, len(p.stores.Databases)))
 	all.Layout(ctx)
 	readers := all.FollowJournals()
 	follower.PollAll(ctx, readers)
