@@ -3,11 +3,13 @@ package mirror
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
@@ -24,7 +26,8 @@ const (
 //
 // For each partition, Delivery finds the last record that the origin itself accepted, and looks for its copy in the
 // target log. Mirroring keeps the order within a partition, so that copy proves that all earlier records have
-// arrived.
+// arrived. A retry or a spool can append a record twice, and the first copy proves nothing about the records between the
+// two. Delivery therefore skips repeats in the source, and ignores copies with an earlier timestamp in the target.
 //
 // Comparing offsets would not work, because a record has a different offset in each region. Heartbeats would not
 // work either, because they use another topic and can arrive before older records.
@@ -83,10 +86,13 @@ func (d *Delivery) Left(ctx context.Context) (left int64, err error) {
 func (d *Delivery) advance(ctx context.Context, p int, from, to store.LogBounds) error {
 	s := d.searches[p]
 	if !s.done && s.last == nil {
-		start := max(from.First, s.top-s.span)
+		start, seen := max(from.First, s.top-s.span), map[[sha256.Size]byte]bool{}
 		err := Scan(ctx, d.From, p, start, s.top, func(r store.Record) error {
-			if _, copied := r.Headers[store.Mirrored]; !copied && time.Since(r.Time) < d.Retention {
-				s.last = &store.Record{Time: r.Time, Value: bytes.Clone(r.Value)}
+			if _, copied := r.Headers[store.Mirrored]; copied || time.Since(r.Time) >= d.Retention {
+				return nil
+			}
+			if sum := sha256.Sum256(r.Value); !seen[sum] {
+				seen[sum], s.last = true, &store.Record{Time: r.Time, Value: bytes.Clone(r.Value)}
 			}
 			return nil
 		})
@@ -100,7 +106,7 @@ func (d *Delivery) advance(ctx context.Context, p int, from, to store.LogBounds)
 		for _, part := range [][2]int64{{start, s.low}, {max(to.First, s.high), to.End}} {
 			err := Scan(ctx, d.To, p, part[0], part[1], func(r store.Record) error {
 				by := r.Headers[store.Mirrored]
-				s.done = s.done || by == d.Origin && bytes.Equal(r.Value, s.last.Value)
+				s.done = s.done || by == d.Origin && bytes.Equal(r.Value, s.last.Value) && !r.Time.Before(s.last.Time)
 				if (by == "" || by == d.Origin) && s.last.Time.Sub(r.Time) > maxDisorder && r.Offset < s.low {
 					start = 0 // the copy cannot be before this record
 				}
@@ -129,7 +135,10 @@ func Scan(ctx context.Context, log store.Log, partition int, from, to int64, f f
 	}
 	defer func() { _ = reader.Close() }() // closing a reader loses nothing
 	for from < to {
-		records, _, err := reader.Next(ctx)
+		records, end, err := reader.Next(ctx)
+		if err == nil && len(records) == 0 && end < to { // a new leader can report an old end
+			return likes.Errorf(likes.ErrUnavailable, "partition %d of the log ends at offset %d for now, before %d", partition, end, to)
+		}
 		if err != nil || len(records) == 0 { // an empty read means that only transaction markers are left
 			return err
 		}

@@ -68,4 +68,14 @@ func TestDeliveryWaitsForTheLastOwnRecord(t *testing.T) {
 	add(far, records("later", 1))
 	require.True(t, arrived(waiting), "later records do not prolong the wait")
 	require.False(t, arrived(begin()))
+
+	for _, between := range []int{1, 600} {
+		rs := records(fmt.Sprint("spooled", between), 1+between)
+		rs = append(rs, store.Record{Time: rs[0].Time.Add(time.Duration(between-1) * time.Millisecond), Value: rs[0].Value})
+		add(far, rs)
+		add(home, mirror.Copies("far", rs[:1]))
+		require.False(t, arrived(begin()), "only the first of two equal records has arrived")
+		add(home, mirror.Copies("far", rs[1:]))
+		require.True(t, arrived(begin()))
+	}
 }

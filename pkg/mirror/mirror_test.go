@@ -132,7 +132,8 @@ func TestPropertiesHaveTheFlowsOutOfARegionAndNoPassword(t *testing.T) {
 	require.Equal(t, 2, strings.Count(text, ".enabled=true"))
 	for _, line := range []string{
 		"b.bootstrap.servers=b:1,b:2", "c.security.protocol=SASL_SSL", "a.sasl.mechanism=SCRAM-SHA-512", "b->c.enabled=true",
-		"b->a.topics=likes[.]v1,likes[.]v1-probes", "b->a.transforms.mark.value.literal=b", "tasks.max=4", "c.scheduled.rebalance.max.delay.ms=0", "replication.factor=3",
+		"b->a.topics=likes[.]v1,likes[.]v1-probes", "b->a.transforms.mark.value.literal=b", "tasks.max=4", "plugin.discovery=service_load",
+		"c.scheduled.rebalance.max.delay.ms=0", "replication.factor=3",
 	} {
 		require.Contains(t, text, "\n"+line+"\n")
 	}

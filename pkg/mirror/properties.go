@@ -57,6 +57,7 @@ plugin.discovery=service_load
 const commonProperties = `
 # Topics keep their names; the header above is what prevents loops.
 replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy
+plugin.discovery=service_load
 tasks.max=%[1]d
 refresh.topics.interval.seconds=30
 sync.topic.configs.enabled=false
