@@ -225,6 +225,11 @@ func plan(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, 
 	if err != nil {
 		return err
 	}
+	for c := 0; m.Stripes > 0 && c < len(s.each); c++ { // from tier 4 on, the edges stay in Cassandra
+		for slot := range s.each[c] {
+			s.each[c][slot].Edges = 0
+		}
+	}
 	all := make([]planned, 0, len(moves))
 	for _, r := range moves {
 		set, err := shard.ParseSet(r.Slots)

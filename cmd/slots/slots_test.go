@@ -33,6 +33,8 @@ type stand struct {
 	dbs  []*postgres.Store
 	dsns []string
 	log  store.Log
+	// stripes is positive from tier 4 on.
+	stripes int
 }
 
 func newStand(t *testing.T) *stand {
@@ -51,7 +53,7 @@ func newStand(t *testing.T) *stand {
 }
 
 func (s *stand) open(_ context.Context, _ config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error) {
-	m := &slots.Mover{First: s.dbs[0], Topic: "likes", Settle: time.Millisecond}
+	m := &slots.Mover{First: s.dbs[0], Topic: "likes", Settle: time.Millisecond, Stripes: s.stripes}
 	if log {
 		m.Log = s.log
 	}
@@ -104,6 +106,11 @@ func TestSlotsAreListedAndMoved(t *testing.T) {
 	require.Equal(t, "149-150", plan[0].Slots)
 	require.EqualValues(t, 3, plan[0].Edges)
 	require.Equal(t, l, listed(), "a dry run changes nothing")
+	out.Reset()
+	s.stripes = 2
+	require.NoError(t, Move(ctx, &out, &talk, s.open, o))
+	require.Contains(t, out.String(), `"counters":1,"edges":0`, "tier 4 moves no edges")
+	s.stripes = 0
 
 	o.DryRun = false
 	conn, err := pgx.Connect(ctx, s.dsns[0])
