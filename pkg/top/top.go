@@ -116,6 +116,8 @@ type progress struct {
 	Rows uint32
 	// StartingTotals is the setting of [changes.Feed] under which the all-time lists were built.
 	StartingTotals map[likes.Counter]likes.Counter `json:",omitempty"`
+	// Crowded lists the boards that omit deleted and hidden items.
+	Crowded []Board `json:",omitempty"`
 }
 
 // Read returns a list. If the lists have not been built yet, it waits up to two seconds, which is enough for a new

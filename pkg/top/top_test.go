@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/bubbletest"
 	"likectl/pkg/changes"
 	"likectl/pkg/internal/feedtest"
 	"likectl/pkg/likes"
@@ -21,6 +22,7 @@ import (
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/top"
+	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
 )
 
@@ -219,5 +221,40 @@ func TestARepairedCountIsRanked(t *testing.T) {
 		_, err := r.DB.Repair(t.Context(), key)
 		require.NoError(t, err)
 		requireList(t, lists, q, []top.Item{{ID: 1, Count: 1}})
+	})
+}
+
+func TestDeletedItemsDoNotCrowdOutTheOthers(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		time.Sleep(time.Until(likes.ClockEpoch().AddDate(1, 0, 0)))
+		r := feedtest.SQLite(t)
+		r.Feed.Alone = true
+		var ms []likes.Mutation
+		stories := tables.Batch{Table: tables.Items}
+		for item := 2; item < 2*top.Depth+100; item++ {
+			ms = append(ms, feedtest.Write(likes.Set, 1, item, time.Now()))
+			stories.Put = append(stories.Put, tables.Row{N: [9]int64{1, int64(item), 0, int64(visibility.Public), int64(visibility.Deleted)}})
+		}
+		r.Replay(append(ms, feedtest.Write(likes.Set, 1, 1, time.Now()))...)
+		lists := start(r)
+		stop := r.Go(lists.Run)
+		time.Sleep(3 * time.Second)
+		require.NoError(t, r.DB.Tables().Write(t.Context(), stories))
+		requireLists := func(want ...top.Item) {
+			for _, window := range []top.Window{top.Hour, top.AllTime} {
+				requireList(t, lists, top.Query{Board: posts, Window: window}, want)
+			}
+		}
+		requireLists(top.Item{ID: 1, Count: 1})
+		revive := func(id likes.ItemID) {
+			_, _, err := r.DB.PutItem(t.Context(), store.ItemChange{Item: likes.Item{Type: 1, ID: id}, State: visibility.Live})
+			require.NoError(t, err)
+		}
+		revive(2)
+		requireLists(top.Item{ID: 2, Count: 1}, top.Item{ID: 1, Count: 1})
+		stop()
+		revive(3)
+		r.Go(lists.Run)
+		requireLists(top.Item{ID: 3, Count: 1}, top.Item{ID: 2, Count: 1}, top.Item{ID: 1, Count: 1})
 	})
 }

@@ -81,12 +81,12 @@ func (ws *windows) age(now int64) {
 }
 
 // rank computes a board's most-liked list and trending list for each time window.
-func (ws *windows) rank(b Board) map[Query]ranking {
+func (ws *windows) rank(b Board, omitted map[likes.ItemID]bool) map[Query]ranking {
 	items := ws.boards[b]
 	var byCount, byWeight [AllTime]ranking
 	for id, s := range items {
 		for w, sum := range s {
-			if sum.count > 0 {
+			if sum.count > 0 && !omitted[id] {
 				byCount[w].offer(Item{id, sum.count}, Depth)
 				byWeight[w].offer(Item{id, int64(math.Round(sum.weight * 1e6))}, Depth) // rounding keeps equal weights equal
 			}

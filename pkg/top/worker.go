@@ -35,6 +35,9 @@ type worker struct {
 	stored map[int64][]byte
 	// ranking is how long it took to compute the lists last time.
 	ranking time.Duration
+	// omitted holds the deleted and hidden items of each crowded board.
+	omitted   map[Board]map[likes.ItemID]bool
+	nextSweep time.Time
 }
 
 // Run keeps the lists current until the context ends.
@@ -60,6 +63,10 @@ func (l *Lists) Run(ctx context.Context) {
 func (w *worker) minute() int64 { return w.Now().Unix() / 60 }
 
 func (w *worker) load(ctx context.Context) error {
+	w.omitted = map[Board]map[likes.ItemID]bool{}
+	for _, b := range w.job.State.Crowded {
+		w.omitted[b] = map[likes.ItemID]bool{}
+	}
 	err := outbox.Walk(ctx, w.db, outbox.All(tables.TopLists), func(r outbox.Row) error {
 		if w.stored[r.ID] = r.Data; queryOf(r.ID).Window == AllTime {
 			w.allTime[queryOf(r.ID).Board] = new(decodeRanking(r.Data))
@@ -71,10 +78,15 @@ func (w *worker) load(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	if err := w.loadWindows(ctx, w.minute()); err != nil || maps.Equal(w.job.State.StartingTotals, w.Feed.StartingTotals) {
+	if err := w.loadWindows(ctx, w.minute()); err != nil || len(w.omitted) == 0 && maps.Equal(w.job.State.StartingTotals, w.Feed.StartingTotals) {
 		return err
 	}
-	// The setting has changed counts without an entry in the feed.
+	for b := range w.omitted {
+		if err := w.clearBoard(ctx, b); err != nil {
+			return err
+		}
+	}
+	// The previous worker has omitted items, or the setting has changed counts without an entry in the feed.
 	if err := w.recountAll(ctx); err != nil {
 		return err
 	}
@@ -88,6 +100,9 @@ func (w *worker) step(ctx context.Context) (more bool, err error) {
 			return false, err
 		}
 	}
+	if err := w.sweep(ctx); err != nil {
+		return false, err
+	}
 	deltas, touched := map[bucket]int64{}, map[store.Key]bool{}
 	next, more, err := w.Feed.Scan(ctx, w.job.State.Cursor, maxStep, func(e outbox.Entry, _ time.Time) bool {
 		if b, ok := w.bucketOf(e.Edge, e.Before); ok {
@@ -99,7 +114,7 @@ func (w *worker) step(ctx context.Context) (more bool, err error) {
 		touched[store.KeyOf(e.Edge)] = true
 		return true
 	})
-	if err != nil || next == w.job.State.Cursor && w.job.State.Minute == w.windows.now {
+	if err != nil || next == w.job.State.Cursor && w.job.State.Minute == w.windows.now && len(w.windows.dirty) == 0 {
 		return false, err
 	}
 	for b, n := range deltas {
@@ -148,8 +163,14 @@ func (w *worker) recount(ctx context.Context, keys []store.Key) error {
 		}
 		r := w.allTime[b]
 		r.items = slices.DeleteFunc(r.items, func(item Item) bool { _, ok := counts[item.ID]; return ok })
+		maps.DeleteFunc(counts, func(id likes.ItemID, n int64) bool { return n <= 0 || (Item{id, n}).Compare(r.floor) >= 0 })
+		if err := w.omit(ctx, b, slices.Collect(maps.Keys(counts))); err != nil {
+			return err
+		}
 		for id, n := range counts {
-			r.offer(Item{id, n}, candidates)
+			if !w.omitted[b][id] {
+				r.offer(Item{id, n}, candidates)
+			}
 		}
 		r.cut(candidates)
 	}
@@ -161,7 +182,7 @@ func (w *worker) recount(ctx context.Context, keys []store.Key) error {
 func (w *worker) publish(ctx context.Context, cursor changes.Cursor, rows []outbox.Row) error {
 	began := time.Now()
 	for b := range w.windows.dirty {
-		lists := w.windows.rank(b)
+		lists := w.windows.rank(b, w.omitted[b])
 		if r := w.allTime[b]; r != nil {
 			lists[Query{Board: b, Window: AllTime}] = *r
 		}
