@@ -6,6 +6,7 @@
 package outbox
 
 import (
+	"bytes"
 	"context"
 	"math"
 	"math/rand/v2"
@@ -31,6 +32,12 @@ type Store interface {
 	// EditRows applies an edit in one transaction. It returns false if the edit's condition fails.
 	EditRows(ctx context.Context, e Edit) (bool, error)
 }
+
+// Follower is a [Store] that must skip deleted rows when its outbox is polled.
+type Follower interface{ FollowOutbox() Reader }
+
+// Reader returns the first rows of an outbox, like [Store.ReadRows]. It is not safe for concurrent use.
+type Reader func(ctx context.Context, limit int) ([]Row, error)
 
 // Row is a row of a derived table.
 type Row struct {
@@ -69,6 +76,16 @@ func Walk(ctx context.Context, db Store, r Range, f func(Row) error) error {
 			return err
 		}
 	}
+}
+
+// Rewrite replaces the data of each row of a table. It skips a row that is changed or deleted meanwhile.
+func Rewrite(ctx context.Context, db Store, t *tables.Table, edit func(Row) []byte) error {
+	return Walk(ctx, db, All(t), func(r Row) (err error) {
+		if data := edit(r); !bytes.Equal(data, r.Data) {
+			_, err = db.EditRows(ctx, Edit{If: &r, Put: []Row{{t, r.ID, data}}})
+		}
+		return err
+	})
 }
 
 // Edit deletes rows and then writes others.
