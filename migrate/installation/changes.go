@@ -3,6 +3,7 @@ package installation
 import (
 	"context"
 	"errors"
+	"path/filepath"
 
 	"likectl/migrate"
 	"likectl/pkg/changes"
@@ -23,6 +24,9 @@ func (t *Tier) NewFeed() *changes.Feed {
 	f := &changes.Feed{
 		Registers: t.feedHasRegisters, Instance: "command " + InstanceName(t.Config), Alone: t.shared == nil, Log: t.log,
 		Edges: t.Store, StartingTotals: map[likes.Counter]likes.Counter{}, Catalog: t.Catalog, IDs: t.Codec, Types: t.Types(),
+	}
+	if t.shared == nil {
+		f.EndFile = filepath.Join(t.Config.Data, "feed-end.json")
 	}
 	for _, c := range APICounters(t.Config) {
 		if c.StartingTotals != 0 {

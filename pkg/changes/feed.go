@@ -42,6 +42,8 @@ type Feed struct {
 	Alone     bool
 	Retention time.Duration
 	Log       *slog.Logger
+	// EndFile, if set, is a file beside an embedded database. It reveals that files were restored from a copy.
+	EndFile string
 
 	Edges store.Edges
 	// StartingTotals maps a counter, such as likes, to a second counter that holds the totals imported from another
@@ -53,6 +55,12 @@ type Feed struct {
 
 	behind sync.Map               // maps a job's id to the time of its oldest pending work
 	seen   atomic.Pointer[Cursor] // the end of the feed when this process last read it
+
+	savedEnd Cursor       // the end in EndFile
+	timeline atomic.Int64 // the first database's timeline when this process last read it
+	process  atomic.Int64 // a random id of this process
+	outboxes sync.Map     // maps a database's number to its [outbox.Reader]
+	leases   sync.Map     // maps a job's id to the lease that runOnce last saw
 }
 
 // pollEvery is how often idle jobs check for changes.
@@ -89,9 +97,13 @@ func (f *Feed) Remove(ctx context.Context) error {
 func (f *Feed) Run(ctx context.Context, hooks []Webhook) {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
-	// Create the feed now if it is missing, so that the jobs do not race to create it. If this fails,
-	// the jobs report the error.
-	_, _ = f.head(ctx)
+	// This also creates a missing feed, so that the jobs do not race to create it.
+	for err := f.checkEndFile(ctx); err != nil && f.EndFile != ""; err = f.checkEndFile(ctx) {
+		if retry.Sleep(ctx, time.Second) != nil {
+			return
+		}
+		f.Log.Warn("the change feed has not started yet, and is retried", "error", err)
+	}
 	for _, h := range hooks {
 		// Set a new webhook's cursor before any more entries enter the feed. If this fails, the webhook's job retries.
 		_ = runOnce(ctx, f, h.job(), startAtEnd)

@@ -206,3 +206,22 @@ func TestHandoverReleasesWhatTheOldTierMissed(t *testing.T) {
 		require.Empty(t, held)
 	}
 }
+
+func TestAStartingTotalReachesTheFeed(t *testing.T) {
+	feedtest.Each(t, func(t *testing.T, r feedtest.Rig) {
+		earlier := likes.ConfiguredCounter(10, true)
+		r.Feed.StartingTotals = map[likes.Counter]likes.Counter{likes.Likes: earlier}
+		r.Replay(like(1, 1))
+		require.NoError(t, r.Feed.Record(t.Context()))
+		merged := store.StartingTotal{Key: store.Key{Counter: earlier, Item: likes.Item{Type: 1, ID: 1}}, N: 500, From: likes.Item{Type: 1, ID: 2}}
+		for range 2 {
+			_, err := r.DB.SetStartingTotals(t.Context(), []store.StartingTotal{merged})
+			require.NoError(t, err)
+		}
+		all := read(r, "", 10).Changes
+		require.Equal(t, []string{"nobody like 1 merge", "nobody unlike 1 merge"}, lines(all))
+		require.Equal(t, all[0].EdgeID, all[1].EdgeID)
+		require.Equal(t, "likes", all[1].Counter)
+		require.EqualValues(t, 501, *all[1].Count)
+	})
+}

@@ -30,7 +30,7 @@ type handover struct {
 func (h *handover) counts(k outbox.Kind) bool { return h.Registers == (k == outbox.Registers) }
 
 // admit decodes outbox rows from database n, and returns the entries that belong in the feed.
-func (h *handover) admit(ctx context.Context, first Database, n int, rows []outbox.Row, edit *outbox.Edit) (admitted []outbox.Entry, err error) {
+func (h *handover) admit(ctx context.Context, f *Feed, n int, rows []outbox.Row, edit *outbox.Edit) (admitted []outbox.Entry, err error) {
 	held := outbox.Range{Table: tables.HeldChanges, From: int64(n)<<48 + 1, To: int64(n)<<48 + h.Held}
 	for _, row := range rows {
 		switch kind, entries := outbox.Decode(row.Data); kind {
@@ -40,10 +40,10 @@ func (h *handover) admit(ctx context.Context, first Database, n int, rows []outb
 		case outbox.UseSQL, outbox.UseRegisters:
 			if kind != outbox.Use(h.Registers) {
 				var all []outbox.Row
-				if err := outbox.Walk(ctx, first, held, func(r outbox.Row) error { all = append(all, r); return nil }); err != nil {
+				if err := outbox.Walk(ctx, f.Databases[0], held, func(r outbox.Row) error { all = append(all, r); return nil }); err != nil {
 					return nil, err
 				}
-				admitted = append(admitted, h.missed(append(all, edit.Put...))...)
+				admitted = append(admitted, h.missed(append(all, edit.Put...), f.Hasher())...)
 			}
 			edit.Delete, edit.Put = append(edit.Delete, held), nil
 			*h, held.To = handover{Registers: kind == outbox.UseRegisters}, 0
@@ -62,27 +62,27 @@ func (h *handover) admit(ctx context.Context, first Database, n int, rows []outb
 
 // missed returns the entries in the given rows that only the migration's new tier has applied. It skips an entry if
 // the old tier has an equal or later entry for the same edge.
-func (h *handover) missed(held []outbox.Row) (missed []outbox.Entry) {
-	last := map[likes.Edge]outbox.Entry{}
+func (h *handover) missed(held []outbox.Row, hash func(outbox.Entry) uint64) (missed []outbox.Entry) {
+	last := map[uint64]outbox.Entry{} // by the hash of the edge, since some of its entries may be anonymized
 	var candidates []outbox.Entry
 	for _, row := range held {
 		kind, entries := outbox.Decode(row.Data)
 		for _, e := range entries {
 			if h.counts(kind) {
-				last[e.Edge] = e
+				last[hash(e)] = e
 			} else if !e.Counter.IsTally() {
 				candidates = append(candidates, e)
 			}
 		}
 	}
 	for _, e := range candidates {
-		if old, ok := last[e.Edge]; ok {
+		if old, ok := last[hash(e)]; ok {
 			if _, newer := (likes.Register{Liked: old.After.Liked(), Clock: old.Clock}).Replay(e.After.Liked(), e.Clock, e.After.Time()); !newer {
 				continue
 			}
 			e.Before = old.After
 		}
-		last[e.Edge], missed = e, append(missed, e)
+		last[hash(e)], missed = e, append(missed, e)
 	}
 	return missed
 }

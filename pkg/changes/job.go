@@ -152,10 +152,24 @@ func RunJob[S any](ctx context.Context, f *Feed, id int64, name string, work fun
 	}
 }
 
+// abandoned reports whether the job's row has stayed the same over the calls of the last leaseTTL.
+func (j *Job[S]) abandoned() bool {
+	type lease struct {
+		nonce int64
+		since time.Time
+	}
+	stored, _ := j.feed.leases.Load(j.id)
+	if last, ok := stored.(lease); ok && last.nonce == j.row.Nonce {
+		return time.Since(last.since) > leaseTTL
+	}
+	j.feed.leases.Store(j.id, lease{j.row.Nonce, time.Now()})
+	return false
+}
+
 // runOnce runs work unless another instance has the job.
 func runOnce[S any](ctx context.Context, f *Feed, id int64, work func(context.Context, *Job[S]) error) error {
 	j, err := LoadJob[S](ctx, f, id)
-	if err == nil && j.free() {
+	if err == nil && (j.free() || j.abandoned()) {
 		err = j.run(ctx, work)
 	}
 	if errors.Is(err, errTakenOver) {

@@ -76,13 +76,13 @@ func (f *Feed) read(ctx context.Context, from Cursor, limit int) (b batch, err e
 		})
 	}
 	if err == nil && len(entries) > 0 {
-		b.changes, err = f.describe(ctx, entries, b.entered)
+		b.changes, err = f.describe(ctx, entries, b.entered, b.next.salt())
 	}
 	return b, err
 }
 
 // describe looks up the names, owners and counts of entries.
-func (f *Feed) describe(ctx context.Context, entries []outbox.Entry, entered []time.Time) ([]Change, error) {
+func (f *Feed) describe(ctx context.Context, entries []outbox.Entry, entered []time.Time, salt int64) ([]Change, error) {
 	keys := tables.Map(entries, func(e outbox.Entry) store.Key { return store.KeyOf(e.Edge) })
 	slices.SortFunc(keys, store.Key.Compare)
 	keys = slices.Compact(keys)
@@ -112,7 +112,7 @@ func (f *Feed) describe(ctx context.Context, entries []outbox.Entry, entered []t
 		}
 		edge := fmt.Sprintf("%016x%016x", hash(outbox.Entry{Edge: store.CellOf(keys[k])}), hash(e))
 		all[i] = Change{
-			ID: fmt.Sprintf("%s-%016x%d", edge, int64(e.Clock), op), EdgeID: edge, UserID: orNil(userNames[userOf(e)]),
+			ID: fmt.Sprintf("%s-%016x%d", edge, int64(e.Clock)^salt, op), EdgeID: edge, UserID: orNil(userNames[userOf(e)]),
 			ItemID: itemNames[int64(e.Item.ID)], ItemType: f.Types.Name(e.Item.Type), Counter: f.Types.Counters.Name(e.Counter), Action: op.String(),
 			OwnerID: orNil(userNames[int64(facts[k].Owner)]), Time: timeOf(e, entered[i]), Cause: e.Cause.String(),
 		}

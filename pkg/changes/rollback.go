@@ -2,6 +2,7 @@ package changes
 
 import (
 	"context"
+	"errors"
 	"math"
 	"math/rand/v2"
 	"time"
@@ -19,7 +20,7 @@ import (
 func expireCursors(ctx context.Context, j *Job[head], database int) error {
 	j.feed.Log.Error("a database may have lost changes in a failover or restore; feed cursors expire, webhooks get gap: true, and the top lists are filled again",
 		"database", database)
-	j.State.End.Feed = rand.Int64() | 1
+	j.State.End.Feed = newFeedID(true)
 	j.State.Start = j.State.End
 	return j.Save(ctx, outbox.Edit{})
 }
@@ -65,9 +66,11 @@ func (f *Feed) countBatch(ctx context.Context, j *Job[head], n int) error {
 
 // watch runs on every server, so that each has seen a recent end of the feed when the first database fails over.
 func (f *Feed) watch(ctx context.Context) {
+	defer f.saveEnd()
 	for watching := false; ctx.Err() == nil; _ = retry.Sleep(ctx, time.Second) {
 		if f.checkTimeline(ctx, watching) == nil { // the jobs report outages
 			watching = true
+			f.saveEnd()
 		}
 	}
 }
@@ -75,15 +78,12 @@ func (f *Feed) watch(ctx context.Context) {
 // checkTimeline stores the first database's timeline, which changes in a failover or a point-in-time restore. If no
 // server was watching at that time, a loss cannot be ruled out, and the cursors expire.
 func (f *Feed) checkTimeline(ctx context.Context, watching bool) error {
-	var timeline int64 // 0 in SQLite
-	if db, ok := f.Databases[0].(store.SlotMaps); ok {
-		_, epoch, err := db.SlotMap(ctx)
-		if err != nil {
-			return err
-		}
-		timeline = int64(epoch) & math.MaxUint32 // slot moves change only the high bits
+	timeline, err := f.readTimeline(ctx)
+	if err != nil {
+		return err
 	}
-	if _, err := f.head(ctx); err != nil {
+	h, err := f.head(ctx)
+	if err != nil {
 		return err
 	}
 	stored, err := LoadJob[int64](ctx, f, timelineRow)
@@ -98,14 +98,56 @@ func (f *Feed) checkTimeline(ctx context.Context, watching bool) error {
 		if err := stored.Save(ctx, outbox.Edit{}); err != nil {
 			return err
 		}
-		j, err := LoadJob[head](ctx, f, sequencerJob)
-		if err != nil {
-			return err
-		}
-		if err := expireCursors(ctx, j, 0); err != nil {
+		if err := f.expire(ctx, h.End.Feed); err != nil {
 			return err
 		}
 	}
 	stored.State = timeline
 	return stored.Save(ctx, outbox.Edit{})
+}
+
+// readTimeline returns the first database's timeline, or 0 in SQLite.
+func (f *Feed) readTimeline(ctx context.Context) (int64, error) {
+	db, ok := f.Databases[0].(store.SlotMaps)
+	if !ok {
+		return 0, nil
+	}
+	_, epoch, err := db.SlotMap(ctx)
+	timeline := int64(epoch) & math.MaxUint32 // slot moves change only the high bits
+	if err == nil {
+		f.timeline.Store(timeline)
+	}
+	return timeline, err
+}
+
+// expire expires the cursors, unless the feed has a newer id than the given one.
+func (f *Feed) expire(ctx context.Context, id int64) error {
+	for {
+		j, err := LoadJob[head](ctx, f, sequencerJob)
+		if err == nil && j.State.End.Feed == id {
+			err = expireCursors(ctx, j, 0)
+		}
+		if !errors.Is(err, errTakenOver) {
+			return err
+		}
+	}
+}
+
+// checkSender makes this process a webhook's sender. Only the sender knows the last changes that it has sent. So if it
+// has not survived a failover, a loss cannot be ruled out, whatever other servers have seen.
+func checkSender(ctx context.Context, j *Job[subscription]) error {
+	f, s := j.feed, &j.State
+	f.process.CompareAndSwap(0, rand.Int64())
+	timeline, err := f.readTimeline(ctx)
+	if err == nil && s.Sender != f.process.Load() && s.Timeline != timeline && s.Timeline != 0 && timeline != 0 {
+		err = f.expire(ctx, s.Sent.Feed)
+	}
+	if err == nil {
+		_, err = f.head(ctx) // compares the feed with the end that this process has seen
+	}
+	if err != nil {
+		return err
+	}
+	s.Sender, s.Timeline = f.process.Load(), timeline
+	return j.Save(ctx, outbox.Edit{})
 }

@@ -59,11 +59,48 @@ func begin(ctx context.Context, j *Job[head]) error {
 	if j.State.End.Feed != 0 {
 		return nil
 	}
-	j.State.End.Feed = rand.Int64() | 1
+	gap, err := j.feed.Databases[0].Tables().Note(ctx, gapNote)
+	if err != nil {
+		return err
+	}
+	j.State.End.Feed = newFeedID(gap != "")
 	return j.Save(ctx, outbox.Edit{})
 }
 
+// newFeedID returns an odd id for a store's first feed, and an even id for a feed that follows a gap.
+func newFeedID(afterGap bool) int64 {
+	if afterGap {
+		return rand.Int64()&^1 | 2
+	}
+	return rand.Int64() | 1
+}
+
+// salt is mixed into the ids of changes. A write that was lost in a gap may be made again, and consumers must not take
+// it for a duplicate. First feeds have no salt, so that all regions give a change the same id.
+func (c Cursor) salt() int64 {
+	if c.Feed%2 == 0 {
+		return c.Feed
+	}
+	return 0
+}
+
+// readOutbox returns the first rows of database n's outbox.
+func (f *Feed) readOutbox(ctx context.Context, n int) ([]outbox.Row, error) {
+	db, ok := f.Databases[n].(outbox.Follower)
+	if !ok {
+		return f.Databases[n].ReadRows(ctx, outbox.All(tables.Outbox), outboxRows)
+	}
+	stored, _ := f.outboxes.LoadAndDelete(n) // a reader is for one goroutine at a time
+	read, ok := stored.(outbox.Reader)
+	if !ok {
+		read = db.FollowOutbox()
+	}
+	defer f.outboxes.Store(n, read)
+	return read(ctx, outboxRows)
+}
+
 func (f *Feed) sequence(ctx context.Context, j *Job[head]) error {
+	f.outboxes.Clear() // a migration may have copied rows with low ids meanwhile
 	err := errors.Join(f.Record(ctx), f.catchUp(ctx, j))
 	for err == nil {
 		j.Behind(time.Now())
@@ -98,7 +135,7 @@ func (f *Feed) sequenceAll(ctx context.Context, j *Job[head]) (more bool, down e
 				continue
 			}
 		}
-		rows, err := db.ReadRows(ctx, outbox.All(tables.Outbox), outboxRows)
+		rows, err := f.readOutbox(ctx, n)
 		if err == nil && n > 0 && len(rows) > 0 {
 			err = f.countBatch(ctx, j, n)
 		}
@@ -123,12 +160,12 @@ func (f *Feed) sequenceAll(ctx context.Context, j *Job[head]) (more bool, down e
 func (f *Feed) move(ctx context.Context, j *Job[head], n int, rows []outbox.Row) error {
 	h, s := &j.State, &j.State.Sources[n]
 	var edit outbox.Edit
-	entries, err := s.admit(ctx, f.Databases[0], n, rows, &edit)
+	entries, err := s.admit(ctx, f, n, rows, &edit)
 	if err != nil {
 		return err
 	}
 	entries = slices.DeleteFunc(entries, func(e outbox.Entry) bool { return e.Before == e.After && !e.Erased() && !e.Repaired() })
-	for part := range slices.Chunk(entries, pageSize) {
+	for part := range slices.Chunk(f.withTotals(entries), pageSize) {
 		h.End.Position, h.End.Stamp = h.End.Position+int64(len(part)), max(h.End.Stamp, time.Now().UnixMicro())
 		edit.Put = append(edit.Put, page{h.End.Position, h.End.Stamp, part}.row())
 		if slices.ContainsFunc(part, outbox.Entry.Erased) {

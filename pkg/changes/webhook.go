@@ -42,7 +42,11 @@ type subscription struct {
 	Sent Cursor
 	// Gap is true if changes may have been skipped and the receiver has not been notified yet.
 	Gap bool
+	// Sender is the process that sends, and Timeline the last timeline that it has seen; see [checkSender].
+	Sender, Timeline int64
 }
+
+var errTooLarge = errors.New("status 413")
 
 func (h Webhook) job() int64 {
 	sum := sha256.Sum256([]byte(h.URL))
@@ -98,7 +102,7 @@ func startAtEnd(ctx context.Context, j *Job[subscription]) error {
 // other region may have been even further behind, so trail also sets Gap to warn the receiver.
 func trail(ctx context.Context, j *Job[subscription]) error {
 	j.feed.behind.Delete(j.id)
-	j.State.Gap = true
+	j.State.Gap, j.State.Timeline = true, 0
 	if err := j.Save(ctx, outbox.Edit{}); err != nil {
 		return err
 	}
@@ -122,12 +126,19 @@ func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
 	for err == nil && h.Standby {
 		err = trail(ctx, j)
 	}
-	for err == nil {
+	if err == nil {
+		err = checkSender(ctx, j)
+	}
+	for gapID := rand.Int64() | 1; err == nil; {
+		if j.State.Timeline != f.timeline.Load() {
+			err = checkSender(ctx, j)
+			continue
+		}
 		var b batch
 		// Read the batch again for every retry, so that the message names no user who was erased meanwhile.
 		if b, err = f.read(ctx, j.State.Sent, limit); errors.Is(err, ErrExpired) {
 			f.Log.Error("changes expired before a webhook accepted them; it continues with the oldest that is left, and gets gap: true", "webhook", h.host())
-			j.State, err = subscription{Gap: true}, nil
+			j.State.Sent, j.State.Gap, gapID, err = Cursor{}, true, rand.Int64()|1, nil
 			continue
 		} else if err != nil {
 			break
@@ -137,14 +148,21 @@ func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
 		} else if !j.State.Gap {
 			f.behind.Delete(j.id)
 		}
-		if asked, failed := h.send(ctx, client, b, j.State.Gap); failed != nil && ctx.Err() == nil {
+		if !j.State.Gap {
+			gapID = 0
+		}
+		if asked, failed := h.send(ctx, client, b, gapID); errors.Is(failed, errTooLarge) && len(b.changes) > 1 {
+			h.MaxBatch, limit = len(b.changes)/2, len(b.changes)/2
+			f.Log.Warn("a webhook answered 413, and gets smaller batches; lower changes.webhook_batch", "webhook", h.host(), "batch", limit)
+			continue
+		} else if failed != nil && ctx.Err() == nil {
 			pause := min(max(backoff-rand.N(backoff/4), asked), lastRetry)
 			f.Log.Warn("a webhook failed; its changes are kept and sent again", "webhook", h.host(), "in", pause.Round(time.Second), "error", failed)
 			limit, backoff, err = max(1, len(b.changes)), min(2*backoff, lastRetry), retry.Sleep(ctx, pause)
 			continue
 		}
 		if limit, backoff, err = h.MaxBatch, firstRetry, ctx.Err(); err == nil && (b.next != j.State.Sent || j.State.Gap) {
-			j.State = subscription{Sent: b.next}
+			j.State.Sent, j.State.Gap = b.next, false
 			err = j.Save(ctx, outbox.Edit{})
 		}
 		if err == nil && !b.more {
@@ -155,12 +173,12 @@ func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
 }
 
 // send posts a batch, unless there is nothing to report. On failure it also returns the receiver's
-// Retry-After.
-func (h Webhook) send(ctx context.Context, client *http.Client, b batch, gap bool) (time.Duration, error) {
-	if len(b.changes) == 0 && !gap {
+// Retry-After. gapID is 0, or identifies a gap before the batch.
+func (h Webhook) send(ctx context.Context, client *http.Client, b batch, gapID int64) (time.Duration, error) {
+	if len(b.changes) == 0 && gapID == 0 {
 		return 0, nil
 	}
-	req, err := h.request(ctx, b, gap)
+	req, err := h.request(ctx, b, gapID)
 	if err != nil {
 		return 0, err
 	}
@@ -174,10 +192,13 @@ func (h Webhook) send(ctx context.Context, client *http.Client, b batch, gap boo
 		return 0, nil
 	}
 	seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
-	return time.Duration(seconds) * time.Second, fmt.Errorf("status %d", resp.StatusCode)
+	if err = errTooLarge; resp.StatusCode != http.StatusRequestEntityTooLarge {
+		err = fmt.Errorf("status %d", resp.StatusCode)
+	}
+	return time.Duration(seconds) * time.Second, err
 }
 
-func (h Webhook) request(ctx context.Context, b batch, gap bool) (*http.Request, error) {
+func (h Webhook) request(ctx context.Context, b batch, gapID int64) (*http.Request, error) {
 	keys, err := h.Secrets()
 	if err != nil {
 		return nil, err
@@ -186,7 +207,10 @@ func (h Webhook) request(ctx context.Context, b batch, gap bool) (*http.Request,
 	if n := len(b.changes); n > 0 {
 		at, content = b.entered[n-1], b.changes[0].ID+b.changes[n-1].ID
 	}
-	body, err := json.Marshal(map[string]any{"type": "likes.changed", "timestamp": at, "data": map[string]any{"changes": b.changes, "gap": gap}})
+	if gapID != 0 { // the receiver may have had the same changes in a message without the gap
+		content += strconv.FormatInt(gapID, 10)
+	}
+	body, err := json.Marshal(map[string]any{"type": "likes.changed", "timestamp": at, "data": map[string]any{"changes": b.changes, "gap": gapID != 0}})
 	if err != nil {
 		return nil, err
 	}
