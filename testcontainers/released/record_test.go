@@ -47,7 +47,7 @@ func record(t *testing.T, name, file string) {
 	args := stores[name].flags(t, data)
 	var postgres *containers.Postgres
 	var dsn string
-	if name == "postgres-spool" {
+	if strings.HasPrefix(name, "postgres-") {
 		postgres = containers.StartPostgres(t)
 		dsn = postgres.Database(t)
 		env = onServers(t, dsn)
@@ -60,6 +60,10 @@ func record(t *testing.T, name, file string) {
 	status := http.StatusOK
 	if strings.Contains(stores[name].config, product) {
 		requests = append(requests, fillProduct(t, s, service)...)
+	}
+	hasFeeds := strings.Contains(stores[name].config, feeds)
+	if hasFeeds {
+		requests = append(requests, feedRequests(t, s, service)...)
 	}
 	switch to := stores[name].migrateTo; {
 	case to == "postgres":
@@ -87,7 +91,7 @@ func record(t *testing.T, name, file string) {
 	write(t, s, edge(http.MethodPost, "save", service, `"user_id":"1","item_id":"1"`), status)
 	write(t, s, edge(http.MethodDelete, "like", service, `"user_id":"1","item_id":"1"`), status)
 	require.NoError(t, s.Kill())
-	if stores[name].migrateTo == "postgres" {
+	if stores[name].migrateTo == "postgres" || name == "postgres-feeds" {
 		dump(t, postgres, dsn, data)
 	}
 	pack(t, data, file)
@@ -95,6 +99,10 @@ func record(t *testing.T, name, file string) {
 	copied := unpack(t, file)
 	s = serve(t, *binary, name, copied)
 	counted(t, s, `"likes":4`, `"saves":2`, `"views":1`)
+	if hasFeeds {
+		shows(t, s, get(topLikes), `"count":4`)
+		shows(t, s, get(topLikes+"&counter=saves"), `"count":2`)
+	}
 	want := expected{Expires: time.Now().AddDate(0, 0, 3650)}
 	for _, r := range requests {
 		a := r.send(t, s.URL)
@@ -142,6 +150,31 @@ func fillProduct(t *testing.T, s *tiertest.Server, service string) (shows []requ
 	return shows
 }
 
+const topLikes = "/v1/top?item_type=post"
+
+// feedRequests returns the requests that show the top lists, and the changes so far: all of them, and those after a
+// cursor. Later changes are left out, since they get their ids when the store is opened.
+func feedRequests(t *testing.T, s *tiertest.Server, service string) []request {
+	t.Helper()
+	changes := func(query string) request {
+		return request{Method: http.MethodGet, Path: "/v1/changes?" + query, Token: service}
+	}
+	write(t, s, like(service, "5", "5"), http.StatusOK)
+	shows(t, s, get(topLikes), `"item_id":"5"`)
+	var all, first struct {
+		Changes []any
+		Next    string `json:"next_cursor"`
+	}
+	require.NoError(t, json.Unmarshal([]byte(write(t, s, changes("limit=100"), http.StatusOK).body), &all))
+	require.NoError(t, json.Unmarshal([]byte(write(t, s, changes("limit=2"), http.StatusOK).body), &first))
+	n := len(all.Changes) - 1
+	require.Greater(t, n, 5)
+	return []request{
+		changes(fmt.Sprint("limit=", n)), changes(fmt.Sprint("limit=", n-2, "&cursor=", first.Next)),
+		get(topLikes), get(topLikes + "&counter=saves"), get(topLikes + "&counter=views"),
+	}
+}
+
 const counts = "/v1/count?item_type=post&item_id=1&counter_types=likes,saves,views"
 
 // fill stores one of everything, and returns the requests that show it. The first one shows
@@ -183,8 +216,13 @@ func fill(t *testing.T, s *tiertest.Server, service, data string) []request {
 
 func counted(t *testing.T, s *tiertest.Server, want ...string) {
 	t.Helper()
+	shows(t, s, get(counts), want...)
+}
+
+func shows(t *testing.T, s *tiertest.Server, r request, want ...string) {
+	t.Helper()
 	eventually(t, func() error {
-		body := get(counts).send(t, s.URL).body
+		body := r.send(t, s.URL).body
 		for _, w := range want {
 			if !strings.Contains(body, w) {
 				return fmt.Errorf("no %s in %s", w, body)

@@ -45,12 +45,18 @@ type setup struct {
 const product = `embedded: true, ids: {users: text, items: text}, lists: {latest_likers: true},
   counters: {up: {id: 12, kind: set, group: vote}, down: {id: 13, kind: set, group: vote}}`
 
+// feeds turns on the change feed and the top lists, and keeps the recorded changes from expiring.
+const feeds = ", changes: {enabled: true, retention: 87600h}, top: {enabled: true}"
+
 var stores = map[string]setup{
 	"sqlite":             {config: "tier: 1, embedded: true", backup: true},
 	"postgres-spool":     {config: "tier: 2"},
 	"embedded-log":       {config: "tier: 3, embedded: true", backlog: true},
 	"tier4-text-ids":     {config: "tier: 4, " + product, backlog: true, backup: true},
 	"tier5-text-ids":     {config: "tier: 5, " + product},
+	"sqlite-feeds":       {config: "tier: 1, " + product + feeds},
+	"postgres-feeds":     {config: "tier: 2" + feeds},
+	"tier4-feeds":        {config: "tier: 4, " + product + feeds, backlog: true},
 	"moving-to-tier4":    {config: "tier: 3, embedded: true", migrateTo: "4"},
 	"moving-to-postgres": {config: "tier: 1, embedded: true", migrateTo: "postgres"},
 }
@@ -102,6 +108,7 @@ func TestWhatTheReleaseStoredOpensWhole(t *testing.T) {
 		for _, file := range files {
 			name := strings.TrimSuffix(filepath.Base(file), ".zip")
 			t.Run(name, func(t *testing.T) {
+				t.Parallel()
 				data := unpack(t, file)
 				s := serve(t, bin, name, data)
 				requireWhole(t, bin, s, data)
@@ -186,8 +193,8 @@ func serve(t *testing.T, bin, name, data string) *tiertest.Server {
 	if dump, err := os.ReadFile(filepath.Join(data, dumpFile)); err == nil {
 		server := containers.SharedPostgres(t)
 		dsn := server.Database(t)
-		require.NoError(t, server.Copy(t.Context(), "/tmp/"+dumpFile, dump))
-		_, err := server.Exec(t.Context(), "psql", "-U", "postgres", "-v", "ON_ERROR_STOP=1", "-1qf", "/tmp/"+dumpFile, database(dsn))
+		require.NoError(t, server.Copy(t.Context(), "/tmp/"+database(dsn), dump))
+		_, err := server.Exec(t.Context(), "psql", "-U", "postgres", "-v", "ON_ERROR_STOP=1", "-1qf", "/tmp/"+database(dsn), database(dsn))
 		require.NoError(t, err)
 		if target = postgresTarget(t, dsn); stores[name].migrateTo == "" {
 			env = onServers(t, dsn)

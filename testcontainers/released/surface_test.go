@@ -107,7 +107,7 @@ func routes(t *testing.T, s *tiertest.Server, admin string) (lines []string) {
 		}
 	}
 	for _, path := range strings.Fields(`/metrics /healthz /readyz item_types hot replay reconcile walk liked_by estimate spool/discard
-		backup contents keys merge_items migrate shards starting_totals texts
+		backup barrier catalog changes contents keys merge_items migrate shards starting_totals texts
 		erasures/begin erasures/step erasures/record erasures/unfinished erasures/remains erasures/receipt`) {
 		if path[0] != '/' {
 			path = "/admin/v1/" + path
