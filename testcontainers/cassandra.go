@@ -71,13 +71,15 @@ func cassandraReady(addr string) func(context.Context) error {
 }
 
 func openCassandra(ctx context.Context, options string) (*Cassandra, error) {
-	ports, err := porttest.Free(ctx, 1)
+	ports, err := porttest.Free(ctx, 3)
 	if err != nil {
 		return nil, err
 	}
+	env := cassandraOnHost("127.0.0.1", ports[0], ports[1], ports[2])
+	env["JVM_EXTRA_OPTS"] += options
 	c, err := run(ctx, spec{
-		image: cassandraImage, port: 9042, hostPorts: ports,
-		options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(cassandraEnv("127.0.0.1", options))},
+		image: cassandraImage, hostPorts: ports, onHost: true, data: "/var/lib/cassandra",
+		options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(env)},
 		ready:   cassandraReady(loopback(ports[0])),
 	})
 	if err != nil {

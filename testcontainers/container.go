@@ -49,9 +49,10 @@ type Container struct {
 // spec says what to run. The server listens on the same ports inside as outside when hostPorts is nil.
 type spec struct {
 	image     string
-	port      int   // the server's port inside the container, published on hostPorts[0]
-	hostPorts []int // further ones are published under the same number
-	onHost    bool  // run it on the machine's own network, where it listens on hostPorts by itself
+	port      int    // the server's port inside the container, published on hostPorts[0]
+	hostPorts []int  // further ones are published under the same number
+	onHost    bool   // run it on the machine's own network, where it listens on hostPorts by itself
+	data      string // the folder in which the server stores, if that may be in memory
 	options   []testcontainers.ContainerCustomizer
 	ready     func(context.Context) error // nil when the server answers; tried until it does
 }
@@ -85,9 +86,16 @@ func run(ctx context.Context, s spec) (*Container, error) {
 	for p := range bindings {
 		exposed = append(exposed, p.String())
 	}
-	host := func(h *container.HostConfig) { h.PortBindings, h.ShmSize = bindings, sharedMemory }
+	var mode container.NetworkMode
 	if s.onHost {
-		exposed, host = nil, func(h *container.HostConfig) { h.NetworkMode, h.ShmSize = "host", sharedMemory }
+		exposed, bindings, mode = nil, nil, "host"
+	}
+	binds, err := inMemory(s.data)
+	if err != nil {
+		return nil, errors.Join(err, docker.Close())
+	}
+	host := func(h *container.HostConfig) {
+		h.NetworkMode, h.PortBindings, h.Binds, h.ShmSize = mode, bindings, binds, sharedMemory
 	}
 	options := append([]testcontainers.ContainerCustomizer{
 		testcontainers.WithExposedPorts(exposed...),
@@ -104,6 +112,20 @@ func run(ctx context.Context, s spec) (*Container, error) {
 		return nil, errors.Join(fmt.Errorf("start %s (testcontainers/images/setup.sh makes the images): %w", s.image, err), c.remove())
 	}
 	return c, nil
+}
+
+// inMemory mounts a server's data folder from LIKECTL_TEST_MEMORY, if that is set; whoever sets it empties it. Unlike a
+// tmpfs of the container, the folder outlives a kill.
+func inMemory(data string) (binds []string, err error) {
+	root := os.Getenv("LIKECTL_TEST_MEMORY")
+	if root == "" || data == "" {
+		return nil, nil
+	}
+	folder, err := os.MkdirTemp(root, "server-")
+	if err != nil {
+		return nil, err
+	}
+	return []string{folder + ":" + data}, os.Chmod(folder, 0o777) // for the image's own user
 }
 
 // sharedMemory is the size of a container's /dev/shm. A parallel vacuum needs more than Docker's default of 64 MB.

@@ -74,14 +74,16 @@ func adoptKafka(ctx context.Context, c *Container) (*Kafka, error) {
 }
 
 func openKafka(ctx context.Context, session time.Duration) (*Kafka, error) {
-	ports, err := porttest.Free(ctx, 1)
+	ports, err := porttest.Free(ctx, 3)
 	if err != nil {
 		return nil, err
 	}
-	addr := "127.0.0.1:" + strconv.Itoa(ports[0])
+	addr := loopback(ports[0])
+	env := kafkaEnv(addr, loopback(ports[1]), loopback(ports[2]), session)
+	env["KAFKA_LOG_DIRS"] = "/var/lib/kafka/data"
 	c, err := run(ctx, spec{
-		image: kafkaImage, port: 9092, hostPorts: ports,
-		options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(kafkaEnv(addr, ":9092", "localhost:9094", "localhost:9093", session))},
+		image: kafkaImage, hostPorts: ports, onHost: true, data: env["KAFKA_LOG_DIRS"],
+		options: []testcontainers.ContainerCustomizer{testcontainers.WithEnv(env)},
 		ready:   func(ctx context.Context) error { return kafkaReady(ctx, addr) },
 	})
 	if err != nil {
@@ -90,12 +92,12 @@ func openKafka(ctx context.Context, session time.Duration) (*Kafka, error) {
 	return &Kafka{Container: c}, nil
 }
 
-// kafkaEnv configures a broker that clients reach at addr. The other addresses are those of its listeners.
-func kafkaEnv(addr, listen, broker, controller string, session time.Duration) map[string]string {
+// kafkaEnv configures a broker that clients reach at addr. The other addresses are those of its internal listeners.
+func kafkaEnv(addr, broker, controller string, session time.Duration) map[string]string {
 	return map[string]string{
 		"KAFKA_NODE_ID":                                  "1",
 		"KAFKA_PROCESS_ROLES":                            "broker,controller",
-		"KAFKA_LISTENERS":                                "PLAINTEXT://" + listen + ",BROKER://" + broker + ",CONTROLLER://" + controller,
+		"KAFKA_LISTENERS":                                "PLAINTEXT://" + addr + ",BROKER://" + broker + ",CONTROLLER://" + controller,
 		"KAFKA_ADVERTISED_LISTENERS":                     "PLAINTEXT://" + addr + ",BROKER://" + broker,
 		"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP":           "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,BROKER:PLAINTEXT",
 		"KAFKA_INTER_BROKER_LISTENER_NAME":               "BROKER",

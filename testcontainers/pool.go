@@ -34,8 +34,9 @@ type slot struct{ *os.File }
 
 // handover is the content of a slot file while its server is free.
 type handover struct {
-	ID    string
-	Ports []int
+	ID     string
+	Ports  []int
+	OnHost bool
 }
 
 // lease returns a server of the pool that no other package uses, and starts one if none is free.
@@ -94,7 +95,7 @@ func (s *slot) take(ctx context.Context) (*Container, error) {
 		return nil, errors.Join(err, provider.Close())
 	}
 	porttest.Hold(h.Ports...)
-	c := &Container{addr: loopback(h.Ports[0]), ports: h.Ports, tc: tc, docker: docker, provider: provider}
+	c := &Container{addr: loopback(h.Ports[0]), ports: h.Ports, onHost: h.OnHost, tc: tc, docker: docker, provider: provider}
 	live.add(c)
 	return c, nil
 }
@@ -102,7 +103,7 @@ func (s *slot) take(ctx context.Context) (*Container, error) {
 // handOver leaves the server running for the next package. The slot stays locked until this
 // process ends, as its ports do.
 func (c *Container) handOver() error {
-	text, err := json.Marshal(handover{ID: c.tc.GetContainerID(), Ports: c.ports})
+	text, err := json.Marshal(handover{ID: c.tc.GetContainerID(), Ports: c.ports, OnHost: c.onHost})
 	if err == nil {
 		_, err = c.slot.WriteAt(text, 0)
 	}

@@ -25,5 +25,6 @@ func TestAServerOfThePoolIsOnePackagesAtATimeAndHandedOnEmpty(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, next.remove()) }()
 	require.Equal(t, first.Addr(), next.Addr())
+	require.True(t, next.onHost, "or healing it would flush the machine's own firewall")
 	require.ErrorContains(t, onPostgres(t.Context(), next.DSN("left_behind"), func(*pgx.Conn) error { return nil }), "does not exist")
 }

@@ -3,6 +3,7 @@ package containers
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,7 +17,7 @@ import (
 	"likectl/pkg/store"
 )
 
-const postgresImage = "postgres:15"
+const postgresImage, postgresData = "postgres:15", "/var/lib/postgresql/data"
 
 // Postgres is a real Postgres server that keeps its promises: fsync, synchronous_commit and full_page_writes are on.
 type Postgres struct {
@@ -27,13 +28,14 @@ type Postgres struct {
 	databases atomic.Int64
 }
 
-// StartPostgres starts a server for this test alone. Settings are "name=value" as in postgresql.conf and win over ours.
+// StartPostgres starts a server for this test alone, always on disk.
+// Settings are "name=value" as in postgresql.conf and win over ours.
 func StartPostgres(tb testing.TB, settings ...string) *Postgres {
 	tb.Helper()
 	return start(tb, func(ctx context.Context) (*Postgres, error) { return openPostgres(ctx, settings) })
 }
 
-// SharedPostgres returns the package's server.
+// SharedPostgres returns the package's server. It cannot be cut off, since it is on the machine's own network.
 func SharedPostgres(tb testing.TB) *Postgres {
 	tb.Helper()
 	return share(tb, sharedPostgres("postgres"))
@@ -46,9 +48,26 @@ func SecondPostgres(tb testing.TB) *Postgres {
 }
 
 func sharedPostgres(name string) kind[*Postgres] {
-	// Tests open thousands of connections, and SCRAM makes each login slow on purpose.
-	login := testcontainers.WithEnv(map[string]string{"POSTGRES_HOST_AUTH_METHOD": "md5", "POSTGRES_INITDB_ARGS": "--auth-host=md5"})
-	return kind[*Postgres]{name, func(ctx context.Context) (*Postgres, error) { return openPostgres(ctx, nil, login) }, adoptPostgres}
+	return kind[*Postgres]{name, openSharedPostgres, adoptPostgres}
+}
+
+func openSharedPostgres(ctx context.Context) (*Postgres, error) {
+	ports, err := porttest.Free(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	c, err := run(ctx, spec{
+		image: postgresImage, hostPorts: ports, onHost: true, data: postgresData, ready: postgresReady(ports[0]),
+		options: []testcontainers.ContainerCustomizer{
+			testcontainers.WithCmd(postgresCommand([]string{"listen_addresses=127.0.0.1"})...),
+			testcontainers.WithEnv(map[string]string{
+				"POSTGRES_PASSWORD": "likectl", "PGPORT": strconv.Itoa(ports[0]),
+				// Tests open thousands of connections, and SCRAM makes each login slow on purpose.
+				"POSTGRES_HOST_AUTH_METHOD": "md5", "POSTGRES_INITDB_ARGS": "--auth-host=md5",
+			}),
+		},
+	})
+	return &Postgres{Container: c, templates: make(map[string]bool)}, err
 }
 
 func adoptPostgres(ctx context.Context, c *Container) (*Postgres, error) {
@@ -74,7 +93,7 @@ func postgresReady(port int) func(context.Context) error {
 	}
 }
 
-func openPostgres(ctx context.Context, settings []string, more ...testcontainers.ContainerCustomizer) (*Postgres, error) {
+func openPostgres(ctx context.Context, settings []string) (*Postgres, error) {
 	ports, err := porttest.Free(ctx, 1)
 	if err != nil {
 		return nil, err
@@ -84,10 +103,10 @@ func openPostgres(ctx context.Context, settings []string, more ...testcontainers
 	// The entrypoint's temporary server listens on a socket only, so an answer over TCP is the real server's.
 	p.Container, err = run(ctx, spec{
 		image: postgresImage, port: 5432, hostPorts: ports,
-		options: append(more,
+		options: []testcontainers.ContainerCustomizer{
 			testcontainers.WithEnv(map[string]string{"POSTGRES_PASSWORD": "likectl"}),
 			testcontainers.WithCmd(command...),
-		),
+		},
 		ready: postgresReady(ports[0]),
 	})
 	if err != nil {

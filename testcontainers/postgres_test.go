@@ -94,7 +94,7 @@ func TestPostgres_SettingsWin(t *testing.T) {
 }
 
 func TestPostgres_CutIsSilentAndHeals(t *testing.T) {
-	p := containers.SharedPostgres(t)
+	p := containers.StartPostgres(t)
 	conn := connect(t, p.MigratedDatabase(t, "notes", migrateNotes))
 	p.Cut(t)
 	begun := time.Now()

@@ -48,7 +48,7 @@ func OpenKafka(ctx context.Context) (*Kafka, error) {
 		return nil, err
 	}
 	addr := loopback(ports[0])
-	env := kafkaEnv(addr, addr, loopback(ports[1]), loopback(ports[2]), time.Hour)
+	env := kafkaEnv(addr, loopback(ports[1]), loopback(ports[2]), time.Hour)
 	// Kafka's own defaults. Those of the substitute image only make it start fast.
 	env["KAFKA_HEAP_OPTS"] = "-Xmx1G -Xms1G"
 	env["KAFKA_JVM_PERFORMANCE_OPTS"] = "-XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35"
