@@ -104,7 +104,7 @@ linters:
           allow:
             - $gostd
             - likectl/pkg/likes
-        # Imports go one way: cmd -> tiers, migrate -> tierN -> stores and ideas -> likes.
+        # Imports go one way: cmd -> migrate -> tiers -> pkg. testcontainers/structure checks the groups within pkg.
         pkg:
           list-mode: lax
           files:
@@ -121,6 +121,22 @@ linters:
           deny:
             - {pkg: likectl/cmd, desc: a tier never imports a command}
             - {pkg: likectl/migrate, desc: a tier never imports migrate}
+        migrate:
+          list-mode: lax
+          files:
+            - '${config-path}/migrate/**'
+          deny:
+            - {pkg: likectl/cmd, desc: migrate never imports a command}
+        tiers-shared:
+          list-mode: lax
+          files:
+            - '${config-path}/tiers/internal/**'
+          deny:
+            - {pkg: likectl/tiers/tier1, desc: shared code would make one tier import another}
+            - {pkg: likectl/tiers/tier2, desc: shared code would make one tier import another}
+            - {pkg: likectl/tiers/tier3, desc: shared code would make one tier import another}
+            - {pkg: likectl/tiers/tier4, desc: shared code would make one tier import another}
+            - {pkg: likectl/tiers/tier5, desc: shared code would make one tier import another}
         tier1:
           list-mode: lax
           files:

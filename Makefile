@@ -3,7 +3,7 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 
 # Without -trimpath every clone would compile the project anew.
-export GOFLAGS := $(sort $(shell go env GOFLAGS) -trimpath)
+export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 LINT := $(shell testcontainers/tools.sh --path golangci-lint)
 # A count, not a duration: at a deadline the fuzzing coordinator can report its own
 # "context deadline exceeded" as a failure without an input (golang/go#75804).
@@ -70,8 +70,8 @@ quick: format-check ## checks for every commit, at most 2 minutes with warm cach
 	@if [ -x $(LINT) ]; then $(LINT) run; else echo "lint not run: make tools installs it"; fi
 
 .PHONY: test
-test: ## every check, on real servers; installs what it needs (Debian, root, Go). PARTS="race lint" runs only those
-	testcontainers/test.sh $(PARTS)
+test: ## every check, on real servers; installs what it needs (Debian, root, Go). PARTS="race lint" runs only those, SINCE=main what a change affects
+	SINCE='$(SINCE)' testcontainers/test.sh $(PARTS)
 
 .PHONY: nightly
 nightly: ## the long and random runs; SHARD=name runs one of at most 30 minutes, SHARD=--list names them
@@ -98,10 +98,15 @@ fuzz: ## run every fuzz target for FUZZ_INPUTS (10000) inputs at a time, for at 
 	done
 
 .PHONY: lint
-lint: linter format-check ## run golangci-lint with .golangci.yml
+lint: linter format-check ## run golangci-lint with .golangci.yml, and check import groups and exported names
+	go run ./testcontainers/structure
 	$(LINT) run
 	@sleeping=$$(grep -lr --include='*_test.go' 'time\.Sleep(' . | xargs -r grep -L 'bubbletest\.Run('); \
 	[ -z "$$sleeping" ] || { echo "a test waits for a condition, and sleeps only in a bubble of virtual time:"; echo "$$sleeping"; exit 1; }
+
+.PHONY: exported
+exported: ## accept the names that pkg, tiers and migrate export now
+	go run ./testcontainers/structure -record
 
 .PHONY: format
 format: linter ## rewrite the code the way `lint` wants it

@@ -1,0 +1,68 @@
+// Structure checks two rules that golangci-lint cannot; `make lint` runs it in the root of the clone.
+//
+//	structure          checks imports against the groups of docs/architecture.md, and exported names against exported.txt
+//	structure -record  first rewrites exported.txt with the names that are exported now
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+)
+
+const architectureFile, exportedFile = "docs/architecture.md", "testcontainers/structure/exported.txt"
+
+func main() {
+	record := flag.Bool("record", false, "accept the names that are exported now")
+	flag.Parse()
+	root := os.DirFS(".")
+	all, err := parse(root)
+	if err == nil && *record {
+		err = os.WriteFile(exportedFile, []byte(exportsOf(all).String()), 0o644)
+	}
+	if err == nil {
+		err = errors.Join(checkGroups(root, all), checkExports(root, all))
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+// source is a Go file and its folder.
+type source struct {
+	*ast.File
+	folder string
+}
+
+// parse reads the folders whose API a release promises, without tests and test support.
+func parse(root fs.FS) (all []source, err error) {
+	visit := func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && (strings.HasSuffix(name, "test") || entry.Name() == "testdata"):
+			return fs.SkipDir
+		case path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go"):
+			return nil
+		}
+		text, err := fs.ReadFile(root, name)
+		if err != nil {
+			return err
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
+		all = append(all, source{file, path.Dir(name)})
+		return err
+	}
+	for _, top := range []string{"migrate", "pkg", "tiers"} {
+		err = errors.Join(err, fs.WalkDir(root, top, visit))
+	}
+	return all, err
+}
