@@ -118,11 +118,12 @@ var orderCases = map[string]func(w writers){
 		const fields = `"owner_id":"f-old","state":"live"`
 		batch := fmt.Sprintf(`{"ops":[%s,%s]}`, post("f1", fields), post("f2", fields))
 		w.write("POST", "/v1/items:batch", batch)
+		w.load("f,f2,likes,")
 		w.mergeItems("f1", "f2")
 		w.mergeUsers("f-old", "f")
 		require.Contains(w.t, w.call("POST", "/v1/items:batch", batch), `{"changed":0,"erased":[0,1],"merged":[0]}`)
 		require.Contains(w.t, w.call("PUT", "/v1/items", post("f1")), `"state":"deleted"`)
-		require.Contains(w.t, w.call("PUT", "/v1/items", post("f2", `"owner_id":"f"`)), `"changed":false`)
+		require.Contains(w.t, w.call("PUT", "/v1/items", post("f2")), `"owner_id":"f"`)
 	},
 }
 
