@@ -16,6 +16,7 @@ func LayoutFlags(cmd *cobra.Command, example string) func() (ingest.Layout, erro
 	set := cmd.Flags()
 	set.StringArrayVar(&columns, "columns", nil, "`FIELD=COLUMN` pairs, by name or by position from 1, such as "+example)
 	set.BoolVar(&l.NoHeader, "no-header", false, "the first row is data; --columns gives positions")
+	set.BoolVar(&l.NoQuotes, "no-quotes", false, "quotes in the rows are ordinary characters, as in raw TSV")
 	set.StringVar(&l.Separator, "separator", "", "`TEXT` between columns, or tab or space; default: found from the first row")
 	return func() (_ ingest.Layout, err error) {
 		switch l.Separator {

@@ -137,11 +137,12 @@ func (r report) table() string {
 func ignoredAdvice(table bulk.Table) string {
 	switch table {
 	case "":
-		return "if one of them holds the time or tells likes from unlikes, add --columns liked_at=COLUMN or action=COLUMN"
+		return "if one of them holds the time or tells likes from unlikes, add --columns liked_at=COLUMN or action=COLUMN, " +
+			"where true and 1 mean like unless --map says otherwise"
 	case bulk.Items:
 		return "a new item is public, live and without an owner unless --columns names its visibility, state and owner_id"
 	default:
-		return "if one of them marks removed rows, add --columns action=COLUMN"
+		return "if one of them marks removed rows, add --columns action=COLUMN and translate its values with --map"
 	}
 }
 
@@ -156,6 +157,10 @@ func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 	if len(found.Ignored) > 0 {
 		fmt.Fprintf(&b, "note: ignored the columns %q; %s; --where COLUMN=VALUE imports only some rows\n", found.Ignored, ignoredAdvice(o.Reading.Table))
 	}
+	if found.DoubtfulHeader != "" {
+		fmt.Fprintf(&b, "note: took %q as the header; if it is a row, import again with --no-header\n", found.DoubtfulHeader)
+	}
+	b.WriteString(catalogNotices(o, sum, found))
 	if mangled := reader.Mangled(); mangled.N > 0 {
 		fmt.Fprintf(&b, "warning: %s may have been damaged by the export, such as %q; ids are taken as they are written, "+
 			"so export the column again as text, or leave out missing ids with --where COLUMN!=\n", cli.Count(mangled.N, "id"), mangled.First)
@@ -180,4 +185,27 @@ func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 			"but not over a user's own like or unlike\n", cli.Count(found.Future, "row"))
 	}
 	return b.String()
+}
+
+// catalogNotices names the rows that delete an item, or that may leave something visible.
+func catalogNotices(o Options, sum ingest.Summary, found ingest.Findings) string {
+	var b strings.Builder
+	if found.Deleted > 0 {
+		fmt.Fprintf(&b, "note: the input marks %d of %s as deleted\n", found.Deleted, cli.Count(sum.Lines, "item"))
+	}
+	if found.WithoutVisibility > 0 {
+		fmt.Fprintf(&b, "warning: no visibility in %s; a new item is then public, and a stored one keeps its visibility; "+
+			"to change that, add --map visibility:=private, or without such a column --set visibility=private\n", cli.Count(found.WithoutVisibility, "row"))
+	}
+	if left := sum.Skipped + found.Filtered + found.Comments; left > 0 && leftOut[o.Reading.Table] != "" {
+		fmt.Fprintf(&b, "warning: left out %s (%d bad, %d by --where, %d as # comments); %s\n",
+			cli.Count(left, "line"), sum.Skipped, found.Filtered, found.Comments, leftOut[o.Reading.Table])
+	}
+	return b.String()
+}
+
+// leftOut says what a row that is not imported exposes.
+var leftOut = map[bulk.Table]string{
+	bulk.Items:  "an item without a row is public unless items.registered is set",
+	bulk.Blocks: "a block that is not imported hides nothing",
 }

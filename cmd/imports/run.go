@@ -146,6 +146,9 @@ func explain(o Options, sum ingest.Summary, through string, err error) error {
 
 func afterBadLine(o Options, sum ingest.Summary) string {
 	fix := "correct the line, or leave out such lines with --on-error skip"
+	if risk := leftOut[o.Reading.Table]; risk != "" {
+		fix += " (" + risk + ")"
+	}
 	if o.DryRun {
 		return fmt.Sprintf("%s before it can be imported; %s", cli.Count(sum.Lines, "row"), fix)
 	}

@@ -49,6 +49,16 @@ func (r *Reader) catalogRow() (row catalogRow, err error) {
 	return row, cmp.Or(itemErr, userErr, targetErr, restErr, r.config.Table.Check(row.Row))
 }
 
+// observeItem counts the valid rows that the user must hear about, because they delete an item or may leave it public.
+func (r *Reader) observeItem() {
+	switch {
+	case r.row.State == visibility.Deleted:
+		r.found.Deleted++
+	case r.row.Level == 0 && r.row.State != visibility.Hidden:
+		r.found.WithoutVisibility++
+	}
+}
+
 // lacks reports whether the current record has no value for a field.
 func (r *Reader) lacks(f field) bool {
 	return len(r.fields[f]) == 0 || !f.isText(r.config.Text) && isNull(r.fields[f])
@@ -95,8 +105,7 @@ func (r *Reader) choice(f field, words ...string) (uint8, error) {
 	if isNull(value) {
 		return 0, nil
 	}
-	return 0, fmt.Errorf("%v %q is unknown, want %s; translate other values as in --map '%[1]v:%[2]s=%[4]s'",
-		f, clip(value), strings.Join(words, " or "), words[len(words)-1])
+	return 0, fmt.Errorf("%v %q is unknown, want %s; %s", f, clip(value), strings.Join(words, " or "), mapAdvice(f, value))
 }
 
 // catalogBatch collects items, blocks or follows for the next write. These rows have no timestamps, so the row that

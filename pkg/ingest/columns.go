@@ -23,6 +23,8 @@ import (
 type Columns struct {
 	source [numFields]string
 	given  [numFields]bool
+	// copies names the earlier field with which a field shares its column, or is 0. Field 0 is an id, which shares none.
+	copies [numFields]field
 }
 
 // ParseColumns parses pairs such as "user_id=UserId,item_id=3". A column is given by its name or its 1-based
@@ -43,10 +45,18 @@ func ParseColumns(text string) (Columns, error) {
 				"user_id, item_type, item_id, action, liked_at, counter or count; for items, blocks and follows also %s", name, strings.Join(fieldNames[count+1:], ", "))
 		case c.given[f]:
 			return c, likes.Errorf(likes.ErrInvalid, "%v is given twice", f)
-		case fold(source) != "" && slices.ContainsFunc(c.source[:], func(s string) bool { return fold(s) == fold(source) }):
-			return c, likes.Errorf(likes.ErrInvalid, "the column %q is given for two fields", source)
 		}
 		c.source[f], c.given[f] = strings.TrimSpace(source), true
+	}
+	for f := range firstFilter {
+		first := field(slices.IndexFunc(c.source[:], func(s string) bool { return fold(s) == fold(c.source[f]) }))
+		switch {
+		case first == f || fold(c.source[f]) == "":
+		case f.isID() || first.isID():
+			return c, likes.Errorf(likes.ErrInvalid, "the column %q is given for two fields, one of which is an id", c.source[f])
+		default:
+			c.copies[f] = first
+		}
 	}
 	return c, nil
 }
@@ -111,11 +121,32 @@ func (s *schema) fieldOf(name string, position int) field {
 	return found
 }
 
-// checkOptions returns an error if --columns or --map names a field that this kind of input does not have.
+// knows reports whether a folded column name is that of a field, or is given in --columns.
+func (s *schema) knows(name string) bool {
+	return name != "" && (fieldNamed(name) != noField || slices.ContainsFunc(s.source[:], func(source string) bool { return fold(source) == name }))
+}
+
+// complete fills the fields that have no column of their own, and translates the values.
+func (s *schema) complete(row *record) error {
+	for f, first := range s.copies {
+		if first != 0 {
+			row[f] = row[first]
+		}
+	}
+	for f, value := range s.rules.constants {
+		if row[f] != nil {
+			return ambiguousError{fmt.Errorf("both a column and --set give %v; to ignore the column, add --columns %[1]v=", f)}
+		}
+		row[f] = value
+	}
+	return s.rules.translate(row)
+}
+
+// checkOptions returns an error if --columns, --map or --set names a field that this kind of input does not have.
 func (s *schema) checkOptions() error {
 	all := tableFields[s.table].all
 	for f := range firstFilter {
-		if (s.given[f] || s.rules.mappings[f] != nil) && !slices.Contains(all, f) {
+		if (s.given[f] || s.rules.mappings[f] != nil || s.rules.constants[f] != nil) && !slices.Contains(all, f) {
 			return fmt.Errorf("%s have no field %v, only %s; --kind says what the rows are", cmp.Or(s.table, "likes"), f, listFields(all))
 		}
 	}
@@ -165,6 +196,9 @@ func (s *schema) use(names []string) ([]field, error) {
 
 func (s *schema) checkGiven(have [numFields]bool, names []string) error {
 	for f, source := range s.source {
+		if s.copies[f] != 0 {
+			continue
+		}
 		if source != "" && !have[f] {
 			return fmt.Errorf("there is no column %q, which --columns gives for %v; the columns are %s", source, field(f), listNames(names))
 		}
@@ -195,6 +229,9 @@ func (s *schema) required(have [numFields]bool) []field {
 }
 
 func (s *schema) checkRequired(have [numFields]bool, names []string) error {
+	for f := range s.rules.constants {
+		have[f] = true
+	}
 	var missing, flags []string
 	required := s.required(have)
 	for _, f := range required {
@@ -209,6 +246,9 @@ func (s *schema) checkRequired(have [numFields]bool, names []string) error {
 	if !have[itemType] && !s.hasType && slices.Contains(required, itemID) {
 		missing = append(missing, itemType.String())
 		advice += " --item-type " + strings.Join(s.types.Names(), "|")
+	}
+	if whose := tableFields[s.table].all[0]; (whose == blockerID || whose == followerID) && slices.Contains(missing, whose.String()) {
+		advice += fmt.Sprintf("; for one user's list, name that user with --set %v=ID instead of a column", whose)
 	}
 	switch {
 	case len(missing) == 0:
@@ -234,6 +274,9 @@ func tableOf(names []string) (table bulk.Table) {
 func listNames(names []string) string {
 	if len(names) == 0 {
 		return "none"
+	}
+	if strings.Join(names, "") == "" {
+		return fmt.Sprintf("unnamed (%d)", len(names))
 	}
 	var quoted []string
 	for _, name := range names[:min(len(names), maxNamed)] {

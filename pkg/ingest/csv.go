@@ -7,6 +7,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strings"
 
 	"likectl/pkg/ids"
 )
@@ -28,6 +29,10 @@ type delimited struct {
 	above int
 	// list is set if the input is a list of users to erase. Such an input is checked more strictly.
 	list bool
+	// catalog is set for items, blocks and follows.
+	catalog, noQuotes bool
+	// comments is the number of comment lines skipped below the header.
+	comments int64
 	// loose is true if rows may have any number of columns. This is allowed only in a list of users, where [ambiguityCheck]
 	// checks the extra columns.
 	loose bool
@@ -41,10 +46,15 @@ var errOpenQuote = errors.New(`a quoted value is not closed: extraneous or missi
 
 // decoration matches the horizontal lines, footers and code fences around a table that was copied from psql, mysql
 // or Markdown.
-var decoration = regexp.MustCompile("^\\s*(```\\w*|[-+|=: ]*[-=]{3}[-+|=: ]*|\\(\\d+ rows?\\))\\s*$")
+var decoration = regexp.MustCompile("^\\s*(```\\w*|[-+|=: ]*[-=]{3}[-+|=: ]*|\\(\\d+ rows?( affected)?\\))\\s*$")
 
 func isDecoration(line []byte) bool {
 	return (line[0] < '0' || line[0] > '9') && line[0] != '"' && decoration.Match(line)
+}
+
+// isUnderline reports whether a line has only dashes in several columns, as sqlcmd writes below the header.
+func (d *delimited) isUnderline(line []byte) bool {
+	return bytes.Contains(line, []byte("--")) && len(bytes.Trim(line, "- "+d.separator)) == 0 && len(d.fields) > 1
 }
 
 func isComment(line []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(line), []byte{'#'}) }
@@ -60,12 +70,13 @@ func (d *delimited) next(r *record) error {
 			return d.at(err)
 		case err != nil:
 			return err
-		case bytes.Equal(line, d.header), isDecoration(line): // concatenated files repeat the header
+		case bytes.Equal(line, d.header), isDecoration(line), d.isUnderline(line): // concatenated files repeat the header
 			continue
 		case isComment(line):
 			// A data row may also begin with #, as in a hashtag or a spreadsheet's #N/A. Treat the line as data if
 			// it has the right number of cells, except in a list of users.
-			if cells := split(line, d.separator); d.list || len(cells) != len(d.fields) {
+			if cells := d.cellsOf(line, d.separator); d.list || len(cells) != len(d.fields) {
+				d.comments++
 				continue
 			}
 		}
@@ -111,7 +122,7 @@ func (d *delimited) errWidth() error {
 func (d *delimited) readMultiline(first []byte) error {
 	row := slices.Clone(first)
 	var ahead [][]byte
-	for state := unclosed; state == unclosed && len(row) < MaxLine; {
+	for state := unclosed; state == unclosed && len(row) < d.lines.buf.Size(); {
 		line, err := d.lines.raw()
 		if errors.Is(err, io.EOF) {
 			break
@@ -123,15 +134,64 @@ func (d *delimited) readMultiline(first []byte) error {
 			return err
 		}
 		ahead = append(ahead, slices.Clone(line))
-		if row = append(append(row, '\n'), line...); bytes.Count(line, []byte{'"'})%2 == 0 {
+		if row = append(append(row, '\n'), line...); bytes.Count(line, []byte{'"'})%2 == 0 && bytes.Count(line, escapedQuote)%2 == 0 {
 			continue
 		}
 		if state = d.split(row); state == closed {
-			return nil
+			return d.checkNotRows(row)
 		}
 	}
 	d.lines.unread(ahead...)
-	return d.at(errOpenQuote)
+	switch {
+	case len(row) >= d.lines.buf.Size():
+		return d.at(fmt.Errorf("%w, or the row is longer than %d bytes", errOpenQuote, d.lines.buf.Size()))
+	case bytes.Contains(row, escapedQuote):
+		return d.at(fmt.Errorf(`%w; if a backslash escapes the quote after it, export the file with "" in place of \"`, errOpenQuote))
+	default:
+		return d.at(fmt.Errorf("%w; if the file does not quote its values, add --no-quotes", errOpenQuote))
+	}
+}
+
+// checkNotRows refuses a tab-separated row whose lines are whole rows themselves. Two stray quotes would otherwise hide
+// the rows between them, and give the first item the settings of the last.
+func (d *delimited) checkNotRows(row []byte) error {
+	for line := range bytes.Lines(row) {
+		if !d.catalog || d.separator != "\t" || bytes.Count(line, []byte{'\t'}) != len(d.fields)-1 {
+			return nil
+		}
+	}
+	return refuse(d.at(errors.New("a quoted value spans lines that look like whole rows; if the file does not quote its values, add --no-quotes")))
+}
+
+var (
+	escapedQuote = []byte(`\"`)
+	// doubleQuotes converts quotes that are escaped with a backslash, as MySQL and PHP write them.
+	doubleQuotes = strings.NewReplacer(`\\`, `\`, `\"`, `""`)
+)
+
+// splitQuoted divides a row into d.cells. In a catalog, a row that is malformed as standard CSV is read with backslash
+// escapes if that mends it. Otherwise a quote in a post's text would shift another value into the place of its visibility.
+func (d *delimited) splitQuoted(row []byte) (state quoting) {
+	d.cells, state = splitCells(d.cells[:0], row, d.separator, d.text.Any())
+	if !d.catalog || state == unclosed || state == closed && len(d.cells) == len(d.fields) || !bytes.Contains(row, escapedQuote) {
+		return state
+	}
+	if cells, escaped := splitCells(nil, []byte(doubleQuotes.Replace(string(row))), d.separator, d.text.Any()); escaped != stray {
+		d.cells, state = cells, escaped
+	}
+	return state
+}
+
+// cellsOf is like split, but honours [Layout.NoQuotes].
+func (d *delimited) cellsOf(row []byte, separator string) [][]byte {
+	switch {
+	case !d.noQuotes:
+		return split(row, separator)
+	case separator == " ":
+		return bytes.Fields(row)
+	default:
+		return bytes.Split(row, []byte(separator))
+	}
 }
 
 // quoting is the state of a row's quotes at the end of a line.

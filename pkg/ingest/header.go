@@ -5,17 +5,44 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strconv"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store/bulk"
 )
 
 // maxAbove is the maximum number of title lines above the header.
 const maxAbove = 30
 
-var errNoHeader = errors.New("it is no header: the first line has to name the columns, as in user_id,item_type,item_id,liked_at; " +
-	"for a file without a header, add --no-header and give positions, as in --columns user_id=1")
+// example returns a header and a value of --columns that suit the kind of input.
+func (s *schema) example() (header, positions string) {
+	switch {
+	case s.table == bulk.Items:
+		return "item_type,item_id,owner_id,visibility", "item_id=1,owner_id=2,visibility=3"
+	case s.table == bulk.Blocks:
+		return "blocker_id,blocked_id", "blocker_id=1,blocked_id=2"
+	case s.table == bulk.Follows:
+		return "follower_id,followee_id", "follower_id=1,followee_id=2"
+	case s.usersOnly:
+		return "user_id", "user_id=1"
+	default:
+		return "user_id,item_type,item_id,liked_at", "user_id=1,item_id=2"
+	}
+}
+
+func (s *schema) errNoHeader() error {
+	header, positions := s.example()
+	return fmt.Errorf("it is no header: the first line has to name the columns, as in %s; "+
+		"for a file without a header, add --no-header and give positions, as in --columns %s", header, positions)
+}
+
+var (
+	// assignment matches the start of a script that assigns an array to a variable, as some account archives have it.
+	assignment = regexp.MustCompile(`^\s*((export|var|let|const)\s+)*[\w$.]+\s*=\s*\[\s*(\{|\]|$)`)
+	errScript  = errors.New(`it is JavaScript around a JSON array; take the array out with sed '1s/^[^=]*=//; $s/;\s*$//'`)
+)
 
 // separators returns the candidate separators, most likely first.
 func (l Layout) separators() []string {
@@ -28,7 +55,7 @@ func (l Layout) separators() []string {
 // openDelimited detects the separator and the header of CSV-like text. The header is the first line that names the
 // required columns. It must come before any row of data.
 func openDelimited(in *lines, l Layout, s *schema) (table, error) {
-	d := &delimited{lines: in, list: s.usersOnly, text: s.text}
+	d := &delimited{lines: in, list: s.usersOnly, text: s.text, catalog: s.table != "", noQuotes: l.NoQuotes}
 	var best *LineError // why the best candidate for a header was rejected
 	bestScore, content := 0, false
 	for d.above <= maxAbove {
@@ -52,6 +79,9 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 			in.unread(slices.Clone(line))
 			return openJSON(in, objectPerLine, s), nil
 		}
+		if d.line == 1 && assignment.Match(line) {
+			return nil, d.at(errScript)
+		}
 		comment := isComment(line)
 		switch data := isData(line, l, s) && !s.text.Any(); {
 		case isDecoration(line), comment && (l.NoHeader || s.usersOnly), len(bytes.Trim(line, ",;\t \"")) == 0:
@@ -59,7 +89,7 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 		case l.NoHeader, data && s.usersOnly && best == nil && !s.given[userID]:
 			return d, d.usePositions(line, l, s)
 		case data && best == nil:
-			return nil, d.at(errNoHeader)
+			return nil, d.at(s.errNoHeader())
 		case data:
 			return nil, best
 		}
@@ -74,7 +104,9 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 			if err == nil && (len(names) > 1 || sep == l.separators()[0]) {
 				return d, d.useHeader(line, sep, names, s)
 			}
-			if score := 100*known + len(names); score >= bestScore && err != nil && !comment {
+			// Of equally good lines, the last one above the data is the header. With text ids the later lines are data.
+			score := 100*known + len(names) - countOf(names, "")
+			if err != nil && !comment && (best == nil || score > bestScore || score == bestScore && !s.text.Any()) {
 				best, bestScore = d.at(err), score
 			}
 		}
@@ -105,9 +137,9 @@ func (d *delimited) useColumn(first []byte, l Layout) {
 	d.separator, d.fields, d.minCells = l.separators()[0], []field{userID}, 1
 }
 
-func countOf(fields []field, f field) (n int) {
-	for _, other := range fields {
-		if other == f {
+func countOf[T comparable](all []T, one T) (n int) {
+	for _, other := range all {
+		if other == one {
 			n++
 		}
 	}
@@ -161,7 +193,7 @@ func (d *delimited) useHeader(line []byte, sep string, names []string, s *schema
 	}
 	// A numeric name means that this is data.
 	if i := slices.IndexFunc(d.fields, field.isID); i >= 0 && isNumber([]byte(names[i])) {
-		return d.at(errNoHeader)
+		return d.at(s.errNoHeader())
 	}
 	for d.minCells = len(names); names[d.minCells-1] == "" && d.fields[d.minCells-1] == noField; {
 		d.minCells--
@@ -205,7 +237,8 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 	d.lines.unread(slices.Clone(line))
 	assumed := s.Columns == Columns{}
 	if assumed && s.table != "" {
-		return fmt.Errorf("with --no-header, give the position of each field, as in --columns %v=1", tableFields[s.table].required[0])
+		_, positions := s.example()
+		return fmt.Errorf("with --no-header, give the position of each field, as in --columns %s", positions)
 	}
 	if assumed {
 		order := []field{userID, itemType, itemID}
@@ -230,7 +263,7 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 		if sep == " " && s.usersOnly && l.Separator == "" { // "1 234" may be one number
 			continue
 		}
-		cells := split(line, sep)
+		cells := d.cellsOf(line, sep)
 		names := make([]string, len(cells))
 		fields, err := s.match(names)
 		score := min(len(cells), 99)

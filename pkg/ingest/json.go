@@ -81,7 +81,7 @@ func (t *jsonTable) nextText() ([]byte, error) {
 			return line, err
 		}
 	}
-	t.window.left = 2 * MaxLine
+	t.window.left = 2 * t.lines.buf.Size()
 	err := t.nextValue()
 	var syntax *json.SyntaxError
 	switch {

@@ -19,6 +19,9 @@ import (
 // line ends from filling the memory.
 const MaxLine = 64 << 10
 
+// maxItemRow replaces MaxLine for items, whose table often includes the text of each post.
+const maxItemRow = 4 << 20
+
 // ErrLineTooLong means that a line exceeds MaxLine bytes.
 var ErrLineTooLong = fmt.Errorf("it is longer than %d bytes", MaxLine)
 
@@ -138,7 +141,7 @@ func (l *lines) raw() (line []byte, err error) {
 		l.n++
 		return line, nil
 	}
-	for skipped := 0; l.inLong; skipped += MaxLine {
+	for skipped := 0; l.inLong; skipped += l.buf.Size() {
 		if skipped > maxSkipped {
 			return nil, refuse(&LineError{Line: l.n, Err: fmt.Errorf("it has not ended after %d MiB, so the input is not a table", maxSkipped>>20)})
 		}
@@ -152,7 +155,7 @@ func (l *lines) raw() (line []byte, err error) {
 	return line, err
 }
 
-// scan reads up to the next line end, or returns ErrLineTooLong after MaxLine bytes.
+// scan reads up to the next line end, or returns ErrLineTooLong when the buffer is full.
 func (l *lines) scan() ([]byte, error) {
 	if l.afterCR && startsWith(l.buf, "\n") {
 		_, _ = l.buf.Discard(1) // discarding buffered bytes cannot fail

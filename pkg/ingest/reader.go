@@ -53,6 +53,13 @@ type Findings struct {
 	Latest time.Time
 	// Filtered is the number of rows that did not meet the conditions in [Rules].
 	Filtered int64
+	// Deleted is the number of items that the input deletes. WithoutVisibility is the number of visible items for which it
+	// gives no visibility.
+	Deleted, WithoutVisibility int64
+	// Comments is the number of lines below the header that were skipped because they begin with #.
+	Comments int64
+	// DoubtfulHeader is the line that was taken as the header although no column was chosen by its name, or "".
+	DoubtfulHeader string
 }
 
 // Reader turns the rows of an input into replays: mutations that keep their original time. It is not safe for
@@ -96,7 +103,7 @@ func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error
 		times: newTimes(c.Zone, c.TimeFormat), start: time.Now(),
 	}
 	if c.Rules != nil {
-		r.schema.rules = Rules{slices.Clone(c.Rules.conditions), c.Rules.mappings}
+		r.schema.rules = Rules{slices.Clone(c.Rules.conditions), c.Rules.mappings, c.Rules.constants}
 	}
 	if err := r.schema.checkOptions(); err != nil {
 		return nil, err
@@ -172,7 +179,10 @@ func (r *Reader) Findings() Findings {
 	f := r.found
 	f.Ignored, f.Zoneless = r.schema.ignored, r.times.zoneless
 	if d, ok := r.table.(*delimited); ok {
-		f.AboveHeader = d.above
+		f.AboveHeader, f.Comments = d.above, d.comments
+		if r.config.Text.Any() && !slices.ContainsFunc(d.names, r.schema.knows) {
+			f.DoubtfulHeader = string(clip(d.header))
+		}
 	}
 	return f
 }
@@ -224,7 +234,9 @@ func (r *Reader) nextRecord() error {
 			break
 		}
 	}
-	r.schema.rules.translate(&r.fields)
+	if err := r.schema.complete(&r.fields); err != nil {
+		return r.table.at(err)
+	}
 	for f := range firstFilter {
 		if len(r.fields[f]) > 0 && !f.isText(r.config.Text) {
 			r.fields[f] = bytes.TrimSpace(r.fields[f])
@@ -239,7 +251,9 @@ func (r *Reader) read() (m likes.Mutation, err error) {
 		return m, err
 	}
 	if r.config.Table != "" {
-		r.row, err = r.catalogRow()
+		if r.row, err = r.catalogRow(); err == nil && r.config.Table == bulk.Items {
+			r.observeItem()
+		}
 	} else if m, err = r.mutation(); err == nil && m.Op != likes.Add {
 		err = r.date(&m)
 	}

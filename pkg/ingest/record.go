@@ -135,7 +135,7 @@ func (r *Reader) counter(name []byte) (likes.Counter, error) {
 	if c, err := r.types.Counters.Parse(lower + "s"); err == nil && !c.IsConfigured() {
 		return c, nil
 	}
-	return 0, fmt.Errorf("%w; configure it, or translate it as in --map 'counter:%s=likes'", err, clip(name))
+	return 0, fmt.Errorf("%w; configure it, or %s", err, mapAdvice(counter, name))
 }
 
 // errVotes means that the action column seems to hold upvotes and downvotes, such as 1 and -1. An import would store
@@ -156,7 +156,7 @@ func parseAction(text []byte) (likes.Op, error) {
 	if up, ok := map[string]string{"-1": "1", "dislike": "like", "down": "up", "downvote": "upvote"}[strings.ToLower(string(text))]; ok {
 		return 0, fmt.Errorf("%w; %w: configure two counters, give the column as counter in --columns, and add --map counter:%s=upvote,%s=downvote", err, errVotes, up, text)
 	}
-	return 0, fmt.Errorf("%w; translate it as in --map 'action:%s=like', or leave out such rows with --where", err, clip(text))
+	return 0, fmt.Errorf("%w; %s, or leave out such rows with --where", err, mapAdvice(action, text))
 }
 
 // maxTotals is the maximum number of starting totals in one input. The Reader keeps them all in memory to detect

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store/bulk"
 )
 
 // Format is the form of an input file.
@@ -43,6 +44,8 @@ type Layout struct {
 	// Separator is the column separator. A single space matches any run of spaces. If empty, the separator is
 	// detected.
 	Separator string
+	// NoQuotes is true if quotes are ordinary characters in the rows of delimited text.
+	NoQuotes bool
 }
 
 // LineError describes a bad row. Reading can continue after it.
@@ -113,7 +116,9 @@ func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error)
 		}
 		return openRows(rows, s)
 	}
-	buf = decode(buf)
+	if buf = decode(buf); s.table == bulk.Items {
+		buf = bufio.NewReaderSize(buf, maxItemRow)
+	}
 	if shape := detectJSON(buf); format == JSON || format == JSONL || format == Auto && shape != notJSON {
 		return openJSON(&lines{buf: buf}, shape, s), nil
 	}

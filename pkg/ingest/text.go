@@ -61,11 +61,16 @@ func (r *Reader) id(f field) (int64, error) {
 // split divides a row into d.cells. If the input has text ids, a quoted cell keeps its spaces. An unquoted cell is
 // trimmed, and becomes empty if it is NULL or \N.
 func (d *delimited) split(row []byte) (state quoting) {
-	if d.cells, state = splitCells(d.cells[:0], row, d.separator, d.text.Any()); !d.text.Any() {
+	if d.noQuotes {
+		d.cells = d.cellsOf(row, d.separator)
+	} else {
+		state = d.splitQuoted(row)
+	}
+	if !d.text.Any() {
 		return state
 	}
 	for i, cell := range d.cells {
-		if len(cell) > 1 && cell[0] == '"' && closingQuote(cell) == len(cell)-1 {
+		if !d.noQuotes && len(cell) > 1 && cell[0] == '"' && closingQuote(cell) == len(cell)-1 {
 			cell = bytes.ReplaceAll(cell[1:len(cell)-1], []byte(`""`), []byte(`"`))
 		} else if cell = bytes.TrimSpace(cell); string(cell) == `\N` || string(cell) == "NULL" {
 			cell = cell[:0]
