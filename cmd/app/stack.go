@@ -132,7 +132,7 @@ func (s *stack) adminHandler() http.Handler {
 	backup := func(ctx context.Context, w io.Writer, noWait bool) error {
 		return s.Tier.BackupSource(ctx, noWait).Write(ctx, w)
 	}
-	mux.Handle("/admin/v1/", adminapi.New(config).WithCatalog(s).WithBackup(backup).WithChanges(s.Tier.ChangesPage))
+	mux.Handle("/admin/v1/", adminapi.New(config).WithCatalog(s).WithCatalogPages(s.Tier.CatalogPage).WithBackup(backup).WithChanges(s.Tier.ChangesPage))
 	return mux
 }
 

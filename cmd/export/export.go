@@ -13,8 +13,10 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/export"
+	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
+	"likectl/pkg/store/bulk"
 )
 
 // Options are the parsed flags and arguments.
@@ -22,6 +24,8 @@ type Options struct {
 	// Path is the output file, or "-" for standard output.
 	Path   string
 	Format export.Format
+	// Kind is set for an export of items, blocks or follows.
+	Kind bulk.Table
 	// Counter and User, if set, limit the export to the edges of that counter or user.
 	Counter string
 	User    string
@@ -37,7 +41,7 @@ func NewCmd() *cobra.Command { return newCmd(run) }
 
 func newCmd(run func(ctx context.Context, out, errOut io.Writer, o Options) error) *cobra.Command {
 	var o Options
-	var format string
+	var format, kind string
 	cmd := &cobra.Command{
 		Use:   "export",
 		Short: "Write all likes, saves and reactions, or one user's, as CSV, JSONL or Parquet",
@@ -47,6 +51,7 @@ they give the same counts. Progress and the result go to standard error.
 
 An export has no item visibility, blocks, follows, erasures, views or shares, and
 warns if the store has any. To copy everything, use likectl backup or likectl migrate.
+--kind writes the items, blocks or follows instead, as CSV or JSONL.
 
 It is safe while the service runs, but it is not one snapshot. A like that exists
 throughout the export is in it exactly once; one that changes meanwhile may or may
@@ -71,11 +76,12 @@ While a server runs on the data folder, export through it with --admin.
 	set := cmd.Flags()
 	set.StringVarP(&o.Path, "out", "o", "-", "`FILE` to write, - for standard output")
 	set.StringVar(&format, "format", "", "form of the output {csv|jsonl|parquet}; default: what the file's name ends with, else csv")
+	set.StringVar(&kind, "kind", "likes", "what to write {likes|items|blocks|follows}")
 	set.StringVar(&o.Counter, "counter", "", "only this counter's edges: likes, saves or a configured set; default: all")
 	set.StringVar(&o.User, "user", "", "only the edges of the user with this `ID`")
 	set.BoolVar(&o.NoWait, "no-wait", false, "do not wait for acknowledged likes that are still in the log or the spool")
 	for flag, values := range map[string][]string{
-		"format": export.Formats(), "counter": {likes.Likes.String(), likes.Saves.String()},
+		"format": export.Formats(), "counter": {likes.Likes.String(), likes.Saves.String()}, "kind": {"likes", "items", "blocks", "follows"},
 	} {
 		cobra.CheckErr(cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)))
 	}
@@ -94,6 +100,12 @@ While a server runs on the data folder, export through it with --admin.
 		}
 		if o.Pseudonymise, err = pseudonymise(o); err != nil {
 			return err
+		}
+		if o.Kind, err = ingest.ParseTable(kind); err != nil {
+			return cli.Usagef("--kind: %w", err)
+		}
+		if o.Kind != "" && (o.Counter+o.User+o.Pseudonymise.SaltFile != "" || o.Format == export.Parquet) {
+			return cli.Usagef("--kind %s writes all rows as csv or jsonl, and takes none of --counter, --user and --pseudonymise", kind)
 		}
 		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}

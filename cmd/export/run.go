@@ -23,7 +23,7 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	}
 	defer func() { err = errors.Join(err, s.Close(context.WithoutCancel(ctx))) }()
 	began := time.Now()
-	if !o.NoWait {
+	if !o.NoWait && o.Kind == "" { // the catalog does not go through the log
 		switch err := s.Barrier(ctx); {
 		case ctx.Err() != nil:
 			return explain(ctx, o, export.Summary{}, ctx.Err())
@@ -36,6 +36,10 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	sum, err := exportTo(ctx, out, errOut, o, s)
 	if err != nil {
 		return explain(ctx, o, sum, err)
+	}
+	if o.Kind != "" {
+		_, err = fmt.Fprintf(errOut, "exported %s of %s to %s in %.3f s\n", cli.Count(sum.Edges, "row"), o.Kind, o.name(), time.Since(began).Seconds())
+		return err
 	}
 	more := ""
 	if n := sum.Edges - sum.ByCounter[likes.Likes] - sum.ByCounter[likes.Saves]; n > 0 {
@@ -64,6 +68,10 @@ func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *installa
 }
 
 func write(ctx context.Context, out, errOut io.Writer, o Options, s *installation.Installation) (export.Summary, error) {
+	if o.Kind != "" {
+		n, err := export.Catalog(ctx, s.CatalogPage, o.Kind, out, export.Config{Format: o.Format, Types: s.Types, IDs: s.IDs})
+		return export.Summary{Edges: n}, err
+	}
 	counter, err := s.Types.Counters.ParseSet(o.Counter)
 	if err != nil && o.Counter != "" {
 		return export.Summary{}, cli.Usagef("--counter: %w", err)

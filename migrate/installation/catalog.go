@@ -30,6 +30,18 @@ func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Resu
 	return result, err
 }
 
+// CatalogPage returns the items, blocks or follows that follow a key, or the first ones for nil.
+func (t *Tier) CatalogPage(ctx context.Context, table string, after *tables.Row) ([]tables.Row, error) {
+	switch named := tables.Named(table); named {
+	case tables.Items:
+		return t.Stores.SpreadRows().Scan(ctx, named, after, likes.MaxPage)
+	case tables.Blocks, tables.ItemBlocks, tables.Follows:
+		return t.Tables()[0].Scan(ctx, named, after, likes.MaxPage)
+	default:
+		return nil, likes.Errorf(likes.ErrInvalid, "%q is not a table of items, blocks or follows", table)
+	}
+}
+
 // GuardedCatalog returns the catalog behind the database's circuit breaker. While the database is down, visibility checks use
 // the replica, if there is one.
 func (t *Tier) GuardedCatalog() store.Catalog { return catalog{t.Catalog, t, t} }

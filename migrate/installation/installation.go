@@ -23,6 +23,7 @@ import (
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
 )
 
@@ -48,6 +49,8 @@ type Installation struct {
 	// Migrate carries out a migration request. To use it, open the installation with [Options.Migrate].
 	Migrate func(context.Context, migrate.Request) (migrate.Status, error)
 	Close   func(context.Context) error
+	// CatalogPage is [Tier.CatalogPage].
+	CatalogPage func(ctx context.Context, table string, after *tables.Row) ([]tables.Row, error)
 	// Tier is nil if the command works through a server.
 	Tier *Tier
 }
@@ -74,6 +77,7 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 		return nil, err
 	}
 	in := &Installation{Access: t, Walker: t.Walker, Name: t.Backend, Types: t.Types(), IDs: t.Codec, Shards: t.Shards, Close: t.Close, Tier: t}
+	in.CatalogPage = t.CatalogPage
 	if o.Migrate {
 		in.Migrate = sides.ThroughServer(at.Config, sides.Control(at.Config, t.Registry(), t.AsSide())).Do
 	}
@@ -92,6 +96,7 @@ func (at Target) connect(ctx context.Context) (*Installation, error) {
 		return nil, err
 	}
 	in := &Installation{Access: c, Walker: c, Registry: c, Name: "the server at " + at.Admin, Shards: c, Close: func(context.Context) error { c.Close(); return nil }}
+	in.CatalogPage = c.CatalogPage
 	in.Migrate = func(ctx context.Context, q migrate.Request) (s migrate.Status, err error) {
 		err = c.Migrate(ctx, q, &s)
 		return s, err

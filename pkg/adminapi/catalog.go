@@ -5,9 +5,10 @@ import (
 	"context"
 
 	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/tables"
 )
 
-const pathCatalog = "/admin/v1/catalog"
+const pathCatalog, pathCatalogPage = "/admin/v1/catalog", "/admin/v1/catalog/page"
 
 type catalogAnswer struct {
 	bulk.Result
@@ -27,4 +28,29 @@ func (h *Handler) WithCatalog(catalog bulk.Writer) *Handler {
 func (c *Client) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
 	answer, err := postJSON[catalogAnswer](ctx, c, pathCatalog, b)
 	return answer.Result, cmp.Or(err, answer.Error.err())
+}
+
+type catalogPageRequest struct {
+	Table string      `json:"table"`
+	After *tables.Row `json:"after"`
+}
+
+type catalogPage struct {
+	Rows  []tables.Row `json:"rows"`
+	Error *fault       `json:"error,omitempty"`
+}
+
+// WithCatalogPages adds the route that reads items, blocks and follows.
+func (h *Handler) WithCatalogPages(pages func(ctx context.Context, table string, after *tables.Row) ([]tables.Row, error)) *Handler {
+	post(h, pathCatalogPage, func(ctx context.Context, r catalogPageRequest) (catalogPage, error) {
+		rows, err := pages(ctx, r.Table, r.After)
+		return catalogPage{rows, newFault(err)}, nil
+	})
+	return h
+}
+
+// CatalogPage returns the rows of a table of the catalog that follow a key.
+func (c *Client) CatalogPage(ctx context.Context, table string, after *tables.Row) ([]tables.Row, error) {
+	page, err := postJSON[catalogPage](ctx, c, pathCatalogPage, catalogPageRequest{table, after})
+	return page.Rows, cmp.Or(err, page.Error.err())
 }

@@ -168,15 +168,19 @@ func (e *Export) texts(ctx context.Context, page []likes.Member) (texts map[int6
 			keys = append(keys, int64(m.Edge.Item.ID))
 		}
 	}
+	return textsOf(ctx, e.config.IDs, keys)
+}
+
+func textsOf(ctx context.Context, codec ids.Codec, keys []int64) (texts map[int64]string, err error) {
 	if len(keys) == 0 {
 		return texts, nil
 	}
-	if err := retry.Do(ctx, func() (err error) { texts, err = e.config.IDs.Texts(ctx, keys); return err }); err != nil {
+	if err := retry.Do(ctx, func() (err error) { texts, err = codec.Texts(ctx, keys); return err }); err != nil {
 		return nil, fmt.Errorf("read text ids: %w", err)
 	}
 	for _, key := range keys {
 		if _, ok := texts[key]; !ok {
-			return nil, fmt.Errorf("the store has likes of the key %d, but not its text id", key)
+			return nil, fmt.Errorf("the store has rows of the key %d, but not its text id", key)
 		}
 	}
 	return texts, nil

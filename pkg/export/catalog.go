@@ -1,0 +1,140 @@
+package export
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/visibility"
+)
+
+// catalogs holds the tables and the output columns of each kind of rows.
+var catalogs = map[bulk.Table]struct {
+	tables  []*tables.Table
+	columns []string
+}{
+	bulk.Items:   {[]*tables.Table{tables.Items}, []string{"item_type", "item_id", "owner_id", "visibility", "state", "counts"}},
+	bulk.Blocks:  {[]*tables.Table{tables.Blocks, tables.ItemBlocks}, []string{"blocker_id", "item_type", "item_id", "blocked_id"}},
+	bulk.Follows: {[]*tables.Table{tables.Follows}, []string{"follower_id", "followee_id"}},
+}
+
+// CatalogPages returns the rows of a table that follow a key, or its first rows for nil. An empty page ends the table.
+type CatalogPages = func(ctx context.Context, table string, after *tables.Row) ([]tables.Row, error)
+
+// Catalog writes all items, blocks or follows as CSV or JSON Lines, and returns their number. It uses only the Format,
+// Types and IDs of c. After an error the output is incomplete.
+func Catalog(ctx context.Context, pages CatalogPages, kind bulk.Table, out io.Writer, c Config) (n int64, err error) {
+	catalog, ok := catalogs[kind]
+	if !ok || c.Format != CSV && c.Format != JSONL {
+		return 0, likes.Errorf(likes.ErrInvalid, "%s cannot be written as %s", kind, c.Format)
+	}
+	e := catalogEncoder{Config: c, columns: catalog.columns}
+	if c.Format == CSV {
+		e.text = []byte(strings.Join(e.columns, ",") + "\n")
+	}
+	for _, t := range catalog.tables {
+		for after := (*tables.Row)(nil); ; {
+			var rows []tables.Row
+			if err := retry.Do(ctx, func() (err error) { rows, err = pages(ctx, t.Name, after); return err }); err != nil {
+				return n, err
+			}
+			if err := e.add(ctx, t, rows); err != nil {
+				return n, err
+			}
+			if _, err := out.Write(e.text); err != nil {
+				return n, writeError(err)
+			}
+			if n, e.text = e.lines, e.text[:0]; len(rows) == 0 {
+				break
+			}
+			after = &rows[len(rows)-1]
+		}
+	}
+	return n, nil
+}
+
+// catalogEncoder turns stored rows into lines of text.
+type catalogEncoder struct {
+	Config
+	columns []string
+	text    []byte
+	lines   int64
+}
+
+func (e *catalogEncoder) isText(c tables.Column) bool {
+	return c.IsUser() && e.IDs.Users || c.Name == "item_id" && e.IDs.Items
+}
+
+func (e *catalogEncoder) add(ctx context.Context, t *tables.Table, all []tables.Row) error {
+	for rows := range slices.Chunk(all, likes.MaxPage) {
+		var keys []int64
+		for _, r := range rows {
+			for i, c := range t.Columns {
+				if e.isText(c) && r.N[i] != 0 {
+					keys = append(keys, r.N[i])
+				}
+			}
+		}
+		texts, err := textsOf(ctx, e.IDs, keys)
+		for i := 0; err == nil && i < len(rows); i++ {
+			err = e.addRow(t, rows[i], texts)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *catalogEncoder) addRow(t *tables.Table, r tables.Row, texts map[int64]string) error {
+	cells, id := map[string]string{}, jsonID
+	if e.Format == CSV {
+		id = csvID
+	}
+	for i, c := range t.Columns {
+		switch n := r.N[i]; {
+		case c.Name == "item_type":
+			cells[c.Name] = e.Types.Name(likes.ItemType(n))
+			if _, ok := e.Types.Type(cells[c.Name]); !ok {
+				return likes.Errorf(likes.ErrInvalid, "the configuration has no name for item type %d; add it to items.types", n)
+			}
+		case c.Name == "level":
+			cells["visibility"] = visibility.Level(n).String()
+		case c.Name == "state":
+			cells[c.Name] = visibility.State(n).String()
+		case c.Name == "hide_counts":
+			cells["counts"] = [...]string{"shown", "hidden"}[n&1]
+		case n == 0: // no owner
+		case !e.isText(c):
+			cells[c.Name] = string(id(nil, n, ""))
+		case texts[n] != "":
+			cells[c.Name] = string(id(nil, n, texts[n]))
+		case i < t.Keys: // the user was erased after the page was read
+			return nil
+		}
+	}
+	e.addLine(cells)
+	return nil
+}
+
+func (e *catalogEncoder) addLine(cells map[string]string) {
+	var parts []string
+	for _, name := range e.columns {
+		if e.Format == CSV {
+			parts = append(parts, cells[name])
+		} else if cells[name] != "" {
+			parts = append(parts, `"`+name+`":"`+cells[name]+`"`)
+		}
+	}
+	line := strings.Join(parts, ",")
+	if e.lines++; e.Format == JSONL {
+		line = "{" + line + "}"
+	}
+	e.text = fmt.Appendln(e.text, line)
+}
