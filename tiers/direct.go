@@ -18,7 +18,7 @@ import (
 
 func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error) {
 	db := t.Store
-	clk := t.followClock(ctx, clock.New(instanceID()), db, clockEvery)
+	clk := t.followClock(ctx, clock.New(tier1.InstanceID()), db, tier1.ClockEvery)
 	if hooks.Flushed, err = t.watchStore(db, pinged(db), hooks.Flushed); err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error
 // startTier2 starts the tier 2 service. It succeeds even if Redis is down.
 func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	cfg, s := t.cfg, t.stores
-	clk := t.followClock(ctx, clock.New(instanceID()), s.All, clockEvery)
+	clk := t.followClock(ctx, clock.New(tier1.InstanceID()), s.All, tier1.ClockEvery)
 	full := messageIf(s.Spool.Full, "the spool or its disk is full (spool.max_entries, spool.max_bytes): further likes are refused with 503, "+
 		"those that were accepted are applied when it is back")
 	primary, done, err := t.guardDatabase(s.All, ladder.BackendConfig{

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/tiers/tier1"
 )
 
 // Engine names the database under tier 1.
@@ -20,30 +21,7 @@ const (
 )
 
 // Contract returns the guarantees of tier 1 on the given engine.
-func Contract(engine Engine) likes.Contract {
-	c := likes.Contract{
-		Tier:             1,
-		Name:             "one Postgres",
-		Ack:              likes.AckCommitted,
-		ReadYourWrites:   true,
-		ExactChanged:     true,
-		CountEqualsEdges: true,
-		Losses: []likes.Loss{{
-			Backend: "Postgres",
-			Away:    "no reads and no writes: 503, nothing is accepted",
-			Lost:    "everything since the last backup; with a synchronous replica nothing",
-		}},
-	}
-	if engine == SQLite {
-		c.Name = "embedded SQLite"
-		c.Losses = []likes.Loss{{
-			Backend: "the data folder",
-			Away:    "no reads and no writes: 503, nothing is accepted",
-			Lost:    "everything since the last copy of the folder",
-		}}
-	}
-	return c
-}
+func Contract(engine Engine) likes.Contract { return tier1.Contract(engine == SQLite) }
 
 // Tier2 returns the guarantees of tier 2.
 func Tier2() likes.Contract {

@@ -34,12 +34,7 @@ func (s *stack) rates() (httpapi.Rates, error) {
 		}
 		metrics.Bucket(name)
 	}
-	return httpapi.Rates{
-		IP: limiters["ip"], Service: limiters["service"],
-		Like: limiters["like"], Unlike: limiters["unlike"], Save: limiters["save"], Unsave: limiters["unsave"],
-		View: limiters["view"], Share: limiters["share"], NewItem: limiters["new_item"],
-		Proxies: proxies, Refused: metrics.RateLimited,
-	}, nil
+	return httpapi.RatesOf(limiters, proxies, metrics.RateLimited), nil
 }
 
 // sharedLimits returns the rate limit state that instances share in Redis, or nil if each process keeps its own.

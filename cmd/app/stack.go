@@ -9,6 +9,7 @@ import (
 	"likectl/cmd/internal/demo"
 	"likectl/migrate/host"
 	"likectl/migrate/installation"
+	"likectl/migrate/installation/profile"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
@@ -147,13 +148,7 @@ func (s ruledService) Apply(ctx context.Context, ms []likes.Mutation) []likes.Re
 }
 
 func audiences(cfg config.Config) map[likes.Counter]httpapi.Audience {
-	all := map[likes.Counter]httpapi.Audience{}
-	for audience, names := range map[httpapi.Audience][]string{httpapi.OwnerOnly: cfg.Likers.Owner, httpapi.ServiceOnly: cfg.Likers.Service} {
-		for _, name := range names {
-			all[cfg.Counters.Set(name)] = audience
-		}
-	}
-	return all
+	return httpapi.AudiencesOf(profile.PolicyOf(cfg))
 }
 
 // WriteCatalog writes a batch imported through the admin listener. It invalidates the visibility cache, so the

@@ -3,9 +3,7 @@ package changes
 import (
 	"bytes"
 	"context"
-	"crypto/hmac"
 	"crypto/sha256"
-	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -19,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"likectl/pkg/internal/websign"
 	"likectl/pkg/retry"
 	"likectl/pkg/store/outbox"
 )
@@ -68,14 +67,8 @@ func (h Webhook) Secrets() (keys [][]byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	words := strings.Fields(string(text))
-	for _, word := range words {
-		if key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(word, "whsec_")); err == nil && len(key) >= 24 && len(key) <= 64 {
-			keys = append(keys, key)
-		}
-	}
-	if len(keys) == 0 || len(keys) < len(words) {
-		return nil, fmt.Errorf("%s: want whsec_ and 24 to 64 bytes in base64; make one with `echo whsec_$(openssl rand -base64 32)`", h.SecretFile)
+	if keys, err = websign.Keys(string(text)); err != nil {
+		return nil, fmt.Errorf("%s: %w", h.SecretFile, err)
 	}
 	return keys, nil
 }
@@ -221,10 +214,7 @@ func (h Webhook) request(ctx context.Context, b batch, gapID int64) (*http.Reque
 	id, now := fmt.Sprintf("msg_%.16x", sha256.Sum256([]byte(content))), strconv.FormatInt(time.Now().Unix(), 10)
 	signatures := make([]string, len(keys))
 	for i, key := range keys {
-		mac := hmac.New(sha256.New, key)
-		mac.Write([]byte(id + "." + now + "."))
-		mac.Write(body)
-		signatures[i] = "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
+		signatures[i] = websign.Signature(key, id, now, body)
 	}
 	req.Header = http.Header{
 		"Content-Type": {"application/json"}, "User-Agent": {"likectl"},

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/internal/defaults"
 	"likectl/pkg/likes"
 	"likectl/pkg/outside"
 )
@@ -31,7 +32,7 @@ type Top struct {
 }
 
 func defaultChanges() Changes {
-	return Changes{Retention: 72 * time.Hour, Webhooks: []Webhook{}, WebhookBatch: 100, WebhookTimeout: 15 * time.Second}
+	return Changes{Retention: defaults.ChangeRetention, Webhooks: []Webhook{}, WebhookBatch: 100, WebhookTimeout: 15 * time.Second}
 }
 
 func (c Changes) check(check func(ok bool, key, want string)) {

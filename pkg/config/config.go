@@ -8,7 +8,9 @@ package config
 import (
 	"time"
 
+	"likectl/pkg/batch"
 	"likectl/pkg/erase"
+	"likectl/pkg/internal/defaults"
 )
 
 // Config holds all settings. A test checks that every field has a doc tag, a default in [Default], and an entry in the
@@ -233,13 +235,14 @@ func (s Secret) Reveal() string { return string(s) }
 
 // Default returns the configuration that `likectl serve` uses if nothing is set.
 func Default() Config {
+	writes := defaults.Writes()
 	return Config{
 		Tier:        1,
 		Listen:      "127.0.0.1:8080",
 		AdminListen: "127.0.0.1:9090",
 		Data:        "likectl-data",
 		Stop:        20 * time.Second,
-		Items:       Items{Types: map[string]int{"post": 1, "reel": 2, "comment": 3}},
+		Items:       Items{Types: defaults.ItemTypes()},
 		IDs:         IDs{Users: integerIDs, Items: integerIDs},
 		Counters:    Counters{},
 		Likers:      Likers{Everyone: []string{}, Owner: []string{}, Service: []string{}},
@@ -248,7 +251,7 @@ func Default() Config {
 		Roles:       roles(),
 		Regions:     []Region{},
 		Global:      Global{Writer: WriterAggregators, AuditRetention: 30 * 24 * time.Hour},
-		Postgres:    Postgres{Clusters: []Cluster{}, MaxConns: 8, StatementTimeout: 3 * time.Second, Partitions: 1},
+		Postgres:    Postgres{Clusters: []Cluster{}, MaxConns: 8, StatementTimeout: defaults.StatementTimeout, Partitions: 1},
 		Kafka:       defaultKafka(),
 		Cassandra:   defaultCassandra(),
 		Filter:      defaultFilter(),
@@ -256,30 +259,20 @@ func Default() Config {
 		Aggregate:   defaultAggregate(),
 		Near:        Near{Entries: 200_000, MaxBytes: 100 << 20, Fresh: MaxNearFresh},
 		Spool:       Spool{MaxEntries: 1_000_000, MaxBytes: 1 << 30},
-		// Two lanes allow two concurrent transactions. One can execute while the other waits for its disk flush, and
-		// the database can merge their flushes. More lanes would only make each batch smaller.
-		Write:  Batch{Lanes: 2, MaxBatch: 512, MaxQueue: 8192, Timeout: 5 * time.Second},
-		Replay: Batch{Lanes: 1, MaxBatch: 1000, MaxQueue: 16384, Timeout: 30 * time.Second},
-		// A client waits for a view to be stored, just as for a like, so the timeout equals that of Write. One lane
-		// is enough, because views are written in larger batches.
-		Tally:  Batch{Lanes: 1, MaxBatch: 1000, MaxQueue: 16384, Timeout: 5 * time.Second},
-		Events: Events{Retention: 7 * 24 * time.Hour},
-		// These retention periods are typical values. They appear on erasure receipts, so operators should set their
-		// actual periods.
-		Erase: Erase{MaxRate: erase.DefaultPerSecond, LogRetention: 7 * 24 * time.Hour, BackupRetention: 30 * 24 * time.Hour},
+
+		Write: batchOf(writes.Issue), Replay: batchOf(writes.Replay), Tally: batchOf(writes.Tally),
+		Events: Events{Retention: writes.Retention},
+		Erase:  Erase{MaxRate: erase.DefaultPerSecond, LogRetention: defaults.LogRetention, BackupRetention: defaults.BackupRetention},
 		HTTP: HTTP{
 			RequestTimeout: 5 * time.Second, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second,
 			WriteTimeout: 30 * time.Second, IdleTimeout: 60 * time.Second,
 			MaxBody: 1 << 20, MaxHeader: 16 << 10, MaxConnections: 16_384, MaxInFlight: 1024, MaxWait: time.Second,
 			MinVersionWait: 200 * time.Millisecond, Gzip: true, CORS: CORS{Origins: []string{}, MaxAge: 2 * time.Hour},
 		},
-		// MaxKeys lets each rate limiter track 65,536 users in 10 MB. One database handles about 1,000 writes a
-		// second. Even if each write comes from a new user, the limiter remembers every user for the whole one-minute
-		// window.
 		Limits: Limits{
-			Enabled: true, Shared: true, TrustedProxies: []string{}, MaxKeys: 1 << 16,
-			Like: perMinute(100), Unlike: perMinute(100), Save: perMinute(100), Unsave: perMinute(100),
-			View: perMinute(600), Share: perMinute(100), NewItem: []Limit{{Limit: 600, Window: time.Hour}},
+			Enabled: true, Shared: true, TrustedProxies: []string{}, MaxKeys: defaults.LimitKeys,
+			Like: userLimit("like"), Unlike: userLimit("unlike"), Save: userLimit("save"), Unsave: userLimit("unsave"),
+			View: userLimit("view"), Share: userLimit("share"), NewItem: userLimit("new_item"),
 			// This limit is high because many users can share an address. Its only purpose is to keep one client from
 			// using all of the service's capacity.
 			IP: perMinute(60_000), Service: []Limit{},
@@ -300,3 +293,12 @@ func Default() Config {
 }
 
 func perMinute(n int) []Limit { return []Limit{{Limit: n, Window: time.Minute}} }
+
+func userLimit(name string) []Limit {
+	l := defaults.UserLimits()[name]
+	return []Limit{{Limit: l.Max, Window: l.Window}}
+}
+
+func batchOf(b batch.Config) Batch {
+	return Batch{Lanes: b.Lanes, MaxBatch: b.MaxBatch, MaxQueue: b.MaxQueue, Timeout: b.FlushTimeout}
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"likectl/pkg/internal/defaults"
 	"likectl/pkg/outside"
 )
 
@@ -23,10 +24,11 @@ type Authorizer struct {
 	TokenFile   string        `mapstructure:"token_file" doc:"file with a bearer token for the calls; empty: none"`
 }
 
-// defaultVisibility returns the defaults, which use no external authorizer. The 262,144 cache entries take about 65 MB.
+// defaultVisibility returns the defaults, which use no external authorizer.
 func defaultVisibility() Visibility {
+	v := defaults.Visibility()
 	return Visibility{
-		Cache: time.Second, MaxEntries: 1 << 18, Stale: 5 * time.Minute,
+		Cache: v.Cache, MaxEntries: v.MaxEntries, Stale: v.Stale,
 		Authorizer: Authorizer{Timeout: 500 * time.Millisecond, MaxInFlight: 64},
 	}
 }

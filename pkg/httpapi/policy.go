@@ -1,0 +1,31 @@
+package httpapi
+
+import (
+	"net/netip"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/limit"
+	"likectl/pkg/store/profile"
+)
+
+// AudiencesOf returns [Config.Likers] for a policy. If a counter is in both lists, the stricter one applies.
+func AudiencesOf(p profile.Policy) map[likes.Counter]Audience {
+	all := map[likes.Counter]Audience{}
+	for _, c := range p.OwnerLikers {
+		all[c] = OwnerOnly
+	}
+	for _, c := range p.ServiceLikers {
+		all[c] = ServiceOnly
+	}
+	return all
+}
+
+// RatesOf returns [Config.Rates] for limiters that are named as in the configuration.
+func RatesOf(limiters map[string]*limit.Limiter, proxies []netip.Prefix, refused func(bucket string)) Rates {
+	return Rates{
+		IP: limiters["ip"], Service: limiters["service"],
+		Like: limiters["like"], Unlike: limiters["unlike"], Save: limiters["save"], Unsave: limiters["unsave"],
+		View: limiters["view"], Share: limiters["share"], NewItem: limiters["new_item"],
+		Proxies: proxies, Refused: refused,
+	}
+}
