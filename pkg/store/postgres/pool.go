@@ -10,7 +10,10 @@ import (
 )
 
 // pool wraps the driver's pool, to hide the methods that would bypass a session's settings.
-type pool struct{ driver *pgxpool.Pool }
+type pool struct {
+	driver *pgxpool.Pool
+	borrow func(context.Context, *pgx.Conn) error // prepares a connection; nil if the pool is the store's own
+}
 
 // use runs f on a connection from the pool. It resets the pool if an external pooler, such as PgBouncer, has switched
 // to another server.
@@ -20,6 +23,11 @@ func (p pool) use(ctx context.Context, f func(session) error) error {
 		return &unsentError{err}
 	}
 	defer conn.Release()
+	if p.borrow != nil {
+		if err := p.borrow(ctx, conn.Conn()); err != nil {
+			return &unsentError{err}
+		}
+	}
 	err = f(sessionOf(conn.Conn()))
 	switch pgErr, _ := rolledBack(err); {
 	case serverChanged(err):

@@ -97,7 +97,12 @@ func SchemaUpPartitioned(ctx context.Context, dsn string, n int) (done []store.M
 	if err := CheckPartitions(n); err != nil {
 		return nil, err
 	}
-	err = withSchema(ctx, dsn, func(on session) error {
+	return applyPending(ctx, n, func(f func(session) error) error { return withSchema(ctx, dsn, f) })
+}
+
+// applyPending migrates on the session that the last argument provides.
+func applyPending(ctx context.Context, n int, with func(func(session) error) error) (done []store.Migration, err error) {
+	err = with(func(on session) error {
 		for began := time.Now(); ; {
 			var m store.Migration
 			err := pgx.BeginFunc(ctx, on, func(pgx.Tx) (err error) { m, err = applyNext(ctx, on, n); return err })

@@ -128,7 +128,7 @@ func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
 	if err != nil {
 		return err
 	}
-	if behindPooler {
+	if behindPooler || s.pool.borrow != nil {
 		l.local = settingsSQL(s.timeout-grace, true) + s.path.column(true) + s.writerColumn(true) + ", " + sameServerSQL(r.started)
 		l.texts = make(map[string]string)
 		for _, st := range statements(s.cached) {

@@ -138,6 +138,10 @@ func (s *Store) inspect(ctx context.Context, c Config, config *pgx.ConnConfig) e
 		return likes.Errorf(likes.ErrUnavailable, "%w", err)
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	return s.inspectOn(ctx, c, conn)
+}
+
+func (s *Store) inspectOn(ctx context.Context, c Config, conn session) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout) // the caller may have no deadline
 	defer cancel()
 	if err := checkSchema(ctx, conn, cmp.Or(c.SchemaUp, "likectl schema up")); err != nil {
@@ -175,7 +179,9 @@ func (s *Store) inspect(ctx context.Context, c Config, config *pgx.ConnConfig) e
 
 // Close waits for the calls in flight and closes all connections.
 func (s *Store) Close() error {
-	s.pool.driver.Close()
+	if s.pool.borrow == nil {
+		s.pool.driver.Close()
+	}
 	return nil
 }
 
