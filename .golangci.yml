@@ -109,6 +109,7 @@ linters:
           list-mode: lax
           files:
             - '${config-path}/pkg/**'
+            - '!${config-path}/pkg/likectl/{inprocess,conformancetest}/**' # they run tier 1; TestLinks limits their imports
           deny:
             - {pkg: likectl/tiers, desc: pkg never imports a tier}
             - {pkg: likectl/migrate, desc: pkg never imports migrate}
@@ -238,6 +239,7 @@ linters:
             - '!${config-path}/testcontainers/**'
             - '!${config-path}/benchmarks/{baseline,peers,tiers}/**'
             - '!${config-path}/tiers/tiertest/**'
+            - '!${config-path}/pkg/likectl/likepgx/**' # it passes the caller's pool on
           deny:
             - {pkg: github.com/jackc/pgx, desc: only pkg/store/postgres knows this driver}
         driver-sqlite:

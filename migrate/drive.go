@@ -217,7 +217,7 @@ func (r *Record) blocker(all []Member) string {
 	alive := 0
 	for _, m := range all {
 		switch {
-		case !m.Alive() && (logged || m.Spooled > 0):
+		case !m.Alive() && (logged && !m.InProcess || m.Spooled > 0):
 			return fmt.Sprintf("instance %s has stopped reporting; start it again or, if it is gone for good, run `likectl migrate evict '%[1]s' --execute`", m.Name)
 		case !m.Alive():
 			continue

@@ -26,6 +26,8 @@ type Member struct {
 	Confirmed int64 `json:"confirmed"`
 	// Aggregates is true if the instance runs an aggregator for every open tier that has a log.
 	Aggregates bool `json:"aggregates"`
+	// InProcess is true for tier 1 inside another program, which cannot follow a migration.
+	InProcess bool `json:"in_process,omitempty"`
 	// Grows is true if the instance's version supports slot moves and topic changes at tier 4.
 	Grows bool `json:"grows,omitempty"`
 	// Spooled is the number of operations in the instance's spool.

@@ -1,0 +1,90 @@
+package inprocess
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	"likectl/pkg/httpapi"
+	"likectl/pkg/ids"
+	"likectl/pkg/internal/defaults"
+	"likectl/pkg/likes"
+	"likectl/pkg/store/profile"
+	"likectl/pkg/store/tables"
+)
+
+// loadRules combines the options with the rules that the database has recorded.
+func (w *wiring) loadRules(ctx context.Context) error {
+	used, err := profile.UsesIDs(ctx, w.Store.Tables(), ids.Items)
+	if err != nil {
+		return err
+	}
+	switch w.profile, err = profile.Read(ctx, w.Store.Tables()); {
+	case err != nil:
+		return err
+	case w.profile.Tier > 1:
+		return errMoved
+	case w.profile.Tier == 0 && used:
+		return likes.Errorf(likes.ErrInvalid, "the database has data, but no record of its tier and rules; start `likectl serve` on it once")
+	case w.profile.Policy.Authorizer:
+		return likes.Errorf(likes.ErrInvalid, "visibility.authorizer decides who sees this database's items, and only the likectl binary calls it")
+	}
+	var mistakes []error
+	w.applyOptions(func(ok bool, key, want string) {
+		if !ok {
+			mistakes = append(mistakes, likes.Errorf(likes.ErrInvalid, "option %s: %s", key, want))
+		}
+	})
+	return errors.Join(mistakes...)
+}
+
+func (w *wiring) applyOptions(check func(ok bool, key, want string)) {
+	o, p := w.options, &w.profile
+	if p.Tier == 0 || o.IntegerIDs {
+		p.IDs = ids.Text{Users: !o.IntegerIDs, Items: !o.IntegerIDs}
+	}
+	own := profile.Counters{}
+	for name, c := range o.Counters {
+		c.Kind = cmp.Or(c.Kind, "set")
+		own[name] = profile.Counter(c)
+	}
+	p.Tier, p.Counters = 1, own.Or(p.Counters)
+	p.Counters.Validate(check)
+	set := func(name string) likes.Counter {
+		c := p.Counters.Set(name)
+		check(c.IsSet(), "PrivateLikers or OwnerLikers", fmt.Sprintf("%q is unknown; want likes, saves or a configured set", name))
+		return c
+	}
+	p.Policy = profile.Policy{OwnerLikers: tables.Map(o.OwnerLikers, set), ServiceLikers: tables.Map(o.PrivateLikers, set), Registered: o.Registered}.Or(p.Policy)
+
+	if w.types = map[string]likes.ItemType{}; len(o.ItemTypes) == 0 {
+		o.ItemTypes = defaults.ItemTypes()
+	}
+	for name, n := range o.ItemTypes {
+		check(n >= 1 && n <= math.MaxInt16, "ItemTypes", fmt.Sprintf("%s is %d, want 1 to %d", name, n, math.MaxInt16))
+		w.types[name] = likes.ItemType(n)
+	}
+}
+
+// recordRules checks the rules against the data and stores them, as a starting server does.
+func (w *wiring) recordRules(ctx context.Context) (err error) {
+	db := w.Store.Tables()
+	if w.http.Types, err = likes.NewItemTypes(w.types); err == nil {
+		err = profile.IDCheck{Want: w.profile.IDs, Starting: true}.Run(ctx, db)
+	}
+	if err == nil {
+		w.http.Types.Counters, err = w.profile.Counters.Check(ctx, db, true)
+	}
+	if err == nil {
+		err = w.Store.RegisterItemTypes(ctx, w.types)
+	}
+	if errors.As(err, new(interface{ ExitCode() int })) { // a mistake in the settings; see package usage
+		return likes.Errorf(likes.ErrInvalid, "%w", err)
+	} else if err != nil {
+		return err
+	}
+	w.http.Counters, w.http.Likers = httpapi.CountersOf(w.profile.Counters), httpapi.AudiencesOf(w.profile.Policy)
+	return profile.Edit(ctx, db, func(p *profile.Profile) { *p = w.profile })
+}

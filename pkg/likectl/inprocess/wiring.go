@@ -1,0 +1,169 @@
+package inprocess
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+
+	"likectl/pkg/auth"
+	"likectl/pkg/changes"
+	"likectl/pkg/clock"
+	"likectl/pkg/erase"
+	"likectl/pkg/followed"
+	"likectl/pkg/httpapi"
+	"likectl/pkg/ids"
+	"likectl/pkg/internal/defaults"
+	"likectl/pkg/itemmerge"
+	"likectl/pkg/journal"
+	"likectl/pkg/likectl/internal/backend"
+	"likectl/pkg/likes"
+	"likectl/pkg/limit"
+	"likectl/pkg/rules"
+	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/profile"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/top"
+	"likectl/pkg/version"
+	"likectl/pkg/visibility"
+	"likectl/pkg/writepath"
+	"likectl/tiers/tier1"
+)
+
+// wiring builds a service from the parts and defaults that a server uses. It cannot call migrate/installation, which
+// links the drivers of all tiers.
+type wiring struct {
+	*Service
+	backend.Backend
+	options Options
+	name    string
+	profile profile.Profile
+	types   map[string]likes.ItemType
+	http    httpapi.Config
+}
+
+func (w *wiring) startTier(ctx context.Context) error {
+	clk, embedded := clock.New(tier1.InstanceID()), w.Folder != ""
+	w.opened.Go(ctx, "clock", func(ctx context.Context) {
+		clk.Follow(ctx, w.Store.Now, tier1.ClockEvery, func(err error) { w.log.Debug("reference clock not read", "error", err) })
+	})
+	c := defaults.Writes()
+	c.Retention = cmp.Or(w.profile.Policy.EventRetention, c.Retention)
+	c.Spread, c.Issue.Lead, c.Tally.Lead = !embedded, !embedded, !embedded
+	tier, err := tier1.Start(w.Store, clk, tier1.Contract(embedded), c, writepath.Hooks{}) //nolint:contextcheck // batches outlive ctx; Close stops them
+	if err != nil {
+		return err
+	}
+	w.opened.Push("write path", tier.Close)
+	shares := rules.Shares{Next: tier.Apply, Erased: func(ctx context.Context, user likes.UserID) (bool, error) {
+		_, erased, err := w.Store.Erasure(ctx, user)
+		return erased, err
+	}}
+	w.http.Service, w.http.Writer = tier, &rules.Writer{Next: shares.Apply, Groups: rules.NewGroups(w.profile.Counters.Groups()), Edges: w.Store}
+	return nil
+}
+
+// startCaches starts the caches of text ids and of visibility, and the journal that keeps them current.
+func (w *wiring) startCaches(ctx context.Context) (err error) {
+	follower, readers := journal.New(), []journal.Reader{w.Store.FollowJournal()}
+	if w.http.IDs.Text = w.profile.IDs; w.profile.IDs.Any() {
+		dictionary, err := ids.Start(ids.Config{Store: w.Store, Copy: w.Store, Secret: func() [16]byte { return w.Store.HashUser(0) }, Journal: follower})
+		if err != nil {
+			return err
+		}
+		w.opened.Push("text ids", dictionary.Close)
+		w.http.IDs.Resolver = w.http.IDs.Normalizing(dictionary)
+	}
+	v := defaults.Visibility()
+	v.Registered, v.Cache = w.profile.Policy.Registered, min(v.Cache, cmp.Or(w.profile.Policy.VisibilityCache, v.Cache))
+	v.Source, v.Relations, v.Rows, v.Journal = w.Store, w.Store, w.Store, follower
+	follower.PollAll(ctx, readers)
+	w.opened.Go(ctx, "journal", func(ctx context.Context) { follower.FollowAll(ctx, readers, v.Cache, w.log) })
+	w.http.Guard, err = visibility.New(v)
+	return err
+}
+
+func (w *wiring) startFeed(ctx context.Context) error {
+	feed := &changes.Feed{
+		Databases: []changes.Database{w.Store}, Registers: func() bool { return false }, Instance: w.name, Alone: w.Folder != "",
+		Retention: defaults.ChangeRetention, Log: w.log,
+		Edges: w.Store, StartingTotals: map[likes.Counter]likes.Counter{}, Catalog: w.Store, IDs: w.http.IDs, Types: w.http.Types,
+	}
+	if w.Folder != "" {
+		feed.EndFile = filepath.Join(w.Folder, "feed-end.json")
+	}
+	for _, c := range w.http.Counters {
+		if c.StartingTotals != 0 {
+			feed.StartingTotals[c.Counter] = c.StartingTotals
+		}
+	}
+	if !w.options.Changes && !w.options.Top {
+		w.opened.Go(ctx, "unused change feed", feed.RemoveIfUnused)
+		return nil
+	}
+	if err := feed.Record(ctx); err != nil {
+		return err
+	}
+	if _, err := w.Store.Mark(ctx, outbox.Use(false)); err != nil {
+		return err
+	}
+	w.opened.Go(ctx, "change feed", func(ctx context.Context) { feed.Run(ctx, nil) })
+	if w.options.Changes {
+		w.http.Changes = feed.Read
+	}
+	if w.options.Top {
+		lists := top.New(feed, func(context.Context) (top.Stores, error) { return top.Stores{}, nil })
+		w.opened.Go(ctx, "top lists", lists.Run)
+		w.http.Top = lists.Read
+	}
+	return nil
+}
+
+func (w *wiring) startErasures(ctx context.Context) error {
+	receipts, err := erase.NewLocal(w.http.Writer.UserMerges(w.Store), erase.ReceiptConfig{
+		Secret: w.Secret, Store: w.Engine,
+		LogRetention:    cmp.Or(w.profile.Policy.LogRetention, defaults.LogRetention),
+		BackupRetention: cmp.Or(w.profile.Policy.BackupRetention, defaults.BackupRetention),
+	})
+	if err != nil {
+		return err
+	}
+	worker := erase.NewWorker(receipts)
+	w.opened.Go(ctx, "erasures", func(ctx context.Context) { worker.Run(ctx, erase.DefaultPerSecond, w.log) })
+	w.http.Erase = worker.Erase
+	return nil
+}
+
+func (w *wiring) startAPI(context.Context) (err error) {
+	c, tokens := &w.http, auth.Default(w.Secret)
+	tokens.TextUsers = w.profile.IDs.Users
+	if c.Auth, err = auth.New(tokens); err != nil {
+		return err
+	}
+	if c.Versions, err = version.New(w.Secret); err != nil {
+		return err
+	}
+	limiters := map[string]*limit.Limiter{}
+	for name, l := range defaults.UserLimits() {
+		if limiters[name], err = limit.New(name, defaults.LimitKeys, l); err != nil {
+			return err
+		}
+	}
+	c.Rates = httpapi.RatesOf(limiters, w.options.TrustedProxies, nil)
+	databases := func() tables.Databases { return tables.Databases{Stores: []tables.Store{w.Store.Tables()}} }
+	c.Followed = followed.Finder{Databases: databases, Edges: w.Store, Catalog: w.Store}.Find
+	c.Draining = func() bool { return w.stopped.Load() != nil }
+	c.Catalog, c.ByTime, c.Health, c.Limits, c.Logger = catalog{w.Store}, w.ByTime, httpapi.NewHealth(w.log, nil), httpapi.DefaultLimits(), w.log
+	if w.api, err = httpapi.New(*c); err == nil {
+		w.opened.Push("streams", func(context.Context) error { w.api.EndStreams(); return nil })
+	}
+	return err
+}
+
+// catalog keeps batches from reviving merged items.
+type catalog struct{ backend.Store }
+
+func (c catalog) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
+	merges := itemmerge.Stores{Catalog: c.Store, Records: &itemmerge.Records{Databases: []tables.Store{c.Tables()}}}
+	return merges.WriteCatalog(ctx, c.Store, b)
+}

@@ -1,0 +1,51 @@
+// Package backend is the interface between package inprocess and its databases, so that a program links only the driver
+// that it uses.
+package backend
+
+import (
+	"context"
+	"log/slog"
+
+	"likectl/pkg/changes"
+	"likectl/pkg/erase"
+	"likectl/pkg/ids"
+	"likectl/pkg/journal"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/listing"
+	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/registry"
+	"likectl/pkg/visibility"
+)
+
+// Store is the part of an SQL store that tier 1 and its features use.
+type Store interface {
+	store.Edges
+	store.Tallies
+	store.Catalog
+	store.ItemTypes
+	store.People
+	bulk.Writer
+	erase.Store
+	changes.Database
+	ids.Store
+	journal.Store
+	visibility.Relations
+	visibility.RowSource
+}
+
+// Backend is an open database.
+type Backend struct {
+	Store Store
+	// Engine is "postgres" or "sqlite".
+	Engine string
+	Secret []byte
+	// ByTime is nil without an index of likers by time.
+	ByTime listing.ByTime
+	// Folder is the data folder of SQLite. Registry lists the instances on Postgres. Exactly one of the two is set.
+	Folder   string
+	Registry registry.Registry
+}
+
+// Opener opens a database, and pushes everything that has to be closed.
+type Opener func(context.Context, *lifecycle.Stack, *slog.Logger) (Backend, error)

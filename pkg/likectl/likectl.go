@@ -1,0 +1,73 @@
+// Package likectl is the package for Go programs that use likectl. [Dial] returns a [Client] of a server. Package
+// [likectl/pkg/likectl/inprocess] offers the same calls without a server, on the program's own database.
+//
+// Ids are strings. If the service has integer ids, pass their digits.
+//
+// A client acts for any user, so pass only user ids that your own sign-in has verified. A viewer is the user whose view a
+// read returns; "" stands for a visitor who is signed out.
+//
+// Calls are not retried. All but [Client.View] are safe to repeat after any error.
+package likectl
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"sync/atomic"
+
+	"likectl/pkg/auth"
+	"likectl/pkg/client"
+	"likectl/pkg/likes"
+)
+
+// Options hold the credentials for [Dial]. Secret or Token is required.
+type Options struct {
+	// Secret is the content of the file named secret in the server's data folder.
+	Secret []byte
+	// Token is a service token. A client with only a token cannot sign tokens for users.
+	Token string
+	// Issuer and Audience are the server's auth.issuer and auth.audience, if you changed them.
+	Issuer, Audience string
+	// HTTP replaces the default client, which has up to 64 connections.
+	HTTP *http.Client
+}
+
+// Client calls a likectl service. It is safe for concurrent use. A request times out after 10 seconds.
+type Client struct {
+	service, public *client.Client
+	signer          *auth.Authority // nil without a secret
+	own             atomic.Pointer[ownToken]
+}
+
+// Dial returns a client of the server at url, such as http://127.0.0.1:8080. It fails if the server does not respond.
+func Dial(ctx context.Context, url string, o Options) (_ *Client, err error) {
+	if len(o.Secret) == 0 && o.Token == "" {
+		return nil, likes.Errorf(ErrInvalid, "likectl.Options needs the server's Secret, or a service Token")
+	}
+	c := &Client{}
+	if len(o.Secret) > 0 {
+		a := auth.Default(o.Secret)
+		a.Issuer, a.Audience, a.CacheSize = cmp.Or(o.Issuer, a.Issuer), cmp.Or(o.Audience, a.Audience), 1
+		if c.signer, err = auth.New(a); err != nil {
+			return nil, err
+		}
+	}
+	cfg := client.Default(url, c.serviceToken)
+	if cfg.HTTP = o.HTTP; o.Token != "" {
+		cfg.Token = client.Static(o.Token)
+	}
+	if c.service, err = client.Open(ctx, cfg); err != nil {
+		return nil, err
+	}
+	c.public, err = c.service.As(0, nil)
+	return c, err
+}
+
+// Close closes the client's idle connections.
+func (c *Client) Close() { c.service.Close() }
+
+// Item names something that can be liked, such as the post with the id 42.
+type Item struct {
+	Type string `json:"item_type"`
+	ID   string `json:"item_id"`
+}

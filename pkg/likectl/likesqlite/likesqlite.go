@@ -1,0 +1,31 @@
+// Package likesqlite gives [inprocess.Open] an SQLite database.
+package likesqlite
+
+import (
+	"context"
+	"log/slog"
+
+	"likectl/pkg/datadir"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likectl/inprocess"
+	"likectl/pkg/likectl/internal/backend"
+	"likectl/pkg/store/sqlite"
+)
+
+// Folder names a data folder, as --data does. It holds the SQLite file and the secret. Opening it creates both and
+// updates the schema. Only one process at a time can open a folder.
+func Folder(path string) inprocess.Database {
+	return func(ctx context.Context, opened *lifecycle.Stack, _ *slog.Logger) (b backend.Backend, err error) {
+		dir, err := datadir.Open(path)
+		if err != nil {
+			return b, err
+		}
+		opened.Push("data folder", func(context.Context) error { return dir.Close() })
+		db, err := sqlite.Open(ctx, dir.Database())
+		if err != nil {
+			return b, err
+		}
+		opened.Push("sqlite", func(context.Context) error { return db.Close() })
+		return backend.Backend{Store: db, Engine: "sqlite", Secret: dir.Secret(), Folder: dir.Path()}, nil
+	}
+}

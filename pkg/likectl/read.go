@@ -1,0 +1,159 @@
+package likectl
+
+import (
+	"context"
+	"encoding/json"
+	"iter"
+	"net/http"
+	"time"
+
+	"likectl/pkg/likes"
+)
+
+// Reactions is what a viewer sees of one item.
+type Reactions struct {
+	Item Item
+	// Counts has the counts and scores by name. It is empty if the owner has hidden them.
+	Counts map[string]int64
+	// Mine has the counters that the viewer has set.
+	Mine map[string]bool
+	// Err is set if this item could not be read. It is [ErrNotFound] if the viewer may not see the item.
+	Err error
+}
+
+// Reactions reads up to 500 items in one request, and returns them in their order. It reads the given counters and
+// scores, or all if none is given.
+func (c *Client) Reactions(ctx context.Context, viewer string, items []Item, counters ...string) ([]Reactions, error) {
+	if len(items) == 0 {
+		return nil, nil
+	}
+	f := fields{"items": items}
+	if len(counters) > 0 {
+		f["counter_types"] = counters
+	}
+	var response struct {
+		Counts map[string]map[string]json.RawMessage
+		Mine   map[string][]string
+		Errors map[string]itemError
+	}
+	if err := c.read(ctx, viewer, http.MethodPost, "reactions", f, &response); err != nil {
+		return nil, err
+	}
+	page := make([]Reactions, len(items))
+	for i, item := range items {
+		key, r := item.Type+":"+item.ID, Reactions{Item: item, Counts: map[string]int64{}, Mine: map[string]bool{}}
+		if e, failed := response.Errors[key]; failed {
+			r.Err = e.of(item)
+		} else if response.Counts[key] == nil {
+			r.Err = itemError{"invalid", "the server spells this item differently"}.of(item)
+		}
+		for name, value := range response.Counts[key] {
+			if n, err := json.Number(value).Int64(); err == nil { // skips "hidden"
+				r.Counts[asRequested(name, counters)] = n
+			}
+		}
+		for _, name := range response.Mine[key] {
+			r.Mine[asRequested(name, counters)] = true
+		}
+		page[i] = r
+	}
+	return page, nil
+}
+
+// asRequested returns the caller's spelling of a counter, since an emoji has two that look the same.
+func asRequested(name string, requested []string) string {
+	for _, other := range requested {
+		if likes.FoldCounterName(other) == likes.FoldCounterName(name) {
+			return other
+		}
+	}
+	return name
+}
+
+// Liker is a user who likes an item. At is zero for a like that was imported without a time.
+type Liker struct {
+	User string    `json:"user_id"`
+	At   time.Time `json:"liked_at"`
+}
+
+// ListOptions select a list of likers.
+type ListOptions struct {
+	// Counter defaults to "likes".
+	Counter string
+	// Latest puts the newest like first.
+	Latest bool
+}
+
+// Likers lists the likers whom a signed-in viewer may see. It reads further pages as the loop goes on, and ends after
+// an error.
+func (c *Client) Likers(ctx context.Context, viewer string, item Item, o ListOptions) iter.Seq2[Liker, error] {
+	if viewer == "" {
+		return func(yield func(Liker, error) bool) {
+			yield(Liker{}, likes.Errorf(ErrHidden, "a visitor who is signed out may not list likers"))
+		}
+	}
+	return c.likers(ctx, viewer, item, o)
+}
+
+// AllLikers is like [Client.Likers], but ignores blocks, the item's visibility and who may list the counter.
+func (c *Client) AllLikers(ctx context.Context, item Item, o ListOptions) iter.Seq2[Liker, error] {
+	return c.likers(ctx, "", item, o)
+}
+
+func (c *Client) likers(ctx context.Context, viewer string, item Item, o ListOptions) iter.Seq2[Liker, error] {
+	return func(yield func(Liker, error) bool) {
+		f := fields{"user_id": viewer, "counter": o.Counter}.with(item)
+		if o.Latest {
+			f["order"] = "latest"
+		}
+		for f["cursor"] != "" {
+			var page struct {
+				Likers []Liker
+				Hidden bool
+				Next   string `json:"next_cursor"`
+			}
+			err := c.call(ctx, http.MethodGet, "likers", f, &page)
+			if page.Hidden {
+				err = likes.Errorf(ErrHidden, "the likers of %s %q are hidden", item.Type, item.ID)
+			}
+			if err != nil {
+				yield(Liker{}, err)
+				return
+			}
+			for _, liker := range page.Likers {
+				if !yield(liker, nil) {
+					return
+				}
+			}
+			f["cursor"] = page.Next
+		}
+	}
+}
+
+// TopOptions select a top list. The zero value gives the 10 most liked items of all time.
+type TopOptions struct {
+	Counter string
+	// Window is "1h", "24h", "7d" or "all".
+	Window string
+	// Trending gives recent likes more weight.
+	Trending bool
+	// Limit is at most 100.
+	Limit int
+}
+
+// Ranked is an item of a top list, with its count in the list's window.
+type Ranked struct {
+	Item
+	Count int64 `json:"count"`
+}
+
+// Top returns the most liked or the trending items that the viewer may see. The server needs top.enabled.
+func (c *Client) Top(ctx context.Context, viewer, itemType string, o TopOptions) ([]Ranked, error) {
+	f := fields{"item_type": itemType, "counter": o.Counter, "window": o.Window, "limit": o.Limit}
+	if o.Trending {
+		f["order"] = "trending"
+	}
+	var response struct{ Items []Ranked }
+	err := c.read(ctx, viewer, http.MethodGet, "top", f, &response)
+	return response.Items, err
+}

@@ -1,0 +1,54 @@
+package likectl
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"unicode/utf8"
+
+	"likectl/pkg/client"
+	"likectl/pkg/likes"
+)
+
+// fields are the parameters of a request. Empty strings and zeros are left out.
+type fields map[string]any
+
+func (f fields) with(item Item) fields {
+	f["item_type"], f["item_id"] = item.Type, item.ID
+	return f
+}
+
+// call sends a request as the service, and decodes the response unless into is nil.
+func (c *Client) call(ctx context.Context, method, route string, f fields, into any) error {
+	return send(ctx, c.service, method, route, f, into)
+}
+
+// read sends a request for a viewer. For a signed-out visitor it sends no token, because a service sees private items.
+func (c *Client) read(ctx context.Context, viewer, method, route string, f fields, into any) error {
+	if f["user_id"] = viewer; viewer == "" {
+		return send(ctx, c.public, method, route, f, into)
+	}
+	return c.call(ctx, method, route, f, into)
+}
+
+func send(ctx context.Context, via *client.Client, method, route string, f fields, into any) error {
+	maps.DeleteFunc(f, func(_ string, value any) bool { return value == "" || value == 0 })
+	for name, value := range f {
+		if text, _ := value.(string); !utf8.ValidString(text) { // in JSON, different ids would become the same one
+			return likes.Errorf(ErrInvalid, "%s is not valid UTF-8; nothing was sent", name)
+		}
+	}
+	if into == nil {
+		into = &struct{}{}
+	}
+	if method == http.MethodPost || method == http.MethodPut {
+		return classify(via.Do(ctx, method, "/v1/"+route, f, into))
+	}
+	query := url.Values{} // some gateways drop the body of DELETE
+	for name, value := range f {
+		query.Set(name, fmt.Sprint(value))
+	}
+	return classify(via.Do(ctx, method, "/v1/"+route+"?"+query.Encode(), nil, into))
+}

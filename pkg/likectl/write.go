@@ -1,0 +1,47 @@
+package likectl
+
+import (
+	"context"
+	"net/http"
+)
+
+// Result is the outcome of a write.
+type Result struct {
+	// Count is the item's count after the write, if HasCount is set. There is none if the counts are hidden from the
+	// user, or if the write was accepted during an outage and will be applied later.
+	Count    int64
+	HasCount bool
+}
+
+// Like adds a user's like to an item.
+func (c *Client) Like(ctx context.Context, user string, item Item) (Result, error) {
+	return c.React(ctx, user, item, "likes")
+}
+
+// Unlike removes a user's like from an item.
+func (c *Client) Unlike(ctx context.Context, user string, item Item) (Result, error) {
+	return c.Unreact(ctx, user, item, "likes")
+}
+
+// React is [Client.Like] for another counter, such as "saves". It removes the user's other reactions of the same group.
+func (c *Client) React(ctx context.Context, user string, item Item, counter string) (Result, error) {
+	return c.write(ctx, http.MethodPost, fields{"user_id": user, "counter": counter}.with(item))
+}
+
+// Unreact is [Client.Unlike] for another counter.
+func (c *Client) Unreact(ctx context.Context, user string, item Item, counter string) (Result, error) {
+	return c.write(ctx, http.MethodDelete, fields{"user_id": user, "counter": counter}.with(item))
+}
+
+// View counts a view. Each call counts again.
+func (c *Client) View(ctx context.Context, viewer string, item Item) error {
+	return c.call(ctx, http.MethodPost, "view", fields{"user_id": viewer}.with(item), nil)
+}
+
+func (c *Client) write(ctx context.Context, method string, f fields) (Result, error) {
+	var response struct{ Count *int64 }
+	if err := c.call(ctx, method, "like", f, &response); err != nil || response.Count == nil {
+		return Result{}, err
+	}
+	return Result{Count: *response.Count, HasCount: true}, nil
+}
