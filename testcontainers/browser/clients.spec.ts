@@ -53,6 +53,8 @@ type Call = ReturnType<typeof examples>[number];
 const generators: Record<string, (app: Project, url: string, calls: Call[]) => string> = {
   "openapi-python-client": (app, url, calls) => {
     app.run("openapi-python-client", "generate", "--path=openapi.json", "--meta=none", "--fail-on-warning");
+    expect(app.read("likectl_client/models/set_counter.py")).toContain(`EMOJI_10084 = "❤️"`);
+    expect(app.run("grep", "-rh", "wait: ", "likectl_client/api")).toContain("wait: int");
     app.env.PYTHONPATH = app.folder;
     return app.run("python", `${root}testcontainers/browser/app/call.py`, url, JSON.stringify(calls));
   },
@@ -84,11 +86,7 @@ test.skip(!process.env.LIKECTL_TEST_LONG, "runs in the nightly shard clients");
 for (const [name, generate] of Object.entries(generators)) {
   test(`${name} calls every route`, async ({ request, serve }, info) => {
     const app = new Project(info);
-    const server = await serve(["-c", app.path("likectl.yaml")], {
-      LIKECTL_ERASE_API: "true",
-      LIKECTL_CHANGES_ENABLED: "true",
-      LIKECTL_TOP_ENABLED: "true",
-    });
+    const server = await serve(["-c", app.path("likectl.yaml")]);
     const spec: Spec = await (await request.get(`${server.url}/openapi.json`)).json();
     app.write("openapi.json", JSON.stringify(spec));
     const token = (scope: string) => likectl("token", "--user", "5", "--scope", scope, "--data", server.data);

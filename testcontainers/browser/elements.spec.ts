@@ -1,3 +1,4 @@
+import { writeFileSync } from "node:fs";
 import { expect, type Page } from "@playwright/test";
 import { test as base, likectl, site } from "./server";
 
@@ -11,8 +12,11 @@ interface Api {
 }
 
 const test = base.extend<{ api: Api }>({
-  api: async ({ page, serve }, use) => {
-    const server = await serve([], {
+  api: async ({ page, serve }, use, info) => {
+    const counters = `{"❤️": {id: 10, kind: set}, up: {id: 11, kind: set, group: vote, weight: 1},
+      down: {id: 12, kind: set, group: vote, weight: -1}}`;
+    writeFileSync(info.outputPath("likectl.yaml"), `embedded: true\ncounters: ${counters}`);
+    const server = await serve(["-c", info.outputPath("likectl.yaml")], {
       LIKECTL_HTTP_CORS_ORIGINS: "*",
       LIKECTL_AUTH_LEEWAY: "1ms",
       LIKECTL_LIVE_INTERVAL: "100ms",
@@ -129,4 +133,26 @@ test("a view counts once, when its element comes on screen", async ({ page, api 
   await expect(counts).toHaveText(["1", "1", "0", "0"]);
   await counts.last().scrollIntoViewIfNeeded();
   await expect(counts).toHaveText(["1", "1", "0", "1"]);
+});
+
+test("both spellings of an emoji show its count and state", async ({ page, api }) => {
+  await api.open(`<script src="${api.script}" data-token="${await api.token()}"></script>
+    ${tag(1, `counter="\u2764"`)}${tag(1, `counter="\u2764\ufe0f"`)}`);
+  await shows(page, 0);
+  await Promise.all([page.waitForResponse("**/v1/like"), last(page).click()]);
+  await page.reload();
+  await expect(page.getByRole("button", { name: "Like 1", pressed: true })).toHaveCount(2);
+});
+
+test("a score can be negative, and includes a vote before the server responds", async ({ page, api }) => {
+  await api.open(`<script src="${api.script}" data-token="${await api.token()}"></script>
+    <like-views item-type="post" item-id="1" counter="vote"></like-views>${tag(1, `counter="up"`)}${tag(1, `counter="down"`)}`);
+  const score = page.locator("like-views [part=count]");
+  await Promise.all([page.waitForResponse("**/v1/like"), last(page).click()]);
+  await page.reload();
+  await expect(score).toHaveText("-1");
+  await page.route("**/v1/like", () => {});
+  await page.getByRole("button").first().click();
+  await expect(score).toHaveText("1");
+  expect(await page.evaluate("errors")).toEqual([]);
 });

@@ -1,9 +1,10 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, type Page } from "@playwright/test";
 import { buildSync } from "esbuild";
+import { Likes } from "../../pkg/internal/widget/web/server";
 import { Project } from "./project";
-import { test as base, freeAddress, image, likectl, root, type Server, site } from "./server";
+import { test as base, freeAddress, image, root, type Server, site } from "./server";
 
 /** The nightly shard `clients` adds a quiet minute. */
 const quietHeartbeats = process.env.LIKECTL_TEST_LONG ? 4 : 0;
@@ -41,9 +42,7 @@ const test = base.extend<{ proxies: (server: Server) => Promise<string> }>({
 
 /** Builds the manual's components against the package's tarball. React's page is rendered on the server first. */
 function build(app: Project, api: string) {
-  const tarball = app.run(`${root}testcontainers/browser.sh`, "pack", app.folder);
-  app.run("npm", "install", "--offline", "--no-audit", `./${tarball}`);
-  app.write("likes.ts", app.read("likes.ts").replace("https://likes.example.com", api));
+  app.install(api);
   app.compile("Votes.tsx");
   const bundle = (contents: string) =>
     buildSync({ stdin: { contents, loader: "ts", resolveDir: app.folder }, bundle: true, write: false }).outputFiles[0]
@@ -71,7 +70,6 @@ const button = (page: Page, name: string) => page.locator("#app").getByRole("but
 
 test("React and Vue vote on a followers-only post through the shipped proxies", async ({
   browser,
-  request,
   serve,
   proxies,
 }, info) => {
@@ -82,16 +80,12 @@ test("React and Vue vote on a followers-only post through the shipped proxies", 
     LIKECTL_LIMITS_TRUSTED_PROXIES: "127.0.0.1",
   });
   app.env.LIKES_SECRET_FILE = `${server.data}/secret`;
-  const service = await likectl("token", "--user", "1", "--scope", "service", "--data", server.data);
-  const put = async (route: string, data: object) => {
-    const headers = { Authorization: `Bearer ${service}` };
-    await expect(await request.put(`${server.url}/v1/${route}`, { headers, data })).toBeOK();
-  };
-  await put("items", { item_type: "post", item_id: id, owner_id: "ann", visibility: "followers" });
-  await put("follows", { follower_id: "bob", followee_id: "ann" });
+  const likes = new Likes({ url: server.url, secret: readFileSync(app.env.LIKES_SECRET_FILE) });
+  await likes.setItem({ type: "post", id }, { owner: "ann", visibility: "followers" });
+  await likes.follow("bob", "ann");
   const built = build(app, await proxies(server));
   const errors: string[] = [];
-  const open = async ({ html, script }: typeof built.vue, token: () => string) => {
+  const open = async ({ html, script }: typeof built.vue, token: () => string | Promise<string>) => {
     const page = await (await browser.newContext()).newPage();
     const seen = { sockets: 0, heartbeats: 0 };
     page.on("pageerror", (error) => errors.push(error.message));
@@ -107,9 +101,7 @@ test("React and Vue vote on a followers-only post through the shipped proxies", 
     return { page, seen };
   };
   let seconds = 900;
-  const react = await open(built.react, () =>
-    app.node(`import { likeToken } from "./like-token.js"; console.log(likeToken("ann", ${seconds}))`),
-  );
+  const react = await open(built.react, () => likes.signToken("ann", seconds));
   const vue = await open(built.vue, () =>
     app.run("python", "-c", `from like_token import *; print(like_token("bob", ${seconds}))`),
   );
@@ -145,4 +137,42 @@ test("React and Vue vote on a followers-only post through the shipped proxies", 
   await button(vue.page, "Upvote").click();
   await bothShow(1, 1);
   expect(errors).toEqual([]);
+});
+
+test("the manual's app shows a heart, a negative score, trending and a notification", async ({ page, serve }, info) => {
+  const app = new Project(info);
+  const url = new URL(`http://${await freeAddress()}`);
+  const server = await serve(["-c", app.path("likectl.yaml")], { LIKECTL_HTTP_CORS_ORIGINS: url.origin });
+  app.install(server.url);
+  app.compile("App.tsx");
+  app.run(`${root}node_modules/.bin/esbuild`, "App.tsx", "--bundle", "--jsx=automatic", "--outfile=bundle.js");
+  app.write("session.js", `export const userOf = (request) => request.headers.cookie?.split("=")[1];`);
+  app.write("server.js", app.read("server.js").replace("listen(3000", `listen(${url.port}`));
+  const env = { ...app.env, LIKES_SECRET_FILE: `${server.data}/secret` };
+  const backend = spawn("node", ["server.js"], { cwd: app.folder, env, stdio: "inherit" });
+  const signIn = (value: string) => page.context().addCookies([{ name: "user", value, url: url.href }]);
+  const post = page.getByRole("article").first();
+  const heart = post.getByRole("button", { name: "❤️" });
+  try {
+    await expect(() => page.request.get(url.href)).toPass();
+    await signIn("bob");
+    await page.goto(url.href);
+    await expect(heart).toHaveText("❤️ 0");
+    await heart.click();
+    await post.getByRole("button", { name: "▼" }).click();
+    await expect(post.locator("b")).toHaveText("-1");
+    await expect(page.getByText("Trending: hello")).toBeVisible();
+    await page.reload();
+    await expect(heart).toHaveAttribute("aria-pressed", "true");
+    await expect(page.getByRole("status")).toHaveCount(0);
+
+    await signIn("ann");
+    await expect.poll(async () => (await page.request.get(url.href)).text()).toContain("loves");
+    await page.reload();
+    await expect(page.getByRole("status")).toHaveText("bob loves hello");
+    await expect(post).toHaveText("hello ❤️ 1▲ -1▼");
+    await expect(heart).toHaveAttribute("aria-pressed", "false");
+  } finally {
+    backend.kill();
+  }
 });

@@ -2,9 +2,10 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { TestInfo } from "@playwright/test";
-import { root } from "./server";
+import { binary, root } from "./server";
 
 const packages = `${root}testcontainers/browser/app/node_modules`;
+let tarball: string | undefined;
 
 /** The folder of an application that uses likectl. It has the packages of app/, and the files that the manual shows. */
 export class Project {
@@ -18,6 +19,7 @@ export class Project {
     const python = dirname(this.run(`${root}testcontainers/tools.sh`, "openapi-python-client"));
     this.env.PATH = `${python}:${packages}/.bin:${process.env.PATH}`;
     this.write("package.json", `{"type": "module"}`);
+    this.write("likectl.yaml", this.run(binary, "config", "init", "--short"));
     const manual = readFileSync(`${root}docs/frameworks.md`, "utf8");
     for (const [, name = "", text = ""] of manual.matchAll(/^```\w+\n(?:#|\/\/|<!--) (\S+).*?\n(.*?)^```/gms)) {
       this.write(name, text);
@@ -48,6 +50,14 @@ export class Project {
     } catch (cause) {
       throw new Error(`${program}: ${(cause as { stdout?: string }).stdout}`, { cause });
     }
+  }
+
+  /** Installs the package from its tarball, and points the manual's files at a server. */
+  install(api: string) {
+    tarball ??= this.path(this.run(`${root}testcontainers/browser.sh`, "pack", this.folder));
+    this.run("npm", "install", "--offline", "--no-audit", tarball);
+    for (const name of ["likes.ts", "server.js"])
+      this.write(name, this.read(name).replace("http://127.0.0.1:8080", api));
   }
 
   node(module: string): string {

@@ -34,10 +34,10 @@ export async function freeAddress(): Promise<string> {
 }
 
 /** Serves a web site on an origin of its own, and returns that. `content` returns the text at a path. */
-export async function site(content: (path: string) => string): Promise<string> {
-  const server = http.createServer(({ url = "/" }, response) => {
+export async function site(content: (path: string) => string | Promise<string>): Promise<string> {
+  const server = http.createServer(async ({ url = "/" }, response) => {
     response.setHeader("Content-Type", `${url.endsWith(".js") ? "text/javascript" : "text/html"}; charset=utf-8`);
-    response.end(content(url));
+    response.end(await content(url));
   });
   await once(server.listen(0, "127.0.0.1").unref(), "listening");
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
