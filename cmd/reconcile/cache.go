@@ -40,7 +40,7 @@ func (p *printer) cacheLine(c reconcile.Cached) cacheLine {
 		l.Note = fmt.Sprintf("the cache was not compared; `%s` does that", command)
 	default:
 		l.Note = fmt.Sprintf("the cache was not compared for %s: it or a database did not respond; run `%s` again",
-			cli.Count(int64(c.Skipped), "item"), command)
+			cli.Count(int64(c.Skipped), "counter"), command)
 	}
 	return l
 }

@@ -54,7 +54,7 @@ func TestTheCacheIsComparedOrSaidNotToBe(t *testing.T) {
 	says(0, `post:999 .* removed`, "--item=post:999") // which has no row
 	says(0, `0 wrong\n1 older than the database's`, "--item=post:998")
 	says(cli.Failure, `post:5 .* differs`, "--item=post:5")
-	says(0, `not compared for 1 item: .* did not respond`, "--item=post:3", "--dry-run")
+	says(0, `not compared for 1 counter: .* did not respond`, "--item=post:3", "--dry-run")
 	says(0, `cache was not compared; .likectl reconcile --item TYPE:ID --admin http`, "--all")
 	says(0, `"skipped":5,"wrong":\[\],"note":"the cache was not`, "--all", "--dry-run", "--output=json")
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http/httptest"
@@ -244,4 +245,18 @@ func TestExamplesParse(t *testing.T) {
 		cmd.SetArgs(strings.Fields(strings.Replace(command, "configs/", "../../configs/", 1)))
 		require.NoError(t, cmd.Execute(), line)
 	}
+}
+
+func TestAnItemIsComparedInAllItsCounters(t *testing.T) {
+	data := broken(t)
+	damage(t, data, "insert into counters (counter, item_type, item_id, count, version) values (4, 1, 1, 7, 1)")
+	args := []string{"--dry-run", "--data", data}
+	for id := range reconcile.MaxKeys - 1 {
+		args = append(args, fmt.Sprint("--item=post:", 100+id))
+	}
+	out, code, _ := execute(t, append(args, "--item=post:1")...)
+	require.Equal(t, cli.Difference, code)
+	require.Contains(t, out, "saves")
+	_, _, err := execute(t, append(args, "--item=post:1", "--counter=likes")...)
+	require.NoError(t, err)
 }

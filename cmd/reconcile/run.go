@@ -41,20 +41,26 @@ func isID(item string) bool {
 }
 
 func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *installation.Installation) error {
-	counter, err := t.Types.Counters.ParseSet(o.Counter)
-	if err != nil {
-		return cli.Usagef("--counter: %w", err)
+	counters := t.Types.Counters.Sets()
+	if o.Counter != "" {
+		counter, err := t.Types.Counters.ParseSet(o.Counter)
+		if err != nil {
+			return cli.Usagef("--counter: %w", err)
+		}
+		counters = []likes.Counter{counter}
 	}
 	config := reconcile.Config{DryRun: o.DryRun, PerSecond: o.PerSecond}
 	for _, text := range o.Items {
-		k, err := cli.ParseKey(t.Types, o.Counter, text)
+		k, err := cli.ParseKey(t.Types, likes.Likes.String(), text)
 		if isID(text) {
 			k.Item, err = t.Item(ctx, ids.Fresh, text)
 		}
 		if err != nil {
 			return fmt.Errorf("--item: %w", err)
 		}
-		config.Keys = append(config.Keys, store.Key{Counter: counter, Item: k.Item})
+		for _, counter := range counters {
+			config.Keys = append(config.Keys, store.Key{Counter: counter, Item: k.Item})
+		}
 	}
 	var done, total atomic.Int64
 	began := time.Now()
@@ -63,12 +69,33 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *inst
 	if err := p.begin(); err != nil {
 		return err
 	}
-	sum, err := t.Reconcile(ctx, config, func(checked, estimate int64) { done.Store(checked); total.Store(estimate) }, p.found)
+	sum, err := reconcileInParts(ctx, t, config, len(counters), func(checked, estimate int64) { done.Store(checked); total.Store(estimate) }, p.found)
 	bar.Stop()
 	if perr := p.summary(sum, time.Since(began), err == nil); perr != nil && err == nil {
 		err = perr
 	}
 	return verdict(o, sum, err)
+}
+
+// reconcileInParts divides a list of counters that is too long for one scan. An item's counters stay together.
+func reconcileInParts(
+	ctx context.Context, t *installation.Installation, c reconcile.Config, perItem int, at func(checked, estimate int64), found func(reconcile.Found) error,
+) (reconcile.Summary, error) {
+	rest, n := c, min(len(c.Keys), reconcile.MaxKeys/perItem*perItem)
+	c.Keys, rest.Keys = c.Keys[:n], c.Keys[n:]
+	a, err := t.Reconcile(ctx, c, at, found)
+	if err != nil || len(rest.Keys) == 0 {
+		return a, err
+	}
+	b, err := reconcileInParts(ctx, t, rest, perItem, at, found)
+	return reconcile.Summary{
+		Checked: a.Checked + b.Checked, Drifted: a.Drifted + b.Drifted, Repaired: a.Repaired + b.Repaired, Busy: a.Busy + b.Busy,
+		ExtraVotes: a.ExtraVotes + b.ExtraVotes, Magnitude: a.Magnitude + b.Magnitude,
+		Cache: reconcile.Cached{
+			Present: a.Cache.Present + b.Cache.Present, Skipped: a.Cache.Skipped + b.Cache.Skipped, Behind: a.Cache.Behind + b.Cache.Behind,
+			Wrong: slices.Concat(a.Cache.Wrong, b.Cache.Wrong),
+		},
+	}, err
 }
 
 // verdict converts the result of a scan into the command's error and exit code.
