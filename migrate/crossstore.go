@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"likectl/migrate/copier"
+	derived "likectl/migrate/internal/copies"
 	"likectl/pkg/killpoint"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
@@ -16,8 +17,6 @@ import (
 )
 
 const (
-	// follower is the name under which each store records its changes for the other.
-	follower = "migration"
 	// standbyNote is the message that is stored under [tables.Closed] to take the standby store out of service. It stays
 	// there after the move, so that no server uses the outdated rows.
 	standbyNote = "`likectl migrate` keeps this store out of service: it is a copy, and another store has the current data; " +
@@ -50,7 +49,7 @@ func NewCrossStore(r *Record, serving, standby tables.Store, withTarget func(con
 }
 
 func copierOf(from, to tables.Store) *copier.Copier {
-	return &copier.Copier{Name: follower, From: from, To: to, Tables: tables.Migrated()}
+	return &copier.Copier{Name: derived.MigrationFollower, From: from, To: to, Tables: derived.Migrated()}
 }
 
 // CheckTarget returns ErrInvalid unless the target is empty, or is an outdated copy that an earlier

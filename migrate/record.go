@@ -131,6 +131,10 @@ type Record struct {
 	// Generations is the latest [Side.Generation] assigned. Retired lists the topics that are no longer read.
 	Generations int      `json:"generations"`
 	Retired     []string `json:"retired,omitempty"`
+	// EarlierGenerations lists the other generations that were assigned. Their cache keys are written until Ended at the
+	// latest, which is when the last move ended.
+	EarlierGenerations []int     `json:"earlier_generations,omitempty"`
+	Ended              time.Time `json:"ended,omitzero"`
 
 	Progress Progress `json:"progress"`
 	// Lag is the number of changes that [Move.Feed] has not forwarded yet.
@@ -282,6 +286,7 @@ func (r *Record) renewCacheKeys(e End) {
 	if r.ChangesRegions() {
 		return
 	}
+	r.EarlierGenerations = append(slices.Clip(r.EarlierGenerations), r.Generations)
 	r.Generations = max(r.Generations+1, int(r.Started.Unix()))
 	r.Route[r.Rung+int(e)].Generation = r.Generations
 }
@@ -290,7 +295,7 @@ func (r *Record) renewCacheKeys(e End) {
 func (r *Record) endMove() {
 	kept := r.Serving()
 	r.Retired = slices.DeleteFunc(append(r.Retired, r.Side(kept.Other()).Topic), func(t string) bool { return t == "" || t == r.Side(kept).Topic })
-	r.Lag, r.Asked, r.Checkpoints = 0, nil, nil
+	r.Lag, r.Asked, r.Checkpoints, r.Ended = 0, nil, nil, time.Now().UTC()
 	switch {
 	case kept == Target && !r.isLastMove() && r.Side(Source).Needs().Regions && !r.Side(Source).Embedded:
 		r.Route = r.Route[1:] // a region cannot rejoin with backends that have data, so a rollback must stop at tier 4

@@ -96,7 +96,9 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *installation
 	bar := progress.Start(errOut, "rows", func() progress.Sample {
 		rows, _ := work.Progress()
 		s := progress.Sample{Done: rows, Total: left.Edges + left.Tombstones + left.Relations}
-		if n := work.Waits(); n > 0 {
+		if n := work.Waits(); n > 0 && o.Into == 0 {
+			s.Waits = "the aggregators to apply the log, and at tier 5 for all regions to erase the user"
+		} else if n > 0 {
 			s.Waits = cli.Count(n, "operation") + " accepted before the merge, to be applied by a server with the aggregator role"
 		}
 		return s
@@ -121,7 +123,7 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *installation
 	}
 	receipt, err := e.Receipt(ctx, o.User)
 	if err != nil {
-		return receipt, fmt.Errorf("the user is erased, but the receipt was not read; run the command again to get it: %w", err)
+		return receipt, fmt.Errorf("the user's rows are erased, but there is no receipt yet; run the command again to get it: %w", err)
 	}
 	return receipt, nil
 }

@@ -156,15 +156,20 @@ func (s *service) stop(signal os.Signal) {
 func (s *service) until(want, method, path, body string) {
 	s.t.Helper()
 	require.EventuallyWithT(s.t, func(t *assert.CollectT) {
-		r, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.api+path, strings.NewReader(body))
-		require.NoError(t, err)
-		r.Close = true
-		r.Header.Set("Authorization", "Bearer "+s.token)
-		response, err := http.DefaultClient.Do(r)
-		require.NoError(t, err)
-		defer func() { _ = response.Body.Close() }()
-		text, err := io.ReadAll(response.Body)
-		require.NoError(t, err)
-		require.Contains(t, response.Status+" "+string(text), want, "%s %s %s", method, path, body)
+		require.Contains(t, s.request(t, method, path, body), want, "%s %s %s", method, path, body)
 	}, time.Minute, 10*time.Millisecond)
+}
+
+// request returns the status and the body of a response.
+func (s *service) request(t require.TestingT, method, path, body string) string {
+	r, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.api+path, strings.NewReader(body))
+	require.NoError(t, err)
+	r.Close = true
+	r.Header.Set("Authorization", "Bearer "+s.token)
+	response, err := http.DefaultClient.Do(r)
+	require.NoError(t, err)
+	defer func() { _ = response.Body.Close() }()
+	text, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	return response.Status + " " + string(text)
 }

@@ -67,10 +67,10 @@ func (s *Stack) startFeed(ctx context.Context) {
 	case installation.RecordsChanges(s.host.Config) && regions != nil:
 		// Restart the feed when the topology changes, because only the home region delivers webhooks.
 		s.Workers.Go(ctx, "change feed", func(ctx context.Context) {
-			regions.EachView(ctx, func(ctx context.Context, _ *tier5.View) { s.Feed.Run(ctx, s.webhooks()) })
+			regions.EachView(ctx, func(ctx context.Context, _ *tier5.View) { s.Tier.RunFeed(ctx, s.Feed, s.webhooks()) })
 		})
 	case installation.RecordsChanges(s.host.Config):
-		s.Workers.Go(ctx, "change feed", func(ctx context.Context) { s.Feed.Run(ctx, s.webhooks()) })
+		s.Workers.Go(ctx, "change feed", func(ctx context.Context) { s.Tier.RunFeed(ctx, s.Feed, s.webhooks()) })
 	case s.host.Server != nil:
 		s.Workers.Go(ctx, "unused change feed", s.Feed.RemoveIfUnused)
 	}

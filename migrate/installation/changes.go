@@ -85,3 +85,10 @@ func (t *Tier) ReadChanges(ctx context.Context, cursor string) (changes.Page, er
 	}
 	return t.ChangesPage(ctx, cursor)
 }
+
+// RunFeed is [changes.Feed.Run]. Meanwhile, receipts wait for the feed's jobs instead of competing with them.
+func (t *Tier) RunFeed(ctx context.Context, f *changes.Feed, hooks []changes.Webhook) {
+	t.local.feeds.Add(1)
+	defer t.local.feeds.Add(-1)
+	f.Run(ctx, hooks)
+}

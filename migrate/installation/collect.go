@@ -36,6 +36,7 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		defer release()
 	}
 	c := collect.Collector{Options: o, Names: t.Stores.SpreadRows(), Dictionary: ids.Config{Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide}}
+	c.Copies = allCopies{t}
 	add := func(_ config.Config, region *tier5.Stores) (int64, error) {
 		for _, db := range region.Databases {
 			c.Databases = append(c.Databases, db)
@@ -65,9 +66,10 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 // requireStopped fails if an instance is registered in any Postgres database. An embedded store is protected by
 // the data folder's lock instead.
 func requireStopped(ctx context.Context, all []collect.Database) error {
+	const anyAge = 100 * 365 * 24 * time.Hour // a silent instance may return, with keys in its memory or its spool
 	for _, db := range all {
 		if registry, shared := db.(migrate.Registry); shared {
-			if listed, err := registry.Peers(ctx, 2*time.Hour); err != nil {
+			if listed, err := registry.Peers(ctx, anyAge); err != nil {
 				return err
 			} else if len(listed) > 0 {
 				return usage.Errorf("instance %s may be using these ids; stop all instances, or if it is gone for good run `likectl migrate evict '%[1]s' --execute`", listed[0].Name)

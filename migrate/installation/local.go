@@ -23,6 +23,7 @@ type local struct {
 	registry *migrate.File
 	spool    atomic.Pointer[spool.Spool]
 	followed atomic.Pointer[migrate.Record]
+	feeds    atomic.Int64 // the number of tiers that run the change feed
 	// striped is the open tier that keeps its edges in Cassandra.
 	striped atomic.Pointer[Tier]
 	// redis and kafka are the addresses of the in-process substitutes for those servers.

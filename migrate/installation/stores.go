@@ -42,6 +42,7 @@ type Tier struct {
 	Deferrer httpapi.Deferrer // nil unless the tier has both text ids and a spool
 
 	regional
+	derived derivedCopies
 	options Options
 	local   *local
 	opened  lifecycle.Stack
@@ -119,6 +120,7 @@ func (t *Tier) assemble(ctx context.Context) (err error) {
 	if t.Tier, err = tiers.Open(ctx, t.Config, t.Stores, o); err == nil {
 		t.opened.Push("tier", t.Tier.Close)
 		t.Erasures = checkedErasures{t.Erasures, t}
+		t.watchCopies()
 	}
 	return usage.Mark(err)
 }

@@ -209,7 +209,10 @@ func (w *Work) wait(ctx context.Context, u likes.UserID, now store.Erasure) (sto
 		if now.Waits != before {
 			last = time.Now()
 		}
-		if time.Since(last) > stallTimeout {
+		if time.Since(last) > stallTimeout && !now.Begun.IsZero() {
+			return now, likes.Errorf(likes.ErrUnavailable, "the erasure waits for %d log records or other regions, and for %v: %w; check that an aggregator runs, "+
+				"and at tier 5 that `likectl regions` shows every region", now.Waits, stallTimeout, errStalled)
+		} else if time.Since(last) > stallTimeout {
 			return now, likes.Errorf(likes.ErrUnavailable, "the merge waits until %d operations are applied that were accepted before it, and for %v: %w; check that an aggregator runs, "+
 				"and that the log, all databases, all instances and at tier 5 MirrorMaker are up; nothing was moved and nothing is lost", now.Waits, stallTimeout, errStalled)
 		}

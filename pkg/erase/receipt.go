@@ -133,6 +133,10 @@ type ReceiptConfig struct {
 	Store string
 	// Cassandra is true if the edges are in Cassandra, whose tombstones outlive an erasure.
 	Cassandra bool
+	// Regional is true if other regions sign receipts too. Each has its own times and numbers of rows.
+	Regional bool
+	// Copies, if set, must be free of a user before the receipt is signed.
+	Copies Copies
 	// LogRetention and BackupRetention are how long logs and backups are kept. Both must be positive.
 	LogRetention, BackupRetention time.Duration
 }

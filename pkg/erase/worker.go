@@ -33,7 +33,7 @@ func (w *Worker) Erase(ctx context.Context, user likes.UserID) (Receipt, error) 
 	if err != nil {
 		return Receipt{}, err
 	}
-	receipt, err := w.Receipt(ctx, user)
+	receipt, err := w.Receipt(context.WithValue(ctx, noWait{}, true), user)
 	if err != nil { // the erasure is recorded, so report it as in progress
 		err = likes.ErrNotYet
 	}

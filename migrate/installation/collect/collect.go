@@ -4,6 +4,7 @@ package collect
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"likectl/pkg/ids"
@@ -19,6 +20,14 @@ const perPass = 1 << 21
 type Database interface {
 	Tables() tables.Store
 	CountKeys(ctx context.Context, after store.Key, limit int) ([]store.Key, error)
+}
+
+// Copies is the data that is derived from the databases, such as the change feed and the top lists.
+type Copies interface {
+	// WalkItems visits the items whose text ids must stay.
+	WalkItems(ctx context.Context, visit func(likes.ItemID)) error
+	// Collect removes counts that are about to be deleted.
+	Collect(ctx context.Context, counts []store.Key) error
 }
 
 // Summary says what was deleted, or would be.
@@ -44,6 +53,7 @@ type Collector struct {
 	Names      tables.Reader
 	Databases  []Database
 	Dictionary ids.Config
+	Copies     Copies // optional
 	// Stopped fails if a server is running. It is called before each deletion.
 	Stopped func(context.Context) error
 }
@@ -70,6 +80,9 @@ func (c Collector) Run(ctx context.Context) (sum Summary, err error) {
 				return sum, err
 			}
 		}
+		if err := c.collectCopies(ctx, unused); err != nil {
+			return sum, err
+		}
 		for _, views := range unused {
 			sum.Unused, sum.Views = sum.Unused+1, sum.Views+views
 		}
@@ -83,6 +96,35 @@ func (c Collector) Run(ctx context.Context) (sum Summary, err error) {
 		}
 	}
 	return sum, nil
+}
+
+// collectCopies removes the candidates that the copies need, and then removes the other candidates from the copies.
+func (c Collector) collectCopies(ctx context.Context, unused candidates) error {
+	if c.Copies == nil || len(unused) == 0 {
+		return nil
+	}
+	if err := c.Copies.WalkItems(ctx, func(id likes.ItemID) { delete(unused, int64(id)) }); err != nil || c.DryRun {
+		return err
+	}
+	counts := map[store.Key]bool{}
+	for _, db := range c.Databases {
+		err := tables.Walk(ctx, db.Tables(), tables.Counters, func(rows []tables.Row) error {
+			for _, count := range tables.Map(rows, tables.CountOf) {
+				if _, found := unused[int64(count.Item.ID)]; found {
+					counts[count.Key] = true
+				}
+			}
+			c.Read(len(rows))
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if err := c.Stopped(ctx); err != nil || len(counts) == 0 {
+		return err
+	}
+	return c.Copies.Collect(ctx, slices.Collect(maps.Keys(counts)))
 }
 
 // dropUsed removes the candidates that are still in use in db.

@@ -67,7 +67,7 @@ d as materialized (
 	select counter, item_type, item_id, sum(n) as n from (
 		select counter, item_type, item_id, liked::int - was::int as n from up
 		union all select unnest($9::smallint[]), unnest($10::smallint[]), unnest($11::bigint[]), unnest($12::bigint[])::int) w
-	group by 1, 2, 3 order by 1, 2, 3),` + addDeltasSQL + `
+	group by 1, 2, 3 order by 1, 2, 3),` + addDeltasSQL + markSkippedSQL + `
 select counter, item_type, item_id, count from c
 union all select 0::smallint, 0::smallint, 0::bigint, count(*) from up`
 	windowAddRowsSQL = `

@@ -249,3 +249,11 @@ func TestStepsLockAsWritersDo(t *testing.T) {
 func TestLateCopiesOfErasedUsers(t *testing.T) {
 	storetest.RunLateCopies(t, newRaw(t, containers.SharedPostgres(t)))
 }
+
+func TestCacheKeysOfErasedUsers(t *testing.T) {
+	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	s, err := postgres.Open(t.Context(), postgres.Config{DSN: dsn, MaxConns: 4, Writers: 1, StatementTimeout: time.Minute, Cached: true})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, s.Close()) }()
+	storetest.RunErasedKeys(t, s)
+}

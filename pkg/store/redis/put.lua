@@ -15,6 +15,7 @@ end
 
 -- put returns false if the entry has to be removed: a missing one is never wrong.
 local function put(cell, new, ttl, unlike)
+  if unlike and sub(new, 29, 44) == '7fffffffffffffff' then return false end -- the key names an erased user
   local old = try('HGET', cell, 'v')
   if type(old) == 'table' then return false end -- the key is no hash
 

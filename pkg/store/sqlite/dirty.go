@@ -85,23 +85,25 @@ func (s *Store) Dirty(ctx context.Context, age time.Duration, limit int) ([]stor
 	err := s.read(ctx, "read pending cache updates", func(r *conn) error {
 		now := time.Now()
 		r.bind(now.Add(-age).UnixMicro(), now.UnixMicro(), int64(limit))
-		return r.query(ctx, selectDirty, 1, func(v []driver.Value) {
-			cells, _ := v[1].([]byte)
-			d := store.Dirty{ID: number(v[0])}
-			for ; len(cells) >= cellSize; cells = cells[cellSize:] {
-				d.Keys = append(d.Keys, store.CellKey{
-					Counter: likes.Counter(binary.BigEndian.Uint16(cells)), //nolint:gosec // only the signedness changes; no bits are lost
-					Item: likes.Item{
-						Type: likes.ItemType(binary.BigEndian.Uint16(cells[2:])), //nolint:gosec // only the signedness changes; no bits are lost
-						ID:   likes.ItemID(binary.BigEndian.Uint64(cells[4:])),   //nolint:gosec // only the signedness changes; no bits are lost
-					},
-					User: likes.UserID(binary.BigEndian.Uint64(cells[12:])), //nolint:gosec // only the signedness changes; no bits are lost
-				})
-			}
-			rows = append(rows, d)
-		})
+		return r.query(ctx, selectDirty, 1, func(v []driver.Value) { rows = append(rows, dirtyOf(v)) })
 	})
 	return rows, err
+}
+
+func dirtyOf(v []driver.Value) store.Dirty {
+	cells, _ := v[1].([]byte)
+	d := store.Dirty{ID: number(v[0])}
+	for ; len(cells) >= cellSize; cells = cells[cellSize:] {
+		d.Keys = append(d.Keys, store.CellKey{
+			Counter: likes.Counter(binary.BigEndian.Uint16(cells)), //nolint:gosec // only the signedness changes; no bits are lost
+			Item: likes.Item{
+				Type: likes.ItemType(binary.BigEndian.Uint16(cells[2:])), //nolint:gosec // only the signedness changes; no bits are lost
+				ID:   likes.ItemID(binary.BigEndian.Uint64(cells[4:])),   //nolint:gosec // only the signedness changes; no bits are lost
+			},
+			User: likes.UserID(binary.BigEndian.Uint64(cells[12:])), //nolint:gosec // only the signedness changes; no bits are lost
+		})
+	}
+	return d
 }
 
 // State implements [store.DirtyLog] in one snapshot.

@@ -29,7 +29,7 @@ func (s *Store) CommitWindow(ctx context.Context, w store.Window) (done store.Co
 	if err := w.Check(); err != nil {
 		return done, err
 	}
-	err = s.write(ctx, "apply the log", func(ctx context.Context, c *conn) (err error) {
+	err = s.writeWithDirtyRow(ctx, "apply the log", nil, func(ctx context.Context, c *conn) (err error) {
 		done, err = s.applyWindow(ctx, c, w)
 		return err
 	})
@@ -95,6 +95,11 @@ func (b *batch) window(ctx context.Context, c *conn, s *Store, w store.Window, d
 		written := make([]store.Written, len(w.Writes))
 		if err := b.commit(ctx, c, s.hashKey, s.erasedFilter, store.Commit{Replay: true, Writes: w.Writes}, written); err != nil {
 			return err
+		}
+		for i := range written {
+			if written[i].Erased { // the write is in the cache, and the erasure finds no edge for it
+				s.dirty.addKey(w.Writes[i].Edge)
+			}
 		}
 		done.Applied += len(b.rows)
 		b.appendChanged(done)

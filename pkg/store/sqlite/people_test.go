@@ -90,3 +90,9 @@ func TestAnErasedUserIsGoneFromTheDisk(t *testing.T) {
 }
 
 func TestLateCopiesOfErasedUsers(t *testing.T) { storetest.RunLateCopies(t, newRaw(t)) }
+
+func TestCacheKeysOfErasedUsers(t *testing.T) {
+	s := newRaw(t)
+	require.NoError(t, s.SetCached(t.Context(), true))
+	storetest.RunErasedKeys(t, s)
+}

@@ -1,7 +1,9 @@
 package storetest
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -57,4 +59,51 @@ func RunLateCopies(t *testing.T, s Replica) {
 		requireName(int64(user), "")
 		requireGone(t, s, user)
 	}
+}
+
+// Cached is a store with a cache in front of it.
+type Cached interface {
+	store.People
+	store.Ledger
+	store.DirtyLog
+	WalkUser(ctx context.Context, user likes.UserID, visit func([]likes.Edge) error) error
+	MarkDirty(ctx context.Context, keys []store.CellKey) error
+	EraseDirty(ctx context.Context, user likes.UserID, evict func([]likes.Edge) error) error
+}
+
+// RunErasedKeys checks that the dirty rows list all cache keys of an erased user, until those keys are evicted.
+func RunErasedKeys(t *testing.T, s Cached) {
+	t.Helper()
+	ctx := t.Context()
+	of := func(user likes.UserID, id likes.ItemID) likes.Edge {
+		return likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: id}, User: user}
+	}
+	shares, err := s.Lease(ctx, store.LeaseAsk{Topic: "likes", Partitions: 1, Member: "test", Life: time.Hour})
+	require.NoError(t, err)
+	apply := func(offset int64, edges ...likes.Edge) {
+		w := store.Window{Topic: "likes", Advances: []store.Advance{{Epoch: shares[0].Epoch, From: offset, To: offset + 1}}, Life: time.Hour}
+		for _, e := range edges {
+			w.Writes = append(w.Writes, store.Write{Edge: e, Clock: likes.ClockAt(time.Now(), 1), LikedAt: time.Now()})
+		}
+		_, err := s.CommitWindow(ctx, w)
+		require.NoError(t, err)
+	}
+	var got []likes.Edge
+	collect := func(edges []likes.Edge) error { got = append(got, edges...); return nil }
+	apply(0, of(1, 1), of(2, 1))
+	require.NoError(t, s.WalkUser(ctx, 1, collect))
+	require.Equal(t, []likes.Edge{of(1, 1)}, got)
+
+	require.NoError(t, s.BeginErase(ctx, []likes.UserID{1}, 0))
+	_, err = s.StepErase(ctx, 1, 10)
+	require.NoError(t, err)
+	apply(1, of(1, 2), of(2, 2)) // these writes were in the log during the erasure
+	require.NoError(t, s.MarkDirty(ctx, []likes.Edge{of(1, 3), of(2, 3)}))
+	require.ErrorIs(t, s.EraseDirty(ctx, 1, func([]likes.Edge) error { return likes.ErrUnavailable }), likes.ErrUnavailable)
+	got = nil
+	require.NoError(t, s.EraseDirty(ctx, 1, collect))
+	require.ElementsMatch(t, []likes.Edge{of(1, 1), of(1, 2), of(1, 3)}, got)
+	rows, err := s.Dirty(ctx, 0, 10)
+	require.NoError(t, err)
+	require.Equal(t, [][]likes.Edge{{of(0, 1)}, {of(0, 2)}, {of(0, 3), of(2, 3)}}, tables.Map(rows, func(d store.Dirty) []likes.Edge { return d.Keys }))
 }

@@ -21,6 +21,9 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	if err != nil {
 		return store.Committed{}, err
 	}
+	if err := l.markSkipped(ctx, w, floors, old); err != nil {
+		return store.Committed{}, err
+	}
 	counts, changed := l.decide(w, floors, old)
 	l.addWriters(w.Advances, 1)
 	defer l.addWriters(w.Advances, -1)
@@ -44,6 +47,26 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	done.Applied += len(changed)
 	nameStripes(done.Changed, counts.Deltas)
 	return done, nil
+}
+
+// markSkipped inserts a dirty row for the first writes to edges of erased users. They are in the cache, and the erasure
+// finds no edges for them.
+func (l *Ledger) markSkipped(ctx context.Context, w store.Window, floors []store.Floor, old []likes.Register) error {
+	var skipped []store.CellKey
+	for i := range w.Writes {
+		if floors[i] == store.Erased && old[i].Clock == 0 && w.Writes[i].Clock != likes.MaxClock { // that clock is the erasure's own
+			skipped = append(skipped, w.Writes[i].Edge)
+		}
+	}
+	if len(skipped) == 0 {
+		return nil
+	}
+	if db, ok := l.Database.(interface {
+		MarkDirty(context.Context, []store.CellKey) error
+	}); ok {
+		return db.MarkDirty(ctx, skipped)
+	}
+	return nil
 }
 
 // decide computes a window's effects without storing them. It returns the changes for the database, and the changed

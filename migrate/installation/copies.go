@@ -1,0 +1,214 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"likectl/migrate"
+	"likectl/migrate/internal/copies"
+	"likectl/pkg/changes"
+	"likectl/pkg/config"
+	"likectl/pkg/erase"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/redis"
+	"likectl/pkg/store/tables"
+	"likectl/tiers/tier5"
+)
+
+// derivedCopies gives a tier access to the copies that package copies declares.
+type derivedCopies struct {
+	// feeds maps a region's name to its feed, which remembers the leases that it has seen.
+	feeds sync.Map
+	// prepared holds the users with unfinished erasures for whom [copies.Region.BeforeErase] has succeeded.
+	prepared sync.Map
+
+	config redis.Config
+	mu     sync.Mutex
+	cache  *redis.Store // opened on first use, for a tier that runs without it
+}
+
+// watchCopies makes the tier's erasures cover the derived copies.
+func (t *Tier) watchCopies() {
+	d := &t.derived
+	if d.config = t.Config.Redis.Store(); len(d.config.Addrs) == 0 && t.local.redis != "" {
+		d.config.Addrs = []string{t.local.redis}
+	}
+	d.config.Logger = t.log
+	t.opened.Push("redis for erasures", func(context.Context) error {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if d.cache == nil {
+			return nil
+		}
+		return d.cache.Close()
+	})
+	t.Erasures, t.LocalErasures = preparedErasures{t.Erasures, t}, preparedErasures{t.LocalErasures, t}
+}
+
+// Evict implements [copies.Cache].
+func (d *derivedCopies) Evict(ctx context.Context, prefixes []string, keys []store.CellKey) (err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.cache == nil {
+		if d.cache, err = redis.Open(ctx, d.config); err != nil {
+			return err
+		}
+	}
+	return d.cache.Evict(ctx, prefixes, keys)
+}
+
+// preparedErasures calls [copies.Region.BeforeErase] before this process takes its first step in an erasure.
+type preparedErasures struct {
+	erase.Store
+	t *Tier
+}
+
+// StepErase implements [erase.Store].
+func (e preparedErasures) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
+	if _, done := e.t.derived.prepared.Load(user); !done {
+		own, err := e.t.ownCopies(ctx)
+		if err == nil {
+			err = own.BeforeErase(ctx, user)
+		}
+		if err != nil {
+			return store.Erasure{}, err
+		}
+		e.t.derived.prepared.Store(user, true)
+	}
+	at, err := e.Store.StepErase(ctx, user, limit)
+	if !at.Finished.IsZero() {
+		e.t.derived.prepared.Delete(user)
+	}
+	return at, err
+}
+
+// cachePrefixes returns the prefix of the tier's keys in Redis, and then those of earlier tiers whose keys may not have expired.
+func (t *Tier) cachePrefixes() []string {
+	r, c := t.Migration(), t.derived.config
+	prefixes := []string{c.Prefix + t.Side.CachePrefix()}
+	if !r.Active() && min(time.Since(r.Started), time.Since(r.Ended)) > max(c.CounterTTL, c.RecentTTL)*5/4 {
+		return prefixes
+	}
+	for _, generation := range append(tables.Map(r.Route, func(s migrate.Side) int { return s.Generation }), r.EarlierGenerations...) {
+		if prefix := c.Prefix + (migrate.Side{Generation: generation}).CachePrefix(); !slices.Contains(prefixes, prefix) {
+			prefixes = append(prefixes, prefix)
+		}
+	}
+	return prefixes
+}
+
+// copiesIn returns the copies in a region's databases.
+func (t *Tier) copiesIn(s *tier5.Stores) *copies.Region {
+	r, feed := new(copies.Region), t.NewFeed()
+	r.Databases = tables.Map(s.Databases, func(db tier5.Database) copies.Database { return db.(copies.Database) }) //nolint:forcetypeassert // all SQL stores implement it
+	feed.Databases = tables.Map(r.Databases, func(db copies.Database) changes.Database { return db })
+	stored, _ := t.derived.feeds.LoadOrStore(s.Region, feed)
+	r.Feed, _ = stored.(*changes.Feed)
+	if t.Side.Needs().Registers {
+		r.Topic = s.Topic
+	}
+	if regions := t.Stores.Regions; regions != nil && regions.View().Home == s.Region {
+		for _, name := range regions.View().Regions {
+			if name != s.Region {
+				r.Followers = append(r.Followers, tier5.FollowerName(name))
+			}
+		}
+	}
+	return r
+}
+
+// ownCopies returns the copies in the tier's own region.
+func (t *Tier) ownCopies(ctx context.Context) (*copies.Region, error) {
+	r, needs := t.copiesIn(t.Region()), t.Config.Needs()
+	r.Registers, r.Flush, r.HasPeers, r.FeedRuns = t.Stores.Registers, t.Flush, needs.Regions, t.local.feeds.Load() > 0
+	if standby := t.local.striped.Load(); standby != nil && !needs.Registers && t.Migration().BothOpen() {
+		r.Topic, r.Registers, r.Flush = standby.Config.Kafka.Topic, standby.Stores.Registers, standby.Flush
+	}
+	if m := t.Migration(); m.BothOpen() && m.Exclusive() {
+		r.Followers = append(r.Followers, copies.MigrationFollower)
+	}
+	switch prefixes := t.cachePrefixes(); {
+	case t.Stores.Cache != nil:
+		r.Cache, r.Prefixes = t.Stores.Cache, prefixes
+	case len(t.derived.config.Addrs) > 0 && (needs.Cache || len(prefixes) > 1):
+		r.Cache, r.Prefixes = &t.derived, prefixes
+	case t.shared != nil && !t.options.Serve: // the command's configuration may name only the database
+		p, err := t.Profile(ctx)
+		if t.Record.Exists() {
+			p.Tier = t.Side.Tier
+		}
+		if config.NeedsOf(p.Tier).Cache {
+			r.Cache = copies.OutOfReach{}
+		}
+		return r, err
+	}
+	if r.Cache != nil && needs.Log && !needs.Registers { // from tier 4 on, the erasure itself waits for the log
+		r.AwaitLog = t.awaitLog
+	}
+	return r, nil
+}
+
+// inAllRegions calls f concurrently with the copies of each region.
+func (t *Tier) inAllRegions(ctx context.Context, f func(*copies.Region) error) error {
+	call := func(r *copies.Region, err error) error {
+		if err != nil {
+			return err
+		}
+		return f(r)
+	}
+	peers := t.Stores.Regions.Peers()
+	errs := make([]error, len(peers))
+	var all sync.WaitGroup
+	for i, p := range peers {
+		all.Go(func() {
+			if err := call(t.peerCopies(ctx, p)); err != nil {
+				errs[i] = fmt.Errorf("region %s: %w", p.Name, err)
+			}
+		})
+	}
+	err := call(t.ownCopies(ctx))
+	all.Wait()
+	return errors.Join(append(errs, err)...)
+}
+
+func (t *Tier) peerCopies(ctx context.Context, p *tier5.Peer) (*copies.Region, error) {
+	there, err := p.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if embedded := t.embeddedTier(p.Name); embedded != nil {
+		return embedded.ownCopies(ctx)
+	}
+	r := t.copiesIn(there)
+	r.Cache = copies.OutOfReach{}
+	return r, nil
+}
+
+// allCopies is the copies of all regions. It implements [erase.Copies] and [collect.Copies].
+type allCopies struct{ t *Tier }
+
+func (a allCopies) Erase(ctx context.Context, user likes.UserID) error {
+	return a.t.inAllRegions(ctx, func(r *copies.Region) error { return r.Erase(ctx, user) })
+}
+
+func (a allCopies) Search(ctx context.Context, user likes.UserID) error {
+	return a.t.inAllRegions(ctx, func(r *copies.Region) error { return r.Search(ctx, user) })
+}
+
+func (a allCopies) WalkItems(ctx context.Context, visit func(likes.ItemID)) error {
+	var one sync.Mutex
+	return a.t.inAllRegions(ctx, func(r *copies.Region) error {
+		one.Lock()
+		defer one.Unlock()
+		return r.WalkItems(ctx, visit)
+	})
+}
+
+func (a allCopies) Collect(ctx context.Context, counts []store.Key) error {
+	return a.t.inAllRegions(ctx, func(r *copies.Region) error { return r.Collect(ctx, counts) })
+}
