@@ -19,6 +19,8 @@ type consumer struct {
 	// exported has the edges of an export, and changed those of the feed, by edge_id.
 	exported map[edge]bool
 	changed  map[string]edge
+	// seen has the ids of all changes so far, to drop duplicates.
+	seen map[string]bool
 }
 
 // reload starts over on a restored store, which must refuse the old cursor.
@@ -27,7 +29,7 @@ func (w *walk) reload() {
 	_, err := w.begin("changes", "--cursor-file", "cursor")()
 	require.ErrorContains(w.t, err, "to catch up")
 	w.writeFile("cursor", "")
-	w.consumer = consumer{maps.Clone(w.model.touched), map[string]edge{}}
+	w.consumer = consumer{maps.Clone(w.model.touched), map[string]edge{}, w.seen}
 	maps.DeleteFunc(w.exported, func(e edge, _ bool) bool { return w.model.since(e) == 0 })
 }
 
@@ -39,6 +41,13 @@ func (w *walk) checkChanges() {
 		for line := range strings.Lines(out) {
 			var c changes.Change
 			require.NoError(t, json.Unmarshal([]byte(line), &c))
+			if c.ItemID == "" {
+				w.t.Errorf("a change without an item: %s", line)
+			}
+			if w.seen[c.ID] {
+				continue
+			}
+			w.seen[c.ID] = true
 			e := edge{"", c.ItemID, c.Counter}
 			if c.UserID != nil {
 				e.user = *c.UserID
@@ -57,18 +66,37 @@ func (w *walk) checkChanges() {
 	}, time.Minute, 200*time.Millisecond)
 }
 
+// checkTop compares the lists of all regions with the model. They must lack merged and private items.
 func (w *walk) checkTop() {
 	w.start()
-	for _, region := range w.regions() {
-		for name, counter := range walkCounters {
-			for _, item := range w.items {
-				n := w.model.count(counter, item)
-				for _, window := range []string{"all", "24h"} {
-					if want := fmt.Sprintf(`{"item_id":%q,"item_type":"post","count":%d}`, item, n); n > 0 {
-						w.in(region, func() { w.until(want, "GET", "/v1/top?item_type=post&counter="+name+"&window="+window, "") })
-					}
-				}
+	for name, counter := range walkCounters {
+		lists := map[string]map[string]int64{"all": {}, "24h": {}}
+		for _, item := range w.items {
+			lists["all"][item] = w.model.count(counter, item)
+		}
+		for e := range w.model.touched {
+			if e.counter == name && w.model.since(e) > 0 && slices.Contains(w.items, e.item) {
+				lists["24h"][e.item]++
+			}
+		}
+		for _, region := range w.regions() {
+			for window, want := range lists {
+				w.in(region, func() { w.checkList("/v1/top?item_type=post&limit=100&counter="+name+"&window="+window, want) })
 			}
 		}
 	}
+}
+
+func (w *walk) checkList(path string, want map[string]int64) {
+	require.EventuallyWithT(w.t, func(t *assert.CollectT) {
+		list := w.request(t, "GET", path, "")
+		require.Contains(t, list, "200 OK")
+		for _, item := range slices.Concat(w.items, w.formerItems) {
+			if entry := fmt.Sprintf(`{"item_id":%q,"item_type":"post","count":`, item); want[item] > 0 {
+				require.Contains(t, list, fmt.Sprint(entry, want[item], "}"), path)
+			} else {
+				require.NotContains(t, list, entry, path)
+			}
+		}
+	}, time.Minute, 50*time.Millisecond)
 }

@@ -1,11 +1,14 @@
 package main
 
 import (
+	"database/sql"
 	"encoding/csv"
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"runtime"
@@ -28,7 +31,7 @@ func TestWalk(t *testing.T) {
 	for _, tier := range longtest.Pick([]int{1, 3, 5}, []int{1, 2, 3, 4, 5}) {
 		t.Run(fmt.Sprint("from tier ", tier), func(t *testing.T) {
 			t.Parallel()
-			steps := append(commonSteps(), (*walk).backUpAndRestore, (*walk).migrate)
+			steps := append(commonSteps(), (*walk).backUpAndRestore, (*walk).restoreFolder, (*walk).migrate)
 			if tier == 5 { // each start opens all regions
 				steps = longtest.Pick([]step{(*walk).importAhead, (*walk).mergeItems, (*walk).mergeUsers, (*walk).purge}, commonSteps())
 				steps = append(steps, (*walk).backUpAndRestore)
@@ -79,7 +82,7 @@ func nameOf(s step) string {
 func takeWalk(s *service, rounds int, steps []step) {
 	s.t.Logf("LIKECTL_SEED=%d", longtest.Seed())
 	w := &walk{service: s, model: newModel(s.t), random: rand.New(rand.NewPCG(longtest.Seed(), uint64(s.tier)))}
-	w.changed = map[string]edge{}
+	w.changed, w.seen = map[string]edge{}, map[string]bool{}
 	for range 3 {
 		w.users, w.items = append(w.users, w.name("user")), append(w.items, w.name("/item"))
 	}
@@ -92,10 +95,10 @@ func takeWalk(s *service, rounds int, steps []step) {
 			steps[i](w)
 			w.checkExport()
 			w.checkChanges()
+			w.checkTop()
 		}
 	}
 	w.checkCounts()
-	w.checkTop()
 }
 
 type walk struct {
@@ -264,13 +267,33 @@ func (w *walk) purge() {
 	w.model.erase(unknown)
 }
 
-// collectIDs must leave every item that has data.
+// collectIDs must delete an item that has only old views, and leave the items that have data or unread changes.
 func (w *walk) collectIDs() {
-	if w.external {
-		w.checkExport()
+	w.start()
+	viewed, user := w.name("/viewed"), w.name("leaver")
+	event := fmt.Sprintf(`{"item_type":"post","item_id":%q,"event_id":"%v"}`, viewed, likes.NewEventID(time.Now()))
+	const topViews = "/v1/top?item_type=post&counter=views&window=1h&limit=100"
+	w.until("200 OK", "POST", "/v1/like", fmt.Sprintf(`{"item_type":"post","item_id":%q,"user_id":%q}`, w.name("/left"), user))
+	w.until(`{"status":"`, "POST", "/v1/view", event)
+	for _, region := range w.regions() {
+		w.in(region, func() { w.until(viewed, "GET", topViews, "") })
 	}
-	w.stop(os.Interrupt)
+	w.run("erase", "--user", user)
+	w.checkExport()
+	if w.stop(os.Interrupt); w.external {
+		w.run("key", "collect", "--max-views", "1000")
+		return
+	}
+	w.eachDatabase("rw", func(db *sql.DB) { // as if events.retention had passed
+		_, err := db.Exec("DELETE FROM tally_events WHERE item_id IN (SELECT key_number FROM text_ids WHERE name = ?)", viewed)
+		require.NoError(w.t, err)
+	})
 	w.run("key", "collect", "--max-views", "1000")
+	w.start()
+	w.until(`{"status":"`, "POST", "/v1/view", event)
+	w.until(`"views":1,`, "GET", countOf(viewed), "")
+	w.until(viewed, "GET", strings.Replace(topViews, "1h", "all", 1), "")
+	w.until(viewed+`","item_type":"post","count":1}`, "GET", topViews, "")
 }
 
 // moveSlots moves nearly half of the slots under traffic, there and back in turn.
@@ -296,14 +319,14 @@ func (w *walk) mergeItems() {
 
 func (w *walk) mergeUsers() {
 	from, into := w.retireUser()
-	w.run("merge-users", "--from", from, "--into", into)
+	w.withReceipt(from, "merge-users", "--from", from, "--into", into)
 	w.model.mergeUsers(from, into)
 }
 
 func (w *walk) erase() {
 	user, _ := w.retireUser()
-	w.run("erase", "--user", user)
-	w.run("erase", "verify", "--user", user)
+	w.withReceipt(user, "erase", "--user", user)
+	w.run("erase", "verify", "--user", user, "--receipt", user+".json")
 	w.model.erase(user)
 }
 
@@ -320,10 +343,40 @@ func (w *walk) backUpAndRestore() {
 	w.checkChanges()
 	file := w.name("backup")
 	w.run("backup", "-o", file)
+	importAgain := w.importToLose()
 	w.stop(os.Kill)
 	w.data, w.token = w.name("data"), ""
 	w.run("restore", file)
 	w.reload()
+	importAgain()
+}
+
+// restoreFolder replaces the data folder by an earlier copy.
+func (w *walk) restoreFolder() {
+	w.checkChanges()
+	w.stop(os.Interrupt)
+	older := w.name("data")
+	require.NoError(w.t, exec.Command("cp", "-a", filepath.Join(w.dir, w.data), filepath.Join(w.dir, older)).Run())
+	importAgain := w.importToLose()
+	w.data = older
+	w.start()
+	require.Eventually(w.t, func() bool { return strings.Contains(w.log.String(), "feed cursors expire") }, time.Minute, 10*time.Millisecond)
+	w.reload()
+	importAgain()
+}
+
+// importToLose gives the consumer a like that the coming restore loses. The result imports the same row again.
+func (w *walk) importToLose() (again func()) {
+	e := edge{w.name("returning"), w.pick(w.items...), "likes"}
+	w.writeFile("lost.csv", fmt.Sprintf("user_id,item_type,item_id,liked_at\n%s,post,%s,%s\n", e.user, e.item, time.Now().Format(time.RFC3339)))
+	again = func() {
+		w.run("import", "lost.csv")
+		w.model.write(e, true)
+	}
+	again()
+	w.checkChanges()
+	w.model.write(e, false)
+	return again
 }
 
 func (w *walk) migrate() {
