@@ -167,7 +167,7 @@ func (w *walk) traffic(next func() edge) {
 		liked := w.model.since(e) == 0
 		method := map[bool]string{true: "POST", false: "DELETE"}[liked]
 		body := fmt.Sprintf(`{"item_type":"post","item_id":%q,"user_id":%q,"counter":%q}`, e.item, e.user, e.counter)
-		if refusal := w.model.refusal(e); refusal != "" {
+		if refusal := w.model.refusal(e); refusal != "" && liked { // a like can always be withdrawn
 			w.until(`"error":"`+refusal, method, "/v1/like", body)
 			continue
 		}
