@@ -57,6 +57,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	}
 	deps := tier2.Deps{
 		Primary: reportingStore{roleStore{s.All, &t.role}, done}, Cells: roleCells{s.Cache, &t.role}, Clock: clk, Spool: roleSpool{s.Spool, &t.role},
+		Stored:       s.Databases[0],
 		PrimaryGuard: primary, CacheGuard: cache,
 	}
 	if source, ok := s.Databases[0].(store.SetSource); ok {

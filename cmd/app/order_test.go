@@ -139,3 +139,16 @@ func TestAllWritersShareOneOrder(t *testing.T) {
 		})
 	}
 }
+
+func TestASpooledRepeatKeepsTheTimeOfTheLike(t *testing.T) {
+	w := writers{caller{t, serveText(t, "2", map[string]any{})[0], "backend"}}
+	w.load("ann,a,likes,1998-06-01", "bob,a,likes,1998-06-01")
+	now := time.Now().UTC()
+	op := func(op likes.Op, user string, age time.Duration) likes.Mutation {
+		return likes.Mutation{Op: op, Edge: likes.Edge{Counter: likes.Likes, Item: w.item("a"), User: w.userID(user)}, Fixed: likes.ClockAt(now.Add(-age), 1)}
+	}
+	require.NoError(t, w.s.tier().Stores.Spool.Append(t.Context(),
+		[]likes.Mutation{op(likes.Set, "ann", 0), op(likes.Clear, "bob", time.Second), op(likes.Set, "bob", 0)}))
+	require.Equal(t, 1998, w.reactions("ann", "a")["likes"].UTC().Year())
+	require.Equal(t, now.Year(), w.reactions("bob", "a")["likes"].UTC().Year())
+}

@@ -43,6 +43,8 @@ type Event struct {
 	Region uint8
 	// First is a hint that this is the edge's first operation.
 	First bool
+	// MayRepeat marks a like that was accepted without knowing the edge's state. If the edge is liked, it keeps its time.
+	MayRepeat bool
 }
 
 // Values of the "action" member.
@@ -108,6 +110,9 @@ func Append(b []byte, e Event) []byte {
 	b = strconv.AppendUint(b, uint64(e.Region), 10)
 	if e.Cause != likes.ByRequest {
 		b = append(append(append(b, `,"cause":"`...), e.Cause.String()...), '"')
+	}
+	if e.MayRepeat {
+		b = append(b, `,"may_repeat":true`...)
 	}
 	if e.First {
 		b = append(b, `,"first":true`...)

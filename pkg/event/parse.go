@@ -175,6 +175,9 @@ func (e *Event) member(s *scanner, name []byte, at *time.Time) (bit int, err err
 		if string(name) == "first" { // only a hint, so an invalid value is not an error
 			e.First = string(s.b[from:s.i]) == "true"
 		}
+		if string(name) == "may_repeat" {
+			e.MayRepeat = string(s.b[from:s.i]) == "true"
+		}
 		for c := likes.ByImport; c <= likes.ByErasure && string(name) == "cause"; c++ { // an unknown cause is ignored
 			if string(s.b[from:s.i]) == `"`+c.String()+`"` {
 				e.Cause = c

@@ -224,6 +224,9 @@ func (s *Service) replay(ctx context.Context, ms []likes.Mutation) []likes.Resul
 		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 	}
 	if len(ops) > 0 {
+		if err := s.keepLikedAt(ctx, ops); err != nil {
+			return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
+		}
 		for n, r := range s.path.Apply(ctx, ops) {
 			out[opAt[n]] = r
 		}

@@ -47,6 +47,8 @@ type Deps struct {
 	ReplicaAsOf func() time.Time
 	// PrimaryGuard and CacheGuard are optional circuit breakers.
 	PrimaryGuard, CacheGuard ladder.Guard
+	// Stored, if set, reads the primary's edges, so that a spooled repeat of a like keeps its time.
+	Stored edgeReader
 }
 
 // Config holds the limits of an instance.
@@ -69,6 +71,7 @@ type Service struct {
 	timing   timing
 
 	primary      Primary
+	stored       edgeReader
 	cache        *cells.Cache
 	clock        *clock.Clock
 	spool        spool.Queue
@@ -112,7 +115,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	board := cmp.Or(t.board, fresh)
 	s := &Service{
 		contract: contract, hooks: hooks, timing: t, started: time.Now(),
-		primary: d.Primary, cache: cells.New(d.Cells, d.CacheGuard, hooks.Told), clock: d.Clock, spool: d.Spool, replica: d.Replica, replicaAsOf: d.ReplicaAsOf,
+		primary: d.Primary, stored: d.Stored, cache: cells.New(d.Cells, d.CacheGuard, hooks.Told), clock: d.Clock, spool: d.Spool, replica: d.Replica, replicaAsOf: d.ReplicaAsOf,
 		countFlights: near.NewFlights[store.Key, count](board), edgeFlights: near.NewFlights[likes.Edge, edge](board),
 		primaryGuard: ladder.OrTrusted(d.PrimaryGuard), kicked: make(chan struct{}, 1),
 	}

@@ -23,6 +23,7 @@ type held struct {
 	// far this region's own records have been applied.
 	mirrored bool
 	first    bool // see [event.Event.First]
+	repeats  bool // see [event.Event.MayRepeat]
 }
 
 // intake reads one partition and buffers its uncommitted records for a lane. It
@@ -134,7 +135,7 @@ func (in *intake) take(ctx context.Context, rs []store.Record) error {
 			}
 		}
 		if mine && !in.p.forgotten(e.Mutation, r) {
-			events = append(events, held{e.Mutation, r.Offset, r.Time.UnixMilli(), mirrored(r), e.First})
+			events = append(events, held{e.Mutation, r.Offset, r.Time.UnixMilli(), mirrored(r), e.First, e.MayRepeat})
 		}
 	}
 	return in.push(ctx, events, rs[len(rs)-1].Offset+1)
@@ -271,6 +272,9 @@ func (in *intake) peek(w *windowBuffers, most int) (n int, to int64) {
 		if e.Op == likes.Add {
 			w.adds, w.tallied[store.KeyOf(e.Edge)] = append(w.adds, e.Mutation), in.partition
 			continue
+		}
+		if e.repeats && !e.mirrored {
+			w.mayRepeat = append(w.mayRepeat, e.Edge)
 		}
 		if w.ops = append(w.ops, e.Mutation); !e.first {
 			w.notFirst[e.Edge] = true

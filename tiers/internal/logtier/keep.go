@@ -26,7 +26,7 @@ type place struct {
 }
 
 // recordOf encodes an operation as a log record.
-func (s *Service) recordOf(m *likes.Mutation, first bool) record {
+func (s *Service) recordOf(m *likes.Mutation, first, mayRepeat bool) record {
 	const most = 320
 	b := event.AppendKey(make([]byte, 0, most), m.Edge.Item)
 	n := len(b)
@@ -40,6 +40,7 @@ func (s *Service) recordOf(m *likes.Mutation, first bool) record {
 	}
 	e := event.Of(*m, id, name, s.own.Region)
 	e.First = first && m.Op == likes.Set && s.Stripes == 0 // tiers with stripes do not use Event.First
+	e.MayRepeat = mayRepeat
 	b = event.Append(b, e)
 	return record{partition: s.partitionOf(m), key: b[:n:n], value: b[n:]}
 }
@@ -71,7 +72,7 @@ func (s *Service) partitionMarked(e likes.Edge, mark byte) (int, bool) {
 // because both copies have the same clock.
 func (s *Service) keep(ctx context.Context, c *call, out []likes.Result) {
 	for i := range c.ops {
-		c.ops[i].record = s.recordOf(&c.ops[i].Mutation, c.ops[i].first)
+		c.ops[i].record = s.recordOf(&c.ops[i].Mutation, c.ops[i].first, c.ops[i].mayRepeat())
 	}
 	tries := s.timing.tries
 	if s.own.Spool == nil {

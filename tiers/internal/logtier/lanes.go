@@ -71,6 +71,7 @@ type share struct {
 type windowBuffers struct {
 	ops, adds []likes.Mutation
 	notFirst  map[likes.Edge]bool // edges in ops that are not first likes
+	mayRepeat []likes.Edge        // edges in ops for lane.keepLikedAt to check
 	tallied   map[store.Key]int   // maps each counter in the adds slice to a partition with one of its events
 	folder    fold.Folder
 	tally     fold.Tally

@@ -53,7 +53,7 @@ func (s *Service) replaySpool(ctx context.Context) {
 func (s *Service) relog(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	rs, places, out := make([]record, len(ms)), make([]place, len(ms)), make([]likes.Result, len(ms))
 	for i := range ms {
-		rs[i] = s.recordOf(&ms[i], false)
+		rs[i] = s.recordOf(&ms[i], false, false)
 	}
 	err := s.flush(ctx, 0, rs, places)
 	for i := range out {

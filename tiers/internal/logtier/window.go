@@ -37,10 +37,13 @@ func (l *lane) window(ctx context.Context) bool {
 	began, asked := time.Now(), l.now()
 	killpoint.Here("before window")
 	var done store.Committed
-	err := l.commit(ctx, func(ctx context.Context) (err error) {
-		done, err = l.db.CommitWindow(ctx, w)
-		return err
-	})
+	err := l.keepLikedAt(ctx, w.Writes)
+	if err == nil {
+		err = l.commit(ctx, func(ctx context.Context) (err error) {
+			done, err = l.db.CommitWindow(ctx, w)
+			return err
+		})
+	}
 	stats.Applied = done.Applied
 	l.hooks.window(l.n, stats, began, err)
 	if err != nil {
@@ -96,7 +99,7 @@ func (l *lane) commit(ctx context.Context, step func(context.Context) error) err
 // gather builds a window from the pending records. For fairness, it starts with a different partition each time. If a
 // partition has only records for other databases, its offset is advanced only after a lease renewal.
 func (l *lane) gather() (w store.Window, stats WindowStats) {
-	l.ops, l.adds = l.ops[:0], l.adds[:0]
+	l.ops, l.adds, l.mayRepeat = l.ops[:0], l.adds[:0], l.mayRepeat[:0]
 	clear(l.notFirst)
 	clear(l.tallied)
 	left := l.most

@@ -1,0 +1,43 @@
+package logtier_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/tiers/internal/logtier"
+)
+
+func TestALikeRepeatedDuringAnOutageKeepsItsTime(t *testing.T) {
+	t.Parallel()
+	onBench(t, false, func(t *testing.T, b *bench) {
+		repeated, restarted, first := edgeOf(1, 1), edgeOf(1, 2), edgeOf(1, 3)
+		old := likes.Register{Liked: true, Clock: 1, LikedAt: time.Date(1998, 1, 1, 0, 0, 0, 0, time.UTC)}
+		b.store(repeated, old)
+		b.store(restarted, old)
+		b.databaseAway(time.Hour)
+		b.do(likes.Clear, restarted)
+		for _, e := range []likes.Edge{repeated, restarted, first, repeated} {
+			require.Equal(t, likes.Accepted, b.do(likes.Set, e).Outcome)
+		}
+		b.databaseAway(0)
+
+		s := &stage{world: b.world, t: t, life: life}
+		w, p := s.start(logtier.AggregatorHooks{}), partitionOf(1)
+		s.until("the log is applied", func() bool { return s.dbs[0].shares[p].Next == int64(len(s.logs[p])) })
+		s.end(w)
+		s.ends.Wait()
+
+		elsewhere := map[likes.Edge]likes.Register{} // a region that gets the records in another order
+		for _, m := range slices.Backward(b.records(first.Item)) {
+			elsewhere[m.Edge], _ = elsewhere[m.Edge].Replay(m.Op == likes.Set, m.Fixed, m.LikedAt)
+		}
+		require.Equal(t, elsewhere, s.dbs[0].edges)
+		require.Equal(t, old.LikedAt, elsewhere[repeated].LikedAt)
+		require.Equal(t, elsewhere[restarted].Clock.Time(), elsewhere[restarted].LikedAt)
+		require.EqualValues(t, 3, s.count(1))
+	})
+}
