@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -12,6 +13,8 @@ import (
 	driver "github.com/segmentio/kafka-go"
 	"github.com/segmentio/kafka-go/protocol"
 	"github.com/segmentio/kafka-go/protocol/fetch"
+
+	"likectl/pkg/retry"
 )
 
 const (
@@ -39,6 +42,43 @@ type fetched struct {
 // fetch reads several partitions from one broker. MaxFetch limits the whole response, so the result for a partition may
 // be empty even though it has unread records.
 func (l *Log) fetch(ctx context.Context, from []position) []fetched {
+	res, err := l.fetchWithinQuota(ctx, from)
+	out := make([]fetched, len(from))
+	for i, at := range from {
+		if out[i].err = err; err == nil {
+			out[i] = res.of(at.partition)
+		}
+	}
+	return out
+}
+
+// fetchWithinQuota waits for as long as a throttling broker asks, and repeats the fetch if the response was empty.
+func (l *Log) fetchWithinQuota(ctx context.Context, from []position) (*fetchResponse, error) {
+	for {
+		res, err := l.fetchOnce(ctx, from)
+		var throttled throttledError
+		if !errors.As(err, &throttled) {
+			return res, err
+		}
+		// The minimum limits how often readers reconnect.
+		if retry.Sleep(ctx, max(time.Duration(throttled.response.ThrottleTimeMs)*time.Millisecond, idle)) != nil {
+			return nil, fmt.Errorf("%w: %w", err, ctx.Err())
+		}
+		if len(throttled.response.Topics) > 0 {
+			return throttled.response, nil
+		}
+	}
+}
+
+// throttledError is a response to a fetch that exceeded a quota. The broker then ignores the connection for the throttle
+// time. The error makes the driver close that connection, so that no append waits on it.
+type throttledError struct{ response *fetchResponse }
+
+func (e throttledError) Error() string {
+	return fmt.Sprintf("a quota on the broker delays fetches by %d ms", e.response.ThrottleTimeMs)
+}
+
+func (l *Log) fetchOnce(ctx context.Context, from []position) (*fetchResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout+idle)
 	defer cancel()
 	most := int32(min(l.cfg.MaxFetch, math.MaxInt32)) //nolint:gosec // min keeps the value within 32 bits
@@ -53,13 +93,8 @@ func (l *Log) fetch(ctx context.Context, from []position) []fetched {
 		ReplicaID: -1, SessionEpoch: -1, MaxWaitTime: int32(idle / time.Millisecond), MinBytes: 1, MaxBytes: most,
 		Topics: []fetch.RequestTopic{{Topic: l.cfg.Topic, Partitions: asked}},
 	}})
-	out := make([]fetched, len(from))
-	for i, at := range from {
-		if out[i].err = err; err == nil {
-			out[i] = answer.(*fetchResponse).of(at.partition) //nolint:forcetypeassert // RawExchange returns nothing else
-		}
-	}
-	return out
+	res, _ := answer.(*fetchResponse) // nil after an error
+	return res, err
 }
 
 // fetchRequest is a fetch that leaves record batches undecoded. The driver's own fetch decodes all batches at once, and
@@ -101,6 +136,9 @@ func (r *fetchRequest) RawExchange(conn io.ReadWriter) (protocol.Message, error)
 	}
 	if res.Correlation != correlation {
 		return nil, errResponseMismatch
+	}
+	if res.ThrottleTimeMs > 0 {
+		return nil, throttledError{res}
 	}
 	return res, nil
 }

@@ -71,6 +71,8 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 		f := r.log.fetch(ctx, []position{{r.partition, from}})[0]
 		if err = r.decodeFetched(f); err == nil && r.next == from && len(f.batches) > 0 {
 			err = fmt.Errorf("the batch at offset %d of partition %d is damaged", from, r.partition)
+		} else if err == nil && r.next == from && from < r.high {
+			err = fmt.Errorf("the broker sent nothing from offset %d of partition %d, which ends at %d", from, r.partition, r.high)
 		}
 	}
 	if errors.Is(err, driver.OffsetOutOfRange) {
