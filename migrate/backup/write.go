@@ -5,18 +5,16 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"hash/maphash"
 	"io"
 	"maps"
-	"math"
 	"time"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/backlog"
 	"likectl/pkg/store/profile"
 	"likectl/pkg/store/tables"
 )
@@ -162,21 +160,6 @@ func (s Source) unchanged(ctx context.Context, first tables.Reader, before stamp
 }
 
 // Await polls a backlog until it is empty. It fails if the backlog has not shrunk for the given duration.
-func Await(ctx context.Context, patience time.Duration, backlog func() (int64, error)) error {
-	least, since := int64(math.MaxInt64), time.Now()
-	for {
-		left, err := backlog()
-		if err != nil || left == 0 {
-			return err
-		}
-		if left < least {
-			least, since = left, time.Now()
-		}
-		if time.Since(since) >= patience {
-			return fmt.Errorf("%d of them, and nothing applies them", left)
-		}
-		if err := retry.Sleep(ctx, 50*time.Millisecond); err != nil {
-			return err
-		}
-	}
+func Await(ctx context.Context, patience time.Duration, size func() (int64, error)) error {
+	return backlog.Await(ctx, patience, size)
 }

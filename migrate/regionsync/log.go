@@ -2,6 +2,7 @@ package regionsync
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/backlog"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -31,28 +33,22 @@ func replay(ctx context.Context, to *tier5.Stores, origin string, rs []store.Slo
 // awaitApplied waits until a region's edge store has every record now in its log.
 func awaitApplied(ctx context.Context, s *tier5.Stores) error {
 	ends, err := s.Log.Bounds(ctx)
-	for before, moved := int64(0), time.Now(); err == nil; err = retry.Sleep(ctx, 100*time.Millisecond) {
-		var left int64
-		if left, err = unapplied(ctx, s, ends); err != nil {
-			break
-		}
-		switch {
-		case left == 0:
-			return nil
-		case left != before:
-			before, moved = left, time.Now()
-		case time.Since(moved) > stalledAfter:
-			return likes.Errorf(likes.ErrUnavailable, "region %s has %d records in its log and has applied none for %v; check that an aggregator runs there", s.Region, left, stalledAfter)
-		}
+	if err == nil {
+		err = backlog.Await(ctx, stalledAfter, func() (int64, error) { return unapplied(ctx, s, ends) })
 	}
-	return fmt.Errorf("region %s: %w", s.Region, err)
+	if errors.Is(err, backlog.ErrStalled) {
+		return likes.Errorf(likes.ErrUnavailable, "records wait in the log of region %s (%w); check that an aggregator runs there", s.Region, err)
+	} else if err != nil {
+		return fmt.Errorf("region %s: %w", s.Region, err)
+	}
+	return nil
 }
 
 // unapplied returns the number of records below the given offsets that have not reached a region's edge store.
 func unapplied(ctx context.Context, s *tier5.Stores, ends []store.LogBounds) (left int64, err error) {
 	applied, err := s.Flush(ctx)
 	for p := range min(len(ends), len(applied)) {
-		left += max(0, ends[p].End-max(ends[p].First, applied[p]))
+		left += backlog.Records(ends[p], applied[p])
 	}
 	return left, err
 }

@@ -41,6 +41,7 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/backlog"
 )
 
 // Limits on a scan.
@@ -267,7 +268,7 @@ func (s *Stores) Left(ctx context.Context, ends []store.LogBounds) (left int64, 
 	for c := range next {
 		for p, bounds := range ends {
 			if s.layout(len(ends)).Holds(&s.Slots, c, p) {
-				left += max(0, bounds.End-max(bounds.First, next[c][p]))
+				left += backlog.Records(bounds, next[c][p])
 			}
 		}
 	}

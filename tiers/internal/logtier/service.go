@@ -22,6 +22,7 @@ import (
 	"likectl/pkg/slots"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
+	"likectl/pkg/store/backlog"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -419,7 +420,7 @@ func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 			}
 			for p, end := range ends {
 				if s.layout.Holds(home, c, p) {
-					l.Records += max(end.End-next[p], 0)
+					l.Records += backlog.Records(end, next[p])
 					l.Blind = l.Blind || !s.cacheTrusted(c, s.layout.GroupOf(p))
 				}
 			}

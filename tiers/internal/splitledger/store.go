@@ -9,10 +9,10 @@ import (
 
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/pkg/store/backlog"
 	"likectl/pkg/store/clusters"
 )
 
@@ -98,7 +98,7 @@ func (s *Store) left(ctx context.Context, ends []store.LogBounds) (n int64, err 
 		}
 		for p, b := range ends {
 			if s.cfg.Layout.Holds(home, c, p) {
-				n += max(0, b.End-max(b.First, snap.Next[p]))
+				n += backlog.Records(b, snap.Next[p])
 			}
 		}
 	}
@@ -106,16 +106,18 @@ func (s *Store) left(ctx context.Context, ends []store.LogBounds) (n int64, err 
 }
 
 // await waits, up to a timeout, for the log to be applied to the given offsets. It returns the number of records left.
-func (s *Store) await(ctx context.Context, ends []store.LogBounds, most time.Duration) (int64, error) {
-	for pause, began := 2*time.Millisecond, time.Now(); ; pause = min(2*pause, 50*time.Millisecond) {
-		n, err := s.left(ctx, ends)
-		if n == 0 || time.Since(began) > most {
-			return n, err
+func (s *Store) await(ctx context.Context, ends []store.LogBounds, most time.Duration) (n int64, err error) {
+	began := time.Now()
+	err = backlog.Await(ctx, math.MaxInt64, func() (_ int64, err error) {
+		if n, err = s.left(ctx, ends); time.Since(began) > most {
+			return 0, err
 		}
-		if err := retry.Sleep(ctx, pause); err != nil {
-			return n, likes.Errorf(likes.ErrUnavailable, "%d records of the log are not applied: %w", n, err)
-		}
+		return n, err
+	})
+	if err != nil && n > 0 {
+		err = likes.Errorf(likes.ErrUnavailable, "%d records of the log are not applied: %w", n, err)
 	}
+	return n, err
 }
 
 // Commit implements [store.Edges], but accepts only replays. Only aggregators write edges, so Commit appends the writes

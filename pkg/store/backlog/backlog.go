@@ -1,0 +1,40 @@
+// Package backlog measures the unapplied part of a log, and waits until a backlog is empty.
+package backlog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// Records returns how many of a partition's records lie at or after the offset next. Expired records do not count,
+// because nothing will ever apply them.
+func Records(log store.LogBounds, next int64) int64 { return max(0, log.End-max(log.First, next)) }
+
+// ErrStalled means that a backlog has stopped shrinking.
+var ErrStalled = errors.New("nothing applies them")
+
+// Await polls a backlog until it is empty. It returns ErrStalled if the backlog has not shrunk for the given duration.
+func Await(ctx context.Context, patience time.Duration, size func() (int64, error)) error {
+	least, since := int64(math.MaxInt64), time.Now()
+	for pause := 2 * time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+		left, err := size()
+		if err != nil || left == 0 {
+			return err
+		}
+		if left < least {
+			least, since = left, time.Now()
+		}
+		if time.Since(since) >= patience {
+			return fmt.Errorf("%d of them, and %w", left, ErrStalled)
+		}
+		if err := retry.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
