@@ -106,7 +106,7 @@ func (g *Guard) keepListed(ctx context.Context) {
 	for {
 		if began := g.journal.View().Stamp; g.until.Load() <= 0 && !g.backingOff() {
 			g.listing.refresh(ctx, began)
-			if retry.Sleep(ctx, min(listPause*(g.journal.View().At-began.At), g.stale/2)) != nil {
+			if g.pauseListing(ctx, began) != nil {
 				return
 			}
 		}
@@ -117,6 +117,22 @@ func (g *Guard) keepListed(ctx context.Context) {
 		case <-time.After(g.keep):
 		}
 	}
+}
+
+// pauseListing waits after a refresh. It ends early if the whole list becomes invalid, as it does when items move to
+// another database. An outage would otherwise find no list for minutes.
+func (g *Guard) pauseListing(ctx context.Context, began journal.Stamp) error {
+	const checks = 20
+	pause := min(listPause*(g.journal.View().At-began.At), g.stale/2)
+	for range checks {
+		if err := retry.Sleep(ctx, pause/checks); err != nil {
+			return err
+		}
+		if v := g.journal.View(); !v.Unchanged(began, journal.All) {
+			break
+		}
+	}
+	return nil
 }
 
 // Listed reports whether the guard has a usable list of restrictions. If so, it can serve unrestricted items during an outage.

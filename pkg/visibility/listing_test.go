@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/bubbletest"
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/visibility"
 )
@@ -63,5 +64,31 @@ func TestStale_ItemsThatWereNeverRestrictedGoOn(t *testing.T) {
 		time.Sleep(stale)
 		require.False(t, g.Listed())
 		unknown(t, g, stranger, free)
+	})
+}
+
+type slowLister struct{ lister }
+
+func (l slowLister) Restricted(ctx context.Context, limit int) (*visibility.Restricted, error) {
+	time.Sleep(time.Second)
+	return l.lister.Restricted(ctx, limit)
+}
+
+func TestStale_TheListIsReloadedSoonAfterItemsHaveMoved(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		_, s := newGuard(t)
+		makePrivate(t, s, likes.Item{Type: 1, ID: 102})
+		changes := journal.New()
+		g, _ := newGuard(t, staleFor5m, func(c *visibility.Config) { c.Source, c.Journal = slowLister{lister{source: s}}, changes })
+		ctx, stop := context.WithCancel(t.Context())
+		var watching sync.WaitGroup
+		watching.Go(func() { g.Watch(ctx) })
+		defer watching.Wait()
+		defer stop()
+		time.Sleep(10 * time.Second)
+		changes.Touch(journal.All)
+		require.False(t, g.Listed())
+		time.Sleep(15 * time.Second)
+		require.True(t, g.Listed())
 	})
 }
