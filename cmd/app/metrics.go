@@ -2,10 +2,12 @@ package app
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"likectl/migrate/installation"
 	"likectl/pkg/hot"
+	"likectl/pkg/ladder"
 	"likectl/pkg/store"
 	"likectl/pkg/telemetry"
 	"likectl/pkg/tracing"
@@ -86,6 +88,9 @@ func gauges(m *telemetry.Metrics, t func() *installation.Tier) {
 		behind(func(b tier3.Behind) float64 { return float64(b.Records) }))
 	m.Gauge("likectl_log_lag_seconds", "Age of the oldest unapplied log record, or how long the aggregator has been stalled.",
 		behind(func(b tier3.Behind) float64 { return b.Oldest.Seconds() }))
+	m.Gauge("likectl_cache_backlog_seconds", "While Redis is down, the age of the oldest row in cache_dirty.", func() float64 {
+		return cacheBacklog(t()).Seconds()
+	})
 	m.Gauge("likectl_replica_lag_seconds", "Age of the last commit that the replica has replayed; it also grows while nothing is written.", func() float64 {
 		return t().ReplicaLag().Seconds()
 	})
@@ -113,6 +118,18 @@ func gauges(m *telemetry.Metrics, t func() *installation.Tier) {
 	}
 	m.Gauge("likectl_filter_edges", "Edges in the service's Bloom filters.", func() float64 { keys, _ := filter(); return float64(keys) })
 	m.Gauge("likectl_filter_bytes", "Size of the service's Bloom filters; 0 while one is missing.", func() float64 { _, bytes := filter(); return float64(bytes) })
+}
+
+// cacheBacklog returns the age of the oldest change that waits for Redis to come back. It asks the database, because the
+// repair passes that count such changes do not run during the outage.
+func cacheBacklog(t *installation.Tier) time.Duration {
+	if !slices.ContainsFunc(t.Backends, func(b *ladder.Backend) bool { return b.Name() == "redis" && !b.Up() }) {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second) //nolint:forbidigo // a gauge has no context
+	defer cancel()
+	_, oldest, _ := t.Stores.All.DirtyRows(ctx, 1) // another alert reports a database that is down
+	return oldest
 }
 
 func (s *Server) feedGauges() {

@@ -415,6 +415,15 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 7m
         exp_samples: [{labels: '{alertname="LikectlSpoolStuck"}', value: 1}]
+  - name: "LikectlCacheBacklog: while Redis is down"
+    interval: 15s
+    input_series:
+      - {series: 'likectl_cache_dirty_rows{job="likectl",instance="a"}', values: '0x80'}
+      - {series: 'likectl_cache_backlog_seconds{job="likectl",instance="a"}', values: '0+15x80'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples: [{labels: '{alertname="LikectlCacheBacklog"}', value: 1}]
   - name: "LikectlCacheBacklog"
     interval: 15s
     input_series:

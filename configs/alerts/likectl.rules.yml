@@ -250,11 +250,11 @@ groups:
           data: "No data is at risk, but N instances allow up to N times each limit."
           run: "curl -s http://127.0.0.1:9090/readyz; bring Redis back; shared counting resumes by itself"
       - alert: LikectlCacheBacklog
-        expr: likectl_cache_dirty_rows > 100000
+        expr: likectl_cache_dirty_rows > 100000 or likectl_cache_backlog_seconds > 600
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} changes wait to reach the cache"
+          summary: "A backlog of changes waits to reach the cache"
           data: "Nothing is lost. The table cache_dirty grows while Redis is down."
           run: "curl -s http://127.0.0.1:9090/readyz; bring Redis back; the backlog drains by itself"
       - alert: LikectlLogLag

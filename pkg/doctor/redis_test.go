@@ -1,8 +1,10 @@
 package doctor
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -25,6 +27,17 @@ func TestRedisIsLookedAtFromTier2On(t *testing.T) {
 	require.Equal(t, Warn, worse(t, Run(t.Context(), cfg, 1))["redis "+server.Addr()])
 	require.NoError(t, client.ConfigSet(t.Context(), "maxmemory", "0").Err())
 	require.Equal(t, Warn, worse(t, Run(t.Context(), cfg, 1))["redis "+server.Addr()])
+
+	tier4, report := cfg, new(Report)
+	tier4.Tier, tier4.Redis.Timeout = 4, time.Minute
+	report.redis(t.Context(), tier4)
+	require.NotContains(t, fmt.Sprint(report.Findings), "redis filters")
+	require.NoError(t, client.Do(t.Context(), "acl", "setuser", "old", "on", ">secret", "~*", "+hget", "+hgetall", "+hset", "+hdel", "+del", "+unlink",
+		"+pexpire", "+get", "+set", "+eval", "+evalsha", "+script|load", "+info", "+time", "+ping", "+cluster|slots", "+cluster|info",
+		"+client|setname", "+client|tracking", "+config|get").Err())
+	tier4.Redis.Username, tier4.Redis.Password = "old", "secret"
+	report.redis(t.Context(), tier4)
+	require.Contains(t, fmt.Sprint(report.Findings), "add +strlen +getrange +setrange +rename +expire to the user's ACL")
 
 	cfg.Redis.Addrs = []string{"127.0.0.1:1"}
 	require.Equal(t, map[string]State{"redis": Warn}, worse(t, Run(t.Context(), cfg, 1)), "away is no failure")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -48,15 +49,29 @@ if redis.call('GETRANGE', KEYS[1], '0', '63') ~= ARGV[1] then return '' end
 for i = 2, #ARGV, 2 do redis.call('SETRANGE', KEYS[1], ARGV[i], ARGV[i + 1]) end
 return ''`)
 
-	// uploadScript uploads one part of a Bloom filter. It appends the part, ARGV[2], to the temporary key KEYS[1], which
-	// must already hold ARGV[1] bytes. If the key is still shorter than the full size ARGV[4], it gets the TTL ARGV[3].
-	// Otherwise it is renamed to KEYS[2] and gets the TTL ARGV[5].
+	// uploadScript writes one part of a Bloom filter, ARGV[4], at offset ARGV[3] of the temporary key KEYS[1]. The key's
+	// header must be ARGV[1], and becomes ARGV[2]. The first part allocates the full size, ARGV[5], because Redis
+	// reserves up to twice the memory for a string that grows. The last part renames the key to KEYS[2]. ARGV[6] and
+	// ARGV[7] are the TTLs of the two keys.
 	uploadScript = driver.NewScript(`
-if redis.call('STRLEN', KEYS[1]) ~= tonumber(ARGV[1]) then return redis.error_reply('ERR part of the upload was lost') end
-if redis.call('APPEND', KEYS[1], ARGV[2]) < tonumber(ARGV[4]) then return redis.call('EXPIRE', KEYS[1], ARGV[3]) end
+if redis.call('GETRANGE', KEYS[1], '0', '63') ~= ARGV[1] then return redis.error_reply('ERR part of the upload was lost') end
+if ARGV[1] == '' then redis.call('SETRANGE', KEYS[1], ARGV[5] - 1, ' ') end
+redis.call('SETRANGE', KEYS[1], '0', ARGV[2])
+redis.call('SETRANGE', KEYS[1], ARGV[3], ARGV[4])
+if ARGV[3] + #ARGV[4] < tonumber(ARGV[5]) then return redis.call('EXPIRE', KEYS[1], ARGV[6]) end
 redis.call('RENAME', KEYS[1], KEYS[2])
-return redis.call('EXPIRE', KEYS[2], ARGV[5])`)
+return redis.call('EXPIRE', KEYS[2], ARGV[7])`)
 )
+
+// DeniedBlockCommands returns the commands that Bloom filters need and the user's ACL forbids. It changes nothing.
+func (s *Store) DeniedBlockCommands(ctx context.Context) ([]string, error) {
+	return s.client.Eval(ctx, `
+local denied, k = {}, KEYS[1]
+for _, c in ipairs({{'strlen', k}, {'getrange', k, '0', '0'}, {'setrange', k, '0', ''}, {'rename', k, k}, {'expire', k, '1'}}) do
+  if not redis.acl_check_cmd(unpack(c)) then table.insert(denied, c[1]) end
+end
+return denied`, []string{s.blocksKey("any")}).StringSlice()
+}
 
 func (s *Store) blocksKey(name string) string { return s.cfg.Prefix + "f:{" + name + "}" }
 
@@ -144,16 +159,21 @@ func (s *Store) scriptTrip(ctx context.Context, script *driver.Script, runs []ke
 // PutBlocks implements [store.BlockCache]. It uploads the filter in parts, so that Redis is never blocked for long.
 func (s *Store) PutBlocks(ctx context.Context, name string, header store.FilterBlock, blocks []store.FilterBlock) error {
 	keys := []string{s.blocksKey(name) + rand.Text(), s.blocksKey(name)}
-	part, sent := header[:], 0
+	var part, was []byte
+	sent, size := store.BlockSize, (1+len(blocks))*store.BlockSize
 	for some := range slices.Chunk(blocks, uploadBlocks) {
 		for i := range some {
 			part = append(part, some[i][:]...)
 		}
-		err := uploadScript.Run(ctx, s.client, keys, sent, part, int(uploadTTL.Seconds()), (1+len(blocks))*store.BlockSize, int(blocksTTL.Seconds())).Err()
+		now := header[:]
+		if sent+len(part) < size { // until the last part, the header records the progress
+			now = fmt.Appendf(nil, "%*d", store.BlockSize, sent)
+		}
+		err := uploadScript.Run(ctx, s.client, keys, was, now, sent, part, size, int(uploadTTL.Seconds()), int(blocksTTL.Seconds())).Err()
 		if err != nil {
 			return writeErr("put", "cluster", errors.Join(err, s.client.Unlink(ctx, keys[0]).Err()))
 		}
-		part, sent = part[:0], sent+len(part)
+		part, sent, was = part[:0], sent+len(part), now
 	}
 	return nil
 }

@@ -100,7 +100,11 @@ func (s *Store) start(ctx context.Context) error {
 			return err
 		}
 		if s.cfg.Passive {
-			return n.ScriptExists(ctx, s.sha).Err()
+			// No script has this hash. SCRIPT EXISTS would need a right that servers do not.
+			if err := n.EvalSha(ctx, "none", nil).Err(); err == nil || !noScript(err) {
+				return err
+			}
+			return nil
 		}
 		return n.ScriptLoad(ctx, putScript).Err()
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math/bits"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -127,7 +128,11 @@ func (b *Builder) longest() int64 {
 	for n := range b.Databases {
 		filters += int64(len(b.partitions(n)))
 	}
-	return min(max(1, b.MaxBytes/store.BlockSize/max(1, filters)), maxLength)
+	// Redis's allocator rounds a size up to three significant bits, so round down to such a size. Two blocks are left for
+	// the filter's header and Redis's own.
+	blocks := b.MaxBytes / store.BlockSize / max(1, filters)
+	low := max(0, bits.Len64(uint64(blocks))-3)
+	return min(max(1, blocks>>low<<low-2), maxLength)
 }
 
 // followLog updates lagging filters from the log. A filter is marked as lost if the log no longer has the records that it needs.

@@ -93,12 +93,13 @@ func (s *service) absent(from, to int) int {
 }
 
 func TestAFullFilterHasTenBitsAKeyAndFewFalsePositives(t *testing.T) {
-	const n = 100_000
-	s := start(t, n, n, n*10/8)
+	const n = 105_000
+	s := start(t, n, n, 150<<10)
 	require.Zero(t, s.absent(0, n))
 	falsePositives := n - s.absent(n, 2*n)
 	_, bytes := s.builder.Size(t.Context())
 	t.Logf("%.1f bits a key, %.2f %% false positives", float64(8*bytes)/n, 100*float64(falsePositives)/n)
+	require.EqualValues(t, 128<<10-2*store.BlockSize, bytes, "Redis would allocate 160 KiB for a larger filter")
 	require.LessOrEqual(t, 8*bytes, int64(10*n))
 	require.Less(t, falsePositives, n*12/1000)
 	s.maintain()
