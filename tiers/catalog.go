@@ -3,8 +3,8 @@ package tiers
 import (
 	"likectl/pkg/journal"
 	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
-	"likectl/tiers/tier5"
 )
 
 // Journals returns a new reader of each database's journal.
@@ -12,7 +12,7 @@ func (s *Stores) Journals() []journal.Reader {
 	if several, ok := s.All.(*clusters.Store); ok {
 		return several.FollowJournals()
 	}
-	return []journal.Reader{s.Databases[0].(journal.Store).FollowJournal()} //nolint:forcetypeassert // both SQL stores implement it
+	return []journal.Reader{sqlstore.Of(s.Databases[0]).FollowJournal()}
 }
 
 // SpreadRows returns a reader of the [tables.Spreadable] tables, whichever databases hold their rows.
@@ -20,5 +20,5 @@ func (s *Stores) SpreadRows() tables.Reader {
 	if several, ok := s.All.(*clusters.Store); ok {
 		return several.SpreadRows()
 	}
-	return s.Databases[0].(tier5.Database).Tables() //nolint:forcetypeassert // both SQL stores implement it
+	return sqlstore.Of(s.Databases[0]).Tables()
 }

@@ -11,6 +11,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/internal/splitledger"
 	"likectl/tiers/tier5"
 )
@@ -137,7 +138,7 @@ func (s Stores) Region(cfg config.Config) *tier5.Stores {
 		Region: cfg.Region, Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Slots: s.Ledgers("").Slots, All: s.All, Registers: s.Registers, Log: s.Log,
 	}
 	for _, db := range s.Databases {
-		r.Databases = append(r.Databases, db.(tier5.Database)) //nolint:forcetypeassert // both SQL stores implement it
+		r.Databases = append(r.Databases, sqlstore.Of(db))
 	}
 	r.Flush = func(ctx context.Context) ([]int64, error) {
 		ledgers := make([]*splitledger.Ledger, len(s.Databases))

@@ -8,6 +8,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
 	"likectl/tiers"
@@ -19,7 +20,7 @@ import (
 func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Result, err error) {
 	write := func(ctx context.Context, s *tier5.Stores) (err error) {
 		merges := itemmerge.Stores{Catalog: s.All, Records: &itemmerge.Records{Databases: tables.Map(s.Databases, tier5.Database.Tables)}}
-		result, err = merges.WriteCatalog(ctx, s.All.(bulk.Writer), b) //nolint:forcetypeassert // all SQL stores implement it
+		result, err = merges.WriteCatalog(ctx, sqlstore.JoinedOf(s.All), b)
 		return err
 	}
 	if t.Stores.Regions == nil {

@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/top"
 	"likectl/pkg/usage"
 )
@@ -34,7 +35,7 @@ func (t *Tier) NewFeed() *changes.Feed {
 		}
 	}
 	for _, db := range t.Stores.Databases {
-		f.Databases = append(f.Databases, db.(changes.Database)) //nolint:forcetypeassert // all SQL stores implement it
+		f.Databases = append(f.Databases, sqlstore.Of(db))
 	}
 	return f
 }

@@ -16,6 +16,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -105,7 +106,7 @@ func (t *Tier) cachePrefixes() []string {
 // copiesIn returns the copies in a region's databases.
 func (t *Tier) copiesIn(s *tier5.Stores) *copies.Region {
 	r, feed := new(copies.Region), t.NewFeed()
-	r.Databases = tables.Map(s.Databases, func(db tier5.Database) copies.Database { return db.(copies.Database) }) //nolint:forcetypeassert // all SQL stores implement it
+	r.Databases = tables.Map(s.Databases, func(db tier5.Database) copies.Database { return sqlstore.Of(db) })
 	feed.Databases = tables.Map(r.Databases, func(db copies.Database) changes.Database { return db })
 	stored, _ := t.derived.feeds.LoadOrStore(s.Region, feed)
 	r.Feed, _ = stored.(*changes.Feed)

@@ -56,5 +56,5 @@ func (t *Tier) Publisher() *tier5.Publisher {
 // OpenPublished opens a region's databases, sketches and global counter store for reading.
 func OpenPublished(ctx context.Context, cfg config.Config) (*Tier, error) {
 	t := newTier(cfg, Options{})
-	return t.OrClose(ctx, inOrder(ctx, t.openDatabases, t.openCache, t.openGlobal))
+	return t.OrClose(ctx, inOrder(ctx, t.openDatabases, t.openCache, t.openGlobal, t.openIDs))
 }

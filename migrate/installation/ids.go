@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/journal"
 	"likectl/pkg/spool"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/usage"
 	"likectl/tiers/tier2"
 )
@@ -18,7 +19,7 @@ var Collide bool
 
 // guarded runs a query to the first database behind its circuit breaker, if it has one.
 func (t *Tier) guarded(ctx context.Context, query func(context.Context) error) error {
-	if t.Guarded == nil {
+	if t.Tier == nil || t.Guarded == nil {
 		return query(ctx)
 	}
 	return t.Guarded(ctx, query)
@@ -46,7 +47,7 @@ func (t *Tier) openIDs(context.Context) error {
 	if t.Codec.Text = t.Config.IDs.Text(); !t.Codec.Any() {
 		return nil
 	}
-	own := guardedNames{t.Stores.All.(ids.Store), t} //nolint:forcetypeassert // all SQL stores implement it
+	own := guardedNames{sqlstore.JoinedOf(t.Stores.All), t}
 	// No user has id 0, so its hash can serve as a secret that is the same in every copy of the store.
 	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide, Journal: t.Journal}
 	if t.Config.Needs().Cache {

@@ -5,6 +5,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/usage"
 )
 
@@ -36,5 +37,5 @@ type byDatabase struct{ t *Tier }
 
 func (b byDatabase) LatestLikers(ctx context.Context, c likes.Counter, item likes.Item, after likes.Member, limit int) ([]likes.Member, error) {
 	slots := b.t.Stores.Ledgers("").Slots
-	return b.t.Stores.Databases[slots.Cluster(item)].(listing.ByTime).LatestLikers(ctx, c, item, after, limit) //nolint:forcetypeassert // all SQL stores implement it
+	return sqlstore.Of(b.t.Stores.Databases[slots.Cluster(item)]).LatestLikers(ctx, c, item, after, limit)
 }

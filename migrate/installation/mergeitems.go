@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/tier5"
 )
 
@@ -44,7 +45,7 @@ func (t *Tier) checkSlotsSettled(items ...likes.Item) error {
 
 // ItemMerges returns the stores that merge items.
 func (t *Tier) ItemMerges() itemmerge.Stores {
-	recorder := t.Stores.Databases[0].(itemmerge.Recorder) //nolint:forcetypeassert // all SQL stores implement it
+	recorder := sqlstore.Of(t.Stores.Databases[0])
 	return itemmerge.Stores{
 		Edges: t.Store, Catalog: t.Catalog, Apply: t.Service.Apply, SetTotal: t.setTotalEverywhere,
 		Settle: t.Config.Visibility.Cache + t.Service.Contract().EdgeStaleness, Barrier: t.localBarrier, Drain: t.drainItem,
@@ -77,7 +78,7 @@ func (t *Tier) setTotalEverywhere(ctx context.Context, total store.StartingTotal
 		return err
 	}
 	_, err := t.sumOverPeers(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
-		_, err := there.Databases[there.Slots.Cluster(total.Item)].(store.Transfer).SetStartingTotals(ctx, totals) //nolint:forcetypeassert // all SQL stores implement it
+		_, err := sqlstore.JoinedOf(there.All).SetStartingTotals(ctx, totals)
 		return 0, err
 	})
 	return err

@@ -7,12 +7,13 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 )
 
 // transfer returns the SQL databases, which hold the catalog and the tallies at every tier.
 func (t *Tier) transfer() store.Transfer {
-	return t.Stores.All.(store.Transfer) //nolint:forcetypeassert // all SQL stores implement it
+	return sqlstore.JoinedOf(t.Stores.All)
 }
 
 // Contents implements [store.Transfer].

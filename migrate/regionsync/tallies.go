@@ -13,6 +13,7 @@ import (
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 )
 
@@ -104,8 +105,7 @@ func (p pair) copyEvents(ctx context.Context, rows []tables.Row) error {
 			adds = append(adds, likes.Mutation{Op: likes.Add, Edge: likes.Edge{Counter: e.Counter, Item: e.Item}, Event: e.id})
 			continue
 		}
-		db := p.to.Databases[p.to.Slots.Cluster(e.Item)].(store.Transfer) //nolint:forcetypeassert // all SQL stores implement it
-		if _, err := db.SetStartingTotals(ctx, []store.StartingTotal{total}); err != nil {
+		if _, err := sqlstore.JoinedOf(p.to.All).SetStartingTotals(ctx, []store.StartingTotal{total}); err != nil {
 			return err
 		}
 	}

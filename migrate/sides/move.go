@@ -7,12 +7,9 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
-	"likectl/pkg/likes"
-	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
-	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/sqlstore"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
@@ -31,17 +28,8 @@ type Tier struct {
 	Embedded   regionsync.Operator
 }
 
-// database has the methods that moves need beyond those of [tiers.Database].
-type database interface {
-	outbox.Store
-	Tables() tables.Store
-	ScanEdges(ctx context.Context, after likes.Edge, limit int) (rs []store.SlotEdge, next likes.Edge, err error)
-	DropEdges(context.Context) error
-	DropEdgeCounts(context.Context) error
-}
-
-func (t *Tier) database(i int) database {
-	return t.Stores.Databases[i].(database) //nolint:forcetypeassert // all SQL stores implement it
+func (t *Tier) database(i int) sqlstore.Database {
+	return sqlstore.Of(t.Stores.Databases[i])
 }
 
 // Move returns the implementation of the current move in r. The receiver must be the serving tier, and the source and the

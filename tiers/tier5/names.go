@@ -7,6 +7,7 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/sqlstore"
 )
 
 // NamesCopy is a region's copy of the dictionary that maps text ids to numeric keys. Only the home region assigns keys,
@@ -65,7 +66,7 @@ func (n NamesCopy) find(
 		atHome = n.regions.atHome
 	}
 	err = atHome(ctx, func(ctx context.Context, s *Stores) (err error) {
-		home, err = ask(ctx, s.Databases[0].(ids.Store), missing) //nolint:forcetypeassert // both SQL stores implement ids.Store
+		home, err = ask(ctx, sqlstore.Of(s.Databases[0]), missing)
 		return err
 	})
 	if err != nil {

@@ -1,0 +1,59 @@
+// Package sqlstore declares everything that both SQL stores, Postgres and SQLite, can do.
+//
+// The interfaces through which tiers pass their databases are narrower, and cannot gain methods without breaking other
+// programs. [Of] and [JoinedOf] widen them. The interfaces here are not meant to be implemented outside likectl.
+package sqlstore
+
+import (
+	"context"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/journal"
+	"likectl/pkg/likes"
+	"likectl/pkg/listing"
+	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/visibility"
+)
+
+// Joined is one database, or several that are presented as one.
+type Joined interface {
+	clusters.DB
+	store.Transfer
+	bulk.Writer
+	ids.Store
+	visibility.RowSource
+	visibility.Relations
+}
+
+// Database is one Postgres or SQLite database.
+type Database interface {
+	Joined
+	store.Ledger
+	store.EventLedger
+	store.CountLedger
+	store.UserSets
+	store.Sampler
+	journal.Store
+	listing.ByTime
+	outbox.Store
+
+	Tables() tables.Store
+	ScanEdges(ctx context.Context, after likes.Edge, limit int) (rs []store.SlotEdge, next likes.Edge, err error)
+	DropEdges(context.Context) error
+	DropEdgeCounts(context.Context) error
+	PutItemMerge(ctx context.Context, from, into likes.Item, finished bool) (stored bool, err error)
+	DeleteItemMerge(ctx context.Context, from likes.Item) error
+	WalkUser(ctx context.Context, user likes.UserID, visit func([]likes.Edge) error) error
+	MarkDirty(ctx context.Context, keys []store.CellKey) error
+	EraseDirty(ctx context.Context, user likes.UserID, evict func([]likes.Edge) error) error
+}
+
+// Of returns all methods of a database. It panics unless db is one of the SQL stores, or embeds one.
+func Of(db store.CountLedger) Database { return db.(Database) } //nolint:forcetypeassert // see implementations_test.go
+
+// JoinedOf is like [Of], and also accepts a [clusters.Store].
+func JoinedOf(all clusters.DB) Joined { return all.(Joined) } //nolint:forcetypeassert // see implementations_test.go
