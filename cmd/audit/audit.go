@@ -18,6 +18,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/global"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/tiers/tier5"
@@ -48,7 +49,14 @@ func NewCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		// With text ids, a large number is an item's stored key, as logs print it.
 		k, err := cli.ParseKey(types, *counter, *item)
+		name, text, _ := strings.Cut(*item, ":")
+		_, known := types.Type(name)
+		isText := cfg.IDs.Text().Of(ids.Items) && known && text != "" && k.Item.ID <= ids.FirstItem
+		if isText {
+			k, err = cli.ParseKey(types, *counter, name+":1") // the id is looked up below
+		}
 		switch {
 		case err != nil:
 			return fmt.Errorf("--item and --counter: %w", err)
@@ -61,7 +69,13 @@ func NewCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		r, err := read(cmd.Context(), t.Publisher(), k, *limit)
+		if isText {
+			k.Item.ID, err = installation.Key[likes.ItemID](cmd.Context(), t.Codec, ids.Items, ids.Fresh, text)
+		}
+		var r report
+		if err == nil {
+			r, err = read(cmd.Context(), t.Publisher(), k, *limit)
+		}
 		if err == nil {
 			err = r.print(cmd.OutOrStdout(), output, cfg)
 		}
