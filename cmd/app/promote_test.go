@@ -103,3 +103,25 @@ func checkVerification(t *testing.T, all []*tier5.Stores) {
 	require.Equal(t, want, verify(true, 0))
 	require.Zero(t, verify(false, 0))
 }
+
+func TestARegionThatMissedAPromotionStartsWithTheNewCatalog(t *testing.T) {
+	ctx, servers := t.Context(), serveText(t, "5", nil)
+	all, home, returning := servers[0].tier().AsSide().Embedded, servers[0].tier().Region(), servers[1].tier()
+	returning.StopRegionWorkers()
+	topology, err := home.Topology(ctx)
+	require.NoError(t, err)
+	topology.Epoch++
+	for _, s := range servers {
+		_, err = s.tier().Region().Adopt(ctx, topology)
+		require.NoError(t, err)
+	}
+	_, err = all.Stop(ctx, "eu-west")
+	require.NoError(t, err)
+	caller{t, servers[0], "backend"}.write("DELETE", "/v1/items", post("gone"))
+	_, err = all.Start(ctx, "eu-west")
+	require.NoError(t, err)
+	servers = servers[0].regions()
+	c := caller{t, servers[slices.IndexFunc(servers, func(s *Server) bool { return s.tier().Config.Region == "eu-west" })], "ann"}
+	c.until("200 ", "GET", "/readyz", "")
+	require.Contains(t, c.call("GET", "/v1/count?item_type=post&item_id=gone", ""), "404 ")
+}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,7 +28,7 @@ func promoteCmd(cfg *config.Config) *cobra.Command {
 and registers text ids. Running servers follow within seconds, and no configuration changes.
 
 If the old home is in reach, no data is lost. Otherwise --lost is needed. When the old home comes
-back, it follows the new one.
+back, it follows the new one; run the command again then to list the changes that were lost.
 
 Without --execute it only says what would happen. If it is interrupted, run it again: until it has
 finished, those changes get 503. Likes go on.`,
@@ -56,10 +58,20 @@ finished, those changes get 503. Likes go on.`,
 }
 
 func promotionText(p regionsync.Promoted, epochBefore int64) string {
-	if p.Epoch == epochBefore {
-		return fmt.Sprintf("%s is the home region already (epoch %d). Nothing was changed.\n", p.To, p.Epoch)
-	}
 	var b strings.Builder
+	if p.Epoch == epochBefore {
+		fmt.Fprintf(&b, "%s is the home region already (epoch %d). Nothing was changed.\n", p.To, p.Epoch)
+		for _, d := range p.Dropped {
+			fmt.Fprintf(&b, "%s had accepted changes that are lost. Send them again:\n", d.Region)
+			for _, table := range slices.Sorted(maps.Keys(d.Rows)) {
+				fmt.Fprintf(&b, "  %s in %s\n", cli.Count(int64(d.Rows[table]), "row"), table)
+			}
+			for _, item := range d.Items {
+				fmt.Fprintf(&b, "  item %s\n", item)
+			}
+		}
+		return b.String()
+	}
 	verb, flags := "would replace", "--execute"
 	if p.Executed {
 		verb = "has replaced"

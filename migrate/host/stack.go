@@ -75,17 +75,22 @@ func (s *Stack) warmUp(ctx context.Context) {
 		return regionsync.Uncounted(ctx, t.Region())
 	}
 	left, _ := uncounted(ctx) // an outage is reported through the degradation mode
-	if left == 0 {
+	outdated := s.awaitCatalog(ctx)
+	if left == 0 && !outdated {
 		return
 	}
 	s.Health.Warming(true)
-	s.host.Log.Info("not ready until this region's aggregators have counted what it was given on joining", "records", left)
+	if outdated {
+		s.host.Log.Info("not ready until this region has the items, blocks and follows of the new home region")
+	} else {
+		s.host.Log.Info("not ready until this region's aggregators have counted what it was given on joining", "records", left)
+	}
 	s.Opened.Go(ctx, "warming up", func(ctx context.Context) {
 		for retry.Sleep(ctx, 200*time.Millisecond) == nil {
-			if left, err := uncounted(ctx); left > 0 || err != nil {
+			if left, err := uncounted(ctx); left > 0 || err != nil || s.awaitCatalog(ctx) {
 				continue
 			}
-			if t.FilterSize != nil {
+			if left > 0 && t.FilterSize != nil {
 				if _, bytes := t.FilterSize(); bytes == 0 {
 					continue
 				}
@@ -94,6 +99,21 @@ func (s *Stack) warmUp(ctx context.Context) {
 			return
 		}
 	})
+}
+
+// awaitCatalog gives a region that missed a promotion some time to replace its catalog, in which deleted and private
+// items may still be public. It reports whether the catalog is still outdated.
+func (s *Stack) awaitCatalog(ctx context.Context) (outdated bool) {
+	ctx, cancel := context.WithTimeout(ctx, warmUp)
+	defer cancel()
+	for {
+		if now, err := regionsync.Outdated(ctx, s.Tier.Region()); err == nil {
+			outdated = now
+		}
+		if !outdated || retry.Sleep(ctx, 100*time.Millisecond) != nil {
+			return outdated
+		}
+	}
 }
 
 func (s *Stack) close(ctx context.Context) error {

@@ -11,6 +11,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -79,7 +80,7 @@ func (r replica) keepLocalTextIDs(ctx context.Context, b *tables.Batch) error {
 	}
 	entries := tables.Map(b.Delete, func(row tables.Row) ids.Entry { return ids.Entry{Key: row.N[0], Digest: row.N[1], Text: row.Bytes} })
 	b.Delete = nil
-	_, err := r.home.Databases[0].(ids.Store).AddNames(ctx, entries) //nolint:forcetypeassert // all SQL stores implement it
+	_, err := sqlstore.Of(r.home.Databases[0]).AddNames(ctx, entries)
 	return err
 }
 
@@ -165,7 +166,12 @@ func (f *follower) start(ctx context.Context, home *tier5.Stores) (err error) {
 	// If this region was home before, stop recording changes for the other regions.
 	if f.topology.Epoch > 0 && !f.copied.in(f.topology) {
 		for _, name := range f.topology.Regions {
-			err = errors.Join(err, f.own.Tables().Unfollow(ctx, tier5.FollowerName(name)))
+			if name != home.Region { // this also creates the table that recordDropped reads
+				err = errors.Join(err, f.own.Tables().Unfollow(ctx, tier5.FollowerName(name)))
+			}
+		}
+		if err = errors.Join(err, recordDropped(ctx, f.own, home, f.topology.Epoch)); err == nil {
+			err = f.own.Tables().Unfollow(ctx, tier5.FollowerName(home.Region))
 		}
 	}
 	c := catalogCopier(f.own, home, f.topology)

@@ -41,6 +41,8 @@ type Promoted struct {
 	Rows     int  `json:"rows"`
 	Erasures int  `json:"erasures"`
 	Executed bool `json:"executed"`
+	// Dropped is set if the region is home already, and a former home region has come back with changes that are lost.
+	Dropped []Dropped `json:"dropped,omitempty"`
 }
 
 func named(all []*tier5.Stores, name string) *tier5.Stores {
@@ -57,7 +59,9 @@ func (p Promotion) Run(ctx context.Context) (Promoted, error) {
 	p.Regions = slices.DeleteFunc(slices.Clone(p.Regions), func(s *tier5.Stores) bool { return !s.SameService(p.Home) })
 	out.Unreachable = slices.DeleteFunc(slices.Clone(next.Regions), func(name string) bool { return named(p.Regions, name) != nil })
 	if next.TakesChanges(out.To) {
-		return out, nil
+		dropped, err := p.dropped(ctx)
+		out.Dropped = dropped
+		return out, err
 	}
 	next.Epoch, next.Revision, next.Home, next.Replacing = next.Epoch+1, next.Revision+1, out.To, out.From
 	old := named(p.Regions, out.From)

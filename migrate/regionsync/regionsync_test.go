@@ -78,6 +78,9 @@ func TestAFormerHomeOverwritesNothing(t *testing.T) {
 			require.ErrorIs(t, following(next, old).step(ctx), errTopologyChanged)
 			require.Len(t, rowsOf(t, next, tables.Blocks), 1)
 
+			require.NoError(t, old.Tables().Write(ctx, tables.Batch{Table: tables.ItemTypes, Put: []tables.Row{{N: [9]int64{1}, Bytes: "post"}}}))
+			_, _, err = old.All.PutItem(ctx, store.ItemChange{Item: likes.Item{Type: 1, ID: 9}})
+			require.NoError(t, err)
 			first.Revision = 100
 			newest, err := next.Adopt(ctx, first)
 			require.NoError(t, err)
@@ -88,6 +91,9 @@ func TestAFormerHomeOverwritesNothing(t *testing.T) {
 			}
 			require.Len(t, rowsOf(t, old, tables.Blocks), 1)
 			require.Equal(t, ann, rowsOf(t, next, tables.TextIDs), "its likes refer to the name")
+			again, err := Promotion{Regions: []*tier5.Stores{next, old}, Topology: newest, Home: next}.Run(ctx)
+			require.NoError(t, err)
+			require.Equal(t, []Dropped{{Region: "old", Epoch: 1, Rows: map[string]int{"blocks": 1, "items": 1}, Items: []string{"post:9"}}}, again.Dropped)
 		})
 	}
 }
