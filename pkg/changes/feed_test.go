@@ -91,6 +91,10 @@ func TestErasedAndMergedUsersLeaveTheFeed(t *testing.T) {
 		unscrubbed, err := r.Feed.Read(t.Context(), "", 10)
 		require.NoError(t, err)
 		require.Equal(t, []string{"nobody like 1 request", "nobody like 2 request"}, lines(unscrubbed.Changes))
+		require.ErrorIs(t, changes.Eraser{Feed: r.Feed, Runs: true}.Erase(t.Context(), erased), likes.ErrNotYet)
+		require.ErrorIs(t, changes.Eraser{Feed: r.Feed}.Search(t.Context(), erased), likes.ErrNotYet)
+		require.NoError(t, changes.Eraser{Feed: r.Feed}.Erase(t.Context(), erased))
+		require.NotContains(t, stored(r), common)
 
 		all := read(r, "", 10).Changes
 		require.ElementsMatch(t, []string{"nobody unlike 1 erasure", "nobody unlike 2 merge", "5 like 2 merge"}, lines(all[2:]))

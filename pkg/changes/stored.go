@@ -30,9 +30,39 @@ func (f *Feed) walkStored(ctx context.Context, pages func() (outbox.Range, error
 
 func allPages() (outbox.Range, error) { return outbox.All(tables.ChangePages), nil }
 
-// CheckErased returns [likes.ErrNotYet] if the feed still names a user whose erasure has finished. Unless thorough is
+// Eraser removes users whose erasure has finished from the feed. It implements erase.Copies.
+type Eraser struct {
+	Feed *Feed
+	// Runs means that this process runs the feed's jobs. Otherwise Erase does their work, unless another process does.
+	Runs bool
+}
+
+// Erase returns [likes.ErrNotYet] until the feed no longer names the user.
+func (e Eraser) Erase(ctx context.Context, user likes.UserID) error {
+	on, err := e.Feed.Databases[0].Recording(ctx)
+	if !on {
+		return err
+	}
+	if !e.Runs {
+		err = e.Feed.Settle(ctx)
+	}
+	if err == nil {
+		err = e.Feed.eraseHeld(ctx, user)
+	}
+	if err != nil {
+		return err
+	}
+	return e.Feed.checkErased(ctx, user, false)
+}
+
+// Search reads the whole feed, and returns [likes.ErrNotYet] if it names the user.
+func (e Eraser) Search(ctx context.Context, user likes.UserID) error {
+	return e.Feed.checkErased(ctx, user, true)
+}
+
+// checkErased returns [likes.ErrNotYet] if the feed still names a user whose erasure has finished. Unless thorough is
 // set, it skips the pages that the cleanup job has handled: that job anonymizes the erasure's own entries last.
-func (f *Feed) CheckErased(ctx context.Context, user likes.UserID, thorough bool) error {
+func (f *Feed) checkErased(ctx context.Context, user likes.UserID, thorough bool) error {
 	pages := func() (outbox.Range, error) {
 		cleaned, err := LoadJob[cleaner](ctx, f, cleanerJob)
 		if err != nil {
@@ -81,9 +111,9 @@ func (f *Feed) VoidEvents(ctx context.Context, deleted func(likes.ItemID) bool) 
 	})
 }
 
-// EraseHeld anonymizes an erased user in the entries that a migration holds back. The cleanup job cannot do that,
+// eraseHeld anonymizes an erased user in the entries that a migration holds back. The cleanup job cannot do that,
 // because it learns of an erasure from one tier, and the other tier's entries may come later.
-func (f *Feed) EraseHeld(ctx context.Context, user likes.UserID) error {
+func (f *Feed) eraseHeld(ctx context.Context, user likes.UserID) error {
 	return outbox.Rewrite(ctx, f.Databases[0], tables.HeldChanges, func(r outbox.Row) (data []byte) {
 		kind, entries := outbox.Decode(r.Data)
 		if !(page{entries: entries}).anonymize(map[likes.UserID]bool{user: true}, f.Hasher()) {

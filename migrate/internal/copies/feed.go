@@ -3,30 +3,18 @@ package copies
 import (
 	"context"
 
+	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/top"
 )
 
 func (r *Region) eraseInFeed(ctx context.Context, user likes.UserID) error {
-	on, err := r.Databases[0].Recording(ctx)
-	if !on {
-		return err
-	}
-	if !r.FeedRuns {
-		err = r.Feed.Settle(ctx)
-	}
-	if err == nil {
-		err = r.Feed.EraseHeld(ctx, user)
-	}
-	if err != nil {
-		return err
-	}
-	return r.Feed.CheckErased(ctx, user, false)
+	return changes.Eraser{Feed: r.Feed, Runs: r.FeedRuns}.Erase(ctx, user)
 }
 
 func (r *Region) searchFeed(ctx context.Context, user likes.UserID) error {
-	return r.Feed.CheckErased(ctx, user, true)
+	return changes.Eraser{Feed: r.Feed}.Search(ctx, user)
 }
 
 func (r *Region) removeFeed(ctx context.Context) error { return r.Feed.Remove(ctx) }

@@ -40,6 +40,7 @@ type wiring struct {
 	profile profile.Profile
 	types   map[string]likes.ItemType
 	http    httpapi.Config
+	eraser  changes.Eraser
 }
 
 func (w *wiring) startTier(ctx context.Context) error {
@@ -97,7 +98,7 @@ func (w *wiring) startFeed(ctx context.Context) error {
 			feed.StartingTotals[c.Counter] = c.StartingTotals
 		}
 	}
-	if !w.options.Changes && !w.options.Top {
+	if w.eraser = (changes.Eraser{Feed: feed, Runs: w.options.Changes || w.options.Top}); !w.eraser.Runs {
 		w.opened.Go(ctx, "unused change feed", feed.RemoveIfUnused)
 		return nil
 	}
@@ -121,7 +122,7 @@ func (w *wiring) startFeed(ctx context.Context) error {
 
 func (w *wiring) startErasures(ctx context.Context) error {
 	receipts, err := erase.NewLocal(w.http.Writer.UserMerges(w.Store), erase.ReceiptConfig{
-		Secret: w.Secret, Store: w.Engine,
+		Secret: w.Secret, Store: w.Engine, Copies: w.eraser,
 		LogRetention:    cmp.Or(w.profile.Policy.LogRetention, defaults.LogRetention),
 		BackupRetention: cmp.Or(w.profile.Policy.BackupRetention, defaults.BackupRetention),
 	})
