@@ -4,13 +4,22 @@ export PATH=$PATH:/usr/sbin:/sbin
 # Without -trimpath every clone would compile the project anew.
 GOFLAGS="$(go env GOFLAGS) -trimpath"; export GOFLAGS
 export GORACE=atexit_sleep_ms=0
-work=$(mktemp -d)
+work=$(mktemp -d) memory=
 export LIKECTL_TEST_POOL=$work/servers LIKECTL_TEST_BIN=$work/bin
 mkdir "$LIKECTL_TEST_POOL" "$LIKECTL_TEST_BIN"
 
 clean_up() { # the servers that the packages have shared, and those of a package that crashed
   docker ps -aq --filter "label=likectl.pool=$LIKECTL_TEST_POOL" 2>/dev/null | xargs -r docker rm -fv >/dev/null
-  rm -rf "$work"
+  rm -rf "$work" ${memory:+"$memory"}
+}
+
+# Keeps the files of tests and servers in memory, if 8 GB of it are free. They survive kill -9 there as they do in the
+# page cache. Tests that need a flush to take time use StartPostgres or FolderOnDisk.
+store_in_memory() {
+  local free; free=$({ df -k --output=avail /dev/shm; grep MemAvailable /proc/meminfo; } | grep -oE '[0-9]+' | sort -n | head -1)
+  [ "${free:-0}" -ge 8000000 ] && ! grep -q ' /dev/shm .*noexec' /proc/mounts && memory=$(mktemp -d /dev/shm/XXXX) || return 0
+  chmod 1777 "$memory"
+  export TMPDIR=$memory LIKECTL_TEST_MEMORY=$memory
 }
 
 # The race detector needs a C compiler, durability is shown by a trace of system calls, the manual uses curl,

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Runs every check on a fresh Debian machine (root, Go installed); `make test` calls it.
-#   test.sh [PART...]        default: all parts
+#   test.sh [PART...]        default: all parts. With SINCE=COMMIT, only the tests that the changes since then can affect
 # After everything is installed and compiled, two lanes run side by side. Fleets come last and alone: they judge modes and
 # timeouts. More at once is no faster on two cores, and makes backends look down.
 # A failed part does not end the run. The run ends with the skipped tests, the slowest ones, and the time of each part.
@@ -8,6 +8,9 @@
 set -uo pipefail
 source "$(dirname "$0")/env.sh"
 export RAPID_SEED=${RAPID_SEED:-1} RAPID_CHECKS=${RAPID_CHECKS:-40}
+# Each importer compiles thousands of generic methods again, which takes half as long without inlining and DWARF.
+GOFLAGS+=" '-gcflags=likectl/...=-l -dwarf=false -c=1' '-ldflags=-s -w'"
+export GOGC=${GOGC:-400} # the compiler, the linker and the tests have small heaps, and would collect them all the time
 logs=.cache/test; rm -rf "$logs"; mkdir -p "$logs"; : >"$work/parts"
 wanted=" $* "
 
@@ -36,65 +39,80 @@ step() { # NAME COMMAND...: its output is shown when it ends, so that lanes do n
   flock "$work/parts" cat "$work/$name.out"
   [ $result = ok ]
 }
-part() { [[ $wanted != "  " && $wanted != *" $1 "* ]] || step "$@"; }
+wants() { [[ $wanted == "  " || $wanted == *" $1 "* ]]; }
+part() { ! { wants "$1" && mkdir "$work/$1.taken" 2>/dev/null; } || step "$@"; } # runs in the first lane that reaches it
 lane() { set -m; "$@" & set +m; } # a process group of its own, which finish can end
 failed() { grep -q FAILED "$work/parts"; }
 
-tests() { # NAME ARGUMENT...: go test, with a report of what fails
+tests() { # NAME FLAG... PACKAGE...: go test, with a report of what fails
   local name=$1; shift
+  [[ ${!#} == likectl/* ]] || { echo "no package is affected"; return; }
   go test -json -count=1 -vet=off -timeout 30m "$@" | tee "$logs/$name.json" | "$work/report"
 }
 
 # Under the race detector, tests on servers take several times as long. It sees the packages without servers whole, and of the
 # others the tests that contend; the nightly shard `shuffle` races them all. Fleets run likectl in processes that it would not see.
 contending='Concurrent|DoNotDeadlock|ComeAndGo|^Test(Apply|Counts)_|^Test(LedgerSuite|WritersReaders|PromotingAndFolding|Conflicts)'
-fleets=likectl/tiers/balancetest
 imports=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... | sort -r) || exit
 pick() { grep -E "$1" <<<"$2"; }
 omit() { grep -vxF "$1" <<<"$2"; }
-tested=$(omit $fleets "$(cut -d' ' -f1 <<<"$imports")")
+affected=product
+if [ -n "${SINCE:-}" ]; then
+  affected=$(testcontainers/affected.sh "$SINCE") || exit
+  imports=$(awk 'NR == FNR { affected[$1]; next } $1 in affected' <(echo "$affected") - <<<"$imports")
+fi
+product() { if grep -qx product <<<"$affected"; then "$@"; else echo "the product is not affected"; fi; }
+tested=$(cut -d' ' -f1 <<<"$imports")
+fleets=$(pick '^likectl/tiers/balancetest$' "$tested")
+simulated=$(packages_with "${simulations//[$^]/}" | sed 's/^\./likectl/' | grep -xF "$tested")
 logged=$(pick '^likectl/tiers/(tier[345]|internal/logtier)$' "$tested")
 stores=$(pick '^likectl/(tiers/tier[12]|pkg/store/(postgres|redis|kafka))$' "$tested")
 # Commands, file formats and test support have next to no concurrency of their own.
 units=$(pick '^likectl/(pkg|tiers|migrate)(/|$)' "$(grep -vE '[[ ]likectl/testcontainers[] ]' <<<"$imports" | cut -d' ' -f1)" |
   grep -vE '/pkg/(config|export|deadletter)$')
-commands=$(omit "$logged"$'\n'"$stores"$'\n'"$units" "$tested")
+migrations=$(omit "$units" "$(pick '^likectl/migrate/' "$tested")")
+commands=$(omit "$(printf '%s\n' $logged $stores $units $migrations $fleets)" "$tested")
 
-# Compiling beside the tests would take their processor time.
+# Compiling beside the tests would take their processor time. A run of some parts compiles what they need as it goes.
 compile() {
-  make -s build && go build -o "$work/report" ./testcontainers/report &&
-    go build -tags killpoints -o "$LIKECTL_TEST_BIN/likectl-killpoints" ./cmd/likectl &&
-    go list -export -deps -test $logged $stores $commands $fleets >/dev/null &&
-    go list -export -deps -test "${race[@]}" $logged $stores $units >/dev/null
+  go build -o "$work/report" ./testcontainers/report && make -s build && cp bin/likectl "$LIKECTL_TEST_BIN" || return
+  [ "$wanted${SINCE:-}" = "  " ] || return 0
+  go build -tags killpoints -o "$LIKECTL_TEST_BIN/likectl-killpoints" ./cmd/likectl &&
+    go list -export -deps -test $logged $stores $migrations $commands $fleets >/dev/null
 }
+# The race detector needs everything compiled again. The spare lane begins with that, and its tests come last.
+compile_raced() { [ "$wanted${SINCE:-}" != "  " ] || flock "$work/raced" go list -export -deps -test "${race[@]}" $logged $stores $units >/dev/null; }
 install() { # one after the other: all use apt
   step images testcontainers/images/setup.sh
   step tools testcontainers/tools.sh
   step chromium testcontainers/browser.sh install
 }
 
-heavy() {
+# Both lanes work through this list, so they end together. The long parts come first.
+suites() {
   part logged tests logged -p 1 -skip "$simulations|$contending" $logged
-  part race tests race -p 1 "${race[@]}" -run "$contending" $logged $stores
-  part units tests units -p 1 "${race[@]}" -skip "$simulations" $units
-  part manual testcontainers/readme.sh
-  part schemathesis testcontainers/schemathesis.sh
-  part browser testcontainers/browser.sh test
-  spare
-}
-light() {
   part stores tests stores -p 1 -skip "$simulations|$contending" $stores
   part commands tests commands -p 1 $commands
+  part migrations tests migrations -p 1 $migrations
+  part browser product testcontainers/browser.sh test
+  part manual product testcontainers/readme.sh
+  part schemathesis product testcontainers/schemathesis.sh
+  compile_raced
+  part units tests units -p 1 "${race[@]}" -skip "$simulations" $units
+  part race tests race -p 1 "${race[@]}" -run "$contending" $logged $stores
 }
-# These need only the processor, and get what the other lane leaves of it.
+# These need only the processor, and get it while the suites wait. Linux shares it out by session first, so without a
+# session of their own they would compete with the servers however nice they were.
+spare_lane() { setsid nice -n 19 bash -uo pipefail -c "$(declare -p work logs wanted race logged stores units simulations simulated; declare -f); spare" & }
 spare() {
-  renice -n 19 -p $BASHPID >/dev/null
+  { echo 19 >/proc/self/autogroup; } 2>/dev/null
+  compile_raced
   part modules go mod tidy -diff
-  part lint make -s lint # includes go vet
+  part lint env GOGC=200 make -s lint # includes go vet, and has a large heap
   part typescript testcontainers/browser.sh check
   part api testcontainers/released/api.sh
   part alerts testcontainers/alerts.sh
-  part simulations tests simulations -p 1 -run "$simulations" $(packages_with "${simulations//[$^]/}")
+  part simulations tests simulations -p 1 -run "$simulations" $simulated
 }
 
 step packages system_packages || exit
@@ -102,8 +120,10 @@ lane install
 step compile compile
 wait
 ! failed || exit
-lane heavy
-lane light
+store_in_memory
+lane suites
+lane suites
+spare_lane
 wait
 lane part fleets tests fleets -parallel 1 $fleets
 wait

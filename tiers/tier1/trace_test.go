@@ -33,7 +33,7 @@ func TestEmbeddedFlushesBeforeItAcknowledges(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs strace, which make test installs; run without -short")
 	}
-	data := t.TempDir()
+	data := tiertest.FolderOnDisk(t)
 	tokens := authority(t, data)
 	server := tiertest.StartServer(t, tiertest.Build(t), nil, "--data", data)
 	requireFlushes(t, server.PID(), "likes.db-wal", server.URL, tokens)

@@ -33,7 +33,7 @@ func embedded(t *testing.T, tags ...string) tiertest.CrashTarget {
 // dataFolder makes a data folder and a token that is good where it is used.
 func dataFolder(t *testing.T) (data, token string) {
 	t.Helper()
-	data = t.TempDir()
+	data = tiertest.FolderOnDisk(t)
 	dir, err := datadir.Open(data)
 	require.NoError(t, err)
 	authority, err := auth.New(auth.Default(dir.Secret()))
