@@ -148,8 +148,8 @@ func (p *process) close(ctx context.Context) error { return p.opened.Close(ctx, 
 func until(ctx context.Context, ask func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	for {
-		if err := ask(); err == nil || retry.Sleep(ctx, 10*time.Millisecond) != nil {
+	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 80*time.Millisecond) { // asking slows the servers down
+		if err := ask(); err == nil || retry.Sleep(ctx, pause) != nil {
 			return err
 		}
 	}

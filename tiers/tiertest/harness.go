@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -264,8 +265,14 @@ func (e *env) exact(item likes.Item, liked []likes.UserID, others ...likes.UserI
 	require.Equal(e, int64(len(liked)), e.count(item).N, "count of %v", item)
 	listed := e.likers(item, 100)
 	require.ElementsMatch(e, liked, listed, "likers of %v", item)
-	for _, u := range liked {
-		require.True(e, e.has(likes.Edge{Counter: likes.Likes, Item: item, User: u}).Liked, "user %d", u)
+	for some := range slices.Chunk(liked, 32) { // reads at the same time share their queries
+		e.parallel(len(some), func(i int) error {
+			got, err := ReadEdges(e.Context(), e.any(), likes.Likes, some[i], item)
+			if err == nil && !got[0].Liked {
+				err = fmt.Errorf("user %d does not like %v", some[i], item)
+			}
+			return err
+		})
 	}
 	for _, u := range others {
 		require.False(e, e.has(likes.Edge{Counter: likes.Likes, Item: item, User: u}).Liked, "user %d", u)

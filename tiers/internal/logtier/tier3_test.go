@@ -245,7 +245,7 @@ func settled(ctx context.Context, all []*process) error {
 			if err == nil && ok(lag) {
 				return nil
 			}
-			if ended := retry.Sleep(ctx, 10*time.Millisecond); ended != nil {
+			if ended := retry.Sleep(ctx, shortly); ended != nil {
 				return fmt.Errorf("%s: lag %+v: %w", what, lag, errors.Join(err, ended))
 			}
 		}
