@@ -20,7 +20,7 @@ import (
 )
 
 func TestCommandsOnPostgresRefuseAConfigurationThatLacksSomething(t *testing.T) {
-	ctx, pg := t.Context(), containers.StartPostgres(t)
+	ctx, pg := t.Context(), containers.SharedPostgres(t)
 	dsn := pg.Database(t)
 	_, err := postgres.SchemaUpPartitioned(ctx, dsn, 2)
 	require.NoError(t, err)

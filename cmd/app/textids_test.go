@@ -44,7 +44,7 @@ func serveText(t *testing.T, setup string, more map[string]any) []*Server {
 		settings[key] = value
 	}
 	if setup == "postgres" {
-		dsn := containers.StartPostgres(t).Database(t)
+		dsn := containers.SharedPostgres(t).Database(t)
 		_, err := postgres.SchemaUpPartitioned(t.Context(), dsn, 2)
 		require.NoError(t, err)
 		if settings["postgres.dsn"] = dsn; more["lists.latest_likers"] != nil {
@@ -89,7 +89,7 @@ func settle(ctx context.Context, t *installation.Tier) error {
 		} else if known && !applied.IsZero() && !lag.Blind && lag.Told.After(applied) {
 			break
 		}
-		if err := retry.Sleep(ctx, 5*time.Millisecond); err != nil {
+		if err := retry.Sleep(ctx, 40*time.Millisecond); err != nil {
 			return err
 		}
 	}
@@ -172,22 +172,26 @@ func TestTextIDsConform(t *testing.T) {
 			if setup != "1" {
 				longtest.Only(t, "ids")
 			}
-			collideHashes(t)
-			servers := serveText(t, setup, nil)
-			s := servers[len(servers)-1] // at tier 5, one that has to ask the home region
-			token, err := s.tokens.MintText("backend", auth.Service, time.Hour)
-			require.NoError(t, err)
-			cfg := client.Default("http://"+s.Addr(), client.Static(token))
-			cfg.Timeout = time.Minute
-			c, err := client.Open(t.Context(), cfg)
-			require.NoError(t, err)
-			defer c.Close()
-			tiertest.Run(t, tiertest.Harness{Open: func(_ testing.TB, n int) *tiertest.Cluster {
-				return &tiertest.Cluster{
-					Services: slices.Repeat([]likes.Service{byNumber{c.WithNames(awkward{})}}, n), Remote: true,
-					Settle: func(ctx context.Context) error { return settle(ctx, s.tier()) },
-				}
-			}})
+			conformWithTextIDs(t, setup, nil, false)
 		})
 	}
+}
+
+func conformWithTextIDs(t *testing.T, setup string, settings map[string]any, brief bool) {
+	collideHashes(t)
+	servers := serveText(t, setup, settings)
+	s := servers[len(servers)-1] // at tier 5, one that has to ask the home region
+	token, err := s.tokens.MintText("backend", auth.Service, time.Hour)
+	require.NoError(t, err)
+	cfg := client.Default("http://"+s.Addr(), client.Static(token))
+	cfg.Timeout = time.Minute
+	c, err := client.Open(t.Context(), cfg)
+	require.NoError(t, err)
+	defer c.Close()
+	tiertest.Run(t, tiertest.Harness{Open: func(_ testing.TB, n int) *tiertest.Cluster {
+		return &tiertest.Cluster{
+			Services: slices.Repeat([]likes.Service{byNumber{c.WithNames(awkward{})}}, n), Remote: true, Brief: brief,
+			Settle: func(ctx context.Context) error { return settle(ctx, s.tier()) },
+		}
+	}})
 }

@@ -116,7 +116,7 @@ func TestTierThreeWithoutAnythingThere(t *testing.T) {
 // TestTierThreeWithAnotherTopic: with the wrong topic, a server would create it and acknowledge likes that no
 // aggregator reads.
 func TestTierThreeWithAnotherTopic(t *testing.T) {
-	dsn := containers.StartPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
 	conn, err := pgx.Connect(t.Context(), dsn)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, conn.Close(t.Context())) }()

@@ -68,7 +68,7 @@ func conform(t *testing.T, c *Cluster, wanted func(needs func(*env) bool) bool) 
 		"tier %d stores counters: its harness needs Auditor and Drift", contract.Tier)
 	all := checks()
 	for _, k := range serviceCases() {
-		if !k.local || !c.Remote {
+		if !c.Brief && (!k.local || !c.Remote) {
 			all = append(all, check{name: fmt.Sprintf("case %d", k.number), run: k.run, needs: k.needs, number: k.number})
 		}
 	}

@@ -53,6 +53,9 @@ type Cluster struct {
 	// others do without.
 	Remote bool
 
+	// Brief leaves out the rows of cases.tsv, which take most of the time of [Run].
+	Brief bool
+
 	next atomic.Int64
 }
 
