@@ -60,7 +60,9 @@ func TestRegionsSurviveTheLossOfHome(t *testing.T) {
 	require.Equal(t, []any{true, 1, []string{"eu-west"}}, []any{dry.Lost, dry.Erasures, dry.Unreachable})
 	done, err := promote(0, true, true)
 	require.NoError(t, err)
-	require.Equal(t, []any{int64(2), dry.Rows}, []any{done.Epoch, done.Rows}, "the dry run changed nothing")
+	require.Equal(t, int64(2), done.Epoch)
+	require.Positive(t, dry.Rows)
+	require.GreaterOrEqual(t, done.Rows, dry.Rows, "the dry run copied nothing") // the erasure goes on meanwhile
 	first.StartRegionWorkers(ctx, servers[0].host.RegionMetrics(), func() {})
 	ap.until("200 ", "DELETE", "/v1/items", post("later"))
 
