@@ -16,6 +16,7 @@ clean_up() { # the servers that the packages have shared, and those of a package
 # Keeps the files of tests and servers in memory, if 8 GB of it are free. They survive kill -9 there as they do in the
 # page cache. Tests that need a flush to take time use StartPostgres or FolderOnDisk.
 store_in_memory() {
+  [ -z "${ON_DISK:-}" ] || return 0
   local free; free=$({ df -k --output=avail /dev/shm; grep MemAvailable /proc/meminfo; } | grep -oE '[0-9]+' | sort -n | head -1)
   [ "${free:-0}" -ge 8000000 ] && ! grep -q ' /dev/shm .*noexec' /proc/mounts && memory=$(mktemp -d /dev/shm/XXXX) || return 0
   chmod 1777 "$memory"
