@@ -36,6 +36,7 @@ type model struct {
 	touched   map[edge]bool
 	merged    map[string]string // items
 	private   map[string]bool
+	tallies   int // configured so far
 }
 
 func newModel(t *testing.T) *model {
