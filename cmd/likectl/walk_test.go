@@ -280,7 +280,7 @@ func (w *walk) collectIDs() {
 	}
 	w.run("erase", "--user", user)
 	w.checkExport()
-	if w.stop(os.Interrupt); w.external {
+	if w.stop(os.Interrupt); w.tier >= 3 { // an aggregator would take the early expiry below for a loss, and apply the view again
 		w.run("key", "collect", "--max-views", "1000")
 		return
 	}
