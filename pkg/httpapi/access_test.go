@@ -63,7 +63,7 @@ func TestAccess(t *testing.T) {
 			map[string][]likes.UserID{"service": {7, userA, userB}, "admin": {7, userA, userB}},
 			nil,
 		},
-		{"DELETE", "/v1/like", "", "{" + item + "}", ownSeen, map[string][]likes.UserID{"A": {userB}, "B": {userA}}, nil},
+		{"DELETE", "/v1/like", "", "{" + item + "}", own, map[string][]likes.UserID{"A": {userB}, "B": {userA}}, nil},
 		{
 			"DELETE", "/v1/like", "", "{" + item + asA + "}", named,
 			map[string][]likes.UserID{"service": {userB}, "admin": {userB}},
@@ -71,7 +71,7 @@ func TestAccess(t *testing.T) {
 		},
 		{"POST", "/v1/save", "", "{" + item + "}", ownSeen, nil, map[string]string{"A": `"saved"`, "B": `"saved"`}},
 		{"POST", "/v1/save", "", "{" + item + as7 + "}", named, nil, map[string]string{"service": `"saved"`, "admin": `"saved"`}},
-		{"DELETE", "/v1/save", "", "{" + item + "}", ownSeen, nil, map[string]string{"A": "not_saved", "B": "not_saved"}},
+		{"DELETE", "/v1/save", "", "{" + item + "}", own, nil, map[string]string{"A": "not_saved", "B": "not_saved"}},
 		{"DELETE", "/v1/save", "", "{" + item + asA + "}", named, nil, map[string]string{"service": "not_saved", "admin": "not_saved"}},
 		{"POST", "/v1/view", "", "{" + item + "}", seen, nil, map[string]string{"A": "counted", "service": "counted", "none": "counted"}},
 		{"POST", "/v1/share", "", "{" + item + "}", seen4, nil, map[string]string{"A": "counted", "service": "counted"}},

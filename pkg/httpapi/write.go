@@ -148,8 +148,8 @@ func (c *call) enforce(w *write, d visibility.Decision) {
 func (c *call) skipUnknownItems(ctx context.Context, ws []write) {
 	var unknown []*write
 	var items []likes.Item
-	for _, w := range remaining(ws) {
-		if w.unseen && c.isNewItem(w.Edge.Item) {
+	for i := range ws {
+		if w := &ws[i]; w.unseen && c.isNewItem(w.Edge.Item) {
 			unknown, items = append(unknown, w), append(items, w.Edge.Item)
 		}
 	}
