@@ -13,10 +13,6 @@ import (
 const (
 	pathKeys  = "/admin/v1/keys"
 	pathTexts = "/admin/v1/texts"
-
-	// namesPerCall is the number of text ids per request. The body fits in maxBody even if every id has the maximum
-	// length and is fully escaped.
-	namesPerCall = 250
 )
 
 type keysRequest struct {
@@ -52,14 +48,27 @@ func (c *Client) IDs(ctx context.Context) (ids.Codec, error) {
 // Keys implements [ids.Resolver].
 func (c *Client) Keys(ctx context.Context, names []ids.Name, mode ids.Mode) ([]int64, error) {
 	keys := make([]int64, len(names))
-	for from := 0; from < len(names); from += namesPerCall {
+	for from, to := 0, 0; from < len(names); from = to {
+		to = from + namesThatFit(names[from:])
 		var answer []int64
-		if err := c.call(ctx, http.MethodPost, pathKeys, keysRequest{names[from:min(from+namesPerCall, len(names))], mode}, &answer); err != nil {
+		if err := c.call(ctx, http.MethodPost, pathKeys, keysRequest{names[from:to], mode}, &answer); err != nil {
 			return keys, err
 		}
 		copy(keys[from:], answer)
 	}
 	return keys, nil
+}
+
+// namesThatFit returns how many of the names fit in one request, even if every byte is escaped.
+func namesThatFit(names []ids.Name) int {
+	const framing, escaped = 32, len(`\u003c`)
+	size := framing
+	for n, name := range names {
+		if size += framing + escaped*len(name.Text); size > maxBody {
+			return max(n, 1)
+		}
+	}
+	return len(names)
 }
 
 // Texts implements [ids.Resolver].

@@ -109,12 +109,14 @@ func (r *Reader) choice(f field, words ...string) (uint8, error) {
 }
 
 // catalogBatch collects items, blocks or follows for the next write. These rows have no timestamps, so the row that
-// is written last wins. To keep the input order, the goroutine that reads the input writes these batches itself, one
-// at a time.
+// is written last wins. Batches are therefore written one at a time, in input order. Meanwhile the next ones are read,
+// and their text ids are resolved.
 type catalogBatch struct {
 	writer bulk.Writer
 	rows   []catalogRow
 	line   int64 // line number of the first row
+	// pending has a function for each unfinished batch, oldest first, that waits for it and returns its error.
+	pending []func() error
 }
 
 // SetCatalogWith sets the writer that stores imported items, blocks and follows. Call it before Run.
@@ -128,18 +130,45 @@ func (i *Import) addCatalogRow(ctx context.Context) error {
 	if c.rows = append(c.rows, i.reader.row); len(c.rows) < i.config.Batch {
 		return nil
 	}
-	return i.flushCatalog(ctx)
+	return i.flushCatalog(ctx, i.config.Lanes-1)
 }
 
-func (i *Import) flushCatalog(ctx context.Context) error {
-	rows := i.catalog.rows
-	if len(rows) == 0 {
-		return nil
+// flushCatalog starts to write the collected rows, and waits until no more than the given number of batches are
+// unfinished. Once a batch has failed, all later ones fail unwritten.
+func (i *Import) flushCatalog(ctx context.Context, unfinished int) (err error) {
+	c := &i.catalog
+	if rows, line := c.rows, c.line; len(rows) > 0 {
+		var failure error
+		previous, done := func() error { return nil }, make(chan struct{})
+		if len(c.pending) > 0 {
+			previous = c.pending[len(c.pending)-1]
+		}
+		go func() {
+			defer close(done)
+			failure = i.writeCatalog(ctx, rows, line, previous)
+		}()
+		c.rows, c.pending = make([]catalogRow, 0, len(rows)), append(c.pending, func() error { <-done; return failure })
 	}
-	i.catalog.rows = rows[:0]
-	result, err := i.writeCatalog(ctx, rows)
+	for ; len(c.pending) > unfinished; c.pending = c.pending[1:] {
+		err = c.pending[0]()
+	}
+	return err
+}
+
+func (i *Import) writeCatalog(ctx context.Context, rows []catalogRow, line int64, previous func() error) error {
+	b, err := i.resolveCatalog(ctx, rows)
+	if err := previous(); err != nil {
+		return err
+	}
+	var result bulk.Result
+	if err == nil {
+		err = i.call(ctx, func(ctx context.Context) (err error) {
+			result, err = i.catalog.writer.WriteCatalog(ctx, b)
+			return err
+		})
+	}
 	if err != nil {
-		i.recordFailure(&batch{line: i.catalog.line}, err)
+		i.recordFailure(&batch{line: line}, err)
 		i.sum.Uncertain = !errors.Is(err, likes.ErrInvalid)
 		return err
 	}
@@ -154,9 +183,9 @@ func (i *Import) flushCatalog(ctx context.Context) error {
 	return nil
 }
 
-func (i *Import) writeCatalog(ctx context.Context, rows []catalogRow) (result bulk.Result, err error) {
+func (i *Import) resolveCatalog(ctx context.Context, rows []catalogRow) (bulk.Batch, error) {
 	if i.catalog.writer == nil {
-		return result, likes.Errorf(likes.ErrInvalid, "this import takes no %s", i.reader.config.Table)
+		return bulk.Batch{}, likes.Errorf(likes.ErrInvalid, "this import takes no %s", i.reader.config.Table)
 	}
 	var names []ids.Name
 	var handles []*int64
@@ -173,15 +202,8 @@ func (i *Import) writeCatalog(ctx context.Context, rows []catalogRow) (result bu
 		add(ids.Users, row.target, (*int64)(&b.Rows[n].Target))
 	}
 	keys, err := i.keys(ctx, names)
-	if err != nil {
-		return result, err
-	}
 	for n, key := range keys {
 		*handles[n] = key
 	}
-	err = i.call(ctx, func(ctx context.Context) (err error) {
-		result, err = i.catalog.writer.WriteCatalog(ctx, b)
-		return err
-	})
-	return result, err
+	return b, err
 }

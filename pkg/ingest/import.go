@@ -164,7 +164,7 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 	}
 	err := i.read(stop)
 	_ = i.flushTotals(stop) // a failure is kept in i.failed
-	_ = i.flushCatalog(stop)
+	_ = i.flushCatalog(stop, 0)
 	i.flushRun(stop)
 	for n := range i.lanes {
 		if l := &i.lanes[n]; l.next != nil {

@@ -13,11 +13,13 @@ const (
 	bulkRowsSQL = `
 with erased as materialized (
 	select u.id, e.merged from unnest($9::bigint[], $10::uuid[]) as u(id, hash)
-	cross join lateral (select merged from erasures where user_hash = u.hash offset 0) e),
-w as materialized (
-	select *, array[usr, target] && array(select id from erased) as erased
-	from unnest($1::smallint[], $2::bigint[], $3::bigint[], $4::bigint[], $5::smallint[], $6::smallint[], $7::bool[], $8::bool[])
-	with ordinality as k(type, item, usr, target, lvl, st, hide, remove, n)),`
+	cross join lateral (select merged from erasures where user_hash = u.hash offset 0) e
+	where exists (select from erasures)),
+w as not materialized (
+	select *, usr in (select id from erased) or target in (select id from erased) as erased
+	from (select unnest($1::smallint[]), unnest($2::bigint[]), unnest($3::bigint[]), unnest($4::bigint[]), unnest($5::smallint[]),
+		unnest($6::smallint[]), unnest($7::bool[]), unnest($8::bool[]), generate_series(1, cardinality($1::smallint[]))
+	) as k(type, item, usr, target, lvl, st, hide, remove, n)),`
 
 	// If the deadline in $11 has passed, the statement divides by zero on purpose, which rolls the batch back.
 	// See serverDeadline.
