@@ -19,12 +19,13 @@ const (
 
 	renewInstanceSQL = "update likectl_instances set until = clock_timestamp() + $2::interval where holder = $1 returning id"
 
+	// Id 0 is taken last, because pkg/rules recognizes imported rows by it.
 	takeInstanceSQL = `
 insert into likectl_instances as t (id, holder, until)
 select n, $1, clock_timestamp() + $2::interval
 from generate_series(0, $4::int - 1) as n left join likectl_instances i on i.id = n
 where i.id is null or i.until < clock_timestamp() - $3::interval
-order by i.until nulls first, n limit 1
+order by n = 0, i.until nulls first, n limit 1
 on conflict (id) do update set holder = excluded.holder, until = excluded.until
 returning id`
 

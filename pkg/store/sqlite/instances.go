@@ -40,7 +40,7 @@ func (s *Store) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (id ui
 		}
 		if free := now.Add(-ask.Rest).UnixMicro(); mine < 0 {
 			for n, u := range until {
-				if u < free && (mine < 0 || u < until[mine]) {
+				if u < free && (mine <= 0 || u < until[mine]) { // id 0 is taken last, because pkg/rules recognizes imported rows by it
 					mine = int64(n)
 				}
 			}

@@ -28,6 +28,7 @@ func testInstances(t *testing.T, s Store) {
 	for i, id := range ids {
 		require.NoError(t, errs[i])
 		require.False(t, seen[id], "id %d has two holders", id)
+		require.NotZero(t, id, "the id of imported rows is taken last")
 		require.Less(t, id, uint16(store.InstanceIDs))
 		seen[id] = true
 	}
