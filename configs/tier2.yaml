@@ -39,7 +39,7 @@ redis:
     master: ""
     username: ""
     password: ""
-  # Connections of this instance to each node, besides one for renewing counts.
+  # Connections of this instance to each node.
   max_conns: 32
   # Limit of one round trip; then the read goes to the database.
   timeout: 50ms
@@ -47,16 +47,17 @@ redis:
   # state of an edge that was written.
   counter_ttl: 1h
   recent_ttl: 24h
-  # Keep all counts of an item in one key. With reactions this saves most of the memory.
-  # Change it only with all instances stopped, and flush Redis.
+  # Not needed: an item gets one key anyway. Leave it as it is while an earlier release runs.
   key_per_item: false
 
 # The in-process cache in front of Redis.
 near:
-  # Counts kept, in at most half of max_bytes; the rest holds memberships.
+  # Recently read or written counts kept, in at most half of max_bytes; the rest holds memberships.
   entries: 200000
   max_bytes: 104857600
-  # How long an entry is served without asking Redis; at most 1s.
+  # Text ids, visibility and counts, kept until they change: 210 bytes an item.
+  item_bytes: 218103808
+  # How long an entry is served without asking Redis; at most 1s. With less, counts are not kept until they change.
   fresh: 1s
 
 # While the database is down, writes are stored in the data folder, acknowledged with

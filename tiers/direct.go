@@ -70,7 +70,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 		deps.Replica, deps.ReplicaAsOf = standby{s.Replica, t.StandbyGuarded}, t.followReplica(ctx, s.Replica, primary)
 	}
 	service, err := tier2.Start(deps, Tier2(), //nolint:contextcheck // batches outlive ctx; Close stops them
-		tier2.Config{Writes: t.writes(), NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh}, hooks)
+		tier2.Config{Writes: t.writes(), NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh, NearItems: cfg.Near.Items()}, hooks)
 	if err != nil {
 		return err
 	}

@@ -210,7 +210,7 @@ func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks 
 	}
 	service, err := logtier.Start(b, own, contract, logtier.Config{
 		Read: reading(cfg.Write, b.Stripes), Append: appending(cfg.Write),
-		NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh,
+		NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh, NearItems: cfg.Near.Items(),
 	}, hooks)
 	if err != nil {
 		return err

@@ -9,7 +9,9 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
+	"likectl/pkg/store/redis"
 	"likectl/tiers/internal/logtier"
+	"likectl/tiers/internal/usersets"
 	"likectl/tiers/tier2"
 )
 
@@ -30,6 +32,8 @@ const (
 
 type role struct {
 	atomic.Int32
+	// switched is set by each change of the role, until the log of changed counts is next read.
+	switched atomic.Bool
 	// checked is [Tier.CheckSpooled]. It is used only while this tier replays the spool.
 	checked func(spool.ApplyFunc) spool.ApplyFunc
 }
@@ -37,18 +41,22 @@ type role struct {
 func (r *role) is(o Role) bool { return Role(r.Load()) == o }
 
 // SetRole changes the role that the tier was opened with.
-func (t *Tier) SetRole(r Role) { t.role.Store(int32(r)) }
+func (t *Tier) SetRole(r Role) {
+	if Role(t.role.Swap(int32(r))) != r {
+		t.role.switched.Store(true)
+	}
+}
 
 // roleCells wraps the cache of counts. Unless the role is Alone, every read is a miss. Requests for cache leases are then
 // ignored too, which prevents new entries.
 type roleCells struct {
-	store.Cells
+	*redis.Store
 	role *role
 }
 
 func (c roleCells) Get(ctx context.Context, keys []store.CellKey, out []store.Cell) {
 	if c.role.is(Alone) {
-		c.Cells.Get(ctx, keys, out)
+		c.Store.Get(ctx, keys, out)
 		return
 	}
 	clear(out[:len(keys)])
@@ -56,21 +64,30 @@ func (c roleCells) Get(ctx context.Context, keys []store.CellKey, out []store.Ce
 
 func (c roleCells) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey, out []error) {
 	if c.role.is(Alone) {
-		c.Cells.Mark(ctx, id, keys, out)
+		c.Store.Mark(ctx, id, keys, out)
 		return
 	}
 	clear(out[:len(keys)])
 }
 
+// Changes reports gaps unless the role has been Alone since the last call, because another tier announces nothing here.
+func (c roleCells) Changes(ctx context.Context, cursor string) (keys []store.Key, next string, complete bool, err error) {
+	keys, next, complete, err = c.Store.Changes(ctx, cursor)
+	if c.role.switched.Swap(false) || !c.role.is(Alone) {
+		return nil, "", false, nil
+	}
+	return keys, next, complete, err
+}
+
 // roleSets wraps the user set cache. It is neither read nor filled unless the role is Alone.
 type roleSets struct {
-	store.SetCache
+	usersets.Editor
 	role *role
 }
 
 func (c roleSets) GetSets(ctx context.Context, users []likes.UserID, out []store.CachedSet) {
 	if c.role.is(Alone) {
-		c.SetCache.GetSets(ctx, users, out)
+		c.Editor.GetSets(ctx, users, out)
 		return
 	}
 	for i := range users {

@@ -30,6 +30,7 @@ x-likectl: &likectl
   environment: &environment
     PGPASSWORD: ${POSTGRES_PASSWORD:?choose one}
     GOMEMLIMIT: 400MiB
+    LIKECTL_NEAR_ITEM_BYTES: "67108864"
   networks: [likectl]
   depends_on:
     schema: {condition: service_completed_successfully}

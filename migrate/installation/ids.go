@@ -17,6 +17,9 @@ import (
 // Collide is [ids.Config.Collide], for tests.
 var Collide bool
 
+// minNames is the size of the smallest cache of text ids. Users need room there too.
+const minNames = 1 << 17
+
 // guarded runs a query to the first database behind its circuit breaker, if it has one.
 func (t *Tier) guarded(ctx context.Context, query func(context.Context) error) error {
 	if t.Tier == nil || t.Guarded == nil {
@@ -50,6 +53,7 @@ func (t *Tier) openIDs(context.Context) error {
 	own := guardedNames{sqlstore.JoinedOf(t.Stores.All), t}
 	// No user has id 0, so its hash can serve as a secret that is the same in every copy of the store.
 	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide, Journal: t.Journal}
+	c.Entries = max(t.Config.Near.Items(), minNames)
 	if t.Config.Needs().Cache {
 		c.Absent = min(t.Config.Near.Fresh, t.Config.Visibility.Cache)
 	}
@@ -58,7 +62,7 @@ func (t *Tier) openIDs(context.Context) error {
 	}
 	dictionary, err := ids.Start(c)
 	if err == nil {
-		t.Codec.Resolver = t.Codec.Normalizing(dictionary)
+		t.Codec.Resolver, t.dictionary = t.Codec.Normalizing(dictionary), dictionary
 		t.opened.Push("text ids", dictionary.Close)
 		if t.Stores.Spool != nil {
 			deferrer := spool.Deferrer{Spool: t.Stores.Spool, Clock: t.Clock, Dictionary: dictionary}

@@ -51,6 +51,8 @@ type Tier struct {
 	shared  *postgres.Store // the first database; nil for an embedded store
 	key     clusters.OneKey
 	kafka   kafka.Config // the log's configuration, set by openLog
+
+	dictionary *ids.Dictionary // nil without text ids
 }
 
 // step is one part of opening a tier.

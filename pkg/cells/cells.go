@@ -74,11 +74,7 @@ func (c *Cache) Up() bool { return c.guard.Up() }
 // a round trip that has already started. If the cache is down, every entry has an error.
 func (c *Cache) Get(ctx context.Context, keys []store.CellKey) []store.Cell {
 	out := make([]store.Cell, len(keys))
-	// The IsRepeated hint is carried by the context. Callers that share a round trip also share one context, so a call
-	// with the hint needs its own round trip.
-	if store.IsRepeated(ctx) {
-		Read(ctx, c.guard, out, func(ctx context.Context) { c.cells.Get(ctx, keys, out) })
-	} else if err := c.gets.Read(ctx, keys, out); err != nil {
+	if err := c.gets.Read(ctx, keys, out); err != nil {
 		for i := range out {
 			out[i].Err = err
 		}

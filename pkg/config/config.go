@@ -257,7 +257,7 @@ func Default() Config {
 		Filter:      defaultFilter(),
 		Redis:       defaultRedis(),
 		Aggregate:   defaultAggregate(),
-		Near:        Near{Entries: 200_000, MaxBytes: 100 << 20, Fresh: MaxNearFresh},
+		Near:        Near{Entries: 200_000, MaxBytes: 100 << 20, ItemBytes: 208 << 20, Fresh: MaxNearFresh},
 		Spool:       Spool{MaxEntries: 1_000_000, MaxBytes: 1 << 30},
 
 		Write: batchOf(writes.Issue), Replay: batchOf(writes.Replay), Tally: batchOf(writes.Tally),

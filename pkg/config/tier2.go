@@ -16,11 +16,11 @@ type Redis struct {
 	CAFile     string        `mapstructure:"ca_file" doc:"PEM file of the certificate authorities to trust; empty: the system's"`
 	CertFile   string        `mapstructure:"cert_file" doc:"PEM file of a client certificate; empty: none"`
 	KeyFile    string        `mapstructure:"key_file" doc:"PEM file of that certificate's private key"`
-	MaxConns   int           `mapstructure:"max_conns" doc:"connections of this instance to each node, besides one for renewing counts"`
+	MaxConns   int           `mapstructure:"max_conns" doc:"connections of this instance to each node"`
 	Timeout    time.Duration `mapstructure:"timeout" doc:"limit of one round trip; then the read goes to the database"`
 	CounterTTL time.Duration `mapstructure:"counter_ttl" doc:"how long a count is kept without being written, give or take a tenth"`
 	RecentTTL  time.Duration `mapstructure:"recent_ttl" doc:"how long the state of an edge that was written is kept"`
-	KeyPerItem bool          `mapstructure:"key_per_item" doc:"keep all counts of an item in one key, which saves memory; change it only with all instances stopped, and flush Redis"`
+	KeyPerItem bool          `mapstructure:"key_per_item" doc:"not needed: an item gets one key anyway; leave it as it is while instances of an earlier release run"`
 	Sentinel   Sentinel      `mapstructure:"sentinel" doc:"finding the master through Redis Sentinel"`
 }
 
@@ -33,10 +33,17 @@ type Sentinel struct {
 
 // Near configures the in-process cache, which is consulted before Redis.
 type Near struct {
-	Entries  int `mapstructure:"entries" doc:"counts kept, in at most half of max_bytes; the rest holds memberships"`
-	MaxBytes int `mapstructure:"max_bytes" doc:"memory for both"`
+	Entries   int `mapstructure:"entries" doc:"recently read or written counts kept, in at most half of max_bytes; the rest holds memberships"`
+	MaxBytes  int `mapstructure:"max_bytes" doc:"memory for both"`
+	ItemBytes int `mapstructure:"item_bytes" doc:"memory for the text ids, visibility and counts of items, which are kept until they change; 210 bytes an item; also at tier 1"`
 	// Fresh must not exceed MaxNearFresh, because the service promises clients a maximum staleness.
-	Fresh time.Duration `mapstructure:"fresh" doc:"how long an entry is served without asking Redis"`
+	Fresh time.Duration `mapstructure:"fresh" doc:"how long an entry is served without asking Redis; below 1s, counts are not kept until they change"`
+}
+
+// Items returns the number of items that fit in ItemBytes.
+func (n Near) Items() int {
+	const name, facts, counts = 50, 50, 110
+	return max(n.ItemBytes/(name+facts+counts), 1)
 }
 
 // MaxNearFresh is the longest time for which the in-process cache serves a value as fresh.

@@ -21,6 +21,7 @@ import (
 	"likectl/pkg/internal/widget"
 	"likectl/pkg/likes"
 	pages "likectl/pkg/listing"
+	"likectl/pkg/preload"
 	"likectl/pkg/rules"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
@@ -68,6 +69,8 @@ type Config struct {
 	Service likes.Service
 	// Guard checks visibility. If it is nil, everything is public.
 	Guard *visibility.Guard
+	// Preload, if not nil, fills the caches of IDs, Guard and Service before a page of counts is read.
+	Preload *preload.Loader
 	// Catalog stores items, blocks and follows. If it is nil, the API has no routes for them, and lists of likers
 	// include blocked users.
 	Catalog  store.Catalog

@@ -75,6 +75,16 @@ func (cs counters) appendWeights(b []byte) []byte {
 	return append(b, '}')
 }
 
+// withStartingTotals returns the counters, followed by those that hold their starting totals.
+func (cs counters) withStartingTotals(read []likes.Counter) []likes.Counter {
+	for _, c := range cs {
+		if c.StartingTotals != 0 && slices.Contains(read, c.Counter) && !slices.Contains(read, c.StartingTotals) {
+			read = append(slices.Clip(read), c.StartingTotals)
+		}
+	}
+	return read
+}
+
 // addStartingTotals adds each item's imported starting total, if any, to its count. It accepts up to [likes.MaxRead] items.
 func (a *API) addStartingTotals(ctx context.Context, counter likes.Counter, items []likes.Item, counts []likes.Count) {
 	for _, c := range a.cfg.Counters {

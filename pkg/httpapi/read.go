@@ -86,6 +86,8 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 		}
 		items := unique(body.items)
 		asked := c.names.spellings(items)
+		body.counters = orLikes(body.counters)
+		a.cfg.Preload.Page(ctx, &c.names.known, viewer, items, counters(a.cfg.Counters).withStartingTotals(body.counters))
 		if viewer, err = c.find(ctx, viewer, items); err != nil {
 			return err
 		}
@@ -98,7 +100,7 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 			some, _ := filterByDecision(decisions, items, visible)
 			pages = feeds.Feed(viewer, some)
 		}
-		totals := c.totals(ctx, pages, orLikes(body.counters), items, decisions, seen)
+		totals := c.totals(ctx, pages, body.counters, items, decisions, seen)
 		for _, i := range unknown {
 			totals.fail(i, err)
 		}

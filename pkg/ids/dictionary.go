@@ -43,21 +43,20 @@ type Config struct {
 	Secret func() [16]byte
 	// Absent is how long Cached lookups remember that an id has no key.
 	Absent time.Duration
-	// Journal, if not nil, reports changes to Copy. Cache entries do not expire while the journal is up to date.
+	// Journal, if not nil, reports changes to Copy. While it is up to date, Absent is extended to [journal.MaxAge].
 	Journal *journal.Follower
+	// Entries, if positive, is the number of cached keys. Each takes 50 bytes.
+	Entries int
 	// Collide forces collisions in tests, by limiting each id's first two attempts to 8 possible keys.
 	Collide bool
 }
 
 const (
-	// recheck is how long a cached key is used while the journal of changes cannot be polled. After that, the text
-	// id is resolved again, which restores its row if a database failover has lost the row.
-	recheck  = 10 * time.Minute
 	maxBatch = 2 * likes.MaxApply
 	// maxAttempts limits the keys tried for one id, in case the table is corrupt. Among a billion ids, only about one
 	// needs a second attempt.
 	maxAttempts = 16
-	// cacheSize is the number of cached keys, which take about 50 MB.
+	// cacheSize is the default of Config.Entries.
 	cacheSize = 1 << 19
 )
 
@@ -70,11 +69,20 @@ func digestOf(secret [16]byte, kind Kind, text []byte) (sum digest) {
 	return sum
 }
 
+func appendDigests(sums []digest, secret [16]byte, names []Name) []digest {
+	text := make([]byte, 0, 128)
+	for _, name := range names {
+		text = append(text[:0], name.Text...)
+		sums = append(sums, digestOf(secret, name.Kind, text))
+	}
+	return sums
+}
+
 // cached is the result of looking up a text id. If the id was found, the key field holds its key. Otherwise the
 // search ended at an unused key k, and the field holds -k.
 type cached struct {
-	key int64
-	journal.Stamp
+	key  int64
+	read journal.Packed
 }
 
 // Dictionary is a [Resolver] over a store. It is safe for concurrent use.
@@ -91,7 +99,7 @@ func Start(cfg Config) (d *Dictionary, err error) {
 	if cfg.Journal == nil {
 		cfg.Journal = journal.New()
 	}
-	d = &Dictionary{cfg: cfg, cache: capped.New[digest, cached](cacheSize, nil)}
+	d = &Dictionary{cfg: cfg, cache: capped.New[digest, cached](cmp.Or(cfg.Entries, cacheSize), nil)}
 	d.reads = coalesce.New(2, maxBatch, func(ctx context.Context, keys []int64, found []Entry) error {
 		return readNames(ctx, cfg.Copy, keys, found)
 	})
@@ -114,12 +122,7 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 	if secret == [16]byte{} && len(names) > 0 {
 		return keys, likes.Errorf(likes.ErrUnavailable, "text ids need the first database, which has not answered yet")
 	}
-	sums, text := make([]digest, 0, 64), make([]byte, 0, 128) // large enough to keep a typical request on the stack
-	for _, name := range names {
-		text = append(text[:0], name.Text...)
-		sums = append(sums, digestOf(secret, name.Kind, text))
-	}
-	d.cache.Prefetch(len(sums), func(i int) digest { return sums[i] })
+	sums := appendDigests(make([]digest, 0, 64), secret, names) // large enough to keep a typical request on the stack
 	var open []search
 	d.mu.RLock()
 	for i, sum := range sums {
@@ -138,11 +141,30 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 	return keys, nil
 }
 
+// current reports whether a cached result is usable. Resolving an expired id again also restores its row, if a failover
+// has lost it.
 func (d *Dictionary) current(e cached, v *journal.View, mode Mode) bool {
-	if e.key > 0 {
-		return v.Unchanged(e.Stamp, journal.All) && v.Age(e.Stamp) < recheck
+	switch read := e.read.Stamp(); {
+	case e.key == 0 || v.Expired(read):
+		return false
+	case e.key > 0:
+		return v.Unchanged(read, journal.All)
+	default:
+		return mode == Cached && v.Unchanged(read, journal.OfName(-e.key)) && max(v.Age(read), 0) < d.cfg.Absent
 	}
-	return e.key < 0 && mode == Cached && v.Unchanged(e.Stamp, journal.OfName(-e.key)) && v.Age(e.Stamp) < d.cfg.Absent
+}
+
+// settle caches the result of trying one key, and returns the name's key or 0. It reports false if another name has the key.
+func (d *Dictionary) settle(sum digest, wanted, found Entry, read journal.Packed) (key int64, done bool) {
+	switch {
+	case found.Key == 0:
+		d.remember(sum, cached{-wanted.Key, read})
+	case found.Text == wanted.Text, found.Text == "" && found.Digest == wanted.Digest:
+		d.remember(sum, cached{found.Key, read})
+	default:
+		return 0, false
+	}
+	return found.Key, true
 }
 
 func (d *Dictionary) remember(sum digest, e cached) {
@@ -156,7 +178,7 @@ func (d *Dictionary) remember(sum digest, e cached) {
 // find looks up names in the store. For each name, it tries candidate keys in order until it reaches the name's own
 // entry or an unused key.
 func (d *Dictionary) find(ctx context.Context, names []Name, keys []int64, open []search, mode Mode) error {
-	stamp := d.cfg.Journal.View().Stamp
+	stamp := d.cfg.Journal.View().Pack()
 	for attempt := uint64(0); len(open) > 0; attempt++ {
 		if attempt == maxAttempts {
 			return likes.Errorf(likes.ErrUnavailable, "no key is free for a text id: the table of names is damaged")
@@ -171,15 +193,10 @@ func (d *Dictionary) find(ctx context.Context, names []Name, keys []int64, open 
 		}
 		var rest []search
 		for i, s := range open {
-			switch e := found[i]; {
-			case e.Key == 0 && d.cfg.Absent > 0:
-				d.remember(s.digest, cached{-wanted[i].Key, stamp})
-			case e.Key == 0:
-			case e.Text == wanted[i].Text, e.Text == "" && e.Digest == wanted[i].Digest:
-				keys[s.at] = e.Key
-				d.remember(s.digest, cached{e.Key, stamp})
-			default:
+			if key, done := d.settle(s.digest, wanted[i], found[i], stamp); !done {
 				rest = append(rest, s)
+			} else if key != 0 {
+				keys[s.at] = key
 			}
 		}
 		open = rest

@@ -36,10 +36,12 @@ func TestAnAbsentIDStaysCachedUntilTheJournalReportsIt(t *testing.T) {
 			return len(db.keys)
 		}
 		require.Equal(t, 1, lookups())
-		time.Sleep(time.Hour)
+		time.Sleep(journal.MaxAge - time.Second)
 		require.Equal(t, 1, lookups())
 		f.Touch(journal.OfName(db.keys[0]))
 		require.Equal(t, 2, lookups())
+		time.Sleep(journal.MaxAge + time.Second)
+		require.Equal(t, 3, lookups(), "a change may not have been reported")
 		require.NoError(t, d.Close(t.Context()))
 	})
 }

@@ -10,3 +10,41 @@ func (d *Dictionary) LikelyKey(name Name) int64 {
 	}
 	return d.candidate(name, digestOf(secret, name.Kind, []byte(name.Text)), 0).Key
 }
+
+// Peek calls found with each name's cached key, or with its likely key if the name is cold: not cached, or expired. It
+// skips names that were found to have no key. The callback must not use the dictionary.
+func (d *Dictionary) Peek(names []Name, found func(i int, key int64, cold bool)) {
+	secret, view := d.cfg.Secret(), d.cfg.Journal.View()
+	if secret == [16]byte{} {
+		return
+	}
+	sums := appendDigests(make([]digest, 0, 64), secret, names)
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	for i, sum := range sums {
+		switch e, _ := d.cache.Get(sum); {
+		case e.key > 0:
+			found(i, e.key, !d.current(e, &view, Cached))
+		case e.key == 0:
+			found(i, d.candidate(names[i], sum, 0).Key, true)
+		}
+	}
+}
+
+// Expect returns the likely keys of names. The caller then reads these keys from Config.Copy, and passes the entries to
+// keep. A name whose likely key belongs to another name stays uncached.
+func (d *Dictionary) Expect(names []Name) (keys []int64, keep func([]Entry)) {
+	stamp, sums := d.cfg.Journal.View().Pack(), appendDigests(nil, d.cfg.Secret(), names)
+	wanted := make([]Entry, len(names))
+	for i, sum := range sums {
+		wanted[i] = d.candidate(names[i], sum, 0)
+	}
+	keys = KeysOf(wanted)
+	return keys, func(entries []Entry) {
+		found := make([]Entry, len(keys))
+		match(keys, entries, found)
+		for i, sum := range sums {
+			d.settle(sum, wanted[i], found[i], stamp)
+		}
+	}
+}

@@ -81,7 +81,8 @@ func New() *Follower {
 func (f *Follower) Touch(buckets ...Bucket) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	revision := f.revision.Add(1)
+	revision := f.stamp().revision + 1
+	f.revision.Store(revision)
 	for _, b := range buckets {
 		f.changed[max(b+1, 0)].Store(revision)
 	}
@@ -96,7 +97,7 @@ type View struct {
 
 // View returns a snapshot of the follower's current state.
 func (f *Follower) View() View {
-	return View{polled: time.Duration(f.polled.Load()), Stamp: Stamp{f.revision.Load(), time.Since(f.start)}, f: f}
+	return View{polled: time.Duration(f.polled.Load()), Stamp: f.stamp(), f: f}
 }
 
 // Unchanged reports whether bucket b has had no known change since the stamp was taken.

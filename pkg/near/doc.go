@@ -15,11 +15,21 @@
 // in one batch. It does not wait for a fetch that started too long ago to give a fresh result.
 // golang.org/x/sync/singleflight handles only single keys, so it would make 50 fetches for a page of 50 items.
 //
-// # Refresh-ahead
+// # Counts
 //
-// Fetching a key after a miss costs several times as much as fetching it in a large batch. If keys
-// simply expired, nearly every page would have a miss. Popular keys are therefore refreshed in the
-// background just before they expire ([Cache.Renew]).
+// If counts simply expired, nearly every page of a large catalog would have a miss. [Counts] therefore keeps one record
+// for each item until the [ChangeLog] names one of its counts. These rules keep a record correct:
+//
+//   - A writer announces a count after updating the shared cache, and before it deletes its dirty row or sends a heartbeat.
+//   - A value is not kept beyond its TTL if a change was reported after its read began.
+//   - A gap in the log, or a new generation, invalidates all records.
+//   - Records are served only for a second after a poll, and for no longer than [journal.MaxAge].
+//
+// Redis's own key tracking would cost it 140 bytes a key and a round trip before each cold read, and it reports nothing
+// when the slot of a missing key moves. The log's price is that every instance reads every change. If changes outrun
+// the log, counts expire with their TTL.
+//
+// likectl itself does not use [Cache.Renew], [Cache.Use] and [UsePage].
 //
 // # Layout
 //

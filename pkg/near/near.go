@@ -93,7 +93,7 @@ func Pair[K1, K2 comparable, V1, V2 any](entries int, bytes int64, fresh time.Du
 
 // EntryBytes returns about how many bytes an entry takes.
 func EntryBytes[K comparable, V any]() int {
-	return int(unsafe.Sizeof(capped.Slot[K, entry[V]]{}))*3/2 + int(unsafe.Sizeof(renewal[K]{}))/2
+	return int(unsafe.Sizeof(capped.Slot[K, entry[V]]{}))*5/4 + int(unsafe.Sizeof(renewal[K]{}))/2
 }
 
 func (c *Cache[K, V]) shard(key K) (*shard[K, V], uint32) { return c.split(c.hash(key)) }

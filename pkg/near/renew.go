@@ -95,7 +95,6 @@ func (c *Cache[K, V]) due(keys []K) []K {
 				kept = append(kept, r)
 			}
 		}
-		c.Prefetch(len(old), func(i int) K { return old[i].key })
 		for _, r := range old {
 			_, hash := c.shard(r.key)
 			known := s.Get(hash, r.key)

@@ -67,24 +67,6 @@ func TestRenew_ASlowFetchCostsNoRenewals(t *testing.T) {
 	})
 }
 
-// Under the race detector this also shows that only the discarded reads are without a lock.
-func TestPrefetch_BesideGrowthChangesNothing(t *testing.T) {
-	t.Parallel()
-	const keys = 5000
-	c, now := open(t, 100_000), time.Now()
-	var adding sync.WaitGroup
-	adding.Go(func() {
-		for n := range keys {
-			c.Offer(key(n), value{1, 1}, now)
-		}
-	})
-	for n := range 300 {
-		c.Prefetch(n, func(i int) likes.Edge { return key(keys - n/2 + i) })
-	}
-	adding.Wait()
-	require.Equal(t, keys, c.Len())
-}
-
 // A cache with room for all keys behaves like a map, whatever is added and dropped.
 func TestCache_FindsAllThatItHas(t *testing.T) {
 	t.Parallel()

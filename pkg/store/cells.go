@@ -52,7 +52,7 @@ type repeated struct{}
 
 // Repeated returns a context that tells [Cells.Get] that the same counters will be read again soon. Get may then keep
 // the values in memory and subscribe to invalidations, instead of fetching them each time. The results are the same,
-// except that a value may be served for a minute after it has expired.
+// except that a value may be served for a minute after it has expired. likectl's own stores ignore the hint.
 func Repeated(ctx context.Context) context.Context { return context.WithValue(ctx, repeated{}, true) }
 
 // IsRepeated says whether the context is from [Repeated].

@@ -3,6 +3,7 @@ package visibility
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"slices"
 	"sync"
 	"time"
@@ -55,10 +56,6 @@ type origin struct {
 	standby bool
 }
 
-func (o origin) youngerThan(limit time.Duration, v *journal.View, b journal.Bucket) bool {
-	return v.Unchanged(o.Stamp, b) && o.age(v) < limit
-}
-
 func (o origin) age(v *journal.View) time.Duration {
 	if o.standby {
 		return v.At - o.At
@@ -76,6 +73,33 @@ func compareKeys(a, b itemKey) int { return cmp.Or(cmp.Compare(a[0], b[0]), cmp.
 type itemFacts struct {
 	origin
 	Facts
+}
+
+// packedKey and packedFacts are an item and its itemFacts without padding, since the cache holds a million of them.
+type (
+	packedKey   [10]byte
+	packedFacts struct {
+		read                       journal.Packed
+		owner                      likes.UserID
+		level                      Level
+		state                      State
+		known, hideCounts, standby bool
+	}
+)
+
+//nolint:gosec // the conversions preserve all bits
+func packKey(item likes.Item) (k packedKey) {
+	binary.LittleEndian.PutUint64(k[:], uint64(item.ID))
+	binary.LittleEndian.PutUint16(k[8:], uint16(item.Type))
+	return k
+}
+
+func (f itemFacts) pack() packedFacts {
+	return packedFacts{f.Pack(), f.Owner, f.Level, f.State, f.Known, f.HideCounts, f.standby}
+}
+
+func (p packedFacts) unpack() itemFacts {
+	return itemFacts{origin{p.read.Stamp(), p.standby}, Facts{Known: p.known, Owner: p.owner, Level: p.level, State: p.state, HideCounts: p.hideCounts}}
 }
 
 // ties are a user's blocks or follows.
@@ -119,14 +143,14 @@ type factCache struct {
 	reads *coalesce.Reader[subject, fact]
 
 	mu    sync.RWMutex
-	items *capped.Map[itemKey, itemFacts]
+	items *capped.Map[packedKey, packedFacts]
 	ties  *capped.Map[likes.UserID, ties] // each user's blocks and follows, keyed by subject.tiesKey
 }
 
 func newFactCache(cfg Config, entries int) *factCache {
 	const concurrency = 2
 	c := &factCache{
-		cfg: cfg, items: capped.New[itemKey, itemFacts](entries/2, nil),
+		cfg: cfg, items: capped.New[packedKey, packedFacts](max(entries/2, cfg.Items), nil),
 		ties: capped.New[likes.UserID](entries/2, func(t ties) int { return 1 + len(t.others)/tiesPerEntry }),
 	}
 	c.reads = coalesce.New(concurrency, likes.MaxRead, c.read)
@@ -135,9 +159,9 @@ func newFactCache(cfg Config, entries int) *factCache {
 
 // read fetches the requested items, blocks and follows with one statement, and caches them. The subjects must be distinct.
 func (c *factCache) read(ctx context.Context, subjects []subject, out []fact) error {
-	q, of := RowQuery{Limit: maxTies}, make(map[subject]*fact, len(subjects))
-	for i, s := range subjects {
-		switch of[s] = &out[i]; {
+	q := RowQuery{Limit: maxTies}
+	for _, s := range subjects {
+		switch {
 		case s.user == 0:
 			q.Items = append(q.Items, s.item)
 		case s.follows:
@@ -155,8 +179,17 @@ func (c *factCache) read(ctx context.Context, subjects []subject, out []fact) er
 		items, found, err = s.CatalogRows(ctx, q)
 		return err
 	})
-	if err != nil {
-		return err
+	if err == nil {
+		c.keep(from, subjects, items, found, out)
+	}
+	return err
+}
+
+// keep assigns rows to their subjects in out, and caches them.
+func (c *factCache) keep(from origin, subjects []subject, items []Item, found []Tie, out []fact) {
+	of := make(map[subject]*fact, len(subjects))
+	for i, s := range subjects {
+		of[s] = &out[i]
 	}
 	for _, i := range items {
 		of[subject{item: i.Item}].item.Facts = Facts{Known: true, Owner: i.Owner, Level: i.Level, State: i.State, HideCounts: i.HideCounts}
@@ -173,18 +206,13 @@ func (c *factCache) read(ctx context.Context, subjects []subject, out []fact) er
 		slices.SortFunc(t.others, compareKeys)
 		t.origin, out[i].item.origin = from, from
 	}
-	c.keep(subjects, out)
-	return nil
-}
-
-func (c *factCache) keep(subjects []subject, facts []fact) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for i, s := range subjects {
+	for _, s := range subjects {
 		if s.user == 0 {
-			c.items.Put(keyOf(s.item), facts[i].item)
+			c.items.Put(packKey(s.item), of[s].item.pack())
 		} else {
-			c.ties.Put(s.tiesKey(), facts[i].ties)
+			c.ties.Put(s.tiesKey(), of[s].ties)
 		}
 	}
 }

@@ -123,13 +123,25 @@ func TestFacts_StayUntilTheyChange(t *testing.T) {
 		require.False(t, visible(t, g, 9, secretItem))
 		require.True(t, visible(t, g, owner, noItem))
 		before := d.reads.Load() + int64(d.times())
-		time.Sleep(10 * time.Minute)
+		time.Sleep(journal.MaxAge - time.Second)
 		require.True(t, visible(t, g, owner, secretItem))
 		require.True(t, visible(t, g, 9, noItem))
 		require.Equal(t, before, d.reads.Load()+int64(d.times()))
 
 		d.setLevel(t, noItem, visibility.Private)
 		time.Sleep(time.Second)
+		require.False(t, visible(t, g, 9, noItem))
+	})
+}
+
+func TestFacts_ExpireIfTheirChangeIsNeverReported(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		g, d := followed(t)
+		require.True(t, visible(t, g, 9, noItem))
+		d.setLevel(t, noItem, visibility.Private)
+		_, err := d.journal(t.Context()) // takes the report away
+		require.NoError(t, err)
+		time.Sleep(journal.MaxAge)
 		require.False(t, visible(t, g, 9, noItem))
 	})
 }

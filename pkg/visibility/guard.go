@@ -51,6 +51,8 @@ type Config struct {
 	Cache time.Duration
 	// MaxEntries bounds the cached facts and decisions, about 250 bytes each.
 	MaxEntries int
+	// Items is the number of cached items, if that exceeds their share of MaxEntries. Each takes 50 bytes.
+	Items int
 	// Stale is the maximum age of cached data that is used while Source is down. It must be at least Cache. It does
 	// not apply to Authorizer.
 	Stale time.Duration

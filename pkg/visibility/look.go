@@ -97,7 +97,6 @@ func (g *Guard) look(ctx context.Context, q request) (Decisions, error) {
 // could not decide.
 func (g *Guard) fromMemory(l *lookup, q *request, at []int) []int {
 	if g.facts != nil {
-		g.facts.items.Prefetch(len(at), func(n int) itemKey { return keyOf(q.items[at[n]]) })
 		g.facts.mu.RLock()
 		defer g.facts.mu.RUnlock()
 	}

@@ -15,6 +15,8 @@ type lookup struct {
 	*factCache
 	view   journal.View
 	maxAge time.Duration
+	// outage permits rows that have reached journal.MaxAge, since they cannot be read again.
+	outage bool
 	// wanted holds the cache misses that still have to be read. fetched holds the data already read for this request,
 	// which stays usable even if the cache evicts it.
 	wanted  map[subject]struct{}
@@ -45,8 +47,23 @@ func (l *lookup) want(s subject) (fact, bool) {
 	return f, ok
 }
 
+func (l *lookup) usable(o origin, b journal.Bucket) bool {
+	return l.view.Unchanged(o.Stamp, b) && o.age(&l.view) < l.maxAge && (l.outage || !l.view.Expired(o.Stamp))
+}
+
+func (l *lookup) cachedItem(item likes.Item) (itemFacts, bool) {
+	packed, ok := l.items.Get(packKey(item))
+	f := packed.unpack()
+	return f, ok && l.usable(f.origin, journal.OfItem(item))
+}
+
+func (l *lookup) cachedTies(s subject) (ties, bool) {
+	t, ok := l.ties.Get(s.tiesKey())
+	return t, ok && l.usable(t.origin, journal.OfUser(s.user))
+}
+
 func (l *lookup) item(item likes.Item) (itemFacts, bool) {
-	if f, ok := l.items.Get(keyOf(item)); ok && f.youngerThan(l.maxAge, &l.view, journal.OfItem(item)) {
+	if f, ok := l.cachedItem(item); ok {
 		return f, true
 	}
 	f, ok := l.want(subject{item: item})
@@ -54,7 +71,7 @@ func (l *lookup) item(item likes.Item) (itemFacts, bool) {
 }
 
 func (l *lookup) tiesOf(s subject) (ties, bool) {
-	if t, ok := l.ties.Get(s.tiesKey()); ok && t.youngerThan(l.maxAge, &l.view, journal.OfUser(s.user)) {
+	if t, ok := l.cachedTies(s); ok {
 		return t, !t.tooMany
 	}
 	f, ok := l.want(s)

@@ -82,7 +82,7 @@ func (g *Guard) Watch(ctx context.Context) {
 
 // lastKnown stores the last known decisions for the given indexes in q.out. It returns false if any decision is missing.
 func (g *Guard) lastKnown(q *request, at []int) bool {
-	l := lookup{factCache: g.facts, view: g.journal.View(), maxAge: g.keep + g.stale}
+	l := lookup{factCache: g.facts, view: g.journal.View(), maxAge: g.keep + g.stale, outage: true}
 	for _, i := range at {
 		d, ok := g.lastDecision(&l, q.pair(i))
 		if !ok {

@@ -213,7 +213,7 @@ func (f *fleet2) redisOutages(t *testing.T) []tiertest.Outage {
 			return func(context.Context) error { f.cluster.Unpause(t); return nil }, nil
 		}},
 		{Name: "a Redis master killed (SIGKILL)", For: longtest.Pick(4*time.Second, 15*time.Second), Start: func(context.Context) (func(context.Context) error, error) {
-			master := f.cluster.MasterOf(t, "c:1:1:1")
+			master := f.cluster.MasterOf(t, "i:1:1")
 			f.cluster.KillNode(t, master)
 			return func(context.Context) error { f.cluster.StartNode(t, master); return nil }, nil
 		}},

@@ -21,6 +21,8 @@ type Master struct {
 	Cells, Recents map[store.CellKey]*Cell
 	Beats          map[[2]int]store.Beat // by database and partition
 	Sets           map[likes.UserID]SetEntry
+	Log            *ChangeLog // nil until it is read
+	promoted       time.Time
 }
 
 // Cell is a key: value and marks have one expiry, and each carries the replication id under

@@ -30,6 +30,7 @@ type Node struct {
 // kinds are the kinds of calls. Their order is part of what a seed means.
 var kinds = [...]string{
 	"write", "read", "pass", "clean", "mark", "put", "get", "now", "op", "drop", "append", "lease", "beat", "note", "fetch", "bounds",
+	"announce", "changes",
 }
 
 // NewNode returns the n-th process of a role. life counts its restarts. All three are below 256, and seed its random
@@ -151,7 +152,7 @@ func (w *World) Failover(nodes []*Node, late func() time.Duration) {
 	}
 	old := w.Redis
 	w.Redis = w.Copy.Clone()
-	w.Redis.ID = old.ID + 1
+	w.Redis.ID, w.Redis.promoted = old.ID+1, time.Now()
 	for _, k := range nodes {
 		k.mine, k.swap = old, time.Now().Add(late())
 	}

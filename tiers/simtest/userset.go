@@ -77,3 +77,41 @@ func (c Sets) DropSets(_ context.Context, users []likes.UserID, out []error) {
 		out[i] = err
 	}
 }
+
+// NotedSets is [Sets] in which a set survives its user's writes.
+type NotedSets struct{ Sets }
+
+// TakeSets implements usersets.Editor.
+func (c NotedSets) TakeSets(_ context.Context, users []likes.UserID, lease store.MarkID, out []store.CachedSet) {
+	for i, user := range users {
+		var old SetEntry
+		out[i].Err = c.Ask("mark", func(q *Master) {
+			old, q.Sets[user] = q.set(user), SetEntry{lease: lease, id: q.ID, until: time.Now().Add(long)}
+		})
+		if out[i].Err == nil && old.lasting() {
+			out[i].Data = old.data
+		}
+	}
+}
+
+func (e SetEntry) lasting() bool { return e.data != "" && time.Until(e.until) > short }
+
+// PutSets implements usersets.Editor.
+func (c NotedSets) PutSets(ctx context.Context, users []likes.UserID, lease store.MarkID, data []string, out []error) {
+	for i, user := range users {
+		out[i] = c.PutSet(ctx, user, lease, data[i])
+	}
+}
+
+// NoteInSets implements usersets.Editor.
+func (c NotedSets) NoteInSets(_ context.Context, users []likes.UserID, notes []string, out []error) {
+	for i, user := range users {
+		out[i] = c.Ask("drop", func(q *Master) {
+			e := q.set(user)
+			if delete(q.Sets, user); e.lasting() {
+				e.data += notes[i]
+				q.Sets[user] = e
+			}
+		})
+	}
+}

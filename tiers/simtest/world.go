@@ -37,6 +37,8 @@ type World struct {
 	Bad   map[string]int // what went wrong, and how often
 	Trace []string
 	Calls map[string]int // how many there were of each kind
+
+	logs int // how many logs of changed counts were created
 }
 
 // NewWorld returns a world that begins now, with an empty cache.

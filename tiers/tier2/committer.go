@@ -9,7 +9,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"
-	"likectl/tiers/internal/usersets"
 )
 
 // committer is the store that package writepath commits to. It takes cache leases before each commit, and updates the
@@ -63,8 +62,8 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	killpoint.Here("before puts")
 	s.keepWritten(b, tx.Writes, out, began)
 	updated := bulk && s.correct(ctx, b) || !bulk && s.cache.Put(ctx, marked, b)
-	if updated && s.sets.Drop(ctx, usersets.AppendWriters(nil, tx.Writes)) == nil {
-		s.cleaner.add(row)
+	if updated && s.sets.Note(ctx, tx.Writes) == nil {
+		s.cleaner.add(b.Keys, row)
 	}
 	return nil
 }
@@ -103,7 +102,7 @@ func (s *Service) keepWritten(b *cells.Batch, writes []store.Write, out []store.
 		n := store.CellValue{Epoch: epoch, Version: out[i].Version.N, N: out[i].Count}
 		if last := len(b.Keys) - 1; last < 0 || store.KeyOf(b.Keys[last]) != store.KeyOf(e) {
 			b.Add(store.CellOf(store.KeyOf(e)), n)
-			s.counts.Truth(store.KeyOf(e), count{CellValue: n, asOf: began.UnixMicro()}, began)
+			s.counts.Truth(store.KeyOf(e), count{CellValue: n, AsOf: began.UnixMicro()}, began)
 		}
 		state := edge{CellValue: store.CellValue{Epoch: epoch, Version: int64(out[i].Clock), N: liked(writes[i].Liked)}}
 		if writes[i].Liked && (!out[i].Was || writes[i].Restarted) {
@@ -158,7 +157,7 @@ func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store
 		return nil
 	}
 	if clean, err := s.refresh(ctx, []store.Dirty{dirty}); err == nil {
-		s.cleaner.add(clean...)
+		s.cleaner.add(nil, clean...)
 	}
 	return nil // the writes are committed; the next scan handles any remaining dirty row
 }
@@ -200,11 +199,11 @@ func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) 
 		}
 		s.newEpoch(out[i].Version.Epoch)
 		n := store.CellValue{Epoch: out[i].Version.Epoch, Version: out[i].Version.N, N: out[i].Count}
-		s.counts.Truth(adds[i].Key, count{CellValue: n, asOf: began.UnixMicro()}, began)
+		s.counts.Truth(adds[i].Key, count{CellValue: n, AsOf: began.UnixMicro()}, began)
 		b.Add(store.CellOf(adds[i].Key), n)
 	}
 	if s.cache.Put(ctx, marked, b) {
-		s.cleaner.add(row)
+		s.cleaner.add(b.Keys, row)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package tier2
 
 import (
+	"cmp"
 	"context"
 
 	"likectl/pkg/reconcile"
@@ -15,5 +16,6 @@ func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (r
 	if !s.cache.Up() {
 		return reconcile.Cached{Skipped: len(keys)}, nil
 	}
-	return reconcile.Cells{Cache: s.cache, Truth: s.state, Forget: func(k store.CellKey) { s.counts.Drop(store.KeyOf(k)) }}.Compare(ctx, keys, dryRun)
+	found, err := reconcile.Cells{Cache: s.cache, Truth: s.state, Forget: func(k store.CellKey) { s.counts.Drop(store.KeyOf(k)) }}.Compare(ctx, keys, dryRun)
+	return found, cmp.Or(err, s.changes.AnnounceCorrected(ctx, keys, found, dryRun))
 }

@@ -11,10 +11,10 @@
 //
 // # Flow
 //
-//	Apply   batch → leases → commit with a dirty row → update cache → respond → delete row
+//	Apply   batch → leases → commit with a dirty row → update cache → respond → announce → delete row
 //	Counts  in-process cache → Redis → lease, read the primary, fill
 //	Has     the user's set, or in-process cache → unleased entry → primary; then the spool
-//	pass    every 0.5 s on each instance: rows older than 0.3 s → update cache → delete rows
+//	pass    every 0.5 s on each instance: rows older than 0.3 s → update cache → announce → delete rows → poll
 //
 // A cache entry (cell) holds a count or an edge, plus the leases (marks) of operations that are changing it; see
 // [store.Cells]. Committing a batch costs three round trips to Redis. A cache miss costs four round trips, which
@@ -46,6 +46,8 @@
 //   - R9: An operation with an uncertain commit is spooled, but acknowledged
 //     only after that commit's deadline. Until then its instance holds back
 //     other writes to the edge.
+//
+// Package near has the rules for announcing and polling changed counts.
 //
 // Reads ignore an edge's cache entry while a writer has a lease on it. This makes results fresher, but is not required
 // for correctness.

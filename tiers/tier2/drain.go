@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/cells"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -42,6 +43,9 @@ func (s *Service) drain(ctx context.Context) {
 		}
 		if err == nil {
 			s.seen.Store(int64(began.Sub(s.started)))
+			if s.watches {
+				s.counts.Poll(ctx, s.changes, s.generation(), s.clock.Time().Add(-s.sincePass()-s.timing.drainAge))
+			}
 		}
 		if s.hooks.Drained != nil {
 			s.hooks.Drained(rows, time.Since(began), err)
@@ -60,6 +64,7 @@ func (s *Service) readSetRun(ctx context.Context) error {
 	return s.primaryGuard.Do(ctx, func(ctx context.Context) error {
 		run, err := s.setSource.SetGeneration(ctx)
 		if err == nil {
+			s.changes.FollowGeneration(run, s.clock.Time())
 			s.setRun.Store(run)
 		}
 		return err
@@ -124,6 +129,9 @@ func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int6
 	if err := s.sets.Drop(ctx, usersets.UsersOf(edges)); err != nil {
 		return nil, err
 	}
+	if err := s.changes.Announce(ctx, changelog.AppendCounts(nil, counters)); err != nil {
+		return nil, err
+	}
 	return cells.Cleaned(rows, failed), err
 }
 
@@ -148,17 +156,18 @@ func (s *Service) remove(ctx context.Context, ids []int64) error {
 
 // cleaner collects the ids of dirty rows whose cache updates are confirmed, for deletion.
 type cleaner struct {
-	mu   sync.Mutex
-	ids  []int64
-	wake chan struct{}
+	mu      sync.Mutex
+	ids     []int64
+	changed []store.Key // the counts to announce first
+	wake    chan struct{}
 }
 
 // add queues the ids of dirty rows for deletion, ignoring 0. If the queue is full, a later scan deletes the rows instead.
-func (c *cleaner) add(ids ...int64) {
+func (c *cleaner) add(updated []store.CellKey, ids ...int64) {
 	c.mu.Lock()
 	for _, id := range ids {
 		if id != 0 && len(c.ids) < maxUncleaned {
-			c.ids = append(c.ids, id)
+			c.ids, c.changed = append(c.ids, id), changelog.AppendCounts(c.changed, updated)
 		}
 	}
 	c.mu.Unlock()
@@ -168,12 +177,16 @@ func (c *cleaner) add(ids ...int64) {
 	}
 }
 
-func (c *cleaner) take() []int64 {
+// cleanQueued announces the counts of the queued rows, and then deletes the rows. After a failure, a later scan does both.
+func (s *Service) cleanQueued(ctx context.Context) {
+	c := &s.cleaner
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	ids := c.ids
-	c.ids = nil
-	return ids
+	ids, changed := c.ids, c.changed
+	c.ids, c.changed = nil, nil
+	c.mu.Unlock()
+	if s.changes.Announce(ctx, changed) == nil {
+		_ = s.remove(ctx, ids)
+	}
 }
 
 // clean deletes the dirty rows whose cache updates are confirmed, until the context ends. If a deletion fails, the next
@@ -192,7 +205,7 @@ func (s *Service) clean(ctx context.Context) {
 			return
 		case <-s.cleaner.wake:
 		}
-		_ = s.remove(ctx, s.cleaner.take())
+		s.cleanQueued(ctx)
 		timer.Reset(s.timing.cleanEvery)
 	}
 }

@@ -17,7 +17,7 @@ type Timing struct {
 	ReadTimeout time.Duration
 	// NoMargin: spooled operations do not step over the clocks' errors.
 	NoMargin bool
-	// Busy: a user's set is read for a single item, a single count is renewed, and two writes are a bulk.
+	// Busy: a user's set is read for a single item, and two writes are a bulk.
 	Busy bool
 }
 
@@ -26,7 +26,7 @@ func StartTimed(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t Timi
 	std := standard()
 	std.board = t.Board
 	if t.Busy {
-		std.setItems, std.minRenewal, std.bulk = 1, 1, 2
+		std.setItems, std.bulk = 1, 2
 	}
 	if t.Blind != 0 {
 		std.blind = t.Blind

@@ -31,7 +31,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	var set usersets.Set
 	kind, read := &from.Near, false
 	if len(counters) > 1 || len(items) >= s.timing.setItems {
-		set, read = s.sets.Get(ctx, user, s.setGeneration(epoch))
+		set, read = s.sets.Get(ctx, user, s.setGeneration(epoch), items)
 	}
 	if read {
 		kind = &from.Miss
@@ -46,7 +46,6 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		return
 	}
 	page := store.PageEdges(counters, user, items)
-	s.edges.Prefetch(len(page), func(i int) likes.Edge { return page[i] })
 	for i, e := range page {
 		after, lost := s.clockOfToken(seen, e)
 		v, ok := s.inMemory(e, set, epoch, now)
@@ -92,13 +91,12 @@ func (s *Service) setGeneration(epoch likes.Epoch) usersets.Generation {
 	return usersets.Generation(0).With(int64(epoch)).With(s.setRun.Load())
 }
 
-// readUserSet implements [usersets.Read].
-func (s *Service) readUserSet(ctx context.Context, user likes.UserID, limit int) (all []store.SlotEdge, err error) {
-	err = s.primaryGuard.Do(ctx, func(ctx context.Context) (err error) {
-		all, err = s.setSource.UserEdges(ctx, user, limit)
-		return err
-	})
-	return all, err
+func (s *Service) readUserSets(ctx context.Context, users []likes.UserID, limit int) []usersets.Edges {
+	return usersets.Read(ctx, s.setSource, s.primaryGuard.Do, users, limit)
+}
+
+func (s *Service) readWritten(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+	return s.primaryGuard.Do(ctx, func(ctx context.Context) error { return store.ReadRegisters(ctx, s.edgeReader, edges, out) })
 }
 
 // edgeOf returns the fetched state, or a newer one from the in-process cache or
@@ -286,7 +284,7 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []in
 		if replicated != nil {
 			offer(replicated[n])
 		}
-		if set != "" {
+		if set.Knows(keys[i].Item) {
 			offer(edgeFrom(set.Register(keys[i]), likes.Epoch(s.epoch.Load())))
 		}
 		if !ok {

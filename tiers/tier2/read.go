@@ -25,11 +25,11 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 		return
 	}
 	var from Reads
-	missing, places := near.UsePage(s.counts, counters, items, func(i int, k store.Key, v *count) bool {
+	missing, places := s.counts.Page(s.generation(), counters, items, func(i int, k store.Key, v *count) bool {
 		if !s.current(v.CellValue) || len(seen) > 0 && !floorOf(seen, k).satisfiedBy(v.CellValue) {
 			return false
 		}
-		out[i] = v.answer(likes.FromCache)
+		out[i] = answer(v, likes.FromCache)
 		from.Near++
 		return true
 	})
@@ -61,18 +61,18 @@ func (s *Service) countOf(k store.Key, a near.Answer[count], now time.Time, from
 	}
 	source := likes.FromCache
 	switch {
-	case a.Value.stale:
+	case a.Value.Stale:
 		from.Stale++
-	case a.Value.stored:
+	case a.Value.Stored:
 		source = likes.FromStore
 		from.Miss++
 	default:
 		from.Hit++
 	}
 	if v, ok := s.counts.Fresh(k, now); ok && a.Value.Before(v.CellValue) {
-		return v.answer(likes.FromCache)
+		return answer(&v, likes.FromCache)
 	}
-	return a.Value.answer(source)
+	return answer(&a.Value, source)
 }
 
 // fetchCounts reads from Redis and falls back to the primary. It has its own
@@ -101,10 +101,9 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 		// The cache has every commit that was at least drainAge old when the last complete scan of the dirty rows began.
 		then := asOf.Add(-s.sincePass() - s.timing.drainAge).UnixMicro()
 		got := s.cache.Get(ctx, ask)
-		s.counts.Prefetch(len(keys), func(i int) store.Key { return keys[i] })
 		for i, v := range got {
 			if s.countUsable(keys[i], v, began) {
-				out[i].Value = s.counts.Offer(keys[i], count{CellValue: v.CellValue, asOf: then}, began)
+				out[i].Value = s.counts.Offer(keys[i], count{CellValue: v.CellValue, AsOf: then}, began)
 			} else {
 				missing = append(missing, i)
 			}
@@ -115,12 +114,6 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 		}
 	}
 	return missing
-}
-
-// renew refreshes popular counts in the in-process cache from Redis, until the context ends.
-func (s *Service) renew(ctx context.Context) {
-	ctx = store.Repeated(ctx)
-	s.counts.Renew(ctx, s.timing.minRenewal, func(keys []store.Key) { s.cached(ctx, keys, make([]near.Answer[count], len(keys))) })
 }
 
 // fill takes cache leases, reads the counts from the primary, and caches them. A concurrent caller cannot join a fill
@@ -139,8 +132,8 @@ func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error
 		return err
 	}
 	for i, k := range keys {
-		out[i] = s.counts.Truth(k, count{CellValue: b.Values[i], asOf: asOf.UnixMicro()}, began)
-		out[i].stored = true
+		out[i] = s.counts.Truth(k, count{CellValue: b.Values[i], AsOf: asOf.UnixMicro()}, began)
+		out[i].Stored = true
 	}
 	if lease.Placed() {
 		s.cache.Put(ctx, lease, &b)
@@ -159,7 +152,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Re
 	began, asOf := time.Now(), s.clock.Time()
 	if v, ok := s.cachedAbove(ctx, k, f); ok {
 		from.Hit++
-		return v.answer(likes.FromCache)
+		return answer(&v, likes.FromCache)
 	}
 	keys := []store.CellKey{store.CellOf(k)}
 	for _, v := range f.edges {
@@ -186,8 +179,8 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Re
 		}
 	}
 	from.Miss++
-	v := s.counts.Truth(k, count{CellValue: values[0], asOf: asOf.UnixMicro()}, began)
-	return v.answer(likes.FromStore)
+	v := s.counts.Truth(k, count{CellValue: values[0], AsOf: asOf.UnixMicro()}, began)
+	return answer(&v, likes.FromStore)
 }
 
 // cachedAbove reads a count from Redis, if its version can be compared with the tokens.
@@ -200,7 +193,7 @@ func (s *Service) cachedAbove(ctx context.Context, k store.Key, f floor) (count,
 	if !s.countUsable(k, v, began) || !f.satisfiedBy(v.CellValue) {
 		return count{}, false
 	}
-	return s.counts.Offer(k, count{CellValue: v.CellValue, asOf: asOf.UnixMicro()}, began), true
+	return s.counts.Offer(k, count{CellValue: v.CellValue, AsOf: asOf.UnixMicro()}, began), true
 }
 
 func errNotYet(v likes.Version) error {
@@ -218,10 +211,10 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []in
 	}
 	cached, replicated := s.cache.Get(ctx, ask), s.replicaCounts(ctx, keys, missing)
 	for n, i := range missing {
-		best, at, ok := s.counts.Last(keys[i])
+		best, ok := s.counts.Last(keys[i])
 		offer := func(v store.CellValue) {
 			if !ok || best.Before(v) {
-				best, at, ok = count{CellValue: v}, time.Time{}, true
+				best, ok = count{CellValue: v}, true
 			}
 		}
 		if v := cached[n]; v.Err == nil && v.Present {
@@ -235,8 +228,8 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []in
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while the database is down: %w", keys[i].Item, cause)
 			continue
 		}
-		s.counts.Offer(keys[i], best, at) // keep the count as a stale fallback, in case Redis fails too
-		best.stored, best.stale = false, true
+		s.counts.Offer(keys[i], best, time.Time{}) // keep the count as a stale fallback, in case Redis fails too
+		best.Stored, best.Stale = false, true
 		out[i].Value = best
 	}
 }

@@ -3,7 +3,6 @@ package tier2
 import (
 	"time"
 
-	"likectl/pkg/near"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -44,8 +43,6 @@ type timing struct {
 	// closeBehind is the maximum replica lag for serving listings. It must be
 	// below the contract's EdgeStaleness.
 	closeBehind time.Duration
-	// minRenewal is the minimum batch size for refreshing counts in the in-process cache in the background.
-	minRenewal int
 	// setItems is the minimum number of items for which a read of one counter uses the user's cached set.
 	setItems int
 	// bulk is the batch size at or above which a commit fills no cache entries.
@@ -62,7 +59,7 @@ func standard() timing {
 		cleanEvery: 100 * time.Millisecond, recoverEvery: 200 * time.Millisecond,
 		readTimeout: 2 * time.Second, spoolReserve: time.Second,
 		nearFresh: time.Second, clockError: clockError, spoolMargin: 2*clockError + maxBatch*time.Microsecond, spoolWait: 2 * time.Second,
-		closeBehind: 2 * time.Second, minRenewal: near.MinRenewal, setItems: usersets.MinItems, bulk: 32,
+		closeBehind: 2 * time.Second, setItems: usersets.MinItems, bulk: 32,
 	}
 }
 

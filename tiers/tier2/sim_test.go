@@ -43,6 +43,7 @@ type run struct {
 	follows sync.WaitGroup
 	near    time.Duration // in-process cache TTL
 	busy    bool          // as in tier2.Timing
+	watched bool          // counts are kept until they change, and sets survive writes
 	saved   *world        // of the primary, to which a promotion goes back
 	oldest  time.Duration // how long ago a count that was answered had ceased to be the truth
 }
@@ -63,6 +64,7 @@ func (k *instance) close(t *testing.T) {
 
 func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
 	r := &run{rng: rand.New(rand.NewPCG(seed, 99)), near: time.Second, busy: broken == intact && seed%4 >= 2 || broken == noSetLease || broken == missedDrop}
+	r.watched = broken == intact && seed%5 > 0 || slices.Contains([]variant{unannounced, noGaps, youngLog}, broken)
 	if seed%2 == 0 {
 		r.near = 1 // otherwise it would hide errors in Redis for a second
 	}
@@ -101,6 +103,10 @@ func (r *run) boot(t *testing.T, n int) {
 	}
 	if r.busy {
 		d.SetSource, d.SetCache = primary{k}, simtest.Sets{Node: k.Node, NoLease: r.broken == noSetLease, NoConfirm: r.broken == missedDrop}
+	}
+	if r.watched {
+		d.SetSource, d.SetCache = primary{k}, simtest.NotedSets{Sets: simtest.Sets{Node: k.Node}}
+		d.Cells = simtest.Watched{Cells: simtest.Cells{Node: k.Node}, NoConfirm: r.broken == unannounced, NoGaps: r.broken == noGaps, NoWait: r.broken == youngLog}
 	}
 	if r.On("away") {
 		r.spool[n].Use(k.Node)
@@ -176,6 +182,7 @@ func (r *run) fault(t *testing.T) {
 		simtest.Evict(r.Redis.Cells, r.rng.IntN)
 	case "flush":
 		clear(r.Redis.Cells)
+		r.Redis.Log = nil
 	case "failover", "split":
 		if r.rng.IntN(2) == 0 {
 			r.Copy = r.Redis.Clone()

@@ -21,6 +21,7 @@ import (
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"
+	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -61,6 +62,9 @@ type Config struct {
 	// NearFresh is the TTL of the in-process cache. Its default and maximum are
 	// one second.
 	NearFresh time.Duration
+	// NearItems is the number of items whose counts are kept until they change, unless NearFresh is below its maximum. It
+	// defaults to NearCounters.
+	NearItems int
 }
 
 // Service is an instance of tier 2.
@@ -78,7 +82,9 @@ type Service struct {
 	replica      Replica
 	replicaAsOf  func() time.Time
 	primaryGuard ladder.Guard
-	counts       *near.Cache[store.Key, count]
+	counts       *near.Counts
+	changes      *changelog.Log
+	watches      bool // whether counts are kept until they change
 	edges        *near.Cache[likes.Edge, edge]
 	countFlights *near.Flights[store.Key, count]
 	edgeFlights  *near.Flights[likes.Edge, edge]
@@ -123,20 +129,23 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the dirty rows have been scanned once
 	s.cleaner.wake = make(chan struct{}, 1)
 	s.batches.New = func() any { return new(cells.Batch) }
-	s.sets, s.setSource, s.edgeReader = usersets.New(d.SetCache, d.CacheGuard, s.readUserSet), d.SetSource, d.Primary
+	s.sets, s.setSource, s.edgeReader = usersets.New(d.SetCache, d.CacheGuard, usersets.Source{Whole: s.readUserSets, Some: s.readWritten}), d.SetSource, d.Primary
 	if direct, ok := d.SetSource.(store.RegisterReader); ok { // a wrapper around Primary would hide its store.MixedReader methods
 		s.edgeReader = direct
 	}
-	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, olderCount, olderEdge)
+	recent, edges, err := near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, near.OlderCount, olderEdge)
 	if err != nil {
 		return nil, err
 	}
+	s.counts, s.edges = near.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters)), edges
+	s.changes = changelog.Of(d.Cells, d.CacheGuard)
+	s.watches = s.changes != nil && s.sets != nil && fresh == t.nearFresh
 	if s.path, err = writepath.Start(committer{s}, d.Clock, cfg.Writes, hooks.Hooks); err != nil {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers belong to no request; Close stops them
 	s.stop = stop
-	for _, work := range []func(context.Context){s.drain, s.clean, s.replaySpool, s.renew} {
+	for _, work := range []func(context.Context){s.drain, s.clean, s.replaySpool, s.sharePopular} {
 		s.workers.Go(func() { work(ctx) })
 	}
 	return s, nil
@@ -149,7 +158,7 @@ func (s *Service) Close(ctx context.Context) error {
 	s.stop()
 	s.workers.Wait()
 	if s.primaryGuard.Up() {
-		_ = s.remove(ctx, s.cleaner.take()) // after a failure, a later scan deletes these dirty rows
+		s.cleanQueued(ctx)
 	}
 	return err
 }

@@ -105,3 +105,34 @@ func TestHas_AnswersNewPagesFromTheUsersSet(t *testing.T) {
 		require.True(t, stale)
 	})
 }
+
+func TestHas_ALikeKeepsALargeSet(t *testing.T) {
+	t.Parallel()
+	onRig(t, true, func(t *testing.T, old *rig) {
+		noted := func(d *tier2.Deps, _ *batch.Config) {
+			p, _ := d.Primary.(countedPrimary)
+			d.SetSource, d.SetCache = p, simtest.NotedSets{Sets: simtest.Sets{Node: p.Node}}
+		}
+		reader, writer := startRig(t, old.world, 1, noted), startRig(t, old.world, 2, noted)
+		defer reader.close(t)
+		defer writer.close(t)
+		old.world.Mu.Lock()
+		for n := range 10_000 {
+			old.world.edges[likeOf(7, 1000+n)] = likes.Register{Liked: true, Clock: 1}
+		}
+		old.world.Mu.Unlock()
+		<-time.After(10 * time.Second)
+		reader.page(t, 1)
+		writer.like(t, likeOf(7, 990))
+		reader.took()
+		liked, _ := reader.page(t, 2000)
+		require.Len(t, liked, 50)
+		require.Empty(t, reader.took())
+		liked, _ = reader.page(t, 951)
+		require.Equal(t, []int{990, 1000}, liked)
+		require.NotContains(t, reader.took(), "set", "only the written edge is read")
+		liked, _ = reader.page(t, 951)
+		require.Equal(t, []int{990, 1000}, liked)
+		require.Empty(t, reader.took())
+	})
+}

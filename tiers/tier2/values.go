@@ -5,17 +5,12 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/store"
 )
 
 // count is a count in the in-process cache.
-type count struct {
-	store.CellValue
-	asOf int64 // time up to which the count is current, in Unix microseconds by the service's clock
-	// stored means that the count came directly from the primary.
-	stored bool
-	stale  bool
-}
+type count = near.Count
 
 // edge is an edge in the in-process cache.
 type edge struct {
@@ -24,8 +19,7 @@ type edge struct {
 	stale bool
 }
 
-func olderCount(a, b count) bool { return a.Before(b.CellValue) }
-func olderEdge(a, b edge) bool   { return a.YieldsTo(b.CellValue, true) }
+func olderEdge(a, b edge) bool { return a.YieldsTo(b.CellValue, true) }
 
 // gone is the version of an edge whose user is erased.
 const gone = math.MaxInt64
@@ -38,11 +32,11 @@ func clockOf(v store.CellValue) likes.Clock {
 	return likes.Clock(v.Version)
 }
 
-func (c count) answer(source likes.Source) likes.Count {
-	if c.stale {
+func answer(c *count, source likes.Source) likes.Count {
+	if c.Stale {
 		source = likes.FromStale
 	}
-	n := likes.Count{N: c.N, AsOf: time.UnixMicro(c.asOf).UTC(), Source: source}
+	n := likes.Count{N: c.N, AsOf: time.UnixMicro(c.AsOf).UTC(), Source: source}
 	if c.Version != 0 { // a count that was never written keeps the zero CountVersion
 		n.Version = likes.CountVersion{Epoch: c.Epoch, N: c.Version}
 	}

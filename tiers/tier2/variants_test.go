@@ -29,6 +29,9 @@ const (
 	noMargin        variant = "spooled operations do not step over the clocks' errors"
 	noSetLease      variant = "a user's set is stored without its lease"
 	missedDrop      variant = "rows are removed although the users' sets were not dropped"
+	unannounced     variant = "rows are removed although their counts were not announced"
+	noGaps          variant = "counts are kept across a gap in the log of changes"
+	youngLog        variant = "the log of changes is trusted right after a failover"
 )
 
 func (v variant) timing(near time.Duration) tier2.Timing {
@@ -86,5 +89,8 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{Rule: noMargin, With: "away+cut", Seed: 419},
 		{Rule: noSetLease, With: "stall", Seed: 589},
 		{Rule: missedDrop, With: "cut", Seed: 1757},
+		{Rule: unannounced, With: "cut", Seed: 2399},
+		{Rule: noGaps, With: "flush"},
+		{Rule: youngLog, With: "split", Seed: 1090},
 	})
 }

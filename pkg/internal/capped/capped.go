@@ -1,7 +1,6 @@
 // Package capped has hash tables of bounded size, for caches that are read many times per request.
 //
-// Such lookups spend most of their time waiting for memory. Unlike Go's maps, these tables can prefetch
-// the entries of many keys at once.
+// Such lookups spend most of their time waiting for memory. These tables keep an entry in one place.
 package capped
 
 import "hash/maphash"
@@ -36,11 +35,6 @@ func (m *Map[K, V]) Clear() {
 func (m *Map[K, V]) Len() int { return m.table.len }
 
 func (m *Map[K, V]) hash(key K) uint32 { return uint32(maphash.Comparable(m.seed, key)>>32) | 1 }
-
-// Prefetch loads the entries of n keys into the CPU cache. It needs no lock.
-func (m *Map[K, V]) Prefetch(n int, key func(int) K) {
-	Prefetch(n, func(i int) *Slot[K, V] { return m.table.Home(m.hash(key(i))) })
-}
 
 // Get returns a key's value.
 func (m *Map[K, V]) Get(key K) (V, bool) {

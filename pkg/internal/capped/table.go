@@ -1,10 +1,5 @@
 package capped
 
-import (
-	"sync/atomic"
-	"unsafe"
-)
-
 // Table is a bounded hash table with linear probing. A lookup accesses one place in memory, compared with six for a
 // Go map with an LRU list. A full table evicts a key that has not been used recently, chosen by the CLOCK algorithm.
 // The caller supplies the hashes, which must not be 0.
@@ -12,8 +7,6 @@ type Table[K comparable, V any] struct {
 	most, len int
 	slots     []Slot[K, V]
 	hand      uint32
-	// shared points to the current slots slice, so that [Table.Home] can read it without a lock.
-	shared atomic.Pointer[[]Slot[K, V]]
 }
 
 // golden is 2^32 divided by the golden ratio. Its multiples are spread evenly over the range of uint32.
@@ -32,30 +25,17 @@ type Slot[K comparable, V any] struct {
 // Reset empties the table and sets the maximum number of keys, which must be at least 1. Call Reset before first use.
 func (t *Table[K, V]) Reset(most int) {
 	t.most, t.len = most, 0
-	t.allocate(1)
+	t.slots = make([]Slot[K, V], 1)
 }
 
 // Len returns the number of keys.
 func (t *Table[K, V]) Len() int { return t.len }
-
-// Home returns the slot to [Prefetch] before a lookup. It needs no lock.
-func (t *Table[K, V]) Home(hash uint32) *Slot[K, V] {
-	slots := *t.shared.Load()
-	return &slots[scale(hash, len(slots))]
-}
 
 // home returns where the search for a hash begins.
 func (t *Table[K, V]) home(hash uint32) int { return scale(hash, len(t.slots)) }
 
 // scale maps a hash to the range [0, n).
 func scale(hash uint32, n int) int { return int(uint64(hash) * uint64(n) >> 32) } //nolint:gosec // the result is below n
-
-// allocate replaces the slots by n empty ones.
-func (t *Table[K, V]) allocate(n int) {
-	slots := make([]Slot[K, V], n)
-	t.slots = slots
-	t.shared.Store(&slots)
-}
 
 func (t *Table[K, V]) next(i int) int {
 	if i++; i == len(t.slots) {
@@ -75,14 +55,19 @@ func (t *Table[K, V]) find(hash uint32, key K) int {
 
 // Get returns a key's slot, nil if there is none. The pointer is valid until the next change.
 func (t *Table[K, V]) Get(hash uint32, key K) *Slot[K, V] {
-	s := &t.slots[t.find(hash, key)]
-	if s.hash == 0 {
-		return nil
-	}
-	if !s.used { // avoid needless writes, which invalidate other cores' cache lines
+	s := t.Peek(hash, key)
+	if s != nil && !s.used { // avoid needless writes, which invalidate other cores' cache lines
 		s.used = true
 	}
 	return s
+}
+
+// Peek is like Get, but does not count as a use.
+func (t *Table[K, V]) Peek(hash uint32, key K) *Slot[K, V] {
+	if s := &t.slots[t.find(hash, key)]; s.hash != 0 {
+		return s
+	}
+	return nil
 }
 
 // Add inserts a key, which must not be in the table yet.
@@ -90,9 +75,9 @@ func (t *Table[K, V]) Add(hash uint32, key K, value V) {
 	if t.len == t.most {
 		t.evict()
 	}
-	if full := t.most + t.most/2 + 1; 2*(t.len+1) >= len(t.slots) && len(t.slots) < full {
+	if full := t.most + t.most/4 + 1; 3*(t.len+1) >= 2*len(t.slots) && len(t.slots) < full {
 		old := t.slots
-		t.allocate(min(2*len(old)+2, full))
+		t.slots = make([]Slot[K, V], min(2*len(old)+2, full))
 		for _, s := range old {
 			if s.hash != 0 {
 				t.slots[t.find(s.hash, s.key)] = s
@@ -132,29 +117,4 @@ func (t *Table[K, V]) remove(gap int) {
 	}
 	t.slots[gap] = Slot[K, V]{}
 	t.len--
-}
-
-// Prefetch loads n slots into the CPU cache. The loads overlap, whereas lookups would wait for memory one by one.
-func Prefetch[K comparable, V any](n int, slot func(int) *Slot[K, V]) {
-	var batch [64]*Slot[K, V]
-	for from := 0; n > 1 && from < n; from += len(batch) {
-		slots := batch[:min(len(batch), n-from)]
-		for i := range slots {
-			slots[i] = slot(from + i)
-		}
-		touch(slots)
-	}
-}
-
-// touch reads the first and the last byte of each slot. It needs no lock, because the values do not matter. It returns
-// their sum only to keep the compiler from removing the reads.
-//
-//go:norace
-//go:noinline
-func touch[K comparable, V any](slots []*Slot[K, V]) (sum byte) {
-	for _, s := range slots {
-		b := unsafe.Slice((*byte)(unsafe.Pointer(s)), unsafe.Sizeof(*s)) //nolint:gosec // the slice covers only the slot
-		sum += b[0] + b[len(b)-1]
-	}
-	return sum
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/preload"
 	"likectl/pkg/visibility"
 )
 
@@ -28,24 +29,30 @@ select u, f.*, null, null, true from unnest($4::bigint[]) as u cross join latera
 
 // CatalogRows implements [visibility.RowSource] with one statement.
 func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items []visibility.Item, ties []visibility.Tie, err error) {
-	err = s.readCatalog(ctx, "read items, blocks and follows", catalogRowsStatement, func(p *params) {
-		encodeItems(p, q.Items)
-		p.int8s(len(q.BlocksOf), func(i int) int64 { return int64(q.BlocksOf[i]) })
-		p.int8s(len(q.FollowsOf), func(i int) int64 { return int64(q.FollowsOf[i]) })
-		p.int8(int64(q.Limit))
-		p.bool(s.divided.Load())
-	}, func(v [][]byte) {
-		user, of, id := likes.UserID(bigint(v[0])), likes.ItemType(smallint(v[1])), bigint(v[2])
-		if v[3] == nil {
-			ties = append(ties, visibility.Tie{User: user, Follow: boolean(v[5]), Type: of, Other: id})
-			return
-		}
-		items = append(items, visibility.Item{
-			Item: likes.Item{Type: of, ID: likes.ItemID(id)}, Owner: user,
-			Level: visibility.Level(smallint(v[3])), State: visibility.State(smallint(v[4])), HideCounts: boolean(v[5]), //nolint:gosec // the values were stored from these types
-		})
+	var rows preload.Rows
+	err = s.readCatalog(ctx, "read items, blocks and follows", catalogRowsStatement,
+		func(p *params) { s.encodeRowQuery(p, q) }, func(v [][]byte) { addCatalogRow(&rows, v) })
+	return rows.Items, rows.Ties, err
+}
+
+func (s *Store) encodeRowQuery(p *params, q visibility.RowQuery) {
+	encodeItems(p, q.Items)
+	p.int8s(len(q.BlocksOf), func(i int) int64 { return int64(q.BlocksOf[i]) })
+	p.int8s(len(q.FollowsOf), func(i int) int64 { return int64(q.FollowsOf[i]) })
+	p.int8(int64(q.Limit))
+	p.bool(s.divided.Load())
+}
+
+func addCatalogRow(to *preload.Rows, v [][]byte) {
+	user, of, id := likes.UserID(bigint(v[0])), likes.ItemType(smallint(v[1])), bigint(v[2])
+	if v[3] == nil {
+		to.Ties = append(to.Ties, visibility.Tie{User: user, Follow: boolean(v[5]), Type: of, Other: id})
+		return
+	}
+	to.Items = append(to.Items, visibility.Item{
+		Item: likes.Item{Type: of, ID: likes.ItemID(id)}, Owner: user,
+		Level: visibility.Level(smallint(v[3])), State: visibility.State(smallint(v[4])), HideCounts: boolean(v[5]), //nolint:gosec // the values were stored from these types
 	})
-	return items, ties, err
 }
 
 // CatalogRows implements [visibility.RowSource].

@@ -59,8 +59,12 @@ func TestSetGeneration_ChangesWhenAnEarlierReleaseRemovesDirtyRows(t *testing.T)
 	require.NoError(t, err)
 	require.NoError(t, r.Clean(ctx, []int64{rows[0].ID}))
 	require.Equal(t, first, generation())
-	require.NoError(t, r.Exec(ctx, "delete from cache_dirty"))
-	require.Equal(t, first+1, generation())
+	for _, earlier := range []string{"delete from cache_dirty", "update likectl_log set next = next"} {
+		before := generation()
+		require.NoError(t, r.Exec(ctx, earlier))
+		require.Greater(t, generation(), before)
+		require.WithinDuration(t, time.Now(), time.UnixMicro(generation()), time.Minute)
+	}
 }
 
 func TestJournal_ReportsEverythingAfterCrashRecovery(t *testing.T) {

@@ -16,7 +16,7 @@ var _ registry.Registry = (*Store)(nil)
 // writerColumn returns an extra select column that sets likectl.writer to [Config.Writer]. The database uses that
 // setting to reject writers that a migration has excluded.
 func (s *Store) writerColumn(local bool) string {
-	return fmt.Sprintf(", set_config('likectl.writer', %s, %t)", literal(cmp.Or(s.writer, "any")), local)
+	return fmt.Sprintf(", set_config('likectl.writer', %s, %t), set_config('likectl.announces', 'on', %[2]t)", literal(cmp.Or(s.writer, "any")), local)
 }
 
 // registryCall runs a statement for a [registry.Registry] method. It skips the read queue, because delayed heartbeats

@@ -12,36 +12,46 @@ const (
 	userSetStatement = "likectl_user_set"
 	// The ORDER BY clause makes the planner use the index of edges by user.
 	userSetSQL = `
-select item_type, item_id, liked, clock, liked_at, counter from edges
-where user_id = $1::bigint and counter between $2::smallint and $3::smallint order by item_type, item_id desc limit $4::bigint`
+select e.*, n from unnest($1::bigint[]) with ordinality as w(u, n) cross join lateral (
+	select item_type, item_id, liked, clock, liked_at, counter from edges
+	where user_id = w.u and counter between $2::smallint and $3::smallint order by item_type, item_id desc limit $4::bigint) e`
 )
 
 var _ store.UserSets = (*Store)(nil)
 
 // UserSet implements [store.UserSets].
 func (s *Store) UserSet(ctx context.Context, c likes.Counter, user likes.UserID, limit int) ([]store.SlotEdge, error) {
-	return s.userEdges(ctx, c, c, user, limit)
+	var out [1][]store.SlotEdge
+	err := s.userEdges(ctx, c, c, []likes.UserID{user}, limit, out[:])
+	return out[0], err
 }
 
 // UserEdges implements [store.SetSource].
 func (s *Store) UserEdges(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error) {
-	return s.userEdges(ctx, 0, math.MaxInt16, user, limit)
+	var out [1][]store.SlotEdge
+	err := s.userEdges(ctx, 0, math.MaxInt16, []likes.UserID{user}, limit, out[:])
+	return out[0], err
 }
 
-func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, user likes.UserID, limit int) (all []store.SlotEdge, err error) {
-	err = s.read(ctx, "read a user's edges", userSetStatement, func(p *params) {
-		p.int8(int64(user))
+// UsersEdges is UserEdges for several users, with one statement.
+func (s *Store) UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge) error {
+	return s.userEdges(ctx, 0, math.MaxInt16, users, limit, out)
+}
+
+func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, users []likes.UserID, limit int, out [][]store.SlotEdge) error {
+	clear(out)
+	return s.read(ctx, "read a user's edges", userSetStatement, func(p *params) {
+		p.int8s(len(users), func(i int) int64 { return int64(users[i]) })
 		p.int2(int16(first))
 		p.int2(int16(last))
 		p.int8(int64(limit))
 	}, func(row [][]byte) {
-		item := likes.Item{Type: likes.ItemType(smallint(row[0])), ID: likes.ItemID(bigint(row[1]))}
-		all = append(all, store.SlotEdge{
-			Edge:     likes.Edge{Counter: likes.Counter(smallint(row[5])), Item: item, User: user},
+		i, item := bigint(row[6])-1, likes.Item{Type: likes.ItemType(smallint(row[0])), ID: likes.ItemID(bigint(row[1]))}
+		out[i] = append(out[i], store.SlotEdge{
+			Edge:     likes.Edge{Counter: likes.Counter(smallint(row[5])), Item: item, User: users[i]},
 			Register: likes.Register{Liked: boolean(row[2]), Clock: likes.Clock(bigint(row[3])), LikedAt: timestamp(row[4])},
 		})
 	})
-	return all, err
 }
 
 // SetGeneration implements [store.SetSource].

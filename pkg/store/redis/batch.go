@@ -5,8 +5,6 @@ import (
 	"sync"
 
 	driver "github.com/redis/go-redis/v9"
-
-	"likectl/pkg/store"
 )
 
 // batch holds the Redis commands for one call of a Store method, grouped by node. T holds the commands for one cache
@@ -33,25 +31,11 @@ type group[T any] struct {
 	ends []int
 }
 
-// split groups the keys by the node that owns them. For each key, it calls the set callback to prepare the commands, or
-// the fail callback if the node is unknown.
-func (b *batch[T]) split(ctx context.Context, s *Store, prefix string, keys []store.CellKey, set func(c *T, i int, key string), fail func(i int, err error)) {
-	b.splitNamed(ctx, s, len(keys), s.names(prefix, keys), set, fail)
-}
-
 // namer appends the Redis key of the i-th entry to b.
 type namer func(b []byte, i int) []byte
 
-func (s *Store) names(prefix string, keys []store.CellKey) namer {
-	return func(b []byte, i int) []byte {
-		if s.sharedCounter(keys[i]) != 0 {
-			return appendItemKey(b, prefix, keys[i].Item)
-		}
-		return appendKey(b, prefix, keys[i])
-	}
-}
-
-// splitNamed is like split, but takes the number of keys and a function that builds each key.
+// splitNamed groups keys by the node that owns them. For each key, it calls the set callback to prepare the commands, or
+// the fail callback if the node is unknown.
 func (b *batch[T]) splitNamed(ctx context.Context, s *Store, keys int, name namer, set func(c *T, i int, key string), fail func(i int, err error)) {
 	b.text, b.ends, b.used = b.text[:0], b.ends[:0], 0
 	for i := range keys {

@@ -32,7 +32,7 @@ type Config struct {
 	// Prefix starts every key, so that installations can share a Redis. It must not contain braces, which would put
 	// all keys in one slot.
 	Prefix string
-	// MaxConns limits the connections to each node, and is at least 1. Key tracking may use one extra connection.
+	// MaxConns limits the connections to each node, and is at least 1.
 	MaxConns int
 	// Timeout limits a whole call, including the wait for a connection. It must be at least 1 ms.
 	Timeout time.Duration
@@ -40,6 +40,7 @@ type Config struct {
 	// be at least [youngTTL].
 	CounterTTL, RecentTTL time.Duration
 	// KeyPerItem stores all counts of an item under one key. All processes that share a Prefix must use the same value.
+	// Without it, [Store.ChooseLayout] decides.
 	KeyPerItem bool
 	// Logger gets warnings; nil discards them.
 	Logger *slog.Logger

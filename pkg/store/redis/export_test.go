@@ -15,11 +15,14 @@ const (
 
 // Settle makes every history that is known now an old one, as if time had passed.
 func (s *Store) Settle() {
+	if h := s.servers.Load(); h != nil {
+		s.servers.Store(&history{label: h.label, since: h.since.Add(-unsettledFor)})
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, n := range s.nodes {
 		if h := n.seen.Load(); h != nil {
-			n.seen.Store(&history{label: h.label, since: h.since.Add(-trackedFrom)})
+			n.seen.Store(&history{label: h.label, since: h.since.Add(-unsettledFor)})
 		}
 	}
 }
@@ -35,7 +38,7 @@ func (s *Store) Mislabel(label string) {
 
 // Key is the name of a cell in Redis.
 func (s *Store) Key(k store.CellKey) string {
-	return string(s.names(s.cfg.Prefix, []store.CellKey{k})(nil, 0))
+	return string(s.layout().names(s.cfg.Prefix, []store.CellKey{k})(nil, 0))
 }
 
 // TTL returns a value's time to live.

@@ -16,13 +16,13 @@ import (
 type getCell struct {
 	key  string
 	edge bool
-	// shared is the counter to read if all counts of the item share one hash (Config.KeyPerItem), and 0 otherwise. A call
+	// shared is the counter to read if all counts of the item share one hash, and 0 otherwise. A call
 	// reads each such hash only once. The field named first points to the getCell whose command reads it.
 	shared  likes.Counter
 	first   *getCell
 	counter *driver.StringCmd
 	fields  *driver.StringSliceCmd
-	item    *driver.MapStringStringCmd // a map, so that it also parses RESP 3 replies on the key tracking connection
+	item    *driver.MapStringStringCmd
 }
 
 func (s *Store) newGet() *getCell {
@@ -54,18 +54,13 @@ func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKe
 	clear(out)
 	b := s.gets.Get().(*batch[getCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.gets.Put(b)
-	b.split(limited, s, prefix, keys,
+	l := s.layout()
+	b.splitNamed(limited, s, len(keys), l.names(prefix, keys),
 		func(c *getCell, i int, key string) {
-			c.key, c.edge, c.shared = key, keys[i].User != 0, s.sharedCounter(keys[i])
+			c.key, c.edge, c.shared = key, keys[i].User != 0, l.sharedCounter(keys[i])
 		},
 		func(i int, err error) { out[i].Err = readErr("cluster", err) })
-	b.run(func(g *group[getCell]) {
-		if store.IsRepeated(ctx) {
-			s.getTracked(ctx, g, keys, out)
-		} else {
-			s.get(limited, g, out)
-		}
-	})
+	b.run(func(g *group[getCell]) { s.get(limited, g, out) })
 }
 
 // readInHistory sends INFO replication and the group's read commands in one pipeline. It returns the node's replication

@@ -46,7 +46,6 @@ type node struct {
 	needsRecheck atomic.Bool
 	// oneKeyUntil is the Unix time until which scripts are sent with one key each.
 	oneKeyUntil atomic.Int64
-	tracker     tracker
 }
 
 // known returns the node's cached replication id, or nil if the id must be read from the node first.

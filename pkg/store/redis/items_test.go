@@ -52,11 +52,9 @@ func TestKeyPerItem_CountersAreIndependentCells(t *testing.T) {
 					}
 				},
 				"": func(t *rapid.T) {
-					tracked := make([]store.Cell, len(keys))
-					s.Get(store.Repeated(t.Context()), keys, tracked)
-					require.Equal(t, s.get(keys...), tracked)
+					got := s.get(keys...)
 					for i, k := range keys {
-						require.Equal(t, m.get(k), tracked[i], "%v", k)
+						require.Equal(t, m.get(k), got[i], "%v", k)
 					}
 				},
 			})

@@ -20,7 +20,7 @@ const keysPerScript = 64
 type putCell struct {
 	key, text string
 	ttl       int64  // milliseconds
-	kind      string // "u" for an unlike, the field name for a count in an item's hash, or else empty
+	kind      string // "u" for an unlike, "d" to delete the key, the field name for a count in an item's hash, or else empty
 	baseTTL   time.Duration
 	err       error
 }
@@ -52,18 +52,23 @@ func (s *Store) putCells(ctx context.Context, prefix, how, field string, keys []
 	defer cancel()
 	b := s.puts.Get().(*batch[putCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.puts.Put(b)
-	b.split(ctx, s, prefix, keys,
-		func(c *putCell, i int, key string) {
-			c.key, c.baseTTL = key, s.cfg.RecentTTL
-			if c.kind = counterField(s.sharedCounter(keys[i])); keys[i].User != 0 && values[i].N == 0 {
-				c.kind = "u"
-			}
-			if keys[i].User == 0 {
-				c.baseTTL = s.cfg.CounterTTL
-			}
-		},
-		func(i int, err error) { out[i] = writeErr("put", "cluster", err) })
-	b.run(func(g *group[putCell]) { s.put(ctx, g, field, how, values, out) })
+	l := s.layout()
+	l.write(prefix, keys, out, func(name namer, out []error) {
+		b.splitNamed(ctx, s, len(out), name,
+			func(c *putCell, i int, key string) {
+				if c.key, c.baseTTL, c.kind = key, s.cfg.RecentTTL, "d"; i >= len(keys) {
+					return
+				}
+				if c.kind = counterField(l.sharedCounter(keys[i])); keys[i].User != 0 && values[i].N == 0 {
+					c.kind = "u"
+				}
+				if keys[i].User == 0 {
+					c.baseTTL = s.cfg.CounterTTL
+				}
+			},
+			func(i int, err error) { out[i] = writeErr("put", "cluster", err) })
+		b.run(func(g *group[putCell]) { s.put(ctx, g, field, how, values, out) })
+	})
 }
 
 // put writes the cache entries that are on one node.
@@ -74,7 +79,9 @@ func (s *Store) put(ctx context.Context, g *group[putCell], field, how string, v
 		return
 	}
 	for _, i := range g.at {
-		g.text = appendValue(g.text, h.label, values[i])
+		if i < len(values) {
+			g.text = appendValue(g.text, h.label, values[i])
+		}
 		g.ends = append(g.ends, len(g.text))
 	}
 	all, from, young := string(g.text), 0, h.young(time.Now())
@@ -83,7 +90,8 @@ func (s *Store) put(ctx context.Context, g *group[putCell], field, how string, v
 		c.text, from = all[from:end], end
 		c.ttl = ttl(c.baseTTL, young).Milliseconds()
 	}
-	s.runPuts(ctx, g, &putMode{field: field, label: h.label, how: how})
+	mode := &putMode{field: field, label: h.label, how: how}
+	s.inBatches(g.node, len(g.at), func(keys int) bool { return s.runScripts(ctx, g, mode, keys) })
 	var errs shared
 	for n, i := range g.at {
 		if err := g.cells[n].err; err != nil {
@@ -92,15 +100,15 @@ func (s *Store) put(ctx context.Context, g *group[putCell], field, how string, v
 	}
 }
 
-// runPuts runs put.lua for a group's entries. It passes several keys per call to a standalone server, and one key per
-// call to a cluster. If a server rejects a multi-key call, as a cluster proxy does, runPuts falls back to single keys.
+// inBatches calls run with the number of keys to pass to each call of a script: several for a standalone server, and one
+// for a cluster. If a server rejects a multi-key call, as a cluster proxy does, inBatches falls back to single keys.
 // The fallback lasts only a minute, because the cause may have been temporary.
-func (s *Store) runPuts(ctx context.Context, g *group[putCell], mode *putMode) {
-	if len(g.at) == 1 || !s.standalone.Load() || time.Now().Unix() < g.node.oneKeyUntil.Load() {
-		s.runScripts(ctx, g, mode, 1)
-	} else if s.runScripts(ctx, g, mode, keysPerScript) {
-		g.node.oneKeyUntil.Store(time.Now().Add(time.Minute).Unix())
-		s.runScripts(ctx, g, mode, 1)
+func (s *Store) inBatches(n *node, entries int, run func(keys int) (anyRefused bool)) {
+	if entries == 1 || !s.standalone.Load() || time.Now().Unix() < n.oneKeyUntil.Load() {
+		run(1)
+	} else if run(keysPerScript) {
+		n.oneKeyUntil.Store(time.Now().Add(time.Minute).Unix())
+		run(1)
 	}
 }
 

@@ -1,8 +1,8 @@
 -- Offers a value to each of the cache entries KEYS, and removes a lease from them.
 -- ARGV: 1 field of the lease, empty without one; 2 label of the history; 3 'note' to fill an
 -- empty entry without a lease, and to renew the expiry of one that is written. Then for each
--- key: the text of the value, milliseconds to keep an entry that was empty, and 'u' for an unlike
--- or the counter's field in an item's hash (items.go).
+-- key: the text of the value, milliseconds to keep an entry that was empty, and 'u' for an unlike,
+-- 'd' to delete the key, or the counter's field in an item's hash (items.go).
 -- Values and leases with another label do not exist. Doing all of it twice is the same as once.
 local mark, label, note = ARGV[1], ARGV[2], ARGV[3] == 'note'
 local call, try, sub = redis.call, redis.pcall, string.sub
@@ -92,7 +92,7 @@ for i, cell in ipairs(KEYS) do
   local new, ttl, kind = ARGV[3 * i + 1], ARGV[3 * i + 2], ARGV[3 * i + 3]
   if kind == '' or kind == 'u' then
     kept[i], counters[i] = put(cell, new, ttl, kind == 'u'), ''
-  else
+  elseif kind ~= 'd' then
     kept[i], counters[i] = putShared(cell, new, ttl, kind), kind
   end
 end

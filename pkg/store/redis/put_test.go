@@ -1,8 +1,11 @@
 package redis_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
+	driver "github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/store"
@@ -34,4 +37,15 @@ func TestAServerThatRefusesSeveralKeysGetsThemOneByOne(t *testing.T) {
 	s.AssumeStandalone()
 	s.fill(value(1, 7), keys...)
 	s.holds(value(1, 7), keys...)
+}
+
+// runs returns how often a server has run a command during f.
+func runs(t *testing.T, server *driver.Client, command string, f func()) (n int) {
+	t.Helper()
+	require.NoError(t, server.ConfigResetStat(t.Context()).Err())
+	f()
+	_, calls, _ := strings.Cut(server.Info(t.Context(), "commandstats").Val(), "cmdstat_"+command+":calls=")
+	_, err := fmt.Sscanf(calls, "%d", &n)
+	require.NoError(t, err)
+	return n
 }

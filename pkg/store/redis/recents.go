@@ -36,7 +36,7 @@ func (r recents) Note(ctx context.Context, keys []store.CellKey, values []store.
 }
 
 func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
-	r.unlink(ctx, len(keys), r.names(r.prefix, keys), out)
+	r.unlink(ctx, len(keys), r.layout().names(r.prefix, keys), out)
 }
 
 // appliedSuffix ends the name of the hash field that stores [store.Beat.Applied]. The name starts with that of the

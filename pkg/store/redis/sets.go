@@ -5,23 +5,67 @@ import (
 	"context"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	driver "github.com/redis/go-redis/v9"
 
+	"likectl/pkg/internal/capped"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
 // The cached reactions of a user are one Redis string. It starts with the replication id label (see history.go). The
-// rest is either "v" followed by the data, or "m" followed by a lease id.
+// rest is a kind and a lease id, followed by the data unless the kind is "m", which stands for the lease itself.
+const (
+	// setKind accepts notes. youngSetKind does not, so that a set from just after a failover cannot outlive its short TTL.
+	setKind, youngSetKind = "w", "y"
+	setHeaderLen          = labelLen + 1 + len(store.MarkID{})
+	// maxSetBytes ends the growth of a set that is written to but never read.
+	maxSetBytes = 1 << 20
+	// A process keeps up to maxLargeSets bytes of the sets that exceed largeSet, and only asks whether they have changed.
+	largeSet, maxLargeSets = 1 << 10, 48 << 20
+)
+
+type largeSets struct {
+	mu    sync.Mutex
+	texts *capped.Map[likes.UserID, string]
+}
+
+func (l *largeSets) get(user likes.UserID) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	text, _ := l.texts.Get(user)
+	return text
+}
+
+func (l *largeSets) put(user likes.UserID, text string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.texts.Delete(user); len(text) > largeSet {
+		l.texts.Put(user, text)
+	}
+}
 
 var _ store.SetCache = (*Store)(nil)
 
-// putSetScript stores the entry ARGV[2] if the key still holds the lease ARGV[1]. ARGV[3] is the TTL in milliseconds.
-var putSetScript = driver.NewScript(`
-if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3]) end
-return 1`)
+// These scripts take one argument for each key, and then the shared arguments.
+const (
+	// putSetsScript stores each entry if its key still holds the lease. The last argument is the TTL in milliseconds.
+	putSetsScript = `
+for i, key in ipairs(KEYS) do
+  if redis.pcall('GET', key) == ARGV[#KEYS + 1] then redis.call('SET', key, ARGV[i], 'PX', ARGV[#KEYS + 2]) end
+end
+return 1`
+	// noteScript appends to each set that is below the size limit. It deletes anything else, including a lease.
+	noteScript = `
+for i, key in ipairs(KEYS) do
+  local kind = redis.pcall('GETRANGE', key, 12, 12)
+  local size = kind == '` + setKind + `' and redis.pcall('APPEND', key, ARGV[i])
+  if kind ~= '' and (type(size) ~= 'number' or size > tonumber(ARGV[#KEYS + 1])) then redis.call('DEL', key) end
+end
+return 1`
+)
 
 func appendUserKey(b []byte, prefix string, user likes.UserID) []byte {
 	return strconv.AppendInt(append(append(b, prefix...), "u:"...), int64(user), 10)
@@ -37,52 +81,158 @@ func (s *Store) byNode(ctx context.Context, users []likes.UserID, fail func(i in
 	b.run(func(g *group[string]) { run(ctx, g) })
 }
 
-// GetSets implements [store.SetCache].
+// GetSets implements [store.SetCache]. It makes a second round trip if a large set was replaced.
 func (s *Store) GetSets(ctx context.Context, users []likes.UserID, out []store.CachedSet) {
 	clear(out)
 	s.byNode(ctx, users, func(i int, err error) { out[i].Err = readErr("cluster", err) }, func(ctx context.Context, g *group[string]) {
-		gets := make([]*driver.StringCmd, len(g.at))
-		h, err := readInHistory(ctx, s, g, func(n int) driver.Cmder {
-			gets[n] = driver.NewStringCmd(ctx, "get", g.cells[n])
-			return gets[n]
-		})
-		var errs shared
-		for n, i := range g.at {
-			if err := cmp.Or(unlessMissing(gets[n].Err()), err); err != nil {
-				out[i].Err = s.readFailed(ctx, g.node, err, &errs)
-			} else if text := gets[n].Val(); h != nil && strings.HasPrefix(text, h.label+valueField) {
-				out[i].Data = text[labelLen+len(valueField):]
-			}
+		known := make([]string, len(users))
+		for _, i := range g.at {
+			known[i] = s.large.get(users[i])
+		}
+		for len(g.at) > 0 {
+			s.getSets(ctx, g, users, known, out)
+			clear(known)
 		}
 	})
+}
+
+// getSets reads the sets of one node. Of a known set it reads only new notes, and then the header, whose lease id shows
+// whether it is still the same set. It leaves in g the sets that must be read whole.
+func (s *Store) getSets(ctx context.Context, g *group[string], users []likes.UserID, known []string, out []store.CachedSet) {
+	rests, headers := make([]*driver.StringCmd, len(g.at)), make([]*driver.StringCmd, len(g.at))
+	g.cmds = g.cmds[:0]
+	h, infoErr := readInHistory(ctx, s, g, func(n int) driver.Cmder {
+		if known[g.at[n]] == "" {
+			rests[n] = driver.NewStringCmd(ctx, "get", g.cells[n])
+			return rests[n]
+		}
+		rests[n] = driver.NewStringCmd(ctx, "getrange", g.cells[n], len(known[g.at[n]]), maxSetBytes)
+		g.cmds, headers[n] = append(g.cmds, rests[n]), driver.NewStringCmd(ctx, "getrange", g.cells[n], 0, setHeaderLen-1)
+		return headers[n]
+	})
+	var errs shared
+	left := 0
+	for n, i := range g.at {
+		switch err := cmp.Or(unlessMissing(rests[n].Err()), infoErr); {
+		case headers[n] != nil && infoErr == nil && (err != nil || headers[n].Val() != known[i][:setHeaderLen]):
+			g.at[left], g.cells[left] = i, g.cells[n]
+			left++
+		case err != nil:
+			out[i].Err = s.readFailed(ctx, g.node, err, &errs)
+		default:
+			text := known[i] + rests[n].Val()
+			if out[i].Data = setData(text, h, setKind+youngSetKind); out[i].Data == "" {
+				text = ""
+			}
+			s.large.put(users[i], text)
+		}
+	}
+	g.at = g.at[:left]
+}
+
+// setData returns the data of an entry if it is of the given history and of one of the kinds, and otherwise "".
+func setData(text string, h *history, kinds string) string {
+	if h == nil || len(text) < setHeaderLen || text[:labelLen] != h.label || strings.IndexByte(kinds, text[labelLen]) < 0 {
+		return ""
+	}
+	return text[setHeaderLen:]
 }
 
 // LeaseSet implements [store.SetCache].
 func (s *Store) LeaseSet(ctx context.Context, user likes.UserID, lease store.MarkID) error {
-	return s.writeSet(ctx, user, func(ctx context.Context, c *driver.Client, key string, h *history) error {
-		return c.Set(ctx, key, h.label+markField(lease), markTTL).Err()
+	var out [1]store.CachedSet
+	s.TakeSets(ctx, []likes.UserID{user}, lease, out[:])
+	return out[0].Err
+}
+
+// TakeSets is like LeaseSet for several users, and returns the entries that the lease has replaced.
+func (s *Store) TakeSets(ctx context.Context, users []likes.UserID, lease store.MarkID, out []store.CachedSet) {
+	clear(out)
+	errs := make([]error, len(users))
+	s.writeSets(ctx, users, errs, func(ctx context.Context, g *group[string], h *history) {
+		swaps := make([]*driver.StringCmd, len(g.at))
+		now, _ := readInHistory(ctx, s, g, func(n int) driver.Cmder {
+			swaps[n] = driver.NewStringCmd(ctx, "set", g.cells[n], h.label+markField(lease), "px", markTTL.Milliseconds(), "get")
+			return swaps[n]
+		})
+		for n, i := range g.at {
+			if err := swaps[n].Err(); err != nil && wrongType(err) {
+				s.remove(ctx, g.client, []string{*g.cells[n]})
+			}
+			out[i].Data, errs[i] = setData(swaps[n].Val(), now, setKind), unlessMissing(swaps[n].Err())
+		}
 	})
+	for i, err := range errs {
+		out[i].Err = err
+	}
 }
 
 // PutSet implements [store.SetCache].
 func (s *Store) PutSet(ctx context.Context, user likes.UserID, lease store.MarkID, data string) error {
-	return s.writeSet(ctx, user, func(ctx context.Context, c *driver.Client, key string, h *history) error {
-		life := ttl(s.cfg.CounterTTL, h.young(time.Now()))
-		return putSetScript.Run(ctx, c, []string{key}, h.label+markField(lease), h.label+valueField+data, life.Milliseconds()).Err()
+	var out [1]error
+	s.PutSets(ctx, []likes.UserID{user}, lease, []string{data}, out[:])
+	return out[0]
+}
+
+// PutSets is like PutSet for several users.
+func (s *Store) PutSets(ctx context.Context, users []likes.UserID, lease store.MarkID, data []string, out []error) {
+	s.writeSets(ctx, users, out, func(ctx context.Context, g *group[string], h *history) {
+		kind, young := setKind, h.young(time.Now())
+		if young {
+			kind = youngSetKind
+		}
+		entry := func(i int) string { return h.label + kind + string(lease[:]) + data[i] }
+		s.runOnSets(ctx, g, out, putSetsScript, entry, h.label+markField(lease), ttl(s.cfg.CounterTTL, young).Milliseconds())
 	})
 }
 
-func (s *Store) writeSet(ctx context.Context, user likes.UserID, write func(context.Context, *driver.Client, string, *history) error) (failed error) {
-	s.byNode(ctx, []likes.UserID{user}, func(_ int, err error) { failed = writeErr("put", "cluster", err) }, func(ctx context.Context, g *group[string]) {
-		h, err := s.history(ctx, g.client, g.node)
-		if err == nil {
-			err = write(ctx, g.client, *g.cells[0], h)
+// NoteInSets appends a note to the data of each user's entry, or else removes the entry or lease.
+func (s *Store) NoteInSets(ctx context.Context, users []likes.UserID, notes []string, out []error) {
+	s.writeSets(ctx, users, out, func(ctx context.Context, g *group[string], _ *history) {
+		s.runOnSets(ctx, g, out, noteScript, func(i int) string { return notes[i] }, maxSetBytes)
+	})
+}
+
+// runOnSets runs a script for the sets of one node.
+func (s *Store) runOnSets(ctx context.Context, g *group[string], out []error, script string, arg func(i int) string, common ...any) {
+	s.inBatches(g.node, len(g.at), func(keys int) (anyRefused bool) {
+		g.cmds = g.cmds[:0]
+		for from := 0; from < len(g.at); from += keys {
+			to := min(from+keys, len(g.at))
+			args := []any{"eval", script, to - from}
+			for _, key := range g.cells[from:to] {
+				args = append(args, key)
+			}
+			for _, i := range g.at[from:to] {
+				args = append(args, arg(i))
+			}
+			g.cmds = append(g.cmds, driver.NewIntCmd(ctx, append(args, common...)...))
 		}
+		g.exec(ctx)
+		for n, i := range g.at {
+			out[i] = g.cmds[n/keys].Err()
+			anyRefused = anyRefused || out[i] != nil && refused(out[i])
+		}
+		return anyRefused
+	})
+}
+
+// writeSets calls write for each node, and translates the errors that it stores in out.
+func (s *Store) writeSets(ctx context.Context, users []likes.UserID, out []error, write func(context.Context, *group[string], *history)) {
+	s.byNode(ctx, users, func(i int, err error) { out[i] = writeErr("put", "cluster", err) }, func(ctx context.Context, g *group[string]) {
+		h, err := s.history(ctx, g.client, g.node)
 		if err != nil {
-			failed = s.writeFailed(ctx, "put", g.node, err, new(shared))
+			s.failAll(ctx, "put", g.node, g.at, out, err)
+			return
+		}
+		write(ctx, g, h)
+		var errs shared
+		for _, i := range g.at {
+			if out[i] != nil {
+				out[i] = s.writeFailed(ctx, "put", g.node, out[i], &errs)
+			}
 		}
 	})
-	return failed
 }
 
 // DropSets implements [store.SetCache].

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -21,6 +23,8 @@ type singleHook struct {
 	singleAddr bool
 	// standalone is set once the server is known not to be a cluster.
 	standalone *atomic.Bool
+	// masters receives a checksum of a cluster's masters, which changes with the failover of any node.
+	masters *atomic.Uint32
 }
 
 const slots = 16384
@@ -43,7 +47,9 @@ func (h singleHook) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
 			return next(ctx, cmd)
 		}
 		if single, err := h.detect(ctx, next, c); !single {
-			c.SetErr(err)
+			if c.SetErr(err); err == nil {
+				h.masters.Store(sumOfMasters(c.Val()))
+			}
 			return err
 		}
 		if !h.singleAddr {
@@ -80,6 +86,17 @@ func (h singleHook) detect(ctx context.Context, next driver.ProcessHook, cmd *dr
 func (h singleHook) saysStandalone(ctx context.Context) (bool, error) {
 	info, err := h.client.Info(ctx, "server").Result()
 	return err == nil && infoField(info, "redis_mode") != "cluster" && infoField(info, "server_mode") != "cluster", err
+}
+
+func sumOfMasters(ranges []driver.ClusterSlot) uint32 {
+	var masters []string
+	for _, r := range ranges {
+		if len(r.Nodes) > 0 {
+			masters = append(masters, r.Nodes[0].ID)
+		}
+	}
+	slices.Sort(masters)
+	return crc32.ChecksumIEEE([]byte(strings.Join(slices.Compact(masters), " ")))
 }
 
 func allSlots(addr string) []driver.ClusterSlot {

@@ -12,6 +12,7 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 
+	"likectl/pkg/internal/capped"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -35,6 +36,11 @@ type Store struct {
 
 	// standalone is set once the server is known not to be a cluster.
 	standalone atomic.Bool
+	// masters is a checksum of a cluster's masters. servers identifies them together with the log of changed counts.
+	masters atomic.Uint32
+	servers atomic.Pointer[history]
+	chosen  atomic.Pointer[layout]
+	large   largeSets
 
 	gets, marks, puts, drops sync.Pool
 }
@@ -61,6 +67,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 		base:  context.WithoutCancel(ctx),
 		sha:   driver.NewScript(putScript).Hash(),
 		nodes: make(map[string]*node),
+		large: largeSets{texts: capped.New[likes.UserID](maxLargeSets, func(text string) int { return len(text) })},
 	}
 	options := c.options(d)
 	if c.SentinelMaster != "" {
@@ -70,7 +77,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	}
 	s.client = driver.NewClusterClient(options)
 	s.client.OnNewNode(func(n *driver.Client) {
-		n.AddHook(singleHook{client: n, singleAddr: len(c.Addrs) == 1, standalone: &s.standalone})
+		n.AddHook(singleHook{client: n, singleAddr: len(c.Addrs) == 1, standalone: &s.standalone, masters: &s.masters})
 	})
 	s.gets.New = func() any { return &batch[getCell]{fresh: s.newGet} }
 	s.marks.New = func() any { return &batch[markCell]{fresh: s.newMark} }
@@ -135,7 +142,7 @@ func (s *Store) each(ctx context.Context, f func(context.Context, *driver.Client
 
 // Close closes the connections.
 func (s *Store) Close() error {
-	return errors.Join(s.client.Close(), s.closeTrackers(), s.sentinels.close())
+	return errors.Join(s.client.Close(), s.sentinels.close())
 }
 
 // String names the server, without user and password.

@@ -38,10 +38,10 @@ func (s *Store) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey,
 	defer cancel()
 	b := s.marks.Get().(*batch[markCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.marks.Put(b)
-	field := markField(id)
-	b.split(ctx, s, s.cfg.Prefix, keys,
+	field, l := markField(id), s.layout()
+	b.splitNamed(ctx, s, len(keys), l.names(s.cfg.Prefix, keys),
 		func(c *markCell, i int, key string) {
-			c.key, c.field = key, field+counterField(s.sharedCounter(keys[i]))
+			c.key, c.field = key, field+counterField(l.sharedCounter(keys[i]))
 		},
 		func(i int, err error) { out[i] = writeErr("mark", "cluster", err) })
 	b.run(func(g *group[markCell]) { s.mark(ctx, g, out) })
@@ -121,7 +121,7 @@ func (s *Store) newDrop() *dropCell {
 
 // Drop implements [store.Cells].
 func (s *Store) Drop(ctx context.Context, keys []store.CellKey, out []error) {
-	s.unlink(ctx, len(keys), s.names(s.cfg.Prefix, keys), out)
+	s.layout().write(s.cfg.Prefix, keys, out, func(name namer, out []error) { s.unlink(ctx, len(out), name, out) })
 }
 
 func (s *Store) unlink(ctx context.Context, keys int, name namer, out []error) {

@@ -13,6 +13,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -218,6 +219,7 @@ type applier struct {
 	layout     shard.Layout
 
 	sets      *usersets.Cache
+	changes   *changelog.Log
 	setSource store.SetSource
 
 	lanes   []*lane
@@ -266,9 +268,9 @@ func ownedIn(m *store.SlotMap, cluster int) (o owned) {
 func newApplier(n int, c Cluster, b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks, without omit) *applier {
 	p := &applier{
 		n: n, db: c.Database, guard: ladder.OrTrusted(c.Guard), topic: b.Topic, maps: c.Slots, always: ownedIn(&store.SlotMap{Home: b.Slots}, n), backs: b,
-		cacheGuard: ladder.OrTrusted(b.CacheGuard), dead: dead, sets: usersets.New(b.SetCache, b.CacheGuard, nil), setSource: c.Sets,
+		cacheGuard: ladder.OrTrusted(b.CacheGuard), dead: dead, sets: usersets.New(b.SetCache, b.CacheGuard, usersets.Source{}), setSource: c.Sets,
 		cfg: cfg, hooks: hooks, without: without, layout: b.logLayout(), parts: b.Log.Partitions(), intakes: map[int]*intake{}, looked: make([]bool, b.Log.Partitions()), leasing: make(chan struct{}, 1),
-		leasedAt: time.Now(), polledAt: time.Now(), lookups: make(chan struct{}, maxLookups),
+		leasedAt: time.Now(), polledAt: time.Now(), lookups: make(chan struct{}, maxLookups), changes: changelog.Of(b.Cells, b.CacheGuard),
 	}
 	p.lookupSize.Store(lookBack)
 	for range cfg.Lanes {

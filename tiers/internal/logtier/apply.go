@@ -395,9 +395,9 @@ func (s *Service) result(o *operation, bound int64) likes.Result {
 		r.Outcome = likes.Unchanged
 	}
 	if o.issued {
-		c := count{CellValue: valueOf(o.known.Count), asOf: o.known.asOf}
+		c := count{CellValue: valueOf(o.known.Count), AsOf: o.known.asOf}
 		c.N = o.count
-		r.Count = c.answer(likes.FromStore, bound)
+		r.Count = answer(&c, likes.FromStore, bound)
 	}
 	return r
 }

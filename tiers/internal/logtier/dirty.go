@@ -7,6 +7,7 @@ import (
 
 	"likectl/pkg/cells"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -119,6 +120,9 @@ func (s *sweeper) empty(ctx context.Context, rows []store.Dirty) (clean []int64,
 		}
 	}
 	if err := s.sets.Drop(ctx, usersets.UsersOf(edges)); err != nil {
+		return nil, err
+	}
+	if err := s.changes.Announce(ctx, changelog.AppendCounts(nil, counters)); err != nil {
 		return nil, err
 	}
 	return cells.Cleaned(rows, failed), err

@@ -11,7 +11,7 @@
 // # Flow
 //
 //	Apply       read snapshot and recents → clock → append → commit wait → recents → respond
-//	aggregator  lease → window → transaction (fence, edges, counts, offsets) → cache → heartbeat
+//	aggregator  lease → window → transaction (fence, edges, counts, offsets) → cache → announce → heartbeat
 //	Counts      in-process cache → Redis, if heartbeats are fresh → lease, snapshot, fill
 //	Has         the newest of recents, database, token and spool
 //

@@ -14,7 +14,7 @@ import (
 type Omit struct {
 	Redo, Unite, Lease, Applied bool // of an aggregator
 	Latest, Wait, After         bool // of an instance
-	Demand                      bool // a single item is enough for a user's set, a renewal, and a cached count in a snapshot
+	Demand                      bool // a single item is enough for a user's set, and a cached count in a snapshot
 }
 
 // omitted has the Omit of each Service that lacks a rule.
@@ -24,7 +24,7 @@ var omitted sync.Map
 func StartWithout(b Backends, own Own, contract likes.Contract, cfg Config, o Omit) (*Service, error) {
 	std := standard()
 	if o.Demand {
-		std.setItems, std.minRenewal, std.minCached = 1, 1, 1
+		std.setItems, std.minCached = 1, 1
 	}
 	s, err := start(b, own, contract, cfg, Hooks{}, std)
 	if o != (Omit{}) {

@@ -31,7 +31,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	var set usersets.Set
 	kind, read := &from.Near, false
 	if len(counters) > 1 || len(items) >= s.timing.setItems {
-		set, read = s.sets.Get(ctx, user, s.setGeneration())
+		set, read = s.sets.Get(ctx, user, s.setGeneration(), items)
 	}
 	if read {
 		kind = &from.Miss
@@ -46,7 +46,6 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		return
 	}
 	page := store.PageEdges(counters, user, items)
-	s.edges.Prefetch(len(page), func(i int) likes.Edge { return page[i] })
 	for i, e := range page {
 		if v, ok := s.inMemory(e, set, now); ok {
 			if m := s.checked(ctx, e, v, seen); m.Err == nil {
@@ -232,7 +231,7 @@ func (s *Service) registers(ctx context.Context, cluster int, keys []likes.Edge,
 // lastEdge returns the last known state of an edge while its database is down. If no reliable state is known, it returns
 // an error, never "not liked".
 func (s *Service) lastEdge(e likes.Edge, recent edge, set usersets.Set, cause error) near.Answer[edge] {
-	if set != "" && !recent.erased {
+	if set.Knows(e.Item) && !recent.erased {
 		if stored := edgeOf(set.Register(e)); stored.Version > recent.Version {
 			recent = stored
 		}

@@ -36,11 +36,12 @@ type lane struct {
 	due     time.Time   // when to retry the failed window
 	lingers time.Time   // the next window may collect records until this time
 
-	leftWait  pause          // backoff after a failed cache update
-	leftDue   time.Time      // when to retry the failed cache update
-	beaten    time.Time      // time of the last heartbeats
-	undropped []likes.UserID // users whose cached sets still need to be evicted
-	readers   sync.WaitGroup
+	leftWait    pause          // backoff after a failed cache update
+	leftDue     time.Time      // when to retry the failed cache update
+	beaten      time.Time      // time of the last heartbeats
+	undropped   []likes.UserID // users whose cached sets still need to be evicted
+	unannounced []store.Key    // counts that were published since the last announcement
+	readers     sync.WaitGroup
 	windowBuffers
 }
 

@@ -1,6 +1,7 @@
 package logtier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -61,7 +62,9 @@ func (l *lane) publishPending(ctx context.Context) {
 	if left == 0 {
 		l.leftDue = time.Time{}
 	}
-	slices.SortStableFunc(todo, func(a, b unpublished) int { return a.Compare(b.Key) })
+	if l.cacheGuard.Up() { // the backlog of an outage is long
+		slices.SortFunc(todo, func(a, b unpublished) int { return cmp.Or(a.Compare(b.Key), a.share.partition-b.share.partition) })
+	}
 	for some := range slices.Chunk(todo, putKeys) {
 		if !l.cacheGuard.Up() || l.readPending(ctx, some) != nil {
 			l.leftDue = time.Now().Add(l.leftWait.next())
@@ -118,8 +121,10 @@ func (l *lane) offer(ctx context.Context) bool {
 		l.hooks.published(l.n, len(errs), failed, began)
 		ok = ok && failed == 0
 	}
-	for _, u := range l.owners {
-		delete(u.share.left, u.Key)
+	for i, u := range l.owners {
+		if delete(u.share.left, u.Key); l.errs[i] == nil {
+			l.unannounced = append(l.unannounced, u.Key)
+		}
 	}
 	if ok {
 		l.leftDue = time.Time{}
@@ -164,6 +169,10 @@ func (l *lane) outdate(ctx context.Context) {
 // So beat uses the start of the last successful commit or lease renewal. Beat.Applied needs no such limit, because
 // applied records stay applied within an epoch.
 func (l *lane) beat(ctx context.Context) {
+	if time.Since(l.beaten) < beatEvery || !l.cacheGuard.Up() {
+		return
+	}
+	l.announce(ctx)
 	l.beats = l.beats[:0]
 	for _, s := range l.shares {
 		if len(s.left) > 0 || l.epoch == 0 || l.over {
@@ -177,7 +186,7 @@ func (l *lane) beat(ctx context.Context) {
 			l.beats = append(l.beats, store.Beat{Cluster: l.n, Partition: s.partition, At: at, Epoch: l.epoch, Applied: s.intake.applied(), SetRun: l.setRunOf(s)})
 		}
 	}
-	if len(l.beats) == 0 || time.Since(l.beaten) < beatEvery || !l.cacheGuard.Up() {
+	if len(l.beats) == 0 {
 		return
 	}
 	killpoint.Here("before beat")

@@ -30,11 +30,11 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 	}
 	var from Reads
 	bound := s.bound()
-	missing, places := near.UsePage(s.counts, counters, items, func(i int, k store.Key, v *count) bool {
+	missing, places := s.counts.Page(int64(s.setGeneration()), counters, items, func(i int, k store.Key, v *count) bool {
 		if !s.current(s.cluster(k.Item), v.CellValue) || len(seen) > 0 && !s.past(s.tokensOf(seen, k), v.CellValue) {
 			return false
 		}
-		out[i] = from.count(&from.Near, v.answer(likes.FromCache, bound))
+		out[i] = from.count(&from.Near, answer(v, likes.FromCache, bound))
 		return true
 	})
 	keys, at := missing[:0], places[:0]
@@ -74,14 +74,14 @@ func (s *Service) answerCount(k store.Key, a near.Answer[count], bound int64, fr
 		return likes.Count{Err: a.Err}
 	}
 	source, kind := likes.FromCache, &from.Hit
-	if a.Value.stored {
+	if a.Value.Stored {
 		source, kind = likes.FromStore, &from.Miss
 	}
-	c := a.Value.answer(source, bound)
+	c := answer(&a.Value, source, bound)
 	// Prefer a higher version from the in-process cache. Even if it was cached long ago, it is at least as fresh as the
 	// fetched count.
-	if v, _, ok := s.counts.Last(k); ok && a.Value.Before(v.CellValue) {
-		c = v.answer(likes.FromCache, bound)
+	if v, ok := s.counts.Last(k); ok && a.Value.Before(v.CellValue) {
+		c = answer(&v, likes.FromCache, bound)
 	}
 	return from.count(kind, c)
 }
@@ -139,11 +139,10 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 		return missing
 	}
 	got := s.getCounts(ctx, ask)
-	s.counts.Prefetch(len(at), func(n int) store.Key { return keys[at[n]] })
 	for n, v := range got {
 		i := at[n]
 		if v.Err == nil && v.Present && s.ofEpoch(s.cluster(keys[i].Item), v.CellValue) && !s.older(keys[i], v.CellValue) {
-			c := count{CellValue: v.CellValue, asOf: s.asOf(before[n], s.group(keys[i].Item), v.CellValue)}
+			c := count{CellValue: v.CellValue, AsOf: s.asOf(before[n], s.group(keys[i].Item), v.CellValue)}
 			out[i].Value = s.counts.Offer(keys[i], c, began)
 		} else {
 			missing = append(missing, i)
@@ -152,15 +151,9 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 	return missing
 }
 
-// renew refreshes popular counts in the in-process cache from Redis, until the context ends.
-func (s *Service) renew(ctx context.Context) {
-	ctx = store.Repeated(ctx)
-	s.counts.Renew(ctx, s.timing.minRenewal, func(keys []store.Key) { s.cached(ctx, keys, make([]near.Answer[count], len(keys))) })
-}
-
 // older reports whether this instance has already served a newer value.
 func (s *Service) older(k store.Key, v store.CellValue) bool {
-	last, _, ok := s.counts.Last(k)
+	last, ok := s.counts.Last(k)
 	return ok && v.Before(last.CellValue)
 }
 
@@ -182,8 +175,8 @@ func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out [
 	}
 	for i, k := range keys {
 		b.Values[i] = valueOf(rows[i])
-		out[i] = s.counts.Truth(k, count{CellValue: b.Values[i], asOf: s.asOf(before[i], parts[i], b.Values[i])}, began)
-		out[i].stored = true
+		out[i] = s.counts.Truth(k, count{CellValue: b.Values[i], AsOf: s.asOf(before[i], parts[i], b.Values[i])}, began)
+		out[i].Stored = true
 		b.Values[i] = baseOf(b.Values[i], s.Stripes)
 	}
 	if lease.Placed() {
@@ -198,7 +191,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 	ctx, cancel := context.WithTimeout(ctx, s.timing.readTimeout)
 	defer cancel()
 	if c, ok := s.cachedAbove(ctx, k, own); ok {
-		return from.count(&from.Hit, c.answer(likes.FromCache, s.bound()))
+		return from.count(&from.Hit, answer(&c, likes.FromCache, s.bound()))
 	}
 	cluster, part := s.cluster(k.Item), s.group(k.Item)
 	edges, parts := make([]likes.Edge, len(own)), make([]int, len(own))
@@ -214,9 +207,9 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 		return likes.Count{Err: notYet(err)}
 	}
 	c := count{CellValue: valueOf(rows[0].Count)}
-	c.asOf = s.asOf(before, part, c.CellValue)
+	c.AsOf = s.asOf(before, part, c.CellValue)
 	if known := s.counts.Truth(k, c, began); c.Before(known.CellValue) && s.past(own, known.CellValue) {
-		return from.count(&from.Miss, known.answer(likes.FromCache, s.bound()))
+		return from.count(&from.Miss, answer(&known, likes.FromCache, s.bound()))
 	}
 	if s.cache.Up() {
 		s.cache.Offer(ctx, &cells.Batch{Keys: []store.CellKey{store.CellOf(k)}, Values: []store.CellValue{baseOf(c.CellValue, s.Stripes)}})
@@ -227,7 +220,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 		return likes.Count{Err: err}
 	}
 	c.N += n
-	return from.count(&from.Miss, c.answer(likes.FromStore, s.bound()))
+	return from.count(&from.Miss, answer(&c, likes.FromStore, s.bound()))
 }
 
 // cachedAbove returns the cached count if its version shows that it includes the tokens' operations.
@@ -241,7 +234,7 @@ func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (co
 	if v.Err != nil || !v.Present || !s.ofEpoch(cluster, v.CellValue) || s.older(k, v.CellValue) || !s.past(own, v.CellValue) {
 		return count{}, false
 	}
-	c := s.counts.Offer(k, count{CellValue: v.CellValue, asOf: s.asOf(before, part, v.CellValue)}, began)
+	c := s.counts.Offer(k, count{CellValue: v.CellValue, AsOf: s.asOf(before, part, v.CellValue)}, began)
 	return c, s.past(own, c.CellValue)
 }
 
@@ -278,17 +271,17 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, of []int, ca
 	}
 	for n, v := range s.getCounts(ctx, ask) {
 		i := of[n]
-		best, at, ok := s.counts.Last(keys[i])
+		best, ok := s.counts.Last(keys[i])
 		if v.Err == nil && v.Present && (!ok || best.Before(v.CellValue)) {
-			best, at, ok = count{CellValue: v.CellValue}, time.Time{}, true
-			best.asOf = s.asOf(before[n], s.group(keys[i].Item), v.CellValue)
+			best, ok = count{CellValue: v.CellValue}, true
+			best.AsOf = s.asOf(before[n], s.group(keys[i].Item), v.CellValue)
 		}
 		if !ok {
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while its database is down: %w", keys[i].Item, cause)
 			continue
 		}
-		s.counts.Offer(keys[i], best, at) // keep the count as a stale fallback, in case Redis fails too
-		best.stored, best.stale = false, true
+		s.counts.Offer(keys[i], best, time.Time{}) // keep the count as a stale fallback, in case Redis fails too
+		best.Stored, best.Stale = false, true
 		out[i].Value = best
 	}
 }

@@ -56,7 +56,7 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 			out[i].EdgeAt = m.at[i]
 			if m.at[i].NoCount {
 				c := cached[store.KeyOf(edges[i])]
-				out[i].Count.N, out[i].Count.Version.N, out[i].asOf = c.N, c.Version, c.asOf
+				out[i].Count.N, out[i].Count.Version.N, out[i].asOf = c.N, c.Version, c.AsOf
 			} else {
 				out[i].asOf = s.asOf(m.seen[i], s.group(edges[i].Item), valueOf(m.at[i].Count))
 			}

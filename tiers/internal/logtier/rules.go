@@ -3,7 +3,6 @@ package logtier
 import (
 	"time"
 
-	"likectl/pkg/near"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -43,8 +42,6 @@ type timing struct {
 	// whether the user was erased or the log lost the record. The value must exceed the aggregators' normal lag. It must
 	// be below the contract's EdgeStaleness minus nearFresh, so that erasures become visible in time.
 	doubt time.Duration
-	// minRenewal is the minimum batch size for refreshing counts in the in-process cache in the background.
-	minRenewal int
 	// minCached is the minimum batch size for reading counts from the cache before an append. Below it, the round trip
 	// costs more than it saves.
 	minCached int
@@ -58,7 +55,7 @@ func standard() timing {
 		readTimeout: 2 * time.Second, learn: time.Second, maxCommitWait: 2 * time.Second, askEvery: 20 * time.Millisecond,
 		tries: 2, lastTries: 6, retryFrom: 100 * time.Millisecond,
 		spoolReserve: time.Second, recoverEvery: 200 * time.Millisecond, doubt: 1500 * time.Millisecond,
-		minRenewal: near.MinRenewal, minCached: 16, setItems: usersets.MinItems,
+		minCached: 16, setItems: usersets.MinItems,
 	}
 }
 

@@ -1,6 +1,7 @@
 package logtier
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -23,6 +24,7 @@ import (
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/backlog"
+	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -52,6 +54,9 @@ type Config struct {
 	NearBytes    int64
 	// NearFresh is the TTL of the in-process cache. The default and maximum is a second.
 	NearFresh time.Duration
+	// NearItems is the number of items whose counts are kept until they change, unless NearFresh is below its maximum. It
+	// defaults to NearCounters.
+	NearItems int
 }
 
 // Service is an instance of tier 3, 4 or 5.
@@ -77,7 +82,9 @@ type Service struct {
 	appendLanes int
 	notes       *batch.Batcher[note, struct{}]
 
-	counts       *near.Cache[store.Key, count]
+	counts       *near.Counts
+	changes      *changelog.Log
+	watches      bool // whether counts are kept until they change
 	edges        *near.Cache[likes.Edge, edge]
 	countFlights *near.Flights[store.Key, count]
 	edgeFlights  *near.Flights[likes.Edge, edge]
@@ -133,17 +140,20 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	if s.steps, err = newSteps(); err != nil {
 		return nil, err
 	}
-	s.sets = usersets.New(s.SetCache, s.CacheGuard, s.readUserSet)
-	s.counts, s.edges, err = near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, olderCount, olderEdge)
+	s.sets = usersets.New(s.SetCache, s.CacheGuard, usersets.Source{Whole: s.readUserSets, Some: s.readWritten})
+	recent, edges, err := near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, near.OlderCount, olderEdge)
 	if err != nil {
 		return nil, err
 	}
+	s.counts, s.edges = near.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters)), edges
+	s.changes = changelog.Of(s.Cells, s.CacheGuard)
+	s.watches = s.changes != nil && s.sets != nil && fresh == t.nearFresh
 	if err := s.openBatchers(cfg); err != nil {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers belong to no request; Close stops them
 	s.stop = stop
-	for _, work := range []func(context.Context){s.watch, s.watchLog, s.replaySpool, s.renew} {
+	for _, work := range []func(context.Context){s.watch, s.watchLog, s.replaySpool, s.sharePopular} {
 		s.workers.Go(func() { work(ctx) })
 	}
 	return s, nil

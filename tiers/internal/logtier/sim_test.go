@@ -81,7 +81,7 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant, tier int) *ru
 	}
 	simtest.Bubble(t, func(t *testing.T) {
 		r.world = newWorld(seed, f, broken, 1+r.rng.IntN(2))
-		r.sets = slices.Contains([]variant{noSetLease, missedDrop, oneSetRun}, broken) || broken == intact && seed%4 >= 2
+		r.sets = slices.Contains([]variant{noSetLease, missedDrop, oneSetRun, unannounced, noGaps}, broken) || broken == intact && seed%4 >= 2
 		if tier == 4 {
 			r.splitUp()
 		}
@@ -141,7 +141,7 @@ func (r *run) hire(t *testing.T, n int) {
 func start(t *testing.T, k *node, cfg logtier.AggregatorConfig, hooks logtier.AggregatorHooks, ends *sync.WaitGroup) *worker {
 	c := clock.New(uint16(100 + k.N)) //nolint:gosec // a few
 	b := logtier.Backends{
-		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: simtest.Cells{Node: k.Node}, Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
+		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: k.countCache(), Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
 		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: k.ofLog, SetCache: k.setCache(), Standby: k.standby.Load,
 	}
 	for _, db := range k.dbs {

@@ -1,11 +1,13 @@
 package logtier
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/usersets"
@@ -64,31 +66,49 @@ func (s *Service) setGeneration() usersets.Generation {
 	return 0
 }
 
-// readUserSet implements [usersets.Read].
-func (s *Service) readUserSet(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error) {
+// readUserSets reads the users' edges from all databases.
+func (s *Service) readUserSets(ctx context.Context, users []likes.UserID, limit int) []usersets.Edges {
+	read := func(cluster int) []usersets.Edges {
+		return usersets.Read(ctx, s.Clusters[cluster].Sets, func(ctx context.Context, ask func(context.Context) error) error {
+			return s.on(ctx, cluster, func(ctx context.Context, _ Database) error { return ask(ctx) })
+		}, users, limit)
+	}
 	if s.Stripes > 0 { // any database can answer: all use the same edge store and know the erased users
-		var edges []store.SlotEdge
-		cluster := shard.Stripe(user, len(s.Clusters))
-		err := s.on(ctx, cluster, func(ctx context.Context, _ Database) (err error) {
-			edges, err = s.Clusters[cluster].Sets.UserEdges(ctx, user, limit)
-			return err
-		})
-		return edges, err
+		return read(shard.Stripe(users[0], len(s.Clusters)))
 	}
-	home, parts := &s.slots.Map().Home, make([][]store.SlotEdge, len(s.Clusters))
-	err := s.each(func(cluster int) error {
-		return s.on(ctx, cluster, func(ctx context.Context, _ Database) (err error) {
-			parts[cluster], err = s.Clusters[cluster].Sets.UserEdges(ctx, user, limit)
-			return err
-		})
-	})
+	home, parts, all := &s.slots.Map().Home, make([][]usersets.Edges, len(s.Clusters)), make([]usersets.Edges, len(users))
+	_ = s.each(func(cluster int) error { parts[cluster] = read(cluster); return nil }) // each user has their own error
 	for cluster, part := range parts {
-		if len(part) >= limit { // return a truncated result unfiltered, so that the caller sees that the limit was reached
-			return part, err
+		for i, found := range part {
+			if len(found.All) < limit { // a truncated result stays unfiltered, so that the caller sees that the limit was reached
+				found.All = slices.DeleteFunc(found.All, func(e store.SlotEdge) bool { return home.Cluster(e.Item) != cluster })
+			}
+			all[i] = usersets.Edges{All: append(all[i].All, found.All...), Err: cmp.Or(all[i].Err, found.Err)}
 		}
-		parts[cluster] = slices.DeleteFunc(part, func(e store.SlotEdge) bool { return home.Cluster(e.Item) != cluster })
 	}
-	return slices.Concat(parts...), err
+	return all
+}
+
+// readWritten reads edges of one user. Unlike Database.Registers, it never misses a committed window.
+func (s *Service) readWritten(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+	at, parts := make([][]int, len(s.Clusters)), make([]int, len(edges))
+	for i, e := range edges {
+		c := s.cluster(e.Item)
+		at[c], parts[i] = append(at[c], i), s.partition(e)
+	}
+	return s.each(func(c int) error {
+		if len(at[c]) == 0 {
+			return nil
+		}
+		rows := make([]store.EdgeAt, len(at[c]))
+		err := s.edgesAt(ctx, c, near.Pick(edges, at[c]), near.Pick(parts, at[c]), rows)
+		for n, i := range at[c] {
+			if out[i] = rows[n].Register; rows[n].Erased {
+				return likes.ErasedError(edges[i].User)
+			}
+		}
+		return err
+	})
 }
 
 // inMemory returns an edge from its user's set or the in-process cache, whichever is newer. It reports

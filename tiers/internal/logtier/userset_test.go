@@ -2,6 +2,7 @@ package logtier_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -35,7 +36,19 @@ func (k *node) setCache() store.SetCache {
 	if !k.sets {
 		return nil
 	}
+	if k.broken == intact && k.Seed%8 != 7 {
+		return simtest.NotedSets{Sets: simtest.Sets{Node: k.Node}}
+	}
 	return slowSets{simtest.Sets{Node: k.Node, NoLease: k.broken == noSetLease, NoConfirm: k.broken == missedDrop}, k.On("stall")}
+}
+
+// countCache has a log of changed counts in runs with sets.
+func (k *node) countCache() store.Cells {
+	plain := simtest.Cells{Node: k.Node}
+	if k.sets && slices.Contains([]variant{intact, unannounced, noGaps}, k.broken) {
+		return simtest.Watched{Cells: plain, NoConfirm: k.broken == unannounced, NoGaps: k.broken == noGaps}
+	}
+	return plain
 }
 
 // slowSets delays fills, which would otherwise race a window in only one run of thousands.
@@ -52,9 +65,11 @@ func (s slowSets) PutSet(ctx context.Context, user likes.UserID, lease store.Mar
 }
 
 const (
-	noSetLease variant = "a user's set is stored without its lease"
-	missedDrop variant = "a failed drop of sets counts as done"
-	oneSetRun  variant = "sets outlive a takeover"
+	noSetLease  variant = "a user's set is stored without its lease"
+	missedDrop  variant = "a failed drop of sets counts as done"
+	oneSetRun   variant = "sets outlive a takeover"
+	unannounced variant = "a failed announcement of counts counts as done"
+	noGaps      variant = "counts are kept across a gap in the log of changes"
 )
 
 // likedOf100 returns which of 100 items from one on user 7 likes.

@@ -6,16 +6,13 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/store"
 )
 
 // count is a count in the in-process cache. Without stripes its version is a log offset, and the count includes all of
 // the item's records below that offset.
-type count struct {
-	store.CellValue
-	asOf          int64 // reference time up to which the count is current, in Unix microseconds; 0 if unknown
-	stored, stale bool
-}
+type count = near.Count
 
 // edge is an edge in the in-process cache. Its version is its clock.
 type edge struct {
@@ -26,16 +23,15 @@ type edge struct {
 	erased bool
 }
 
-func olderCount(a, b count) bool { return a.Before(b.CellValue) }
-func olderEdge(a, b edge) bool   { return a.Version < b.Version }
+func olderEdge(a, b edge) bool { return a.Version < b.Version }
 
 // answer converts c to a result, flagged as stale if it is older than bound.
-func (c count) answer(source likes.Source, bound int64) likes.Count {
-	if c.stale || c.asOf < bound {
+func answer(c *count, source likes.Source, bound int64) likes.Count {
+	if c.Stale || c.AsOf < bound {
 		source = likes.FromStale
 	}
 	return likes.Count{
-		N: c.N, AsOf: time.UnixMicro(c.asOf).UTC(), Source: source,
+		N: c.N, AsOf: time.UnixMicro(c.AsOf).UTC(), Source: source,
 		Version: likes.CountVersion{Epoch: c.Epoch, N: c.Version},
 	}
 }

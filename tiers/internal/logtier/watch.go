@@ -1,6 +1,7 @@
 package logtier
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -58,6 +59,7 @@ func (s *Service) look(ctx context.Context) {
 		all, err = s.Beats.Beats(ctx)
 		return err
 	})
+	s.followGenerations(all)
 	for _, b := range all {
 		if b.Cluster < 0 || b.Cluster >= len(s.beats) || b.Partition < 0 || b.Partition > s.parts {
 			continue // the heartbeat is from an earlier configuration with more databases or partitions
@@ -70,9 +72,23 @@ func (s *Service) look(ctx context.Context) {
 			*last = b
 		}
 	}
-	s.setState.Store(s.sumUpSets())
+	state := s.sumUpSets()
+	if s.setState.Store(state); s.watches && err == nil {
+		state = cmp.Or(state, new(setState))
+		s.counts.Poll(ctx, s.changes, int64(state.generation), state.asOf)
+	}
 	if s.hooks.Watched != nil && ctx.Err() == nil {
 		s.hooks.Watched(s.oldest(), err)
+	}
+}
+
+// followGenerations passes on the databases' set generations, which the sweepers' heartbeats carry. Call it before the
+// heartbeats make the cache trusted.
+func (s *Service) followGenerations(all []store.Beat) {
+	for _, b := range all {
+		if b.Partition == s.parts && s.sets != nil { // a heartbeat without a generation is itself from an earlier release
+			s.changes.FollowGeneration(cmp.Or(b.SetRun, b.At.UnixMicro()), s.Clock.Time())
+		}
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 func TestSet_Page(t *testing.T) {
 	post, comment, at := likes.Item{Type: 1, ID: 5}, likes.Item{Type: 2, ID: 5}, time.Unix(1e9, 0).UTC()
-	set := encode(1, []store.SlotEdge{
+	set := encode(1, "", []store.SlotEdge{
 		{Edge: likes.Edge{Counter: likes.Saves, Item: post}, Register: likes.Register{Liked: true, Clock: 7, LikedAt: at}},
 		{Edge: likes.Edge{Counter: likes.Likes, Item: comment}, Register: likes.Register{Clock: 8, LikedAt: at}},
 	})

@@ -1,8 +1,9 @@
 // Package usersets keeps all edges of each active user in the shared cache, so that any instance can answer has_liked
 // for a page of items without a database. Three rules keep a set correct:
 //
-//   - After a commit, the process that updates the cache also evicts the sets of the users who wrote.
-//   - A reader takes a cache lease before it reads the database, and stores the set only if it still has the lease. An
+//   - After a commit, the process that updates the cache also notes each edge in its user's set, or evicts the set.
+//     A note has no state, so its timing does not matter. A noted edge is read again only when a page needs it.
+//   - A reader takes a cache lease before it reads the database, and stores the set only if it still has the lease. A note or an
 //     eviction revokes the lease, so a read that races with a commit is not stored.
 //   - A set is used only in the [Generation] in which it was read. The generation changes whenever evictions may have
 //     been missed. No set is used while evictions are delayed.
@@ -11,7 +12,7 @@ package usersets
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
+	"maps"
 	"slices"
 	"time"
 
@@ -27,13 +28,16 @@ const (
 	// MinItems is the default minimum number of items for which a read of one counter uses the user's cached set.
 	MinItems = 5
 	// maxEdges is the size at which a user's set becomes too large to cache.
-	maxEdges = 2000
+	maxEdges = 25_000
+	// maxNotes is the number of notes above which a set is updated for any page. With more than maxReread notes, or after
+	// maxAge, it is read whole instead.
+	maxNotes, maxReread, maxAge = 64, 256, time.Hour
 	// maxLarge limits how many users are remembered as having too many edges to cache.
 	maxLarge = 1 << 16
 	// readTimeout is short enough that a request can still fall back to per-item lookups.
 	readTimeout = time.Second
 	// These batch sizes keep a round trip far below the cache's timeout.
-	getBatch, dropBatch = 64, 1024
+	getBatch, loadBatch, dropBatch = 64, 32, 1024
 )
 
 // Generation identifies a period in which no eviction of a set was missed. Zero means that sets must not be used.
@@ -51,24 +55,27 @@ type Feed interface {
 	Following() (since time.Time, current bool)
 }
 
-// Read is [store.UserEdges.UserEdges] over all databases.
-type Read func(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error)
-
 // Cache reads, fills and evicts user sets in the shared cache. It is safe for concurrent use. A nil Cache has no sets.
 type Cache struct {
-	shared store.SetCache
+	shared Editor
 	guard  ladder.Guard
-	read   Read
+	source Source
+	loads  *coalesce.Reader[wanted, Set]
 	gets   *coalesce.Reader[likes.UserID, store.CachedSet]
 	large  *lru.Cache[likes.UserID, struct{}]
 }
 
-// New returns a Cache, or nil if shared is nil. The read function may be nil if the caller only drops sets.
-func New(shared store.SetCache, guard ladder.Guard, read Read) *Cache {
+// New returns a Cache, or nil if shared is nil. The source may be zero if the caller reads no sets.
+func New(shared store.SetCache, guard ladder.Guard, source Source) *Cache {
 	if shared == nil {
 		return nil
 	}
-	c := &Cache{shared: shared, guard: ladder.OrTrusted(guard), read: read}
+	editor, ok := shared.(Editor)
+	if !ok {
+		editor = evicting{shared}
+	}
+	c := &Cache{shared: editor, guard: ladder.OrTrusted(guard), source: source}
+	c.loads = coalesce.New(2, loadBatch, c.load)
 	c.large, _ = lru.New[likes.UserID, struct{}](maxLarge) // fails only for a size below 1
 	// A user's set is on one Redis node, and one failed node must not open the circuit breaker for the whole cluster.
 	// So these calls are skipped while the breaker is open, but do not report failures to it.
@@ -79,36 +86,21 @@ func New(shared store.SetCache, guard ladder.Guard, read Read) *Cache {
 	return c
 }
 
-// Get returns a user's set, and whether it had to be read from the database. It returns "" if the user has too many
+// Get returns a set that knows the items, and whether it had to be read from the database. It returns "" if the user has too many
 // edges, or if a backend fails.
-func (c *Cache) Get(ctx context.Context, user likes.UserID, generation Generation) (set Set, read bool) {
+func (c *Cache) Get(ctx context.Context, user likes.UserID, generation Generation, items []likes.Item) (set Set, read bool) {
 	if c == nil || generation == 0 {
 		return "", false
 	}
 	if _, large := c.large.Get(user); large {
 		return "", false
 	}
-	if set, reached := c.cached(ctx, user); !reached || set != "" && Generation(set.word(0)) == generation {
+	if set, reached := c.cached(ctx, user); !reached || set.isOf(generation) && len(set.notes()) <= maxNotes*keyLen && set.Knows(items...) {
 		return set, false
 	}
-	var lease store.MarkID
-	_, _ = rand.Read(lease[:]) // never fails
-	if c.shared.LeaseSet(ctx, user, lease) != nil {
-		return "", false
-	}
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	edges, err := c.read(ctx, user, maxEdges)
-	if err != nil {
-		return "", false
-	}
-	if len(edges) >= maxEdges {
-		c.large.Add(user, struct{}{})
-		return "", false
-	}
-	set = encode(generation, edges)
-	_ = c.shared.PutSet(ctx, user, lease, string(set)) // on failure, the next Get tries again
-	return set, true
+	var loaded [1]Set
+	_ = c.loads.Read(ctx, []wanted{{user, generation}}, loaded[:]) // after an error there is no set
+	return loaded[0], loaded[0] != ""
 }
 
 func (c *Cache) cached(ctx context.Context, user likes.UserID) (set Set, reached bool) {
@@ -116,10 +108,7 @@ func (c *Cache) cached(ctx context.Context, user likes.UserID) (set Set, reached
 	if c == nil || !c.guard.Up() || c.gets.Read(ctx, []likes.UserID{user}, got[:]) != nil || got[0].Err != nil {
 		return "", false
 	}
-	if set = Set(got[0].Data); !set.wellFormed() {
-		return "", true
-	}
-	return set, true
+	return parse(got[0].Data), true
 }
 
 // Last returns a user's cached set even if it is outdated. It is the fallback while the database is down.
@@ -132,15 +121,34 @@ var errDown = likes.Errorf(likes.ErrUnavailable, "the cache is down")
 
 // Drop evicts the cached sets of the given users. After an error, some sets may remain cached.
 func (c *Cache) Drop(ctx context.Context, users []likes.UserID) error {
+	users = slices.Compact(slices.Sorted(slices.Values(users)))
+	return c.inBatches(len(users), func(from, to int, errs []error) { c.shared.DropSets(ctx, users[from:to], errs) })
+}
+
+// Note records in the cached sets that the edges were written. After an error, some sets may lack their notes.
+func (c *Cache) Note(ctx context.Context, writes []store.Write) error {
 	if c == nil {
 		return nil
 	}
-	for part := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(users))), dropBatch) {
+	keys := make(map[likes.UserID][]byte, len(writes))
+	for i := range writes {
+		e := writes[i].Edge
+		keys[e.User] = appendKey(keys[e.User], e)
+	}
+	users, notes := slices.Sorted(maps.Keys(keys)), make([]string, len(keys))
+	for i, user := range users {
+		notes[i] = string(keys[user])
+	}
+	return c.inBatches(len(users), func(from, to int, errs []error) { c.shared.NoteInSets(ctx, users[from:to], notes[from:to], errs) })
+}
+
+func (c *Cache) inBatches(n int, write func(from, to int, errs []error)) error {
+	for from := 0; c != nil && from < n; from += dropBatch {
 		if !c.guard.Up() {
 			return errDown
 		}
-		errs := make([]error, len(part))
-		c.shared.DropSets(ctx, part, errs)
+		errs := make([]error, min(n-from, dropBatch))
+		write(from, from+len(errs), errs)
 		if err := cmp.Or(errs...); err != nil {
 			return err
 		}

@@ -1,0 +1,77 @@
+package near
+
+import (
+	"context"
+	"time"
+
+	"likectl/pkg/store"
+)
+
+// ChangeLog is a short log in the shared cache that names the counts that have changed.
+type ChangeLog interface {
+	// Announce appends keys to the log. Call it after their entries in the shared cache were updated or evicted.
+	// Otherwise a reader could fetch an old entry after the report, and keep it.
+	Announce(ctx context.Context, keys []store.Key) error
+	// Changes returns the keys announced since the call that returned the cursor, and the next cursor. The result is
+	// incomplete if the cursor is empty, or if any announcement may be missing.
+	Changes(ctx context.Context, cursor string) (keys []store.Key, next string, complete bool, err error)
+}
+
+const (
+	// pollLasts is how long records are served after the start of a successful poll.
+	pollLasts = time.Second
+	// settleTime is the interval below which successive gaps in the log are expected to continue.
+	settleTime = 2 * time.Second
+)
+
+// watch is the result of the last successful poll.
+type watch struct {
+	cursor           string
+	generation, asOf int64
+	polled           time.Duration
+	// An era is a period in which no report was missed. It began at since, and the one before it at previous.
+	era             uint32
+	since, previous time.Duration
+}
+
+func (w *watch) current(generation int64, now time.Duration) bool {
+	return generation != 0 && generation == w.generation && now-w.polled < pollLasts
+}
+
+func (w *watch) covers(r *record, now time.Duration) bool {
+	return r.era == w.era && seconds(now) < r.expires
+}
+
+// settled reports whether the era is likely to last.
+func (w *watch) settled(now time.Duration) bool {
+	return now-w.since > settleTime || w.since-w.previous > settleTime
+}
+
+// Poll reads the log once, and invalidates the counts that it names. Only one goroutine may call it.
+//
+// The caller asserts that every change made before asOf has been announced, or else that the generation differs from
+// the last one. Generation 0 asserts nothing. While polls fail, counts expire with their TTL.
+func (c *Counts) Poll(ctx context.Context, log ChangeLog, generation int64, asOf time.Time) {
+	w, began := *c.watch.Load(), c.now()
+	keys, next, complete, err := log.Changes(ctx, w.cursor)
+	if err != nil {
+		return
+	}
+	now := c.now()
+	for _, k := range keys {
+		position := c.position(k.Counter)
+		p := c.lock(k.Item, position)
+		if slot := p.Peek(p.hash, p.key); slot != nil {
+			slot.Value.unchanged &^= 1 << (position % recordCounters)
+		}
+		*p.lastReport() = max(*p.lastReport(), now)
+		p.mu.Unlock()
+	}
+	if w.cursor = next; !complete || generation != 0 && generation != w.generation {
+		w.era, w.since, w.previous = w.era+1, now, w.since
+	}
+	if generation != 0 {
+		w.generation, w.asOf, w.polled = generation, asOf.UnixMicro(), began
+	}
+	c.watch.Store(&w)
+}

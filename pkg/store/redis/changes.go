@@ -1,0 +1,132 @@
+package redis
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	driver "github.com/redis/go-redis/v9"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// The log of changed counts is one hash. Readers create it, and poll it with a cursor of its id and the last number:
+//
+//	id           random, so that readers notice a log that was evicted, flushed or replaced
+//	servers      the replication id and the cluster's masters when it was created
+//	created      the time of that, in milliseconds
+//	first, last  the range of announcements that it still has, and their total size in the field bytes
+//	NUMBER       an announcement: the counter, type and id of each count
+
+const (
+	changeLen = 2 + 2 + 8
+	// maxLogBytes and maxLogEntries limit the log, and with that the cost of a poll.
+	maxLogBytes, maxLogEntries = 32768 * changeLen, 4096
+	// unsettledFor is how long the log is incomplete after a failover. For that long, writers may still use the old
+	// master, and the new one may hold outdated values; see history.go.
+	unsettledFor = youngFor + youngTTL + time.Second
+)
+
+// announceScript appends ARGV[1] and trims the log to the limits in ARGV[2] and ARGV[3]. If the announcement is empty or
+// cannot be stored, it deletes the log, which tells readers that anything may have changed.
+var announceScript = driver.NewScript(`
+local log, call = KEYS[1], redis.call
+local last = tonumber(redis.pcall('HGET', log, 'last') or '')
+if not last or ARGV[1] == '' or type(redis.pcall('HSET', log, last + 1, ARGV[1])) ~= 'number' then return call('DEL', log) end
+local first, bytes = tonumber(call('HGET', log, 'first')), call('HGET', log, 'bytes') + #ARGV[1]
+while bytes > tonumber(ARGV[2]) or last + 1 - first >= tonumber(ARGV[3]) do
+  bytes = bytes - #call('HGET', log, first)
+  call('HDEL', log, first)
+  first = first + 1
+end
+call('HSET', log, 'first', first, 'last', last + 1, 'bytes', bytes)
+return call('PEXPIRE', log, 86400000)`)
+
+// changesScript takes the cursor, the cluster's masters and an id for a new log. It returns the fields servers, the log's
+// age and the next cursor, followed by the new announcements if it has all of them.
+var changesScript = driver.NewScript(`
+local log, call = KEYS[1], redis.call
+local info, time = call('INFO', 'replication'), call('TIME')
+if not string.find(info, 'role:master', 1, true) then return redis.error_reply('READONLY it is a replica') end
+local servers, now = string.match(info, 'master_replid:(%x+)') .. ARGV[2], time[1] * 1000 + math.floor(time[2] / 1000)
+if redis.pcall('HGET', log, 'servers') ~= servers then
+  call('DEL', log)
+  call('HSET', log, 'id', ARGV[3], 'servers', servers, 'created', string.format('%.0f', now), 'first', 1, 'last', 0, 'bytes', 0)
+  call('PEXPIRE', log, 86400000)
+end
+local id, last = call('HGET', log, 'id'), call('HGET', log, 'last')
+local reply = {servers, string.format('%.0fms', now - call('HGET', log, 'created')), id .. ':' .. last}
+local of, seen = string.match(ARGV[1], '(%w+):(%d+)')
+if of == id and seen + 1 >= tonumber(call('HGET', log, 'first')) then
+  local new = {}
+  for n = seen + 1, tonumber(last) do new[#new + 1] = call('HGET', log, n) end
+  reply[4] = table.concat(new)
+end
+return reply`)
+
+func (s *Store) changesKey() []string { return []string{s.cfg.Prefix + "changed"} }
+
+// Announce implements near.ChangeLog.
+//
+//nolint:gosec // the conversions preserve all bits
+func (s *Store) Announce(ctx context.Context, keys []store.Key) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	keys = slices.Compact(slices.SortedFunc(slices.Values(keys), store.Key.Compare))
+	if len(keys)*changeLen > maxLogBytes {
+		keys = nil
+	}
+	b := make([]byte, 0, len(keys)*changeLen)
+	for _, k := range keys {
+		b = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(b, uint16(k.Counter)), uint16(k.Item.Type))
+		b = binary.BigEndian.AppendUint64(b, uint64(k.Item.ID))
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout)
+	defer cancel()
+	if err := announceScript.Run(ctx, s.client, s.changesKey(), b, maxLogBytes, maxLogEntries).Err(); err != nil {
+		s.failed(ctx, nil, err)
+		return likes.Errorf(likes.ErrUncertain, "announce changed counts in %s: %w", s, err)
+	}
+	return nil
+}
+
+// Changes implements near.ChangeLog.
+//
+//nolint:gosec // the conversions preserve all bits
+func (s *Store) Changes(ctx context.Context, cursor string) (keys []store.Key, next string, complete bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout)
+	defer cancel()
+	var reply []string
+	if _, err = s.client.MasterForKey(ctx, ""); err == nil { // this loads s.masters
+		reply, err = changesScript.Run(ctx, s.client, s.changesKey(), cursor, s.masters.Load(), rand.Text()).StringSlice()
+	}
+	if err != nil {
+		s.failed(ctx, nil, err)
+		return nil, "", false, likes.Errorf(likes.ErrUnavailable, "read changed counts in %s: %w", s, err)
+	}
+	// A new process knows only the log's age. After a flush, a running process knows that the servers are older.
+	age, _ := time.ParseDuration(reply[1])
+	servers := s.servers.Load()
+	if servers == nil || servers.label != reply[0] {
+		servers = &history{label: reply[0], since: time.Now().Add(-max(age, 0))}
+		s.servers.Store(servers)
+	}
+	if time.Since(servers.since) < unsettledFor {
+		return nil, "", false, nil
+	}
+	if len(reply) < 4 {
+		return nil, reply[2], false, nil
+	}
+	for b := range slices.Chunk([]byte(reply[3]), changeLen) {
+		if len(b) < changeLen {
+			return nil, reply[2], false, nil
+		}
+		item := likes.Item{Type: likes.ItemType(binary.BigEndian.Uint16(b[2:])), ID: likes.ItemID(binary.BigEndian.Uint64(b[4:]))}
+		keys = append(keys, store.Key{Counter: likes.Counter(binary.BigEndian.Uint16(b)), Item: item})
+	}
+	return keys, reply[2], true, nil
+}

@@ -1,0 +1,141 @@
+package redis_test
+
+import (
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/redis/standin"
+	containers "likectl/testcontainers"
+)
+
+// reader follows the log of changed counts.
+type reader struct {
+	cells
+	cursor string
+}
+
+func follow(s cells) *reader {
+	r := &reader{cells: s}
+	r.requireGap("a new reader")
+	r.requireGap("the servers may have just failed over")
+	r.Settle()
+	r.requireGap("the first cursor")
+	r.requireChanges()
+	return r
+}
+
+func (r *reader) poll() ([]store.Key, bool) {
+	keys, next, complete, err := r.Changes(r.Context(), r.cursor)
+	require.NoError(r, err)
+	r.cursor = next
+	return keys, complete
+}
+
+func (r *reader) requireGap(why string) {
+	r.Helper()
+	_, complete := r.poll()
+	require.False(r, complete, why)
+}
+
+// requireChanges announces each key, and expects exactly those.
+func (r *reader) requireChanges(want ...store.Key) {
+	r.Helper()
+	for _, k := range want {
+		require.NoError(r, r.Announce(r.Context(), []store.Key{k, k}))
+	}
+	keys, complete := r.poll()
+	require.True(r, complete)
+	require.Equal(r, want, keys)
+}
+
+var someCounts = []store.Key{{Counter: 200, Item: likes.Item{Type: 300, ID: math.MaxInt64}}, store.KeyOf(counter(1))}
+
+func TestChanges_AreCompleteOrSaySo(t *testing.T) {
+	test := func(t *testing.T, addrs []string) {
+		c := config(addrs...)
+		r := follow(open(t, c))
+		r.requireChanges(someCounts...)
+		var many []store.Key
+		for _, k := range counters(40_000) {
+			many = append(many, store.KeyOf(k))
+		}
+		for why, lose := range map[string]func() error{
+			"evicted":   func() error { return r.Client().Del(t.Context(), c.Prefix+"changed").Err() },
+			"too large": func() error { return r.Announce(t.Context(), many) },
+			"trimmed": func() error {
+				return errors.Join(r.Announce(t.Context(), many[:20_000]), r.Announce(t.Context(), many[20_000:]))
+			},
+		} {
+			require.NoError(t, lose())
+			r.requireGap(why)
+			r.requireChanges(someCounts...)
+		}
+	}
+	both(t, test)
+	embedded, err := standin.Start(t.Context())
+	require.NoError(t, err)
+	defer embedded.Close()
+	t.Run("embedded", func(t *testing.T) { test(t, []string{embedded.Addr()}) })
+}
+
+func TestChanges_ThroughAHalfReshardAndAFailover(t *testing.T) {
+	t.Parallel()
+	cluster, ctx := containers.StartRedisCluster(t), t.Context()
+	c := config(cluster.Addrs()...)
+	r, log := follow(settled(t, c)), c.Prefix+"changed"
+	masters := []string{cluster.MasterOf(t, log)}
+	for n := 1; len(masters) < 3; n++ {
+		if addr := cluster.MasterOf(t, strconv.Itoa(n)); !slices.Contains(masters, addr) {
+			masters = append(masters, addr)
+		}
+	}
+	from, to := direct(t, masters[0]), direct(t, masters[1])
+	slot := from.ClusterKeySlot(ctx, log).Val()
+	require.NoError(t, to.Do(ctx, "cluster", "setslot", slot, "importing", from.ClusterMyID(ctx).Val()).Err())
+	require.NoError(t, from.Do(ctx, "cluster", "setslot", slot, "migrating", to.ClusterMyID(ctx).Val()).Err())
+	r.requireChanges(someCounts...)
+	host, port := split(masters[1])
+	require.NoError(t, from.Migrate(ctx, host, port, log, 0, time.Minute).Err())
+	r.requireGap("the log is on another node")
+	r = follow(r.cells)
+	r.requireChanges(someCounts...)
+
+	replicated(t, r.cells)
+	cluster.KillNode(t, masters[2])
+	require.Eventually(t, func() bool {
+		_, next, complete, err := r.Changes(ctx, r.cursor)
+		return err == nil && !complete && next == ""
+	}, time.Minute, 10*time.Millisecond, "counts that were read from the old master of any slot may be outdated")
+}
+
+func TestLayouts_ChangeOverBesideAnEarlierRelease(t *testing.T) {
+	both(t, func(t *testing.T, addrs []string) {
+		c, k := config(addrs...), counter(1)
+		earlier, now := settled(t, c), settled(t, c)
+		fill := func(s cells, n int64) {
+			id := newMark()
+			s.mark(id, k)
+			s.put(id, value(n, n), k)
+			require.Equal(t, n, s.one(k).N)
+		}
+		fill(earlier, 1)
+		now.ChooseLayout(2 * c.CounterTTL)
+		require.Equal(t, c.Prefix+"i:1:1", now.Key(k))
+		fill(now, 2)
+		require.False(t, earlier.one(k).Present)
+		fill(earlier, 3)
+		now.ChooseLayout(c.CounterTTL)
+		require.EqualValues(t, 3, now.one(k).N, "the item's key has missed the write, and may not have expired")
+		now.Drop(t.Context(), []store.CellKey{k}, make([]error, 1))
+		now.ChooseLayout(2 * c.CounterTTL)
+		require.False(t, now.one(k).Present)
+	})
+}

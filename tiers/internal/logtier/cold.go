@@ -1,0 +1,46 @@
+package logtier
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/preload"
+	"likectl/pkg/store"
+)
+
+var _ preload.Counts = (*Service)(nil)
+
+// ColdItems implements [preload.Counts].
+func (s *Service) ColdItems(counters []likes.Counter, items []likes.Item) []likes.Item {
+	return s.counts.Cold(int64(s.setGeneration()), counters, items)
+}
+
+// ExpectCounts implements [preload.Counts]. It leaves the counts of slots that may have moved to [readAt].
+func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
+	q.Topic, q.Striped = s.Topic, s.Stripes > 0
+	q.Counted = slices.DeleteFunc(q.Counted, func(c *preload.Counted) bool {
+		c.Database, c.Partition = s.cluster(c.Item), s.group(c.Item)
+		return s.slots.Sure(c.Database) != nil
+	})
+	began, before := time.Now(), make([]freshness, len(q.Counted))
+	for i, c := range q.Counted {
+		before[i] = s.databaseFreshness(c.Database, c.Partition)
+	}
+	return func() {
+		for i, c := range q.Counted {
+			epoch := c.Values[0].Epoch
+			if s.slots.Behind(c.Database, epoch) || s.cluster(c.Item) != c.Database {
+				continue
+			}
+			s.newEpoch(c.Database, epoch)
+			for n, v := range c.Values {
+				s.counts.Load(store.Key{Counter: q.Counters[n], Item: c.Item}, count{CellValue: v, AsOf: s.asOf(before[i], c.Partition, v)}, began)
+			}
+		}
+		s.hooks.read(Counters, Reads{Miss: len(q.Counted) * len(q.Counters)})
+	}
+}
+
+func (s *Service) sharePopular(ctx context.Context) { s.counts.SharePopular(ctx, s.fetchCounts) }

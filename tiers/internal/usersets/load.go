@@ -1,0 +1,142 @@
+package usersets
+
+import (
+	"context"
+	"crypto/rand"
+	"sync"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/near"
+	"likectl/pkg/store"
+)
+
+// Editor is a [store.SetCache] that can keep a set across its user's writes, and handles several users in one round trip.
+type Editor interface {
+	store.SetCache
+	// TakeSets is like LeaseSet, and returns the entries that the lease has replaced.
+	TakeSets(ctx context.Context, users []likes.UserID, lease store.MarkID, out []store.CachedSet)
+	PutSets(ctx context.Context, users []likes.UserID, lease store.MarkID, data []string, out []error)
+	// NoteInSets appends to each entry's data, or else removes the entry or lease.
+	NoteInSets(ctx context.Context, users []likes.UserID, notes []string, out []error)
+}
+
+// evicting makes an Editor of any cache.
+type evicting struct{ store.SetCache }
+
+func (c evicting) TakeSets(ctx context.Context, users []likes.UserID, lease store.MarkID, out []store.CachedSet) {
+	for i, user := range users {
+		out[i].Err = c.LeaseSet(ctx, user, lease)
+	}
+}
+
+func (c evicting) PutSets(ctx context.Context, users []likes.UserID, lease store.MarkID, data []string, out []error) {
+	for i, user := range users {
+		out[i] = c.PutSet(ctx, user, lease, data[i])
+	}
+}
+
+func (c evicting) NoteInSets(ctx context.Context, users []likes.UserID, _ []string, out []error) {
+	c.DropSets(ctx, users, out)
+}
+
+// Source reads edges from all databases.
+type Source struct {
+	// Whole returns up to limit edges of each user.
+	Whole func(ctx context.Context, users []likes.UserID, limit int) []Edges
+	// Some reads the given edges of one user.
+	Some func(ctx context.Context, edges []likes.Edge, out []likes.Register) error
+}
+
+// Edges is the result of reading a user's edges.
+type Edges struct {
+	All []store.SlotEdge
+	Err error
+}
+
+// Read reads the users' edges from one database through its circuit breaker, with one statement if it can.
+func Read(ctx context.Context, db store.UserEdges, guard func(context.Context, func(context.Context) error) error, users []likes.UserID, limit int) []Edges {
+	out := make([]Edges, len(users))
+	if several, ok := db.(interface {
+		UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge) error
+	}); ok && len(users) > 1 {
+		found := make([][]store.SlotEdge, len(users))
+		err := guard(ctx, func(ctx context.Context) error { return several.UsersEdges(ctx, users, limit, found) })
+		for i := range out {
+			out[i] = Edges{found[i], err}
+		}
+		return out
+	}
+	var each sync.WaitGroup
+	for i, user := range users {
+		each.Go(func() {
+			out[i].Err = guard(ctx, func(ctx context.Context) (err error) {
+				out[i].All, err = db.UserEdges(ctx, user, limit)
+				return err
+			})
+		})
+	}
+	each.Wait()
+	return out
+}
+
+type wanted struct {
+	user       likes.UserID
+	generation Generation
+}
+
+// load takes leases on the users' sets, brings the sets up to date or reads them whole, and stores them.
+func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
+	var lease store.MarkID
+	_, _ = rand.Read(lease[:]) // never fails
+	users, taken := make([]likes.UserID, len(wants)), make([]store.CachedSet, len(wants))
+	for i, w := range wants {
+		users[i] = w.user
+	}
+	c.shared.TakeSets(ctx, users, lease, taken)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	var whole []int
+	var updates sync.WaitGroup
+	for i, w := range wants {
+		switch old := parse(taken[i].Data); {
+		case taken[i].Err != nil:
+		case old.isOf(w.generation) && len(old.notes()) <= maxReread*keyLen && time.Since(time.Unix(old.word(8), 0)) < maxAge:
+			updates.Go(func() { out[i] = c.updated(ctx, w, old) })
+		default:
+			whole = append(whole, i)
+		}
+	}
+	if len(whole) > 0 {
+		for n, found := range c.source.Whole(ctx, near.Pick(users, whole), maxEdges) {
+			if i := whole[n]; len(found.All) >= maxEdges {
+				c.large.Add(users[i], struct{}{})
+			} else if found.Err == nil {
+				out[i] = encode(wants[i].generation, "", found.All)
+			}
+		}
+	}
+	updates.Wait()
+	var loaded []likes.UserID
+	var data []string
+	for i, set := range out {
+		if set != "" {
+			loaded, data = append(loaded, users[i]), append(data, string(set))
+		}
+	}
+	c.shared.PutSets(ctx, loaded, lease, data, make([]error, len(loaded))) // on failure, the next Get tries again
+	return nil
+}
+
+// updated returns the set with its noted edges read again, or "" if that fails.
+func (c *Cache) updated(ctx context.Context, w wanted, old Set) Set {
+	written := old.written(w.user)
+	registers, edges := make([]likes.Register, len(written)), make([]store.SlotEdge, len(written))
+	if len(written) > 0 && c.source.Some(ctx, written, registers) != nil {
+		return ""
+	}
+	for i, e := range written {
+		edges[i] = store.SlotEdge{Edge: e, Register: registers[i]}
+	}
+	return encode(w.generation, old, edges)
+}

@@ -1,0 +1,67 @@
+package simtest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"likectl/pkg/store"
+)
+
+// ChangeLog is a simulated log of changed counts.
+type ChangeLog struct {
+	id            int
+	announcements [][]store.Key
+}
+
+// Watched is [Cells] with a log of changed counts. The log is so short that readers often miss a part.
+type Watched struct {
+	Cells
+	// NoConfirm reports a failed announcement as done. NoGaps hides gaps. NoWait trusts the log right after a failover.
+	NoConfirm, NoGaps, NoWait bool
+}
+
+const logLength, unsettled = 4, young + short + time.Second
+
+// ChooseLayout does nothing, because simulated counts have one layout.
+func (Watched) ChooseLayout(time.Duration) {}
+
+// Announce implements near.ChangeLog.
+func (c Watched) Announce(_ context.Context, keys []store.Key) error {
+	keys = slices.Clone(keys) // it may be performed later
+	err := c.Ask("announce", func(q *Master) {
+		if q.Log != nil {
+			q.Log.announcements = append(q.Log.announcements, keys)
+		}
+	})
+	if c.NoConfirm {
+		return nil
+	}
+	return err
+}
+
+// Changes implements near.ChangeLog.
+func (c Watched) Changes(_ context.Context, cursor string) (keys []store.Key, next string, complete bool, err error) {
+	var log ChangeLog
+	var promoted time.Time
+	if err := c.Ask("changes", func(q *Master) {
+		if q.Log == nil {
+			c.world.logs++
+			q.Log = &ChangeLog{id: c.world.logs}
+		}
+		log, promoted = *q.Log, q.promoted
+	}); err != nil {
+		return nil, "", false, err
+	}
+	if time.Since(promoted) < unsettled && !c.NoWait {
+		return nil, "", c.NoGaps, nil
+	}
+	var id, seen int
+	_, _ = fmt.Sscan(cursor, &id, &seen) // an empty cursor matches no log
+	next = fmt.Sprint(log.id, len(log.announcements))
+	if id != log.id || len(log.announcements)-seen > logLength {
+		return nil, next, c.NoGaps, nil
+	}
+	return slices.Concat(log.announcements[seen:]...), next, true, nil
+}

@@ -1,0 +1,36 @@
+package tier2
+
+import (
+	"context"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/preload"
+	"likectl/pkg/store"
+)
+
+var _ preload.Counts = (*Service)(nil)
+
+// generation is the generation of the counts in memory. They follow the same rules as the users' sets.
+func (s *Service) generation() int64 { return int64(s.setGeneration(likes.Epoch(s.epoch.Load()))) }
+
+// ColdItems implements [preload.Counts].
+func (s *Service) ColdItems(counters []likes.Counter, items []likes.Item) []likes.Item {
+	return s.counts.Cold(s.generation(), counters, items)
+}
+
+// ExpectCounts implements [preload.Counts].
+func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
+	began, asOf := time.Now(), s.clock.Time().UnixMicro()
+	return func() {
+		for _, c := range q.Counted {
+			for n, v := range c.Values {
+				s.newEpoch(v.Epoch)
+				s.counts.Load(store.Key{Counter: q.Counters[n], Item: c.Item}, count{CellValue: v, AsOf: asOf}, began)
+			}
+		}
+		s.hooks.read(Counters, Reads{Miss: len(q.Counted) * len(q.Counters)})
+	}
+}
+
+func (s *Service) sharePopular(ctx context.Context) { s.counts.SharePopular(ctx, s.fetchCounts) }
