@@ -11,9 +11,9 @@ trap clean_up EXIT
 long() { LIKECTL_TEST_LONG=1 go test -count=1 -vet=off -timeout 30m -p 1 -parallel 1 -v "$@"; }
 shuffled() { go test -count=2 -vet=off -timeout 30m -p 2 -shuffle=on "${race[@]}" -skip "$simulations" "$@"; }
 # Races between instances, regions and background jobs show when four copies of a test compete for the processor.
-contend() { # PACKAGE PATTERN ROUNDS; LIKECTL_ROUNDS and LIKECTL_TESTS replace the last two
+contend() { # PACKAGE PATTERN COUNT; the variables TESTS and ROUNDS replace the last two
   go test -c -vet=off -ldflags='-s -w' -o "$work/contending" "$1" && (cd "$1" && seq 4 |
-    xargs -P 4 -I{} "$work/contending" -test.timeout 30m -test.run "${LIKECTL_TESTS:-$2}" -test.count "${LIKECTL_ROUNDS:-$3}")
+    xargs -P 4 -I{} "$work/contending" -test.timeout 30m -test.run "${TESTS:-$2}" -test.count "${ROUNDS:-$3}")
 }
 
 shard_contention() { contend ./cmd/app 'Features|Region|Eras|Merge' 5; }
