@@ -80,7 +80,7 @@ func (p *Process) waitListening(ctx context.Context) error {
 func (p *Process) Stop() error {
 	_ = p.cmd.Process.Signal(syscall.SIGTERM) // fails if the process has already exited
 	select {
-	case <-p.done: //nolint:errcheck // the exit status does not affect the benchmark
+	case <-p.done: // the exit status does not affect the benchmark
 		return nil
 	case <-time.After(startStopTimeout):
 		return errors.Join(fmt.Errorf("%s did not end: it was killed", p.cmd.Path), p.cmd.Process.Kill())

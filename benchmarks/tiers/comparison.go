@@ -49,7 +49,7 @@ func compared(dataset, system string) string { return dataset + ", " + system }
 func (l *lab) comparisons() (parts []part) {
 	for _, name := range comparedDatasets {
 		c, d := &comparison{lab: l}, l.dataset(name)
-		all := []*contender{c.yardstick(inMemory, d), c.yardstick(ownSQL, d)}
+		all := append(make([]*contender, 0, 2+len(siteTiers)), c.yardstick(inMemory, d), c.yardstick(ownSQL, d))
 		for _, tier := range siteTiers {
 			all = append(all, c.tier(tier, d))
 		}

@@ -11,12 +11,13 @@ import (
 	"likectl/benchmarks/runner"
 )
 
+const edgeBytes runner.Traffic = "edges"
+
 const (
-	edgeBytes   runner.Traffic = "edges"
-	liveHeap                   = "live_heap_MB"
-	redisMemory                = "Redis_MB"
-	perMillion                 = "MB_per_million"
-	spaceSuffix                = " space"
+	liveHeap    = "live_heap_MB"
+	redisMemory = "Redis_MB"
+	perMillion  = "MB_per_million"
+	spaceSuffix = " space"
 )
 
 // space measures the size of edges in Postgres.

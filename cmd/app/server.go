@@ -122,7 +122,7 @@ func (s *Server) openTier(ctx context.Context, adopt bool) error {
 
 func (s *Server) openListeners(ctx context.Context) error {
 	cfg, log, metrics := s.cfg, s.log, s.metrics
-	gauges(metrics, s.tier)
+	gauges(metrics, s.tier) //nolint:contextcheck // a scrape reads them, long after this call
 	s.feedGauges()
 	metrics.Ladder(func() ladder.Status { return s.host.Serving().Ladder.Status() })
 	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.tier().Config.Tier) })

@@ -41,7 +41,7 @@ func TestLikesOfInvisibleItemsCanBeWithdrawn(t *testing.T) {
 			for _, item := range items {
 				backend.until(`{"likes":1,"saves":0}`, "GET", "/v1/count?counter_types=likes,saves&item_type=post&item_id="+item, "")
 			}
-			keys, err := backend.s.tier().Codec.Resolver.Keys(t.Context(), []ids.Name{{Kind: ids.Items, Text: "unregistered"}}, ids.Fresh)
+			keys, err := backend.s.tier().Codec.Keys(t.Context(), []ids.Name{{Kind: ids.Items, Text: "unregistered"}}, ids.Fresh)
 			require.NoError(t, err)
 			require.Equal(t, []int64{0}, keys)
 		})

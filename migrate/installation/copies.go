@@ -174,7 +174,7 @@ func (t *Tier) inAllRegions(ctx context.Context, f func(*copies.Region) error) e
 	}
 	err := call(t.ownCopies(ctx))
 	all.Wait()
-	return errors.Join(append(errs, err)...)
+	return errors.Join(errors.Join(errs...), err)
 }
 
 func (t *Tier) peerCopies(ctx context.Context, p *tier5.Peer) (*copies.Region, error) {

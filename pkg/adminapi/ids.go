@@ -48,13 +48,14 @@ func (c *Client) IDs(ctx context.Context) (ids.Codec, error) {
 // Keys implements [ids.Resolver].
 func (c *Client) Keys(ctx context.Context, names []ids.Name, mode ids.Mode) ([]int64, error) {
 	keys := make([]int64, len(names))
-	for from, to := 0, 0; from < len(names); from = to {
-		to = from + namesThatFit(names[from:])
+	for from := 0; from < len(names); {
+		to := from + namesThatFit(names[from:])
 		var answer []int64
 		if err := c.call(ctx, http.MethodPost, pathKeys, keysRequest{names[from:to], mode}, &answer); err != nil {
 			return keys, err
 		}
 		copy(keys[from:], answer)
+		from = to
 	}
 	return keys, nil
 }

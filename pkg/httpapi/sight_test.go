@@ -179,7 +179,7 @@ func TestSight_ARefusedCallReachesNoServiceAndCostsWhatAnyCallCosts(t *testing.T
 			a := f.do(req)
 			fmt.Fprintln(&all, i, call.method, a.status, a.header.Get("RateLimit-Policy"), a.header.Get("RateLimit"))
 		}
-		require.EqualValues(t, 2, f.service.calls, "item %s: only the unlike and the unsave", item)
+		require.Equal(t, 2, f.service.calls, "item %s: only the unlike and the unsave", item)
 		return all.String()
 	}
 	bubbletest.Run(t, func(t *testing.T) { // the quota refills over time

@@ -226,7 +226,7 @@ func (b *Backend) probe(ctx context.Context) {
 func (b *Backend) ask(ctx context.Context) error {
 	if b.probing != nil {
 		select {
-		case <-b.probing: //nolint:errcheck // the result of the earlier probe is out of date
+		case <-b.probing: // the result of the earlier probe is out of date
 			b.probing = nil
 		default:
 		}

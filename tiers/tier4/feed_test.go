@@ -104,15 +104,15 @@ func serveFeeds(t *testing.T, p *process) feeds {
 	p.opened.Go(ctx, "journal", func(ctx context.Context) { follower.FollowAll(ctx, readers, time.Second, quiet) })
 	guard, err1 := visibility.New(visibility.Config{Source: all, Rows: all, Journal: follower, Cache: time.Second, Stale: patience, MaxEntries: 1 << 18})
 	names, err2 := ids.Start(ids.Config{Store: all, Copy: all, Secret: func() [16]byte { return [16]byte{1} }, Absent: time.Second, Journal: follower})
-	tokens, text := auth.Default(secret), ids.Text{Users: true, Items: true}
-	tokens.TextUsers = true
+	tokens, limits, text := auth.Default(secret), httpapi.DefaultLimits(), ids.Text{Users: true, Items: true}
+	tokens.TextUsers, limits.RequestTimeout = true, patience
 	authority, err3 := auth.New(tokens)
 	versions, err4 := version.New(secret)
 	require.NoError(t, errors.Join(err1, err2, err3, err4))
 	p.opened.Push("text ids", names.Close)
 	api, err := httpapi.New(httpapi.Config{
 		Service: p.Service, Guard: guard, Catalog: all, IDs: ids.Codec{Text: text, Resolver: names}, Auth: authority, Versions: versions,
-		Types: likes.DefaultItemTypes(), Health: httpapi.NewHealth(quiet, nil), Limits: httpapi.DefaultLimits(), Logger: quiet,
+		Types: likes.DefaultItemTypes(), Health: httpapi.NewHealth(quiet, nil), Limits: limits, Logger: quiet,
 		Preload: preload.New(preload.Config{Source: all, Up: func() bool { return true }, Text: text, Names: names, Guard: guard, Counts: counts}),
 	})
 	require.NoError(t, err)
@@ -144,10 +144,10 @@ func (f feeds) page(n int) (string, map[string]int) {
 const feedPages = 100
 
 func (f feeds) stock() {
-	for first := 0; first < feedPages; first += 50 {
+	for first := 0; first < feedPages; first += 10 {
 		var items []string
 		var names []ids.Name
-		for page := first; page < first+50; page++ {
+		for page := first; page < first+10; page++ {
 			for i := range 20 {
 				level := []string{"private", "public"}[min(i, 1)]
 				items = append(items, fmt.Sprintf(`{"item_id":%q,"item_type":"post","owner_id":%q,"visibility":%q}`, uuid(20*page+i), uuid(2), level))
@@ -155,6 +155,7 @@ func (f feeds) stock() {
 			names = append(names, ids.Name{Kind: ids.Items, Text: uuid(20*page + 1)})
 		}
 		body, _ := f.do(auth.Service, http.MethodPost, "/v1/items:batch", `{"ops":[`+strings.Join(items, ",")+"]}")
+		require.NotContains(f.t, body, "error")
 		keys, err := f.names.Keys(f.t.Context(), names, ids.Fresh)
 		require.NoError(f.t, err)
 		var ms []likes.Mutation
@@ -162,7 +163,7 @@ func (f feeds) stock() {
 			ms = append(ms, likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(key)}, User: 9}})
 		}
 		for _, r := range f.Service.Apply(f.t.Context(), ms) {
-			require.NoError(f.t, r.Err, body)
+			require.NoError(f.t, r.Err)
 		}
 	}
 }
@@ -192,7 +193,7 @@ func TestAFeedsWork(t *testing.T) {
 				t.Helper()
 				require.NoError(t, until(t.Context(), func() error {
 					<-time.After(pause)
-					page += step
+					page = (page + step) % feedPages
 					body, work := reader.page(page)
 					require.NotContains(t, body, uuid(20*page)+`":{"likes"`, "a private item")
 					if !maps.Equal(work, want) || slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(body, uuid(20*page+item)+s) }) {

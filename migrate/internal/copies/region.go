@@ -105,9 +105,11 @@ func (r *Region) awaitFollowers(ctx context.Context, user likes.UserID) error {
 			page, err := r.Databases[0].Tables().Changes(ctx, follower, after, tables.Page)
 			if err != nil {
 				return err
-			} else if slices.ContainsFunc(page, namesUser) {
+			}
+			if slices.ContainsFunc(page, namesUser) {
 				return likes.Errorf(likes.ErrNotYet, "%s has yet to copy the erasure", follower)
-			} else if len(page) < tables.Page {
+			}
+			if len(page) < tables.Page {
 				break
 			}
 			after = page[len(page)-1].ID

@@ -52,10 +52,10 @@ func (s *Store) WalkUser(ctx context.Context, user likes.UserID, visit func([]li
 
 // MarkDirty inserts a dirty row.
 func (s *Store) MarkDirty(ctx context.Context, keys []store.CellKey) error {
-	var counters, types, items, users []int64
-	for _, k := range keys {
-		counters, types = append(counters, int64(k.Counter)), append(types, int64(k.Item.Type))
-		items, users = append(items, int64(k.Item.ID)), append(users, int64(k.User))
+	n := len(keys)
+	counters, types, items, users := make([]int64, n), make([]int64, n), make([]int64, n), make([]int64, n)
+	for i, k := range keys {
+		counters[i], types[i], items[i], users[i] = int64(k.Counter), int64(k.Item.Type), int64(k.Item.ID), int64(k.User)
 	}
 	return s.transact(ctx, "insert a dirty row", func(tx pgx.Tx) error {
 		const insert = "insert into cache_dirty (counters, types, items, users) values ($1::smallint[], $2::smallint[], $3::bigint[], $4::bigint[])"

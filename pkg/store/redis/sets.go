@@ -199,7 +199,7 @@ func (s *Store) runOnSets(ctx context.Context, g *group[string], out []error, sc
 		g.cmds = g.cmds[:0]
 		for from := 0; from < len(g.at); from += keys {
 			to := min(from+keys, len(g.at))
-			args := []any{"eval", script, to - from}
+			args := append(make([]any, 0, 3+2*keys+len(common)), "eval", script, to-from)
 			for _, key := range g.cells[from:to] {
 				args = append(args, key)
 			}

@@ -36,8 +36,9 @@ func appendKey(b []byte, e likes.Edge) []byte {
 //
 //nolint:gosec // the conversions preserve all bits
 func encode(generation Generation, base Set, edges []store.SlotEdge) Set {
-	rows := make([][edgeLen]byte, len(edges))
+	rows := make([][edgeLen]byte, 0, len(edges)+len(base)/edgeLen)
 	for i, e := range edges {
+		rows = rows[:i+1]
 		appendKey(rows[i][:0], e.Edge)
 		binary.BigEndian.PutUint64(rows[i][keyLen:], uint64(e.Clock))
 		binary.BigEndian.PutUint64(rows[i][keyLen+8:], uint64(e.LikedAt.UnixMicro()))
