@@ -31,16 +31,16 @@ select u, f.*, null, null, true from unnest($4::bigint[]) as u cross join latera
 func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items []visibility.Item, ties []visibility.Tie, err error) {
 	var rows preload.Rows
 	err = s.readCatalog(ctx, "read items, blocks and follows", catalogRowsStatement,
-		func(p *params) { s.encodeRowQuery(p, q) }, func(v [][]byte) { addCatalogRow(&rows, v) })
+		func(p *params) { encodeRowQuery(p, q, s.divided.Load()) }, func(v [][]byte) { addCatalogRow(&rows, v) })
 	return rows.Items, rows.Ties, err
 }
 
-func (s *Store) encodeRowQuery(p *params, q visibility.RowQuery) {
+func encodeRowQuery(p *params, q visibility.RowQuery, divided bool) {
 	encodeItems(p, q.Items)
 	p.int8s(len(q.BlocksOf), func(i int) int64 { return int64(q.BlocksOf[i]) })
 	p.int8s(len(q.FollowsOf), func(i int) int64 { return int64(q.FollowsOf[i]) })
 	p.int8(int64(q.Limit))
-	p.bool(s.divided.Load())
+	p.bool(divided)
 }
 
 func addCatalogRow(to *preload.Rows, v [][]byte) {

@@ -57,7 +57,7 @@ func (s *Store) Preload(ctx context.Context, q preload.Query) (preload.Rows, err
 		statement = preloadByItemStatement
 	}
 	err := s.at(ctx, "read the items of a page", statement, func(p *params) {
-		s.encodeRowQuery(p, q.RowQuery)
+		encodeRowQuery(p, q.RowQuery, s.divided.Load() && len(q.Items)+len(q.Names) > 0) // a database may have counts alone
 		r.encode(p)
 	}, r.add)
 	for _, c := range q.Counted {
