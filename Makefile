@@ -5,6 +5,8 @@ SHELL := /bin/bash
 # Without -trimpath every clone would compile the project anew.
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 LINT := $(shell testcontainers/tools.sh --path golangci-lint)
+# The linter caches findings with their paths, which its exclusions would not match in another clone.
+export GOLANGCI_LINT_CACHE := $(CURDIR)/.cache/lint
 # A count, not a duration: at a deadline the fuzzing coordinator can report its own
 # "context deadline exceeded" as a failure without an input (golang/go#75804).
 # Inputs are made smaller by count too: else one that is merely new can take a minute.
