@@ -168,7 +168,7 @@ func TestFeedStatements(t *testing.T) {
 			path += strings.Join(r.counters, ",")
 			r.as("ann").write("POST", "/v1/like", post("ann3", `"counter":"r12"`))
 			r.as("ann").until(`"r12":1`, "GET", path, "")
-			settles("100 warm feeds", map[string]int{"1": 200}[tier], func() int {
+			settles("100 warm feeds", map[string]int{"1": 100}[tier], func() int {
 				return r.log.during(func() {
 					for range 100 {
 						require.Regexp(t, `"post:ann19":\{"[^}]*not_found.*"post:ann3":\["r12"\]`, r.as("ann").until("200 {", "GET", path, ""))
@@ -177,8 +177,8 @@ func TestFeedStatements(t *testing.T) {
 			})
 			for _, counters := range [][]string{r.counters[:1], r.counters} {
 				n := 0
-				// Items and blocks, follows, counts, and the user's edges unless Cassandra has them.
-				settles(fmt.Sprint("a cold feed of ", counters), cmp.Or(map[string]int{"4": 3}[tier], 4), func() int {
+				// One for the items, blocks and follows, and one for the new user's edges unless Cassandra has them.
+				settles(fmt.Sprint("a cold feed of ", counters), cmp.Or(map[string]int{"4": 1}[tier], 2), func() int {
 					n++
 					user := fmt.Sprint("cold", len(counters), "-", n, "-")
 					path, keys := r.newPage(user)

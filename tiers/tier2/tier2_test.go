@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -178,18 +179,19 @@ func onTier2(kind fleet) tiertest.Harness {
 }
 
 // settle waits until nothing is spooled or dirty, every instance reads the cache, and the in-process caches have
-// expired.
+// expired. That takes two more passes, since an instance polls the changed counts between passes.
 func settle(ctx context.Context, all []*process) error {
-	for _, p := range all {
-		for {
+	for n, p := range slices.Repeat(all, 3) {
+		for began := time.Now(); ; {
+			p.Kick()
+			waited := time.Since(began)
 			lag, err := p.Lag(ctx)
-			if err == nil && lag.Dirty == 0 && lag.Spooled == 0 && !lag.Blind {
+			if err == nil && lag.Dirty == 0 && lag.Spooled == 0 && !lag.Blind && (n < len(all) || lag.Pass < waited) {
 				break
 			}
-			if ended := retry.Sleep(ctx, 20*time.Millisecond); ended != nil {
+			if ended := retry.Sleep(ctx, 5*time.Millisecond); ended != nil {
 				return fmt.Errorf("lag %+v: %w", lag, errors.Join(err, ended))
 			}
-			p.Kick()
 		}
 	}
 	return retry.Sleep(ctx, nearFresh)

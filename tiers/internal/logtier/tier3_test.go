@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -59,6 +60,7 @@ const (
 // process is an instance and an aggregator with what they opened.
 type process struct {
 	*logtier.Service
+	polls      atomic.Int64 // finished polls of the heartbeats and the changed counts
 	aggregator *logtier.Aggregator
 	dbs        []*postgres.Store
 	all        *clusters.Store
@@ -154,7 +156,7 @@ func (f servers) start(tb testing.TB, n int) *process {
 		Read:         batch.Config{Lanes: 2, MaxBatch: 64, MaxQueue: 4096, FlushTimeout: f.within(4 * time.Second)},
 		Append:       batch.Config{Lanes: 2, MaxBatch: 64, MaxQueue: 4096, FlushTimeout: f.within(4 * time.Second)},
 		NearCounters: 10_000, NearBytes: 8 << 20,
-	}, logtier.Hooks{}, logtier.Timing{
+	}, logtier.Hooks{Watched: func(time.Duration, error) { p.polls.Add(1) }}, logtier.Timing{
 		NearFresh: shortly, WatchEvery: shortly, ReadTimeout: f.within(2 * time.Second), WaitMost: f.within(2 * time.Second),
 		Learn: f.within(time.Second),
 	})
@@ -263,6 +265,10 @@ func settled(ctx context.Context, all []*process) error {
 	applied := all[0].clock.Time()
 	for _, p := range all {
 		if err := wait("cache", p, func(l logtier.Lag) bool { return !l.Blind && l.Told.After(applied) }); err != nil {
+			return err
+		}
+		polls := p.polls.Load()
+		if err := wait("changed counts", p, func(logtier.Lag) bool { return p.polls.Load() > polls }); err != nil {
 			return err
 		}
 	}
