@@ -50,7 +50,8 @@ func NewCounts(recent *Cache[store.Key, Count], items int) *Counts {
 func (c *Counts) now() time.Duration { return time.Since(c.recent.origin) }
 
 // Page calls accept for each count of the items that is fresh. It returns the keys that were missing, expired or not
-// accepted, and their indexes as in [likes.PageReader]. The generation is as in [Counts.Poll].
+// accepted, and their indexes as in [likes.PageReader]. The generation is as in [Counts.Poll]. The first read after
+// [Counts.Load] has Stored set.
 func (c *Counts) Page(
 	generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
 ) (missing []store.Key, at []int) {
@@ -61,11 +62,13 @@ func (c *Counts) Page(
 	var v Count
 	for _, s := range selections {
 		for i, item := range items {
-			var unchanged uint16
+			unchanged, loaded := uint16(0), false
 			p := c.lock(item, s.first)
-			if slot := p.slot(); slot != nil && watched && w.covers(&slot.Value, now) {
-				unchanged = slot.Value.unchanged
-				slot.Value.unpack(&values)
+			if slot := p.slot(); slot != nil {
+				if loaded = slot.Tag == popularReads; watched && w.covers(&slot.Value, now) {
+					unchanged = slot.Value.unchanged
+					slot.Value.unpack(&values)
+				}
 				c.noteRead(&slot.Tag, counters, item)
 			}
 			p.mu.Unlock()
@@ -80,7 +83,7 @@ func (c *Counts) Page(
 				} else {
 					v, fresh = c.recent.Fresh(k, c.recent.origin.Add(now))
 				}
-				if !fresh || !accept(n*len(items)+i, k, &v) {
+				if v.Stored = loaded; !fresh || !accept(n*len(items)+i, k, &v) {
 					missing, at = append(missing, k), append(at, n*len(items)+i)
 				}
 			}

@@ -29,7 +29,6 @@ func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
 				s.counts.Load(store.Key{Counter: q.Counters[n], Item: c.Item}, count{CellValue: v, AsOf: asOf}, began)
 			}
 		}
-		s.hooks.read(Counters, Reads{Miss: len(q.Counted) * len(q.Counters)})
 	}
 }
 

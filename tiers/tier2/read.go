@@ -30,7 +30,11 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 			return false
 		}
 		out[i] = answer(v, likes.FromCache)
-		from.Near++
+		if v.Stored {
+			from.Miss++
+		} else {
+			from.Near++
+		}
 		return true
 	})
 	keys, at := missing[:0], places[:0]

@@ -137,5 +137,12 @@ func TestLayouts_ChangeOverBesideAnEarlierRelease(t *testing.T) {
 		now.Drop(t.Context(), []store.CellKey{k}, make([]error, 1))
 		now.ChooseLayout(2 * c.CounterTTL)
 		require.False(t, now.one(k).Present)
+
+		fill(earlier, 4)
+		c.KeyPerItem = true
+		configured := settled(t, c)
+		configured.ChooseLayout(0)
+		fill(configured, 5)
+		require.False(t, earlier.one(k).Present, "instances may differ in the setting")
 	})
 }

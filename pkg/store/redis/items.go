@@ -30,7 +30,7 @@ type layout struct {
 }
 
 func (s *Store) layout() layout {
-	if l := s.chosen.Load(); l != nil && !s.cfg.KeyPerItem {
+	if l := s.chosen.Load(); l != nil {
 		return *l
 	}
 	return layout{perItem: s.cfg.KeyPerItem}
@@ -40,7 +40,7 @@ func (s *Store) layout() layout {
 // The store uses one key per item once all such keys that missed the write have expired. Every process that writes counts
 // must call it before its first write.
 func (s *Store) ChooseLayout(sinceEarlierRelease time.Duration) {
-	s.chosen.Store(&layout{perItem: sinceEarlierRelease > s.cfg.CounterTTL+s.cfg.CounterTTL/10+markTTL, evictsOther: true})
+	s.chosen.Store(&layout{perItem: s.cfg.KeyPerItem || sinceEarlierRelease > s.cfg.CounterTTL+s.cfg.CounterTTL/10+markTTL, evictsOther: true})
 }
 
 func (l layout) names(prefix string, keys []store.CellKey) namer {

@@ -12,7 +12,6 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
-	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 )
 
@@ -58,12 +57,12 @@ func (l *Log) Announce(ctx context.Context, keys []store.Key) error {
 	return l.Cache.Announce(ctx, keys)
 }
 
-// AnnounceCorrected announces the compared counts if the comparison has corrected any of them in the cache.
-func (l *Log) AnnounceCorrected(ctx context.Context, compared []store.Key, found reconcile.Cached, dryRun bool) error {
-	if dryRun || found.Behind+len(found.Wrong) == 0 {
+// AnnounceCompared makes all instances read counts again. A comparison sees only the shared cache, and not their memory.
+func (l *Log) AnnounceCompared(ctx context.Context, keys []store.Key, dryRun bool) error {
+	if dryRun {
 		return nil
 	}
-	return l.Announce(ctx, compared)
+	return l.Announce(ctx, keys)
 }
 
 // AppendCounts appends the keys of those cache entries that are counts.

@@ -39,7 +39,6 @@ func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
 				s.counts.Load(store.Key{Counter: q.Counters[n], Item: c.Item}, count{CellValue: v, AsOf: s.asOf(before[i], c.Partition, v)}, began)
 			}
 		}
-		s.hooks.read(Counters, Reads{Miss: len(q.Counted) * len(q.Counters)})
 	}
 }
 

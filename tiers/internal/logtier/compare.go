@@ -43,7 +43,7 @@ func (s *Service) Compare(ctx context.Context, keys []store.Key, dryRun bool) (r
 		sum.Skipped += part.Skipped
 		sum.Wrong, errs = append(sum.Wrong, part.Wrong...), append(errs, err)
 	}
-	return sum, errors.Join(append(errs, s.changes.AnnounceCorrected(ctx, keys, sum, dryRun))...)
+	return sum, errors.Join(append(errs, s.changes.AnnounceCompared(ctx, keys, dryRun))...)
 }
 
 // truth reads the authoritative counts for cache entries.

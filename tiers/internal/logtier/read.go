@@ -34,7 +34,11 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 		if !s.current(s.cluster(k.Item), v.CellValue) || len(seen) > 0 && !s.past(s.tokensOf(seen, k), v.CellValue) {
 			return false
 		}
-		out[i] = from.count(&from.Near, answer(v, likes.FromCache, bound))
+		kind := &from.Near
+		if v.Stored {
+			kind = &from.Miss
+		}
+		out[i] = from.count(kind, answer(v, likes.FromCache, bound))
 		return true
 	})
 	keys, at := missing[:0], places[:0]
