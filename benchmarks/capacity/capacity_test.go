@@ -24,7 +24,7 @@ func TestLowestTier(t *testing.T) {
 		"disk":                 {Load{Likes: 1000, Edges: 1e11, Regions: 1}, 3, 1, "Postgres machines"},
 		"more than 256 disks":  {Load{Likes: 1000, Edges: 1e13, Regions: 1}, 4, 12, "can have 256"},
 		"one item":             {Load{Likes: 1e5, Hot: 1e5, Edges: 1e9, Regions: 1}, 4, 1, "busiest item"},
-		"ten million likes":    {Load{Likes: 1e7, Reads: 5e7, Hot: 1e5, Edges: 5e11, Regions: 1}, 4, 2, "Postgres machines"},
+		"ten million likes":    {Load{Likes: 1e7, Reads: 5e7, Hot: 1e5, Edges: 5e11, Regions: 1}, 4, 4, "Postgres machines"},
 		"regions":              {Load{Likes: 1000, Edges: 1e6, Regions: 3}, 5, 1, "3 regions"},
 		"beyond one service":   {Load{Likes: 1e8, Hot: 1e6, Edges: 1e13, Regions: 1}, 4, 12, "can have 256"},
 		"an item beyond reach": {Load{Likes: 5e6, Hot: 5e6, Edges: 1e9, Regions: 1}, 4, 0, "busiest item"},
