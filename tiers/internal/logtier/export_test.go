@@ -27,7 +27,7 @@ func StartWithout(b Backends, own Own, contract likes.Contract, cfg Config, o Om
 		std.setItems, std.minCached = 1, 1
 	}
 	s, err := start(b, own, contract, cfg, Hooks{}, std)
-	if o != (Omit{}) {
+	if o.Latest || o.Wait || o.After { // an entry keeps its service in memory
 		omitted.Store(s, o)
 	}
 	return s, err
