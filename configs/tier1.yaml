@@ -74,9 +74,13 @@ changes:
   enabled: false
   # How long a change is kept. A consumer that is further behind has to start over.
   retention: 72h
-  # URLs that receive all changes, such as
+  # URLs that receive the changes, such as
   #   - url: https://app.example.com/hooks/likes
   #     secret_file: /etc/likectl/webhook.secret
+  #     counters: [likes]    # optional, as are the following
+  #     causes: [request]
+  #     headers_file: /etc/likectl/webhook.headers
+  #     allow_http: false
   webhooks: []
   # Changes in one message, up to 1000.
   webhook_batch: 100
@@ -95,6 +99,8 @@ items:
     comment: 3
   # true: only items registered with PUT /v1/items exist; all others return 404.
   registered: false
+  # Counters that users cannot set on their own items, such as [likes].
+  refuse_own: []
 
 postgres:
   # Connection string (not a default). A configuration file needs one, here or in

@@ -104,7 +104,7 @@ func startFeedRig(t *testing.T, pg *containers.Postgres, tier string) *feedRig {
 	dsn := pg.MigratedDatabase(t, "feed", postgres.SchemaUp)
 	r.settings = map[string]any{
 		"postgres.dsn": strings.Replace(dsn, pg.Addr(), r.log.listen(t, pg.Addr()), 1), "counters": counters, "limits.enabled": true,
-		"visibility.cache": "1s", "near.fresh": "1s", "roles": []string{"api", "aggregator"},
+		"visibility.cache": "1s", "near.fresh": "1s", "roles": []string{"api", "aggregator"}, "items.refuse_own": []string{"r13"},
 	}
 	if tier >= "2" {
 		r.settings["redis.addrs"] = []string{containers.StartRedis(t).Addr()}
@@ -188,6 +188,9 @@ func TestFeedStatements(t *testing.T) {
 			if tier <= "2" { // later tiers write in the background
 				settles("a like", 1, func() int {
 					return r.log.during(func() { r.as("ann").write("POST", "/v1/like", post("ann4")) }, keys...)
+				})
+				settles("a like whose item's owner is checked", 1, func() int {
+					return r.log.during(func() { r.as("ann").write("POST", "/v1/like", post("ann4", `"counter":"r13"`)) }, keys...)
 				})
 			}
 

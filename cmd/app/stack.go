@@ -106,7 +106,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 		},
 		IDs: s.Tier.Codec, Counters: installation.APICounters(s.cfg), ByTime: byTime, Live: httpapi.Live(s.cfg.Live), Demo: page,
 		Deferrer: s.Tier.Deferrer, LateRegions: s.Tier.LateRegions, Preload: s.Tier.Preloader(s.Visibility),
-		Rates: rates, Writer: s.Tier.Writer(), Likers: audiences(s.cfg),
+		Rates: rates, Writer: s.Tier.Writer(), Likers: audiences(s.cfg), RefuseOwn: profile.PolicyOf(s.cfg).RefuseOwn,
 		Abuse: s.guard, DeviceHeader: s.cfg.Abuse.DeviceHeader, OwnerOf: ownersFrom(asked),
 		CORS:     httpapi.CORS{Origins: s.cfg.HTTP.CORS.Origins, MaxAge: s.cfg.HTTP.CORS.MaxAge},
 		Gzip:     s.cfg.HTTP.Gzip,
@@ -133,7 +133,8 @@ func (s *stack) adminHandler() http.Handler {
 	backup := func(ctx context.Context, w io.Writer, noWait bool) error {
 		return s.Tier.BackupSource(ctx, noWait).Write(ctx, w)
 	}
-	mux.Handle("/admin/v1/", adminapi.New(config).WithCatalog(s).WithCatalogPages(s.Tier.CatalogPage).WithBackup(backup).WithChanges(s.Tier.ChangesPage))
+	mux.Handle("/admin/v1/", adminapi.New(config).WithCatalog(s).WithCatalogPages(s.Tier.CatalogPage).WithBackup(backup).
+		WithSelectedChanges(s.Tier.SelectChanges).WithModeration(s.Tier.Moderator()))
 	return mux
 }
 
@@ -170,7 +171,7 @@ func (s *stack) activity() httpapi.Activity {
 		Draining: s.Draining,
 	}
 	if s.cfg.Changes.Enabled {
-		a.Changes = s.Feed.Read
+		a.Changes, a.FilteredChanges = s.Feed.Read, s.Feed.ReadFiltered
 	}
 	if installation.Ranks(s.cfg) {
 		a.Top = top.New(s.Feed, s.Tier.TopStores).Read

@@ -6,12 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"likectl/pkg/config"
 	"likectl/pkg/longtest"
-	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
 )
 
 // A second server reads, since the first would answer from memory even if it had stored no id.
@@ -30,20 +27,5 @@ func TestTextIDsBehindAPooler(t *testing.T) {
 }
 
 func TestTextIDsConformOnTier4Servers(t *testing.T) {
-	name := tiertest.NameOf(t)
-	settings := map[string]any{
-		"tier": 4, "postgres.dsn": containers.SharedPostgres(t).MigratedDatabase(t, "text_ids", postgres.SchemaUp),
-		"redis.addrs": containers.StartRedis(t).Addr(),
-		"kafka.addrs": containers.SharedKafka(t).Addr(), "kafka.topic": "likes-" + name, "kafka.dead_letter_topic": "dead-" + name,
-		"kafka.replication": 1, "kafka.min_isr": 1,
-		"cassandra.addrs": containers.SharedCassandra(t).Addr(), "cassandra.keyspace": "likes_" + name, "cassandra.replication": 1,
-		"kafka.timeout": "10s", "cassandra.timeout": "10s", // the servers share two cores with other tests
-	}
-	cfg, err := config.Load("", settings)
-	require.NoError(t, err)
-	keyspace, err := cfg.CassandraStore()
-	require.NoError(t, err)
-	_, err = cassandra.SchemaUp(t.Context(), keyspace)
-	require.NoError(t, err)
-	conformWithTextIDs(t, "4", settings, longtest.Pick(true, false))
+	conformWithTextIDs(t, "4", realBackends(t, 4), longtest.Pick(true, false))
 }

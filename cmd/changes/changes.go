@@ -17,6 +17,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
+	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 )
@@ -25,6 +26,7 @@ type options struct {
 	installation.Target
 	cursor, cursorFile string
 	follow             bool
+	counters, causes   []string
 }
 
 // NewCmd returns the command.
@@ -46,6 +48,8 @@ If a server is running on the data folder, use --admin.`,
 	set.BoolVarP(&o.follow, "follow", "f", false, "keep printing new changes until interrupted")
 	set.StringVar(&o.cursor, "cursor", "", "start after this `CURSOR`, or now (default: the oldest change)")
 	set.StringVar(&o.cursorFile, "cursor-file", "", "keep the cursor in this `FILE`; if it exists, it overrides --cursor")
+	set.StringSliceVar(&o.counters, "counter", nil, "print only the changes of these counters or groups, as `NAME,NAME`")
+	set.StringSliceVar(&o.causes, "cause", nil, "print only changes with these `CAUSES`: request, import, merge, erasure")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if saved, err := os.ReadFile(o.cursorFile); err == nil {
 			o.cursor = strings.TrimSpace(string(saved))
@@ -73,8 +77,9 @@ If a server is running on the data folder, use --admin.`,
 func (o *options) print(ctx context.Context, in *installation.Installation, out, messages io.Writer) error {
 	lines := json.NewEncoder(out)
 	lines.SetEscapeHTML(false)
+	only := changes.Selection{Counters: strings.Join(o.counters, ","), Causes: strings.Join(o.causes, ",")}
 	for {
-		page, err := in.ReadChanges(ctx, o.cursor)
+		page, err := in.SelectChanges(ctx, o.cursor, only)
 		if o.follow && retry.Temporary(err) && retry.Sleep(ctx, 2*time.Second) == nil {
 			_, _ = fmt.Fprintln(messages, "Retrying:", err)
 			continue

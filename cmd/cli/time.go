@@ -8,8 +8,8 @@ func ParseTime(flag, text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	if ago, err := time.ParseDuration(text); err == nil && ago >= 0 {
-		return now.Add(-ago), nil
+	if ago := Days(0); ago.Set(text) == nil && ago >= 0 {
+		return now.Add(-time.Duration(ago)), nil
 	}
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"os"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -71,28 +70,11 @@ func resolve(ctx context.Context, codec ids.Codec, list ingest.Users, dryRun boo
 }
 
 func read(ctx context.Context, stdin io.Reader, o Options, text bool) (ingest.Users, error) {
-	open := func() (io.ReadCloser, error) { return os.Open(o.Path) }
-	if o.Path == "-" {
-		open = func() (io.ReadCloser, error) { return io.NopCloser(stdin), nil }
+	list, err := cli.ReadUsers(ctx, stdin, o.Path, o.Layout, text, o.Skip)
+	if _, bad := errors.AsType[*ingest.LineError](err); bad {
+		err = fmt.Errorf("%w; correct the line, or leave out bad rows with --on-error skip", err)
 	}
-	in := cli.Interruptible(ctx, open)
-	defer func() { _ = in.Close() }() // read-only, so a close error loses nothing
-	readUsers := ingest.ReadUsersWith
-	if text {
-		readUsers = ingest.ReadTextUsers
-	}
-	list, err := readUsers(in, o.Layout, erase.MaxUsers, o.Skip)
-	var bad *ingest.LineError
-	switch {
-	case err == nil:
-		return list, nil
-	case ctx.Err() != nil:
-		return list, cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; nothing was changed", o.name()))
-	case errors.As(err, &bad):
-		return list, cli.Usagef("%s: %w; nothing was changed; correct the line, or leave out bad rows with --on-error skip", o.name(), err)
-	default:
-		return list, cli.Usagef("%s: %w; nothing was changed", o.name(), err)
-	}
+	return list, err
 }
 
 func purge(ctx context.Context, errOut io.Writer, o Options, users []likes.UserID, e *installation.Installation) (erase.Summary, error) {

@@ -20,6 +20,7 @@ import (
 	"likectl/cmd/hot"
 	"likectl/cmd/imports"
 	"likectl/cmd/key"
+	"likectl/cmd/lookup"
 	"likectl/cmd/man"
 	"likectl/cmd/mergeitems"
 	"likectl/cmd/migrate"
@@ -28,6 +29,7 @@ import (
 	"likectl/cmd/reconcile"
 	"likectl/cmd/regions"
 	"likectl/cmd/restore"
+	"likectl/cmd/retract"
 	"likectl/cmd/schema"
 	"likectl/cmd/serve"
 	"likectl/cmd/slots"
@@ -66,7 +68,7 @@ Start with likectl serve. It needs no setup and prints a curl command to try.`,
 	}
 	group("First steps", serve.NewCmd(), token.NewCmd(), config.NewCmd(), schema.NewCmd())
 	group("Move data in and out", imports.NewCmd(), export.NewCmd(), changes.NewCmd(), backup.NewCmd(), restore.NewCmd())
-	group("Users and items", erase.NewCmd(), purge.NewCmd(), erase.NewMergeCmd(), mergeitems.NewCmd(), key.NewCmd())
+	group("Users and items", lookup.NewItemCmd(), lookup.NewUserCmd(), retract.NewCmd(), erase.NewCmd(), purge.NewCmd(), erase.NewMergeCmd(), mergeitems.NewCmd(), key.NewCmd())
 	group("Check a service", doctor.NewCmd(), ready.NewCmd(), top.NewCmd(), reconcile.NewCmd())
 	group("Choose and change the tier", tiers.NewCmd(), bench.NewCmd(), migrate.NewCmd())
 	group("From tier 2 (Redis)", spool.NewCmd())

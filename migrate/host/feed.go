@@ -21,7 +21,11 @@ func (s *Stack) openFeed(ctx context.Context) error {
 	s.Feed = t.NewFeed()
 	s.Feed.Instance, s.Feed.Retention = installation.InstanceName(s.host.Config), s.host.Config.Changes.Retention
 	for _, h := range s.webhooks() {
-		if _, err := h.Secrets(); err != nil {
+		_, err := h.Secrets()
+		if err == nil {
+			_, err = h.Headers()
+		}
+		if err != nil {
 			return usage.Errorf("changes.webhooks: %w", err)
 		}
 	}
@@ -58,7 +62,11 @@ func (s *Stack) webhooks() []changes.Webhook {
 		return nil
 	}
 	return tables.Map(c.Webhooks, func(h config.Webhook) changes.Webhook {
-		return changes.Webhook{URL: h.URL, SecretFile: h.SecretFile, MaxBatch: c.WebhookBatch, Timeout: c.WebhookTimeout, Standby: !s.Tier.Stores.Regions.IsHome()}
+		filter, _ := h.Filter(s.host.Config.Counters) // checked with the configuration
+		return changes.Webhook{
+			URL: h.URL, SecretFile: h.SecretFile, HeadersFile: h.HeadersFile, Filter: filter,
+			MaxBatch: c.WebhookBatch, Timeout: c.WebhookTimeout, Standby: !s.Tier.Stores.Regions.IsHome(),
+		}
 	})
 }
 

@@ -67,13 +67,22 @@ func (t *Tier) TopStores(ctx context.Context) (stores top.Stores, err error) {
 
 // ChangesPage returns a page of the feed.
 func (t *Tier) ChangesPage(ctx context.Context, cursor string) (page changes.Page, err error) {
+	return t.SelectChanges(ctx, cursor, changes.Selection{})
+}
+
+// SelectChanges is [Tier.ChangesPage] with a filter.
+func (t *Tier) SelectChanges(ctx context.Context, cursor string, only changes.Selection) (page changes.Page, err error) {
+	filter, err := only.Parse(t.Types().Counters, t.Config.Counters.Recorded().Groups())
+	if err != nil {
+		return page, err
+	}
 	f := t.NewFeed()
 	if on, err := f.Databases[0].Recording(ctx); err != nil {
 		return page, err
 	} else if !on {
 		return page, usage.Errorf("the store has no change feed; set changes.enabled: true and restart the servers")
 	}
-	if page, err = f.Read(ctx, cursor, likes.MaxPage); errors.Is(err, changes.ErrExpired) {
+	if page, err = f.ReadFiltered(ctx, cursor, likes.MaxPage, filter); errors.Is(err, changes.ErrExpired) {
 		err = usage.Errorf("%w", err)
 	}
 	return page, err
@@ -81,10 +90,14 @@ func (t *Tier) ChangesPage(ctx context.Context, cursor string) (page changes.Pag
 
 // ReadChanges is [Tier.ChangesPage] for a command. It first brings the feed up to date, in case no server is running.
 func (t *Tier) ReadChanges(ctx context.Context, cursor string) (changes.Page, error) {
+	return t.settleAndSelect(ctx, cursor, changes.Selection{})
+}
+
+func (t *Tier) settleAndSelect(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error) {
 	if err := t.NewFeed().Settle(ctx); err != nil {
 		return changes.Page{}, err
 	}
-	return t.ChangesPage(ctx, cursor)
+	return t.SelectChanges(ctx, cursor, only)
 }
 
 // RunFeed is [changes.Feed.Run]. Meanwhile, receipts wait for the feed's jobs instead of competing with them.

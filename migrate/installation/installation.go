@@ -20,6 +20,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
+	"likectl/pkg/moderation"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
@@ -51,6 +52,9 @@ type Installation struct {
 	Close   func(context.Context) error
 	// CatalogPage is [Tier.CatalogPage].
 	CatalogPage func(ctx context.Context, table string, after *tables.Row) ([]tables.Row, error)
+	// SelectChanges is ReadChanges with a filter.
+	SelectChanges func(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error)
+	Moderator     moderation.Moderator
 	// Tier is nil if the command works through a server.
 	Tier *Tier
 }
@@ -77,7 +81,7 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 		return nil, err
 	}
 	in := &Installation{Access: t, Walker: t.Walker, Name: t.Backend, Types: t.Types(), IDs: t.Codec, Shards: t.Shards, Close: t.Close, Tier: t}
-	in.CatalogPage = t.CatalogPage
+	in.CatalogPage, in.SelectChanges, in.Moderator = t.CatalogPage, t.settleAndSelect, t.Moderator()
 	if o.Migrate {
 		in.Migrate = sides.ThroughServer(at.Config, sides.Control(at.Config, t.Registry(), t.AsSide())).Do
 	}
@@ -96,7 +100,7 @@ func (at Target) connect(ctx context.Context) (*Installation, error) {
 		return nil, err
 	}
 	in := &Installation{Access: c, Walker: c, Registry: c, Name: "the server at " + at.Admin, Shards: c, Close: func(context.Context) error { c.Close(); return nil }}
-	in.CatalogPage = c.CatalogPage
+	in.CatalogPage, in.SelectChanges, in.Moderator = c.CatalogPage, c.SelectChanges, c
 	in.Migrate = func(ctx context.Context, q migrate.Request) (s migrate.Status, err error) {
 		err = c.Migrate(ctx, q, &s)
 		return s, err

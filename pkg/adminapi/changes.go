@@ -4,21 +4,40 @@ import (
 	"context"
 
 	"likectl/pkg/changes"
+	"likectl/pkg/likes"
 )
 
 const pathChanges = "/admin/v1/changes"
 
 type changesRequest struct {
 	Cursor string `json:"cursor"`
+	changes.Selection
 }
 
-// WithChanges adds the call that reads a page of the change feed.
+// WithChanges is like [Handler.WithSelectedChanges], but refuses filters.
 func (h *Handler) WithChanges(read func(ctx context.Context, cursor string) (changes.Page, error)) *Handler {
-	post(h, pathChanges, func(ctx context.Context, r changesRequest) (changes.Page, error) { return read(ctx, r.Cursor) })
+	return h.WithSelectedChanges(func(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error) {
+		if only != (changes.Selection{}) {
+			return changes.Page{}, likes.Errorf(likes.ErrInvalid, "this server cannot filter changes")
+		}
+		return read(ctx, cursor)
+	})
+}
+
+// WithSelectedChanges adds the call that reads a page of the change feed.
+func (h *Handler) WithSelectedChanges(read func(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error)) *Handler {
+	post(h, pathChanges, func(ctx context.Context, r changesRequest) (changes.Page, error) {
+		return read(ctx, r.Cursor, r.Selection)
+	})
 	return h
 }
 
 // ReadChanges returns the page of the change feed after a cursor.
 func (c *Client) ReadChanges(ctx context.Context, cursor string) (changes.Page, error) {
-	return postJSON[changes.Page](ctx, c, pathChanges, changesRequest{cursor})
+	return c.SelectChanges(ctx, cursor, changes.Selection{})
+}
+
+// SelectChanges is [Client.ReadChanges] with a filter.
+func (c *Client) SelectChanges(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error) {
+	return postJSON[changes.Page](ctx, c, pathChanges, changesRequest{cursor, only})
 }

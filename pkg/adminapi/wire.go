@@ -12,6 +12,9 @@
 //	POST /admin/v1/keys        the keys of text ids
 //	POST /admin/v1/texts       the text ids of keys
 //	POST /admin/v1/merge_items  merge one item into another
+//	POST /admin/v1/item        look up an item
+//	POST /admin/v1/user        look up a user
+//	POST /admin/v1/retract     take back a page of a user's reactions
 //	GET  /admin/v1/hot         the items that are written most often; n=1 to 100
 //	POST /admin/v1/spool/discard  remove rejected operations from the spool
 //	POST /admin/v1/erasures/…  begin, step, record, unfinished, remains, receipt and

@@ -80,7 +80,7 @@ func (h *handover) missed(held []outbox.Row, hash func(outbox.Entry) uint64) (mi
 			if _, newer := (likes.Register{Liked: old.After.Liked(), Clock: old.Clock}).Replay(e.After.Liked(), e.Clock, e.After.Time()); !newer {
 				continue
 			}
-			e.Before = old.After
+			e.Before, e.Ordinal = old.After, outbox.LaterWrite
 		}
 		last[hash(e)], missed = e, append(missed, e)
 	}

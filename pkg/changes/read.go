@@ -32,6 +32,10 @@ type Change struct {
 	Count   *int64    `json:"count"`
 	Time    time.Time `json:"time"`
 	Cause   string    `json:"cause"`
+	// First says whether this is the user's first write to the item and counter. It is nil if that was not recorded.
+	First *bool `json:"first,omitempty"`
+	// Retracted marks an unlike that a moderator made.
+	Retracted bool `json:"retracted,omitempty"`
 }
 
 // Page is the result of a read.
@@ -48,11 +52,16 @@ const maxScans, scanSize = 100, 1000
 
 // Read returns up to limit changes that follow the cursor. [Feed.ParseCursor] describes the valid cursors.
 func (f *Feed) Read(ctx context.Context, cursor string, limit int) (Page, error) {
+	return f.ReadFiltered(ctx, cursor, limit, nil)
+}
+
+// ReadFiltered is like [Feed.Read], but skips the changes that the filter does not select.
+func (f *Feed) ReadFiltered(ctx context.Context, cursor string, limit int, only *Filter) (Page, error) {
 	from, err := f.ParseCursor(ctx, cursor)
 	if err != nil {
 		return Page{}, err
 	}
-	b, err := f.read(ctx, from, limit)
+	b, err := f.read(ctx, from, limit, only)
 	return Page{b.changes, b.next.String(), b.more}, err
 }
 
@@ -64,12 +73,12 @@ type batch struct {
 	more    bool
 }
 
-func (f *Feed) read(ctx context.Context, from Cursor, limit int) (b batch, err error) {
+func (f *Feed) read(ctx context.Context, from Cursor, limit int, only *Filter) (b batch, err error) {
 	var entries []outbox.Entry
 	b = batch{changes: []Change{}, next: from, more: true}
 	for n := 0; b.more && n < maxScans && len(entries) < limit; n++ {
 		b.next, b.more, err = f.Scan(ctx, b.next, scanSize, func(e outbox.Entry, at time.Time) bool {
-			if e.Flipped() {
+			if e.Flipped() && only.selects(e) {
 				entries, b.entered = append(entries, e), append(b.entered, at)
 			}
 			return len(entries) < limit
@@ -115,6 +124,10 @@ func (f *Feed) describe(ctx context.Context, entries []outbox.Entry, entered []t
 			ID: fmt.Sprintf("%s-%016x%d", edge, int64(e.Clock)^salt, op), EdgeID: edge, UserID: orNil(userNames[userOf(e)]),
 			ItemID: itemNames[int64(e.Item.ID)], ItemType: f.Types.Name(e.Item.Type), Counter: f.Types.Counters.Name(e.Counter), Action: op.String(),
 			OwnerID: orNil(userNames[int64(facts[k].Owner)]), Time: timeOf(e, entered[i]), Cause: e.Cause.String(),
+			Retracted: e.Cause == likes.ByRetraction,
+		}
+		if e.Ordinal != 0 {
+			all[i].First = new(e.Ordinal == outbox.FirstWrite)
 		}
 		if !facts[k].HideCounts {
 			all[i].Count = &counts[k]

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -32,6 +33,9 @@ type Webhook struct {
 	Timeout    time.Duration
 	// Standby means that another region sends the changes.
 	Standby bool
+	// HeadersFile is the path of an optional file with further request headers. It is read again for each message.
+	HeadersFile string
+	Filter      *Filter
 }
 
 const firstRetry, lastRetry = time.Second, 5 * time.Minute
@@ -129,7 +133,7 @@ func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
 		}
 		var b batch
 		// Read the batch again for every retry, so that the message names no user who was erased meanwhile.
-		if b, err = f.read(ctx, j.State.Sent, limit); errors.Is(err, ErrExpired) {
+		if b, err = f.read(ctx, j.State.Sent, limit, h.Filter); errors.Is(err, ErrExpired) {
 			f.Log.Error("changes expired before a webhook accepted them; it continues with the oldest that is left, and gets gap: true", "webhook", h.host())
 			j.State.Sent, j.State.Gap, gapID, err = Cursor{}, true, rand.Int64()|1, nil
 			continue
@@ -196,6 +200,10 @@ func (h Webhook) request(ctx context.Context, b batch, gapID int64) (*http.Reque
 	if err != nil {
 		return nil, err
 	}
+	extra, err := h.Headers()
+	if err != nil {
+		return nil, err
+	}
 	at, content := time.Now().UTC(), b.next.String()
 	if n := len(b.changes); n > 0 {
 		at, content = b.entered[n-1], b.changes[0].ID+b.changes[n-1].ID
@@ -220,5 +228,6 @@ func (h Webhook) request(ctx context.Context, b batch, gapID int64) (*http.Reque
 		"Content-Type": {"application/json"}, "User-Agent": {"likectl"},
 		"Webhook-Id": {id}, "Webhook-Timestamp": {now}, "Webhook-Signature": {strings.Join(signatures, " ")},
 	}
+	maps.Copy(req.Header, extra)
 	return req, nil
 }

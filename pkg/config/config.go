@@ -73,6 +73,7 @@ func (c Config) File() string { return c.file }
 type Items struct {
 	Types      map[string]int `mapstructure:"types" doc:"item type names and their stored numbers, 1 to 32767; never renumber"`
 	Registered bool           `mapstructure:"registered" doc:"only items that PUT /v1/items has named exist; others answer 404"`
+	RefuseOwn  []string       `mapstructure:"refuse_own" doc:"counters that users cannot set on their own items, such as [likes]"`
 }
 
 // Postgres configures the Postgres database, or several databases from tier 3 on.
@@ -242,7 +243,7 @@ func Default() Config {
 		AdminListen: "127.0.0.1:9090",
 		Data:        "likectl-data",
 		Stop:        20 * time.Second,
-		Items:       Items{Types: defaults.ItemTypes()},
+		Items:       Items{Types: defaults.ItemTypes(), RefuseOwn: []string{}},
 		IDs:         IDs{Users: integerIDs, Items: integerIDs},
 		Counters:    Counters{},
 		Likers:      Likers{Everyone: []string{}, Owner: []string{}, Service: []string{}},

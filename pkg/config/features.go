@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"time"
 
 	"likectl/pkg/ids"
@@ -43,5 +44,9 @@ func (c Config) checkFeatures(check func(ok bool, key, want string)) {
 	check(!c.IDs.NFC || c.IDs.Text().Any(), "ids.nfc", "needs ids.users or ids.items to be text")
 	check(!c.IDs.LowercaseUUIDs || c.IDs.Text().Any(), "ids.lowercase_uuids", "needs ids.users or ids.items to be text")
 	c.Counters.Recorded().Validate(check)
-	c.Changes.check(check)
+	c.Changes.check(check, c.Counters)
+	for _, name := range c.Items.RefuseOwn {
+		check(c.Counters.Set(name).IsSet(), "items.refuse_own", fmt.Sprintf("%q is unknown; want likes, saves or a configured set", name))
+	}
+	check(len(c.Items.RefuseOwn) == 0 || c.Visibility.Authorizer.URL == "", "items.refuse_own", "cannot be used with visibility.authorizer, which names no owners")
 }

@@ -157,7 +157,7 @@ func expectedForm(key string) string {
 		return "want a number"
 	case string, Secret:
 		return "want a string"
-	case []string, []Secret:
+	case []string, []Secret, NameList:
 		return "want a list of strings"
 	case map[string]int:
 		return "want names with a whole number each"

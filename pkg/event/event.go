@@ -111,6 +111,9 @@ func Append(b []byte, e Event) []byte {
 	if e.Cause != likes.ByRequest {
 		b = append(append(append(b, `,"cause":"`...), e.Cause.String()...), '"')
 	}
+	if e.Cause == likes.ByRetraction {
+		b = append(b, `,"retracted":true`...)
+	}
 	if e.MayRepeat {
 		b = append(b, `,"may_repeat":true`...)
 	}

@@ -178,8 +178,11 @@ func (e *Event) member(s *scanner, name []byte, at *time.Time) (bit int, err err
 		if string(name) == "may_repeat" {
 			e.MayRepeat = string(s.b[from:s.i]) == "true"
 		}
+		if string(name) == "retracted" && string(s.b[from:s.i]) == "true" {
+			e.Cause = likes.ByRetraction
+		}
 		for c := likes.ByImport; c <= likes.ByErasure && string(name) == "cause"; c++ { // an unknown cause is ignored
-			if string(s.b[from:s.i]) == `"`+c.String()+`"` {
+			if string(s.b[from:s.i]) == `"`+c.String()+`"` && e.Cause != likes.ByRetraction {
 				e.Cause = c
 			}
 		}

@@ -83,6 +83,8 @@ type Config struct {
 	Counters []Counter
 	// Likers says, for each counter, who may list an item's likers. The default is everyone who can see the count.
 	Likers map[likes.Counter]Audience
+	// RefuseOwn are the counters that users cannot set on their own items. It needs a Guard that caches rows.
+	RefuseOwn []likes.Counter
 	// Writer applies all writes. The default writer calls Service. It also ensures that a user sets at most one counter
 	// of each group on an item; see [Counter].
 	Writer *rules.Writer

@@ -21,6 +21,8 @@ type Activity struct {
 	Followed func(context.Context, likes.Counter, likes.UserID, []likes.Item) (found []likes.Member, partial bool, err error)
 	// Draining reports whether long polls have to end. It may be nil.
 	Draining func() bool
+	// FilteredChanges serves the requests to /v1/changes that name counters or causes.
+	FilteredChanges func(ctx context.Context, cursor string, limit int, only *changes.Filter) (changes.Page, error)
 }
 
 var waitPattern = regexp.MustCompile(`^([1-5]?[0-9]|60)s?$`)
@@ -31,7 +33,7 @@ func disabled(key string) error {
 
 // changes answers GET /v1/changes.
 func (a *API) changes(ctx context.Context, c *call) error {
-	q, err := c.query("cursor", "limit", "wait")
+	q, err := c.query("cursor", "limit", "wait", "counter", "cause")
 	if err != nil {
 		return err
 	}
@@ -47,20 +49,37 @@ func (a *API) changes(ctx context.Context, c *call) error {
 		}
 		seconds, _ = strconv.Atoi(match[1])
 	}
-	if a.cfg.Changes == nil {
-		return disabled("changes.enabled")
+	read, err := a.changesReader(ctx, &q, limit)
+	if err != nil {
+		return err
 	}
 	// Keep the wait below the request timeout. Proxies and graceful shutdown assume that no request takes longer.
 	began, wait := time.Now(), min(time.Duration(seconds)*time.Second, a.cfg.Limits.RequestTimeout*4/5)
-	page, err := a.cfg.Changes(ctx, string(from), limit)
+	page, err := read(string(from))
 	for err == nil && len(page.Changes) == 0 && !page.More && time.Since(began) < wait && a.idle(ctx) {
 		c.waited = time.Since(began)
-		page, err = a.cfg.Changes(ctx, page.NextCursor, limit)
+		page, err = read(page.NextCursor)
 	}
 	if err == nil {
 		c.out, err = json.Marshal(page)
 	}
 	return err
+}
+
+// changesReader returns the function that reads a page of the changes that a request selects.
+func (a *API) changesReader(ctx context.Context, q *query, limit int) (func(cursor string) (changes.Page, error), error) {
+	names, byCounter := q.get("counter")
+	causes, byCause := q.get("cause")
+	switch {
+	case byCounter && names == "", byCause && causes == "":
+		return nil, likes.Errorf(likes.ErrInvalid, "counter or cause: is empty; leave it out to get all changes")
+	case !byCounter && !byCause && a.cfg.Changes != nil:
+		return func(cursor string) (changes.Page, error) { return a.cfg.Changes(ctx, cursor, limit) }, nil
+	case a.cfg.FilteredChanges == nil:
+		return nil, disabled("changes.enabled")
+	}
+	only, err := changes.Selection{Counters: names, Causes: causes}.Parse(q.configured.names(), q.configured.groupNames())
+	return func(cursor string) (changes.Page, error) { return a.cfg.FilteredChanges(ctx, cursor, limit, only) }, err
 }
 
 // idle pauses a long poll, and reports whether to poll again. A long poll counts as a request in flight, so it can

@@ -104,12 +104,14 @@ func (cs counters) all() []likes.Counter {
 
 func (cs counters) sets() []likes.Counter { return slices.DeleteFunc(cs.all(), likes.Counter.IsTally) }
 
-func (cs counters) groups() rules.Groups {
+func (cs counters) groups() rules.Groups { return rules.NewGroups(cs.groupNames()) }
+
+func (cs counters) groupNames() map[likes.Counter]string {
 	names := make(map[likes.Counter]string, len(cs))
 	for _, c := range cs {
 		names[c.Counter] = c.Group
 	}
-	return rules.NewGroups(names)
+	return names
 }
 
 // listsLikers reports whether Config.Likers allows the viewer to list the item's likers.

@@ -32,6 +32,7 @@ func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch
 	c.lookUpIDs(ctx, ws)
 	c.checkVisibility(ctx, ws)
 	// Check visibility before abuse. Otherwise an abuse error would reveal that a private item exists.
+	c.refuseOwn(ctx, ws)
 	c.checkAbuse(ctx, ws, device, batch)
 	c.limitNewItems(ctx, ws)
 	c.skipUnknownItems(ctx, ws)

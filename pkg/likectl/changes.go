@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"net/http"
+	"strings"
 	"time"
 
 	"likectl/pkg/retry"
@@ -27,7 +28,15 @@ type Change struct {
 	Time  time.Time `json:"time"`
 	// Cause is "request", "import", "merge" or "erasure". Notify people only for "request".
 	Cause string `json:"cause"`
+	// First marks the user's first like of this item and counter. It is false if the user likes it again, and in changes
+	// that an earlier release recorded.
+	First bool `json:"first"`
+	// Retracted marks an unlike by `likectl retract`.
+	Retracted bool `json:"retracted"`
 }
+
+// ChangeFilter selects changes by their counter or its group, and by their cause. An empty list selects all.
+type ChangeFilter struct{ Counters, Causes []string }
 
 // Batch is a part of the change feed.
 type Batch struct {
@@ -43,11 +52,17 @@ type Batch struct {
 //
 // If the loop goes on after [ErrUnavailable], Changes tries again a second later. Any other error ends it.
 func (c *Client) Changes(ctx context.Context, cursor string) iter.Seq2[Batch, error] {
+	return c.FilteredChanges(ctx, cursor, ChangeFilter{})
+}
+
+// FilteredChanges is like [Client.Changes], but yields only the selected changes.
+func (c *Client) FilteredChanges(ctx context.Context, cursor string, only ChangeFilter) iter.Seq2[Batch, error] {
+	counters, causes := strings.Join(only.Counters, ","), strings.Join(only.Causes, ",")
 	return func(yield func(Batch, error) bool) {
 		// The first request does not wait, so that the caller learns at once which cursor "now" stands for.
 		for at, wait := cursor, 0; ; wait = 4 {
 			var b Batch
-			switch err := c.call(ctx, http.MethodGet, "changes", fields{"cursor": at, "wait": wait}, &b); {
+			switch err := c.call(ctx, http.MethodGet, "changes", fields{"cursor": at, "wait": wait, "counter": counters, "cause": causes}, &b); {
 			case ctx.Err() != nil:
 				return
 			case err != nil:

@@ -11,5 +11,9 @@ const (
 	ByErasure
 )
 
+// ByRetraction marks a reaction that a moderator took back. It is ByImport with a flag, because earlier releases and
+// their clients know only four causes. The flag is not 4, which the stored feed uses for erased users.
+const ByRetraction = ByImport | 8
+
 // String returns the cause's name in the change feed.
 func (c Cause) String() string { return [...]string{"request", "import", "merge", "erasure"}[c&3] }

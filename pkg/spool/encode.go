@@ -14,7 +14,7 @@ import (
 // An entry's bytes, version 1:
 //
 //	1 byte   version
-//	1 byte   operation in bits 0-1, bit 2: liked_at follows, cause in bits 4-5
+//	1 byte   operation in bits 0-1, bit 2: liked_at follows, cause in bits 4-7
 //	uvarint  counter, item type, item id, user id, fixed clock
 //	varint   seconds of liked_at since 1970, uvarint its nanoseconds (bit 2)
 //	16 bytes event id (Add)
@@ -82,10 +82,11 @@ func decode(b []byte) (likes.Mutation, error) {
 }
 
 func decodeBody(head byte, f *fields) (likes.Mutation, error) {
-	if head&^(opBits|hasLikedAt|3<<causeShift) != 0 {
+	cause := likes.Cause(head >> causeShift)
+	if head&^(opBits|hasLikedAt|15<<causeShift) != 0 || cause > likes.ByErasure && cause != likes.ByRetraction {
 		return likes.Mutation{}, fmt.Errorf("the entry has unknown flags %#x", head)
 	}
-	m := likes.Mutation{Op: likes.Op(head & opBits), Cause: likes.Cause(head >> causeShift)}
+	m := likes.Mutation{Op: likes.Op(head & opBits), Cause: cause}
 	m.Edge.Counter = likes.Counter(f.number(math.MaxInt16))
 	m.Edge.Item.Type = likes.ItemType(f.number(math.MaxInt16))
 	m.Edge.Item.ID = likes.ItemID(f.number(math.MaxInt64))

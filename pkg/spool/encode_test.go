@@ -43,6 +43,14 @@ var golden = []struct {
 	},
 }
 
+func TestARetractionKeepsItsCause(t *testing.T) {
+	want := golden[1].m
+	want.Cause = likes.ByRetraction
+	got, err := decode(encode(want))
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+}
+
 func TestBytesOfEntriesNeverChange(t *testing.T) {
 	for i, g := range golden {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {

@@ -163,7 +163,7 @@ func (s suite) likers(ctx context.Context) {
 
 func (s suite) changes(ctx context.Context) {
 	next := func(cursor string) (likectl.Change, string) {
-		for batch, err := range s.c.Changes(ctx, cursor) {
+		for batch, err := range s.c.FilteredChanges(ctx, cursor, likectl.ChangeFilter{Counters: []string{"likes"}, Causes: []string{"request"}}) {
 			s.NoError(err)
 			if i := slices.IndexFunc(batch.Changes, func(c likectl.Change) bool { return c.ItemID == s.item.ID }); i >= 0 {
 				return batch.Changes[i], batch.Cursor
@@ -172,8 +172,10 @@ func (s suite) changes(ctx context.Context) {
 		return likectl.Change{}, ""
 	}
 	s.NoError(s.c.SetItem(ctx, s.item, likectl.ItemSettings{Owner: "ann"}))
+	s.count(s.c.React(ctx, "eve", s.item, "saves"))
 	s.count(s.c.Like(ctx, "bob", s.item))
 	c, cursor := next("")
+	s.True(c.First)
 	s.Equal([]any{"bob", "like", "ann", "request", new(int64(1))}, []any{c.User, c.Action, c.Owner, c.Cause, c.Count})
 	s.count(s.c.Unlike(ctx, "bob", s.item))
 	c, _ = next(cursor)

@@ -125,3 +125,14 @@ func TestAProgramThatMissedAMigrationStops(t *testing.T) {
 	require.NoError(t, errOf(pool.Exec(ctx, "update likectl.likectl_migration set record = $1, writers = $2", r, r.Fence())))
 	require.NoError(t, errOf(open(t, likepgx.Pool(pool, "likectl", secret), inprocess.Options{}).Like(ctx, "ann", post)))
 }
+
+func TestOwnLikesStayRefusedWithoutTheOption(t *testing.T) {
+	ctx, db := t.Context(), likesqlite.Folder(t.TempDir())
+	for _, o := range []inprocess.Options{{RefuseOwn: []string{"likes"}}, {}} {
+		s := open(t, db, o)
+		require.NoError(t, s.SetItem(ctx, post, likectl.ItemSettings{Owner: "ann"}))
+		require.ErrorContains(t, errOf(s.Like(ctx, "ann", post)), "own items")
+		require.NoError(t, errOf(s.Like(ctx, "bob", post)))
+		require.NoError(t, s.Close(ctx))
+	}
+}

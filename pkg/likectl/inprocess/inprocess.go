@@ -33,6 +33,8 @@ type Options struct {
 	// PrivateLikers names the counters whose users only [likectl.Client.AllLikers] lists, such as "saves". The users of
 	// OwnerLikers are also shown to the item's owner. Every signed-in user may list the others.
 	PrivateLikers, OwnerLikers []string
+	// RefuseOwn names the counters that users cannot set on their own items, such as "likes".
+	RefuseOwn []string
 	// Registered makes items exist only after [likectl.Client.SetItem].
 	Registered bool
 	// Changes and Top turn on the change feed and the top lists.

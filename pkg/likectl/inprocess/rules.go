@@ -54,10 +54,12 @@ func (w *wiring) applyOptions(check func(ok bool, key, want string)) {
 	p.Counters.Validate(check)
 	set := func(name string) likes.Counter {
 		c := p.Counters.Set(name)
-		check(c.IsSet(), "PrivateLikers or OwnerLikers", fmt.Sprintf("%q is unknown; want likes, saves or a configured set", name))
+		check(c.IsSet(), "RefuseOwn, PrivateLikers or OwnerLikers", fmt.Sprintf("%q is unknown; want likes, saves or a configured set", name))
 		return c
 	}
-	p.Policy = profile.Policy{OwnerLikers: tables.Map(o.OwnerLikers, set), ServiceLikers: tables.Map(o.PrivateLikers, set), Registered: o.Registered}.Or(p.Policy)
+	p.Policy = profile.Policy{
+		OwnerLikers: tables.Map(o.OwnerLikers, set), ServiceLikers: tables.Map(o.PrivateLikers, set), RefuseOwn: tables.Map(o.RefuseOwn, set), Registered: o.Registered,
+	}.Or(p.Policy)
 
 	if w.types = map[string]likes.ItemType{}; len(o.ItemTypes) == 0 {
 		o.ItemTypes = defaults.ItemTypes()
@@ -86,5 +88,6 @@ func (w *wiring) recordRules(ctx context.Context) (err error) {
 		return err
 	}
 	w.http.Counters, w.http.Likers = httpapi.CountersOf(w.profile.Counters), httpapi.AudiencesOf(w.profile.Policy)
+	w.http.RefuseOwn = w.profile.Policy.RefuseOwn
 	return profile.Edit(ctx, db, func(p *profile.Profile) { *p = w.profile })
 }

@@ -110,7 +110,7 @@ func (w *wiring) startFeed(ctx context.Context) error {
 	}
 	w.opened.Go(ctx, "change feed", func(ctx context.Context) { feed.Run(ctx, nil) })
 	if w.options.Changes {
-		w.http.Changes = feed.Read
+		w.http.Changes, w.http.FilteredChanges = feed.Read, feed.ReadFiltered
 	}
 	if w.options.Top {
 		lists := top.New(feed, func(context.Context) (top.Stores, error) { return top.Stores{}, nil })

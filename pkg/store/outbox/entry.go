@@ -74,11 +74,25 @@ type Entry struct {
 	Cause         likes.Cause
 	// Anonymous means that User has been replaced by a keyed hash of the edge.
 	Anonymous bool
+	Ordinal   Ordinal
 }
+
+// Ordinal says whether a write created the row of its edge. It is 0 in the entries of earlier releases.
+type Ordinal uint8
+
+// The ordinals, as bits of an entry's last byte.
+const (
+	FirstWrite Ordinal = 0x10
+	LaterWrite Ordinal = 0x20
+)
 
 // Written returns the entry of a write.
 func Written(e likes.Edge, before, after likes.Register, cause likes.Cause) Entry {
-	return Entry{Edge: e, Clock: after.Clock, Before: StateOf(before), After: StateOf(after), Cause: cause}
+	entry := Entry{Edge: e, Clock: after.Clock, Before: StateOf(before), After: StateOf(after), Cause: cause, Ordinal: LaterWrite}
+	if before.Clock == 0 && !before.Liked {
+		entry.Ordinal = FirstWrite
+	}
+	return entry
 }
 
 // Counted returns the entry of a tally's event.
@@ -96,7 +110,7 @@ func (e Entry) Erased() bool { return e.Clock == store.Gone && !e.Counter.IsTall
 // EntrySize is the length of an encoded entry.
 const EntrySize = 2 + 2 + 5*8 + 1
 
-const causeBits, anonymousBit = 3, 4
+const causeBits, anonymousBit = 3 | byte(likes.ByRetraction), 4
 
 // Append appends the encoded entry.
 func (e Entry) Append(b []byte) []byte {
@@ -104,10 +118,11 @@ func (e Entry) Append(b []byte) []byte {
 	for _, n := range [...]int64{int64(e.Item.ID), int64(e.User), int64(e.Clock), int64(e.Before), int64(e.After)} {
 		b = binary.BigEndian.AppendUint64(b, uint64(n))
 	}
+	flags := byte(e.Cause) | byte(e.Ordinal)
 	if e.Anonymous {
-		return append(b, byte(e.Cause)|anonymousBit)
+		flags |= anonymousBit
 	}
-	return append(b, byte(e.Cause))
+	return append(b, flags)
 }
 
 // Entries decodes a sequence of entries.
@@ -119,7 +134,7 @@ func Entries(b []byte) []Entry {
 		all = append(all, Entry{
 			Edge:  likes.Edge{Counter: likes.Counter(binary.BigEndian.Uint16(b)), Item: item, User: likes.UserID(word(1))},
 			Clock: likes.Clock(word(2)), Before: State(word(3)), After: State(word(4)),
-			Cause: likes.Cause(flags & causeBits), Anonymous: flags&anonymousBit != 0,
+			Cause: likes.Cause(flags & causeBits), Anonymous: flags&anonymousBit != 0, Ordinal: Ordinal(flags) & (FirstWrite | LaterWrite),
 		})
 	}
 	return all

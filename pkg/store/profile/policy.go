@@ -13,6 +13,8 @@ type Policy struct {
 	// OwnerLikers and ServiceLikers are the counters whose users only the item's owner, or only services, may list.
 	OwnerLikers   []likes.Counter `json:"owner_likers,omitempty"`
 	ServiceLikers []likes.Counter `json:"service_likers,omitempty"`
+	// RefuseOwn are the counters that users cannot set on their own items.
+	RefuseOwn []likes.Counter `json:"refuse_own,omitempty"`
 	// Registered treats items without a catalog row as nonexistent.
 	Registered bool `json:"registered,omitzero"`
 	// Authorizer is set if an external service decides who may see an item. Its URL may hold a secret, and is not recorded.
@@ -30,7 +32,7 @@ func (p Policy) Or(other Policy) Policy {
 		return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 	}
 	return Policy{
-		union(p.OwnerLikers, other.OwnerLikers), union(p.ServiceLikers, other.ServiceLikers),
+		union(p.OwnerLikers, other.OwnerLikers), union(p.ServiceLikers, other.ServiceLikers), union(p.RefuseOwn, other.RefuseOwn),
 		p.Registered || other.Registered, p.Authorizer || other.Authorizer,
 		cmp.Or(p.VisibilityCache, other.VisibilityCache), cmp.Or(p.EventRetention, other.EventRetention),
 		cmp.Or(p.LogRetention, other.LogRetention), cmp.Or(p.BackupRetention, other.BackupRetention),
@@ -45,6 +47,7 @@ func (p Policy) Lifts(earlier Policy) (keys []string) {
 	for key, lifted := range map[string]bool{
 		"likers.owner":              lacks(slices.Concat(p.OwnerLikers, p.ServiceLikers), earlier.OwnerLikers),
 		"likers.service":            lacks(p.ServiceLikers, earlier.ServiceLikers),
+		"items.refuse_own":          lacks(p.RefuseOwn, earlier.RefuseOwn),
 		"items.registered":          earlier.Registered && !p.Registered,
 		"visibility.authorizer.url": earlier.Authorizer && !p.Authorizer,
 	} {

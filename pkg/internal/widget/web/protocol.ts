@@ -57,6 +57,10 @@ export interface Change {
   count: number | null;
   time: string;
   cause: "request" | "import" | "merge" | "erasure";
+  /** True for the user's first like of this item and counter. Absent if an earlier release recorded the change. */
+  first?: boolean;
+  /** True for an unlike by `likectl retract`. */
+  retracted?: boolean;
 }
 
 export interface Changes {

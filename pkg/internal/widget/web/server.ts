@@ -1,6 +1,7 @@
 // The entry point likectl/server: the client for your backend. It acts for any user, so never ship it to a browser.
 import {
   backoff,
+  type Change,
   type Changes,
   fold,
   headersWith,
@@ -59,6 +60,14 @@ export interface Liker {
 export interface ListOptions {
   counter?: string;
   order?: "latest";
+}
+
+export interface ChangesOptions {
+  /** Only the changes of these counters or groups. */
+  counters?: string[];
+  causes?: Change["cause"][];
+  signal?: AbortSignal;
+  onRetry?: (error: LikeError) => void;
 }
 
 /** The user whose view a read returns, or undefined for a visitor who is signed out. */
@@ -137,11 +146,12 @@ export class Likes {
    */
   async *changes(
     cursor?: string,
-    { signal, onRetry = console.warn }: { signal?: AbortSignal; onRetry?: (error: LikeError) => void } = {},
+    { counters, causes, signal, onRetry = console.warn }: ChangesOptions = {},
   ): AsyncGenerator<Changes> {
+    const only = { counter: counters?.join(), cause: causes?.join() };
     for (let failures = 0; !signal?.aborted; ) {
       try {
-        const page = await this.#call<Changes>("GET", "changes", { cursor, wait: cursor === "now" ? 0 : 4 });
+        const page = await this.#call<Changes>("GET", "changes", { ...only, cursor, wait: cursor === "now" ? 0 : 4 });
         if (page.next_cursor !== cursor) yield page;
         [cursor, failures] = [page.next_cursor, 0];
       } catch (error) {

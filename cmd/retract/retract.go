@@ -1,0 +1,97 @@
+// Package retract is the command `likectl retract`.
+package retract
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"likectl/cmd/app"
+	"likectl/cmd/cli"
+	"likectl/migrate/installation"
+	"likectl/pkg/ingest"
+	"likectl/pkg/moderation"
+)
+
+type options struct {
+	installation.Target
+	selection   moderation.Retraction
+	users       []string
+	file, since string
+	layout      func() (ingest.Layout, error)
+	noWait      bool
+	output      cli.Output
+}
+
+// NewCmd returns the command.
+func NewCmd() *cobra.Command {
+	var o options
+	cmd := &cobra.Command{
+		Use:   "retract --user ID | --users FILE",
+		Short: "Take back a user's reactions and keep the account",
+		Long: `Take back the likes, saves and other reactions of a user, such as a bot. Counts and top
+lists fall, and the change feed shows unlikes with "retracted": true. Views, shares, items,
+blocks and follows stay, and the user can like again.
+
+It cannot be undone, so check with --dry-run first. If it is interrupted, run it again.
+--users reads the same lists as likectl purge.
+
+If a server is running on the data folder, use --admin.`,
+		Example: `  likectl retract --user 7 --dry-run
+  likectl retract --user 7 --since 2d --admin http://127.0.0.1:9090
+  likectl retract --users bots.txt --item post:42`,
+		Args: cobra.NoArgs,
+	}
+	app.UseTarget(cmd, &o.Target)
+	o.layout = cli.LayoutFlags(cmd, "user_id=AccountId")
+	set := cmd.Flags()
+	set.StringArrayVar(&o.users, "user", nil, "the user with this `ID`; may be repeated")
+	set.StringVar(&o.file, "users", "", "the users in a `FILE`, - for standard input")
+	set.StringArrayVar(&o.selection.Items, "item", nil, "only reactions to the item `TYPE:ID`; may be repeated")
+	set.StringVar(&o.since, "since", "", "only reactions since this `TIME`, such as 6h, 2d or 2026-01-31T12:00:00Z")
+	set.BoolVar(&o.selection.DryRun, "dry-run", false, "show how much would be taken back, change nothing")
+	set.BoolVar(&o.noWait, "no-wait", false, "do not wait for spools, other regions and the log; reactions that are still there stay")
+	cli.OutputFlag(cmd, &o.output)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := o.complete(cmd); err != nil {
+			return cli.Unchanged(err)
+		}
+		return o.With(cmd.Context(), installation.Options{}, func(in *installation.Installation) error {
+			return o.run(cmd.Context(), in, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		})
+	}
+	return cmd
+}
+
+// complete checks the flags and reads the list of users.
+func (o *options) complete(cmd *cobra.Command) (err error) {
+	switch o.selection.Since, err = cli.ParseTime("--since", o.since, time.Now()); {
+	case err != nil:
+		return err
+	case o.since == "" && cmd.Flags().Changed("since"): // an unset shell variable must not select everything
+		return cli.Usagef("--since is empty, want a time such as 24h")
+	case (len(o.users) == 0) == (o.file == ""):
+		return cli.Usagef("want either --user ID or --users FILE")
+	case o.file == "":
+		slices.Sort(o.users)
+		o.users = slices.Compact(o.users)
+		return nil
+	}
+	layout, err := o.layout()
+	if err != nil {
+		return err
+	}
+	_, text, err := o.Describe(cmd.Context())
+	if err != nil {
+		return err
+	}
+	list, err := cli.ReadUsers(cmd.Context(), cmd.InOrStdin(), o.file, layout, text.Users, false)
+	if o.users = list.Texts; !text.Users {
+		for _, id := range list.IDs {
+			o.users = append(o.users, strconv.FormatInt(int64(id), 10))
+		}
+	}
+	return err
+}

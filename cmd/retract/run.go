@@ -1,0 +1,110 @@
+package retract
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+
+	"likectl/cmd/cli"
+	"likectl/migrate/installation"
+	"likectl/pkg/ids"
+	"likectl/pkg/moderation"
+	"likectl/pkg/progress"
+	"likectl/pkg/usage"
+)
+
+type report struct {
+	DryRun bool `json:"dry_run"`
+	Listed int  `json:"listed"`
+	// Users is the number of listed users who had a selected reaction.
+	Users     int              `json:"users"`
+	Retracted int64            `json:"retracted"`
+	Counters  map[string]int64 `json:"counters"`
+}
+
+func (o *options) run(ctx context.Context, in *installation.Installation, out, errOut io.Writer) error {
+	if err := o.checkIDs(ctx, in); err != nil {
+		return cli.Unchanged(usage.Mark(err))
+	}
+	if !o.noWait {
+		if err := in.Barrier(ctx); err != nil {
+			return cli.Unchanged(fmt.Errorf("%w; --no-wait takes back the reactions that are already stored", err))
+		}
+	}
+	r, err := o.retract(ctx, in.Moderator, errOut)
+	if err == nil && !o.noWait && !r.DryRun {
+		err = in.Barrier(ctx)
+	}
+	left := fmt.Sprintf("at least %s taken back; run the command again to finish", cli.Count(r.Retracted, "reaction"))
+	if r.DryRun {
+		left = "nothing was changed"
+	}
+	switch {
+	case err == nil:
+		return r.print(out, o.output)
+	case ctx.Err() != nil:
+		return cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s", left))
+	default:
+		return fmt.Errorf("%w; %s", err, left)
+	}
+}
+
+// checkIDs finds a mistake in the flags before the first user is changed.
+func (o *options) checkIDs(ctx context.Context, in *installation.Installation) (err error) {
+	if o.file == "" {
+		_, err = in.IDs.Parse(ctx, ids.Users, ids.Fresh, o.users...)
+	}
+	if err == nil && len(o.users) > 0 {
+		_, err = in.Moderator.Retract(ctx, moderation.Retraction{User: o.users[0], Items: o.selection.Items, DryRun: true})
+	}
+	return err
+}
+
+func (o *options) retract(ctx context.Context, m moderation.Moderator, errOut io.Writer) (*report, error) {
+	r, affected := &report{DryRun: o.selection.DryRun, Listed: len(o.users), Counters: map[string]int64{}}, map[int]bool{}
+	var mu sync.Mutex
+	var finished int64
+	unit, done, total := "users", &finished, int64(r.Listed)
+	if r.Listed == 1 {
+		unit, done, total = "reactions", &r.Retracted, 0
+	}
+	defer progress.Start(errOut, unit, func() progress.Sample {
+		mu.Lock()
+		defer mu.Unlock()
+		return progress.Sample{Done: *done, Total: total}
+	}).Stop()
+	return r, moderation.RetractAll(ctx, m, o.users, o.selection, func(user int, step moderation.Retracted) {
+		mu.Lock()
+		defer mu.Unlock()
+		for counter, n := range step.Counters {
+			r.Counters[counter] += n
+			r.Retracted += n
+			affected[user] = true
+		}
+		if r.Users = len(affected); step.Next.Counter == 0 {
+			finished++
+		}
+	})
+}
+
+func (r *report) print(w io.Writer, output cli.Output) error {
+	if output == cli.JSON {
+		return json.NewEncoder(w).Encode(r)
+	}
+	if r.Retracted == 0 {
+		return cli.PrintTable(w, [][]string{{"no reaction matches, so nothing was changed; likectl user ID shows a user's reactions"}})
+	}
+	rows := append(make([][]string, 0, len(r.Counters)+2), []string{"COUNTER", "REACTIONS"})
+	for _, counter := range slices.Sorted(maps.Keys(r.Counters)) {
+		rows = append(rows, []string{counter, fmt.Sprint(r.Counters[counter])})
+	}
+	last := "took back %s of %s (%d listed)"
+	if r.DryRun {
+		last = "would take back %s of %s (%d listed); nothing was changed: this was a dry run"
+	}
+	return cli.PrintTable(w, append(rows, []string{fmt.Sprintf(last, cli.Count(r.Retracted, "reaction"), cli.Count(int64(r.Users), "user"), r.Listed)}))
+}

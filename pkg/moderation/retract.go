@@ -1,0 +1,143 @@
+package moderation
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/rules"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+)
+
+// Retraction selects the reactions of one user that are taken back.
+type Retraction struct {
+	User string `json:"user_id"`
+	// Items, written as TYPE:ID, and Since narrow the selection. Since leaves out reactions without a time.
+	Items  []string  `json:"items,omitempty"`
+	Since  time.Time `json:"since,omitzero"`
+	DryRun bool      `json:"dry_run"`
+	// After is the Next of the previous step.
+	After store.Key `json:"after,omitzero"`
+}
+
+// Retracted is the result of one step of a retraction.
+type Retracted struct {
+	// Counters holds the number of reactions for each counter that had any.
+	Counters map[string]int64 `json:"counters"`
+	// Next is zero after the last step.
+	Next store.Key `json:"next,omitzero"`
+}
+
+// Retract does one step, which reads at most one page of each counter. It is safe to repeat.
+func (s Stores) Retract(ctx context.Context, r Retraction) (Retracted, error) {
+	done := Retracted{Counters: map[string]int64{}}
+	if len(r.Items) > likes.MaxRead {
+		return done, likes.Errorf(likes.ErrInvalid, "%d items, want at most %d", len(r.Items), likes.MaxRead)
+	}
+	user, err := s.parseUser(ctx, r.User)
+	if err != nil {
+		return done, err
+	}
+	var items []likes.Item
+	for _, text := range r.Items {
+		item, err := s.parseItem(ctx, text)
+		if err != nil {
+			return done, err
+		}
+		if !slices.Contains(items, item) {
+			items = append(items, item)
+		}
+	}
+	var unlikes []likes.Mutation
+	names := s.Types().Counters
+	for _, c := range slices.Sorted(slices.Values(names.Sets())) {
+		if c < r.After.Counter || done.Next.Counter != 0 {
+			continue
+		}
+		if len(r.Items) == 0 {
+			if items, done.Next, err = s.nextItems(ctx, c, user, r.After); err != nil {
+				return done, err
+			}
+		}
+		some, err := s.unlikes(ctx, c, user, items, r.Since)
+		if err != nil {
+			return done, err
+		}
+		if len(some) > 0 {
+			unlikes, done.Counters[names.Name(c)] = append(unlikes, some...), int64(len(some))
+		}
+	}
+	if r.DryRun {
+		return done, nil
+	}
+	for part := range slices.Chunk(unlikes, likes.MaxApply) {
+		for _, result := range s.Apply(ctx, part) {
+			err = cmp.Or(err, result.Err)
+		}
+	}
+	return done, err
+}
+
+// nextItems returns a page of the items that the user has reacted to, and the position after it if it is full.
+func (s Stores) nextItems(ctx context.Context, c likes.Counter, user likes.UserID, after store.Key) (items []likes.Item, next store.Key, err error) {
+	if after.Counter != c {
+		after = store.Key{}
+	}
+	page, err := s.Edges.LikedBy(ctx, c, user, after.Item, likes.MaxRead)
+	if len(page) == likes.MaxRead {
+		next = store.KeyOf(page[len(page)-1].Edge)
+	}
+	return tables.Map(page, func(m likes.Member) likes.Item { return m.Edge.Item }), next, err
+}
+
+// unlikes returns the replays that undo the user's reactions to the items. Each is stamped just after its reaction, so
+// that it wins over a repeated delivery of that reaction, and loses to anything that the user does later.
+func (s Stores) unlikes(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, since time.Time) (ms []likes.Mutation, err error) {
+	if len(items) == 0 {
+		return nil, nil
+	}
+	registers := make([]likes.Register, len(items))
+	if err := s.Edges.Registers(ctx, c, user, items, registers); err != nil {
+		return nil, err
+	}
+	for i, r := range registers {
+		if r.Liked && (since.IsZero() || likes.Member{LikedAt: r.LikedAt}.Dated() && !r.LikedAt.Before(since)) {
+			m := rules.Vote{Counter: c, Register: r}.Undo(user, items[i])
+			m.Cause, m.Fixed = likes.ByRetraction, min(m.Fixed, likes.MaxClock)
+			ms = append(ms, m)
+		}
+	}
+	return ms, nil
+}
+
+// parallelUsers lets the small steps of several users share a commit.
+const parallelUsers = 4
+
+// RetractAll runs all steps of a retraction for each of the users, and retries during a short outage. It calls stepped
+// after each step, from several goroutines, with the user's index.
+func RetractAll(ctx context.Context, m Moderator, users []string, selection Retraction, stepped func(user int, step Retracted)) error {
+	all, running := errgroup.WithContext(ctx)
+	all.SetLimit(parallelUsers)
+	for i := 0; i < len(users) && running.Err() == nil; i++ {
+		all.Go(func() error {
+			r := selection
+			r.User = users[i]
+			for more := true; more; more = r.After.Counter != 0 {
+				var step Retracted
+				if err := retry.Do(running, func() (err error) { step, err = m.Retract(running, r); return err }); err != nil {
+					return err
+				}
+				stepped(i, step)
+				r.After = step.Next
+			}
+			return nil
+		})
+	}
+	return cmp.Or(all.Wait(), ctx.Err())
+}
