@@ -20,7 +20,6 @@ import (
 	"likectl/pkg/spool"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/top"
 	"likectl/pkg/version"
 )
 
@@ -91,7 +90,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 	}
 	var page http.Handler
 	if s.cfg.Demo {
-		page = adminapi.LocalOnly(demo.Page{Text: s.cfg.IDs.Text(), ItemType: s.itemType(), Tokens: s.tokens, Activity: &demo.Activity{Feed: s.Feed, Catalog: s}})
+		page = adminapi.LocalOnly(demo.Page{Text: s.cfg.IDs.Text(), ItemType: s.itemType(), Counters: s.cfg.Counters, Tokens: s.tokens, Activity: &demo.Activity{Feed: s.Feed, Catalog: s}})
 	}
 	var eraseUser httpapi.EraseFunc
 	if s.cfg.Erase.API {
@@ -174,7 +173,8 @@ func (s *stack) activity() httpapi.Activity {
 		a.Changes, a.FilteredChanges = s.Feed.Read, s.Feed.ReadFiltered
 	}
 	if installation.Ranks(s.cfg) {
-		a.Top = top.New(s.Feed, s.Tier.TopStores).Read
+		lists := t.NewLists(s.Feed)
+		a.Top, a.History, a.Topic = lists.Read, lists.History, lists.Topic
 	}
 	return a
 }

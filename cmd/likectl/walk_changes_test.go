@@ -69,6 +69,7 @@ func (w *walk) checkChanges() {
 // checkTop compares the lists of all regions with the model. They must lack merged and private items.
 func (w *walk) checkTop() {
 	w.start()
+	w.checkForum(w.pick("24h", "30d", "all"))
 	for name, counter := range walkCounters {
 		lists := map[string]map[string]int64{"all": {}, "24h": {}}
 		for _, item := range w.items {

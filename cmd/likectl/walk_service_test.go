@@ -25,8 +25,8 @@ const walkConfig = `
 embedded: true
 ids: {users: text, items: text}
 counters:
-  up: {id: 10, kind: set, group: vote}
-  down: {id: 11, kind: set, group: vote}
+  up: {id: 10, kind: set, group: vote, weight: 1}
+  down: {id: 11, kind: set, group: vote, weight: -1}
 limits: {enabled: false}
 changes: {enabled: true}
 top: {enabled: true}

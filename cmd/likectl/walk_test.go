@@ -33,7 +33,7 @@ func TestWalk(t *testing.T) {
 			t.Parallel()
 			steps := append(commonSteps(), (*walk).backUpAndRestore, (*walk).restoreFolder, (*walk).migrate)
 			if tier == 5 { // each start opens all regions
-				steps = longtest.Pick([]step{(*walk).importAhead, (*walk).mergeItems, (*walk).mergeUsers, (*walk).purge}, commonSteps())
+				steps = longtest.Pick([]step{(*walk).importAhead, (*walk).mergeItems, (*walk).mergeUsers, (*walk).purge, (*walk).rankForum}, commonSteps())
 				steps = append(steps, (*walk).backUpAndRestore)
 			}
 			takeWalk(newService(t, tier), longtest.Pick(1, 4), steps)
@@ -105,6 +105,7 @@ type walk struct {
 	*service
 	consumer
 	model  *model
+	forum  *forum
 	random *rand.Rand
 	// users and items are in use. The former ones are erased, merged or private.
 	users, formerUsers, items, formerItems []string

@@ -10,6 +10,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/cmd/internal/demo"
 	"likectl/pkg/config"
 	"likectl/pkg/progress"
 )
@@ -81,7 +82,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 }
 
 func run(ctx context.Context, w io.Writer, o Options, log *slog.Logger) error {
-	server, err := app.Open(ctx, o.Config, log, o.AdoptSecret)
+	server, err := app.Open(ctx, demo.Configure(o.Config), log, o.AdoptSecret)
 	if err != nil {
 		return err
 	}

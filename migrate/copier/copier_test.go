@@ -128,6 +128,8 @@ func copyUnderWrites(t *testing.T, from, to database) {
 	require.NoError(t, from.Tables().Write(ctx,
 		tables.Batch{Table: tables.ItemMerges, Put: []tables.Row{{N: [9]int64{1, 7, 2, 8, 1}}}},
 		tables.Batch{Table: tables.CounterTypes, Put: []tables.Row{{N: [9]int64{138}, Bytes: "heart"}}},
+		tables.Batch{Table: tables.ItemTopics, Put: []tables.Row{{N: [9]int64{1, 7}, Bytes: "news"}}},
+		tables.Batch{Table: tables.TopDays, Put: []tables.Row{{N: [9]int64{2, 1, 7, 20000, 5}}}},
 		tables.Batch{Table: tables.TextIDs, Put: []tables.Row{{N: [9]int64{1005, 1}, Bytes: "erased below"}, {N: [9]int64{1 << 61, 2}, Bytes: `é"'\`}}}))
 	require.NoError(t, like(ctx, from, true, 500, 100, 2*tables.Page+1))
 	c := &copier.Copier{Name: "all", From: from.Tables(), To: to.Tables(), Tables: tables.All()}

@@ -22,7 +22,6 @@ import (
 
 	"likectl/pkg/changes"
 	"likectl/pkg/client"
-	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
@@ -101,7 +100,7 @@ func newProduct(t *testing.T) *product {
 	p.env = append(p.env, "LIKECTL_HTTP_REQUEST_TIMEOUT=5s", "LIKECTL_HTTP_MIN_VERSION_WAIT=1s") // a merge waits for as long
 	p.settings = fmt.Sprintf(`
 ids: {users: text, items: text}
-counters: {up: {id: 10, kind: set, group: vote}, down: {id: 11, kind: set, group: vote}}
+counters: {up: {id: 10, kind: set, group: vote, weight: 1}, down: {id: 11, kind: set, group: vote, weight: -1}}
 limits: {enabled: false}
 top: {enabled: true}
 changes: {enabled: true, webhooks: [{url: %q, secret_file: %q}]}
@@ -125,7 +124,10 @@ func (p *product) launch(args ...string) {
 	require.NoError(p.t, err)
 	p.t.Cleanup(api.Close)
 	p.api = api.WithNames(&p.names)
-	p.put("items", `{"item_type":"post","item_id":"/private","owner_id":"user0","visibility":"private"}`)
+	p.put("items", `{"item_type":"post","item_id":"/private","owner_id":"user0","visibility":"private","topic":"news"}`)
+	for _, item := range newsItems {
+		p.put("items", `{"item_type":"post","owner_id":"user0","topic":"news","item_id":"`+item+`"}`)
+	}
 	p.put("follows", `{"follower_id":"fan","followee_id":"heir"}`)
 }
 
@@ -190,11 +192,8 @@ func (p *product) check(t *assert.CollectT) {
 	rows, err := csv.NewReader(strings.NewReader(string(out))).ReadAll()
 	require.NoError(t, err)
 	var edges []string
-	counts := map[string]int64{}
 	for _, row := range rows[1:] {
-		if edges = append(edges, row[0]+" "+row[2]+" "+row[4]); row[4] == "up" && row[2] != "/private" {
-			counts[row[2]]++
-		}
+		edges = append(edges, row[0]+" "+row[2]+" "+row[4])
 	}
 	slices.Sort(edges)
 	require.NoError(t, p.poll(ctx, 0))
@@ -202,15 +201,7 @@ func (p *product) check(t *assert.CollectT) {
 	p.polled.require(t, edges, causes, false)
 	p.pushed.require(t, edges, causes, p.killed)
 	up, fan := likes.ConfiguredCounter(10, false), p.names.User("fan")
-	for _, window := range []string{"1h", "all"} {
-		list, err := p.api.Top(ctx, client.TopQuery{Type: 1, Counter: up, Window: window, Limit: 100, Viewer: fan})
-		require.NoError(t, err)
-		got := map[string]int64{}
-		for _, r := range list {
-			got[p.names.Text(ids.Items, int64(r.Item.ID))] = r.Count
-		}
-		require.Equal(t, counts, got, window)
-	}
+	p.checkLists(t, rows[1:])
 	likers, _, err := p.api.FollowedLikers(ctx, up, fan, 1, []likes.ItemID{p.names.Item("/new1"), p.names.Item("/a"), p.names.Item("/unknown")})
 	require.NoError(t, err)
 	require.Equal(t, [][]likes.UserID{{p.names.User("heir")}, nil, nil}, likers)

@@ -10,7 +10,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/top"
 	"likectl/pkg/usage"
 	"likectl/tiers/tier5"
 )
@@ -83,6 +82,6 @@ func (s *Stack) startFeed(ctx context.Context) {
 		s.Workers.Go(ctx, "unused change feed", s.Feed.RemoveIfUnused)
 	}
 	if installation.Ranks(s.host.Config) {
-		s.Workers.Go(ctx, "top lists", top.New(s.Feed, s.Tier.TopStores).Run)
+		s.Workers.Go(ctx, "top lists", s.Tier.NewLists(s.Feed).Run)
 	}
 }

@@ -36,7 +36,7 @@ func (t *Tier) CatalogPage(ctx context.Context, table string, after *tables.Row)
 	switch named := tables.Named(table); named {
 	case tables.Items:
 		return t.Stores.SpreadRows().Scan(ctx, named, after, likes.MaxPage)
-	case tables.Blocks, tables.ItemBlocks, tables.Follows:
+	case tables.Blocks, tables.ItemBlocks, tables.Follows, tables.ItemTopics:
 		return t.Tables()[0].Scan(ctx, named, after, likes.MaxPage)
 	default:
 		return nil, likes.Errorf(likes.ErrInvalid, "%q is not a table of items, blocks or follows", table)

@@ -8,6 +8,7 @@ import (
 	"likectl/migrate"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
+	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/top"
@@ -47,6 +48,13 @@ func (t *Tier) feedHasRegisters() bool {
 		return r.Side(migrate.Source).Needs().Registers
 	}
 	return t.Side.Needs().Registers
+}
+
+// NewLists returns the top lists and the history that follow a feed of this tier.
+func (t *Tier) NewLists(f *changes.Feed) *top.Lists {
+	lists := top.New(f, t.TopStores)
+	lists.Scores, lists.Owners = httpapi.ScoresOf(APICounters(t.Config)), t.Stores.All
+	return lists
 }
 
 // TopStores returns the stores that the top lists are filled from.

@@ -29,12 +29,18 @@ func (c *Client) Changes(ctx context.Context, cursor string, limit int, wait tim
 type TopQuery struct {
 	Type    likes.ItemType
 	Counter likes.Counter
-	// Window is the period that the ranking covers: "all" (the default), "1h", "24h" or "7d".
+	// Window is the period that the ranking covers: "all" (the default), "1h", "24h", "7d", "30d" or "365d".
 	Window   string
 	Trending bool
 	Limit    int
 	// Viewer lets a client with a service token request the ranking as this user would see it.
 	Viewer likes.UserID
+	// Score names a group with weights, and replaces Counter.
+	Score  string
+	Offset int
+	// Owner and Topic limit the ranking to the items that have them.
+	Owner likes.UserID
+	Topic string
 }
 
 // Ranked is an item in a ranking, with its count for the requested period.
@@ -52,6 +58,18 @@ func (c *Client) Top(ctx context.Context, q TopQuery) ([]Ranked, error) {
 	query.Set("window", cmp.Or(q.Window, "all"))
 	if q.Limit != 0 {
 		query.Set("limit", strconv.Itoa(q.Limit))
+	}
+	if q.Score != "" {
+		query.Set("counter", q.Score)
+	}
+	if q.Offset != 0 {
+		query.Set("offset", strconv.Itoa(q.Offset))
+	}
+	if q.Owner != 0 {
+		query.Set("owner_id", c.userID(q.Owner))
+	}
+	if q.Topic != "" {
+		query.Set("topic", q.Topic)
 	}
 	if q.Trending {
 		query.Set("order", "trending")

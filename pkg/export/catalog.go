@@ -35,6 +35,13 @@ func Catalog(ctx context.Context, pages CatalogPages, kind bulk.Table, out io.Wr
 		return 0, likes.Errorf(likes.ErrInvalid, "%s cannot be written as %s", kind, c.Format)
 	}
 	e := catalogEncoder{Config: c, columns: catalog.columns}
+	if kind == bulk.Items {
+		if e.topics, err = openTopics(ctx, pages); err != nil {
+			return 0, err
+		} else if len(e.topics.rows) > 0 {
+			e.columns = append(slices.Clip(e.columns), "topic")
+		}
+	}
 	if c.Format == CSV {
 		e.text = []byte(strings.Join(e.columns, ",") + "\n")
 	}
@@ -65,6 +72,7 @@ type catalogEncoder struct {
 	columns []string
 	text    []byte
 	lines   int64
+	topics  topics
 }
 
 func (e *catalogEncoder) isText(c tables.Column) bool {
@@ -83,7 +91,7 @@ func (e *catalogEncoder) add(ctx context.Context, t *tables.Table, all []tables.
 		}
 		texts, err := textsOf(ctx, e.IDs, keys)
 		for i := 0; err == nil && i < len(rows); i++ {
-			err = e.addRow(t, rows[i], texts)
+			err = e.addRow(ctx, t, rows[i], texts)
 		}
 		if err != nil {
 			return err
@@ -92,7 +100,7 @@ func (e *catalogEncoder) add(ctx context.Context, t *tables.Table, all []tables.
 	return nil
 }
 
-func (e *catalogEncoder) addRow(t *tables.Table, r tables.Row, texts map[int64]string) error {
+func (e *catalogEncoder) addRow(ctx context.Context, t *tables.Table, r tables.Row, texts map[int64]string) error {
 	cells, id := map[string]string{}, jsonID
 	if e.Format == CSV {
 		id = csvID
@@ -118,6 +126,11 @@ func (e *catalogEncoder) addRow(t *tables.Table, r tables.Row, texts map[int64]s
 		case i < t.Keys: // the user was erased after the page was read
 			return nil
 		}
+	}
+	if topic, err := e.topics.of(ctx, r); err != nil {
+		return err
+	} else if topic != "" {
+		cells["topic"] = string(id(nil, 0, topic))
 	}
 	e.addLine(cells)
 	return nil

@@ -106,6 +106,7 @@ func TestAccess(t *testing.T) {
 		{"GET", "/v1/users/105/totals", "", "", above, nil, map[string]string{"service": `"received":{"likes":2,`}},
 		{"POST", "/v1/likes:batch", "", op, above, map[string][]likes.UserID{"service": {7, userB}, "admin": {7, userB}}, nil},
 		{"GET", "/v1/changes", "", "", above, nil, nil},
+		{"GET", "/v1/history", query, "", seen, nil, nil},
 		{"GET", "/v1/top", "?item_type=post", "", all(200), nil, map[string]string{"none": `"count":2`, "blocked": `"items":[]`}},
 		{"GET", "/v1/followed_likers", queryS, "", own, nil, map[string]string{"A": `"1":["102"]`, "blocked": `"1":[]`}},
 		{"GET", "/v1/followed_likers", queryS + "&user_id=7", "", named, nil, nil},

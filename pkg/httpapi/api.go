@@ -221,6 +221,7 @@ func New(cfg Config) (*API, error) {
 		{"GET", "/v1/me/likes", caller, noBody, a.likedBy},
 		{"GET", "/v1/followed_likers", caller, noBody, a.followedLikers},
 		{"GET", "/v1/top", anyone, noBody, a.top},
+		{"GET", "/v1/history", anyone, noBody, a.history},
 		{"GET", "/v1/changes", service, noBody, a.changes},
 		{"POST", "/v1/likes:batch", service, jsonBody, a.batch},
 		{"GET", "/openapi.json", public, noBody, a.serveDocument(doc, jsonType)},

@@ -20,7 +20,7 @@ func (a *API) putItem(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	return a.changeItem(ctx, c, row.ItemChange())
+	return a.changeItem(ctx, c, row.ItemChange(), row.Topic)
 }
 
 // deleteItem answers DELETE /v1/items.
@@ -33,10 +33,13 @@ func (a *API) deleteItem(ctx context.Context, c *call) error {
 	if err := d.end(); err != nil {
 		return err
 	}
-	return a.changeItem(ctx, c, store.ItemChange{Item: e.item, State: visibility.Deleted})
+	return a.changeItem(ctx, c, store.ItemChange{Item: e.item, State: visibility.Deleted}, nil)
 }
 
-func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange) error {
+func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange, topic *string) error {
+	if _, ok := a.cfg.Catalog.(bulk.Writer); topic != nil && !ok {
+		return likes.Errorf(likes.ErrInvalid, "topic: this service stores no topics")
+	}
 	owner := new(likes.UserID)
 	if change.Owner != nil {
 		owner = change.Owner
@@ -52,6 +55,12 @@ func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange) 
 	}
 	b := c.appendItem(append(c.out, `{"item_id":`...), now.Item.ID)
 	b = append(append(append(b, `,"item_type":"`...), a.cfg.Types.Name(now.Item.Type)...), '"')
+	stored, topicChanged, err := a.changeTopic(ctx, now.Item, topic)
+	if err != nil {
+		return likes.Errorf(likes.ErrUncertain, "the item is stored, but its topic is not confirmed: %s", err.Error())
+	} else if stored != "" {
+		b = appendString(append(b, `,"topic":`...), stored)
+	}
 	if now.Owner != 0 {
 		owners, err := c.loadTextIDs(ctx, ids.Users, []likes.Member{{Edge: likes.Edge{User: now.Owner}}})
 		if err != nil {
@@ -64,8 +73,20 @@ func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange) 
 	b = append(append(append(b, `,"visibility":"`...), now.Level.String()...), '"')
 	b = append(append(append(b, `,"state":"`...), now.State.String()...), '"')
 	b = append(append(append(b, `,"counts":"`...), countsName(now.HideCounts)...), `",`...)
-	c.out = append(appendBool(b, "changed", changed), '}')
+	c.out = append(appendBool(b, "changed", changed || topicChanged), '}')
 	return nil
+}
+
+// changeTopic sets an item's topic unless it is nil, and returns the current one.
+func (a *API) changeTopic(ctx context.Context, item likes.Item, topic *string) (now string, changed bool, err error) {
+	if w, ok := a.cfg.Catalog.(bulk.Writer); ok && topic != nil {
+		result, err := w.WriteCatalog(ctx, bulk.Batch{Table: bulk.Topics, Rows: []bulk.Row{{Item: item, Topic: topic}}})
+		return *topic, result.Changed > 0, err
+	}
+	if a.cfg.Topic != nil {
+		now, err = a.cfg.Topic(ctx, item)
+	}
+	return now, false, err
 }
 
 // resolveRelation replaces the text ids of an item and of the given users with their stored keys. The argument "on" is

@@ -39,7 +39,7 @@ func (d *decoder) user(to *likes.UserID) error {
 
 // catalogFields holds the JSON members that a row of each table may have.
 var catalogFields = map[bulk.Table]struct{ required, optional fields }{
-	bulk.Items:   {fItemID | fItemType, fOwnerID | fVisibility | fState | fCounts},
+	bulk.Items:   {fItemID | fItemType, fOwnerID | fVisibility | fState | fCounts | fTopic},
 	bulk.Blocks:  {fBlockedID, fBlockerID | fItemID | fItemType},
 	bulk.Follows: {fFollowerID | fFolloweeID, 0},
 }
@@ -69,6 +69,10 @@ func (d *decoder) catalogRow(table bulk.Table) (r bulk.Row, err error) {
 		case fCounts:
 			r.HideCounts = new(bool)
 			*r.HideCounts, err = d.either(countsName(false), countsName(true))
+		case fTopic:
+			var text []byte
+			text, err = d.anyText(`a text in quotes, or "" for none`)
+			r.Topic = new(string(text))
 		case fAction:
 			r.Remove, err = d.either(table.Actions())
 		}

@@ -10,10 +10,11 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
+	"likectl/pkg/store"
 	"likectl/pkg/top"
 )
 
-// Activity holds the functions behind /v1/changes, /v1/top and /v1/followed_likers. A route is disabled
+// Activity holds the functions behind /v1/changes, /v1/top, /v1/history and /v1/followed_likers. A route is disabled
 // if its function is nil.
 type Activity struct {
 	Changes  func(ctx context.Context, cursor string, limit int) (changes.Page, error)
@@ -23,6 +24,9 @@ type Activity struct {
 	Draining func() bool
 	// FilteredChanges serves the requests to /v1/changes that name counters or causes.
 	FilteredChanges func(ctx context.Context, cursor string, limit int, only *changes.Filter) (changes.Page, error)
+	History         func(ctx context.Context, key store.Key, days int) ([]top.DayCount, error)
+	// Topic lets /v1/items show a topic that the request did not set. It may be nil.
+	Topic func(context.Context, likes.Item) (string, error)
 }
 
 var waitPattern = regexp.MustCompile(`^([1-5]?[0-9]|60)s?$`)

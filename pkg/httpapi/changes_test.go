@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/bubbletest"
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/pkg/top"
 )
 
@@ -30,6 +31,9 @@ func someActivity() Activity {
 		},
 		Top: func(context.Context, top.Query) (top.List, error) {
 			return top.List{Items: []top.Item{{ID: 1, Count: 30}, {ID: 2, Count: 20}, {ID: 3, Count: 10}}, Since: time.Now().UTC()}, nil
+		},
+		History: func(context.Context, store.Key, int) ([]top.DayCount, error) {
+			return []top.DayCount{{Date: time.Now().UTC(), Count: 30}}, nil
 		},
 		Followed: func(_ context.Context, _ likes.Counter, _ likes.UserID, items []likes.Item) (found []likes.Member, _ bool, _ error) {
 			for _, item := range items {
@@ -53,6 +57,10 @@ func TestPrivateItemsAndHiddenCountsHaveNoRankAndNoLikers(t *testing.T) {
 	require.Contains(t, get(userA, list+"1"), `[{"item_id":"3","item_type":"post","count":10}]`)
 	require.Equal(t, 1, strings.Count(f.do(f.request("GET", list+"5", "", f.token(backend, auth.Service))).raw, "item_id"))
 	require.Equal(t, 3, strings.Count(get(owner, list+"5"), "item_id"))
+	require.Contains(t, get(userA, list+"5&offset=1"), `"items":[]`)
+	require.Contains(t, get(owner, list+"1&offset=1"), `[{"item_id":"2"`)
+	require.Contains(t, get(userA, "/v1/history?type=post&item_id=2"), `{"hidden":true,"days":[]}`)
+	require.Contains(t, get(owner, "/v1/history?type=post&item_id=2"), `"count":30`)
 	require.Contains(t, get(userA, likers), `{"1":[],"2":[],"3":["102"]}`)
 	require.Contains(t, get(owner, likers), `{"1":["102"],"2":["102"],"3":["102"]}`)
 	require.NotContains(t, get(owner, likers+"&counter=saves"), "102")
@@ -61,10 +69,13 @@ func TestPrivateItemsAndHiddenCountsHaveNoRankAndNoLikers(t *testing.T) {
 func TestActivityRefusals(t *testing.T) {
 	on, off := newFixture(t), newFixture(t, func(c *Config) { c.Activity = Activity{} })
 	for f, cases := range map[*fixture]map[string]string{
-		off: {"changes": "changes.enabled", "top?type=post": "top.enabled"},
+		off: {"changes": "changes.enabled", "top?type=post": "top.enabled", "history?type=post&item_id=1": "top.enabled"},
 		on: {
 			"changes?cursor=old": "likectl export", "changes?wait=61": "wait:", "top": "item_type:", "top?type=post&window=2h": "window:",
 			"top?type=post&order=new": "order:", "top?type=post&limit=101": "limit:", "top?type=post&counter=x": "counter:",
+			"top?type=post&offset=-1": "offset:", "top?type=post&offset=1001": "offset:", "top?type=post&owner_id=x": "owner_id:",
+			"top?type=post&topic=": "topic:", "top?type=post&topic=%00": "topic:", "top?type=post&window=30d&order=trending": "order:",
+			"history?type=post": "item_id:", "history?type=post&item_id=1&days=0": "days:", "history?type=post&item_id=1&days=366": "days:",
 			"followed_likers?user_id=1&type=post&item_ids=1" + strings.Repeat(",1", 50): "1 to 50",
 		},
 	} {

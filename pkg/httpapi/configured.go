@@ -6,6 +6,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store/profile"
+	"likectl/pkg/top"
 )
 
 // CountersOf returns the counters that the API exposes. It omits the tallies that hold the imported counts (starting
@@ -26,4 +27,25 @@ func CountersOf(cs profile.Counters) (all []Counter) {
 		all = append(all, Counter{Name: name, Counter: counter, Group: c.Group, Weight: c.Weight, StartingTotals: starts[name]})
 	}
 	return all
+}
+
+// ScoresOf returns the scores of the counters' groups, for the top lists.
+func ScoresOf(cs []Counter) top.Scores {
+	scores := top.Scores{}
+	for _, group := range counters(cs).scored() {
+		weights := counters(cs).weights(group)
+		scores[weights.Counter()] = weights
+	}
+	return scores
+}
+
+// weights returns the weights of a group. It is empty for any other name.
+func (cs counters) weights(group string) top.Weights {
+	weights := top.Weights{}
+	for _, c := range cs {
+		if c.Weight != 0 && c.Group == group {
+			weights[c.Counter] = int64(c.Weight)
+		}
+	}
+	return weights
 }

@@ -25,6 +25,7 @@ const (
 	fBlockedID
 	fFollowerID
 	fFolloweeID
+	fTopic
 )
 
 // fieldOf returns the member of that name, or 0. It does not allocate.
@@ -66,6 +67,8 @@ func fieldOf(name []byte) fields {
 		return fFollowerID
 	case "followee_id":
 		return fFolloweeID
+	case "topic":
+		return fTopic
 	default:
 		return 0
 	}
@@ -110,9 +113,11 @@ func (f fields) String() string {
 		return "follower_id"
 	case fFolloweeID:
 		return "followee_id"
+	case fTopic:
+		return "topic"
 	}
 	var names []string
-	for one := fields(1); one <= fFolloweeID; one <<= 1 {
+	for one := fields(1); one <= fTopic; one <<= 1 {
 		if f&one != 0 {
 			names = append(names, one.String())
 		}

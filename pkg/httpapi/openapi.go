@@ -53,7 +53,7 @@ func newDocument(cfg *Config, contract likes.Contract) (document, error) {
 		`: "post"`, `: "`+names[0]+`"`,
 		`"post:`, `"`+names[0]+`:`,
 		`"enum": ["likes", "saves", "views", "shares"]`, cs.enum(cs.all(), cs.scored()...),
-		`"enum": ["likes", "views", "shares", "saves"]`, cs.enum(cs.all()),
+		`"enum": ["likes", "views", "shares", "saves"]`, cs.enum(cs.all(), cs.scored()...),
 		`"enum": ["likes", "saves"]`, cs.enum(cs.sets()),
 		`"enum": ["views"]`, cs.enum(slices.DeleteFunc(cs.all(), func(c likes.Counter) bool { return c.IsSet() || c == likes.Shares })),
 	).Replace(openAPI)

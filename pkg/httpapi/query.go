@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/url"
+	"strconv"
 	"strings"
 
 	"likectl/pkg/ids"
@@ -21,7 +22,7 @@ type query struct {
 	configured counters
 }
 
-const maxParams = 8
+const maxParams = 10
 
 // query parses the request's query string. It accepts only the named parameters.
 func (c *call) query(names ...string) (query, error) {
@@ -186,6 +187,19 @@ func (q *query) page() (likes.Cursor, int, error) {
 		return "", 0, likes.Errorf(likes.ErrInvalid, "cursor: longer than %d characters", maxCursor)
 	}
 	return likes.Cursor(cur), int(limit), nil
+}
+
+// number parses an optional whole number.
+func (q *query) number(name string, least, most, otherwise int) (int, error) {
+	text, given := q.get(name)
+	if !given {
+		return otherwise, nil
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < least || n > most {
+		return 0, likes.Errorf(likes.ErrInvalid, "%s: want %d to %d", name, least, most)
+	}
+	return n, nil
 }
 
 // counter parses the counter parameter, which must name a set counter. The default is likes.

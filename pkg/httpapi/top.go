@@ -3,11 +3,13 @@ package httpapi
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/bulk"
 	"likectl/pkg/top"
 	"likectl/pkg/visibility"
 )
@@ -16,11 +18,19 @@ const defaultTop, maxTop = 10, 100
 
 // top answers GET /v1/top.
 func (a *API) top(ctx context.Context, c *call) error {
-	q, err := c.query("item_type", "type", "counter", "window", "order", "limit", "user_id")
+	q, err := c.query("item_type", "type", "counter", "window", "order", "limit", "offset", "owner_id", "topic", "user_id")
 	if err != nil {
 		return err
 	}
-	which, limit, err := q.top(&a.cfg.Types)
+	which, err := q.top(&a.cfg.Types)
+	if err != nil {
+		return err
+	}
+	limit, err := q.number("limit", 1, maxTop, defaultTop)
+	if err != nil {
+		return err
+	}
+	offset, err := q.number("offset", 0, top.Depth, 0)
 	if err != nil {
 		return err
 	}
@@ -42,20 +52,24 @@ func (a *API) top(ctx context.Context, c *call) error {
 	if viewer, err = c.find(ctx, viewer, nil); err != nil {
 		return err
 	}
-	list, err := a.cfg.Top(ctx, which)
-	if errors.Is(err, top.ErrFilling) {
-		return &problemError{kind: likes.ErrUnavailable, detail: err.Error()}
+	if which.Owner != 0 {
+		if which.Owner, err = c.findUser(ctx, which.Owner); err != nil {
+			return err
+		}
 	}
+	list, err := a.cfg.Top(ctx, which)
+	// The offset counts only shown items. Otherwise a short page would reveal the rank of a private one.
 	var shown []top.Item
-	for rest, n := list.Items, limit; err == nil && len(rest) > 0 && len(shown) < limit; n = min(4*n, likes.MaxRead) {
-		n = min(n, len(rest))
+	end := offset + limit
+	for rest, n := list.Items, end; err == nil && len(rest) > 0 && len(shown) < end; n *= 4 {
+		n = min(n, len(rest), likes.MaxRead)
 		shown, err = c.appendShown(ctx, shown, viewer, which, rest[:n])
 		rest = rest[n:]
 	}
 	if err != nil {
-		return err
+		return explainWait(err)
 	}
-	if shown = shown[:min(limit, len(shown))]; !which.Trending {
+	if shown = shown[min(offset, len(shown)):min(end, len(shown))]; !which.Trending {
 		slices.SortFunc(shown, top.Item.Compare)
 	}
 	b := c.out
@@ -73,33 +87,64 @@ func (a *API) top(ctx context.Context, c *call) error {
 	return nil
 }
 
-func (q *query) top(types *likes.ItemTypes) (which top.Query, limit int, err error) {
-	which.Counter, which.Window = likes.Likes, top.AllTime
-	if which.Type, err = q.itemType(types); err != nil {
-		return which, 0, err
+// explainWait tells the client why a list is not ready. The texts of other server errors are only logged.
+func explainWait(err error) error {
+	if errors.Is(err, top.ErrFilling) || errors.Is(err, top.ErrRanking) {
+		return &problemError{kind: likes.ErrUnavailable, detail: err.Error()}
 	}
-	if name, given := q.get("counter"); given {
-		if which.Counter, err = q.configured.parse([]byte(name)); err != nil {
-			return which, 0, likes.Errorf(likes.ErrInvalid, "counter: %w", err)
-		}
+	return err
+}
+
+func (q *query) top(types *likes.ItemTypes) (which top.Query, err error) {
+	which.Window = top.AllTime
+	if which.Type, err = q.itemType(types); err != nil {
+		return which, err
+	}
+	if which.Counter, err = q.counterOrScore(); err != nil {
+		return which, err
 	}
 	if name, ok := q.get("window"); ok {
 		if which.Window, ok = top.ParseWindow(name); !ok {
-			return which, 0, likes.Errorf(likes.ErrInvalid, "window: want all, 1h, 24h or 7d")
+			return which, likes.Errorf(likes.ErrInvalid, "window: want all, 1h, 24h, 7d, 30d or 365d")
 		}
 	}
-	if order, given := q.get("order"); order == "trending" {
+	switch order, given := q.get("order"); {
+	case order == "trending" && which.Window > top.AllTime:
+		return which, likes.Errorf(likes.ErrInvalid, "order: trending needs a window of 1h, 24h or 7d")
+	case order == "trending":
 		which.Trending, which.Window = true, min(which.Window, top.Week)
-	} else if given && order != "count" {
-		return which, 0, likes.Errorf(likes.ErrInvalid, "order: want count or trending")
+	case given && order != "count":
+		return which, likes.Errorf(likes.ErrInvalid, "order: want count or trending")
 	}
-	n := int64(defaultTop)
-	if text, given := q.get("limit"); given {
-		if n, err = likes.ParseID(text); err != nil || n > maxTop {
-			return which, 0, likes.Errorf(likes.ErrInvalid, "limit: want 1 to %d", maxTop)
-		}
+	owner, err := q.id(ids.Users, "owner_id", false)
+	if err != nil {
+		return which, err
 	}
-	return which, int(n), nil
+	topic, given := q.get("topic")
+	if given && topic == "" {
+		return which, likes.Errorf(likes.ErrInvalid, "topic: empty; leave it out to list all topics")
+	}
+	which.Owner, which.Topic = likes.UserID(owner), topic
+	return which, bulk.CheckTopic(topic)
+}
+
+// counterOrScore parses the counter parameter, which may name any counter, or a group with weights.
+func (q *query) counterOrScore() (likes.Counter, error) {
+	name, given := q.get("counter")
+	if !given {
+		return likes.Likes, nil
+	}
+	c, err := q.configured.parse([]byte(name))
+	if err == nil {
+		return c, nil
+	}
+	if weights := q.configured.weights(name); len(weights) > 0 {
+		return weights.Counter(), nil
+	}
+	if name != "" && slices.ContainsFunc(q.configured, func(c Counter) bool { return c.Group == name }) {
+		return 0, likes.Errorf(likes.ErrInvalid, "counter: the group %s has no score; give its counters a weight in the server's configuration", name)
+	}
+	return 0, likes.Errorf(likes.ErrInvalid, "counter: %w", err)
 }
 
 // appendShown appends the items whose counts the viewer may see. It omits the other items, because their
@@ -122,10 +167,18 @@ func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.U
 		return nil, err
 	}
 	if items, _ = filterByDecision(decisions, items, countsShown); which.Window == top.AllTime { // match the counts of /v1/count
-		current := c.totals(ctx, c.api.pages(), []likes.Counter{which.Counter}, items, nil, nil)
+		weights := ScoresOf(c.api.cfg.Counters)[which.Counter]
+		if weights == nil {
+			weights = top.Weights{which.Counter: 1}
+		}
+		parts := slices.Sorted(maps.Keys(weights))
+		current := c.totals(ctx, c.api.pages(), parts, items, nil, nil)
 		for i, item := range items {
 			if current.err(i) == nil {
-				counts[item.ID] = current.counts.at(0, i).N
+				counts[item.ID] = 0
+				for k, part := range parts {
+					counts[item.ID] += weights[part] * current.counts.at(k, i).N
+				}
 			}
 		}
 	}

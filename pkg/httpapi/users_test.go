@@ -91,6 +91,7 @@ func TestLog_NamesUsersByTheirHashOnly(t *testing.T) {
 			{"POST /v1/reactions", "", `{"items":[{` + item + `}]`, named},
 			{"GET /v1/likers", query, "", ""},
 			{"GET /v1/followed_likers", "?item_ids=1&item_type=post", "", "user_id"},
+			{"GET /v1/history", query, "", "user_id"},
 			{"GET /v1/top", "?item_type=post", "", "user_id"},
 			{"GET /v1/changes", "", "", ""},
 			{"GET /v1/me/likes", "?limit=7", "", "user_id"},

@@ -85,6 +85,9 @@ func (r *Reader) itemSettings(row *bulk.Row) error {
 	if hide := counts == 2; counts != 0 {
 		row.HideCounts = &hide
 	}
+	if topic := string(r.fields[itemTopic]); topic != "" && topic != `\N` && topic != "NULL" { // "NA" and "None" are topics
+		row.Topic = &topic
+	}
 	return cmp.Or(levelErr, stateErr, countsErr)
 }
 

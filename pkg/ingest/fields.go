@@ -23,6 +23,7 @@ const (
 	itemVisibility
 	itemState
 	itemCounts
+	itemTopic
 	ownerID
 	blockerID
 	blockedID
@@ -36,7 +37,7 @@ const (
 )
 
 var fieldNames = [firstFilter]string{
-	"user_id", "item_type", "item_id", "action", "liked_at", "counter", "count", "visibility", "state", "counts",
+	"user_id", "item_type", "item_id", "action", "liked_at", "counter", "count", "visibility", "state", "counts", "topic",
 	"owner_id", "blocker_id", "blocked_id", "follower_id", "followee_id",
 }
 
@@ -50,7 +51,7 @@ func (f field) String() string {
 // tableFields lists the fields of each kind of input. The key "" stands for a table of likes.
 var tableFields = map[bulk.Table]struct{ all, required []field }{
 	"":           {[]field{userID, itemType, itemID, action, likedAt, counter, count}, []field{userID, itemID}},
-	bulk.Items:   {[]field{itemType, itemID, ownerID, itemVisibility, itemState, itemCounts}, []field{itemID}},
+	bulk.Items:   {[]field{itemType, itemID, ownerID, itemVisibility, itemState, itemCounts, itemTopic}, []field{itemID}},
 	bulk.Blocks:  {[]field{blockerID, itemType, itemID, blockedID, action}, []field{blockedID}},
 	bulk.Follows: {[]field{followerID, followeeID, action}, []field{followerID, followeeID}},
 }
@@ -90,8 +91,8 @@ func (f field) kind() ids.Kind {
 	return ids.Users
 }
 
-// isText reports whether a field is a text id.
-func (f field) isText(text ids.Text) bool { return f.isID() && text.Of(f.kind()) }
+// isText reports whether a field is taken as it is written: a text id or a topic.
+func (f field) isText(text ids.Text) bool { return f == itemTopic || f.isID() && text.Of(f.kind()) }
 
 // record holds one row's fields as text. A field is nil if its column is absent, and empty if it has no value.
 type record [numFields][]byte

@@ -21,12 +21,19 @@ type ItemSettings struct {
 	State string
 	// Counts is "shown", or "hidden" from all but the owner.
 	Counts string
+	// Topic is the item's category, thread or community, for [TopOptions].
+	Topic string
 }
 
 // SetItem changes an item's settings. An item without settings is public and has no owner.
 func (c *Client) SetItem(ctx context.Context, item Item, s ItemSettings) error {
-	f := fields{"owner_id": s.Owner, "visibility": s.Visibility, "state": s.State, "counts": s.Counts}
+	f := fields{"owner_id": s.Owner, "visibility": s.Visibility, "state": s.State, "counts": s.Counts, "topic": s.Topic}
 	return c.call(ctx, http.MethodPut, "items", f.with(item), nil)
+}
+
+// RemoveTopic takes an item out of its topic.
+func (c *Client) RemoveTopic(ctx context.Context, item Item) error {
+	return c.call(ctx, http.MethodPut, "items", fields{"topic": new("")}.with(item), nil) // a plain "" would be omitted
 }
 
 // DeleteItem hides an item from everyone. Its likes stay, and the state "live" restores it.

@@ -35,6 +35,11 @@ func (c *catalog) write(table bulk.Table, r bulk.Row, erased bool) (changed bool
 		return !erased && put(c.blocks, r.Block(), !r.Remove)
 	case bulk.Follows:
 		return !erased && put(c.follows, r.Follow(), !r.Remove)
+	case bulk.Topics:
+		if changed = r.Topic != nil && *r.Topic != c.topics[r.Item]; changed {
+			c.topics[r.Item] = *r.Topic
+		}
+		return changed
 	default:
 		was := c.items[r.Item]
 		now := r.ItemChange().Over(was)
@@ -42,6 +47,6 @@ func (c *catalog) write(table bulk.Table, r bulk.Row, erased bool) (changed bool
 			now.Owner = 0
 		}
 		c.items[r.Item] = now
-		return now != was
+		return c.write(bulk.Topics, r, erased) || now != was
 	}
 }

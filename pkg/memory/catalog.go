@@ -14,6 +14,7 @@ type catalog struct {
 	items   map[likes.Item]visibility.Item
 	blocks  map[store.Block]struct{}
 	follows map[store.Follow]struct{}
+	topics  map[likes.Item]string
 }
 
 var _ store.Catalog = (*Service)(nil)
@@ -23,6 +24,7 @@ func newCatalog() catalog {
 		items:   make(map[likes.Item]visibility.Item),
 		blocks:  make(map[store.Block]struct{}),
 		follows: make(map[store.Follow]struct{}),
+		topics:  make(map[likes.Item]string),
 	}
 }
 
@@ -197,5 +199,5 @@ func (c *catalog) give(user, to likes.UserID) (n int64) {
 }
 
 func (c *catalog) clone() *catalog {
-	return &catalog{items: maps.Clone(c.items), blocks: maps.Clone(c.blocks), follows: maps.Clone(c.follows)}
+	return &catalog{items: maps.Clone(c.items), blocks: maps.Clone(c.blocks), follows: maps.Clone(c.follows), topics: maps.Clone(c.topics)}
 }

@@ -41,17 +41,17 @@ func eachBucket(data []byte, visit func(bucket, int64)) {
 var startingTotals = outbox.LikedAt(store.StartingTotal{}.At())
 
 // bucketOf returns the bucket in which a like is counted. It returns false if the state is not a like, is an
-// imported total, or is over a week old.
+// imported total, or is older than the longest window.
 func (w *worker) bucketOf(e likes.Edge, s outbox.State) (bucket, bool) {
 	b := bucket{store.KeyOf(e), s.Time().Unix() / 60}
-	return b, s.Liked() && s < startingTotals && b.minute >= w.windows.now-minutes[Week]
+	return b, s.Liked() && s < startingTotals && b.itemDay().day >= Year.firstDay(w.today)
 }
 
-// bucketRows encodes the given changes as new rows of the bucket table.
+// bucketRows encodes the changes of the last week as new rows of the bucket table.
 func (w *worker) bucketRows(deltas map[bucket]int64) (rows []outbox.Row) {
 	open := map[int64]int{}
 	for b, n := range deltas {
-		if n == 0 {
+		if n == 0 || b.minute < w.windows.now-minutes[Week] {
 			continue
 		}
 		span := spans(b.minute, b.minute).From
@@ -72,11 +72,14 @@ func (w *worker) readBuckets(ctx context.Context, r outbox.Range, visit func(buc
 
 // loadWindows reads the buckets of the last week.
 func (w *worker) loadWindows(ctx context.Context, now int64) error {
-	w.windows = windows{now, map[Board]map[likes.ItemID]*sums{}, map[Board]bool{}}
+	w.windows = windows{now, map[Board]map[likes.ItemID]*sums{}, map[Board]bool{}, w.Scores, map[likes.ItemID]bool{}}
 	for id := range w.stored {
 		w.windows.dirty[queryOf(id).Board] = true
 	}
-	return w.readBuckets(ctx, spans(now-minutes[Week], now+ahead), func(b bucket, n int64) { w.windows.count(b, n, never) })
+	if err := w.readBuckets(ctx, spans(now-minutes[Week], now+ahead), func(b bucket, n int64) { w.windows.count(b, n, never) }); err != nil {
+		return err
+	}
+	return w.compareSums(ctx)
 }
 
 // advance moves the windows to a later minute.

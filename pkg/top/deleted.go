@@ -1,7 +1,6 @@
 package top
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -21,11 +20,11 @@ import (
 const minLive = Depth / 5
 
 // notLive returns the items that are deleted or hidden.
-func (w *worker) notLive(ctx context.Context, b Board, ids []likes.ItemID) (map[likes.ItemID]bool, error) {
+func (l *Lists) notLive(ctx context.Context, b Board, ids []likes.ItemID) (map[likes.ItemID]bool, error) {
 	found := map[likes.ItemID]bool{}
 	for part := range slices.Chunk(ids, likes.MaxRead) {
 		items, facts := tables.Map(part, func(id likes.ItemID) likes.Item { return likes.Item{Type: b.Type, ID: id} }), make([]visibility.Facts, len(part))
-		if err := w.Feed.Catalog.Facts(ctx, visibility.Anonymous, items, facts); err != nil {
+		if err := l.Feed.Catalog.Facts(ctx, visibility.Anonymous, items, facts); err != nil {
 			return nil, err
 		}
 		for i, f := range facts {
@@ -71,10 +70,15 @@ func (w *worker) clearBoard(ctx context.Context, b Board) error {
 		w.omitted[b] = map[likes.ItemID]bool{}
 		w.job.State.Crowded = slices.Collect(maps.Keys(w.omitted))
 	}
-	r := cmp.Or(w.allTime[b], new(ranking))
-	err := w.omit(ctx, b, slices.AppendSeq(idsOf(r.items), maps.Keys(w.windows.boards[b])))
-	r.items, w.windows.dirty[b] = slices.DeleteFunc(r.items, func(item Item) bool { return w.omitted[b][item.ID] }), true
-	return err
+	w.windows.dirty[b] = true
+	for _, window := range trackedWindows {
+		r := w.leadersOf(b, window)
+		if err := w.omit(ctx, b, idsOf(r.items)); err != nil {
+			return err
+		}
+		r.items = slices.DeleteFunc(r.items, func(item Item) bool { return w.omitted[b][item.ID] })
+	}
+	return w.omit(ctx, b, slices.Collect(maps.Keys(w.windows.boards[b])))
 }
 
 // sweep clears crowded boards, and ranks the omitted items that are live again. It takes at most 1% of the time.

@@ -3,7 +3,6 @@ package top
 import (
 	"context"
 	"errors"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -32,16 +31,16 @@ type Stores struct {
 // with the hash of its edge.
 var staged = outbox.Range{Table: tables.TopBuckets, From: math.MinInt64, To: -1}
 
-// fill builds the per-minute counts and the lists from scratch. It notes the current position in the change feed,
+// fill builds the buckets, the daily counts and the lists from scratch. It notes the current position in the change feed,
 // and then scans all edges. The result must reflect exactly that position, but Cassandra has no snapshots, so the
 // scan may see later writes. For each edge that changed during the scan, fill therefore uses the previous state that
 // the feed has recorded.
+//
+// If only the daily counts are missing, fill keeps the buckets and their position in the feed.
 func (w *worker) fill(ctx context.Context) error {
 	w.windows.now = w.minute()
-	if err := w.job.Save(ctx, outbox.Edit{Delete: []outbox.Range{outbox.All(tables.TopBuckets)}}); err != nil {
-		return err
-	}
-	start, err := w.Feed.Sync(ctx)
+	w.today, w.job.State.Day = w.windows.now/dayMinutes, 0
+	start, err := w.beginFill(ctx)
 	if err != nil {
 		return err
 	}
@@ -58,10 +57,44 @@ func (w *worker) fill(ctx context.Context) error {
 		return err
 	}
 	w.Feed.Log.Info("the top lists are filled")
-	return w.publish(ctx, start, nil)
+	return w.publish(ctx, start, outbox.Edit{})
 }
 
-// stage scans all likes and events, and copies those of the last week to temporary rows; see [staged].
+func (w *worker) hasBuckets() bool { return w.job.State.Cursor != changes.Cursor{} }
+
+// beginFill deletes the rows that fill rebuilds, and returns the position that the new rows must reflect. The daily
+// counts of tallies stay, because old events are not stored. They are only raised to the number that is still known.
+func (w *worker) beginFill(ctx context.Context) (start changes.Cursor, _ error) {
+	outdated := outbox.All(tables.TopBuckets)
+	if w.hasBuckets() {
+		outdated = staged
+	}
+	if err := w.job.Save(ctx, outbox.Edit{Delete: []outbox.Range{outdated}}); err != nil {
+		return start, err
+	}
+	err := tables.Walk(ctx, w.db.Tables(), tables.TopDays, func(rows []tables.Row) error {
+		sets := slices.DeleteFunc(rows, func(r tables.Row) bool { d, _ := itemDayOf(r); return d.Counter.IsTally() })
+		return w.save(ctx, tables.Batch{Table: tables.TopDays, Delete: sets})
+	})
+	if err != nil {
+		return start, err
+	}
+	if !w.hasBuckets() {
+		return w.Feed.Sync(ctx)
+	}
+	tallies := map[itemDay]int64{}
+	err = w.readBuckets(ctx, outbox.All(tables.TopBuckets), func(b bucket, n int64) {
+		if b.Counter.IsTally() {
+			tallies[b.itemDay()] += n
+		}
+	})
+	if err != nil {
+		return start, err
+	}
+	return w.job.State.Cursor, w.editDays(ctx, tallies, raise, w.save)
+}
+
+// stage scans all likes and events, and copies those of the last year to temporary rows; see [staged].
 func (w *worker) stage(ctx context.Context) error {
 	hash, id, rows, logged := w.Feed.Hasher(), int64(0), 0, time.Now()
 	return w.scan(ctx, func(entries []outbox.Entry) error {
@@ -100,6 +133,7 @@ func (w *worker) unstage(ctx context.Context, start changes.Cursor) error {
 	if err != nil {
 		return err
 	}
+	tallies := map[itemDay]int64{}
 	err = outbox.Walk(ctx, w.db, staged, func(row outbox.Row) error {
 		eachBucket(row.Data, func(b bucket, edge int64) {
 			if !written[uint64(edge)] {
@@ -110,12 +144,35 @@ func (w *worker) unstage(ctx context.Context, start changes.Cursor) error {
 			return nil
 		}
 		defer clear(deltas)
-		return w.job.Save(ctx, outbox.Edit{Put: w.bucketRows(deltas)})
+		return w.saveFound(ctx, deltas, tallies)
 	})
 	if err != nil {
 		return err
 	}
-	return w.job.Save(ctx, outbox.Edit{Delete: []outbox.Range{staged}, Put: w.bucketRows(deltas)})
+	if err := w.saveFound(ctx, deltas, tallies); err != nil {
+		return err
+	}
+	if err := w.editDays(ctx, tallies, raise, w.save); err != nil {
+		return err
+	}
+	return w.job.Save(ctx, outbox.Edit{Delete: []outbox.Range{staged}})
+}
+
+// saveFound stores a part of the likes that fill has found. It only adds up the days of tallies, which can be compared
+// with the stored ones once they are complete.
+func (w *worker) saveFound(ctx context.Context, found map[bucket]int64, tallies map[itemDay]int64) error {
+	sets := map[itemDay]int64{}
+	for b, n := range found {
+		if b.Counter.IsTally() {
+			tallies[b.itemDay()] += n
+		} else {
+			sets[b.itemDay()] += n
+		}
+	}
+	if err := w.editDays(ctx, sets, add, w.save); err != nil || w.hasBuckets() {
+		return err
+	}
+	return w.job.Save(ctx, outbox.Edit{Put: w.bucketRows(found)})
 }
 
 // scan visits all edges and events.
@@ -162,11 +219,10 @@ func (w *worker) walk(ctx context.Context, s Stores, t *tables.Table, visit func
 	return err
 }
 
-// recountAll builds the all-time lists from all stored counts.
+// recountAll finds the leaders among all stored counts.
 func (w *worker) recountAll(ctx context.Context) error {
-	w.job.State.StartingTotals = maps.Clone(w.Feed.StartingTotals)
-	for b := range w.allTime {
-		w.allTime[b], w.windows.dirty[b] = new(ranking), true
+	for q := range w.leaders {
+		w.leaders[q], w.windows.dirty[q.Board] = new(ranking), true
 	}
 	s, err := w.Stores(ctx)
 	if err != nil {

@@ -7,20 +7,23 @@
 // The worker keeps these sums in memory. It also stores a count for each item and minute, called a bucket, so that
 // it can expire old likes and recover after a restart.
 //
-// For the all-time list, the worker tracks only the highest-ranked items. When any item changes, the worker reads
-// its stored count and ranks it against them.
+// The worker also stores a count for each item and day. These rows are an item's history, and their sums are the long
+// windows. For these windows and for all time, the worker tracks only the highest-ranked items. When any item changes,
+// the worker reads its stored count and ranks it against them.
 package top
 
 import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"time"
 
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
+	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 )
@@ -31,25 +34,28 @@ const Depth = 1000
 // Window is the period that a list covers.
 type Window int
 
-// The windows.
+// The windows. Month and Year are 30 and 365 days in UTC, of which today is the last.
 const (
 	Hour Window = iota
 	Day
 	Week
 	AllTime
+	Month
+	Year
 )
 
-// minutes holds the length of each window in minutes.
+// minutes holds the length of each short window in minutes.
 var minutes = [AllTime]int64{60, 24 * 60, 7 * 24 * 60}
 
 // ParseWindow reads a window's name.
 func ParseWindow(name string) (Window, bool) {
-	i := slices.Index([]string{"1h", "24h", "7d", "all"}, name)
+	i := slices.Index([]string{"1h", "24h", "7d", "all", "30d", "365d"}, name)
 	return Window(i), i >= 0
 }
 
 // Board identifies a group of items that are ranked together.
 type Board struct {
+	// Counter is a stored counter, or a key of [Lists.Scores].
 	Counter likes.Counter
 	Type    likes.ItemType
 }
@@ -59,8 +65,11 @@ type Query struct {
 	Board
 	Window Window
 	// Trending ranks recent likes higher: a like's weight halves each time it ages by a quarter of the window.
-	// There is no trending list for AllTime.
+	// Only Hour, Day and Week have a trending list.
 	Trending bool
+	// Owner and Topic, if set, limit the list to the items that have them.
+	Owner likes.UserID
+	Topic string
 }
 
 func (q Query) id() int64 {
@@ -72,7 +81,7 @@ func (q Query) id() int64 {
 }
 
 func queryOf(id int64) Query {
-	return Query{Board{likes.Counter(id >> 24), likes.ItemType(id >> 8)}, Window(id >> 1 & 3), id&1 == 1}
+	return Query{Board: Board{likes.Counter(id >> 24), likes.ItemType(id >> 8)}, Window: Window(id >> 1 & 7), Trending: id&1 == 1}
 }
 
 // Item is an entry of a list.
@@ -99,11 +108,31 @@ type Lists struct {
 	// Stores returns the stores to scan when the lists are built from scratch.
 	Stores func(context.Context) (Stores, error)
 	Now    func() time.Time
+	// Scores are ranked like counters.
+	Scores Scores
+	// Owners is needed for [Query.Owner].
+	Owners store.Owner
+
+	scans scans
 }
 
 // New returns top lists that are updated from a change feed.
 func New(feed *changes.Feed, stores func(context.Context) (Stores, error)) *Lists {
-	return &Lists{feed, stores, time.Now}
+	return &Lists{Feed: feed, Stores: stores, Now: time.Now}
+}
+
+func (l *Lists) minute() int64 { return l.Now().Unix() / 60 }
+
+func (l *Lists) reader() outbox.ListReader {
+	return l.Feed.Databases[0].(outbox.ListReader) //nolint:forcetypeassert // both SQL stores implement it
+}
+
+// counts reads stored counts for all time or for a long window.
+func (l *Lists) counts(ctx context.Context, keys []store.Key, w Window, today int64) ([]int64, error) {
+	if w == AllTime {
+		return l.Feed.Counts(ctx, keys)
+	}
+	return l.reader().SumDays(ctx, keys, w.firstDay(today), today)
 }
 
 // progress is the worker's saved state.
@@ -118,35 +147,62 @@ type progress struct {
 	StartingTotals map[likes.Counter]likes.Counter `json:",omitempty"`
 	// Crowded lists the boards that omit deleted and hidden items.
 	Crowded []Board `json:",omitempty"`
+	// Day is the last day of the long windows, or 0 if the daily counts do not match Cursor. The worker of an earlier
+	// release does not keep them, and drops this field and the next.
+	Day int64 `json:",omitempty"`
+	// Scores is the setting under which the lists were built.
+	Scores Scores `json:",omitempty"`
 }
 
-// Read returns a list. If the lists have not been built yet, it waits up to two seconds, which is enough for a new
-// store. After that it returns [ErrFilling].
-func (l *Lists) Read(ctx context.Context, q Query) (List, error) {
+func (p progress) since(w Window) time.Time {
+	switch {
+	case w < AllTime:
+		return time.Unix((p.Minute-minutes[w])*60, 0).UTC()
+	case w > AllTime:
+		return midnight(w.firstDay(p.Day))
+	default:
+		return time.Time{}
+	}
+}
+
+// patience is how long a request waits for a list.
+const patience = 2 * time.Second
+
+// await returns the worker's state once it is ready.
+func (l *Lists) await(ctx context.Context, ready func(progress) bool) (progress, error) {
+	const polls = 20
 	j, err := changes.LoadJob[progress](ctx, l.Feed, changes.TopJob)
-	for tries := 0; err == nil && j.State.Minute == 0; tries++ {
-		if tries == 20 || retry.Sleep(ctx, 100*time.Millisecond) != nil {
-			return List{}, likes.Errorf(likes.ErrUnavailable, "%w", ErrFilling)
+	for tries := 0; err == nil && !ready(j.State); tries++ {
+		if tries == polls || retry.Sleep(ctx, patience/polls) != nil {
+			return progress{}, likes.Errorf(likes.ErrUnavailable, "%w", ErrFilling)
 		}
 		j, err = changes.LoadJob[progress](ctx, l.Feed, changes.TopJob)
 	}
+	return j.State, err
+}
+
+// Read returns a list. If the lists have not been built yet, it waits up to two seconds, which is enough for a new
+// store. After that it returns [ErrFilling] or [ErrRanking].
+func (l *Lists) Read(ctx context.Context, q Query) (List, error) {
+	p, err := l.await(ctx, func(p progress) bool {
+		return p.Minute != 0 && (p.Day != 0 || q.Window <= AllTime && !q.filtered()) && maps.Equal(p.Scores[q.Counter], l.Scores[q.Counter])
+	})
 	if err != nil {
 		return List{}, err
 	}
-	data, err := outbox.Get(ctx, l.Feed.Databases[0], tables.TopLists, q.id())
-	stored := decodeRanking(data)
-	list := List{Items: stored.items[:min(Depth, len(stored.items))]}
-	if q.Window != AllTime {
-		list.Since = time.Unix((j.State.Minute-minutes[q.Window])*60, 0).UTC()
+	if q.filtered() {
+		return l.readFiltered(ctx, q, p)
 	}
-	return list, err
+	data, err := outbox.Get(ctx, l.Feed.Databases[0], tables.TopLists, q.id())
+	items := decodeRanking(data).items
+	return List{items[:min(Depth, len(items))], p.since(q.Window)}, err
 }
 
 // ranking is a stored list.
 type ranking struct {
 	items []Item
 	// floor is an upper bound for the items that are not in the list: none of them ranks higher. It is stored only
-	// for all-time lists.
+	// for all time and the long windows.
 	floor Item
 }
 

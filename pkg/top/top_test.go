@@ -19,6 +19,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/top"
@@ -30,9 +31,37 @@ func TestMain(m *testing.M) { containers.Main(m) }
 
 var posts = top.Board{Counter: likes.Likes, Type: 1}
 
+const day = 24 * time.Hour
+
+var score = top.Weights{likes.Likes: 1, likes.Saves: -2}
+
 func start(r feedtest.Rig) *top.Lists {
 	r.Go(func(ctx context.Context) { r.Feed.Run(ctx, nil) })
-	return top.New(r.Feed, func(context.Context) (top.Stores, error) { return top.Stores{}, nil })
+	return listsOf(r)
+}
+
+func listsOf(r feedtest.Rig) *top.Lists {
+	lists := top.New(r.Feed, func(context.Context) (top.Stores, error) { return top.Stores{}, nil })
+	lists.Scores, lists.Owners = top.Scores{score.Counter(): score}, r.DB
+	return lists
+}
+
+func register(r feedtest.Rig, items []bulk.Row) {
+	for rows := range slices.Chunk(items, likes.MaxApply) {
+		result, err := r.DB.WriteCatalog(r.T.Context(), bulk.Batch{Table: bulk.Items, Rows: rows})
+		require.NoError(r.T, err)
+		require.Len(r.T, rows, result.Changed)
+	}
+}
+
+func ownerOf(id likes.ItemID) likes.UserID { return 1e9 + likes.UserID(id%7) }
+
+// topicOf puts too many items into one topic for a request to rank them.
+func topicOf(id likes.ItemID) string {
+	if id%5 == 0 {
+		return "small"
+	}
+	return "large"
 }
 
 func requireList(t *testing.T, lists *top.Lists, q top.Query, want []top.Item) {
@@ -59,8 +88,11 @@ func (h *history) generate(n int) {
 		var ms []likes.Mutation
 		var views []store.Add
 		for range 500 {
-			age := time.Duration(math.Pow(h.random.Float64(), 3)*float64(10*24*time.Hour)) - 5*time.Minute
+			age := time.Duration(math.Pow(h.random.Float64(), 5)*float64(400*day)) - 5*time.Minute
 			m := feedtest.Write(likes.Set, 1+h.random.IntN(h.users), int(math.Pow(float64(10*h.users), h.random.Float64())), h.began.Add(-age))
+			if h.random.IntN(4) == 0 {
+				m.Edge.Counter = likes.Saves
+			}
 			switch h.random.IntN(10) {
 			case 0:
 				m.Edge.Counter, m.Edge.User = likes.Views, likes.UserID(-len(h.latest))
@@ -89,23 +121,54 @@ func (h *history) purge(n int) {
 	}
 }
 
+// weight returns the amount that an edge adds to a counter or to the score.
+func (h *history) weight(m likes.Mutation, c likes.Counter) int64 {
+	switch {
+	case m.Op == likes.Clear || h.purged[m.Edge.User]:
+		return 0
+	case c == m.Edge.Counter:
+		return 1
+	case c == likes.Likes || c == likes.Views:
+		return 0
+	default:
+		return score[m.Edge.Counter]
+	}
+}
+
+func (h *history) days(key store.Key) map[time.Time]int64 {
+	days := map[time.Time]int64{}
+	for e, m := range h.latest {
+		if e.Item == key.Item {
+			days[dateOf(m.Fixed.Time())] += h.weight(m, key.Counter)
+		}
+	}
+	return days
+}
+
 func (h *history) recount(q top.Query, now time.Time) []top.Item {
 	length := map[top.Window]time.Duration{top.Hour: time.Hour, top.Day: 24 * time.Hour, top.Week: 7 * 24 * time.Hour}[q.Window]
 	counts, scores := map[likes.ItemID]int64{}, map[likes.ItemID]float64{}
+	days := map[top.Window]time.Duration{top.Month: 30, top.Year: 365}[q.Window]
 	for e, m := range h.latest {
-		age := now.Truncate(time.Minute).Sub(m.Fixed.Time().Truncate(time.Minute))
-		if e.Counter != q.Counter || m.Op == likes.Clear || h.purged[e.User] || length > 0 && (age > length || age < -time.Minute) {
+		if q.Owner != 0 && q.Owner != ownerOf(e.Item.ID) || q.Topic != "" && q.Topic != topicOf(e.Item.ID) || h.weight(m, q.Counter) == 0 {
 			continue
 		}
-		if counts[e.Item.ID]++; q.Trending {
-			scores[e.Item.ID] += math.Pow(0.5, float64(age)/float64(length/4))
+		age := now.Truncate(time.Minute).Sub(m.Fixed.Time().Truncate(time.Minute))
+		n, daysAgo := h.weight(m, q.Counter), dateOf(now).Sub(dateOf(m.Fixed.Time()))/day
+		if length > 0 && (age > length || age < -time.Minute) || days > 0 && (daysAgo >= days || daysAgo < 0) {
+			continue
+		}
+		if counts[e.Item.ID] += n; q.Trending {
+			scores[e.Item.ID] += float64(n) * math.Pow(0.5, float64(age)/float64(length/4))
 		} else {
-			scores[e.Item.ID]++
+			scores[e.Item.ID] += float64(n)
 		}
 	}
 	list := []top.Item{}
 	for id, n := range counts {
-		list, scores[id] = append(list, top.Item{ID: id, Count: n}), math.Round(scores[id]*1e6)
+		if scores[id] = math.Round(scores[id] * 1e6); n > 0 && scores[id] > 0 {
+			list = append(list, top.Item{ID: id, Count: n})
+		}
 	}
 	slices.SortFunc(list, func(a, b top.Item) int {
 		return cmp.Or(cmp.Compare(scores[b.ID], scores[a.ID]), cmp.Compare(b.ID, a.ID))
@@ -118,6 +181,11 @@ func TestListsEqualARecount(t *testing.T) {
 		events := longtest.Pick(8000, 1_000_000)
 		h := &history{r, rand.New(rand.NewPCG(longtest.Seed(), 0)), events / 100, time.Now(), map[likes.Edge]likes.Mutation{}, map[likes.UserID]bool{}}
 		h.generate(events / 2) // before the lists are enabled
+		var items []bulk.Row
+		for id := likes.ItemID(10 * h.users); id > 0; id-- {
+			items = append(items, bulk.Row{Item: likes.Item{Type: 1, ID: id}, User: ownerOf(id), Topic: new(topicOf(id))})
+		}
+		register(r, items)
 
 		var passed, scans atomic.Int64
 		lists, pause := start(r), make(chan struct{})
@@ -138,10 +206,17 @@ func TestListsEqualARecount(t *testing.T) {
 		}
 		check := func(later time.Duration) {
 			passed.Add(int64(later))
-			for _, counter := range []likes.Counter{likes.Likes, likes.Views} {
-				for n := range 7 {
-					q := top.Query{Board: top.Board{Counter: counter, Type: 1}, Window: top.Window(n / 2), Trending: n%2 == 1}
-					requireList(t, lists, q, h.recount(q, lists.Now()))
+			reader := listsOf(r) // another instance, which has cached nothing
+			reader.Now = lists.Now
+			filters := []top.Query{{Owner: ownerOf(1)}, {Topic: "small"}, {Topic: "large"}, {Owner: ownerOf(2), Topic: "large"}}
+			for _, counter := range []likes.Counter{likes.Likes, likes.Views, score.Counter()} {
+				key := store.Key{Counter: counter, Item: likes.Item{Type: 1, ID: 1}}
+				requireHistory(t, reader, key, h.days(key))
+				for n := range 9 {
+					for _, q := range []top.Query{{}, filters[h.random.IntN(len(filters))]} {
+						q.Board, q.Window, q.Trending = top.Board{Counter: counter, Type: 1}, top.Window(n%6), n >= 6
+						requireList(t, reader, q, h.recount(q, lists.Now()))
+					}
 				}
 			}
 		}
@@ -154,7 +229,11 @@ func TestListsEqualARecount(t *testing.T) {
 		h.generate(events / 8)
 		r.Go(lists.Run)
 		check(0)
-		check(8 * 24 * time.Hour)
+		check(8 * day)
+		require.Eventually(t, func() bool {
+			old, err := r.DB.ScanDays(t.Context(), tables.Row{}, lists.Now().Unix()/86400-top.MaxDays, 1)
+			return err == nil && len(old) == 0
+		}, time.Minute, 50*time.Millisecond, "old days are deleted")
 	})
 }
 
@@ -241,7 +320,7 @@ func TestDeletedItemsDoNotCrowdOutTheOthers(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		require.NoError(t, r.DB.Tables().Write(t.Context(), stories))
 		requireLists := func(want ...top.Item) {
-			for _, window := range []top.Window{top.Hour, top.AllTime} {
+			for _, window := range []top.Window{top.Hour, top.AllTime, top.Month} {
 				requireList(t, lists, top.Query{Board: posts, Window: window}, want)
 			}
 		}

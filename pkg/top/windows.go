@@ -13,11 +13,29 @@ type windows struct {
 	now    int64
 	boards map[Board]map[likes.ItemID]*sums
 	dirty  map[Board]bool
+	scores Scores
+	// unsaved holds the items whose stored sums are out of date.
+	unsaved map[likes.ItemID]bool
 }
 
-type sums [AllTime]struct {
+type sums [AllTime]sum
+
+type sum struct {
 	count  int64
 	weight float64
+}
+
+// rank returns the number by which a list is ordered.
+func (s sum) rank(trending bool) int64 {
+	if trending {
+		return int64(math.Round(s.weight * 1e6)) // rounding keeps equal weights equal
+	}
+	return s.count
+}
+
+// equal ignores rounding errors.
+func (s sums) equal(other sums) bool {
+	return slices.EqualFunc(s[:], other[:], func(a, b sum) bool { return a.count == b.count && math.Abs(a.weight-b.weight) < 1e-9 })
 }
 
 // ahead is how many minutes a window extends into the future, to allow for clock skew.
@@ -41,6 +59,9 @@ const never = math.MinInt64 / 2
 // forward from the given earlier minute to ws.now. The likes are added to each window that has begun to cover
 // b.minute, and subtracted from each window that no longer covers it.
 func (ws *windows) count(b bucket, n, earlier int64) {
+	if score, weight := ws.scores.of(b.Key); weight != 0 {
+		ws.count(bucket{score, b.minute}, n*weight, earlier)
+	}
 	board := Board{b.Counter, b.Item.Type}
 	s := ws.boards[board][b.Item.ID]
 	for w := range minutes {
@@ -54,6 +75,7 @@ func (ws *windows) count(b bucket, n, earlier int64) {
 			}
 			ws.boards[board][b.Item.ID] = s
 		}
+		ws.unsaved[b.Item.ID] = true
 		s[w].count += change
 		s[w].weight += float64(change) * decay(w, ws.now-b.minute)
 	}
@@ -70,7 +92,7 @@ func (ws *windows) age(now int64) {
 	ws.now = now
 	for _, items := range ws.boards {
 		for id, s := range items {
-			if s[Week].count == 0 {
+			if s.equal(sums{}) { // a week's votes may cancel out while an hour's do not
 				delete(items, id)
 			}
 			for w, factor := range factors {
@@ -88,7 +110,7 @@ func (ws *windows) rank(b Board, omitted map[likes.ItemID]bool) map[Query]rankin
 		for w, sum := range s {
 			if sum.count > 0 && !omitted[id] {
 				byCount[w].offer(Item{id, sum.count}, Depth)
-				byWeight[w].offer(Item{id, int64(math.Round(sum.weight * 1e6))}, Depth) // rounding keeps equal weights equal
+				byWeight[w].offer(Item{id, sum.rank(true)}, Depth)
 			}
 		}
 	}
@@ -99,7 +121,7 @@ func (ws *windows) rank(b Board, omitted map[likes.ItemID]bool) map[Query]rankin
 		for i, item := range byWeight[w].items {
 			byWeight[w].items[i].Count = items[item.ID][w].count
 		}
-		lists[Query{b, w, false}], lists[Query{b, w, true}] = ranking{items: byCount[w].items}, ranking{items: byWeight[w].items}
+		lists[Query{Board: b, Window: w}], lists[Query{Board: b, Window: w, Trending: true}] = ranking{items: byCount[w].items}, ranking{items: byWeight[w].items}
 	}
 	return lists
 }

@@ -17,11 +17,10 @@ import (
 )
 
 const (
-	// candidates is the number of items stored for an all-time list. The items beyond Depth are a reserve, which
-	// moves up when the counts of listed items drop.
-	candidates = 2 * Depth
 	// maxStep is how many entries of the feed are counted in one transaction.
 	maxStep = 100_000
+	// maxStepDays ends a step early once it changes this many daily counts, since likes wait for its write on SQLite.
+	maxStepDays = 2000
 )
 
 // worker updates the lists. It runs on only one instance at a time.
@@ -30,7 +29,12 @@ type worker struct {
 	job     *changes.Job[progress]
 	db      changes.Database
 	windows windows
-	allTime map[Board]*ranking
+	// today is the last day of the long windows.
+	today int64
+	// leaders holds the lists of the trackedWindows.
+	leaders map[Query]*ranking
+	// pending holds the current step's changes to the long windows, which the stored daily counts still lack.
+	pending map[windowKey]int64
 	// stored holds the encoded lists as they are in the database, keyed by row id.
 	stored map[int64][]byte
 	// ranking is how long it took to compute the lists last time.
@@ -43,7 +47,7 @@ type worker struct {
 // Run keeps the lists current until the context ends.
 func (l *Lists) Run(ctx context.Context) {
 	changes.RunJob(ctx, l.Feed, changes.TopJob, "top lists", func(ctx context.Context, j *changes.Job[progress]) error {
-		w := &worker{Lists: l, job: j, db: l.Feed.Databases[0], allTime: map[Board]*ranking{}, stored: map[int64][]byte{}}
+		w := &worker{Lists: l, job: j, db: l.Feed.Databases[0], today: j.State.Day, leaders: map[Query]*ranking{}, stored: map[int64][]byte{}}
 		err := w.load(ctx)
 		for err == nil {
 			var more bool
@@ -60,25 +64,24 @@ func (l *Lists) Run(ctx context.Context) {
 	})
 }
 
-func (w *worker) minute() int64 { return w.Now().Unix() / 60 }
-
 func (w *worker) load(ctx context.Context) error {
 	w.omitted = map[Board]map[likes.ItemID]bool{}
 	for _, b := range w.job.State.Crowded {
 		w.omitted[b] = map[likes.ItemID]bool{}
 	}
 	err := outbox.Walk(ctx, w.db, outbox.All(tables.TopLists), func(r outbox.Row) error {
-		if w.stored[r.ID] = r.Data; queryOf(r.ID).Window == AllTime {
-			w.allTime[queryOf(r.ID).Board] = new(decodeRanking(r.Data))
+		if w.stored[r.ID] = r.Data; queryOf(r.ID).Window >= AllTime {
+			w.leaders[queryOf(r.ID)] = new(decodeRanking(r.Data))
 		}
 		return nil
 	})
-	if err == nil && w.job.State.Cursor == (changes.Cursor{}) {
+	if err == nil && (w.job.State.Cursor == changes.Cursor{} || w.today == 0) {
 		return w.fill(ctx)
 	} else if err != nil {
 		return err
 	}
-	if err := w.loadWindows(ctx, w.minute()); err != nil || len(w.omitted) == 0 && maps.Equal(w.job.State.StartingTotals, w.Feed.StartingTotals) {
+	sameSettings := maps.Equal(w.job.State.StartingTotals, w.Feed.StartingTotals) && maps.EqualFunc(w.job.State.Scores, w.Scores, maps.Equal)
+	if err := w.loadWindows(ctx, w.minute()); err != nil || len(w.omitted) == 0 && sameSettings {
 		return err
 	}
 	for b := range w.omitted {
@@ -86,11 +89,11 @@ func (w *worker) load(ctx context.Context) error {
 			return err
 		}
 	}
-	// The previous worker has omitted items, or the setting has changed counts without an entry in the feed.
+	// The previous worker has omitted items, or a setting has changed counts without an entry in the feed.
 	if err := w.recountAll(ctx); err != nil {
 		return err
 	}
-	return w.publish(ctx, w.job.State.Cursor, nil)
+	return w.publish(ctx, w.job.State.Cursor, outbox.Edit{})
 }
 
 // step applies the next entries of the change feed to the lists, and reports whether the feed has more.
@@ -100,99 +103,86 @@ func (w *worker) step(ctx context.Context) (more bool, err error) {
 			return false, err
 		}
 	}
+	if today := w.windows.now / dayMinutes; today > w.today {
+		if err := w.advanceDay(ctx, today); err != nil {
+			return false, err
+		}
+	}
 	if err := w.sweep(ctx); err != nil {
 		return false, err
 	}
-	deltas, touched := map[bucket]int64{}, map[store.Key]bool{}
-	next, more, err := w.Feed.Scan(ctx, w.job.State.Cursor, maxStep, func(e outbox.Entry, _ time.Time) bool {
-		if b, ok := w.bucketOf(e.Edge, e.Before); ok {
-			deltas[b]--
-		}
-		if b, ok := w.bucketOf(e.Edge, e.After); ok {
-			deltas[b]++
-		}
-		touched[store.KeyOf(e.Edge)] = true
-		return true
-	})
+	d, next, more, err := w.readFeed(ctx)
 	if err != nil || next == w.job.State.Cursor && w.job.State.Minute == w.windows.now && len(w.windows.dirty) == 0 {
 		return false, err
 	}
-	for b, n := range deltas {
+	for b, n := range d.buckets {
 		w.windows.count(b, n, never)
 	}
-	err = w.recount(ctx, slices.Collect(maps.Keys(touched)))
-	if err == nil && slices.ContainsFunc(slices.Collect(maps.Values(w.allTime)), (*ranking).exhausted) {
-		err = w.recountAll(ctx)
+	w.setPending(d.days)
+	if err := w.recount(ctx, slices.Collect(maps.Keys(d.touched))); err != nil {
+		return false, err
 	}
+	edit := outbox.Edit{Put: w.bucketRows(d.buckets)}
+	err = w.editDays(ctx, d.days, add, func(_ context.Context, b tables.Batch) error { edit.Batches = append(edit.Batches, b); return nil })
 	if err != nil {
 		return false, err
 	}
-	return more, w.publish(ctx, next, w.bucketRows(deltas))
+	return more, w.publish(ctx, next, edit)
 }
 
-// exhausted reports whether an all-time list must be rebuilt. That is the case if it has shrunk below Depth items,
-// and there may be liked items that it does not track.
-func (r *ranking) exhausted() bool { return len(r.items) < Depth && r.floor.Count > 0 }
+// delta is the sum of some entries of the feed.
+type delta struct {
+	buckets map[bucket]int64
+	days    map[itemDay]int64
+	touched map[store.Key]bool
+}
 
-// recount reads the stored counts of the given keys, and updates the all-time lists with them.
-func (w *worker) recount(ctx context.Context, keys []store.Key) error {
-	for set, tally := range w.Feed.StartingTotals {
-		for i := range keys {
-			if keys[i].Counter == tally {
-				keys[i].Counter = set
-			}
+// readFeed adds up the entries of one step.
+func (w *worker) readFeed(ctx context.Context) (d delta, next changes.Cursor, more bool, err error) {
+	d, next, more = delta{map[bucket]int64{}, map[itemDay]int64{}, map[store.Key]bool{}}, w.job.State.Cursor, true
+	count := func(e likes.Edge, s outbox.State, n int64) {
+		if b, ok := w.bucketOf(e, s); ok {
+			d.buckets[b] += n
+			d.days[b.itemDay()] += n
 		}
 	}
-	slices.SortFunc(keys, store.Key.Compare)
-	keys = slices.Compact(keys)
-	counts, err := w.Feed.Counts(ctx, keys)
-	if err != nil {
-		return err
+	for read := 0; err == nil && more && read < maxStep && len(d.days) < maxStepDays; read += maxStepDays {
+		next, more, err = w.Feed.Scan(ctx, next, maxStepDays, func(e outbox.Entry, _ time.Time) bool {
+			count(e.Edge, e.Before, -1)
+			count(e.Edge, e.After, 1)
+			d.touched[store.KeyOf(e.Edge)] = true
+			return true
+		})
 	}
-	boards := map[Board]map[likes.ItemID]int64{}
-	for i, k := range keys {
-		b := Board{k.Counter, k.Item.Type}
-		if boards[b] == nil {
-			boards[b] = map[likes.ItemID]int64{}
-		}
-		boards[b][k.Item.ID] = counts[i]
-	}
-	for b, counts := range boards {
-		if w.windows.dirty[b] = true; w.allTime[b] == nil {
-			w.allTime[b] = new(ranking)
-		}
-		r := w.allTime[b]
-		r.items = slices.DeleteFunc(r.items, func(item Item) bool { _, ok := counts[item.ID]; return ok })
-		maps.DeleteFunc(counts, func(id likes.ItemID, n int64) bool { return n <= 0 || (Item{id, n}).Compare(r.floor) >= 0 })
-		if err := w.omit(ctx, b, slices.Collect(maps.Keys(counts))); err != nil {
+	return d, next, more, err
+}
+
+// publish saves the lists that have changed. In the same write, it applies the edit and saves the feed position that
+// the lists reflect.
+func (w *worker) publish(ctx context.Context, cursor changes.Cursor, edit outbox.Edit) error {
+	if slices.ContainsFunc(slices.Collect(maps.Values(w.leaders)), (*ranking).exhausted) {
+		if err := w.recountAll(ctx); err != nil {
 			return err
 		}
-		for id, n := range counts {
-			if !w.omitted[b][id] {
-				r.offer(Item{id, n}, candidates)
-			}
-		}
-		r.cut(candidates)
 	}
-	return nil
-}
-
-// publish saves the lists that have changed. In the same write, it saves the new bucket rows and the feed position
-// that the lists reflect.
-func (w *worker) publish(ctx context.Context, cursor changes.Cursor, rows []outbox.Row) error {
+	if err := w.saveSums(ctx); err != nil {
+		return err
+	}
 	began := time.Now()
 	for b := range w.windows.dirty {
 		lists := w.windows.rank(b, w.omitted[b])
-		if r := w.allTime[b]; r != nil {
-			lists[Query{Board: b, Window: AllTime}] = *r
+		for _, window := range trackedWindows {
+			lists[Query{Board: b, Window: window}] = *w.leadersOf(b, window)
 		}
 		for q, r := range lists {
 			if data := r.encode(); !bytes.Equal(data, w.stored[q.id()]) {
-				w.stored[q.id()], rows = data, append(rows, outbox.Row{Table: tables.TopLists, ID: q.id(), Data: data})
+				w.stored[q.id()], edit.Put = data, append(edit.Put, outbox.Row{Table: tables.TopLists, ID: q.id(), Data: data})
 			}
 		}
 	}
 	clear(w.windows.dirty)
-	w.ranking, w.job.State.Cursor, w.job.State.Minute = time.Since(began), cursor, w.windows.now
-	return w.job.Save(ctx, outbox.Edit{Put: rows})
+	w.ranking, w.pending = time.Since(began), nil
+	p := &w.job.State
+	p.Cursor, p.Minute, p.Day, p.StartingTotals, p.Scores = cursor, w.windows.now, w.today, w.Feed.StartingTotals, w.Scores
+	return w.job.Save(ctx, edit)
 }

@@ -53,6 +53,10 @@ test("the server entry makes every call", async ({ serve }, info) => {
   expect(await users(likes.allLikers(item, { counter: "downvote" }))).toEqual([bob]);
   await expect.poll(() => likes.top(bob, "post", { counter: "❤️" }).catch(String)).toMatchObject([{ item_id: item.id }]);
   expect(await likes.top(undefined, "post", { counter: "❤️" })).toEqual([]);
+  await likes.setItem(item, { topic: "a&b" });
+  expect(await likes.top(bob, "post", { counter: "❤️", window: "30d", owner_id: "ann", topic: "a&b" })).toHaveLength(1);
+  expect((await likes.history(bob, item, { counter: "❤️", days: 2 })).map((day) => day.count).sort()).toEqual([0, 1]);
+  await expect(likes.history(undefined, item)).rejects.toMatchObject({ code: "not_found" });
   expect((await feed.next()).value.changes[0]).toMatchObject({ user_id: bob, owner_id: "ann", counter: "❤️" });
   expect(await likes.unlike(bob, item, "downvote")).toMatchObject({ count: 0 });
 

@@ -43,7 +43,8 @@ test("a click shows in another window, and ids stay text", async ({ browser, ser
   await expect(two.locator("article small").first()).toHaveText("Liked by visitor 1");
   await expect(two.locator("#top")).toContainText("Counts are live (1)");
   await expect(two.locator("#changes")).toContainText("visitor 1 liked “Counts are live”");
-  expect(requests.filter((path) => !/demo|top|followed/.test(path))).toEqual(["/like-button.js", "/v1/reactions"]);
+  const reads = requests.filter((path) => !/demo|top|followed|view/.test(path));
+  expect(reads).toEqual(["/like-button.js", "/v1/reactions"]);
   await one.screenshot({ path: info.outputPath("one.png") });
   await two.emulateMedia({ colorScheme: "dark" });
   await two.screenshot({ path: info.outputPath("two.png") });
@@ -56,6 +57,25 @@ test("a click shows in another window, and ids stay text", async ({ browser, ser
   for (const headers of [{ "X-Forwarded-For": "192.0.2.1" }, { Host: "example.com" }] as Record<string, string>[]) {
     expect((await one.request.get(one.url(), { headers })).status()).toBe(403);
   }
+});
+
+test("the demo has emoji, votes, views and the best by score", async ({ browser, serve }, info) => {
+  const server = await serve(["--demo"], text);
+  const [one, two] = [await visit(browser, server, 1), await visit(browser, server, 2)];
+  const button = (page: Page, name: string, n: number) => page.getByRole("button", { name }).nth(n);
+  await button(one, "Celebrate", 0).click();
+  await expect(button(two, "Celebrate", 0)).toHaveAccessibleName("Celebrate 1");
+  await expect(two.locator("#changes")).toContainText("visitor 1 gave 🎉 to “Counts are live”");
+  await button(one, "Upvote", 1).click();
+  for (const page of [one, two]) await button(page, "Upvote", 0).click();
+  await expect(two.locator("#best li")).toHaveText(["Counts are live (2)", "Click as fast as you can (1)"]);
+  await two.screenshot({ path: info.outputPath("demo.png"), fullPage: true });
+  await button(one, "Downvote", 0).click();
+  await expect(two.locator("#best li")).toHaveText(["Click as fast as you can (1)"]);
+  await expect(two.locator("article").first().locator("like-views")).toHaveText(["0", "2"]);
+
+  const history = `new likectl.Client(".").history({ type: "post", id: "demo-rapid-clicks" }, { counter: "demo-score" })`;
+  expect(await two.evaluate(`${history}.then(({ days }) => days[28].count + days[29].count)`)).toBe(1);
 });
 
 test("rapid clicks and errors end right", async ({ browser, serve }) => {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"likectl/pkg/auth"
+	"likectl/pkg/config"
 	"likectl/pkg/ids"
 )
 
@@ -29,6 +30,7 @@ const (
 type Page struct {
 	Text     ids.Text
 	ItemType string
+	Counters config.Counters
 	Tokens   *auth.Authority
 	Activity *Activity
 }
@@ -69,7 +71,9 @@ func (p Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	_ = page.Execute(w, map[string]any{"Token": token, "Visitor": visitor, "Type": p.ItemType, "Posts": p.posts()}) // the client may be gone
+	data := map[string]any{"Token": token, "Visitor": visitor, "Type": p.ItemType, "Posts": p.posts()}
+	data["Buttons"], data["Score"] = buttons(p.Counters)
+	_ = page.Execute(w, data) // the client may be gone
 }
 
 func (p Page) posts() []post {

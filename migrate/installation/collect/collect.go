@@ -87,7 +87,7 @@ func (c Collector) Run(ctx context.Context) (sum Summary, err error) {
 			sum.Unused, sum.Views = sum.Unused+1, sum.Views+views
 		}
 		// Delete the rows in c.Names last, because a rerun after an interruption finds its candidates there.
-		for _, t := range []*tables.Table{tables.Counters, tables.TextIDs} {
+		for _, t := range []*tables.Table{tables.TopDays, tables.Counters, tables.TextIDs} {
 			for _, db := range slices.Backward(c.Databases) {
 				if err := c.delete(ctx, db.Tables(), t, unused); err != nil {
 					return sum, err
@@ -132,7 +132,7 @@ func (c Collector) dropUsed(ctx context.Context, db Database, unused candidates)
 	views := candidates{}
 	for _, t := range tables.All() {
 		item := t.Index("item_id")
-		if item < 0 && t != tables.TextIDs {
+		if item < 0 && t != tables.TextIDs || t == tables.TopDays {
 			continue
 		}
 		err := tables.Walk(ctx, db.Tables(), t, func(rows []tables.Row) error {

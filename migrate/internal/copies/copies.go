@@ -60,8 +60,8 @@ var all = []derived{
 		name: "the change feed", tables: []string{"change_outbox", "change_held", "change_pages", "change_jobs"}, migrates: true,
 		erase: (*Region).eraseInFeed, search: (*Region).searchFeed, reset: (*Region).removeFeed, uses: (*Region).itemsInFeed, collect: (*Region).voidEvents,
 	}, {
-		// They are removed with the feed.
-		name: "the top lists", tables: []string{"top_buckets", "top_lists"}, migrates: true,
+		// They are removed with the feed, except top_days, which the next fill corrects.
+		name: "the top lists", tables: []string{"top_buckets", "top_lists", "top_sums", "top_days"}, migrates: true,
 		anonymous: "they have only items and counts", collect: (*Region).unrank,
 	}, {
 		name: "the rows for other regions and stores", tables: []string{"likectl_changes"},

@@ -23,7 +23,7 @@ func TestEveryDerivedTableIsDeclared(t *testing.T) {
 		known = append(known, c.tables...)
 		require.NotEqual(t, c.erase != nil, c.anonymous != "", "%s: erase users in it, or say why it has none", c.name)
 	}
-	require.ElementsMatch(t, known, append(tables.Local(), tables.Map(tables.Derived(), func(t *tables.Table) string { return t.Name })...))
+	require.ElementsMatch(t, known, append(tables.Local(), tables.Map(append(tables.Derived(), tables.TopDays), func(t *tables.Table) string { return t.Name })...))
 }
 
 // The linter keeps the Redis driver in one directory, so all keys are built there.

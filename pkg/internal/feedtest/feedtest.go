@@ -15,7 +15,9 @@ import (
 	"likectl/pkg/fold"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	containers "likectl/testcontainers"
@@ -26,6 +28,8 @@ type Database interface {
 	changes.Database
 	clusters.DB
 	store.Transfer
+	bulk.Writer
+	outbox.ListReader
 	Close() error
 }
 
@@ -42,11 +46,15 @@ func Each(t *testing.T, test func(*testing.T, Rig)) {
 	t.Run("sqlite", func(t *testing.T) { t.Parallel(); test(t, SQLite(t)) })
 	t.Run("postgres", func(t *testing.T) {
 		t.Parallel()
-		dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
-		db, err := postgres.Open(t.Context(), postgres.Config{DSN: dsn, MaxConns: 6, Writers: 2, StatementTimeout: time.Minute})
-		require.NoError(t, err)
-		test(t, rig(t, db))
+		test(t, Postgres(t, containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)))
 	})
+}
+
+// Postgres returns a rig on a database that has the schema.
+func Postgres(t *testing.T, dsn string) Rig {
+	db, err := postgres.Open(t.Context(), postgres.Config{DSN: dsn, MaxConns: 6, Writers: 2, StatementTimeout: time.Minute})
+	require.NoError(t, err)
+	return rig(t, db)
 }
 
 // SQLite returns a rig that needs no server.

@@ -191,13 +191,25 @@ func (s suite) changes(ctx context.Context) {
 
 func (s suite) top(ctx context.Context) {
 	reel, trending := likectl.Item{Type: "reel", ID: "own"}, likectl.TopOptions{Counter: "❤️", Window: "24h", Trending: true, Limit: 3}
-	s.NoError(s.c.SetItem(ctx, reel, likectl.ItemSettings{Owner: "ann", Visibility: "private"}))
+	s.NoError(s.c.SetItem(ctx, reel, likectl.ItemSettings{Owner: "ann", Visibility: "private", Topic: "a&b"}))
+	trending.Owner, trending.Topic = "ann", "a&b"
 	s.count(s.c.React(ctx, "ann", reel, "❤️"))
 	s.Eventually(func() bool {
 		list, _ := s.c.Top(ctx, "ann", "reel", trending)
 		return slices.Equal(list, []likectl.Ranked{{Item: reel, Count: 1}})
 	}, time.Minute, 50*time.Millisecond)
 	list, err := s.c.Top(ctx, "", "reel", trending)
+	s.NoError(err)
+	s.Empty(list)
+
+	s.Eventually(func() bool {
+		days, err := s.c.History(ctx, "ann", reel, likectl.HistoryOptions{Counter: "❤️", Days: 2})
+		return err == nil && days[0].Count+days[1].Count == 1
+	}, time.Minute, 50*time.Millisecond)
+	_, err = s.c.History(ctx, "", reel, likectl.HistoryOptions{})
+	s.ErrorIs(err, likectl.ErrNotFound)
+	s.NoError(s.c.RemoveTopic(ctx, reel))
+	list, err = s.c.Top(ctx, "ann", "reel", trending)
 	s.NoError(err)
 	s.Empty(list)
 }

@@ -114,8 +114,9 @@ func (w *wiring) startFeed(ctx context.Context) error {
 	}
 	if w.options.Top {
 		lists := top.New(feed, func(context.Context) (top.Stores, error) { return top.Stores{}, nil })
+		lists.Scores, lists.Owners = httpapi.ScoresOf(w.http.Counters), w.Store
 		w.opened.Go(ctx, "top lists", lists.Run)
-		w.http.Top = lists.Read
+		w.http.Top, w.http.History, w.http.Topic = lists.Read, lists.History, lists.Topic
 	}
 	return nil
 }

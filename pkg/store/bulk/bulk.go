@@ -20,6 +20,8 @@ const (
 	Items   Table = "items"
 	Blocks  Table = "blocks"
 	Follows Table = "follows"
+	// Topics takes rows of Items, and writes only their topics.
+	Topics Table = "topics"
 )
 
 // Actions returns the words for adding and for removing a block or a follow.
@@ -43,6 +45,8 @@ type Row struct {
 	HideCounts *bool            `json:"hide_counts,omitzero"`
 	// Remove deletes the block or the follow.
 	Remove bool `json:"remove,omitzero"`
+	// Topic is the item's category, thread or community. A pointer to "" removes it.
+	Topic *string `json:"topic,omitzero"`
 }
 
 // ItemChange returns a row of [Items] as a single change.
@@ -68,7 +72,9 @@ func (t Table) Check(r Row) error {
 	case r.User != 0 && r.User == r.Target: // checked first: the errors below would show a text id's internal key
 		action, _ := t.Actions()
 		return likes.Errorf(likes.ErrInvalid, "both users are the same: nobody can %s themselves", action)
-	case t == Items && r.Target == 0 && !r.Remove:
+	case r.Topic != nil && CheckTopic(*r.Topic) != nil:
+		return CheckTopic(*r.Topic)
+	case (t == Items || t == Topics) && r.Target == 0 && !r.Remove:
 		return r.ItemChange().Validate()
 	case t == Blocks:
 		return r.Block().Validate()
@@ -122,6 +128,7 @@ func (b Batch) Fold() ([]Row, error) {
 			old := rows[last]
 			r.User, r.Level = cmp.Or(r.User, old.User), cmp.Or(r.Level, old.Level)
 			r.State, r.HideCounts = cmp.Or(r.State, old.State), cmp.Or(r.HideCounts, old.HideCounts)
+			r.Topic = cmp.Or(r.Topic, old.Topic)
 			rows = rows[:last]
 		}
 		rows = append(rows, r)
@@ -131,7 +138,7 @@ func (b Batch) Fold() ([]Row, error) {
 
 func (t Table) compareKeys(a, b Row) int {
 	byItem := cmp.Or(cmp.Compare(a.Item.Type, b.Item.Type), cmp.Compare(a.Item.ID, b.Item.ID))
-	if t == Items {
+	if t == Items || t == Topics {
 		return byItem
 	}
 	return cmp.Or(byItem, cmp.Compare(a.User, b.User), cmp.Compare(a.Target, b.Target))

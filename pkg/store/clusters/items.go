@@ -46,7 +46,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 	var mu sync.Mutex
 	sum, divided := bulk.Result{Erased: []int{}}, false
 	err := s.byHome(ctx, len(b.Rows), func(i int) likes.Item { return b.Rows[i].Item }, false, func(ctx context.Context, p part) error {
-		result, err := as[bulk.Writer](s.dbs[p.cluster]).WriteCatalog(ctx, bulk.Batch{Table: b.Table, Rows: pick(p, b.Rows)})
+		result, err := s.writeItems(ctx, p.cluster, pick(p, b.Rows))
 		mu.Lock()
 		defer mu.Unlock()
 		sum.Changed, divided = sum.Changed+result.Changed, divided || len(p.at) < len(b.Rows)
@@ -60,6 +60,25 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 	}
 	slices.Sort(sum.Erased)
 	return sum, err
+}
+
+// writeItems stores items in their database, and their topics in the first. If these differ, it cannot tell whether the
+// same items changed in both, and reports the larger number.
+func (s *Store) writeItems(ctx context.Context, cluster int, rows []bulk.Row) (bulk.Result, error) {
+	db, items := as[bulk.Writer](s.dbs[cluster]), bulk.Batch{Table: bulk.Items, Rows: rows}
+	if cluster == 0 || !items.HasTopics() {
+		return db.WriteCatalog(ctx, items)
+	}
+	items.Rows = tables.Map(rows, func(r bulk.Row) bulk.Row { r.Topic = nil; return r })
+	result, err := db.WriteCatalog(ctx, items)
+	if err != nil {
+		return result, err
+	}
+	topics, err := as[bulk.Writer](s.dbs[0]).WriteCatalog(ctx, bulk.Batch{Table: bulk.Topics, Rows: rows})
+	if result.Changed = max(result.Changed, topics.Changed); err != nil {
+		return result, likes.Errorf(likes.ErrUncertain, "the items are stored, but perhaps not their topics; repeating is safe: %s", err.Error())
+	}
+	return result, nil
 }
 
 // CatalogRows implements [visibility.RowSource] with at most one statement per database.

@@ -96,6 +96,8 @@ type Edit struct {
 	Put    []Row
 	// Wipe also removes the old data from the write-ahead log, where the store can do that.
 	Wipe bool
+	// Batches are further writes, to tables of any shape.
+	Batches []tables.Batch
 }
 
 // Drain waits until everything that the database has recorded so far is in the feed. It calls

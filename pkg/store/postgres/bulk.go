@@ -39,13 +39,24 @@ select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint 
 
 	bulkItemsSQL = `
 positions as materialized (select jsonb_object_agg(type || ':' || item, n) as by_key from w),
-changed as (
+changed_items as (
 	insert into items as i (item_type, item_id, owner_id, level, state, hide_counts)
 	select type, item, case when erased then 0 else usr end, greatest(lvl, 1), greatest(st, 1), hide is true from w
 	where (select likectl_keeps($1::smallint[], $2::bigint[], $12::bool))
 	on conflict (item_type, item_id) do update set (owner_id, level, state, hide_counts) = ` + mergedItemSQL + `
 	where (i.owner_id, i.level, i.state, i.hide_counts) <> ` + mergedItemSQL + `
-	returning 1)`
+	returning item_type, item_id),`
+
+	// bulkTopicsSQL is formatted with the number of the parameter that holds the topics.
+	bulkTopicsSQL = `
+topics as (select * from unnest($1::smallint[], $2::bigint[], $%d::text[]) as k(type, item, topic)),
+set_topics as (
+	insert into item_topics as t (item_type, item_id, topic) select * from topics where topic <> ''
+	on conflict (item_type, item_id) do update set topic = excluded.topic where t.topic <> excluded.topic
+	returning item_type, item_id),
+removed_topics as (
+	delete from item_topics t using topics k where (t.item_type, t.item_id) = (k.type, k.item) and k.topic = ''
+	returning item_type, item_id),`
 )
 
 // bulkPairsSQL returns SQL that inserts and deletes blocks or follows. It applies the input rows (the CTE w) that match
@@ -62,11 +73,17 @@ changed_%[1]s as (table added_%[1]s union all table removed_%[1]s),`, table, col
 }
 
 var bulkSQL = map[bulk.Table]string{
-	bulk.Items: bulkItemsSQL,
+	bulk.Items: bulkItemsSQL + "changed as (table changed_items)",
 	bulk.Blocks: bulkPairsSQL("blocks", "blocker_id, blocked_id", "usr, target", "usr > 0") +
 		bulkPairsSQL("item_blocks", "item_type, item_id, blocked_id", "type, item, target", "usr = 0") +
 		"changed as (table changed_blocks union all table changed_item_blocks)",
 	bulk.Follows: bulkPairsSQL("follows", "follower_id, followee_id", "usr, target", "true") + "changed as (table changed_follows)",
+}
+
+// bulkWithTopicsSQL replaces bulkSQL for a batch that has topics.
+var bulkWithTopicsSQL = map[bulk.Table]string{
+	bulk.Items:  bulkItemsSQL + fmt.Sprintf(bulkTopicsSQL, 13) + "changed as (table changed_items union table set_topics union table removed_topics)",
+	bulk.Topics: fmt.Sprintf(bulkTopicsSQL, 12) + "changed as (table set_topics union all table removed_topics)",
 }
 
 // WriteCatalog implements [bulk.Writer] with one statement.
@@ -95,7 +112,11 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 		if b.Table == bulk.Items {
 			args = append(args, s.divided.Load())
 		}
-		err := s.pool.QueryRow(ctx, bulkRowsSQL+bulkSQL[b.Table]+bulkResultSQL, args...).Scan(&changed, &erased)
+		writes := bulkSQL[b.Table]
+		if b.HasTopics() {
+			writes, args = bulkWithTopicsSQL[b.Table], append(args, columnOf(rows, func(r bulk.Row) *string { return r.Topic }))
+		}
+		err := s.pool.QueryRow(ctx, bulkRowsSQL+writes+bulkResultSQL, args...).Scan(&changed, &erased)
 		if overdue(err) {
 			return s.late(ctx)
 		}

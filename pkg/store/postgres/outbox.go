@@ -115,6 +115,7 @@ func (s *Store) EditRows(ctx context.Context, e outbox.Edit) (ok bool, err error
 		for _, r := range e.Put {
 			all.Queue("insert into "+r.Table.Name+" values ($1::bigint, $2::bytea) on conflict (id) do update set data = excluded.data", r.ID, r.Data)
 		}
+		queueBatches(&all, e.Batches)
 		return tx.SendBatch(ctx, &all).Close()
 	})
 	return ok && err == nil, err

@@ -250,6 +250,11 @@ func (ts tableStore) skipErased(ctx context.Context, tx pgx.Tx, batches []tables
 func writeBatches(ctx context.Context, tx pgx.Tx, batches []tables.Batch) error {
 	var all pgx.Batch
 	all.Queue("select set_config('" + copierSetting + "', 'on', true)")
+	queueBatches(&all, batches)
+	return tx.SendBatch(ctx, &all).Close()
+}
+
+func queueBatches(all *pgx.Batch, batches []tables.Batch) {
 	for _, b := range batches {
 		if len(b.Delete) > 0 {
 			query, args := deleteSQL(b.Table, b.Delete)
@@ -267,7 +272,6 @@ func writeBatches(ctx context.Context, tx pgx.Tx, batches []tables.Batch) error 
 			all.Queue(skipCopiedIDsSQL)
 		}
 	}
-	return tx.SendBatch(ctx, &all).Close()
 }
 
 func upsertSQL(t *tables.Table, rows []tables.Row, onConflict string) (string, []any) {

@@ -9,13 +9,14 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/tables"
 )
 
 // The rows of a batch are passed as one JSON parameter, so that the same statement works for any number of rows.
 const (
 	bulkRows = `WITH w AS MATERIALIZED (
 		SELECT value->>0 AS type, value->>1 AS item, value->>2 AS usr, value->>3 AS target, value->>4 AS lvl,
-			value->>5 AS st, value->>6 AS hide, value->>7 AS remove, value->>8 AS erased FROM json_each(?)) `
+			value->>5 AS st, value->>6 AS hide, value->>7 AS remove, value->>8 AS erased, value->>9 AS topic FROM json_each(?)) `
 
 	bulkItems statement = bulkRows + `INSERT INTO items (item_type, item_id, owner_id, level, state, hide_counts)
 		SELECT type, item, iif(erased, 0, coalesce(nullif(usr, 0), i.owner_id, 0)), coalesce(nullif(lvl, 0), i.level, 1),
@@ -24,15 +25,20 @@ const (
 		ON CONFLICT DO UPDATE SET owner_id = excluded.owner_id, level = excluded.level, state = excluded.state,
 			hide_counts = excluded.hide_counts
 		WHERE (owner_id, level, state, hide_counts) <> (excluded.owner_id, excluded.level, excluded.state, excluded.hide_counts)
-		RETURNING 1`
+		RETURNING item_type, item_id`
+
+	bulkSetTopics statement = bulkRows + `INSERT INTO item_topics (item_type, item_id, topic) SELECT type, item, topic FROM w WHERE topic <> ''
+		ON CONFLICT DO UPDATE SET topic = excluded.topic WHERE topic <> excluded.topic RETURNING item_type, item_id`
+	bulkRemoveTopics statement = bulkRows + `DELETE FROM item_topics WHERE (item_type, item_id) IN (SELECT type, item FROM w WHERE w.topic = '')
+		RETURNING item_type, item_id`
 )
 
 // bulkPairs returns an INSERT and a DELETE statement for table. Both apply the rows of a batch that match condition.
 func bulkPairs(table, columns, values, condition string) []statement {
 	rows := fmt.Sprintf("SELECT %s FROM w WHERE %s", values, condition)
 	return []statement{
-		statement(bulkRows + fmt.Sprintf("INSERT INTO %s (%s) %s AND NOT remove AND NOT erased ON CONFLICT DO NOTHING RETURNING 1", table, columns, rows)),
-		statement(bulkRows + fmt.Sprintf("DELETE FROM %s WHERE (%s) IN (%s AND remove) RETURNING 1", table, columns, rows)),
+		statement(bulkRows + fmt.Sprintf("INSERT INTO %s (%s) %s AND NOT remove AND NOT erased ON CONFLICT DO NOTHING RETURNING %[2]s", table, columns, rows)),
+		statement(bulkRows + fmt.Sprintf("DELETE FROM %s WHERE (%s) IN (%s AND remove) RETURNING %[2]s", table, columns, rows)),
 	}
 }
 
@@ -59,19 +65,23 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Res
 			if b.Table == bulk.Items && r.Stores(merged) {
 				r.User = 0 // keep the stored owner
 			}
-			values[i] = []any{r.Item.Type, int64(r.Item.ID), int64(r.User), int64(r.Target), r.Level, r.State, r.HideCounts, r.Remove, r.Stores(erased)}
+			values[i] = []any{r.Item.Type, int64(r.Item.ID), int64(r.User), int64(r.Target), r.Level, r.State, r.HideCounts, r.Remove, r.Stores(erased), r.Topic}
 		}
 		text, err := json.Marshal(values)
 		if err != nil {
 			return err
 		}
-		result = b.Result(0, erased)
-		for _, stmt := range bulkStatements[b.Table] {
+		statements, changed := bulkStatements[b.Table], map[tables.Row]bool{}
+		if b.HasTopics() {
+			statements = append(slices.Clip(statements), bulkSetTopics, bulkRemoveTopics)
+		}
+		for _, stmt := range statements {
 			w.bindText(string(text))
-			if err := w.query(ctx, stmt, 1, func([]driver.Value) { result.Changed++ }); err != nil {
+			if err := w.query(ctx, stmt, 1, func(key []driver.Value) { changed[rowOf(key)] = true }); err != nil {
 				return err
 			}
 		}
+		result = b.Result(len(changed), erased)
 		return nil
 	})
 	return result, err

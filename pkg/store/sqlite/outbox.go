@@ -114,6 +114,11 @@ func (s *Store) EditRows(ctx context.Context, e outbox.Edit) (ok bool, err error
 				return err
 			}
 		}
+		for _, b := range e.Batches {
+			if err := (tableStore{s: s}).write(ctx, w, b); err != nil {
+				return err
+			}
+		}
 		for _, r := range e.Put {
 			w.bind(r.ID)
 			w.bindBytes(r.Data)

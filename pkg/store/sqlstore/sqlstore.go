@@ -40,6 +40,7 @@ type Database interface {
 	journal.Store
 	listing.ByTime
 	outbox.Store
+	outbox.ListReader
 
 	Tables() tables.Store
 	ScanEdges(ctx context.Context, after likes.Edge, limit int) (rs []store.SlotEdge, next likes.Edge, err error)

@@ -27,6 +27,35 @@ func RunBulk(t *testing.T, s BulkStore, reference store.Catalog) {
 	t.Run("erased users", func(t *testing.T) { bulkErased(t, s) })
 	t.Run("a merged owner", func(t *testing.T) { bulkMergedOwner(t, s) })
 	t.Run("concurrent batches keep each other's fields", func(t *testing.T) { bulkConcurrent(t, s) })
+	t.Run("topics", func(t *testing.T) { bulkTopics(t, s) })
+}
+
+func bulkTopics(t *testing.T, s BulkStore) {
+	news, other, none := new("news"), new(`"é\`), new("")
+	for n, step := range []struct {
+		table   bulk.Table
+		topics  []*string
+		changed int
+	}{
+		{bulk.Items, []*string{other, news, nil}, 1},
+		{bulk.Items, []*string{nil}, 0},
+		{bulk.Topics, []*string{news}, 0},
+		{bulk.Topics, []*string{other}, 1},
+		{bulk.Items, []*string{other}, 0},
+		{bulk.Items, []*string{none}, 1},
+		{bulk.Topics, []*string{none}, 0},
+	} {
+		b := bulk.Batch{Table: step.table}
+		for _, topic := range step.topics {
+			b.Rows = append(b.Rows, bulk.Row{Item: likes.Item{Type: 3, ID: 77077}, Topic: topic})
+		}
+		result, err := s.WriteCatalog(t.Context(), b)
+		require.NoError(t, err)
+		require.Equal(t, step.changed, result.Changed, "step %d", n)
+		b.Rows[0].Topic = new("a\tb")
+		_, err = s.WriteCatalog(t.Context(), b)
+		require.ErrorIs(t, err, likes.ErrInvalid)
+	}
 }
 
 func bulkFacts(t *testing.T, s store.Catalog, viewer likes.UserID, items ...likes.Item) []visibility.Facts {

@@ -43,6 +43,13 @@ var (
 	ChangeJobs  = declareDerived("change_jobs")
 	TopBuckets  = declareDerived("top_buckets")
 	TopLists    = declareDerived("top_lists")
+	TopSums     = declareDerived("top_sums")
+
+	ItemTopics = Declare(Table{Name: "item_topics", Keys: 2, Columns: []Column{itemType, itemID, col("topic", Text)}})
+	// TopDays is computed by each region's top lists. It is backed up, because old views cannot be counted again.
+	TopDays = Declare(Table{Name: "top_days", Regions: Configured, Keys: 4, Columns: []Column{
+		col("counter", Small), itemType, itemID, col("day", Int), col("count", Int),
+	}})
 )
 
 // Local returns the names of the tables that belong to one database, and are never copied or backed up.

@@ -59,7 +59,7 @@ const (
 	Followed   Regions = iota // rows are kept in sync with the home region; only for tables whose Home is First
 	Seeded                    // rows are copied once when the region joins; the region then maintains them
 	Replayed                  // rows are appended to the region's log as operations
-	Configured                // rows are not copied; servers write them from their configuration
+	Configured                // rows are not copied; each region's servers write their own
 )
 
 // Table is one table of a store.

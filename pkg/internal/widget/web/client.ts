@@ -1,6 +1,8 @@
 import {
   type Changes,
   type FollowedLikers,
+  type History,
+  type HistoryOptions,
   headersWith,
   type Item,
   keyOf,
@@ -56,6 +58,11 @@ export class Client {
   /** Returns the most liked or the trending items of a type. */
   top(type: string, options: TopOptions = {}): Promise<Top> {
     return this.#call("GET", "top", { item_type: type, ...options }, []);
+  }
+
+  /** Returns an item's count on each day up to today. */
+  history(item: Item, options: HistoryOptions = {}): Promise<History> {
+    return this.#call("GET", "history", { ...options, ...wire(item) }, []);
   }
 
   /** Returns, for each of up to 50 items, up to three likers whom the visitor follows. */

@@ -12,6 +12,8 @@ export type {
   Changes,
   Counts,
   FollowedLikers,
+  History,
+  HistoryOptions,
   Item,
   Reactions,
   Token,

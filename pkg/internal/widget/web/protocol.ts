@@ -28,15 +28,32 @@ export interface Written {
 }
 
 export interface TopOptions {
+  /** A counter, or a group with a score. */
   counter?: string;
-  window?: "all" | "1h" | "24h" | "7d";
+  window?: "all" | "1h" | "24h" | "7d" | "30d" | "365d";
   order?: "count" | "trending";
   limit?: number;
+  offset?: number;
+  owner_id?: string;
+  topic?: string;
 }
 
 export interface Top {
   items: { item_id: string; item_type: string; count: number }[];
   since?: string;
+}
+
+export interface HistoryOptions {
+  /** A counter, or a group with a score. */
+  counter?: string;
+  /** Up to 365; default 30. */
+  days?: number;
+}
+
+export interface History {
+  /** Days in UTC, oldest first. It is empty if the counts are hidden. */
+  days: { date: string; count: number }[];
+  hidden?: true;
 }
 
 export interface FollowedLikers {

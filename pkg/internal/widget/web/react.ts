@@ -95,7 +95,7 @@ export interface TopList {
 
 /** Returns the most liked or the trending items, and reads them again every `refresh` seconds. */
 export function useTop(type: string, options: TopOptions & { refresh?: number } = {}): TopList {
-  const { counter, window, order, limit, refresh = 5 } = options;
+  const { counter, window, order, limit, offset, owner_id, topic, refresh = 5 } = options;
   const page = usePage();
   const [list, setList] = useState<TopList>({ items: [], loading: true });
   useEffect(() => {
@@ -104,7 +104,7 @@ export function useTop(type: string, options: TopOptions & { refresh?: number } 
     let stopped = false;
     const read = async () => {
       const result = await page
-        .orPublic((client) => client.top(type, { counter, window, order, limit }))
+        .orPublic((client) => client.top(type, { counter, window, order, limit, offset, owner_id, topic }))
         .catch((cause) => ({ error: asError(cause) }));
       if (stopped) return;
       setList(({ items }) => ({ items, loading: false, ...result }));
@@ -116,6 +116,6 @@ export function useTop(type: string, options: TopOptions & { refresh?: number } 
       stopped = true;
       clearTimeout(timer);
     };
-  }, [page, type, counter, window, order, limit, refresh]);
+  }, [page, type, counter, window, order, limit, offset, owner_id, topic, refresh]);
   return list;
 }

@@ -4,6 +4,8 @@ import {
   type Change,
   type Changes,
   fold,
+  type History,
+  type HistoryOptions,
   headersWith,
   type Item,
   keyOf,
@@ -19,7 +21,7 @@ import {
 import { request } from "./request.js";
 import { signJwt } from "./signing.js";
 
-export type { Change, Changes, Item, Top, TopOptions, Written } from "./protocol.js";
+export type { Change, Changes, History, HistoryOptions, Item, Top, TopOptions, Written } from "./protocol.js";
 export { verifyWebhook } from "./signing.js";
 export { LikeError };
 
@@ -40,6 +42,8 @@ export interface ItemSettings {
   visibility?: "public" | "followers" | "private";
   state?: "live" | "hidden" | "deleted";
   counts?: "shown" | "hidden";
+  /** The category, thread or community, for top lists. "" removes it. */
+  topic?: string;
 }
 
 export interface ItemReactions {
@@ -138,6 +142,10 @@ export class Likes {
 
   async top(viewer: Viewer, type: string, options: TopOptions = {}): Promise<Top["items"]> {
     return (await this.#read<Top>(viewer, "GET", "top", { ...options, item_type: type })).items;
+  }
+
+  async history(viewer: Viewer, item: Item, options: HistoryOptions = {}): Promise<History["days"]> {
+    return (await this.#read<History>(viewer, "GET", "history", { ...options, ...wire(item) })).days;
   }
 
   /**

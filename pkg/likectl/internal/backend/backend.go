@@ -23,6 +23,7 @@ type Store interface {
 	store.Edges
 	store.Tallies
 	store.Catalog
+	store.Owner
 	store.ItemTypes
 	store.People
 	bulk.Writer

@@ -1,0 +1,63 @@
+package httpapi
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"likectl/pkg/store"
+	"likectl/pkg/top"
+	"likectl/pkg/visibility"
+)
+
+const defaultDays = 30
+
+// history answers GET /v1/history, with the visibility of GET /v1/count.
+func (a *API) history(ctx context.Context, c *call) error {
+	q, err := c.query("item_id", "item_type", "type", "counter", "days", "user_id")
+	if err != nil {
+		return err
+	}
+	var key store.Key
+	if key.Item, err = q.item(&a.cfg.Types); err != nil {
+		return err
+	}
+	if key.Counter, err = q.counterOrScore(); err != nil {
+		return err
+	}
+	n, err := q.number("days", 1, top.MaxDays, defaultDays)
+	if err != nil {
+		return err
+	}
+	viewer, err := q.viewer(c)
+	if err != nil {
+		return err
+	}
+	if a.cfg.History == nil {
+		return disabled("top.enabled")
+	}
+	if viewer == visibility.Anonymous {
+		c.cache, c.vary = shared, varyCount
+	}
+	decision, err := c.resolveVisible(ctx, &viewer, &key.Item)
+	if err != nil {
+		return err
+	}
+	if !decision.CountsShown {
+		c.out = append(c.out, `{"hidden":true,"days":[]}`...)
+		return nil
+	}
+	days, err := a.cfg.History(ctx, key, n)
+	if err != nil {
+		return explainWait(err)
+	}
+	b := c.out
+	b = append(b, `{"days":[`...)
+	for _, day := range days {
+		b = day.Date.AppendFormat(append(separate(b), `{"date":"`...), time.DateOnly)
+		b = append(strconv.AppendInt(append(b, `","count":`...), day.Count, 10), '}')
+	}
+	b = append(b, "]}"...)
+	c.out = b
+	return nil
+}

@@ -1,0 +1,77 @@
+package top_test
+
+import (
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/internal/feedtest"
+	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
+	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/top"
+	containers "likectl/testcontainers"
+)
+
+// Postgres counts the rows, so this also notices a bad plan.
+func TestRowsReadDoNotGrowWithTheItems(t *testing.T) {
+	t.Parallel()
+	items := longtest.Pick(500, 10_000)
+	few, many := rowsRead(t, items), rowsRead(t, 10*items)
+	t.Logf("rows read: %d with %d items, %d with ten times as many", few, items, many)
+	require.Positive(t, few)
+	require.InDelta(t, few, many, 20) // the planner probes the ends of some indexes
+}
+
+// rowsRead returns the cost of reading each kind of list once. Each owner and topic has 20 items.
+func rowsRead(t *testing.T, items int) int {
+	ctx, dsn := t.Context(), containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	conn, err := pgx.Connect(ctx, dsn)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, conn.Close(ctx)) }()
+	rowsSoFar := func() (n int) {
+		require.Eventually(t, func() bool { // a session reports its statistics when it ends
+			return conn.QueryRow(ctx, "select count(*) from pg_stat_activity where datname = current_database()").Scan(&n) == nil && n == 1
+		}, time.Minute, 10*time.Millisecond)
+		require.NoError(t, conn.QueryRow(ctx, `select (select sum(seq_tup_read) from pg_stat_user_tables)::int +
+			(select sum(idx_tup_read) from pg_stat_user_indexes)::int`).Scan(&n))
+		return n
+	}
+	t.Run("fill", func(t *testing.T) {
+		r := feedtest.Postgres(t, dsn)
+		var ms []likes.Mutation
+		var rows []bulk.Row
+		for n := range items {
+			like, group := feedtest.Write(likes.Set, 1, n+1, time.Now()), 1+n%(items/20)
+			ms, rows = append(ms, like), append(rows, bulk.Row{Item: like.Edge.Item, User: likes.UserID(group), Topic: new(strconv.Itoa(group))})
+		}
+		r.Replay(ms...)
+		register(r, rows)
+		lists := start(r)
+		r.Go(lists.Run)
+		requireList(t, lists, top.Query{Board: posts, Topic: "none"}, []top.Item{})
+	})
+	_, err = conn.Exec(ctx, "vacuum analyze")
+	require.NoError(t, err)
+	before := rowsSoFar()
+	t.Run("read", func(t *testing.T) {
+		lists := listsOf(feedtest.Postgres(t, dsn))
+		for _, q := range []top.Query{{}, {Owner: 7}, {Topic: "7"}, {Owner: 7, Topic: "7"}} {
+			for _, q.Board = range []top.Board{posts, {Counter: score.Counter(), Type: 1}} {
+				for q.Window = range top.Year + 1 {
+					list, err := lists.Read(ctx, q)
+					require.NoError(t, err)
+					require.GreaterOrEqual(t, len(list.Items), 20)
+				}
+			}
+		}
+		_, err := lists.History(ctx, store.Key{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 7}}, top.MaxDays)
+		require.NoError(t, err)
+	})
+	return rowsSoFar() - before
+}

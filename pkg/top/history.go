@@ -1,0 +1,149 @@
+package top
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
+)
+
+// MaxDays is the number of days for which daily counts are kept, today included.
+const MaxDays = 365
+
+const dayMinutes = 24 * 60
+
+// longDays holds the length of the windows that are sums of daily counts.
+var longDays = map[Window]int64{Month: 30, Year: MaxDays}
+
+// firstDay returns the day on which a long window begins. Days count from 1970, in UTC.
+func (w Window) firstDay(today int64) int64 { return today - longDays[w] + 1 }
+
+func midnight(day int64) time.Time { return time.Unix(day*dayMinutes*60, 0).UTC() }
+
+// DayCount is the number of likes that were made on a day and have not been undone.
+type DayCount struct {
+	// Date is midnight in UTC.
+	Date  time.Time
+	Count int64
+}
+
+// History returns an item's counts or scores for the last 1 to [MaxDays] days, oldest first and ending with today. It
+// does not check visibility. It waits for the lists like [Lists.Read].
+func (l *Lists) History(ctx context.Context, key store.Key, days int) ([]DayCount, error) {
+	if days < 1 || days > MaxDays {
+		return nil, likes.Errorf(likes.ErrInvalid, "days: want 1 to %d", MaxDays)
+	}
+	if _, err := l.await(ctx, func(p progress) bool { return p.Day != 0 }); err != nil {
+		return nil, err
+	}
+	first, weights := l.minute()/dayMinutes-int64(days)+1, l.Scores.parts(key.Counter)
+	history, keys := make([]DayCount, days), make([]tables.Row, 0, days*len(weights))
+	for i := range int64(days) {
+		history[i].Date = midnight(first + i)
+		for key.Counter = range weights {
+			keys = append(keys, itemDay{key, first + i}.row(0))
+		}
+	}
+	rows, err := l.Feed.Databases[0].Tables().Get(ctx, tables.TopDays, keys)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range rows {
+		d, n := itemDayOf(r)
+		history[d.day-first].Count += weights[d.Counter] * n
+	}
+	return history, nil
+}
+
+// itemDay is the key of a daily count.
+type itemDay struct {
+	store.Key
+	day int64
+}
+
+func (b bucket) itemDay() itemDay { return itemDay{b.Key, b.minute / dayMinutes} }
+
+func (d itemDay) row(n int64) tables.Row {
+	return tables.Row{N: [9]int64{int64(d.Counter), int64(d.Item.Type), int64(d.Item.ID), d.day, n}}
+}
+
+func itemDayOf(r tables.Row) (itemDay, int64) {
+	return itemDay{store.Key{Counter: likes.Counter(r.N[0]), Item: tables.TopDays.ItemOf(r)}, r.N[3]}, r.N[4]
+}
+
+func add(stored, n int64) int64   { return stored + n }
+func raise(stored, n int64) int64 { return max(stored, n) }
+
+// editDays passes to emit the writes that combine the stored daily counts with the given numbers, a page at a time.
+func (w *worker) editDays(ctx context.Context, days map[itemDay]int64, combine func(stored, n int64) int64, emit func(context.Context, tables.Batch) error) error {
+	for part := range slices.Chunk(slices.Collect(maps.Keys(days)), tables.Page) {
+		rows, err := w.db.Tables().Get(ctx, tables.TopDays, tables.Map(part, func(d itemDay) tables.Row { return d.row(0) }))
+		if err != nil {
+			return err
+		}
+		stored, batch := map[itemDay]int64{}, tables.Batch{Table: tables.TopDays}
+		for _, r := range rows {
+			d, n := itemDayOf(r)
+			stored[d] = n
+		}
+		for _, d := range part {
+			switch n := combine(stored[d], days[d]); n {
+			case stored[d]:
+			case 0:
+				batch.Delete = append(batch.Delete, d.row(0))
+			default:
+				batch.Put = append(batch.Put, d.row(n))
+			}
+		}
+		if err := emit(ctx, batch); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *worker) save(ctx context.Context, b tables.Batch) error {
+	if len(b.Put)+len(b.Delete) == 0 {
+		return nil
+	}
+	return w.job.Save(ctx, outbox.Edit{Batches: []tables.Batch{b}})
+}
+
+// walkDays visits the keys of the daily counts from the first to the last day.
+func (w *worker) walkDays(ctx context.Context, first, last int64, visit func([]tables.Row) error) error {
+	for after := (itemDay{day: first}).row(0); ; {
+		rows, err := w.reader().ScanDays(ctx, after, last, tables.Page)
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+		if err := visit(rows); err != nil {
+			return err
+		}
+		after = rows[len(rows)-1]
+	}
+}
+
+// advanceDay moves the long windows to a later day. It recounts the items with a day that enters or leaves a window.
+func (w *worker) advanceDay(ctx context.Context, today int64) error {
+	before := w.today
+	w.today = today
+	for _, age := range []int64{0, longDays[Month], longDays[Year]} {
+		err := w.walkDays(ctx, before-age+1, today-age, func(rows []tables.Row) error {
+			return w.recount(ctx, tables.Map(rows, func(r tables.Row) store.Key { d, _ := itemDayOf(r); return d.Key }))
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if err := w.publish(ctx, w.job.State.Cursor, outbox.Edit{}); err != nil {
+		return err
+	}
+	return w.walkDays(ctx, 0, today-MaxDays, func(rows []tables.Row) error {
+		return w.save(ctx, tables.Batch{Table: tables.TopDays, Delete: rows})
+	})
+}
