@@ -401,7 +401,7 @@ func TestOpenAPI_EveryExampleWorks(t *testing.T) {
 			n++
 		}
 	}
-	require.Equal(t, 34+5, n, "an example for each operation but the streams, and five for service tokens")
+	require.Equal(t, 35+5, n, "an example for each operation but the streams, and five for service tokens")
 }
 
 var errNoBearer = errors.New("no bearer token")
