@@ -2,7 +2,7 @@
 //
 // The server keeps the history, so that a page opened after an alert shows how the trouble
 // began. Like /metrics, these routes expose no item or user ids, so they need no token.
-// The page fetches the list of hot items from the admin API, which does need a token.
+// The page fetches hot items and look-ups from the admin API, which does need a token.
 package dashboard
 
 import (

@@ -115,6 +115,51 @@ test("the figures are those of the bench, also with Redis killed", async ({ page
   expect(faults).toEqual([]);
 });
 
+test("the look-up finds an item and a user, and shows their ids as text", async ({ page, serve }, info) => {
+  const server = await serve([], { LIKECTL_IDS_USERS: "text", LIKECTL_IDS_ITEMS: "text", LIKECTL_TOP_ENABLED: "true" });
+  const [item, user] = ["<script>alert(1)</script>", "<img src=x onerror=alert(2)>"];
+  const ago = (days: number) => new Date(Date.now() - days * 86_400_000).toISOString();
+  const [earlier, later] = [ago(9), ago(2)];
+  for (const [kind, text] of Object.entries({
+    likes: `user_id,item_id,liked_at\n${user},${item},${later}\nbob,${item},${later}\neve,${item},${earlier}`,
+    items: `item_id,owner_id,visibility\n${item},<b>ann</b>,private`,
+  })) {
+    writeFileSync(info.outputPath("rows.csv"), text);
+    await likectl("import", info.outputPath("rows.csv"), "--kind", kind, "--item-type", "post", ...online(server));
+  }
+  const found = card(page, "Look-up");
+  const lookUp = async (kind: string, id: string) => {
+    await page.getByLabel("Item or user").selectOption(kind);
+    await page.getByLabel("Id to look up").fill(id);
+    await page.getByRole("button", { name: "Look up" }).click();
+  };
+  await page.goto(`${server.admin}/dashboard`);
+  for (const token of ["", await likectl("token", "--user", "1", "--scope", "service", "--data", server.data)]) {
+    await page.getByLabel("Admin token").fill(token);
+    await lookUp("item", `post:${item}`);
+    await expect(found).toContainText("Only administrators");
+  }
+
+  await page.getByLabel("Admin token").fill(await adminToken(server));
+  await lookUp("item", item);
+  await expect(found).toContainText(`"${item}" is not an item`);
+  await lookUp("item", `post:${item}`);
+  await expect(found.getByRole("heading")).toHaveText(`post:${item}`);
+  await expect(found).toContainText("private · live · owner <b>ann</b>Counts equal edges");
+  await expect(found.getByRole("row", { name: "likes 3", exact: true })).toBeVisible();
+  await expect(found.locator("script, img, b")).toHaveCount(0);
+  await page.screenshot({ path: info.outputPath("item.png") });
+
+  await found.getByRole("button", { name: user }).click();
+  await expect(found.getByRole("heading")).toHaveText(`User ${user}`);
+  await expect(found.getByRole("button")).toHaveText(`post:${item}`);
+  await expect(found.locator("script, img, b")).toHaveCount(0);
+  await lookUp("user", "<b>ann</b>");
+  await expect(found.getByRole("row", { name: "likes 0 3", exact: true })).toBeVisible();
+  await page.getByLabel("Id to look up").clear();
+  await expect(found).toBeHidden();
+});
+
 test("a migration is shown, and adds the new tier's tiles", async ({ page, serve }) => {
   const server = await serve();
   await likectl("migrate", "start", "--to", "2", "--execute", ...online(server));

@@ -1,4 +1,5 @@
 import { showHotItems } from "./hot";
+import { startLookup } from "./lookup";
 import { byId, clock, el, fill, format, get, table } from "./page";
 import { Plot } from "./plot";
 import type { Finding, State } from "./state";
@@ -91,6 +92,8 @@ async function refresh(): Promise<void> {
 function repeat(work: () => Promise<void> | undefined): void {
   Promise.resolve(work()).finally(() => setTimeout(repeat, 2000, work));
 }
+
+startLookup();
 
 // The hot items have their own loop: their shards come from a database, which may hang.
 refresh().finally(() => {
