@@ -31,6 +31,7 @@ limits: {enabled: false}
 changes: {enabled: true}
 top: {enabled: true}
 log: {format: json}
+items: {refuse_own: [likes]}
 near: {fresh: 20ms}
 visibility: {cache: 20ms}
 redis: {timeout: 5s}

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/changes"
+	"likectl/pkg/moderation"
+	"likectl/pkg/store/tables"
+)
+
+func init() { addSteps((*walk).retract, (*walk).notifyOnce) }
+
+// retract takes back a user's reactions to one item or to all. The look-ups must then equal the model.
+func (w *walk) retract() {
+	user, item := w.pick(w.users...), w.pick("", w.items[0])
+	args, want := []string{"retract", "--user", user, "--output", "json"}, 0
+	if item != "" {
+		args = append(args, "--item", "post:"+item)
+	}
+	for e := range w.model.touched {
+		if e.user == user && (item == "" || e.item == item) && w.model.since(e) > 0 {
+			w.model.put(e, 0)
+			want++
+		}
+	}
+	require.Contains(w.t, w.run(args...), fmt.Sprintf(`"retracted":%d,`, want))
+	w.checkLookUp("item", "post:"+w.items[0], " "+w.items[0]+" ")
+	w.checkLookUp("user", w.users[0], "{"+w.users[0]+" ")
+}
+
+// checkLookUp compares a look-up with those of the model's edges that contain a text.
+func (w *walk) checkLookUp(command, id, part string) {
+	var found moderation.Findings
+	require.NoError(w.t, json.Unmarshal([]byte(w.run(command, id, "--limit", "500", "--output", "json")), &found))
+	require.Equal(w.t, new(true), found.CountsEqualEdges, found.Unchecked)
+	require.ElementsMatch(w.t, slices.DeleteFunc(w.model.edges(), func(e string) bool { return !strings.Contains(e, part) }),
+		tables.Map(found.Recent, func(r moderation.Reaction) string { return fmt.Sprint(edge{r.UserID, r.ItemID, r.Counter}) }))
+}
+
+// notifyOnce checks that a filtered feed has one first like for a fan who comes back, and none for the item's owner.
+func (w *walk) notifyOnce() {
+	w.start()
+	e := edge{w.name("fan"), w.name("/own"), "likes"}
+	w.until("200 OK", "PUT", "/v1/items", fmt.Sprintf(`{"item_type":"post","item_id":%q,"owner_id":"author"}`, e.item))
+	w.until("own items", "POST", "/v1/like", fmt.Sprintf(`{"item_type":"post","item_id":%q,"user_id":"author"}`, e.item))
+	w.react("POST", edge{"author", e.item, "saves"})
+	w.react("POST", e)
+	w.run("retract", "--user", e.user)
+	w.react("POST", e)
+	require.EventuallyWithT(w.t, func(t *assert.CollectT) {
+		out, err := w.begin("changes", "--counter", "likes,vote", "--cause", "request")()
+		require.NoError(t, err)
+		var firsts []*bool
+		for line := range strings.Lines(out) {
+			var c changes.Change
+			if require.NoError(t, json.Unmarshal([]byte(line), &c)); c.ItemID == e.item {
+				firsts = append(firsts, c.First)
+			}
+		}
+		require.Equal(t, []*bool{new(true), new(false)}, firsts)
+	}, time.Minute, 200*time.Millisecond)
+}
