@@ -3,11 +3,14 @@ package moderation
 import (
 	"context"
 	"strings"
+	"time"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/top"
 	"likectl/pkg/visibility"
 )
 
@@ -21,9 +24,12 @@ type Item struct {
 	Visibility   string  `json:"visibility,omitempty"`
 	State        string  `json:"state,omitempty"`
 	CountsHidden bool    `json:"counts_hidden"`
+	Topic        string  `json:"topic,omitempty"`
 	// MergedInto is the item that now has this item's likes, as TYPE:ID.
 	MergedInto string      `json:"merged_into,omitempty"`
 	Counters   []ItemCount `json:"counters"`
+	// NoHistory says why the requested history is missing.
+	NoHistory string `json:"no_history,omitempty"`
 	Findings
 }
 
@@ -33,6 +39,14 @@ type ItemCount struct {
 	Count   int64  `json:"count"`
 	// StartingTotal is the part of Count that was imported without edges.
 	StartingTotal int64 `json:"starting_total,omitempty"`
+	// Days is the history of a count that is not 0, oldest first.
+	Days []Day `json:"days,omitempty"`
+}
+
+// Day is the part of a count that was added on one day, in UTC.
+type Day struct {
+	Date  string `json:"date"`
+	Count int64  `json:"count"`
 }
 
 // LookUpItem describes an item. An unknown item has zero counts.
@@ -65,13 +79,16 @@ func (s Stores) LookUpItem(ctx context.Context, q Query) (found Item, err error)
 		if err != nil {
 			return found, err
 		}
+		if q.Days > 0 && count.Count != 0 && found.NoHistory == "" {
+			count.Days, found.NoHistory = s.history(ctx, k, q.Days)
+		}
 		found.Counters = append(found.Counters, count)
 	}
 	found.Findings, err = s.findings(ctx, recent, sets)
 	return found, err
 }
 
-func (s Stores) readCatalog(ctx context.Context, item likes.Item, into *Item) error {
+func (s Stores) readCatalog(ctx context.Context, item likes.Item, into *Item) (err error) {
 	var facts [1]visibility.Facts
 	if err := s.Catalog.Facts(ctx, visibility.Anonymous, []likes.Item{item}, facts[:]); err != nil || !facts[0].Known {
 		return err
@@ -84,6 +101,9 @@ func (s Stores) readCatalog(ctx context.Context, item likes.Item, into *Item) er
 			return err
 		}
 		into.OwnerID = new(names[int64(f.Owner)])
+	}
+	if into.Topic, err = s.Topic(ctx, item); err != nil {
+		return err
 	}
 	paths, err := s.Merged(ctx, []likes.Item{item})
 	if len(paths[item]) == 0 {
@@ -102,6 +122,18 @@ func (s Stores) count(ctx context.Context, k store.Key) (ItemCount, error) {
 		err = s.Edges.Counts(ctx, tally, []likes.Item{k.Item}, start[:])
 	}
 	return ItemCount{Counter: s.Types().Counters.Name(k.Counter), Count: own[0].N + start[0].N, StartingTotal: start[0].N}, err
+}
+
+// history returns a reason instead of an error, since the rest of a look-up is useful without it.
+func (s Stores) history(ctx context.Context, k store.Key, days int) (_ []Day, whyNot string) {
+	if s.History == nil {
+		return nil, "it needs top.enabled"
+	}
+	counts, err := s.History(ctx, k, days)
+	if err != nil {
+		return nil, err.Error()
+	}
+	return tables.Map(counts, func(d top.DayCount) Day { return Day{d.Date.Format(time.DateOnly), d.Count} }), ""
 }
 
 func (s Stores) addLikers(ctx context.Context, index listing.ByTime, k store.Key, to *newest) error {

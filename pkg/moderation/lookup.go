@@ -11,6 +11,7 @@ import (
 	"likectl/pkg/listing"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
+	"likectl/pkg/top"
 )
 
 // These limits keep the look-up of a viral item or a bot from loading a live store for long.
@@ -25,11 +26,16 @@ type Query struct {
 	ID string `json:"id"`
 	// Limit is the number of recent reactions to return.
 	Limit int `json:"limit"`
+	// Days, if not 0, asks for the history of an item.
+	Days int `json:"days,omitempty"`
 }
 
 func (q Query) check() error {
 	if q.Limit < 1 || q.Limit > likes.MaxRead {
 		return likes.Errorf(likes.ErrInvalid, "limit is %d, want 1 to %d", q.Limit, likes.MaxRead)
+	}
+	if q.Days < 0 || q.Days > top.MaxDays {
+		return likes.Errorf(likes.ErrInvalid, "days is %d, want 1 to %d", q.Days, top.MaxDays)
 	}
 	return nil
 }

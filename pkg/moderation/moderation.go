@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/store"
+	"likectl/pkg/top"
 )
 
 // Moderator is implemented by [Stores] and by the client of the admin API.
@@ -32,6 +33,9 @@ type Stores struct {
 	Apply   func(context.Context, []likes.Mutation) []likes.Result
 	Erasure func(context.Context, likes.UserID) (store.Erasure, bool, error)
 	Merged  func(context.Context, []likes.Item) (map[likes.Item][]likes.Item, error)
+	Topic   func(context.Context, likes.Item) (string, error)
+	// History is nil without the top lists.
+	History func(ctx context.Context, key store.Key, days int) ([]top.DayCount, error)
 	// ByTime is nil without an index of likers by time.
 	ByTime func(context.Context) (listing.ByTime, error)
 }

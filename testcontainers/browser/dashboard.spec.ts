@@ -148,6 +148,14 @@ test("the look-up finds an item and a user, and shows their ids as text", async 
   await expect(found).toContainText("private · live · owner <b>ann</b>Counts equal edges");
   await expect(found.getByRole("row", { name: "likes 3", exact: true })).toBeVisible();
   await expect(found.locator("script, img, b")).toHaveCount(0);
+  await expect(async () => {
+    await lookUp("item", `post:${item}`); // the history follows the feed
+    await expect(found.getByRole("figure").or(found.getByText("No history"))).toBeVisible();
+    expect(await found.getByTitle(/: [12]$/).count()).toBe(2);
+  }).toPass();
+  await expect(found.getByRole("img")).toHaveCount(30);
+  await expect(found.getByTitle(`${later.slice(0, 10)}: 2`)).toHaveCSS("--share", "100%");
+  await expect(found.getByTitle(`${earlier.slice(0, 10)}: 1`)).toHaveCSS("--share", "50%");
   await page.screenshot({ path: info.outputPath("item.png") });
 
   await found.getByRole("button", { name: user }).click();

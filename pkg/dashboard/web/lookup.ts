@@ -1,3 +1,4 @@
+import { type Day, historyChart } from "./history";
 import { byId, el, format, table } from "./page";
 
 // These types match those of pkg/moderation.
@@ -26,8 +27,10 @@ interface Item extends Key, Findings {
   visibility?: string;
   state?: string;
   counts_hidden: boolean;
+  topic?: string;
   merged_into?: string;
-  counters: { counter: string; count: number }[];
+  counters: { counter: string; count: number; days?: Day[] }[];
+  no_history?: string;
 }
 
 interface User extends Findings {
@@ -67,11 +70,14 @@ function recent(all: Reaction[], column: string, cell: (r: Reaction) => HTMLElem
 function showItem(item: Item): HTMLElement[] {
   const about = el("p.muted", item.registered ? `${item.visibility} · ${item.state}` : "not registered");
   if (item.counts_hidden) about.append(" · counts hidden");
+  if (item.topic) about.append(` · topic ${item.topic}`);
   if (item.owner_id) about.append(" · owner ", link("user", item.owner_id));
   if (item.merged_into) about.append(" · merged into ", link("item", item.merged_into));
   const counts = item.counters.map((c) => [c.counter, format(c.count)]);
   const likers = recent(item.recent, "Recent users", (r) => link("user", r.user_id));
-  const columns = el("div.columns", table(["Counter", "Count"], counts), likers);
+  const charts = item.counters.flatMap((c) => (c.days ? [historyChart(c.counter, c.days)] : []));
+  if (item.no_history) charts.push(el("p.history", `No history: ${item.no_history}.`));
+  const columns = el("div.columns", table(["Counter", "Count"], counts), el("div", ...charts), likers);
   return [el("h3", nameOf(item)), about, ...notes(item), columns];
 }
 
@@ -86,7 +92,7 @@ async function find(route: string, id: string, signal: AbortSignal): Promise<HTM
   const response = await fetch(`/admin/v1/${route}`, {
     method: "POST",
     headers: { Authorization: `Bearer ${sessionStorage.getItem("token") ?? ""}`, "Content-Type": "application/json" },
-    body: JSON.stringify({ id, limit: 20 }),
+    body: JSON.stringify({ id, limit: 20, days: 30 }),
     signal,
   });
   if (response.status === 401 || response.status === 403) {
