@@ -11,6 +11,10 @@ import (
 const (
 	pagesStatement = "likectl_pages"
 
+	// indexScan ends a subquery with a limit that limits nothing. The planner then prefers a quick start, and so avoids a
+	// bitmap scan, which costs half as much again for the few rows of one item.
+	indexScan = "limit (select null::bigint)"
+
 	// pagesSQL first returns the counts of the items in $1 and $2, with one index probe for each item. The first
 	// column is the item's position. It then returns the edges of the users in $3, each to the items from position
 	// $4 to $5 of $6 and $7, again with one probe for each item.
@@ -20,7 +24,7 @@ const (
 	pagesSQL = `
 select i.n, k.counter, k.count, k.version, null::bool, null::timestamptz
 from (select unnest($1::smallint[]) as t, unnest($2::bigint[]) as id, generate_series(1::bigint, cardinality($2::bigint[])) as n) i
-cross join lateral (select counter, count, version from counters where item_id + 0 = i.id and item_type + 0 = i.t offset 0) k
+cross join lateral (select counter, count, version from counters where item_id + 0 = i.id and item_type + 0 = i.t ` + indexScan + `) k
 union all
 select i.n, e.counter, e.clock, v.query, e.liked, e.liked_at
 from (select unnest($3::bigint[]) as u, unnest($4::bigint[]) as first, unnest($5::bigint[]) as last,
@@ -32,7 +36,7 @@ cross join lateral (
 	select n from (select generate_series(v.first, v.last) as n) s where cardinality(own.ids) = 10 or ($7::bigint[])[n] = any(own.ids) offset 0) i
 cross join lateral (
 	select counter, clock, liked, liked_at from edges
-	where user_id = v.u and item_type = ($6::smallint[])[i.n] and item_id = ($7::bigint[])[i.n] offset 0) e`
+	where user_id = v.u and item_type = ($6::smallint[])[i.n] and item_id = ($7::bigint[])[i.n] ` + indexScan + `) e`
 )
 
 var _ pages.Reader = (*Store)(nil)

@@ -38,11 +38,11 @@ select key_number, null, digest, null, null, null, null, name, 1::smallint from 
 where key_number = any($7::bigint[]) and (select likectl_holds(null, $7::bigint[], $6::bool))
 union all
 select n, counter, count, null, null, null, version, null, 2::smallint from ` + items + `
-cross join lateral (select counter, count, version from counters where ` + ofItem + ` offset 0) k where $11::bool
+cross join lateral (select counter, count, version from counters where ` + ofItem + ` ` + indexScan + `) k where $11::bool
 union all
 select n, counter, count, null, null, null, version, null, 3::smallint from ` + items + `
 cross join lateral (
-	select counter, count, (generation::bigint << 40) + changes as version from edge_counts where ` + ofItem + ` offset 0) k where $12::bool
+	select counter, count, (generation::bigint << 40) + changes as version from edge_counts where ` + ofItem + ` ` + indexScan + `) k where $12::bool
 union all
 select next, partition, null, null, null, null, null, null, 4::smallint from likectl_log where topic = $13::text and partition = any($14::smallint[])
 union all
