@@ -151,7 +151,7 @@ func (k *Node) get(keys []store.CellKey, out []store.Cell, in func(*Master) map[
 
 func (k *Node) drop(keys []store.CellKey, out []error, in func(*Master) map[store.CellKey]*Cell) {
 	keys = slices.Clone(keys)
-	k.each("drop", keys, answers(out), func(q *Master, i int) { delete(in(q), keys[i]) })
+	k.each("evict", keys, answers(out), func(q *Master, i int) { delete(in(q), keys[i]) })
 }
 
 func answers(out []error) func(int, error) { return func(i int, err error) { out[i] = err } }

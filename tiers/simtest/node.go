@@ -30,7 +30,7 @@ type Node struct {
 // kinds are the kinds of calls. Their order is part of what a seed means.
 var kinds = [...]string{
 	"write", "read", "pass", "clean", "mark", "put", "get", "now", "op", "drop", "append", "lease", "beat", "note", "fetch", "bounds",
-	"announce", "changes",
+	"announce", "changes", "evict",
 }
 
 // NewNode returns the n-th process of a role. life counts its restarts. All three are below 256, and seed its random

@@ -68,7 +68,7 @@ func (c Sets) PutSet(_ context.Context, user likes.UserID, lease store.MarkID, d
 // DropSets implements [store.SetCache].
 func (c Sets) DropSets(_ context.Context, users []likes.UserID, out []error) {
 	users = slices.Clone(users) // it may be performed later
-	err := c.Ask("drop", func(q *Master) {
+	err := c.change(func(q *Master) {
 		for _, user := range users {
 			delete(q.Sets, user)
 		}
@@ -76,6 +76,14 @@ func (c Sets) DropSets(_ context.Context, users []likes.UserID, out []error) {
 	for i := 0; i < len(out) && !c.NoConfirm; i++ {
 		out[i] = err
 	}
+}
+
+// change is a request that, with the fault "refuse", may fail although the cache's other nodes work.
+func (c Sets) change(do func(*Master)) error {
+	if c.world.On("refuse") && c.Chance("drop", .3) {
+		return Away("the set's node")
+	}
+	return c.Ask("drop", do)
 }
 
 // NotedSets is [Sets] in which a set survives its user's writes.
@@ -106,7 +114,7 @@ func (c NotedSets) PutSets(ctx context.Context, users []likes.UserID, lease stor
 // NoteInSets implements usersets.Editor.
 func (c NotedSets) NoteInSets(_ context.Context, users []likes.UserID, notes []string, out []error) {
 	for i, user := range users {
-		out[i] = c.Ask("drop", func(q *Master) {
+		out[i] = c.change(func(q *Master) {
 			e := q.set(user)
 			if delete(q.Sets, user); e.lasting() {
 				e.data += notes[i]

@@ -11,13 +11,12 @@ import (
 	"likectl/pkg/writepath"
 )
 
-// committer is the store that package writepath commits to. It takes cache leases before each commit, and updates the
-// cache afterwards.
+// committer is the store that package writepath commits to. It updates the cache after each commit.
 type committer struct{ s *Service }
 
 var _ writepath.Store = committer{}
 
-// Commit implements [writepath.Store]. It takes cache leases, commits, and updates the cache. If the instance has a
+// Commit implements [writepath.Store]. It commits, and starts to update the cache. If the instance has a
 // spool, Commit first raises the timestamps of new writes to an upper bound of the true time; spooled.go explains why.
 //
 // If the cache is down, the transaction's dirty row remains, and a later scan of the dirty rows updates the cache.
@@ -39,18 +38,6 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 			return s.spoolAfter(ctx, err, tx.Writes, out, time.Time{})
 		}
 	}
-	b := s.batches.Get().(*cells.Batch) //nolint:forcetypeassert // the pool holds only this type
-	defer s.batches.Put(b)
-	b.Reset()
-	bulk := len(tx.Writes) >= s.timing.bulk
-	for i := 0; !bulk && i < len(tx.Writes); i++ {
-		e := tx.Writes[i].Edge
-		if i == 0 || store.KeyOf(tx.Writes[i-1].Edge) != store.KeyOf(e) {
-			b.Keys = append(b.Keys, store.CellOf(store.KeyOf(e)))
-		}
-		b.Keys = append(b.Keys, e)
-	}
-	marked := s.cache.Mark(ctx, b)
 	began := time.Now()
 	var row int64
 	tx.Dirty = &row
@@ -60,39 +47,24 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 		return s.spoolAfter(ctx, err, tx.Writes, out, until)
 	}
 	killpoint.Here("before puts")
-	s.keepWritten(b, tx.Writes, out, began)
-	updated := bulk && s.correct(ctx, b) || !bulk && s.cache.Put(ctx, marked, b)
-	if updated && s.sets.Note(ctx, tx.Writes) == nil {
-		s.cleaner.add(b.Keys, row)
+	written := make([]store.Write, 0, len(out))
+	for i := range tx.Writes {
+		if !out[i].Erased { // no key may name an erased user, not even a lease
+			written = append(written, tx.Writes[i])
+		}
 	}
+	s.startUpdate(ctx, row, s.keepWritten(tx.Writes, out, began), written)
 	return nil
 }
 
-// correct updates the cache after a large commit, and reports whether it succeeded. It updates the counts that are
-// already cached and evicts the edges. That is much cheaper than adding entries, most of which would never be read.
-func (s *Service) correct(ctx context.Context, b *cells.Batch) bool {
-	edges := cells.Batch{Keys: make([]store.CellKey, 0, len(b.Keys))}
-	keys, values := b.Keys, b.Values
-	b.Reset()
-	for i, k := range keys {
-		if k.User == 0 {
-			b.Add(k, values[i])
-		} else {
-			edges.Keys = append(edges.Keys, k)
-		}
-	}
-	return s.cache.Offer(ctx, b) && (len(edges.Keys) == 0 || s.cache.Drop(ctx, &edges) == 0)
-}
-
-// keepWritten stores the new values in the in-process cache, and adds them to
-// the batch for Redis.
-func (s *Service) keepWritten(b *cells.Batch, writes []store.Write, out []store.Written, began time.Time) {
+// keepWritten stores the new values in the in-process cache, and returns the counts for Redis.
+func (s *Service) keepWritten(writes []store.Write, out []store.Written, began time.Time) *cells.Batch {
 	var epoch likes.Epoch // the transaction's epoch; an unwritten counter has none
 	for i := range out {
 		epoch = max(epoch, out[i].Version.Epoch)
 	}
 	s.newEpoch(epoch)
-	b.Reset()
+	b := &cells.Batch{Keys: make([]store.CellKey, 0, len(writes)), Values: make([]store.CellValue, 0, len(writes))}
 	for i := range writes {
 		e := writes[i].Edge
 		if out[i].Erased {
@@ -108,9 +80,9 @@ func (s *Service) keepWritten(b *cells.Batch, writes []store.Write, out []store.
 		if writes[i].Liked && (!out[i].Was || writes[i].Restarted) {
 			state.since = writes[i].LikedAt.UnixMicro()
 		}
-		b.Add(e, state.CellValue)
 		s.edges.Truth(e, state, began)
 	}
+	return b
 }
 
 func liked(yes bool) int64 {
@@ -176,23 +148,14 @@ func (c committer) Add(ctx context.Context, adds []store.Add, _ *int64, out []st
 	return s.spoolAdds(ctx, adds, out)
 }
 
-// add takes cache leases, commits the events to the primary, and then updates the cache.
+// add commits the events to the primary, and starts to update the cache.
 func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) error {
-	b := s.batches.Get().(*cells.Batch) //nolint:forcetypeassert // the pool holds only this type
-	defer s.batches.Put(b)
-	b.Reset()
-	for i := range adds {
-		if i == 0 || adds[i-1].Key != adds[i].Key {
-			b.Keys = append(b.Keys, store.CellOf(adds[i].Key))
-		}
-	}
-	marked := s.cache.Mark(ctx, b)
 	began := time.Now()
 	var row int64
 	if _, err := s.commit(ctx, func(ctx context.Context) error { return s.primary.Add(ctx, adds, &row, out) }); err != nil {
 		return err
 	}
-	b.Reset()
+	b := new(cells.Batch)
 	for i := range adds {
 		if i > 0 && adds[i-1].Key == adds[i].Key {
 			continue
@@ -202,9 +165,7 @@ func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) 
 		s.counts.Truth(adds[i].Key, count{CellValue: n, AsOf: began.UnixMicro()}, began)
 		b.Add(store.CellOf(adds[i].Key), n)
 	}
-	if s.cache.Put(ctx, marked, b) {
-		s.cleaner.add(b.Keys, row)
-	}
+	s.startUpdate(ctx, row, b, nil)
 	return nil
 }
 

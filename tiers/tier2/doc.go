@@ -11,17 +11,18 @@
 //
 // # Flow
 //
-//	Apply   batch → leases → commit with a dirty row → update cache → respond → announce → delete row
+//	Apply   batch → commit with a dirty row → update cache → respond → fill → announce → delete row
 //	Counts  in-process cache → Redis → lease, read the primary, fill
 //	Has     the user's set, or in-process cache → unleased entry → primary; then the spool
 //	pass    every 0.5 s on each instance: rows older than 0.3 s → update cache → announce → delete rows → poll
 //
-// A cache entry (cell) holds a count or an edge, plus the leases (marks) of operations that are changing it; see
-// [store.Cells]. Committing a batch costs three round trips to Redis. A cache miss costs four round trips, which
+// A cache entry (cell) holds a count or an edge, plus the leases (marks) of operations that are filling it; see
+// [store.Cells]. Committing a batch waits for one round trip to Redis. A cache miss costs four round trips, which
 // concurrent reads share (pkg/near, [cells.Shared]).
 //
-// A large batch takes no leases. It updates counts that are already cached, and deletes the entries of its edges. This
-// revokes the leases of concurrent readers, so they cannot store an outdated value (rule R2 below).
+// A commit takes no leases. It updates counts that are already cached, and deletes the entries of its edges. This
+// revokes the leases of concurrent readers, so they cannot store an outdated value (rule R2 below). The entries of
+// small batches are filled after the response, as a reader would fill them.
 //
 // # Rules
 //
@@ -49,8 +50,8 @@
 //
 // Package near has the rules for announcing and polling changed counts.
 //
-// Reads ignore an edge's cache entry while a writer has a lease on it. This makes results fresher, but is not required
-// for correctness.
+// Reads ignore an edge's cache entry while it has a lease, which writers of earlier releases take. This makes results
+// fresher, but is not required for correctness.
 //
 // # Invariants
 //

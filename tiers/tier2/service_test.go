@@ -241,8 +241,14 @@ func (r *rig) like(t *testing.T, e likes.Edge) likes.Result {
 	t.Helper()
 	res := r.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: e}})[0]
 	require.NoError(t, res.Err)
+	if res.Outcome != likes.Accepted {
+		filled()
+	}
 	return res
 }
+
+// filled waits until the entries of a commit are filled.
+func filled() { <-time.After(150 * time.Millisecond) }
 
 func (r *rig) count(t *testing.T, n int, seen ...likes.Version) likes.Count {
 	t.Helper()
@@ -261,7 +267,8 @@ func TestApply_AsksEachBackendOncePerBatch(t *testing.T) {
 	t.Parallel()
 	onRig(t, false, func(t *testing.T, r *rig) {
 		r.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: likeOf(1, 1)}, {Op: likes.Set, Edge: likeOf(2, 1)}, {Op: likes.Set, Edge: likeOf(3, 1)}})
-		require.Equal(t, map[string][]int{"mark": {4}, "commit": {3}, "put": {4}}, r.took(), "a counter and three edges")
+		filled()
+		require.Equal(t, map[string][]int{"commit": {3}, "put": {1, 4}, "mark": {4}, "state": {4}}, r.took(), "the counter, and later its three edges too")
 		require.EqualValues(t, 3, r.count(t, 1).N, "what was written here is near")
 		require.True(t, r.has(t, likeOf(1, 1)).Liked)
 		require.Empty(t, r.took())
@@ -540,7 +547,7 @@ func TestALostCommitHoldsBackItsOwnEdgesAlone(t *testing.T) {
 		r.breaks.Store(true)
 		began := time.Now()
 		lost, undone := r.begin(t, crowd()...), r.begin(t, likes.Mutation{Op: likes.Clear, Edge: likeOf(1, 1)})
-		require.Equal(t, likes.Changed, r.like(t, likeOf(200, 1)).Outcome)
+		require.Equal(t, likes.Changed, r.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: likeOf(200, 1)}})[0].Outcome)
 		require.Less(t, time.Since(began), 300*time.Millisecond)
 		require.Equal(t, likes.Accepted, (<-lost)[0].Outcome)
 		require.GreaterOrEqual(t, time.Since(began), 3*time.Second)

@@ -100,7 +100,7 @@ type Service struct {
 	kicked           chan struct{}
 	cleaner          cleaner
 	uncertainCommits uncertainCommits
-	batches          sync.Pool // reusable *cells.Batch buffers
+	updated          atomic.Pointer[chan struct{}] // closed when all cache updates so far are over
 
 	stop    context.CancelFunc
 	workers sync.WaitGroup
@@ -128,7 +128,6 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	s.fills = cells.Shared(s.fill)
 	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the dirty rows have been scanned once
 	s.cleaner.wake = make(chan struct{}, 1)
-	s.batches.New = func() any { return new(cells.Batch) }
 	s.sets, s.setSource, s.edgeReader = usersets.New(d.SetCache, d.CacheGuard, usersets.Source{Whole: s.readUserSets, Some: s.readWritten}), d.SetSource, d.Primary
 	if direct, ok := d.SetSource.(store.RegisterReader); ok { // a wrapper around Primary would hide its store.MixedReader methods
 		s.edgeReader = direct
@@ -155,6 +154,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 // can drain the remaining dirty rows later.
 func (s *Service) Close(ctx context.Context) error {
 	err := s.path.Close(ctx)
+	s.awaitUpdates(ctx)
 	s.stop()
 	s.workers.Wait()
 	if s.primaryGuard.Up() {
@@ -181,6 +181,7 @@ func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
 		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 	}
 	out := s.path.Apply(ctx, ms)
+	s.awaitUpdates(ctx)
 	b := make([]byte, 0, markBytes*len(out))
 	for i := range out {
 		b = binary.BigEndian.AppendUint64(b, uint64(out[i].Count.Version.N)) //nolint:gosec // the conversion preserves all bits

@@ -15,10 +15,11 @@ type faults = simtest.Faults
 
 // allFaults are the runs of the model, and:
 // late: the cache performs a request seconds after its sender has given it up;
+// refuse: only the node with a user's set fails;
 // away: nobody, or one instance, reaches the primary.
 var allFaults = []faults{
 	"none", "crash", "stall", "lost", "cut", "evict", "flush", "failover", "split", "crash+evict",
-	"stall+failover", "lost+stall", "late", "late+evict", "pgloss", "away", "away+crash+lost", "away+late", "all", "all+away", "all+pgloss",
+	"stall+failover", "lost+stall", "late", "late+evict", "pgloss", "away", "away+crash+lost", "away+late", "all", "all+away", "all+pgloss", "refuse",
 }
 
 // together are the kinds of the fault "all".
