@@ -47,7 +47,7 @@ type Config struct {
 // Default returns the default configuration. The number of queues (Lanes) is small, so that many requests share a
 // pipeline. It is greater than one, so that round trips overlap.
 func Default(secret []byte) Config {
-	return Config{Lanes: 4, MaxBatch: 256, MaxQueue: 4096, Timeout: limit.DefaultShared().Timeout, Secret: secret}
+	return Config{Lanes: 2, MaxBatch: 256, MaxQueue: 8192, Timeout: limit.DefaultShared().Timeout, Secret: secret}
 }
 
 // Store is a limit.Store. It is safe for concurrent use.

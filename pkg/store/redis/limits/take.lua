@@ -20,9 +20,27 @@ local t = redis.call('TIME')
 local now = t[1] * 1000000 + t[2]
 local wanted, look = tonumber(ARGV[1]), ARGV[2] == '1'
 
+local state = redis.call('GET', KEYS[1])
+
+-- Nearly every call has one unchanged limit and fits. That needs no tables, and '%d' is
+-- much cheaper than '%.0f' for levels that fit in 64 bits.
+if #ARGV == 5 and not look then
+  local call, max = ARGV[3] * 1000000, tonumber(ARGV[4])
+  local level, brim, same = wanted * call, ARGV[5] * call, true
+  if state then
+    local at, window, was, old = string.match(state, '^(%d+) (%d+):(%d+):(%d+)$')
+    same = window == ARGV[3] and was == ARGV[4]
+    level = same and level + math.max(0, old - math.max(0, now - at) * max)
+  end
+  if same and level <= brim and level < 2^62 then
+    local reset = math.ceil(level / max)
+    redis.call('SET', KEYS[1], string.format('%d %s:%s:%d', now, ARGV[3], ARGV[4], level), 'PX', string.format('%d', math.ceil(reset / 1000) + 1))
+    return {wanted, math.floor((brim - level) / call), reset, math.max(0, math.ceil((call - brim + level) / max))}
+  end
+end
+
 -- What is there, drained until now. A clock that was set back, or that of another
 -- master, drains nothing, and counts from its own time on.
-local state = redis.call('GET', KEYS[1])
 local old, changed = {}, false
 if state then
   local at = tonumber(string.match(state, '^%d+'))
