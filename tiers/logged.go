@@ -26,21 +26,19 @@ import (
 
 // From tier 3 on an operation is acknowledged when the log has it.
 
-// appending returns the batch limits for log appends. It allows one request at a time, with four times the configured
-// batch size, because Kafka's cost depends mostly on the number of requests. With these limits a like costs Kafka 35 µs,
-// compared with 57 µs with four concurrent requests.
+// appending returns the batch limits for log appends. It allows one request at a time to each broker, with four
+// times the configured batch size, because Kafka's cost depends mostly on the number of requests. With these limits a
+// like costs Kafka 35 µs, compared with 57 µs with four concurrent requests.
 func appending(b config.Batch) batch.Config {
-	const batches = 4
-	b.Lanes, b.MaxBatch, b.MaxQueue = 1, batches*b.MaxBatch, batches*b.MaxQueue
+	const brokers, batches = 16, 4
+	b.Lanes, b.MaxBatch, b.MaxQueue = brokers, batches*b.MaxBatch, batches*b.MaxQueue
 	return batching(b)
 }
 
-// reading returns the batch limits for the database reads before an append. At tier 3 each batch is one statement with
+// reading returns the batch limits for the database reads before an append. Each batch is one statement with
 // a largely fixed cost, so batches are fewer and larger.
-func reading(b config.Batch, stripes int) batch.Config {
-	if stripes == 0 {
-		b.Lanes, b.MaxBatch, b.MaxQueue = (b.Lanes+1)/2, 2*b.MaxBatch, 2*b.MaxQueue
-	}
+func reading(b config.Batch) batch.Config {
+	b.Lanes, b.MaxBatch, b.MaxQueue = (b.Lanes+1)/2, 2*b.MaxBatch, 2*b.MaxQueue
 	return batching(b)
 }
 
@@ -106,6 +104,13 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 		Slots: s.Slots, Follow: s.Follow, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Layout().Stripes,
 		Log: s.Log, Cells: roleCells{s.Cache, &t.role}, Recents: s.Cache.Recents(), Beats: s.Cache, SetCache: roleSets{s.Cache, &t.role}, Clock: clk,
 		Standby: func() bool { return t.role.is(Standby) },
+	}
+	if ttl := t.cfg.Redis.AppliedTTL; ttl > 0 {
+		b.Stored = func(ctx context.Context, writes []store.Write) {
+			if t.role.is(Alone) { // during a migration, the other tier may not have the edges yet
+				s.Cache.ShortenRecents(ctx, writes, ttl)
+			}
+		}
 	}
 	for _, db := range s.Databases {
 		of := logtier.Cluster{Database: db}
@@ -209,7 +214,7 @@ func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks 
 		own.Spool, t.Spool = roleSpool{waiting, &t.role}, waiting
 	}
 	service, err := logtier.Start(b, own, contract, logtier.Config{
-		Read: reading(cfg.Write, b.Stripes), Append: appending(cfg.Write),
+		Read: reading(cfg.Write), Append: appending(cfg.Write),
 		NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh, NearItems: cfg.Near.Items(),
 	}, hooks)
 	if err != nil {

@@ -153,10 +153,15 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.Config, hooks Hooks) *st
 		t.Ledgers.Databases[i] = struct {
 			store.Ledger
 			store.EventLedger
+			edgeReader
 			*splitledger.Store
-		}{l, l, s.Store}
+		}{l, l, l, s.Store}
 	}
 	return s
+}
+
+type edgeReader interface {
+	StoredEdges(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.EdgeAt) error
 }
 
 func (s *striped) count() (n int) {

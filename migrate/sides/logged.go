@@ -101,8 +101,13 @@ func (t logged) Get(ctx context.Context, edges []likes.Edge, out []store.EdgeAt)
 				some, at, partitions = append(some, e), append(at, i), append(partitions, layout.Partition(e))
 			}
 		}
-		rows := make([]store.EdgeAt, len(some))
-		if err := db.EdgesAt(ctx, t.Config.Kafka.Topic, some, partitions, rows); err != nil {
+		rows, read := make([]store.EdgeAt, len(some)), db.EdgesAt
+		if split, ok := db.(interface {
+			StoredEdges(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.EdgeAt) error
+		}); ok {
+			read = split.StoredEdges // half as many reads of Cassandra
+		}
+		if err := read(ctx, t.Config.Kafka.Topic, some, partitions, rows); err != nil {
 			return err
 		}
 		for n, i := range at {

@@ -131,6 +131,11 @@ type Answer[Res any] struct {
 // likes.ErrOverloaded. If the context ends early, unfinished operations fail with likes.ErrUncertain. When Do runs the
 // flush itself ([Config.Lead]), it always waits for that flush to end.
 func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []Answer[Res]) {
+	b.DoWhile(ctx, ops, lanes, out, func() {})
+}
+
+// DoWhile is like Do, and calls meanwhile between submitting the operations and waiting for them.
+func (b *Batcher[Op, Res]) DoWhile(ctx context.Context, ops []Op, lanes []int, out []Answer[Res], meanwhile func()) {
 	c := b.calls.Get().(*call[Op, Res]) //nolint:forcetypeassert // the pool holds nothing else
 	c.reset(ops)
 	var queued time.Time
@@ -144,6 +149,7 @@ func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []
 			}
 		}
 	}
+	meanwhile()
 	if !c.wait(ctx) || !c.waitForHolds(ctx) {
 		// Lanes may still write to the call, so it must not go back into the pool.
 		c.answerUnfinished(out, context.Cause(ctx))

@@ -49,7 +49,7 @@ func TestEveryFieldHasDocDefaultAndAnEntryInTheExample(t *testing.T) {
 		}
 		key = strings.NewReplacer("[", ".", "]", "").Replace(key) // limits.like[0].limit
 		require.True(t, v.IsSet(key), "%s is in none of the examples", key)
-		off := slices.Contains([]string{"stop_delay", "postgres.dsn", "postgres.replica_dsn", "redis.username", "redis.password", "kafka.username", "kafka.password", "abuse.reputation.file", "abuse.scorer.url", "abuse.scorer.token_file", "telemetry.otlp_endpoint", "visibility.authorizer.url", "visibility.authorizer.token_file"}, key)
+		off := slices.Contains([]string{"stop_delay", "redis.applied_ttl", "postgres.dsn", "postgres.replica_dsn", "redis.username", "redis.password", "kafka.username", "kafka.password", "abuse.reputation.file", "abuse.scorer.url", "abuse.scorer.token_file", "telemetry.otlp_endpoint", "visibility.authorizer.url", "visibility.authorizer.token_file"}, key)
 		off = off || slices.Contains([]string{"cassandra.username", "cassandra.server_name", "cassandra.password", "cassandra.ca_file", "region", "global.dsn", "global.keyspace"}, key)
 		off = off || strings.HasSuffix(key, "_file") || strings.HasPrefix(key, "redis.sentinel.") || key == "http.base_path" || key == "postgres.schema"
 		if !off && f.Kind() != reflect.Bool {
@@ -359,6 +359,7 @@ func TestBadConfigurationIsRefusedAndNamed(t *testing.T) {
 		"counters: {up: 5}\n":                        "is a section",
 		"limits:\n  like: [{window: true}]\n":        "limits.like[0].window: want a duration",
 		"stop_delay: -1s\n":                          "stop_delay: want 0s to 5m0s",
+		"redis: {applied_ttl: 1s}\n":                 "redis.applied_ttl: want 0s, or at least 10s",
 		"stop_delay: 6m\n":                           "stop_delay: want 0s to 5m0s",
 		"a: [\n":                                     "read configuration file",
 	} {

@@ -257,7 +257,7 @@ func (c Config) problems() (bad []Problem) {
 	walk(reflect.ValueOf(c), "", func(key string, v reflect.Value) {
 		switch v.Kind() {
 		case reflect.Int, reflect.Int64:
-			check(v.Int() > 0 || key == "stop_delay" || strings.HasSuffix(key, ".burst"), key, "is a limit and must be above 0")
+			check(v.Int() > 0 || key == "stop_delay" || key == "redis.applied_ttl" || strings.HasSuffix(key, ".burst"), key, "is a limit and must be above 0")
 		default:
 		}
 	})

@@ -20,6 +20,7 @@ type Redis struct {
 	Timeout    time.Duration `mapstructure:"timeout" doc:"limit of one round trip; then the read goes to the database"`
 	CounterTTL time.Duration `mapstructure:"counter_ttl" doc:"how long a count is kept without being written, give or take a tenth"`
 	RecentTTL  time.Duration `mapstructure:"recent_ttl" doc:"how long the state of an edge that was written is kept"`
+	AppliedTTL time.Duration `mapstructure:"applied_ttl" doc:"from tier 3 on, how long that state is still kept once the edge is stored; 0s: all of recent_ttl"`
 	KeyPerItem bool          `mapstructure:"key_per_item" doc:"not needed: an item gets one key anyway; leave it as it is while instances of an earlier release run"`
 	Sentinel   Sentinel      `mapstructure:"sentinel" doc:"finding the master through Redis Sentinel"`
 }
@@ -94,6 +95,8 @@ func defaultReconcile() Reconcile {
 const (
 	maxNear   = 10_000_000
 	maxSample = 1_000_000
+	// minAppliedTTL outlasts a read that saw the database just before the edge was stored.
+	minAppliedTTL = 10 * time.Second
 )
 
 const needsTLS = "is false, so ca_file, cert_file and key_file would be ignored: set it to true"
@@ -104,6 +107,7 @@ func (c Config) checkTier2(report func(ok bool, key, want string)) {
 		report(err == nil && host != "" && isAddress(a), "redis.addrs", notAnAddress(i, a, "6379"))
 	}
 	report(c.Redis.TLS || c.Redis.CAFile+c.Redis.CertFile+c.Redis.KeyFile == "", "redis.tls", needsTLS)
+	report(c.Redis.AppliedTTL == 0 || c.Redis.AppliedTTL >= minAppliedTTL, "redis.applied_ttl", fmt.Sprintf("want 0s, or at least %v", minAppliedTTL))
 	report(c.Near.Entries <= maxNear, "near.entries", fmt.Sprintf("want at most %d", maxNear))
 	report(c.Near.Fresh <= MaxNearFresh, "near.fresh", fmt.Sprintf("want at most %v", MaxNearFresh))
 	report(c.Reconcile.Sample <= maxSample, "reconcile.sample", fmt.Sprintf("want at most %d", maxSample))

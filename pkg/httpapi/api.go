@@ -137,6 +137,7 @@ type API struct {
 	proxy       sync.Once               // warns once about an untrusted proxy
 	logThrottle [len(table)]logThrottle // a log throttle for each kind of error
 	hub         *hub
+	refusals    refusals
 }
 
 var _ http.Handler = (*API)(nil)

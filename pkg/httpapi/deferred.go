@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"likectl/pkg/admission"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/rules"
@@ -51,7 +52,7 @@ func (c *call) applyDeferred(ctx context.Context, ws []write) {
 			ms = append(ms, w.Mutation)
 		}
 	}
-	if len(ms) == 0 {
+	if len(ms) == 0 || admission.Check(ctx) != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.api.cfg.Limits.RequestTimeout)

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"likectl/pkg/abuse"
+	"likectl/pkg/admission"
 	"likectl/pkg/auth"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -28,7 +29,7 @@ type write struct {
 
 // write checks and applies a request's mutations, and stores each result in ws. Each mutation succeeds or fails on its own.
 func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch bool) {
-	c.limitRate(ctx, ws)
+	ctx = c.limitRate(ctx, ws)
 	c.lookUpIDs(ctx, ws)
 	c.checkVisibility(ctx, ws)
 	// Check visibility before abuse. Otherwise an abuse error would reveal that a private item exists.
@@ -39,6 +40,9 @@ func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch
 	c.createIDs(ctx, ws) // last, so that a refused write stores nothing
 	c.apply(ctx, ws)
 	c.applyDeferred(ctx, ws)
+	if err := admission.Check(ctx); err != nil { // a postponed limit comes before every other result
+		ws[0].result = likes.Result{Err: err}
+	}
 	c.api.addStartingTotalsToResults(ctx, ws)
 	concealUnseen(ws)
 }
@@ -70,12 +74,6 @@ func viewersAndItems(ws []write) ([]likes.UserID, []likes.Item) {
 		viewers, items = append(viewers, w.viewer), append(items, w.Edge.Item)
 	}
 	return viewers, items
-}
-
-func (c *call) limitRate(ctx context.Context, ws []write) {
-	for _, w := range remaining(ws) {
-		w.result.Err = c.takeCaller(ctx, c.api.cfg.Rates.of(w.Edge.Counter, w.Op))
-	}
 }
 
 // lookUpIDs resolves existing text ids to keys, if a later step needs them.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dchest/siphash"
 
+	"likectl/pkg/admission"
 	"likectl/pkg/batch"
 	"likectl/pkg/coalesce"
 	"likectl/pkg/internal/capped"
@@ -217,6 +218,9 @@ func (d *Dictionary) candidate(name Name, sum digest, attempt uint64) Entry {
 func (d *Dictionary) read(ctx context.Context, wanted []Entry, mode Mode) ([]Entry, error) {
 	found := make([]Entry, len(wanted))
 	if mode == Create {
+		if err := admission.Check(ctx); err != nil {
+			return nil, err
+		}
 		answers := make([]batch.Answer[Entry], len(wanted))
 		d.adds.Do(ctx, wanted, make([]int, len(wanted)), answers)
 		for i, a := range answers {

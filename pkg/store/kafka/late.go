@@ -167,6 +167,14 @@ func (l *Late) Close(ctx context.Context) error {
 // a different number would fail to open.
 func (l *Late) Partitions() int { return l.cfg.Partitions }
 
+// Leader returns the id of the broker that leads a partition, or -1 if it is not known.
+func (l *Late) Leader(partition int) int {
+	if log := l.found.Load(); log != nil {
+		return (*log.leaders.Load())[partition]
+	}
+	return -1
+}
+
 // Append implements [store.Log].
 func (l *Late) Append(ctx context.Context, parts []store.Part) {
 	log, err := l.get(ctx)

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -37,6 +38,31 @@ func (r recents) Note(ctx context.Context, keys []store.CellKey, values []store.
 
 func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
 	r.unlink(ctx, len(keys), r.layout().names(r.prefix, keys), out)
+}
+
+// shortenScript lowers the TTL of each entry that is not newer than its argument, a stored clock. The last argument is the TTL.
+const shortenScript = `
+for i, key in ipairs(KEYS) do
+  local v = redis.pcall('HGET', key, 'v')
+  if type(v) == 'string' and string.sub(v, 29, 44) <= ARGV[i] then redis.call('PEXPIRE', key, ARGV[#KEYS + 1], 'LT') end
+end
+return 1`
+
+// ShortenRecents lets the recent operations that the stored writes cover expire within ttl. After a failure they keep
+// their full TTL, which costs only memory.
+func (s *Store) ShortenRecents(ctx context.Context, stored []store.Write, ttl time.Duration) {
+	prefix := s.cfg.Prefix + recentPrefix
+	for some := range slices.Chunk(stored, evictBatch) {
+		ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+		b, errs := batch[string]{fresh: func() *string { return new(string) }}, make([]error, len(some))
+		b.splitNamed(ctx, s, len(some), func(b []byte, i int) []byte { return appendKey(b, prefix, some[i].Edge) },
+			func(c *string, _ int, key string) { *c = key }, func(int, error) {})
+		b.run(func(g *group[string]) {
+			clock := func(i int) string { return string(appendWord(nil, uint64(some[i].Clock))) } //nolint:gosec // clocks are positive
+			s.runOnEach(ctx, g, errs, shortenScript, clock, ttl.Milliseconds())
+		})
+		cancel()
+	}
 }
 
 // appliedSuffix ends the name of the hash field that stores [store.Beat.Applied]. The name starts with that of the

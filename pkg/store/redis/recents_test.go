@@ -169,3 +169,28 @@ func TestBeats_OfAnotherRelease(t *testing.T) {
 		require.Equal(t, unknown, only(), "nobody can tell, which is said")
 	})
 }
+
+func TestOnlyStoredRecentsAreShortened(t *testing.T) {
+	everywhere(t, func(t *testing.T, addrs []string) {
+		cfg := config(addrs...)
+		s := settled(t, cfg)
+		note := func(user int, clock int64) {
+			var errs [1]error
+			s.Recents().Note(t.Context(), []store.CellKey{edge(1, user)}, []store.CellValue{{Version: clock, N: 1}}, errs[:])
+			require.NoError(t, errs[0])
+		}
+		short := func(user int) bool {
+			ttl := s.Client().TTL(t.Context(), fmt.Sprint(cfg.Prefix, "r:e:1:1:1:", user)).Val()
+			require.Positive(t, ttl)
+			return ttl <= 10*time.Minute
+		}
+		const clock = 1 << 53
+		note(1, clock)
+		note(2, clock+1)
+		s.ShortenRecents(t.Context(), []store.Write{{Edge: edge(1, 1), Clock: clock}, {Edge: edge(1, 2), Clock: clock}, {Edge: edge(1, 3), Clock: clock}}, 10*time.Minute)
+		require.True(t, short(1))
+		require.False(t, short(2), "a newer operation is still in the log")
+		note(1, clock+1)
+		require.False(t, short(1), "and gets the full time again")
+	})
+}

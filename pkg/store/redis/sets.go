@@ -60,7 +60,7 @@ return 1`
 	// noteScript appends to each set that is below the size limit. It deletes anything else, including a lease.
 	noteScript = `
 for i, key in ipairs(KEYS) do
-  local kind = redis.pcall('GETRANGE', key, 12, 12)
+  local kind = redis.pcall('GETRANGE', key, '12', '12')
   local size = kind == '` + setKind + `' and redis.pcall('APPEND', key, ARGV[i])
   if kind ~= '' and (type(size) ~= 'number' or size > tonumber(ARGV[#KEYS + 1])) then redis.call('DEL', key) end
 end
@@ -182,19 +182,19 @@ func (s *Store) PutSets(ctx context.Context, users []likes.UserID, lease store.M
 			kind = youngSetKind
 		}
 		entry := func(i int) string { return h.label + kind + string(lease[:]) + data[i] }
-		s.runOnSets(ctx, g, out, putSetsScript, entry, h.label+markField(lease), ttl(s.cfg.CounterTTL, young).Milliseconds())
+		s.runOnEach(ctx, g, out, putSetsScript, entry, h.label+markField(lease), ttl(s.cfg.CounterTTL, young).Milliseconds())
 	})
 }
 
 // NoteInSets appends a note to the data of each user's entry, or else removes the entry or lease.
 func (s *Store) NoteInSets(ctx context.Context, users []likes.UserID, notes []string, out []error) {
 	s.writeSets(ctx, users, out, func(ctx context.Context, g *group[string], _ *history) {
-		s.runOnSets(ctx, g, out, noteScript, func(i int) string { return notes[i] }, maxSetBytes)
+		s.runOnEach(ctx, g, out, noteScript, func(i int) string { return notes[i] }, maxSetBytes)
 	})
 }
 
-// runOnSets runs a script for the sets of one node.
-func (s *Store) runOnSets(ctx context.Context, g *group[string], out []error, script string, arg func(i int) string, common ...any) {
+// runOnEach runs a script for the keys of one node.
+func (s *Store) runOnEach(ctx context.Context, g *group[string], out []error, script string, arg func(i int) string, common ...any) {
 	s.inBatches(g.node, len(g.at), func(keys int) (anyRefused bool) {
 		g.cmds = g.cmds[:0]
 		for from := 0; from < len(g.at); from += keys {

@@ -3,7 +3,6 @@ package logtier
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"likectl/pkg/batch"
@@ -108,7 +107,7 @@ func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
 // stages lists the steps of the write pipeline. If an operation fails in one step, that step stores the error as its
 // result, and later steps skip the operation.
 var stages = [...]func(*Service, context.Context, *call, []likes.Result){
-	(*Service).learn, (*Service).order, (*Service).keep, (*Service).outwait, (*Service).tell,
+	(*Service).learn, (*Service).order, (*Service).keep, (*Service).tell, (*Service).outwait,
 }
 
 // answered passes the acknowledged operations and those of erased users to the Answered hook. As at the lower tiers, it
@@ -139,59 +138,6 @@ func (c *call) refuse(of func(*operation) error, out []likes.Result) {
 		left = append(left, c.ops[i])
 	}
 	c.ops = left
-}
-
-// learn reads each operation's edge and count, which are needed for the response. An operation can proceed even if the
-// database is down. learn also rejects operations of erased users. If it misses an erasure, the database drops the
-// operation later.
-func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
-	n := len(c.ops)
-	c.edges, c.lanes, c.known = size(c.edges, n), size(c.lanes, n), size(c.known, n)
-	for i := range c.ops {
-		e := c.ops[i].Edge
-		if c.ops[i].Op == likes.Add { // a view or share has no edge
-			e.User = 0
-		}
-		c.edges[i], c.lanes[i] = e, s.cluster(e.Item)*s.readLanes+s.group(e.Item)%s.readLanes
-	}
-	limited, cancel := s.within(ctx, s.timing.learn)
-	s.reads.Do(limited, c.edges, c.lanes, c.known)
-	cancel()
-	for i, a := range c.known {
-		o := &c.ops[i]
-		if o.known = a.Res; a.Err != nil {
-			o.known = known{err: a.Err, refused: errors.Is(a.Err, likes.ErrOverloaded)}
-		}
-	}
-	// As at the other tiers, a replay of an erased user is skipped without an error.
-	c.ops = slices.DeleteFunc(c.ops, func(o operation) bool {
-		skip := o.known.Erased && !o.issued && o.Op != likes.Add
-		if skip {
-			out[o.at] = likes.Result{Outcome: likes.Superseded, Version: likes.Version{Edge: o.Edge, Clock: o.Fixed}}
-		}
-		return skip
-	})
-	overdue := ctx.Err()
-	c.refuse(func(o *operation) error {
-		switch {
-		case o.known.Erased && o.Op != likes.Add:
-			return likes.ErasedError(o.Edge.User)
-		case o.known.refused:
-			return o.known.err
-		case overdue != nil: // nothing was appended, regardless of the read's outcome
-			return likes.Errorf(likes.ErrUnavailable, "the operation was not taken: %w", overdue)
-		}
-		return nil
-	}, out)
-}
-
-// within returns a context with the given timeout, capped at half of the time that ctx has left. The other half remains
-// for later stages.
-func (s *Service) within(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
-	if until, ok := ctx.Deadline(); ok {
-		most = min(most, time.Until(until)/2)
-	}
-	return context.WithTimeout(ctx, most)
 }
 
 // order assigns timestamps to new operations; replays keep theirs. It also computes the count after each operation. If a
@@ -230,7 +176,6 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 	clear(c.registers)
 	clear(c.counts)
 	clear(c.events)
-	cached := slices.ContainsFunc(c.ops, func(o operation) bool { return o.known.NoCount })
 	c.refuse(func(o *operation) error {
 		key, count, stored := store.KeyOf(o.Edge), o.known.Count.N, o.known.Register
 		if several {
@@ -261,10 +206,7 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 				stored = r
 			}
 		}
-		if o.count = count; cached { // an unlike could make the count negative if the cached count lacks the like
-			o.count = max(count, 0)
-		}
-		if several {
+		if o.count = count; several {
 			c.counts[key] = count
 			if o.Op != likes.Add {
 				c.registers[o.Edge] = stored

@@ -375,34 +375,6 @@ func TestApply_NoClockTwiceOnOneEdge(t *testing.T) {
 	})
 }
 
-func TestApply_TakesCountsFromTheCacheUnderLoad(t *testing.T) {
-	t.Parallel()
-	onBench(t, false, func(t *testing.T, b *bench) {
-		ms := make([]likes.Mutation, 20)
-		for i := range ms {
-			ms[i] = likes.Mutation{Op: likes.Set, Edge: edgeOf(likes.ItemID(i+1), 7)}
-			b.store(edgeOf(ms[i].Edge.Item.ID, 1), likes.Register{Liked: true, Clock: 1})
-		}
-		ms[1] = likes.Mutation{Op: likes.Clear, Edge: edgeOf(2, 1)}
-		b.cell(ms[0].Edge.Item, store.CellValue{Epoch: b.dbs[0].epoch}) // both are behind the database
-		b.cell(ms[1].Edge.Item, store.CellValue{Epoch: b.dbs[0].epoch})
-		b.tell()
-		counts := func(ms []likes.Mutation) (all []int64) {
-			for _, r := range b.Apply(t.Context(), ms) {
-				require.NoError(t, r.Err)
-				all = append(all, r.Count.N)
-			}
-			return all[:3]
-		}
-		require.Equal(t, []int64{2, 0, 2}, counts(ms[:3]), "few operations")
-		require.Equal(t, []int64{1, 0, 2}, counts(ms), "cached; with a stored edge, which the cache lacks; not cached")
-		b.Mu.Lock()
-		b.dbs[0].epoch++
-		b.Mu.Unlock()
-		require.Equal(t, []int64{2, 0, 2}, counts(ms), "the cache is of an epoch that is over")
-	})
-}
-
 func TestOnlyTheFirstLikeOfAnEdgeReachesTheDatabaseWithAHint(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {

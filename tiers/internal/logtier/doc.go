@@ -10,7 +10,7 @@
 //
 // # Flow
 //
-//	Apply       read snapshot and recents → clock → append → commit wait → recents → respond
+//	Apply       snapshot, recents, filter and rate limit at once → clock → append → recents → commit wait → respond
 //	aggregator  lease → window → transaction (fence, edges, counts, offsets) → cache → announce → heartbeat
 //	Counts      in-process cache → Redis, if heartbeats are fresh → lease, snapshot, fill
 //	Has         the newest of recents, database, token and spool
@@ -27,11 +27,14 @@
 //     passed. If the edge's previous timestamp is far in the future, the response waits until the database has the
 //     operation instead.
 //   - snap: The edge, count and offset for a response come from one database snapshot. If the caller's operation is newer
-//     than that edge, its effect is added to the count. If the snapshot lacks the edge, a count that was cached before
-//     the snapshot may be used.
+//     than that edge, its effect is added to the count. A first like needs the snapshot too, because only its offset
+//     shows that the Bloom filter is current.
 //   - newest: A membership is the state with the highest clock among recents,
 //     database, token and spool.
-//   - after: Recents are written only after the append.
+//   - after: Recents are written after the append, and before the response.
+//   - admitted: Only reads run beside the rate limit.
+//   - together: The operations of a call get one timestamp, after all their reads. Two votes then cannot both stand.
+//   - stored: A recent operation's TTL is shortened only once its edge is stored.
 //   - one: Offsets, edges and counts change in one transaction, fenced by the
 //     lease's epoch.
 //   - no-ops: An operation is recorded even if it changes nothing.

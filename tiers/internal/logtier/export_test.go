@@ -14,7 +14,7 @@ import (
 type Omit struct {
 	Redo, Unite, Lease, Applied bool // of an aggregator
 	Latest, Wait, After         bool // of an instance
-	Demand                      bool // a single item is enough for a user's set, and a cached count in a snapshot
+	Demand                      bool // a single item is enough for a user's set
 }
 
 // omitted has the Omit of each Service that lacks a rule.
@@ -24,7 +24,7 @@ var omitted sync.Map
 func StartWithout(b Backends, own Own, contract likes.Contract, cfg Config, o Omit) (*Service, error) {
 	std := standard()
 	if o.Demand {
-		std.setItems, std.minCached = 1, 1
+		std.setItems = 1
 	}
 	s, err := start(b, own, contract, cfg, Hooks{}, std)
 	if o.Latest || o.Wait || o.After { // an entry keeps its service in memory

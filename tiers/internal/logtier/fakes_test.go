@@ -234,23 +234,6 @@ func (l ledger) EdgesAt(ctx context.Context, _ string, edges []likes.Edge, at []
 	})
 }
 
-func (l ledger) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQuery, at []int, out []store.EdgeAt) error {
-	edges, read := make([]likes.Edge, len(qs)), map[likes.Item]bool{}
-	for i, q := range qs {
-		edges[i] = q.Edge
-	}
-	err := l.EdgesAt(ctx, topic, edges, at, out)
-	for i, q := range qs {
-		read[q.Item] = read[q.Item] || !q.Cached || out[i].Clock != 0
-	}
-	for i, q := range qs {
-		if !read[q.Item] {
-			out[i].NoCount, out[i].Count = true, store.CountRow{Version: likes.CountVersion{Epoch: out[i].Count.Version.Epoch}}
-		}
-	}
-	return err
-}
-
 func (l ledger) CountsAt(ctx context.Context, _ string, keys []store.Key, at []int, out []store.CountRow) error {
 	return l.step(ctx, l.database, "read", func() error {
 		for i, k := range keys {

@@ -132,7 +132,7 @@ func (s *Service) append(ctx context.Context, c *call) (left int) {
 	c.records, c.lanes = c.records[:0], c.lanes[:0]
 	for i := range c.ops {
 		if o := &c.ops[i]; o.offset < 0 {
-			c.records, c.lanes = append(c.records, o.record), append(c.lanes, o.record.partition%s.appendLanes)
+			c.records, c.lanes = append(c.records, o.record), append(c.lanes, s.appendLane(o.record.partition))
 		}
 	}
 	c.places = size(c.places, len(c.records))
@@ -156,6 +156,14 @@ func (s *Service) append(ctx context.Context, c *call) (left int) {
 		left++
 	}
 	return left
+}
+
+// appendLane gives each broker a lane, so that a slow broker delays only its own partitions.
+func (s *Service) appendLane(partition int) int {
+	if log, ok := s.Log.(interface{ Leader(partition int) int }); ok {
+		return max(log.Leader(partition), 0) % s.appendLanes
+	}
+	return 0
 }
 
 // flush appends a batch of records to their partitions. It gives them a timestamp that is certainly in the past.

@@ -55,6 +55,8 @@ type Backends struct {
 	Recents      store.Recents
 	Beats        store.Beats
 	Clock        *clock.Clock
+	// Stored, if set, receives the writes of each window once they are stored. It may shorten the TTL of their recents.
+	Stored func(context.Context, []store.Write)
 	// SetCache, if not nil, caches the edges of each active user.
 	SetCache store.SetCache
 	// Feed is ignored.

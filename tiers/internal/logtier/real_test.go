@@ -21,7 +21,7 @@ const nearFresh = time.Second
 func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *logtier.Service {
 	sp.Use(k.Node)
 	b := logtier.Backends{
-		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: k.countCache(), Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
+		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: k.countCache(), Recents: recents{simtest.Recents{Node: k.Node}, k}, Beats: beats{k}, Clock: c,
 		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: ladder.Trusted{}, SetCache: k.setCache(),
 		SpreadEvents: func() bool { return k.N == 0 || k.Seed%2 == 0 },
 	}

@@ -42,9 +42,6 @@ type timing struct {
 	// whether the user was erased or the log lost the record. The value must exceed the aggregators' normal lag. It must
 	// be below the contract's EdgeStaleness minus nearFresh, so that erasures become visible in time.
 	doubt time.Duration
-	// minCached is the minimum batch size for reading counts from the cache before an append. Below it, the round trip
-	// costs more than it saves.
-	minCached int
 	// setItems is the minimum number of items for which a read of one counter uses the user's cached set.
 	setItems int
 }
@@ -55,7 +52,7 @@ func standard() timing {
 		readTimeout: 2 * time.Second, learn: time.Second, maxCommitWait: 2 * time.Second, askEvery: 20 * time.Millisecond,
 		tries: 2, lastTries: 6, retryFrom: 100 * time.Millisecond,
 		spoolReserve: time.Second, recoverEvery: 200 * time.Millisecond, doubt: 1500 * time.Millisecond,
-		minCached: 16, setItems: usersets.MinItems,
+		setItems: usersets.MinItems,
 	}
 }
 

@@ -23,7 +23,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{Rule: noNewest, With: "cut"},
 		{Rule: notAfter, With: "spool", Seed: 4},
 		{Rule: noApplied, With: "stall", Seed: 4},
-		{Rule: unannounced, With: "cut", Seed: 146},
+		{Rule: unannounced, With: "cut", Seed: 181},
 		{Rule: noGaps, With: "cut", Seed: 69},
 	})
 }

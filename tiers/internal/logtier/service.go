@@ -46,7 +46,7 @@ type Config struct {
 	// Read configures the batcher for database reads before an append. Read.Lanes applies to each database separately. The
 	// other limits in Read also apply when recent operations are written to the cache.
 	Read batch.Config
-	// Append configures the batcher for log appends. Partitions are divided among its lanes.
+	// Append configures the batcher for log appends. Brokers are divided among its lanes.
 	Append batch.Config
 	// NearCounters limits the counters in the in-process cache, and NearBytes its memory. Edges get the memory that
 	// counters do not use.
@@ -77,6 +77,7 @@ type Service struct {
 
 	reads       *batch.Batcher[likes.Edge, known]
 	readLanes   int         // number of read lanes for each database
+	screens     bool        // whether as many lanes again serve the reads that a Bloom filter answers
 	snapshots   []snapshots // reusable buffers for each read lane
 	appends     *batch.Batcher[record, place]
 	appendLanes int
@@ -176,6 +177,9 @@ func (s *Service) openBatchers(cfg Config) (err error) {
 	s.readLanes, s.appendLanes = cfg.Read.Lanes, cfg.Append.Lanes
 	cfg.Read.Observe, cfg.Append.Observe = observe(Snapshots), observe(Appends)
 	cfg.Read.Lanes *= len(s.Clusters)
+	if l := splitOf(s.Clusters[0].Database); l != nil && l.Filter() != nil {
+		s.screens, cfg.Read.Lanes = true, 2*cfg.Read.Lanes
+	}
 	s.snapshots = make([]snapshots, max(cfg.Read.Lanes, 0))
 	if s.reads, err = batch.Start(cfg.Read, s.readSnapshots); err != nil {
 		return err

@@ -43,6 +43,7 @@ type run struct {
 	near     time.Duration  // in-process cache TTL
 
 	imported []likes.Mutation
+	clickers likes.UserID
 }
 
 // instance is a process of the role api.
@@ -63,7 +64,7 @@ type worker struct {
 	stop context.CancelFunc
 }
 
-func simulate(t *testing.T, seed uint64, f faults, broken variant, tier int) *run {
+func newRun(seed uint64) *run {
 	r := &run{
 		near: nearFresh,
 		rng:  rand.New(rand.NewPCG(seed, 99)), only: seed%3 == 1, calmness: 2 + 8*int(seed%2),
@@ -79,9 +80,15 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant, tier int) *ru
 	for i := range users {
 		r.users = append(r.users, likes.UserID(i+1))
 	}
+	return r
+}
+
+func simulate(t *testing.T, seed uint64, f faults, broken variant, tier int) *run {
+	r := newRun(seed)
 	simtest.Bubble(t, func(t *testing.T) {
 		r.world = newWorld(seed, f, broken, 1+r.rng.IntN(2))
 		r.sets = slices.Contains([]variant{noSetLease, missedDrop, oneSetRun, unannounced, noGaps}, broken) || broken == intact && seed%4 >= 2
+		r.Without.Youth = r.On("clicks") && !r.On("failover") // a new cache is quick to forget
 		if tier == 4 {
 			r.splitUp()
 		}
@@ -142,7 +149,7 @@ func start(t *testing.T, k *node, cfg logtier.AggregatorConfig, hooks logtier.Ag
 	c := clock.New(uint16(100 + k.N)) //nolint:gosec // a few
 	b := logtier.Backends{
 		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: k.countCache(), Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
-		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: k.ofLog, SetCache: k.setCache(), Standby: k.standby.Load,
+		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: k.ofLog, SetCache: k.setCache(), Standby: k.standby.Load, Stored: k.shorten,
 	}
 	for _, db := range k.dbs {
 		of := k.cluster(db)
@@ -177,6 +184,9 @@ func (r *run) turn(t *testing.T) {
 	r.reboot(t, false)
 	if r.rng.IntN(r.calmness) == 0 {
 		r.fault(t)
+	}
+	if r.On("clicks") {
+		r.click(t.Context())
 	}
 	k := r.apis[r.rng.IntN(simInstances)]
 	e := likes.Edge{Counter: likes.Likes, User: r.users[r.rng.IntN(len(r.users))], Item: r.items[r.rng.IntN(len(r.items))]}

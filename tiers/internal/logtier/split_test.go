@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +26,7 @@ import (
 func TestSplitSimulation(t *testing.T) {
 	simtest.Run[variant](simulatedSplit).All(t, []faults{
 		"none", "crash", "zombie", "produce", "away", "lost", "repair", "failover+zombie", "cut+crash", "away+zombie", "lost+crash", "repair+evict+stall", "repair+cut+crash", "all",
+		"clicks+zombie", "clicks+failover", "clicks+all",
 	}, 10)
 }
 
@@ -34,9 +36,14 @@ func TestSplitRulesAreNeeded(t *testing.T) {
 		{Rule: writeFirst, With: "lost+crash", Seed: 7},
 		{Rule: skipRedo, With: "lost+crash"},
 		{Rule: filterTorn, With: "failover"},
-		{Rule: noSetLease, With: "stall", Seed: 379},
+		{Rule: noSetLease, With: "stall", Seed: 506},
 		{Rule: missedDrop, With: "cut", Seed: 5},
 		{Rule: oneSetRun, With: "lost+crash", Seed: 213},
+		{Rule: noStatement, With: "clicks+failover"},
+		{Rule: lateRecents, With: "clicks+zombie"},
+		{Rule: lateLimit, With: "clicks"},
+		{Rule: votesApart, With: "clicks"},
+		{Rule: shortTTL, With: "clicks+zombie"},
 	})
 }
 
@@ -56,6 +63,7 @@ const (
 type split struct {
 	cassandra *database                        // only its edges, and whether it is down
 	arrays    map[string][][]store.FilterBlock // of blockCache
+	readDelay atomic.Int64                     // of Cassandra, in nanoseconds
 	mu        sync.Mutex
 	ledgers   []*splitledger.Ledger
 }
@@ -105,6 +113,9 @@ type registers struct {
 }
 
 func (r registers) Get(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+	if d := r.split.readDelay.Load(); d > 0 {
+		<-time.After(time.Duration(d))
+	}
 	return r.step(ctx, r.split.cassandra, "read", func() error {
 		for i, e := range edges {
 			out[i] = r.split.cassandra.edges[e]
@@ -239,6 +250,9 @@ func (l countLedger) ReadCounts(ctx context.Context, q store.CountQuery) (store.
 			if snap.Next[i] = l.shares[p].Next; q.Redo && l.broken != skipRedo {
 				snap.Redo[i] = l.redo[p]
 			}
+		}
+		if l.broken == noStatement && len(q.Keys) > 0 && len(q.Users) > 0 {
+			clear(snap.Next)
 		}
 		return nil
 	})

@@ -96,12 +96,19 @@ func (s *Service) readWritten(ctx context.Context, edges []likes.Edge, out []lik
 		c := s.cluster(e.Item)
 		at[c], parts[i] = append(at[c], i), s.partition(e)
 	}
+	storedEdges := func(db Database, ctx context.Context, topic string, edges []likes.Edge, parts []int, out []store.EdgeAt) error {
+		if l := splitOf(db); l != nil {
+			return l.StoredEdges(ctx, topic, edges, parts, out)
+		}
+		return db.EdgesAt(ctx, topic, edges, parts, out)
+	}
 	return s.each(func(c int) error {
 		if len(at[c]) == 0 {
 			return nil
 		}
 		rows := make([]store.EdgeAt, len(at[c]))
-		err := s.edgesAt(ctx, c, near.Pick(edges, at[c]), near.Pick(parts, at[c]), rows)
+		err := readAt(ctx, s, c, near.Pick(edges, at[c]), near.Pick(parts, at[c]), rows, storedEdges,
+			func(e likes.Edge) likes.Item { return e.Item }, func(r store.EdgeAt) likes.Epoch { return r.Count.Version.Epoch })
 		for n, i := range at[c] {
 			if out[i] = rows[n].Register; rows[n].Erased {
 				return likes.ErasedError(edges[i].User)

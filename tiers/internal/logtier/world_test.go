@@ -23,6 +23,7 @@ type faults = simtest.Faults
 var allFaults = []faults{
 	"none", "crash", "stall", "zombie", "produce", "spool", "evict", "flush", "failover", "cut", "away", "lost", "repair",
 	"cut+crash", "cut+away", "zombie+evict+stall", "crash+failover", "spool+flush", "away+zombie", "lost+crash", "repair+evict+stall", "all",
+	"clicks+zombie", "clicks+all",
 }
 
 // partitions is how many the simulated log has; the pseudo partition of the dirty rows
@@ -38,7 +39,7 @@ type world struct {
 	*simtest.World
 	broken variant
 	split  *split // nil: tier 3
-	sets   bool   // has_liked reads users' sets, and likes take counts from the cache
+	sets   bool   // has_liked reads users' sets
 	// fetchMore is how many more records a fetch may return.
 	fetchMore int
 

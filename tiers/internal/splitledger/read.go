@@ -3,6 +3,7 @@ package splitledger
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -38,6 +39,14 @@ type lookup struct {
 	filter edgefilter.Answer
 }
 
+func lookupsOf(edges []likes.Edge, partitions []int, out func(i int) *store.EdgeAt) []*lookup {
+	values, all := make([]lookup, len(edges)), make([]*lookup, len(edges))
+	for i, e := range edges {
+		values[i], all[i] = lookup{Edge: e, partition: partitions[i], out: out(i)}, &values[i]
+	}
+	return all
+}
+
 func edgesOf(lookups []*lookup) []likes.Edge {
 	edges := make([]likes.Edge, len(lookups))
 	for i, e := range lookups {
@@ -54,19 +63,15 @@ func edgesOf(lookups []*lookup) []likes.Edge {
 // second read gives the newest. If the two states differ, EdgesAt tries again for that item. It skips the edge store if
 // the Bloom filter proves that an edge did not exist at the snapshot.
 func (l *Ledger) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.EdgeAt) error {
-	all := make([]lookup, len(edges))
-	todo := make([]*lookup, len(edges))
-	for i, e := range edges {
-		all[i] = lookup{Edge: e, partition: partitions[i], out: &out[i]}
-		todo[i] = &all[i]
-	}
+	all := lookupsOf(edges, partitions, func(i int) *store.EdgeAt { return &out[i] })
+	todo := slices.Clone(all)
 	l.consult(ctx, todo, func(e *lookup) bool { return e.User != 0 })
 	first := slices.DeleteFunc(slices.Clone(todo), func(e *lookup) bool { return e.User == 0 || e.filter.Lacks() })
 	if _, err := l.reread(ctx, first); err != nil {
 		return err
 	}
 	for len(todo) > 0 {
-		unsure, err := l.snapshot(ctx, topic, todo)
+		unsure, err := l.snapshot(ctx, topic, todo, func() {})
 		if err != nil {
 			return err
 		}
@@ -84,9 +89,54 @@ func (l *Ledger) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, 
 	return nil
 }
 
+// Screened is a result of [Ledger.Screen]. If MayExist is set, the edge must be read with EdgesAt.
+type Screened struct {
+	store.EdgeAt
+	MayExist bool
+}
+
+// Screen is like EdgesAt for the edges that the Bloom filter rules out. It reads the filter and the database at the same
+// time, and never the edge store.
+func (l *Ledger) Screen(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []Screened) error {
+	all := lookupsOf(edges, partitions, func(i int) *store.EdgeAt { return &out[i].EdgeAt })
+	var filter sync.WaitGroup
+	filter.Go(func() { l.consult(ctx, all, func(e *lookup) bool { return e.User != 0 }) })
+	unsure, err := l.snapshot(ctx, topic, all, filter.Wait)
+	if err != nil {
+		return err
+	}
+	filtered := 0
+	for i, e := range all {
+		if out[i].MayExist = len(unsure) > 0 && unsure[0] == e; out[i].MayExist {
+			unsure = unsure[1:]
+		} else if e.User != 0 {
+			filtered++
+		}
+	}
+	l.cfg.Looked(ForWrite, filtered, 0)
+	return nil
+}
+
+// StoredEdges is like EdgesAt, but an edge may be newer than its count. One read of the edge store is then enough: a
+// committed write that has left the redo record is already there.
+func (l *Ledger) StoredEdges(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.EdgeAt) error {
+	all := lookupsOf(edges, partitions, func(i int) *store.EdgeAt { return &out[i] })
+	for _, e := range all {
+		e.read = true // asks for the redo records
+	}
+	unsure, err := l.snapshot(ctx, topic, all, func() {})
+	if err == nil {
+		_, err = l.reread(ctx, unsure)
+	}
+	for _, e := range unsure {
+		e.out.Register = e.seen
+	}
+	return err
+}
+
 // snapshot reads counts and redo records from the database, and combines them with the registers read so far. It returns
 // the lookups whose results must be confirmed by reading the edge store again.
-func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (unsure []*lookup, err error) {
+func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup, awaitFilter func()) (unsure []*lookup, err error) {
 	var keys set[store.Key]
 	var parts set[int]
 	q := store.CountQuery{Topic: topic, Users: make([]likes.UserID, len(todo))}
@@ -97,7 +147,7 @@ func (l *Ledger) snapshot(ctx context.Context, topic string, todo []*lookup) (un
 	}
 	q.Keys, q.Partitions = keys.list, parts.list
 	snap, err := l.ReadCounts(ctx, q)
-	if err != nil {
+	if awaitFilter(); err != nil {
 		return nil, err
 	}
 	absent := func(e *lookup) bool { return e.filter.Absent(l.filterEpoch(&snap), snap.Next[parts.at[e.partition]]) }

@@ -1,0 +1,44 @@
+package httpapi
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/admission"
+	"likectl/pkg/auth"
+	"likectl/pkg/likes"
+)
+
+// checkingService is a service whose Apply begins with reads, and calls [admission.Check] while it waits for them.
+type checkingService interface{ ChecksAdmission() }
+
+// refusals holds the time until which users are over a limit, in Unix nanoseconds. Their writes check the limit first, so
+// that a flood causes no reads. Users who share an entry only lose a round trip.
+type refusals [4096]atomic.Int64
+
+// limitRate applies the rate limits. For a user's single like or unlike it may postpone that, in the returned context.
+// Abuse rules count attempts, so with them the limit comes first.
+func (c *call) limitRate(ctx context.Context, ws []write) context.Context {
+	cfg := &c.api.cfg
+	if _, checks := cfg.Service.(checkingService); checks && len(ws) == 1 && ws[0].Op != likes.Add &&
+		c.caller.Scope < auth.Service && cfg.Abuse == nil && time.Now().UnixNano() > c.refusedUntil().Load() {
+		return admission.WithCheck(ctx, func() error { return c.takeWrite(ctx, &ws[0]) })
+	}
+	for _, w := range remaining(ws) {
+		w.result.Err = c.takeWrite(ctx, w)
+	}
+	return ctx
+}
+
+func (c *call) takeWrite(ctx context.Context, w *write) error {
+	err := c.takeCaller(ctx, c.api.cfg.Rates.of(w.Edge.Counter, w.Op))
+	if err != nil && len(c.taken) > 0 {
+		c.refusedUntil().Store(time.Now().Add(c.taken[len(c.taken)-1].RetryAfter).UnixNano())
+	}
+	return err
+}
+
+func (c *call) refusedUntil() *atomic.Int64 {
+	return &c.api.refusals[int(c.caller.User)&(len(c.api.refusals)-1)]
+}
