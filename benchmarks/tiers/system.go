@@ -35,6 +35,8 @@ type system struct {
 	more, limits string
 	// coldJava skips the warm-up of Kafka and Cassandra at the start.
 	coldJava bool
+	// network, if set, stands between likectl and its backends.
+	network *containers.Network
 	// Optional hooks:
 	//   - entered runs at the end of Enter.
 	//   - audit replaces the default check of the counts.
@@ -255,6 +257,9 @@ func (s *system) configure(ctx context.Context, tier int, topic string) (path st
 	}
 	if tier == 4 {
 		text += fmt.Sprintf("cassandra: {addrs: [%q], keyspace: %s, replication: 1}\n", s.cassandra.Addr(), s.name)
+	}
+	if text, err = s.routed(ctx, text); err != nil {
+		return "", err
 	}
 	path = filepath.Join(s.Dir, fmt.Sprint(topic, "-", tier, ".yaml"))
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -37,6 +37,9 @@ func judge(cases []*runner.Case, o options) []runner.Target {
 			v.comparison(dataset, tier)
 		}
 	}
+	for _, tier := range siteTiers[2:] {
+		v.Ratio(atMost("distance", "median of a like over tier 2", 1.3), v.of(distant(tier), like), v.of(distant(2), like), runner.Extra(median))
+	}
 	v.sites()
 	v.loads()
 	v.log(o)
