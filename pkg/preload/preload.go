@@ -8,6 +8,7 @@ package preload
 
 import (
 	"context"
+	"log/slog"
 	"runtime"
 	"slices"
 	"sync/atomic"
@@ -68,7 +69,7 @@ type Counts interface {
 	ExpectCounts(q *Query) (keep func())
 }
 
-// Config names a loader's source and caches. Names and Counts may be nil.
+// Config names a loader's source and caches. Names, Counts and Log may be nil.
 type Config struct {
 	Source Source
 	// Up reports whether the backends are up. Outages are left to the usual path, which has the fallbacks.
@@ -77,6 +78,7 @@ type Config struct {
 	Names  *ids.Dictionary
 	Guard  *visibility.Guard
 	Counts Counts
+	Log    *slog.Logger
 }
 
 // Loader preloads pages. It is safe for concurrent use, and concurrent pages share a statement. A nil Loader does nothing.
@@ -170,7 +172,7 @@ func (l *Loader) read(ctx context.Context, wants []want, _ []struct{}) error {
 	rows, err := l.cfg.Source.Preload(limited, q)
 	if err != nil {
 		if ctx.Err() == nil {
-			l.failed.Store(new(time.Now()))
+			l.pause(ctx, err)
 		}
 		return err
 	}
@@ -178,6 +180,13 @@ func (l *Loader) read(ctx context.Context, wants []want, _ []struct{}) error {
 	keepRows(rows.Items, rows.Ties)
 	keepCounts()
 	return nil
+}
+
+// pause stops preloading for a moment. It logs the first of a series of failures.
+func (l *Loader) pause(ctx context.Context, err error) {
+	if last := l.failed.Swap(new(time.Now())); l.cfg.Log != nil && (last == nil || time.Since(*last) > time.Minute) {
+		l.cfg.Log.WarnContext(ctx, "the statement for a page's uncached items failed; pages stay correct, but take more statements while this lasts", "error", err)
+	}
 }
 
 func queryFor(wants []want) (q Query, names []ids.Name) {

@@ -28,10 +28,13 @@ type catalog struct {
 	*near.Counts
 	texts      map[int64]string
 	statements int
+	during     func() // runs inside a statement
 }
 
 func (c *catalog) Preload(_ context.Context, q preload.Query) (rows preload.Rows, _ error) {
-	c.statements++
+	if c.statements++; c.during != nil {
+		c.during()
+	}
 	for _, key := range q.Names {
 		rows.Names = append(rows.Names, ids.Entry{Key: key, Text: c.texts[key]})
 	}
@@ -53,6 +56,18 @@ func (c *catalog) ExpectCounts(q *preload.Query) func() {
 			}
 		}
 	}
+}
+
+func TestAChangeDuringTheStatementIsNotMissed(t *testing.T) {
+	follower, items := journal.New(), make([]likes.Item, 5)
+	for i := range items {
+		items[i] = likes.Item{Type: 1, ID: likes.ItemID(i + 1)}
+	}
+	c := &catalog{during: func() { follower.Touch(journal.OfItem(items[0])) }}
+	guard, err := visibility.New(visibility.Config{Source: memory.New(), Rows: c, Journal: follower, Cache: time.Hour, Stale: time.Hour, MaxEntries: 1000})
+	require.NoError(t, err)
+	preload.New(preload.Config{Source: c, Up: func() bool { return true }, Guard: guard}).Page(t.Context(), nil, visibility.Anonymous, items, nil)
+	require.Equal(t, items[:1], guard.Cold(visibility.Anonymous, items).Items, "it may have become private")
 }
 
 func liveHeap() uint64 {
