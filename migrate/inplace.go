@@ -52,13 +52,7 @@ func AwaitApplied(ctx context.Context, j *Job, log Log) error {
 	if err != nil {
 		return err
 	}
-	return j.Await(ctx, func() (string, error) {
-		left, err := log.Left(ctx, ends)
-		if left == 0 {
-			return "", err
-		}
-		return fmt.Sprintf("records of the log still to apply: %d", left), err
-	})
+	return j.AwaitBacklog(ctx, "records of the log still to apply", func() (int64, error) { return log.Left(ctx, ends) })
 }
 
 // Describe returns a text that identifies an edge's counter and item. The text omits the user, because it is saved in the

@@ -12,6 +12,7 @@ import (
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/pace"
 	"likectl/pkg/retry"
+	"likectl/pkg/store/backlog"
 )
 
 // Move implements a migration between one pair of tiers. Any call may be interrupted and then repeated, possibly on
@@ -164,18 +165,27 @@ func (j *Job) pace(ctx context.Context, done, charged int) error {
 
 // Await calls check until check returns an empty reason or an error. Meanwhile, the migration's status shows the reason.
 func (j *Job) Await(ctx context.Context, check func() (why string, err error)) error {
-	for pause := time.Millisecond; ; pause = min(2*pause, checkEvery) {
+	return backlog.Await(ctx, backlog.Forever, func() (int64, error) {
 		why, err := check()
 		if why == "" || err != nil {
-			return err
+			return 0, err
 		}
 		j.mu.Lock()
+		defer j.mu.Unlock()
 		j.report(ctx, why)
-		j.mu.Unlock()
-		if err := retry.Sleep(ctx, pause); err != nil {
-			return err
+		return 1, nil
+	})
+}
+
+// AwaitBacklog waits until a backlog is empty. Meanwhile, the migration's status shows its name and size.
+func (j *Job) AwaitBacklog(ctx context.Context, name string, size func() (int64, error)) error {
+	return j.Await(ctx, func() (string, error) {
+		left, err := size()
+		if left == 0 {
+			return "", err
 		}
-	}
+		return fmt.Sprintf("%s: %d", name, left), err
+	})
 }
 
 // Lag records how many changes are waiting to be forwarded. Only [Move.Feed] calls it, from one goroutine.

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"likectl/migrate"
-	"likectl/migrate/backup"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
+	"likectl/pkg/store/backlog"
 	"likectl/pkg/usage"
 )
 
@@ -36,11 +36,11 @@ func (t *Tier) localBarrier(ctx context.Context) error {
 
 // await waits until a backlog is empty. Only this process can use an embedded store. So if the store is embedded and
 // appliedHere is false, the backlog cannot shrink, and await fails instead of waiting.
-func (t *Tier) await(ctx context.Context, appliedHere bool, backlog func() (int64, error)) error {
+func (t *Tier) await(ctx context.Context, appliedHere bool, size func() (int64, error)) error {
 	if t.shared == nil && !appliedHere {
-		return backup.Await(ctx, 0, backlog)
+		return backlog.Await(ctx, 0, size)
 	}
-	return backup.Await(ctx, backlogStallTimeout, backlog)
+	return backlog.Await(ctx, backlogStallTimeout, size)
 }
 
 func (t *Tier) awaitSpool(ctx context.Context) error {

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"likectl/migrate"
-	"likectl/migrate/backup"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/mirror"
 	"likectl/pkg/retry"
+	"likectl/pkg/store/backlog"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
 	"likectl/pkg/visibility"
@@ -40,7 +40,7 @@ type stages struct {
 // await waits until all stages have finished. If a backlog stops shrinking, await returns the backlog's size and an error.
 func (s *stages) await(ctx context.Context, patience time.Duration) (left int64, err error) {
 	for ; len(s.rest) > 0; s.rest, s.since = s.rest[1:], time.Now() {
-		if err := backup.Await(ctx, patience, func() (int64, error) {
+		if err := backlog.Await(ctx, patience, func() (int64, error) {
 			if left, err = s.rest[0].left(ctx, s.since); err != nil {
 				left = 0
 			}

@@ -43,12 +43,6 @@ type replica struct {
 	under tier5.Topology
 }
 
-// fenced is a store that can make a write conditional on a note, which is a named text value in the database. Both SQL
-// stores implement it.
-type fenced interface {
-	WriteIf(ctx context.Context, note, text string, batches ...tables.Batch) (bool, error)
-}
-
 var errTopologyChanged = likes.Errorf(likes.ErrUnavailable, "the regions or their home have changed meanwhile")
 
 // Write writes the batches. It fails if the topology has changed, so that no process copies from a former home region.
@@ -62,7 +56,7 @@ func (r replica) Write(ctx context.Context, batches ...tables.Batch) error {
 	if !r.under.Exists() {
 		return r.Store.Write(ctx, batches...)
 	}
-	written, err := r.Store.(fenced).WriteIf(ctx, tier5.TopologyNote, r.under.Text(), batches...) //nolint:forcetypeassert // all SQL stores implement it
+	written, err := tables.WriteIf(ctx, r.Store, tier5.TopologyNote, r.under.Text(), batches...)
 	if err == nil && !written {
 		return errTopologyChanged
 	}

@@ -263,10 +263,5 @@ func forwardRest(ctx context.Context, j *migrate.Job, from *tier5.Stores, offset
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	running.Go(func() { f.Run(ctx) })
-	return j.Await(ctx, func() (string, error) {
-		if left := f.Left(ends); left > 0 {
-			return fmt.Sprintf("records of %s still to copy: %d", from.Region, left), nil
-		}
-		return "", nil
-	})
+	return j.AwaitBacklog(ctx, "records of "+from.Region+" still to copy", func() (int64, error) { return f.Left(ends), nil })
 }

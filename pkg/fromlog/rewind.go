@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/backlog"
 )
 
 // Rewound describes how far one database is moved back in one log partition, so
@@ -20,8 +21,6 @@ type Rewound struct {
 }
 
 const (
-	// pollEvery is the interval for polling the databases' offsets.
-	pollEvery = 500 * time.Millisecond
 	// defaultAwaitTimeout is how long Await waits for an aggregator to lease a rewound
 	// partition. It is longer than any lease, which lasts at most a minute.
 	defaultAwaitTimeout = 90 * time.Second
@@ -80,24 +79,22 @@ func (w *Walk) Rewind(ctx context.Context, all []Rewound, each func(Rewound) err
 // is running. In that case, the next aggregator to start will apply the records.
 func (w *Walk) Await(ctx context.Context, all []Rewound, done *atomic.Int64) error {
 	idle := time.Now()
-	for {
+	return backlog.Await(ctx, backlog.Forever, func() (int64, error) {
 		sum, left, held, err := w.applied(ctx, all)
 		if err != nil || left == 0 {
 			done.Store(sum)
-			return err
+			return 0, err
 		}
 		if held || sum != done.Load() {
 			idle = time.Now()
 		}
 		done.Store(sum)
 		if time.Since(idle) > w.awaitTimeout {
-			return likes.Errorf(likes.ErrUnavailable, "%d partitions are rewound and nobody applies them: no aggregator has held one since %v; start one (`likectl serve --roles "+
+			return 0, likes.Errorf(likes.ErrUnavailable, "%d partitions are rewound and nobody applies them: no aggregator has held one since %v; start one (`likectl serve --roles "+
 				"aggregator`), and it applies them without this command", left, defaultAwaitTimeout)
 		}
-		if err := retry.Sleep(ctx, pollEvery); err != nil {
-			return err
-		}
-	}
+		return int64(left), nil
+	})
 }
 
 // applied returns the number of records that have been applied again, and the number of unfinished

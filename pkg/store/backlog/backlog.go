@@ -19,6 +19,9 @@ func Records(log store.LogBounds, next int64) int64 { return max(0, log.End-max(
 // ErrStalled means that a backlog has stopped shrinking.
 var ErrStalled = errors.New("nothing applies them")
 
+// Forever is the patience of a caller that never gives up, or decides by itself when to.
+const Forever time.Duration = math.MaxInt64
+
 // Await polls a backlog until it is empty. It returns ErrStalled if the backlog has not shrunk for the given duration.
 func Await(ctx context.Context, patience time.Duration, size func() (int64, error)) error {
 	least, since := int64(math.MaxInt64), time.Now()

@@ -31,14 +31,19 @@ type router struct {
 	layout  atomic.Pointer[tables.Layout]
 	guards  atomic.Pointer[[]ladder.Guard]
 	flight  singleflight.Group
+
+	// members and parts have an entry for each database, which is nil if the database lacks the methods.
+	members []Member
+	parts   []catalogPart
 }
 
 func newRouter(dbs []DB) *router {
-	r := &router{catalog: slots.CatalogOf(dbs)}
+	r := &router{catalog: slots.CatalogOf(dbs), members: make([]Member, len(dbs)), parts: make([]catalogPart, len(dbs))}
 	r.layout.Store(new(tables.Layout))
-	for _, db := range dbs[1:] {
-		if part, ok := db.(catalogPart); ok {
-			part.RequireLayout()
+	for c, db := range dbs {
+		r.members[c], _ = db.(Member)
+		if r.parts[c], _ = db.(catalogPart); c > 0 && r.parts[c] != nil {
+			r.parts[c].RequireLayout()
 		}
 	}
 	return r
@@ -241,8 +246,8 @@ func scanHomes[R any](ctx context.Context, s *Store, limit int, home func(*table
 // database stores part of the catalog.
 func (s *Store) FollowJournals() []journal.Reader {
 	all := make([]journal.Reader, len(s.dbs))
-	for c, db := range s.dbs {
-		read, seen := as[journal.Store](db).FollowJournal(), s.layout.Load()
+	for c, db := range s.members {
+		read, seen := db.FollowJournal(), s.layout.Load()
 		all[c] = func(ctx context.Context) ([]journal.Bucket, error) {
 			was, l := seen, s.layout.Load()
 			if seen = l; hasCatalog(l, c) {
