@@ -61,6 +61,14 @@ func TestCommandsOnPostgresRefuseAConfigurationThatLacksSomething(t *testing.T) 
 		require.NoError(t, tier.EditProfile(ctx, func(p *profile.Profile) { p.Tier = 3 }))
 		require.Equal(t, cli.Usage, cli.CodeOf(tier.Barrier(ctx)))
 		require.ErrorContains(t, tier.Erasures.BeginErase(ctx, []likes.UserID{1}, 2), "does not name its log")
+
+		eraseUser(t, tier.Erasures, 3)
+		require.NoError(t, tier.Postgres[0].EraseDirty(ctx, 3, func([]likes.Edge) error { return nil })) // as an aggregator does, however far it lags
+		tier.Secret = make([]byte, 32)
+		receipts, err := tier.Receipts(cfg)
+		require.NoError(t, err)
+		_, err = receipts.Receipt(ctx, 3)
+		require.ErrorContains(t, err, "may still wait in the log")
 	})
 	t.Run("the regions", func(t *testing.T) {
 		require.NoError(t, tier.EditProfile(ctx, func(p *profile.Profile) { p.Tier, p.Regions = 5, []string{"a", "b"} }))

@@ -1,6 +1,7 @@
 package installation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -133,25 +134,41 @@ func (t *Tier) ownCopies(ctx context.Context) (*copies.Region, error) {
 	if m := t.Migration(); m.BothOpen() && m.Exclusive() {
 		r.Followers = append(r.Followers, copies.MigrationFollower)
 	}
+	served, err := t.servedNeeds(ctx)
+	if err != nil {
+		return nil, err
+	}
 	switch prefixes := t.cachePrefixes(); {
 	case t.Stores.Cache != nil:
 		r.Cache, r.Prefixes = t.Stores.Cache, prefixes
 	case len(t.derived.config.Addrs) > 0 && (needs.Cache || len(prefixes) > 1):
 		r.Cache, r.Prefixes = &t.derived, prefixes
-	case t.shared != nil && !t.options.Serve: // the command's configuration may name only the database
-		p, err := t.Profile(ctx)
-		if t.Record.Exists() {
-			p.Tier = t.Side.Tier
-		}
-		if config.NeedsOf(p.Tier).Cache {
-			r.Cache = copies.OutOfReach{}
-		}
-		return r, err
+	case t.shared != nil && !t.options.Serve && served.Cache:
+		r.Cache = copies.OutOfReach{}
 	}
-	if r.Cache != nil && needs.Log && !needs.Registers { // from tier 4 on, the erasure itself waits for the log
+	switch {
+	case r.Cache == nil || !served.Log || served.Registers: // from tier 4 on, the erasure itself waits for the log
+	case t.Stores.Log != nil || t.shared == nil || needs.Log && len(t.Config.Kafka.Addrs) > 0:
 		r.AwaitLog = t.awaitLog
+	default:
+		r.AwaitLog = func(context.Context) error { return errLogUnknown }
 	}
 	return r, nil
+}
+
+var errLogUnknown = errors.New("the user's last likes may still wait in the log, which this configuration does not name; " +
+	"give the service's configuration with -c, or a running server with --admin URL")
+
+// servedNeeds returns the backends of the service's servers. A command's configuration may name only the database.
+func (t *Tier) servedNeeds(ctx context.Context) (config.Needs, error) {
+	switch {
+	case t.shared == nil || t.options.Serve:
+		return t.Config.Needs(), nil
+	case t.Record.Exists():
+		return t.Side.Needs(), nil
+	}
+	p, err := t.Profile(ctx)
+	return config.NeedsOf(cmp.Or(p.Tier, t.Config.Tier)), err
 }
 
 // inAllRegions calls f concurrently with the copies of each region.
