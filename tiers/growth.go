@@ -8,6 +8,7 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/internal/logtier"
 )
 
@@ -41,7 +42,7 @@ func (t *Tier) recoverMoves(ctx context.Context, leads func() bool) {
 	}
 	m := &slots.Mover{First: first, Log: t.stores.Log, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Kafka.Stripes}
 	for _, db := range t.stores.Databases {
-		m.Databases = append(m.Databases, db.(slots.Database)) //nolint:forcetypeassert // all databases have the same type
+		m.Databases = append(m.Databases, sqlstore.SharedOf(db))
 	}
 	t.opened.Go(ctx, "slot moves", func(ctx context.Context) {
 		for retry.Sleep(ctx, time.Second) == nil {

@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/instanceid"
 	"likectl/tiers/internal/logtier"
@@ -118,7 +119,7 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 			b.SetCache = nil
 		}
 		if s.Follow != nil {
-			of.Slots = db.(store.SlotMaps) //nolint:forcetypeassert // s.Follow is set only if the databases implement this
+			of.Slots = sqlstore.SharedOf(db)
 		}
 		b.Clusters = append(b.Clusters, of)
 	}

@@ -36,6 +36,8 @@ func TestRegionsSurviveTheLossOfHome(t *testing.T) {
 	us.until(`"likes":1`, "GET", count+"a", "")
 	_, err := promote(1, false, true)
 	require.NoError(t, err)
+	require.NoError(t, first.Stores.Regions.Refresh(ctx))
+	require.Contains(t, us.call("GET", count+"a", ""), "200 ", "a planned promotion interrupts no reads")
 
 	first.StopRegionWorkers()
 	ap.until("200 ", "PUT", "/v1/blocks", block)
@@ -106,10 +108,12 @@ func checkVerification(t *testing.T, all []*tier5.Stores) {
 	require.Zero(t, verify(false, 0))
 }
 
-func TestARegionThatMissedAPromotionStartsWithTheNewCatalog(t *testing.T) {
+func TestARegionThatMissedAPromotionServesOnlyTheNewCatalog(t *testing.T) {
 	ctx, servers := t.Context(), serveText(t, "5", nil)
 	all, home, returning := servers[0].tier().AsSide().Embedded, servers[0].tier().Region(), servers[1].tier()
 	returning.StopRegionWorkers()
+	running := caller{t, servers[2], "ann"}
+	running.s.tier().StopRegionWorkers()
 	topology, err := home.Topology(ctx)
 	require.NoError(t, err)
 	topology.Epoch++
@@ -120,10 +124,19 @@ func TestARegionThatMissedAPromotionStartsWithTheNewCatalog(t *testing.T) {
 	_, err = all.Stop(ctx, "eu-west")
 	require.NoError(t, err)
 	caller{t, servers[0], "backend"}.write("DELETE", "/v1/items", post("gone"))
+
+	const gone = "/v1/count?item_type=post&item_id=gone"
+	require.NoError(t, running.s.tier().Stores.Regions.Refresh(ctx))
+	require.Contains(t, running.call("GET", gone, ""), "503 ")
+	running.until("503 ", "GET", "/readyz", "")
+	running.s.tier().StartRegionWorkers(ctx, running.s.host.RegionMetrics(), func() {})
+	running.until("200 ", "GET", "/readyz", "")
+	require.Contains(t, running.call("GET", gone, ""), "404 ")
+
 	_, err = all.Start(ctx, "eu-west")
 	require.NoError(t, err)
 	servers = servers[0].regions()
 	c := caller{t, servers[slices.IndexFunc(servers, func(s *Server) bool { return s.tier().Config.Region == "eu-west" })], "ann"}
 	c.until("200 ", "GET", "/readyz", "")
-	require.Contains(t, c.call("GET", "/v1/count?item_type=post&item_id=gone", ""), "404 ")
+	require.Contains(t, c.call("GET", gone, ""), "404 ")
 }

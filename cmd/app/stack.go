@@ -104,6 +104,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 			MaxInFlight: s.cfg.HTTP.MaxInFlight, MaxWait: s.cfg.HTTP.MaxWait,
 		},
 		IDs: s.Tier.Codec, Counters: installation.APICounters(s.cfg), ByTime: byTime, Live: httpapi.Live(s.cfg.Live), Demo: page,
+		MergeTargets: s.Tier.MergeTargets, CheckCatalog: s.CheckCatalog,
 		Deferrer: s.Tier.Deferrer, LateRegions: s.Tier.LateRegions, Preload: s.Tier.Preloader(s.Visibility),
 		Rates: rates, Writer: s.Tier.Writer(), Likers: audiences(s.cfg), RefuseOwn: profile.PolicyOf(s.cfg).RefuseOwn,
 		Abuse: s.guard, DeviceHeader: s.cfg.Abuse.DeviceHeader, OwnerOf: ownersFrom(asked),

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/ids"
+	"likectl/pkg/store/postgres"
+	containers "likectl/testcontainers"
 )
 
 func TestLikesOfInvisibleItemsCanBeWithdrawn(t *testing.T) {
@@ -46,4 +48,57 @@ func TestLikesOfInvisibleItemsCanBeWithdrawn(t *testing.T) {
 			require.Equal(t, []int64{0}, keys)
 		})
 	}
+}
+
+func TestWritesFollowMerges(t *testing.T) {
+	for _, setup := range []string{"1", "postgres"} {
+		t.Run(setup, func(t *testing.T) {
+			t.Parallel()
+			w := writers{caller{t, serveText(t, setup, nil)[0], "backend"}}
+			ctx, tier := t.Context(), w.s.tier()
+			w.load("ann,old,likes,2024-01-01", "bob,new,likes,2024-01-01", "guest,a,likes,2024-01-01")
+			t.Run("an unlike", func(t *testing.T) {
+				ann := w.as("ann")
+				_, err := tier.ItemMerges().Records.Recorder.PutItemMerge(ctx, w.item("old"), w.item("new"), false)
+				require.NoError(t, err)
+				w.write("DELETE", "/v1/items", post("old"))
+				during := w.as("eve").call("DELETE", "/v1/like", post("old"))
+				w.mergeItems("old", "new")
+				require.Len(t, w.reactions("ann", "new"), 1)
+				require.Equal(t, `200 {"status":"unliked","user_liked":false}`, strings.TrimSpace(ann.call("DELETE", "/v1/like", post("old"))))
+				require.Empty(t, w.reactions("ann", "new"))
+				require.Contains(t, during, "503 ")
+			})
+			t.Run("the rows of a merged user", func(t *testing.T) {
+				w.as("guest").write("DELETE", "/v1/like", post("a"))
+				w.mergeUsers("guest", "ann")
+				w.mergeUsers("ann", "bob")
+				w.load("guest,a,likes,2024-01-01", "guest,b,likes,2024-01-01")
+				require.Empty(t, w.reactions("bob", "a"))
+				require.Len(t, w.reactions("bob", "b"), 1)
+				const blocks = `{"ops":[{"blocker_id":"guest","blocked_id":"eve"},{"blocker_id":"guest","blocked_id":"bob"}]}`
+				require.Contains(t, w.call("POST", "/v1/blocks:batch", blocks), `"erased":[1]`)
+				w.write("POST", "/v1/items:batch", `{"ops":[`+post("c", `"owner_id":"guest"`)+`]}`)
+				w.as("eve").until("404 ", "POST", "/v1/like", post("c"))
+				require.Contains(t, w.as("guest").call("POST", "/v1/like", post("c")), "403 ")
+
+				eraseUser(t, tier.Erasures, w.userID("bob"))
+				require.Contains(t, w.call("POST", "/v1/blocks:batch", blocks), `"erased":[0,1]`)
+			})
+		})
+	}
+}
+
+func TestASpooledUnlikeOfAnInvisibleItemIsOnlyAccepted(t *testing.T) {
+	t.Parallel()
+	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	backend := caller{t, serveText(t, "2", map[string]any{"postgres.dsn": dsn, "postgres.statement_timeout": "2s"})[0], "backend"}
+	backend.as("ann").write("POST", "/v1/like", post("a"))
+	backend.write("PUT", "/v1/items", post("a", `"visibility":"private"`))
+	db := openSQL(t, backend.s)
+	db.exec("begin; lock table edges in exclusive mode")
+	answer := backend.as("ann").call("DELETE", "/v1/like", post("a"))
+	db.exec("rollback")
+	require.Equal(t, `202 {"status":"accepted","user_liked":false}`, strings.TrimSpace(answer))
+	backend.until(`"likes":0`, "GET", "/v1/count?item_type=post&item_id=a", "")
 }

@@ -172,7 +172,7 @@ func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 		fmt.Fprintf(&b, "note: the owner of %s is erased or merged; a stored item stays with the user who got it in a merge, "+
 			"and any other is stored without an owner, so that no owner's blocks apply to it\n", cli.Count(sum.Erased, "item"))
 	} else if sum.Erased > 0 {
-		fmt.Fprintf(&b, "note: left out %s of erased users; for a merged user, import them under the new id\n", cli.Count(sum.Erased, "row"))
+		fmt.Fprintf(&b, "note: left out %s of erased users; for a user whom an earlier release merged, import them under the new id\n", cli.Count(sum.Erased, "row"))
 	}
 	if sum.Merged > 0 {
 		fmt.Fprintf(&b, "note: kept %s deleted; PUT /v1/items restores one\n", cli.Count(sum.Merged, "merged item"))

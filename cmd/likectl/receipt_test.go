@@ -14,11 +14,13 @@ import (
 	containers "likectl/testcontainers"
 )
 
+const annsPage = "/v1/has_liked?item_type=post&item_ids=a,b,c,d,e&user_id=ann"
+
 // act makes ann like an item, follow a user, and read a page.
 func (s *service) act() {
 	s.until("200 OK", "PUT", "/v1/follows", `{"follower_id":"ann","followee_id":"bob"}`)
 	s.until("200 OK", "POST", "/v1/like", `{"item_type":"post","item_id":"a","user_id":"ann"}`)
-	s.until("200 OK", "GET", "/v1/has_liked?item_type=post&item_ids=a,b,c,d,e&user_id=ann", "")
+	s.until("200 OK", "GET", annsPage, "")
 }
 
 func TestAReceiptIsTrueWhenItIsSigned(t *testing.T) {
@@ -49,7 +51,12 @@ func TestAReceiptIsTrueWhenItIsSigned(t *testing.T) {
 				return c.tier == 1 || strings.Contains(fmt.Sprint(s.tracesOf("ann")()), "e:1:")
 			}, time.Minute, 50*time.Millisecond)
 			c.before(s)
+			traces := s.tracesOf("ann")
 			s.withReceipt("ann", "erase", "--user", "ann")
+			s.until("200 OK", "GET", annsPage, "")
+			require.NotRegexp(t, `[eru]:\d`, traces(), "a later read leaves no key")
+			s.until("403 ", "POST", "/v1/like", `{"item_type":"post","item_id":"a","user_id":"ann"}`)
+			require.NotRegexp(t, `[eru]:\d`, traces(), "nor does a like")
 			if c.tier == 5 {
 				s.stop(os.Interrupt)
 				s.writeFile("walk.yaml", walkConfig+"regions: [{name: home}, {name: far}]\nregion: far")
@@ -87,7 +94,8 @@ func TestCommandsBesideRealServers(t *testing.T) {
 	defer func() { require.NoError(t, db.Close(t.Context())) }()
 	var named bool
 	require.NoError(t, db.QueryRow(t.Context(), `select exists (select from cache_dirty where $1::text::bigint = any(users)) or exists (
-		select from (table change_outbox union all table change_pages) r where position(int8send($1::text::bigint) in data) > 0)`, key).Scan(&named))
+		select from (table change_outbox union all table change_pages) r where position(int8send($1::text::bigint) in data) > 0)
+		or exists (select from likectl_journal where 262139 + $1::text::bigint % 262139 = any(buckets))`, key).Scan(&named))
 	require.False(t, named)
 
 	_, err = db.Exec(t.Context(), "update likectl_peers set heard = heard - interval '3 hours'")

@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/datadir"
+	"likectl/pkg/journal"
+	"likectl/pkg/likes"
 )
 
 // eachDatabase opens the database of each embedded region.
@@ -91,6 +93,9 @@ func (s *service) tracesOf(user string) func() []string {
 	return func() []string {
 		found := s.redisKeys(key)
 		s.eachRow(func(table string, row []any) {
+			if table == "likectl_journal" && row[1] == int64(journal.OfUser(likes.UserID(key))) {
+				found = append(found, table)
+			}
 			// The key stays reserved, and the substitute for Cassandra keeps tombstones as Cassandra does.
 			mayHaveKey := table == "text_ids" || table == "registers" || slices.Contains(row, "text_ids")
 			for _, value := range row {

@@ -35,12 +35,13 @@ type model struct {
 	now       int64
 	touched   map[edge]bool
 	merged    map[string]string // items
+	heirs     map[string]string // merged users
 	private   map[string]bool
 	tallies   int // configured so far
 }
 
 func newModel(t *testing.T) *model {
-	return &model{t: t, reference: memory.New(), now: 1.7e9, touched: map[edge]bool{}, merged: map[string]string{}, private: map[string]bool{}}
+	return &model{t: t, reference: memory.New(), now: 1.7e9, touched: map[edge]bool{}, merged: map[string]string{}, heirs: map[string]string{}, private: map[string]bool{}}
 }
 
 func (m *model) item(name string) likes.Item { return likes.Item{Type: 1, ID: m.names.Item(name)} }
@@ -70,10 +71,24 @@ func (m *model) apply(mutation likes.Mutation) {
 	require.NoError(m.t, m.reference.Apply(m.t.Context(), []likes.Mutation{mutation})[0].Err)
 }
 
-func (m *model) write(e edge, liked bool) {
+// moved returns the edge on the item that has its item's likes.
+func (m *model) moved(e edge) edge {
 	for m.merged[e.item] != "" {
 		e.item = m.merged[e.item]
 	}
+	return e
+}
+
+// heirOf returns the user who gets a user's imported rows.
+func (m *model) heirOf(user string) string {
+	for m.heirs[user] != "" {
+		user = m.heirs[user]
+	}
+	return user
+}
+
+func (m *model) write(e edge, liked bool) {
+	e = m.moved(e)
 	m.put(e, 0)
 	if m.now++; liked {
 		m.put(e, m.now)
@@ -124,6 +139,7 @@ func (m *model) mergeUsers(from, into string) {
 			m.put(e, 0)
 		}
 	}
+	m.heirs[from] = into
 	m.eraseInto(from, m.names.User(into))
 	m.keepLatestVotes()
 }

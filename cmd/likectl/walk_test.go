@@ -26,7 +26,7 @@ import (
 
 // TestWalk runs commands in a seeded random order, each after some traffic, on a server that is
 // running, stopped, killed, or has left a backlog in its log. The store must then equal the model.
-// To cover a new feature, call [addSteps]. LIKECTL_WALK_STEPS, a regular expression, selects steps by name.
+// To cover a new feature, call [addSteps]. LIKECTL_TEST_STEPS, a regular expression, selects steps by name.
 func TestWalk(t *testing.T) {
 	for _, tier := range longtest.Pick([]int{1, 3, 5}, []int{1, 2, 3, 4, 5}) {
 		t.Run(fmt.Sprint("from tier ", tier), func(t *testing.T) {
@@ -86,7 +86,7 @@ func takeWalk(s *service, rounds int, steps []step) {
 	for range 3 {
 		w.users, w.items = append(w.users, w.name("user")), append(w.items, w.name("/item"))
 	}
-	selected := regexp.MustCompile(os.Getenv("LIKECTL_WALK_STEPS"))
+	selected := regexp.MustCompile(os.Getenv("LIKECTL_TEST_STEPS"))
 	steps = slices.DeleteFunc(steps, func(s step) bool { return !selected.MatchString(nameOf(s)) })
 	for range rounds {
 		for _, i := range w.random.Perm(len(steps)) {
@@ -96,6 +96,7 @@ func takeWalk(s *service, rounds int, steps []step) {
 			w.checkExport()
 			w.checkChanges()
 			w.checkTop()
+			w.checkViews()
 		}
 	}
 	w.checkCounts()
@@ -165,7 +166,7 @@ func (w *walk) traffic(next func() edge) {
 	const acknowledged = `{"status":"`
 	for range 20 {
 		e := next()
-		liked := w.model.since(e) == 0
+		liked := w.model.since(w.model.moved(e)) == 0
 		method := map[bool]string{true: "POST", false: "DELETE"}[liked]
 		body := fmt.Sprintf(`{"item_type":"post","item_id":%q,"user_id":%q,"counter":%q}`, e.item, e.user, e.counter)
 		if refusal := w.model.refusal(e); refusal != "" && liked { // a like can always be withdrawn
@@ -222,6 +223,7 @@ func (w *walk) importRows() {
 		e, action := w.randomEdge(), w.pick("like", "like", "unlike")
 		at = at.Add(2 * time.Microsecond)
 		rows[i] = fmt.Sprintf("%s,post,%s,%s,%s,%s\n", e.user, e.item, e.counter, action, at.Format(time.RFC3339Nano))
+		e.user = w.model.heirOf(e.user)
 		w.model.write(e, action == "like")
 	}
 	w.random.Shuffle(len(rows), func(i, j int) { rows[i], rows[j] = rows[j], rows[i] })

@@ -88,7 +88,11 @@ func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 		indexes, err := eachDatabase(cfg, func(dsn string) ([]store.Migration, error) {
 			return listedAs("indexes by item")(postgres.IndexByItem(ctx, dsn))
 		})
-		if done = append(done, indexes...); err != nil || !cfg.Lists.LatestLikers {
+		if done = append(done, indexes...); err == nil && !cfg.Needs().Log {
+			indexes, err = listedAs("index of text ids")(postgres.CreateViews(ctx, cfg.Postgres.DSN.Reveal(), cfg.IDs.Text()))
+			done = append(done, indexes...)
+		}
+		if err != nil || !cfg.Lists.LatestLikers {
 			return done, err
 		}
 		indexes, err = indexByTime(ctx, cfg)

@@ -127,6 +127,7 @@ func copyUnderWrites(t *testing.T, from, to database) {
 	require.NoError(t, from.RegisterItemTypes(ctx, map[string]likes.ItemType{"post": 1}))
 	require.NoError(t, from.Tables().Write(ctx,
 		tables.Batch{Table: tables.ItemMerges, Put: []tables.Row{{N: [9]int64{1, 7, 2, 8, 1}}}},
+		tables.Batch{Table: tables.UserMerges, Put: []tables.Row{{N: [9]int64{0, 7}, Bytes: "0123456789abcdef"}}},
 		tables.Batch{Table: tables.CounterTypes, Put: []tables.Row{{N: [9]int64{138}, Bytes: "heart"}}},
 		tables.Batch{Table: tables.ItemTopics, Put: []tables.Row{{N: [9]int64{1, 7}, Bytes: "news"}}},
 		tables.Batch{Table: tables.TopDays, Put: []tables.Row{{N: [9]int64{2, 1, 7, 20000, 5}}}},

@@ -33,8 +33,9 @@ type Stack struct {
 	// Opened is closed when the stack closes. Workers is closed when the stack stops serving.
 	Opened, Workers lifecycle.Stack
 
-	host  *Host
-	calls calls
+	host    *Host
+	calls   calls
+	catalog catalogCheck
 }
 
 // newStack builds a stack and takes ownership of its tier. The tier's secret must be loaded.
@@ -59,6 +60,9 @@ func (h *Host) newStack(ctx context.Context, t *installation.Tier) (s *Stack, er
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.close(context.WithoutCancel(ctx)))
+	}
+	if s.API != nil && t.Stores.Regions != nil {
+		s.Opened.Go(ctx, "promotions", func(ctx context.Context) { t.Stores.Regions.EachView(ctx, s.pauseForCatalog) })
 	}
 	return s, nil
 }

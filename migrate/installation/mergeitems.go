@@ -54,6 +54,15 @@ func (t *Tier) ItemMerges() itemmerge.Stores {
 	}
 }
 
+// MergeTargets is [itemmerge.Stores.Targets] behind the database's circuit breaker.
+func (t *Tier) MergeTargets(ctx context.Context, items []likes.Item) (targets map[likes.Item]likes.Item, err error) {
+	err = t.guarded(ctx, func(ctx context.Context) (err error) {
+		targets, err = t.ItemMerges().Targets(ctx, items)
+		return err
+	})
+	return targets, err
+}
+
 // ResumeItemMerges finishes interrupted merges, in case nobody reruns the command.
 func (t *Tier) ResumeItemMerges(ctx context.Context) {
 	for t.Stores.Regions.IsHome() {

@@ -16,8 +16,8 @@ import (
 
 // Writer returns the write path for requests and imports.
 func (t *Tier) Writer() *rules.Writer {
-	w := t.Rules()
-	w.Merged = t.ItemMerges().Merged
+	w, merges := t.Rules(), t.ItemMerges()
+	w.Merged, w.MergedUsers = merges.Merged, merges.MergedUsers
 	return w
 }
 

@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/slots"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/usage"
 	"likectl/tiers/tier5"
 )
@@ -71,7 +72,7 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 // CheckSpread fails if items and text ids cannot be spread over the databases: during a migration, at tier 5,
 // or while an instance of an older release runs.
 func CheckSpread(ctx context.Context, m *slots.Mover, cfg config.Config) error {
-	first := m.First.(*postgres.Store) //nolint:forcetypeassert // OpenSlots always sets a *postgres.Store
+	first := sqlstore.SharedOf(m.First)
 	r, err1 := migrate.Load(ctx, first)
 	p, err2 := profile.Read(ctx, first.Tables())
 	regions, err3 := tier5.ReadTopology(ctx, first.Tables())

@@ -22,6 +22,32 @@ func Outdated(ctx context.Context, s *tier5.Stores) (bool, error) {
 	return err == nil && !copied.in(t), err
 }
 
+// attendedNote holds the epoch of the last promotion that reached a region while its catalog was usable.
+const attendedNote = "attended"
+
+// MissedPromotion reports whether a region was out of reach when the home region of t was promoted, and has not copied
+// that region's catalog since.
+func MissedPromotion(ctx context.Context, s *tier5.Stores, t tier5.Topology) (bool, error) {
+	var copied position
+	var attended int64
+	err := errors.Join(readNote(ctx, s, positionNote, &copied), readNote(ctx, s, attendedNote, &attended))
+	return t.Home != s.Region && attended < t.Epoch && !copied.in(t), err
+}
+
+// noteAttendance lets the reachable regions go on serving through the promotion.
+func (p Promotion) noteAttendance(ctx context.Context, epoch int64) error {
+	for _, s := range p.Regions {
+		missed, err := MissedPromotion(ctx, s, p.Topology)
+		if err == nil && !missed && p.Execute {
+			err = writeNote(ctx, s, attendedNote, epoch)
+		}
+		if err != nil {
+			return fmt.Errorf("region %s: %w", s.Region, err)
+		}
+	}
+	return nil
+}
+
 // Dropped describes the changes that a former home region had accepted and the new one never received. It names no
 // users, because erasures do not change it.
 type Dropped struct {

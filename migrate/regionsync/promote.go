@@ -69,6 +69,9 @@ func (p Promotion) Run(ctx context.Context) (Promoted, error) {
 		return out, likes.Errorf(likes.ErrInvalid, "the home region, %s, is out of reach; nothing was changed; "+
 			"run this without --execute to see what would be lost, and add --lost to accept that", out.From)
 	}
+	if err := p.noteAttendance(ctx, next.Epoch); err != nil {
+		return out, err
+	}
 	if err := p.publish(ctx, next); err != nil {
 		return out, err
 	}

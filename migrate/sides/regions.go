@@ -10,6 +10,7 @@ import (
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
 	"likectl/pkg/mirror"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -96,7 +97,7 @@ func (t *Tier) regionsMove(own config.Config, r *migrate.Record) migrate.Move {
 				return nil, fmt.Errorf("%w; if it is lost for good, run `likectl regions leave %s`", err, name)
 			}
 			defer release()
-			status, err := migrate.Control{Registry: s.Databases[0].(migrate.Registry)}.Do(ctx, migrate.Request{Action: migrate.ActionStatus}) //nolint:forcetypeassert // the Postgres store implements this interface
+			status, err := migrate.Control{Registry: sqlstore.SharedOf(s.Databases[0])}.Do(ctx, migrate.Request{Action: migrate.ActionStatus})
 			return status.Instances, err
 		},
 	}

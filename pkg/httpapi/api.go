@@ -90,6 +90,11 @@ type Config struct {
 	Writer *rules.Writer
 	// Deferrer stores a like for later if its text ids cannot be resolved. If Deferrer is nil, such a request gets 503.
 	Deferrer Deferrer
+	// MergeTargets maps each given item that was merged to the item that has its likes, or to the zero Item while they
+	// are being moved. It may be nil.
+	MergeTargets func(context.Context, []likes.Item) (map[likes.Item]likes.Item, error)
+	// CheckCatalog returns an error while the stored items, blocks and follows must not be used. It may be nil.
+	CheckCatalog func(context.Context) error
 	// LateRegions returns the regions from which replication is delayed, for the Like-Late-Regions header. It may be nil.
 	LateRegions func() string
 	// ByTime lists the latest likers from an index. If it is nil, all likers are scanned.
@@ -367,6 +372,11 @@ func (a *API) run(ctx context.Context, c *call, rt *route) error {
 	}
 	if refused != nil {
 		return refused
+	}
+	if a.cfg.CheckCatalog != nil {
+		if err := a.cfg.CheckCatalog(ctx); err != nil {
+			return err
+		}
 	}
 	if rt.input != noBody {
 		if err := c.readInput(rt.input); err != nil {

@@ -35,15 +35,15 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 		if r.Err != nil {
 			return r.Err
 		}
+		if r.Outcome == likes.Accepted {
+			c.status = http.StatusAccepted
+		}
 		if w.unseen {
-			c.out = appendUnseen(c.out, counter)
+			c.out = appendUnseen(c.out, counter, r.Outcome)
 			return nil
 		}
 		if !w.deferred { // a deferred write has no version that a read could wait for
 			c.version(r.Version)
-		}
-		if r.Outcome == likes.Accepted {
-			c.status = http.StatusAccepted
 		}
 		m.Edge.Counter = counter // the route decides whether the response says "liked" or "saved"
 		c.out = a.appendResult(c.out, m, r, !w.countsHidden)
@@ -52,9 +52,9 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 }
 
 // appendUnseen appends the response to an unlike of an item that the user may not see.
-func appendUnseen(b []byte, counter likes.Counter) []byte {
+func appendUnseen(b []byte, counter likes.Counter, o likes.Outcome) []byte {
 	w := wordsOf(counter)
-	b = appendString(append(b, `{"status":`...), w.undid)
+	b = appendString(append(b, `{"status":`...), w.status(likes.Clear, o))
 	return append(appendBool(append(b, ','), w.now, false), '}')
 }
 
@@ -103,7 +103,7 @@ func (a *API) batch(ctx context.Context, c *call) error {
 		case r.Err != nil:
 			b = appendEntryError(b, r.Err)
 		case ws[i].unseen:
-			b = appendUnseen(b, ms[i].Edge.Counter)
+			b = appendUnseen(b, ms[i].Edge.Counter, r.Outcome)
 		default:
 			b = a.appendResult(b, ms[i], r, !ws[i].countsHidden)
 		}

@@ -1,9 +1,7 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
-	"errors"
 
 	"likectl/pkg/abuse"
 	"likectl/pkg/admission"
@@ -36,6 +34,7 @@ func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch
 	c.refuseOwn(ctx, ws)
 	c.checkAbuse(ctx, ws, device, batch)
 	c.limitNewItems(ctx, ws)
+	c.followMerges(ctx, ws)
 	c.skipUnknownItems(ctx, ws)
 	c.createIDs(ctx, ws) // last, so that a refused write stores nothing
 	c.apply(ctx, ws)
@@ -44,7 +43,7 @@ func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch
 		ws[0].result = likes.Result{Err: err}
 	}
 	c.api.addStartingTotalsToResults(ctx, ws)
-	concealUnseen(ws)
+	c.concealUnseen(ws)
 }
 
 // writeOne is like [call.write], for a single mutation.
@@ -139,36 +138,6 @@ func (c *call) enforce(w *write, d visibility.Decision) {
 		w.unseen = true
 	default:
 		w.result.Err = likes.ErrNotFound
-	}
-}
-
-// skipUnknownItems drops each unseen unlike whose item has no stored text id, and therefore no likes. It bypasses the
-// cache, because another instance may just have stored the id.
-func (c *call) skipUnknownItems(ctx context.Context, ws []write) {
-	var unknown []*write
-	var items []likes.Item
-	for i := range ws {
-		if w := &ws[i]; w.unseen && c.isNewItem(w.Edge.Item) {
-			unknown, items = append(unknown, w), append(items, w.Edge.Item)
-		}
-	}
-	if len(items) == 0 {
-		return
-	}
-	err := c.resolve(ctx, ids.Fresh, nil, items)
-	for i, w := range unknown {
-		if w.Edge.Item = items[i]; c.isNewItem(items[i]) {
-			w.result.Err = cmp.Or(err, likes.ErrNotFound)
-		}
-	}
-}
-
-// concealUnseen gives the same result to all unseen unlikes that leave no like behind.
-func concealUnseen(ws []write) {
-	for i := range ws {
-		if err := ws[i].result.Err; ws[i].unseen && (err == nil || errors.Is(err, likes.ErrNotFound) || errors.Is(err, likes.ErrErased)) {
-			ws[i].result = likes.Result{}
-		}
 	}
 }
 

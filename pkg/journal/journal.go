@@ -31,6 +31,10 @@ const perKind = 262139
 // All means that any key may have changed.
 const All Bucket = -1
 
+// AllUsers means that any user's blocks and follows may have changed. It replaces the bucket of an erased user, which
+// would give away a small id. Earlier releases read it as [All].
+const AllUsers Bucket = -2
+
 // OfItem returns the bucket of an item's row.
 func OfItem(item likes.Item) Bucket { return bucket(int64(item.ID)) }
 
@@ -84,7 +88,14 @@ func (f *Follower) Touch(buckets ...Bucket) {
 	revision := f.stamp().revision + 1
 	f.revision.Store(revision)
 	for _, b := range buckets {
-		f.changed[max(b+1, 0)].Store(revision)
+		if b != AllUsers {
+			f.changed[max(b+1, 0)].Store(revision)
+		}
+	}
+	if slices.Contains(buckets, AllUsers) {
+		for user := range likes.UserID(perKind) {
+			f.changed[OfUser(user)+1].Store(revision)
+		}
 	}
 }
 

@@ -2,7 +2,7 @@
 //
 //   - On each item, a user has at most one vote per exclusive group of counters. The latest vote wins.
 //   - An erased user's shares do not count ([Shares]). The stores themselves refuse that user's edges.
-//   - An imported row for a merged item goes to the item that took its place.
+//   - An imported row for a merged item or user goes to the one that took its place.
 //
 // The API and imports write through a [Writer]. Restores, migrations and the spool do not,
 // because they copy operations that have already passed through a Writer.
@@ -26,6 +26,9 @@ type Writer struct {
 	// item to the item that now holds its likes. Setting Merged requires Edges.
 	Merged func(context.Context, []likes.Item) (map[likes.Item][]likes.Item, error)
 	Edges  Edges
+	// MergedUsers maps each given user who was merged to the user who now has their likes. That user also has their
+	// tombstones, so a repeated import changes nothing.
+	MergedUsers func(context.Context, []likes.UserID) (map[likes.UserID]likes.UserID, error)
 }
 
 // Edges reads stored edges; store.Edges documents the methods.
@@ -39,7 +42,7 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	if !slices.ContainsFunc(ms, w.concerns) || likes.CheckApply(len(ms)) != nil {
 		return w.Next(ctx, ms)
 	}
-	merged, err := w.mergedItems(ctx, ms)
+	merged, targets, err := w.mergedIDs(ctx, ms)
 	if err != nil {
 		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 	}
@@ -47,6 +50,9 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	results, first, all := make([]likes.Result, len(ms)), make([]int, len(ms)+1), make([]likes.Mutation, 0, len(ms))
 	now := time.Now()
 	for i, m := range ms {
+		if into := targets[m.Edge.User]; into != 0 && isReplay(m) {
+			m.Edge.User = into
+		}
 		path, postdated := merged[m.Edge.Item], w.Edges != nil && m.LikedAt.After(now)
 		if isReplay(m) && (path != nil || postdated) {
 			all, results[i].Err = w.appendChecked(ctx, all, m, path, postdated)
@@ -78,17 +84,21 @@ func (w *Writer) concerns(m likes.Mutation) bool {
 
 func isReplay(m likes.Mutation) bool { return m.Fixed != 0 && m.Op != likes.Add }
 
-func (w *Writer) mergedItems(ctx context.Context, ms []likes.Mutation) (merged map[likes.Item][]likes.Item, err error) {
+func (w *Writer) mergedIDs(ctx context.Context, ms []likes.Mutation) (merged map[likes.Item][]likes.Item, targets map[likes.UserID]likes.UserID, err error) {
 	var items []likes.Item
+	var users []likes.UserID
 	for _, m := range ms {
 		if isReplay(m) {
-			items = append(items, m.Edge.Item)
+			items, users = append(items, m.Edge.Item), append(users, m.Edge.User)
 		}
 	}
 	if w.Merged != nil && len(items) > 0 {
 		merged, err = w.Merged(ctx, items)
 	}
-	return merged, err
+	if w.MergedUsers != nil && len(users) > 0 && err == nil {
+		targets, err = w.MergedUsers(ctx, users)
+	}
+	return merged, targets, err
 }
 
 // appendChecked appends a replay that its clock alone cannot order, unless the stored edges show that it is outdated.

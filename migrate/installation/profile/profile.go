@@ -15,6 +15,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	stored "likectl/pkg/store/profile"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
 	"likectl/tiers"
@@ -77,10 +78,21 @@ func (d *Databases) RecordProfile(ctx context.Context) error {
 	if _ = os.Remove(TextUsersMarker(d.Config)); d.Stores.Engine == tiers.Postgres && d.Config.IDs.Text().Users {
 		_ = os.WriteFile(TextUsersMarker(d.Config), nil, 0o600) // the folder may be read-only
 	}
+	if err := d.syncViews(ctx, d.Config.IDs.Text()); err != nil {
+		return err
+	}
 	return d.EditProfile(ctx, func(p *Profile) {
 		// A tier without a log keeps the topic, which may still have unapplied records.
 		*p = Profile{d.Config.Tier, cmp.Or(sides.Of(d.Config).Topic, p.Topic), d.Config.RegionNames(), d.Config.IDs.Text(), d.Config.Counters, PolicyOf(d.Config)}
 	})
+}
+
+// syncViews creates the SQL views, at the tiers whose first database has all likes.
+func (d *Databases) syncViews(ctx context.Context, text ids.Text) error {
+	if d.Config.Needs().Log {
+		return nil
+	}
+	return sqlstore.Of(d.Stores.Databases[0]).SyncViews(ctx, text)
 }
 
 // Profile returns the store's profile. For a store of an earlier release, which has none, it

@@ -61,6 +61,9 @@ func (p Profile) Complete(cfg config.Config) config.Config {
 // RecordRules records the rules under which a command fills the store. Once a server has recorded its rules, a
 // command can only add to them.
 func (d *Databases) RecordRules(ctx context.Context, text ids.Text, counters stored.Counters, policy stored.Policy) error {
+	if err := d.syncViews(ctx, text); err != nil {
+		return err
+	}
 	return stored.Edit(ctx, d.Tables()[0], func(p *stored.Profile) {
 		if p.IDs = text; p.Tier == 0 {
 			p.Counters, p.Policy = counters.Or(p.Counters), policy.Or(p.Policy)

@@ -54,9 +54,6 @@ var all = []derived{
 		name: "the filters, estimates and rate limits", prefixes: []string{"f:", "hll:", "l:"},
 		anonymous: "they have only hashes",
 	}, {
-		name: "the journal", tables: []string{"likectl_journal"},
-		anonymous: "it has only hash buckets",
-	}, {
 		name: "the change feed", tables: []string{"change_outbox", "change_held", "change_pages", "change_jobs"}, migrates: true,
 		erase: (*Region).eraseInFeed, search: (*Region).searchFeed, reset: (*Region).removeFeed, uses: (*Region).itemsInFeed, collect: (*Region).voidEvents,
 	}, {
@@ -66,6 +63,10 @@ var all = []derived{
 	}, {
 		name: "the rows for other regions and stores", tables: []string{"likectl_changes"},
 		erase: (*Region).awaitFollowers,
+	}, {
+		// It is last, so that most instances have read the exact buckets by then.
+		name: "the journal", tables: []string{"likectl_journal"},
+		erase: (*Region).eraseInJournal,
 	},
 }
 

@@ -22,6 +22,7 @@ type Database interface {
 	Progress(ctx context.Context, topic string) ([]store.Progress, error)
 	WalkUser(ctx context.Context, user likes.UserID, visit func([]likes.Edge) error) error
 	MarkDirty(ctx context.Context, keys []store.CellKey) error
+	EraseInJournal(ctx context.Context, user likes.UserID) error
 	EraseDirty(ctx context.Context, user likes.UserID, evict func([]likes.Edge) error) error
 }
 
@@ -88,6 +89,11 @@ func (r *Region) redoOf(ctx context.Context, db Database, user likes.UserID) (he
 		}
 	}
 	return held, err
+}
+
+// eraseInJournal needs only the first database, which has the blocks and follows.
+func (r *Region) eraseInJournal(ctx context.Context, user likes.UserID) error {
+	return r.Databases[0].EraseInJournal(ctx, user)
 }
 
 // awaitFollowers checks that the deletions of the user's rows have been copied.

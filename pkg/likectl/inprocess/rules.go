@@ -82,6 +82,9 @@ func (w *wiring) recordRules(ctx context.Context) (err error) {
 	if err == nil {
 		err = w.Store.RegisterItemTypes(ctx, w.types)
 	}
+	if err == nil {
+		err = w.Store.SyncViews(ctx, w.profile.IDs)
+	}
 	if errors.As(err, new(interface{ ExitCode() int })) { // a mistake in the settings; see package usage
 		return likes.Errorf(likes.ErrInvalid, "%w", err)
 	} else if err != nil {

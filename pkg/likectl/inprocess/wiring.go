@@ -123,7 +123,7 @@ func (w *wiring) startFeed(ctx context.Context) error {
 
 func (w *wiring) startErasures(ctx context.Context) error {
 	receipts, err := erase.NewLocal(w.http.Writer.UserMerges(w.Store), erase.ReceiptConfig{
-		Secret: w.Secret, Store: w.Engine, Copies: w.eraser,
+		Secret: w.Secret, Store: w.Engine, Copies: copies{w.eraser, w.Store},
 		LogRetention:    cmp.Or(w.profile.Policy.LogRetention, defaults.LogRetention),
 		BackupRetention: cmp.Or(w.profile.Policy.BackupRetention, defaults.BackupRetention),
 	})
@@ -154,6 +154,7 @@ func (w *wiring) startAPI(context.Context) (err error) {
 	c.Rates = httpapi.RatesOf(limiters, w.options.TrustedProxies, nil)
 	databases := func() tables.Databases { return tables.Databases{Stores: []tables.Store{w.Store.Tables()}} }
 	c.Followed = followed.Finder{Databases: databases, Edges: w.Store, Catalog: w.Store}.Find
+	c.MergeTargets = catalog{w.Store}.merges().Targets
 	c.Draining = func() bool { return w.stopped.Load() != nil }
 	c.Catalog, c.ByTime, c.Health, c.Limits, c.Logger = catalog{w.Store}, w.ByTime, httpapi.NewHealth(w.log, nil), httpapi.DefaultLimits(), w.log
 	if w.api, err = httpapi.New(*c); err == nil {
@@ -162,10 +163,26 @@ func (w *wiring) startAPI(context.Context) (err error) {
 	return err
 }
 
-// catalog keeps batches from reviving merged items.
+// copies erases users in the change feed and the journal.
+type copies struct {
+	changes.Eraser
+	store backend.Store
+}
+
+func (c copies) Erase(ctx context.Context, user likes.UserID) error {
+	if err := c.Eraser.Erase(ctx, user); err != nil {
+		return err
+	}
+	return c.store.EraseInJournal(ctx, user)
+}
+
+// catalog keeps batches from undoing merges.
 type catalog struct{ backend.Store }
 
 func (c catalog) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
-	merges := itemmerge.Stores{Catalog: c.Store, Records: &itemmerge.Records{Databases: []tables.Store{c.Tables()}}}
-	return merges.WriteCatalog(ctx, c.Store, b)
+	return c.merges().WriteCatalog(ctx, c.Store, b)
+}
+
+func (c catalog) merges() itemmerge.Stores {
+	return itemmerge.Stores{Catalog: c.Store, Records: &itemmerge.Records{Databases: []tables.Store{c.Tables()}}}
 }

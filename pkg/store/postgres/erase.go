@@ -80,6 +80,8 @@ update erasures set edges = edges + $2, tombstones = tombstones + $3, relations 
 	// finishLock is the key of the advisory lock that keeps an erasure from finishing while copied rows are written.
 	finishLock = "hashtextextended('likectl finish erasure', 0)"
 
+	recordMergeSQL = "insert into user_merges values ($1::uuid, $2::bigint) on conflict do nothing"
+
 	finishErasureSQL = `
 update erasures set finished_at = clock_timestamp(), user_id = null, into_id = null where user_hash = $1::uuid`
 )
@@ -159,6 +161,11 @@ func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, set
 		empty = !rest.Any()
 		if err != nil || !empty || !settled {
 			return err
+		}
+		if e.Into != 0 && !s.divided.Load() { // only the first database has the records
+			if _, err := tx.Exec(ctx, recordMergeSQL, hash, e.Into); err != nil {
+				return err
+			}
 		}
 		if _, err := tx.Exec(ctx, finishErasureSQL, hash); err != nil {
 			return err

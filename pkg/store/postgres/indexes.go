@@ -98,30 +98,37 @@ func IndexByItem(ctx context.Context, dsn string) (made bool, err error) {
 		if err := on.QueryRow(ctx, indexedSQL(itemIndexes...)+" and to_regclass('edges_by_user') is null").Scan(&complete); err != nil || complete {
 			return err
 		}
-		// A build cannot run in a transaction, and a pooler rules out session locks. A second connection therefore
-		// holds the lock. It keeps no snapshot, for which the build would wait.
-		guard, err := connectTo(ctx, dsn)
-		if err != nil {
-			return err
-		}
-		defer func() {
-			_, _ = guard.Exec(ctx, "rollback") // closing would release the lock only a moment later
-			_ = guard.Close(context.WithoutCancel(ctx))
-		}()
-		locked, err := texts(ctx, guard.PgConn(), `begin isolation level read committed; set local idle_in_transaction_session_timeout = 0;`+
-			guard.path.scope()+`select pg_try_advisory_xact_lock(hashtextextended('likectl indexes ' || current_schema(), 0))`)
-		if err != nil || locked[0] != "t" {
-			return err
-		}
-		for _, x := range itemIndexes {
-			if _, err := x.build(ctx, on); err != nil {
-				return err
+		return withIndexLock(ctx, dsn, func() error {
+			for _, x := range itemIndexes {
+				if _, err := x.build(ctx, on); err != nil {
+					return err
+				}
 			}
-		}
-		made = true
-		return dropOldIndex(ctx, on)
+			made = true
+			return dropOldIndex(ctx, on)
+		})
 	})
 	return made, err
+}
+
+// withIndexLock calls build, unless another process is building indexes.
+func withIndexLock(ctx context.Context, dsn string, build func() error) error {
+	// A build cannot run in a transaction, and a pooler rules out session locks. A second connection therefore
+	// holds the lock. It keeps no snapshot, for which the build would wait.
+	guard, err := connectTo(ctx, dsn)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		_, _ = guard.Exec(ctx, "rollback") // closing would release the lock only a moment later
+		_ = guard.Close(context.WithoutCancel(ctx))
+	}()
+	locked, err := texts(ctx, guard.PgConn(), `begin isolation level read committed; set local idle_in_transaction_session_timeout = 0;`+
+		guard.path.scope()+`select pg_try_advisory_xact_lock(hashtextextended('likectl indexes ' || current_schema(), 0))`)
+	if err != nil || locked[0] != "t" {
+		return err
+	}
+	return build()
 }
 
 // dropOldIndex needs the table to itself for an instant, since a partitioned index cannot be dropped concurrently.

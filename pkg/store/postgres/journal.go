@@ -5,7 +5,10 @@ import (
 	"errors"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"likectl/pkg/journal"
+	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
@@ -98,4 +101,12 @@ func (r *journalReader) trim(ctx context.Context) {
 	if removed < trimRows {
 		r.trimTo, r.trimAt = r.last, time.Now().Add(journalKept)
 	}
+}
+
+// EraseInJournal replaces a user's bucket by [journal.AllUsers].
+func (s *Store) EraseInJournal(ctx context.Context, user likes.UserID) error {
+	return s.transact(ctx, "erase a user in the journal", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, "select likectl_journal_erase($1::int)", int32(journal.OfUser(user)))
+		return err
+	})
 }

@@ -70,6 +70,20 @@ func partition(ctx context.Context, on session, n int) (done bool, err error) {
 	return true, nil
 }
 
+// swapEdgesSQL points likectl_likes at the new table before it drops the old one, so that dependent views survive.
+const swapEdgesSQL = `
+do $$
+declare
+	query text := pg_get_viewdef(to_regclass('likectl_likes'));
+begin
+	alter table edges rename to edges_undivided;
+	alter table edges_divided rename to edges;
+	if query is not null then
+		execute 'create or replace view likectl_likes as ' || query;
+	end if;
+	drop table edges_undivided;
+end $$`
+
 // partitionSQL replaces the empty table with a partitioned one that has the
 // same columns and primary key. The fillfactor (see the first migration) is set on
 // the partitions.
@@ -77,8 +91,7 @@ func partitionSQL(n int) []string {
 	all := make([]string, 0, n+6)
 	all = append(all,
 		"create table edges_divided (like edges including all excluding indexes) partition by hash (user_id)",
-		"drop table edges",
-		"alter table edges_divided rename to edges",
+		swapEdgesSQL,
 		"alter table edges add primary key (counter, item_type, item_id, user_id)")
 	for i := range n {
 		all = append(all, fmt.Sprintf(

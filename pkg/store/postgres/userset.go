@@ -10,11 +10,13 @@ import (
 
 const (
 	userSetStatement = "likectl_user_set"
-	// The ORDER BY clause makes the planner use the index of edges by user.
+	// The ORDER BY clause makes the planner use the index of edges by user. A user without edges gives a row only
+	// if erased, with nulls for the edge.
 	userSetSQL = `
-select e.*, n from unnest($1::bigint[]) with ordinality as w(u, n) cross join lateral (
+select e.*, n from unnest($1::bigint[], $5::uuid[]) with ordinality as w(u, hash, n) left join lateral (
 	select item_type, item_id, liked, clock, liked_at, counter from edges
-	where user_id = w.u and counter between $2::smallint and $3::smallint order by item_type, item_id desc limit $4::bigint) e`
+	where user_id = w.u and counter between $2::smallint and $3::smallint order by item_type, item_id desc limit $4::bigint) e on true
+where e.liked is not null or (select true from erasures where user_hash = w.hash)`
 )
 
 var _ store.UserSets = (*Store)(nil)
@@ -22,30 +24,35 @@ var _ store.UserSets = (*Store)(nil)
 // UserSet implements [store.UserSets].
 func (s *Store) UserSet(ctx context.Context, c likes.Counter, user likes.UserID, limit int) ([]store.SlotEdge, error) {
 	var out [1][]store.SlotEdge
-	err := s.userEdges(ctx, c, c, []likes.UserID{user}, limit, out[:])
+	err := s.userEdges(ctx, c, c, []likes.UserID{user}, limit, out[:], make([]bool, 1))
 	return out[0], err
 }
 
 // UserEdges implements [store.SetSource].
 func (s *Store) UserEdges(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error) {
 	var out [1][]store.SlotEdge
-	err := s.userEdges(ctx, 0, math.MaxInt16, []likes.UserID{user}, limit, out[:])
+	err := s.userEdges(ctx, 0, math.MaxInt16, []likes.UserID{user}, limit, out[:], make([]bool, 1))
 	return out[0], err
 }
 
-// UsersEdges is UserEdges for several users, with one statement.
-func (s *Store) UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge) error {
-	return s.userEdges(ctx, 0, math.MaxInt16, users, limit, out)
+// UsersEdges is UserEdges for several users, with one statement. It also reports which users without edges are erased.
+func (s *Store) UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error {
+	return s.userEdges(ctx, 0, math.MaxInt16, users, limit, out, erased)
 }
 
-func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, users []likes.UserID, limit int, out [][]store.SlotEdge) error {
+func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error {
 	clear(out)
 	return s.read(ctx, "read a user's edges", userSetStatement, func(p *params) {
 		p.int8s(len(users), func(i int) int64 { return int64(users[i]) })
 		p.int2(int16(first))
 		p.int2(int16(last))
 		p.int8(int64(limit))
+		p.uuids(len(users), func(i int) [16]byte { return s.hash(users[i]) })
 	}, func(row [][]byte) {
+		if row[0] == nil {
+			erased[bigint(row[6])-1] = true
+			return
+		}
 		i, item := bigint(row[6])-1, likes.Item{Type: likes.ItemType(smallint(row[0])), ID: likes.ItemID(bigint(row[1]))}
 		out[i] = append(out[i], store.SlotEdge{
 			Edge:     likes.Edge{Counter: likes.Counter(smallint(row[5])), Item: item, User: users[i]},

@@ -66,6 +66,11 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 		if err := w.exec(ctx, eraseName, 1); err != nil {
 			return err
 		}
+		if e.Into != 0 {
+			if err := w.insertRows(ctx, tables.UserMerges, []tables.Row{{Bytes: string(hash[:]), N: [9]int64{0, int64(e.Into)}}}, "IGNORE"); err != nil {
+				return err
+			}
+		}
 		e.Finished, e.Into = time.UnixMicro(time.Now().UnixMicro()).UTC(), 0
 		w.bind(e.Finished.UnixMicro())
 		w.bindBytes(hash[:])

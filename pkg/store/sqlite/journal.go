@@ -5,6 +5,7 @@ import (
 	"database/sql/driver"
 
 	"likectl/pkg/journal"
+	"likectl/pkg/likes"
 )
 
 const selectJournal statement = "SELECT revision, bucket FROM likectl_journal WHERE revision > ? ORDER BY revision"
@@ -29,4 +30,17 @@ func (s *Store) FollowJournal() journal.Reader {
 		last = end
 		return buckets, nil
 	}
+}
+
+// EraseInJournal replaces a user's bucket by [journal.AllUsers].
+func (s *Store) EraseInJournal(ctx context.Context, user likes.UserID) error {
+	found := false
+	err := s.write(ctx, "erase a user in the journal", func(ctx context.Context, w *conn) error {
+		w.bind(int64(journal.AllUsers), int64(journal.OfUser(user)))
+		return w.query(ctx, "UPDATE likectl_journal SET bucket = ? WHERE bucket = ? RETURNING 1", 1, func([]driver.Value) { found = true })
+	})
+	if found {
+		s.emptyWAL(ctx)
+	}
+	return err
 }

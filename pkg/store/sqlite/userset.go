@@ -24,6 +24,16 @@ func (s *Store) UserEdges(ctx context.Context, user likes.UserID, limit int) ([]
 	return s.userEdges(ctx, 0, math.MaxInt16, user, limit)
 }
 
+// UsersEdges is UserEdges for several users. It also reports which users without edges are erased.
+func (s *Store) UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) (err error) {
+	for i := 0; err == nil && i < len(users); i++ {
+		if out[i], err = s.UserEdges(ctx, users[i], limit); err == nil && len(out[i]) == 0 {
+			_, erased[i], err = s.Erasure(ctx, users[i])
+		}
+	}
+	return err
+}
+
 func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, user likes.UserID, limit int) (all []store.SlotEdge, err error) {
 	err = s.read(ctx, "read a user's edges", func(r *conn) error {
 		r.bind(int64(user), int64(first), int64(last), int64(limit))

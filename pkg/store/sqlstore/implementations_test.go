@@ -7,7 +7,7 @@ import (
 )
 
 var (
-	_ Database = (*postgres.Store)(nil)
+	_ Shared   = (*postgres.Store)(nil)
 	_ Database = (*sqlite.Store)(nil)
 	_ Joined   = (*clusters.Store)(nil)
 )

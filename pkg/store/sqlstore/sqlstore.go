@@ -8,14 +8,14 @@ import (
 	"context"
 
 	"likectl/pkg/ids"
-	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
+	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/registry"
 	"likectl/pkg/visibility"
 )
 
@@ -32,17 +32,16 @@ type Joined interface {
 // Database is one Postgres or SQLite database.
 type Database interface {
 	Joined
+	clusters.Member
 	store.Ledger
 	store.EventLedger
 	store.CountLedger
 	store.UserSets
 	store.Sampler
-	journal.Store
 	listing.ByTime
 	outbox.Store
 	outbox.ListReader
 
-	Tables() tables.Store
 	ScanEdges(ctx context.Context, after likes.Edge, limit int) (rs []store.SlotEdge, next likes.Edge, err error)
 	DropEdges(context.Context) error
 	DropEdgeCounts(context.Context) error
@@ -50,8 +49,22 @@ type Database interface {
 	DeleteItemMerge(ctx context.Context, from likes.Item) error
 	WalkUser(ctx context.Context, user likes.UserID, visit func([]likes.Edge) error) error
 	MarkDirty(ctx context.Context, keys []store.CellKey) error
+	EraseInJournal(ctx context.Context, user likes.UserID) error
+	UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error
+	SyncViews(ctx context.Context, text ids.Text) error
 	EraseDirty(ctx context.Context, user likes.UserID, evict func([]likes.Edge) error) error
 }
+
+// Shared is a database that several processes use. Only Postgres implements it.
+type Shared interface {
+	Database
+	registry.Registry
+	slots.Database
+	store.SlotMaps
+}
+
+// SharedOf is like [Of], and panics unless db is the Postgres store, or embeds it.
+func SharedOf(db any) Shared { return db.(Shared) } //nolint:forcetypeassert // see implementations_test.go
 
 // Of returns all methods of a database. It panics unless db is one of the SQL stores, or embeds one.
 func Of(db store.CountLedger) Database { return db.(Database) } //nolint:forcetypeassert // see implementations_test.go

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/ids"
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
@@ -66,8 +67,12 @@ type Cached interface {
 	store.People
 	store.Ledger
 	store.DirtyLog
+	store.Catalog
+	journal.Store
 	WalkUser(ctx context.Context, user likes.UserID, visit func([]likes.Edge) error) error
 	MarkDirty(ctx context.Context, keys []store.CellKey) error
+	EraseInJournal(ctx context.Context, user likes.UserID) error
+	UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error
 	EraseDirty(ctx context.Context, user likes.UserID, evict func([]likes.Edge) error) error
 }
 
@@ -106,4 +111,27 @@ func RunErasedKeys(t *testing.T, s Cached) {
 	rows, err := s.Dirty(ctx, 0, 10)
 	require.NoError(t, err)
 	require.Equal(t, [][]likes.Edge{{of(0, 1)}, {of(0, 2)}, {of(0, 3), of(2, 3)}}, tables.Map(rows, func(d store.Dirty) []likes.Edge { return d.Keys }))
+
+	sets, erased := make([][]store.SlotEdge, 3), make([]bool, 3)
+	require.NoError(t, s.UsersEdges(ctx, []likes.UserID{3, 2, 1}, 10, sets, erased))
+	require.Equal(t, []bool{false, false, true}, erased)
+	require.Equal(t, []int{0, 2, 0}, tables.Map(sets, func(set []store.SlotEdge) int { return len(set) }))
+	erasedInJournal(t, s)
+}
+
+// erasedInJournal checks that a reader which missed an erased bucket drops the user's cached rows, and keeps its items.
+func erasedInJournal(t *testing.T, s Cached) {
+	ctx, read, follower := t.Context(), s.FollowJournal(), journal.New()
+	require.NoError(t, follower.Poll(ctx, read))
+	cached := follower.View().Stamp
+	_, err := s.PutBlock(ctx, store.Block{Blocker: 5, Blocked: 6}, true)
+	require.NoError(t, err)
+	require.NoError(t, s.EraseInJournal(ctx, 5))
+	buckets, err := read(ctx)
+	require.NoError(t, err)
+	require.ElementsMatch(t, []journal.Bucket{journal.AllUsers, journal.OfUser(6)}, buckets)
+	follower.Touch(buckets...)
+	now := follower.View()
+	require.False(t, now.Unchanged(cached, journal.OfUser(5)))
+	require.True(t, now.Unchanged(cached, journal.OfItem(likes.Item{Type: 1, ID: 5})))
 }

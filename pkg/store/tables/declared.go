@@ -50,6 +50,9 @@ var (
 	TopDays = Declare(Table{Name: "top_days", Regions: Configured, Keys: 4, Columns: []Column{
 		col("counter", Small), itemType, itemID, col("day", Int), col("count", Int),
 	}})
+
+	// Each region records a merge when it finishes its own part.
+	UserMerges = Declare(Table{Name: "user_merges", Regions: Seeded, Keys: 1, Columns: []Column{col("user_hash", UUID), user("into_id", Int)}})
 )
 
 // Local returns the names of the tables that belong to one database, and are never copied or backed up.

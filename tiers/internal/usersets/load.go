@@ -3,6 +3,7 @@ package usersets
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"sync"
 	"time"
 
@@ -54,16 +55,19 @@ type Edges struct {
 	Err error
 }
 
-// Read reads the users' edges from one database through its circuit breaker, with one statement if it can.
+// Read reads the users' edges from one database through its circuit breaker, with one statement if it can. The
+// result for an erased user without edges is ErrErased.
 func Read(ctx context.Context, db store.UserEdges, guard func(context.Context, func(context.Context) error) error, users []likes.UserID, limit int) []Edges {
 	out := make([]Edges, len(users))
 	if several, ok := db.(interface {
-		UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge) error
-	}); ok && len(users) > 1 {
-		found := make([][]store.SlotEdge, len(users))
-		err := guard(ctx, func(ctx context.Context) error { return several.UsersEdges(ctx, users, limit, found) })
+		UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error
+	}); ok {
+		found, erased := make([][]store.SlotEdge, len(users)), make([]bool, len(users))
+		err := guard(ctx, func(ctx context.Context) error { return several.UsersEdges(ctx, users, limit, found, erased) })
 		for i := range out {
-			out[i] = Edges{found[i], err}
+			if out[i] = (Edges{found[i], err}); erased[i] {
+				out[i].Err = likes.ErasedError(users[i])
+			}
 		}
 		return out
 	}
@@ -113,6 +117,8 @@ func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 				c.large.Add(users[i], struct{}{})
 			} else if found.Err == nil {
 				out[i] = encode(wants[i].generation, "", found.All)
+			} else if errors.Is(found.Err, likes.ErrErased) { // the lease's key names the user
+				_ = c.Drop(ctx, users[i:i+1]) // on failure, the lease expires
 			}
 		}
 	}

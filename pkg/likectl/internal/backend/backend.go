@@ -11,6 +11,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/journal"
 	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
@@ -33,6 +34,9 @@ type Store interface {
 	journal.Store
 	visibility.Relations
 	visibility.RowSource
+
+	EraseInJournal(ctx context.Context, user likes.UserID) error
+	SyncViews(ctx context.Context, text ids.Text) error
 }
 
 // Backend is an open database.
