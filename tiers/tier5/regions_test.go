@@ -121,6 +121,7 @@ func story(t *testing.T, f *fleet) {
 	merged := mergeBeforeTheMirror(t, f)
 	f.startMirror(t)
 	step("merges wait for the mirror", merged)
+	step("a retraction reaches all regions", f.checkRetraction)
 	step("a region that has joined has what was there before", func(t *testing.T) {
 		require.NoError(t, converge(t.Context()))
 		counts(t, 3, likes.Likes, oldItem, f.regions...)
