@@ -94,6 +94,20 @@ func TestCounts_AreKeptUntil(t *testing.T) {
 	}
 }
 
+func TestCounts_DoNotOutliveTheirGenerationOrEpoch(t *testing.T) {
+	onWatched(t, func(t *testing.T, w *watched) {
+		w.Truth(post, seven, time.Now())
+		w.pollAfter(time.Minute)
+		w.generation++
+		require.Empty(t, w.served(likes.Likes), "also before the next poll")
+		w.generation--
+		later := seven
+		later.Epoch++
+		w.Truth(store.Key{Counter: likes.Views, Item: post.Item}, later, time.Now())
+		require.Empty(t, w.served(likes.Likes), "a record has one epoch")
+	})
+}
+
 func TestCounts_KeepAnyNumberOfCountersAndNeverAWrongValue(t *testing.T) {
 	for _, factor := range []int64{1, -1 << 50} {
 		onWatched(t, func(t *testing.T, w *watched) {
