@@ -63,9 +63,9 @@ test("the demo has emoji, votes, views and the best by score", async ({ browser,
   const server = await serve(["--demo"], text);
   const [one, two] = [await visit(browser, server, 1), await visit(browser, server, 2)];
   const button = (page: Page, name: string, n: number) => page.getByRole("button", { name }).nth(n);
-  await button(one, "Celebrate", 0).click();
-  await expect(button(two, "Celebrate", 0)).toHaveAccessibleName("Celebrate 1");
-  await expect(two.locator("#changes")).toContainText("visitor 1 gave 🎉 to “Counts are live”");
+  await button(one, "Love", 0).click();
+  await expect(button(two, "Love", 0)).toHaveAccessibleName("Love 1");
+  await expect(two.locator("#changes")).toContainText("visitor 1 gave 😍 to “Counts are live”");
   await button(one, "Upvote", 1).click();
   for (const page of [one, two]) await button(page, "Upvote", 0).click();
   await expect(two.locator("#best li")).toHaveText(["Counts are live (2)", "Click as fast as you can (1)"]);

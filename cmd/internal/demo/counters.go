@@ -13,9 +13,9 @@ import (
 func Configure(cfg config.Config) config.Config {
 	if cfg.Demo && len(cfg.Counters) == 0 && cfg.Postgres.DSN == "" && len(cfg.Postgres.Clusters) == 0 {
 		cfg.Counters = config.Counters{
-			"demo-party": {ID: 57, Kind: "set"},
-			"demo-up":    {ID: 58, Kind: "set", Group: "demo-score", Weight: 1},
-			"demo-down":  {ID: 59, Kind: "set", Group: "demo-score", Weight: -1},
+			"demo-love": {ID: 57, Kind: "set"},
+			"demo-up":   {ID: 58, Kind: "set", Group: "demo-score", Weight: 1},
+			"demo-down": {ID: 59, Kind: "set", Group: "demo-score", Weight: -1},
 		}
 		cfg.Counters.Declare()
 	}
@@ -25,7 +25,7 @@ func Configure(cfg config.Config) config.Config {
 type button struct{ Counter, Label, Text string }
 
 var ownButtons = map[string]button{
-	"demo-party": {"demo-party", "Celebrate", "🎉"}, "demo-up": {"demo-up", "Upvote", "▲"}, "demo-down": {"demo-down", "Downvote", "▼"},
+	"demo-love": {"demo-love", "Love", "😍"}, "demo-up": {"demo-up", "Upvote", "▲"}, "demo-down": {"demo-down", "Downvote", "▼"},
 }
 
 // maxButtons keeps the page within the number of counters that one request may read.
