@@ -86,6 +86,8 @@ type Control struct {
 	Registry Registry
 	// Current is the tier that serves requests if the service has never been migrated.
 	Current Side
+	// Home names the home region, if that is not the region of the Registry.
+	Home string
 	// Plan finds the route from the serving tier to the requested tier, and checks the backends along that route. It changes
 	// nothing.
 	Plan func(ctx context.Context, from Side, q Request) (*Plan, error)
@@ -114,6 +116,8 @@ func (c Control) Do(ctx context.Context, q Request) (Status, error) {
 		err = c.evict(ctx, &s, q)
 	case begins && !r.Active():
 		return c.begin(ctx, s, q)
+	case c.Home != "" && r.Active() && r.Repartitions():
+		return s, refuse("the home region leads this migration; use --region %s, or --admin with an instance there", c.Home)
 	default:
 		err = update(ctx, c.Registry, func(r *Record) error {
 			if err := r.applyRequest(q); err != nil || q.Execute {

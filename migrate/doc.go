@@ -25,7 +25,7 @@
 //
 // Instances are at most one step apart. A rollback takes the same steps backwards. It ends with the step "aborting",
 // which closes the target. A migration across several tiers is a sequence of such moves, called a route. Moves that
-// involve tier 5 take the same steps without a standby: see [Record.Open].
+// add or remove regions take the same steps without a standby: see [Record.Open].
 //
 // # Invariants
 //

@@ -76,7 +76,11 @@ func (d *driver) retryUntilDone(ctx context.Context, work func() error) {
 // step does the work of the current step, and then enters the next step. It does nothing if the goal has been reached.
 func (d *driver) step(ctx context.Context) error {
 	r, back := d.r, d.r.Goal == RolledBack
+	if err := d.job.Await(ctx, func() (string, error) { return d.leadRegions(ctx, r) }); err != nil {
+		return err
+	}
 	if r.Arrived() {
+		d.job.stopWaiting(ctx)
 		return nil
 	}
 	if err := d.job.Await(ctx, func() (string, error) { return d.blocker(ctx) }); err != nil {
@@ -117,6 +121,9 @@ func (d *driver) step(ctx context.Context) error {
 		return d.enterIfOK(ctx, d.drain(ctx, Source), Closing)
 	default:
 		if err := d.move.Retire(ctx, d.job, r.Serving().Other()); err != nil {
+			return err
+		}
+		if err := d.endInRegions(ctx); err != nil {
 			return err
 		}
 		return d.save(ctx, (*Record).endMove)

@@ -188,6 +188,13 @@ func (j *Job) AwaitBacklog(ctx context.Context, name string, size func() (int64,
 	})
 }
 
+// stopWaiting removes the last reason of [Job.Await] from the status.
+func (j *Job) stopWaiting(ctx context.Context) {
+	if j.Record.Repartitions() {
+		_ = j.change(ctx, func(r *Record) { r.Progress = Progress{} }) // a failed save affects only the status output
+	}
+}
+
 // Lag records how many changes are waiting to be forwarded. Only [Move.Feed] calls it, from one goroutine.
 func (j *Job) Lag(ctx context.Context, changes int64) {
 	if changes == j.lag && !j.lagSaved.IsZero() || time.Since(j.lagSaved) < reportEvery {

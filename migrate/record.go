@@ -135,6 +135,8 @@ type Record struct {
 	// latest, which is when the last move ended.
 	EarlierGenerations []int     `json:"earlier_generations,omitempty"`
 	Ended              time.Time `json:"ended,omitzero"`
+	// Copied is the topology's epoch and the home region's Sequence at which that region last set this record's step.
+	Copied [2]int64 `json:"copied,omitzero"`
 
 	Progress Progress `json:"progress"`
 	// Lag is the number of changes that [Move.Feed] has not forwarded yet.

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// A move to, from or within tier 5 changes only the set of regions. Its source and target have the same stores, log and cache
+// A move to, from or within tier 5 changes either the topic (see lockstep.go) or only the set of regions.
+// In the second case, its source and target have the same stores, log and cache
 // in the home region, so instances open one tier instead of two.
 
 // RegionTier is the tier that each region of tier 5 runs.
@@ -22,9 +23,11 @@ func (s Side) RegionsBeyond(o Side) []string {
 	return slices.DeleteFunc(s.RegionNames(), func(name string) bool { return name == s.Region || slices.Contains(o.RegionNames(), name) })
 }
 
-func changesRegions(a, b Side) bool { return a.Needs().Regions || b.Needs().Regions }
+func changesRegions(a, b Side) bool {
+	return (a.Needs().Regions || b.Needs().Regions) && !repartitions(a, b)
+}
 
-// ChangesRegions reports whether the current move's source or target is tier 5.
+// ChangesRegions reports whether the current move's source or target is tier 5, unless it only changes the topic.
 func (r *Record) ChangesRegions() bool {
 	return r.Exists() && changesRegions(r.Side(Source), r.Side(Target))
 }

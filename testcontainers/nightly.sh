@@ -26,15 +26,16 @@ shard_simulations() { LIKECTL_RUNS=500 long -run '^Test(Split)?Simulation$' $(pa
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
 shard_tiers() { long -skip "$simulations|ThreeSecuredNodes" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
 shard_cassandra() { long -run ThreeSecuredNodes ./tiers/tier4; }
-shard_regions() { long -skip 'Flink|Datacenters|Failover' ./tiers/tier5; }
+shard_regions() { long -skip 'Flink|Datacenters|Failover|Growing' ./tiers/tier5; }
 shard_datacenters() { long -run Datacenters ./tiers/tier5; }
 shard_failover() { long -run Failover ./tiers/tier5; }
+shard_growing() { long -run Growing ./tiers/tier5; }
 shard_flink() { testcontainers/images/setup.sh likectl/flink:2.2 && long -run Flink ./tiers/tier5; }
 shard_stores() { long ./pkg/store/... ./testcontainers/...; }
 shard_ids() { long -run TestTextIDsConform ./cmd/app; }
 shard_walk() { long -run '^TestWalk' ./cmd/likectl; }
 shard_commands() { long -skip 'TestTextIDsConform|^TestWalk(WithSlotMoves)?$' $(go list ./... | grep -E '^likectl/(cmd|pkg)(/|$)' | grep -v /pkg/store); }
-shard_growth() { long -run 'WorkIsDivided|NeitherAStart|SlotsMove|TwoTopics' ./tiers/tier4 ./tiers/internal/splitledger; }
+shard_growth() { long -run 'WorkIsDivided|BatchesShrink|NeitherAStart|SlotsMove|TwoTopics' ./tiers/tier4 ./tiers/internal/splitledger; }
 shard_migrate() { long ./migrate/...; }
 shard_million() {
   LIKECTL_TEST_EVENTS=1000000 long -run TestImportEqualsRecount ./benchmarks/recount &&

@@ -135,7 +135,8 @@ func (r regionalIDs) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (
 // Region returns the stores for cross-region work.
 func (s Stores) Region(cfg config.Config) *tier5.Stores {
 	r := &tier5.Stores{
-		Region: cfg.Region, Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Slots: s.Ledgers("").Slots, All: s.All, Registers: s.Registers, Log: s.Log,
+		Region: cfg.Region, Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Slots: s.Ledgers("").Slots, Follow: s.Follow,
+		All: s.All, Registers: s.Registers, Log: s.Log,
 	}
 	for _, db := range s.Databases {
 		r.Databases = append(r.Databases, sqlstore.Of(db))
@@ -145,7 +146,7 @@ func (s Stores) Region(cfg config.Config) *tier5.Stores {
 		for i, db := range s.Databases {
 			ledgers[i] = splitledger.New(db, splitledger.Config{Topic: r.Topic, Layout: r.Layout, Registers: s.Registers})
 		}
-		applied, err := splitledger.Join(s.All, ledgers, r.Slots, s.Log).Flush(ctx)
+		applied, err := splitledger.Join(s.All, ledgers, s.Ledgers("").Slots, s.Log).Flush(ctx)
 		for _, l := range ledgers {
 			err = errors.Join(err, l.Close(ctx))
 		}

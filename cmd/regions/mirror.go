@@ -33,9 +33,19 @@ already mirrored records before they cross the link.`,
 	cmd.MarkFlagsMutuallyExclusive("from", "dir")
 	cmd.MarkFlagsMutuallyExclusive("to", "dir")
 	tasks := cmd.Flags().Int("tasks", 1, fmt.Sprintf("tasks of each flow; heartbeats and probes cover up to %d", mirror.ProbePartitions))
+	target := cmd.Flags().String("target", "", "also mirror the topic of this configuration `FILE`, during a migration to more partitions")
 	cmd.RunE = requireRealRegions(cfg, func(cmd *cobra.Command, _ []string) error {
 		mesh, names := cfg.Mesh(), cfg.RegionNames()
 		mesh.From, mesh.To, mesh.Tasks = *from, *to, *tasks
+		if *target != "" {
+			next, err := config.Load(*target, nil)
+			if err != nil {
+				return cli.Usagef("--target: %w", err)
+			} else if next.Kafka.Topic == cfg.Kafka.Topic {
+				return cli.Usagef("-c and --target both name the topic %s; give the present configuration with -c, and the new one with --target", cfg.Kafka.Topic)
+			}
+			mesh.NextTopic = next.Kafka.Topic
+		}
 		switch {
 		case *from != "" && !slices.Contains(names, *from):
 			return cli.Usagef("--from: %q is not one of %v", *from, names)

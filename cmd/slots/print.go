@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
@@ -194,8 +195,14 @@ func Move(ctx context.Context, w, talk io.Writer, open open, o Options) error {
 			return err
 		}
 		want := slots.Want{Slots: o.Slots, Target: to}
+		if err := installation.CheckRegions(ctx, m, o.Config); err != nil {
+			return err
+		}
 		if o.DryRun {
 			return plan(ctx, w, m, &now, want, o)
+		}
+		if err := installation.RecordForRegions(ctx, m, o.Config); err != nil {
+			return err
 		}
 		m.Say = func(p slots.Phase, r *slots.Record) {
 			_, _ = fmt.Fprintf(talk, "slots %s from database %d to %d: %s\n", short(r.Slots), r.Source, r.Target, doing[p]) // progress output is best effort

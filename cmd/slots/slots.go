@@ -56,6 +56,7 @@ append new databases at the end.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for the databases and the log")
+	cmd.PersistentFlags().String("region", "", "at tier 5: the region to work in")
 	cmd.AddCommand(newListCmd(installation.OpenSlots), newMoveCmd(installation.OpenSlots), newSpreadCmd(installation.OpenSlots), newCleanCmd(installation.OpenSlots))
 	return cmd
 }

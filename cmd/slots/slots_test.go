@@ -4,11 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -16,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/cmd/cli"
-	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/slots"
@@ -186,15 +181,6 @@ func TestSpreadItemsFollowTheirSlots(t *testing.T) {
 	require.JSONEq(t, `{"moves":[{"slots":"149","source":0,"target":1}],"rows":1}`, run(Spread, Options{Output: cli.JSON}, 1, bySlot))
 	run(Move, Options{To: "0"}, 0, bySlot)
 	run(Move, Options{To: "1"}, 1, bySlot)
-	unused := httptest.NewServer(nil)
-	defer unused.Close()
-	region := fmt.Sprintf("postgres: [%q, %q], redis: [%[3]q], kafka: [%[3]q], cassandra: [%[3]q]", s.dsns[0], s.dsns[1], unused.Listener.Addr())
-	file := filepath.Join(t.TempDir(), "tier5.yaml")
-	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "tier: 5\nkafka: {topic: likes}\ndata: %q\nregion: us\nregions: [{name: us, keyspace: us, %s}]", t.TempDir(), region), 0o600))
-	cfg, err := config.Load(file, nil)
-	require.NoError(t, err)
-	_, err = installation.OpenTier(ctx, cfg, installation.Options{})
-	require.ErrorContains(t, err, "slots spread --undo", "regions would miss the spread items")
 	require.Contains(t, run(Spread, Options{Undo: true}, 0, inFirst), inFirst)
 
 	require.NoError(t, s.dbs[0].Tables().SetNote(ctx, "profile", `{"tier":5,"regions":["us","eu"]}`))

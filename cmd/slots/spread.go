@@ -29,7 +29,7 @@ func newSpreadCmd(open open) *cobra.Command {
 on, likectl slots move takes them along. Blocks and follows stay in the first database.
 
 Requests continue throughout, even if the command is killed. Run it again to finish, or go
-back with --undo. Tier 5 needs all items and text ids in the first database.`,
+back with --undo. At tier 5 it changes the region that --region names.`,
 		Example: `  likectl slots spread -c configs/tier4.yaml --dry-run
   likectl slots spread -c configs/tier4.yaml
   likectl slots spread -c configs/tier4.yaml --undo`,
@@ -85,6 +85,9 @@ func Spread(ctx context.Context, w, talk io.Writer, open open, o Options) error 
 		}
 		summary := fmt.Sprintf("dry run: nothing was changed; items and text ids are %s", itemsState(&l, l.Home))
 		if m.CopiedItems = reportItems(talk); !o.DryRun {
+			if err := installation.RecordForRegions(ctx, m, o.Config); err != nil {
+				return err
+			}
 			if result.Rows, err = m.Spread(ctx, !o.Undo); err != nil {
 				return err
 			}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"likectl/migrate"
@@ -106,8 +107,23 @@ func (a *Regions) reach(ctx context.Context, name string) error {
 	return nil
 }
 
-// Whole returns the stores of a region, after opening its log and its edge store.
+// Whole returns the stores of a region, after opening its log and its edge store. It fails unless the configured topic
+// is the region's only one.
 func (a *Regions) Whole(ctx context.Context, name string) (*tier5.Stores, error) {
+	if t := a.reached[name]; t != nil && !a.cfg.Embedded {
+		switch r, err := migrate.Load(ctx, t.Registry()); {
+		case err != nil:
+			return nil, err
+		case r.Active() && r.Repartitions():
+			return nil, usage.Errorf("the regions are changing their topic; finish that migration or roll it back first")
+		case slices.Contains(r.Retired, a.cfg.Kafka.Topic):
+			return nil, usage.Errorf("the service no longer uses topic %s; repeat this with -c %s", a.cfg.Kafka.Topic, r.Side(r.Serving()).File)
+		}
+	}
+	return a.addStores(ctx, name)
+}
+
+func (a *Regions) addStores(ctx context.Context, name string) (*tier5.Stores, error) {
 	t := a.reached[name]
 	if t == nil {
 		return nil, cmp.Or(a.failed[name], usage.Errorf("%q is not one of the regions %v", name, a.Regions))
@@ -176,7 +192,7 @@ func (a *Regions) Promote(ctx context.Context, name string, lost, execute bool) 
 	if !a.Has(name) {
 		return out, usage.Errorf("%q is not one of the regions %v; nothing was changed", name, a.Regions)
 	}
-	if p.Home, err = a.Whole(ctx, name); err != nil {
+	if p.Home, err = a.addStores(ctx, name); err != nil {
 		return out, err
 	}
 	if joined, err := regionsync.HasJoined(ctx, p.Home); !joined || err != nil {

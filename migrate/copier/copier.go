@@ -20,7 +20,10 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"likectl/pkg/retry"
+	"likectl/pkg/shard"
 	"likectl/pkg/store/tables"
 )
 
@@ -43,7 +46,7 @@ func (c *Copier) Stop(ctx context.Context) error { return c.From.Unfollow(ctx, c
 
 // Drain copies all changes that were committed before the call, and returns how many it copied.
 func (c *Copier) Drain(ctx context.Context) (copied int, err error) {
-	for n := tables.Page; n == tables.Page && err == nil; copied += n {
+	for n := tables.Page; n >= tables.Page && err == nil; copied += n {
 		n, err = c.copyChanges(ctx)
 	}
 	return copied, err
@@ -61,14 +64,49 @@ func (c *Copier) Run(ctx context.Context, every time.Duration) error {
 	}
 }
 
-// copyChanges copies a page of changes in one transaction.
+// divided is a source that consists of several databases.
+type divided interface {
+	// ChangePages returns the first page of changes of each database.
+	ChangePages(ctx context.Context, follower string) ([][]tables.Change, error)
+}
+
+func (c *Copier) changePages(ctx context.Context) ([][]tables.Change, error) {
+	if source, ok := c.From.(divided); ok {
+		return source.ChangePages(ctx, c.Name)
+	}
+	page, err := c.From.Changes(ctx, c.Name, 0, tables.Page)
+	return [][]tables.Change{page}, err
+}
+
+// copyChanges copies a page of changes from each of the source's databases, with one worker for each. The work is divided
+// by slot and not by database, because two databases may have changes of a row that has just moved.
 func (c *Copier) copyChanges(ctx context.Context) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	changes, err := c.From.Changes(ctx, c.Name, 0, tables.Page)
-	if err != nil || len(changes) == 0 {
+	pages, err := c.changePages(ctx)
+	if err != nil {
 		return 0, err
 	}
+	changes, shares := slices.Concat(pages...), map[int][]tables.Change{}
+	for _, change := range changes {
+		worker := 0
+		if slices.Contains(tables.Spreadable(), change.Table) {
+			worker = shard.Slot(tables.SlotItem(change.Table, change.Key)) % len(pages)
+		}
+		shares[worker] = append(shares[worker], change)
+	}
+	var workers errgroup.Group
+	for _, share := range shares {
+		workers.Go(func() error { return c.copyRows(ctx, share) })
+	}
+	if err := workers.Wait(); err != nil {
+		return 0, err
+	}
+	return len(changes), nil
+}
+
+// copyRows copies the changed rows with one write, and acknowledges the changes.
+func (c *Copier) copyRows(ctx context.Context, changes []tables.Change) error {
 	ids, keys := make([]int64, len(changes)), map[*tables.Table][]tables.Row{}
 	for i, change := range changes {
 		ids[i], keys[change.Table] = change.ID, append(keys[change.Table], change.Key)
@@ -79,7 +117,7 @@ func (c *Copier) copyChanges(ctx context.Context) (int, error) {
 		changed = slices.Compact(changed)
 		rows, err := tables.ByKey(ctx, c.From, t, changed)
 		if err != nil {
-			return 0, err
+			return err
 		}
 		b := tables.Batch{Table: t}
 		for _, key := range changed {
@@ -88,9 +126,9 @@ func (c *Copier) copyChanges(ctx context.Context) (int, error) {
 		batches = append(batches, b)
 	}
 	if err := c.To.Write(ctx, batches...); err != nil {
-		return 0, err
+		return err
 	}
-	return len(changes), c.From.Acknowledge(ctx, c.Name, ids)
+	return c.From.Acknowledge(ctx, c.Name, ids)
 }
 
 // Estimate returns about how many rows the source's tables have.

@@ -35,6 +35,17 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		}
 		defer release()
 	}
+	for _, p := range t.Stores.Regions.Peers() {
+		there, err := p.Open(ctx)
+		if err != nil {
+			return sum, err
+		}
+		release, err := there.HoldSlots(ctx)
+		if err != nil {
+			return sum, usage.Mark(err)
+		}
+		defer release()
+	}
 	c := collect.Collector{Options: o, Names: t.Stores.SpreadRows(), Dictionary: ids.Config{Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide}}
 	c.Copies = allCopies{t}
 	add := func(_ config.Config, region *tier5.Stores) (int64, error) {

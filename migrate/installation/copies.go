@@ -115,6 +115,7 @@ func (t *Tier) copiesIn(s *tier5.Stores) *copies.Region {
 		r.Topic = s.Topic
 	}
 	if regions := t.Stores.Regions; regions != nil && regions.View().Home == s.Region {
+		r.Followed = s.CatalogTables()
 		for _, name := range regions.View().Regions {
 			if name != s.Region {
 				r.Followers = append(r.Followers, tier5.FollowerName(name))

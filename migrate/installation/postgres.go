@@ -68,10 +68,7 @@ func (t *Tier) checkLayout(ctx context.Context) (err error) {
 	if l.Version == 0 && t.Stores.Answered() {
 		l, err = tables.LayoutOf(ctx, t.shared.Tables())
 	}
-	switch {
-	case l.InUse() && t.Config.Needs().Regions:
-		return usage.Errorf("tier 5 needs all items and text ids in the first database; nothing was changed; run `likectl slots spread --undo` first")
-	case l.Home.Clusters() > len(t.Postgres):
+	if l.Home.Clusters() > len(t.Postgres) {
 		return usage.Errorf("items and text ids are in %d databases: give a configuration that lists them all; nothing was changed", l.Home.Clusters())
 	}
 	return err

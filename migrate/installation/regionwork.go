@@ -45,6 +45,10 @@ func (t *Tier) workBetweenRegions(ctx context.Context, v *tier5.View, metrics *t
 			Own: t.Region(), Peers: v.Peers, Home: v.HomePeer, Probes: t.probes, Monitor: monitor, Publisher: t.Publisher(),
 			Erasures: t.LocalErasures, EraseRate: t.Config.Erase.MaxRate, Leads: t.Leads, Metrics: metrics, Log: t.log,
 		}
+		w.Standby = func() bool {
+			r := t.Migration()
+			return r.Active() && r.Repartitions() && r.Side(r.Serving()).Topic != t.Config.Kafka.Topic
+		}
 		w.Publisher.Changes = &t.Changes
 		all.Go(func() { w.Run(ctx) })
 	}

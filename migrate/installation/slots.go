@@ -7,23 +7,25 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/placement"
 	"likectl/pkg/slots"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
+	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
 	"likectl/tiers/tier5"
 )
 
 // OpenSlots returns a slot mover and the names of the configured databases. It also opens Kafka if log is true.
 func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover, names []string, closeAll func(context.Context) error, err error) {
+	if len(cfg.Regions) > 0 && cfg.Region == "" {
+		return nil, nil, nil, usage.Errorf("each region has its own slots; name one of %v with --region", cfg.RegionNames())
+	}
 	if !cfg.Needs().Log || cfg.Postgres.DSN == "" {
 		return nil, nil, nil, usage.Errorf("slots exist only from tier 3 on: pass the configuration of the service, as in -c configs/tier3.yaml")
-	}
-	if log && cfg.Needs().Regions {
-		return nil, nil, nil, usage.Errorf("slots cannot be moved at tier 5; nothing was changed; join a region with more databases, and let this one leave")
 	}
 	t, m := newTier(cfg, Options{}), &slots.Mover{Topic: cfg.Kafka.Topic, Stripes: cfg.Layout().Stripes}
 	defer func() { _, err = t.OrClose(ctx, err) }()
@@ -69,20 +71,70 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 	return m, names, t.Close, nil
 }
 
-// CheckSpread fails if items and text ids cannot be spread over the databases: during a migration, at tier 5,
+// CheckSpread fails if items and text ids cannot be spread over the databases: during a migration,
 // or while an instance of an older release runs.
 func CheckSpread(ctx context.Context, m *slots.Mover, cfg config.Config) error {
 	first := sqlstore.SharedOf(m.First)
-	r, err1 := migrate.Load(ctx, first)
-	p, err2 := profile.Read(ctx, first.Tables())
-	regions, err3 := tier5.ReadTopology(ctx, first.Tables())
-	switch err := errors.Join(err1, err2, err3); {
+	r, err := migrate.Load(ctx, first)
+	switch {
 	case err != nil:
 		return err
 	case r.Active():
 		return usage.Errorf("items cannot be spread during a migration; nothing was changed; finish it or roll it back first")
-	case cfg.Needs().Regions || len(p.Regions) > 0 || len(regions.Regions) > 1:
-		return usage.Errorf("items cannot be spread at tier 5, whose regions copy them from the first database; nothing was changed")
 	}
-	return usage.Mark(migrate.RequireGrowth(ctx, first))
+	if err := migrate.RequireGrowth(ctx, first); err != nil {
+		return usage.Mark(err)
+	}
+	return CheckRegions(ctx, m, cfg)
+}
+
+// CheckRegions fails unless the instances of all regions could follow a new move of slots or items in this region. A
+// move that has begun needs no other region.
+func CheckRegions(ctx context.Context, m *slots.Mover, cfg config.Config) error {
+	first := sqlstore.SharedOf(m.First)
+	pending, err1 := m.Pending(ctx)
+	p, err2 := profile.Read(ctx, first.Tables())
+	topology, err3 := tier5.ReadTopology(ctx, first.Tables())
+	switch err := errors.Join(err1, err2, err3); {
+	case err != nil || pending != nil:
+		return err
+	case !cfg.Needs().Regions && (len(p.Regions) > 0 || len(topology.Regions) > 1):
+		return usage.Errorf("these databases are one region of tier 5; give the configuration that lists all regions; nothing was changed")
+	case !cfg.Needs().Regions:
+		return nil
+	case !topology.Has(cfg.Region):
+		return usage.Errorf("region %s has not served with this version of likectl; start its instances first; nothing was changed", cfg.Region)
+	}
+	for _, name := range topology.Regions {
+		other, err := sides.Region(cfg, topology, name)
+		if err != nil {
+			return usage.Errorf("%v; nothing was changed", err)
+		}
+		t, err := OpenStores(ctx, other, sides.Databases, nil)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(migrate.RequireReady(ctx, t.Registry(), cfg.Regions[cfg.RegionNumber()]), t.Close(ctx)); err != nil {
+			return usage.Mark(fmt.Errorf("region %s: %w", name, err))
+		}
+	}
+	return nil
+}
+
+// RecordForRegions makes every database of a home region record the changes of its items for the other regions. Call it
+// before items move, because those regions may not have used a new database yet.
+func RecordForRegions(ctx context.Context, m *slots.Mover, cfg config.Config) error {
+	if !cfg.Needs().Regions {
+		return nil
+	}
+	all := slots.CatalogOf(m.Databases)
+	topology, err := tier5.ReadTopology(ctx, all[0])
+	for _, name := range topology.Regions {
+		for _, db := range all[1:] {
+			if err == nil && topology.Home == cfg.Region && name != cfg.Region {
+				err = db.Follow(ctx, tier5.FollowerName(name), tables.Spreadable())
+			}
+		}
+	}
+	return err
 }

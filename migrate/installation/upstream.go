@@ -119,10 +119,10 @@ func (t *Tier) sumOverPeers(ctx context.Context, f func(config.Config, *tier5.St
 }
 
 // closedEverywhere returns a stage that waits until all other regions reject writes to a merged user or item.
-func (t *Tier) closedEverywhere(closed func(context.Context, tier5.Database) (bool, error)) stage {
+func (t *Tier) closedEverywhere(closed func(context.Context, *tier5.Stores) (bool, error)) stage {
 	return stage{"the regions that have yet to learn of the merge", func(ctx context.Context, _ time.Time) (int64, error) {
 		return t.sumOverPeers(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
-			if is, err := closed(ctx, there.Databases[0]); !is {
+			if is, err := closed(ctx, there); !is {
 				return 1, err
 			}
 			return 0, nil
@@ -139,8 +139,8 @@ func inFlight(d time.Duration) stage {
 
 // userBacklog implements [tiers.Stores.Upstream].
 func (t *Tier) userBacklog(user likes.UserID) func(context.Context) (int64, error) {
-	announced := t.closedEverywhere(func(ctx context.Context, db tier5.Database) (bool, error) {
-		_, known, err := db.Erasure(ctx, user)
+	announced := t.closedEverywhere(func(ctx context.Context, there *tier5.Stores) (bool, error) {
+		_, known, err := there.Databases[0].Erasure(ctx, user)
 		return known, err
 	})
 	all := &stages{append([]stage{announced, inFlight(t.Config.HTTP.RequestTimeout)}, t.upstream(true)...), time.Now()}
@@ -155,8 +155,8 @@ func (t *Tier) userBacklog(user likes.UserID) func(context.Context) (int64, erro
 
 // drainItem implements [itemmerge.Stores.Drain].
 func (t *Tier) drainItem(ctx context.Context, item likes.Item, settle time.Duration) error {
-	deleted := t.closedEverywhere(func(ctx context.Context, db tier5.Database) (bool, error) {
-		rows, err := db.Tables().Get(ctx, tables.Items, []tables.Row{{N: [9]int64{int64(item.Type), int64(item.ID)}}})
+	deleted := t.closedEverywhere(func(ctx context.Context, there *tier5.Stores) (bool, error) {
+		rows, err := there.CatalogTables().Get(ctx, tables.Items, []tables.Row{{N: [9]int64{int64(item.Type), int64(item.ID)}}})
 		return len(rows) > 0 && rows[0].N[tables.Items.Index("state")] == int64(visibility.Deleted), err
 	})
 	return inOrder(ctx, awaitStages(deleted, inFlight(settle)), awaitStages(t.upstream(true)...))

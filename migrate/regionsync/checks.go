@@ -90,8 +90,8 @@ func (p pair) erasures() ranges.Work {
 // catalog compares a table with the home region's.
 func (p pair) catalog(t *tables.Table) ranges.Work {
 	differences := func(ctx context.Context, keys []tables.Row) (tables.Batch, error) {
-		source, err1 := tables.ByKey(ctx, p.from.Tables(), t, keys)
-		target, err2 := tables.ByKey(ctx, p.to.Tables(), t, keys)
+		source, err1 := tables.ByKey(ctx, p.from.CatalogTables(), t, keys)
+		target, err2 := tables.ByKey(ctx, p.to.CatalogTables(), t, keys)
 		b := tables.Batch{Table: t}
 		for _, key := range slices.SortedFunc(slices.Values(tables.Map(keys, t.Key)), t.Compare) {
 			if want, has := source[key], target[key]; want != has && (want == nil || has == nil || *want != *has) {
@@ -114,7 +114,7 @@ func (p pair) catalog(t *tables.Table) ranges.Work {
 			n := min(len(keys), scanPage)
 			b, err := differences(ctx, keys[:n])
 			if keys = slices.Concat(b.Put, b.Delete, keys[n:]); err == nil {
-				err = replica{p.to.Tables(), p.from, p.topology}.Write(ctx, b)
+				err = replicaOf(p.to, p.from, p.topology).Write(ctx, b)
 			}
 			if err != nil {
 				return err
@@ -122,9 +122,9 @@ func (p pair) catalog(t *tables.Table) ranges.Work {
 		}
 		return nil
 	}
-	return s.settling(ranges.Keyed(t.Name, []ranges.Sample{ranges.SampleOf(p.from.Tables(), t)}, func(ctx context.Context, k ranges.Keys, sum *ranges.Totals) (*tables.Row, error) {
+	return s.settling(ranges.Keyed(t.Name, []ranges.Sample{ranges.SampleOf(p.from.CatalogTables(), t)}, func(ctx context.Context, k ranges.Keys, sum *ranges.Totals) (*tables.Row, error) {
 		var keys []tables.Row
-		n, next, err := tables.Diff(ctx, t.Pages(p.from.Tables(), k.Last, tables.Page), t.Pages(p.to.Tables(), k.Last, tables.Page), t, k.After, func(source, target *tables.Row) {
+		n, next, err := tables.Diff(ctx, t.Pages(p.from.CatalogTables(), k.Last, tables.Page), t.Pages(p.to.CatalogTables(), k.Last, tables.Page), t, k.After, func(source, target *tables.Row) {
 			keys = append(keys, *cmp.Or(source, target))
 		})
 		sum.Rows += int64(n)

@@ -133,7 +133,7 @@ func erasureKey(s *tier5.Stores, user likes.UserID) tables.Row {
 // walkUsers calls f with the users found in a region's edges, catalog and text ids. A user may appear more than once.
 func walkUsers(ctx context.Context, s *tier5.Stores, f func([]likes.UserID) error) error {
 	for _, column := range append(tables.Relations(), tables.Relation{Table: tables.TextIDs}) {
-		err := tables.Walk(ctx, s.Tables(), column.Table, func(rows []tables.Row) error {
+		err := tables.Walk(ctx, s.CatalogTables(), column.Table, func(rows []tables.Row) error {
 			return f(tables.Map(rows, func(r tables.Row) likes.UserID { return likes.UserID(r.N[column.Index]) }))
 		})
 		if err != nil {

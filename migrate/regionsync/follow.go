@@ -8,10 +8,8 @@ import (
 
 	"likectl/migrate/copier"
 	"likectl/pkg/erase"
-	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -33,49 +31,7 @@ func followedTables() []*tables.Table {
 
 // catalogCopier returns a copier that works only while the region's topology matches the given one.
 func catalogCopier(own, home *tier5.Stores, under tier5.Topology) *copier.Copier {
-	return &copier.Copier{Name: tier5.FollowerName(own.Region), From: home.Tables(), To: replica{own.Tables(), home, under}, Tables: followedTables()}
-}
-
-// replica is a region's copy of the catalog.
-type replica struct {
-	tables.Store
-	home  *tier5.Stores
-	under tier5.Topology
-}
-
-var errTopologyChanged = likes.Errorf(likes.ErrUnavailable, "the regions or their home have changed meanwhile")
-
-// Write writes the batches. It fails if the topology has changed, so that no process copies from a former home region.
-func (r replica) Write(ctx context.Context, batches ...tables.Batch) error {
-	for i := range batches {
-		batches[i].SkipErased = true
-		if err := r.keepLocalTextIDs(ctx, &batches[i]); err != nil {
-			return err
-		}
-	}
-	if !r.under.Exists() {
-		return r.Store.Write(ctx, batches...)
-	}
-	written, err := tables.WriteIf(ctx, r.Store, tier5.TopologyNote, r.under.Text(), batches...)
-	if err == nil && !written {
-		return errTopologyChanged
-	}
-	return err
-}
-
-// keepLocalTextIDs stops b from deleting text ids that exist only in this region, and copies those ids to the home region
-// instead. A former home region assigned the ids, and likes refer to them.
-//
-// Ids that the home region has really deleted are still deleted here. The rows in b.Delete show which case applies: a
-// real deletion has only the key column, whereas a comparison of the catalogs produces complete rows.
-func (r replica) keepLocalTextIDs(ctx context.Context, b *tables.Batch) error {
-	if b.Table != tables.TextIDs || len(b.Delete) == 0 || b.Delete[0] == b.Table.Key(b.Delete[0]) {
-		return nil
-	}
-	entries := tables.Map(b.Delete, func(row tables.Row) ids.Entry { return ids.Entry{Key: row.N[0], Digest: row.N[1], Text: row.Bytes} })
-	b.Delete = nil
-	_, err := sqlstore.Of(r.home.Databases[0]).AddNames(ctx, entries)
-	return err
+	return &copier.Copier{Name: tier5.FollowerName(own.Region), From: home.CatalogTables(), To: replicaOf(own, home, under), Tables: followedTables()}
 }
 
 // position records how current a region's copy of the catalog is. The region has all changes that the home region made up
@@ -161,11 +117,11 @@ func (f *follower) start(ctx context.Context, home *tier5.Stores) (err error) {
 	if f.topology.Epoch > 0 && !f.copied.in(f.topology) {
 		for _, name := range f.topology.Regions {
 			if name != home.Region { // this also creates the table that recordDropped reads
-				err = errors.Join(err, f.own.Tables().Unfollow(ctx, tier5.FollowerName(name)))
+				err = errors.Join(err, f.own.CatalogTables().Unfollow(ctx, tier5.FollowerName(name)))
 			}
 		}
 		if err = errors.Join(err, recordDropped(ctx, f.own, home, f.topology.Epoch)); err == nil {
-			err = f.own.Tables().Unfollow(ctx, tier5.FollowerName(home.Region))
+			err = f.own.CatalogTables().Unfollow(ctx, tier5.FollowerName(home.Region))
 		}
 	}
 	c := catalogCopier(f.own, home, f.topology)

@@ -86,7 +86,7 @@ func recordDropped(ctx context.Context, own, home *tier5.Stores, epoch int64) er
 func uncopiedKeys(ctx context.Context, s *tier5.Stores, region string) (map[*tables.Table]map[tables.Row]bool, error) {
 	keys := map[*tables.Table]map[tables.Row]bool{}
 	for after := int64(0); ; {
-		changes, err := s.Tables().Changes(ctx, tier5.FollowerName(region), after, tables.Page)
+		changes, err := s.CatalogTables().Changes(ctx, tier5.FollowerName(region), after, tables.Page)
 		if err != nil || len(changes) == 0 {
 			return keys, err
 		}
@@ -100,8 +100,8 @@ func uncopiedKeys(ctx context.Context, s *tier5.Stores, region string) (map[*tab
 }
 
 func (d *Dropped) addDifferent(ctx context.Context, own, home *tier5.Stores, t *tables.Table, keys []tables.Row) error {
-	ours, err1 := own.Tables().Get(ctx, t, keys)
-	theirs, err2 := home.Tables().Get(ctx, t, keys)
+	ours, err1 := own.CatalogTables().Get(ctx, t, keys)
+	theirs, err2 := home.CatalogTables().Get(ctx, t, keys)
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (d *Dropped) addDifferent(ctx context.Context, own, home *tier5.Stores, t *
 
 // nameIn returns the name that a table has for a number, or else the number.
 func nameIn(ctx context.Context, s *tier5.Stores, t *tables.Table, number int64) (string, error) {
-	rows, err := s.Tables().Get(ctx, t, []tables.Row{{N: [9]int64{number}}})
+	rows, err := s.CatalogTables().Get(ctx, t, []tables.Row{{N: [9]int64{number}}})
 	if len(rows) == 0 {
 		return fmt.Sprint(number), err
 	}

@@ -32,7 +32,7 @@ type Joined struct {
 // through the mirror, which copies the other regions' logs from the beginning. An operation that arrives both ways is
 // counted only once.
 func Join(ctx context.Context, own, home *tier5.Stores, progress func(rows int)) (j Joined, err error) {
-	err = resumable(ctx, own, "joining", progress, func(r ranges.Runner) (err error) {
+	err = resumable(ctx, []*tier5.Stores{own, home}, "joining", progress, func(r ranges.Runner) (err error) {
 		j, err = join(ctx, own, home, r)
 		return err
 	})
@@ -169,7 +169,7 @@ func Leave(ctx context.Context, home *tier5.Stores, region string) error {
 	if err != nil {
 		return err
 	}
-	return home.Tables().Unfollow(ctx, tier5.FollowerName(region))
+	return home.CatalogTables().Unfollow(ctx, tier5.FollowerName(region))
 }
 
 // CheckEmpty refuses a region that has data, except from an interrupted join.

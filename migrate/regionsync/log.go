@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"likectl/migrate"
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
+	"likectl/pkg/mirror"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/backlog"
@@ -51,4 +53,21 @@ func unapplied(ctx context.Context, s *tier5.Stores, ends []store.LogBounds) (le
 		left += backlog.Records(ends[p], applied[p])
 	}
 	return left, err
+}
+
+// AwaitMirrored waits until every region has received and applied the records that any of them has accepted so far.
+func AwaitMirrored(ctx context.Context, j *migrate.Job, regions []*tier5.Stores, retention time.Duration) error {
+	for _, p := range (Verification{Regions: regions}).pairs() {
+		d := mirror.Delivery{Origin: p.from.Region, From: p.from.Log, To: p.to.Log, Retention: retention}
+		err := await(ctx, j, func() (string, error) {
+			if left, err := d.Left(ctx); left == 0 || err != nil {
+				return "", err
+			}
+			return fmt.Sprintf("MirrorMaker has yet to deliver records of topic %s from %s to %s", p.from.Topic, p.from.Region, p.to.Region), nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return errors.Join(tables.Map(regions, func(s *tier5.Stores) error { return awaitApplied(ctx, s) })...)
 }

@@ -4,10 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/retry"
+	"likectl/pkg/shard"
+	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
 
@@ -39,6 +42,8 @@ type checkpoints struct {
 
 	Saved  time.Time
 	Ranges map[string]json.RawMessage
+	// Slots has each region's slot map. Ranges are defined by database, so a move of slots invalidates them.
+	Slots []shard.Map
 }
 
 func (c *checkpoints) Load(_ context.Context, name string, value any) error {
@@ -60,15 +65,23 @@ func (c *checkpoints) Update(ctx context.Context, name string, change func(json.
 	return writeNote(ctx, c.region, c.note, c)
 }
 
-// resumable runs a command's work and saves its checkpoints in the named note. It retries temporary errors for
-// as long as the work makes progress.
-func resumable(ctx context.Context, s *tier5.Stores, note string, progress func(rows int), work func(ranges.Runner) error) error {
+// resumable runs a command's work and saves its checkpoints in the named note of the first region. It retries temporary
+// errors for as long as the work makes progress. No slots move meanwhile.
+func resumable(ctx context.Context, regions []*tier5.Stores, note string, progress func(rows int), work func(ranges.Runner) error) error {
+	for _, s := range regions {
+		release, err := s.HoldSlots(ctx)
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
+	s, slots := regions[0], tables.Map(regions, func(s *tier5.Stores) shard.Map { return s.Slots })
 	c := &checkpoints{region: s, note: note}
 	if err := readNote(ctx, s, note, c); err != nil {
 		return err
 	}
-	if time.Since(c.Saved) > resumeWithin {
-		c.Ranges = map[string]json.RawMessage{}
+	if time.Since(c.Saved) > resumeWithin || !slices.Equal(c.Slots, slots) {
+		c.Ranges, c.Slots = map[string]json.RawMessage{}, slots
 	}
 	// Measure progress in rows. A saved checkpoint proves nothing, because every attempt saves one when it claims a range.
 	var rows, most int64

@@ -17,6 +17,8 @@ type Manual struct {
 	// File is the path of the target's configuration. Mesh returns the mirror flows between the target's regions.
 	File string
 	Mesh func() (mirror.Mesh, error)
+	// Present is the path of the source's configuration, if its topic differs and must be mirrored too.
+	Present string
 	// Instances lists the servers of a region.
 	Instances func(ctx context.Context, region string) ([]migrate.Member, error)
 }
@@ -52,19 +54,23 @@ func (m Manual) Mirror(ctx context.Context) (string, error) {
 		return "", err
 	}
 	var commands []string
+	files, instruction := m.File, "start a MirrorMaker for each flow that does not deliver yet:"
+	if m.Present != "" {
+		files, instruction = m.Present+" --target "+m.File, "restart the MirrorMaker of each of these flows, so that it copies both topics:"
+	}
 	for _, f := range mesh.Probe(ctx, 5*time.Second) {
 		if errors.Is(f.Err, mirror.ErrMisconfigured) {
 			return "", fmt.Errorf("mirror from %s to %s: %w", f.From, f.To, f.Err)
 		}
 		if f.Err != nil {
 			commands = append(commands, fmt.Sprintf("\n  likectl regions mirror-config -c %s --from %s --to %s > %[2]s.%[3]s.properties && connect-mirror-maker.sh %[2]s.%[3]s.properties",
-				m.File, f.From, f.To))
+				files, f.From, f.To))
 		}
 	}
 	if len(commands) == 0 {
 		return "", nil
 	}
-	return "start a MirrorMaker for each flow that does not deliver yet:" + strings.Join(commands, ""), nil
+	return instruction + strings.Join(commands, ""), nil
 }
 
 // Discard implements [Operator]. It does nothing, because a person has to delete the backends.

@@ -92,6 +92,11 @@ func (p Promotion) publish(ctx context.Context, t tier5.Topology) error {
 		if err == nil && now.After(t) {
 			err = fmt.Errorf("%s has been promoted meanwhile", now.Home)
 		}
+		for _, db := range s.Databases[1:] {
+			if err == nil {
+				err = storeTopology(ctx, db.Tables(), t)
+			}
+		}
 		if err != nil {
 			return fmt.Errorf("region %s: %w", s.Region, err)
 		}

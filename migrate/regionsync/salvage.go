@@ -24,14 +24,13 @@ func (p Promotion) salvage(ctx context.Context, from *tier5.Stores, out *Promote
 				b.Repair(keep, own)
 			}
 		}
-		_, err := tables.Sync(ctx, t.Pages(from.Tables(), nil, tables.Page), t.Pages(p.Home.Tables(), nil, tables.Page), t, merge, func(b tables.Batch) (err error) {
+		_, err := tables.Sync(ctx, t.Pages(from.CatalogTables(), nil, tables.Page), t.Pages(p.Home.CatalogTables(), nil, tables.Page), t, merge, func(b tables.Batch) (err error) {
 			b.Put, err = withoutErased(ctx, p.Home, t, b.Put)
 			changed := len(b.Put) + len(b.Delete)
 			if out.Rows += changed; err != nil || !p.Execute || changed == 0 {
 				return err
 			}
-			b.SkipErased = true
-			return p.Home.Tables().Write(ctx, b)
+			return replicaOf(p.Home, p.Home, tier5.Topology{}).Write(ctx, b)
 		})
 		if err != nil {
 			return err

@@ -63,7 +63,7 @@ func (v Verification) Run(ctx context.Context) (all []Comparison, err error) {
 			return nil, err
 		}
 	}
-	err = resumable(ctx, v.Regions[0], note, v.Progress, func(r ranges.Runner) error {
+	err = resumable(ctx, v.Regions, note, v.Progress, func(r ranges.Runner) error {
 		all, r.Prefix = nil, fmt.Sprintf("repair=%t ", v.Repair)
 		for _, p := range v.pairs() {
 			c, err := p.compare(ctx, r.Run)

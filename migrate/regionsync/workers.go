@@ -56,10 +56,15 @@ type Workers struct {
 	EraseRate int
 	Publisher *tier5.Publisher
 	// Leads says whether this process is the region's leader.
-	Leads   func(context.Context) bool
+	Leads func(context.Context) bool
+	// Standby, if not nil, says whether another topic serves the requests. That topic's workers then report the
+	// metrics and do the leader's work, except for this topic's heartbeats.
+	Standby func() bool
 	Metrics Metrics
 	Log     *slog.Logger
 }
+
+func (w *Workers) standby() bool { return w.Standby != nil && w.Standby() }
 
 // Run works until the context ends.
 func (w *Workers) Run(ctx context.Context) {
@@ -77,7 +82,9 @@ func (w *Workers) Run(ctx context.Context) {
 	all.Go(func() {
 		every(ctx, stepEvery, func() {
 			for _, name := range names {
-				w.Metrics.MirrorLag(name, monitor.Lag(name))
+				if !w.standby() {
+					w.Metrics.MirrorLag(name, monitor.Lag(name))
+				}
 			}
 		})
 	})
@@ -90,7 +97,11 @@ func (w *Workers) Run(ctx context.Context) {
 		})
 	}
 	every(ctx, stepEvery, func() {
-		if w.Leads(ctx) {
+		switch {
+		case !w.Leads(ctx):
+		case w.standby():
+			_ = mirror.Beat(ctx, w.Own.Region, w.Probes) // the serving topic's leader reports an outage
+		default:
 			w.lead(ctx)
 		}
 	})
@@ -164,7 +175,7 @@ func (w *Workers) lead(ctx context.Context) {
 			return err
 		})
 	}
-	for retry.Sleep(ctx, stepEvery) == nil && w.Leads(ctx) {
+	for retry.Sleep(ctx, stepEvery) == nil && !w.standby() && w.Leads(ctx) {
 		if w.Home != nil {
 			w.Metrics.CatalogLag(time.Since(time.Unix(0, copied.Load())))
 		}

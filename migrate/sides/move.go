@@ -47,7 +47,11 @@ func (t *Tier) Move(own config.Config, r *migrate.Record, open []*Tier) migrate.
 		}
 	}
 	if r.Repartitions() {
-		return repartition{migrate.InPlace{Auditor: t.Auditor, Logs: [2]migrate.Log{ends[0], ends[1]}, Allow: allow}, t, own}
+		m := repartition{migrate.InPlace{Auditor: t.Auditor, Logs: [2]migrate.Log{ends[0], ends[1]}}, t, own}
+		if t.Side.Needs().Regions {
+			return regionalRepartition{m}
+		}
+		return m
 	}
 	if r.Copies() {
 		return feedHandover{&migrate.Relayed{Ends: ends, Allow: allow, Drop: func(ctx context.Context, _ *migrate.Job, e migrate.End) error {

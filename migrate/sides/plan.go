@@ -24,7 +24,11 @@ import (
 // Control returns the migration control for the tier's service. own is the configuration that the
 // process was given.
 func Control(own config.Config, reg migrate.Registry, t *Tier) migrate.Control {
-	return migrate.Control{Registry: reg, Current: t.Side, Plan: func(ctx context.Context, from migrate.Side, q migrate.Request) (*migrate.Plan, error) {
+	home := ""
+	if !t.Stores.Regions.IsHome() {
+		home = t.Stores.Regions.View().Home
+	}
+	return migrate.Control{Registry: reg, Current: t.Side, Home: home, Plan: func(ctx context.Context, from migrate.Side, q migrate.Request) (*migrate.Plan, error) {
 		p := planner{own: own, t: t, reg: reg, Plan: &migrate.Plan{MaxRate: cmp.Or(q.MaxRate, migrate.DefaultMaxRate)}}
 		return p.Plan, p.run(ctx, from, q)
 	}}
@@ -189,6 +193,9 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 			return err
 		}
 	}
+	if regional && (&migrate.Record{Route: []migrate.Side{before, *side}}).Repartitions() {
+		return p.checkNewTopic(ctx, cfg)
+	}
 	if regional {
 		return p.checkRegions(ctx, cfg, before, *side)
 	}
@@ -240,7 +247,7 @@ func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error
 	}
 	if l, err := tables.LayoutOf(ctx, p.t.Postgres[0].Tables()); err != nil {
 		return err
-	} else if l.InUse() && (to.Needs().Regions || !to.Needs().Log) {
+	} else if l.InUse() && !to.Needs().Log {
 		p.Fail("items", "items and text ids are spread by slot", fmt.Sprintf("tier %d needs them in the first database", to.Tier), "run `likectl slots spread --undo`")
 	}
 	want := len(p.t.Postgres)

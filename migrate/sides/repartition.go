@@ -20,40 +20,62 @@ type repartition struct {
 	own     config.Config
 }
 
-// Prepare implements [migrate.Move]. Before the target may be opened, it gives the source topic the right to write to each
-// database ([store.TopicTurns]).
+func (m repartition) stores() topicStores {
+	return topicStores{placement.Of(m.serving.Config), m.serving.Postgres, m.serving.Flush}
+}
+
+// target returns the target's configuration.
+func (m repartition) target(j *migrate.Job) (config.Config, error) {
+	side := j.Record.Side(migrate.Target)
+	cfg, err := Config(m.own, &j.Record, side)
+	if err == nil && side.Fingerprint != "" && Fingerprint(cfg) != side.Fingerprint {
+		err = fmt.Errorf("%s differs here from where the migration was started", cfg.File())
+	}
+	return cfg, err
+}
+
+// Prepare implements [migrate.Move].
 func (m repartition) Prepare(ctx context.Context, j *migrate.Job) error {
-	target, err := Config(m.own, &j.Record, j.Record.Side(migrate.Target))
+	target, err := m.target(j)
 	if err != nil {
 		return err
 	}
-	if Fingerprint(target) != j.Record.Side(migrate.Target).Fingerprint {
-		return fmt.Errorf("%s differs here from where the migration was started", target.File())
-	}
-	if err := m.takeTurn(ctx); err != nil {
-		return err
-	}
-	for _, db := range m.serving.Postgres {
-		if err := db.Place(ctx, placement.Of(target)); err != nil {
-			return err
+	return m.stores().add(ctx, target)
+}
+
+// topicStores are one region's databases, with the topic that serves.
+type topicStores struct {
+	serving   store.Placement
+	databases []*postgres.Store
+	flush     func(context.Context) ([]int64, error)
+}
+
+// add registers the target's topic, after it has given the serving topic the right to write.
+func (s topicStores) add(ctx context.Context, target config.Config) error {
+	err := s.takeTurn(ctx)
+	for _, db := range s.databases {
+		if err == nil {
+			err = db.Place(ctx, store.Placement{Topic: target.Kafka.Topic, Layout: target.Layout(), Keyspace: s.serving.Keyspace})
+		}
+		if err == nil {
+			err = db.AllowTopic(ctx, target.Kafka.Topic)
 		}
 	}
-	return m.Allow(ctx)
+	return err
 }
 
 // takeTurn gives the serving topic the exclusive right to write to each database. It then writes the other topic's
 // pending edges to Cassandra.
-func (m repartition) takeTurn(ctx context.Context) error {
-	at := placement.Of(m.serving.Config)
-	for _, db := range m.serving.Postgres {
-		if err := db.Place(ctx, at); err != nil {
+func (s topicStores) takeTurn(ctx context.Context) error {
+	for _, db := range s.databases {
+		if err := db.Place(ctx, s.serving); err != nil {
 			return err
 		}
-		if _, err := db.TakeTurn(ctx, at.Topic, 0); err != nil {
+		if _, err := db.TakeTurn(ctx, s.serving.Topic, 0); err != nil {
 			return err
 		}
 	}
-	_, err := m.serving.Flush(ctx)
+	_, err := s.flush(ctx)
 	return err
 }
 
@@ -71,16 +93,20 @@ func (m repartition) Drain(ctx context.Context, j *migrate.Job, from migrate.End
 	if err := m.InPlace.Drain(ctx, j, from); err != nil {
 		return err
 	}
-	return m.takeTurn(ctx)
+	return m.stores().takeTurn(ctx)
 }
 
 // Retire implements [migrate.Move]. It unregisters the closed topic from the databases, so that the topic is never
 // applied again.
 func (m repartition) Retire(ctx context.Context, j *migrate.Job, closed migrate.End) error {
-	err := m.takeTurn(ctx)
-	for _, db := range m.serving.Postgres {
+	return m.stores().drop(ctx, j.Record.Side(closed).Topic)
+}
+
+func (s topicStores) drop(ctx context.Context, topic string) error {
+	err := s.takeTurn(ctx)
+	for _, db := range s.databases {
 		if err == nil {
-			err = dropTopic(ctx, db, j.Record.Side(closed).Topic)
+			err = dropTopic(ctx, db, topic)
 		}
 	}
 	return err
@@ -99,14 +125,14 @@ func dropTopic(ctx context.Context, db *postgres.Store, topic string) error {
 	return err
 }
 
-// addRepartition extends a route that stays at tier 4, if the target has another topic.
+// addRepartition extends a route that stays at tier 4 or 5, if the target has another topic.
 func (p planner) addRepartition(ctx context.Context, to migrate.Side, q migrate.Request) error {
-	if len(p.Route) > 1 || q.Target == "" || to.Tier != RegionTier {
+	if len(p.Route) > 1 || q.Target == "" || to.Tier < RegionTier {
 		return nil
 	}
 	now := p.t.Config
 	cfg, err := loadFile(q.Target)
-	if err != nil || placement.Of(cfg) == placement.Of(now) {
+	if cfg = inRegion(cfg, to, to.Region); err != nil || placement.Of(cfg) == placement.Of(now) {
 		return err
 	}
 	last, err := migrate.Load(ctx, p.reg)
@@ -114,7 +140,7 @@ func (p planner) addRepartition(ctx context.Context, to migrate.Side, q migrate.
 	case err != nil:
 		return err
 	case to.Embedded:
-		return invalid("only a service of tier 4 on real servers can change its topic")
+		return invalid("only a service on real servers can change its topic")
 	case to.File == Of(p.own).File || to.File == Of(now).File:
 		return invalid("--target must be a new file, because the instances need the present one until the migration ends")
 	case cfg.Kafka.Stripes != now.Kafka.Stripes || cfg.Cassandra.Keyspace != now.Cassandra.Keyspace || !slices.Equal(cfg.Cassandra.Addrs, now.Cassandra.Addrs):
@@ -134,6 +160,15 @@ func (p planner) checkSlotMove(ctx context.Context) error {
 	pending, err := p.t.Postgres[0].Move(ctx)
 	if pending != nil {
 		return invalid("slots are being moved; finish that with `likectl slots move`, or cancel it with --abort")
+	}
+	for _, peer := range p.t.Stores.Regions.Peers() {
+		s, unreached := peer.Open(ctx)
+		if unreached != nil { // later checks report the regions that the migration needs
+			continue
+		}
+		if pending, _ := postgresOf(s)[0].Move(ctx); pending != nil {
+			return invalid("slots are being moved in %s; finish that with `likectl slots move --region %[1]s`, or cancel it with --abort", peer.Name)
+		}
 	}
 	return err
 }

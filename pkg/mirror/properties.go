@@ -27,6 +27,8 @@ type Mesh struct {
 	From, To string
 	// Tasks is how many tasks share the partitions of each flow.
 	Tasks int
+	// NextTopic, if not empty, is mirrored as well. A migration to more partitions needs both topics.
+	NextTopic string
 }
 
 // flowProperties are the settings for mirroring from region A to region B. Each line gets the prefix "A->B.". They
@@ -96,7 +98,11 @@ func (m Mesh) Properties() string {
 	if m.Kafka.CertFile != "" {
 		b.WriteString("# Add each cluster's ssl.keystore.type=PEM and ssl.keystore.location, a file with both certificate and key.\n")
 	}
-	topics := strings.ReplaceAll(m.Kafka.Topic+","+Probes(m.Kafka).Topic, ".", "[.]") // topic names are regular expressions here
+	topics := m.Kafka.Topic + "," + Probes(m.Kafka).Topic
+	if m.NextTopic != "" {
+		topics += "," + m.NextTopic + "," + Probes(kafka.Config{Topic: m.NextTopic}).Topic
+	}
+	topics = strings.ReplaceAll(topics, ".", "[.]") // topic names are regular expressions here
 	for _, from := range names {
 		for _, to := range names {
 			if from != to && cmp.Or(m.From, from) == from && cmp.Or(m.To, to) == to {

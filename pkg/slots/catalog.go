@@ -186,24 +186,33 @@ type catalogMove struct {
 	copied   int64
 }
 
-func (m *catalogMove) put(ctx context.Context, t *tables.Table, rows []tables.Row) error {
-	parts := map[int][]tables.Row{}
-	for _, r := range rows {
-		if n := m.to.Of(t, r); n != m.from.Of(t, r) {
-			parts[n] = append(parts[n], r)
+// write applies b to the new owners of its rows.
+func (m *catalogMove) write(ctx context.Context, b tables.Batch) error {
+	t, parts := b.Table, map[int]*tables.Batch{}
+	for i, r := range slices.Concat(b.Put, b.Delete) {
+		n := m.to.Of(t, r)
+		if n == m.from.Of(t, r) {
+			continue
+		}
+		if parts[n] == nil {
+			parts[n] = &tables.Batch{Table: t}
+		}
+		if i < len(b.Put) {
+			parts[n].Put = append(parts[n].Put, r)
+		} else {
+			parts[n].Delete = append(parts[n].Delete, r)
 		}
 	}
 	for n, part := range parts {
-		if err := try(ctx, func() error { return m.Catalog[n].WriteAt(ctx, m.from.Move, tables.Batch{Table: t, Put: part}) }); err != nil {
+		if err := try(ctx, func() error { return m.Catalog[n].WriteAt(ctx, m.from.Move, *part) }); err != nil {
 			return err
 		}
-		m.copied += int64(len(part))
+		m.copied += int64(len(part.Put))
 	}
 	return nil
 }
 
-// copyChanges copies a page of changed rows, and returns the ids of the changes. It need not copy deletions, because
-// a running service never deletes the rows of items or text ids.
+// copyChanges copies a page of changed rows, and returns the ids of the changes.
 func (m *catalogMove) copyChanges(ctx context.Context, after int64) (ids []int64, err error) {
 	source, changed := m.Catalog[m.from.Source], map[*tables.Table][]tables.Row{}
 	changes, err := source.Changes(ctx, followerOf(&m.from), after, tables.Page)
@@ -212,9 +221,14 @@ func (m *catalogMove) copyChanges(ctx context.Context, after int64) (ids []int64
 	}
 	for t, keys := range changed {
 		slices.SortFunc(keys, t.Compare)
-		rows, err := source.Get(ctx, t, slices.Compact(keys))
+		keys = slices.Compact(keys)
+		rows, err := tables.ByKey(ctx, source, t, keys)
 		if err == nil {
-			err = m.put(ctx, t, rows)
+			b := tables.Batch{Table: t}
+			for _, key := range keys {
+				b.Repair(rows[key], &key)
+			}
+			err = m.write(ctx, b)
 		}
 		if err != nil {
 			return nil, err
@@ -242,7 +256,7 @@ func (m *catalogMove) run(ctx context.Context, progress func(source int, rows in
 		return err
 	}
 	err := walkCatalog(ctx, source, func(t *tables.Table, rows []tables.Row) error {
-		err := m.put(ctx, t, rows)
+		err := m.write(ctx, tables.Batch{Table: t, Put: rows})
 		if progress != nil {
 			progress(m.from.Source, m.copied)
 		}

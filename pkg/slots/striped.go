@@ -37,6 +37,7 @@ var edgeCounts = &tables.Table{Name: "edge_counts", Home: tables.BySlot, Keys: 4
 	{Name: "shard", Kind: tables.Small},
 	{Name: "count", Kind: tables.Int},
 	{Name: "changes", Kind: tables.Int},
+	{Name: "generation", Kind: tables.Int},
 }}
 
 // redoTimeout limits the wait for the source database's redo records to reach Cassandra.
@@ -49,7 +50,7 @@ func (m *Mover) countsOf(database int) countDatabase {
 }
 
 // countPages reads the set counters of the moving slots from db. It returns a sharded counter as one row with
-// the sum of its shards.
+// the sum of its shards. A version never falls, because the audit trail of tier 5 is ordered by it.
 func countPages(db countDatabase, r *Record) tables.Pager {
 	read := func(ctx context.Context, of *shard.Set, after store.Key, limit int) (page store.SlotPage[store.Counted, store.Key], err error) {
 		keys, err := db.CountKeys(ctx, after, limit)
@@ -62,7 +63,11 @@ func countPages(db countDatabase, r *Record) tables.Pager {
 		return page, err
 	}
 	return pages(read, &r.set, func(c store.Counted) tables.Row {
-		return tables.Row{N: [9]int64{int64(c.Counter), int64(c.Item.Type), int64(c.Item.ID), 0, c.N, 1}}
+		if store.Sharded(c.Version) {
+			c.Version = store.FirstVersion(store.Generation(c.Version)+1) + 1
+		}
+		generation := store.Generation(c.Version)
+		return tables.Row{N: [9]int64{int64(c.Counter), int64(c.Item.Type), int64(c.Item.ID), 0, c.N, c.Version - store.FirstVersion(generation), generation}}
 	}, store.CellOf, store.KeyOf)
 }
 

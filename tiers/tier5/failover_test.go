@@ -96,9 +96,14 @@ type instruction struct {
 
 // migrate runs a migration, and follows its instructions as they appear.
 func (o *outage) migrate(flags []string, instructions ...instruction) {
+	o.follow(append([]string{"migrate", "run", "--execute"}, flags...), instructions...)
+}
+
+// follow runs a command, and responds to its output.
+func (o *outage) follow(args []string, instructions ...instruction) {
 	ctx, cancel := context.WithTimeout(o.t.Context(), 2*patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, o.bin, append([]string{"migrate", "run", "--execute"}, flags...)...)
+	cmd := exec.CommandContext(ctx, o.bin, args...)
 	out, err := cmd.StdoutPipe()
 	cmd.Stderr = cmd.Stdout
 	require.NoError(o.t, errors.Join(err, cmd.Start()))

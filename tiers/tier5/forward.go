@@ -68,7 +68,11 @@ func (r *Regions) ChangeCatalog(ctx context.Context, change func(context.Context
 	if err == nil && changed != r.own {
 		ctx, cancel := context.WithTimeout(ctx, copyWait)
 		defer cancel()
-		awaitCopied(ctx, changed.Tables(), FollowerName(r.own.Region))
+		// The change is stored even if the wait fails.
+		_ = catalogTables{changed.Tables(), changed}.eachFeed(ctx, func(_ int64, db tables.Feed) error {
+			awaitCopied(ctx, db, FollowerName(r.own.Region))
+			return nil
+		})
 	}
 	return err
 }

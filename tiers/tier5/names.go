@@ -66,7 +66,7 @@ func (n NamesCopy) find(
 		atHome = n.regions.atHome
 	}
 	err = atHome(ctx, func(ctx context.Context, s *Stores) (err error) {
-		home, err = ask(ctx, sqlstore.Of(s.Databases[0]), missing)
+		home, err = ask(ctx, sqlstore.JoinedOf(s.All), missing)
 		return err
 	})
 	if err != nil {

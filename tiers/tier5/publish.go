@@ -78,12 +78,12 @@ type Publisher struct {
 }
 
 func (p *Publisher) hot(ctx context.Context) (all []store.Shape, err error) {
-	for _, db := range p.Own.Databases {
+	for n, db := range p.Own.Databases {
 		some, err := db.ShardedCounts(ctx)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, some...)
+		all = append(all, slices.DeleteFunc(some, func(s store.Shape) bool { return p.Own.owners().Cluster(s.Item) != n })...)
 	}
 	return all, nil
 }

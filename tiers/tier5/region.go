@@ -10,6 +10,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
+	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/tables"
@@ -28,7 +29,9 @@ type Stores struct {
 	Topic     string
 	Layout    shard.Layout
 	Databases []Database
-	Slots     shard.Map
+	// Slots is the slot map at the time when the Stores were made. Follow, if not nil, tracks the current map.
+	Slots  shard.Map
+	Follow *slots.Follower
 	// All presents the Databases as a single store.
 	All clusters.DB
 
@@ -39,7 +42,8 @@ type Stores struct {
 	Flush     func(context.Context) ([]int64, error)
 }
 
-// Tables returns the tables of the region's first database. They hold the catalog and metadata such as the topology.
+// Tables returns the tables of the region's first database. They hold metadata such as the topology. See also
+// [Stores.CatalogTables].
 func (s *Stores) Tables() tables.Store { return s.Databases[0].Tables() }
 
 // SameService reports whether two regions belong to the same service. All regions of a service share one key for hashing
@@ -50,11 +54,11 @@ func (s *Stores) SameService(o *Stores) bool {
 
 // Counts reads counters from the databases, and returns them in the order of keys.
 func (s *Stores) Counts(ctx context.Context, keys []store.Key) ([]store.Counted, error) {
-	out := make([]store.Counted, len(keys))
+	out, owners := make([]store.Counted, len(keys)), s.owners()
 	for c, db := range s.Databases {
 		q, at := store.CountQuery{Topic: s.Topic}, []int(nil)
 		for i, k := range keys {
-			if s.Slots.Cluster(k.Item) == c {
+			if owners.Cluster(k.Item) == c {
 				q.Keys, at = append(q.Keys, k), append(at, i)
 			}
 		}
@@ -62,6 +66,9 @@ func (s *Stores) Counts(ctx context.Context, keys []store.Key) ([]store.Counted,
 			continue
 		}
 		snap, err := db.ReadCounts(ctx, q)
+		if err == nil {
+			err = s.checkOwners(ctx, owners, c, snap.Epoch)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("region %s: %w", s.Region, err)
 		}

@@ -37,6 +37,8 @@ type Region struct {
 	AwaitLog func(context.Context) error
 	// Followers names the regions and stores that copy rows from this one.
 	Followers []string
+	// Followed has their pending changes. If it is nil, the first database has them.
+	Followed tables.Feed
 
 	Feed *changes.Feed
 	// FeedRuns means that this process runs the feed's jobs.
@@ -106,9 +108,13 @@ func (r *Region) awaitFollowers(ctx context.Context, user likes.UserID) error {
 		}
 		return false
 	}
+	feed := r.Followed
+	if feed == nil {
+		feed = r.Databases[0].Tables()
+	}
 	for _, follower := range r.Followers {
 		for after := int64(0); ; {
-			page, err := r.Databases[0].Tables().Changes(ctx, follower, after, tables.Page)
+			page, err := feed.Changes(ctx, follower, after, tables.Page)
 			if err != nil {
 				return err
 			}

@@ -250,8 +250,28 @@ func (s spreadRows) Scan(ctx context.Context, t *tables.Table, after *tables.Row
 }
 
 func (s spreadRows) Get(ctx context.Context, t *tables.Table, keys []tables.Row) ([]tables.Row, error) {
-	return scanHomes(ctx, s.Store, len(keys)+1, func(l *tables.Layout, r tables.Row) int { return l.Of(t, r) }, t.Compare,
-		func(ctx context.Context, c int, _ *tables.Row) ([]tables.Row, error) {
-			return s.tables(c).Get(ctx, t, keys)
+	each := make([][]tables.Row, len(s.dbs))
+	err := s.byHome(ctx, len(keys), func(i int) likes.Item { return tables.SlotItem(t, keys[i]) }, false, func(ctx context.Context, p part) error {
+		return s.tables(p.cluster).Snapshot(ctx, func(db tables.Reader) error {
+			own := pick(p, keys)
+			if l, err := tables.LayoutOf(ctx, db); err != nil || slices.ContainsFunc(own, func(key tables.Row) bool { return l.Of(t, key) != p.cluster }) {
+				return cmp.Or(err, errElsewhere)
+			}
+			rows, err := db.Get(ctx, t, own)
+			each[p.cluster] = append(each[p.cluster], rows...)
+			return err
 		})
+	})
+	return slices.Concat(each...), err
+}
+
+// RouteRows divides a batch of a [tables.Spreadable] table among the databases that own its rows, and calls write for
+// the parts concurrently. If a database has given up a part's rows, that part is divided again.
+func (s *Store) RouteRows(ctx context.Context, b tables.Batch, write func(ctx context.Context, database int, part tables.Batch) error) error {
+	rows := slices.Concat(b.Put, b.Delete)
+	return s.byHome(ctx, len(rows), func(i int) likes.Item { return tables.SlotItem(b.Table, rows[i]) }, false, func(ctx context.Context, p part) error {
+		puts, _ := slices.BinarySearch(p.at, len(b.Put))
+		own := pick(p, rows)
+		return write(ctx, p.cluster, tables.Batch{Table: b.Table, Put: own[:puts], Delete: own[puts:], SkipErased: b.SkipErased, Owned: true})
+	})
 }

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -87,7 +88,7 @@ func (ts tableStore) WriteAt(ctx context.Context, version int64, batches ...tabl
 		} else if has.Version != version {
 			return ts.otherLayout(has.Version, version)
 		}
-		return writeBatches(ctx, tx, batches)
+		return ts.writeBatches(ctx, tx, batches)
 	})
 }
 
@@ -103,4 +104,12 @@ func (ts tableStore) PauseWrites(ctx context.Context) (resume func() error, err 
 		}
 		return nil
 	}, nil
+}
+
+// queueOwnerCheck adds a statement that fails unless the database owns the rows, and keeps them there until the commit.
+func (ts tableStore) queueOwnerCheck(all *pgx.Batch, b tables.Batch) {
+	rows := slices.Concat(b.Put, b.Delete)
+	all.Queue("select likectl_keeps($1::smallint[], $2::bigint[], $3::bool)",
+		arrayOf(rows, func(r *tables.Row) int64 { return int64(tables.SlotItem(b.Table, *r).Type) }),
+		arrayOf(rows, func(r *tables.Row) int64 { return int64(tables.SlotItem(b.Table, *r).ID) }), ts.s.divided.Load())
 }

@@ -227,7 +227,7 @@ func (ts tableStore) WriteIf(ctx context.Context, note, text string, batches ...
 		if err != nil {
 			return err
 		}
-		return writeBatches(ctx, tx, batches)
+		return ts.writeBatches(ctx, tx, batches)
 	})
 	return written, err
 }
@@ -249,10 +249,17 @@ func (ts tableStore) skipErased(ctx context.Context, tx pgx.Tx, batches []tables
 	return batches, err
 }
 
-func writeBatches(ctx context.Context, tx pgx.Tx, batches []tables.Batch) error {
+func (ts tableStore) writeBatches(ctx context.Context, tx pgx.Tx, batches []tables.Batch) error {
 	var all pgx.Batch
-	all.Queue("select set_config('" + copierSetting + "', 'on', true)")
-	queueBatches(&all, batches)
+	for i, b := range batches {
+		unrecorded := "on"
+		if b.Owned {
+			unrecorded = "off"
+			ts.queueOwnerCheck(&all, b)
+		}
+		all.Queue("select set_config('" + copierSetting + "', '" + unrecorded + "', true)")
+		queueBatches(&all, batches[i:i+1])
+	}
 	return tx.SendBatch(ctx, &all).Close()
 }
 

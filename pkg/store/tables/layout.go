@@ -38,11 +38,14 @@ func (l *Layout) InUse() bool { return l.Spread || l.Move != 0 || l.Divided() }
 func (l *Layout) HandingOver() bool { return l.Move != 0 && l.Version == l.Move+1 }
 
 // Of returns the number of the database that owns a row. The table must be one of the [Spreadable] tables.
-func (l *Layout) Of(t *Table, r Row) int {
+func (l *Layout) Of(t *Table, r Row) int { return l.Home.Cluster(SlotItem(t, r)) }
+
+// SlotItem returns the item whose slot has a row of a [Spreadable] table.
+func SlotItem(t *Table, r Row) likes.Item {
 	if t == TextIDs {
-		return l.Home.Cluster(NameItem(r.N[0]))
+		return NameItem(r.N[0])
 	}
-	return l.Home.Cluster(t.ItemOf(r))
+	return t.ItemOf(r)
 }
 
 // NameItem converts the key of a text id to a placeholder item. The text id is stored in that item's slot.

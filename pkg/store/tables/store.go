@@ -25,6 +25,9 @@ type Batch struct {
 	// SkipErased makes [Store.Write] pass Put through [WithoutErased]. No erasure can finish between that check and the
 	// commit.
 	SkipErased bool
+	// Owned makes a write to a [Spreadable] table safe while its rows move. [Store.Write] then returns [ErrElsewhere]
+	// unless the database owns the rows, and a [LayoutStore]'s [Feed] records the write.
+	Owned bool
 }
 
 // Closed is the name of the note ([Store.SetNote]) that takes a store out of service. The note's text gives the reason
