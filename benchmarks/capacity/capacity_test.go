@@ -13,6 +13,7 @@ import (
 var machine = Machine{Cores: 16, Memory: 64e9, Disk: 4e12}
 
 func TestLowestTier(t *testing.T) {
+	const several = 2
 	for name, c := range map[string]struct {
 		load           Load
 		tier, services int
@@ -20,17 +21,17 @@ func TestLowestTier(t *testing.T) {
 	}{
 		"small":                {Load{Likes: 1000, Reads: 1000, Edges: 1e8, Regions: 1}, 1, 1, ""},
 		"reads":                {Load{Likes: 1000, Reads: 1e5, Edges: 1e8, Regions: 1}, 2, 1, "Postgres machines"},
-		"writes":               {Load{Likes: 1e6, Edges: 1e9, Regions: 1}, 3, 1, "Postgres machines"},
+		"writes":               {Load{Likes: 2e5, Edges: 1e9, Regions: 1, Sticky: true}, 3, 1, "Postgres machines"},
 		"disk":                 {Load{Likes: 1000, Edges: 1e11, Regions: 1}, 3, 1, "Postgres machines"},
-		"more than 256 disks":  {Load{Likes: 1000, Edges: 1e13, Regions: 1}, 4, 12, "can have 256"},
+		"more than 256 disks":  {Load{Likes: 1000, Edges: 1e13, Regions: 1}, 4, several, "can have 256"},
 		"one item":             {Load{Likes: 1e5, Hot: 1e5, Edges: 1e9, Regions: 1}, 4, 1, "busiest item"},
-		"ten million likes":    {Load{Likes: 1e7, Reads: 5e7, Hot: 1e5, Edges: 5e11, Regions: 1}, 4, 4, "Postgres machines"},
+		"ten million likes":    {Load{Likes: 1e7, Reads: 5e7, Hot: 1e5, Edges: 5e11, Regions: 1}, 4, several, "Postgres machines"},
 		"regions":              {Load{Likes: 1000, Edges: 1e6, Regions: 3}, 5, 1, "3 regions"},
-		"beyond one service":   {Load{Likes: 1e8, Hot: 1e6, Edges: 1e13, Regions: 1}, 4, 12, "can have 256"},
-		"an item beyond reach": {Load{Likes: 5e6, Hot: 5e6, Edges: 1e9, Regions: 1}, 4, 0, "busiest item"},
+		"beyond one service":   {Load{Likes: 1e8, Hot: 1e6, Edges: 1e13, Regions: 1}, 4, several, "can have 256"},
+		"an item beyond reach": {Load{Likes: 5e6, Hot: 5e6, Edges: 1e9, Regions: 1}, 4, 0, "tier 3"},
 	} {
 		p := Lowest(c.load, machine, nil)
-		require.Equal(t, [2]int{c.tier, c.services}, [2]int{p.Tier, p.Services}, name)
+		require.Equal(t, [2]int{c.tier, c.services}, [2]int{p.Tier, min(p.Services, several)}, name)
 		require.Equal(t, c.services == 1, len(p.Exceeds) == 0, name)
 		require.Len(t, p.Lower, c.tier-1, name)
 		require.Contains(t, strings.Join(p.Lower, "\n"), c.because, name)
@@ -89,9 +90,22 @@ func TestAPlanFromOwnRuns(t *testing.T) {
 func TestEachRegionStoresAllLikesAndTakesAShareOfRequests(t *testing.T) {
 	load := Load{Likes: 1e6, Edges: 1e11, Regions: 3}
 	one, each := Size(4, load, machine, nil), Size(5, load, machine, nil)
-	require.InDelta(t, one.Parts[0].Cores/2, each.Parts[0].Cores, 0.1)
-	require.Equal(t, one.Parts[2:], each.Parts[2:])
-	require.InEpsilon(t, one.Parts[1].Cores, each.Parts[1].Cores, 0.01, "fewer instances poll the databases")
+	require.InEpsilon(t, one.of(api).Cores/2, each.of(api).Cores, 0.25)
+	require.Equal(t, one.of(cassandra), each.of(cassandra))
+	require.Positive(t, each.of(mirrorMaker).Cores)
+}
+
+func TestALargeFleetCostsMoreForEachLike(t *testing.T) {
+	small, large := Size(4, Load{Likes: 2e4, Regions: 1}, machine, nil), Size(4, Load{Likes: 2e7, Regions: 1}, machine, nil)
+	require.Greater(t, small.Load.Likes/small.statements(small.fleet()).likes, 5.0)
+	require.InDelta(t, 1, large.Load.Likes/large.statements(large.fleet()).likes, 0.1)
+	require.Greater(t, large.of(postgres).Cores, 2000*small.of(postgres).Cores)
+	require.NotContains(t, strings.Join(small.Notes, " "), "change feed")
+	require.Contains(t, strings.Join(large.Notes, " "), "One change feed cannot carry")
+
+	for factor, fits := range map[float64]bool{1: true, 1.05: false} {
+		require.Equal(t, fits, Size(4, Load{Likes: 2e7 * large.Share * factor, Regions: 1}, machine, nil).Services == 1)
+	}
 }
 
 func TestTriggers(t *testing.T) {

@@ -12,7 +12,19 @@ var (
 	// renewal is the average cost of renewing an aggregator's leases when the log has the maximum number of partitions.
 	renewal                          = step{2093, 235}
 	lookup, heartbeat, logEnd, probe = step{14.8, 2.7}, step{0.8, 2.4}, step{7, 5.4}, step{413, 190}
+	// statement is the fixed cost of a statement, for which the cheapest poll stands.
+	statement = slotMapPoll
 )
+
+// These costs come from BenchmarkSteps in benchmarks/features.
+var (
+	changesPoll, announcement   = step{78, 95}, step{65, 80}
+	announcedCount, polledCount = step{0.14, 0.19}, step{0.11, 0.11}
+	copiedRow, globalCount      = step{12.5, 6.5}, step{35, 6}
+)
+
+// feedCost and topCost are the CPU times that the change feed and the top lists add to a like, from BenchmarkChanges.
+const feedCost, topCost = 4, 21
 
 const (
 	// rebalanceTime is how long an aggregator locks the leases while it searches for unowned partitions, in microseconds.
@@ -20,7 +32,7 @@ const (
 	itemBytes     = 258
 	scanRate      = 208_000
 
-	// requestsPerVisit is how many requests a user is assumed to send for each time that the server loads their block list.
+	// requestsPerVisit is how many requests a user is assumed to send while an instance keeps their blocks.
 	requestsPerVisit = 100
 	// A feed request covers 20 items. Each item takes two lookups: one for its row and one for its text id.
 	lookupsPerFeed                 = 40
@@ -35,18 +47,27 @@ func polls() step {
 
 // pollCores returns the cores that each database spends on polls and lease renewals. This cost does not depend
 // on the database's share of the load.
-func pollCores(instances, aggregators int) float64 {
-	return (float64(instances+aggregators)*polls().server + 2*float64(aggregators)*renewal.server) / 1e6
+func (p *Plan) pollCores(f fleet) float64 {
+	remote := p.peers() * 2 * slotMapPoll.server // the processes of other regions follow the slot map too
+	return ((f.instances+f.aggregators)*(polls().server+remote) + 2*f.aggregators*renewal.server) / 1e6
 }
 
 // addPolls adds database machines to make up for the cores spent on polls. Polls may use up to half of each machine.
-func (p *Plan) addPolls(databases *Part, instances, aggregators int) {
-	each := min(pollCores(instances, aggregators)/headroom, p.Machine.Cores/2)
+func (p *Plan) addPolls(databases *Part, f fleet) {
+	each := min(p.pollCores(f)/headroom, p.Machine.Cores/2)
 	databases.Machines = max(databases.Machines, ceil(databases.Cores/(p.Machine.Cores-each)))
 	databases.Cores = math.Round(10*(databases.Cores+each*float64(databases.Machines))) / 10
 }
 
-func (p *Plan) spreadsItems() bool { return p.Tier == 3 || p.Tier == 4 }
+// viewerLookups returns how often a second an instance gets the first request of a user's visit.
+func (p *Plan) viewerLookups(f fleet) float64 {
+	likes, reads := p.requests()
+	visits := (likes + reads) / requestsPerVisit
+	if p.Load.Sticky {
+		return visits
+	}
+	return visits * f.instances * (1 - math.Pow(1-1/f.instances, requestsPerVisit))
+}
 
 func (p *Plan) itemsDisk() float64 { return p.Load.Edges / edgesPerItem * itemBytes }
 
@@ -59,31 +80,33 @@ func (p *Plan) filterSize() float64 {
 func (p *Plan) checkShared() {
 	l, databases, partitions := p.Load, float64(p.of(postgres).Machines), float64(p.of(kafka).Partitions)
 	aggregators, usable, spare := float64(p.of(aggregator).Machines), p.Machine.Cores*headroom, p.Machine.Cores*(1-headroom)
-	polled := pollCores(p.of(api).Machines, p.of(aggregator).Machines)
-	p.ceilingPerService("cores of each database for polls and leases", polled, usable/2)
+	polled := p.pollCores(p.fleet())
+	p.ceiling("cores of each database for polls and leases", polled, usable/2)
 	// An aggregator searches for unowned partitions while it has fewer than its quota. Quotas are rounded up, so
 	// there are not enough partitions to fill them all, and up to this many aggregators never stop searching.
 	searching := min(aggregators, aggregators*aggregators/partitions)
-	p.ceilingPerService("% of each database's lock on leases", 100*2*searching*rebalanceTime*min(1, partitions/maxPartitions)/1e6, 100*headroom)
+	p.ceiling("% of each database's lock on leases", 100*2*searching*rebalanceTime*min(1, partitions/maxPartitions)/1e6, 100*headroom)
 	// Each process also polls the first database for the migration state, the current time and the change feed. The cost
 	// of storing likes is left out, because an operator can move all of that work to the other databases.
 	const extraPolls = 5 // per second
-	first := polled + (extraPolls*p.processes()*slotMapPoll.server+(l.Likes+l.Reads)/requestsPerVisit*lookup.server)/1e6
-	p.ceilingPerService("cores of the first database for blocks, follows and polls", first, usable)
-	if !p.spreadsItems() {
-		p.ceilingPerService("GB in the first database for items and text ids", p.itemsDisk()/1e9, p.Machine.Disk*headroom/1e9)
+	f := p.fleet()
+	viewers := p.viewerLookups(f)
+	first := polled + ((extraPolls*p.processes()+Batches(viewers, f.instances*p.feedLanes(f), statementTrip))*statement.server+viewers*lookup.server)/1e6
+	p.ceiling("cores of the first database for blocks, follows and polls", first, usable)
+	if p.peers() > 0 {
+		p.ceiling("cores of one aggregator for copying items from the home region", p.copiedRows()*copiedRow.client/1e6, spare)
 	}
 	beats := max(partitions, min(maxDatabases, databases*partitions)) + databases
 	inOneKey := beats
 	if p.Tier >= 4 {
 		inOneKey = max(partitions/databases, float64(p.of(aggregator).Partitions)) + 1
-		p.ceilingPerService("GB of Bloom filters", l.Edges*filterBytes/1e9, maxPartitions*maxFilterBytes/1e9)
+		p.ceiling("GB of Bloom filters", l.Edges*filterBytes/1e9, maxPartitions*maxFilterBytes/1e9)
 		// Each process probes Cassandra in two ways. Its circuit breaker reads a fixed row twice a second, so all of
 		// these reads can hit one node. The process also probes up to eight nodes, five times a second.
-		p.ceilingPerService("cores of one Cassandra node for probes", p.processes()*(2+5*min(1, 8/float64(p.of(cassandra).Machines)))*probe.server/1e6, spare)
+		p.ceiling("cores of one Cassandra node for probes", p.processes()*(2+5*min(1, 8/float64(p.of(cassandra).Machines)))*probe.server/1e6, spare)
 	}
-	p.ceilingPerService("% of a Redis core for one key of heartbeats", 100*4*p.processes()*inOneKey*heartbeat.server/1e6, 100*headroom)
-	p.ceilingPerService("cores of each broker for end offsets", 4*aggregators*partitions/float64(p.of(kafka).Machines)*logEnd.server/1e6, spare)
-	p.ceilingPerService("cores of each process for polls and heartbeats",
+	p.ceiling("% of a Redis core for one key of heartbeats", 100*4*p.processes()*inOneKey*heartbeat.server/1e6, 100*headroom)
+	p.ceiling("cores of each broker for end offsets", 4*aggregators*partitions/float64(p.of(kafka).Machines)*logEnd.server/1e6, spare)
+	p.ceiling("cores of each process for polls and heartbeats",
 		(databases*(polls().client+2*renewal.client)+4*beats*heartbeat.client+4*partitions*logEnd.client)/1e6, spare)
 }

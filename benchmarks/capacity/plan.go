@@ -16,6 +16,8 @@ type Load struct {
 	// Hot is the rate of likes on the busiest item.
 	Hot     float64 `json:"hot_likes_per_s"`
 	Regions int     `json:"regions"`
+	// Sticky means that the balancer routes each user to one instance.
+	Sticky bool `json:"sticky"`
 }
 
 // Machine is the size of every machine.
@@ -47,6 +49,10 @@ type Plan struct {
 	// Services is the number of separate likectl deployments that the load needs, if the items are divided among
 	// them. It is 0 if dividing the items cannot help, for example because a single item is too busy.
 	Services int `json:"services"`
+	// Share is the largest share of the likes, reads and edges that one service carries. If it is between 0 and 1,
+	// FirstLimit names the limit that a larger share exceeds.
+	Share      float64 `json:"share"`
+	FirstLimit string  `json:"first_limit,omitempty"`
 	// Lower gives the reason why each lower tier cannot carry the load.
 	Lower []string `json:"lower_tiers"`
 	// Ceilings lists the limits that more machines do not raise. The limit that the load reaches first is listed first.
@@ -102,16 +108,23 @@ func Basis() (measured, extrapolated []string) {
 			polls().server, maxPartitions, renewal.server, lookup.server),
 		fmt.Sprintf("A heartbeat costs Redis %.1f µs, a partition's end offset costs Kafka %.0f µs, and a probe costs Cassandra %.0f µs.", heartbeat.server, logEnd.server, probe.server),
 		fmt.Sprintf("An item and its text id take %d B. An aggregator scans %d edges per second.", itemBytes, scanRate),
+		fmt.Sprintf("A statement costs Postgres %.0f µs before its first row. A write to the log of changed counts costs Redis %.0f µs, and a poll %.0f µs.",
+			statement.server, announcement.server, changesPoll.server),
+		fmt.Sprintf("A like costs the change feed %d µs, the top lists %d µs and the global store %.0f µs. A row for another region costs Postgres %.0f µs.",
+			feedCost, topCost, globalCount.server, copiedRow.server),
 	}
 	extrapolated = []string{
 		"Throughput grows in proportion to cores and machines, and does not fall with the number of likes stored.",
 		fmt.Sprintf("Cores, memory and disks are %.0f %% used at the peak. The day's average is 1/%d of the peak.", 100*headroom, peakToAverage),
 		fmt.Sprintf("An item has %d likes, %.0f %% of the counts are cached, and databases cache a day's likes.", edgesPerItem, 100*cachedShare),
 		fmt.Sprintf("Kafka (for %d days) and Cassandra keep %d copies, each at the full cost. A like in Cassandra is as large as in Postgres.", logDays, copies),
-		"Batches stay as large as on one machine.",
+		fmt.Sprintf("A statement takes %v and an aggregator's window %v, which decides how large batches get. Batches for Redis, Kafka and Cassandra do not shrink.",
+			statementTrip, windowTrip),
+		fmt.Sprintf("A feed reads %d rows that its instance has not cached. While the log of changed counts overflows, it also reads %d items from Redis.", coldLookups, expiredItems),
+		fmt.Sprintf("A Redis Cluster has up to %d masters. A record costs MirrorMaker as much as a broker, and regions are %.0f ms apart.", maxMasters, 1000*regionTrip),
 		"Likes and reads cost the same through a pooler; only polls, leases and lookups were measured with one.",
-		fmt.Sprintf("A user sends %d requests to an instance for each time that it reads their blocks.", requestsPerVisit),
-		"Standbys, load balancers and MirrorMaker are not counted.",
+		fmt.Sprintf("A user sends %d requests in a visit. Each instance that gets one of them reads the user's blocks once.", requestsPerVisit),
+		"Standbys, load balancers, views, and the memory for users' sets of reactions are not counted.",
 	}
 	return measured, extrapolated
 }
@@ -157,74 +170,122 @@ func Size(tier int, l Load, m Machine, own *Measured) Plan {
 	p.Knee = math.Round((l.Likes + l.Reads) * m.Cores / cores)
 	p.addParts()
 	p.checkLimits()
+	p.findShare()
 	p.addNotes()
 	return p
 }
 
-// part computes how many machines a component needs for its CPU load and for the given memory and disk space.
-func (p *Plan) part(name string, memory, disk float64) Part {
-	likes, reads := p.Load.Likes, p.Load.Reads
-	// Plan for the loss of one region: the remaining regions then divide all requests among them. The backends still
-	// get the full write rate, because each region stores every like.
-	if others := float64(p.Load.Regions - 1); p.Tier == topTier && others > 0 {
-		if reads /= others; name == api {
-			likes /= others
+// findShare sets Share, FirstLimit and Services by bisection, since the costs of a fleet grow faster than its load.
+func (p *Plan) findShare() {
+	if len(p.Exceeds) == 0 {
+		p.Share = 1
+	}
+	if len(p.Exceeds) == 0 || p.Services == 0 {
+		return
+	}
+	p.FirstLimit = p.Ceilings[0].Name
+	for tooMuch := 1.0; tooMuch > 1.001*p.Share && tooMuch > 1e-9; {
+		share, l := (p.Share+tooMuch)/2, p.Load
+		l.Likes, l.Reads, l.Edges, l.Hot = share*l.Likes, share*l.Reads, share*l.Edges, share*l.Hot
+		part := Plan{Load: l, Machine: p.Machine, Tier: p.Tier, Costs: p.Costs}
+		part.addParts()
+		if part.checkLimits(); len(part.Exceeds) == 0 {
+			p.Share = share
+		} else {
+			tooMuch, p.FirstLimit = share, part.Ceilings[0].Name
 		}
+	}
+	if p.Services = 0; p.Share > 0 {
+		p.Services = ceil(1 / p.Share)
+	}
+}
+
+// part computes how many machines a component needs. The extra CPU time, in microseconds per second, is for work that
+// the costs of requests leave out.
+func (p *Plan) part(name string, extra, memory, disk float64) Part {
+	likes, reads := p.requests()
+	if name != api {
+		likes = p.Load.Likes
 	}
 	least := 1
 	if name == kafka || name == cassandra {
 		likes, disk, least = likes*copies, disk*copies, copies
 	}
-	cores, memory, disk := p.Costs.cores(name, likes, reads)/headroom, memory/headroom, disk/headroom
+	cores, memory, disk := (p.Costs.cores(name, likes, reads)+extra/1e6)/headroom, memory/headroom, disk/headroom
 	machines := ceil(max(cores/p.Machine.Cores, memory/p.Machine.Memory, disk/p.Machine.Disk))
 	return Part{Name: name, Cores: math.Ceil(10*cores) / 10, Machines: max(least, machines), Memory: math.Round(memory), Disk: math.Round(disk)}
 }
 
+// store sizes a database. It uses memory only as a cache, so the number of machines depends on CPU and disk space alone.
+func (p *Plan) store(name string, extra, cache, disk float64) Part {
+	part := p.part(name, extra, 0, disk)
+	part.Memory = math.Round(min(float64(part.Machines)*p.Machine.Memory, 1e9*float64(part.Machines)+min(cache, disk)))
+	return part
+}
+
+func (p *Plan) process(name string, extra float64) Part {
+	return p.part(name, extra, float64(p.part(name, extra, 0, 0).Machines)*instanceBytes, 0)
+}
+
+// addParts sizes all parts. More machines mean smaller batches, which need more machines, so it repeats until the numbers
+// settle. They do, because a batch cannot shrink below one request.
 func (p *Plan) addParts() {
-	l := p.Load
-	daily := l.Likes / peakToAverage * day
-	// store computes the requirements of a database. A database uses memory only as a cache, so the number of
-	// machines depends on CPU and disk space alone.
-	store := func(name string, cache, disk float64) Part {
-		part := p.part(name, 0, disk)
-		part.Memory = math.Round(min(float64(part.Machines)*p.Machine.Memory, 1e9*float64(part.Machines)+min(cache, disk)))
-		return part
+	p.sizeFor(fleet{1, 1, 1})
+	for f, rounds := (fleet{}), 0; f != p.fleet() && rounds < 1000; rounds++ {
+		f = p.fleet()
+		p.sizeFor(f)
 	}
-	process := func(name string) Part { return p.part(name, float64(p.part(name, 0, 0).Machines)*instanceBytes, 0) }
-	counters, edges, filter := l.Edges/edgesPerItem, l.Edges, 0.0
-	if p.Tier >= 4 {
-		edges, filter = 0, 2*p.filterSize() // the old and new Bloom filters coexist during a rebuild
+}
+
+func (p *Plan) sizeFor(f fleet) {
+	l, s := p.Load, p.statements(f)
+	daily, disk := l.Likes/peakToAverage*day, l.Edges/edgesPerItem*edgeBytes
+	if p.Tier < 4 {
+		disk += l.Edges * edgeBytes
 	}
-	disk := (edges + counters) * edgeBytes
-	if p.spreadsItems() {
-		disk += p.itemsDisk()
-	}
-	databases := store(postgres, daily*edgeBytes, disk)
+	extra := (s.likes+s.lookups+s.windows)*statement.server + p.peers()*p.copiedRows()*copiedRow.server
 	if p.Tier >= 3 {
-		p.addPolls(&databases, process(api).Machines, process(aggregator).Machines)
+		disk, extra = disk+p.itemsDisk(), extra+2*p.viewerLookups(f)*lookup.server // blocks and the text id
+	}
+	databases := p.store(postgres, extra, daily*edgeBytes, disk)
+	if p.Tier >= 3 {
+		databases.Machines = max(databases.Machines, ceil(p.databasesForCopier()))
+		p.addPolls(&databases, f)
 	}
 	databases.Partitions = databases.Machines
-	p.Parts = []Part{process(api), databases}
+	p.Parts = []Part{p.process(api, (s.likes+s.lookups)*statement.client), databases}
 	if p.Tier >= 2 {
-		cache := p.part(redis, filter+counters*cachedShare*counterBytes+min(daily, l.Edges)*recentBytes, 0)
-		cache.Partitions = max(cache.Machines, ceil(cache.Cores)) // a Redis master uses only one core
+		cache, _ := p.cache(f)
 		p.Parts = append(p.Parts, cache)
 	}
 	if p.Tier >= 3 {
-		aggregators, log := process(aggregator), store(kafka, 0, daily*logDays*recordBytes)
-		if p.Tier >= 4 {
-			aggregators.Partitions = max(defaultStripes, partitionsFor(l.Hot))
-		}
-		log.Partitions = max(defaultPartitions, partitionsFor(l.Likes))
-		if p.Tier >= 4 { // give each database its own partitions, so that it does not read the records of other databases
-			forDatabases, forFilters := aggregators.Partitions*powerOfTwo(float64(databases.Machines)), powerOfTwo(p.filterSize()/maxFilterBytes)
-			log.Partitions = max(log.Partitions, min(max(forDatabases, forFilters), maxPartitions))
-		}
+		aggregators, log := p.process(aggregator, s.windows*statement.client), p.store(kafka, 0, 0, daily*logDays*recordBytes)
+		aggregators.Partitions, log.Partitions = p.stripes(), p.partitions(f)
 		p.Parts = append(p.Parts, log, aggregators)
 	}
 	if p.Tier >= 4 {
-		p.Parts = append(p.Parts, store(cassandra, daily*edgeBytes*copies, l.Edges*edgeBytes))
+		p.Parts = append(p.Parts, p.store(cassandra, 0, daily*edgeBytes*copies, l.Edges*edgeBytes))
 	}
+	if p.peers() > 0 {
+		p.Parts = append(p.Parts, p.mirrors())
+	}
+}
+
+func (p *Plan) stripes() int {
+	if p.Tier < 4 {
+		return 0
+	}
+	return max(defaultStripes, partitionsFor(p.Load.Hot))
+}
+
+func (p *Plan) partitions(f fleet) int {
+	n := max(defaultPartitions, partitionsFor(p.Load.Likes))
+	if p.Tier < 4 {
+		return n
+	}
+	// Give each database its own partitions, so that it does not read the records of other databases.
+	forDatabases, forFilters := p.stripes()*powerOfTwo(f.databases), powerOfTwo(p.filterSize()/maxFilterBytes)
+	return max(n, min(max(forDatabases, forFilters), maxPartitions))
 }
 
 // partitionsFor returns the number of partitions needed for a rate, rounded up to a power of two.

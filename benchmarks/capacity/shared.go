@@ -33,13 +33,6 @@ func (p *Plan) ceiling(what string, needs, has float64) bool {
 	return needs > has
 }
 
-// ceilingPerService is like ceiling, but for a limit that can be avoided by splitting the load among independent services.
-func (p *Plan) ceilingPerService(what string, needs, has float64) {
-	if p.ceiling(what, needs, has) {
-		p.Services = max(p.Services, ceil(needs/has))
-	}
-}
-
 func (p *Plan) of(name string) Part {
 	if i := slices.IndexFunc(p.Parts, func(part Part) bool { return part.Name == name }); i >= 0 {
 		return p.Parts[i]
@@ -67,15 +60,23 @@ func (p *Plan) addNotes() {
 		"SQLite is enough if you need no second instance: `likectl serve` needs nothing else installed.")
 	note(p.processes()*poolSize > maxConnections, "Each database gets up to %.0f connections, and needs a pooler.", p.processes()*poolSize)
 	note(p.Tier >= 3 && 2*float64(p.of(api).Machines) > p.instanceIDs(), "A migration needs two ids for each instance, so it needs fewer, larger machines.")
-	note(p.spreadsItems() && p.itemsDisk() > p.Machine.Disk*headroom/2, "Run `likectl slots spread`, so that items and text ids are divided among the databases.")
-	uncached := (l.Likes + l.Reads) * lookup.server / 1e6
-	note(p.Tier >= 3 && uncached > p.Machine.Cores*headroom,
-		"Route each user to one instance. Otherwise nearly every request reads the user's blocks, which needs %.0f cores in the first database.", uncached)
+	note(p.Tier >= 3 && p.of(postgres).Machines > 1, "Run `likectl slots spread`, so that items and text ids are divided among the databases.")
+	f := p.fleet()
+	blocks := p.viewerLookups(f) * lookup.server / 1e6
+	note(p.Tier >= 3 && !l.Sticky && blocks > p.Machine.Cores*headroom/4,
+		"Reading users' blocks takes %.0f cores in the first database. A balancer that routes each user to one instance saves most of that; plan for it with --sticky.", blocks)
+	_, shortened := p.cache(f)
+	note(shortened, "Set redis.applied_ttl to %ds. Otherwise Redis keeps a day's likes.", appliedTTL)
+	note(p.Tier >= 2 && l.Reads > 0 && p.logOverflows(f), "The log of changed counts overflows, so instances read each count from Redis again after a second. That is included.")
+	// One job at a time writes the feed, and one the lists.
+	note(l.Likes*feedCost > headroom*1e6, "One change feed cannot carry this load: its limit is about %.0f likes a second. Leave changes.enabled off.", headroom*1e6/feedCost)
+	note(l.Likes*topCost > headroom*1e6, "The top lists cannot follow this load: their limit is about %.0f likes a second. Leave top.enabled off.", math.Floor(headroom*1e3/topCost)*1e3)
+	note(p.Tier == topTier, "The optional global store is not included. On Postgres it needs up to %.0f cores.", math.Ceil((1+p.peers())*l.Likes*globalCount.server/1e6/headroom))
 	evictedAfter := journalBuckets / (l.Likes / edgesPerItem)
 	note(evictedAfter < 60, "Reads are sized for warm caches, but %.0f new items a second evict each cached item every %.0f s. Each 1 %% of misses adds %.0f cores of Postgres.",
 		l.Likes/edgesPerItem, math.Ceil(evictedAfter), l.Reads*lookupsPerFeed*lookup.server/1e8)
 	note(p.Tier >= 4 && p.filterSize() > defaultFilterBytes,
-		"Set filter.max_bytes to %.0f. The aggregators need at least %.1f hours to rebuild lost filters, and their likes read Cassandra meanwhile.",
+		"Set filter.max_bytes to %.0f. The aggregators need at least %.1f hours to rebuild the filters after a loss, a slot move or a migration, and their likes read Cassandra meanwhile.",
 		p.filterSize(), l.Edges/scanRate/float64(p.of(aggregator).Machines)/3600)
 	note(p.Tier == topTier, "Regions add no write capacity: each applies every like.")
 }
@@ -99,10 +100,14 @@ func (p *Plan) checkLimits() {
 		regions = p.Load.Regions
 	}
 	db := p.of(postgres)
-	p.ceilingPerService("Postgres machines", max(db.Cores/p.Machine.Cores, db.Disk/p.Machine.Disk), databases)
+	p.ceiling("Postgres machines", max(db.Cores/p.Machine.Cores, db.Disk/p.Machine.Disk, p.databasesForCopier()), databases)
+	if p.Tier >= 2 {
+		p.ceiling("masters of one Redis Cluster", float64(p.of(redis).Partitions), maxMasters)
+		p.ceiling("% of a Redis core for the log of changed counts", 100*p.changeLogCores(p.fleet()), 100*headroom)
+	}
 	if p.Tier >= 3 {
-		p.ceilingPerService("Kafka partitions", p.Load.Likes/partitionRate/headroom, partitions)
-		p.ceilingPerService("instances", float64(p.of(api).Machines), p.instanceIDs())
+		p.ceiling("Kafka partitions", p.Load.Likes/partitionRate/headroom, partitions)
+		p.ceiling("instances", float64(p.of(api).Machines), p.instanceIDs())
 		p.checkShared()
 	}
 	if p.Load.Regions > regions {

@@ -49,6 +49,7 @@ the runs replace.`,
 	set.Var((*quantity)(&machine.Cores), "cores", "cores of a machine; if omitted, up to 64 are tried when no tier fits")
 	set.Var((*quantity)(&machine.Memory), "memory", "bytes of memory of a machine")
 	set.Var((*quantity)(&machine.Disk), "disk", "bytes of disk of a machine")
+	set.BoolVar(&load.Sticky, "sticky", false, "the balancer routes each user to one instance")
 	tier := set.Int("tier", 0, "size this tier instead of the lowest")
 	from := set.StringArray("from", nil, "take the costs from the runs in this `FILE`; repeatable")
 	var output cli.Output
@@ -148,7 +149,9 @@ func planVerdict(p *capacity.Plan) string {
 		text = fmt.Sprintf("Tier %d does not carry %s: %s.\n", p.Tier, load, strings.Join(p.Exceeds, "; "))
 	}
 	if p.Services > 1 {
-		text += fmt.Sprintf("%d independent services do, each with a share of the items. The figures are their sum.\n", p.Services)
+		text += fmt.Sprintf("%d independent services do, each with a share of the items. The figures below are for all of it in one.\n", p.Services)
+		text += fmt.Sprintf("One service carries %s likes/s and %s reads/s. Its first limit: %s.\n",
+			short(p.Share*p.Load.Likes), short(p.Share*p.Load.Reads), strings.TrimPrefix(p.FirstLimit, "% of "))
 	}
 	for _, why := range p.Lower {
 		text += "  not " + why + "\n"

@@ -16,7 +16,7 @@ func (t *Tier) Preloader(guard *visibility.Guard) *preload.Loader {
 	}
 	counts, _ := t.Service.(preload.Counts)
 	return preload.New(preload.Config{
-		Source: source, Text: t.Codec.Text, Names: t.dictionary, Guard: guard, Counts: counts, Log: t.log,
+		Source: source, Text: t.Codec.Text, Names: t.dictionary, Guard: guard, Counts: counts, Databases: len(t.Stores.Databases), Log: t.log,
 		Up: func() bool { return !slices.ContainsFunc(t.Backends, func(b *ladder.Backend) bool { return !b.Up() }) },
 	})
 }

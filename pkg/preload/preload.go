@@ -78,7 +78,9 @@ type Config struct {
 	Names  *ids.Dictionary
 	Guard  *visibility.Guard
 	Counts Counts
-	Log    *slog.Logger
+	// Databases is the number of databases behind Source.
+	Databases int
+	Log       *slog.Logger
 }
 
 // Loader preloads pages. It is safe for concurrent use, and concurrent pages share a statement. A nil Loader does nothing.
@@ -99,7 +101,8 @@ type want struct {
 // New returns a loader.
 func New(cfg Config) *Loader {
 	l := &Loader{cfg: cfg}
-	l.reads = coalesce.New(max(1, runtime.GOMAXPROCS(0)/2), maxBatch, l.read)
+	// A batch costs a statement in each database, so with more databases fewer batches run at once.
+	l.reads = coalesce.New(max(1, runtime.GOMAXPROCS(0)/2/max(1, cfg.Databases)), maxBatch, l.read)
 	return l
 }
 

@@ -1,0 +1,61 @@
+package capacity
+
+const (
+	// maxMasters is the size up to which a Redis Cluster is advised.
+	maxMasters = 1000
+	// appliedTTL is the value of redis.applied_ttl that a plan proposes, in seconds.
+	appliedTTL = 60
+	// The log of changed counts keeps so many counts and announcements. It is written and polled four times a second.
+	loggedCounts, loggedAnnouncements, logRate = 32768, 4096, 4
+	// expiredItems is how many of a feed's items an instance is assumed not to have read in the last second.
+	expiredItems = 5
+)
+
+// redisCommand is the CPU time of one small command: that of reading a count.
+func redisCommand() float64 { return shippedCosts()["count"][2][redis] }
+
+// announcements returns the writes to the log of changed counts, per second.
+func (p *Plan) announcements(f fleet) float64 {
+	if p.Tier < 3 {
+		return min(p.Load.Likes, logRate*f.instances)
+	}
+	return min(p.Load.Likes, logRate*p.aggregatorLanes(f))
+}
+
+// logOverflows reports whether more counts change between two polls than the log keeps. Instances then keep a count for
+// only a second.
+func (p *Plan) logOverflows(f fleet) bool {
+	return (p.Load.Likes-p.Load.Hot)/logRate > loggedCounts || p.announcements(f)/logRate > loggedAnnouncements
+}
+
+// changeLogCores returns the load of the one Redis node that has the log.
+func (p *Plan) changeLogCores(f fleet) float64 {
+	changed := p.Load.Likes - p.Load.Hot
+	cpu := p.announcements(f)*announcement.server + changed*announcedCount.server + logRate*f.instances*changesPoll.server
+	if !p.logOverflows(f) {
+		cpu += f.instances * changed * polledCount.server
+	}
+	return cpu / 1e6
+}
+
+// cache sizes Redis. It also reports whether the plan sets redis.applied_ttl, which it does if that saves machines.
+func (p *Plan) cache(f fleet) (_ Part, shortened bool) {
+	l, commands := p.Load, 0.0
+	if _, reads := p.requests(); p.logOverflows(f) {
+		commands = reads * expiredItems
+	}
+	memory := l.Edges / edgesPerItem * cachedShare * counterBytes
+	if p.Tier >= 4 {
+		memory += 2 * p.filterSize() // the old and new Bloom filters coexist during a rebuild
+	}
+	size := func(commands, recents float64) Part {
+		part := p.part(redis, commands*redisCommand(), memory+min(recents, l.Edges)*recentBytes, 0)
+		part.Partitions = max(part.Machines, ceil(part.Cores)) // a Redis master uses only one core
+		return part
+	}
+	long, short := size(commands, l.Likes/peakToAverage*day), size(commands+l.Likes, l.Likes*appliedTTL)
+	if p.Tier >= 3 && short.Machines < long.Machines {
+		return short, true
+	}
+	return long, false
+}
