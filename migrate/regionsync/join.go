@@ -10,6 +10,7 @@ import (
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -82,13 +83,25 @@ func fill(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Join
 	catalog := catalogCopier(own, home, tier5.Topology{})
 	// Wait until the home region has applied its log. That log may have records from a region that is lost. No mirror
 	// forwards those records, so they must be part of the data that is copied below.
-	if err := errors.Join(catalog.Start(ctx), awaitApplied(ctx, home)); err != nil {
+	if err := errors.Join(catalog.Start(ctx), startFeed(ctx, own, home), awaitApplied(ctx, home)); err != nil {
 		return j, err
 	}
 	if j, err = copyRanges(ctx, own, home, r); err == nil {
 		_, err = catalog.Drain(ctx)
 	}
 	return j, err
+}
+
+// startFeed makes the joining region record its changes if the home region does. Its first aggregator begins to count
+// the copy before that server starts the feed.
+func startFeed(ctx context.Context, own, home *tier5.Stores) error {
+	on, err := sqlstore.Of(home.Databases[0]).Recording(ctx)
+	for _, db := range own.Databases {
+		if on && err == nil {
+			err = sqlstore.Of(db).Record(ctx, true, false)
+		}
+	}
+	return err
 }
 
 // copyRanges is the part of a join that instances share.
