@@ -85,7 +85,9 @@ func TestRegionsCopyItemsWhileTheySpread(t *testing.T) {
 
 	outdated := *home
 	outdated.Databases, outdated.All = home.Databases[:1], sqlstore.Of(home.Databases[0])
-	_, err = catchUp(ctx, catalogCopier(own, &outdated, topology), false)
+	items := catalogCopier(own, &outdated, topology)
+	items.Tables = []*tables.Table{tables.Items}
+	_, err = catchUp(ctx, items, false)
 	require.ErrorIs(t, err, tables.ErrElsewhere, "a configuration without the second database")
 	requireRows(added)
 

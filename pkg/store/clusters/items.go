@@ -262,7 +262,7 @@ func (s spreadRows) Get(ctx context.Context, t *tables.Table, keys []tables.Row)
 			return err
 		})
 	})
-	return slices.Concat(each...), err
+	return slices.SortedFunc(slices.Values(slices.Concat(each...)), t.Compare), err
 }
 
 // RouteRows divides a batch of a [tables.Spreadable] table among the databases that own its rows, and calls write for
