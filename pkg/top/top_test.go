@@ -210,14 +210,14 @@ func TestListsEqualARecount(t *testing.T) {
 			reader.Now = lists.Now
 			filters := []top.Query{{Owner: ownerOf(1)}, {Topic: "small"}, {Topic: "large"}, {Owner: ownerOf(2), Topic: "large"}}
 			for _, counter := range []likes.Counter{likes.Likes, likes.Views, score.Counter()} {
-				key := store.Key{Counter: counter, Item: likes.Item{Type: 1, ID: 1}}
-				requireHistory(t, reader, key, h.days(key))
 				for n := range 9 {
 					for _, q := range []top.Query{{}, filters[h.random.IntN(len(filters))]} {
 						q.Board, q.Window, q.Trending = top.Board{Counter: counter, Type: 1}, top.Window(n%6), n >= 6
 						requireList(t, reader, q, h.recount(q, lists.Now()))
 					}
 				}
+				key := store.Key{Counter: counter, Item: likes.Item{Type: 1, ID: 1}}
+				requireHistory(t, reader, key, h.days(key))
 			}
 		}
 		h.generate(events / 4)

@@ -19,8 +19,9 @@ import (
 const (
 	// maxStep is how many entries of the feed are counted in one transaction.
 	maxStep = 100_000
-	// maxStepDays ends a step early once it changes this many daily counts, since likes wait for its write on SQLite.
-	maxStepDays = 2000
+	// A step ends early once it changes this many daily counts. Large steps recount a popular item less often, but on
+	// SQLite likes wait for the step's write.
+	maxStepDays, maxEmbeddedStepDays = 20_000, 2000
 )
 
 // worker updates the lists. It runs on only one instance at a time.
@@ -146,8 +147,12 @@ func (w *worker) readFeed(ctx context.Context) (d delta, next changes.Cursor, mo
 			d.days[b.itemDay()] += n
 		}
 	}
-	for read := 0; err == nil && more && read < maxStep && len(d.days) < maxStepDays; read += maxStepDays {
-		next, more, err = w.Feed.Scan(ctx, next, maxStepDays, func(e outbox.Entry, _ time.Time) bool {
+	most := maxStepDays
+	if w.Feed.Alone {
+		most = maxEmbeddedStepDays
+	}
+	for read := 0; err == nil && more && read < maxStep && len(d.days) < most; read += most {
+		next, more, err = w.Feed.Scan(ctx, next, most, func(e outbox.Entry, _ time.Time) bool {
 			count(e.Edge, e.Before, -1)
 			count(e.Edge, e.After, 1)
 			d.touched[store.KeyOf(e.Edge)] = true
