@@ -44,15 +44,9 @@ func (s Stores) Retract(ctx context.Context, r Retraction) (Retracted, error) {
 	if err != nil {
 		return done, err
 	}
-	var items []likes.Item
-	for _, text := range r.Items {
-		item, err := s.parseItem(ctx, text)
-		if err != nil {
-			return done, err
-		}
-		if !slices.Contains(items, item) {
-			items = append(items, item)
-		}
+	items, err := s.selectedItems(ctx, r.Items)
+	if err != nil {
+		return done, err
 	}
 	var unlikes []likes.Mutation
 	names := s.Types().Counters
@@ -82,6 +76,26 @@ func (s Stores) Retract(ctx context.Context, r Retraction) (Retracted, error) {
 		}
 	}
 	return done, err
+}
+
+// selectedItems returns the distinct items that now hold the reactions to the given ones.
+func (s Stores) selectedItems(ctx context.Context, texts []string) (items []likes.Item, _ error) {
+	for _, text := range texts {
+		item, err := s.parseItem(ctx, text)
+		if err != nil {
+			return nil, err
+		}
+		paths, err := s.Merged(ctx, []likes.Item{item})
+		if err != nil {
+			return nil, err
+		}
+		for _, holder := range append(paths[item], item) { // a merge may be unfinished
+			if !slices.Contains(items, holder) {
+				items = append(items, holder)
+			}
+		}
+	}
+	return items, nil
 }
 
 // nextItems returns a page of the items that the user has reacted to, and the position after it if it is full.

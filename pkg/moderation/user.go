@@ -3,6 +3,7 @@ package moderation
 import (
 	"context"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
@@ -11,7 +12,7 @@ import (
 // User is the stored state of a user. Its Findings compare the counts that the recent reactions belong to.
 type User struct {
 	UserID string `json:"user_id"`
-	// State is active, erased or merged.
+	// State is active, erased, merged, or unknown for a text id that is not stored.
 	State    string      `json:"state"`
 	Counters []UserCount `json:"counters"`
 	Findings
@@ -26,7 +27,7 @@ type UserCount struct {
 	Received int64 `json:"received"`
 }
 
-// LookUpUser describes a user. An unknown user is active and has zero counts.
+// LookUpUser describes a user. An unknown user has zero counts.
 func (s Stores) LookUpUser(ctx context.Context, q Query) (User, error) {
 	found := User{UserID: q.ID, State: "active"}
 	if err := q.check(); err != nil {
@@ -39,6 +40,8 @@ func (s Stores) LookUpUser(ctx context.Context, q Query) (User, error) {
 	switch erasure, erased, err := s.Erasure(ctx, user); {
 	case err != nil:
 		return found, err
+	case s.IDs.Of(ids.Users) && user >= ids.FirstHandle:
+		found.State = "unknown"
 	case erasure.Merged:
 		found.State = "merged"
 	case erased:
