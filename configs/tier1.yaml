@@ -90,6 +90,8 @@ changes:
 top:
   # Keep the most liked and the trending items for GET /v1/top.
   enabled: false
+  # Only services and the owner may ask for an owner's list. Set it if authors can be anonymous.
+  private_owners: false
 
 items:
   # Item type names and their stored numbers, 1 to 32767. Never renumber.

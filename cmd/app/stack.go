@@ -112,7 +112,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 		Gzip:     s.cfg.HTTP.Gzip,
 		BasePath: s.cfg.HTTP.BasePath,
 		Erase:    eraseUser,
-		Activity: s.activity(),
+		Activity: s.activity(), PrivateOwners: s.cfg.Top.PrivateOwners,
 		Observer: s.metrics, Tracer: s.tracer, UserHash: s.Tier.UserHash, Logger: s.log,
 	})
 }

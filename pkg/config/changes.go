@@ -70,7 +70,8 @@ func (h Webhook) checkURL() error {
 
 // Top configures the lists of the most liked and the trending items.
 type Top struct {
-	Enabled bool `mapstructure:"enabled" doc:"keep the most liked and the trending items for GET /v1/top"`
+	Enabled       bool `mapstructure:"enabled" doc:"keep the most liked and the trending items for GET /v1/top"`
+	PrivateOwners bool `mapstructure:"private_owners" doc:"only services and the owner may ask for an owner's list; set it if authors can be anonymous"`
 }
 
 func defaultChanges() Changes {

@@ -85,6 +85,8 @@ type Config struct {
 	Likers map[likes.Counter]Audience
 	// RefuseOwn are the counters that users cannot set on their own items. It needs a Guard that caches rows.
 	RefuseOwn []likes.Counter
+	// PrivateOwners shows an owner's top list only to that owner and to services.
+	PrivateOwners bool
 	// Writer applies all writes. The default writer calls Service. It also ensures that a user sets at most one counter
 	// of each group on an item; see [Counter].
 	Writer *rules.Writer

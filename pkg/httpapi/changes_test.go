@@ -103,3 +103,11 @@ func TestALongPollEndsBeforeTheTimeoutAndForAMigration(t *testing.T) {
 		require.Zero(t, took("cursor=end&wait=60"))
 	})
 }
+
+func TestTop_KeepsOwnersPrivate(t *testing.T) {
+	f := newFixture(t, func(c *Config) { c.PrivateOwners = true })
+	for token, want := range map[string]int{"": 403, f.token(8, auth.User): 403, f.token(7, auth.User): 200, f.token(1, auth.Service): 200} {
+		require.Equal(t, want, f.do(f.request("GET", "/v1/top?type=post&owner_id=7", "", token)).status)
+		require.Equal(t, 200, f.do(f.request("GET", "/v1/top?type=post", "", token)).status)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"likectl/pkg/auth"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
@@ -52,10 +53,8 @@ func (a *API) top(ctx context.Context, c *call) error {
 	if viewer, err = c.find(ctx, viewer, nil); err != nil {
 		return err
 	}
-	if which.Owner != 0 {
-		if which.Owner, err = c.findUser(ctx, which.Owner); err != nil {
-			return err
-		}
+	if which.Owner, err = c.findOwner(ctx, viewer, which.Owner); err != nil {
+		return err
 	}
 	list, err := a.cfg.Top(ctx, which)
 	// The offset counts only shown items. Otherwise a short page would reveal the rank of a private one.
@@ -85,6 +84,17 @@ func (a *API) top(ctx context.Context, c *call) error {
 	b = append(b, '}')
 	c.out = b
 	return nil
+}
+
+// findOwner resolves the owner of a list, if there is one, and checks that the caller may ask for it.
+func (c *call) findOwner(ctx context.Context, viewer, owner likes.UserID) (_ likes.UserID, err error) {
+	if owner == 0 {
+		return 0, nil
+	}
+	if owner, err = c.findUser(ctx, owner); err == nil && c.api.cfg.PrivateOwners && owner != viewer && c.caller.Scope < auth.Service {
+		err = &problemError{kind: errScope, detail: "owner_id: top.private_owners shows this list only to its owner and to services"}
+	}
+	return owner, err
 }
 
 // explainWait tells the client why a list is not ready. The texts of other server errors are only logged.

@@ -75,3 +75,21 @@ func rowsRead(t *testing.T, items int) int {
 	})
 	return rowsSoFar() - before
 }
+
+func TestARememberedListEndsWithItsOwner(t *testing.T) {
+	t.Parallel()
+	r, like := feedtest.SQLite(t), feedtest.Write(likes.Set, 1, 1, time.Now())
+	rows := make([]bulk.Row, 600)
+	for n := range rows {
+		rows[n] = bulk.Row{Item: likes.Item{Type: 1, ID: likes.ItemID(n + 1)}, User: 7}
+	}
+	r.Replay(like)
+	register(r, rows)
+	lists, q := start(r), top.Query{Board: posts, Owner: 7}
+	r.Go(lists.Run)
+	requireList(t, lists, q, []top.Item{{ID: 1, Count: 1}})
+	r.Erase(7, 0)
+	list, err := lists.Read(t.Context(), q)
+	require.NoError(t, err)
+	require.Empty(t, list.Items)
+}

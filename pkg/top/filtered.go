@@ -27,6 +27,10 @@ func (l *Lists) readFiltered(ctx context.Context, q Query, p progress) (List, er
 			best, err := l.rankMembers(ctx, q, p, ids)
 			return listOf(best, q, p), err
 		}
+	} else if q.Owner != 0 { // a remembered list must not outlive its owner's erasure
+		if left, err := l.Owners.Owned(ctx, q.Owner, likes.Item{Type: q.Type}, 1); err != nil || len(left) == 0 {
+			return listOf(nil, q, p), err
+		}
 	}
 	return l.scans.read(ctx, q, func(ctx context.Context) (List, error) { return l.scanMembers(ctx, q, p) })
 }

@@ -11,8 +11,9 @@ import (
 
 // recorded has a sample value for each key of the counters and the policy.
 var recorded = map[string]any{
-	"counters":     map[string]any{"up": map[string]any{"id": 10, "kind": "set", "group": "vote", "weight": 1}},
-	"likers.owner": []string{"saves"}, "likers.service": []string{"likes"}, "items.registered": true, "items.refuse_own": []string{"likes"},
+	"counters":           map[string]any{"up": map[string]any{"id": 10, "kind": "set", "group": "vote", "weight": 1}},
+	"top.private_owners": true,
+	"likers.owner":       []string{"saves"}, "likers.service": []string{"likes"}, "items.registered": true, "items.refuse_own": []string{"likes"},
 	"visibility.cache": "7s", "visibility.authorizer.url": "http://127.0.0.1:1",
 	"events.retention": "700h", "erase.log_retention": "7h", "erase.backup_retention": "7h",
 }

@@ -34,7 +34,8 @@ func durations(p *stored.Policy, cfg *config.Config) map[*time.Duration]*time.Du
 func PolicyOf(cfg config.Config) stored.Policy {
 	p := stored.Policy{
 		OwnerLikers: tables.Map(cfg.Likers.Owner, cfg.Counters.Set), ServiceLikers: tables.Map(cfg.Likers.Service, cfg.Counters.Set),
-		Registered: cfg.Items.Registered, Authorizer: cfg.Visibility.Authorizer.URL != "", RefuseOwn: tables.Map(cfg.Items.RefuseOwn, cfg.Counters.Set),
+		PrivateOwners: cfg.Top.PrivateOwners,
+		Registered:    cfg.Items.Registered, Authorizer: cfg.Visibility.Authorizer.URL != "", RefuseOwn: tables.Map(cfg.Items.RefuseOwn, cfg.Counters.Set),
 	}
 	defaults := durations(&p, new(config.Default()))
 	for recorded, configured := range durations(&p, &cfg) {
@@ -51,6 +52,7 @@ func (p Profile) Complete(cfg config.Config) config.Config {
 	cfg.Counters = configCounters(cfg.Counters.Recorded().Or(p.Counters.Recorded()))
 	name := cfg.Counters.Names().Name
 	cfg.Likers.Owner, cfg.Likers.Service = tables.Map(policy.OwnerLikers, name), tables.Map(policy.ServiceLikers, name)
+	cfg.Top.PrivateOwners = policy.PrivateOwners
 	cfg.Items.Registered, cfg.Items.RefuseOwn = policy.Registered, tables.Map(policy.RefuseOwn, name)
 	for recorded, configured := range durations(&policy, &cfg) {
 		*configured = cmp.Or(*recorded, *configured)

@@ -35,6 +35,8 @@ type Options struct {
 	PrivateLikers, OwnerLikers []string
 	// RefuseOwn names the counters that users cannot set on their own items, such as "likes".
 	RefuseOwn []string
+	// PrivateOwners keeps users from asking for another owner's top list. Set it if authors can be anonymous.
+	PrivateOwners bool
 	// Registered makes items exist only after [likectl.Client.SetItem].
 	Registered bool
 	// Changes and Top turn on the change feed and the top lists.

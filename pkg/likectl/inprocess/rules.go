@@ -59,6 +59,7 @@ func (w *wiring) applyOptions(check func(ok bool, key, want string)) {
 	}
 	p.Policy = profile.Policy{
 		OwnerLikers: tables.Map(o.OwnerLikers, set), ServiceLikers: tables.Map(o.PrivateLikers, set), RefuseOwn: tables.Map(o.RefuseOwn, set), Registered: o.Registered,
+		PrivateOwners: o.PrivateOwners,
 	}.Or(p.Policy)
 
 	if w.types = map[string]likes.ItemType{}; len(o.ItemTypes) == 0 {
@@ -91,6 +92,6 @@ func (w *wiring) recordRules(ctx context.Context) (err error) {
 		return err
 	}
 	w.http.Counters, w.http.Likers = httpapi.CountersOf(w.profile.Counters), httpapi.AudiencesOf(w.profile.Policy)
-	w.http.RefuseOwn = w.profile.Policy.RefuseOwn
+	w.http.RefuseOwn, w.http.PrivateOwners = w.profile.Policy.RefuseOwn, w.profile.Policy.PrivateOwners
 	return profile.Edit(ctx, db, func(p *profile.Profile) { *p = w.profile })
 }

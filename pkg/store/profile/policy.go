@@ -19,6 +19,8 @@ type Policy struct {
 	Registered bool `json:"registered,omitzero"`
 	// Authorizer is set if an external service decides who may see an item. Its URL may hold a secret, and is not recorded.
 	Authorizer bool `json:"authorizer,omitzero"`
+	// PrivateOwners shows an owner's top list only to that owner and to services.
+	PrivateOwners bool `json:"private_owners,omitzero"`
 
 	VisibilityCache time.Duration `json:"visibility_cache,omitzero"`
 	EventRetention  time.Duration `json:"event_retention,omitzero"`
@@ -33,7 +35,7 @@ func (p Policy) Or(other Policy) Policy {
 	}
 	return Policy{
 		union(p.OwnerLikers, other.OwnerLikers), union(p.ServiceLikers, other.ServiceLikers), union(p.RefuseOwn, other.RefuseOwn),
-		p.Registered || other.Registered, p.Authorizer || other.Authorizer,
+		p.Registered || other.Registered, p.Authorizer || other.Authorizer, p.PrivateOwners || other.PrivateOwners,
 		cmp.Or(p.VisibilityCache, other.VisibilityCache), cmp.Or(p.EventRetention, other.EventRetention),
 		cmp.Or(p.LogRetention, other.LogRetention), cmp.Or(p.BackupRetention, other.BackupRetention),
 	}
@@ -48,6 +50,7 @@ func (p Policy) Lifts(earlier Policy) (keys []string) {
 		"likers.owner":              lacks(slices.Concat(p.OwnerLikers, p.ServiceLikers), earlier.OwnerLikers),
 		"likers.service":            lacks(p.ServiceLikers, earlier.ServiceLikers),
 		"items.refuse_own":          lacks(p.RefuseOwn, earlier.RefuseOwn),
+		"top.private_owners":        earlier.PrivateOwners && !p.PrivateOwners,
 		"items.registered":          earlier.Registered && !p.Registered,
 		"visibility.authorizer.url": earlier.Authorizer && !p.Authorizer,
 	} {
