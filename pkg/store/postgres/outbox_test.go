@@ -41,3 +41,11 @@ func TestARoleFromBeforeTheOutboxRecordsIntoPartitions(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []bool{true, false}, tables.Map(rows, func(r outbox.Row) bool { _, entries := outbox.Decode(r.Data); return entries[0].Flipped() }))
 }
+
+func TestARoleFromBeforeTheHistoryMayWriteIt(t *testing.T) {
+	conn := connect(t, containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp))
+	migration, err := os.ReadFile("migrations/00024_lists.sql")
+	require.NoError(t, err)
+	execute(t, conn, "drop table item_topics, top_days, top_sums; grant select, delete on top_buckets to pg_monitor;"+string(migration))
+	execute(t, conn, "set role pg_monitor; table item_topics; delete from top_days; delete from top_sums")
+}

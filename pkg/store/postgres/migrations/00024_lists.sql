@@ -21,3 +21,16 @@ create table top_days (
 create index top_days_by_day on top_days (day, counter, item_type, item_id) where item_id > 0;
 
 create table top_sums (id bigint primary key, data bytea not null) with (fillfactor = 80);
+
+-- +goose StatementBegin
+-- A role that keeps the top lists goes on working without new grants.
+do $$
+declare
+    granted record;
+begin
+    for granted in select a.* from pg_class c, aclexplode(c.relacl) a where c.oid = 'top_buckets'::regclass and a.grantee <> 0 loop
+        execute format('grant %s on item_topics, top_days, top_sums to %s', granted.privilege_type, granted.grantee::regrole);
+    end loop;
+end
+$$;
+-- +goose StatementEnd
