@@ -93,7 +93,7 @@ func (n *Network) forward(ctx context.Context, backend string, client net.Conn, 
 		})
 	}()
 	for r := range replies {
-		time.Sleep(time.Until(r.due))
+		<-time.After(time.Until(r.due))
 		n.count(backend, r.asked)
 		_, _ = client.Write(r.text)
 	}

@@ -17,8 +17,10 @@ func distant(tier int) string { return compared("distant", tierName(tier)) }
 
 // distance measures what round trips cost a like on a real network.
 func (l *lab) distance() part {
-	p := part{name: "distant backends", rounds: fewRounds, timeout: 10 * time.Minute,
-		about: "200 likes a second on *small*, with Poisson arrivals. A proxy delays every reply of a backend by 1 ms."}
+	p := part{
+		name: "distant backends", rounds: fewRounds, timeout: 10 * time.Minute,
+		about: "200 likes a second on *small*, with Poisson arrivals. A proxy delays every reply of a backend by 1 ms.",
+	}
 	all, data := &systemGroup{lab: l}, l.dataset(small)
 	for _, tier := range siteTiers {
 		s := l.site(tier, data)

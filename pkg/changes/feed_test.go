@@ -24,8 +24,8 @@ func TestMain(m *testing.M) { containers.Main(m) }
 
 func like(user, item int) likes.Mutation { return feedtest.Write(likes.Set, user, item, time.Now()) }
 
-func unlike(user, item int) likes.Mutation {
-	return feedtest.Write(likes.Clear, user, item, time.Now())
+func unlike(user int) likes.Mutation {
+	return feedtest.Write(likes.Clear, user, 1, time.Now())
 }
 
 func read(r feedtest.Rig, cursor string, limit int) changes.Page {
@@ -60,9 +60,9 @@ func TestOnlyRealChangesWithTheirCauses(t *testing.T) {
 		require.NoError(t, r.Feed.Record(t.Context()))
 		imported := like(3, 1)
 		imported.Cause = likes.ByImport
-		r.Replay(like(1, 1), like(2, 1), imported, unlike(4, 1))
+		r.Replay(like(1, 1), like(2, 1), imported, unlike(4))
 		r.Replay(imported)
-		r.Replay(unlike(1, 1))
+		r.Replay(unlike(1))
 		first := read(r, "", 1)
 		require.Equal(t, []string{"2 like 1 request"}, lines(first.Changes))
 		require.True(t, first.More)

@@ -23,9 +23,9 @@ func TestFirstAndRetractedOutliveAnErasure(t *testing.T) {
 		_, err := r.DB.EditRows(t.Context(), outbox.Edit{Put: []outbox.Row{{Table: tables.Outbox, ID: -1, Data: outbox.SQL.Row(earlier)}}})
 		require.NoError(t, err)
 		r.Replay(like(bot, 1))
-		taken := unlike(bot, 1)
+		taken := unlike(bot)
 		taken.Cause = likes.ByRetraction
-		r.Replay(unlike(1, 1), taken)
+		r.Replay(unlike(1), taken)
 		r.Replay(like(bot, 1))
 		require.Contains(t, stored(r), "botbot")
 		r.Erase(bot, 0)

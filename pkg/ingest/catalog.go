@@ -29,7 +29,7 @@ func (r *Reader) catalogRow() (row catalogRow, err error) {
 		row.Item.Type, itemErr = r.itemType(r.fields[itemType])
 	}
 	switch r.config.Table {
-	case bulk.Items:
+	case bulk.Items, bulk.Topics:
 		row.User, row.user, userErr = optionalID[likes.UserID](r, ownerID)
 		restErr = r.itemSettings(&row.Row)
 	case bulk.Blocks:

@@ -76,7 +76,7 @@ func bulkEqualsSingles(t *testing.T, s BulkStore, reference store.Catalog) {
 			r := bulk.Row{User: users[random.IntN(4)], Target: users[random.IntN(4)], Remove: random.IntN(3) > 0}
 			var err error
 			switch item := items[random.IntN(4)]; b.Table {
-			case bulk.Items:
+			case bulk.Items, bulk.Topics:
 				r = bulk.Row{Item: item, User: r.User, Level: visibility.Level(random.IntN(4)), State: visibility.State(random.IntN(4))}
 				r.HideCounts = []*bool{nil, &hide, &show}[random.IntN(3)]
 				_, _, err = reference.PutItem(ctx, r.ItemChange())
