@@ -19,9 +19,7 @@ func TestARoleFromBeforeTheOutboxRecordsIntoPartitions(t *testing.T) {
 	conn := connect(t, owner)
 	const grant = "grant select, insert, update, delete on "
 	execute(t, conn, "drop role if exists writer; create role writer login password 'likectl';"+grant+"all tables in schema public to writer")
-	for _, table := range tables.Derived() {
-		execute(t, conn, "drop table "+table.Name)
-	}
+	execute(t, conn, "drop table change_outbox, change_pages, change_held, change_jobs, top_buckets, top_lists")
 	migration, err := os.ReadFile("migrations/00018_changes.sql")
 	require.NoError(t, err)
 	execute(t, conn, "drop function likectl_record;"+string(migration))
