@@ -201,6 +201,9 @@ func (s *Store) take(ctx context.Context, tx pgx.Tx, user, into likes.UserID, li
 		if left == 0 {
 			break
 		}
+		if !r.Reported() { // the trigger likectl_forget_target takes them
+			continue
+		}
 		n, err := takeRelation(ctx, tx, r, user, into, left)
 		if err != nil {
 			return done, err

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"database/sql/driver"
+	"math"
 	"slices"
 	"time"
 
@@ -192,6 +193,13 @@ func (c *conn) takeRelations(ctx context.Context, user, into likes.UserID, limit
 		inKey := r.Index < r.Table.Keys
 		if !inKey {
 			c.bind(int64(into))
+		}
+		if !r.Reported() {
+			c.bind(int64(user), math.MaxInt64)
+			if err := c.query(ctx, takeRelation(r), 1, func([]driver.Value) {}); err != nil {
+				return n, err
+			}
+			continue
 		}
 		c.bind(int64(user), limit-n)
 		err = c.query(ctx, takeRelation(r), 1, func(v []driver.Value) { rows = append(rows, rowOf(v)) })

@@ -28,6 +28,10 @@ func Relations() (all []Relation) {
 	return all
 }
 
+// Reported is false for the records of earlier merges into the user. An erasure takes all of those in its last step, and
+// leaves them out of its numbers, which are those of the user's own rows.
+func (r Relation) Reported() bool { return r.Table != UserMerges }
+
 // Match returns the SQL condition that selects a user's rows. The redundant "> 0" lets the database use a
 // partial index that omits rows without a user.
 func (r Relation) Match(user string) string {
@@ -51,11 +55,11 @@ func (r Relation) Give(rows []Row, into int64) []Row {
 	return rows
 }
 
-// CountRelations returns the SQL expression for the number of rows in [Relations] that name a user.
+// CountRelations returns the SQL expression for the number of reported rows in [Relations] that name a user.
 func CountRelations(user string) string {
 	var counts []string            //nolint:prealloc // the slice is short and is built only once
 	counted := map[*Table]string{} // conditions that exclude the rows already counted for an earlier column
-	for _, r := range Relations() {
+	for _, r := range slices.DeleteFunc(Relations(), func(r Relation) bool { return !r.Reported() }) {
 		counts = append(counts, fmt.Sprintf("(select count(*) from %s where %s%s)", r.Table.Name, r.Match(user), counted[r.Table]))
 		counted[r.Table] += fmt.Sprintf(" and %s <> %s", r.Name, user)
 	}
