@@ -121,7 +121,7 @@ var orderCases = map[string]func(w writers){
 		w.load("f,f2,likes,")
 		w.mergeItems("f1", "f2")
 		w.mergeUsers("f-old", "f")
-		require.Contains(w.t, w.call("POST", "/v1/items:batch", batch), `{"changed":0,"erased":[0,1],"merged":[0]}`)
+		require.Contains(w.t, w.call("POST", "/v1/items:batch", batch), `{"changed":0,"erased":[],"merged":[0]}`)
 		require.Contains(w.t, w.call("PUT", "/v1/items", post("f1")), `"state":"deleted"`)
 		require.Contains(w.t, w.call("PUT", "/v1/items", post("f2")), `"owner_id":"f"`)
 	},

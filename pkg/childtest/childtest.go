@@ -122,7 +122,7 @@ func SmallFiles() (limit, lift func() error) {
 	return set(400 << 10), set(^uint64(0))
 }
 
-// SmallDisk mounts a 600 kB file system in a child of [FullDisk], and returns a function that enlarges it.
+// SmallDisk mounts a 1 MB file system in a child of [FullDisk], and returns a function that enlarges it.
 func SmallDisk(dir string) (lift func() error, err error) {
 	mount := func(flags uintptr, size string) error {
 		if err := syscall.Mount("tmpfs", dir, "tmpfs", flags, "size="+size); err != nil {
@@ -130,7 +130,7 @@ func SmallDisk(dir string) (lift func() error, err error) {
 		}
 		return nil
 	}
-	return func() error { return mount(syscall.MS_REMOUNT, "64m") }, mount(0, "600k")
+	return func() error { return mount(syscall.MS_REMOUNT, "64m") }, mount(0, "1m")
 }
 
 // FullDisk runs a child that may mount file systems, and returns what it prints.

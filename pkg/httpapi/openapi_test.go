@@ -222,7 +222,7 @@ func TestOpenAPI_HasTheAccessOfTheAPI(t *testing.T) {
 		require.JSONEq(t, want[m[3]], string(got), m[0])
 		require.Equal(t, m[4] != "noBody", op.RequestBody != nil, m[0])
 		edge := m[2] == "/v1/like" || m[2] == "/v1/save" // rejections for an erased user
-		statuses := map[string]bool{"401": m[3] != "public", "403": m[3] == "service" || edge || m[2] == "/v1/ws", "413": m[4] != "noBody", "415": m[4] != "noBody"}
+		statuses := map[string]bool{"401": m[3] != "public", "403": m[3] == "service" || edge || m[2] == "/v1/ws" || m[2] == "/v1/top", "413": m[4] != "noBody", "415": m[4] != "noBody"}
 		for status, has := range statuses {
 			require.Equal(t, has, op.Responses.Value(status) != nil, "%s: %s", m[0], status)
 		}

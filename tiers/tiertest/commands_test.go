@@ -57,7 +57,7 @@ func TestLimitsOfNothingAreRefused(t *testing.T) {
 	keys := numbers(reflect.TypeFor[config.Config](), "")
 	require.Contains(t, keys, "write.max_queue")
 	require.Contains(t, keys, "http.max_body")
-	choices := []string{"auth.leeway", "stop_delay"} // no tolerance, and no delay, can be wanted
+	choices := []string{"auth.leeway", "stop_delay", "redis.applied_ttl"} // no tolerance, no delay and no shortening can be wanted
 	for _, key := range keys {
 		for _, value := range []string{"0", "-1"} {
 			if value == "0" && slices.Contains(choices, key) {

@@ -156,7 +156,7 @@ func TestLedgerPlans(t *testing.T) {
 	const writes = "'{1,1}', '{1,1}', '{3,4}', '{7,8}', '{1,2}', array[now(), now()], '{t,t}', array[gen_random_uuid(), gen_random_uuid()]"
 	for name, args := range map[string]string{
 		"likectl_edges_at":        "'likes', '{1,1}', '{1,1}', '{3,4}', '{7,8}', '{0,1}', '{2,0}', array[gen_random_uuid(), gen_random_uuid()]",
-		"likectl_user_set":        "'{7}', 0, 999, 100",
+		"likectl_user_set":        "'{7}', 0, 999, 100, '{}'",
 		"likectl_counts_at":       "'likes', '{1,1}', '{1,1}', '{3,4}', '{0,1}'",
 		"likectl_events_at":       "'likes', '{3,3}', '{1,1}', '{3,4}', array[gen_random_uuid(), gen_random_uuid()], '{0,1}'",
 		"likectl_preload":         page,

@@ -146,7 +146,7 @@ func TestStatementsOverPartitions(t *testing.T) {
 		"counts":    {postgres.StatementSQL("likectl_counts"), "1, '{1,1}', '{3,4}'", 0},
 		"registers": {postgres.StatementSQL("likectl_registers"), "1, 77, '{1,1,1}', '{3,4,99}'", 1},
 		"liked_by":  {postgres.StatementSQL("likectl_liked_by"), "77, 1, 1, 5, 20", 1},
-		"user_set":  {postgres.StatementSQL("likectl_user_set"), "'{77}', 0, 999, 20", 1},
+		"user_set":  {postgres.StatementSQL("likectl_user_set"), "'{77}', 0, 999, 20, '{}'", 1},
 		"mixed":     {postgres.StatementSQL("likectl_mixed_registers"), "'{77,77}', '{1,4}', '{1,1}', '{0,1}', '{1,1}', '{3,3}'", 1},
 		"likers":    {postgres.StatementSQL("likectl_likers"), "1, 1, 3, 100, 20", partitions},
 		"walk":      {postgres.StatementSQL("likectl_walk"), "1, 1, 3, 100, 20", partitions},
