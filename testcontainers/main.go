@@ -76,6 +76,8 @@ func Main(m *testing.M, leakOptions ...goleak.Option) {
 		// late.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"),
+		// gocql answers a new keyspace by polling for schema agreement. If its session closes meanwhile, it polls for a minute.
+		goleak.IgnoreAnyFunction("github.com/gocql/gocql.(*Session).handleSchemaEvent"),
 		// Toxiproxy can leave a goroutine blocked when a connection closes while a fault is being added.
 		goleak.IgnoreAnyFunction("github.com/Shopify/toxiproxy/v2/toxics.(*ToxicStub).Run"))
 	if os.Getenv(poolVariable) != "" {
