@@ -90,7 +90,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 		apply = to.Apply
 	}
 	c := ingest.DefaultConfig()
-	c.Batch, c.Skip, c.Lanes = o.Batch, o.Skip, cmp.Or(t.lanes, c.Lanes)
+	c.Batch, c.Skip, c.Lanes, c.ConcurrentItems = o.Batch, o.Skip, cmp.Or(t.lanes, c.Lanes), true
 	if in.file != nil || in.rows != nil { // sort unless the input is a pipe: if it paused, rows would wait in the sort buffer
 		c.Run = ingest.MaxRun
 	}

@@ -3,12 +3,9 @@ package ingest
 import (
 	"bytes"
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"strings"
 
-	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/visibility"
@@ -109,104 +106,4 @@ func (r *Reader) choice(f field, words ...string) (uint8, error) {
 		return 0, nil
 	}
 	return 0, fmt.Errorf("%v %q is unknown, want %s; %s", f, clip(value), strings.Join(words, " or "), mapAdvice(f, value))
-}
-
-// catalogBatch collects items, blocks or follows for the next write. These rows have no timestamps, so the row that
-// is written last wins. Batches are therefore written one at a time, in input order. Meanwhile the next ones are read,
-// and their text ids are resolved.
-type catalogBatch struct {
-	writer bulk.Writer
-	rows   []catalogRow
-	line   int64 // line number of the first row
-	// pending has a function for each unfinished batch, oldest first, that waits for it and returns its error.
-	pending []func() error
-}
-
-// SetCatalogWith sets the writer that stores imported items, blocks and follows. Call it before Run.
-func (i *Import) SetCatalogWith(w bulk.Writer) { i.catalog.writer = w }
-
-func (i *Import) addCatalogRow(ctx context.Context) error {
-	c := &i.catalog
-	if len(c.rows) == 0 {
-		c.line = i.reader.Line()
-	}
-	if c.rows = append(c.rows, i.reader.row); len(c.rows) < i.config.Batch {
-		return nil
-	}
-	return i.flushCatalog(ctx, i.config.Lanes-1)
-}
-
-// flushCatalog starts to write the collected rows, and waits until no more than the given number of batches are
-// unfinished. Once a batch has failed, all later ones fail unwritten.
-func (i *Import) flushCatalog(ctx context.Context, unfinished int) (err error) {
-	c := &i.catalog
-	if rows, line := c.rows, c.line; len(rows) > 0 {
-		var failure error
-		previous, done := func() error { return nil }, make(chan struct{})
-		if len(c.pending) > 0 {
-			previous = c.pending[len(c.pending)-1]
-		}
-		go func() {
-			defer close(done)
-			failure = i.writeCatalog(ctx, rows, line, previous)
-		}()
-		c.rows, c.pending = make([]catalogRow, 0, len(rows)), append(c.pending, func() error { <-done; return failure })
-	}
-	for ; len(c.pending) > unfinished; c.pending = c.pending[1:] {
-		err = c.pending[0]()
-	}
-	return err
-}
-
-func (i *Import) writeCatalog(ctx context.Context, rows []catalogRow, line int64, previous func() error) error {
-	b, err := i.resolveCatalog(ctx, rows)
-	if err := previous(); err != nil {
-		return err
-	}
-	var result bulk.Result
-	if err == nil {
-		err = i.call(ctx, func(ctx context.Context) (err error) {
-			result, err = i.catalog.writer.WriteCatalog(ctx, b)
-			return err
-		})
-	}
-	if err != nil {
-		i.recordFailure(&batch{line: line}, err)
-		i.sum.Uncertain = !errors.Is(err, likes.ErrInvalid)
-		return err
-	}
-	i.done.Add(int64(len(rows)))
-	i.sum.Changed += int64(result.Changed)
-	i.sum.Merged += int64(len(result.Merged))
-	i.sum.Erased += int64(len(result.Erased))
-	if i.reader.config.Table != bulk.Items { // an item is still stored if its owner is erased, only without the owner
-		i.sum.Superseded = i.sum.Erased
-	}
-	i.sum.Unchanged = i.Done() - i.sum.Changed - i.sum.Superseded
-	return nil
-}
-
-func (i *Import) resolveCatalog(ctx context.Context, rows []catalogRow) (bulk.Batch, error) {
-	if i.catalog.writer == nil {
-		return bulk.Batch{}, likes.Errorf(likes.ErrInvalid, "this import takes no %s", i.reader.config.Table)
-	}
-	var names []ids.Name
-	var handles []*int64
-	add := func(kind ids.Kind, text string, handle *int64) {
-		if text != "" {
-			names, handles = append(names, ids.Name{Kind: kind, Text: text}), append(handles, handle)
-		}
-	}
-	b := bulk.Batch{Table: i.reader.config.Table, Rows: make([]bulk.Row, len(rows))}
-	for n, row := range rows {
-		b.Rows[n] = row.Row
-		add(ids.Items, row.item, (*int64)(&b.Rows[n].Item.ID))
-		add(ids.Users, row.user, (*int64)(&b.Rows[n].User))
-		add(ids.Users, row.target, (*int64)(&b.Rows[n].Target))
-	}
-	keys, err := i.keys(ctx, names)
-	for n, key := range keys {
-		*handles[n] = key
-	}
-	return b, err
 }

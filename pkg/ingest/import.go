@@ -24,6 +24,8 @@ type Config struct {
 	// Lanes is the number of batches that are applied concurrently, from 1 to 64. Each lane has its own queue of
 	// batches. Unless the rows are sorted (see the Run field), all rows for one item go to the same lane.
 	Lanes int
+	// ConcurrentItems lets batches of different items be written concurrently. The catalog's writer must allow that.
+	ConcurrentItems bool
 	// Run is the number of rows to buffer and sort before applying them, up to MaxRun. Zero disables sorting. Rows
 	// with text ids are never sorted, because the numeric keys to sort by are looked up only when a batch is
 	// applied.
