@@ -36,7 +36,7 @@ func TestAnAbsentIDStaysCachedUntilTheJournalReportsIt(t *testing.T) {
 			return len(db.keys)
 		}
 		require.Equal(t, 1, lookups())
-		time.Sleep(journal.MaxAge - time.Second)
+		time.Sleep(journal.MaxAge - time.Minute - time.Second)
 		require.Equal(t, 1, lookups())
 		f.Touch(journal.OfName(db.keys[0]))
 		require.Equal(t, 2, lookups())

@@ -141,7 +141,7 @@ func (c *Counts) put(k store.Key, v Count, at time.Time, truth bool, popularAfte
 	}
 	r := &slot.Value
 	if now := c.now(); !w.covers(r, now) {
-		r.era, r.expires, r.unchanged = w.era, seconds(now+journal.MaxAge), 0
+		r.era, r.expires, r.unchanged = w.era, seconds(journal.Expiry(now)), 0
 	}
 	r.set(position%recordCounters, v.CellValue, began > w.since && began > *p.lastReport())
 	slot.Tag = max(slot.Tag, popularAfter)

@@ -123,7 +123,7 @@ func TestFacts_StayUntilTheyChange(t *testing.T) {
 		require.False(t, visible(t, g, 9, secretItem))
 		require.True(t, visible(t, g, owner, noItem))
 		before := d.reads.Load() + int64(d.times())
-		time.Sleep(journal.MaxAge - time.Second)
+		time.Sleep(journal.MaxAge - time.Minute - time.Second)
 		require.True(t, visible(t, g, owner, secretItem))
 		require.True(t, visible(t, g, 9, noItem))
 		require.Equal(t, before, d.reads.Load()+int64(d.times()))
