@@ -152,7 +152,8 @@ func requireFewReads(t *testing.T, p *process, w *work, stored, firstItem int) {
 	require.Equal(t, []int64{50}, p.counts(t, firstItem))
 	forLikes := rowsRead()
 	for n := range tries {
-		require.Zero(t, p.Service.Has(ctx, likes.Likes, likes.UserID(1+n), []likes.Item{post(firstItem + 50 + n%50)}, nil)[0])
+		m := p.Service.Has(ctx, likes.Likes, likes.UserID(1+n), []likes.Item{post(firstItem + 50 + n%50)}, nil)[0]
+		require.Equal(t, likes.Membership{Stale: m.Stale}, m)
 	}
 	forChecks := rowsRead()
 	t.Logf("%d first likes read %d rows, and as many negative checks %d", tries, forLikes, forChecks)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
@@ -42,14 +43,21 @@ type freshness struct {
 
 // databaseFreshness captures the freshness bound for a database read. Call it before the read.
 func (s *Service) databaseFreshness(cluster, group int) freshness {
-	applied := s.progressOf(cluster, group)
-	if s.Stripes > 0 {
-		p := s.slowest(s.beats[cluster].polled, group)
-		if p != nil && (applied == nil || p.epoch > applied.epoch || p.epoch == applied.epoch && p.at > applied.at) {
-			applied = p
-		}
+	applied, p := s.progressOf(cluster, group), s.slowest(s.beats[cluster].polled, group)
+	if p != nil && (applied == nil || p.epoch > applied.epoch || p.epoch == applied.epoch && p.at > applied.at) {
+		applied = p
 	}
 	return freshness{s.passed(), applied}
+}
+
+// lagOf returns how far an item's database may be behind the log. It is decades if that is unknown.
+func (s *Service) lagOf(item likes.Item) time.Duration {
+	cluster, asOf := s.cluster(item), int64(0)
+	if p := s.databaseFreshness(cluster, s.group(item)).applied; p != nil && int64(p.epoch) >= s.beats[cluster].epoch.Load() {
+		asOf = p.at
+	}
+	e, _ := s.Clock.Bound()
+	return s.Clock.Time().Add(e).Sub(time.UnixMicro(asOf))
 }
 
 // cacheFreshness is like databaseFreshness, but for a read from the cache.
@@ -146,12 +154,8 @@ func (s *Service) pollLogEnds(ctx context.Context) {
 	}
 }
 
-// pollProgress asks the databases how far they have applied the log. Only tiers with stripes need this. Without stripes,
-// a count's version is a log offset, which already shows the progress.
+// pollProgress asks the databases how far they have applied the log.
 func (s *Service) pollProgress(ctx context.Context) {
-	if s.Stripes == 0 {
-		return
-	}
 	ctx, cancel := context.WithTimeout(store.Passing(ctx), s.timing.learn)
 	defer cancel()
 	_ = s.each(func(c int) error { // on failure, the progress from earlier polls stays in use

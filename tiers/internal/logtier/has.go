@@ -13,7 +13,8 @@ import (
 
 // Has implements [likes.Service]. It returns the state with the highest clock
 // among recents, database, version tokens and spool. Recents cover operations
-// that are in the log but not yet applied.
+// that are in the log but not yet applied. The cache may have lost or missed
+// them, so an answer is marked stale while the database lags too far.
 func (s *Service) Has(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, seen []likes.Version) []likes.Membership {
 	out := make([]likes.Membership, len(items))
 	s.PageHas(ctx, []likes.Counter{c}, user, items, seen, out)
@@ -137,10 +138,16 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 	if s.CacheGuard.Up() {
 		rest.Go(func() { s.recent(ctx, keys, cells) })
 	}
-	byCluster := make([][]int, len(s.Clusters))
+	byCluster, lags := make([][]int, len(s.Clusters)), make([]time.Duration, len(keys))
 	for i := range keys {
 		c := s.cluster(keys[i].Item)
-		byCluster[c] = append(byCluster[c], i)
+		byCluster[c], lags[i] = append(byCluster[c], i), s.lagOf(keys[i].Item)
+	}
+	// The in-process cache must not keep an answer beyond the time at which its lag would make it stale.
+	keep := func(i int) {
+		out[i].Value = s.edges.Offer(keys[i], out[i].Value, began.Add(min(0, s.timing.blind-lags[i])))
+		v := &out[i].Value
+		v.stale = !v.erased && lags[i] > s.contract.EdgeStaleness && likes.Clock(v.Version).Time().UnixMicro() < s.bound()
 	}
 	_ = s.each(func(cluster int) error { // each key has its own error
 		if of := byCluster[cluster]; len(of) > 0 {
@@ -171,14 +178,14 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 				doubtful[c] = append(doubtful[c], i)
 				continue
 			}
-			a.Value = s.edges.Offer(keys[i], recent, began)
+			keep(i)
 		default:
-			a.Value = s.edges.Offer(keys[i], a.Value, began)
+			keep(i)
 		}
 	}
 	_ = s.each(func(cluster int) error {
 		if of := doubtful[cluster]; len(of) > 0 {
-			s.doubt(ctx, cluster, keys, of, out, began)
+			s.doubt(ctx, cluster, keys, of, out, began, keep)
 		}
 		return nil
 	})
@@ -187,7 +194,7 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 // doubt reads edges from the database again if the cache has an operation that the database should have applied by now.
 // The aggregator may just be lagging, and the cached state is then kept. The cached state is discarded if the user is
 // erased or the log has lost the record.
-func (s *Service) doubt(ctx context.Context, cluster int, keys []likes.Edge, of []int, out []near.Answer[edge], began time.Time) {
+func (s *Service) doubt(ctx context.Context, cluster int, keys []likes.Edge, of []int, out []near.Answer[edge], began time.Time, keep func(int)) {
 	edges, parts, rows := make([]likes.Edge, len(of)), make([]int, len(of)), make([]store.EdgeAt, len(of))
 	seen := make([]freshness, len(of))
 	for n, i := range of {
@@ -202,7 +209,7 @@ func (s *Service) doubt(ctx context.Context, cluster int, keys []likes.Edge, of 
 		case err == nil && lost(out[i].Value, &rows[n], s.asOf(seen[n], s.group(keys[i].Item), valueOf(rows[n].Count))):
 			out[i].Value = s.edges.Truth(keys[i], edgeOf(rows[n].Register), began)
 		default:
-			out[i].Value = s.edges.Offer(keys[i], out[i].Value, began)
+			keep(i)
 		}
 	}
 }

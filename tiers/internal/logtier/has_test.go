@@ -42,6 +42,7 @@ func (onlyFirstItem) Absent(_ context.Context, edges []likes.Edge) []bool {
 func TestHas_OneUnknownEdgeDoesNotFailThePage(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
+		b.tell()
 		b.databaseAway(time.Minute)
 		got := b.Has(t.Context(), likes.Likes, 7, []likes.Item{edgeOf(1, 7).Item, edgeOf(2, 7).Item}, nil)
 		require.ErrorIs(t, got[0].Err, likes.ErrUnavailable)
@@ -49,4 +50,29 @@ func TestHas_OneUnknownEdgeDoesNotFailThePage(t *testing.T) {
 	}, func(b *logtier.Backends, _ *logtier.Own) {
 		b.Clusters[0].Database = onlyFirstItem{b.Clusters[0].Database}
 	})
+}
+
+// The cache may lack any operation that waits in the log, so only the database's progress shows that an answer is current.
+func TestHas_IsStaleWhileTheDatabaseLags(t *testing.T) {
+	t.Parallel()
+	for _, heartbeats := range []bool{true, false} {
+		onBench(t, false, func(t *testing.T, b *bench) {
+			<-time.After(time.Second)
+			applied, e := time.Now(), edgeOf(1, 7)
+			b.do(likes.Set, edgeOf(1, 8))
+			for time.Since(applied) < 5*time.Second {
+				if <-time.After(100 * time.Millisecond); heartbeats {
+					b.tellApplied(applied)
+				}
+				if age, m := time.Since(applied), b.has(e); age < 2*time.Second || age > tier3Contract.EdgeStaleness {
+					require.Equal(t, likes.Membership{Stale: age > tier3Contract.EdgeStaleness}, m, "after %v", age)
+				}
+			}
+			b.store(e, likes.Register{Liked: true, Clock: 1})
+			b.apply()
+			<-time.After(600 * time.Millisecond)
+			m := b.has(e)
+			require.True(t, m.Liked && !m.Stale, "a stale answer is not cached: %+v", m)
+		})
+	}
 }

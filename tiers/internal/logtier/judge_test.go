@@ -344,6 +344,13 @@ func (r *run) judgeHas(e likes.Edge, m likes.Membership, tok *simtest.Op, t0 tim
 	if then := simtest.Within(h, t0.Add(-bound-r.near), t0)[0]; !m.Stale && int64(m.Clock) < then.Version {
 		r.Wrong("a membership that was not the truth lately")
 	}
+	for _, log := range r.logs {
+		for _, rec := range log[:r.acknowledgedBefore(log, store.KeyOf(e), t0.Add(-staleness))] {
+			if op := parse(rec); op.Edge == e && op.Fixed > m.Clock && !m.Stale {
+				r.Wrong("a membership misses what was acknowledged, and does not say so")
+			}
+		}
+	}
 	if m.Clock == 0 {
 		return
 	}

@@ -22,7 +22,7 @@ type note struct {
 }
 
 // tell caches the call's durable operations as recents, so that reads see them at once. Failures are ignored, since the
-// operations reach the databases shortly anyway.
+// operations reach the databases shortly, or else reads are marked stale.
 func (s *Service) tell(ctx context.Context, c *call, _ []likes.Result) {
 	c.notes, c.lanes = c.notes[:0], c.lanes[:0]
 	now := time.Now()
