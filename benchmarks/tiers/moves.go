@@ -11,17 +11,18 @@ import (
 
 	"likectl/benchmarks/runner"
 	migration "likectl/migrate"
+	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 )
 
-// imported is how many likes a system has before it is migrated.
-const imported = 20_000
+// imported is how many likes a system has before it is migrated under load, and copied how many without.
+const imported, copied = 20_000, 100_000
 
 // moves measures `likectl migrate` between neighbouring tiers under load.
 func (l *lab) moves() part {
 	p := part{name: "moves", optional: true, rounds: 1, timeout: 10 * time.Minute, about: `Migrations of one instance under *spread*, open loop, at a third of the rate that the slower tier sustains.
-*p99_at_rest_ms* is that tier at the same rate; *import_per_s* is the target's rate of import.
-*copy into tier 4* has no other traffic; compare its rate with *tier 4, batch*.`}
+*p99_at_rest_ms* is that tier at the same rate.
+The two copies have no other traffic. *import_per_s* is the rate at which the target then imports as many likes.`}
 	rests := map[int]runner.Sample{}
 	for _, move := range [][2]int{{1, 2}, {2, 3}, {3, 4}, {4, 3}, {3, 2}, {2, 1}} {
 		from, to := move[0], move[1]
@@ -40,24 +41,57 @@ func (l *lab) moves() part {
 			}
 			got, err = l.system(fmt.Sprintf("move%d_%d", from, to), from, nil).move(ctx, to, slower.Rate)
 			got.Set("p99_at_rest_ms", slower.P99)
-			got.Set("import_per_s", rests[to].Extra["import_per_s"])
 			return got, err
 		})
 	}
-	p.add("moves, copy into tier 4", runner.Spread, nil, func(ctx context.Context, _ time.Duration) (runner.Sample, error) {
-		return l.system("copy", 3, nil).copyAtRest(ctx)
-	})
+	for _, move := range [][2]int{{3, 4}, {4, 3}} {
+		from, to := move[0], move[1]
+		p.add(fmt.Sprint("moves, copy into tier ", to), runner.Spread, nil, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+			return l.system(fmt.Sprint("copy", to), from, nil).copyAtRest(ctx, to, d)
+		})
+	}
 	return p
 }
 
-// copyAtRest measures how fast a migration copies edges into tier 4 when there is no other traffic. The measurement
-// lasts from the start of the copy until tier 4 has counted all edges.
-func (s *system) copyAtRest(ctx context.Context) (got runner.Sample, err error) {
+// copyAtRest times three steps without other traffic: the copy of the edges, the rest of the migration, and an
+// import of as many likes. The copy and the import last until the target has counted all edges.
+func (s *system) copyAtRest(ctx context.Context, to int, d time.Duration) (got runner.Sample, err error) {
 	defer func() { err = errors.Join(err, s.Leave(ctx)) }()
-	target, err := s.beforeMove(ctx, 4, 3*imported)
+	target, err := s.beforeMove(ctx, to, copied)
 	if err != nil {
 		return got, err
 	}
+	edges := map[likes.Edge]bool{}
+	counted := func(seed uint64) error {
+		for e := range randomLikes(s.scaled(copied), seed) {
+			edges[e] = true
+		}
+		total := map[int]string{3: "count(*) = $1 from edges", 4: "coalesce(sum(count), 0) = $1 from edge_counts"}[to]
+		return eventually(ctx, "the target has counted all edges", 100*time.Millisecond, func() (done bool, err error) {
+			err = s.pools[0].QueryRow(ctx, "select "+total, len(edges)).Scan(&done)
+			return done, err
+		})
+	}
+	if got, err = s.copyTo(ctx, target, d); err != nil {
+		return got, err
+	}
+	began := time.Now()
+	err = s.profiled(ctx, "verify", d, func() error {
+		_, err := s.admin(ctx, "migrate", "run", "--target", target, "--execute")
+		return err
+	})
+	if got.Set("verify_and_switch_seconds", time.Since(began).Seconds()); err == nil {
+		err = counted(1)
+	}
+	if began = time.Now(); err == nil {
+		err = errors.Join(s.importLikes(ctx, copied, 2), counted(2))
+	}
+	got.Set("import_per_s", timed(s.scaled(copied), began).Rate)
+	return got, err
+}
+
+// copyTo starts a migration, and measures its copy.
+func (s *system) copyTo(ctx context.Context, target string, d time.Duration) (got runner.Sample, err error) {
 	starting, waiting := errgroup.WithContext(ctx)
 	starting.Go(func() error { _, err := s.admin(ctx, "migrate", "start", "--target", target, "--execute"); return err })
 	reached := func(condition string) error {
@@ -67,33 +101,25 @@ func (s *system) copyAtRest(ctx context.Context) (got runner.Sample, err error) 
 		})
 	}
 	err = reached("record->'checkpoints'->'relay' is not null")
-	began := time.Now()
-	err = errors.Join(err, reached("record->>'step' = 'prepared'"))
-	took := time.Since(began).Seconds()
-	if err := errors.Join(starting.Wait(), err); err != nil {
-		return got, err
-	}
-	var want int64
-	err = s.pools[0].QueryRow(ctx, "select (select sum(count) from edge_counts)::bigint, (select count(*) from edges)").Scan(&got.Done, &want)
-	if err == nil && got.Done != want {
-		err = fmt.Errorf("tier 4 has counted %d of %d edges", got.Done, want)
-	}
-	got.Rate = float64(got.Done) / took
-	got.Set(seconds, took)
-	return got, err
+	err = errors.Join(err, s.profiled(ctx, "copy", d, func() error {
+		meter, began := runner.NewMeter(false, s.pids), time.Now()
+		err := reached("record->>'step' = 'prepared'")
+		got = timed(s.scaled(copied), began)
+		got.CPU = meter.PerLike(got.Done)
+		return err
+	}))
+	return got, errors.Join(starting.Wait(), err)
 }
 
-// atRest measures a tier without a migration: its import rate, and its latency at a third of its highest write rate.
+// atRest measures the latency of a tier without a migration, at a third of its highest write rate.
 func (s *system) atRest(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
 	defer func() { err = errors.Join(err, s.Leave(ctx)) }()
 	if err := s.Enter(ctx); err != nil {
 		return got, err
 	}
-	began := time.Now()
-	if err := errors.Join(s.importLikes(ctx, imported), s.drain(ctx)); err != nil {
+	if err := errors.Join(s.importLikes(ctx, imported, 1), s.drain(ctx)); err != nil {
 		return got, err
 	}
-	imports := float64(s.edges) / time.Since(began).Seconds()
 	fastest, err := s.fastest(ctx, runner.Spread)
 	if err != nil {
 		return got, err
@@ -102,13 +128,12 @@ func (s *system) atRest(ctx context.Context, d time.Duration) (got runner.Sample
 	l.Rate, l.Warmup = fastest/3, warmup
 	got, err = s.write(ctx, l)
 	got.Rate = l.Rate
-	got.Set("import_per_s", imports)
 	return got, err
 }
 
-func (s *system) importLikes(ctx context.Context, n int) error {
+func (s *system) importLikes(ctx context.Context, n int, seed uint64) error {
 	s.edges = int64(s.scaled(n))
-	file, err := s.csv(randomLikes(int(s.edges), 1))
+	file, err := s.csv(randomLikes(int(s.edges), seed))
 	if err == nil {
 		_, err = s.admin(ctx, "import", file)
 	}
@@ -128,7 +153,7 @@ func (s *system) beforeMove(ctx context.Context, to, n int) (string, error) {
 		err = s.startAPI(ctx, "api,aggregator,reconciler")
 	}
 	if err == nil {
-		err = s.importLikes(ctx, n)
+		err = s.importLikes(ctx, n, 1)
 	}
 	if err == nil && s.tier >= 3 {
 		err = s.applied(ctx)
