@@ -1,7 +1,7 @@
 #!/bin/bash
 # Runs every check on a fresh Debian machine (root, Go installed); `make test` calls it.
 #   test.sh [PART...]        default: all parts. With SINCE=COMMIT, only the tests that the changes since then can affect
-# After everything is installed and compiled, two lanes run side by side. Fleets come last and alone: they judge modes and
+# After everything is installed and compiled, two lanes run side by side. Fleets come after them: they judge modes and
 # timeouts. More at once is no faster on two cores, and makes backends look down.
 # A failed part does not end the run. The run ends with the skipped tests, the slowest ones, and the time of each part.
 # New packages and tests are found without a change here. Logs are kept in .cache/test.
@@ -47,7 +47,8 @@ failed() { grep -q FAILED "$work/parts"; }
 tests() { # NAME FLAG... PACKAGE...: go test, with a report of what fails
   local name=$1; shift
   [[ ${!#} == likectl/* ]] || { echo "no package is affected"; return; }
-  go test -json -count=1 -vet=off -timeout 30m "$@" | tee "$logs/$name.json" | "$work/report"
+  # One package runs at a time, while the next is linked.
+  go test -json -count=1 -vet=off -timeout 30m -p 2 -exec "flock -o $work/$name.running" "$@" | tee "$logs/$name.json" | "$work/report"
 }
 
 # Under the race detector, tests on servers take several times as long. It sees the packages without servers whole, and of the
@@ -90,16 +91,16 @@ install() { # one after the other: all use apt
 
 # Both lanes work through this list, so they end together. The long parts come first.
 suites() {
-  part logged tests logged -p 1 -skip "$simulations|$contending" $logged
-  part stores tests stores -p 1 -skip "$simulations|$contending" $stores
-  part commands tests commands -p 1 $commands
-  part migrations tests migrations -p 1 $migrations
+  part logged tests logged -skip "$simulations|$contending" $logged
+  part stores tests stores -skip "$simulations|$contending" $stores
+  part commands tests commands $commands
+  part migrations tests migrations $migrations
   part browser product testcontainers/browser.sh test
   part manual product testcontainers/readme.sh
   part schemathesis product testcontainers/schemathesis.sh
   compile_raced
-  part units tests units -p 1 "${race[@]}" -skip "$simulations" $units
-  part race tests race -p 1 "${race[@]}" -run "$contending" $logged $stores
+  part units tests units "${race[@]}" -skip "$simulations" $units
+  part race tests race "${race[@]}" -run "$contending" $logged $stores
 }
 # These need only the processor, and get it while the suites wait. Linux shares it out by session first, so without a
 # session of their own they would compete with the servers however nice they were.
@@ -112,7 +113,7 @@ spare() {
   part typescript testcontainers/browser.sh check
   part api testcontainers/released/api.sh
   part alerts testcontainers/alerts.sh
-  part simulations tests simulations -p 1 -run "$simulations" $simulated
+  part simulations tests simulations -run "$simulations" $simulated
 }
 
 step packages system_packages || exit
@@ -121,11 +122,11 @@ step compile compile
 wait
 ! failed || exit
 store_in_memory
-lane suites
-lane suites
 spare_lane
-wait
-lane part fleets tests fleets -parallel 1 $fleets
+lane suites; first=$!
+lane suites; wait $first $!
+lane part fleets tests fleets -parallel 1 -run Tier $fleets
+lane part proxies tests proxies -parallel 1 -skip Tier $fleets # tier 1, which mostly waits
 wait
 [ $# = 0 ] || for name; do grep -q "^$name " "$work/parts" || { echo "there is no part $name" >&2; exit 2; }; done
 ! failed

@@ -15,12 +15,14 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 )
 
 // event is one line of `go test -json`; see `go doc test2json`.
 type event struct {
 	Action, Package, Test, Output string
 	Elapsed                       float64
+	Time                          time.Time
 }
 
 func (e event) name() string {
@@ -43,7 +45,7 @@ func main() {
 // read calls ended for each test and package that ends, with what it printed. Tests that never
 // ended, as after a timeout, count as output of their package.
 func read(r io.Reader, ended func(e event, output string)) error {
-	output := map[string][]string{}
+	output, began := map[string][]string{}, map[string]time.Time{}
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, 64<<20)
 	for lines.Scan() {
@@ -54,11 +56,16 @@ func read(r io.Reader, ended func(e event, output string)) error {
 		switch name := e.name(); e.Action {
 		case "build-output":
 			ended(e, e.Output)
+		case "run":
+			began[e.Package] = cmp.Or(began[e.Package], e.Time)
 		case "output":
 			if !strings.HasPrefix(e.Output, "=== ") {
 				output[name] = append(output[name], e.Output)
 			}
 		case "pass", "fail", "skip":
+			if at, ok := began[e.Package]; ok && e.Test == "" { // without the wait for the package before it
+				e.Elapsed = e.Time.Sub(at).Seconds()
+			}
 			var text []string
 			for _, other := range slices.Sorted(maps.Keys(output)) {
 				if other == name || e.Test == "" && strings.HasPrefix(other, name+" ") {

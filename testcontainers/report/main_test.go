@@ -10,6 +10,7 @@ import (
 )
 
 const run = `{"Action":"build-output","Output":"b.go:1: undefined: x\n"}
+{"Action":"run","Package":"likectl/a","Test":"TestGood","Time":"2026-01-01T00:00:20Z"}
 {"Action":"output","Package":"likectl/a","Test":"TestGood","Output":"noise\n"}
 {"Action":"pass","Package":"likectl/a","Test":"TestGood","Elapsed":1}
 {"Action":"output","Package":"likectl/a","Test":"TestLong","Output":"    a_test.go:9: nightly only\n"}
@@ -17,7 +18,7 @@ const run = `{"Action":"build-output","Output":"b.go:1: undefined: x\n"}
 {"Action":"output","Package":"likectl/a","Test":"TestBad","Output":"want 2\n"}
 {"Action":"fail","Package":"likectl/a","Test":"TestBad","Elapsed":2}
 {"Action":"output","Package":"likectl/a","Test":"TestHangs","Output":"panic: test timed out\n"}
-{"Action":"fail","Package":"likectl/a","Elapsed":9}
+{"Action":"fail","Package":"likectl/a","Elapsed":29,"Time":"2026-01-01T00:00:29Z"}
 `
 
 func TestOnlyWhatFailsIsPrinted(t *testing.T) {
