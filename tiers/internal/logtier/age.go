@@ -2,7 +2,6 @@ package logtier
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -43,17 +42,22 @@ type freshness struct {
 
 // databaseFreshness captures the freshness bound for a database read. Call it before the read.
 func (s *Service) databaseFreshness(cluster, group int) freshness {
-	applied, p := s.progressOf(cluster, group), s.slowest(s.beats[cluster].polled, group)
-	if p != nil && (applied == nil || p.epoch > applied.epoch || p.epoch == applied.epoch && p.at > applied.at) {
-		applied = p
-	}
-	return freshness{s.passed(), applied}
+	return freshness{s.passed(), s.furthest(cluster, group, s.beats[cluster].polled)}
 }
 
-// lagOf returns how far an item's database may be behind the log. It is decades if that is unknown.
-func (s *Service) lagOf(item likes.Item) time.Duration {
-	cluster, asOf := s.cluster(item), int64(0)
-	if p := s.databaseFreshness(cluster, s.group(item)).applied; p != nil && int64(p.epoch) >= s.beats[cluster].epoch.Load() {
+// furthest returns a group's progress from the heartbeats or from the given polls, whichever is further.
+func (s *Service) furthest(cluster, group int, polled []atomic.Pointer[progress]) *progress {
+	applied, p := s.progressOf(cluster, group), s.slowest(polled, group)
+	if p != nil && (applied == nil || p.epoch > applied.epoch || p.epoch == applied.epoch && p.at > applied.at) {
+		return p
+	}
+	return applied
+}
+
+// edgeLag returns how far the stored edges of a group of partitions may be behind the log. It is decades if that is unknown.
+func (s *Service) edgeLag(cluster, group int) time.Duration {
+	asOf := int64(0)
+	if p := s.furthest(cluster, group, s.beats[cluster].polledEdges); p != nil && int64(p.epoch) >= s.beats[cluster].epoch.Load() {
 		asOf = p.at
 	}
 	e, _ := s.Clock.Bound()
@@ -118,6 +122,15 @@ func (e *ends) before(partition int, offset int64) int64 {
 	return 0
 }
 
+// date stores the progress that the partitions' offsets prove.
+func (e *ends) date(into []atomic.Pointer[progress], epoch likes.Epoch, next []int64) {
+	for p, offset := range next {
+		if at := e.before(p, offset); at > 0 {
+			into[p].Store(&progress{epoch, at})
+		}
+	}
+}
+
 // watchLog polls the log's end offsets while heartbeats are missing, until the
 // context ends.
 func (s *Service) watchLog(ctx context.Context) {
@@ -165,11 +178,16 @@ func (s *Service) pollProgress(ctx context.Context) {
 				return err
 			}
 			next, err := s.applied(ctx, db)
-			for p := 0; err == nil && p < len(next); p++ {
-				if at := s.ends.before(p, next[p]); at > 0 {
-					s.beats[c].polled[p].Store(&progress{epoch, at})
-				}
+			if err != nil {
+				return err
 			}
+			of := &s.beats[c]
+			s.ends.date(of.polled, epoch, next)
+			if l := splitOf(db); l != nil {
+				err = l.UpdateStored(ctx, &of.stored, epoch, next)
+				next = of.stored.Next
+			}
+			s.ends.date(of.polledEdges, epoch, next)
 			return err
 		})
 	})
@@ -191,28 +209,4 @@ func (s *Service) progressUnknown() bool {
 		}
 	}
 	return false
-}
-
-// late reports whether a listing from the given database would be staler than the contract allows. It considers only the
-// given groups of log partitions. It queries the database only if heartbeats do not show that it is current.
-func (s *Service) late(ctx context.Context, cluster int, groups []int) bool {
-	bound, epoch := s.bound(), s.beats[cluster].epoch.Load()
-	groups = slices.DeleteFunc(groups, func(g int) bool {
-		a := s.progressOf(cluster, g)
-		return a != nil && int64(a.epoch) >= epoch && a.at >= bound
-	})
-	if len(groups) == 0 {
-		return false
-	}
-	var next []int64
-	err := s.on(ctx, cluster, func(ctx context.Context, db Database) (err error) {
-		next, err = s.applied(ctx, db)
-		return err
-	})
-	for p := range next {
-		if slices.Contains(groups, s.layout.GroupOf(p)) && s.ends.before(p, next[p]) < bound {
-			return true
-		}
-	}
-	return err != nil
 }

@@ -52,14 +52,19 @@ func (l *lane) endRun() {
 // crash, the edges may arrive much later.
 type lateWriter interface{ Written(store.Share) bool }
 
+// edgesStored reports whether the edges of a partition's last window can be read.
+func (l *lane) edgesStored(s *share) bool {
+	split, ok := l.setSource.(lateWriter)
+	return !ok || split.Written(store.Share{Partition: s.partition, Epoch: s.epoch, Next: s.next})
+}
+
 // setRunOf returns the [store.Beat.SetRun] value for a partition's heartbeat. It returns 0 if a committed write may be
 // missing from a user's cached set.
 func (l *lane) setRunOf(s *share) int64 {
 	if l.sets == nil || len(l.undropped)+len(l.unannounced) > 0 {
 		return 0
 	}
-	split, ok := l.setSource.(lateWriter)
-	if s.setRun == 0 && (!ok || split.Written(store.Share{Partition: s.partition, Epoch: s.epoch, Next: s.next})) {
+	if s.setRun == 0 && l.edgesStored(s) {
 		s.setRun = rand.Int64() //nolint:gosec // the value need not be unpredictable
 	}
 	return s.setRun

@@ -141,7 +141,7 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 	byCluster, lags := make([][]int, len(s.Clusters)), make([]time.Duration, len(keys))
 	for i := range keys {
 		c := s.cluster(keys[i].Item)
-		byCluster[c], lags[i] = append(byCluster[c], i), s.lagOf(keys[i].Item)
+		byCluster[c], lags[i] = append(byCluster[c], i), s.edgeLag(c, s.group(keys[i].Item))
 	}
 	// The in-process cache must not keep an answer beyond the time at which its lag would make it stale.
 	keep := func(i int) {

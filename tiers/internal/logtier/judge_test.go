@@ -347,6 +347,7 @@ func (r *run) judgeHas(e likes.Edge, m likes.Membership, tok *simtest.Op, t0 tim
 	for _, log := range r.logs {
 		for _, rec := range log[:r.acknowledgedBefore(log, store.KeyOf(e), t0.Add(-staleness))] {
 			if op := parse(rec); op.Edge == e && op.Fixed > m.Clock && !m.Stale {
+				r.Say("%+v reads as %+v since %v, but the log has the clock %d", e, m, t0.Sub(r.Begun), op.Fixed)
 				r.Wrong("a membership misses what was acknowledged, and does not say so")
 			}
 		}

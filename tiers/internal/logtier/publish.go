@@ -183,7 +183,11 @@ func (l *lane) beat(ctx context.Context) {
 			at = l.now()
 		}
 		if at.After(s.told) {
-			l.beats = append(l.beats, store.Beat{Cluster: l.n, Partition: s.partition, At: at, Epoch: l.epoch, Applied: s.intake.applied(), SetRun: l.setRunOf(s)})
+			b := store.Beat{Cluster: l.n, Partition: s.partition, At: at, Epoch: l.epoch, SetRun: l.setRunOf(s)}
+			if l.edgesStored(s) {
+				b.Applied = s.intake.applied()
+			}
+			l.beats = append(l.beats, b)
 		}
 	}
 	if len(l.beats) == 0 {

@@ -135,6 +135,7 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	for i := range s.beats {
 		s.beats[i].at, s.beats[i].applied = make([]atomic.Int64, s.parts+1), make([]atomic.Pointer[progress], s.parts+1)
 		s.beats[i].polled, s.beats[i].forSets = make([]atomic.Pointer[progress], s.parts), make([]store.Beat, s.parts+1)
+		s.beats[i].polledEdges = make([]atomic.Pointer[progress], s.parts)
 	}
 	s.slots.Tell(s.placed)
 	s.scratch.New = func() any { return new(call) }
@@ -289,7 +290,7 @@ func (s *Service) Likers(ctx context.Context, c likes.Counter, item likes.Item, 
 	if err := s.arrived(ctx, func(e likes.Edge) bool { return e.Counter == c && e.Item == item }); err != nil {
 		return nil, "", err
 	}
-	if s.late(ctx, s.cluster(item), []int{s.group(item)}) {
+	if s.edgeLag(s.cluster(item), s.group(item)) > s.contract.CountStaleness {
 		listing.Late(ctx)
 	}
 	return listing.Likers(ctx, lister{s}, c, item, cur, limit)
@@ -302,14 +303,10 @@ func (s *Service) LikedBy(ctx context.Context, c likes.Counter, user likes.UserI
 	}
 	home := &s.slots.Map().Home
 	for cluster := range s.Clusters {
-		all := make([]int, 0, s.parts)
 		for g := range s.layout.Groups() {
-			if s.layout.Holds(home, cluster, g) {
-				all = append(all, g)
+			if s.layout.Holds(home, cluster, g) && s.edgeLag(cluster, g) > s.contract.CountStaleness {
+				listing.Late(ctx)
 			}
-		}
-		if s.late(ctx, cluster, all) {
-			listing.Late(ctx)
 		}
 	}
 	return listing.LikedBy(ctx, lister{s}, c, user, cur, limit)
@@ -329,6 +326,12 @@ func (s *Service) arrived(ctx context.Context, of func(likes.Edge) bool) error {
 		t := s.tokenOf(v)
 		if !at.Erased && at.Clock < v.Clock && at.Count.Offset() <= t.offset && !t.lost(at.Count.Version.Epoch) {
 			return errNotYet(v)
+		}
+		c := s.cluster(v.Edge.Item)
+		if l := splitOf(s.Clusters[c].Database); l != nil {
+			if err := s.on(ctx, c, func(ctx context.Context, _ Database) error { return l.FlushEdge(ctx, v.Edge) }); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -64,6 +64,7 @@ type split struct {
 	cassandra *database                        // only its edges, and whether it is down
 	arrays    map[string][][]store.FilterBlock // of blockCache
 	readDelay atomic.Int64                     // of Cassandra, in nanoseconds
+	readOnly  atomic.Bool                      // Cassandra fails every write
 	mu        sync.Mutex
 	ledgers   []*splitledger.Ledger
 }
@@ -132,7 +133,22 @@ func (r registers) GetOfUser(ctx context.Context, c likes.Counter, user likes.Us
 	return r.Get(ctx, edges, out)
 }
 
+func (r registers) ByItem(ctx context.Context, k store.Key, _ likes.UserID, _ int) (found []store.SlotEdge, more bool, err error) {
+	err = r.step(ctx, r.split.cassandra, "read", func() error {
+		for e, register := range r.split.cassandra.edges {
+			if store.KeyOf(e) == k {
+				found = append(found, store.SlotEdge{Edge: e, Register: register})
+			}
+		}
+		return nil
+	})
+	return found, false, err
+}
+
 func (r registers) Put(ctx context.Context, rs []store.SlotEdge) error {
+	if r.split.readOnly.Load() {
+		return simtest.Away("Cassandra")
+	}
 	for _, e := range rs {
 		if err := r.step(ctx, r.split.cassandra, "write", func() error { r.split.cassandra.replay(e.Write()); return nil }); err != nil {
 			return err

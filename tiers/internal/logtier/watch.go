@@ -8,6 +8,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/splitledger"
 )
 
 // beats holds one database's latest heartbeats: one per partition, then one for
@@ -19,6 +20,9 @@ type beats struct {
 	// polled is the progress read from the database while heartbeats were
 	// missing. It says nothing about the cache.
 	polled []atomic.Pointer[progress]
+	// polledEdges is the same for edges, which tier 4 stores after it has counted them.
+	polledEdges []atomic.Pointer[progress]
+	stored      splitledger.Stored // only the Service.watchLog goroutine uses it
 	// forSets holds each partition's newest heartbeat with a nonzero SetRun. Only the Service.watch goroutine uses it.
 	forSets []store.Beat
 }

@@ -1,0 +1,56 @@
+package splitledger
+
+import (
+	"context"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// Stored follows how far the edge store has the log. That may be one window less than the database has counted.
+type Stored struct {
+	// Next holds, for each partition, an offset below which the edge store has every write.
+	Next []int64
+
+	epoch   likes.Epoch
+	counted []int64 // the database's offsets at the last update
+}
+
+// UpdateStored advances s, given the database's epoch and offsets. A window is stored once a later one has committed, or
+// its redo record is deleted.
+func (l *Ledger) UpdateStored(ctx context.Context, s *Stored, epoch likes.Epoch, counted []int64) error {
+	if s.Next == nil || s.epoch != epoch {
+		*s = Stored{Next: make([]int64, len(counted)), epoch: epoch, counted: counted}
+	}
+	q := store.CountQuery{Topic: l.cfg.Topic, Redo: true}
+	for p, next := range counted {
+		if next > s.counted[p] {
+			s.Next[p] = s.counted[p]
+		} else if s.Next[p] < next {
+			q.Partitions = append(q.Partitions, p)
+		}
+	}
+	if s.counted = counted; len(q.Partitions) == 0 {
+		return nil
+	}
+	snap, err := l.Database.ReadCounts(ctx, q)
+	for i, p := range q.Partitions {
+		if err == nil && snap.Epoch == epoch && len(snap.Redo[i]) == 0 {
+			s.Next[p] = counted[p]
+		}
+	}
+	return err
+}
+
+// FlushEdge copies an edge to the edge store if it is in a redo record, so that lists include it.
+func (l *Ledger) FlushEdge(ctx context.Context, e likes.Edge) error {
+	snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: l.cfg.Topic, Partitions: []int{l.cfg.Layout.Partition(e)}, Redo: true})
+	if err != nil {
+		return err
+	}
+	r := redo(snap.Redo[0])
+	if i := r.search(e); i < r.len() && r.at(i).Edge == e {
+		return l.put(ctx, []store.SlotEdge{r.at(i)})
+	}
+	return nil
+}
