@@ -2,6 +2,7 @@ package logtier_test
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -75,4 +76,19 @@ func TestHas_IsStaleWhileTheDatabaseLags(t *testing.T) {
 			require.True(t, m.Liked && !m.Stale, "a stale answer is not cached: %+v", m)
 		})
 	}
+}
+
+func TestHas_DoesNotTrustASlowWrite(t *testing.T) {
+	t.Parallel()
+	onBench(t, false, func(t *testing.T, b *bench) {
+		e := edgeOf(1, 7)
+		slow := sync.OnceFunc(func() {
+			<-time.After(100 * time.Millisecond)
+			b.store(e, likes.Register{Clock: likes.ClockAt(time.Now(), 9)}) // an unlike on another instance
+			<-time.After(tier3Contract.EdgeStaleness)
+		})
+		b.log.of = func(int) error { slow(); return nil }
+		b.do(likes.Set, e)
+		require.False(t, b.has(e).Liked)
+	})
 }

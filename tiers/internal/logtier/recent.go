@@ -25,7 +25,7 @@ type note struct {
 // operations reach the databases shortly, or else reads are marked stale.
 func (s *Service) tell(ctx context.Context, c *call, _ []likes.Result) {
 	c.notes, c.lanes = c.notes[:0], c.lanes[:0]
-	now := time.Now()
+	now, late := time.Now(), s.Clock.Time().Add(-s.timing.doubt)
 	for i := range c.ops {
 		o := &c.ops[i]
 		if o.Op == likes.Add || o.obsolete {
@@ -36,7 +36,8 @@ func (s *Service) tell(ctx context.Context, c *call, _ []likes.Result) {
 		if o.Op == likes.Set {
 			v.since = o.LikedAt.UnixMicro()
 		}
-		s.edges.Offer(o.Edge, v, now)
+		// A slow write may have been overtaken on another instance, so its age counts from its clock.
+		s.edges.Offer(o.Edge, v, now.Add(min(0, o.Fixed.Time().Sub(late))))
 		c.notes, c.lanes = append(c.notes, note{o.Edge, v.CellValue}), append(c.lanes, s.partition(o.Edge)%noteLanes)
 	}
 	if len(c.notes) > 0 && s.CacheGuard.Up() {
