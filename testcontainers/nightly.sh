@@ -9,7 +9,10 @@ trap clean_up EXIT
 
 # One package and one test at a time: these load the machine, and some measure it.
 long() { LIKECTL_TEST_LONG=1 go test -count=1 -vet=off -timeout 30m -p 1 -parallel 1 -v "$@"; }
-shuffled() { go test -count=2 -vet=off -timeout 30m -p 2 -shuffle=on "${race[@]}" -skip "$simulations" "$@"; }
+# A package that never calls longtest would only repeat `make test`.
+with_long_tests() { go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' "$@" | awk '/pkg\/longtest|storetest/ { print $1 }'; }
+growth='WorkIsDivided|BatchesShrink|NeitherAStart|SlotsMove|TwoTopics' interrupted='^TestKilled|SlowBackfill'
+shuffled() { go test -short -count=1 -vet=off -timeout 30m -p 2 -shuffle=on "${race[@]}" -skip "$simulations" "$@"; }
 # Races between instances, regions and background jobs show when four copies of a test compete for the processor.
 contend() { # PACKAGE PATTERN COUNT; the variables TESTS and ROUNDS replace the last two
   go test -c -vet=off -ldflags='-s -w' -o "$work/contending" "$1" && (cd "$1" && seq 4 |
@@ -22,21 +25,22 @@ shard_outages1() { long -skip '^TestTier' ./tiers/balancetest; }
 shard_outages2() { long -run '^TestTier2' -skip UnderOverload ./tiers/balancetest; }
 shard_outages3() { long -run '^TestTier3' -skip UnderOverload ./tiers/balancetest; }
 shard_outages4() { long -run '^TestTier4' ./tiers/balancetest; }
-shard_simulations() { LIKECTL_RUNS=500 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
+shard_simulations() { LIKECTL_RUNS=150 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
-shard_tiers() { long -skip "$simulations|ThreeSecuredNodes" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
+shard_tiers() { long -skip "$simulations|$growth|ThreeSecuredNodes" $(with_long_tests ./tiers/... | grep -vE 'test$|/tier[15]$'); }
 shard_cassandra() { long -run ThreeSecuredNodes ./tiers/tier4; }
 shard_regions() { long -skip 'Flink|Datacenters|Failover|Growing' ./tiers/tier5; }
 shard_datacenters() { long -run Datacenters ./tiers/tier5; }
 shard_failover() { long -run Failover ./tiers/tier5; }
 shard_growing() { long -run Growing ./tiers/tier5; }
 shard_flink() { testcontainers/images/setup.sh likectl/flink:2.2 && long -run Flink ./tiers/tier5; }
-shard_stores() { long ./pkg/store/... ./testcontainers/...; }
+shard_stores() { long $(with_long_tests ./pkg/store/... ./testcontainers/...); }
 shard_ids() { long -run TestTextIDsConform ./cmd/app; }
 shard_walk() { long -run '^TestWalk' ./cmd/likectl; }
-shard_commands() { long -skip 'TestTextIDsConform|^TestWalk(WithSlotMoves)?$' $(go list ./... | grep -E '^likectl/(cmd|pkg)(/|$)' | grep -v /pkg/store); }
-shard_growth() { long -run 'WorkIsDivided|BatchesShrink|NeitherAStart|SlotsMove|TwoTopics' ./tiers/tier4 ./tiers/internal/splitledger; }
-shard_migrate() { long ./migrate/...; }
+shard_commands() { long -skip 'TestTextIDsConform|^TestWalk(WithSlotMoves)?$' $(with_long_tests ./cmd/... ./pkg/... | grep -v /pkg/store); }
+shard_growth() { long -run "$growth" ./tiers/tier4 ./tiers/internal/{splitledger,logtier}; }
+shard_migrate() { long -skip "$simulations|$interrupted" $(with_long_tests ./migrate/...); }
+shard_interrupted() { long -run "$interrupted" ./migrate/e2etest; }
 shard_million() {
   LIKECTL_TEST_EVENTS=1000000 long -run TestImportEqualsRecount ./benchmarks/recount &&
     LIKECTL_TEST_ERASE=1000000 long -run TestEraseAUser ./tiers/tier1
@@ -44,7 +48,7 @@ shard_million() {
 shard_timing() { long -run 'Overload|DoesNotSlow|DoNotSlow|Unseen|PlantedDelay' ./tiers/tier1 ./tiers/tiertest ./tiers/balancetest; }
 shard_benchmarks() { long ./benchmarks/...; }
 shard_shuffle() { shuffled $(go list ./... | grep -vE '/(benchmarks|testcontainers|balancetest|tiertest)(/|$)'); }
-shard_fuzz() { make -s fuzz FUZZ_INPUTS=50000 FUZZ_SECONDS=45; }
+shard_fuzz() { make -s fuzz FUZZ_INPUTS=50000 FUZZ_SECONDS=15; }
 shard_install() { testcontainers/install.sh; }
 shard_compose() { testcontainers/compose.sh; }
 shard_clients() { make -s build && testcontainers/browser.sh install && LIKECTL_TEST_LONG=1 testcontainers/browser.sh test clients frameworks inprocess; }

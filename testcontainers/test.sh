@@ -52,7 +52,7 @@ tests() { # NAME FLAG... PACKAGE...: go test, with a report of what fails
 }
 
 # Under the race detector, tests on servers take several times as long. It sees the packages without servers whole, and of the
-# others the tests that contend; the nightly shard `shuffle` races them all. Fleets run likectl in processes that it would not see.
+# others the tests that contend; the nightly shard `shuffle` races more. Fleets run likectl in processes that it would not see.
 contending='Concurrent|DoNotDeadlock|ComeAndGo|^Test(Apply|Counts)_|^Test(LedgerSuite|WritersReaders|PromotingAndFolding|Conflicts)'
 imports=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... | sort -r) || exit
 pick() { grep -E "$1" <<<"$2"; }

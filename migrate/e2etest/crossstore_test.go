@@ -109,7 +109,7 @@ func TestPostgresToSQLiteRolledBack(t *testing.T) {
 }
 
 func TestKilledBetweenStores(t *testing.T) {
-	longtest.Only(t, "migrate")
+	longtest.Only(t, "interrupted")
 	// At the first three the record names the new store, which is still closed.
 	places := []string{"before following " + string(migrate.MixedNew), "before taking over", "before opening the new store"}
 	for _, step := range []migrate.Step{migrate.Starting, migrate.Copying, migrate.Prepared, migrate.MixedOld, migrate.MixedNew, migrate.Switched, migrate.Closing} {

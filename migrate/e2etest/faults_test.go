@@ -89,7 +89,7 @@ func TestKilledWhileMixed(t *testing.T) {
 }
 
 func TestKilledInEveryStep(t *testing.T) {
-	longtest.Only(t, "migrate")
+	longtest.Only(t, "interrupted")
 	for _, m := range [][2]int{{1, 2}, {2, 1}, {2, 3}, {3, 2}, {3, 4}, {4, 3}} {
 		for i, step := range []migrate.Step{migrate.Starting, migrate.Copying, migrate.Prepared, migrate.MixedOld, migrate.MixedNew, migrate.Switched, migrate.Closing} {
 			// Either the driver dies with its work done, or all instances at once.
