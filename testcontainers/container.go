@@ -199,6 +199,12 @@ func (c *Container) state(ctx context.Context) (*container.State, error) {
 
 // tail returns the last 2 kB of the server's output.
 func (c *Container) tail() string {
+	out := c.Output()
+	return out[max(0, len(out)-2048):]
+}
+
+// Output returns all that the server has printed.
+func (c *Container) Output() string {
 	ctx, cancel := context.WithTimeout(context.Background(), callPatience)
 	defer cancel()
 	r, err := c.tc.Logs(ctx)
@@ -207,7 +213,7 @@ func (c *Container) tail() string {
 	}
 	defer func() { _ = r.Close() }()
 	out, _ := io.ReadAll(r)
-	return string(out[max(0, len(out)-2048):])
+	return string(out)
 }
 
 // remove kills and deletes the container with its volumes. It is safe on one that never came up.

@@ -60,7 +60,7 @@ func TestPlanRefusesAndChangesNothing(t *testing.T) {
 	f.requireAt("none", 2)
 }
 
-// At night it goes through a pooler. PgBouncer 1.18 can crash on a cancelled query, as at the end of a step.
+// At night it goes through a pooler.
 func TestFence(t *testing.T) {
 	f := newFleet(t)
 	server := containers.SharedPostgres(t)

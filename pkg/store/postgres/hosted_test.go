@@ -1,8 +1,10 @@
 package postgres_test
 
 import (
+	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -111,6 +113,26 @@ func TestHostedSuitesBehindAPooler(t *testing.T) {
 	t.Run("ledger", func(t *testing.T) {
 		storetest.RunLedger(t, func(tb testing.TB) storetest.LedgerStore { return behind(tb, true) })
 	})
+}
+
+func TestAPoolerGetsNoCancelRequests(t *testing.T) {
+	server := containers.SharedPostgres(t)
+	pooler := containers.StartPgBouncer(t, server.Addr(), 2)
+	dsn := server.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	s := openBy(t, config(pooler.Through(t, dsn)))
+	execute(t, connect(t, dsn), "begin; lock table likectl_meta, likectl_log")
+	for range 2 { // first a statement waits for the lock, and then the setup of a new connection
+		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		_, err := s.Progress(ctx, "likes")
+		cancel()
+		require.Error(t, err)
+	}
+	require.NoError(t, s.Close())
+	require.Eventually(t, func() bool {
+		log := pooler.Output()
+		return strings.Count(log, "login attempt") <= strings.Count(log, "closing because: client c")+strings.Count(log, "closing because: client u")
+	}, time.Minute, 100*time.Millisecond)
+	require.NotContains(t, pooler.Output(), "cancel")
 }
 
 func TestHistoryOnlyGrows(t *testing.T) {

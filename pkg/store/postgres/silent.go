@@ -42,6 +42,24 @@ func allowHangUp(ctx context.Context, c *pgx.ConnConfig) {
 	}
 }
 
+// withholdCancels keeps the driver from sending cancel requests to a pooler. PgBouncer 1.18 crashes if their sender exits
+// before the reply. The context is that of the connection attempt: while it lasts, a dial may be for another host.
+func withholdCancels(attempt context.Context, c *pgx.ConnConfig) {
+	var opened atomic.Pointer[link]
+	dial, after := c.DialFunc, c.AfterConnect
+	c.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if l := opened.Load(); l == nil && attempt.Err() != nil || l != nil && l.local != "" {
+			return nil, net.ErrClosed
+		}
+		return dial(ctx, network, addr)
+	}
+	c.AfterConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
+		l, _ := conn.CustomData()[linkKey].(*link)
+		opened.Store(l)
+		return after(ctx, conn)
+	}
+}
+
 // hangUp runs when the pool discards a connection. If the connection is broken, the driver may still be trying to
 // cancel its statement. hangUp waits briefly for that, and then closes the sockets so that the driver gives up.
 func hangUp(conn *pgx.Conn) {

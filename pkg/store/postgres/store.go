@@ -95,6 +95,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 			return err
 		}
 		allowHangUp(ctx, c)
+		withholdCancels(ctx, c)
 		s.hostRotation.order(c)
 		return nil
 	}
