@@ -219,4 +219,5 @@ func checkNoRecount(e *env) {
 	_, err = e.Auditor.Repair(e.Context(), key)
 	require.ErrorIs(e, err, likes.ErrInvalid)
 	require.Equal(e, int64(off+1), e.views(item))
+	require.NoError(e, e.Drift(e.Context(), key, -off)) // or regions would differ afterwards
 }
