@@ -133,7 +133,7 @@ func use(t *testing.T, fronts []front) {
 		case i%2 == 0:
 			route, body = "POST /v1/view", fmt.Sprintf(`{"item_id":%q,"item_type":"post","event_id":%q}`, uuid(item), uuid(int(rng.Uint32())))
 		case i%10 == 1:
-			route = "DELETE /v1/like"
+			route, status = "DELETE /v1/like", http.StatusOK // a user can always withdraw a like
 		case i%10 == 3:
 			route = "POST /v1/save"
 		}
