@@ -10,6 +10,8 @@ import (
 
 	"github.com/alicebob/miniredis/v2"
 	"github.com/alicebob/miniredis/v2/server"
+
+	"likectl/pkg/retry"
 )
 
 // Server is an in-process substitute for Redis. It listens on a local port.
@@ -40,23 +42,16 @@ func Start(ctx context.Context) (*Server, error) {
 	ctx, s.stop = context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
 		defer close(s.done)
-		ticker := time.NewTicker(tick)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-ticker.C:
-				s.redis.FastForward(tick)
-			}
+		for pause := tick; retry.Sleep(ctx, pause) == nil; pause = max(tick, tickPerKey*time.Duration(len(s.redis.Keys()))) {
+			s.redis.FastForward(pause)
 		}
 	}()
 	return s, nil
 }
 
 const (
-	// tick is the resolution of key expiry.
-	tick = 100 * time.Millisecond
+	// tick is the resolution of key expiry. It grows with the number of keys, because each tick sorts them all under a lock.
+	tick, tickPerKey = 100 * time.Millisecond, 30 * time.Microsecond
 	// version is the Redis version that the substitute reports.
 	version = "7.0.0"
 )
