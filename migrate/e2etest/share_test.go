@@ -82,6 +82,8 @@ func TestInstancesShareTheMoveToTier4(t *testing.T) {
 	p.sharing(func() {
 		p.do("start", "--target", p.file(4))
 		p.importLikes(400)
+		// A relay that restarts repeats what came after its checkpoint.
+		p.await("(select sum(n::int) >= 1000 from likectl_migration, jsonb_array_elements_text((record->'checkpoints'->'relay'->0)::jsonb) n)")
 		p.do("run")
 	}, "backfill", "relay", "edges 0", "edges 1", "counts 1", "counts 2")
 }
