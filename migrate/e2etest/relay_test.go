@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -84,7 +86,11 @@ func TestSlowBackfill(t *testing.T) {
 	f.do("run", "--max-rate", "1000000")
 	f.requireAt("finished", 4)
 	l.finish()
-	require.Equal(t, l.total()+others, strings.Count(f.admin(0, "export"), ",post"))
+	file := filepath.Join(f.dir, "export.csv") // in the combined output, a progress line can split a row
+	f.admin(0, "export", "--out", file)
+	rows, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Equal(t, l.total()+others, strings.Count(string(rows), ",post"))
 }
 
 func (l *load) total() (n int) {
