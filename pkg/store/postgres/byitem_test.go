@@ -129,14 +129,15 @@ func TestAnEarlierStoreIsIndexedWhileItTakesLikes(t *testing.T) {
 		require.NoError(t, err)
 		var build errgroup.Group
 		build.Go(func() error { _, err := postgres.IndexByItem(ctx, r.dsn); return err })
-		const waiting = " from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock' and query like 'create index%'"
+		// The build also waits briefly for other sessions' snapshots, and a cancel would miss such a wait.
+		waiting := fmt.Sprintf(" from pg_stat_activity where %d = any(pg_blocking_pids(pid)) and query like 'create index%%'", writer.PgConn().PID())
 		require.Eventually(t, func() bool { n, _ := r.Int(ctx, "select count(*)"+waiting); return n == 1 }, time.Minute, 10*time.Millisecond)
 		require.NoError(t, commit(ctx, r, like(99, 7777)))
 		made, err := postgres.IndexByItem(ctx, r.dsn)
 		require.NoError(t, err)
 		require.False(t, made, "the first call is still building")
 
-		require.NoError(t, r.Exec(ctx, "select pg_cancel_backend(pid)"+waiting))
+		require.True(t, r.holds(t, "select pg_cancel_backend(pid)"+waiting))
 		require.ErrorContains(t, build.Wait(), "safe to run the command again")
 		require.False(t, indexed())
 		require.NoError(t, writer.Close(ctx))
