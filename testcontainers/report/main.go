@@ -46,6 +46,7 @@ func main() {
 // ended, as after a timeout, count as output of their package.
 func read(r io.Reader, ended func(e event, output string)) error {
 	output, began := map[string][]string{}, map[string]time.Time{}
+	timedOut := map[string]bool{}
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, 64<<20)
 	for lines.Scan() {
@@ -59,6 +60,10 @@ func read(r io.Reader, ended func(e event, output string)) error {
 		case "run":
 			began[e.Package] = cmp.Or(began[e.Package], e.Time)
 		case "output":
+			// Go attributes the stacks of a timeout to the test that printed last, which may have passed.
+			if timedOut[e.Package] = timedOut[e.Package] || strings.HasPrefix(e.Output, "panic: test timed out"); timedOut[e.Package] {
+				name = event{Package: e.Package}.name()
+			}
 			if !strings.HasPrefix(e.Output, "=== ") {
 				output[name] = append(output[name], e.Output)
 			}

@@ -17,14 +17,16 @@ const run = `{"Action":"build-output","Output":"b.go:1: undefined: x\n"}
 {"Action":"skip","Package":"likectl/a","Test":"TestLong"}
 {"Action":"output","Package":"likectl/a","Test":"TestBad","Output":"want 2\n"}
 {"Action":"fail","Package":"likectl/a","Test":"TestBad","Elapsed":2}
-{"Action":"output","Package":"likectl/a","Test":"TestHangs","Output":"panic: test timed out\n"}
+{"Action":"output","Package":"likectl/a","Test":"TestHangs","Output":"waiting\n"}
+{"Action":"output","Package":"likectl/a","Test":"TestHangs/other","Output":"panic: test timed out\n"}
+{"Action":"pass","Package":"likectl/a","Test":"TestHangs/other"}
 {"Action":"fail","Package":"likectl/a","Elapsed":29,"Time":"2026-01-01T00:00:29Z"}
 `
 
 func TestOnlyWhatFailsIsPrinted(t *testing.T) {
 	var b strings.Builder
 	require.NoError(t, follow(&b, strings.NewReader(run)))
-	require.Equal(t, "b.go:1: undefined: x\nwant 2\npanic: test timed out\n", b.String())
+	require.Equal(t, "b.go:1: undefined: x\nwant 2\npanic: test timed out\nwaiting\n", b.String())
 }
 
 func TestSummary(t *testing.T) {
