@@ -278,7 +278,11 @@ func (r *outageRun) poll(ctx context.Context) {
 	const most = 64 // in flight; beyond it polls are left out, which the report shows
 	slots := make(chan struct{}, most)
 	call := context.WithoutCancel(ctx)
-	tick := time.NewTicker(pace(time.Millisecond))
+	every := pace(time.Millisecond)
+	if r.fleet.Stripes > 0 { // more polls would leave Cassandra too little of two cores to answer its probes
+		every = 8 * time.Millisecond
+	}
+	tick := time.NewTicker(every)
 	defer tick.Stop()
 	var polls sync.WaitGroup
 	defer polls.Wait()
