@@ -55,6 +55,7 @@ func TestTier4WhileCassandraAndAggregatorsDie(t *testing.T) {
 	}
 	// In make test, TestTier4Kills and the simulations cover crashes of aggregators.
 	nightly := []tiertest.Outage{
+		// Under this load, its restart takes two minutes.
 		down("Cassandra killed (SIGKILL)", 20*time.Second, cassandra.Kill, cassandra.Start),
 		{
 			Name: "an aggregator killed between its commit and Cassandra",

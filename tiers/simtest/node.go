@@ -66,6 +66,9 @@ func (k *Node) Pause(kind string) {
 	k.Spring(kind)
 	k.world.Mu.Lock()
 	d = max(d, time.Until(k.Asleep))
+	if k.Asleep.After(k.world.Awake) {
+		k.world.Awake = k.Asleep
+	}
 	k.world.Mu.Unlock()
 	<-time.After(d)
 }

@@ -25,7 +25,9 @@ type World struct {
 	Faults Faults
 	All    []string // what the fault "all" stands for
 	Calm   bool     // the faults have ended
-	Begun  time.Time
+	// Awake is when the last stalled call goes on.
+	Awake time.Time
+	Begun time.Time
 
 	Redis   *Master
 	Copy    *Master // an older copy of it, which a failover brings back

@@ -414,9 +414,10 @@ func (r *run) settle(t *testing.T) {
 	for _, k := range r.nodes() {
 		k.Cut, k.noLog, k.Asleep, k.island, k.Trap = time.Time{}, time.Time{}, time.Time{}, time.Time{}, ""
 	}
+	wait := max(rest, max(time.Until(r.Awake), 0)+rest/2) // a stalled call cannot be woken
 	r.Mu.Unlock()
 	r.Say("calm")
-	<-time.After(rest)
+	<-time.After(wait)
 }
 
 func (r *run) nodes() (all []*node) {
