@@ -31,6 +31,9 @@ func (p *Plan) logOverflows(f fleet) bool {
 // changeLogCores returns the load of the one Redis node that has the log.
 func (p *Plan) changeLogCores(f fleet) float64 {
 	changed := p.Load.Likes - p.Load.Hot
+	if p.Tier >= 3 && changed/f.aggregators > logRate*loggedCounts {
+		return (p.announcements(f)*floodAnnouncement.server + logRate*f.instances*floodPoll.server) / 1e6
+	}
 	cpu := p.announcements(f)*announcement.server + changed*announcedCount.server + logRate*f.instances*changesPoll.server
 	if !p.logOverflows(f) {
 		cpu += f.instances * changed * polledCount.server

@@ -21,9 +21,11 @@ var (
 	changesPoll, announcement   = step{78, 95}, step{65, 80}
 	announcedCount, polledCount = step{0.14, 0.19}, step{0.11, 0.11}
 	copiedRow, globalCount      = step{12.5, 6.5}, step{35, 6}
+	// In a flood, writers delete the log and polls create it again.
+	floodAnnouncement, floodPoll = step{34, 98}, step{94, 112}
 )
 
-// feedCost and topCost are the CPU times that the change feed and the top lists add to a like, from BenchmarkChanges.
+// feedCost and topCost are the assumed CPU times of a like in the jobs of the change feed and the top lists.
 const feedCost, topCost = 4, 21
 
 const (

@@ -110,8 +110,7 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("An item and its text id take %d B. An aggregator scans %d edges per second.", itemBytes, scanRate),
 		fmt.Sprintf("A statement costs Postgres %.0f µs before its first row. A write to the log of changed counts costs Redis %.0f µs, and a poll %.0f µs.",
 			statement.server, announcement.server, changesPoll.server),
-		fmt.Sprintf("A like costs the change feed %d µs, the top lists %d µs and the global store %.0f µs. A row for another region costs Postgres %.0f µs.",
-			feedCost, topCost, globalCount.server, copiedRow.server),
+		fmt.Sprintf("A like costs the global store %.0f µs. A row for another region costs Postgres %.0f µs.", globalCount.server, copiedRow.server),
 	}
 	extrapolated = []string{
 		"Throughput grows in proportion to cores and machines, and does not fall with the number of likes stored.",
@@ -122,6 +121,7 @@ func Basis() (measured, extrapolated []string) {
 			statementTrip, windowTrip),
 		fmt.Sprintf("A feed reads %d rows that its instance has not cached. While the log of changed counts overflows, it also reads %d items from Redis.", coldLookups, expiredItems),
 		fmt.Sprintf("A Redis Cluster has up to %d masters. A record costs MirrorMaker as much as a broker, and regions are %.0f ms apart.", maxMasters, 1000*regionTrip),
+		fmt.Sprintf("A like costs the job of the change feed %d µs, and that of the top lists %d µs.", feedCost, topCost),
 		"Likes and reads cost the same through a pooler; only polls, leases and lookups were measured with one.",
 		fmt.Sprintf("A user sends %d requests in a visit. Each instance that gets one of them reads the user's blocks once.", requestsPerVisit),
 		"Standbys, load balancers, views, and the memory for users' sets of reactions are not counted.",

@@ -50,12 +50,17 @@ func BenchmarkSteps(b *testing.B) {
 	require.Eventually(b, mark, time.Minute, 100*time.Millisecond)
 	measure("changesPoll", node.Container, 2000, 1, poll)
 	measure("announcement", node.Container, 2000, 1, func() error { return cache.Announce(ctx, keys[:1]) })
-	measure("announcedCount", node.Container, 1000, len(keys), func() error { return cache.Announce(ctx, keys) })
+	measure("announcedCount", node.Container, 100, len(keys), func() error { return cache.Announce(ctx, keys) }) // more would be a flood
 	require.True(b, mark())
 	for range 100 {
 		require.NoError(b, cache.Announce(ctx, keys[:100]))
 	}
 	measure("polledCount", node.Container, 300, 100*100, poll)
+	for range 300 {
+		require.NoError(b, cache.Announce(ctx, keys))
+	}
+	measure("floodAnnouncement", node.Container, 5000, 1, func() error { return cache.Announce(ctx, keys[:100]) })
+	measure("floodPoll, with an announcement", node.Container, 2000, 1, func() error { return errors.Join(cache.Announce(ctx, keys[:200]), poll()) })
 
 	var both [2]*postgres.Store
 	for i := range both {

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"slices"
+	"sync"
 	"time"
 
 	driver "github.com/redis/go-redis/v9"
@@ -25,17 +26,19 @@ const (
 	changeLen = 2 + 2 + 8
 	// maxLogBytes and maxLogEntries limit the log, and with that the cost of a poll.
 	maxLogBytes, maxLogEntries = 32768 * changeLen, 4096
+	// maxLogRate is the bytes a second that readers can follow with four polls.
+	maxLogRate = 4 * maxLogBytes
 	// unsettledFor is how long the log is incomplete after a failover. For that long, writers may still use the old
 	// master, and the new one may hold outdated values; see history.go.
 	unsettledFor = youngFor + youngTTL + time.Second
 )
 
-// announceScript appends ARGV[1] and trims the log to the limits in ARGV[2] and ARGV[3]. If the announcement is empty or
-// cannot be stored, it deletes the log, which tells readers that anything may have changed.
+// announceScript appends ARGV[1] and trims the log to the limits in ARGV[2] and ARGV[3]. If the announcement cannot be
+// stored, it deletes the log, which tells readers that anything may have changed.
 var announceScript = driver.NewScript(`
 local log, call = KEYS[1], redis.call
 local last = tonumber(redis.pcall('HGET', log, 'last') or '')
-if not last or ARGV[1] == '' or type(redis.pcall('HSET', log, last + 1, ARGV[1])) ~= 'number' then return call('DEL', log) end
+if not last or type(redis.pcall('HSET', log, last + 1, ARGV[1])) ~= 'number' then return call('DEL', log) end
 local first, bytes = tonumber(call('HGET', log, 'first')), call('HGET', log, 'bytes') + #ARGV[1]
 while bytes > tonumber(ARGV[2]) or last + 1 - first >= tonumber(ARGV[3]) do
   bytes = bytes - #call('HGET', log, first)
@@ -69,29 +72,56 @@ return reply`)
 
 func (s *Store) changesKey() []string { return []string{s.cfg.Prefix + "changed"} }
 
+// byteRate counts the bytes of this second and the last.
+type byteRate struct {
+	mu            sync.Mutex
+	since         time.Time
+	current, last int
+}
+
+// add returns the larger of the two counts.
+func (r *byteRate) add(now time.Time, n int) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch passed := now.Sub(r.since); {
+	case passed >= 2*time.Second:
+		r.since, r.last, r.current = now, 0, 0
+	case passed >= time.Second:
+		r.since, r.last, r.current = now, r.current, 0
+	}
+	r.current += n
+	return max(r.current, r.last)
+}
+
 // Announce implements near.ChangeLog.
-//
-//nolint:gosec // the conversions preserve all bits
-func (s *Store) Announce(ctx context.Context, keys []store.Key) error {
+func (s *Store) Announce(ctx context.Context, keys []store.Key) (err error) {
 	if len(keys) == 0 {
 		return nil
 	}
 	keys = slices.Compact(slices.SortedFunc(slices.Values(keys), store.Key.Compare))
-	if len(keys)*changeLen > maxLogBytes {
-		keys = nil
+	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout)
+	defer cancel()
+	if size := len(keys) * changeLen; s.announced.add(time.Now(), size) > maxLogRate || size > maxLogBytes {
+		// Readers would miss changes anyway. Deleting tells them so, and spares the one node that has the log.
+		err = s.client.Del(ctx, s.changesKey()...).Err()
+	} else {
+		err = announceScript.Run(ctx, s.client, s.changesKey(), encodeChanges(keys), maxLogBytes, maxLogEntries).Err()
 	}
+	if err != nil {
+		s.failed(ctx, nil, err)
+		return likes.Errorf(likes.ErrUncertain, "announce changed counts in %s: %w", s, err)
+	}
+	return nil
+}
+
+//nolint:gosec // the conversions preserve all bits
+func encodeChanges(keys []store.Key) []byte {
 	b := make([]byte, 0, len(keys)*changeLen)
 	for _, k := range keys {
 		b = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(b, uint16(k.Counter)), uint16(k.Item.Type))
 		b = binary.BigEndian.AppendUint64(b, uint64(k.Item.ID))
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout)
-	defer cancel()
-	if err := announceScript.Run(ctx, s.client, s.changesKey(), b, maxLogBytes, maxLogEntries).Err(); err != nil {
-		s.failed(ctx, nil, err)
-		return likes.Errorf(likes.ErrUncertain, "announce changed counts in %s: %w", s, err)
-	}
-	return nil
+	return b
 }
 
 // Changes implements near.ChangeLog.

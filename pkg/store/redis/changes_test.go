@@ -86,6 +86,22 @@ func TestChanges_AreCompleteOrSaySo(t *testing.T) {
 	t.Run("embedded", func(t *testing.T) { test(t, []string{embedded.Addr()}) })
 }
 
+func TestChanges_AreNotSentWhileReadersCannotFollow(t *testing.T) {
+	both(t, func(t *testing.T, addrs []string) {
+		r, now := follow(open(t, config(addrs...))), time.Now().Add(time.Hour) // so that real time does not matter
+		require.True(t, r.CountAnnounced(now, 100_000))
+		require.True(t, r.CountAnnounced(now.Add(time.Second), 100_000))
+		require.False(t, r.CountAnnounced(now.Add(time.Second), 100_000))
+		require.False(t, r.CountAnnounced(now.Add(2*time.Second), 1), "the last second counts too")
+		require.True(t, r.CountAnnounced(now.Add(3*time.Second), 1))
+		r.requireChanges(someCounts...)
+
+		r.CountAnnounced(now, 200_000)
+		require.NoError(t, r.Announce(t.Context(), someCounts))
+		r.requireGap("the log was deleted")
+	})
+}
+
 func TestChanges_ThroughAHalfReshardAndAFailover(t *testing.T) {
 	t.Parallel()
 	cluster, ctx := containers.StartRedisCluster(t), t.Context()

@@ -55,3 +55,8 @@ func (s *Store) BeatsKey() string { return s.beatsKey() }
 
 // AssumeStandalone treats a cluster as if a proxy hid it.
 func (s *Store) AssumeStandalone() { s.standalone.Store(true) }
+
+// CountAnnounced records that so many counts were announced at a time, and reports whether readers can follow that.
+func (s *Store) CountAnnounced(at time.Time, counts int) bool {
+	return s.announced.add(at, counts*changeLen) <= maxLogRate
+}

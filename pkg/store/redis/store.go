@@ -42,6 +42,8 @@ type Store struct {
 	chosen  atomic.Pointer[layout]
 	large   largeSets
 
+	announced byteRate
+
 	gets, marks, puts, drops sync.Pool
 }
 
