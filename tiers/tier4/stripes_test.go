@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/postgres"
 	"likectl/tiers"
 )
 
@@ -45,6 +46,32 @@ func TestACountIsAsOldAsItsSlowestStripe(t *testing.T) {
 	}))
 	lease(0)
 	require.Equal(t, []int64{1}, p.counts(t, 1))
+}
+
+// unswept is a database whose last scan of dirty rows came just too early.
+type unswept struct{ *postgres.Store }
+
+func (unswept) Dirty(context.Context, time.Duration, int) ([]store.Dirty, error) { return nil, nil }
+
+func TestALikeThatIsCountedInANewShardReplacesTheCachedCount(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	p := start(t, configWith(t, 1), tiers.Options{Serve: true}, func(s *tiers.Stores) {
+		s.Databases[0] = unswept{s.Databases[0].(*postgres.Store)} //nolint:forcetypeassert // as opened
+	})
+	for n := 1; n <= 4; n++ {
+		require.NoError(t, p.apply(ctx, op(likes.Set, n, 1)))
+		acknowledged := time.Now()
+		require.NoError(t, until(ctx, func() error {
+			c := p.Service.Counts(ctx, likes.Likes, []likes.Item{post(1)}, nil)[0]
+			if !c.AsOf.After(acknowledged) {
+				return fmt.Errorf("older than the like: %+v", c)
+			}
+			require.EqualValues(t, n, c.N)
+			return nil
+		}))
+		require.NoError(t, until(ctx, func() error { _, err := p.Shards.Reshard(ctx, key(1), n%2 == 1); return err }))
+	}
 }
 
 func TestMoreStripesThanPartitionsAreRefused(t *testing.T) {

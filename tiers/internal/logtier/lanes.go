@@ -57,6 +57,8 @@ type share struct {
 	// left holds the counters that are not yet published to the cache.
 	left map[store.Key]struct{}
 	new  bool // true until lane.publishPending has picked up the previous lease holder's unpublished counters
+	// bases holds the main cache entries of the sharded counters, as last published.
+	bases map[store.Key]store.CellValue
 	// told is the time sent in the last heartbeat. The cache had all of the partition's commits up to that time.
 	told time.Time
 	// setRun is sent in heartbeats as [store.Beat.SetRun]. Zero requests a new value, which invalidates all cached user

@@ -25,7 +25,7 @@ type unpublished struct {
 func (l *lane) publish(ctx context.Context, done store.Committed) {
 	l.cells, l.values, l.owners = l.cells[:0], l.values[:0], l.owners[:0]
 	for _, c := range done.Changed {
-		k, _ := c.Whole()
+		k, stripe := c.Whole()
 		s := l.of[l.layout.At(k.Item, c.Stripe)]
 		if k.Counter.IsTally() {
 			s = l.of[l.tallied[k]]
@@ -34,7 +34,11 @@ func (l *lane) publish(ctx context.Context, done store.Committed) {
 		if l.layout.Stripes == 0 {
 			c.Version = s.next
 		}
-		l.add(unpublished{k, s}, c.Key, store.CellValue{Epoch: done.Epoch, Version: c.Version, N: c.N})
+		v := store.CellValue{Epoch: done.Epoch, Version: c.Version, N: c.N}
+		if base := baseOf(v, l.layout.Stripes); stripe >= 0 && s.isNewBase(k, base) {
+			l.add(unpublished{k, s}, k, base)
+		}
+		l.add(unpublished{k, s}, c.Key, v)
 	}
 	l.offer(ctx)
 }

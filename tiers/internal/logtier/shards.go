@@ -21,6 +21,22 @@ func baseOf(v store.CellValue, stripes int) store.CellValue {
 	return v
 }
 
+// maxBases limits share.bases.
+const maxBases = 1024
+
+// isNewBase reports whether the partition has yet to publish this main entry. The entry must go out with the first shard,
+// since a heartbeat may come before the dirty row evicts the old count. Sending it each time would revoke readers' leases.
+func (s *share) isNewBase(k store.Key, base store.CellValue) bool {
+	if s.bases[k] == base {
+		return false
+	}
+	if s.bases == nil || len(s.bases) >= maxBases {
+		s.bases = map[store.Key]store.CellValue{}
+	}
+	s.bases[k] = base
+	return true
+}
+
 // shardKeys appends the keys of all shards of a counter.
 func (s *Service) shardKeys(to []store.CellKey, k store.CellKey) []store.CellKey {
 	for stripe := range s.Stripes {
