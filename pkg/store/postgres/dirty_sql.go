@@ -50,7 +50,7 @@ dirty as (
 	insert into cache_dirty (counters, types, items, users)
 	select array_agg(counter), array_agg(item_type), array_agg(item_id), array_agg(user_id)
 	from (select counter, item_type, item_id, $1::bigint as user_id from gone
-		union all select counter, item_type, item_id, $3::bigint from up) both_users having count(*) > 0)`
+		union all select counter, item_type, item_id, $5::bigint from up) both_users having count(*) > 0)`
 
 	// A repair inserts a dirty row even without drift, so that manual changes to the tables reach the cache.
 	markRepairedSQL = `,

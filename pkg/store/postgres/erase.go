@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"math"
 
 	"github.com/jackc/pgx/v5"
 
@@ -16,10 +17,14 @@ import (
 // transaction competes for the user's own edges: earlier writers have finished, and concurrent steps wait for the lock
 // on the erasure record.
 const (
+	// takeSQL starts at the item $3, $4; see eraseCursor.
 	takeSQL = `
 with v as materialized (
-	select counter, item_type, item_id from edges where user_id = $1::bigint
-	order by item_type, item_id desc limit $2::bigint),
+	(select counter, item_type, item_id from edges where user_id = $1::bigint and item_type = $3::smallint and item_id <= $4::bigint
+		order by item_id desc limit $2::bigint)
+	union all
+	(select counter, item_type, item_id from edges where user_id = $1 and item_type > $3 order by item_type, item_id desc limit $2)
+	limit $2),
 gone as (
 	delete from edges e using (select * from v order by counter, item_type, item_id) v
 	where e.counter = v.counter and e.item_type = v.item_type and e.item_id = v.item_id and e.user_id = $1
@@ -32,9 +37,10 @@ c as (
 	on conflict (counter, item_type, item_id) do update set count = c.count + excluded.count, version = c.version + 1)`
 
 	// takenSQL counts the deleted likes and tombstones of this database's slots, and then all deleted edges. The
-	// others are copies from a slot move, which the slot's owner counts.
+	// others are copies from a slot move, which the slot's owner counts. It also returns the last item.
 	takenSQL = `
-select count(*) filter (where owned and liked), count(*) filter (where owned and not liked), count(*)
+select count(*) filter (where owned and liked), count(*) filter (where owned and not liked), count(*),
+	coalesce((select max(item_type) from v), 0), coalesce((select item_id from v order by item_type desc, item_id limit 1), 0)
 from (select g.liked, m.home is null or get_byte(m.home, likectl_slot(g.item_type, g.item_id)) = m.cluster as owned
 	from gone g left join likectl_slots m on m.id) taken`
 
@@ -42,11 +48,11 @@ from (select g.liked, m.home is null or get_byte(m.home, likectl_slot(g.item_typ
 d as materialized (
 	select counter, item_type, item_id, -1 as n from gone where liked order by 1, 2, 3),` + lowerSQL
 
-	// unionSQL implements store.Union for the rows e and excluded; $4 lists the counters of exclusive groups. It picks the
+	// unionSQL implements store.Union for the rows e and excluded; $6 lists the counters of exclusive groups. It picks the
 	// row whose time is kept, and raises the clock unless that row is also the newer one.
 	unionSQL = `
 		select greatest(e.clock, excluded.clock) + 4096 * (not r.newer)::int, case when k.vote and not r.newer then t.cast_at else r.liked_at end
-		from (select e.counter = any($4::smallint[]) as vote,
+		from (select e.counter = any($6::smallint[]) as vote,
 			excluded.clock > e.clock or (excluded.clock = e.clock and not excluded.liked) as moved_is_newer) k,
 		lateral (values (e.liked, e.clock, e.liked_at, not k.moved_is_newer),
 			(excluded.liked, excluded.clock, excluded.liked_at, k.moved_is_newer)) r(liked, clock, liked_at, newer),
@@ -56,13 +62,13 @@ d as materialized (
 		order by r.liked desc, t.undated, case when k.vote then t.cast_at end desc, case when not k.vote then r.liked_at end, r.newer desc
 		limit 1`
 
-	// mergeSQL moves edges from user $1 to user $3. If both
+	// mergeSQL moves edges from user $1 to user $5. If both
 	// users liked an item, the item's count drops by one. The value '02' makes the change feed report likes.ByMerge
 	// as the cause.
 	mergeSQL = takeSQL + `
 up as (
 	insert into edges as e (counter, item_type, item_id, user_id, clock, liked_at, liked, was)
-	select counter, item_type, item_id, $3::bigint, clock, liked_at, liked, false
+	select counter, item_type, item_id, $5::bigint, clock, liked_at, liked, false
 	from (select * from gone order by counter, item_type, item_id) g
 	where (select set_config('likectl.causes', '02', true)) is not null
 	on conflict (counter, item_type, item_id, user_id) do update set was = e.liked, liked = e.liked or excluded.liked,
@@ -182,10 +188,21 @@ func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, set
 	return e, empty, nil
 }
 
+// eraseCursor is the item at which a user's last step ended. Without it, each step would scan the dead index entries of
+// all earlier ones. It is only a hint: a short step drops it, and the next one finds any edges that it skipped.
+type eraseCursor struct {
+	user likes.UserID
+	likes.Item
+}
+
 // take deletes up to limit of the user's rows, edges first. If the argument into is nonzero, it moves the rows to that
 // user instead.
 func (s *Store) take(ctx context.Context, tx pgx.Tx, user, into likes.UserID, limit int) (done store.Remains, err error) {
-	query, mark, args := eraseSQL, markErasedSQL, []any{user, limit}
+	at := eraseCursor{user, likes.Item{Type: math.MinInt16, ID: math.MaxInt64}}
+	if last := s.erasing.Swap(nil); last != nil && last.user == user {
+		at = *last
+	}
+	query, mark, args := eraseSQL, markErasedSQL, []any{user, limit, int16(at.Type), int64(at.ID)}
 	if into != 0 {
 		query, mark, args = mergeSQL, markMergedSQL, append(args, into, columnOf(store.Votes(ctx), func(c likes.Counter) int16 { return int16(c) }))
 	}
@@ -193,10 +210,13 @@ func (s *Store) take(ctx context.Context, tx pgx.Tx, user, into likes.UserID, li
 		query += mark
 	}
 	var deleted int64
-	if err := tx.QueryRow(ctx, query+takenSQL, args...).Scan(&done.Edges, &done.Tombstones, &deleted); err != nil {
+	if err := tx.QueryRow(ctx, query+takenSQL, args...).Scan(&done.Edges, &done.Tombstones, &deleted, (*int16)(&at.Type), (*int64)(&at.ID)); err != nil {
 		return done, err
 	}
 	left := int64(limit) - deleted
+	if left == 0 {
+		s.erasing.Store(&at)
+	}
 	for _, r := range tables.Relations() {
 		if left == 0 {
 			break

@@ -167,6 +167,21 @@ func TestErasuresAreLookedUpByHash(t *testing.T) {
 	}
 }
 
+func TestAnErasureGoesOnWhereItsLastStepEnded(t *testing.T) {
+	r := newRaw(t, containers.SharedPostgres(t))
+	const insert = "insert into edges (counter, item_type, item_id, user_id, clock, liked_at, liked, was) select c, t, i, 7, 1, now(), false, false from "
+	r.run(t, insert+"(values (1, 1, 9), (4, 1, 9), (1, 1, 8), (1, 2, 20)) e(c, t, i)")
+	require.NoError(t, r.BeginErase(t.Context(), []likes.UserID{7}, 0))
+	_, err := r.StepErase(t.Context(), 7, 1)
+	require.NoError(t, err)
+	r.run(t, insert+"(values (1, 1, 10)) e(c, t, i)")
+	e, err := r.StepErase(t.Context(), 7, 100)
+	require.NoError(t, err)
+	require.True(t, r.holds(t, "select array_agg(item_id) = '{10}' from edges"), "the edge before the cursor is left")
+	require.Zero(t, e.Finished)
+	require.EqualValues(t, 5, finish(t, r.Store).Tombstones)
+}
+
 // issue1 likes one edge.
 func issue1(t *testing.T, s *postgres.Store, e likes.Edge) store.Written {
 	t.Helper()
