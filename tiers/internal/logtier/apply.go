@@ -176,6 +176,7 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 	clear(c.registers)
 	clear(c.counts)
 	clear(c.events)
+	var vote likes.Mutation // the last Set whose timestamp had to be raised
 	c.refuse(func(o *operation) error {
 		key, count, stored := store.KeyOf(o.Edge), o.known.Count.N, o.known.Register
 		if several {
@@ -198,8 +199,15 @@ func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
 				c.events[id] = struct{}{}
 			}
 		} else {
+			// The Clears of a vote must not be older than its Set, or two concurrent votes could both stand.
+			if o.issued && o.Op == likes.Clear && o.Edge.Item == vote.Edge.Item && o.Edge.User == vote.Edge.User {
+				o.After = max(o.After, vote.Fixed)
+			}
 			if err := s.orderOne(o, newest, stored); err != nil {
 				return err
+			}
+			if o.issued && o.Op == likes.Set && o.Fixed > newest {
+				vote = o.Mutation
 			}
 			if r, newer := stored.Replay(o.Op == likes.Set, o.Fixed, o.LikedAt); newer {
 				count += number(r.Liked) - number(stored.Liked)

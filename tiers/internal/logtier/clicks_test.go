@@ -127,9 +127,37 @@ func (r *run) voteBothWays(ctx context.Context, a, b *instance, up likes.Edge) {
 	}
 	votes.Wait()
 	stands := func(n int) bool { return results[n][0].Version.Clock > results[1-n][1].Version.Clock }
-	if errors.Join(results[0][0].Err, results[0][1].Err, results[1][0].Err, results[1][1].Err) == nil && stands(0) == stands(1) {
-		r.Wrong("of two votes, both or neither stand")
+	if errors.Join(results[0][0].Err, results[0][1].Err, results[1][0].Err, results[1][1].Err) == nil && stands(0) && stands(1) {
+		r.Wrong("of two votes, both stand") // the manual allows that neither does
 	}
+}
+
+// The downvote sees only one part of a concurrent upvote, whose timestamp is later than its own.
+func TestAVoteThatSeesHalfOfAnotherReplacesIt(t *testing.T) {
+	t.Parallel()
+	simtest.Bubble(t, func(t *testing.T) {
+		r := newRun(1)
+		r.world = newWorld(1, "none", intact, 1)
+		r.boot(t, 0)
+		r.hire(t, 0)
+		<-time.After(rest)
+		k, up, down := r.apis[0], edgeOf(1, 1), edgeOf(1, 1)
+		down.Counter = likes.Saves
+		apply := func(ms ...likes.Mutation) {
+			for _, result := range k.service.Apply(t.Context(), ms) {
+				require.NoError(t, result.Err)
+			}
+		}
+		later := likes.ClockAt(time.Now().Add(time.Second), 9)
+		apply(likes.Mutation{Op: likes.Clear, Edge: down, Fixed: later})
+		apply(likes.Mutation{Op: likes.Set, Edge: down}, likes.Mutation{Op: likes.Clear, Edge: up})
+		apply(likes.Mutation{Op: likes.Set, Edge: up, Fixed: later})
+		k.quit(t.Context())
+		r.fire(t, r.aggs[0])
+		r.ends.Wait()
+		edges, _ := r.logged()
+		require.Equal(t, []bool{true, false}, []bool{edges[down].Liked, edges[up].Liked})
+	})
 }
 
 func TestARepeatDelaysNoFirstLike(t *testing.T) {

@@ -32,13 +32,13 @@ func TestSplitSimulation(t *testing.T) {
 
 func TestSplitRulesAreNeeded(t *testing.T) {
 	t.Parallel()
-	simtest.Run[variant](simulatedSplit).EveryRuleIsNeeded(t, 2000, []simtest.Rule[variant]{
+	simtest.Run[variant](simulatedSplit).EveryRuleIsNeeded(t, 6000, []simtest.Rule[variant]{
 		{Rule: writeFirst, With: "lost+crash", Seed: 7},
 		{Rule: skipRedo, With: "lost+crash"},
 		{Rule: filterTorn, With: "failover"},
-		{Rule: noSetLease, With: "stall", Seed: 506},
+		{Rule: noSetLease, With: "stall", Seed: 991},
 		{Rule: missedDrop, With: "cut", Seed: 5},
-		{Rule: oneSetRun, With: "lost+crash", Seed: 213},
+		{Rule: oneSetRun, With: "lost+crash", Seed: 269},
 		{Rule: noStatement, With: "clicks+failover"},
 		{Rule: lateRecents, With: "clicks+zombie"},
 		{Rule: lateLimit, With: "clicks"},
