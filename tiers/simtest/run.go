@@ -40,7 +40,10 @@ func (run Run[V]) All(t *testing.T, faults []Faults, each int) {
 	for _, f := range faults {
 		for seed := range each {
 			w := run(t, longtest.Pick(0, longtest.Seed())+uint64(seed), f, "") //nolint:gosec // a few
-			require.Empty(t, w.Bad, "%v", w)
+			if len(w.Bad) > 0 {
+				t.Errorf("%v", w)
+				break
+			}
 		}
 	}
 	t.Logf("%d runs", each*len(faults))

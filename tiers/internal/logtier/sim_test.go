@@ -13,6 +13,7 @@ import (
 
 	"likectl/pkg/clock"
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/simtest"
@@ -124,10 +125,21 @@ func (r *run) boot(t *testing.T, n int) {
 	k := r.node("api", n, r.lives)
 	c := clock.New(uint16(n)) //nolint:gosec // a few
 	ctx, stop := context.WithCancel(t.Context())
-	r.ends.Go(func() { c.Follow(ctx, ledger{k, r.dbs[0]}.Now, 10*time.Second, func(error) {}) })
+	r.ends.Go(func() { k.followClock(ctx, c) })
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
 	r.apis[n] = &instance{node: k, clock: c, service: startReal(t, k, c, &r.spool[n]), last: map[store.Key]simtest.State{}, stop: stop}
+}
+
+// followClock reads the reference clock rarely, so that errors are large. A failed first reading is repeated as soon as
+// in the product.
+func (k *node) followClock(ctx context.Context, c *clock.Clock) {
+	now := ledger{k, k.dbs[0]}.Now
+	c.Follow(ctx, now, 10*time.Second, func(error) {
+		for _, known := c.Bound(); !known && retry.Sleep(ctx, 2*time.Second) == nil; {
+			known = c.Measure(ctx, now) == nil
+		}
+	})
 }
 
 // quit ends a process of the role api.
@@ -161,7 +173,7 @@ func start(t *testing.T, k *node, cfg logtier.AggregatorConfig, hooks logtier.Ag
 	a, err := logtier.StartAggregatorWithout(b, letters{queue{k}}, cfg, hooks, k.broken.omit())
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
-	ends.Go(func() { c.Follow(ctx, ledger{k, k.dbs[0]}.Now, 10*time.Second, func(error) {}) })
+	ends.Go(func() { k.followClock(ctx, c) })
 	ends.Go(func() { k.buildFilters(ctx, b.Clusters) })
 	return &worker{node: k, Aggregator: a, stop: stop}
 }
