@@ -54,14 +54,29 @@ func (s *Stack) CheckCatalog(ctx context.Context) error {
 	return nil
 }
 
+// followPromotions runs pauseForCatalog for each topology. The first check comes before the instance can report ready.
+func (s *Stack) followPromotions(ctx context.Context) {
+	failed := s.CheckCatalog(ctx) != nil
+	if failed {
+		s.addWarmUps(1)
+	}
+	s.Opened.Go(ctx, "promotions", func(ctx context.Context) {
+		if failed {
+			s.pauseForCatalog(ctx, nil)
+			s.addWarmUps(-1)
+		}
+		s.Tier.Stores.Regions.EachView(ctx, s.pauseForCatalog)
+	})
+}
+
 // pauseForCatalog keeps the instance unready and without streams while [Stack.CheckCatalog] fails.
 func (s *Stack) pauseForCatalog(ctx context.Context, _ *tier5.View) {
 	if s.CheckCatalog(ctx) == nil {
 		return
 	}
 	s.host.Log.Warn("this region has missed a promotion; requests get 503 until it has the items, blocks and follows of the new home region")
-	s.Health.Warming(true)
-	defer s.Health.Warming(false)
+	s.addWarmUps(1)
+	defer s.addWarmUps(-1)
 	for err := error(nil); err == nil && s.CheckCatalog(ctx) != nil; err = retry.Sleep(ctx, catalogCheckEvery) {
 		s.API.EndStreams()
 	}

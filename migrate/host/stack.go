@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"sync"
 	"time"
 
 	"likectl/migrate/installation"
@@ -36,6 +37,9 @@ type Stack struct {
 	host    *Host
 	calls   calls
 	catalog catalogCheck
+
+	warming sync.Mutex
+	warmUps int
 }
 
 // newStack builds a stack and takes ownership of its tier. The tier's secret must be loaded.
@@ -62,7 +66,7 @@ func (h *Host) newStack(ctx context.Context, t *installation.Tier) (s *Stack, er
 		return nil, errors.Join(err, s.close(context.WithoutCancel(ctx)))
 	}
 	if s.API != nil && t.Stores.Regions != nil {
-		s.Opened.Go(ctx, "promotions", func(ctx context.Context) { t.Stores.Regions.EachView(ctx, s.pauseForCatalog) })
+		s.followPromotions(ctx)
 	}
 	return s, nil
 }
@@ -83,7 +87,7 @@ func (s *Stack) warmUp(ctx context.Context) {
 	if left == 0 && !outdated {
 		return
 	}
-	s.Health.Warming(true)
+	s.addWarmUps(1)
 	if outdated {
 		s.host.Log.Info("not ready until this region has the items, blocks and follows of the new home region")
 	} else {
@@ -99,10 +103,18 @@ func (s *Stack) warmUp(ctx context.Context) {
 					continue
 				}
 			}
-			s.Health.Warming(false)
+			s.addWarmUps(-1)
 			return
 		}
 	})
+}
+
+// addWarmUps counts the reasons why the instance is not ready yet, since they can overlap.
+func (s *Stack) addWarmUps(n int) {
+	s.warming.Lock()
+	defer s.warming.Unlock()
+	s.warmUps += n
+	s.Health.Warming(s.warmUps > 0)
 }
 
 // awaitCatalog gives a region that missed a promotion some time to replace its catalog, in which deleted and private
