@@ -169,7 +169,7 @@ func (d *driver) swap(ctx context.Context, from End, change func(*Record)) error
 	}
 	limited, cancel := context.WithTimeout(ctx, holdLimit)
 	defer cancel()
-	release, err := d.host.Hold(limited)
+	release, err := d.hold(limited)
 	if err == nil {
 		if err = d.move.Drain(limited, d.job, from); err != nil {
 			release()
@@ -182,6 +182,21 @@ func (d *driver) swap(ctx context.Context, from End, change func(*Record)) error
 	d.held.Store(&release)
 	d.Wake()
 	return err
+}
+
+// hold is [Host.Hold], once an earlier attempt's hold has ended. Otherwise that release would end this hold too.
+func (d *driver) hold(ctx context.Context) (func(), error) {
+	select {
+	case d.holding <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	release, err := d.host.Hold(ctx)
+	if err != nil {
+		<-d.holding
+		return nil, err
+	}
+	return func() { release(); <-d.holding }, nil
 }
 
 // verify compares both tiers. A difference cancels a pending cutover.

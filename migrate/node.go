@@ -54,6 +54,8 @@ type Node struct {
 	team   atomic.Pointer[ranges.Team]
 	wake   chan struct{}
 	held   atomic.Pointer[func()] // releases the requests that the driver has held
+	// holding has an element until those requests are released.
+	holding chan struct{}
 
 	// Only Run uses the remaining fields.
 	self     Member
@@ -70,7 +72,7 @@ type Node struct {
 
 // NewNode returns the node of an instance. The name must stay the same when the instance restarts.
 func NewNode(name string, reg Registry, host Host, log *slog.Logger) *Node {
-	n := &Node{name: name, reg: reg, host: host, log: log, wake: make(chan struct{}, 1)}
+	n := &Node{name: name, reg: reg, host: host, log: log, wake: make(chan struct{}, 1), holding: make(chan struct{}, 1)}
 	n.self.Confirmed = -1
 	n.latest.Store(&Record{})
 	return n

@@ -148,7 +148,14 @@ func (h *simHost) Describe() Member {
 }
 
 func (h *simHost) Hold(context.Context) (func(), error) {
-	set := func(held bool) { h.w.mu.Lock(); h.held = held; h.w.mu.Unlock() }
+	set := func(held bool) {
+		h.w.mu.Lock()
+		defer h.w.mu.Unlock()
+		if held && h.held {
+			h.w.violate("two holds overlap")
+		}
+		h.held = held
+	}
 	set(true)
 	return func() { set(false) }, nil
 }
@@ -323,4 +330,23 @@ func TestSimulation(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The node never runs here, like one that waits for the record while its driver tries again.
+func TestASwapWaitsForTheReleaseOfItsLastAttempt(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		w, log := newWorld(1), slog.New(slog.DiscardHandler)
+		w.faulty, w.prompt = false, true
+		h := &simHost{w: w, r: Record{Route: Route(Side{Tier: 1, Embedded: true}, Side{Tier: 1})}}
+		n := NewNode("0", w, h, log)
+		d := &driver{Node: n, job: &Job{Record: h.r, reg: w, latest: n.Record, log: log}, move: h, r: &h.r}
+		swap := func() error { return d.swap(t.Context(), Source, func(r *Record) { r.Route = h.r.Route }) }
+		for range 2 {
+			_ = swap() // requests stay held whether or not it saves
+			require.True(t, h.held)
+			require.ErrorIs(t, swap(), context.DeadlineExceeded)
+			(*n.held.Swap(nil))()
+		}
+		require.Empty(t, w.broken)
+	})
 }
