@@ -90,6 +90,9 @@ func (w *walk) mergeWithDataAlone() {
 	if w.external {
 		return
 	}
+	if w.tier == 5 { // a region that has yet to learn of a withdrawal takes the vote as a repeat, and keeps its time
+		w.checkCounts()
+	}
 	from, into := w.retireUser()
 	for _, vote := range []edge{{from, w.items[0], "up"}, {into, w.items[0], "down"}} {
 		if w.model.since(vote) == 0 {
