@@ -9,8 +9,15 @@ trap clean_up EXIT
 
 # One package and one test at a time: these load the machine, and some measure it.
 long() { LIKECTL_TEST_LONG=1 go test -count=1 -vet=off -timeout 30m -p 1 -parallel 1 -v "$@"; }
-# A package that never calls longtest would only repeat `make test`.
-with_long_tests() { go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' "$@" | awk '/pkg\/longtest|storetest/ { print $1 }'; }
+# Only the files that call longtest: the tests of the others would repeat `make test`.
+long_files() { # PATTERN-TO-SKIP PACKAGE...
+  local folder names code=0
+  for folder in $(go list -f '{{.Dir}}' "${@:2}"); do
+    names=$(grep -ls 'longtest\.' "$folder"/*_test.go | xargs -r grep -hoP '^func \KTest\w+' | paste -sd'|')
+    [ -z "$names" ] || long -skip "$1" -run "^($names)\$" "$folder" || code=1
+  done
+  return $code
+}
 growth='WorkIsDivided|BatchesShrink|NeitherAStart|SlotsMove|TwoTopics' interrupted='^TestKilled|SlowBackfill'
 shuffled() { go test -short -count=1 -vet=off -timeout 30m -p 2 -shuffle=on "${race[@]}" -skip "$simulations" "$@"; }
 # Races between instances, regions and background jobs show when four copies of a test compete for the processor.
@@ -27,19 +34,19 @@ shard_outages3() { long -run '^TestTier3' -skip UnderOverload ./tiers/balancetes
 shard_outages4() { long -run '^TestTier4' ./tiers/balancetest; }
 shard_simulations() { LIKECTL_RUNS=150 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
-shard_tiers() { long -skip "$simulations|$growth|ThreeSecuredNodes" $(with_long_tests ./tiers/... | grep -vE 'test$|/tier[15]$'); }
+shard_tiers() { long_files "$simulations|$growth|ThreeSecuredNodes" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
 shard_cassandra() { long -run ThreeSecuredNodes ./tiers/tier4; }
 shard_regions() { long -skip 'Flink|Datacenters|Failover|Growing' ./tiers/tier5; }
 shard_datacenters() { long -run Datacenters ./tiers/tier5; }
 shard_failover() { long -run Failover ./tiers/tier5; }
 shard_growing() { long -run Growing ./tiers/tier5; }
 shard_flink() { testcontainers/images/setup.sh likectl/flink:2.2 && long -run Flink ./tiers/tier5; }
-shard_stores() { long $(with_long_tests ./pkg/store/... ./testcontainers/...); }
+shard_stores() { long_files '' ./pkg/store/... ./testcontainers/...; }
 shard_ids() { long -run TestTextIDsConform ./cmd/app; }
-shard_walk() { long -run '^TestWalk' ./cmd/likectl; }
-shard_commands() { long -skip 'TestTextIDsConform|^TestWalk(WithSlotMoves)?$' $(with_long_tests ./cmd/... ./pkg/... | grep -v /pkg/store); }
+shard_walk() { long -parallel 3 -run '^TestWalk' ./cmd/likectl; }
+shard_commands() { long_files 'TestTextIDsConform|^TestWalk' $(go list ./cmd/... ./pkg/... | grep -v /pkg/store); }
 shard_growth() { long -run "$growth" ./tiers/tier4 ./tiers/internal/{splitledger,logtier}; }
-shard_migrate() { long -skip "$simulations|$interrupted" $(with_long_tests ./migrate/...); }
+shard_migrate() { long_files "$simulations|$interrupted" ./migrate/...; }
 shard_interrupted() { long -run "$interrupted" ./migrate/e2etest; }
 shard_million() {
   LIKECTL_TEST_EVENTS=1000000 long -run TestImportEqualsRecount ./benchmarks/recount &&

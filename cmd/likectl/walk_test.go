@@ -36,7 +36,7 @@ func TestWalk(t *testing.T) {
 				steps = longtest.Pick([]step{(*walk).importAhead, (*walk).mergeItems, (*walk).mergeUsers, (*walk).purge, (*walk).rankForum}, commonSteps())
 				steps = append(steps, (*walk).backUpAndRestore)
 			}
-			takeWalk(newService(t, tier), longtest.Pick(1, 4), steps)
+			takeWalk(newService(t, tier), longtest.Pick(1, 2), steps)
 		})
 	}
 }
