@@ -1,10 +1,13 @@
 package tiers
 
 import (
+	"sync"
+
 	"likectl/pkg/journal"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
+	"likectl/pkg/visibility"
 )
 
 // Journals returns a new reader of each database's journal.
@@ -21,4 +24,20 @@ func (s *Stores) SpreadRows() tables.Reader {
 		return several.SpreadRows()
 	}
 	return sqlstore.Of(s.Databases[0]).Tables()
+}
+
+// Sharing returns the means to share viewers' blocks and follows in Redis, or nil. It costs a new viewer up to three more
+// round trips, so it is on only in a service that is large enough to have spread its items.
+func (t *Tier) Sharing() *visibility.Sharing {
+	all, several := t.stores.All.(*clusters.Store)
+	first, polled := t.stores.Databases[0].(interface{ JournalPolls() *journal.History })
+	if !several || !polled || t.cache == nil {
+		return nil
+	}
+	return &visibility.Sharing{
+		// The key is known once the database has answered a poll.
+		On:  func() bool { return all.Divided() && t.cache.Up() && first.JournalPolls().Last() != journal.Position{} },
+		Get: t.stores.Cache.GetTies, Put: t.stores.Cache.PutTies, Polls: first.JournalPolls(),
+		Key: sync.OnceValue(func() [16]byte { return all.HashUser(-1) }), // no user has this id
+	}
 }

@@ -136,8 +136,9 @@ const (
 )
 
 // guardCache adds a circuit breaker for Redis.
-func (t *Tier) guardCache(means string, instead func() string) (*ladder.Backend, error) {
+func (t *Tier) guardCache(means string, instead func() string) (_ *ladder.Backend, err error) {
 	policy := ladder.RedisPolicy()
 	policy.Timeout, policy.ProbeTimeout = t.cfg.Redis.Timeout, t.cfg.Redis.Timeout
-	return t.guard(ladder.BackendConfig{Name: "redis", Role: ladder.Cache, Policy: policy, Probe: t.stores.Cache.Ping, Means: means, Instead: instead})
+	t.cache, err = t.guard(ladder.BackendConfig{Name: "redis", Role: ladder.Cache, Policy: policy, Probe: t.stores.Cache.Ping, Means: means, Instead: instead})
+	return t.cache, err
 }

@@ -109,6 +109,7 @@ type Tier struct {
 	late    lateSteps
 	role    role
 	sight   atomic.Pointer[visibility.Guard] // the API's visibility check; nil if it needs no database that may be down
+	cache   *ladder.Backend                  // the circuit breaker of Redis; nil without one
 	replica *ladder.Backend                  // the replica's circuit breaker; nil without a replica
 	behind  atomic.Int64                     // the replica's lag, in nanoseconds
 }

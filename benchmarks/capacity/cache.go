@@ -1,5 +1,7 @@
 package capacity
 
+import "likectl/pkg/journal"
+
 const (
 	// maxMasters is the size up to which a Redis Cluster is advised.
 	maxMasters = 1000
@@ -48,6 +50,9 @@ func (p *Plan) cache(f fleet) (_ Part, shortened bool) {
 		commands = reads * expiredItems
 	}
 	memory := l.Edges / edgesPerItem * cachedShare * counterBytes
+	if p.sharesBlocks(f) { // an entry is taken to be as large as a count's
+		commands, memory = commands+p.viewerLookups(f)+p.visits(), memory+p.visits()*journal.MaxAge.Seconds()*counterBytes
+	}
 	if p.Tier >= 4 {
 		memory += 2 * p.filterSize() // the old and new Bloom filters coexist during a rebuild
 	}

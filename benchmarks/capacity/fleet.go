@@ -36,6 +36,8 @@ const (
 
 	// requestsPerVisit is how many requests a user is assumed to send while an instance keeps their blocks.
 	requestsPerVisit = 100
+	// blockLanes is how many reads of blocks an instance has in flight; see package visibility.
+	blockLanes = 2
 	// A feed request covers 20 items. Each item takes two lookups: one for its row and one for its text id.
 	lookupsPerFeed                 = 40
 	journalBuckets, maxFilterBytes = 262_139, 256 << 20
@@ -61,10 +63,26 @@ func (p *Plan) addPolls(databases *Part, f fleet) {
 	databases.Cores = math.Round(10*(databases.Cores+each*float64(databases.Machines))) / 10
 }
 
+// visits returns how many users begin a visit each second.
+func (p *Plan) visits() float64 {
+	likes, reads := p.requests()
+	return (likes + reads) / requestsPerVisit
+}
+
+// sharesBlocks reports whether instances share viewers' blocks in Redis. They do once items are spread over several databases.
+func (p *Plan) sharesBlocks(f fleet) bool { return p.Tier >= 3 && f.databases > 1 }
+
+// blockLookups returns how often a second the first database reads a viewer's blocks.
+func (p *Plan) blockLookups(f fleet) float64 {
+	if p.sharesBlocks(f) {
+		return p.visits()
+	}
+	return p.viewerLookups(f)
+}
+
 // viewerLookups returns how often a second an instance gets the first request of a user's visit.
 func (p *Plan) viewerLookups(f fleet) float64 {
-	likes, reads := p.requests()
-	visits := (likes + reads) / requestsPerVisit
+	visits := p.visits()
 	if p.Load.Sticky {
 		return visits
 	}
@@ -92,8 +110,8 @@ func (p *Plan) checkShared() {
 	// of storing likes is left out, because an operator can move all of that work to the other databases.
 	const extraPolls = 5 // per second
 	f := p.fleet()
-	viewers := p.viewerLookups(f)
-	first := polled + ((extraPolls*p.processes()+Batches(viewers, f.instances*p.feedLanes(f), statementTrip))*statement.server+viewers*lookup.server)/1e6
+	viewers := p.blockLookups(f)
+	first := polled + ((extraPolls*p.processes()+Batches(viewers, f.instances*max(blockLanes, p.feedLanes(f)), statementTrip))*statement.server+viewers*lookup.server)/1e6
 	p.ceiling("cores of the first database for blocks, follows and polls", first, usable)
 	if p.peers() > 0 {
 		p.ceiling("cores of one aggregator for copying items from the home region", p.copiedRows()*copiedRow.client/1e6, spare)

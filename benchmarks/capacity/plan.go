@@ -123,7 +123,7 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("A Redis Cluster has up to %d masters. A record costs MirrorMaker as much as a broker, and regions are %.0f ms apart.", maxMasters, 1000*regionTrip),
 		fmt.Sprintf("A like costs the job of the change feed %d µs, and that of the top lists %d µs.", feedCost, topCost),
 		"Likes and reads cost the same through a pooler; only polls, leases and lookups were measured with one.",
-		fmt.Sprintf("A user sends %d requests in a visit. Each instance that gets one of them reads the user's blocks once.", requestsPerVisit),
+		fmt.Sprintf("A user sends %d requests in a visit. Each instance that gets one of them reads the user's blocks once. With several databases, all but the first read them from Redis.", requestsPerVisit),
 		"Standbys, load balancers, views, and the memory for users' sets of reactions are not counted.",
 	}
 	return measured, extrapolated
@@ -245,7 +245,7 @@ func (p *Plan) sizeFor(f fleet) {
 	}
 	extra := (s.likes+s.lookups+s.windows)*statement.server + p.peers()*p.copiedRows()*copiedRow.server
 	if p.Tier >= 3 {
-		disk, extra = disk+p.itemsDisk(), extra+2*p.viewerLookups(f)*lookup.server // blocks and the text id
+		disk, extra = disk+p.itemsDisk(), extra+(p.blockLookups(f)+p.viewerLookups(f))*lookup.server // blocks and the text id
 	}
 	databases := p.store(postgres, extra, daily*edgeBytes, disk)
 	if p.Tier >= 3 {

@@ -62,9 +62,6 @@ func (p *Plan) addNotes() {
 	note(p.Tier >= 3 && 2*float64(p.of(api).Machines) > p.instanceIDs(), "A migration needs two ids for each instance, so it needs fewer, larger machines.")
 	note(p.Tier >= 3 && p.of(postgres).Machines > 1, "Run `likectl slots spread`, so that items and text ids are divided among the databases.")
 	f := p.fleet()
-	blocks := p.viewerLookups(f) * lookup.server / 1e6
-	note(p.Tier >= 3 && !l.Sticky && blocks > p.Machine.Cores*headroom/4,
-		"Reading users' blocks takes %.0f cores in the first database. A balancer that routes each user to one instance saves most of that; plan for it with --sticky.", blocks)
 	_, shortened := p.cache(f)
 	note(shortened, "Set redis.applied_ttl to %ds. Otherwise Redis keeps a day's likes.", appliedTTL)
 	note(p.Tier >= 2 && l.Reads > 0 && p.logOverflows(f), "The log of changed counts overflows, so instances read each count from Redis again after a second. That is included.")

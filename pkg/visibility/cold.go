@@ -17,7 +17,7 @@ func (g *Guard) Cold(viewer likes.UserID, items []likes.Item) (q RowQuery) {
 			q.Items = append(q.Items, item)
 		}
 	}
-	if viewer > 0 {
+	if viewer > 0 && !l.cfg.Sharing.on() { // another instance may have read them
 		if _, ok := l.cachedTies(subject{user: viewer}); !ok {
 			q.BlocksOf = []likes.UserID{viewer}
 		}

@@ -107,11 +107,17 @@ type ties struct {
 	origin
 	others  []itemKey // the blocked or followed users and items, sorted; a user is stored as {0, id}
 	tooMany bool
+	hashed  bool // the ties came from the shared cache, so others holds hashes
 }
 
-func (t *ties) has(other itemKey) bool {
+// has reports whether t, the ties of the given subject, include a user or an item.
+func (c *factCache) has(t *ties, of subject, other itemKey) bool {
 	if len(t.others) == 0 {
 		return false
+	}
+	if t.hashed {
+		hash, _ := c.cfg.Sharing.hash(of.tiesKey(), other)
+		other = hashedKey(hash)
 	}
 	_, ok := slices.BinarySearchFunc(t.others, other, compareKeys)
 	return ok
@@ -153,7 +159,7 @@ func newFactCache(cfg Config, entries int) *factCache {
 		cfg: cfg, items: capped.New[packedKey, packedFacts](max(entries/2, cfg.Items), nil),
 		ties: capped.New[likes.UserID](entries/2, func(t ties) int { return 1 + len(t.others)/tiesPerEntry }),
 	}
-	c.reads = coalesce.New(concurrency, likes.MaxRead, c.read)
+	c.reads = coalesce.New(concurrency, likes.MaxRead, c.readShared)
 	return c
 }
 

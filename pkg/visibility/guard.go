@@ -41,6 +41,8 @@ type Config struct {
 	// Journal reports changes to the database behind Rows, so that rows can stay cached until they
 	// change. It may be nil.
 	Journal *journal.Follower
+	// Sharing shares blocks and follows with other processes. It needs Journal, and may be nil.
+	Sharing *Sharing
 	// Pairs is ignored.
 	//
 	// Deprecated: set Rows.

@@ -94,7 +94,8 @@ func (l *lookup) decide(viewer likes.UserID, item likes.Item) (ruling, bool) {
 	}
 	owner, age := itemKey{0, int64(f.Owner)}, f.age(&l.view)
 	if viewer > 0 {
-		f.Blocked, age = l.blocks.has(owner) || l.blocks.has(keyOf(item)), max(age, l.blocks.age(&l.view))
+		of := subject{user: viewer}
+		f.Blocked, age = l.has(&l.blocks, of, owner) || l.has(&l.blocks, of, keyOf(item)), max(age, l.blocks.age(&l.view))
 	}
 	if !f.Blocked && Decide(f.Facts, Anonymous, l.cfg.Registered) == open {
 		return ruling{open, true, age}, true
@@ -102,11 +103,12 @@ func (l *lookup) decide(viewer likes.UserID, item likes.Item) (ruling, bool) {
 	// Load the viewer's follows before every denial, even if they cannot matter. Otherwise the response time would
 	// reveal whether an item is followers-only or deleted.
 	if viewer > 0 && !Decide(f.Facts, viewer, l.cfg.Registered).Visible {
-		follows, found := l.tiesOf(subject{user: viewer, follows: true})
+		of := subject{user: viewer, follows: true}
+		follows, found := l.tiesOf(of)
 		if !found {
 			return ruling{}, false
 		}
-		f.Follows, age = follows.has(owner), max(age, follows.age(&l.view))
+		f.Follows, age = l.has(&follows, of, owner), max(age, follows.age(&l.view))
 	}
 	return ruling{Decide(f.Facts, viewer, l.cfg.Registered), false, age}, true
 }

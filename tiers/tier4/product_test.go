@@ -47,7 +47,9 @@ func (p *process) serve(t *testing.T) front {
 	follower.PollAll(ctx, readers)
 	p.opened.Go(ctx, "journal", func(ctx context.Context) { follower.FollowAll(ctx, readers, time.Second, quiet) })
 	// Cached rows outlast the stalls of a busy machine, since reading them again would count as work.
-	guard, err1 := visibility.New(visibility.Config{Source: all, Rows: all, Journal: follower, Cache: patience, Stale: patience, MaxEntries: 1 << 18})
+	guard, err1 := visibility.New(visibility.Config{
+		Source: all, Rows: all, Journal: follower, Sharing: p.Sharing(), Cache: patience, Stale: patience, MaxEntries: 1 << 18,
+	})
 	names, err2 := ids.Start(ids.Config{Store: all, Copy: all, Secret: func() [16]byte { return [16]byte{1} }, Absent: patience, Journal: follower})
 	tokens, limits := auth.Default(secret), httpapi.DefaultLimits()
 	tokens.TextUsers, limits.RequestTimeout = true, patience

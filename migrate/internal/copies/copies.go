@@ -54,6 +54,10 @@ var all = []derived{
 		name: "the filters, estimates and rate limits", prefixes: []string{"f:", "hll:", "l:"},
 		anonymous: "they have only hashes",
 	}, {
+		// After a restore or a migration, no instance accepts an earlier entry.
+		name: "the viewers' blocks and follows", prefixes: []string{"v:"},
+		anonymous: "they have only keyed hashes, for five minutes",
+	}, {
 		name: "the change feed", tables: []string{"change_outbox", "change_held", "change_pages", "change_jobs"}, migrates: true,
 		erase: (*Region).eraseInFeed, search: (*Region).searchFeed, reset: (*Region).removeFeed, uses: (*Region).itemsInFeed, collect: (*Region).voidEvents,
 	}, {

@@ -164,7 +164,7 @@ func (s *Store) Relations(ctx context.Context, items []likes.Item, limit int) (a
 
 // Restricts implements [store.Catalog]. It always returns true if the items are spread over several databases.
 func (s *Store) Restricts(ctx context.Context) (bool, error) {
-	if s.layout.Load().Divided() {
+	if s.Divided() {
 		return true, nil
 	}
 	return s.dbs[0].Restricts(ctx)

@@ -72,6 +72,9 @@ func (s *Store) Layout(ctx context.Context) tables.Layout {
 	return *s.layout.Load()
 }
 
+// Divided reports whether items and text ids were spread over the databases when the layout was last read.
+func (s *Store) Divided() bool { return s.layout.Load().Divided() }
+
 // otherError is a failure of a database other than the first.
 type otherError struct{ error }
 

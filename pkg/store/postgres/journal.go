@@ -2,7 +2,11 @@ package postgres
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -55,6 +59,20 @@ type journalPosition struct {
 	at       time.Time // local time just before the snapshot was taken
 }
 
+// shared returns the position in a form that other processes can compare. A snapshot is written as "xmin:xmax:running,…".
+// Whenever a transaction ends, either xmax rises or the list of running transactions gets shorter.
+func (p journalPosition) shared() (at journal.Position) {
+	run, fields := sha256.Sum256([]byte(p.server)), strings.Split(*p.snapshot, ":")
+	xmax, _ := strconv.ParseUint(fields[1], 10, 64) // Postgres has printed it
+	copy(at[:8], run[:])
+	binary.BigEndian.PutUint64(at[8:], xmax)
+	binary.BigEndian.PutUint64(at[16:], ^uint64(len(fields[2])))
+	return at
+}
+
+// JournalPolls returns the recent polls of this store's readers.
+func (s *Store) JournalPolls() *journal.History { return &s.polls }
+
 type journalReader struct {
 	s *Store
 	// last is the position of the latest poll. Rows before the position trimTo may be deleted from the time trimAt
@@ -82,6 +100,7 @@ func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err
 		buckets = []journal.Bucket{journal.All}
 	}
 	r.last = now
+	r.s.polls.Add(now.shared(), now.at)
 	r.trim(ctx)
 	return buckets, nil
 }

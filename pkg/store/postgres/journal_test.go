@@ -22,9 +22,13 @@ func TestJournal_FollowsCommitsInAnyOrderAndIsTrimmed(t *testing.T) {
 	read := r.FollowJournal()
 	changed := func(want ...journal.Bucket) {
 		t.Helper()
+		before := r.JournalPolls().Last()
 		got, err := read(ctx)
 		require.NoError(t, err)
 		require.ElementsMatch(t, want, got)
+		if after := r.JournalPolls().Last(); len(want) > 0 {
+			require.Greater(t, after[:], before[:], "each commit raises the position")
+		}
 	}
 	changed(journal.All)
 	slow, err := connect(t, r.dsn).Begin(ctx)

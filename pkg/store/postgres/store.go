@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/userhash"
@@ -35,6 +36,7 @@ type Store struct {
 	server       serverClock
 	history      histories
 	hostRotation hostRotation
+	polls        journal.History
 	byItem       indexCheck
 	reading      chan struct{} // semaphore for reads; excludes the connections reserved for writes
 	params       sync.Pool     // reusable *params
