@@ -124,6 +124,7 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("A like costs the job of the change feed %d µs, and that of the top lists %d µs.", feedCost, topCost),
 		"Likes and reads cost the same through a pooler; only polls, leases and lookups were measured with one.",
 		fmt.Sprintf("A user sends %d requests in a visit. Each instance that gets one of them reads the user's blocks once. With several databases, all but the first read them from Redis.", requestsPerVisit),
+		"Blocks and follows change too rarely to evict a user's entry during a visit.",
 		"Standbys, load balancers, views, and the memory for users' sets of reactions are not counted.",
 	}
 	return measured, extrapolated

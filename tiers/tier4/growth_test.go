@@ -1,8 +1,11 @@
 package tier4_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 	"sync"
@@ -11,9 +14,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
+	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
@@ -40,16 +45,23 @@ const (
 	itemsRead      = "items read in a database"
 	catalogRead    = "items, text ids and blocks read in a database"
 	catalogWritten = "items, text ids and blocks written in a database"
-	// These lookups are not divided. Few of them find a row.
+	// The first database does all of these lookups. Few of them find a row, but allRead counts each as one.
 	tieLookups = "users whose blocks or follows were looked up in a database"
+	allRead    = "all rows read in a database, with lookups of blocks and follows"
 )
 
 func (w *work) add(kind string, who, n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	of := w.n[kind]
-	of[who] += n
-	w.n[kind] = of
+	kinds := []string{kind}
+	if kind == rowsRead || kind == catalogRead || kind == tieLookups {
+		kinds = append(kinds, allRead)
+	}
+	for _, kind := range kinds {
+		of := w.n[kind]
+		of[who] += n
+		w.n[kind] = of
+	}
 }
 
 // take returns the counts and starts again at 0.
@@ -182,8 +194,11 @@ func spreadItems(t *testing.T, cfg config.Config) {
 }
 
 // measure runs the same product on so many instances and databases.
-func measure(t *testing.T, n int) (done map[string][4]int, partitions []store.LogBounds) {
+func measure(t *testing.T, tier, n int) (done map[string][4]int, partitions []store.LogBounds) {
 	cfg, ctx, w := configWith(t, n), t.Context(), &work{n: map[string][4]int{}}
+	if cfg.Tier = tier; tier == 5 {
+		cfg.Region, cfg.Regions = "home", []config.Region{{Name: "home"}}
+	}
 	cfg.Kafka.Partitions, cfg.Kafka.Stripes, cfg.Filter.MinKeys = 64, 16, 100_000
 	// No timeouts on a busy machine, whose retries would count as work.
 	cfg.Aggregate.MaxEvents, cfg.Aggregate.Life, cfg.Cassandra.Timeout = 256, 30*time.Second, patience
@@ -233,15 +248,17 @@ func measure(t *testing.T, n int) (done map[string][4]int, partitions []store.Lo
 func TestWorkIsDividedAmongInstancesAndDatabases(t *testing.T) {
 	longtest.Only(t, "growth")
 	t.Setenv("PGCONNECT_TIMEOUT", "60") // the load opens over a hundred connections at once
-	alone, _ := measure(t, 1)
-	require.Len(t, alone, 10)
-	for _, n := range []int{4, 2} {
-		t.Run(strconv.Itoa(n), func(t *testing.T) {
-			done, partitions := measure(t, n)
+	for _, tier := range []int{4, 5} {
+		t.Run("tier "+strconv.Itoa(tier), func(t *testing.T) {
+			alone, _ := measure(t, tier, 1)
+			require.Len(t, alone, 11)
+			done, partitions := measure(t, tier, 4)
 			var over []string
 			for kind, each := range done {
 				share := float64(slices.Max(each[:])) / float64(alone[kind][0])
-				if t.Logf("%s: %d alone, %v of %d: %.2f", kind, alone[kind][0], each[:n], n, share); share > 1.4/float64(n) && kind != tieLookups {
+				// The lookups are not divided, but more instances must not add to them.
+				limit := cmp.Or(map[string]float64{tieLookups: 1.05, allRead: 0.4}[kind], 0.35)
+				if t.Logf("%s: %d alone, %v: %.3f", kind, alone[kind][0], each, share); share > limit {
 					over = append(over, kind)
 				}
 			}
@@ -255,6 +272,37 @@ func TestWorkIsDividedAmongInstancesAndDatabases(t *testing.T) {
 			require.LessOrEqual(t, busiest, 1.3)
 		})
 	}
+}
+
+func TestInstancesShareAViewersBlocks(t *testing.T) {
+	cfg, ctx, w := newConfig(t), t.Context(), &work{n: map[string][4]int{}}
+	spreadItems(t, cfg)
+	a, b := w.start(t, cfg, 0).serve(t), w.start(t, cfg, 1).serve(t)
+	item := fmt.Sprintf(`{"item_id":%q,"item_type":"post","owner_id":%q}`, uuid(1), uuid(1))
+	require.NoError(t, a.call(ctx, 0, auth.Service, "PUT /v1/items", item, http.StatusOK))
+	block := func(f front, method string, user int) error {
+		return f.call(ctx, 0, auth.Service, method+" /v1/blocks", fmt.Sprintf(`{"blocker_id":%q,"blocked_id":%q}`, uuid(1), uuid(user)), http.StatusOK)
+	}
+	count := func(f front, user, status int) error {
+		return f.call(ctx, user, auth.User, "GET /v1/count?item_type=post&item_id="+uuid(1), "", status)
+	}
+	const users = 60
+	for user := 2; user <= users; user++ {
+		require.NoError(t, block(a, "PUT", user))
+	}
+	// An entry is usable only if both instances have polled the journal between the block and the read.
+	user := 1
+	for shared := false; !shared; shared = w.take()[tieLookups][0] == 0 {
+		user++
+		require.LessOrEqual(t, user, users, "the second instance always asks the database")
+		require.NoError(t, retry.Sleep(ctx, time.Second))
+		require.NoError(t, count(a, user, http.StatusNotFound))
+		require.Positive(t, w.take()[tieLookups][0])
+		require.NoError(t, count(b, user, http.StatusNotFound))
+	}
+	require.NoError(t, block(b, "DELETE", user))
+	require.NoError(t, count(b, user, http.StatusOK))
+	require.NoError(t, until(ctx, func() error { return count(a, user, http.StatusOK) }))
 }
 
 func TestBlocksInRedis(t *testing.T) {
