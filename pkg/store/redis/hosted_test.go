@@ -2,6 +2,7 @@ package redis_test
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -46,8 +47,14 @@ func requireCaches(t *testing.T, s *redis.Store, id int) {
 }
 
 func TestWithoutTheCommandsThatServicesDisable(t *testing.T) {
-	server := containers.StartRedis(t, "--rename-command", "CLIENT", "", "--rename-command", "CLUSTER", "", "--rename-command", "CONFIG", "",
-		"--rename-command", "COMMAND", "", "--user", "app", "on", ">secret", "~*", "+@all", "-@admin")
+	t.Run("renamed", func(t *testing.T) {
+		requireWorksWith(t, "--rename-command", "CLIENT", "", "--rename-command", "CLUSTER", "", "--rename-command", "CONFIG", "", "--rename-command", "COMMAND", "")
+	})
+	t.Run("forbidden", func(t *testing.T) { requireWorksWith(t, "-command") })
+}
+
+func requireWorksWith(t *testing.T, settings ...string) {
+	server := containers.StartRedis(t, append([]string{"--user", "app", "on", ">secret", "~*", "+@all", "-@admin"}, settings...)...)
 	c := patient(server.Addr())
 	c.Username, c.Password = "app", "secret"
 	s := openHosted(t, c)
@@ -67,6 +74,22 @@ func TestWithoutTheCommandsThatServicesDisable(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, call < 2, usage.Allowed)
 	}
+
+	refusals := func() (n int) {
+		_, count, _ := strings.Cut(s.Client().Info(t.Context(), "stats").Val(), "total_error_replies:")
+		_, err := fmt.Sscan(count, &n)
+		require.NoError(t, err)
+		return n
+	}
+	before := refusals()
+	s.PutTies(t.Context(), []string{"b"}, []string{"value"})
+	for range 100 {
+		values, err := s.GetTies(t.Context(), []string{"a", "b"})
+		require.NoError(t, err)
+		require.Equal(t, []string{"", "value"}, values)
+	}
+	require.Less(t, refusals()-before, 50, "only new connections try disabled commands")
+	require.Positive(t, s.Client().TTL(t.Context(), "v:b").Val())
 }
 
 // movable is an address whose new connections go to the server that to names.

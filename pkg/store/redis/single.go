@@ -44,7 +44,7 @@ func (h singleHook) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
 	return func(ctx context.Context, cmd driver.Cmder) error {
 		c, ok := cmd.(*driver.ClusterSlotsCmd)
 		if !ok {
-			return next(ctx, cmd)
+			return acceptNoTable(cmd, next(ctx, cmd))
 		}
 		if single, err := h.detect(ctx, next, c); !single {
 			if c.SetErr(err); err == nil {
@@ -61,6 +61,18 @@ func (h singleHook) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
 		c.SetErr(nil)
 		return nil
 	}
+}
+
+// acceptNoTable turns a refusal of COMMAND into an empty table. The driver works without the table, but would ask for it
+// again before every command.
+func acceptNoTable(cmd driver.Cmder, err error) error {
+	table, ok := cmd.(*driver.CommandsInfoCmd)
+	if !ok || !driver.HasErrorPrefix(err, "NOPERM") && !driver.HasErrorPrefix(err, "unknown command") {
+		return err
+	}
+	table.SetVal(map[string]*driver.CommandInfo{})
+	table.SetErr(nil)
+	return nil
 }
 
 // detect reports whether the server is standalone. If the server is part of a cluster, detect stores the slots in cmd.
