@@ -82,13 +82,16 @@ func requireWorksWith(t *testing.T, settings ...string) {
 		return n
 	}
 	before := refusals()
-	s.PutTies(t.Context(), []string{"b"}, []string{"value"})
 	for range 100 {
-		values, err := s.GetTies(t.Context(), []string{"a", "b"})
+		_, err := s.DeniedBlockCommands(t.Context()) // a script, which the driver routes
 		require.NoError(t, err)
-		require.Equal(t, []string{"", "value"}, values)
 	}
 	require.Less(t, refusals()-before, 50, "only new connections try disabled commands")
+
+	s.PutTies(t.Context(), []string{"b"}, []string{"value"})
+	values, err := s.GetTies(t.Context(), []string{"a", "b"})
+	require.NoError(t, err)
+	require.Equal(t, []string{"", "value"}, values)
 	require.Positive(t, s.Client().TTL(t.Context(), "v:b").Val())
 }
 
