@@ -68,7 +68,7 @@ func TestSlowBackfill(t *testing.T) {
 	f := embedded(t, 3)
 	l := startLoad(f)
 	l.crashes.Store(true)
-	others := longtest.Pick(1000, 100_000) // the in-process Redis takes only a few thousand likes a second
+	others := longtest.Pick(1000, 30_000) // the in-process Redis takes only about a thousand likes a second
 	l.seed(200, 2000, func(int) int { return 0 })
 	l.seed(others, 10_000, func(i int) int { return items + 1 + i })
 	start := f.command(t.Context(), append([]string{"migrate", "start", "--to", "4", "--max-rate", "10", "--execute"}, f.flags...)...)
