@@ -242,7 +242,11 @@ func TestWithKafka(t *testing.T) {
 	out, err := execute(t, NewCmd(), []string{"list", "-o", "json"})
 	require.NoError(t, err)
 	require.Equal(t, "[]\n", out)
-	require.NoError(t, deadletter.Append(t.Context(), dead, letters()))
+	recent := letters()
+	for i := range recent {
+		recent[i].SetAside = time.Now() // the broker deletes records that are older than the topic's retention
+	}
+	require.NoError(t, deadletter.Append(t.Context(), dead, recent))
 	out, err = execute(t, NewCmd(), []string{"replay", "--dry-run=false"})
 	require.NoError(t, err)
 	require.Contains(t, out, "1 dead letter replayed, 2 cannot be yet")
