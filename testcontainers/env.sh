@@ -3,6 +3,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH=$PATH:/usr/sbin:/sbin
 # Without -trimpath every clone would compile the project anew.
 GOFLAGS="$(go env GOFLAGS) -trimpath"; export GOFLAGS
+# Each importer compiles thousands of generic methods again, which takes half as long without inlining and DWARF.
+GOFLAGS+=" '-gcflags=likectl/...=-l -dwarf=false -c=1' '-ldflags=-s -w'"
 export GORACE=atexit_sleep_ms=0
 work=$(mktemp -d) memory=
 export LIKECTL_TEST_POOL=$work/servers LIKECTL_TEST_BIN=$work/bin

@@ -1,6 +1,6 @@
 #!/bin/bash
 # The long and random runs, in shards of at most 30 minutes each; `make nightly` calls it.
-#   nightly.sh [SHARD...]    default: all, one after the other
+#   nightly.sh [SHARD...]    default: all. Several shards run two at a time, and keep their logs in .cache/nightly
 #   nightly.sh --list
 # To add a shard, add a function shard_NAME. A test that only runs here calls longtest.Only(t, "NAME").
 set -uo pipefail
@@ -9,16 +9,17 @@ trap clean_up EXIT
 
 # One package and one test at a time: these load the machine, and some measure it.
 long() { LIKECTL_TEST_LONG=1 go test -count=1 -vet=off -timeout 30m -p 1 -parallel 1 -v "$@"; }
-# Only the files that call longtest: the tests of the others would repeat `make test`.
+# Only the files whose tests differ at night, in size or seed: the others would repeat `make test`.
+differing='longtest\.|rapid\.|storetest\.Run|tiertest\.(Run|Seed|HTTP|Metamorphic|Concurrent|Outages|Storm)'
 long_files() { # PATTERN-TO-SKIP PACKAGE...
   local folder names code=0
   for folder in $(go list -f '{{.Dir}}' "${@:2}"); do
-    names=$(grep -ls 'longtest\.' "$folder"/*_test.go | xargs -r grep -hoP '^func \KTest\w+' | paste -sd'|')
+    names=$(grep -lsE "$differing" "$folder"/*_test.go | xargs -r grep -hoP '^func \KTest\w+' | paste -sd'|')
     [ -z "$names" ] || long -skip "$1" -run "^($names)\$" "$folder" || code=1
   done
   return $code
 }
-growth='WorkIsDivided|BatchesShrink|NeitherAStart|SlotsMove|TwoTopics' interrupted='^TestKilled|SlowBackfill'
+growth='WorkIsDivided|BatchesShrink|NeitherAStart|SlotsMove|TwoTopics' interrupted='^TestKilled' backfills='InstancesShare|SlowBackfill'
 shuffled() { go test -short -count=1 -vet=off -timeout 30m -p 2 -shuffle=on "${race[@]}" -skip "$simulations" "$@"; }
 # Races between instances, regions and background jobs show when four copies of a test compete for the processor.
 contend() { # PACKAGE PATTERN COUNT; the variables TESTS and ROUNDS replace the last two
@@ -46,7 +47,8 @@ shard_ids() { long -run TestTextIDsConform ./cmd/app; }
 shard_walk() { long -parallel 3 -run '^TestWalk' ./cmd/likectl; }
 shard_commands() { long_files 'TestTextIDsConform|^TestWalk' $(go list ./cmd/... ./pkg/... | grep -v /pkg/store); }
 shard_growth() { long -run "$growth" ./tiers/tier4 ./tiers/internal/{splitledger,logtier}; }
-shard_migrate() { long_files "$simulations|$interrupted" ./migrate/...; }
+shard_migrate() { long -skip "$simulations|$interrupted|$backfills" ./migrate/{backup,e2etest}; }
+shard_backfills() { long -run "$backfills" ./migrate ./migrate/e2etest; }
 shard_interrupted() { long -run "$interrupted" ./migrate/e2etest; }
 shard_million() {
   LIKECTL_TEST_EVENTS=1000000 long -run TestImportEqualsRecount ./benchmarks/recount &&
@@ -70,12 +72,29 @@ for name; do
 done
 system_packages && testcontainers/images/setup.sh || exit
 export LIKECTL_SEED=${LIKECTL_SEED:-$SRANDOM} RAPID_CHECKS=${RAPID_CHECKS:-200}
-code=0 table=
-for name; do
-  echo "=== $name, LIKECTL_SEED=$LIKECTL_SEED"
-  begun=$SECONDS result=ok
-  "shard_$name" || { code=1 result=FAILED; }
-  table+=$(printf '\n%-14s %8d  %s' "$name" $((SECONDS - begun)) $result)
-done
-printf '\n%-14s %8s  %s%s\n' shard seconds result "$table"
-exit $code
+row() { printf '%-14s %8s  %s\n' "$@"; }
+if [ $# = 1 ]; then
+  echo "=== $1, LIKECTL_SEED=$LIKECTL_SEED"
+  SECONDS=0 result=ok
+  "shard_$1" || result=FAILED
+  echo; row shard seconds result; row "$1" $SECONDS $result
+  [ $result = ok ]; exit
+fi
+
+# These judge response times or availability, so they get the machine to themselves.
+alone='timing|outages.|growing|failover'
+# Each shard is a run of its own, so that its servers end with it.
+run_shard() {
+  local result=ok log=.cache/nightly/$1.log
+  testcontainers/nightly.sh "$1" >"$log" 2>&1 || result="FAILED, see $log"
+  row "$1" $SECONDS "$result"
+  [ "$result" = ok ]
+}
+run_shards() { xargs -r -n 1 -P "$1" bash -c "$(declare -f row run_shard)"'; run_shard "$0"'; } # LANES; reads the names
+mkdir -p .cache/nightly
+echo "LIKECTL_SEED=$LIKECTL_SEED; the logs are in .cache/nightly"; row shard seconds result
+names=$(printf '%s\n' "$@") result=ok
+run_shards 1 < <(grep -xE "$alone" <<<"$names") || result=FAILED
+run_shards 2 < <(grep -vxE "$alone" <<<"$names") || result=FAILED
+row total $SECONDS $result
+[ $result = ok ]

@@ -8,8 +8,6 @@
 set -uo pipefail
 source "$(dirname "$0")/env.sh"
 export RAPID_SEED=${RAPID_SEED:-1} RAPID_CHECKS=${RAPID_CHECKS:-40}
-# Each importer compiles thousands of generic methods again, which takes half as long without inlining and DWARF.
-GOFLAGS+=" '-gcflags=likectl/...=-l -dwarf=false -c=1' '-ldflags=-s -w'"
 export GOGC=${GOGC:-400} # the compiler, the linker and the tests have small heaps, and would collect them all the time
 logs=.cache/test; rm -rf "$logs"; mkdir -p "$logs"; : >"$work/parts"
 wanted=" $* "

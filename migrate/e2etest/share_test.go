@@ -65,7 +65,7 @@ func (f *fleet) awaitCheckpoint(name, field, condition string) {
 }
 
 func fourInstances(t *testing.T, tier int) *product {
-	longtest.Only(t, "migrate")
+	longtest.Only(t, "backfills")
 	p := newProduct(t)
 	p.dsn, p.env = newDatabase(t), append(p.env, "LIKECTL_HTTP_REQUEST_TIMEOUT=15s")
 	file := p.file(tier)
