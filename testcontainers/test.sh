@@ -123,13 +123,8 @@ store_in_memory
 spare_lane
 lane suites; first=$!
 lane suites; wait $first $!
-light='Tier2(Kills|Dies|SaysWhat|LosesItsPrimary)' # like tier 1, these mostly wait
-light_fleets() {
-  part proxies tests proxies -parallel 1 -skip Tier $fleets
-  part restarts tests restarts -parallel 1 -run "$light" $fleets
-}
-lane part fleets tests fleets -parallel 1 -run Tier -skip "$light" $fleets
-lane light_fleets
+lane part fleets tests fleets -parallel 1 -run Tier $fleets
+lane part proxies tests proxies -parallel 1 -skip Tier $fleets # tier 1, which mostly waits
 wait
 [ $# = 0 ] || for name; do grep -q "^$name " "$work/parts" || { echo "there is no part $name" >&2; exit 2; }; done
 ! failed
