@@ -200,14 +200,18 @@ func TestEraseAUserWithManyLikesUnderTraffic(t *testing.T) {
 	receipt := filepath.Join(t.TempDir(), "receipt.json")
 	command := []string{"erase", "--user", strconv.Itoa(erased), "--receipt", receipt, "--output", "json", "--max-rate", longtest.Pick("1000", "5000")}
 	cmd := p.command(command...)
+	cmd.Stderr = os.Stderr
 	began := time.Now()
 	require.NoError(t, cmd.Start())
 	traffic.begin()
-	require.Eventually(t, func() bool {
-		var gone int
-		require.NoError(t, conn.QueryRow(t.Context(), "select coalesce(sum(edges), 0) from erasures").Scan(&gone))
-		return gone > likes/2
-	}, 10*time.Minute, 20*time.Millisecond)
+	// An erasure slows down on a busy machine by design, so only a lack of progress is a failure.
+	for gone := 0; gone <= likes/2; {
+		before := gone
+		require.Eventually(t, func() bool {
+			require.NoError(t, conn.QueryRow(t.Context(), "select coalesce(sum(edges), 0) from erasures").Scan(&gone))
+			return gone > before
+		}, 2*time.Minute, 20*time.Millisecond, "the erasure stopped after %d of %d likes", before, likes)
+	}
 	require.NoError(t, cmd.Process.Kill())
 	require.Error(t, cmd.Wait(), "it was killed")
 	half := left()
