@@ -81,8 +81,8 @@ if [ $# = 1 ]; then
   [ $result = ok ]; exit
 fi
 
-# These judge response times or availability, so they get the machine to themselves.
-alone='timing|outages.|growing|failover'
+# These judge response times or availability, or use every core, so they get the machine to themselves.
+alone='timing|outages.|growing|failover|million|fuzz'
 # Each shard is a run of its own, so that its servers end with it.
 run_shard() {
   local result=ok log=.cache/nightly/$1.log
