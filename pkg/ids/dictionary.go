@@ -93,6 +93,7 @@ type Dictionary struct {
 	cache *capped.Map[digest, cached]
 	reads *coalesce.Reader[int64, Entry] // batches the reads from cfg.Copy
 	adds  *batch.Batcher[Entry, Entry]
+	added *recent
 }
 
 // Start returns a dictionary that runs until Close.
@@ -105,11 +106,17 @@ func Start(cfg Config) (d *Dictionary, err error) {
 		return readNames(ctx, cfg.Copy, keys, found)
 	})
 	d.adds, err = batch.Start(batch.Config{Lanes: 1, MaxBatch: maxBatch, MaxQueue: 16 * maxBatch, FlushTimeout: 30 * time.Second}, d.flush)
+	if err == nil {
+		d.added = startRecent(cfg.Store, cfg.Journal)
+	}
 	return d, err
 }
 
 // Close waits for pending inserts, and stops the dictionary.
-func (d *Dictionary) Close(ctx context.Context) error { return d.adds.Close(ctx) }
+func (d *Dictionary) Close(ctx context.Context) error {
+	defer d.added.close()
+	return d.adds.Close(ctx)
+}
 
 // search is a pending lookup of one text id.
 type search struct {
@@ -142,8 +149,7 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 	return keys, nil
 }
 
-// current reports whether a cached result is usable. Resolving an expired id again also restores its row, if a failover
-// has lost it.
+// current reports whether a cached result is usable.
 func (d *Dictionary) current(e cached, v *journal.View, mode Mode) bool {
 	switch read := e.read.Stamp(); {
 	case e.key == 0 || v.Expired(read):
@@ -168,10 +174,13 @@ func (d *Dictionary) settle(sum digest, wanted, found Entry, read journal.Packed
 	return found.Key, true
 }
 
+// remember caches a result. "No row" replaces a key that is no longer current, since the database may have lost it. A
+// current key was created during the lookup, and stays.
 func (d *Dictionary) remember(sum digest, e cached) {
+	view := d.cfg.Journal.View()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if old, _ := d.cache.Get(sum); e.key > 0 || old.key <= 0 { // a slow lookup must not hide a key created meanwhile
+	if old, _ := d.cache.Get(sum); e.key > 0 || old.key <= 0 || !d.current(old, &view, Cached) {
 		d.cache.Put(sum, e)
 	}
 }
@@ -196,7 +205,7 @@ func (d *Dictionary) find(ctx context.Context, names []Name, keys []int64, open 
 		for i, s := range open {
 			if key, done := d.settle(s.digest, wanted[i], found[i], stamp); !done {
 				rest = append(rest, s)
-			} else if key != 0 {
+			} else {
 				keys[s.at] = key
 			}
 		}
@@ -248,7 +257,7 @@ func readNames(ctx context.Context, from Store, keys []int64, found []Entry) err
 }
 
 func (d *Dictionary) flush(ctx context.Context, _ int, wanted, found []Entry) error {
-	entries, err := d.cfg.Store.AddNames(ctx, distinct(wanted))
+	entries, err := d.added.store(ctx, wanted)
 	if match(KeysOf(wanted), entries, found); err == nil && slices.Contains(found, Entry{}) {
 		return likes.Errorf(likes.ErrUnavailable, "the database has not stored a text id")
 	}

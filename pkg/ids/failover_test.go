@@ -1,0 +1,66 @@
+package ids_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/journal"
+	"likectl/pkg/store/sqlite"
+)
+
+// primary is the database that currently takes a service's writes.
+type primary struct {
+	atomic.Pointer[sqlite.Store]
+}
+
+func (p *primary) Names(ctx context.Context, keys []int64) ([]ids.Entry, error) {
+	return p.Load().Names(ctx, keys)
+}
+
+func (p *primary) AddNames(ctx context.Context, entries []ids.Entry) ([]ids.Entry, error) {
+	return p.Load().AddNames(ctx, entries)
+}
+
+func (p *primary) start(t *testing.T, f *journal.Follower) *ids.Dictionary {
+	t.Helper()
+	d, err := ids.Start(ids.Config{Store: p, Copy: p, Secret: func() [16]byte { return [16]byte{1} }, Absent: time.Hour, Journal: f})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, d.Close(context.WithoutCancel(t.Context()))) })
+	return d
+}
+
+func TestAnIDThatAFailoverLostIsStoredByTheNextWrite(t *testing.T) {
+	db, replica, f, names := new(primary), open(t), journal.New(), users("ann")
+	db.Store(open(t))
+	made, d := keys(t, db.start(t, nil), ids.Create, names), db.start(t, f)
+	require.Equal(t, made, keys(t, d, ids.Cached, names))
+
+	db.Store(replica)
+	f.Touch(journal.All)
+	require.Equal(t, []int64{0}, keys(t, d, ids.Cached, names), "a write creates only the ids that it does not find")
+	require.Equal(t, []int64{0}, keys(t, d, ids.Cached, names))
+	require.Equal(t, made, keys(t, d, ids.Create, names))
+	texts, err := d.Texts(t.Context(), made)
+	require.NoError(t, err)
+	require.Equal(t, "ann", texts[made[0]])
+}
+
+// Likes in a spool or in the log have only the key, and outlive the failover.
+func TestAnIDThatAFailoverLostIsStoredAgainByItsCreator(t *testing.T) {
+	db, replica, f := new(primary), open(t), journal.New()
+	db.Store(open(t))
+	d := db.start(t, f)
+	made := keys(t, d, ids.Create, users("ann"))
+
+	db.Store(replica)
+	f.Touch(journal.All)
+	require.Eventually(t, func() bool {
+		texts, err := d.Texts(t.Context(), made)
+		return err == nil && texts[made[0]] == "ann"
+	}, time.Minute, 10*time.Millisecond)
+}

@@ -1,0 +1,103 @@
+package ids
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"likectl/pkg/journal"
+	"likectl/pkg/retry"
+)
+
+const (
+	// maxRecent limits the entries that are kept for a failover.
+	maxRecent = 1 << 15
+	// recentPause is the time between two checks for a failover.
+	recentPause   = 100 * time.Millisecond
+	recentTimeout = 10 * time.Second
+)
+
+// recent keeps the entries that this process has stored lately, and stores them again when the database may have lost
+// commits. Likes that have only their keys can outlive such a loss: in a spool, in the log, or because they were written
+// before an instance had noticed. It is safe after an erasure, because a store never takes an erased user's text.
+type recent struct {
+	to      Store
+	journal *journal.Follower
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	mu      sync.Mutex
+	entries []stored
+}
+
+type stored struct {
+	Entry
+	before journal.Stamp
+}
+
+func startRecent(to Store, f *journal.Follower) *recent {
+	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // it runs until close
+	r := &recent{to: to, journal: f, stop: stop}
+	r.running.Go(func() {
+		for retry.Sleep(ctx, recentPause) == nil {
+			r.storeAgain(ctx)
+		}
+	})
+	return r
+}
+
+func (r *recent) close() {
+	r.stop()
+	r.running.Wait()
+}
+
+// store calls [Store.AddNames], and keeps the result.
+func (r *recent) store(ctx context.Context, wanted []Entry) ([]Entry, error) {
+	before := r.journal.View().Stamp
+	entries, err := r.to.AddNames(ctx, distinct(wanted))
+	r.keep(entries, before)
+	return entries, err
+}
+
+func (r *recent) keep(entries []Entry, before journal.Stamp) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range entries {
+		if e.Text != "" {
+			r.entries = append(r.entries, stored{e, before})
+		}
+	}
+	r.entries = r.entries[max(len(r.entries)-maxRecent, 0):]
+}
+
+// storeAgain stores the entries that are in doubt. Those that fail stay in doubt.
+func (r *recent) storeAgain(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, recentTimeout)
+	defer cancel()
+	var err error
+	for part := range slices.Chunk(r.takeDoubtful(), maxBatch) {
+		if err == nil {
+			_, err = r.store(ctx, part)
+		}
+		if err != nil {
+			r.keep(part, journal.Stamp{})
+		}
+	}
+}
+
+// takeDoubtful removes and returns the entries from before the last [journal.All]. It also forgets those that the database
+// has kept for [journal.MaxAge]. Only polls count for that age, so entries outlast an outage.
+func (r *recent) takeDoubtful() (doubtful []Entry) {
+	view := r.journal.View()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.entries = slices.DeleteFunc(r.entries, func(e stored) bool {
+		if !view.Unchanged(e.before, journal.All) {
+			doubtful = append(doubtful, e.Entry)
+			return true
+		}
+		return view.At-view.Age(e.before)-e.before.At > journal.MaxAge
+	})
+	return distinct(doubtful)
+}
