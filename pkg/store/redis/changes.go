@@ -1,9 +1,12 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -31,6 +34,8 @@ const (
 	// unsettledFor is how long the log is incomplete after a failover. For that long, writers may still use the old
 	// master, and the new one may hold outdated values; see history.go.
 	unsettledFor = youngFor + youngTTL + time.Second
+	// warnAfterPolls is the number of failed polls in a row that is worth a warning.
+	warnAfterPolls = 20
 )
 
 // announceScript appends ARGV[1] and trims the log to the limits in ARGV[2] and ARGV[3]. If the announcement cannot be
@@ -48,14 +53,17 @@ end
 call('HSET', log, 'first', first, 'last', last + 1, 'bytes', bytes)
 return call('PEXPIRE', log, 86400000)`)
 
-// changesScript takes the cursor, the cluster's masters and an id for a new log. It returns the fields servers, the log's
-// age and the next cursor, followed by the new announcements if it has all of them.
-var changesScript = driver.NewScript(`
+// changesScript takes the cursor, the servers and an id for a new log. It replaces a log of other servers, unless that
+// argument is empty. It returns the field servers, the log's age and the next cursor, followed by the new announcements if
+// it has all of them.
+const changesScript = `
 local log, call = KEYS[1], redis.call
-local info, time = call('INFO', 'replication'), call('TIME')
-if not string.find(info, 'role:master', 1, true) then return redis.error_reply('READONLY it is a replica') end
-local servers, now = string.match(info, 'master_replid:(%x+)') .. ARGV[2], time[1] * 1000 + math.floor(time[2] / 1000)
-if redis.pcall('HGET', log, 'servers') ~= servers then
+local time, servers = call('TIME'), redis.pcall('HGET', log, 'servers')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+if ARGV[2] == '' then
+  if type(servers) ~= 'string' then return {''} end
+elseif servers ~= ARGV[2] then
+  servers = ARGV[2]
   call('DEL', log)
   call('HSET', log, 'id', ARGV[3], 'servers', servers, 'created', string.format('%.0f', now), 'first', 1, 'last', 0, 'bytes', 0)
   call('PEXPIRE', log, 86400000)
@@ -68,7 +76,7 @@ if of == id and seen + 1 >= tonumber(call('HGET', log, 'first')) then
   for n = seen + 1, tonumber(last) do new[#new + 1] = call('HGET', log, n) end
   reply[4] = table.concat(new)
 end
-return reply`)
+return reply`
 
 func (s *Store) changesKey() []string { return []string{s.cfg.Prefix + "changed"} }
 
@@ -130,14 +138,16 @@ func encodeChanges(keys []store.Key) []byte {
 func (s *Store) Changes(ctx context.Context, cursor string) (keys []store.Key, next string, complete bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout)
 	defer cancel()
-	var reply []string
-	if _, err = s.client.MasterForKey(ctx, ""); err == nil { // this loads s.masters
-		reply, err = changesScript.Run(ctx, s.client, s.changesKey(), cursor, s.masters.Load(), rand.Text()).StringSlice()
-	}
+	reply, err := s.readLog(ctx, cursor)
 	if err != nil {
 		s.failed(ctx, nil, err)
+		if s.failedPolls.Add(1) == warnAfterPolls {
+			s.cfg.Logger.WarnContext(ctx, "the log of changed counts cannot be read, so instances ask Redis for counts more often; "+
+				"if Redis is up, check that its user may run EVAL, INFO and TIME", "redis", s.String(), "error", err)
+		}
 		return nil, "", false, likes.Errorf(likes.ErrUnavailable, "read changed counts in %s: %w", s, err)
 	}
+	s.failedPolls.Store(0)
 	// A new process knows only the log's age. After a flush, a running process knows that the servers are older.
 	age, _ := time.ParseDuration(reply[1])
 	servers := s.servers.Load()
@@ -159,4 +169,55 @@ func (s *Store) Changes(ctx context.Context, cursor string) (keys []store.Key, n
 		keys = append(keys, store.Key{Counter: likes.Counter(binary.BigEndian.Uint16(b)), Item: item})
 	}
 	return keys, reply[2], true, nil
+}
+
+// readLog runs changesScript, and returns a reply that is of the current servers. INFO goes in the same pipeline, because
+// some services refuse it in scripts.
+func (s *Store) readLog(ctx context.Context, cursor string) ([]string, error) {
+	n, err := s.client.MasterForKey(ctx, s.changesKey()[0]) // this loads s.masters
+	if err != nil {
+		return nil, err
+	}
+	asking, servers := false, ""
+	for range 3 { // a redirection, a log of other servers, and the new log
+		p := n.Pipeline()
+		info := p.Info(ctx, "replication")
+		if asking {
+			p.Do(ctx, "asking")
+		}
+		script := p.Eval(ctx, changesScript, s.changesKey(), cursor, servers, rand.Text())
+		_, _ = p.Exec(ctx) // each command has its own error
+		reply, err := script.StringSlice()
+		if to := s.askedNode(ctx, err); to != nil {
+			n, asking = to, true
+			continue
+		}
+		if err := cmp.Or(info.Err(), err); err != nil {
+			return nil, err
+		}
+		if infoField(info.Val(), "role") != "master" {
+			return nil, errReplica
+		}
+		id := infoField(info.Val(), "master_replid")
+		if id == "" {
+			return nil, errNoHistory
+		}
+		if servers = fmt.Sprint(id, s.masters.Load()); reply[0] == servers {
+			return reply, nil
+		}
+	}
+	return nil, errors.New("the servers keep changing")
+}
+
+// askedNode returns the master that an ASK error names, or nil. A key gets that error while its slot moves.
+func (s *Store) askedNode(ctx context.Context, err error) (to *driver.Client) {
+	if addr, ok := driver.IsAskError(err); ok {
+		_ = s.client.ForEachMaster(ctx, func(_ context.Context, n *driver.Client) error {
+			if name(n) == addr {
+				to = n
+			}
+			return nil
+		})
+	}
+	return to
 }

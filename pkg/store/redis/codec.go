@@ -7,9 +7,8 @@ import (
 	"likectl/pkg/store"
 )
 
-// A cached value is encoded in fixed-width lower-case hexadecimal, so that Lua scripts can compare values as strings.
-// They cannot use numbers, because Lua numbers are doubles, which cannot tell 2^53+1 from 2^53. These are the fields,
-// with their widths in digits:
+// A cached value is encoded in fixed-width lower-case hexadecimal, so that Lua scripts can compare values piece by
+// piece (order.lua). These are the fields, with their widths in digits:
 //
 //	label    12   the replication id's first 48 bits, which change at each failover
 //	epoch    16

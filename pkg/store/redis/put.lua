@@ -4,6 +4,7 @@
 -- key: the text of the value, milliseconds to keep an entry that was empty, and 'u' for an unlike,
 -- 'd' to delete the key, or the counter's field in an item's hash (items.go).
 -- Values and leases with another label do not exist. Doing all of it twice is the same as once.
+-- The script starts with order.lua.
 local mark, label, note = ARGV[1], ARGV[2], ARGV[3] == 'note'
 local call, try, sub = redis.call, redis.pcall, string.sub
 
@@ -24,7 +25,7 @@ local function put(cell, new, ttl, unlike)
     -- read before something put the count right, which tier 3's versions do not show.
     -- But of an edge's operations with one clock the unlike wins.
     local is, was = sub(new, 13, 44), sub(old, 13, 44)
-    local newer = is > was or (is == was and unlike and new ~= old)
+    local newer = before(was, is) or (is == was and unlike and new ~= old)
     if newer or not string.find(old, '[^0-9a-f]') then -- text that is no value does not win
       -- The entry keeps its expiry: a value that is written all the time is read from the
       -- database once in that time, and leases whose put was lost go with it.
@@ -55,7 +56,6 @@ local function put(cell, new, ttl, unlike)
 end
 
 local function short(hex) return string.match(hex, '^0*(.+)') end
-local function before(a, b) return #a < #b or #a == #b and a < b end
 
 -- putShared is put for a count in its item's hash.
 local function putShared(cell, new, ttl, counter)

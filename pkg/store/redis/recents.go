@@ -41,10 +41,10 @@ func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
 }
 
 // shortenScript lowers the TTL of each entry that is not newer than its argument, a stored clock. The last argument is the TTL.
-const shortenScript = `
+var shortenScript = orderLua + `
 for i, key in ipairs(KEYS) do
   local v = redis.pcall('HGET', key, 'v')
-  if type(v) == 'string' and string.sub(v, 29, 44) <= ARGV[i] then redis.call('PEXPIRE', key, ARGV[#KEYS + 1], 'LT') end
+  if type(v) == 'string' and not before(ARGV[i], string.sub(v, 29, 44)) then redis.call('PEXPIRE', key, ARGV[#KEYS + 1], 'LT') end
 end
 return 1`
 

@@ -17,8 +17,13 @@ import (
 	"likectl/pkg/store"
 )
 
-//go:embed put.lua
-var putScript string
+var (
+	//go:embed order.lua
+	orderLua string
+	//go:embed put.lua
+	putLua    string
+	putScript = orderLua + putLua
+)
 
 // Store is the shared cache on one Redis or Redis Cluster.
 type Store struct {
@@ -43,6 +48,8 @@ type Store struct {
 	large   largeSets
 
 	announced byteRate
+	// failedPolls counts the reads of the log of changed counts that have failed in a row.
+	failedPolls atomic.Int64
 
 	gets, marks, puts, drops sync.Pool
 }
@@ -102,7 +109,7 @@ func (s *Store) start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if infoField(info, "redis_mode") == "sentinel" {
+		if infoField(info, "redis_mode") == "sentinel" || infoField(info, "server_mode") == "sentinel" {
 			return errSentinel
 		}
 		if err := checkVersion(infoField(info, "redis_version")); err != nil {
