@@ -32,7 +32,8 @@ const maxRows = 1024
 //     If it were on only during erasures, copies of a third of the erased rows
 //     would remain.
 const (
-	commonPragmas = "?_pragma=busy_timeout(5000)&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)"
+	busyMillis    = "5000"
+	commonPragmas = "?_pragma=busy_timeout(" + busyMillis + ")&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)"
 	writerPragmas = commonPragmas +
 		"&_pragma=temp_store(MEMORY)&_pragma=cache_size(-65536)&_pragma=wal_autocheckpoint(8192)&_pragma=journal_size_limit(67108864)" +
 		"&_pragma=secure_delete(1)"

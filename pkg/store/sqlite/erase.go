@@ -22,8 +22,6 @@ const (
 	addToErasure statement = `UPDATE erasures SET edges = edges + ?, tombstones = tombstones + ?, relations = relations + ?
 		WHERE user_hash = ?`
 	finishErasure statement = `UPDATE erasures SET finished_at = ?, user_id = NULL, into_id = NULL WHERE user_hash = ?`
-
-	truncateWAL statement = "PRAGMA wal_checkpoint(TRUNCATE)"
 )
 
 // takeRelation returns a statement that removes a user from a limited number of rows. The statement returns the
@@ -37,8 +35,7 @@ func takeRelation(r tables.Relation) statement {
 		change, tables.Names("", t.KeyColumns()), t.Name, r.Match("?"), tables.Names("", t.Columns))
 }
 
-// StepErase implements [store.People] in one transaction. When no unfinished erasure remains, it also truncates the
-// WAL. On an idle server, the deleted data would otherwise stay in the WAL indefinitely.
+// StepErase implements [store.People] in one transaction.
 func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
@@ -53,6 +50,7 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 		if begun = !e.Begun.IsZero(); !begun {
 			return nil
 		}
+		s.wal.erased = true
 		done, err := s.batch.erase(ctx, w, &s.dirty, user, e.Into, limit)
 		if err != nil {
 			return err
@@ -84,26 +82,9 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 		return store.Erasure{}, store.ErrNotBegun(user)
 	}
 	if !e.Finished.IsZero() {
-		s.emptyWAL(ctx)
+		s.tidyWAL(ctx)
 	}
 	return e, nil
-}
-
-// emptyWAL checkpoints and truncates the WAL, unless an erasure is unfinished. It ignores failures. If a long read
-// blocks the checkpoint, the WAL is cleared by a later checkpoint or a restart.
-func (s *Store) emptyWAL(ctx context.Context) {
-	if s.snapshots.Load() > 0 {
-		return // with a snapshot open, the checkpoint would block all writes until busy_timeout, and then fail
-	}
-	if rest, err := s.Unfinished(ctx, 1); err != nil || len(rest) > 0 {
-		return
-	}
-	w, err := s.take(ctx, s.writer, "empty the WAL")
-	if err != nil {
-		return
-	}
-	defer func() { s.writer <- w }()
-	_ = w.query(context.WithoutCancel(ctx), truncateWAL, 1, func([]driver.Value) {})
 }
 
 // erase deletes up to limit of the user's rows, starting with the edges. In a merge (into != 0), it moves the

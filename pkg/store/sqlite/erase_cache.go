@@ -51,8 +51,9 @@ func (s *Store) EraseDirty(ctx context.Context, user likes.UserID, evict func([]
 		}
 		evicted[row.ID] = true
 	}
-	defer s.emptyWAL(ctx)
+	defer s.tidyWAL(ctx)
 	return s.write(ctx, "erase a user in the dirty rows", func(ctx context.Context, w *conn) error {
+		s.wal.erased = true
 		err := find(ctx, w) // another erasure may have changed the rows
 		for _, row := range rows {
 			rest := dirtyLog{cached: true}

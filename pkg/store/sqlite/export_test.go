@@ -34,3 +34,12 @@ func Statements(n int) []string {
 	}
 	return all
 }
+
+// BusyTimeout returns how many milliseconds the write connection waits for a lock.
+func (s *Store) BusyTimeout(ctx context.Context) (millis int64) {
+	_ = s.write(ctx, "test", func(ctx context.Context, w *conn) (err error) {
+		millis, err = w.int(ctx, "PRAGMA busy_timeout")
+		return err
+	})
+	return millis
+}

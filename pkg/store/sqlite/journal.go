@@ -32,15 +32,15 @@ func (s *Store) FollowJournal() journal.Reader {
 	}
 }
 
-// EraseInJournal replaces a user's bucket by [journal.AllUsers].
+// EraseInJournal replaces a user's bucket by [journal.AllUsers]. As the last step before a receipt, it also
+// empties the WAL, and returns ErrNotYet while a reader prevents that.
 func (s *Store) EraseInJournal(ctx context.Context, user likes.UserID) error {
-	found := false
 	err := s.write(ctx, "erase a user in the journal", func(ctx context.Context, w *conn) error {
 		w.bind(int64(journal.AllUsers), int64(journal.OfUser(user)))
-		return w.query(ctx, "UPDATE likectl_journal SET bucket = ? WHERE bucket = ? RETURNING 1", 1, func([]driver.Value) { found = true })
+		return w.query(ctx, "UPDATE likectl_journal SET bucket = ? WHERE bucket = ? RETURNING 1", 1, func([]driver.Value) { s.wal.erased = true })
 	})
-	if found {
-		s.emptyWAL(ctx)
+	if err != nil {
+		return err
 	}
-	return err
+	return s.emptyWAL(ctx)
 }

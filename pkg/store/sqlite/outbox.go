@@ -108,6 +108,7 @@ func (s *Store) EditRows(ctx context.Context, e outbox.Edit) (ok bool, err error
 		if err != nil || !ok {
 			return err
 		}
+		s.wal.erased = s.wal.erased || e.Wipe
 		for _, r := range e.Delete {
 			w.bind(r.From, r.To)
 			if err := w.exec(ctx, statementf("DELETE FROM %s WHERE id BETWEEN ? AND ?", r.Table.Name), 1); err != nil {
@@ -129,7 +130,7 @@ func (s *Store) EditRows(ctx context.Context, e outbox.Edit) (ok bool, err error
 		return nil
 	})
 	if e.Wipe {
-		s.emptyWAL(ctx)
+		s.tidyWAL(ctx)
 	}
 	return ok && err == nil, err
 }

@@ -2,10 +2,12 @@ package sqlite_test
 
 import (
 	"bytes"
+	"database/sql"
 	"encoding/binary"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -95,4 +97,36 @@ func TestCacheKeysOfErasedUsers(t *testing.T) {
 	s := newRaw(t)
 	require.NoError(t, s.SetCached(t.Context(), true))
 	storetest.RunErasedKeys(t, s)
+}
+
+func TestAReaderDelaysTheEndOfAnErasureAndNoWrite(t *testing.T) {
+	r, ctx := newRaw(t), t.Context()
+	commit(t, r.Store, like(7, 1))
+	reader, err := r.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
+	require.NoError(t, err)
+	require.NoError(t, reader.QueryRow("select count(*) from edges").Scan(new(int)))
+	require.NoError(t, r.BeginErase(ctx, []likes.UserID{7}, 0))
+	_, err = r.StepErase(ctx, 7, 10)
+	require.NoError(t, err)
+	require.ErrorIs(t, r.EraseInJournal(ctx, 7), likes.ErrNotYet)
+	commit(t, r.Store, like(8, 1))
+
+	require.NoError(t, r.Close())
+	s := open(t, r.path)
+	require.ErrorIs(t, s.EraseInJournal(ctx, 7), likes.ErrNotYet, "after a restart")
+	require.NoError(t, reader.Rollback())
+	require.Eventually(t, func() bool { return s.EraseInJournal(ctx, 7) == nil }, time.Minute, 20*time.Millisecond)
+	wal, err := os.Stat(r.path + "-wal")
+	require.NoError(t, err)
+	require.Zero(t, wal.Size())
+	require.EqualValues(t, 5000, s.BusyTimeout(ctx), "writes wait for other writers as before")
+}
+
+func TestAWriteToADeletedWALIsNotAcknowledged(t *testing.T) {
+	r := newRaw(t)
+	commit(t, r.Store, like(7, 1))
+	require.NoError(t, os.Remove(r.path+"-wal"))
+	err := r.Commit(t.Context(), store.Commit{Writes: []store.Write{like(8, 1)}}, make([]store.Written, 1))
+	require.ErrorIs(t, err, likes.ErrUncertain)
+	require.ErrorContains(t, err, "-wal was deleted")
 }

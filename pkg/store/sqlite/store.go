@@ -13,7 +13,7 @@
 //
 //	strace -f -e trace=fsync,fdatasync,pwrite64 -P DIR/likes.db-wal likectl serve --data DIR
 //
-// Only one process may have the file open: see package datadir.
+// Only one process may write the file: see package datadir.
 package sqlite
 
 import (
@@ -24,7 +24,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"likectl/pkg/likes"
@@ -54,8 +53,7 @@ type Store struct {
 	batch batch
 	// dirty collects the changed cache keys. Only the holder of the write connection may use it.
 	dirty dirtyLog
-	// snapshots is the number of snapshots that backups have open.
-	snapshots atomic.Int32
+	wal   wal
 }
 
 var (
@@ -119,8 +117,10 @@ func (s *Store) connect(ctx context.Context, readers int) error {
 		}
 		s.readers <- r
 	}
-	w.recorder.on, err = s.Recording(ctx)
-	return err
+	if w.recorder.on, err = s.Recording(ctx); err != nil {
+		return err
+	}
+	return s.wal.open(s.path)
 }
 
 // createPrivate creates the file if it is missing, with access for its owner only. SQLite gives the WAL the same
@@ -151,7 +151,7 @@ func (s *Store) Close() error {
 				errs = append(errs, c.close())
 			}
 		}
-		err = errors.Join(errs...)
+		err = errors.Join(append(errs, s.wal.file.Close())...)
 	})
 	if err != nil {
 		return fmt.Errorf("close database %s: %w; what was acknowledged is safe in the file and its WAL", s.path, err)
@@ -234,7 +234,7 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 		return s.failedCommit(op, err)
 	}
 	committed = true
-	return nil
+	return s.checkWAL(op)
 }
 
 // read runs fn on a read connection.

@@ -107,8 +107,6 @@ func (c *conn) inChunks(columns []tables.Column, rows []tables.Row, run func(n i
 
 // Snapshot opens its own connection, so that it does not occupy one of the service's read connections.
 func (ts tableStore) Snapshot(ctx context.Context, f func(tables.Reader) error) error {
-	ts.s.snapshots.Add(1)
-	defer ts.s.snapshots.Add(-1)
 	c, err := dial(ctx, ts.s.path, readerPragmas)
 	if err != nil {
 		return ts.s.refused("open a snapshot", err)

@@ -53,13 +53,13 @@ select cast(counter as smallint) as counter, name, weight, own, count(*) over (p
 }
 
 // Counts returns the query of likectl_counts. It has no GROUP BY, which would keep a join from using indexes. Instead,
-// the first stored part of a count stands for the sum.
+// the first stored part of a count stands for the sum. The outer cast gives the column a type in SQLite.
 func (d Dialect) Counts(text ids.Text) string {
 	const stored = "(select o.count from counters o where o.counter = q.counter and o.item_type = c.item_type and o.item_id = c.item_id)"
 	item, itemJoin := d.id(text.Items, "c.item_id", "i")
 	return fmt.Sprintf(`
 select t.name as item_type, %[1]s as item_id, p.name as counter,
-	case when p.alone then p.weight * c.count else (select cast(sum(q.weight * %[3]s) as bigint) from %[4]s q where q.name = p.name) end as count
+	cast(case when p.alone then p.weight * c.count else (select cast(sum(q.weight * %[3]s) as bigint) from %[4]s q where q.name = p.name) end as bigint) as count
 from %[2]s
 where %[5]s and (p.alone or not exists (select 1 from %[4]s q where q.name = p.name and q.counter < p.counter and %[3]s is not null))`,
 		item, d.joinNames("counters", "c")+itemJoin, stored, d.Parts, d.Usable)
