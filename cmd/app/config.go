@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"likectl/cmd/cli"
-	"likectl/migrate/installation"
 	"likectl/migrate/sides"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/config"
@@ -43,7 +42,7 @@ func AddServeFlags(cmd *cobra.Command) {
 const AdminUsage = "run through the server with this admin listener, such as http://127.0.0.1:9090; the token is made from the secret in --data"
 
 // UseTarget is [UseStores] for a command that can also work through a running server.
-func UseTarget(cmd *cobra.Command, at *installation.Target) {
+func UseTarget(cmd *cobra.Command, at *Target) {
 	UseStores(cmd, &at.Config)
 	cmd.PersistentFlags().StringVar(&at.Admin, "admin", "", AdminUsage)
 }
@@ -56,7 +55,7 @@ func UseStores(cmd *cobra.Command, cfg *config.Config) {
 }
 
 // UseServer adds --admin to a command that needs a running server. The flag defaults to the configured admin listener.
-func UseServer(cmd *cobra.Command, at *installation.Target) {
+func UseServer(cmd *cobra.Command, at *Target) {
 	cmd.Flags().StringVar(&at.Admin, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener; with -c, that of the file")
 	UseConfig(cmd, &at.Config, func(cmd *cobra.Command) (err error) {
 		if !cmd.Flags().Changed("admin") {

@@ -24,7 +24,7 @@ type options struct {
 	path   string
 	noWait bool
 	output cli.Output
-	installation.Target
+	app.Target
 }
 
 // NewCmd returns the command.
@@ -111,7 +111,7 @@ func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Sum
 	}
 	var p backup.Progress
 	defer progress.Start(errOut, "rows", p.Sample).Stop()
-	err = o.With(ctx, installation.Options{AnyIDs: true}, func(in *installation.Installation) error {
+	err = o.With(ctx, installation.Options{AnyIDs: true}, func(in *app.Service) error {
 		r, err := in.Backup(ctx, o.noWait)
 		if err != nil {
 			return err

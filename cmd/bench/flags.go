@@ -12,7 +12,6 @@ import (
 	"likectl/benchmarks/workload"
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/migrate/installation"
 	"likectl/pkg/config"
 )
 
@@ -25,7 +24,7 @@ type flags struct {
 	seed                        uint64
 	poisson, unchecked, product bool
 	watch                       []string
-	target                      installation.Target
+	target                      app.Target
 	given                       func(flag string) bool
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"likectl/benchmarks/bench"
+	"likectl/cmd/app"
 	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
@@ -15,7 +16,7 @@ import (
 
 // prepare copies the server's id settings into c, and creates the API tokens for the run. It prints a warning if the
 // run will write to a store that already has likes.
-func prepare(ctx context.Context, errOut io.Writer, c *bench.Config, cfg config.Config, admin *installation.Installation, ttl time.Duration) (err error) {
+func prepare(ctx context.Context, errOut io.Writer, c *bench.Config, cfg config.Config, admin *app.Service, ttl time.Duration) (err error) {
 	c.IDs = admin.IDs
 	tokens, err := installation.Minter(cfg)
 	if err != nil {

@@ -16,13 +16,13 @@ import (
 	"likectl/benchmarks/load"
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/client"
 	"likectl/pkg/progress"
 	"likectl/pkg/scrape"
-	"likectl/pkg/store/postgres"
 	"likectl/pkg/telemetry"
 )
 
@@ -30,7 +30,7 @@ import (
 type Options struct {
 	// Bench configures the run, except for settings read from the server.
 	Bench bench.Config
-	installation.Target
+	app.Target
 	Expect []string
 	// Out is the file that the result is stored in, or "".
 	Out    string
@@ -195,7 +195,7 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 	c.Version = build.Version + " " + build.Revision
 	closeLog := func() {}
 	if dsn := o.Config.Postgres.DSN.Reveal(); dsn != "" {
-		wal, err := postgres.OpenWAL(ctx, dsn)
+		wal, err := app.OpenWAL(ctx, dsn)
 		if err != nil {
 			return c, nil, fmt.Errorf("nothing was sent: %w", err)
 		}

@@ -23,7 +23,7 @@ import (
 )
 
 type options struct {
-	installation.Target
+	app.Target
 	cursor, cursorFile string
 	follow             bool
 	counters, causes   []string
@@ -57,7 +57,7 @@ If a server is running on the data folder, use --admin.`,
 			return cli.Usagef("--cursor-file: %w", err)
 		}
 		ctx := cmd.Context()
-		err := o.With(ctx, installation.Options{}, func(in *installation.Installation) error {
+		err := o.With(ctx, installation.Options{}, func(in *app.Service) error {
 			return o.print(ctx, in, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		})
 		if errors.Is(err, likes.ErrInvalid) {
@@ -74,7 +74,7 @@ If a server is running on the data folder, use --admin.`,
 	return cmd
 }
 
-func (o *options) print(ctx context.Context, in *installation.Installation, out, messages io.Writer) error {
+func (o *options) print(ctx context.Context, in *app.Service, out, messages io.Writer) error {
 	lines := json.NewEncoder(out)
 	lines.SetEscapeHTML(false)
 	only := changes.Selection{Counters: strings.Join(o.counters, ","), Causes: strings.Join(o.causes, ",")}

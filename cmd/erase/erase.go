@@ -31,7 +31,7 @@ type Options struct {
 	// PerSecond bounds how many rows are erased in a second.
 	PerSecond int
 	Output    cli.Output
-	installation.Target
+	app.Target
 }
 
 type runFunc func(ctx context.Context, out, errOut io.Writer, o Options) error

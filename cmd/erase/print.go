@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/migrate/installation"
 	"likectl/pkg/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -72,7 +72,7 @@ const (
 	stateFinished   = "erased"
 )
 
-func dryRun(ctx context.Context, out io.Writer, o Options, e *installation.Installation) error {
+func dryRun(ctx context.Context, out io.Writer, o Options, e *app.Service) error {
 	at, begun, err := e.Erasure(ctx, o.User)
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/erase"
@@ -22,7 +23,7 @@ import (
 )
 
 // withInstallation opens the installation for erasing users, calls do, and closes the installation.
-func withInstallation(ctx context.Context, o Options, do func(*installation.Installation) error) (err error) {
+func withInstallation(ctx context.Context, o Options, do func(*app.Service) error) (err error) {
 	e, err := o.Open(ctx, installation.Options{Erase: true})
 	if err != nil {
 		return cli.Unchanged(err)
@@ -33,7 +34,7 @@ func withInstallation(ctx context.Context, o Options, do func(*installation.Inst
 
 // run erases or merges a user and prints the receipt.
 func run(ctx context.Context, out, errOut io.Writer, o Options) error {
-	return withInstallation(ctx, o, func(e *installation.Installation) error {
+	return withInstallation(ctx, o, func(e *app.Service) error {
 		mode := ids.Create // register an unknown text id, so that later writes by that user are rejected too
 		if o.DryRun {
 			mode = ids.Fresh
@@ -82,7 +83,7 @@ func save(file *export.File, receipt erase.Receipt, err error) error {
 }
 
 // eraseUser erases or merges the user, waits for completion, and returns the receipt.
-func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *installation.Installation) (erase.Receipt, error) {
+func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Service) (erase.Receipt, error) {
 	left, err := e.Remains(ctx, o.User)
 	if err != nil {
 		return erase.Receipt{}, cli.Unchanged(err)
@@ -151,7 +152,7 @@ func verify(ctx context.Context, out, _ io.Writer, o Options) error {
 		}
 		receipt = &r
 	}
-	return withInstallation(ctx, o, func(e *installation.Installation) error {
+	return withInstallation(ctx, o, func(e *app.Service) error {
 		if err := o.resolve(ctx, e.IDs, ids.Fresh); err != nil {
 			return err
 		}
@@ -193,7 +194,7 @@ func readReceipt(path string) (erase.Receipt, error) {
 }
 
 func status(ctx context.Context, out, _ io.Writer, o Options) error {
-	return withInstallation(ctx, o, func(e *installation.Installation) error {
+	return withInstallation(ctx, o, func(e *app.Service) error {
 		users, err := e.Unfinished(ctx, store.MaxErase)
 		if err != nil {
 			return err
@@ -223,7 +224,7 @@ func status(ctx context.Context, out, _ io.Writer, o Options) error {
 }
 
 func resume(ctx context.Context, out, errOut io.Writer, o Options) error {
-	return withInstallation(ctx, o, func(e *installation.Installation) error {
+	return withInstallation(ctx, o, func(e *app.Service) error {
 		var users atomic.Int64
 		bar := progress.Start(errOut, "users", func() progress.Sample { return progress.Sample{Done: users.Load()} })
 		sum, err := erase.Resume(ctx, e, o.PerSecond, func(likes.UserID, store.Erasure) error { users.Add(1); return nil })

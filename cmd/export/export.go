@@ -11,7 +11,6 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/migrate/installation"
 	"likectl/pkg/export"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
@@ -33,7 +32,7 @@ type Options struct {
 	Pseudonymise Pseudonymise
 	// NoWait leaves out acknowledged operations that still wait in the log or the spool.
 	NoWait bool
-	installation.Target
+	app.Target
 }
 
 // NewCmd returns the command.

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/cmd/imports"
 	"likectl/migrate/installation"
@@ -112,7 +113,7 @@ func TestInterruptedLeavesNoFile(t *testing.T) {
 	tier, err := installation.OpenTier(t.Context(), cfg, installation.Options{Create: true, Register: true, KeepBacklog: true})
 	require.NoError(t, err)
 	require.NoError(t, tier.Close(t.Context()))
-	in, err := installation.Target{Config: cfg}.Open(t.Context(), installation.Options{})
+	in, err := app.Target{Config: cfg}.Open(t.Context(), installation.Options{})
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

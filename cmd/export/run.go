@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/export"
@@ -52,7 +53,7 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 }
 
 // exportTo writes the export to o.Path, or to out if the path is "-". A file appears only once it is complete.
-func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *installation.Installation) (export.Summary, error) {
+func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *app.Service) (export.Summary, error) {
 	if o.Path == "-" {
 		return write(ctx, out, errOut, o, s)
 	}
@@ -67,7 +68,7 @@ func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *installa
 	return sum, file.Commit()
 }
 
-func write(ctx context.Context, out, errOut io.Writer, o Options, s *installation.Installation) (export.Summary, error) {
+func write(ctx context.Context, out, errOut io.Writer, o Options, s *app.Service) (export.Summary, error) {
 	if o.Kind != "" {
 		n, err := export.Catalog(ctx, s.CatalogPage, o.Kind, out, export.Config{Format: o.Format, Types: s.Types, IDs: s.IDs})
 		return export.Summary{Edges: n}, err

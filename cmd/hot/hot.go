@@ -35,11 +35,11 @@ promote and fold do it by hand. A count is exact either way.`,
   likectl hot fold post:123 -c configs/tier4.yaml`,
 		Args: cobra.NoArgs,
 	}
-	var at installation.Target
+	var at app.Target
 	app.UseTarget(cmd, &at)
 	cli.OutputFlag(cmd, &output)
-	with := func(ctx context.Context, do func(*installation.Installation) error) error {
-		return at.With(ctx, installation.Options{}, func(in *installation.Installation) error {
+	with := func(ctx context.Context, do func(*app.Service) error) error {
+		return at.With(ctx, installation.Options{}, func(in *app.Service) error {
 			if in.Shards == nil {
 				return cli.Usagef("tiers 1 to 3 keep every counter in one row; give the configuration of a tier 4 service with -c, or a running server with --admin URL")
 			}
@@ -47,7 +47,7 @@ promote and fold do it by hand. A count is exact either way.`,
 		})
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return with(cmd.Context(), func(in *installation.Installation) error {
+		return with(cmd.Context(), func(in *app.Service) error {
 			return list(cmd.Context(), cmd.OutOrStdout(), in, output)
 		})
 	}
@@ -69,7 +69,7 @@ promote and fold do it by hand. A count is exact either way.`,
 		c.Example = "  likectl hot " + c.Name() + " post:123 -c configs/tier4.yaml"
 		counter := c.Flags().String("counter", likes.Likes.String(), "likes, saves or a set from counter_types")
 		c.RunE = func(c *cobra.Command, args []string) error {
-			return with(c.Context(), func(in *installation.Installation) (err error) {
+			return with(c.Context(), func(in *app.Service) (err error) {
 				var k store.Key
 				if k.Counter, err = in.Types.Counters.ParseSet(*counter); err != nil {
 					return cli.WithCode(cli.Usage, err)
@@ -114,7 +114,7 @@ type row struct {
 }
 
 // list prints the sharded counters, the busiest first.
-func list(ctx context.Context, w io.Writer, in *installation.Installation, output cli.Output) error {
+func list(ctx context.Context, w io.Writer, in *app.Service, output cli.Output) error {
 	all, err := in.Shards.Sharded(ctx)
 	if err != nil {
 		return err

@@ -10,7 +10,6 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/migrate/installation"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 )
@@ -34,7 +33,7 @@ type Options struct {
 	Output cli.Output
 	// Create allows creating a new embedded store.
 	Create bool
-	installation.Target
+	app.Target
 
 	database string // name of the source database for messages; it contains no password
 }

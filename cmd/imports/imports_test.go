@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/adminapi"
@@ -239,7 +240,7 @@ func TestWhatFailsBeforeAnythingWasApplied(t *testing.T) {
 		{likes.ErrInvalid, "likes of product:4250 by user 7: boom; nothing was imported"},
 		{likes.ErrFenced, "nothing was imported"},
 	} {
-		o := Options{Path: "x.csv", Batch: 1, Target: installation.Target{Config: config.Default()}}
+		o := Options{Path: "x.csv", Batch: 1, Target: app.Target{Config: config.Default()}}
 		in := &input{Reader: strings.NewReader("user_id,item_type,item_id\n7,product,4250\n"), close: func() error { return nil }}
 		var out bytes.Buffer
 		err = importInto(t.Context(), streams{out: &out, err: io.Discard}, o, in, &target{
@@ -261,7 +262,7 @@ func TestInterruptedWhileItWaitsForInput(t *testing.T) {
 	seen := make(chan struct{}, 1)
 	go func() {
 		defer close(done)
-		o := Options{Path: "-", Batch: 1, Target: installation.Target{Config: config.Default()}}
+		o := Options{Path: "-", Batch: 1, Target: app.Target{Config: config.Default()}}
 		in, err := openInput(ctx, stdin, "-")
 		if err != nil {
 			t.Error(err)

@@ -8,11 +8,11 @@ import (
 	"os"
 	"sync/atomic"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
-	"likectl/pkg/store/postgres/source"
 )
 
 // input is a file, a stream or the result of a query.
@@ -53,7 +53,7 @@ func openInput(ctx context.Context, stdin io.Reader, path string) (*input, error
 // openQuery runs query on the database given with --from. It returns the resulting rows and the name of the
 // database.
 func openQuery(ctx context.Context, dsn, query string) (*input, string, error) {
-	rows, err := source.Open(ctx, dsn, query)
+	rows, err := app.OpenQuery(ctx, dsn, query)
 	switch {
 	case errors.Is(err, likes.ErrInvalid):
 		return nil, "", cli.Usagef("--from: %w; nothing was imported", err)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"time"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
@@ -23,7 +24,7 @@ type target struct {
 	text  ids.Text
 	// open opens the store. It is called only after the input has proved readable, so that a rejected file does
 	// not leave a new store behind.
-	open func() (*installation.Installation, error)
+	open func() (*app.Service, error)
 	// lanes is the number of batches that are applied concurrently. Zero selects the default.
 	lanes int
 }
@@ -55,7 +56,7 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 		return err
 	}
 	defer func() { _ = in.close() }() // read-only, so a close error loses nothing
-	t := &target{open: func() (*installation.Installation, error) {
+	t := &target{open: func() (*app.Service, error) {
 		return o.Open(ctx, installation.Options{Create: o.Create, Register: true})
 	}}
 	if t.types, t.text, err = o.Describe(ctx); err != nil {
@@ -74,7 +75,7 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 
 func importInto(ctx context.Context, s streams, o Options, in *input, t *target) (err error) {
 	var apply ingest.ApplyFunc // nil in a dry run
-	to, reading := new(installation.Installation), o.Reading
+	to, reading := new(app.Service), o.Reading
 	reading.Format, reading.Types, reading.Totals, reading.Text = o.Format, t.types, true, t.text
 	reader, err := in.open(ctx, s.err, reading, o.Skip)
 	switch {

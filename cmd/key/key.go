@@ -21,7 +21,7 @@ var errUnknown = errors.New("the store has no such id")
 
 // NewCmd returns the command.
 func NewCmd() *cobra.Command {
-	var at installation.Target
+	var at app.Target
 	var user, item, key string
 	cmd := &cobra.Command{
 		Use:   "key --user ID | --item ID | --number KEY",
@@ -45,7 +45,7 @@ If a server is running on the data folder, use --admin.`,
 		if given := user + item + key; given == "" || given != user && given != item && given != key {
 			return cli.Usagef("give one of --user, --item and --number")
 		}
-		return at.With(cmd.Context(), installation.Options{}, func(in *installation.Installation) error {
+		return at.With(cmd.Context(), installation.Options{}, func(in *app.Service) error {
 			answer, err := translate(cmd.Context(), in.IDs, user, item, key)
 			if err == nil {
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), answer)

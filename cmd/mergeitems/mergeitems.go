@@ -31,7 +31,7 @@ type report struct {
 // NewCmd returns the command.
 func NewCmd() *cobra.Command {
 	var r report
-	var at installation.Target
+	var at app.Target
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "merge-items --from TYPE:ID --into TYPE:ID",
@@ -58,7 +58,7 @@ If a server is running on the data folder, use --admin.`,
 		if r.From == "" || r.Into == "" {
 			return cli.Usagef("--from and --into are both needed, such as --from post:41 --into post:42; nothing was changed")
 		}
-		if err := at.With(cmd.Context(), installation.Options{}, func(in *installation.Installation) error { return r.merge(cmd.Context(), in) }); err != nil {
+		if err := at.With(cmd.Context(), installation.Options{}, func(in *app.Service) error { return r.merge(cmd.Context(), in) }); err != nil {
 			return err
 		}
 		return r.print(cmd.OutOrStdout(), output)
@@ -66,7 +66,7 @@ If a server is running on the data folder, use --admin.`,
 	return cmd
 }
 
-func (r *report) merge(ctx context.Context, in *installation.Installation) (err error) {
+func (r *report) merge(ctx context.Context, in *app.Service) (err error) {
 	request := itemmerge.Request{DryRun: r.DryRun}
 	// Resolve the ids twice. The first pass only validates them, so that nothing is stored if either is invalid. The
 	// second pass creates any missing keys.

@@ -14,7 +14,6 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate"
-	"likectl/migrate/host"
 	"likectl/migrate/installation"
 	"likectl/pkg/datadir"
 	"likectl/pkg/retry"
@@ -23,7 +22,7 @@ import (
 
 // Options are the parsed flags and arguments.
 type Options struct {
-	installation.Target
+	app.Target
 	Request migrate.Request
 	// Watch keeps printing the status until the migration waits for the operator or ends.
 	Watch  bool
@@ -125,7 +124,7 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()
 	alone := false
 	if waits {
-		if alone, err = host.StandIn(ctx, o.Config, service); err != nil {
+		if alone, err = service.StandIn(ctx); err != nil {
 			return err
 		}
 	}
@@ -166,7 +165,7 @@ const (
 )
 
 // wait prints the progress until the migration reaches its goal.
-func wait(ctx context.Context, notes io.Writer, service *installation.Installation, s migrate.Status) (migrate.Status, error) {
+func wait(ctx context.Context, notes io.Writer, service *app.Service, s migrate.Status) (migrate.Status, error) {
 	var said, phase string
 	var saidAt time.Time
 	for read := time.Now(); !s.Arrived(); {

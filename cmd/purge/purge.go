@@ -11,7 +11,6 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/cmd/erase"
-	"likectl/migrate/installation"
 	"likectl/pkg/ingest"
 )
 
@@ -26,7 +25,7 @@ type Options struct {
 	// PerSecond bounds how many rows are erased in a second.
 	PerSecond int
 	Output    cli.Output
-	installation.Target
+	app.Target
 }
 
 // name returns the name of the input for use in messages.

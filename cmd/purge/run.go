@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/erase"
@@ -77,7 +78,7 @@ func read(ctx context.Context, stdin io.Reader, o Options, text bool) (ingest.Us
 	return list, err
 }
 
-func purge(ctx context.Context, errOut io.Writer, o Options, users []likes.UserID, e *installation.Installation) (erase.Summary, error) {
+func purge(ctx context.Context, errOut io.Writer, o Options, users []likes.UserID, e *app.Service) (erase.Summary, error) {
 	work, err := erase.New(e, erase.Config{Users: users, PerSecond: o.PerSecond}, func(likes.UserID, store.Erasure) error { return nil })
 	if err != nil {
 		return erase.Summary{}, cli.WithCode(cli.Usage, err)
@@ -91,7 +92,7 @@ func purge(ctx context.Context, errOut io.Writer, o Options, users []likes.UserI
 }
 
 // preview performs a dry run. It counts the rows that would be erased, and the users who are already erased.
-func preview(ctx context.Context, errOut io.Writer, users []likes.UserID, e *installation.Installation) (erase.Summary, error) {
+func preview(ctx context.Context, errOut io.Writer, users []likes.UserID, e *app.Service) (erase.Summary, error) {
 	var sum erase.Summary
 	var done atomic.Int64
 	bar := progress.Start(errOut, "users", func() progress.Sample {

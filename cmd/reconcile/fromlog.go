@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/fromlog"
@@ -21,7 +22,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err erro
 	if !o.Config.Needs().Log && installation.RequireStore(o.Config) != nil {
 		return noLog(o.Config.Tier)
 	}
-	t, err := installation.OpenTier(ctx, o.Config, installation.Options{KeepBacklog: true})
+	t, err := app.OpenStores(ctx, o.Config, installation.Options{KeepBacklog: true})
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
@@ -30,14 +31,14 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err erro
 	switch {
 	case !o.Config.Needs().Log:
 		return noLog(o.Config.Tier)
-	case !o.Config.Embedded && !t.Side.Embedded && len(o.Config.Kafka.Addrs) == 0:
+	case !o.Config.Embedded && !t.Embedded && len(o.Config.Kafka.Addrs) == 0:
 		return cli.Usagef("nothing was compared: the service runs tier %d, but kafka.addrs is not set; pass its configuration with -c", o.Config.Tier)
 	}
 	stores, err := t.WithLog(ctx)
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
-	p := &logPrinter{w: out, o: o, types: t.Types(), target: t.Backend}
+	p := &logPrinter{w: out, o: o, types: t.Types(), target: t.Name}
 	walk, err := fromlog.New(ctx, stores, fromlog.Config{
 		Since: o.Log.Since, Until: o.Log.Until, Partitions: o.Log.Partitions, DryRun: o.DryRun, PerSecond: o.PerSecond, Remembered: o.Config.Events.Retention,
 	}, p.found)

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/migrate/installation"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 )
@@ -28,7 +28,7 @@ type printer struct {
 	largest largest
 }
 
-func newPrinter(w io.Writer, o Options, t *installation.Installation) *printer {
+func newPrinter(w io.Writer, o Options, t *app.Service) *printer {
 	return &printer{w: w, output: o.Output, dryRun: o.DryRun, admin: o.Admin, types: t.Types, store: t.Name, items: o.Items}
 }
 

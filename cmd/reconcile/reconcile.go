@@ -10,7 +10,6 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/migrate/installation"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 )
@@ -24,7 +23,7 @@ type Options struct {
 	// PerSecond bounds how many counters are compared in a second.
 	PerSecond int
 	Output    cli.Output
-	installation.Target
+	app.Target
 	// FromLog compares edges, events and counters with the log, using the options in Log.
 	FromLog bool
 	Log     LogOptions

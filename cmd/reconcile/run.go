@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/ids"
@@ -40,7 +41,7 @@ func isID(item string) bool {
 	return err != nil || n <= ids.FirstItem
 }
 
-func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *installation.Installation) error {
+func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *app.Service) error {
 	counters := t.Types.Counters.Sets()
 	if o.Counter != "" {
 		counter, err := t.Types.Counters.ParseSet(o.Counter)
@@ -79,7 +80,7 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *inst
 
 // reconcileInParts divides a list of counters that is too long for one scan. An item's counters stay together.
 func reconcileInParts(
-	ctx context.Context, t *installation.Installation, c reconcile.Config, perItem int, at func(checked, estimate int64), found func(reconcile.Found) error,
+	ctx context.Context, t *app.Service, c reconcile.Config, perItem int, at func(checked, estimate int64), found func(reconcile.Found) error,
 ) (reconcile.Summary, error) {
 	rest, n := c, min(len(c.Keys), reconcile.MaxKeys/perItem*perItem)
 	c.Keys, rest.Keys = c.Keys[:n], c.Keys[n:]

@@ -12,11 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/migrate/allregions"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
+	"likectl/tiers/tier5"
 )
 
 func promoteCmd(cfg *config.Config) *cobra.Command {
@@ -40,7 +41,7 @@ finished, those changes get 503. Likes go on.`,
 	lost := cmd.Flags().Bool("lost", false, "promote even if the old home is out of reach")
 	execute := cmd.Flags().Bool("execute", false, "carry the promotion out")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return allregions.With(cmd.Context(), *cfg, func(all *allregions.Regions) error {
+		return app.WithRegions(cmd.Context(), *cfg, func(all app.Regions, known tier5.Topology) error {
 			p, err := all.Promote(cmd.Context(), args[0], *lost, *execute)
 			switch {
 			case err != nil && *execute && !errors.Is(err, likes.ErrInvalid):
@@ -50,7 +51,7 @@ finished, those changes get 503. Likes go on.`,
 			case output == cli.JSON:
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(p)
 			}
-			_, err = io.WriteString(cmd.OutOrStdout(), promotionText(p, all.Epoch))
+			_, err = io.WriteString(cmd.OutOrStdout(), promotionText(p, known.Epoch))
 			return err
 		})
 	}

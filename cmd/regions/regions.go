@@ -16,11 +16,11 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/allregions"
-	"likectl/migrate/installation"
 	"likectl/migrate/regionsync"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/progress"
+	"likectl/tiers/tier5"
 )
 
 // NewCmd returns the command with its subcommands.
@@ -96,7 +96,7 @@ other steps of adding a region.`,
 	cmd.RunE = requireRealRegions(cfg, func(cmd *cobra.Command, _ []string) error {
 		add, stop := startProgress(cmd.ErrOrStderr(), "rows")
 		var j regionsync.Joined
-		err := allregions.With(cmd.Context(), *cfg, func(all *allregions.Regions) (err error) { j, err = all.Join(cmd.Context(), add); return err })
+		err := app.WithRegions(cmd.Context(), *cfg, func(all app.Regions, _ tier5.Topology) (err error) { j, err = all.Join(cmd.Context(), add); return err })
 		if stop(); err != nil {
 			return err
 		}
@@ -129,10 +129,10 @@ To remove a region that still runs, use likectl migrate, which first copies its 
 		if slices.Contains(cfg.RegionNames(), args[0]) {
 			return cli.Usagef("%s is still in regions; remove it from the configuration first; nothing was changed", args[0])
 		}
-		return allregions.With(cmd.Context(), *cfg, func(all *allregions.Regions) error {
+		return app.WithRegions(cmd.Context(), *cfg, func(all app.Regions, known tier5.Topology) error {
 			err := all.Leave(cmd.Context(), args[0])
 			if err == nil {
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s records no changes for %s\n", all.Home, args[0])
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s records no changes for %s\n", known.Home, args[0])
 			}
 			return err
 		})
@@ -155,13 +155,13 @@ It changes no count, is not mirrored, and is safe under traffic.`,
 		if cfg.Region == "" {
 			return cli.Usagef("name the region with --region, one of %v", cfg.RegionNames())
 		}
-		own, err := installation.OpenStores(cmd.Context(), *cfg, sides.WithLog, nil)
+		own, err := app.OpenRegion(cmd.Context(), *cfg, sides.WithLog)
 		if err != nil {
 			return err
 		}
 		add, stop := startProgress(cmd.ErrOrStderr(), "edges")
 		var edges int64
-		err = regionsync.Seed(cmd.Context(), own.Region(), func(n int) { edges += int64(n); add(n) })
+		err = regionsync.Seed(cmd.Context(), own.Stores, func(n int) { edges += int64(n); add(n) })
 		if stop(); err == nil {
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "appended %s to the log of %s\n", cli.Count(edges, "edge"), cfg.Region)
 		}

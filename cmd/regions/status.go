@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/migrate/installation"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/mirror"
@@ -42,12 +42,12 @@ func status(ctx context.Context, cfg config.Config, timeout time.Duration, sampl
 	var flows []mirror.Flow
 	var all sync.WaitGroup
 	all.Go(func() { flows = cfg.Mesh().Probe(ctx, timeout) })
-	regions, errs := make([]*installation.Tier, len(cfg.Regions)), make([]error, len(cfg.Regions))
+	regions, errs := make([]*app.Region, len(cfg.Regions)), make([]error, len(cfg.Regions))
 	for i, r := range cfg.Regions {
 		all.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
-			regions[i], errs[i] = installation.OpenStores(ctx, cfg.In(r), sides.Databases, nil)
+			regions[i], errs[i] = app.OpenRegion(ctx, cfg.In(r), sides.Databases)
 		})
 	}
 	all.Wait()
@@ -66,7 +66,7 @@ func status(ctx context.Context, cfg config.Config, timeout time.Duration, sampl
 				defer cancel()
 				d, err := tier5.Divergence{}, errors.Join(errs[a], errs[b])
 				if err == nil {
-					d, err = tier5.Diverge(ctx, regions[a].Region(), regions[b].Region(), sample, settle)
+					d, err = tier5.Diverge(ctx, regions[a].Stores, regions[b].Stores, sample, settle)
 				}
 				both := []string{cfg.Regions[a].Name, cfg.Regions[b].Name}
 				for i, f := range flows {
@@ -90,13 +90,13 @@ func status(ctx context.Context, cfg config.Config, timeout time.Duration, sampl
 	return pairs
 }
 
-func homeOf(ctx context.Context, regions []*installation.Tier) string {
+func homeOf(ctx context.Context, regions []*app.Region) string {
 	var newest tier5.Topology
 	for _, r := range regions {
 		if r == nil {
 			continue
 		}
-		if t, _ := r.Region().Topology(ctx); t.After(newest) { // ignore the error: comparing the counts will report it
+		if t, _ := r.Topology(ctx); t.After(newest) { // ignore the error: comparing the counts will report it
 			newest = t
 		}
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/migrate/allregions"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
 	"likectl/tiers/tier5"
@@ -42,9 +42,9 @@ The exit code is 4 if differences remain.`,
 		if v.Grace < 0 {
 			return cli.Usagef("--grace is %v, want 0s or more", v.Grace)
 		}
-		return allregions.With(cmd.Context(), *cfg, func(all *allregions.Regions) (err error) {
-			v.Regions = make([]*tier5.Stores, len(all.Regions))
-			for i, name := range all.Regions {
+		return app.WithRegions(cmd.Context(), *cfg, func(all app.Regions, known tier5.Topology) (err error) {
+			v.Regions = make([]*tier5.Stores, len(known.Regions))
+			for i, name := range known.Regions {
 				if v.Regions[i], err = all.Whole(cmd.Context(), name); err != nil {
 					return fmt.Errorf("%w; nothing was compared or changed", err)
 				}

@@ -169,7 +169,7 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	if o.dryRun && installation.RequireStore(o.config) != nil {
 		return "a new data folder, " + o.config.Data, nil
 	}
-	tier, err := installation.OpenTier(ctx, o.config, installation.Options{Create: true, Restore: true, KeepBacklog: true})
+	tier, err := app.OpenStores(ctx, o.config, installation.Options{Create: true, Restore: true, KeepBacklog: true})
 	if err != nil {
 		return "", unchanged(ctx, err)
 	}
@@ -180,10 +180,10 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	}
 	resumes, err := target.Accepts(ctx, sum)
 	if err != nil {
-		return "", unchanged(ctx, fmt.Errorf("%s: %w", tier.Backend, err))
+		return "", unchanged(ctx, fmt.Errorf("%s: %w", tier.Name, err))
 	}
 	if o.dryRun {
-		return tier.Backend, nil
+		return tier.Name, nil
 	}
 	h := sum.Header
 	if err := tier.RecordRules(ctx, h.IDs, o.config.Counters.Recorded().Or(h.Counters), profile.PolicyOf(o.config).Or(h.Policy)); err != nil {
@@ -197,9 +197,9 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	const left = "holds only part of the backup and cannot be served yet; run the same command again to finish the restore"
 	switch err := target.Restore(ctx, file, sum, &p); {
 	case err != nil && ctx.Err() != nil:
-		return "", cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s %s", tier.Backend, left))
+		return "", cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s %s", tier.Name, left))
 	case err != nil:
-		return "", fmt.Errorf("%w; %s %s", err, tier.Backend, left)
+		return "", fmt.Errorf("%w; %s %s", err, tier.Name, left)
 	}
-	return tier.Backend, nil
+	return tier.Name, nil
 }

@@ -16,7 +16,7 @@ import (
 )
 
 type options struct {
-	installation.Target
+	app.Target
 	selection   moderation.Retraction
 	users       []string
 	file, since string
@@ -58,7 +58,7 @@ If a server is running on the data folder, use --admin.`,
 		if err := o.complete(cmd); err != nil {
 			return cli.Unchanged(err)
 		}
-		return o.With(cmd.Context(), installation.Options{}, func(in *installation.Installation) error {
+		return o.With(cmd.Context(), installation.Options{}, func(in *app.Service) error {
 			return o.run(cmd.Context(), in, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		})
 	}

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"sync"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/migrate/installation"
 	"likectl/pkg/ids"
 	"likectl/pkg/moderation"
 	"likectl/pkg/progress"
@@ -26,7 +26,7 @@ type report struct {
 	Counters  map[string]int64 `json:"counters"`
 }
 
-func (o *options) run(ctx context.Context, in *installation.Installation, out, errOut io.Writer) error {
+func (o *options) run(ctx context.Context, in *app.Service, out, errOut io.Writer) error {
 	if err := o.checkIDs(ctx, in); err != nil {
 		return cli.Unchanged(usage.Mark(err))
 	}
@@ -54,7 +54,7 @@ func (o *options) run(ctx context.Context, in *installation.Installation, out, e
 }
 
 // checkIDs finds a mistake in the flags before the first user is changed.
-func (o *options) checkIDs(ctx context.Context, in *installation.Installation) (err error) {
+func (o *options) checkIDs(ctx context.Context, in *app.Service) (err error) {
 	if o.file == "" {
 		_, err = in.IDs.Parse(ctx, ids.Users, ids.Fresh, o.users...)
 	}

@@ -82,7 +82,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 }
 
 func run(ctx context.Context, w io.Writer, o Options, log *slog.Logger) error {
-	server, err := app.Open(ctx, demo.Configure(o.Config), log, o.AdoptSecret)
+	server, err := app.Start(ctx, demo.Configure(o.Config), log, o.AdoptSecret)
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"likectl/migrate/installation"
+	"likectl/cmd/app"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/scrape"
 )
@@ -23,7 +23,7 @@ type view struct {
 
 // addHot fetches the most written items into v.Hot, or sets v.HotError on failure. Unlike reading the metrics, this
 // request needs an admin token, so it fails without the secret in the data folder.
-func (v *view) addHot(ctx context.Context, at installation.Target) {
+func (v *view) addHot(ctx context.Context, at app.Target) {
 	var err error
 	if v.Hot, err = at.Hot(ctx, hotShown); err != nil {
 		v.HotError = err.Error()

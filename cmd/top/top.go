@@ -15,7 +15,6 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/progress"
 	"likectl/pkg/scrape"
@@ -23,7 +22,7 @@ import (
 
 // Options are the parsed flags and arguments.
 type Options struct {
-	installation.Target
+	app.Target
 	Interval time.Duration
 	// Once makes the command exit after one interval.
 	Once   bool

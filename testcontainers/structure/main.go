@@ -1,6 +1,7 @@
-// Structure checks two rules that golangci-lint cannot; `make lint` runs it in the root of the clone.
+// Structure checks three rules that golangci-lint cannot; `make lint` runs it in the root of the clone.
 //
-//	structure          checks imports against the groups of docs/architecture.md, and exported names against exported.txt
+//	structure          checks imports against the groups of docs/architecture.md, exported names against exported.txt,
+//	                   and that no command reaches a driver's types
 //	structure -record  first rewrites exported.txt with the names that are exported now
 package main
 
@@ -28,7 +29,7 @@ func main() {
 		err = os.WriteFile(exportedFile, []byte(exportsOf(all).String()), 0o644)
 	}
 	if err == nil {
-		err = errors.Join(checkGroups(root, all), checkExports(root, all))
+		err = errors.Join(checkGroups(root, all), checkExports(root, all), checkDrivers())
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

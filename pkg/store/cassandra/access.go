@@ -12,7 +12,7 @@ import (
 // CheckAccess tests that each table can be read and written. It uses the usual consistency level and the highest
 // timestamp that likectl writes. The write deletes a row that cannot exist, so no data changes.
 func CheckAccess(ctx context.Context, c Config) error {
-	on, err := c.connect(c.Keyspace)
+	on, err := connect(c, c.Keyspace)
 	if err != nil {
 		return err
 	}

@@ -65,8 +65,8 @@ func (c Config) String() string {
 	return fmt.Sprintf("cassandra %s/%s", strings.Join(c.Addrs, ","), c.Keyspace)
 }
 
-// cluster returns the driver's configuration. The keyspace may be "".
-func (c Config) cluster(keyspace string) (*gocql.ClusterConfig, error) {
+// clusterConfig returns the driver's configuration. The keyspace may be "".
+func clusterConfig(c Config, keyspace string) (*gocql.ClusterConfig, error) {
 	if err := CheckNames(c.Keyspace, c.Datacenter); err != nil {
 		return nil, err
 	}
@@ -127,15 +127,15 @@ func (c Config) logger() *slog.Logger {
 }
 
 // connect opens a session. It returns ErrInvalid for configuration errors.
-func (c Config) connect(keyspace string) (*gocql.Session, error) {
-	cluster, err := c.cluster(keyspace)
+func connect(c Config, keyspace string) (*gocql.Session, error) {
+	cluster, err := clusterConfig(c, keyspace)
 	if err != nil {
 		return nil, err
 	}
-	return c.open(cluster)
+	return openSession(c, cluster)
 }
 
-func (c Config) open(cluster *gocql.ClusterConfig) (*gocql.Session, error) {
+func openSession(c Config, cluster *gocql.ClusterConfig) (*gocql.Session, error) {
 	s, err := cluster.CreateSession()
 	if err == nil {
 		return s, nil

@@ -40,7 +40,7 @@ func (g *Global) Close() error { return g.s.Close() }
 func (g *Global) SchemaUp(ctx context.Context) error {
 	c := g.s.cfg
 	c.Timeout = max(c.Timeout, schemaTimeout)
-	s, err := c.connect("")
+	s, err := connect(c, "")
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (g *Global) session() (on *gocql.Session, err error) {
 	g.s.dialing.Lock()
 	defer g.s.dialing.Unlock()
 	if on = g.s.session.Load(); on == nil && !g.s.closed {
-		if on, err = g.s.cfg.connect(g.s.cfg.Keyspace); err == nil {
+		if on, err = connect(g.s.cfg, g.s.cfg.Keyspace); err == nil {
 			g.s.session.Store(on)
 		}
 	}

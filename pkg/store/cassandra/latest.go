@@ -93,7 +93,7 @@ func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, item likes.It
 // incomplete. A Store that was opened before the table existed does not update it, and must not write during this call.
 func IndexByTime(ctx context.Context, c Config) (made bool, err error) {
 	c.Timeout = max(c.Timeout, schemaTimeout)
-	on, err := c.connect(c.Keyspace)
+	on, err := connect(c, c.Keyspace)
 	if err != nil {
 		return false, err
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestAnEmptyTokenRingHasNoHost(t *testing.T) {
-	cluster, err := Config{Addrs: []string{"127.0.0.1:9042"}, Keyspace: "likes", Datacenter: "here", Timeout: time.Second}.cluster("likes")
+	cluster, err := clusterConfig(Config{Addrs: []string{"127.0.0.1:9042"}, Keyspace: "likes", Datacenter: "here", Timeout: time.Second}, "likes")
 	require.NoError(t, err)
 	policy, session := cluster.PoolConfig.HostSelectionPolicy, new(gocql.Session)
 	policy.Init(session)

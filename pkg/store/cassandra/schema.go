@@ -93,7 +93,7 @@ func (f Found) Refusal(c Config) error {
 
 // Inspect looks at the cluster and changes nothing.
 func Inspect(ctx context.Context, c Config) (Found, error) {
-	s, err := c.connect("")
+	s, err := connect(c, "")
 	if err != nil {
 		return Found{}, err
 	}
@@ -149,7 +149,7 @@ func inspect(ctx context.Context, s *gocql.Session, c Config) (f Found, err erro
 // SchemaUp makes the keyspace and the tables that are missing, and returns the tables' names.
 func SchemaUp(ctx context.Context, c Config) (made []string, err error) {
 	c.Timeout = max(c.Timeout, schemaTimeout)
-	s, err := c.connect("")
+	s, err := connect(c, "")
 	if err != nil {
 		return nil, err
 	}

@@ -104,12 +104,12 @@ func (s *Store) dial(ctx context.Context, old *gocql.Session) error {
 		}
 		s.byTime.Store(found.byTime)
 	}
-	cluster, err := s.cfg.cluster(s.cfg.Keyspace)
+	cluster, err := clusterConfig(s.cfg, s.cfg.Keyspace)
 	if err != nil {
 		return err
 	}
 	cluster.PoolConfig.HostSelectionPolicy = avoidHung{cluster.PoolConfig.HostSelectionPolicy, &s.health}
-	session, err := s.cfg.open(cluster)
+	session, err := openSession(s.cfg, cluster)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 // Truncate deletes all edges of the keyspace. Every node must be up.
 func Truncate(ctx context.Context, c Config) error {
 	c.Timeout = max(c.Timeout, schemaTimeout)
-	s, err := c.connect("")
+	s, err := connect(c, "")
 	if err != nil {
 		return err
 	}

@@ -77,7 +77,7 @@ func Default(topic string, addrs ...string) Config {
 
 // Check validates the configuration without connecting.
 func (c *Config) Check() error {
-	_, login := c.login()
+	_, login := loginOf(c)
 	_, files := c.tls()
 	return cmp.Or(c.check(), login, files)
 }
@@ -108,7 +108,7 @@ func (c *Config) check() error {
 	return shard.CheckTopic(c.Partitions)
 }
 
-func (c *Config) login() (sasl.Mechanism, error) {
+func loginOf(c *Config) (sasl.Mechanism, error) {
 	if c.Username == "" {
 		return nil, nil //nolint:nilnil // a nil mechanism disables SASL
 	}

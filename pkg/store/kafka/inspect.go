@@ -88,12 +88,12 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 			if t.Error != nil {
 				return nil, likes.Errorf(kindOf(t.Error), "inspect %s: %w", &l.cfg, t.Error)
 			}
-			i.replicas(t)
+			noteReplicas(i, t)
 		}
 	}
 	i.Missing = i.Partitions == 0
 	for _, b := range m.Brokers { // errors are ignored, because most users may not read broker settings
-		_ = i.settings(ctx, l, driver.ResourceTypeBroker, strconv.Itoa(b.ID), "auto.create.topics.enable")
+		_ = noteSettings(i, ctx, l, driver.ResourceTypeBroker, strconv.Itoa(b.ID), "auto.create.topics.enable")
 	}
 	if i.Missing {
 		if l.cfg.Create {
@@ -101,13 +101,13 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 		}
 		return i, nil
 	}
-	i.Hidden = i.settings(ctx, l, driver.ResourceTypeTopic, l.cfg.Topic, "min.insync.replicas", "unclean.leader.election.enable",
+	i.Hidden = noteSettings(i, ctx, l, driver.ResourceTypeTopic, l.cfg.Topic, "min.insync.replicas", "unclean.leader.election.enable",
 		"retention.ms", "retention.bytes", "cleanup.policy", "message.timestamp.type", "max.message.bytes")
 	i.checkPermissions(ctx, l)
 	return i, nil
 }
 
-func (i *Inspection) replicas(t driver.Topic) {
+func noteReplicas(i *Inspection, t driver.Topic) {
 	i.Partitions = len(t.Partitions)
 	for n, p := range t.Partitions {
 		if n == 0 {
@@ -134,8 +134,8 @@ func (i *Inspection) checkPermissions(ctx context.Context, l *Log) {
 	}
 }
 
-// settings reads the configuration of a topic or broker.
-func (i *Inspection) settings(ctx context.Context, l *Log, kind driver.ResourceType, name string, keys ...string) error {
+// noteSettings reads the configuration of a topic or broker.
+func noteSettings(i *Inspection, ctx context.Context, l *Log, kind driver.ResourceType, name string, keys ...string) error {
 	r, err := l.client.DescribeConfigs(ctx, &driver.DescribeConfigsRequest{
 		Resources: []driver.DescribeConfigRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: keys}},
 	})

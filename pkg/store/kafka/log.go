@@ -65,7 +65,7 @@ func newLog(ctx context.Context, c Config) (*Log, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
-	login, err := c.login()
+	login, err := loginOf(&c)
 	if err != nil {
 		return nil, err
 	}

@@ -79,12 +79,12 @@ const (
 
 // Check validates the configuration without connecting.
 func (c Config) Check() error {
-	_, err := c.pool()
+	_, err := poolConfig(c)
 	return err
 }
 
-// pool returns the driver's configuration, or an error that names what is wrong.
-func (c Config) pool() (*pgxpool.Config, error) {
+// poolConfig returns the driver's configuration, or an error that names what is wrong.
+func poolConfig(c Config) (*pgxpool.Config, error) {
 	switch {
 	case c.DSN == "":
 		return nil, fmt.Errorf("postgres: the connection string is empty, want postgres://user@host/database")

@@ -131,7 +131,7 @@ group by 1 order by 1`
 // Inspect opens one connection to look at a server. Close the inspector when done
 // with it.
 func Inspect(ctx context.Context, c Config) (*Inspector, error) {
-	config, err := c.pool()
+	config, err := poolConfig(c)
 	if err != nil {
 		return nil, err
 	}

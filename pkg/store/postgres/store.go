@@ -74,7 +74,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	config, err := c.pool()
+	config, err := poolConfig(c)
 	if err != nil {
 		return nil, err
 	}

@@ -102,8 +102,8 @@ func (c Config) dialer() (d *dialer, err error) {
 	return d, nil
 }
 
-// options returns the driver's configuration.
-func (c Config) options(d *dialer) *driver.ClusterOptions {
+// clusterOptions returns the driver's configuration.
+func clusterOptions(c Config, d *dialer) *driver.ClusterOptions {
 	return &driver.ClusterOptions{
 		Addrs: c.Addrs, Username: c.Username, Password: c.Password, Dialer: d.dial,
 		OnConnect: setName,

@@ -78,7 +78,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 		nodes: make(map[string]*node),
 		large: largeSets{texts: capped.New[likes.UserID](maxLargeSets, func(text string) int { return len(text) })},
 	}
-	options := c.options(d)
+	options := clusterOptions(c, d)
 	if c.SentinelMaster != "" {
 		s.standalone.Store(true)
 		s.sentinels = newSentinels(c, options)

@@ -20,13 +20,17 @@ const keep = 24 * time.Hour
 
 // Sketches accesses the sketches in one region's Redis.
 type Sketches struct {
-	client  driver.UniversalClient
+	client  any // with the driver's type here, every importer would compile its generic code again
 	regions []string
 }
 
 // New returns the sketches of these regions.
 func New(client driver.UniversalClient, regions []string) *Sketches {
 	return &Sketches{client, regions}
+}
+
+func clientOf(s *Sketches) driver.UniversalClient {
+	return s.client.(driver.UniversalClient) //nolint:forcetypeassert // New has stored it
 }
 
 // name returns the Redis key of a sketch. Its hash tag puts all sketches of a counter in one cluster slot, so that
@@ -46,7 +50,7 @@ func (s *Sketches) Add(ctx context.Context, k store.Key, region int, users []lik
 	for i, u := range users {
 		members[i] = int64(u)
 	}
-	_, err := s.client.Pipelined(ctx, func(p driver.Pipeliner) error {
+	_, err := clientOf(s).Pipelined(ctx, func(p driver.Pipeliner) error {
 		p.PFAdd(ctx, key, members...)
 		p.Expire(ctx, key, keep)
 		return nil
@@ -57,7 +61,7 @@ func (s *Sketches) Add(ctx context.Context, k store.Key, region int, users []lik
 // Seeded reports whether a counter's sketches include the users who liked the item before it became hot. It returns
 // true only if SetSeeded was called with the same generation.
 func (s *Sketches) Seeded(ctx context.Context, k store.Key, generation int64) (bool, error) {
-	has, err := s.client.Get(ctx, name(k, seeded)).Int64()
+	has, err := clientOf(s).Get(ctx, name(k, seeded)).Int64()
 	if errors.Is(err, driver.Nil) {
 		return false, nil
 	}
@@ -67,7 +71,7 @@ func (s *Sketches) Seeded(ctx context.Context, k store.Key, generation int64) (b
 // SetSeeded records that a counter's sketches include the users who liked the item before it became hot. It also renews
 // the TTL of the sketches.
 func (s *Sketches) SetSeeded(ctx context.Context, k store.Key, generation int64) error {
-	_, err := s.client.Pipelined(ctx, func(p driver.Pipeliner) error {
+	_, err := clientOf(s).Pipelined(ctx, func(p driver.Pipeliner) error {
 		p.Set(ctx, name(k, seeded), generation, keep)
 		for _, r := range s.regions {
 			p.Expire(ctx, name(k, r), keep)
@@ -82,10 +86,10 @@ func (s *Sketches) Estimate(ctx context.Context, k store.Key) (byRegion map[stri
 	byRegion, keys := map[string]int64{}, make([]string, len(s.regions))
 	for i, r := range s.regions {
 		keys[i] = name(k, r)
-		if byRegion[r], err = s.client.PFCount(ctx, keys[i]).Result(); err != nil {
+		if byRegion[r], err = clientOf(s).PFCount(ctx, keys[i]).Result(); err != nil {
 			return nil, 0, err
 		}
 	}
-	merged, err = s.client.PFCount(ctx, keys...).Result()
+	merged, err = clientOf(s).PFCount(ctx, keys...).Result()
 	return byRegion, merged, err
 }
