@@ -91,6 +91,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("%d users and %d items, want 1 or more", c.Population.Users, c.Population.Items)
 	case c.Product && c.Population.Users > maxSignedIn:
 		return fmt.Errorf("%d users, want at most %d in the product set-up, where each has a token", c.Population.Users, maxSignedIn)
+	case c.Mix.AddsItems() && !c.Product:
+		return fmt.Errorf("the workload %s adds items with owners; add --product", c.Mix.Name)
 	case c.Preload < 0:
 		return fmt.Errorf("a preload of %d edges, want 0 or more", c.Preload)
 	case c.Preload > c.Population.Users*c.Population.Items:
@@ -108,6 +110,7 @@ func (c *Config) Load() load.Config {
 		address = net.JoinHostPort(c.URL.Hostname(), "80")
 	}
 	target := workload.Target{Host: c.URL.Host, Token: c.Token, ItemType: c.ItemType, Naming: c.Naming(), UserTokens: c.UserTokens}
+	target.Arrivals = &workload.Arrivals{After: time.Now().UnixMilli() * 100} // so that no run adds the items of an earlier one
 	return load.Config{
 		Network: "tcp", Address: address, Connections: c.Connections, Rate: c.Rate, Poisson: c.Poisson, Burst: c.Mix.Burst,
 		Warmup: c.Warmup, Duration: c.Duration, Timeout: c.Timeout, Seed: c.Seed, Kinds: workload.Kinds, Tick: c.Tick,

@@ -101,6 +101,9 @@ func FromRuns(runs []result.Run) (*Measured, error) {
 		if !r.Valid() && (!r.Limited || len(r.Invalid) > 1) {
 			continue
 		}
+		if _, mixed := r.Kind(workload.KindName(workload.Item)); mixed {
+			continue // its average is the cost of neither a feed nor a like
+		}
 		cpu, tier, err := watched(r)
 		if err != nil {
 			return nil, err
@@ -110,7 +113,7 @@ func FromRuns(runs []result.Run) (*Measured, error) {
 		}
 		m.tier = tier
 		for _, k := range r.Kinds {
-			// A run records only the average CPU time of all its requests. In a mixed workload nearly all requests
+			// A run records only the average CPU time of all its requests. In the default workload nearly all requests
 			// are reads, so that average can serve as the cost of a read, but not of a write.
 			if n := slices.Index(kinds[:], k.Name); n >= 0 && (n > 0 || len(r.Kinds) == 1) && r.Achieved > fastest[n] {
 				m.cpu[n], fastest[n] = cpu, r.Achieved

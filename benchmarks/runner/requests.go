@@ -49,9 +49,14 @@ func Get(addr, path, want string) func(int) Script {
 	}
 }
 
-// Post appends a request with a JSON body. Each of the headers begins with CRLF.
+// Post is [Request] with the method POST.
 func Post(b []byte, host, path, headers string, body []byte) []byte {
-	b = append(append(append(append(b, "POST "...), path...), " HTTP/1.1\r\nHost: "...), host...)
+	return Request(b, http.MethodPost, host, path, headers, body)
+}
+
+// Request appends a request with a JSON body. Each of the headers begins with CRLF.
+func Request(b []byte, method, host, path, headers string, body []byte) []byte {
+	b = append(append(append(append(append(b, method...), ' '), path...), " HTTP/1.1\r\nHost: "...), host...)
 	b = append(append(b, headers...), "\r\nContent-Type: application/json\r\nContent-Length: "...)
 	b = strconv.AppendInt(b, int64(len(body)), 10)
 	return append(append(b, "\r\n\r\n"...), body...)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -32,11 +33,17 @@ type audience struct {
 	address string
 	// serviceToken is empty for a yardstick.
 	serviceToken string
-	newItems     atomic.Int64
+	arrivals     *workload.Arrivals
+	// liked is the number of acknowledged likes.
+	liked atomic.Int64
 
 	mu sync.Mutex
 	// sent holds every reaction sent. The value is true if it was acknowledged, and false if its outcome is unknown.
 	sent map[reaction]bool
+}
+
+func newAudience(d *dataset) audience {
+	return audience{dataset: d, arrivals: &workload.Arrivals{After: d.Items}}
 }
 
 func newRand() *rand.Rand { return rand.New(rand.NewPCG(rand.Uint64(), 0)) }
@@ -89,7 +96,9 @@ func (a *audience) warmCaches(ctx context.Context) error {
 }
 
 // likeScript returns a script in which random users like items that are visible to them.
-func (a *audience) likeScript(int) runner.Script {
+func (a *audience) likeScript(int) runner.Script { return a.likerOf(a.drawItem) }
+
+func (a *audience) likerOf(draw func(*rand.Rand) int64) runner.Script {
 	pick, r := newRand(), reaction{}
 	note := func(acknowledged bool) {
 		a.mu.Lock()
@@ -100,14 +109,17 @@ func (a *audience) likeScript(int) runner.Script {
 	return runner.Script{
 		Next: func(b []byte) ([]byte, int64) {
 			for r.item = 0; r.item == 0 || !a.sees(r.user, r.item); {
-				r = reaction{user: 1 + pick.Int64N(a.active), item: a.drawItem(pick)}
+				r = reaction{user: 1 + pick.Int64N(a.active), item: draw(pick)}
 			}
 			note(false)
 			body = a.appendItem(body[:0], r.item, "")
 			return runner.Post(b, a.address, "/v1/like", "\r\nAuthorization: Bearer "+a.userTokens[r.user], body), 1
 		},
 		Good: func(status int, _ []byte) bool {
-			note(status == http.StatusOK)
+			if status == http.StatusOK {
+				note(true)
+				a.liked.Add(1)
+			}
 			return status == http.StatusOK
 		},
 	}
@@ -119,8 +131,33 @@ func (a *audience) appendItem(b []byte, item int64, more string) []byte {
 	return append(append(append(b, '"'), more...), '}')
 }
 
-// newItem returns an unused item id, outside the range that the benchmark's pages and feeds read.
-func (a *audience) newItem() int64 { return 2*a.Items + a.newItems.Add(1) }
+// author returns a script that adds items.
+func (a *audience) author() runner.Script {
+	var item int64
+	return runner.Script{
+		Next: func(b []byte) ([]byte, int64) {
+			item = a.arrivals.Next()
+			body := a.appendItem(nil, item, fmt.Sprintf(`,"owner_id":%q,"visibility":%q`, a.User(a.Owner(item)), a.level(item)))
+			token := cmp.Or(a.serviceToken, a.userTokens[1])
+			return runner.Request(b, http.MethodPut, a.address, "/v1/items", "\r\nAuthorization: Bearer "+token, body), 1
+		},
+		Good: func(status int, _ []byte) bool {
+			if status == http.StatusOK {
+				a.arrivals.Add(item)
+			}
+			return status == http.StatusOK
+		},
+	}
+}
+
+// oneOf returns a script that lets another one send each request.
+func oneOf(choose func() runner.Script) runner.Script {
+	var chosen runner.Script
+	return runner.Script{
+		Next: func(b []byte) ([]byte, int64) { chosen = choose(); return chosen.Next(b) },
+		Good: func(status int, body []byte) bool { return chosen.Good(status, body) },
+	}
+}
 
 // readLoad returns a closed loop of pages or feeds.
 func (a *audience) readLoad(load runner.Traffic, d time.Duration) runner.Load {
@@ -128,23 +165,28 @@ func (a *audience) readLoad(load runner.Traffic, d time.Duration) runner.Load {
 }
 
 func (a *audience) readScript(load runner.Traffic) runner.Script {
-	pick, liker, good := newRand(), a.likeScript(0), goodRead
-	items := make([]int64, 0, map[runner.Traffic]int{page: pageSize, feed: workload.FeedSize}[load])
-	return runner.Script{Good: func(status int, body []byte) bool { return good(status, body) }, Next: func(b []byte) ([]byte, int64) {
-		user := 1 + pick.Int64N(a.active)
-		switch good = goodRead; {
+	pick, reader, liker, author := newRand(), a.readerOf(load, a.drawItem), a.likeScript(0), a.author()
+	return oneOf(func() runner.Script {
+		switch {
 		case pick.IntN(likeEvery) == 0:
-			good = liker.Good
-			return liker.Next(b)
+			return liker
 		case a.setup == product && pick.IntN(itemEvery) == 0:
-			body := fmt.Appendf(nil, `{"ops":[%s]}`, a.appendItem(nil, a.newItem(), `,"owner_id":"`+a.User(user)+`"`))
-			return runner.Post(b, a.address, "/v1/items:batch", "\r\nAuthorization: Bearer "+a.serviceToken, body), 1
+			return author
+		default:
+			return reader
 		}
+	})
+}
+
+// readerOf returns a script in which random users read pages or feeds.
+func (a *audience) readerOf(load runner.Traffic, draw func(*rand.Rand) int64) runner.Script {
+	pick, items := newRand(), make([]int64, 0, map[runner.Traffic]int{page: pageSize, feed: workload.FeedSize}[load])
+	return runner.Script{Good: goodRead, Next: func(b []byte) ([]byte, int64) {
 		for items = items[:0]; len(items) < cap(items); {
-			if item := a.drawItem(pick); !slices.Contains(items, item) {
+			if item := draw(pick); !slices.Contains(items, item) {
 				items = append(items, item)
 			}
 		}
-		return a.appendRead(b, load, user, items), 1
+		return a.appendRead(b, load, 1+pick.Int64N(a.active), items), 1
 	}}
 }

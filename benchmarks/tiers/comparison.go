@@ -51,12 +51,19 @@ func (l *lab) comparisons() (parts []part) {
 		c, d := &comparison{lab: l}, l.dataset(name)
 		all := append(make([]*contender, 0, 2+len(siteTiers)), c.yardstick(inMemory, d), c.yardstick(ownSQL, d))
 		for _, tier := range siteTiers {
-			all = append(all, c.tier(tier, d))
+			if all = append(all, c.tier(tier, d, "")); l.before != "" {
+				all = append(all, c.tier(tier, d, l.before))
+			}
 		}
 		add := func(load runner.Traffic, rounds int, about string) {
 			parts = append(parts, c.part(all, load, part{name: compared(name, string(load)), rounds: rounds, about: about}))
 		}
 		const requests = "Closed loop; rates in requests. The CPU time of a yardstick's server is listed under likectl."
+		if name == large {
+			for _, load := range dayLoads {
+				add(load, someRounds, requests)
+			}
+		}
 		add(feed, someRounds, requests)
 		add(like, someRounds, requests)
 		if name == large {
@@ -85,30 +92,43 @@ func (c *comparison) part(all []*contender, load runner.Traffic, p part) part {
 }
 
 func (c *comparison) yardstick(kind string, d *dataset) *contender {
-	y := &yardstick{lab: c.lab, kind: kind, audience: audience{dataset: d}}
+	y := &yardstick{lab: c.lab, kind: kind, audience: newAudience(d)}
 	cases := map[runner.Traffic]measure{feed: y.feeds, like: y.likes}
+	for _, load := range dayLoads {
+		cases[load] = y.day(load)
+	}
 	if kind == ownSQL {
 		cases[itemImport], cases[emptyRedis], cases[newInstance] = recorded(&y.imported), y.feeds, y.feeds
 	}
 	return &contender{comparison: c, name: compared(d.setup, kind), users: &y.audience, up: y.up, down: y.down, cases: cases}
 }
 
-func (c *comparison) tier(tier int, d *dataset) *contender {
-	s := c.site(tier, d)
-	s.coldJava = true
+// tier returns a tier's contender. If program is set, it runs that binary instead of the lab's.
+func (c *comparison) tier(tier int, d *dataset, program string) *contender {
+	s, name := c.site(tier, d), tierName(tier)
+	if s.coldJava, s.program = true, program; program != "" {
+		s.name, name = s.name+"before", name+" before"
+	}
 	up := func(ctx context.Context) error {
 		s.config = "" // with -repeat, the binary may have a newer schema
 		return s.Enter(ctx)
 	}
-	return &contender{comparison: c, name: compared(d.setup, tierName(tier)), users: &s.audience, up: up, down: s.end, cases: map[runner.Traffic]measure{
-		feed: s.reads(feed), itemImport: recorded(&s.imported), footprint: s.footprint, emptyRedis: s.afterFlush, newInstance: s.afterRestart,
-		like: func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+	writing := func(run measure) measure {
+		return func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 			if err := s.warmJava(ctx, tier); err != nil {
 				return runner.Sample{}, err
 			}
-			return s.likeClosedLoop(ctx, d)
-		},
-	}}
+			return run(ctx, d)
+		}
+	}
+	cases := map[runner.Traffic]measure{
+		feed: s.reads(feed), like: writing(s.likeClosedLoop),
+		itemImport: recorded(&s.imported), footprint: s.footprint, emptyRedis: s.afterFlush, newInstance: s.afterRestart,
+	}
+	for _, load := range dayLoads {
+		cases[load] = writing(s.day(load))
+	}
+	return &contender{comparison: c, name: compared(d.setup, name), users: &s.audience, up: up, down: s.end, cases: cases}
 }
 
 // recorded reports a measurement that was taken while the dataset was loaded.
@@ -145,7 +165,7 @@ func (c *comparison) finish(ctx context.Context) (err error) {
 	return errors.Join(err, c.Leave(ctx))
 }
 
-// addRatios gives each sample its rate and CPU time over those of the SQL service in the same round.
+// addRatios gives each sample its rate, CPU time and median latency over those of the SQL service in the same round.
 func addRatios(cases []*runner.Case) {
 	at := slices.IndexFunc(cases, func(c *runner.Case) bool { return strings.HasSuffix(c.System, ownSQL) })
 	if at < 0 {
@@ -156,6 +176,9 @@ func addRatios(cases []*runner.Case) {
 			if i := slices.IndexFunc(c.Samples, func(s runner.Sample) bool { return s.Round == base.Round }); i >= 0 && servers(base) > 0 {
 				c.Samples[i].Set("rate_over_sql", c.Samples[i].Rate/base.Rate)
 				c.Samples[i].Set("CPU_over_sql", servers(c.Samples[i])/servers(base))
+				if base.Extra[median] > 0 {
+					c.Samples[i].Set("median_over_sql", c.Samples[i].P50/base.P50)
+				}
 			}
 		}
 	}

@@ -67,8 +67,8 @@ func (d *dataset) hasCatalog() bool { return d.setup != bare && d.setup != delet
 
 func (d *dataset) drawItem(r *rand.Rand) int64 {
 	switch {
-	case d.setup == large: // Zipf's law; rand.Zipf cannot take the exponent 1
-		return min(d.Items, int64(math.Exp(r.Float64()*math.Log(float64(d.Items+1)))))
+	case d.setup == large:
+		return workload.Zipf(r, d.Items)
 	case r.IntN(2) == 0:
 		return 1 + r.Int64N(runner.Popular)
 	default:

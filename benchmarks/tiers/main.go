@@ -38,6 +38,7 @@ type options struct {
 	out           string
 	profile       string
 	binary, costs string
+	before        string
 	merge, repeat bool
 	// javaWarmup is roughly how long a new JVM under load needs to finish its JIT compilation.
 	javaWarmup time.Duration
@@ -61,6 +62,7 @@ func main() {
 	flag.Float64Var(&o.scale, "scale", 1, "multiplies the sizes of imports, backlogs and large stores; use 0.05 to see that they work")
 	flag.Float64Var(&o.quota, "quota", 0.1, "`cores` of each database in the part scale-out, 0.1 or more")
 	flag.StringVar(&o.binary, "likectl", "", "measure this `binary` instead of building one")
+	flag.StringVar(&o.before, "before", "", "measure this `binary` too, as \"tier N before\" beside the yardsticks")
 	flag.StringVar(&o.costs, "costs", "", "update the costs of the capacity model in this `file`, benchmarks/capacity/costs.json")
 	flag.BoolVar(&o.merge, "merge", false, "keep the other cases of the report that -out names")
 	flag.BoolVar(&o.repeat, "repeat", false, "keep the stores, and measure again at each SIGUSR1; the binary may be replaced meanwhile")

@@ -70,7 +70,7 @@ func (s *system) profiled(ctx context.Context, load runner.Traffic, d time.Durat
 			if err != nil {
 				return err
 			}
-			return os.WriteFile(fmt.Sprintf("%s/%s-%s-%s-%s.pprof", s.profile, s.name, load, name, time.Now().Format("150405")), profile, 0o644)
+			return os.WriteFile(fmt.Sprintf("%s/%s-%s-%s-%s.pprof", s.profile, s.name, strings.ReplaceAll(string(load), " ", "_"), name, time.Now().Format("150405")), profile, 0o644)
 		})
 	}
 	all.Go(step)

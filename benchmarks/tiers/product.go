@@ -23,7 +23,7 @@ type site struct {
 }
 
 func (l *lab) site(tier int, d *dataset) *site {
-	s := &site{system: l.system(fmt.Sprint(d.setup, tier), tier, nil), audience: audience{dataset: d}}
+	s := &site{system: l.system(fmt.Sprint(d.setup, tier), tier, nil), audience: newAudience(d)}
 	s.more = "counters: {heart: {id: 10, kind: set}, up: {id: 11, kind: set}, down: {id: 12, kind: set}}\n"
 	if d.hasCatalog() {
 		s.more += "ids: {users: text, items: text}\n"

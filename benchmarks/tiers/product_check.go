@@ -30,7 +30,8 @@ func (a *audience) call(ctx context.Context, method, path, token, body string, a
 }
 
 // recount checks the server's responses against the reactions that were sent. It reads the feeds of 100 users, and the
-// counts of the items up to last. After a mismatch it waits and checks once more, because cached counts may be stale.
+// counts of the items up to last and of those that were added. After a mismatch it waits and checks once more, because
+// cached counts may be stale.
 func (a *audience) recount(ctx context.Context, last int64) error {
 	if a.compare(ctx, last) == nil {
 		return nil
@@ -49,16 +50,18 @@ type bounds struct{ least, most [len(reactions)]int32 }
 const alwaysChecked, emptyEvery = 30_000, 101
 
 func (a *audience) compare(ctx context.Context, last int64) error {
-	want, own, step := make([]bounds, 1+a.Items), map[int64][]int64{}, max(1, a.active/100)
+	want, own, step := map[int64]bounds{}, map[int64][]int64{}, max(1, a.active/100)
 	for r, acknowledged := range a.sent {
 		if r.user%step == 0 && len(own[r.user]) < 10 {
 			own[r.user] = append(own[r.user], r.item)
 		}
-		if want[r.item].most[r.counter]++; acknowledged {
-			want[r.item].least[r.counter]++
+		b := want[r.item]
+		if b.most[r.counter]++; acknowledged {
+			b.least[r.counter]++
 		}
+		want[r.item] = b
 	}
-	var all []int64
+	all := slices.Clone(a.arrivals.All())
 	for item := int64(1); item <= min(last, a.Items); item++ {
 		if item <= alwaysChecked || item%emptyEvery == 0 || want[item] != (bounds{}) {
 			all = append(all, item)
@@ -79,7 +82,7 @@ func (a *audience) compare(ctx context.Context, last int64) error {
 }
 
 // compareFeed checks one response. User 0 is the service, who sees every item.
-func (a *audience) compareFeed(ctx context.Context, user int64, items []int64, want []bounds) error {
+func (a *audience) compareFeed(ctx context.Context, user int64, items []int64, want map[int64]bounds) error {
 	token := a.serviceToken
 	if user > 0 || token == "" {
 		user = max(user, 1)

@@ -63,7 +63,7 @@ func (s *site) likesAt(ctx context.Context, rate float64, d time.Duration) (got 
 // lagOfOneLike measures how long one like takes to be counted. It polls the item's list of likers instead of its
 // count. That list is never cached, and the user appears in it only once the like is counted.
 func (s *site) lagOfOneLike(ctx context.Context) (time.Duration, error) {
-	item := s.newItem()
+	item := s.arrivals.Next()
 	if err := s.call(ctx, http.MethodPost, "/v1/like", s.userTokens[2], string(s.appendItem(nil, item, "")), nil); err != nil {
 		return 0, err
 	}

@@ -33,6 +33,8 @@ type system struct {
 	config string
 	// These fields hold extra YAML for the top level and the limits section of the configuration.
 	more, limits string
+	// program, if set, is the binary that runs instead of the lab's.
+	program string
 	// coldJava skips the warm-up of Kafka and Cassandra at the start.
 	coldJava bool
 	// network, if set, stands between likectl and its backends.
@@ -265,11 +267,13 @@ func (s *system) configure(ctx context.Context, tier int, topic string) (path st
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		return "", err
 	}
-	if _, err := s.Command(ctx, nil, "schema", "up", "-c", path, "--data", s.Data); err != nil {
+	if _, err := s.likectl().Command(ctx, nil, "schema", "up", "-c", path, "--data", s.Data); err != nil {
 		return "", err
 	}
 	return path, nil
 }
+
+func (s *system) likectl() *process.Lab { return &process.Lab{Likectl: cmp.Or(s.program, s.Likectl)} }
 
 // serve starts `likectl serve` on a data folder of its own.
 func (s *system) serve(ctx context.Context, name, roles string) (*instance, error) {
@@ -281,7 +285,7 @@ func (s *system) serve(ctx context.Context, name, roles string) (*instance, erro
 	if err != nil {
 		return nil, err
 	}
-	p, err := process.Start(ctx, dir, []string{"LIKECTL_STOP_DELAY=0s"}, s.Likectl, func(listen string) []string {
+	p, err := process.Start(ctx, dir, []string{"LIKECTL_STOP_DELAY=0s"}, s.likectl().Likectl, func(listen string) []string {
 		if name == aggregator { // an aggregator listens only on its admin address
 			listen, admin = admin, listen
 		}
@@ -320,5 +324,5 @@ func (s *system) stop(p **instance) error {
 
 // admin runs a command through the API's admin listener.
 func (s *system) admin(ctx context.Context, args ...string) (string, error) {
-	return s.Command(ctx, nil, append(args, "--admin", s.api.admin, "--data", s.Data)...)
+	return s.likectl().Command(ctx, nil, append(args, "--admin", s.api.admin, "--data", s.Data)...)
 }

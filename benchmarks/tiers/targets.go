@@ -32,6 +32,9 @@ func (v *verdicts) of(system string, load runner.Traffic) *runner.Case {
 // judge compares the measurements with their goals.
 func judge(cases []*runner.Case, o options) []runner.Target {
 	v := &verdicts{runner.Judge{Cases: cases}}
+	for _, tier := range siteTiers {
+		v.day(tier)
+	}
 	for _, dataset := range comparedDatasets {
 		for _, tier := range siteTiers {
 			v.comparison(dataset, tier)
@@ -55,6 +58,20 @@ func judge(cases []*runner.Case, o options) []runner.Target {
 		v.Ratio(atMost("size", "P99 of a page", 1.3), v.of(many, page), v.of(few, page), runner.P99)
 	}
 	return v.Targets
+}
+
+func (v *verdicts) day(tier int) {
+	over := func(t runner.Target, base string, load runner.Traffic, of runner.Measure) {
+		v.Ratio(t, v.of(compared(large, tierName(tier)), load), v.of(compared(large, base), load), of)
+	}
+	over(atLeast("mixed", "rate over the SQL service", []float64{1.6, 2.1, 2.1, 1.2}[tier-1]), ownSQL, mixed, runner.Rate)
+	if tier == 2 || tier == 3 {
+		over(atLeast("mixed", "rate over tier 1", 1.3), tierName(1), mixed, runner.Rate)
+		over(atMost("mixed", "Postgres CPU over the SQL service", 0.33), ownSQL, mixed, runner.CPU(database))
+	}
+	const latency = "median latency over the SQL service"
+	over(atMost("quiet", latency, []float64{1.3, 1.3, 1.3, 1.8}[tier-1]), ownSQL, quietMixed, runner.Extra(median))
+	over(atMost("quiet", latency, []float64{1.5, 2.1, 2.8, 4}[tier-1]), ownSQL, quietLike, runner.Extra(median))
 }
 
 func (v *verdicts) comparison(dataset string, tier int) {

@@ -3,6 +3,7 @@ package main
 import (
 	"io"
 	"maps"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -40,7 +41,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 	}
 	require.Len(t, replace(nil, r.Cases, (*runner.Case).Name), len(r.Cases), "the report finds a case by its name")
 	r.Cases[0].Missing = []string{"round 1: no server"}
-	for _, p := range parts[:23] {
+	for _, p := range parts[:26] {
 		for _, c := range p.cases {
 			c.Samples = []runner.Sample{{Rate: 1000, CPU: map[string]float64{api: 10, database: 20}}}
 		}
@@ -51,7 +52,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 		lines[target.ID]++
 	}
 	require.Equal(t, map[string]int{
-		"deleted": 12, "product": 12, "feed": 15, "like": 9, "cold": 9, "half load": 4, "memory": 7, "distance": 2,
+		"mixed": 8, "quiet": 8, "deleted": 12, "product": 12, "feed": 15, "like": 9, "cold": 9, "half load": 4, "memory": 7, "distance": 2,
 		"batches": 1, "pages": 4, "has_liked": 8, "cache": 2, "edge store": 1, "scale-out": 2, "import": 7, "latency": 10, "size": 6,
 	}, lines)
 	text := r.markdown(o)
@@ -99,6 +100,29 @@ func TestAProductIsImportedServedAndRecounted(t *testing.T) {
 	require.NoError(t, s.check(t.Context()))
 	s.sent[reaction{user: s.Users + 1, item: s.Items}] = true
 	require.ErrorIs(t, s.Leave(t.Context()), runner.ErrWrong)
+}
+
+func TestMixedHasItsProportionsAndPrefersNewItems(t *testing.T) {
+	o := testOptions("")
+	o.scale = 0.01
+	a := newAudience(o.dataset(large))
+	a.userTokens, a.sent = make([]string, 1+a.active), map[reaction]bool{}
+	script, methods := a.mixedScript(0), map[string]int{}
+	for range 30_100 {
+		request, _ := script.Next(nil)
+		methods[string(request[:3])]++
+		require.True(t, script.Good(http.StatusOK, nil))
+	}
+	require.InDelta(t, 5000, methods["POS"], 500)
+	require.InDelta(t, 100, methods["PUT"], 70)
+	require.Len(t, a.arrivals.All(), methods["PUT"])
+	onNew := 0
+	for r := range a.sent {
+		if r.item > a.Items {
+			onNew++
+		}
+	}
+	require.Greater(t, onNew, len(a.sent)/4, "a hundredth of the items")
 }
 
 func TestDatasetsHaveTheirShapes(t *testing.T) {

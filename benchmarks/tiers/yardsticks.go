@@ -75,7 +75,7 @@ func (y *yardstick) up(ctx context.Context) error {
 // load returns where the server finds the dataset.
 func (y *yardstick) load(ctx context.Context) (source string, err error) {
 	if y.pids = map[string]int{}; y.kind == inMemory {
-		y.sent = maps.Clone(y.first)
+		y.sent, y.arrivals = maps.Clone(y.first), newAudience(y.dataset).arrivals
 		return y.folder, nil
 	}
 	pg, err := use(ctx, y.lab, y.setup+y.kind, baseline.OpenPostgres)

@@ -12,11 +12,13 @@ type picker struct {
 	of    Population
 	hot   int64 // number of popular items, which have the lowest ids
 	every int64 // an unpopular item gets likes only if its number is a multiple of this
+	// arrivals is used if the mix adds items.
+	arrivals *Arrivals
 }
 
-func newPicker(mix Mix, of Population, r *rand.Rand) picker {
+func newPicker(mix Mix, of Population, arrivals *Arrivals, r *rand.Rand) picker {
 	return picker{
-		r: r, mix: mix, of: of,
+		r: r, mix: mix, of: of, arrivals: arrivals,
 		hot:   max(1, int64(float64(of.Items)*mix.HotItems)),
 		every: max(1, int64(1/mix.Liked)),
 	}
@@ -26,6 +28,9 @@ func (p *picker) user() int64 { return 1 + p.r.Int64N(p.of.Users) }
 
 // item draws an item to be read.
 func (p *picker) item() int64 {
+	if p.mix.AddsItems() {
+		return p.arrivals.Ranked(Zipf(p.r, p.of.Items))
+	}
 	if p.mix.Hot > 0 && (p.hot >= p.of.Items || p.r.Float64() < p.mix.Hot) {
 		return 1 + p.r.Int64N(p.hot)
 	}
@@ -39,7 +44,7 @@ func (p *picker) item() int64 {
 // others.
 func (p *picker) liked() int64 {
 	item := p.item()
-	if p.mix.Hot > 0 && item <= p.hot {
+	if p.mix.AddsItems() || p.mix.Hot > 0 && item <= p.hot {
 		return item
 	}
 	return max(1, item-item%p.every)

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"bytes"
+	"fmt"
 	"math/rand/v2"
 	"strconv"
 
@@ -17,6 +18,8 @@ type Target struct {
 	// UserTokens holds each user's token, indexed by user number; index 0 is unused. If it is nil, all requests use the
 	// service token.
 	UserTokens []string
+	// Arrivals must be set for a workload that adds items.
+	Arrivals *Arrivals
 }
 
 // source makes the requests of one connection.
@@ -29,15 +32,16 @@ type source struct {
 	body   []byte
 	user   int64 // the user who sends the current request, or 0 if it uses the service token
 	liked  bool  // whether the write in flight is a like rather than an unlike
+	added  int64 // the new item in flight
 }
 
 var _ load.Source = (*source)(nil)
 
 // NewSource returns the request generator for one connection. The same seed and connection number always produce the
-// same requests.
+// same requests, unless the workload adds items.
 func NewSource(t Target, mix Mix, of Population, seed uint64, connection int) load.Source {
 	s := &source{target: t, mix: mix}
-	s.pick = newPicker(mix, of, rand.New(rand.NewPCG(seed, uint64(connection)+1))) //nolint:gosec // must be reproducible
+	s.pick = newPicker(mix, of, t.Arrivals, rand.New(rand.NewPCG(seed, uint64(connection)+1))) //nolint:gosec // must be reproducible
 	for _, w := range mix.Weights {
 		s.total += w
 	}
@@ -60,6 +64,10 @@ func (s *source) Next(b []byte) ([]byte, load.Kind) {
 	case Batch:
 		s.user = 0
 		return s.batch(b), kind
+	case Item:
+		s.user, s.added = 0, s.target.Arrivals.Next()
+		s.body = fmt.Appendf(s.item(s.body[:0], s.added), `,"owner_id":%q,"visibility":%q}`, s.target.User(s.pick.of.Owner(s.added)), Level(s.added))
+		return s.head(append(b, "PUT /v1/items"...), s.body), kind
 	case Count:
 		b = append(b, "GET /v1/count?item_type="...)
 		b = append(append(b, s.target.ItemType...), "&item_id="...)
@@ -204,9 +212,10 @@ func (s *source) Answered(k load.Kind, status int, body []byte) string {
 		return "entry"
 	case k == Write && !bytes.Contains(body, userLiked[number(s.liked)]):
 		return "answer"
-	default:
-		return ""
+	case k == Item:
+		s.target.Arrivals.Add(s.added)
 	}
+	return ""
 }
 
 func number(b bool) int {

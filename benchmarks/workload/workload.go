@@ -20,6 +20,7 @@ const (
 	Counts                  // a page of counts
 	Has                     // which items of a page the user likes
 	Feed                    // all counts of a page, with the user's own reactions
+	Item                    // a new item
 	kinds
 )
 
@@ -28,7 +29,7 @@ const Kinds = int(kinds)
 
 // KindName returns a kind's name in results and in --expect.
 func KindName(k load.Kind) string {
-	return [...]string{Write: "write", Batch: "batch", Count: "count", Counts: "counts", Has: "has", Feed: "feed"}[k]
+	return [...]string{Write: "write", Batch: "batch", Count: "count", Counts: "counts", Has: "has", Feed: "feed", Item: "item"}[k]
 }
 
 // KindNames returns the names of all kinds, in order.
@@ -55,6 +56,9 @@ type Mix struct {
 	// Burst multiplies the rate periodically.
 	Burst load.Burst
 }
+
+// AddsItems reports whether items arrive under load. They are then chosen by Zipf's law, the newest first.
+func (m *Mix) AddsItems() bool { return m.Weights[Item] > 0 }
 
 // page is the number of items in a page of reads and in a batch of writes.
 const page = 50
@@ -91,6 +95,9 @@ func mixes() []Mix {
 		with("counts", "counts of pages of 50", only(Counts)),
 		with("has", "has_liked for pages of 50", only(Has)),
 		with("feed", "/v1/reactions for pages of 20, as the like button sends them", only(Feed)),
+		with("mixed", "a like for every 5 feeds, an item for every 50 likes; the newest are popular. Needs --product", func(m *Mix) {
+			m.Weights, m.Unlike, m.Repeat = [kinds]float64{Feed: MixedFeeds, Write: MixedLikes, Item: MixedItems}, 0, 0
+		}),
 	}
 }
 

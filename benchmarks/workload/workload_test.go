@@ -26,8 +26,8 @@ func draw(t *testing.T, name string, n int) tally {
 	mix, err := Named(name)
 	require.NoError(t, err)
 	of := Population{Users: 1000, Items: 100_000}
-	s := NewSource(Target{Host: "h", Token: "t", ItemType: "post"}, mix, of, 7, 3)
-	again := NewSource(Target{Host: "h", Token: "t", ItemType: "post"}, mix, of, 7, 3)
+	s := NewSource(Target{Host: "h", Token: "t", ItemType: "post", Arrivals: &Arrivals{}}, mix, of, 7, 3)
+	again := NewSource(Target{Host: "h", Token: "t", ItemType: "post", Arrivals: &Arrivals{}}, mix, of, 7, 3)
 	got := tally{kinds: map[load.Kind]int{}}
 	seen := map[string]bool{}
 	for range n {
@@ -76,6 +76,20 @@ func TestTheDefaultIsSkewed(t *testing.T) {
 	require.InDelta(t, 10_000, got.hot, 600, "half on a thousandth")
 	require.InDelta(t, 2000, got.unlikes, 300)
 	require.Greater(t, got.repeats, 700)
+}
+
+func TestMixedAddsItemsWhichBecomeTheMostPopular(t *testing.T) {
+	got := draw(t, "mixed", 15_050)
+	require.InDelta(t, 12_500, got.kinds[Feed], 200)
+	require.InDelta(t, 2500, got.kinds[Write], 200)
+	require.InDelta(t, 50, got.kinds[Item], 25)
+
+	a := &Arrivals{After: 100}
+	first, second := a.Next(), a.Next()
+	require.EqualValues(t, 1, a.Ranked(1), "no new item is stored yet")
+	a.Add(first)
+	a.Add(second)
+	require.Equal(t, []int64{102, 101, 1}, []int64{a.Ranked(1), a.Ranked(2), a.Ranked(3)})
 }
 
 func TestWorkloads(t *testing.T) {

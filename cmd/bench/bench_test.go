@@ -235,7 +235,7 @@ func TestARunFollowsItsFileAndLeavesOtherLikesAlone(t *testing.T) {
 		before, err := admin.LikedBy(t.Context(), likes.Likes, own.User, likes.Item{}, 10)
 		require.NoError(t, err)
 
-		for _, more := range []string{"toggles --users 1", "write --product --users 40", "feed --product --users 40"} {
+		for _, more := range []string{"toggles --users 1", "write --product --users 40", "feed --product --users 40", "mixed --product --users 40"} {
 			cmd, said := NewCmd(), new(bytes.Buffer)
 			cmd.SetArgs(append([]string{"run", "-c", file}, strings.Fields("--rate 0 --duration 300ms --warmup 0s --connections 1 --items 50 --preload 50 --workload "+more)...))
 			cmd.SetOut(io.Discard)

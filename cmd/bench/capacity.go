@@ -13,6 +13,7 @@ import (
 
 	"likectl/benchmarks/bench"
 	"likectl/benchmarks/result"
+	"likectl/benchmarks/workload"
 	"likectl/cmd/cli"
 )
 
@@ -110,7 +111,7 @@ func (o *CapacityOptions) limits() ([]expectation, error) {
 	texts := o.Expect
 	if len(texts) == 0 {
 		for k, w := range o.Bench.Mix.Weights {
-			if w > 0 {
+			if w > 0 && k != int(workload.Item) { // a short step may add no item
 				texts = append(texts, defaultLimit(k))
 			}
 		}

@@ -65,7 +65,7 @@ and follows. Each request then carries its user's token, so raise the server's l
 
 Workloads:
 ` + workload.Describe(),
-		Example: `  likectl bench run --product --workload feed --users 20000 --items 30000 --preload 60000
+		Example: `  likectl bench run --product --workload mixed --users 20000 --items 30000 --preload 60000
   likectl bench run --workload write --rate 5000 --duration 30s
   likectl bench run --preload 1000000 --rate 2000 --expect 'write.p99<=50ms' --expect 'counts.p99<=20ms'
   likectl bench run --workload hot --rate 0 --connections 256 --out hot.json`,

@@ -1,4 +1,4 @@
-// Command yardstick answers GET /v1/reactions and POST /v1/like without likectl, for comparison.
+// Command yardstick answers GET /v1/reactions, POST /v1/like and PUT /v1/items without likectl, for comparison.
 //
 //	yardstick sql    ADDRESS SECRET_FILE DSN      a team's own service: net/http, a JWT and one statement per request
 //	yardstick memory ADDRESS SECRET_FILE FOLDER   the upper limit: it reads the folder's CSV files and stores nothing
@@ -19,6 +19,12 @@ var counters = [...]string{"likes", "heart", "up", "down"}
 
 type likeRequest struct {
 	Item string `json:"item_id"`
+}
+
+type itemRequest struct {
+	Item       string `json:"item_id"`
+	Owner      string `json:"owner_id"`
+	Visibility string `json:"visibility"`
 }
 
 type likeResponse struct {

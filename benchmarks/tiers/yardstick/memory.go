@@ -47,9 +47,7 @@ type memoryService struct {
 func serveMemory(ctx context.Context, address string, key signingKey, folder string) error {
 	s := &memoryService{key: key, items: map[uuid]item{}, users: map[string]*user{}, sessions: map[string]*user{}}
 	err := errors.Join(
-		readRows(folder, "items.csv", func(row []string) {
-			s.items[uuidOf(row[0])] = item{number: int32(len(s.items)), owner: s.user(row[1]).number, private: row[2] != "public"}
-		}),
+		readRows(folder, "items.csv", func(row []string) { s.add(itemRequest{row[0], row[1], row[2]}) }),
 		readRows(folder, "blocks.csv", func(row []string) {
 			for i, id := range row {
 				s.user(id).blocks = append(s.user(id).blocks, s.user(row[1-i]).number)
@@ -84,6 +82,10 @@ func (s *memoryService) user(id string) *user {
 	return u
 }
 
+func (s *memoryService) add(r itemRequest) {
+	s.items[uuidOf(r.Item)] = item{number: int32(len(s.items)), owner: s.user(r.Owner).number, private: r.Visibility != "public"}
+}
+
 func (s *memoryService) react(u *user, id uuid, counter int) (count int32) {
 	it := s.items[id]
 	if before := u.reactions[it.number]; before&(1<<counter) == 0 {
@@ -116,11 +118,24 @@ func (s *memoryService) handle(c *fasthttp.RequestCtx) {
 	}
 	if c.IsGet() {
 		c.Response.SwapBody(s.appendFeed(c.Response.SwapBody(nil)[:0], u, c.QueryArgs().Peek("item_ids")))
+	} else if c.IsPut() {
+		s.putItem(c)
 	} else if count, ok := s.like(u, c.PostBody()); ok {
 		_ = json.NewEncoder(c).Encode(likeResponse{"liked", count}) // it writes to a buffer
 	} else {
 		c.NotFound()
 	}
+}
+
+func (s *memoryService) putItem(c *fasthttp.RequestCtx) {
+	var request itemRequest
+	if json.Unmarshal(c.PostBody(), &request) != nil {
+		c.SetStatusCode(fasthttp.StatusBadRequest)
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.add(request)
 }
 
 func (s *memoryService) like(u *user, body []byte) (count int32, ok bool) {

@@ -25,6 +25,10 @@ with item as (select item_id, likes` + visibleSQL + ` and item_id = $2),
 first as (insert into reactions (user_id, item_id, counter) select $1, item_id, 'likes' from item on conflict do nothing returning 1),
 raised as (update items set likes = likes + 1 where item_id = $2 and exists (table first) returning likes)
 select greatest(likes, (table raised)) from item`
+
+	itemSQL = `
+insert into items (item_id, owner_id, visibility) values ($1, $2, $3)
+on conflict (item_id) do update set owner_id = $2, visibility = $3`
 )
 
 type sqlService struct {
@@ -47,6 +51,7 @@ func serveSQL(ctx context.Context, address string, key signingKey, dsn string) e
 	s, routes := sqlService{db, key}, http.NewServeMux()
 	routes.Handle("GET /v1/reactions", s.signedIn(s.feed))
 	routes.Handle("POST /v1/like", s.signedIn(s.like))
+	routes.Handle("PUT /v1/items", s.signedIn(s.putItem))
 	server := &http.Server{Addr: address, Handler: routes}
 	context.AfterFunc(ctx, func() { _ = server.Close() })
 	return server.ListenAndServe()
@@ -112,4 +117,13 @@ func (s sqlService) like(r *http.Request, user string) (any, error) {
 	}
 	response := &likeResponse{Status: "liked"}
 	return response, s.db.QueryRow(r.Context(), likeSQL, user, request.Item).Scan(&response.Count)
+}
+
+func (s sqlService) putItem(r *http.Request, _ string) (any, error) {
+	var request itemRequest
+	if err := json.NewDecoder(r.Body).Decode(&request); err != nil {
+		return nil, err
+	}
+	_, err := s.db.Exec(r.Context(), itemSQL, request.Item, request.Owner, request.Visibility)
+	return request, err
 }

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"likectl/benchmarks/runner"
+	"likectl/benchmarks/workload"
+)
+
+// The loads that follow a product's day: busy, and nearly idle.
+const (
+	mixed      runner.Traffic = "mixed"
+	quietMixed runner.Traffic = "quiet mixed"
+	quietLike  runner.Traffic = "quiet like"
+)
+
+var dayLoads = []runner.Traffic{mixed, quietMixed, quietLike}
+
+// quietConnections is so few that each request bears the fixed costs of a batch alone.
+const quietConnections = 2
+
+// dayLoad returns the closed loop of mixed, quietMixed or quietLike.
+func (a *audience) dayLoad(load runner.Traffic, d time.Duration) runner.Load {
+	l := runner.Load{Connections: quietConnections, Duration: d, Script: a.mixedScript}
+	switch load {
+	case mixed:
+		l.Connections = batches
+	case quietLike:
+		l.Script = a.likeScript
+	}
+	return l
+}
+
+// mixedScript sends feeds, likes and new items. The newer an item is, the more popular.
+func (a *audience) mixedScript(int) runner.Script {
+	draw := func(r *rand.Rand) int64 { return a.arrivals.Ranked(a.drawItem(r)) }
+	pick, reader, liker, author := newRand(), a.readerOf(feed, draw), a.likerOf(draw), a.author()
+	return oneOf(func() runner.Script {
+		switch n := pick.IntN(workload.MixedFeeds + workload.MixedLikes + workload.MixedItems); {
+		case n < workload.MixedFeeds:
+			return reader
+		case n < workload.MixedFeeds+workload.MixedLikes:
+			return liker
+		default:
+			return author
+		}
+	})
+}
+
+// day measures a load of [audience.dayLoad], until its likes are counted.
+func (s *site) day(load runner.Traffic) measure {
+	return func(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
+		run := func(d time.Duration) (err error) {
+			l, before := s.dayLoad(load, d), s.liked.Load()
+			if s.unchecked = true; s.aggregator != nil {
+				l.Drain = func(ctx context.Context, _ int64) error {
+					s.aggregator.due += s.liked.Load() - before
+					return s.drain(ctx)
+				}
+			}
+			got, err = s.read(ctx, l)
+			got.Set(median, got.P50)
+			return err
+		}
+		if err = s.warm(ctx); err == nil {
+			err = run(warmup)
+		}
+		if err == nil {
+			err = s.profiled(ctx, load, d, func() error { return run(d) })
+		}
+		return got, err
+	}
+}
+
+func (y *yardstick) day(load runner.Traffic) measure {
+	return func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+		got, err := y.drive(ctx, y.dayLoad(load, d))
+		got.Set(median, got.P50)
+		return got, err
+	}
+}
