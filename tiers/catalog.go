@@ -1,9 +1,11 @@
 package tiers
 
 import (
+	"context"
 	"sync"
 
 	"likectl/pkg/journal"
+	"likectl/pkg/ladder"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
@@ -37,7 +39,20 @@ func (t *Tier) Sharing() *visibility.Sharing {
 	return &visibility.Sharing{
 		// The key is known once the database has answered a poll.
 		On:  func() bool { return all.Divided() && t.cache.Up() && first.JournalPolls().Last() != journal.Position{} },
-		Get: t.stores.Cache.GetTies, Put: t.stores.Cache.PutTies, Polls: first.JournalPolls(),
+		Get: guardedGet(t.cache, t.stores.Cache.GetTies), Put: t.stores.Cache.PutTies, Polls: first.JournalPolls(),
 		Key: sync.OnceValue(func() [16]byte { return all.HashUser(-1) }), // no user has this id
+	}
+}
+
+type getTies = func(ctx context.Context, names []string) ([]string, error)
+
+// guardedGet reports to the cache's circuit breaker, so that viewers stop waiting for a Redis that hangs.
+func guardedGet(guard ladder.Guard, get getTies) getTies {
+	return func(ctx context.Context, names []string) (values []string, err error) {
+		if len(names) == 0 { // it would count as a success
+			return nil, nil
+		}
+		err = guard.Do(ctx, func(ctx context.Context) (err error) { values, err = get(ctx, names); return err })
+		return values, err
 	}
 }

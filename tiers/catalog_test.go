@@ -1,0 +1,31 @@
+package tiers
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/ladder"
+	"likectl/pkg/likes"
+)
+
+type reports struct {
+	ladder.Trusted
+	errs []error
+}
+
+func (r *reports) Do(ctx context.Context, step func(context.Context) error) error {
+	r.errs = append(r.errs, step(ctx))
+	return r.errs[len(r.errs)-1]
+}
+
+func TestReadsOfSharedTiesReportToTheBreaker(t *testing.T) {
+	var breaker reports
+	get := guardedGet(&breaker, func(context.Context, []string) ([]string, error) { return nil, likes.ErrUnavailable })
+	_, err := get(t.Context(), nil)
+	require.NoError(t, err)
+	_, err = get(t.Context(), []string{"viewer"})
+	require.ErrorIs(t, err, likes.ErrUnavailable)
+	require.Equal(t, []error{likes.ErrUnavailable}, breaker.errs)
+}
