@@ -52,16 +52,31 @@ func (t *Tier) watchCopies() {
 	t.Erasures, t.LocalErasures = preparedErasures{t.Erasures, t}, preparedErasures{t.LocalErasures, t}
 }
 
-// Evict implements [copies.Cache].
-func (d *derivedCopies) Evict(ctx context.Context, prefixes []string, keys []store.CellKey) (err error) {
+func (d *derivedCopies) openCache(ctx context.Context) (_ *redis.Store, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.cache == nil {
-		if d.cache, err = redis.Open(ctx, d.config); err != nil {
-			return err
-		}
+		d.cache, err = redis.Open(ctx, d.config)
 	}
-	return d.cache.Evict(ctx, prefixes, keys)
+	return d.cache, err
+}
+
+// Evict implements [copies.Cache].
+func (d *derivedCopies) Evict(ctx context.Context, prefixes []string, keys []store.CellKey) error {
+	cache, err := d.openCache(ctx)
+	if err != nil {
+		return err
+	}
+	return cache.Evict(ctx, prefixes, keys)
+}
+
+// SweepUser implements [copies.Cache].
+func (d *derivedCopies) SweepUser(ctx context.Context, prefixes []string, user likes.UserID) error {
+	cache, err := d.openCache(ctx)
+	if err != nil {
+		return err
+	}
+	return cache.SweepUser(ctx, prefixes, user)
 }
 
 // preparedErasures calls [copies.Region.BeforeErase] before this process takes its first step in an erasure.

@@ -28,6 +28,7 @@ type local struct {
 	striped atomic.Pointer[Tier]
 	// redis and kafka are the addresses of the in-process substitutes for those servers.
 	redis, kafka string
+	outdated     bool       // see Tier.outdateCache
 	logMu        sync.Mutex // guards kafka and the files of its log
 
 	users  int

@@ -21,6 +21,8 @@ func (t *Tier) openCache(ctx context.Context) error {
 			t.local.redis = server.Addr()
 		}
 		c.Addrs = []string{t.local.redis}
+	} else if err := t.outdateCache(ctx); err != nil {
+		return err
 	}
 	c.Logger, c.Prefix = t.log, c.Prefix+t.Side.CachePrefix()
 	cells, err := redis.Open(ctx, c)
@@ -30,4 +32,19 @@ func (t *Tier) openCache(ctx context.Context) error {
 	t.opened.Push("redis", func(context.Context) error { return cells.Close() })
 	t.Stores.Cache = cells
 	return nil
+}
+
+// outdateCache raises the epoch of an embedded database when its server starts. A real Redis outlives the process, and the
+// data folder may have been restored or repaired meanwhile.
+func (t *Tier) outdateCache(ctx context.Context) error {
+	if t.local.db == nil || !t.options.Serve || t.local.outdated {
+		return nil
+	}
+	db := t.local.db.Tables()
+	key, err := db.HashKey(ctx)
+	if err == nil {
+		err = db.Adopt(ctx, key)
+	}
+	t.local.outdated = err == nil
+	return err
 }

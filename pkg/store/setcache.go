@@ -17,7 +17,8 @@ type SetSource interface {
 	UserEdges
 	// SetGeneration returns a positive number that changes whenever entries of the [SetCache] may have become stale.
 	// That happens when a process deletes [DirtyLog] rows but does not drop the entries of the users named in those
-	// rows. Earlier releases of likectl behave that way.
+	// rows. Earlier releases of likectl behave that way. It also happens when a count is repaired, since edges may have
+	// been edited by hand. The number is at least the time of the last such event, in Unix microseconds.
 	SetGeneration(ctx context.Context) (int64, error)
 }
 

@@ -195,9 +195,10 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 }
 
 // edgeUsable reports whether an edge's cache entry, read at the given time,
-// is usable.
+// is usable. An edge from before the set generation may have been edited by hand since.
 func (s *Service) edgeUsable(e likes.Edge, v store.Cell, at time.Time) bool {
-	return v.Err == nil && v.Present && !v.Marked && s.current(v.CellValue) && !s.edges.Disputes(e, edge{CellValue: v.CellValue}, at)
+	return v.Err == nil && v.Present && !v.Marked && s.current(v.CellValue) &&
+		clockOf(v.CellValue).Time().UnixMicro() > s.setRun.Load() && !s.edges.Disputes(e, edge{CellValue: v.CellValue}, at)
 }
 
 // registers reads one user's edges from the primary. It labels them with the epoch known before the query, so that the

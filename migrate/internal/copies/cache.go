@@ -15,6 +15,8 @@ import (
 // Cache deletes all keys of edges, of their users, and of counts.
 type Cache interface {
 	Evict(ctx context.Context, prefixes []string, keys []store.CellKey) error
+	// SweepUser searches all keys for a user's edges, and deletes them.
+	SweepUser(ctx context.Context, prefixes []string, user likes.UserID) error
 }
 
 // OutOfReach is a [Cache] that only other processes can reach. They act on dirty rows.
@@ -24,6 +26,9 @@ type OutOfReach struct{}
 func (OutOfReach) Evict(context.Context, []string, []store.CellKey) error {
 	return likes.Errorf(likes.ErrNotYet, "a running server has yet to delete them in Redis")
 }
+
+// SweepUser implements [Cache]. A dirty row cannot ask for a search.
+func (OutOfReach) SweepUser(context.Context, []string, likes.UserID) error { return nil }
 
 // anyEdge returns an edge whose eviction also evicts the set of a user who has no edges.
 func anyEdge(user likes.UserID) []likes.Edge {
@@ -90,6 +95,14 @@ func (r *Region) evictUser(ctx context.Context, user likes.UserID) error {
 		return nil
 	}
 	return evict(anyEdge(user))
+}
+
+// sweepUser deletes the keys that have come back with an older state of Redis, or whose edges the database has lost.
+func (r *Region) sweepUser(ctx context.Context, user likes.UserID) error {
+	if r.Cache == nil {
+		return nil
+	}
+	return r.Cache.SweepUser(ctx, r.Prefixes, user)
 }
 
 // evictCounts keeps an item from getting its old counts back when its text id is used again.

@@ -44,9 +44,9 @@ var all = []derived{
 		name: "the redo records", tables: []string{"likectl_redo"},
 		erase: (*Region).eraseRedo,
 	}, {
-		// A migration changes the prefix of these keys, and a restore outdates their values by raising the epoch.
+		// A migration changes the prefix of these keys, and any restore outdates their values by raising the epoch.
 		name: "the users' cache entries", tables: []string{"cache_dirty"}, prefixes: []string{"e:", "r:", "u:"},
-		beforeErase: (*Region).evictEarly, erase: (*Region).evictUser,
+		beforeErase: (*Region).evictEarly, erase: (*Region).evictUser, search: (*Region).sweepUser,
 	}, {
 		name: "the cached counts", prefixes: []string{"c:", "i:", "changed", "beats"},
 		anonymous: "they have only items and times", collect: (*Region).evictCounts,

@@ -148,6 +148,9 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	if err := store.CheckAudit(k); err != nil {
 		return store.Drift{}, err
 	}
+	if err := s.OutdateEdges(ctx); err != nil {
+		return store.Drift{}, err
+	}
 	d := store.Drift{Key: k}
 	repair := repairSQL
 	if s.cached {

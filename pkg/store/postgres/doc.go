@@ -52,7 +52,8 @@
 // between two failovers. Each result carries an epoch that identifies its
 // history. The epoch combines a number in likectl_meta with the server's
 // timeline. Once the store has seen a newer history, it discards connections to
-// an older one. This guards against split brain.
+// an older one. This guards against split brain. Each start of the server raises
+// the number, because it may run on a restored backup.
 //
 // # Each log record counts once
 //

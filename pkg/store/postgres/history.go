@@ -6,8 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"likectl/pkg/likes"
 )
 
 const (
@@ -23,17 +27,20 @@ const (
 
 	systemSQL = "(select system_identifier from pg_control_system())"
 
+	// tableSQL identifies likectl_meta within a cluster. Restoring a dump creates it anew, in this database or another.
+	tableSQL = "concat((select oid from pg_database where datname = current_database()), '.', tableoid)"
+
 	recordSQL = `
 select epoch, pg_is_in_recovery(), current_setting('transaction_read_only')::bool, ` + startedSQL + `,
-	history, server_started, server_id, server_timeline from likectl_meta`
+	history, server_started, server_id, server_timeline, ` + tableSQL + ` from likectl_meta`
 
-	// putRecordSQL stores the history number and the server's identity. It does not wait for a synchronous standby:
-	// it runs while a connection is opened, so an outage of the standby would block even reads. A standby that is
-	// promoted without this update computes its history number from the older values.
+	// putRecordSQL stores the epoch and the server's identity, unless another connection has just done so. It does not wait
+	// for a synchronous standby: it runs while a connection is opened, so an outage of the standby would block even reads.
+	// A standby that is promoted without this update computes its history number from the older values.
 	putRecordSQL = `
 set local synchronous_commit = local;
-update likectl_meta set history = %d, server_started = %d, server_id = nullif(%s, ''), server_timeline = nullif(%d, 0)
-where server_started is distinct from %[2]d`
+update likectl_meta set epoch = greatest(epoch, %d), history = %d, server_started = %d, server_id = %s, server_timeline = nullif(%d, 0)
+where coalesce(server_started, 0) = %d and coalesce(server_id, '') = %s`
 )
 
 // serverRun identifies one run of a server. A field is zero if the role may not read its value.
@@ -41,7 +48,11 @@ type serverRun struct {
 	started  int64
 	system   string
 	timeline int64
+	table    string // see tableSQL; earlier releases do not record it
 }
+
+// id returns the value of the column server_id.
+func (r serverRun) id() string { return strings.TrimSuffix(r.system+"/"+r.table, "/") }
 
 // record holds the row of likectl_meta, together with the state of the server that returned it.
 type record struct {
@@ -49,18 +60,25 @@ type record struct {
 	history           int64
 	last              serverRun // the server that recorded the history number
 	started           int64
+	table             string
 	standby, readOnly bool
 }
 
+// copied reports whether the row was restored from a dump since it was stored.
+func (r record) copied() bool { return r.last.table != "" && r.last.table != r.table }
+
+// epochFloor returns a value of likectl_meta.epoch above those of the past, even if a restore has lost them.
+func epochFloor() int64 { return int64(time.Since(likes.ClockEpoch()).Seconds()) }
+
 // next returns the history number for a server that has started since r was stored. The number identifies the period
 // between two failovers. A promotion raises it by as much as the Postgres timeline has advanced. An upgrade or a
-// restore into another cluster raises it by one. A restart normally keeps the number. If the timeline is unreadable,
+// restored dump raises it by one. A restart normally keeps the number. If the timeline is unreadable,
 // however, a restart cannot be distinguished from a failover, and raises the number by one.
 func (r record) next(now serverRun) int64 {
 	switch sameCluster := now.system == r.last.system || now.system == "" || r.last.system == ""; {
 	case r.history == 0:
 		return cmp.Or(now.timeline, 1)
-	case sameCluster && r.last.timeline > 0 && now.timeline >= r.last.timeline:
+	case sameCluster && !r.copied() && r.last.timeline > 0 && now.timeline >= r.last.timeline:
 		return r.history + now.timeline - r.last.timeline
 	case r.standby: // a standby never starts a new history
 		return r.history
@@ -70,21 +88,30 @@ func (r record) next(now serverRun) int64 {
 }
 
 // loadHistory reads likectl_meta and computes the current history number, which grows with each failover. The first call
-// after a primary has started also stores the number, if write is true and the role has permission.
+// after a primary has started, or after a restore, also stores the number, if write is true and the role has permission.
+//
+// That call also raises the epoch, which ends everything that was cached. A restored base backup or disk snapshot looks
+// exactly like a restart, so no restart can be trusted. It is safe only then, while no connection has the old epoch.
 func loadHistory(ctx context.Context, conn *pgconn.PgConn, scope string, write bool) (record, error) {
 	r, err := readRecord(ctx, conn, scope)
-	if err != nil || r.started == r.last.started {
+	if err != nil || r.started == r.last.started && r.table == r.last.table {
 		return r, err
 	}
-	now, err := identify(ctx, conn)
-	if err != nil {
-		return r, err
+	now, meta := r.last, r.meta
+	if r.started != r.last.started || r.copied() {
+		if now, err = identify(ctx, conn); err != nil {
+			return r, err
+		}
+		if r.history != 0 { // nothing is cached from a new database
+			meta = max(meta+1, epochFloor())
+		}
+		r.history = r.next(now)
 	}
-	r.history = r.next(now)
 	if !write || r.standby || r.readOnly {
 		return r, nil
 	}
-	put := fmt.Sprintf(putRecordSQL, r.history, r.started, literal(now.system), now.timeline)
+	now.table = r.table
+	put := fmt.Sprintf(putRecordSQL, meta, r.history, r.started, literal(now.id()), now.timeline, r.last.started, literal(r.last.id()))
 	if _, err = conn.Exec(ctx, scope+put).ReadAll(); forbidden(err) {
 		return r, nil
 	} else if err != nil {
@@ -98,9 +125,10 @@ func readRecord(ctx context.Context, conn *pgconn.PgConn, scope string) (record,
 	if err != nil {
 		return record{}, fmt.Errorf("read likectl_meta: %w", err)
 	}
+	system, table, _ := strings.Cut(v[6], "/")
 	return record{
 		meta: number(v[0]), standby: v[1] == "t", readOnly: v[2] == "t", started: number(v[3]),
-		history: number(v[4]), last: serverRun{number(v[5]), v[6], number(v[7])},
+		history: number(v[4]), last: serverRun{number(v[5]), system, number(v[7]), table}, table: v[8],
 	}, nil
 }
 

@@ -135,6 +135,15 @@ func TestAPoolerGetsNoCancelRequests(t *testing.T) {
 	require.NotContains(t, pooler.Output(), "cancel")
 }
 
+// Instances of an earlier release may be running, and their connections would keep the old epoch.
+func TestTheRecordOfAnEarlierReleaseKeepsItsEpoch(t *testing.T) {
+	r := newRaw(t, containers.SharedPostgres(t))
+	before := epochOf(t, r, like(1, 7))
+	execute(t, r.conn, "update likectl_meta set server_id = split_part(server_id, '/', 1)")
+	require.Equal(t, before, countOf(t, open(t, r.dsn)).Version.Epoch)
+	require.Contains(t, text(t, r.conn, "select server_id from likectl_meta"), "/")
+}
+
 func TestHistoryOnlyGrows(t *testing.T) {
 	for name, c := range map[string]struct {
 		before string // what was recorded on the server before this one
@@ -160,8 +169,9 @@ func TestHistoryOnlyGrows(t *testing.T) {
 
 			postgres.CloseIdle(r.Store)
 			after := epochOf(t, r, like(2, 7))
-			require.GreaterOrEqual(t, after, before)
-			require.Equal(t, c.rises, after > before)
+			require.Greater(t, after>>32, before>>32+1000, "a backup may have been restored, which lacks the latest epochs")
+			require.GreaterOrEqual(t, uint32(after), uint32(before))
+			require.Equal(t, c.rises, uint32(after) > uint32(before))
 			require.Equal(t, after, countOf(t, open(t, r.dsn)).Version.Epoch, "all instances agree")
 		})
 	}

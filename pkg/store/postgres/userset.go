@@ -4,6 +4,8 @@ import (
 	"context"
 	"math"
 
+	"github.com/jackc/pgx/v5"
+
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -67,4 +69,18 @@ func (s *Store) SetGeneration(ctx context.Context) (n int64, err error) {
 		return s.pool.QueryRow(ctx, "select last_value from likectl_set_generation").Scan(&n)
 	})
 	return n, err
+}
+
+// outdateEdgesSQL fires the trigger that sets likectl_set_generation to the time. Only its owner may write the sequence.
+const outdateEdgesSQL = "set local likectl.announces = off; delete from cache_dirty where false"
+
+// OutdateEdges advances the [Store.SetGeneration], which ends all cached edges.
+func (s *Store) OutdateEdges(ctx context.Context) error {
+	if !s.cached {
+		return nil
+	}
+	return s.transact(ctx, "outdate the cached edges", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, outdateEdgesSQL)
+		return err
+	})
 }

@@ -106,7 +106,8 @@ func TestChanges_ThroughAHalfReshardAndAFailover(t *testing.T) {
 	t.Parallel()
 	cluster, ctx := containers.StartRedisCluster(t), t.Context()
 	c := config(cluster.Addrs()...)
-	r, log := follow(settled(t, c)), c.Prefix+"changed"
+	admin := open(t, c)
+	r, log := follow(settled(t, asInTheManual(t, c))), c.Prefix+"changed"
 	masters := []string{cluster.MasterOf(t, log)}
 	for n := 1; len(masters) < 3; n++ {
 		if addr := cluster.MasterOf(t, strconv.Itoa(n)); !slices.Contains(masters, addr) {
@@ -124,7 +125,7 @@ func TestChanges_ThroughAHalfReshardAndAFailover(t *testing.T) {
 	r = follow(r.cells)
 	r.requireChanges(someCounts...)
 
-	replicated(t, r.cells)
+	replicated(t, admin)
 	cluster.KillNode(t, masters[2])
 	require.Eventually(t, func() bool {
 		_, next, complete, err := r.Changes(ctx, r.cursor)

@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"log/slog"
 	"net"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
@@ -94,4 +97,40 @@ func TestAValkeySentinelIsRecognized(t *testing.T) {
 	c.Password = "sentinels"
 	_, err := redis.Open(t.Context(), c)
 	require.ErrorContains(t, err, "redis.sentinel.master")
+}
+
+// asInTheManual creates the ACL user of docs/redis.md on each node, with further rules, and returns its configuration.
+func asInTheManual(t *testing.T, c redis.Config, rules ...any) redis.Config {
+	t.Helper()
+	page, err := os.ReadFile("../../../docs/redis.md")
+	require.NoError(t, err)
+	var command []any
+	for word := range bytes.FieldsSeq(regexp.MustCompile("ACL SETUSER .*").Find(page)) {
+		command = append(command, string(word))
+	}
+	for _, addr := range c.Addrs {
+		require.NoError(t, direct(t, addr).Do(t.Context(), append(command, rules...)...).Err())
+	}
+	c.Username, c.Password = "likectl", "PASSWORD"
+	return c
+}
+
+func TestSweepUser_FindsWhatASnapshotBroughtBack(t *testing.T) {
+	t.Parallel()
+	server, ctx := containers.StartRedis(t), t.Context()
+	c, client := config(server.Addr()), direct(t, server.Addr())
+	sweep := func(rules ...any) error {
+		return open(t, asInTheManual(t, c, rules...)).SweepUser(ctx, []string{"a:"}, 7)
+	}
+	others := []string{"a:e:1:1:7:17", "a:c:1:1:7", "the application:e:1:7"}
+	for _, key := range append(others, "a:e:1:1:1:7", "a:r:e:1:1:2:7") {
+		require.NoError(t, client.Set(ctx, key, 1, 0).Err())
+	}
+	require.NoError(t, sweep("-scan"), "it has loaded nothing")
+	require.NoError(t, client.Save(ctx).Err())
+	server.Kill(t)
+	server.Start(t)
+	require.ErrorIs(t, sweep("-scan"), likes.ErrNotYet)
+	require.NoError(t, sweep())
+	require.ElementsMatch(t, others, client.Keys(ctx, "*").Val())
 }

@@ -165,6 +165,9 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	if err := store.CheckAudit(k); err != nil {
 		return store.Drift{}, err
 	}
+	if err := s.OutdateEdges(ctx); err != nil {
+		return store.Drift{}, err
+	}
 	var d store.Drift
 	err := s.writeWithDirtyRow(ctx, "repair counter", nil, func(ctx context.Context, w *conn) error {
 		s.dirty.addKey(store.CellOf(k)) // refresh the cache even without drift; see [store.DirtyLog]

@@ -24,6 +24,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/likes"
@@ -45,6 +46,8 @@ type Store struct {
 	// closed is closed by the first Close.
 	closed chan struct{}
 	once   sync.Once
+	// outdated is the time of the last call of OutdateEdges, in Unix microseconds.
+	outdated atomic.Int64
 	// hashKey is the key with which the ids of erased users are hashed.
 	hashKey userhash.Key
 	// erasedFilter is the filter of erased users. Only the holder of the write connection may use it.

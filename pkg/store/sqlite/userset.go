@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql/driver"
 	"math"
+	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -45,6 +46,12 @@ func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, user l
 	return all, err
 }
 
-// SetGeneration implements [store.SetSource], and always returns 1. The number has to change only when an older
-// release of likectl shares the database, and a SQLite file is never shared.
-func (*Store) SetGeneration(context.Context) (int64, error) { return 1, nil }
+// SetGeneration implements [store.SetSource]. It can be kept in memory, because a SQLite file is never shared, and no
+// cache entry outlasts the process.
+func (s *Store) SetGeneration(context.Context) (int64, error) { return max(s.outdated.Load(), 1), nil }
+
+// OutdateEdges advances the [Store.SetGeneration], which ends all cached edges.
+func (s *Store) OutdateEdges(context.Context) error {
+	s.outdated.Store(time.Now().UnixMicro())
+	return nil
+}

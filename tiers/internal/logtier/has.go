@@ -206,7 +206,7 @@ func (s *Service) doubt(ctx context.Context, cluster int, keys []likes.Edge, of 
 		switch {
 		case err == nil && rows[n].Erased:
 			out[i].Value = s.edges.Truth(keys[i], edge{erased: true}, began)
-		case err == nil && lost(out[i].Value, &rows[n], s.asOf(seen[n], s.group(keys[i].Item), valueOf(rows[n].Count))):
+		case err == nil && lost(out[i].Value, &rows[n], s.beats[cluster].edited.Load(), s.asOf(seen[n], s.group(keys[i].Item), valueOf(rows[n].Count))):
 			out[i].Value = s.edges.Truth(keys[i], edgeOf(rows[n].Register), began)
 		default:
 			keep(i)
@@ -214,11 +214,12 @@ func (s *Service) doubt(ctx context.Context, cluster int, keys []likes.Edge, of 
 	}
 }
 
-// lost reports whether the log has lost an operation that is in the cache but not in the database. That is the case if
-// a new epoch has begun and the database has applied the log past the operation's time.
-func lost(recent edge, at *store.EdgeAt, asOf int64) bool {
-	return recent.Version > int64(at.Clock) && recent.Epoch < at.Count.Version.Epoch &&
-		likes.Clock(recent.Version).Time().Add(logged).UnixMicro() < asOf
+// lost reports whether an operation that is in the cache will never be in the database. That is the case if the database
+// has applied the log past the operation's time, and has since begun a new epoch or been edited.
+func lost(recent edge, at *store.EdgeAt, edited, asOf int64) bool {
+	made := likes.Clock(recent.Version).Time()
+	return recent.Version > int64(at.Clock) && (recent.Epoch < at.Count.Version.Epoch || made.UnixMicro() < edited) &&
+		made.Add(logged).UnixMicro() < asOf
 }
 
 // registers reads edges of one user from a database.

@@ -16,6 +16,7 @@ import (
 type beats struct {
 	at      []atomic.Int64 // the time in each heartbeat, in microseconds since 1970
 	epoch   atomic.Int64   // the database's newest epoch seen in a heartbeat or a read
+	edited  atomic.Int64   // the database's highest set generation; see [store.SetSource]
 	applied []atomic.Pointer[progress]
 	// polled is the progress read from the database while heartbeats were
 	// missing. It says nothing about the cache.
@@ -92,6 +93,9 @@ func (s *Service) followGenerations(all []store.Beat) {
 	for _, b := range all {
 		if b.Partition == s.parts && s.sets != nil { // a heartbeat without a generation is itself from an earlier release
 			s.changes.FollowGeneration(cmp.Or(b.SetRun, b.At.UnixMicro()), s.Clock.Time())
+			if b.Cluster < len(s.beats) {
+				raise(&s.beats[b.Cluster].edited, b.SetRun)
+			}
 		}
 	}
 }

@@ -127,6 +127,11 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 		return store.Drift{}, err
 	}
 	l := s.Of(k.Item)
+	if db, ok := l.Database.(generations); ok {
+		if err := db.OutdateEdges(ctx); err != nil {
+			return store.Drift{}, err
+		}
+	}
 	d, err := l.repair(ctx, k)
 	if db, ok := l.Database.(outbox.Store); ok && err == nil {
 		err = outbox.RecordRepair(ctx, db, k)

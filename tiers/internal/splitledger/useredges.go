@@ -32,8 +32,19 @@ func (l *Ledger) UserEdges(ctx context.Context, user likes.UserID, limit int) (a
 	return all, err
 }
 
-// SetGeneration implements [store.SetSource]. It is constant, since only windows change edges.
-func (*Ledger) SetGeneration(context.Context) (int64, error) { return 1, nil }
+// generations is the part of a SQL store that tells caches of edits that bypassed the log.
+type generations interface {
+	SetGeneration(ctx context.Context) (int64, error)
+	OutdateEdges(ctx context.Context) error
+}
+
+// SetGeneration implements [store.SetSource].
+func (l *Ledger) SetGeneration(ctx context.Context) (int64, error) {
+	if db, ok := l.Database.(generations); ok {
+		return db.SetGeneration(ctx)
+	}
+	return 1, nil
+}
 
 // Written reports whether the edge store is known to hold all committed edges of a leased partition.
 func (l *Ledger) Written(s store.Share) bool {
