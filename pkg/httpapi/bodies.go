@@ -63,7 +63,7 @@ func (d *decoder) itemType() (likes.ItemType, error) {
 	}
 	t, ok := d.types.TypeBytes(name)
 	if !ok {
-		return 0, d.fail("%q is unknown, "+wantType, clip(name))
+		return 0, d.fail("%q is unknown, %s", clip(name), wantType(d.types))
 	}
 	return t, nil
 }

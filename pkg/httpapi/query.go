@@ -108,8 +108,15 @@ func (q *query) id(kind ids.Kind, name string, required bool) (int64, error) {
 	return id, nil
 }
 
-// wantType tells the client where to find the valid item types. The full list may be too long for an error message.
-const wantType = "want one of x-likectl-item-types in GET /openapi.json"
+// wantType lists the valid item types for an error message. A long list is cut short.
+func wantType(types *likes.ItemTypes) string {
+	const most = 20
+	names := types.Names()
+	if len(names) > most {
+		names = append(names[:most], "or another of x-likectl-item-types in GET /openapi.json")
+	}
+	return "want one of " + strings.Join(names, ", ") + "; items.types in the server's configuration sets them"
+}
 
 // itemType parses the item_type parameter, or its alias "type".
 func (q *query) itemType(types *likes.ItemTypes) (likes.ItemType, error) {
@@ -125,7 +132,7 @@ func (q *query) itemType(types *likes.ItemTypes) (likes.ItemType, error) {
 	}
 	t, ok := types.Type(name)
 	if !ok {
-		return 0, likes.Errorf(likes.ErrInvalid, "item_type: %q is unknown, "+wantType, clip([]byte(name)))
+		return 0, likes.Errorf(likes.ErrInvalid, "item_type: %q is unknown, %s", clip([]byte(name)), wantType(types))
 	}
 	return t, nil
 }
