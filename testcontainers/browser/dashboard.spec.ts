@@ -120,34 +120,38 @@ test("the look-up finds an item and a user, and shows their ids as text", async 
   const [item, user] = ["<script>alert(1)</script>", "<img src=x onerror=alert(2)>"];
   const ago = (days: number) => new Date(Date.now() - days * 86_400_000).toISOString();
   const [earlier, later] = [ago(9), ago(2)];
+  const long = `auth0|${"5f7c8ec7-".repeat(9)}`;
+  const rows = [user, "bob", long].map((who) => `${who},${item},${who === long ? earlier : later},likes`);
+  rows.push(`bob,${item},${later},saves`);
   for (const [kind, text] of Object.entries({
-    likes: `user_id,item_id,liked_at\n${user},${item},${later}\nbob,${item},${later}\neve,${item},${earlier}`,
+    likes: `user_id,item_id,liked_at,counter\n${rows.join("\n")}`,
     items: `item_id,owner_id,visibility\n${item},<b>ann</b>,private`,
   })) {
     writeFileSync(info.outputPath("rows.csv"), text);
     await likectl("import", info.outputPath("rows.csv"), "--kind", kind, "--item-type", "post", ...online(server));
   }
   const found = card(page, "Look-up");
+  const title = found.getByRole("heading", { level: 2 });
   const lookUp = async (kind: string, id: string) => {
     await page.getByLabel("Item or user").selectOption(kind);
     await page.getByLabel("Id to look up").fill(id);
     await page.getByRole("button", { name: "Look up" }).click();
   };
   await page.goto(`${server.admin}/dashboard`);
-  for (const token of ["", await likectl("token", "--user", "1", "--scope", "service", "--data", server.data)]) {
-    await page.getByLabel("Admin token").fill(token);
-    await lookUp("item", `post:${item}`);
-    await expect(found).toContainText("Only administrators");
-  }
+  await lookUp("item", `post:${item}`);
+  await expect(found).toContainText("Only administrators can look up ids. Paste");
+  const token = found.getByLabel("Token for the look-up");
+  await token.fill(await likectl("token", "--user", "1", "--scope", "service", "--data", server.data));
+  await expect(found).toContainText("is not an admin token");
+  await token.fill(await adminToken(server));
+  await expect(found).toContainText("private · live · owner <b>ann</b>The counts match the stored reactions.");
 
-  await page.getByLabel("Admin token").fill(await adminToken(server));
   await lookUp("item", item);
   await expect(found).toContainText(`"${item}" is not an item`);
-  await lookUp("item", `post:${item}`);
-  await expect(found.getByRole("heading")).toHaveText(`post:${item}`);
-  await expect(found).toContainText("private · live · owner <b>ann</b>Counts equal edges");
+  await page.goBack();
+  await expect(title).toHaveText(`post:${item}`);
   await expect(found.getByRole("row", { name: "likes 3", exact: true })).toBeVisible();
-  await expect(found.locator("script, img, b")).toHaveCount(0);
+  await expect(found.locator("script, img, a b")).toHaveCount(0);
   await expect(async () => {
     await lookUp("item", `post:${item}`); // the history follows the feed
     await expect(found.getByRole("figure").or(found.getByText("No history"))).toBeVisible();
@@ -156,16 +160,38 @@ test("the look-up finds an item and a user, and shows their ids as text", async 
   await expect(found.getByRole("img")).toHaveCount(30);
   await expect(found.getByTitle(`${later.slice(0, 10)}: 2`)).toHaveCSS("--share", "100%");
   await expect(found.getByTitle(`${earlier.slice(0, 10)}: 1`)).toHaveCSS("--share", "50%");
-  await page.screenshot({ path: info.outputPath("item.png") });
+  await expect(found.getByTitle(/: 0$/).first()).toHaveCSS("background-image", /0%, rgba\(0, 0, 0, 0\) 0px/);
 
-  await found.getByRole("button", { name: user }).click();
-  await expect(found.getByRole("heading")).toHaveText(`User ${user}`);
-  await expect(found.getByRole("button")).toHaveText(`post:${item}`);
+  // The URL holds the item and the chart's counter.
+  await found.getByLabel("Counter", { exact: true }).selectOption("saves");
+  await expect(async () => {
+    await page.reload();
+    await expect(found.getByLabel("Counter", { exact: true })).toHaveValue("saves");
+    expect(await card(page, "Per day (UTC)").innerText()).toContain("1 in 30 days");
+  }).toPass();
+  for (const width of [390, 1280]) {
+    await page.setViewportSize({ width, height: 820 });
+    await page.screenshot({ path: info.outputPath(`item-${width}.png`) });
+    expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(width);
+    const height = async (name: string) => (await found.getByRole("link", { name }).first().boundingBox())?.height;
+    expect(await height(long), "a long id stays on one line").toBe(await height("bob"));
+  }
+
+  await found.getByRole("link", { name: user }).click();
+  await expect(title).toHaveText(`User ${user}`);
+  await expect(card(page, "Latest reactions").getByRole("link")).toHaveText(`post:${item}`);
   await expect(found.locator("script, img, b")).toHaveCount(0);
   await lookUp("user", "<b>ann</b>");
   await expect(found.getByRole("row", { name: "likes 0 3", exact: true })).toBeVisible();
   await page.getByLabel("Id to look up").clear();
   await expect(found).toBeHidden();
+
+  const other = await page.context().newPage();
+  await other.goto(`${server.admin}/dashboard#user=bob&token=${await adminToken(server)}`);
+  await expect(other.getByRole("heading", { name: "User bob" })).toBeVisible();
+  expect(other.url()).toBe(`${server.admin}/dashboard#user=bob`);
+  await other.getByRole("link", { name: "Close" }).click();
+  await expect(card(other, "Look-up")).toBeHidden();
 });
 
 test("a migration is shown, and adds the new tier's tiles", async ({ page, serve }) => {

@@ -35,6 +35,33 @@ export function format(value: number | null | undefined): string {
   return value.toLocaleString("en", { maximumFractionDigits: value >= 100 ? 0 : value >= 1 ? 1 : 2 });
 }
 
+/** Formats a date or a time of the API, in UTC. The year is left out if it is this one. */
+export function formatTime(iso: string, withClock = true): string {
+  const time = new Date(iso);
+  const year = withClock && time.getUTCFullYear() !== new Date().getUTCFullYear() ? "numeric" : undefined;
+  const digits = withClock && !year ? "2-digit" : undefined;
+  return time.toLocaleString("en-GB", {
+    timeZone: "UTC",
+    year,
+    month: "short",
+    day: "numeric",
+    hour: digits,
+    minute: digits,
+  });
+}
+
+/** The fragment of the page's URL. It holds the look-up, and is not sent to the server. */
+export const fragment = () => new URLSearchParams(location.hash.slice(1));
+
+export function replaceFragment(values: URLSearchParams): void {
+  history.replaceState(null, "", String(values) ? `#${values}` : location.pathname);
+}
+
+/** A link to the look-up of an item or a user. A long id is cut short, and shown whole under the pointer. */
+export function link(kind: "item" | "user", id: string, text = id): HTMLElement {
+  return Object.assign(el("a", text), { href: `#${new URLSearchParams({ [kind]: id })}`, title: id });
+}
+
 export const clock = (time: Date) => time.toLocaleTimeString("en-GB");
 
 export async function get<T>(path: string, headers: HeadersInit = {}): Promise<T> {
