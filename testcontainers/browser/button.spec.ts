@@ -40,9 +40,9 @@ test("a click shows in another window, and ids stay text", async ({ browser, ser
   await expect(two.getByText("post:<img src=x onerror=alert(1)>")).toBeVisible();
   await expect(two.locator("img")).toHaveCount(0);
   expect(dialogs).toEqual([]);
-  await expect(two.locator("article small").first()).toHaveText("Liked by visitor 1");
+  await expect(two.locator("article small").first()).toHaveText("Liked by user demo-visitor-1");
   await expect(two.locator("#top")).toContainText("Counts are live (1)");
-  await expect(two.locator("#changes")).toContainText("visitor 1 liked “Counts are live”");
+  await expect(two.locator("#changes")).toContainText("user demo-visitor-1 liked “Counts are live”");
   const reads = requests.filter((path) => !/demo|top|followed|view/.test(path));
   expect(reads).toEqual(["/like-button.js", "/v1/reactions"]);
   await one.screenshot({ path: info.outputPath("one.png") });
@@ -65,7 +65,7 @@ test("the demo has emoji, votes, views and the best by score", async ({ browser,
   const button = (page: Page, name: string, n: number) => page.getByRole("button", { name }).nth(n);
   await button(one, "Love", 0).click();
   await expect(button(two, "Love", 0)).toHaveAccessibleName("Love 1");
-  await expect(two.locator("#changes")).toContainText("visitor 1 gave 😍 to “Counts are live”");
+  await expect(two.locator("#changes")).toContainText("user demo-visitor-1 gave 😍 to “Counts are live”");
   await button(one, "Upvote", 1).click();
   for (const page of [one, two]) await button(page, "Upvote", 0).click();
   await expect(two.locator("#best li")).toHaveText(["Counts are live (2)", "Click as fast as you can (1)"]);
@@ -83,6 +83,9 @@ test("rapid clicks and errors end right", async ({ browser, serve }) => {
   const [one, two] = [await visit(browser, server, 1), await visit(browser, server, 2)];
   await like(two, 1).click();
   await shows(one, 1, 1, false);
+  const shownId = await two.getByText("You are user").locator("b").innerText();
+  const found = await likectl("user", shownId, "--admin", server.admin, "--data", server.data, "--output", "json");
+  expect(JSON.parse(found).recent).toMatchObject([{ counter: "likes" }]);
 
   // The first request waits until all clicks are made, so the button has only its own guess to show.
   let release = () => {};

@@ -71,7 +71,7 @@ func (p Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	data := map[string]any{"Token": token, "Visitor": visitor, "Type": p.ItemType, "Posts": p.posts()}
+	data := map[string]any{"Token": token, "User": user, "Type": p.ItemType, "Posts": p.posts()}
 	data["Buttons"], data["Score"] = buttons(p.Counters)
 	_ = page.Execute(w, data) // the client may be gone
 }
