@@ -30,7 +30,7 @@ importing() { # PACKAGE: the packages whose tests link it, or run a binary that 
       go.mod | go.sum | Makefile | testcontainers/test.sh | testcontainers/env.sh | testcontainers/images/*) echo product; go list ./... ;;
       *_test.go | */testdata/*) package_of "$file" ;;
       *.go) changed[$(package_of "$file")]=1 ;;
-      testcontainers/browser/*) echo product ;;
+      sdk/* | testcontainers/browser/*) echo product ;;
       configs/*) changed[$(package_of "$file")]=1; echo product; mentioning -e configs ;;
       *) changed[$(package_of "$file")]=1; echo product; mentioning -e "${file##*/}" ;;
     esac

@@ -5,7 +5,7 @@ import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { expect } from "@playwright/test";
-import { Likes, verifyWebhook } from "../../pkg/internal/widget/web/server";
+import { Likes, verifyWebhook } from "likectl/server";
 import { likectl, test } from "./server";
 
 async function users(likers: AsyncIterable<{ user_id: string }>): Promise<string[]> {

@@ -52,6 +52,7 @@ type Call = ReturnType<typeof examples>[number];
 // Each generates a client from openapi.json, makes the calls, and returns a line of JSON for each: [status, body].
 const generators: Record<string, (app: Project, url: string, calls: Call[]) => string> = {
   "openapi-python-client": (app, url, calls) => {
+    app.usePython();
     app.run("openapi-python-client", "generate", "--path=openapi.json", "--meta=none", "--fail-on-warning");
     expect(app.read("likectl_client/models/set_counter.py")).toContain(`EMOJI_10084 = "❤️"`);
     expect(app.run("grep", "-rh", "wait: ", "likectl_client/api")).toContain("wait: int");

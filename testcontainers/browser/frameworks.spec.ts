@@ -1,8 +1,7 @@
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, type Page } from "@playwright/test";
-import { buildSync } from "esbuild";
-import { Likes } from "../../pkg/internal/widget/web/server";
+import { Likes } from "likectl/server";
 import { Project } from "./project";
 import { test as base, freeAddress, image, root, type Server, site } from "./server";
 
@@ -43,26 +42,24 @@ const test = base.extend<{ proxies: (server: Server) => Promise<string> }>({
 /** Builds the manual's components against the package's tarball. React's page is rendered on the server first. */
 function build(app: Project, api: string) {
   app.install(api);
-  app.compile("Votes.tsx");
-  const bundle = (contents: string) =>
-    buildSync({ stdin: { contents, loader: "ts", resolveDir: app.folder }, bundle: true, write: false }).outputFiles[0]
-      ?.text;
-
-  const element = `import { createElement as h, StrictMode } from "react"; import { Votes } from "./Votes.js";
+  app.check("app/Votes.tsx");
+  const element = `import { createElement as h, StrictMode } from "react"; import { Votes } from "./app/Votes";
     const votes = h(StrictMode, null, h(Votes, { id: "${id}" }));`;
-  const html = app.node(
-    `${element} import { renderToString } from "react-dom/server"; console.log(renderToString(votes))`,
-  );
+  const html = app.render(element, "votes");
   expect(html).toContain(`counter="downvote"`);
   // Hydration keeps the attributes, whereas rendering in the browser assigns properties. The page does both.
-  const react = bundle(`${element} import { createRoot, hydrateRoot } from "react-dom/client";
+  const react = app.bundle(`${element} import { createRoot, hydrateRoot } from "react-dom/client";
     hydrateRoot(rendered, votes); createRoot(app).render(votes)`);
 
   const component = app.node(`import { compileScript, parse } from "vue/compiler-sfc";
     const options = { isCustomElement: (tag) => tag.startsWith("like-") };
-    const { descriptor } = parse(${JSON.stringify(app.read("Votes.vue"))}, { templateParseOptions: options });
+    const { descriptor } = parse(${JSON.stringify(app.read("app/Votes.vue"))}, { templateParseOptions: options });
     console.log(compileScript(descriptor, { id: "votes", inlineTemplate: true, genDefaultAs: "Votes" }).content)`);
-  const vue = bundle(`${component}; import { createApp } from "vue"; createApp(Votes, { id: "${id}" }).mount("#app")`);
+  app.write(
+    "app/vue.ts",
+    `${component}; import { createApp } from "vue"; createApp(Votes, { id: "${id}" }).mount("#app")`,
+  );
+  const vue = app.bundle(`import "./app/vue"`);
   return { react: { html, script: react }, vue: { html: "", script: vue } };
 }
 
@@ -79,8 +76,9 @@ test("React and Vue vote on a followers-only post through the shipped proxies", 
     LIKECTL_HTTP_CORS_ORIGINS: "*",
     LIKECTL_LIMITS_TRUSTED_PROXIES: "127.0.0.1",
   });
-  app.env.LIKES_SECRET_FILE = `${server.data}/secret`;
-  const likes = new Likes({ url: server.url, secret: readFileSync(app.env.LIKES_SECRET_FILE) });
+  app.usePython();
+  app.env.LIKECTL_SECRET = readFileSync(`${server.data}/secret`, "base64");
+  const likes = new Likes({ url: server.url, secret: app.env.LIKECTL_SECRET });
   await likes.setItem({ type: "post", id }, { owner: "ann", visibility: "followers" });
   await likes.follow("bob", "ann");
   const built = build(app, await proxies(server));
@@ -137,42 +135,4 @@ test("React and Vue vote on a followers-only post through the shipped proxies", 
   await button(vue.page, "Upvote").click();
   await bothShow(1, 1);
   expect(errors).toEqual([]);
-});
-
-test("the manual's app shows a heart, a negative score, trending and a notification", async ({ page, serve }, info) => {
-  const app = new Project(info);
-  const url = new URL(`http://${await freeAddress()}`);
-  const server = await serve(["-c", app.path("likectl.yaml")], { LIKECTL_HTTP_CORS_ORIGINS: url.origin });
-  app.install(server.url);
-  app.compile("App.tsx");
-  app.run(`${root}node_modules/.bin/esbuild`, "App.tsx", "--bundle", "--jsx=automatic", "--outfile=bundle.js");
-  app.write("session.js", `export const userOf = (request) => request.headers.cookie?.split("=")[1];`);
-  app.write("server.js", app.read("server.js").replace("listen(3000", `listen(${url.port}`));
-  const env = { ...app.env, LIKES_SECRET_FILE: `${server.data}/secret` };
-  const backend = spawn("node", ["server.js"], { cwd: app.folder, env, stdio: "inherit" });
-  const signIn = (value: string) => page.context().addCookies([{ name: "user", value, url: url.href }]);
-  const post = page.getByRole("article").first();
-  const heart = post.getByRole("button", { name: "❤️" });
-  try {
-    await expect(() => page.request.get(url.href)).toPass();
-    await signIn("bob");
-    await page.goto(url.href);
-    await expect(heart).toHaveText("❤️ 0");
-    await heart.click();
-    await post.getByRole("button", { name: "▼" }).click();
-    await expect(post.locator("b")).toHaveText("-1");
-    await expect(page.getByText("Trending: hello")).toBeVisible();
-    await page.reload();
-    await expect(heart).toHaveAttribute("aria-pressed", "true");
-    await expect(page.getByRole("status")).toHaveCount(0);
-
-    await signIn("ann");
-    await expect.poll(async () => (await page.request.get(url.href)).text()).toContain("loves");
-    await page.reload();
-    await expect(page.getByRole("status")).toHaveText("bob loves hello");
-    await expect(post).toHaveText("hello ❤️ 1▲ -1▼");
-    await expect(heart).toHaveAttribute("aria-pressed", "false");
-  } finally {
-    backend.kill();
-  }
 });

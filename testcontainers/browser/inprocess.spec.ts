@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect } from "@playwright/test";
-import { Likes } from "../../pkg/internal/widget/web/server";
+import { Likes } from "likectl/server";
 import { freeAddress, image, root, test } from "./server";
 
 test.skip(!process.env.LIKECTL_TEST_LONG, "runs in the nightly shard clients");

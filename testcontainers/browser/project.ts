@@ -2,28 +2,33 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { TestInfo } from "@playwright/test";
+import { buildSync } from "esbuild";
 import { binary, root } from "./server";
 
 const packages = `${root}testcontainers/browser/app/node_modules`;
-let tarball: string | undefined;
 
-/** The folder of an application that uses likectl. It has the packages of app/, and the files that the manual shows. */
+/** The folder of an application that uses likectl, with the manual's files. By default it has the packages of app/. */
 export class Project {
-  readonly folder: string;
   readonly env = { ...process.env };
 
-  constructor(info: TestInfo) {
-    this.folder = info.outputPath("project");
-    mkdirSync(this.folder);
+  constructor(
+    info: TestInfo,
+    readonly folder = info.outputPath("project"),
+  ) {
+    mkdirSync(folder, { recursive: true });
     symlinkSync(packages, info.outputPath("node_modules"));
-    const python = dirname(this.run(`${root}testcontainers/tools.sh`, "openapi-python-client"));
-    this.env.PATH = `${python}:${packages}/.bin:${process.env.PATH}`;
+    this.env.PATH = `${packages}/.bin:${process.env.PATH}`;
     this.write("package.json", `{"type": "module"}`);
     this.write("likectl.yaml", this.run(binary, "config", "init", "--short"));
     const manual = readFileSync(`${root}docs/frameworks.md`, "utf8");
     for (const [, name = "", text = ""] of manual.matchAll(/^```\w+\n(?:#|\/\/|<!--) (\S+).*?\n(.*?)^```/gms)) {
       this.write(name, text);
     }
+  }
+
+  /** Puts the pinned Python and its packages on the path. */
+  usePython() {
+    this.env.PATH = `${dirname(this.run(`${root}testcontainers/tools.sh`, "openapi-python-client"))}:${this.env.PATH}`;
   }
 
   path(name: string): string {
@@ -35,6 +40,7 @@ export class Project {
   }
 
   write(name: string, text: string) {
+    mkdirSync(dirname(this.path(name)), { recursive: true });
     writeFileSync(this.path(name), text);
   }
 
@@ -54,9 +60,8 @@ export class Project {
 
   /** Installs the package from its tarball, and points the manual's files at a server. */
   install(api: string) {
-    tarball ??= this.path(this.run(`${root}testcontainers/browser.sh`, "pack", this.folder));
-    this.run("npm", "install", "--offline", "--no-audit", tarball);
-    for (const name of ["likes.ts", "server.js"])
+    this.run("npm", "install", "--offline", "--no-audit", this.path(this.run("npm", "pack", "--silent", root)));
+    for (const name of ["app/likes.ts", "app/backend.ts"])
       this.write(name, this.read(name).replace("http://127.0.0.1:8080", api));
   }
 
@@ -64,9 +69,26 @@ export class Project {
     return this.run("node", "--input-type=module", "--eval", module);
   }
 
+  bundle(contents: string, platform: "browser" | "node" = "browser"): string {
+    const stdin = { contents, loader: "ts", resolveDir: this.folder } as const;
+    return buildSync({ stdin, platform, jsx: "automatic", bundle: true, write: false }).outputFiles[0]?.text ?? "";
+  }
+
+  /** Renders a React element, which a script defines under a name, in Node.js. */
+  render(script: string, name: string): string {
+    const print = `import { renderToString } from "react-dom/server"; console.log(renderToString(${name}))`;
+    this.write("render.cjs", this.bundle(script + print, "node"));
+    return this.run("node", "render.cjs");
+  }
+
   /** Checks a TypeScript file and its imports, and writes their JavaScript beside them. */
   compile(name: string) {
-    const compilerOptions = { strict: true, module: "nodenext", jsx: "react-jsx", types: [], skipLibCheck: true };
+    this.check(name, { module: "nodenext", noEmit: false });
+  }
+
+  /** Checks a TypeScript file and its imports, by default as a bundler resolves them. */
+  check(name: string, options: object = { module: "preserve", noEmit: true }) {
+    const compilerOptions = { strict: true, ...options, jsx: "react-jsx", types: [], skipLibCheck: true };
     this.write("tsconfig.json", JSON.stringify({ compilerOptions, files: [name] }));
     this.run(`${root}node_modules/.bin/tsc`);
   }

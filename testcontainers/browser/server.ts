@@ -33,15 +33,19 @@ export async function freeAddress(): Promise<string> {
   return `127.0.0.1:${port}`;
 }
 
-/** Serves a web site on an origin of its own, and returns that. `content` returns the text at a path. */
-export async function site(content: (path: string) => string | Promise<string>): Promise<string> {
-  const server = http.createServer(async ({ url = "/" }, response) => {
-    response.setHeader("Content-Type", `${url.endsWith(".js") ? "text/javascript" : "text/html"}; charset=utf-8`);
-    response.end(await content(url));
-  });
+/** Serves requests on an origin of its own, and returns that. */
+export async function listen(handler: http.RequestListener): Promise<string> {
+  const server = http.createServer(handler);
   await once(server.listen(0, "127.0.0.1").unref(), "listening");
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
+
+/** Serves a web site. `content` returns the text at a path. */
+export const site = (content: (path: string) => string | Promise<string>) =>
+  listen(async ({ url = "/" }, response) => {
+    response.setHeader("Content-Type", `${url.endsWith(".js") ? "text/javascript" : "text/html"}; charset=utf-8`);
+    response.end(await content(url));
+  });
 
 type Serve = (args?: string[], env?: Record<string, string>) => Promise<Server>;
 

@@ -1,4 +1,4 @@
-// Package widget holds the browser client and its <like-button>.
+// Package widget holds /like-button.js, the script-tag build of the browser client in sdk/src.
 package widget
 
 import _ "embed" // for the go:embed directive below

@@ -1,5 +1,5 @@
 // The entry point of /like-button.js, which pages load as a classic script or as a module.
-import { Client, configure, LikeError, type Token } from "./index.js";
+import { Client, configure, LikeError, type Token } from "../../../../sdk/src/index.js";
 
 // A module has no currentScript, and import.meta is a syntax error in a classic script. A stack trace works in both.
 const current = document.currentScript as HTMLScriptElement | null;

@@ -22,6 +22,17 @@ export interface Reactions extends Update {
   weights?: Record<string, number>;
 }
 
+/** One item in the result of the server entry's `reactions`. */
+export interface ItemReactions {
+  item: Item;
+  /** Counts and scores. It is empty if they are hidden, and after an error. */
+  counts: Record<string, number>;
+  mine: string[];
+  hidden: boolean;
+  /** `not_found` if the viewer may not see the item. */
+  error?: { error: string; detail: string };
+}
+
 export interface Written {
   count?: number;
   hidden?: true;
@@ -35,6 +46,8 @@ export interface TopOptions {
   limit?: number;
   offset?: number;
   owner_id?: string;
+  /** Another name for `owner_id`. */
+  owner?: string;
   topic?: string;
 }
 
@@ -96,6 +109,7 @@ export class LikeError extends Error {
     readonly retryAfter?: number,
   ) {
     super(detail);
+    this.name = "LikeError";
   }
 
   /** Whether repeating the request may help. Repeating a like or an unlike is always safe. */
@@ -114,9 +128,6 @@ export const foldKeys = <T>(byCounter: Record<string, T>): Record<string, T> =>
 
 /** The most items in one request or stream. */
 export const maxItems = 500;
-
-export const wire = (item: Item) => ({ item_type: item.type, item_id: item.id });
-export const query = (items: Item[], counters?: string[]) => ({ items: items.map(wire), counter_types: counters });
 
 /** Returns a random pause that doubles with each failure, up to 30 seconds. */
 export const backoff = (failures: number) => Math.min(250 * 2 ** failures, 30_000) * (0.5 + Math.random() / 2);

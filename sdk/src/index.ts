@@ -1,5 +1,6 @@
 // The entry point of the npm package. Importing it has no effect, and needs no DOM.
 import { LikeButton } from "./button.js";
+import { checkOptions } from "./check.js";
 import { Client } from "./client.js";
 import { replacePage } from "./current.js";
 import { Page } from "./page.js";
@@ -36,10 +37,11 @@ declare global {
 
 /**
  * Defines the elements, and sets the API's address and the visitor's token. Call it again after signing in or out.
- * `tokenUrl` is a route of your backend that returns the token as text, or 401 if nobody is signed in.
- * On a server it only returns the client.
+ * `tokenUrl` is a route of your backend that returns the token as text, or 401, 403 or a redirect to
+ * a login page if nobody is signed in. On a server it only returns the client.
  */
 export function configure(options: { url: string; token?: Token; tokenUrl?: string }): Client {
+  checkOptions("configure", options, ["url", "token", "tokenUrl"]);
   const client = new Client(options.url, options.tokenUrl ? tokenFrom(options.tokenUrl) : options.token);
   if (!globalThis.customElements) return client;
   replacePage(new Page(client));

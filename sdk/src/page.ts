@@ -22,7 +22,10 @@ const gather = 20;
 export class Page implements Host {
   groups: Record<string, string> = {};
   weights: Record<string, number> = {};
-  signedIn = false;
+  /** Undefined until the first response. */
+  signedIn: boolean | undefined;
+  /** Why the last read failed. It is retried. */
+  readError: LikeError | undefined;
   /** Why the page shows public counts although it was given a token. */
   tokenError: LikeError | undefined;
   readonly mistakes = new Mistakes();
@@ -33,6 +36,8 @@ export class Page implements Host {
   readonly #windows = new BroadcastChannel("likectl");
   #timer: ReturnType<typeof setTimeout> | undefined;
   #failures = 0;
+  /** How often in a row the stream was lost. */
+  #losses = 0;
   /** The counters that the server has accepted. An unknown one would end the stream. */
   readonly #accepted = new Set<string>();
   #watched = new Set<Entry>();
@@ -43,8 +48,11 @@ export class Page implements Host {
       update: (update) => this.#update(update),
       lost: () => {
         for (const entry of this.#watched) entry.live(undefined);
+        // Both kinds of stream have failed to open again. A read tells whether the server is down.
+        if (++this.#losses === 3) this.#loadAll();
       },
       opened: () => {
+        this.#losses = 0;
         if (this.#stream.tokenRefused !== Boolean(this.tokenError)) this.#loadAll();
       },
     });
@@ -132,24 +140,33 @@ export class Page implements Host {
       const answer = await this.orPublic((client) => client.reactions(items, counters));
       [this.groups, this.weights] = [foldKeys(answer.groups), foldKeys(answer.weights ?? {})];
       this.#setSignedIn(answer.mine !== undefined);
+      this.#setReadError(undefined);
       for (const counter of counters) this.#accepted.add(counter);
       again = entries.filter((entry, i) => entry.sending || entry.writes !== writes[i] || !this.#take(entry, answer));
       if (this.tokenError?.temporary) again = entries;
       this.#watch();
     } catch (cause) {
       const error = asError(cause);
-      if (error.status === 400) {
+      if (error.status === 400 && error.code !== "unknown") {
         this.#refuse(error, items, counters);
         for (const entry of entries) this.load(entry);
         return;
       }
-      if (!error.temporary) console.error("likectl:", error.message);
+      this.#setReadError(error);
     }
     this.#failures = again.length > 0 ? this.#failures + 1 : 0;
     if (again.length === 0) return;
     setTimeout(() => {
       for (const entry of again) this.load(entry);
     }, backoff(this.#failures));
+  }
+
+  /** Keeps the first of a run of equal errors, so that it is reported once. */
+  #setReadError(error: LikeError | undefined) {
+    if (error?.code === this.readError?.code) return;
+    if (error) console.error("likectl:", error.message);
+    this.readError = error;
+    for (const entry of this.#entries.values()) entry.render();
   }
 
   #setSignedIn(signedIn: boolean) {

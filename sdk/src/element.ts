@@ -94,6 +94,7 @@ export abstract class ItemElement extends Base implements View {
   render() {
     // A listener may attach the element anew, so the state is read after the events.
     this.report(page?.tokenError);
+    this.report(page?.readError);
     this.report(this.#error);
     const [count, error] = [this.entry?.count(this.counterName), this.#error];
     this.number.textContent = count === undefined ? "" : compact.format(count);

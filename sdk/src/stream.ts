@@ -1,4 +1,6 @@
-import { backoff, headersWith, type Item, query, type Update } from "./protocol.js";
+import { query } from "./check.js";
+import { backoff, headersWith, type Item, type Update } from "./protocol.js";
+import { cache } from "./request.js";
 
 /** Three of the server's heartbeats. */
 const silence = 45_000;
@@ -139,7 +141,7 @@ export class Stream {
 
   /** Uses fetch, because EventSource can send neither a token nor a body. */
   async #readEvents(token: string | undefined, signal: AbortSignal) {
-    const request = { method: "POST", headers: headersWith(token), body: this.#request(), signal };
+    const request = { method: "POST", headers: headersWith(token), body: this.#request(), signal, cache } as const;
     const response = await fetch(`${this.source.url}/v1/stream`, request);
     if (response.status === 401) this.#refused = { token };
     if (!response.ok || !response.body) return;

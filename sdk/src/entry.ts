@@ -15,7 +15,7 @@ export interface Host {
   readonly client: Client;
   readonly groups: Record<string, string>;
   readonly weights: Record<string, number>;
-  readonly signedIn: boolean;
+  readonly signedIn: boolean | undefined;
   load(entry: Entry): void;
   wrote(entry: Entry): void;
 }
@@ -159,7 +159,7 @@ export class Entry {
   async #write(counter: string, on: boolean, attempt = 1): Promise<void> {
     try {
       if (!this.host.signedIn && !(await this.host.client.token())) {
-        throw new LikeError(401, "unauthorized", "there is no token");
+        throw new LikeError(401, "unauthorized", "Sign in first.");
       }
       const { count } = await this.host.client.set(this.item, on, counter);
       if (on) for (const rival of this.#rivals(counter)) this.#confirm(rival, false);

@@ -1,4 +1,16 @@
 import {
+  historyParameters,
+  isPromise,
+  itemOf,
+  listOf,
+  parametersOf,
+  query,
+  textOf,
+  topParameters,
+  wire,
+  wrong,
+} from "./check.js";
+import {
   type Changes,
   type FollowedLikers,
   type History,
@@ -6,17 +18,16 @@ import {
   headersWith,
   type Item,
   keyOf,
-  query,
   type Reactions,
   type Token,
   type Top,
   type TopOptions,
   type Update,
   type Written,
-  wire,
 } from "./protocol.js";
 import { request } from "./request.js";
 import { Stream } from "./stream.js";
+import { resolveToken } from "./token.js";
 
 const maxVersions = 16;
 
@@ -27,7 +38,7 @@ export class Client {
   readonly #versions = new Map<string, string>();
 
   constructor(url: string, token?: Token) {
-    this.#url = url;
+    this.#url = url === "" ? url : textOf(url, "url");
     this.#token = token;
   }
 
@@ -36,43 +47,46 @@ export class Client {
     return new URL(this.#url, globalThis.location?.href).href.replace(/\/$/, "");
   }
 
-  async token(): Promise<string | undefined> {
-    return (typeof this.#token === "function" ? await this.#token() : this.#token) || undefined;
+  token(): Promise<string | undefined> {
+    return resolveToken(this.#token);
   }
 
   /** Likes or unlikes an item. */
-  set(item: Item, on: boolean, counter = "likes"): Promise<Written> {
-    return this.#call(on ? "POST" : "DELETE", "like", { ...wire(item), counter }, [item]);
+  async set(item: Item, on: boolean, counter = "likes"): Promise<Written> {
+    if (isPromise(on)) throw wrong("on", "true or false", on);
+    return this.#call(on ? "POST" : "DELETE", "like", { ...wire(item), counter: textOf(counter, "counter") }, [item]);
   }
 
   /** Counts a view, or an event of a configured tally. */
-  view(item: Item, counter = "views"): Promise<Written> {
-    return this.#call("POST", "view", { ...wire(item), counter }, []);
+  async view(item: Item, counter = "views"): Promise<Written> {
+    return this.#call("POST", "view", { ...wire(item), counter: textOf(counter, "counter") }, []);
   }
 
   /** Returns the counts of up to 500 items, and the visitor's own reactions. */
-  reactions(items: Item[], counters?: string[]): Promise<Reactions> {
+  async reactions(items: Item[], counters?: string[]): Promise<Reactions> {
     return this.#call("POST", "reactions", query(items, counters), items);
   }
 
   /** Returns the most liked or the trending items of a type. */
-  top(type: string, options: TopOptions = {}): Promise<Top> {
-    return this.#call("GET", "top", { item_type: type, ...options }, []);
+  async top(type: string, options: TopOptions = {}): Promise<Top> {
+    return this.#call("GET", "top", topParameters(type, options), []);
   }
 
   /** Returns an item's count on each day up to today. */
-  history(item: Item, options: HistoryOptions = {}): Promise<History> {
-    return this.#call("GET", "history", { ...options, ...wire(item) }, []);
+  async history(item: Item, options: HistoryOptions = {}): Promise<History> {
+    return this.#call("GET", "history", historyParameters(item, options), []);
   }
 
   /** Returns, for each of up to 50 items, up to three likers whom the visitor follows. */
-  followedLikers(type: string, ids: string[], counter = "likes"): Promise<FollowedLikers> {
-    return this.#call("GET", "followed_likers", { item_type: type, item_ids: ids, counter }, []);
+  async followedLikers(type: string, ids: string[], counter = "likes"): Promise<FollowedLikers> {
+    const items = { item_type: textOf(type, "type"), item_ids: listOf(ids, "ids", textOf) };
+    return this.#call("GET", "followed_likers", { ...items, counter: textOf(counter, "counter") }, []);
   }
 
   /** Returns the next changes, waiting up to `wait` seconds for one. It needs a service token, so call it on a server. */
-  changes(options: { cursor?: string; limit?: number; wait?: number } = {}): Promise<Changes> {
-    return this.#call("GET", "changes", { ...options, wait: Math.min(options.wait ?? 0, 10) }, []);
+  async changes(options: { cursor?: string; limit?: number; wait?: number } = {}): Promise<Changes> {
+    const fields = parametersOf("changes", options, ["cursor", "limit", "wait", "counter", "cause"]);
+    return this.#call("GET", "changes", { ...fields, wait: Math.min(options.wait ?? 0, 10) }, []);
   }
 
   /**
@@ -87,14 +101,15 @@ export class Client {
 
   /** The version of this client's last write to an item. */
   version(item: Item): string | undefined {
-    return this.#versions.get(keyOf(item));
+    return this.#versions.get(keyOf(itemOf(item)));
   }
 
   /** Makes later requests for an item include a write, which may be another client's. */
   remember(item: Item, version: string) {
-    this.#versions.delete(keyOf(item));
-    this.#versions.set(keyOf(item), version);
-    for (const key of [...this.#versions.keys()].slice(0, -maxVersions)) this.#versions.delete(key);
+    const key = keyOf(itemOf(item));
+    this.#versions.delete(key);
+    this.#versions.set(key, version);
+    for (const old of [...this.#versions.keys()].slice(0, -maxVersions)) this.#versions.delete(old);
   }
 
   async #call<T>(method: string, route: string, body: Record<string, unknown>, items: Item[]): Promise<T> {

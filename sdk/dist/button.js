@@ -1,0 +1,58 @@
+import { ItemElement, part, reflect, sheet } from "./element.js";
+const style = sheet(`
+button { display: inline-flex; align-items: center; gap: .4em; min-height: 2.25em; padding: 0 .85em; font: inherit;
+  color: inherit; background: none; border: 1px solid #8888; border-radius: 2em; cursor: pointer }
+button:focus-visible { outline: 2px solid; outline-offset: 2px }
+button[aria-pressed=true] { color: var(--like-color, light-dark(#c4154f, #ff7fa5)); border-color: currentColor;
+  box-shadow: inset 0 0 0 1px }
+button[aria-disabled=true] { opacity: .5; cursor: default }
+svg { width: 1.15em; height: 1.15em; fill: none; stroke: currentColor; stroke-width: 2 }
+[aria-pressed=true] svg { fill: currentColor }
+[part=status] { font-size: .85em }
+`);
+const messages = {
+    400: "This button is not set up correctly.",
+    401: "Sign in first.",
+    403: "This is not allowed.",
+    404: "This is no longer available.",
+    429: "Too many clicks. Try again shortly.",
+};
+function heart() {
+    const create = (name) => document.createElementNS("http://www.w3.org/2000/svg", name);
+    const [svg, path] = [create("svg"), create("path")];
+    svg.setAttribute("viewBox", "0 0 24 24");
+    path.setAttribute("d", "M12 21l-8-8.2a5.4 5.4 0 0 1 8-7.3 5.4 5.4 0 0 1 8 7.3z");
+    svg.append(path);
+    return svg;
+}
+/** Whitespace and the comments that frameworks leave do not replace the heart. */
+const isContent = (node) => node instanceof Element || (node instanceof Text && node.data.trim() !== "");
+/** `<like-button item-type="post" item-id="42">` toggles a like or another reaction. */
+export class LikeButton extends ItemElement {
+    static observedAttributes = reflect(this, { counter: "likes", label: "Like" });
+    #button = part("button", "button");
+    #status = part("span", "status");
+    #heart = heart();
+    constructor() {
+        super(style());
+        this.#button.type = "button";
+        this.#button.append(this.#heart, document.createElement("slot"), this.number);
+        this.#button.addEventListener("click", () => this.#enabled && this.entry?.toggle(this.counterName));
+        this.#status.role = "status"; // counts are not announced: a busy page would never stop talking
+        this.shadowRoot?.append(this.#button, this.#status);
+        new MutationObserver(() => this.render()).observe(this, { childList: true, characterData: true, subtree: true });
+    }
+    show(count, error) {
+        this.#heart.style.display = [...this.childNodes].some(isContent) ? "none" : "";
+        this.#button.ariaLabel = count === undefined ? this.label : `${this.label} ${count.toLocaleString()}`;
+        this.#button.ariaPressed = String(this.entry?.isOn(this.counterName) ?? false);
+        this.#button.ariaDisabled = String(!this.#enabled);
+        const message = error ? (messages[error.status] ?? "Not saved. Try again.") : "";
+        if (this.#status.textContent !== message)
+            this.#status.textContent = message; // or it is announced again
+        this.#status.title = error?.status === 400 ? error.message : "";
+    }
+    get #enabled() {
+        return this.entry?.state === "ready" && !this.mistake;
+    }
+}

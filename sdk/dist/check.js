@@ -1,0 +1,91 @@
+// Checks of the SDK's arguments. JavaScript turns any value into text, so a mistake would otherwise become an id.
+import { LikeError } from "./protocol.js";
+export const invalid = (detail) => new LikeError(400, "invalid", `${detail}; nothing was sent`);
+export const isPromise = (value) => typeof value?.then === "function";
+/** Returns the error for an argument that is not of the wanted kind. */
+export function wrong(name, want, value) {
+    if (isPromise(value))
+        return invalid(`${name} is a promise: add await`);
+    if (value === undefined || value === null || value === "")
+        return invalid(`${name} is missing`);
+    const kind = Array.isArray(value) ? "an array" : typeof value === "object" ? "an object" : `a ${typeof value}`;
+    return invalid(`${name} must be ${want}, but is ${kind}`);
+}
+/** Returns the text of an object that has one, such as an ObjectId or a URL. A database row has none. */
+function ownText(value) {
+    if (isPromise(value) || Array.isArray(value) || ArrayBuffer.isView(value) || value instanceof Error)
+        return;
+    const json = typeof value.toJSON === "function" ? value.toJSON() : undefined;
+    if (typeof json === "string")
+        return json;
+    const text = typeof value.toString === "function" ? String(value) : undefined;
+    return text && !/^(\{|\[object )/.test(text) ? text : undefined;
+}
+/** Returns an id, a counter or another name as text. */
+export function textOf(value, name) {
+    if (typeof value === "number" && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)) {
+        throw invalid(`${name} is ${value}, which is not an exact number: pass it as a string`);
+    }
+    const plain = ["string", "number", "bigint"].includes(typeof value) ? String(value) : undefined;
+    const text = value && typeof value === "object" ? ownText(value) : plain;
+    if (!text)
+        throw wrong(name, "a string or a number", value);
+    if (/^\[object \w+\]$/.test(text))
+        throw invalid(`${name} is "${text}": add await, or pass the object's id`);
+    return text;
+}
+/** Returns a user's id. Sessions often have 0 or false for a visitor who is signed out, so those are no ids. */
+export const userOf = (value, name = "user") => textOf(value || undefined, name);
+function objectOf(value, name, want) {
+    if (!value || typeof value !== "object" || Array.isArray(value) || isPromise(value))
+        throw wrong(name, want, value);
+    return value;
+}
+/** Also accepts the API's spelling, which top lists and changes have. A change's `id` is not its item's. */
+export function itemOf(value, name = "item") {
+    const item = objectOf(value, name, "{type, id}");
+    const [type, id] = "type" in item || !("item_type" in item) ? [item.type, item.id] : [item.item_type, item.item_id];
+    return { type: textOf(type, `${name}.type`), id: textOf(id, `${name}.id`) };
+}
+export function listOf(value, name, each) {
+    if (!Array.isArray(value))
+        throw wrong(name, "an array", value);
+    return Array.from(value, (one, i) => each(one, `${name}[${i}]`));
+}
+/** Returns the API's fields for an item. */
+export function wire(item, name) {
+    const { type, id } = itemOf(item, name);
+    return { item_type: type, item_id: id };
+}
+/** Returns the API's fields for a read of several items. */
+export const query = (items, counters) => ({
+    items: listOf(items, "items", wire),
+    counter_types: counters ? listOf(counters, "counters", textOf) : undefined,
+});
+const warned = new Set();
+/** Warns once of each option that a call does not have. */
+export function checkOptions(call, options, known) {
+    for (const name of Object.keys(objectOf(options, `the options of ${call}`, "an object"))) {
+        const warning = `likectl: ${call} ignores the unknown option ${name}; it has ${known.join(", ")}`;
+        if (known.includes(name) || warned.has(warning))
+            continue;
+        warned.add(warning);
+        console.warn(warning);
+    }
+}
+/** Returns the known options that are set, as query parameters. `local` names options that are not sent. */
+export function parametersOf(call, options, known, local = []) {
+    checkOptions(call, options ?? {}, [...known, ...local]);
+    const set = Object.entries(options ?? {}).filter(([name, value]) => known.includes(name) && (value ?? null) !== null);
+    const text = (value, name) => Array.isArray(value) && /^(counter|cause)s?$/.test(name) ? listOf(value, name, textOf).join() : textOf(value, name);
+    return Object.fromEntries(set.map(([name, value]) => [name, value === "" ? "" : text(value, name)]));
+}
+export function topParameters(type, options, local) {
+    const known = ["counter", "window", "order", "limit", "offset", "owner_id", "owner", "topic"];
+    const { owner, ...rest } = parametersOf("top", options, known, local);
+    return { ...(owner !== undefined && { owner_id: owner }), ...rest, item_type: textOf(type, "type") };
+}
+export const historyParameters = (item, options) => ({
+    ...parametersOf("history", options, ["counter", "days"]),
+    ...wire(item),
+});

@@ -1,0 +1,36 @@
+import { type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type Reactions, type Token, type Top, type TopOptions, type Update, type Written } from "./protocol.js";
+/** A client of likectl's HTTP API. Its reads include its own earlier writes. */
+export declare class Client {
+    #private;
+    constructor(url: string, token?: Token);
+    /** The API's absolute address. It is resolved late, because server-side rendering has no location. */
+    get url(): string;
+    token(): Promise<string | undefined>;
+    /** Likes or unlikes an item. */
+    set(item: Item, on: boolean, counter?: string): Promise<Written>;
+    /** Counts a view, or an event of a configured tally. */
+    view(item: Item, counter?: string): Promise<Written>;
+    /** Returns the counts of up to 500 items, and the visitor's own reactions. */
+    reactions(items: Item[], counters?: string[]): Promise<Reactions>;
+    /** Returns the most liked or the trending items of a type. */
+    top(type: string, options?: TopOptions): Promise<Top>;
+    /** Returns an item's count on each day up to today. */
+    history(item: Item, options?: HistoryOptions): Promise<History>;
+    /** Returns, for each of up to 50 items, up to three likers whom the visitor follows. */
+    followedLikers(type: string, ids: string[], counter?: string): Promise<FollowedLikers>;
+    /** Returns the next changes, waiting up to `wait` seconds for one. It needs a service token, so call it on a server. */
+    changes(options?: {
+        cursor?: string;
+        limit?: number;
+        wait?: number;
+    }): Promise<Changes>;
+    /**
+     * Calls `update` with the current counts of up to 500 items and then with their changes, until the returned
+     * function is called. It reconnects by itself, and calls `lost` each time it has to.
+     */
+    watch(items: Item[], counters: string[], update: (u: Update) => void, lost?: () => void): () => void;
+    /** The version of this client's last write to an item. */
+    version(item: Item): string | undefined;
+    /** Makes later requests for an item include a write, which may be another client's. */
+    remember(item: Item, version: string): void;
+}

@@ -1,0 +1,89 @@
+import { historyParameters, isPromise, itemOf, listOf, parametersOf, query, textOf, topParameters, wire, wrong, } from "./check.js";
+import { headersWith, keyOf, } from "./protocol.js";
+import { request } from "./request.js";
+import { Stream } from "./stream.js";
+import { resolveToken } from "./token.js";
+const maxVersions = 16;
+/** A client of likectl's HTTP API. Its reads include its own earlier writes. */
+export class Client {
+    #url;
+    #token;
+    #versions = new Map();
+    constructor(url, token) {
+        this.#url = url === "" ? url : textOf(url, "url");
+        this.#token = token;
+    }
+    /** The API's absolute address. It is resolved late, because server-side rendering has no location. */
+    get url() {
+        return new URL(this.#url, globalThis.location?.href).href.replace(/\/$/, "");
+    }
+    token() {
+        return resolveToken(this.#token);
+    }
+    /** Likes or unlikes an item. */
+    async set(item, on, counter = "likes") {
+        if (isPromise(on))
+            throw wrong("on", "true or false", on);
+        return this.#call(on ? "POST" : "DELETE", "like", { ...wire(item), counter: textOf(counter, "counter") }, [item]);
+    }
+    /** Counts a view, or an event of a configured tally. */
+    async view(item, counter = "views") {
+        return this.#call("POST", "view", { ...wire(item), counter: textOf(counter, "counter") }, []);
+    }
+    /** Returns the counts of up to 500 items, and the visitor's own reactions. */
+    async reactions(items, counters) {
+        return this.#call("POST", "reactions", query(items, counters), items);
+    }
+    /** Returns the most liked or the trending items of a type. */
+    async top(type, options = {}) {
+        return this.#call("GET", "top", topParameters(type, options), []);
+    }
+    /** Returns an item's count on each day up to today. */
+    async history(item, options = {}) {
+        return this.#call("GET", "history", historyParameters(item, options), []);
+    }
+    /** Returns, for each of up to 50 items, up to three likers whom the visitor follows. */
+    async followedLikers(type, ids, counter = "likes") {
+        const items = { item_type: textOf(type, "type"), item_ids: listOf(ids, "ids", textOf) };
+        return this.#call("GET", "followed_likers", { ...items, counter: textOf(counter, "counter") }, []);
+    }
+    /** Returns the next changes, waiting up to `wait` seconds for one. It needs a service token, so call it on a server. */
+    async changes(options = {}) {
+        const fields = parametersOf("changes", options, ["cursor", "limit", "wait", "counter", "cause"]);
+        return this.#call("GET", "changes", { ...fields, wait: Math.min(options.wait ?? 0, 10) }, []);
+    }
+    /**
+     * Calls `update` with the current counts of up to 500 items and then with their changes, until the returned
+     * function is called. It reconnects by itself, and calls `lost` each time it has to.
+     */
+    watch(items, counters, update, lost) {
+        const stream = new Stream(this, { update, lost });
+        stream.watch(items, counters);
+        return () => stream.close();
+    }
+    /** The version of this client's last write to an item. */
+    version(item) {
+        return this.#versions.get(keyOf(itemOf(item)));
+    }
+    /** Makes later requests for an item include a write, which may be another client's. */
+    remember(item, version) {
+        const key = keyOf(itemOf(item));
+        this.#versions.delete(key);
+        this.#versions.set(key, version);
+        for (const old of [...this.#versions.keys()].slice(0, -maxVersions))
+            this.#versions.delete(old);
+    }
+    async #call(method, route, body, items) {
+        const headers = headersWith(await this.token());
+        for (const version of new Set(items.map((item) => this.version(item)))) {
+            if (version)
+                headers.append("Like-Min-Version", version);
+        }
+        const keepalive = method !== "GET" && route !== "reactions"; // a click survives leaving the page
+        const [answer, received] = await request(method, `${this.url}/v1/${route}`, body, { headers, keepalive });
+        const version = received.get("Like-Version");
+        if (version && items[0])
+            this.remember(items[0], version);
+        return answer;
+    }
+}

@@ -1,0 +1,42 @@
+import type { Client } from "./client.js";
+import { type Counts, type Item, LikeError } from "./protocol.js";
+export interface View {
+    readonly counterName: string;
+    render(): void;
+}
+/** What an entry needs of its page. */
+export interface Host {
+    readonly client: Client;
+    readonly groups: Record<string, string>;
+    readonly weights: Record<string, number>;
+    readonly signedIn: boolean | undefined;
+    load(entry: Entry): void;
+    wrote(entry: Entry): void;
+}
+/** One item, shared by its buttons: what the server has confirmed, and what the visitor has clicked since. */
+export declare class Entry {
+    #private;
+    readonly item: Item;
+    readonly host: Host;
+    readonly views: Set<View>;
+    /** Grows with every write, so that a read from before it is discarded. */
+    writes: number;
+    state: "loading" | "ready" | "unavailable";
+    constructor(item: Item, host: Host);
+    get sending(): boolean;
+    isOn(counter: string): boolean;
+    /** The count or score with the clicks that are not confirmed yet; undefined if it is hidden or unknown. */
+    count(counter: string): number | undefined;
+    /** The counters that make up a score, with their weights. It is empty if the name is not that of a score. */
+    weights(score: string): [string, number][];
+    failure(counter: string): LikeError | undefined;
+    /** Takes the result of a read. `mine` is undefined for a visitor who is signed out. */
+    loaded(counts: Counts, mine: string[] | undefined): void;
+    /** Takes live counts, or undefined when the stream is lost. */
+    live(counts: Counts | undefined): void;
+    unavailable(): void;
+    toggle(counter: string): void;
+    /** Keeps live counts back until they can be expected to include a write. */
+    hold(): void;
+    render(): void;
+}

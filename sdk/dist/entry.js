@@ -1,0 +1,178 @@
+import { asError, backoff, LikeError } from "./protocol.js";
+/** How long live counts may lack a write: the longest lag that a tier allows. */
+const lag = 3000;
+const attempts = 3;
+/** Lays live counts over older ones. They may lack a counter that was only just added to the page. */
+function merge(older, live) {
+    return live && (live.hidden || older.hidden) ? { ...live } : { ...older, ...live };
+}
+/** One item, shared by its buttons: what the server has confirmed, and what the visitor has clicked since. */
+export class Entry {
+    item;
+    host;
+    views = new Set();
+    /** Grows with every write, so that a read from before it is discarded. */
+    writes = 0;
+    state = "loading";
+    #counts = {};
+    #mine = new Set();
+    #wanted = new Map();
+    /** The last live counts. They are held back while they may lack the visitor's own write. */
+    #live;
+    #held;
+    #sending = false;
+    /** The last click, if it failed and its message is still true. */
+    #failure;
+    constructor(item, host) {
+        this.item = item;
+        this.host = host;
+    }
+    get sending() {
+        return this.#sending;
+    }
+    isOn(counter) {
+        return this.#wanted.get(counter) ?? this.#mine.has(counter);
+    }
+    /** The count or score with the clicks that are not confirmed yet; undefined if it is hidden or unknown. */
+    count(counter) {
+        const n = this.#counts[counter];
+        if (typeof n !== "number" || this.state !== "ready")
+            return undefined;
+        const weights = this.weights(counter);
+        if (weights.length > 0)
+            return weights.reduce((sum, [part, weight]) => sum + weight * (this.count(part) ?? 0), 0);
+        return Math.max(0, n + Number(this.isOn(counter)) - Number(this.#mine.has(counter)));
+    }
+    /** The counters that make up a score, with their weights. It is empty if the name is not that of a score. */
+    weights(score) {
+        return Object.entries(this.host.weights).filter(([counter]) => this.host.groups[counter] === score);
+    }
+    failure(counter) {
+        return this.#failure?.counter === counter ? this.#failure.error : undefined;
+    }
+    /** Takes the result of a read. `mine` is undefined for a visitor who is signed out. */
+    loaded(counts, mine) {
+        this.#counts = merge(counts, this.#held ? undefined : this.#live);
+        this.#mine = new Set(mine);
+        if (mine && this.#failure) {
+            const { counter, on, error } = this.#failure;
+            if (this.#mine.has(counter) === on || error.status === 401 || error.status === 404)
+                this.#failure = undefined;
+        }
+        this.state = "ready";
+        this.render();
+    }
+    /** Takes live counts, or undefined when the stream is lost. */
+    live(counts) {
+        this.#live = counts;
+        if (counts && this.state === "unavailable")
+            this.host.load(this);
+        if (counts?.hidden || !(this.#sending || this.#held))
+            this.#showLive();
+    }
+    unavailable() {
+        this.state = "unavailable";
+        this.#live = undefined;
+        this.render();
+    }
+    toggle(counter) {
+        const on = !this.isOn(counter);
+        if (on)
+            for (const rival of this.#rivals(counter))
+                this.#wanted.set(rival, false);
+        this.#wanted.set(counter, on);
+        this.#failure = undefined;
+        this.render();
+        if (!this.#sending)
+            void this.#send();
+    }
+    /** Keeps live counts back until they can be expected to include a write. */
+    hold() {
+        clearTimeout(this.#held);
+        this.#held = setTimeout(() => {
+            this.#held = undefined;
+            if (!this.#sending)
+                this.#showLive();
+        }, lag);
+    }
+    #rivals(counter) {
+        const { groups } = this.host;
+        return Object.keys(groups).filter((other) => other !== counter && groups[other] === groups[counter]);
+    }
+    /** Sends one request at a time, until the server has what was clicked last. */
+    async #send() {
+        this.#sending = true;
+        this.writes++;
+        let doubt = false;
+        for (;;) {
+            const open = [...this.#wanted].filter(([counter, on]) => on !== this.#mine.has(counter));
+            const next = open.find(([, on]) => on) ?? open[0]; // a like also removes its rivals
+            if (!next)
+                break;
+            try {
+                await this.#write(...next);
+            }
+            catch (cause) {
+                this.#fail(...next, asError(cause));
+                doubt = true;
+                break;
+            }
+            this.render();
+        }
+        this.#wanted.clear();
+        this.#sending = false;
+        this.writes++;
+        this.hold();
+        this.render();
+        if (doubt)
+            this.host.load(this); // it may have been applied all the same
+    }
+    #fail(counter, on, error) {
+        this.#failure = { counter, on, error };
+        if (error.status !== 429 || !error.retryAfter)
+            return;
+        setTimeout(() => {
+            if (this.#failure?.error === error)
+                this.#failure = undefined;
+            this.render();
+        }, error.retryAfter * 1000);
+    }
+    async #write(counter, on, attempt = 1) {
+        try {
+            if (!this.host.signedIn && !(await this.host.client.token())) {
+                throw new LikeError(401, "unauthorized", "Sign in first.");
+            }
+            const { count } = await this.host.client.set(this.item, on, counter);
+            if (on)
+                for (const rival of this.#rivals(counter))
+                    this.#confirm(rival, false);
+            this.#confirm(counter, on);
+            if (count !== undefined)
+                this.#counts[counter] = count;
+            this.host.wrote(this);
+        }
+        catch (error) {
+            if (!(error instanceof LikeError && error.temporary) || attempt === attempts)
+                throw error;
+            await new Promise((resolve) => setTimeout(resolve, backoff(attempt)));
+            return this.#write(counter, on, attempt + 1);
+        }
+    }
+    #confirm(counter, on) {
+        const n = this.#counts[counter];
+        if (typeof n === "number")
+            this.#counts[counter] = n + Number(on) - Number(this.#mine.has(counter));
+        if (on)
+            this.#mine.add(counter);
+        else
+            this.#mine.delete(counter);
+    }
+    #showLive() {
+        this.#counts = merge(this.#counts, this.#live);
+        this.render();
+    }
+    render() {
+        for (const view of this.views)
+            view.render();
+    }
+}

@@ -1,0 +1,220 @@
+import { Client } from "./client.js";
+import { Entry } from "./entry.js";
+import { Mistakes } from "./mistakes.js";
+import { asError, backoff, fold, foldKeys, keyOf, LikeError, maxItems, } from "./protocol.js";
+import { Stream } from "./stream.js";
+/** How long buttons are gathered into one request. */
+const gather = 20;
+/** The items of a page: one request loads them all, and one stream keeps them up to date. */
+export class Page {
+    client;
+    groups = {};
+    weights = {};
+    /** Undefined until the first response. */
+    signedIn;
+    /** Why the last read failed. It is retried. */
+    readError;
+    /** Why the page shows public counts although it was given a token. */
+    tokenError;
+    mistakes = new Mistakes();
+    #entries = new Map();
+    #due = new Set();
+    /** Tells the visitor's other windows of a write. Each reads the item again with its own token. */
+    #windows = new BroadcastChannel("likectl");
+    #timer;
+    #failures = 0;
+    /** How often in a row the stream was lost. */
+    #losses = 0;
+    /** The counters that the server has accepted. An unknown one would end the stream. */
+    #accepted = new Set();
+    #watched = new Set();
+    #stream;
+    constructor(client) {
+        this.client = client;
+        this.#stream = new Stream(client, {
+            update: (update) => this.#update(update),
+            lost: () => {
+                for (const entry of this.#watched)
+                    entry.live(undefined);
+                // Both kinds of stream have failed to open again. A read tells whether the server is down.
+                if (++this.#losses === 3)
+                    this.#loadAll();
+            },
+            opened: () => {
+                this.#losses = 0;
+                if (this.#stream.tokenRefused !== Boolean(this.tokenError))
+                    this.#loadAll();
+            },
+        });
+        this.#windows.onmessage = ({ data }) => {
+            const entry = this.#entries.get(keyOf(data.item));
+            if (!entry)
+                return;
+            if (data.version)
+                client.remember(entry.item, data.version);
+            this.load(entry);
+        };
+    }
+    add(item, view) {
+        const entry = this.#entries.get(keyOf(item)) ?? new Entry(item, this);
+        this.#entries.set(keyOf(item), entry);
+        entry.views.add(view);
+        this.load(entry);
+        return entry;
+    }
+    remove(entry, view) {
+        entry.views.delete(view);
+        this.#schedule(gather);
+    }
+    load(entry) {
+        this.#due.add(entry);
+        this.#schedule(gather);
+    }
+    wrote({ item }) {
+        this.#windows.postMessage({ item, version: this.client.version(item) });
+        if (!this.signedIn)
+            this.#loadAll(); // the token function has a valid token by now
+    }
+    close() {
+        this.#entries.clear();
+        this.#stream.close();
+        this.#windows.onmessage = null; // it stays open for a write in flight
+    }
+    /** Makes a request as the visitor, or without a token if theirs is refused or cannot be had. */
+    async orPublic(request) {
+        try {
+            const answer = await request(this.client);
+            this.tokenError = undefined;
+            return answer;
+        }
+        catch (cause) {
+            const error = asError(cause);
+            if (error.status !== 401 && error.code !== "token")
+                throw error;
+            if (this.tokenError?.code !== error.code)
+                this.tokenError = error;
+            return request(new Client(this.client.url));
+        }
+    }
+    #loadAll() {
+        for (const entry of this.#entries.values())
+            this.load(entry);
+    }
+    /** The counters that the entries show, without those that the server refuses. */
+    #counters(entries) {
+        const valid = entries.flatMap(({ item, views }) => [...views].filter((v) => !this.mistakes.of(item, v.counterName)));
+        return [...new Set(valid.map((view) => view.counterName))].sort();
+    }
+    #schedule(ms) {
+        this.#timer ??= setTimeout(() => this.#flush(), ms);
+    }
+    #flush() {
+        this.#timer = undefined;
+        for (const [key, entry] of this.#entries)
+            if (entry.views.size === 0 && !entry.sending)
+                this.#entries.delete(key);
+        const due = [...this.#due].filter((entry) => this.#counters([entry]).length > 0);
+        this.#due.clear();
+        for (let i = 0; i < due.length; i += maxItems)
+            void this.#read(due.slice(i, i + maxItems));
+        if (due.length === 0)
+            this.#watch();
+    }
+    async #read(entries) {
+        const [items, counters] = [entries.map((entry) => entry.item), this.#counters(entries)];
+        const writes = entries.map((entry) => entry.writes);
+        let again = entries;
+        try {
+            const answer = await this.orPublic((client) => client.reactions(items, counters));
+            [this.groups, this.weights] = [foldKeys(answer.groups), foldKeys(answer.weights ?? {})];
+            this.#setSignedIn(answer.mine !== undefined);
+            this.#setReadError(undefined);
+            for (const counter of counters)
+                this.#accepted.add(counter);
+            again = entries.filter((entry, i) => entry.sending || entry.writes !== writes[i] || !this.#take(entry, answer));
+            if (this.tokenError?.temporary)
+                again = entries;
+            this.#watch();
+        }
+        catch (cause) {
+            const error = asError(cause);
+            if (error.status === 400 && error.code !== "unknown") {
+                this.#refuse(error, items, counters);
+                for (const entry of entries)
+                    this.load(entry);
+                return;
+            }
+            this.#setReadError(error);
+        }
+        this.#failures = again.length > 0 ? this.#failures + 1 : 0;
+        if (again.length === 0)
+            return;
+        setTimeout(() => {
+            for (const entry of again)
+                this.load(entry);
+        }, backoff(this.#failures));
+    }
+    /** Keeps the first of a run of equal errors, so that it is reported once. */
+    #setReadError(error) {
+        if (error?.code === this.readError?.code)
+            return;
+        if (error)
+            console.error("likectl:", error.message);
+        this.readError = error;
+        for (const entry of this.#entries.values())
+            entry.render();
+    }
+    #setSignedIn(signedIn) {
+        if (signedIn === this.signedIn)
+            return;
+        this.signedIn = signedIn;
+        if (this.#watched.size === 0)
+            return;
+        this.#loadAll();
+        if (signedIn || !this.#stream.tokenRefused)
+            this.#stream.renew();
+    }
+    /** Gives an entry its part of a response. Returns false if it must be read again. */
+    #take(entry, { counts, errors, mine }) {
+        const key = keyOf(entry.item);
+        const error = errors?.[key];
+        if (error?.error === "not_found")
+            entry.unavailable();
+        else if (error?.error === "invalid")
+            this.#refuse(new LikeError(400, error.error, error.detail), [entry.item], []);
+        else if (counts[key])
+            entry.loaded(foldKeys(counts[key]), mine && (mine[key] ?? []).map(fold));
+        else
+            return false;
+        return true;
+    }
+    #refuse(error, items, counters) {
+        this.mistakes.add(error, items, counters);
+        for (const entry of this.#entries.values())
+            entry.render();
+    }
+    #watch() {
+        const shown = [...this.#entries.values()].filter((entry) => this.#counters([entry]).length > 0);
+        const loaded = shown.filter((entry) => entry.state !== "loading").slice(-maxItems);
+        const counters = this.#counters(loaded).filter((counter) => this.#accepted.has(counter));
+        const before = this.#watched;
+        this.#watched = new Set(loaded);
+        for (const entry of before)
+            if (!this.#watched.has(entry))
+                entry.live(undefined);
+        const items = loaded.map((entry) => entry.item);
+        if (shown.length === 0)
+            this.#stream.close();
+        else if (counters.length > 0)
+            this.#stream.watch(items, counters);
+    }
+    #update({ counts, errors }) {
+        for (const entry of this.#watched) {
+            const key = keyOf(entry.item);
+            if (errors?.[key]?.error === "not_found")
+                entry.unavailable();
+            else if (errors?.[key] || counts[key])
+                entry.live(counts[key] && foldKeys(counts[key]));
+        }
+    }
+}

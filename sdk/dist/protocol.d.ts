@@ -1,0 +1,125 @@
+export interface Item {
+    type: string;
+    id: string;
+}
+/** A bearer token, or a function that is asked before each request. Without one the visitor is signed out. */
+export type Token = string | undefined | (() => string | undefined | Promise<string | undefined>);
+/** An item's counts by counter, or `hidden`. */
+export type Counts = Record<string, number | true>;
+/** Counts and errors by `type:id`. */
+export interface Update {
+    counts: Record<string, Counts>;
+    errors?: Record<string, {
+        error: string;
+        detail: string;
+    }>;
+}
+export interface Reactions extends Update {
+    mine?: Record<string, string[]>;
+    groups: Record<string, string>;
+    /** What each counter adds to the score of its group. */
+    weights?: Record<string, number>;
+}
+/** One item in the result of the server entry's `reactions`. */
+export interface ItemReactions {
+    item: Item;
+    /** Counts and scores. It is empty if they are hidden, and after an error. */
+    counts: Record<string, number>;
+    mine: string[];
+    hidden: boolean;
+    /** `not_found` if the viewer may not see the item. */
+    error?: {
+        error: string;
+        detail: string;
+    };
+}
+export interface Written {
+    count?: number;
+    hidden?: true;
+}
+export interface TopOptions {
+    /** A counter, or a group with a score. */
+    counter?: string;
+    window?: "all" | "1h" | "24h" | "7d" | "30d" | "365d";
+    order?: "count" | "trending";
+    limit?: number;
+    offset?: number;
+    owner_id?: string;
+    /** Another name for `owner_id`. */
+    owner?: string;
+    topic?: string;
+}
+export interface Top {
+    items: {
+        item_id: string;
+        item_type: string;
+        count: number;
+    }[];
+    since?: string;
+}
+export interface HistoryOptions {
+    /** A counter, or a group with a score. */
+    counter?: string;
+    /** Up to 365; default 30. */
+    days?: number;
+}
+export interface History {
+    /** Days in UTC, oldest first. It is empty if the counts are hidden. */
+    days: {
+        date: string;
+        count: number;
+    }[];
+    hidden?: true;
+}
+export interface FollowedLikers {
+    /** User ids by item id. */
+    likers: Record<string, string[]>;
+    partial: boolean;
+}
+export interface Change {
+    id: string;
+    edge_id: string;
+    user_id: string | null;
+    item_id: string;
+    item_type: string;
+    counter: string;
+    action: "like" | "unlike";
+    owner_id: string | null;
+    count: number | null;
+    time: string;
+    cause: "request" | "import" | "merge" | "erasure";
+    /** True for the user's first like of this item and counter. Absent if an earlier release recorded the change. */
+    first?: boolean;
+    /** True for an unlike by `likectl retract`. */
+    retracted?: boolean;
+}
+export interface Changes {
+    changes: Change[];
+    next_cursor: string;
+    more: boolean;
+}
+export declare class LikeError extends Error {
+    /** The HTTP status, or 0 without a response. */
+    readonly status: number;
+    readonly code: string;
+    /** Seconds until a retry can help. */
+    readonly retryAfter?: number | undefined;
+    constructor(
+    /** The HTTP status, or 0 without a response. */
+    status: number, code: string, detail: string, 
+    /** Seconds until a retry can help. */
+    retryAfter?: number | undefined);
+    /** Whether repeating the request may help. Repeating a like or an unlike is always safe. */
+    get temporary(): boolean;
+}
+export declare const keyOf: (item: Item) => string;
+/** Returns the spelling by which counters are compared: in lower case, and without an emoji's variation selector. */
+export declare const fold: (counter: string) => string;
+export declare const foldKeys: <T>(byCounter: Record<string, T>) => Record<string, T>;
+/** The most items in one request or stream. */
+export declare const maxItems = 500;
+/** Returns a random pause that doubles with each failure, up to 30 seconds. */
+export declare const backoff: (failures: number) => number;
+/** Turns whatever a request threw into a LikeError. Only the page's token function throws anything else. */
+export declare const asError: (cause: unknown) => LikeError;
+export declare function headersWith(token: string | undefined): Headers;

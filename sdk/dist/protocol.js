@@ -1,0 +1,36 @@
+export class LikeError extends Error {
+    status;
+    code;
+    retryAfter;
+    constructor(
+    /** The HTTP status, or 0 without a response. */
+    status, code, detail, 
+    /** Seconds until a retry can help. */
+    retryAfter) {
+        super(detail);
+        this.status = status;
+        this.code = code;
+        this.retryAfter = retryAfter;
+        this.name = "LikeError";
+    }
+    /** Whether repeating the request may help. Repeating a like or an unlike is always safe. */
+    get temporary() {
+        return this.status === 0 || this.status >= 500;
+    }
+}
+export const keyOf = (item) => `${item.type}:${item.id}`;
+/** Returns the spelling by which counters are compared: in lower case, and without an emoji's variation selector. */
+export const fold = (counter) => counter.toLowerCase().replaceAll("\ufe0f", "");
+export const foldKeys = (byCounter) => Object.fromEntries(Object.entries(byCounter).map(([counter, value]) => [fold(counter), value]));
+/** The most items in one request or stream. */
+export const maxItems = 500;
+/** Returns a random pause that doubles with each failure, up to 30 seconds. */
+export const backoff = (failures) => Math.min(250 * 2 ** failures, 30_000) * (0.5 + Math.random() / 2);
+/** Turns whatever a request threw into a LikeError. Only the page's token function throws anything else. */
+export const asError = (cause) => cause instanceof LikeError ? cause : new LikeError(0, "token", String(cause));
+export function headersWith(token) {
+    const headers = new Headers({ "Content-Type": "application/json" });
+    if (token)
+        headers.set("Authorization", `Bearer ${token}`);
+    return headers;
+}

@@ -1,0 +1,213 @@
+// The entry point likectl/server: the client for your backend. It acts for any user, so never ship it to a browser.
+import { checkOptions, historyParameters, invalid, isPromise, itemOf, parametersOf, query, textOf, topParameters, userOf, wire, wrong, } from "./check.js";
+import { backoff, fold, headersWith, keyOf, LikeError, } from "./protocol.js";
+import { request } from "./request.js";
+import { secretOf, signJwt } from "./signing.js";
+import { resolveToken } from "./token.js";
+export { verifyWebhook } from "./signing.js";
+export { LikeError };
+const environment = () => globalThis.process?.env;
+/** Calls likectl for any user. Failed calls throw a LikeError, and are not retried. */
+export class Likes {
+    #options;
+    constructor(options) {
+        const url = /^https?:\/\//i.test(String(options?.url).trim()) && new URL(options.url).href.replace(/\/$/, "");
+        if (!url)
+            throw new TypeError('new Likes needs the option url, such as {url: "http://127.0.0.1:8080"}');
+        checkOptions("Likes", options, ["url", "secret", "token", "issuer", "audience"]);
+        const secret = options.secret || (options.token ? undefined : environment()?.LIKECTL_SECRET);
+        if (!secret && !options.token) {
+            throw new TypeError("new Likes needs the option secret or token, or the environment variable LIKECTL_SECRET");
+        }
+        const name = options.secret ? "the option secret" : "LIKECTL_SECRET";
+        this.#options = { ...options, url, secret: secret ? secretOf(secret, name) : undefined };
+    }
+    /** Returns a token for a user's browser or app. */
+    async signToken(user, seconds = 900) {
+        if (!Number.isFinite(Number(seconds ?? Number.NaN)))
+            throw invalid("seconds must be a number, such as 900");
+        return this.#sign(userOf(user), "user", Number(seconds));
+    }
+    like(user, item, counter = "likes") {
+        return this.#set("POST", user, item, counter);
+    }
+    unlike(user, item, counter = "likes") {
+        return this.#set("DELETE", user, item, counter);
+    }
+    /** Counts a view. It is the only call that is not safe to repeat. */
+    async view(viewer, item) {
+        try {
+            return await this.#as(viewer, "POST", "view", wire(item));
+        }
+        catch (error) {
+            if (viewer || !(error instanceof LikeError && error.status === 429))
+                throw error;
+        }
+        // Views without a token are limited by address, and all visitors share this backend's. So the service counts the
+        // view, once a read without a token has shown what the visitor may see.
+        const [seen] = await this.reactions(undefined, [item], ["views"]);
+        if (seen?.error)
+            throw new LikeError(seen.error.error === "not_found" ? 404 : 503, seen.error.error, seen.error.detail);
+        const written = await this.#call("POST", "view", wire(item));
+        return seen?.hidden ? { hidden: true } : written;
+    }
+    /** Returns the counts of up to 500 items and the viewer's own reactions, in the items' order. */
+    async reactions(viewer, items, counters) {
+        const fields = query(items, counters);
+        if (items.length === 0)
+            return [];
+        const answer = await this.#as(viewer, "POST", "reactions", fields);
+        const spell = (name) => fields.counter_types?.find((asked) => fold(asked) === fold(name)) ?? name;
+        return items.map((item) => {
+            const key = keyOf(itemOf(item));
+            const { hidden, ...counts } = answer.counts[key] ?? {};
+            return {
+                item,
+                counts: Object.fromEntries(Object.entries(counts).map(([name, n]) => [spell(name), Number(n)])),
+                mine: answer.mine?.[key]?.map(spell) ?? [],
+                hidden: hidden === true,
+                error: answer.errors?.[key],
+            };
+        });
+    }
+    /** Lists the likers whom a signed-in viewer may see. It throws `hidden` if the list is closed to them. */
+    async *likers(viewer, item, options = {}) {
+        yield* this.#likers(item, options, userOf(viewer, "viewer"));
+    }
+    /** Lists an item's likers, also of a private item or a closed list. */
+    allLikers(item, options = {}) {
+        return this.#likers(item, options);
+    }
+    async top(viewer, type, options = {}) {
+        return (await this.#as(viewer, "GET", "top", topParameters(type, options))).items;
+    }
+    async history(viewer, item, options = {}) {
+        return (await this.#as(viewer, "GET", "history", historyParameters(item, options))).days;
+    }
+    /**
+     * Follows the change feed from a cursor, from "now", or from its start. Store `next_cursor` after each page, also an
+     * empty one. It retries during an outage, and ends within a few seconds of `signal`.
+     */
+    async *changes(cursor, options = {}) {
+        const filters = ["counters", "causes", "counter", "cause", "limit"];
+        const { counters, causes, ...rest } = parametersOf("changes", options, filters, ["signal", "onRetry"]);
+        const { signal, onRetry = console.warn } = options;
+        const only = { counter: counters, cause: causes, ...rest };
+        if (cursor)
+            cursor = textOf(cursor, "cursor");
+        for (let failures = 0; !signal?.aborted;) {
+            try {
+                const page = await this.#call("GET", "changes", { ...only, cursor, wait: cursor === "now" ? 0 : 4 });
+                if (page.next_cursor !== cursor)
+                    yield page;
+                [cursor, failures] = [page.next_cursor, 0];
+            }
+            catch (error) {
+                if (!(error instanceof LikeError && (error.temporary || error.status === 429)))
+                    throw error;
+                onRetry(error);
+                await new Promise((resolve) => setTimeout(resolve, backoff(Math.min(++failures, 4))));
+            }
+        }
+    }
+    /** An unknown setting is an error: ignoring a misspelled `visibility` would leave the item public. */
+    async setItem(item, settings) {
+        if (!settings || typeof settings !== "object" || isPromise(settings))
+            throw wrong("settings", "an object", settings);
+        const { owner_id, owner = owner_id, ...rest } = settings;
+        const fields = { owner_id: owner ? userOf(owner, "owner") : owner };
+        if (owner_id && userOf(owner_id, "owner_id") !== fields.owner_id)
+            throw invalid("owner and owner_id differ");
+        for (const [name, value] of Object.entries(rest)) {
+            if (value === undefined || name === "item_type" || name === "item_id")
+                continue;
+            if (!["visibility", "state", "counts", "topic"].includes(name)) {
+                throw invalid(`setItem has no setting ${name}; it has owner, visibility, state, counts and topic`);
+            }
+            fields[name] = value && textOf(value, name);
+        }
+        await this.#call("PUT", "items", { ...fields, ...wire(item) });
+    }
+    async deleteItem(item) {
+        await this.#call("DELETE", "items", wire(item));
+    }
+    async block(blocker, blocked) {
+        await this.#call("PUT", "blocks", {
+            blocker_id: userOf(blocker, "blocker"),
+            blocked_id: userOf(blocked, "blocked"),
+        });
+    }
+    async unblock(blocker, blocked) {
+        await this.#call("DELETE", "blocks", {
+            blocker_id: userOf(blocker, "blocker"),
+            blocked_id: userOf(blocked, "blocked"),
+        });
+    }
+    async follow(follower, followee) {
+        await this.#call("PUT", "follows", {
+            follower_id: userOf(follower, "follower"),
+            followee_id: userOf(followee, "followee"),
+        });
+    }
+    async unfollow(follower, followee) {
+        await this.#call("DELETE", "follows", {
+            follower_id: userOf(follower, "follower"),
+            followee_id: userOf(followee, "followee"),
+        });
+    }
+    /** Erases a user for good, waits until that is done, and returns the signed receipt. It needs erase.api. */
+    async erase(user) {
+        for (let polls = 0;; polls++) {
+            const { receipt } = await this.#call("DELETE", `users/${encodeURIComponent(userOf(user))}`, {});
+            if (receipt)
+                return receipt;
+            await new Promise((resolve) => setTimeout(resolve, backoff(Math.min(polls, 2))));
+        }
+    }
+    async #set(method, user, item, counter) {
+        return this.#call(method, "like", { user_id: userOf(user), ...wire(item), counter: textOf(counter, "counter") });
+    }
+    async *#likers(item, options, viewer) {
+        const known = parametersOf("likers", options, ["counter", "order", "limit", "user_id"]);
+        const fields = { ...known, ...wire(item), user_id: viewer ?? known.user_id };
+        let cursor;
+        do {
+            const page = await this.#call("GET", "likers", { ...fields, cursor });
+            if (page.hidden)
+                throw new LikeError(403, "hidden", "the likers of this item are hidden");
+            yield* page.likers;
+            cursor = page.next_cursor;
+        } while (cursor);
+    }
+    #sign(sub, scope, seconds) {
+        const { secret, issuer = "likectl", audience = "likectl" } = this.#options;
+        if (!secret)
+            throw new TypeError("signToken needs the option secret; a service token cannot sign");
+        return signJwt(secret, { iss: issuer, aud: audience, sub, scope, exp: Math.floor(Date.now() / 1000 + seconds) });
+    }
+    /** Requests for a signed-out visitor carry no token, because a service sees private items. */
+    #as(viewer, method, route, fields) {
+        return viewer
+            ? this.#call(method, route, { ...fields, user_id: userOf(viewer, "viewer") })
+            : this.#send(method, route, fields);
+    }
+    async #call(method, route, fields) {
+        const token = this.#options.token || (() => this.#sign("1", "service", 900));
+        try {
+            return await this.#send(method, route, fields, await resolveToken(token));
+        }
+        catch (error) {
+            if (error instanceof LikeError && error.code.startsWith("token_")) {
+                const own = this.#options.token ? "the option token must be a service token" : "the secret must be that";
+                error.message += `; ${own} of the server at ${this.#options.url}`;
+            }
+            throw error;
+        }
+    }
+    async #send(method, route, fields, token) {
+        const [answer] = await request(method, `${this.#options.url}/v1/${route}`, fields, {
+            headers: headersWith(token),
+        });
+        return answer;
+    }
+}

@@ -1,0 +1,43 @@
+import { wrong } from "./check.js";
+import type { Token } from "./protocol.js";
+import { requestTimeout } from "./request.js";
+
+/** How long a token is reused. Its own expiry is not read, because the visitor's clock may be wrong. */
+const reuse = 60_000;
+
+export async function resolveToken(token: Token): Promise<string | undefined> {
+  const text: unknown = await (typeof token === "function" ? token() : token);
+  if (text && typeof text !== "string") throw new TypeError(wrong("token", "a string", text).message);
+  return (text as string) || undefined;
+}
+
+/** Returns undefined for a visitor who is signed out: the route refuses them, or redirects them to a login page. */
+async function fetchToken(url: string): Promise<string | undefined> {
+  const get = (redirect: RequestRedirect) =>
+    fetch(url, { cache: "no-store", redirect, signal: AbortSignal.timeout(requestTimeout) });
+  // A redirect may also lead to the token. Following one to a login page on another origin fails.
+  const response = await get("follow").catch((cause) =>
+    cause instanceof TypeError ? get("manual") : Promise.reject(cause),
+  );
+  if (response.type === "opaqueredirect" || response.status === 401 || response.status === 403) return undefined;
+  if (!response.ok) throw new Error(`tokenUrl ${url} answered ${response.status}`);
+  const text = (await response.text()).trim();
+  if (response.redirected) return /^[\w-]+\.[\w-]+\.[\w-]+$/.test(text) ? text : undefined;
+  if (!/^[\w.~+/=-]*$/.test(text)) throw new Error(`tokenUrl ${url} must return the token alone, as text`);
+  return text || undefined;
+}
+
+/** Returns a function that gets the visitor's token from a route of your backend, at most once a minute. */
+export function tokenFrom(url: string): () => Promise<string | undefined> {
+  let token: Promise<string | undefined>;
+  let fetched = 0;
+  return () => {
+    if (Math.abs(Date.now() - fetched) >= reuse) {
+      [token, fetched] = [fetchToken(url), Date.now()];
+      token.catch(() => {
+        fetched = 0;
+      });
+    }
+    return token;
+  };
+}
