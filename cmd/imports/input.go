@@ -21,6 +21,7 @@ type input struct {
 	rows      ingest.Rows // nil unless the input is a query
 	file      *os.File    // nil unless the input is a regular file
 	size      int64       // size in bytes; 0 if unknown
+	total     int64       // number of rows; 0 if unknown
 	read      atomic.Int64
 	close     func() error
 }
@@ -79,6 +80,7 @@ func (in *input) open(ctx context.Context, errOut io.Writer, c ingest.ReaderConf
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return nil, err
 	}
+	in.total = c.Rows
 	return ingest.OpenReader(in.fromStart(ctx), c)
 }
 
@@ -100,12 +102,7 @@ type readAtFunc func([]byte, int64) (int, error)
 
 func (f readAtFunc) ReadAt(p []byte, offset int64) (int, error) { return f(p, offset) }
 
-// sample returns the progress of the import. It estimates the total number of lines from the fraction of the file
-// that has been read.
-func (in *input) sample(done, lines int64) progress.Sample {
-	s := progress.Sample{Done: done}
-	if read := min(in.read.Load(), in.size); read > 0 {
-		s.Total = int64(float64(lines) * float64(in.size) / float64(read))
-	}
-	return s
+// sample returns the progress of the import.
+func (in *input) sample(done int64) progress.Sample {
+	return progress.Sample{Done: done, Total: in.total}
 }

@@ -197,6 +197,13 @@ func catalogNotices(o Options, sum ingest.Summary, found ingest.Findings) string
 		fmt.Fprintf(&b, "warning: no visibility in %s; a new item is then public, and a stored one keeps its visibility; "+
 			"to change that, add --map visibility:=private, or without such a column --set visibility=private\n", cli.Count(found.WithoutVisibility, "row"))
 	}
+	if mangled := found.MangledTopics; mangled.N > 0 {
+		fmt.Fprintf(&b, "warning: %s may have been damaged by the export, such as %q; a topic is one text and is taken as it is written, "+
+			"so export the column again as text\n", cli.Count(mangled.N, "topic"), mangled.First)
+	}
+	if found.SeveralTopics > 0 {
+		fmt.Fprintf(&b, "note: the input has several topics for %s; an item has one topic, so its last row wins\n", cli.Count(found.SeveralTopics, "item"))
+	}
 	if left := sum.Skipped + found.Filtered + found.Comments; left > 0 && leftOut[o.Reading.Table] != "" {
 		fmt.Fprintf(&b, "warning: left out %s (%d bad, %d by --where, %d as # comments); %s\n",
 			cli.Count(left, "line"), sum.Skipped, found.Filtered, found.Comments, leftOut[o.Reading.Table])

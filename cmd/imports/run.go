@@ -106,7 +106,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	}
 	began := time.Now()
 	bar := progress.Start(s.err, "lines", func() progress.Sample {
-		sample := in.sample(work.Done(), work.Lines())
+		sample := in.sample(work.Done())
 		sample.Stalled = work.Stalled()
 		return sample
 	})

@@ -20,6 +20,9 @@ type catalogRow struct {
 
 // catalogRow parses the current record.
 func (r *Reader) catalogRow() (row catalogRow, err error) {
+	if err := r.checkUnicode(); err != nil {
+		return row, err
+	}
 	var itemErr, userErr, targetErr, restErr error
 	row.Item.ID, row.item, itemErr = optionalID[likes.ItemID](r, itemID)
 	if row.Item.ID != 0 && itemErr == nil {
@@ -82,7 +85,7 @@ func (r *Reader) itemSettings(row *bulk.Row) error {
 	if hide := counts == 2; counts != 0 {
 		row.HideCounts = &hide
 	}
-	if topic := string(r.fields[itemTopic]); topic != "" && topic != `\N` && topic != "NULL" { // "NA" and "None" are topics
+	if topic := string(r.fields[itemTopic]); topic != "" {
 		row.Topic = &topic
 	}
 	return cmp.Or(levelErr, stateErr, countsErr)

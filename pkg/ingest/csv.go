@@ -172,11 +172,11 @@ var (
 // splitQuoted divides a row into d.cells. In a catalog, a row that is malformed as standard CSV is read with backslash
 // escapes if that mends it. Otherwise a quote in a post's text would shift another value into the place of its visibility.
 func (d *delimited) splitQuoted(row []byte) (state quoting) {
-	d.cells, state = splitCells(d.cells[:0], row, d.separator, d.text.Any())
+	d.cells, state = splitCells(d.cells[:0], row, d.separator, d.hasText())
 	if !d.catalog || state == unclosed || state == closed && len(d.cells) == len(d.fields) || !bytes.Contains(row, escapedQuote) {
 		return state
 	}
-	if cells, escaped := splitCells(nil, []byte(doubleQuotes.Replace(string(row))), d.separator, d.text.Any()); escaped != stray {
+	if cells, escaped := splitCells(nil, []byte(doubleQuotes.Replace(string(row))), d.separator, d.hasText()); escaped != stray {
 		d.cells, state = cells, escaped
 	}
 	return state

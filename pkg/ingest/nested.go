@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"likectl/pkg/store/bulk"
 )
 
 // This file handles JSON in which a row is not a flat object.
@@ -65,6 +67,9 @@ func jqPath(column string) string {
 
 // errList returns the error for a row that has an array where a single value is expected.
 func (t *jsonTable) errList() error {
+	if f := t.schema.fieldOf(t.list, 0); t.schema.table == bulk.Items && f != itemID && f < firstFilter {
+		return fmt.Errorf("%s is a list, but an item has one %v; keep the first with jq -c '%[3]s = %[3]s[0]'", t.list, f, jqPath(t.list))
+	}
 	problem, filter := "is not a string or a number but a list", jqPath(t.list)+" = "+jqPath(t.list)+"[]"
 	if t.schema.table == "" && !t.seen[userID] {
 		problem, filter = problem+", and no user is named", filter+` | .user_id = "USER"`

@@ -38,6 +38,8 @@ type ReaderConfig struct {
 	Table bulk.Table
 	// Rules filters the rows and translates their values. It may be nil.
 	Rules *Rules
+	// Rows is the number of good rows that [Survey] has counted.
+	Rows int64
 }
 
 // Findings holds observations about the input that are worth reporting to the user.
@@ -56,6 +58,9 @@ type Findings struct {
 	// Deleted is the number of items that the input deletes. WithoutVisibility is the number of visible items for which it
 	// gives no visibility.
 	Deleted, WithoutVisibility int64
+	// MangledTopics counts the topics that look damaged. SeveralTopics is the number of items that get more than one.
+	MangledTopics Mangled
+	SeveralTopics int64
 	// Comments is the number of lines below the header that were skipped because they begin with #.
 	Comments int64
 	// DoubtfulHeader is the line that was taken as the header although no column was chosen by its name, or "".
@@ -78,6 +83,7 @@ type Reader struct {
 	row       catalogRow // the last row, if config.Table is set
 	total     int64
 	totals    map[store.Key]int64
+	topics    map[likes.Item]seenTopic
 	found     Findings
 }
 
@@ -134,6 +140,9 @@ func Survey(src io.Reader, c ReaderConfig, skip bool) (ReaderConfig, error) {
 	var undecided error
 	for {
 		_, err := r.read()
+		if err == nil || errors.Is(err, errDateOrder) {
+			c.Rows++
+		}
 		if err == nil {
 			continue
 		}
@@ -253,6 +262,7 @@ func (r *Reader) read() (m likes.Mutation, err error) {
 	if r.config.Table != "" {
 		if r.row, err = r.catalogRow(); err == nil && r.config.Table == bulk.Items {
 			r.observeItem()
+			r.observeTopic()
 		}
 	} else if m, err = r.mutation(); err == nil && m.Op != likes.Add {
 		err = r.date(&m)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"regexp"
+	"slices"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -21,18 +22,26 @@ var (
 	mangled = regexp.MustCompile(`^(\d+\.0|\d([.,]\d+)?[eE]\+\d+|(ObjectI[dD]|UUID)\(.*\)|b'.*'|=".*"|#N/A|#NAME\?|#REF!|\[object Object\])$`)
 )
 
-// Mangled counts the text ids that look damaged by an export, such as 4711.0 or NaN. They are
+// Mangled counts the text ids or topics that look damaged by an export, such as 4711.0 or NaN. They are
 // imported as they are.
 type Mangled struct {
 	N     int64
 	First string
 }
 
+func looksMangled(text []byte) bool {
+	return len(text) > 0 && isNull(text) || string(text) == "undefined" || bytes.ContainsAny(text, `.+('"#[`) && mangled.Match(text)
+}
+
+func (m *Mangled) add(text []byte) {
+	if m.N++; m.N == 1 {
+		m.First = string(text)
+	}
+}
+
 func (m *Mangled) observe(id []byte) {
-	if len(id) > 0 && isNull(id) || string(id) == "undefined" || bytes.ContainsAny(id, `.+('"#[`) && mangled.Match(id) {
-		if m.N++; m.N == 1 {
-			m.First = string(id)
-		}
+	if looksMangled(id) {
+		m.add(id)
 	}
 }
 
@@ -58,26 +67,39 @@ func (r *Reader) id(f field) (int64, error) {
 	return parseText(r.texts[kind])
 }
 
-// split divides a row into d.cells. If the input has text ids, a quoted cell keeps its spaces. An unquoted cell is
-// trimmed, and becomes empty if it is NULL or \N.
+// hasText reports whether a row may have a value that is taken as it is written.
+func (d *delimited) hasText() bool {
+	return d.text.Any() || d.catalog && slices.Contains(d.fields, itemTopic)
+}
+
+// split divides a row into d.cells. In a topic, and in all cells if the input has text ids, a quoted cell keeps its
+// spaces. An unquoted cell is trimmed, and becomes empty if it is NULL or \N.
 func (d *delimited) split(row []byte) (state quoting) {
 	if d.noQuotes {
 		d.cells = d.cellsOf(row, d.separator)
 	} else {
 		state = d.splitQuoted(row)
 	}
-	if !d.text.Any() {
+	if !d.hasText() {
 		return state
 	}
 	for i, cell := range d.cells {
-		if !d.noQuotes && len(cell) > 1 && cell[0] == '"' && closingQuote(cell) == len(cell)-1 {
+		quoted := !d.noQuotes && len(cell) > 1 && cell[0] == '"' && closingQuote(cell) == len(cell)-1
+		isText := i < len(d.fields) && d.fields[i].isText(d.text)
+		if !isText && !d.text.Any() { // as in an input without topics
+			if quoted {
+				d.cells[i] = cell[1 : len(cell)-1]
+			}
+			continue
+		}
+		if quoted {
 			cell = bytes.ReplaceAll(cell[1:len(cell)-1], []byte(`""`), []byte(`"`))
 		} else if cell = bytes.TrimSpace(cell); string(cell) == `\N` || string(cell) == "NULL" {
 			cell = cell[:0]
 		} else if bytes.HasPrefix(cell, []byte("ObjectI")) {
 			cell = objectID.ReplaceAll(cell, []byte("$1"))
 		}
-		if i < len(d.fields) && d.fields[i].isText(d.text) && ids.LooksLikeFormula(string(cell)) {
+		if isText && ids.LooksLikeFormula(string(cell)) {
 			cell = bytes.TrimPrefix(cell, []byte("'"))
 		}
 		d.cells[i] = cell
