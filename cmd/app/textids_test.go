@@ -54,7 +54,9 @@ func serveText(t *testing.T, setup string, more map[string]any) []*Server {
 	} else {
 		settings["tier"], settings["embedded"] = setup, more["postgres.dsn"] == nil
 	}
-	cfg, err := config.Load("", settings)
+	file, _ := settings["file"].(string) // only a file keeps the case of names
+	delete(settings, "file")
+	cfg, err := config.Load(file, settings)
 	require.NoError(t, err)
 	first, err := Open(t.Context(), cfg, slog.New(slog.DiscardHandler), false)
 	require.NoError(t, err)

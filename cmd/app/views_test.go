@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -145,11 +146,23 @@ func TestTheManualsJoinsUseIndexes(t *testing.T) {
 	page, err := os.ReadFile("../../docs/sql.md")
 	require.NoError(t, err)
 	queries := regexp.MustCompile("(?s)```sql\n(select.*?);").FindAllStringSubmatch(string(page), -1)
-	require.Len(t, queries, 4)
+	require.Len(t, queries, 3)
+	const leftJoin = `select posts.id, coalesce(c.count, 0) as likes from posts
+		left join likectl.likectl_counts c on c.item_type = 'post' and c.counter = 'likes' and c.item_id = posts.id where author_id = 7 order by likes desc`
+	casts := regexp.MustCompile("`(cast\\((\\S+) .*?)`").FindAllStringSubmatch(string(page), -1)
+	require.Len(t, casts, 2)
 	items := longtest.Pick(20_000, 1_000_000)
 	for _, setup := range []string{"1", "postgres"} {
 		t.Run(setup, func(t *testing.T) {
-			db := openSQL(t, serveText(t, setup, nil)[0])
+			settings := map[string]any{}
+			if setup == "postgres" {
+				dsn := containers.SharedPostgres(t).Database(t) + "&search_path=likectl"
+				_, err := postgres.SchemaUp(t.Context(), dsn)
+				require.NoError(t, err)
+				settings["postgres.dsn"] = dsn
+			}
+			s := serveText(t, "1", settings)[0]
+			db := openSQL(t, s)
 			// Each author has 5 posts, and has saved them. Post n has n likes.
 			db.exec(fmt.Sprintf(`create table posts as with recursive s(n) as (select 1 union all select n + 1 from s where n < %d)
 					select n, cast('post-' || n as text) as id, n / 5 as author_id from s;
@@ -159,23 +172,40 @@ func TestTheManualsJoinsUseIndexes(t *testing.T) {
 			edges := fmt.Sprintf("insert into edges (counter, item_type, item_id, user_id, clock, liked, liked_at%%s) select 4, 1, n + %d, author_id, 1, true, %%s from posts", int64(ids.FirstItem))
 			explain, scan := "explain query plan ", `SCAN (c|e|i|o|u|posts|likectl_counts|l)\b|SEARCH [ceiou] USING (AUTOMATIC|.*\(counter=\?( AND item_type=\?)?\))`
 			if setup == "postgres" {
-				db.exec(fmt.Sprintf(edges, ", was", "to_timestamp(n), false") + "; analyze")
+				db.exec(fmt.Sprintf(edges, ", was", "to_timestamp(n), false") + "; analyze; alter table posts set schema public; set search_path = public")
 				explain, scan = "explain (analyze, costs off) ", `Seq Scan on (counters|edges|text_ids|posts)|(rows=|Filter: )\d{3}`
 			} else {
-				db.exec(fmt.Sprintf(edges, "", "n"))
+				db.exec(fmt.Sprintf(edges, "", "n") + "; attach 'file:" + datadir.DatabaseIn(s.cfg.Data) + "?mode=ro' as likectl")
 			}
-			sorted := []string{"post-38 38", "post-37 37", "post-36 36", "post-35 35", "post-39 0"}
-			for i, want := range [][]string{sorted, sorted, {"post-39", "post-38", "post-37", "post-36", "post-35"}, {"user-7"}} {
-				if i == 0 && setup != "postgres" {
-					continue
-				}
-				plan := strings.Join(db.rows(explain+queries[i][1]), "\n")
+			check := func(query string, want ...string) {
+				plan := strings.Join(db.rows(explain+query), "\n")
 				require.Empty(t, regexp.MustCompile(scan).FindString(plan), plan)
 				require.Contains(t, plan, "text_ids_by_name")
-				began := time.Now()
-				require.Equal(t, want, db.rows(queries[i][1]))
-				t.Logf("query %d on %d items: %v", i+1, items, time.Since(began))
+				require.Equal(t, want, db.rows(query))
 			}
+			sorted := []string{"post-38 38", "post-37 37", "post-36 36", "post-35 35", "post-39 0"}
+			check(queries[0][1], sorted...)
+			check(queries[1][1], "post-39", "post-38", "post-37", "post-36", "post-35")
+			check(queries[2][1], "user-7")
+			if setup != "postgres" {
+				return
+			}
+			check(leftJoin, sorted...)
+			db.exec("alter table posts alter id type bigint using n; update likectl.text_ids set name = substr(name, 6) where name like 'post-%'; analyze")
+			check(strings.Replace(queries[0][1], casts[1][2], casts[1][1], 1), "38 38", "37 37", "36 36", "35 35", "39 0")
+			check(strings.Replace(queries[1][1], casts[0][2], casts[0][1], 1), "39", "38", "37", "36", "35")
 		})
+	}
+}
+
+func TestViewsSpellItemTypesAsTheAPIDoes(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "likectl.yaml")
+	require.NoError(t, os.WriteFile(file, []byte("items: {types: {BlogPost: 1}}"), 0o600))
+	for _, setup := range []string{"1", "postgres"} {
+		s := serveText(t, setup, map[string]any{"file": file})[0]
+		caller{t, s, "ann"}.write("POST", "/v1/like", `{"item_type":"BlogPost","item_id":"a"}`)
+		db := openSQL(t, s)
+		require.Equal(t, []string{"BlogPost a likes 1"}, db.rows("select * from likectl_counts where item_type = 'BlogPost'"))
+		require.Equal(t, []string{"ann"}, db.rows("select user_id from likectl_likes where item_type = 'BlogPost'"))
 	}
 }

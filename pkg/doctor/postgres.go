@@ -72,6 +72,7 @@ func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int)
 		r.session(ctx, cfg)
 	}
 	r.access(cfg, found)
+	r.indexes(cfg, found)
 	r.sharedSecret(cfg, found)
 	r.partitions(cfg, found)
 	r.durability(cfg, found)
@@ -109,12 +110,12 @@ func (r *Report) access(cfg config.Config, found *postgres.Inspection) {
 			state = Fail
 		}
 		r.bad(state, "postgres privileges", "this role lacks "+strings.Join(found.Denied, ", "), "whatever needs one of them fails",
-			fmt.Sprintf("as their owner: grant select, insert, update, delete on all tables in schema %s to this role", found.Namespace))
+			"as the tables' owner run: "+found.Grant)
 	}
 	if roles := strings.Join(found.Grantees, ", "); roles != "" {
-		r.bad(Warn, "postgres grants", "other roles have privileges on likectl's tables: "+roles,
+		r.bad(Warn, "postgres grants", "other roles have privileges on likectl's tables, views or functions: "+roles,
 			"they can read or change likes without any of likectl's checks; on Supabase, anon is anybody with the project's public key",
-			fmt.Sprintf("unless that is intended: revoke all on likectl's tables in schema %s from %s; postgres.schema keeps a new installation out of public", found.Namespace, roles))
+			"for each role that needs no such access, as the tables' owner run: "+found.Revoke)
 	}
 	if found.NoTimeline && cfg.Needs().Cache {
 		r.bad(Warn, "postgres timeline", "this role may not call the WAL functions",
@@ -124,7 +125,19 @@ func (r *Report) access(cfg config.Config, found *postgres.Inspection) {
 }
 
 // essential matches the privileges that a server needs to start and accept likes.
-var essential = regexp.MustCompile(`^select|^(insert|update) on (edges|counters)$|^update on likectl_meta$|^insert on item_types$`)
+var essential = regexp.MustCompile(`^select|^execute|^(insert|update) on (edges|counters)$|^update on likectl_meta$|^insert on item_types$`)
+
+// indexes reports missing and invalid indexes.
+func (r *Report) indexes(cfg config.Config, found *postgres.Inspection) {
+	const means = "no like is at risk, but the queries that need them are slow"
+	unneeded := map[string]bool{"edges_by_time": !cfg.Lists.LatestLikers || cfg.Needs().Registers, "text_ids_by_name": cfg.Needs().Log}
+	if unbuilt := slices.DeleteFunc(slices.Clone(found.Unbuilt), func(name string) bool { return unneeded[name] }); len(unbuilt) > 0 {
+		r.bad(Warn, "postgres indexes", "missing or invalid: "+strings.Join(unbuilt, ", "), means, "likectl schema up, which builds them without blocking likes")
+	}
+	if len(found.Damaged) > 0 {
+		r.bad(Warn, "postgres damaged indexes", strings.Join(found.Damaged, ", "), means, "as the tables' owner, one statement at a time, run: "+found.Repair)
+	}
+}
 
 // sharedSecret checks that the secret in the data folder matches the one registered
 // in the database. All instances that share a database must use the same secret.

@@ -92,6 +92,9 @@ func (d *Databases) syncViews(ctx context.Context, text ids.Text) error {
 	if d.Config.Needs().Log {
 		return nil
 	}
+	if err := stored.RecordSpellings(ctx, d.Tables()[0], ItemTypes(d.Config)); err != nil {
+		return err
+	}
 	return sqlstore.Of(d.Stores.Databases[0]).SyncViews(ctx, text)
 }
 

@@ -84,6 +84,9 @@ func (w *wiring) recordRules(ctx context.Context) (err error) {
 		err = w.Store.RegisterItemTypes(ctx, w.types)
 	}
 	if err == nil {
+		err = profile.RecordSpellings(ctx, db, w.types)
+	}
+	if err == nil {
 		err = w.Store.SyncViews(ctx, w.profile.IDs)
 	}
 	if errors.As(err, new(interface{ ExitCode() int })) { // a mistake in the settings; see package usage

@@ -15,13 +15,8 @@ const (
 	// copierSetting is a Postgres setting that switches the change triggers off. tableStore.Write sets it in its transactions.
 	copierSetting = "likectl.copier"
 
-	// createNotesSQL takes an advisory lock first, because concurrent CREATE IF NOT EXISTS statements can fail.
-	createNotesSQL = `
-select pg_advisory_xact_lock(hashtextextended('likectl_feed', 0));
-create table if not exists likectl_notes (name text primary key, text text not null)`
-
 	// In likectl_changes, the columns k1 to k4 hold the key of the changed row. A key column of type UUID goes into k0 instead.
-	createFeedSQL = createNotesSQL + `;
+	feedTablesSQL = `
 create table if not exists likectl_followers (source text, follower text, primary key (source, follower));
 create table if not exists likectl_changes (
 	id bigint generated always as identity, k1 bigint, k2 bigint, k3 bigint, k4 bigint, k0 uuid,
@@ -57,6 +52,14 @@ alter table %[1]s enable always trigger likectl_feed`
 	hasTriggerSQL = "select exists (select from pg_trigger where tgrelid = to_regclass($1::text) and tgname = 'likectl_feed' and (tgenabled = 'A' or not $2::bool))"
 )
 
+func createNotesSQL() string {
+	return unlessExists("likectl_notes", "create table if not exists likectl_notes (name text primary key, text text not null)")
+}
+
+func createFeedSQL() string {
+	return createNotesSQL() + ";" + unlessExists("likectl_changes", feedTablesSQL)
+}
+
 // withLockRetries runs f in a transaction that takes table locks. While the transaction waits for a lock, other writers queue
 // behind it. It therefore gives up after a short wait, and is retried later.
 func (ts tableStore) withLockRetries(ctx context.Context, what string, f func(pgx.Tx) error) error {
@@ -78,7 +81,7 @@ func (ts tableStore) withLockRetries(ctx context.Context, what string, f func(pg
 
 func (ts tableStore) SetNote(ctx context.Context, name, text string) error {
 	return ts.withLockRetries(ctx, "write the note "+name, func(tx pgx.Tx) error {
-		prepare := createNotesSQL
+		prepare := createNotesSQL()
 		if name == tables.Closed && text != "" {
 			// Every write reads likectl_notes in its trigger, so locking this table waits for all writes in progress.
 			// Locking the data tables instead would also wait for autovacuum.
@@ -122,7 +125,7 @@ func (ts tableStore) Follow(ctx context.Context, follower string, followed []*ta
 			create += replicatedSQL
 		}
 		err := ts.withLockRetries(ctx, "start recording the changes of "+t.Name, func(tx pgx.Tx) error {
-			if _, err := tx.Exec(ctx, createFeedSQL); err != nil {
+			if _, err := tx.Exec(ctx, createFeedSQL()); err != nil {
 				return err
 			}
 			added, err := tx.Exec(ctx, "insert into likectl_followers values ($1, $2) on conflict do nothing", t.Name, follower)
@@ -149,7 +152,7 @@ func (ts tableStore) Follow(ctx context.Context, follower string, followed []*ta
 func (ts tableStore) Unfollow(ctx context.Context, follower string) error {
 	for _, t := range tables.Migrated() {
 		err := ts.withLockRetries(ctx, "stop recording the changes of "+t.Name, func(tx pgx.Tx) error {
-			if _, err := tx.Exec(ctx, createFeedSQL); err != nil {
+			if _, err := tx.Exec(ctx, createFeedSQL()); err != nil {
 				return err
 			}
 			const leave = `with gone as (delete from likectl_followers where source = $1 and follower = $2)

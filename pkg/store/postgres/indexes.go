@@ -3,10 +3,12 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"likectl/pkg/retry"
 )
@@ -28,9 +30,28 @@ var (
 		{"counters", "_by_item", "((item_id + 0), (item_type + 0))"},
 		{"edge_counts", "_by_item", "((item_id + 0), (item_type + 0))"},
 	}
+
+	// laterIndexes are the indexes that every store should have. The condition of the last is that of restrictedSQL.
+	laterIndexes = append(slices.Clone(itemIndexes), index{"items", "_restricted", "(item_type, item_id) where level <> 1 or state <> 1 or hide_counts"})
 )
 
-const dropOldIndexSQL = "drop index if exists edges_by_user"
+const (
+	dropOldIndexSQL = "drop index if exists edges_by_user"
+
+	// noTimeoutsSQL lifts the timeouts of the role, the database and the server. It takes whether that ends with the transaction.
+	noTimeoutsSQL = `select count(set_config(name, '0', %t)) from pg_settings
+where name in ('statement_timeout', 'lock_timeout', 'transaction_timeout', 'idle_in_transaction_session_timeout');`
+)
+
+// liftTimeouts lets a concurrent build take as long as it needs. The build runs outside a transaction, so it needs
+// settings for the session, which must not be left behind a pooler.
+func liftTimeouts(ctx context.Context, conn *pgconn.PgConn) error {
+	behindPooler, err := pooled(ctx, conn)
+	if err != nil || behindPooler {
+		return err
+	}
+	return conn.Exec(ctx, fmt.Sprintf(noTimeoutsSQL, false)).Close()
+}
 
 // missingSQL lists the table, or those of its partitions, that lack a valid index.
 func (x index) missingSQL() string {
@@ -62,6 +83,12 @@ func (x index) build(ctx context.Context, on session) (made bool, err error) {
 		return false, err
 	}
 	missing, err := pgx.CollectRows(rows, pgx.RowToStructByPos[struct{ Schema, Name string }])
+	if len(missing) > 0 && how != "" {
+		err = liftTimeouts(ctx, on.PgConn())
+	}
+	if err != nil {
+		return false, err
+	}
 	for _, t := range missing {
 		for _, sql := range []string{
 			fmt.Sprintf("drop index %s if exists %s.%s", how, t.Schema, t.Name+x.suffix),
@@ -69,16 +96,17 @@ func (x index) build(ctx context.Context, on session) (made bool, err error) {
 		} {
 			// Use the bare connection, because the session would wrap the statement in a transaction.
 			if err := on.PgConn().Exec(ctx, sql).Close(); err != nil {
-				return false, fmt.Errorf("build the index %s; it is safe to run the command again: %w", t.Name+x.suffix, err)
+				return false, fmt.Errorf("build the index %s; it is safe to run the command again, "+
+					"after a timeout with a direct connection instead of a pooler: %w", t.Name+x.suffix, err)
 			}
 		}
 	}
-	return len(missing) > 0, err
+	return len(missing) > 0, nil
 }
 
-// indexEmptyTables gives a new store its indexes by item, in the open transaction.
+// indexEmptyTables gives a new store its laterIndexes, in the open transaction.
 func indexEmptyTables(ctx context.Context, on session) error {
-	for _, x := range itemIndexes {
+	for _, x := range laterIndexes {
 		made, err := x.build(ctx, on)
 		if err == nil && made && x == edgesByUser {
 			_, err = on.Exec(ctx, "do $$ begin if ("+indexedSQL(x)+") then "+dropOldIndexSQL+"; end if; end $$")
@@ -90,16 +118,17 @@ func indexEmptyTables(ctx context.Context, on session) error {
 	return nil
 }
 
-// IndexByItem gives the store of an earlier release the indexes that [Store.ReadPages] needs, without blocking writes,
-// and reports whether it changed anything. It returns at once if another call is building them.
+// IndexByItem gives the store of an earlier release the indexes that [Store.ReadPages] and [Store.Restricted] need, without
+// blocking writes, and reports whether it changed anything.
+// It returns at once if another call is building them.
 func IndexByItem(ctx context.Context, dsn string) (made bool, err error) {
 	err = withSchema(ctx, dsn, func(on session) error {
 		var complete bool
-		if err := on.QueryRow(ctx, indexedSQL(itemIndexes...)+" and to_regclass('edges_by_user') is null").Scan(&complete); err != nil || complete {
+		if err := on.QueryRow(ctx, indexedSQL(laterIndexes...)+" and to_regclass('edges_by_user') is null").Scan(&complete); err != nil || complete {
 			return err
 		}
 		return withIndexLock(ctx, dsn, func() error {
-			for _, x := range itemIndexes {
+			for _, x := range laterIndexes {
 				if _, err := x.build(ctx, on); err != nil {
 					return err
 				}
@@ -123,7 +152,7 @@ func withIndexLock(ctx context.Context, dsn string, build func() error) error {
 		_, _ = guard.Exec(ctx, "rollback") // closing would release the lock only a moment later
 		_ = guard.Close(context.WithoutCancel(ctx))
 	}()
-	locked, err := texts(ctx, guard.PgConn(), `begin isolation level read committed; set local idle_in_transaction_session_timeout = 0;`+
+	locked, err := texts(ctx, guard.PgConn(), `begin isolation level read committed;`+fmt.Sprintf(noTimeoutsSQL, true)+
 		guard.path.scope()+`select pg_try_advisory_xact_lock(hashtextextended('likectl indexes ' || current_schema(), 0))`)
 	if err != nil || locked[0] != "t" {
 		return err

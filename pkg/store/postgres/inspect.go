@@ -66,11 +66,17 @@ type Inspection struct {
 	Service string
 	// NoTimeline means that the role may not read the timeline, so every restart counts as a failover.
 	NoTimeline bool
-	// The next three fields are set only if Schema is nil. Grantees lists the roles that have privileges on likectl's
-	// tables, except this role and the owner. Denied lists the privileges that this role lacks, such as "update on
+	// The remaining fields are set only if Schema is nil. Grantees lists the roles that have privileges on likectl's
+	// objects, except this role and the owner. Denied lists the privileges that this role lacks, such as "update on
 	// edges". Namespace is the Postgres schema that holds the tables.
 	Grantees, Denied []string
 	Namespace        string
+	// Revoke and Grant are the SQL that empties Grantees and Denied.
+	Revoke, Grant string
+	// Unbuilt names the missing and invalid indexes that `likectl schema up` can build, whether or not the configuration
+	// needs them. Damaged describes those of the migrations, and Repair is the SQL that builds these again.
+	Unbuilt, Damaged []string
+	Repair           string
 }
 
 // TableHealth holds the statistics of one table.
@@ -108,14 +114,6 @@ select current_setting('server_version'),
 select user_hash_key, (select count(*) from erasures where finished_at is not null), coalesce(secret, ''),
 	exists (table likectl_move), exists (select from likectl_slots where catalog_move <> 0)
 from likectl_meta`
-
-	grantsSQL = `
-with t as (select * from pg_class where oid in (select to_regclass(name) from unnest($1::text[]) as name) or oid in (` + edgeTablesSQL + `))
-select (select relnamespace::regnamespace::text from t where relname = 'edges'),
-	array(select distinct case a.grantee when 0 then 'public' else a.grantee::regrole::text end from t, aclexplode(t.relacl) a
-		where a.grantee not in (t.relowner, (select oid from pg_roles where rolname = current_user)) order by 1),
-	array(select p || ' on ' || relname from t, unnest('{select,insert,update,delete}'::text[]) as p
-		where not relispartition and not has_table_privilege(t.oid, p) order by relname)`
 
 	// tablesSQL combines the statistics of a table's partitions into one row.
 	tablesSQL = `
@@ -231,9 +229,8 @@ func (i *Inspector) access(ctx context.Context, found *Inspection) (err error) {
 		}
 		return nil
 	}
-	var tables []string
-	for _, s := range steps() {
-		tables = append(tables, s.tables...)
+	if err := i.grants(ctx, found); err != nil {
+		return err
 	}
-	return i.conn.QueryRow(ctx, grantsSQL, tables).Scan(&found.Namespace, &found.Grantees, &found.Denied)
+	return i.indexes(ctx, found)
 }

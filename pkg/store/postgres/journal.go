@@ -79,6 +79,7 @@ type journalReader struct {
 	// on.
 	last, trimTo journalPosition
 	trimAt       time.Time
+	refusals     int64 // of row-level security, at the latest poll
 }
 
 // FollowJournal implements [journal.Store]. Readers also trim the journal.
@@ -90,16 +91,20 @@ func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err
 	// more misses.
 	err = r.s.smallRead(store.Passing(ctx), "read the journal", func(ctx context.Context) error {
 		return r.s.pool.useCurrent(ctx, func(on session) error {
+			if err := r.s.recheckPolicies(ctx, on); err != nil {
+				return err
+			}
 			return on.poll(ctx, journalSQL, r.last.snapshot, maxChanges).Scan(&now.snapshot, &now.server, &buckets)
 		})
 	})
 	if err != nil {
 		return nil, err
 	}
-	if now.server != r.last.server || time.Since(r.last.at) > journalKept/2 || len(buckets) == maxChanges {
+	refusals := r.s.rowSecurity.refusals.Load() // a cache may have been filled while rows were hidden
+	if now.server != r.last.server || refusals != r.refusals || time.Since(r.last.at) > journalKept/2 || len(buckets) == maxChanges {
 		buckets = []journal.Bucket{journal.All}
 	}
-	r.last = now
+	r.last, r.refusals = now, refusals
 	r.s.polls.Add(now.shared(), now.at)
 	r.trim(ctx)
 	return buckets, nil
@@ -125,7 +130,14 @@ func (r *journalReader) trim(ctx context.Context) {
 // EraseInJournal replaces a user's bucket by [journal.AllUsers].
 func (s *Store) EraseInJournal(ctx context.Context, user likes.UserID) error {
 	return s.transact(ctx, "erase a user in the journal", func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, "select likectl_journal_erase($1::int)", int32(journal.OfUser(user)))
+		// The function is for roles to which an earlier release gave no update. Other roles may not be able to call it.
+		erase, direct := "select likectl_journal_erase($1::int)", false
+		if err := tx.QueryRow(ctx, "select has_table_privilege('likectl_journal', 'update')").Scan(&direct); err != nil {
+			return err
+		} else if direct {
+			erase = "update likectl_journal set buckets = array_remove(buckets, $1::int) || " + strconv.Itoa(int(journal.AllUsers)) + " where $1::int = any(buckets)"
+		}
+		_, err := tx.Exec(ctx, erase, int32(journal.OfUser(user)))
 		return err
 	})
 }

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"likectl/pkg/likes"
 )
@@ -62,10 +63,8 @@ func partition(ctx context.Context, on session, n int) (done bool, err error) {
 	if ok, err := canPartition(ctx, on); err != nil || !ok {
 		return false, err
 	}
-	for _, statement := range partitionSQL(n) {
-		if _, err := on.Exec(ctx, statement); err != nil {
-			return false, fmt.Errorf("divide the table of edges: %w", err)
-		}
+	if _, err := on.Exec(ctx, withGrants(keepingViewOptions(strings.Join(partitionSQL(n), ";")))); err != nil {
+		return false, fmt.Errorf("divide the table of edges: %w", err)
 	}
 	return true, nil
 }

@@ -35,11 +35,14 @@ const (
 	// table. It therefore waits only briefly, and retries for up to a minute.
 	tableWait, tablePause, tableRetryLimit = "500ms", 2 * time.Second, time.Minute
 
-	// migrationLockSQL makes concurrent migrations run one at a time.
+	// migrationLockSQL makes concurrent migrations run one at a time. It takes the number of a lock.
 	migrationLockSQL = `
 set local statement_timeout = 0; set local lock_timeout = '5min';
 select pg_advisory_xact_lock(%d);
 set local lock_timeout = '` + tableWait + `'`
+
+	// schemaLock is likectl's own lock. Earlier releases take only goose's, which the application may hold too.
+	schemaLock = 0x6c696b6563746c // "likectl"
 
 	schemaTableSQL = `
 create table likectl_schema (
@@ -59,13 +62,14 @@ select current_schema()::text, array(select name from unnest($1::text[]) as name
 type step struct {
 	store.Migration
 	sql string
-	// The names of the tables and indexes that the migration creates.
-	tables, indexes []string
+	// The names of the objects that the migration creates.
+	tables, indexes, functions []string
 }
 
 // steps returns the migrations in order.
 var steps = sync.OnceValue(func() (all []step) {
 	creates := regexp.MustCompile(`(?m)^create (?:unique |unlogged )?(table|index) (\w+)`)
+	functions := regexp.MustCompile(`create (?:or replace )?function (\w+)`)
 	files, _ := fs.Glob(migrations, "migrations/*.sql") // the files are embedded, so Glob and ReadFile cannot fail
 	for _, file := range files {
 		text, _ := migrations.ReadFile(file)
@@ -78,6 +82,9 @@ var steps = sync.OnceValue(func() (all []step) {
 			} else {
 				s.indexes = append(s.indexes, m[2])
 			}
+		}
+		for _, m := range functions.FindAllStringSubmatch(s.sql, -1) {
+			s.functions = append(s.functions, m[1])
 		}
 		all = append(all, s)
 	}
@@ -126,13 +133,18 @@ func applyPending(ctx context.Context, n int, with func(func(session) error) err
 // applyNext applies the first pending step in the open transaction, and returns a zero
 // value if there is none.
 func applyNext(ctx context.Context, on session, partitions int) (store.Migration, error) {
-	if _, err := on.Exec(ctx, fmt.Sprintf(migrationLockSQL, lock.DefaultLockID)); err != nil {
+	if _, err := on.Exec(ctx, fmt.Sprintf(migrationLockSQL, int64(schemaLock))); err != nil {
 		return store.Migration{}, err
 	}
 	if err := createSchema(ctx, on); err != nil {
 		return store.Migration{}, err
 	}
 	applied, err := appliedSteps(ctx, on)
+	if err == nil && len(pendingSteps(applied)) > 0 {
+		if _, err = on.Exec(ctx, fmt.Sprintf(migrationLockSQL, lock.DefaultLockID)); err == nil {
+			applied, err = appliedSteps(ctx, on)
+		}
+	}
 	if err != nil {
 		return store.Migration{}, err
 	}
@@ -140,7 +152,7 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	if len(pending) == 0 {
 		divided, err := partition(ctx, on, partitions)
 		if err == nil {
-			err = indexEmptyTables(ctx, on)
+			err = finishSchema(ctx, on)
 		}
 		if err != nil || !divided {
 			return store.Migration{}, err
@@ -158,10 +170,23 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	if err := interruptAutovacuum(ctx, on, next.sql); err != nil {
 		return store.Migration{}, err
 	}
-	if _, err := on.Exec(ctx, sql); err != nil {
+	if _, err := on.Exec(ctx, withGrants(sql)); err != nil {
 		return store.Migration{}, fmt.Errorf("migration %s was rolled back: %w", next.Name, err)
 	}
 	return next.Migration, nil
+}
+
+// finishSchema does the work that needs no schema version, so that an earlier release can still start. It does nothing
+// for a role that does not own the tables, and leaves nothing for such a role to create.
+func finishSchema(ctx context.Context, on session) error {
+	var owns bool
+	if err := on.QueryRow(ctx, "select "+ownsSQL).Scan(&owns); err != nil || !owns {
+		return err
+	}
+	if _, err := on.Exec(ctx, createNotesSQL()+";"+grantFunctionsSQL()); err != nil {
+		return err
+	}
+	return indexEmptyTables(ctx, on)
 }
 
 // createSchema creates the schema named in the search path, if it is missing. It does nothing unless the path names
@@ -259,8 +284,17 @@ func (e newerSchemaError) Error() string {
 		"use that likectl, `likectl schema up` cannot go back", int64(e), schemaVersion)
 }
 
-// checkSchema verifies the schema version. Its error names the command to run.
+// closedSchemaSQL selects a schema that has likectl's tables and that this role may not use. The search path skips it.
+const closedSchemaSQL = `
+select relnamespace::regnamespace::text, quote_ident(current_user) from pg_class
+where relname = 'likectl_schema' and not has_schema_privilege(relnamespace, 'usage')
+and relnamespace::regnamespace::text = any(regexp_split_to_array(replace(current_setting('search_path'), '"', ''), '\s*,\s*'))`
+
+// checkSchema verifies the schema version, and that the role sees all rows. Its error names the command to run.
 func checkSchema(ctx context.Context, on session, up string) error {
+	if _, err := checkRowSecurity(ctx, on.PgConn(), on.path); err != nil {
+		return err
+	}
 	applied, err := appliedSteps(ctx, on)
 	pending := pendingSteps(applied)
 	switch {
@@ -273,6 +307,9 @@ func checkSchema(ctx context.Context, on session, up string) error {
 	case len(pending) == 0:
 		return nil
 	case len(pending) == len(steps()):
+		if schema, role := "", ""; on.QueryRow(ctx, closedSchemaSQL).Scan(&schema, &role) == nil {
+			return fmt.Errorf("this role may not use the schema of likectl's tables; nothing was changed; as its owner run: grant usage on schema %s to %s", schema, role)
+		}
 		return fmt.Errorf("the database has no likectl schema; nothing was changed; create it with `%s`", up)
 	default:
 		return fmt.Errorf("the schema is at version %d and this program needs %d; nothing was changed; run `%s`", pending[0].Version-1, schemaVersion, up)

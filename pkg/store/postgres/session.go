@@ -49,6 +49,8 @@ type link struct {
 	local string
 	texts map[string]string
 	path  searchPath
+	// policies is true if row-level security applies to the role; see rowsecurity.go.
+	policies bool
 }
 
 // linkKey is the key under which a pooled connection's CustomData holds its [link].
@@ -104,6 +106,10 @@ func (h *histories) lost(epoch likes.Epoch) (meta int64, lost bool) {
 // validateConn determines a new connection's epoch, and rejects a server that must not be used, such as a former primary. It
 // runs while dialing, so after a rejection the driver tries the next host.
 func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
+	policies, err := s.rowSecurity.check(ctx, conn, s.path)
+	if err != nil {
+		return err
+	}
 	r, err := loadHistory(ctx, conn, s.path.scope(), !s.replica && !s.passive)
 	switch {
 	case err != nil:
@@ -113,7 +119,7 @@ func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
 	case s.hosts > 1 && !s.replica && r.readOnly:
 		return errReadOnly
 	}
-	l := &link{epoch: likes.Epoch(r.meta<<timelineBits | r.history), path: s.path}
+	l := &link{epoch: likes.Epoch(r.meta<<timelineBits | r.history), path: s.path, policies: policies}
 	if raised, lost := s.history.lost(l.epoch); lost && !s.replica && !s.passive {
 		raise := fmt.Sprintf("update likectl_meta set epoch = greatest(epoch, %d)", raised)
 		if _, err := conn.Exec(ctx, s.path.scope()+raise).ReadAll(); err != nil {
@@ -129,7 +135,7 @@ func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
 		return err
 	}
 	if behindPooler || s.pool.borrow != nil {
-		l.local = settingsSQL(s.timeout-grace, true) + s.path.column(true) + s.writerColumn(true) + ", " + sameServerSQL(r.started)
+		l.local = settingsSQL(s.timeout-grace, true) + s.path.column(true) + s.writerColumn(true) + l.rowSecurityColumn(true) + ", " + sameServerSQL(r.started)
 		l.texts = make(map[string]string)
 		for _, st := range statements(s.cached) {
 			l.texts[st.name] = st.sql

@@ -60,10 +60,11 @@ func sameServerSQL(started int64) string {
 	return fmt.Sprintf("case when %s <> %d then current_setting('%s') end", startedSQL, started, changedSetting)
 }
 
-// serverChanged reports whether err was raised by sameServerSQL. If so, the transaction applied nothing.
+// serverChanged reports whether the checks of a new connection would now have another result: err was raised by
+// sameServerSQL, or a table has got row security. If so, the transaction applied nothing.
 func serverChanged(err error) bool {
 	pgErr, ok := rolledBack(err)
-	return ok && pgErr.Code == "42704" && strings.Contains(pgErr.Message, changedSetting)
+	return ok && pgErr.Code == "42704" && strings.Contains(pgErr.Message, changedSetting) || rowSecurityBegan(err)
 }
 
 // searchPath is the search_path for the tables. If it is "", the server's default applies.

@@ -38,6 +38,7 @@ type Store struct {
 	hostRotation hostRotation
 	polls        journal.History
 	byItem       indexCheck
+	rowSecurity  rowSecurity
 	reading      chan struct{} // semaphore for reads; excludes the connections reserved for writes
 	params       sync.Pool     // reusable *params
 	log          *slog.Logger
@@ -114,7 +115,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	}
 	setup := sessionSQL(c.StatementTimeout) + s.path.column(false) + s.writerColumn(false)
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-		if err := s.prepare(ctx, conn, setup); err != nil {
+		if err := s.prepare(ctx, conn, setup+sessionOf(conn).rowSecurityColumn(false)); err != nil {
 			return err
 		}
 		return s.withSetupTimeout(ctx, func(ctx context.Context) error { return s.syncClock(ctx, conn) })

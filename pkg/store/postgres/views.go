@@ -91,7 +91,9 @@ func syncViews(ctx context.Context, tx transaction, text ids.Text, retype bool) 
 		create += "; create index if not exists text_ids_by_name on text_ids " + namesByText.columns
 	}
 	if err == nil {
-		_, err = tx.Exec(ctx, drop+create+"; comment on function likectl_view_parts is '"+checksum+"'")
+		// Postgres checks a reader's own right to call the function, which shows only the names and weights of counters.
+		_, err = tx.Exec(ctx, createNotesSQL()+";"+keepingViewOptions(withGrants(drop+create))+
+			"; grant execute on function likectl_view_parts to public; comment on function likectl_view_parts is '"+checksum+"'")
 	}
 	return text, err
 }

@@ -10,6 +10,9 @@ import (
 	"likectl/pkg/ids"
 )
 
+// itemType is the API's spelling of an item type; see profile.RecordSpellings.
+const itemType = "cast(coalesce((select s.text from likectl_notes s where s.name = 'item type ' || t.name), t.name) as text)"
+
 // Dialect holds the SQL in which the stores differ.
 type Dialect struct {
 	// Parts selects the rows of [Parts].
@@ -58,7 +61,7 @@ func (d Dialect) Counts(text ids.Text) string {
 	const stored = "(select o.count from counters o where o.counter = q.counter and o.item_type = c.item_type and o.item_id = c.item_id)"
 	item, itemJoin := d.id(text.Items, "c.item_id", "i")
 	return fmt.Sprintf(`
-select t.name as item_type, %[1]s as item_id, p.name as counter,
+select `+itemType+` as item_type, %[1]s as item_id, p.name as counter,
 	cast(case when p.alone then p.weight * c.count else (select cast(sum(q.weight * %[3]s) as bigint) from %[4]s q where q.name = p.name) end as bigint) as count
 from %[2]s
 where %[5]s and (p.alone or not exists (select 1 from %[4]s q where q.name = p.name and q.counter < p.counter and %[3]s is not null))`,
@@ -70,7 +73,7 @@ func (d Dialect) Likes(text ids.Text) string {
 	user, userJoin := d.id(text.Users, "e.user_id", "u")
 	item, itemJoin := d.id(text.Items, "e.item_id", "i")
 	return fmt.Sprintf(`
-select %s as user_id, t.name as item_type, %s as item_id, p.name as counter, %s as liked_at
+select %s as user_id, `+itemType+` as item_type, %s as item_id, p.name as counter, %s as liked_at
 from %s%s%s
 where %s and p.own and e.liked`, user, item, d.LikedAt, d.joinNames("edges", "e"), userJoin, itemJoin, d.Usable)
 }
