@@ -1,13 +1,16 @@
 package app
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/ids"
+	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
 )
 
@@ -68,6 +71,30 @@ func TestWritesFollowMerges(t *testing.T) {
 				require.Equal(t, `200 {"status":"unliked","user_liked":false}`, strings.TrimSpace(ann.call("DELETE", "/v1/like", post("old"))))
 				require.Empty(t, w.reactions("ann", "new"))
 				require.Contains(t, during, "503 ")
+			})
+			t.Run("a restored item", func(t *testing.T) {
+				del := func(item string) { w.write("DELETE", "/v1/items", post(item)) }
+				batch := func(item string) { w.write("POST", "/v1/items:batch", `{"ops":[`+post(item, `"state":"deleted"`)+`]}`) }
+				for i, remove := range []func(string){del, del, batch} {
+					from, into, third, ann := fmt.Sprint("from", i), fmt.Sprint("into", i), fmt.Sprint("third", i), w.as("ann")
+					w.load("ann,"+into+",likes,2024-01-01", "ann,"+third+",likes,2024-01-01")
+					w.write("POST", "/v1/view", post(from))
+					w.mergeItems(from, into)
+					if i > 0 { // as an earlier release restored it
+						_, _, err := tier.Catalog.PutItem(ctx, store.ItemChange{Item: w.item(from), State: visibility.Live})
+						require.NoError(t, err)
+					} else {
+						w.write("PUT", "/v1/items", post(from, `"state":"live"`))
+					}
+					ann.until(`"status":"liked"`, "POST", "/v1/like", post(from))
+					remove(from)
+					ann.write("DELETE", "/v1/like", post(from))
+					require.Len(t, w.reactions("ann", into), 1)
+					require.Empty(t, w.reactions("ann", from))
+					w.mergeItems(from, third) // the view counts once
+					w.until(`"views":1`, "GET", "/v1/count?item_type=post&counter_types=views&item_id="+third, "")
+					w.until(`"views":0`, "GET", "/v1/count?item_type=post&counter_types=views&item_id="+into, "")
+				}
 			})
 			t.Run("the rows of a merged user", func(t *testing.T) {
 				w.as("guest").write("DELETE", "/v1/like", post("a"))

@@ -18,17 +18,22 @@ import (
 // WriteCatalog implements [bulk.Writer]. At tier 5 it writes to the
 // home region.
 func (t *Tier) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Result, err error) {
-	write := func(ctx context.Context, s *tier5.Stores) (err error) {
-		merges := itemmerge.Stores{Catalog: s.All, Records: &itemmerge.Records{Databases: tables.Map(s.Databases, tier5.Database.Tables)}}
-		result, err = merges.WriteCatalog(ctx, sqlstore.JoinedOf(s.All), b)
+	err = t.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, w bulk.Writer) (err error) {
+		result, err = merges.WriteCatalog(ctx, w, b)
 		return err
+	})
+	return result, err
+}
+
+func (t *Tier) changeCatalog(ctx context.Context, change func(context.Context, itemmerge.Stores, bulk.Writer) error) error {
+	write := func(ctx context.Context, s *tier5.Stores) error {
+		records := &itemmerge.Records{Recorder: sqlstore.Of(s.Databases[0]), Databases: tables.Map(s.Databases, tier5.Database.Tables)}
+		return change(ctx, itemmerge.Stores{Catalog: s.All, Records: records}, sqlstore.JoinedOf(s.All))
 	}
 	if t.Stores.Regions == nil {
-		err = write(ctx, t.Region())
-	} else {
-		err = t.Stores.Regions.ChangeCatalog(ctx, write)
+		return write(ctx, t.Region())
 	}
-	return result, err
+	return t.Stores.Regions.ChangeCatalog(ctx, write)
 }
 
 // CatalogPage returns the items, blocks or follows that follow a key, or the first ones for nil.
@@ -51,6 +56,14 @@ type catalog struct {
 	store.Catalog
 	bulk.Writer // the API's batch routes write through this
 	t           *Tier
+}
+
+func (c catalog) PutItem(ctx context.Context, change store.ItemChange) (now visibility.Item, changed bool, err error) {
+	err = c.t.changeCatalog(ctx, func(ctx context.Context, merges itemmerge.Stores, _ bulk.Writer) (err error) {
+		now, changed, err = merges.PutItem(ctx, change)
+		return err
+	})
+	return now, changed, err
 }
 
 func (c catalog) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []visibility.Facts) error {

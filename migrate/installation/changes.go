@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/top"
 	"likectl/pkg/usage"
@@ -25,7 +26,7 @@ func Ranks(cfg config.Config) bool { return cfg.Top.Enabled || cfg.Demo }
 func (t *Tier) NewFeed() *changes.Feed {
 	f := &changes.Feed{
 		Registers: t.feedHasRegisters, Instance: "command " + InstanceName(t.Config), Alone: t.shared == nil, Log: t.log,
-		Edges: t.Store, StartingTotals: map[likes.Counter]likes.Counter{}, Catalog: t.Catalog, IDs: t.Codec, Types: t.Types(),
+		Edges: followedEdges{t.Store, t}, StartingTotals: map[likes.Counter]likes.Counter{}, Catalog: t.Catalog, IDs: t.Codec, Types: t.Types(),
 	}
 	if t.shared == nil {
 		f.EndFile = filepath.Join(t.Config.Data, "feed-end.json")
@@ -50,10 +51,31 @@ func (t *Tier) feedHasRegisters() bool {
 	return t.Side.Needs().Registers
 }
 
+// followedEdges reads counts from the tier that the feed follows. The other tier of a migration may not have applied a
+// change yet, and no entry tells the feed's readers when it does.
+type followedEdges struct {
+	store.Edges
+	t *Tier
+}
+
+func (e followedEdges) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
+	switch registers, striped := e.t.feedHasRegisters(), e.t.local.striped.Load(); {
+	case registers == e.t.Side.Needs().Registers:
+		return e.Edges.Counts(ctx, c, items, out)
+	case !registers:
+		return e.t.Stores.All.Counts(ctx, c, items, out)
+	case striped != nil:
+		return striped.Store.Counts(ctx, c, items, out)
+	default:
+		return likes.Errorf(likes.ErrUnavailable, "the change feed follows the migration's source, which this instance has not opened yet")
+	}
+}
+
 // NewLists returns the top lists and the history that follow a feed of this tier.
 func (t *Tier) NewLists(f *changes.Feed) *top.Lists {
 	lists := top.New(f, t.TopStores)
 	lists.Scores, lists.Owners = httpapi.ScoresOf(APICounters(t.Config)), t.Stores.All
+	lists.Registered = t.Config.Items.Registered && t.Config.Visibility.Authorizer.URL == ""
 	return lists
 }
 

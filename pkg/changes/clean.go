@@ -20,6 +20,9 @@ type cleaner struct {
 }
 
 func (f *Feed) clean(ctx context.Context, j *Job[cleaner]) error {
+	if err := f.reportTotals(ctx); err != nil {
+		return err
+	}
 	for {
 		if err := f.trim(ctx, j); err != nil {
 			return err
@@ -97,7 +100,7 @@ func (f *Feed) scrub(ctx context.Context, j *Job[cleaner]) error {
 
 func (p page) anonymize(users map[likes.UserID]bool, hash func(outbox.Entry) uint64) (changed bool) {
 	for i, e := range p.entries {
-		if users[e.User] && !e.Anonymous && !e.Counter.IsTally() {
+		if users[e.User] && names(e, e.User) {
 			p.entries[i].User, p.entries[i].Anonymous, changed = likes.UserID(hash(e)), true, true
 		}
 	}

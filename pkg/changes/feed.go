@@ -73,7 +73,7 @@ func (f *Feed) Record(ctx context.Context) error {
 			return fmt.Errorf("start the change feed in database %d: %w", n, err)
 		}
 	}
-	return nil
+	return f.recordTotals(ctx)
 }
 
 // gapNote is the key of a flag in the first database. The flag is set when the feed is removed, or is lost in a

@@ -29,11 +29,16 @@ type handover struct {
 
 func (h *handover) counts(k outbox.Kind) bool { return h.Registers == (k == outbox.Registers) }
 
-// admit decodes outbox rows from database n, and returns the entries that belong in the feed.
-func (h *handover) admit(ctx context.Context, f *Feed, n int, rows []outbox.Row, edit *outbox.Edit) (admitted []outbox.Entry, err error) {
+// admit decodes outbox rows from database n, and returns the entries that belong in the feed. It also reports
+// whether an edge was deleted by hand.
+func (h *handover) admit(ctx context.Context, f *Feed, n int, rows []outbox.Row, edit *outbox.Edit) (admitted []outbox.Entry, byHand bool, err error) {
 	held := outbox.Range{Table: tables.HeldChanges, From: int64(n)<<48 + 1, To: int64(n)<<48 + h.Held}
 	for _, row := range rows {
-		switch kind, entries := outbox.Decode(row.Data); kind {
+		kind, entries, deleted, err := f.decode(ctx, n, row)
+		if err != nil {
+			return nil, false, err
+		}
+		switch byHand = byHand || deleted; kind {
 		case outbox.Barrier:
 		case outbox.HoldOld, outbox.HoldBoth:
 			h.Holding = max(h.Holding, kind)
@@ -41,7 +46,7 @@ func (h *handover) admit(ctx context.Context, f *Feed, n int, rows []outbox.Row,
 			if kind != outbox.Use(h.Registers) {
 				var all []outbox.Row
 				if err := outbox.Walk(ctx, f.Databases[0], held, func(r outbox.Row) error { all = append(all, r); return nil }); err != nil {
-					return nil, err
+					return nil, false, err
 				}
 				admitted = append(admitted, h.missed(append(all, edit.Put...), f.Hasher())...)
 			}
@@ -57,7 +62,7 @@ func (h *handover) admit(ctx context.Context, f *Feed, n int, rows []outbox.Row,
 			admitted = append(admitted, slices.DeleteFunc(entries, func(e outbox.Entry) bool { return !h.counts(kind) && !e.Counter.IsTally() && !e.Repaired() })...)
 		}
 	}
-	return admitted, nil
+	return admitted, byHand, nil
 }
 
 // missed returns the entries in the given rows that only the migration's new tier has applied. It skips an entry if

@@ -13,13 +13,14 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// The ids of the jobs, and of two rows that are stored like jobs to detect rollbacks.
+// The ids of the jobs, and of rows that are stored like jobs.
 const (
 	sequencerJob int64 = iota + 1
 	cleanerJob
 	TopJob
 	timelineRow
 	batchesRow
+	totalsRow
 	firstWebhookJob = 1 << 32
 )
 

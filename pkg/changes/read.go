@@ -189,20 +189,16 @@ func orNil(s string) *string {
 // userNames returns the users' ids as text. It omits erased users, whose ids remain in the feed until
 // the cleanup job anonymizes them.
 func (f *Feed) userNames(ctx context.Context, users []int64) (map[int64]string, error) {
-	byHash := map[tables.Row]int64{}
+	distinct := map[int64]bool{}
 	for _, u := range users {
-		if hash := f.Databases[0].HashUser(likes.UserID(u)); u != 0 {
-			byHash[tables.Row{Bytes: string(hash[:])}] = u
-		}
+		distinct[u] = true
 	}
-	erased, err := f.Databases[0].Tables().Get(ctx, tables.Erasures, slices.Collect(maps.Keys(byHash)))
+	delete(distinct, 0)
+	kept, err := notErased(ctx, f.Databases[0], distinct)
 	if err != nil {
 		return nil, err
 	}
-	for _, row := range erased {
-		delete(byHash, tables.Erasures.Key(row))
-	}
-	return f.names(ctx, ids.Users, slices.Collect(maps.Values(byHash)))
+	return f.names(ctx, ids.Users, slices.Collect(maps.Keys(kept)))
 }
 
 func (f *Feed) names(ctx context.Context, kind ids.Kind, keys []int64) (map[int64]string, error) {

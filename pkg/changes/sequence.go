@@ -19,6 +19,8 @@ type head struct {
 	End   Cursor
 	// LastErased is the end position of the latest page that contains an entry written by a user erasure.
 	LastErased int64
+	// LastOrphan is a position after which no entry is known whose edge was deleted by hand.
+	LastOrphan int64 `json:",omitempty"`
 	Sources    []source
 }
 
@@ -160,7 +162,7 @@ func (f *Feed) sequenceAll(ctx context.Context, j *Job[head]) (more bool, down e
 func (f *Feed) move(ctx context.Context, j *Job[head], n int, rows []outbox.Row) error {
 	h, s := &j.State, &j.State.Sources[n]
 	var edit outbox.Edit
-	entries, err := s.admit(ctx, f, n, rows, &edit)
+	entries, byHand, err := s.admit(ctx, f, n, rows, &edit)
 	if err != nil {
 		return err
 	}
@@ -171,6 +173,9 @@ func (f *Feed) move(ctx context.Context, j *Job[head], n int, rows []outbox.Row)
 		if slices.ContainsFunc(part, outbox.Entry.Erased) {
 			h.LastErased = h.End.Position
 		}
+	}
+	if byHand || slices.ContainsFunc(entries, outbox.Entry.Repaired) { // without a trigger, only a repair shows a deletion
+		h.LastOrphan = h.End.Position
 	}
 	s.Taken = nil
 	for _, r := range rows {

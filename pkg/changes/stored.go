@@ -49,15 +49,24 @@ func (e Eraser) Erase(ctx context.Context, user likes.UserID) error {
 	if err == nil {
 		err = e.Feed.eraseHeld(ctx, user)
 	}
+	if err == nil {
+		err = e.Feed.checkErased(ctx, user, false)
+	}
 	if err != nil {
 		return err
 	}
-	return e.Feed.checkErased(ctx, user, false)
+	return e.Feed.eraseOrphans(ctx, user)
 }
 
 // Search reads the whole feed, and returns [likes.ErrNotYet] if it names the user.
 func (e Eraser) Search(ctx context.Context, user likes.UserID) error {
 	return e.Feed.checkErased(ctx, user, true)
+}
+
+var errStillNamed = likes.Errorf(likes.ErrNotYet, "it still names the user")
+
+func names(e outbox.Entry, user likes.UserID) bool {
+	return e.User == user && !e.Anonymous && !e.Counter.IsTally()
 }
 
 // checkErased returns [likes.ErrNotYet] if the feed still names a user whose erasure has finished. Unless thorough is
@@ -75,8 +84,8 @@ func (f *Feed) checkErased(ctx context.Context, user likes.UserID, thorough bool
 		pages = allPages
 	}
 	return f.walkStored(ctx, pages, func(entries []outbox.Entry) error {
-		if slices.ContainsFunc(entries, func(e outbox.Entry) bool { return e.User == user && !e.Anonymous && !e.Counter.IsTally() }) {
-			return likes.Errorf(likes.ErrNotYet, "it still names the user")
+		if slices.ContainsFunc(entries, func(e outbox.Entry) bool { return names(e, user) }) {
+			return errStillNamed
 		}
 		return nil
 	})

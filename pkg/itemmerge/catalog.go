@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
@@ -13,11 +14,17 @@ import (
 
 // WriteCatalog writes a batch to w, but keeps merged items deleted and replaces merged users by their targets. A loaded
 // file often predates a merge, and a revived item would show tallies that its target counts too.
-// Only Catalog and Records.Databases are needed.
+// Only Catalog and Records are needed.
 func (s Stores) WriteCatalog(ctx context.Context, w bulk.Writer, b bulk.Batch) (bulk.Result, error) {
 	b.Rows = slices.Clone(b.Rows)
 	if err := s.replaceUsers(ctx, b); err != nil {
 		return bulk.Result{}, err
+	}
+	if b.Table == bulk.Items {
+		deletions := slices.DeleteFunc(slices.Clone(b.Rows), func(r bulk.Row) bool { return r.State != visibility.Deleted })
+		if err := s.endRestored(ctx, tables.Map(deletions, func(r bulk.Row) likes.Item { return r.Item })...); err != nil {
+			return bulk.Result{}, err
+		}
 	}
 	revives := func(r bulk.Row) bool { return r.State == visibility.Live || r.State == visibility.Hidden }
 	if b.Table != bulk.Items || !slices.ContainsFunc(b.Rows, revives) {
@@ -36,6 +43,44 @@ func (s Stores) WriteCatalog(ctx context.Context, w bulk.Writer, b bulk.Batch) (
 	result, err := w.WriteCatalog(ctx, b)
 	result.Merged = merged
 	return result, err
+}
+
+// PutItem changes an item. Restoring a merged item ends its merge. Only Catalog and Records are needed.
+func (s Stores) PutItem(ctx context.Context, change store.ItemChange) (now visibility.Item, changed bool, err error) {
+	if change.State == visibility.Deleted { // an earlier release or an interrupted request may have restored it
+		if err := s.endRestored(ctx, change.Item); err != nil {
+			return now, false, err
+		}
+	}
+	if now, changed, err = s.Catalog.PutItem(ctx, change); err != nil || change.State == 0 || change.State == visibility.Deleted {
+		return now, changed, err
+	}
+	if err := s.endRestored(ctx, change.Item); err != nil {
+		return now, changed, likes.Errorf(likes.ErrUncertain, "the item is stored, but it may still count as merged: %s", err.Error())
+	}
+	return now, changed, nil
+}
+
+// endRestored ends the merges of those items that have been restored, so that deleting them does not revive the merges.
+func (s Stores) endRestored(ctx context.Context, items ...likes.Item) error {
+	if len(items) == 0 || s.Records.Recorder == nil {
+		return nil
+	}
+	rows, err := s.Records.rows(ctx, items)
+	if err != nil {
+		return err
+	}
+	for _, row := range rows {
+		item := tables.ItemMerges.ItemOf(row)
+		now, err := s.state(ctx, item)
+		if err == nil && now.exists() && now.restored() {
+			err = s.Records.end(ctx, item)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // replaceUsers leaves a row alone if a user would then block or follow themselves, so that the store skips it.

@@ -132,6 +132,13 @@ func (s Stores) forgetIfRestored(ctx context.Context, item likes.Item) error {
 	if err != nil || !old.restored() {
 		return err
 	}
+	if !old.exists() { // the copied tallies name the old target, if there are any
+		if old.record, err = s.Records.unrecorded(ctx, item); err != nil {
+			return err
+		} else if !old.exists() {
+			return s.Records.put(ctx, item, record{})
+		}
+	}
 	path, err := s.follow(ctx, old.into)
 	if err != nil {
 		return err

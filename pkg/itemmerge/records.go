@@ -24,7 +24,8 @@ type Records struct {
 	Databases []tables.Store
 }
 
-// record describes an item's merge. The zero record means that the item was not merged.
+// record describes an item's merge. The zero record means that the item was not merged. A finished record without a
+// target means that the item was restored.
 type record struct {
 	into     likes.Item
 	finished bool
@@ -52,6 +53,21 @@ func (r *Records) put(ctx context.Context, from likes.Item, merge record) error 
 		return errMergedElsewhere
 	}
 	return err
+}
+
+// end records that an item was restored. Without any record, [Records.unrecorded] would find the merge again.
+func (r *Records) end(ctx context.Context, from likes.Item) error {
+	err := r.Recorder.DeleteItemMerge(ctx, from)
+	if err == nil {
+		_, err = r.Recorder.PutItemMerge(ctx, from, likes.Item{}, true)
+	}
+	return err
+}
+
+func (r *Records) rows(ctx context.Context, items []likes.Item) ([]tables.Row, error) {
+	keys := tables.Map(items, keyOf)
+	slices.SortFunc(keys, tables.ItemMerges.Compare)
+	return r.Databases[0].Get(ctx, tables.ItemMerges, slices.Compact(keys))
 }
 
 func (r *Records) get(ctx context.Context, from likes.Item) (record, error) {
@@ -107,9 +123,7 @@ func (s Stores) Merged(ctx context.Context, items []likes.Item) (map[likes.Item]
 	if some, err := db.Scan(ctx, tables.ItemMerges, nil, 1); err != nil || len(some) == 0 {
 		return paths, err
 	}
-	keys := tables.Map(items, keyOf)
-	slices.SortFunc(keys, tables.ItemMerges.Compare)
-	rows, err := db.Get(ctx, tables.ItemMerges, slices.Compact(keys))
+	rows, err := s.Records.rows(ctx, items)
 	for _, row := range rows {
 		path, err := s.follow(ctx, tables.ItemMerges.ItemOf(row))
 		if err != nil {
@@ -143,7 +157,7 @@ type state struct {
 	record
 }
 
-func (s state) restored() bool { return s.finished && s.State != visibility.Deleted }
+func (s state) restored() bool { return s.finished && (!s.exists() || s.State != visibility.Deleted) }
 func (s state) merged() bool   { return s.exists() && !s.restored() }
 
 func (s Stores) state(ctx context.Context, item likes.Item) (state, error) {

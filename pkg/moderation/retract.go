@@ -110,20 +110,23 @@ func (s Stores) nextItems(ctx context.Context, c likes.Counter, user likes.UserI
 	return tables.Map(page, func(m likes.Member) likes.Item { return m.Edge.Item }), next, err
 }
 
-// unlikes returns the replays that undo the user's reactions to the items. Each is stamped just after its reaction, so
-// that it wins over a repeated delivery of that reaction, and loses to anything that the user does later.
+// requestInstance is in the clocks of retractions. It may be any number that imports do not use.
+const requestInstance = 1
+
+// unlikes returns the replays that undo the user's reactions to the items. Each is stamped like a request, so that
+// it wins over imports of earlier or postdated rows, and loses to anything that the user does later.
 func (s Stores) unlikes(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, since time.Time) (ms []likes.Mutation, err error) {
 	if len(items) == 0 {
 		return nil, nil
 	}
-	registers := make([]likes.Register, len(items))
+	now, registers := likes.ClockAt(time.Now(), requestInstance), make([]likes.Register, len(items))
 	if err := s.Edges.Registers(ctx, c, user, items, registers); err != nil {
 		return nil, err
 	}
 	for i, r := range registers {
 		if r.Liked && (since.IsZero() || likes.Member{LikedAt: r.LikedAt}.Dated() && !r.LikedAt.Before(since)) {
 			m := rules.Vote{Counter: c, Register: r}.Undo(user, items[i])
-			m.Cause, m.Fixed = likes.ByRetraction, min(m.Fixed, likes.MaxClock)
+			m.Cause, m.Fixed = likes.ByRetraction, min(max(now, likes.ClockAt(m.Fixed.Time(), requestInstance)), likes.MaxClock)
 			ms = append(ms, m)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 // minLive is the number of live items below which a full list is crowded.
 const minLive = Depth / 5
 
-// notLive returns the items that are deleted or hidden.
+// notLive returns the items that are deleted, hidden or lack a required registration.
 func (l *Lists) notLive(ctx context.Context, b Board, ids []likes.ItemID) (map[likes.ItemID]bool, error) {
 	found := map[likes.ItemID]bool{}
 	for part := range slices.Chunk(ids, likes.MaxRead) {
@@ -28,7 +28,7 @@ func (l *Lists) notLive(ctx context.Context, b Board, ids []likes.ItemID) (map[l
 			return nil, err
 		}
 		for i, f := range facts {
-			if f.Known && f.State != visibility.Live {
+			if f.Known && f.State != visibility.Live || !f.Known && l.Registered {
 				found[part[i]] = true
 			}
 		}

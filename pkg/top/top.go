@@ -112,6 +112,8 @@ type Lists struct {
 	Scores Scores
 	// Owners is needed for [Query.Owner].
 	Owners store.Owner
+	// Registered treats items without a catalog row like deleted ones.
+	Registered bool
 
 	scans scans
 }

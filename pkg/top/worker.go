@@ -90,7 +90,7 @@ func (w *worker) load(ctx context.Context) error {
 			return err
 		}
 	}
-	// The previous worker has omitted items, or a setting has changed counts without an entry in the feed.
+	// The previous worker has omitted items, or a setting has changed the counts.
 	if err := w.recountAll(ctx); err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
 	"likectl/pkg/rules"
+	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/profile"
@@ -114,7 +115,7 @@ func (w *wiring) startFeed(ctx context.Context) error {
 	}
 	if w.options.Top {
 		lists := top.New(feed, func(context.Context) (top.Stores, error) { return top.Stores{}, nil })
-		lists.Scores, lists.Owners = httpapi.ScoresOf(w.http.Counters), w.Store
+		lists.Scores, lists.Owners, lists.Registered = httpapi.ScoresOf(w.http.Counters), w.Store, w.profile.Policy.Registered
 		w.opened.Go(ctx, "top lists", lists.Run)
 		w.http.Top, w.http.History, w.http.Topic = lists.Read, lists.History, lists.Topic
 	}
@@ -176,13 +177,17 @@ func (c copies) Erase(ctx context.Context, user likes.UserID) error {
 	return c.store.EraseInJournal(ctx, user)
 }
 
-// catalog keeps batches from undoing merges.
+// catalog keeps the items and their merges consistent.
 type catalog struct{ backend.Store }
 
 func (c catalog) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, error) {
 	return c.merges().WriteCatalog(ctx, c.Store, b)
 }
 
+func (c catalog) PutItem(ctx context.Context, change store.ItemChange) (visibility.Item, bool, error) {
+	return c.merges().PutItem(ctx, change)
+}
+
 func (c catalog) merges() itemmerge.Stores {
-	return itemmerge.Stores{Catalog: c.Store, Records: &itemmerge.Records{Databases: []tables.Store{c.Tables()}}}
+	return itemmerge.Stores{Catalog: c.Store, Records: &itemmerge.Records{Recorder: c.Store, Databases: []tables.Store{c.Tables()}}}
 }

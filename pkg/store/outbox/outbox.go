@@ -119,7 +119,7 @@ func Drain(ctx context.Context, db Store, tick func(context.Context) error) erro
 	return err
 }
 
-// RecordRepair tells the top lists that a count has changed without a write. The row's order does not matter, so it
+// RecordRepair tells the feed that a count has changed without a write. The row's order does not matter, so it
 // gets a random id below those of the writes.
 func RecordRepair(ctx context.Context, db Store, k store.Key) error {
 	on, err := db.Recording(ctx)

@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/erase"
 	"likectl/pkg/ids"
+	"likectl/pkg/itemmerge"
 	"likectl/pkg/journal"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
@@ -31,6 +32,7 @@ type Store interface {
 	erase.Store
 	changes.Database
 	ids.Store
+	itemmerge.Recorder
 	journal.Store
 	visibility.Relations
 	visibility.RowSource
