@@ -9,7 +9,6 @@ import (
 	"likectl/cmd/internal/demo"
 	"likectl/migrate/host"
 	"likectl/migrate/installation"
-	"likectl/migrate/installation/profile"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
@@ -32,7 +31,7 @@ type stack struct {
 
 // AddHandlers implements [host.Server].
 func (s *Server) AddHandlers(ctx context.Context, to *host.Stack) error {
-	receipts, err := to.Tier.Receipts(s.cfg)
+	receipts, err := to.Tier.Receipts(s.cfg.WithPolicy(to.Tier.Config.Policy()))
 	if err != nil {
 		return err
 	}
@@ -96,7 +95,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 	if s.cfg.Erase.API {
 		eraseUser = s.erasures.Erase
 	}
-	asked := s.Tier.GuardedCatalog()
+	asked, policy := s.Tier.GuardedCatalog(), s.Tier.Config.Policy() // a migration's target may have added rules
 	return httpapi.New(httpapi.Config{
 		Service: s.Tier.Service, Guard: s.Visibility, Catalog: asked, Auth: s.tokens, Versions: versions, Types: s.types, Health: s.Health,
 		Limits: httpapi.Limits{
@@ -106,13 +105,13 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 		IDs: s.Tier.Codec, Counters: installation.APICounters(s.cfg), ByTime: byTime, Live: httpapi.Live(s.cfg.Live), Demo: page,
 		MergeTargets: s.Tier.MergeTargets, CheckCatalog: s.CheckCatalog,
 		Deferrer: s.Tier.Deferrer, LateRegions: s.Tier.LateRegions, Preload: s.Tier.Preloader(s.Visibility),
-		Rates: rates, Writer: s.Tier.Writer(), Likers: audiences(s.cfg), RefuseOwn: profile.PolicyOf(s.cfg).RefuseOwn,
+		Rates: rates, Writer: s.Tier.Writer(), Likers: httpapi.AudiencesOf(policy), RefuseOwn: policy.RefuseOwn,
 		Abuse: s.guard, DeviceHeader: s.cfg.Abuse.DeviceHeader, OwnerOf: ownersFrom(asked),
 		CORS:     httpapi.CORS{Origins: s.cfg.HTTP.CORS.Origins, MaxAge: s.cfg.HTTP.CORS.MaxAge},
 		Gzip:     s.cfg.HTTP.Gzip,
 		BasePath: s.cfg.HTTP.BasePath,
 		Erase:    eraseUser,
-		Activity: s.activity(), PrivateOwners: s.cfg.Top.PrivateOwners,
+		Activity: s.activity(), PrivateOwners: policy.PrivateOwners,
 		Observer: s.metrics, Tracer: s.tracer, UserHash: s.Tier.UserHash, Logger: s.log,
 	})
 }
@@ -146,10 +145,6 @@ type ruledService struct {
 
 func (s ruledService) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	return s.writer.Apply(ctx, ms)
-}
-
-func audiences(cfg config.Config) map[likes.Counter]httpapi.Audience {
-	return httpapi.AudiencesOf(profile.PolicyOf(cfg))
 }
 
 // WriteCatalog writes a batch imported through the admin listener. It invalidates the visibility cache, so the

@@ -26,7 +26,7 @@ func (s *Server) openAuthorizer(ctx context.Context) (err error) {
 // openVisibility creates the Guard that decides who may see an item. The Guard asks the external authorizer if there is
 // one, and reads the store otherwise.
 func (s *stack) openVisibility(ctx context.Context, outside *visibility.Authorizer) (*visibility.Guard, error) {
-	cfg, t := s.cfg, s.Tier
+	cfg, t := s.cfg.WithPolicy(s.Tier.Config.Policy()), s.Tier
 	s.followJournal(ctx)
 	v := visibility.Config{Registered: cfg.Items.Registered, Cache: cfg.Visibility.Cache, MaxEntries: cfg.Visibility.MaxEntries, Stale: cfg.Visibility.Stale}
 	if outside != nil {
@@ -59,6 +59,6 @@ func (s *stack) followJournal(ctx context.Context) {
 	if s.Tier.Stores.Answered() {
 		follower.PollAll(ctx, readers) // the first poll clears the caches, so do it before requests fill them
 	}
-	maxAge := min(s.cfg.Visibility.Cache, s.cfg.Near.Fresh)
+	maxAge := min(s.Tier.Config.Visibility.Cache, s.cfg.Near.Fresh)
 	s.Opened.Go(ctx, "journal", func(ctx context.Context) { follower.FollowAll(ctx, readers, maxAge, s.log) })
 }

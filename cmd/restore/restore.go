@@ -186,7 +186,7 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 		return tier.Name, nil
 	}
 	h := sum.Header
-	if err := tier.RecordRules(ctx, h.IDs, o.config.Counters.Recorded().Or(h.Counters), profile.PolicyOf(o.config).Or(h.Policy)); err != nil {
+	if err := tier.RecordRules(ctx, h.IDs, h.Counters.With(o.config.Counters.Recorded()), h.Policy.Or(o.config.Policy())); err != nil {
 		return "", unchanged(ctx, err)
 	}
 	if resumes {

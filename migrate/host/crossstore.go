@@ -50,6 +50,10 @@ func copyRules(ctx context.Context, from, to *installation.Tier) error {
 	if from.Config.IDs.Text().Any() { // a store of an earlier release has no profile
 		p.IDs = from.Config.IDs.Text()
 	}
+	// The target may have outdated rules from a time when it served.
+	if _, err := profile.Replace(ctx, to.Tables()[0], func(old *profile.Profile) { old.Counters, old.Policy = p.Counters, p.Policy }); err != nil {
+		return err
+	}
 	return to.RecordRules(ctx, p.IDs, p.Counters, p.Policy)
 }
 

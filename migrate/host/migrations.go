@@ -62,7 +62,8 @@ func StandIn(ctx context.Context, cfg config.Config, in *installation.Installati
 	if err := in.Close(ctx); err != nil {
 		return false, err
 	}
-	if in.Tier.Config.Needs().Regions { // the regions may have come from the data folder, not from cfg
+	// Use the recorded rules. The regions, too, may have come from the data folder.
+	if cfg = in.Tier.Config.WithBackends(cfg); in.Tier.Config.Needs().Regions {
 		cfg = in.Tier.Config
 	}
 	cfg.Roles = []string{config.RoleAggregator}

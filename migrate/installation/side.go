@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 
 	"likectl/migrate"
-	"likectl/migrate/installation/profile"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/ladder"
@@ -72,12 +71,12 @@ func (t *Tier) WarnMoved(own config.Config) {
 
 // RecordServer records the settings of a starting server, and warns if they lift a recorded restriction.
 func (t *Tier) RecordServer(ctx context.Context) error {
-	before, _ := profile.Read(ctx, t.Tables()[0]) // RecordProfile reports the error
-	if keys := profile.PolicyOf(t.Config).Lifts(before.Policy); len(keys) > 0 {
+	keys, err := t.ReplaceProfile(ctx)
+	if len(keys) > 0 {
 		t.log.Warn("this configuration lifts restrictions that the store had, so users can see more than before; "+
 			"if that is not intended, set these keys and restart", "keys", keys)
 	}
-	return t.RecordProfile(ctx)
+	return err
 }
 
 // AsSide returns t as a [sides.Tier], for use in a migration.

@@ -104,7 +104,7 @@ func Open(own config.Config, r *migrate.Record) []migrate.Side {
 	return all
 }
 
-// Load returns a side's configuration, with this process's own folder, roles and API settings.
+// Load returns the process's configuration with the backends of a side, and with the rules that the side's file adds.
 func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 	// Prefer the process's configuration, which includes flag values. Reload its file only if a region has been added since.
 	lacks := slices.ContainsFunc(side.RegionNames(), func(name string) bool { return !side.Embedded && !slices.Contains(own.RegionNames(), name) })
@@ -117,12 +117,11 @@ func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 	// If the process is configured for a tier without a log, its roles do not say whether it should aggregate. In that
 	// case the side's configuration file decides. Without a file, the process aggregates.
 	aggregates := own.Has(config.RoleAggregator) || !own.Needs().Log && (side.File == "" || cfg.Has(config.RoleAggregator))
-	cfg.Roles = slices.DeleteFunc(slices.Clone(own.Roles), func(role string) bool { return role == config.RoleAggregator })
+	cfg = own.WithBackends(cfg).WithPolicy(own.Policy().Or(cfg.Policy()))
+	cfg.Tier, cfg.Roles = side.Tier, slices.DeleteFunc(slices.Clone(own.Roles), func(role string) bool { return role == config.RoleAggregator })
 	if aggregates {
 		cfg.Roles = append(cfg.Roles, config.RoleAggregator)
 	}
-	cfg.Tier, cfg.Data, cfg.Items, cfg.HTTP = side.Tier, own.Data, own.Items, own.HTTP
-	cfg.IDs, cfg.Counters, cfg.Lists = own.IDs, own.Counters, own.Lists
 	// The trackers of hot and recent items were sized for the original number of lanes, so do not exceed that number.
 	cfg.Write.Lanes = min(cfg.Write.Lanes, own.Write.Lanes)
 	if cfg.Embedded = side.Embedded; cfg.Embedded {

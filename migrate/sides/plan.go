@@ -114,6 +114,12 @@ func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, err
 		if q.To != 0 && q.To != cfg.Tier {
 			return to, invalid("--to is %d, but %s configures tier %d", q.To, q.Target, cfg.Tier)
 		}
+		if keys := cfg.Lacks(p.t.Config); len(keys) > 0 {
+			p.Findings = append(p.Findings, doctor.Finding{
+				Check: "target rules", State: doctor.Warn, Found: fmt.Sprintf("%s lacks %s", q.Target, strings.Join(keys, ", ")),
+				Means: "the migration keeps them, but a server that is started with this file drops them", Do: "copy them to the file before you restart with it",
+			})
+		}
 		to = Of(cfg)
 		to.Topic = ""
 	}

@@ -18,12 +18,12 @@ import (
 
 // Changes configures the change feed.
 type Changes struct {
-	Enabled   bool          `mapstructure:"enabled" doc:"record likes and unlikes for GET /v1/changes and for webhooks"`
-	Retention time.Duration `mapstructure:"retention" doc:"how long a change is kept; a consumer that is further behind has to start over"`
+	Enabled   bool          `mapstructure:"enabled" is:"schema" doc:"record likes and unlikes for GET /v1/changes and for webhooks"`
+	Retention time.Duration `mapstructure:"retention" is:"local" doc:"how long a change is kept; a consumer that is further behind has to start over"`
 
-	Webhooks       []Webhook     `mapstructure:"webhooks" doc:"URLs that receive the changes"`
-	WebhookBatch   int           `mapstructure:"webhook_batch" doc:"changes in one message, up to 1000"`
-	WebhookTimeout time.Duration `mapstructure:"webhook_timeout" doc:"time for a receiver to respond"`
+	Webhooks       []Webhook     `mapstructure:"webhooks" is:"local" doc:"URLs that receive the changes"`
+	WebhookBatch   int           `mapstructure:"webhook_batch" is:"local" doc:"changes in one message, up to 1000"`
+	WebhookTimeout time.Duration `mapstructure:"webhook_timeout" is:"local" doc:"time for a receiver to respond"`
 }
 
 // Webhook configures a URL to which the change feed is sent.
@@ -70,8 +70,8 @@ func (h Webhook) checkURL() error {
 
 // Top configures the lists of the most liked and the trending items.
 type Top struct {
-	Enabled       bool `mapstructure:"enabled" doc:"keep the most liked and the trending items for GET /v1/top"`
-	PrivateOwners bool `mapstructure:"private_owners" doc:"only services and the owner may ask for an owner's list; set it if authors can be anonymous"`
+	Enabled       bool `mapstructure:"enabled" is:"schema" doc:"keep the most liked and the trending items for GET /v1/top"`
+	PrivateOwners bool `mapstructure:"private_owners" is:"rule" doc:"only services and the owner may ask for an owner's list; set it if authors can be anonymous"`
 }
 
 func defaultChanges() Changes {

@@ -14,53 +14,53 @@ import (
 )
 
 // Config holds all settings. A test checks that every field has a doc tag, a default in [Default], and an entry in the
-// example file of the first tier that uses it.
+// example file of the first tier that uses it. rules.go explains the tag "is".
 type Config struct {
-	Tier        int           `mapstructure:"tier" doc:"the architecture, 1 to 5"`
-	Listen      string        `mapstructure:"listen" doc:"address of the API"`
-	AdminListen string        `mapstructure:"admin_listen" doc:"loopback address of metrics, profiles and the admin API"`
-	Data        string        `mapstructure:"data" doc:"data folder: the secret, and the database when embedded"`
-	Embedded    bool          `mapstructure:"embedded" doc:"keep the likes in SQLite in the data folder; excludes postgres.dsn"`
-	StopDelay   time.Duration `mapstructure:"stop_delay" doc:"how long a stopping server keeps serving while /readyz returns 503; 0s: not at all"`
-	Stop        time.Duration `mapstructure:"stop_timeout" doc:"how long a shutdown waits for requests in flight"`
-	Roles       []string      `mapstructure:"roles" doc:"what this instance does: api, aggregator, reconciler"`
+	Tier        int           `mapstructure:"tier" is:"backend" doc:"the architecture, 1 to 5"`
+	Listen      string        `mapstructure:"listen" is:"local" doc:"address of the API"`
+	AdminListen string        `mapstructure:"admin_listen" is:"local" doc:"loopback address of metrics, profiles and the admin API"`
+	Data        string        `mapstructure:"data" is:"local" doc:"data folder: the secret, and the database when embedded"`
+	Embedded    bool          `mapstructure:"embedded" is:"backend" doc:"keep the likes in SQLite in the data folder; excludes postgres.dsn"`
+	StopDelay   time.Duration `mapstructure:"stop_delay" is:"local" doc:"how long a stopping server keeps serving while /readyz returns 503; 0s: not at all"`
+	Stop        time.Duration `mapstructure:"stop_timeout" is:"local" doc:"how long a shutdown waits for requests in flight"`
+	Roles       []string      `mapstructure:"roles" is:"local" doc:"what this instance does: api, aggregator, reconciler"`
 
-	Region  string   `mapstructure:"region" doc:"at tier 5: the region of this process, one of regions"`
-	Regions []Region `mapstructure:"regions" doc:"at tier 5: all regions and their backends; the first is the home region"`
-	Global  Global   `mapstructure:"global" doc:"at tier 5: the global counter store"`
+	Region  string   `mapstructure:"region" is:"backend" doc:"at tier 5: the region of this process, one of regions"`
+	Regions []Region `mapstructure:"regions" is:"backend" doc:"at tier 5: all regions and their backends; the first is the home region"`
+	Global  Global   `mapstructure:"global" is:"backend" doc:"at tier 5: the global counter store"`
 
 	IDs      IDs      `mapstructure:"ids" doc:"whether ids are integers or text"`
 	Likers   Likers   `mapstructure:"likers" doc:"who may list the users of each counter"`
-	Counters Counters `mapstructure:"counters" doc:"counters besides likes, saves, views and shares, by name"`
+	Counters Counters `mapstructure:"counters" is:"schema" doc:"counters besides likes, saves, views and shares, by name"`
 	Lists    Lists    `mapstructure:"lists" doc:"the order of lists"`
-	Live     Live     `mapstructure:"live" doc:"live counts over /v1/stream and /v1/ws"`
+	Live     Live     `mapstructure:"live" is:"local" doc:"live counts over /v1/stream and /v1/ws"`
 	Changes  Changes  `mapstructure:"changes" doc:"the change feed and its webhooks"`
 	Top      Top      `mapstructure:"top" doc:"the most liked and the trending items"`
-	Demo     bool     `mapstructure:"demo" doc:"serve a page of like buttons at /demo; needs a loopback listen address"`
+	Demo     bool     `mapstructure:"demo" is:"local" doc:"serve a page of like buttons at /demo; needs a loopback listen address"`
 
 	Items     Items     `mapstructure:"items" doc:"item types and registration"`
-	Postgres  Postgres  `mapstructure:"postgres" doc:"the database, or the databases of tier 3"`
-	Kafka     Kafka     `mapstructure:"kafka" doc:"the log of tier 3"`
-	Cassandra Cassandra `mapstructure:"cassandra" doc:"the edges, from tier 4 on"`
-	Filter    Filter    `mapstructure:"filter" doc:"the Bloom filter that spares reads of Cassandra, from tier 4 on"`
-	Redis     Redis     `mapstructure:"redis" doc:"the shared cache of tier 2"`
-	Near      Near      `mapstructure:"near" doc:"the in-process cache, from tier 2 on"`
-	Spool     Spool     `mapstructure:"spool" doc:"operations stored on this machine while the database is down, from tier 2 on"`
-	Aggregate Aggregate `mapstructure:"aggregate" doc:"applying the log to the databases, at tier 3"`
-	Write     Batch     `mapstructure:"write" doc:"batching of likes and unlikes"`
-	Replay    Batch     `mapstructure:"replay" doc:"batching of imports and other replays"`
-	Tally     Batch     `mapstructure:"tally" doc:"batching of views and shares"`
+	Postgres  Postgres  `mapstructure:"postgres" is:"backend" doc:"the database, or the databases of tier 3"`
+	Kafka     Kafka     `mapstructure:"kafka" is:"backend" doc:"the log of tier 3"`
+	Cassandra Cassandra `mapstructure:"cassandra" is:"backend" doc:"the edges, from tier 4 on"`
+	Filter    Filter    `mapstructure:"filter" is:"backend" doc:"the Bloom filter that spares reads of Cassandra, from tier 4 on"`
+	Redis     Redis     `mapstructure:"redis" is:"backend" doc:"the shared cache of tier 2"`
+	Near      Near      `mapstructure:"near" is:"backend" doc:"the in-process cache, from tier 2 on"`
+	Spool     Spool     `mapstructure:"spool" is:"backend" doc:"operations stored on this machine while the database is down, from tier 2 on"`
+	Aggregate Aggregate `mapstructure:"aggregate" is:"backend" doc:"applying the log to the databases, at tier 3"`
+	Write     Batch     `mapstructure:"write" is:"backend" doc:"batching of likes and unlikes"`
+	Replay    Batch     `mapstructure:"replay" is:"backend" doc:"batching of imports and other replays"`
+	Tally     Batch     `mapstructure:"tally" is:"backend" doc:"batching of views and shares"`
 	Events    Events    `mapstructure:"events" doc:"the events of views and shares"`
 	Erase     Erase     `mapstructure:"erase" doc:"erasing users"`
-	HTTP      HTTP      `mapstructure:"http" doc:"limits of the API listener"`
-	Limits    Limits    `mapstructure:"limits" doc:"rate limits"`
-	Abuse     Abuse     `mapstructure:"abuse" doc:"protection against fake likes"`
-	Hot       Hot       `mapstructure:"hot" doc:"items that are written most often"`
-	Auth      Auth      `mapstructure:"auth" doc:"token verification"`
-	Log       Log       `mapstructure:"log" doc:"logging to standard error"`
+	HTTP      HTTP      `mapstructure:"http" is:"local" doc:"limits of the API listener"`
+	Limits    Limits    `mapstructure:"limits" is:"local" doc:"rate limits"`
+	Abuse     Abuse     `mapstructure:"abuse" is:"local" doc:"protection against fake likes"`
+	Hot       Hot       `mapstructure:"hot" is:"backend" doc:"items that are written most often"`
+	Auth      Auth      `mapstructure:"auth" is:"local" doc:"token verification"`
+	Log       Log       `mapstructure:"log" is:"local" doc:"logging to standard error"`
 
-	Reconcile  Reconcile  `mapstructure:"reconcile" doc:"comparing counters with their edges on schedule"`
-	Telemetry  Telemetry  `mapstructure:"telemetry" doc:"traces of requests"`
+	Reconcile  Reconcile  `mapstructure:"reconcile" is:"local" doc:"comparing counters with their edges on schedule"`
+	Telemetry  Telemetry  `mapstructure:"telemetry" is:"local" doc:"traces of requests"`
 	Visibility Visibility `mapstructure:"visibility" doc:"who may see and like an item"`
 
 	file string // the source file, if any
@@ -71,9 +71,9 @@ func (c Config) File() string { return c.file }
 
 // Items configures the item types.
 type Items struct {
-	Types      map[string]int `mapstructure:"types" doc:"item type names and their stored numbers, 1 to 32767; never renumber"`
-	Registered bool           `mapstructure:"registered" doc:"only items that PUT /v1/items has named exist; others answer 404"`
-	RefuseOwn  []string       `mapstructure:"refuse_own" doc:"counters that users cannot set on their own items, such as [likes]"`
+	Types      map[string]int `mapstructure:"types" is:"schema" doc:"item type names and their stored numbers, 1 to 32767; never renumber"`
+	Registered bool           `mapstructure:"registered" is:"rule" doc:"only items that PUT /v1/items has named exist; others answer 404"`
+	RefuseOwn  []string       `mapstructure:"refuse_own" is:"rule" doc:"counters that users cannot set on their own items, such as [likes]"`
 }
 
 // Postgres configures the Postgres database, or several databases from tier 3 on.
@@ -98,15 +98,15 @@ type Batch struct {
 
 // Events configures the retention of view and share events.
 type Events struct {
-	Retention time.Duration `mapstructure:"retention" doc:"how long an event id is remembered; must exceed the longest delay of a retry"`
+	Retention time.Duration `mapstructure:"retention" is:"rule" doc:"how long an event id is remembered; must exceed the longest delay of a retry"`
 }
 
 // Erase configures the erasure of users' data, and the receipt that documents each erasure.
 type Erase struct {
-	API             bool          `mapstructure:"api" doc:"let service tokens erase users with DELETE /v1/users/{id}"`
-	MaxRate         int           `mapstructure:"max_rate" doc:"rows per second at which a server erases in the background"`
-	LogRetention    time.Duration `mapstructure:"log_retention" doc:"how long archived logs of the database and logs of requests are kept; named on receipts"`
-	BackupRetention time.Duration `mapstructure:"backup_retention" doc:"how long backups are kept; named on receipts"`
+	API             bool          `mapstructure:"api" is:"local" doc:"let service tokens erase users with DELETE /v1/users/{id}"`
+	MaxRate         int           `mapstructure:"max_rate" is:"local" doc:"rows per second at which a server erases in the background"`
+	LogRetention    time.Duration `mapstructure:"log_retention" is:"rule" doc:"how long archived logs of the database and logs of requests are kept; named on receipts"`
+	BackupRetention time.Duration `mapstructure:"backup_retention" is:"rule" doc:"how long backups are kept; named on receipts"`
 }
 
 // HTTP holds the API listener's limits.

@@ -11,11 +11,11 @@ const integerIDs, textIDs = "integer", "text"
 
 // IDs selects integer or text ids for users and items.
 type IDs struct {
-	Users string `mapstructure:"users" doc:"integer or text; fixed once the store has data"`
-	Items string `mapstructure:"items" doc:"integer or text; fixed once the store has data"`
+	Users string `mapstructure:"users" is:"schema" doc:"integer or text; fixed once the store has data"`
+	Items string `mapstructure:"items" is:"schema" doc:"integer or text; fixed once the store has data"`
 
-	NFC            bool `mapstructure:"nfc" doc:"treat composed and decomposed Unicode spellings of a text id as one id"`
-	LowercaseUUIDs bool `mapstructure:"lowercase_uuids" doc:"treat a UUID in upper and in lower case as one id"`
+	NFC            bool `mapstructure:"nfc" is:"schema" doc:"treat composed and decomposed Unicode spellings of a text id as one id"`
+	LowercaseUUIDs bool `mapstructure:"lowercase_uuids" is:"schema" doc:"treat a UUID in upper and in lower case as one id"`
 }
 
 // Text returns which ids are text.
@@ -25,7 +25,7 @@ func (i IDs) Text() ids.Text {
 
 // Lists configures the sort orders that are available for lists of likers.
 type Lists struct {
-	LatestLikers bool `mapstructure:"latest_likers" doc:"index each item's likers by time, for order=latest on items with more than 10,000 likers"`
+	LatestLikers bool `mapstructure:"latest_likers" is:"schema" doc:"index each item's likers by time, for order=latest on items with more than 10,000 likers"`
 }
 
 // Live holds the limits for streaming count updates to clients.

@@ -10,9 +10,9 @@ import (
 // Likers says who may see which users reacted to an item, separately for each counter. If a counter appears in none
 // of the fields, every signed-in user may.
 type Likers struct {
-	Everyone []string `mapstructure:"everyone" doc:"counters whose users every signed-in user may list; naming one silences doctor's warning"`
-	Owner    []string `mapstructure:"owner" doc:"counters whose users only the item's owner and services may list"`
-	Service  []string `mapstructure:"service" doc:"counters whose users only services may list"`
+	Everyone []string `mapstructure:"everyone" is:"local" doc:"counters whose users every signed-in user may list; naming one silences doctor's warning"`
+	Owner    []string `mapstructure:"owner" is:"rule" doc:"counters whose users only the item's owner and services may list"`
+	Service  []string `mapstructure:"service" is:"rule" doc:"counters whose users only services may list"`
 }
 
 // Set returns the built-in or custom counter with the given name, if it counts each user once, as likes do. Otherwise

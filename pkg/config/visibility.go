@@ -10,18 +10,18 @@ import (
 
 // Visibility configures access checks for items.
 type Visibility struct {
-	Cache      time.Duration `mapstructure:"cache" doc:"how long another instance may take to see a change of an item, block or follow"`
-	MaxEntries int           `mapstructure:"max_entries" doc:"cached items, viewers and decisions, about 250 bytes each"`
-	Stale      time.Duration `mapstructure:"stale" doc:"how old a decision may be that counts on while the database is down; without one, requests are answered 503"`
+	Cache      time.Duration `mapstructure:"cache" is:"rule" doc:"how long another instance may take to see a change of an item, block or follow"`
+	MaxEntries int           `mapstructure:"max_entries" is:"local" doc:"cached items, viewers and decisions, about 250 bytes each"`
+	Stale      time.Duration `mapstructure:"stale" is:"local" doc:"how old a decision may be that counts on while the database is down; without one, requests are answered 503"`
 	Authorizer Authorizer    `mapstructure:"authorizer" doc:"a service of yours that decides instead of likectl's own tables"`
 }
 
 // Authorizer is an external service that decides who may see an item.
 type Authorizer struct {
-	URL         string        `mapstructure:"url" doc:"https URL, http on this machine only; empty: likectl's own tables decide"`
-	Timeout     time.Duration `mapstructure:"timeout" doc:"time after which a call fails and the request gets 503"`
-	MaxInFlight int           `mapstructure:"max_in_flight" doc:"calls at once; more wait, within the timeout"`
-	TokenFile   string        `mapstructure:"token_file" doc:"file with a bearer token for the calls; empty: none"`
+	URL         string        `mapstructure:"url" is:"rule" doc:"https URL, http on this machine only; empty: likectl's own tables decide"`
+	Timeout     time.Duration `mapstructure:"timeout" is:"local" doc:"time after which a call fails and the request gets 503"`
+	MaxInFlight int           `mapstructure:"max_in_flight" is:"local" doc:"calls at once; more wait, within the timeout"`
+	TokenFile   string        `mapstructure:"token_file" is:"local" doc:"file with a bearer token for the calls; empty: none"`
 }
 
 // defaultVisibility returns the defaults, which use no external authorizer.

@@ -64,7 +64,7 @@ func Read(ctx context.Context, db tables.Store) (p Profile, err error) {
 	return fromStored(read), err
 }
 
-// EditProfile writes the profile if edit changes it.
+// EditProfile writes the profile if edit changes it. Rules that edit removes are kept.
 func (d *Databases) EditProfile(ctx context.Context, edit func(*Profile)) error {
 	return stored.Edit(ctx, d.Tables()[0], func(s *stored.Profile) {
 		p := fromStored(*s)
@@ -73,18 +73,37 @@ func (d *Databases) EditProfile(ctx context.Context, edit func(*Profile)) error 
 	})
 }
 
-// RecordProfile records the tier's configuration as the one that serves the store.
+// RecordProfile records the tier's configuration as the one that serves the store. It keeps recorded rules that the
+// configuration lacks.
 func (d *Databases) RecordProfile(ctx context.Context) error {
+	if err := d.syncTextIDs(ctx); err != nil {
+		return err
+	}
+	return stored.Edit(ctx, d.Tables()[0], d.describe)
+}
+
+// ReplaceProfile is [Databases.RecordProfile] for a starting server, which alone may remove rules. It returns the keys
+// of the restrictions that it has lifted.
+func (d *Databases) ReplaceProfile(ctx context.Context) (lifted []string, err error) {
+	viewErr := d.syncTextIDs(ctx)
+	lifted, err = stored.Replace(ctx, d.Tables()[0], d.describe)
+	return lifted, cmp.Or(viewErr, err)
+}
+
+func (d *Databases) describe(p *stored.Profile) {
+	cfg := d.Config
+	*p = stored.Profile{
+		Tier: cfg.Tier, Regions: cfg.RegionNames(), IDs: cfg.IDs.Text(), Counters: cfg.Counters.Recorded(), Policy: cfg.Policy(),
+		Topic: cmp.Or(sides.Of(cfg).Topic, p.Topic), // a tier without a log keeps the topic, which may have unapplied records
+	}
+}
+
+// syncTextIDs updates the marker file and the SQL views, which depend on the kinds of ids.
+func (d *Databases) syncTextIDs(ctx context.Context) error {
 	if _ = os.Remove(TextUsersMarker(d.Config)); d.Stores.Engine == tiers.Postgres && d.Config.IDs.Text().Users {
 		_ = os.WriteFile(TextUsersMarker(d.Config), nil, 0o600) // the folder may be read-only
 	}
-	if err := d.syncViews(ctx, d.Config.IDs.Text()); err != nil {
-		return err
-	}
-	return d.EditProfile(ctx, func(p *Profile) {
-		// A tier without a log keeps the topic, which may still have unapplied records.
-		*p = Profile{d.Config.Tier, cmp.Or(sides.Of(d.Config).Topic, p.Topic), d.Config.RegionNames(), d.Config.IDs.Text(), d.Config.Counters, PolicyOf(d.Config)}
-	})
+	return d.syncViews(ctx, d.Config.IDs.Text())
 }
 
 // syncViews creates the SQL views, at the tiers whose first database has all likes.

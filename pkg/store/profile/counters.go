@@ -3,7 +3,6 @@ package profile
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 
 	"likectl/pkg/likes"
@@ -51,15 +50,42 @@ func (cs Counters) Groups() map[likes.Counter]string {
 	return groups
 }
 
-// Or returns the counters of cs, and those of other whose ids and names cs does not use.
+// Or returns the counters of cs, and those of other whose ids and names cs does not use. Fields that a counter of cs
+// leaves empty come from other.
 func (cs Counters) Or(other Counters) Counters {
-	names := likes.CounterNames{}
+	all := other.namedAs(cs)
 	for name, c := range cs {
+		if o := all[name]; o.Stored() == c.Stored() {
+			if c.Group = cmp.Or(c.Group, o.Group); c.Group == o.Group {
+				c.Weight = cmp.Or(c.Weight, o.Weight)
+			}
+			c.AddsTo = cmp.Or(c.AddsTo, o.AddsTo)
+		}
+		all[name] = c
+	}
+	return all
+}
+
+// With returns the recorded counters cs with the additions of a file. The file may rename a counter, but cannot replace
+// its rules. If it gives a name another id or kind, that stays in the result for [Counters.Check] to refuse.
+func (cs Counters) With(file Counters) Counters {
+	all := cs.namedAs(file).Or(file)
+	for name, c := range file {
+		if kept := all[name]; kept.Stored() == c.Stored() {
+			kept.RenamedFrom = c.RenamedFrom
+			c = kept
+		}
+		all[name] = c
+	}
+	return all
+}
+
+func (cs Counters) namedAs(other Counters) Counters {
+	names := likes.CounterNames{}
+	for name, c := range other {
 		names[c.Stored()] = name
 	}
-	all := other.renamed(names)
-	maps.Copy(all, cs)
-	return all
+	return cs.renamed(names)
 }
 
 // renamed returns a copy in which the given counters have the given names.

@@ -5,6 +5,7 @@ package profile
 import (
 	"context"
 	"encoding/json"
+	"maps"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/store/tables"
@@ -61,8 +62,26 @@ func Read(ctx context.Context, db tables.Store) (Profile, error) {
 	return p, err
 }
 
-// Edit writes the profile if edit changes it.
+// Edit writes the profile if edit changes it. Rules that edit removes are kept.
 func Edit(ctx context.Context, db tables.Store, edit func(*Profile)) error {
+	return write(ctx, db, func(p *Profile) {
+		counters, policy := maps.Clone(p.Counters), p.Policy.Or(Policy{})
+		edit(p)
+		p.Counters, p.Policy = p.Counters.Or(counters), p.Policy.Or(policy)
+	})
+}
+
+// Replace is like [Edit], but may remove rules. It returns the keys of the restrictions that it has lifted.
+func Replace(ctx context.Context, db tables.Store, edit func(*Profile)) (lifted []string, err error) {
+	err = write(ctx, db, func(p *Profile) {
+		policy := p.Policy.Or(Policy{})
+		edit(p)
+		lifted = p.Policy.Lifts(policy)
+	})
+	return lifted, err
+}
+
+func write(ctx context.Context, db tables.Store, edit func(*Profile)) error {
 	p, err := readNotes(ctx, db)
 	if err != nil {
 		return err
