@@ -21,6 +21,8 @@ type consumer struct {
 	changed  map[string]edge
 	// seen has the ids of all changes so far, to drop duplicates.
 	seen map[string]bool
+	// counts is a count column, by item and counter.
+	counts map[edge]int64
 }
 
 // reload starts over on a restored store, which must refuse the old cursor.
@@ -29,7 +31,7 @@ func (w *walk) reload() {
 	_, err := w.begin("changes", "--cursor-file", "cursor")()
 	require.ErrorContains(w.t, err, "to catch up")
 	w.writeFile("cursor", "")
-	w.consumer = consumer{maps.Clone(w.model.touched), map[string]edge{}, w.seen}
+	w.consumer = consumer{maps.Clone(w.model.touched), map[string]edge{}, w.seen, map[edge]int64{}}
 	maps.DeleteFunc(w.exported, func(e edge, _ bool) bool { return w.model.since(e) == 0 })
 }
 
@@ -49,6 +51,9 @@ func (w *walk) checkChanges() {
 			}
 			w.seen[c.ID] = true
 			e := edge{"", c.ItemID, c.Counter}
+			if delete(w.counts, e); c.Count != nil {
+				w.counts[e] = *c.Count
+			}
 			if c.UserID != nil {
 				e.user = *c.UserID
 			}
@@ -63,6 +68,9 @@ func (w *walk) checkChanges() {
 		}
 		slices.Sort(got)
 		require.Equal(t, w.model.edges(), got)
+		for e, n := range w.counts {
+			require.Equal(t, w.model.count(walkCounters[e.counter], e.item)+w.model.totals[e], n, "the last count of %v", e)
+		}
 	}, time.Minute, 200*time.Millisecond)
 }
 

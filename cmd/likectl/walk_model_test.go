@@ -37,7 +37,8 @@ type model struct {
 	merged    map[string]string // items
 	heirs     map[string]string // merged users
 	private   map[string]bool
-	tallies   int // configured so far
+	tallies   int            // configured so far
+	totals    map[edge]int64 // starting totals, by item and counter
 }
 
 func newModel(t *testing.T) *model {

@@ -24,13 +24,19 @@ func (w *walk) retract() {
 	if item != "" {
 		args = append(args, "--item", "post:"+item)
 	}
+	rows := []string{"user_id,item_id,counter,liked_at"}
 	for e := range w.model.touched {
 		if e.user == user && (item == "" || e.item == item) && w.model.since(e) > 0 {
 			w.model.put(e, 0)
+			rows = append(rows, strings.Join([]string{e.user, e.item, e.counter, time.Now().Format(time.RFC3339Nano)}, ","))
 			want++
 		}
 	}
 	require.Contains(w.t, w.run(args...), fmt.Sprintf(`"retracted":%d,`, want))
+	if want > 0 { // rows that are dated after the reactions, and before the retraction
+		w.importLines("likes", rows...)
+		w.checkExport()
+	}
 	w.checkLookUp("item", "post:"+w.items[0], " "+w.items[0]+" ")
 	w.checkLookUp("user", w.users[0], "{"+w.users[0]+" ")
 }

@@ -126,6 +126,9 @@ func (w *walk) changeSettings() {
 	ranked(name, 500)
 	configure(fmt.Sprintf("  %s: {id: %d, kind: tally, adds_to: likes}\n", name, id))
 	ranked("likes", 500+w.model.count(likes.Likes, item))
+	w.model.totals = map[edge]int64{{"", item, "likes"}: 500}
+	w.checkChanges()
+	w.model.totals = nil
 	configure("")
 	w.start()
 }

@@ -21,21 +21,28 @@ import (
 	"likectl/pkg/porttest"
 )
 
-const walkConfig = `
-embedded: true
+const walkConfig = walkBackends + walkPolicy + `
 ids: {users: text, items: text}
 counters:
   up: {id: 10, kind: set, group: vote, weight: 1}
   down: {id: 11, kind: set, group: vote, weight: -1}
 limits: {enabled: false}
 changes: {enabled: true}
-top: {enabled: true}
 log: {format: json}
-items: {refuse_own: [likes]}
+`
+
+const walkBackends = `
+embedded: true
 near: {fresh: 20ms}
-visibility: {cache: 20ms}
 redis: {timeout: 5s}
 kafka: {partitions: 2, stripes: 2, timeout: 30s}
+`
+
+const walkPolicy = `
+top: {enabled: true, private_owners: true}
+likers: {owner: [down]}
+items: {refuse_own: [likes]}
+visibility: {cache: 20ms}
 `
 
 // service is an installation that is driven through the real program.
@@ -106,7 +113,8 @@ func (s *service) start(flags ...string) {
 	if s.server != nil {
 		return
 	}
-	s.server = s.command(append([]string{"serve", "--listen", s.api, "--admin-listen", s.admin}, flags...)...)
+	s.server = s.command(append([]string{"serve", "--listen", s.api, "--admin-listen", s.admin, "--tier", fmt.Sprint(s.tier)}, flags...)...)
+	s.server.Env = append(s.server.Env, "LIKECTL_TIER=") // it would override a migration's target file
 	s.log = new(logtest.Buffer)
 	s.server.Stderr = io.MultiWriter(s.t.Output(), s.log)
 	require.NoError(s.t, s.server.Start())

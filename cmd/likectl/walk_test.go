@@ -82,7 +82,7 @@ func nameOf(s step) string {
 func takeWalk(s *service, rounds int, steps []step) {
 	s.t.Logf("LIKECTL_SEED=%d", longtest.Seed())
 	w := &walk{service: s, model: newModel(s.t), random: rand.New(rand.NewPCG(longtest.Seed(), uint64(s.tier)))}
-	w.changed, w.seen = map[string]edge{}, map[string]bool{}
+	w.changed, w.seen, w.counts = map[string]edge{}, map[string]bool{}, map[edge]int64{}
 	for range 3 {
 		w.users, w.items = append(w.users, w.name("user")), append(w.items, w.name("/item"))
 	}
@@ -97,6 +97,7 @@ func takeWalk(s *service, rounds int, steps []step) {
 			w.checkChanges()
 			w.checkTop()
 			w.checkViews()
+			w.checkRecorded()
 		}
 	}
 	w.checkCounts()
@@ -193,6 +194,7 @@ func (w *walk) checkCounts() {
 }
 
 func (w *walk) checkRegion() {
+	w.checkOwn()
 	for _, item := range slices.Concat(w.items, w.formerItems) {
 		if w.model.merged[item] == "" {
 			w.until(w.model.counts(item), "GET", countOf(item), "")
@@ -388,7 +390,11 @@ func (w *walk) migrate() {
 	if w.tier == 4 || w.tier > 1 && w.random.IntN(2) == 0 {
 		to = w.tier - 1
 	}
-	wait := w.begin("migrate", "run", "--to", fmt.Sprint(to), "--execute")
+	flag, target := "--target", w.bareTarget(to)
+	if w.random.IntN(3) == 0 {
+		flag, target = "--to", fmt.Sprint(to)
+	}
+	wait := w.begin("migrate", "run", flag, target, "--execute")
 	w.traffic(w.randomEdge)
 	w.must(wait())
 	w.tier = to
