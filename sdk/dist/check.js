@@ -81,11 +81,11 @@ export function parametersOf(call, options, known, local = []) {
     return Object.fromEntries(set.map(([name, value]) => [name, value === "" ? "" : text(value, name)]));
 }
 export function topParameters(type, options, local) {
-    const known = ["counter", "window", "order", "limit", "offset", "owner_id", "owner", "topic"];
+    const known = ["counter", "window", "order", "limit", "offset", "owner_id", "owner", "topic", "user_id"];
     const { owner, ...rest } = parametersOf("top", options, known, local);
     return { ...(owner !== undefined && { owner_id: owner }), ...rest, item_type: textOf(type, "type") };
 }
 export const historyParameters = (item, options) => ({
-    ...parametersOf("history", options, ["counter", "days"]),
+    ...parametersOf("history", options, ["counter", "days", "user_id"]),
     ...wire(item),
 });

@@ -93,12 +93,12 @@ export function parametersOf(
 }
 
 export function topParameters(type: unknown, options: unknown, local?: string[]) {
-  const known = ["counter", "window", "order", "limit", "offset", "owner_id", "owner", "topic"];
+  const known = ["counter", "window", "order", "limit", "offset", "owner_id", "owner", "topic", "user_id"];
   const { owner, ...rest } = parametersOf("top", options, known, local);
   return { ...(owner !== undefined && { owner_id: owner }), ...rest, item_type: textOf(type, "type") };
 }
 
 export const historyParameters = (item: unknown, options: unknown) => ({
-  ...parametersOf("history", options, ["counter", "days"]),
+  ...parametersOf("history", options, ["counter", "days", "user_id"]),
   ...wire(item),
 });

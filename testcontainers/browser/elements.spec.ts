@@ -86,19 +86,27 @@ test("an expired token leaves live public counts, until there is a new one", asy
 });
 
 test("a mistake disables only its own button", async ({ page, api }) => {
-  const wrong = [tag(1, `id="b" counter="lieks"`), tag(2, `item-type="psot"`), tag("x")];
+  const wrong = [tag(1, `id="b" counter="lieks"`), tag(2, `item-type="psot"`), tag("x"), tag(`${Promise.resolve(1)}`)];
   await api.open(`${wrong.join("")}${tag(1)}<script src="${api.script}"></script>`);
   await shows(page, 0);
-  for (const [i, reason] of [/lieks/, /psot/, /item_id/].entries()) {
+  for (const [i, reason] of [/lieks/, /psot/, /item_id/, /add await/].entries()) {
     await expect(page.getByRole("button").nth(i)).toBeDisabled();
     await expect(page.getByRole("status").nth(i)).toHaveAttribute("title", reason);
   }
-  expect(await page.evaluate("errors")).toEqual(["invalid", "invalid", "invalid"]);
+  expect(await page.evaluate("errors")).toEqual(wrong.map(() => "invalid"));
   await api.like(1);
   await shows(page, 1);
   await page.evaluate(`b.counter = "likes"`);
   await expect(page.getByRole("button").first()).toBeEnabled();
   await expect(page.getByRole("status").first()).toBeEmpty();
+});
+
+test("an unreachable server is reported once", async ({ page, api }) => {
+  let reads = 0;
+  await page.route("**/v1/reactions", (route) => (++reads <= 2 ? route.abort() : route.continue()));
+  await api.open(`${tag(1)}<script src="${api.script}"></script>`);
+  await shows(page, 0);
+  expect(await page.evaluate("errors")).toEqual(["network"]);
 });
 
 test("a virtual list keeps one WebSocket, and uses events without any", async ({ page, api }) => {

@@ -171,7 +171,10 @@ test("every call keeps a proxy's status, and opts out of a framework's cache", a
   expect((await failureOf(new Likes({ url, secret }), "like", ["ann", post])).temporary).toBe(true);
 });
 
-test("ids with a text of their own and the API's spellings work, and an unknown option warns", async ({ likes }) => {
+test("ids with a text of their own and the API's spellings work, and an unknown option warns", async ({
+  likes,
+  server,
+}) => {
   const objectId = (hex: string) => ({ toString: () => hex, toJSON: () => hex });
   const ids = [objectId("507f1f77"), new URL("https://example.com/a"), { toString: () => "long" }, 7, 2n ** 60n];
   for (const id of ids) {
@@ -188,6 +191,10 @@ test("ids with a text of their own and the API's spellings work, and an unknown 
   await likes.like("eve", post, "saves");
   const saves = async () => (await likes.changes(undefined, { counter: "saves" }).next()).value.changes;
   await expect.poll(saves).toMatchObject([{ user_id: "eve", owner_id: "ann" }]);
+
+  // Dropping user_id would show a service's view.
+  const service = new Client(server.url, await likectl("token", "--user=1", "--scope=service", "--data", server.data));
+  await expect(service.history(post, { user_id: "bob" } as Any)).rejects.toMatchObject({ code: "not_found" });
 
   const [original, warnings] = [console.warn, [] as string[]];
   console.warn = (text) => warnings.push(text);
