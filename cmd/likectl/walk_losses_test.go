@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,8 +22,9 @@ func TestWalkWithLosses(t *testing.T) {
 			t.Parallel()
 			s := newService(t, tier)
 			on := s.useServers()
-			steps := []step{on.failOver, on.restoreBaseBackup, on.restoreDump}
-			takeWalk(s, 1, longtest.Pick(steps, append(append(commonSteps(), steps...), steps...)))
+			losses := []step{on.failOver, on.restoreBaseBackup}
+			others := slices.DeleteFunc(commonSteps(), func(s step) bool { return nameOf(s) == "collectIDs" }) // it edits a SQLite file
+			takeWalk(s, 1, longtest.Pick(losses, slices.Concat(others, losses, losses, []step{on.restoreDump})))
 		})
 	}
 }
@@ -147,6 +149,8 @@ func (on *servers) restoreDump(w *walk) {
 		return func() {
 			w.stop(os.Interrupt)
 			on.shell(w.t, "psql -c 'drop schema public cascade; create schema public'; psql -v ON_ERROR_STOP=1 -f /tmp/dump")
+			w.start()
+			require.Eventually(w.t, func() bool { return strings.Contains(w.log.String(), "feed cursors expire") }, time.Minute, 10*time.Millisecond)
 		}
 	})
 }

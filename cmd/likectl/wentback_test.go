@@ -51,7 +51,7 @@ func TestARepairEndsTheCachedEdges(t *testing.T) {
 			s, on := embeddedWithRedis(t, tier)
 			test(s, on, func() {
 				s.eachDatabase("rw", func(db *sql.DB) {
-					_, err := db.Exec("DELETE FROM edges; DELETE FROM registers")
+					_, err := db.Exec("DELETE FROM edges; DELETE FROM registers; DELETE FROM likectl_redo")
 					require.NoError(t, err)
 				})
 			})

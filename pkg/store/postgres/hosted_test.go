@@ -153,6 +153,7 @@ func TestHistoryOnlyGrows(t *testing.T) {
 		"upgrade of a promoted database":            {"server_started = 1, server_timeline = 3, server_id = '1'", true},
 		"timeline reset in place":                   {"server_started = 1, server_timeline = 3", true},
 		"restore into another cluster":              {"server_started = 1, server_id = '1'", true},
+		"restore of a dump into the same cluster":   {"server_started = 1, server_id = server_id || '0'", true},
 		"last seen by a role without WAL functions": {"server_started = 1, server_timeline = null, server_id = null", true},
 	} {
 		t.Run(name, func(t *testing.T) {
