@@ -190,17 +190,15 @@ func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, set
 
 // eraseCursor is the item at which a user's last step ended. Without it, each step would scan the dead index entries of
 // all earlier ones. It is only a hint: a short step drops it, and the next one finds any edges that it skipped.
-type eraseCursor struct {
-	user likes.UserID
-	likes.Item
-}
+type eraseCursor likes.Item
 
 // take deletes up to limit of the user's rows, edges first. If the argument into is nonzero, it moves the rows to that
 // user instead.
 func (s *Store) take(ctx context.Context, tx pgx.Tx, user, into likes.UserID, limit int) (done store.Remains, err error) {
-	at := eraseCursor{user, likes.Item{Type: math.MinInt16, ID: math.MaxInt64}}
-	if last := s.erasing.Swap(nil); last != nil && last.user == user {
-		at = *last
+	last, _ := s.erasing.LoadAndDelete(user)
+	at, ok := last.(eraseCursor)
+	if !ok {
+		at = eraseCursor{Type: math.MinInt16, ID: math.MaxInt64}
 	}
 	query, mark, args := eraseSQL, markErasedSQL, []any{user, limit, int16(at.Type), int64(at.ID)}
 	if into != 0 {
@@ -215,7 +213,7 @@ func (s *Store) take(ctx context.Context, tx pgx.Tx, user, into likes.UserID, li
 	}
 	left := int64(limit) - deleted
 	if left == 0 {
-		s.erasing.Store(&at)
+		s.erasing.Store(user, at)
 	}
 	for _, r := range tables.Relations() {
 		if left == 0 {

@@ -175,6 +175,9 @@ func TestAnErasureGoesOnWhereItsLastStepEnded(t *testing.T) {
 	_, err := r.StepErase(t.Context(), 7, 1)
 	require.NoError(t, err)
 	r.run(t, insert+"(values (1, 1, 10)) e(c, t, i)")
+	require.NoError(t, r.BeginErase(t.Context(), []likes.UserID{8}, 0))
+	_, err = r.StepErase(t.Context(), 8, 1) // another erasure runs meanwhile
+	require.NoError(t, err)
 	e, err := r.StepErase(t.Context(), 7, 100)
 	require.NoError(t, err)
 	require.True(t, r.holds(t, "select array_agg(item_id) = '{10}' from edges"), "the edge before the cursor is left")

@@ -42,7 +42,7 @@ type Store struct {
 	reading      chan struct{} // semaphore for reads; excludes the connections reserved for writes
 	params       sync.Pool     // reusable *params
 	log          *slog.Logger
-	erasing      atomic.Pointer[eraseCursor]
+	erasing      sync.Map // the eraseCursor of each user whose erasure is under way
 
 	divided   atomic.Bool  // items and text ids must be assigned to this database; see RequireLayout
 	probeRow  atomic.Bool  // WAL messages are forbidden, so ProbeWrite uses probeRowSQL
