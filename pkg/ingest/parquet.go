@@ -30,6 +30,7 @@ type parquetRows struct {
 	batch   []parquet.Row
 	rest    []parquet.Row
 	cells   [][]byte
+	lists   []int // the columns in which the last row has several values
 }
 
 // openParquet opens a Parquet file, whose content is in stream. Parquet needs random access, because its metadata is
@@ -89,8 +90,12 @@ func (p *parquetRows) Next() (cells [][]byte, err error) {
 		}
 		p.rest = p.batch[:n]
 	}
+	p.lists = p.lists[:0]
 	for _, v := range p.rest[0] {
 		c := v.Column()
+		if v.RepetitionLevel() > 0 {
+			p.lists = append(p.lists, c)
+		}
 		p.cells[c] = appendValue(p.cells[c][:0], v, p.logical[c])
 	}
 	p.rest = p.rest[1:]

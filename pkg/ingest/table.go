@@ -158,6 +158,13 @@ func (t *rowTable) next(r *record) error {
 		return err
 	}
 	t.n++
+	if p, ok := t.rows.(*parquetRows); ok {
+		for _, column := range p.lists {
+			if f := t.fields[column]; f != noField {
+				return t.at(fmt.Errorf("%s is a list of several values, but a row has one %v", p.names[column], f))
+			}
+		}
+	}
 	r.fill(t.fields, values)
 	return nil
 }
