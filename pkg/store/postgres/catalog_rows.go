@@ -12,12 +12,14 @@ const (
 	catalogRowsStatement = "likectl_catalog_rows"
 	// The result mixes items, blocks and follows. For an item, the first column is the owner. For a block or a follow,
 	// the first column is the user and the level is null. The last column then says whether the row is a follow.
-	catalogRowsSQL = `
-select i.* from unnest($1::smallint[], $2::bigint[]) as k(t, id) cross join lateral (
-	select owner_id, item_type, item_id, level, state, hide_counts from items where item_type = k.t and item_id = k.id offset 0) i
+	catalogRowsSQL = itemRowsSQL + `
 where (select likectl_holds($1::smallint[], $2::bigint[], $6::bool))
-union all
-select u, b.*, null, null, false from unnest($3::bigint[]) as u cross join lateral (
+union all` + tieRowsSQL
+	itemRowsSQL = `
+select i.* from unnest($1::smallint[], $2::bigint[]) as k(t, id) cross join lateral (
+	select owner_id, item_type, item_id, level, state, hide_counts from items where item_type = k.t and item_id = k.id offset 0) i`
+	tieRowsSQL = `
+select u, b.*, null::smallint, null::smallint, false from unnest($3::bigint[]) as u cross join lateral (
 	(select 0::smallint, blocked_id from blocks where blocker_id = u order by blocked_id)
 	union all (select 0::smallint, blocker_id from blocks where blocked_id = u order by blocker_id)
 	union all select item_type, item_id from item_blocks where blocked_id = u

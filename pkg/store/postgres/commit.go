@@ -22,6 +22,11 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 	if err := check(c.Writes); err != nil {
 		return err
 	}
+	if len(c.Writes) == 1 && !c.Replay {
+		if applied, err := s.commitOne(ctx, c, &out[0]); applied || err != nil {
+			return err
+		}
+	}
 	statement := issueStatement
 	if c.Replay {
 		statement = replayStatement
@@ -96,9 +101,12 @@ func (s *Store) encode(p *params, c store.Commit) {
 	p.times(n, func(i int) time.Time { return ws[i].LikedAt })
 	p.bools(n, func(i int) bool { return ws[i].Liked })
 	p.uuids(n, func(i int) [16]byte { return s.hash(ws[i].Edge.User) })
-	if c.Replay {
-		return
+	if !c.Replay {
+		encodeRestarted(p, ws)
 	}
+}
+
+func encodeRestarted(p *params, ws []store.Write) {
 	var restarted []likes.Clock
 	for i := range ws {
 		if ws[i].Restarted && ws[i].Liked {

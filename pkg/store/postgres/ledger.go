@@ -180,6 +180,11 @@ func countRow(on session, count, next, meta []byte) store.CountRow {
 // at runs a query and passes each row to a callback. The callback also gets the session, which it needs to compute the
 // epoch. The query is retried if the session is lost, so rows may be delivered twice.
 func (s *Store) at(ctx context.Context, what, statement string, encode func(*params), row func(session, [][]byte)) error {
+	return s.atEach(ctx, what, statement, encode, func(session) {}, row)
+}
+
+// atEach is like at, and calls begin before each attempt.
+func (s *Store) atEach(ctx context.Context, what, statement string, encode func(*params), begin func(session), row func(session, [][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	if err := s.acquireRead(ctx); err != nil {
@@ -192,6 +197,7 @@ func (s *Store) at(ctx context.Context, what, statement string, encode func(*par
 	encode(p)
 	err := withRetries(ctx, func(err error) bool { return retryable(err) || sessionEnded(err) }, func() error {
 		return s.withServer(ctx, func(on session) error {
+			begin(on)
 			return on.run(ctx, statement, p, func(v [][]byte) { row(on, v) })
 		})
 	})

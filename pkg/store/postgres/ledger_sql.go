@@ -32,8 +32,8 @@ func ledgerStatements() []statement {
 		{countsAtStatement, countsAtSQL},
 		{eventsAtStatement, eventsAtSQL},
 		{userSetStatement, userSetSQL},
-		{preloadStatement, preloadSQL(preloadByCounter)},
-		{preloadByItemStatement, preloadSQL(preloadByItem)},
+		{preloadStatement, preloadSQL(allBranches &^ byItem)},
+		{preloadByItemStatement, preloadSQL(allBranches)},
 	}...)
 }
 

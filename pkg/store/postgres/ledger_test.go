@@ -152,7 +152,7 @@ func TestLedgerPlans(t *testing.T) {
 	r := newCached(t, containers.SharedPostgres(t))
 	_, err := r.conn.Exec(t.Context(), postgres.SessionSQL(config(r.dsn).StatementTimeout))
 	require.NoError(t, err)
-	const page = "'{1}', '{3}', '{7}', '{7}', 9, false, '{3}', '{1}', '{3}', '{1,4}', true, true, 'likes', '{0}'"
+	const page = "'{1}', '{3}', '{7}', '{7}', 9, false, '{3}', '{1}', '{3}', '{1,4}', 'likes', '{0}'"
 	const writes = "'{1,1}', '{1,1}', '{3,4}', '{7,8}', '{1,2}', array[now(), now()], '{t,t}', array[gen_random_uuid(), gen_random_uuid()]"
 	for name, args := range map[string]string{
 		"likectl_edges_at":        "'likes', '{1,1}', '{1,1}', '{3,4}', '{7,8}', '{0,1}', '{2,0}', array[gen_random_uuid(), gen_random_uuid()]",
@@ -162,6 +162,7 @@ func TestLedgerPlans(t *testing.T) {
 		"likectl_preload":         page,
 		"likectl_preload_by_item": page,
 		"likectl_first":           writes,
+		"likectl_issue_one":       "1::smallint, 1::smallint, 3, 7, 1, now(), true, array[gen_random_uuid()], '{}', now()",
 		"likectl_window":          writes + ", '{1}', '{1}', '{5}', '{2}'",
 	} {
 		_, err := r.conn.Exec(t.Context(), fmt.Sprintf("prepare planned_%s as %s", name, postgres.StatementSQL(name)))

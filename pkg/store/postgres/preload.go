@@ -3,6 +3,11 @@ package postgres
 import (
 	"context"
 	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -10,11 +15,22 @@ import (
 	"likectl/pkg/store"
 )
 
+const preloadStatement, preloadByItemStatement = "likectl_preload", "likectl_preload_by_item"
+
+// branches selects the parts of preloadSQL. Postgres starts every branch of a statement, also one that returns nothing.
+type branches uint16
+
 const (
-	preloadStatement, preloadByItemStatement = "likectl_preload", "likectl_preload_by_item"
-	// The conditions that find an item's counts, without and with the indexes by item.
-	preloadByCounter = "counter = any($10::smallint[]) and item_type = i.t and item_id = i.id"
-	preloadByItem    = "item_id + 0 = i.id and item_type + 0 = i.t and $10::smallint[] is not null"
+	ofItems branches = 1 << iota
+	ofTies
+	ofNames
+	ofCounts
+	ofStripes
+	ofOffsets
+	ofEpoch
+	// byItem finds counts with the indexes by item.
+	byItem
+	allBranches = byItem<<1 - 1
 )
 
 // The kinds of rows that preloadSQL returns in its last column.
@@ -27,39 +43,74 @@ const (
 	epochKind
 )
 
-// preloadSQL extends catalogRowsSQL by the text ids $7, and the counters $10 of the items $8 and $9. $11 and $12 say which
-// tables of counts are needed. It also returns the offsets of topic $13 in the partitions $14, and the epoch.
-func preloadSQL(ofItem string) string {
+// preloadSQL extends catalogRowsSQL by the text ids $7, and the counters $10 of the items $8 and $9. It also returns the
+// offsets of topic $11 in the partitions $12, and the epoch.
+func preloadSQL(with branches) string {
 	const items = `(select unnest($8::smallint[]) as t, unnest($9::bigint[]) as id, generate_series(1::bigint, cardinality($9::bigint[])) as n) i`
-	return `
-select c.*, null::bigint, null::text, 0::smallint from (` + catalogRowsSQL + `) c
-union all
-select key_number, null, digest, null, null, null, null, name, 1::smallint from text_ids
-where key_number = any($7::bigint[]) and (select likectl_holds(null, $7::bigint[], $6::bool))
-union all
-select n, counter, count, null, null, null, version, null, 2::smallint from ` + items + `
-cross join lateral (select counter, count, version from counters where ` + ofItem + ` ` + indexScan + `) k where $11::bool
-union all
-select n, counter, count, null, null, null, version, null, 3::smallint from ` + items + `
-cross join lateral (
-	select counter, count, (generation::bigint << 40) + changes as version from edge_counts where ` + ofItem + ` ` + indexScan + `) k where $12::bool
-union all
-select next, partition, null, null, null, null, null, null, 4::smallint from likectl_log where topic = $13::text and partition = any($14::smallint[])
-union all
-select epoch, null, null, null, null, null, null, null, 5::smallint from likectl_meta where id`
+	const noFacts = "null::smallint, null::smallint, null::bool"
+	ofItem := "counter = any($10::smallint[]) and item_type = i.t and item_id = i.id " + indexScan
+	if with&byItem != 0 {
+		ofItem = "item_id + 0 = i.id and item_type + 0 = i.t and $10::smallint[] is not null " + indexScan
+	}
+	var parts []string
+	for n, sql := range [...]string{
+		`select c.*, null::bigint, null::text, 0::smallint from (` + itemRowsSQL + `) c`,
+		`select c.*, null::bigint, null::text, 0::smallint from (` + tieRowsSQL + `) c`,
+		`select key_number, null::smallint, digest, ` + noFacts + `, null::bigint, name, 1::smallint from text_ids where key_number = any($7::bigint[])`,
+		`select n, counter, count, ` + noFacts + `, version, null::text, 2::smallint from ` + items + `
+cross join lateral (select counter, count, version from counters where ` + ofItem + `) k`,
+		`select n, counter, count, ` + noFacts + `, version, null::text, 3::smallint from ` + items + `
+cross join lateral (select counter, count, (generation::bigint << 40) + changes as version from edge_counts where ` + ofItem + `) k`,
+		`select next, partition, null::bigint, ` + noFacts + `, null::bigint, null::text, 4::smallint from likectl_log
+where topic = $11::text and partition = any($12::smallint[])`,
+		`select epoch, null::smallint, null::bigint, ` + noFacts + `, null::bigint, null::text, 5::smallint from likectl_meta where id`,
+	} {
+		if with&(1<<n) != 0 {
+			parts = append(parts, sql)
+		}
+	}
+	sql := strings.Join(parts, "\nunion all\n")
+	if with&(ofItems|ofNames) != 0 { // the keys of text ids come last, and so have no types
+		sql = "select * from (" + sql + ") r where (select likectl_holds($1::smallint[], $2::bigint[] || $7::bigint[], $6::bool))"
+	}
+	return sql
+}
+
+// preloadVariants has a statement for each choice of branches, by its name.
+var preloadVariants = sync.OnceValue(func() map[string]variant {
+	const small, big = pgtype.Int2ArrayOID, pgtype.Int8ArrayOID
+	all, types := map[string]variant{}, []uint32{small, big, big, big, pgtype.Int8OID, pgtype.BoolOID, big, small, big, small, pgtype.TextOID, small}
+	for with := range allBranches {
+		all[with.statement()] = variant{preloadSQL(with), types}
+	}
+	return all
+})
+
+func (b branches) statement() string {
+	switch b {
+	case allBranches:
+		return preloadByItemStatement
+	case allBranches &^ byItem:
+		return preloadStatement
+	default:
+		return variantPrefix + strconv.Itoa(int(b))
+	}
 }
 
 // Preload implements [preload.Source].
 func (s *Store) Preload(ctx context.Context, q preload.Query) (preload.Rows, error) {
 	r := preloaded{Query: q}
-	statement := preloadStatement
-	if s.IndexedByItem(ctx) {
-		statement = preloadByItemStatement
+	with := r.branches()
+	if with == 0 {
+		return r.rows, nil
 	}
-	err := s.at(ctx, "read the items of a page", statement, func(p *params) {
+	if len(q.Counted) > 0 && s.IndexedByItem(ctx) {
+		with |= byItem
+	}
+	err := s.atEach(ctx, "read the items of a page", with.statement(), func(p *params) {
 		encodeRowQuery(p, q.RowQuery, s.divided.Load() && len(q.Items)+len(q.Names) > 0) // a database may have counts alone
 		r.encode(p)
-	}, r.add)
+	}, r.begin, r.add)
 	for _, c := range q.Counted {
 		for n := range c.Values {
 			if c.Values[n].Epoch = r.epoch; r.versionsAreOffsets() {
@@ -73,7 +124,6 @@ func (s *Store) Preload(ctx context.Context, q preload.Query) (preload.Rows, err
 // preloaded collects the results of preloadSQL.
 type preloaded struct {
 	preload.Query
-	on      session
 	rows    preload.Rows
 	offsets map[int]int64
 	epoch   likes.Epoch
@@ -81,27 +131,43 @@ type preloaded struct {
 
 func (r *preloaded) versionsAreOffsets() bool { return r.Topic != "" && !r.Striped }
 
+func (r *preloaded) branches() (with branches) {
+	counts := len(r.Counted) > 0
+	for n, needed := range [...]bool{
+		len(r.Items) > 0, len(r.BlocksOf)+len(r.FollowsOf) > 0, len(r.Names) > 0,
+		counts && (!r.Striped || slices.ContainsFunc(r.Counters, likes.Counter.IsTally)), counts && r.Striped,
+		counts && r.versionsAreOffsets(), counts && r.Topic != "",
+	} {
+		if needed {
+			with |= 1 << n
+		}
+	}
+	return with
+}
+
 func (r *preloaded) encode(p *params) {
 	n := len(r.Counted)
 	p.int8s(len(r.Names), func(i int) int64 { return r.Names[i] })
 	p.int2s(n, func(i int) int16 { return int16(r.Counted[i].Type) })
 	p.int8s(n, func(i int) int64 { return int64(r.Counted[i].ID) })
 	p.int2s(len(r.Counters), func(i int) int16 { return int16(r.Counters[i]) })
-	p.bool(!r.Striped || slices.ContainsFunc(r.Counters, likes.Counter.IsTally))
-	p.bool(r.Striped)
 	if p.text(r.Topic); !r.versionsAreOffsets() {
 		n = 0
 	}
 	p.int2s(n, func(i int) int16 { return int16(r.Counted[i].Partition) }) //nolint:gosec // partition numbers fit in 16 bits
 }
 
-func (r *preloaded) add(on session, v [][]byte) {
-	if on != r.on { // this is a new attempt, so discard the rows from the previous snapshot
-		r.on, r.rows, r.offsets = on, preload.Rows{}, map[int]int64{}
-		for _, c := range r.Counted {
-			clear(c.Values)
-		}
+// begin starts an attempt, and discards the rows of an earlier one.
+func (r *preloaded) begin(on session) {
+	if r.epoch, r.rows = on.epoch, (preload.Rows{}); r.versionsAreOffsets() {
+		r.offsets = map[int]int64{}
 	}
+	for _, c := range r.Counted {
+		clear(c.Values)
+	}
+}
+
+func (r *preloaded) add(on session, v [][]byte) {
 	switch kind := smallint(v[8]); kind {
 	case catalogKind:
 		addCatalogRow(&r.rows, v)
@@ -117,8 +183,6 @@ func (r *preloaded) add(on session, v [][]byte) {
 	case offsetKind:
 		r.offsets[int(smallint(v[1]))] = bigint(v[0])
 	case epochKind:
-		if r.epoch = on.epoch; r.Topic != "" {
-			r.epoch = on.epochOf(bigint(v[0]))
-		}
+		r.epoch = on.epochOf(bigint(v[0]))
 	}
 }

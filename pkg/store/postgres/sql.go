@@ -20,11 +20,12 @@ type statement struct{ name, sql string }
 
 // statements returns the statements to prepare on each connection. With a cache, writes also insert a dirty row.
 func statements(cached bool) []statement {
-	issue, replay, add := issueSQL, replaySQL, addSQL
+	one, issue, replay, add := issueOneSQL, issueSQL, replaySQL, addSQL
 	if cached {
-		issue, replay, add = cachedIssueSQL, cachedReplaySQL, cachedAddSQL
+		one, issue, replay, add = cachedIssueOneSQL, cachedIssueSQL, cachedReplaySQL, cachedAddSQL
 	}
 	return append(slices.Concat(catalogStatements(), dirtyStatements(), ledgerStatements()), []statement{
+		{issueOneStatement, one},
 		{issueStatement, issue},
 		{replayStatement, replay},
 		{countsStatement, countsSQL},

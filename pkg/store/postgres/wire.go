@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"encoding/binary"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -170,6 +171,14 @@ func elements(b []byte, f func(i int, element []byte)) {
 	}
 }
 
+// variant is a statement that a connection prepares when it first needs it. It need not use all its parameters.
+type variant struct {
+	sql   string
+	types []uint32
+}
+
+const variantPrefix = "likectl_variant_"
+
 // run executes a prepared statement on a connection of the pool; see
 // [session.run].
 func (s *Store) run(ctx context.Context, statement string, p *params, row func([][]byte)) error {
@@ -179,10 +188,24 @@ func (s *Store) run(ctx context.Context, statement string, p *params, row func([
 // run executes a prepared statement and passes each row to a callback, which must not keep the row. It reports success
 // only after the server's ReadyForQuery message, because the server sends CommandComplete before it commits.
 func (c session) run(ctx context.Context, statement string, p *params, row func([][]byte)) error {
-	if c.local != "" {
+	var v variant
+	if strings.HasPrefix(statement, variantPrefix) {
+		v = preloadVariants()[statement]
+	}
+	switch {
+	case c.local != "":
 		pipe := c.pipeline()
-		pipe.add(statement, p)
+		if v.sql == "" {
+			pipe.add(statement, p)
+		} else {
+			pipe.batch.ExecParams(v.sql, p.all(), v.types, binaryFormat(), binaryFormat())
+		}
 		return pipe.run(ctx, func(_ int, values [][]byte) { row(values) })
+	case v.sql != "" && c.PgConn().CustomData()[statement] == nil:
+		if _, err := c.PgConn().Prepare(ctx, statement, v.sql, v.types); err != nil {
+			return err
+		}
+		c.PgConn().CustomData()[statement] = true
 	}
 	rows := c.PgConn().ExecPrepared(ctx, statement, p.all(), binaryFormat(), binaryFormat())
 	for rows.NextRow() {
