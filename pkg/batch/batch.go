@@ -48,6 +48,8 @@ type Config struct {
 	// calls that the last flush served. Linger is used only if that number is large and no full batch is waiting.
 	// Without the pause, a very fast flush function would only ever get small batches.
 	Linger func(calls int) time.Duration
+	// Gather, if set, returns how long a lane waits for more operations before it flushes. A full batch ends the wait.
+	Gather func() time.Duration
 	// Observe, if set, is called by Do once for each flush that included operations of that
 	// call. It receives Do's context, the time at which the operations were queued, and a
 	// description of the flush. Flushes that end after Do has returned are not reported.

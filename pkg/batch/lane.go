@@ -12,7 +12,7 @@ import (
 type lane[Op, Res any] struct {
 	batcher *Batcher[Op, Res]
 	id      int
-	wake    chan struct{} // buffered; signals that the queue is no longer empty
+	wake    chan struct{} // buffered; signals that the queue is no longer empty, or has a full batch
 
 	flushLock chan struct{} // a lock, held while a batch is flushed
 	taken     []*entry[Op, Res]
@@ -68,14 +68,14 @@ func (l *lane[Op, Res]) submit(c *call[Op, Res], first int, lanes []int) {
 		}
 		return
 	}
-	idle := len(l.queue) == 0
+	wakes := len(l.queue) == 0 || len(l.queue)+n >= l.batcher.cfg.MaxBatch
 	for i := first; i < len(c.entries); i++ {
 		if lanes[i] == l.id {
 			l.queue = append(l.queue, &c.entries[i])
 		}
 	}
 	l.mu.Unlock()
-	if idle {
+	if wakes {
 		select {
 		case l.wake <- struct{}{}:
 		default:
@@ -96,6 +96,7 @@ func (l *lane[Op, Res]) refusal(n int) error {
 // run flushes until the batcher is closed and the queue is empty.
 func (l *lane[Op, Res]) run() {
 	for {
+		l.gather()
 		began := time.Now()
 		if calls := l.next(); calls > 0 {
 			l.linger(began, calls)
@@ -108,6 +109,27 @@ func (l *lane[Op, Res]) run() {
 			if l.next() == 0 {
 				return
 			}
+		}
+	}
+}
+
+// gather lets the next batch grow; see [Config.Gather].
+func (l *lane[Op, Res]) gather() {
+	cfg := &l.batcher.cfg
+	if cfg.Gather == nil || l.queued() == 0 {
+		return
+	}
+	pause := cfg.Gather()
+	if pause <= 0 {
+		return
+	}
+	for over := time.After(pause); l.queued() < cfg.MaxBatch; {
+		select {
+		case <-l.wake:
+		case <-over:
+			return
+		case <-l.batcher.stop:
+			return
 		}
 	}
 }

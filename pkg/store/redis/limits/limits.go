@@ -87,7 +87,7 @@ func Start(client redis.UniversalClient, cfg Config) (*Store, error) {
 	}}
 	var err error
 	s.batcher, err = batch.Start(batch.Config{
-		Lanes: cfg.Lanes, MaxBatch: cfg.MaxBatch, MaxQueue: cfg.MaxQueue, FlushTimeout: cfg.Timeout,
+		Lanes: cfg.Lanes, MaxBatch: cfg.MaxBatch, MaxQueue: cfg.MaxQueue, FlushTimeout: cfg.Timeout, Lead: true,
 	}, s.flush)
 	if err != nil {
 		return nil, fmt.Errorf("limits in redis: %w", err)
