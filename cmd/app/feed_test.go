@@ -20,11 +20,13 @@ import (
 
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
 )
 
@@ -189,6 +191,13 @@ func TestFeedStatements(t *testing.T) {
 				settles("a like", 1, func() int {
 					return r.log.during(func() { r.as("ann").write("POST", "/v1/like", post("ann4")) }, keys...)
 				})
+				n := 0
+				settles("a like of a cold item", 2, func() int {
+					n++
+					item := fmt.Sprint("unread", n)
+					r.write("PUT", "/v1/items", post(item, `"owner_id":"author"`))
+					return r.log.during(func() { r.as("ann").write("POST", "/v1/like", post(item)) }, r.key(ids.Items, item))
+				})
 				settles("a like whose item's owner is checked", 1, func() int {
 					return r.log.during(func() { r.as("ann").write("POST", "/v1/like", post("ann4", `"counter":"r13"`)) }, keys...)
 				})
@@ -200,6 +209,21 @@ func TestFeedStatements(t *testing.T) {
 			recording, err := other.Recording(t.Context())
 			require.NoError(t, err)
 			require.False(t, recording, "without the change feed, no trigger adds to the statements counted above")
+			before := r.s.tier().Journal.View().Stamp
+			for _, key := range keys[:20] { // new items in the same buckets of the journal
+				_, _, err = other.PutItem(t.Context(), store.ItemChange{Item: likes.Item{Type: 2, ID: likes.ItemID(key)}})
+				require.NoError(t, err)
+			}
+			private := likes.Item{Type: 1, ID: likes.ItemID(keys[18])}
+			_, _, err = other.PutItem(t.Context(), store.ItemChange{Item: private, Level: visibility.Private})
+			require.NoError(t, err)
+			view := r.s.tier().Journal.View()
+			require.Eventually(t, func() bool { return !view.RowUnchanged(before, private) }, time.Minute, time.Millisecond)
+			for _, key := range keys[:19] {
+				item := likes.Item{Type: 1, ID: likes.ItemID(key)}
+				require.False(t, view.Unchanged(before, journal.OfItem(item)))
+				require.Equal(t, item != private, view.RowUnchanged(before, item), "new items evict no cached one")
+			}
 			_, err = other.PutBlock(t.Context(), store.Block{Blocker: likes.UserID(r.key(ids.Users, "author")), Blocked: likes.UserID(r.key(ids.Users, "ann"))}, true)
 			require.NoError(t, err)
 			r.as("ann").until(`{"counts":{},`, "GET", path, "")

@@ -96,6 +96,8 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 		eraseUser = s.erasures.Erase
 	}
 	asked, policy := s.Tier.GuardedCatalog(), s.Tier.Config.Policy() // a migration's target may have added rules
+	loader := s.Tier.Preloader(s.Visibility)
+	s.Opened.Go(ctx, "renewal of items", loader.Renew)
 	return httpapi.New(httpapi.Config{
 		Service: s.Tier.Service, Guard: s.Visibility, Catalog: asked, Auth: s.tokens, Versions: versions, Types: s.types, Health: s.Health,
 		Limits: httpapi.Limits{
@@ -104,7 +106,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 		},
 		IDs: s.Tier.Codec, Counters: installation.APICounters(s.cfg), ByTime: byTime, Live: httpapi.Live(s.cfg.Live), Demo: page,
 		MergeTargets: s.Tier.MergeTargets, CheckCatalog: s.CheckCatalog,
-		Deferrer: s.Tier.Deferrer, LateRegions: s.Tier.LateRegions, Preload: s.Tier.Preloader(s.Visibility),
+		Deferrer: s.Tier.Deferrer, LateRegions: s.Tier.LateRegions, Preload: loader,
 		Rates: rates, Writer: s.Tier.Writer(), Likers: httpapi.AudiencesOf(policy), RefuseOwn: policy.RefuseOwn,
 		Abuse: s.guard, DeviceHeader: s.cfg.Abuse.DeviceHeader, OwnerOf: ownersFrom(asked),
 		CORS:     httpapi.CORS{Origins: s.cfg.HTTP.CORS.Origins, MaxAge: s.cfg.HTTP.CORS.MaxAge},

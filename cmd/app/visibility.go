@@ -36,7 +36,7 @@ func (s *stack) openVisibility(ctx context.Context, outside *visibility.Authoriz
 	v.Source, v.Do = t.Catalog, t.Guarded
 	v.Relations, _ = t.Stores.All.(visibility.Relations)
 	v.Rows, _ = t.Stores.All.(visibility.RowSource)
-	v.Journal, v.Items, v.Sharing = t.Journal, cfg.Near.Items(), t.Sharing()
+	v.Journal, v.Records, v.Sharing = t.Journal, t.Records(), t.Sharing()
 	if lister, ok := t.Stores.All.(visibility.Lister); ok { // t.Catalog does not implement Lister from tier 4 on
 		v.Source = struct {
 			visibility.Source

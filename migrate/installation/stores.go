@@ -15,6 +15,7 @@ import (
 	"likectl/pkg/journal"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/kafka"
@@ -53,6 +54,7 @@ type Tier struct {
 	kafka   kafka.Config // the log's configuration, set by openLog
 
 	dictionary *ids.Dictionary // nil without text ids
+	records    *near.Records
 }
 
 // step is one part of opening a tier.

@@ -43,8 +43,8 @@ type Near struct {
 
 // Items returns the number of items that fit in ItemBytes.
 func (n Near) Items() int {
-	const name, facts, counts = 50, 50, 110
-	return max(n.ItemBytes/(name+facts+counts), 1)
+	const record, name = 170, 40 // a text id is cached apart until its item has a record
+	return max(n.ItemBytes/(record+name), 1)
 }
 
 // MaxNearFresh is the longest time for which the in-process cache serves a value as fresh.

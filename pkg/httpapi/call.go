@@ -17,6 +17,7 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/ids"
+	"likectl/pkg/internal/records"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
@@ -34,6 +35,7 @@ type call struct {
 	user   likes.UserID // the user on whose behalf the request runs; 0 until known
 
 	names names
+	found records.Page // the records of the request's items
 
 	in  []byte // the request body
 	out []byte // the response body
@@ -97,9 +99,12 @@ func (c *call) release() {
 	if cap(c.out) > maxPooled {
 		c.out = nil
 	}
+	if cap(c.found.Entries) > maxBuffered {
+		c.found.Entries = nil
+	}
 	*c = call{
 		api: c.api, in: c.in[:0], out: c.out[:0], taken: c.taken[:0],
-		names: c.names.reset(), counts: c.counts.reset(), members: c.members.reset(),
+		found: records.Page{Entries: c.found.Entries}, names: c.names.reset(), counts: c.counts.reset(), members: c.members.reset(),
 	}
 	c.api.calls.Put(c)
 }

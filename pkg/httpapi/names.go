@@ -157,11 +157,14 @@ func (c *call) resolve(ctx context.Context, mode ids.Mode, users []likes.UserID,
 			}
 		}
 	}
-	asked := make([]ids.Name, 0, len(users)+len(items))
+	asked := make([]ids.Name, 0, len(users)+1)
 	each(func(kind ids.Kind, handle int64) int64 {
 		asked = append(asked, ids.Name{Kind: kind, Text: n.known[kind][handle]})
 		return handle
 	})
+	if len(asked) == 0 {
+		return nil
+	}
 	keys, err := c.api.cfg.IDs.Keys(ctx, asked, mode)
 	next := -1
 	each(func(kind ids.Kind, handle int64) int64 {

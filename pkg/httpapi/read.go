@@ -40,6 +40,10 @@ func (a *API) count(ctx context.Context, c *call) error {
 		// cacheable too. Otherwise a cache could keep serving the old count of an item that is now hidden.
 		c.cache, c.vary = shared, varyCount
 	}
+	one := []likes.Item{item}
+	counters = orLikes(counters)
+	ctx = a.cfg.Preload.Find(ctx, &c.found, &c.names.known, viewer, one, counters)
+	item = one[0]
 	decision, err := c.resolveVisible(ctx, &viewer, &item)
 	if err != nil {
 		return err
@@ -51,7 +55,7 @@ func (a *API) count(ctx context.Context, c *call) error {
 		c.out = b
 		return nil
 	}
-	totals := c.totals(ctx, a.pages(), orLikes(counters), []likes.Item{item}, nil, seen)
+	totals := c.totals(ctx, a.pages(), counters, []likes.Item{item}, nil, seen)
 	if err := totals.err(0); err != nil {
 		return err
 	}
@@ -87,7 +91,7 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 		items := unique(body.items)
 		asked := c.names.spellings(items)
 		body.counters = orLikes(body.counters)
-		a.cfg.Preload.Page(ctx, &c.names.known, viewer, items, counters(a.cfg.Counters).withStartingTotals(body.counters))
+		ctx = a.cfg.Preload.Find(ctx, &c.found, &c.names.known, viewer, items, counters(a.cfg.Counters).withStartingTotals(body.counters))
 		if viewer, err = c.find(ctx, viewer, items); err != nil {
 			return err
 		}
@@ -279,6 +283,7 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 	}
 	items := unique(body.items)
 	asked := c.names.spellings(items)
+	ctx = a.cfg.Preload.Find(ctx, &c.found, &c.names.known, user, items, nil)
 	if user, err = c.find(ctx, user, items); err == nil {
 		err = c.names.missing(ids.Users, int64(user))
 	}

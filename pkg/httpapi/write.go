@@ -28,7 +28,7 @@ type write struct {
 // write checks and applies a request's mutations, and stores each result in ws. Each mutation succeeds or fails on its own.
 func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch bool) {
 	ctx = c.limitRate(ctx, ws)
-	c.lookUpIDs(ctx, ws)
+	ctx = c.lookUpIDs(ctx, ws)
 	c.checkVisibility(ctx, ws)
 	// Check visibility before abuse. Otherwise an abuse error would reveal that a private item exists.
 	c.refuseOwn(ctx, ws)
@@ -75,14 +75,17 @@ func viewersAndItems(ws []write) ([]likes.UserID, []likes.Item) {
 	return viewers, items
 }
 
-// lookUpIDs resolves existing text ids to keys, if a later step needs them.
-func (c *call) lookUpIDs(ctx context.Context, ws []write) {
+// lookUpIDs resolves existing text ids to keys, if a later step needs them. The returned context has the record of a single item.
+func (c *call) lookUpIDs(ctx context.Context, ws []write) context.Context {
 	guard, first := c.api.cfg.Guard, &ws[0]
 	needed := !guard.Open() || c.api.cfg.Abuse != nil || first.Edge.Counter == likes.Shares || c.limitsNewItem(first)
-	if !needed || !c.names.text.Any() {
-		return
+	if !needed {
+		return ctx
 	}
 	viewers, items := viewersAndItems(ws)
+	if len(items) == 1 {
+		ctx = c.api.cfg.Preload.Find(ctx, &c.found, &c.names.known, viewers[0], items, nil)
+	}
 	err := c.resolve(ctx, c.lookupMode(), viewers, items)
 	for i, w := range remaining(ws) {
 		if w.viewer, w.Edge.Item = viewers[i], items[i]; err == nil {
@@ -93,6 +96,7 @@ func (c *call) lookUpIDs(ctx context.Context, ws []write) {
 			c.deferOrFail(w, err)
 		}
 	}
+	return ctx
 }
 
 func (c *call) isNewUser(u likes.UserID) bool { return c.names.isHandle(ids.Users, int64(u)) }

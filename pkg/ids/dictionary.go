@@ -15,6 +15,7 @@ import (
 	"likectl/pkg/batch"
 	"likectl/pkg/coalesce"
 	"likectl/pkg/internal/capped"
+	"likectl/pkg/internal/records"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 )
@@ -48,6 +49,8 @@ type Config struct {
 	Journal *journal.Follower
 	// Entries, if positive, is the number of cached keys. Each takes 50 bytes.
 	Entries int
+	// Records, if not nil, holds the keys of the items that it has a record of.
+	Records *records.Table
 	// Collide forces collisions in tests, by limiting each id's first two attempts to 8 possible keys.
 	Collide bool
 }
@@ -134,7 +137,7 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 	var open []search
 	d.mu.RLock()
 	for i, sum := range sums {
-		e, _ := d.cache.Get(sum)
+		e := d.get(names[i].Kind, sum)
 		if keys[i] = max(e.key, 0); !d.current(e, &view, mode) {
 			open = append(open, search{i, sum})
 		}
@@ -165,22 +168,52 @@ func (d *Dictionary) current(e cached, v *journal.View, mode Mode) bool {
 func (d *Dictionary) settle(sum digest, wanted, found Entry, read journal.Packed) (key int64, done bool) {
 	switch {
 	case found.Key == 0:
-		d.remember(sum, cached{-wanted.Key, read})
+		d.remember(kindOf(wanted.Key), sum, cached{-wanted.Key, read})
 	case found.Text == wanted.Text, found.Text == "" && found.Digest == wanted.Digest:
-		d.remember(sum, cached{found.Key, read})
+		d.remember(kindOf(wanted.Key), sum, cached{found.Key, read})
 	default:
 		return 0, false
 	}
 	return found.Key, true
 }
 
+func kindOf(key int64) Kind { return Kind(key / FirstItem) } //nolint:gosec // there are two kinds
+
+// get returns the cached result for a name. The caller holds the lock.
+func (d *Dictionary) get(kind Kind, sum digest) cached {
+	e, ok := d.cache.Get(sum)
+	if first := d.candidate(Name{Kind: kind}, sum, 0); !ok && kind == Items && d.cfg.Records != nil {
+		d.cfg.Records.Names(first.Key, func(n *records.Name) {
+			if n.Digest == first.Digest && n.Read >= e.read {
+				e = cached{first.Key, n.Read}
+			}
+		})
+	}
+	return e
+}
+
 // remember caches a result. "No row" replaces a key that is no longer current, since the database may have lost it. A
 // current key was created during the lookup, and stays.
-func (d *Dictionary) remember(sum digest, e cached) {
+func (d *Dictionary) remember(kind Kind, sum digest, e cached) {
 	view := d.cfg.Journal.View()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if old, _ := d.cache.Get(sum); e.key > 0 || old.key <= 0 || !d.current(old, &view, Cached) {
+	if old := d.get(kind, sum); e.key <= 0 && old.key > 0 && d.current(old, &view, Cached) {
+		return
+	}
+	recorded := false
+	if first := d.candidate(Name{Kind: kind}, sum, 0); kind == Items && d.cfg.Records != nil {
+		d.cfg.Records.Names(first.Key, func(n *records.Name) {
+			if e.key == first.Key {
+				*n, recorded = records.Name{Digest: first.Digest, Read: e.read}, true
+			} else if n.Digest == first.Digest {
+				*n = records.Name{}
+			}
+		})
+	}
+	if recorded {
+		d.cache.Delete(sum)
+	} else {
 		d.cache.Put(sum, e)
 	}
 }

@@ -1,5 +1,10 @@
 package ids
 
+import (
+	"likectl/pkg/internal/records"
+	"likectl/pkg/likes"
+)
+
 // LikelyKey returns the first key that a lookup of the name would try, without reading the store. That is the name's
 // real key unless there is a collision, which happens about once among a billion names. LikelyKey returns 0 while
 // Config.Secret returns zero.
@@ -22,11 +27,35 @@ func (d *Dictionary) Peek(names []Name, found func(i int, key int64, cold bool))
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	for i, sum := range sums {
-		switch e, _ := d.cache.Get(sum); {
+		switch e := d.get(names[i].Kind, sum); {
 		case e.key > 0:
 			found(i, e.key, !d.current(e, &view, Cached))
 		case e.key == 0:
 			found(i, d.candidate(names[i], sum, 0).Key, true)
+		}
+	}
+}
+
+// Locate copies the records of a page's entries, whose items have the given text ids. It sets each item's id to its likely
+// key, and calls unconfirmed unless the record shows that the key is the right one.
+func (d *Dictionary) Locate(page *records.Page, texts []string, counted bool, unconfirmed func(i int)) {
+	secret, view, text := d.cfg.Secret(), d.cfg.Journal.View(), make([]byte, 0, 128)
+	for i := range page.Entries {
+		text = append(text[:0], texts[i]...)
+		e, first := &page.Entries[i], d.candidate(Name{Kind: Items}, digestOf(secret, Items, text), 0)
+		e.Item.ID = likes.ItemID(first.Key)
+		if page.Copy(e, counted); e.Name.Digest != first.Digest || !d.current(cached{first.Key, e.Name.Read}, &view, Cached) {
+			unconfirmed(i)
+		}
+	}
+}
+
+// ExpectRenewal is like Expect, for item keys that have records. Their texts are not needed.
+func (d *Dictionary) ExpectRenewal() (keep func([]Entry)) {
+	stamp := d.cfg.Journal.View().Pack()
+	return func(entries []Entry) {
+		for _, e := range entries {
+			d.cfg.Records.Names(e.Key, func(n *records.Name) { *n = records.Name{Digest: e.Digest, Read: stamp} })
 		}
 	}
 }

@@ -38,6 +38,12 @@ const AllUsers Bucket = -2
 // OfItem returns the bucket of an item's row.
 func OfItem(item likes.Item) Bucket { return bucket(int64(item.ID)) }
 
+// Inserted returns what a [Reader] reports instead of an item's bucket if rows were only inserted. No row that was
+// already cached has changed then; see [View.RowUnchanged].
+func Inserted(b Bucket) Bucket { return inserts + b }
+
+const inserts = 3 * perKind
+
 // OfUser returns the bucket that covers a user's blocks and follows. It includes blocks in both directions.
 func OfUser(user likes.UserID) Bucket { return perKind + bucket(int64(user)) }
 
@@ -72,13 +78,14 @@ type Follower struct {
 	// polls holds the start time of each database's last successful poll, relative to the start field.
 	polls    []time.Duration
 	revision atomic.Uint64
-	// changed[b+1] is the revision at which bucket b last changed. Index 0 is for the bucket All.
+	// changed[b+1] is the revision at which bucket b last changed. Index 0 is for the bucket All. From inserts on follow
+	// the buckets of items again, without their inserts.
 	changed []atomic.Uint64
 }
 
 // New returns a follower. Until it is started it knows only the changes passed to Touch.
 func New() *Follower {
-	return &Follower{start: time.Now(), changed: make([]atomic.Uint64, 1+3*perKind)}
+	return &Follower{start: time.Now(), changed: make([]atomic.Uint64, 1+4*perKind)}
 }
 
 // Touch marks buckets as changed. A process calls it after its own writes, so that its caches need not wait for the next poll.
@@ -88,6 +95,12 @@ func (f *Follower) Touch(buckets ...Bucket) {
 	revision := f.stamp().revision + 1
 	f.revision.Store(revision)
 	for _, b := range buckets {
+		switch {
+		case b >= inserts:
+			b -= inserts
+		case b >= 0 && b < perKind:
+			f.changed[inserts+b+1].Store(revision)
+		}
 		if b != AllUsers {
 			f.changed[max(b+1, 0)].Store(revision)
 		}
@@ -114,6 +127,11 @@ func (f *Follower) View() View {
 // Unchanged reports whether bucket b has had no known change since the stamp was taken.
 func (v *View) Unchanged(s Stamp, b Bucket) bool {
 	return v.f.changed[0].Load() <= s.revision && v.f.changed[b+1].Load() <= s.revision
+}
+
+// RowUnchanged is like Unchanged for an item's row that existed when it was read.
+func (v *View) RowUnchanged(s Stamp, item likes.Item) bool {
+	return v.Unchanged(s, inserts+OfItem(item))
 }
 
 // Age returns the time since a cached value was read, or was last confirmed by a poll. The caller must also check

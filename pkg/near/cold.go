@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"likectl/pkg/internal/records"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
@@ -21,16 +22,24 @@ const (
 // Cold returns the items whose counts are best read from the database and passed to [Counts.Load]. Counts that have just
 // changed, or that cannot be kept beyond their TTL at present, are left to the shared cache.
 func (c *Counts) Cold(generation int64, counters []likes.Counter, items []likes.Item) (cold []likes.Item) {
+	return c.cold(nil, generation, counters, items)
+}
+
+// ColdIn is Cold, but uses the records that the request has already looked up.
+func (c *Counts) ColdIn(ctx context.Context, generation int64, counters []likes.Counter, items []likes.Item) []likes.Item {
+	return c.cold(records.In(ctx), generation, counters, items)
+}
+
+func (c *Counts) cold(page *records.Page, generation int64, counters []likes.Counter, items []likes.Item) (cold []likes.Item) {
 	w, now := c.watch.Load(), c.now()
 	lasting := w.current(generation, now) && w.settled(now)
 	_, selections := c.selections(counters)
+	var space records.Counts
 	for _, s := range selections {
 		for _, item := range items {
-			p := c.lock(item, s.first)
-			if slot := p.slot(); slot == nil || s.mask&^slot.Value.seen != 0 || lasting && !w.covers(&slot.Value, now) {
+			if r, _ := c.read(page, item, s.first, nil, &space); s.mask&^r.Seen != 0 || lasting && !w.covers(r, now) {
 				cold = append(cold, item)
 			}
-			p.mu.Unlock()
 		}
 	}
 	return cold

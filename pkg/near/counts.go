@@ -1,10 +1,12 @@
 package near
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/internal/records"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -28,21 +30,30 @@ type Counts struct {
 	// recent orders concurrent reads and writes. Each value that it accepts is copied to its item's record, which takes a
 	// quarter of the space.
 	recent  *Cache[store.Key, Count]
-	records [shards]recordShard
-	watch   atomic.Pointer[watch]
-	popular chan []store.Key
+	records *Records
+	// reported is guarded by the locks of the records.
+	reported [records.Shards][1024]reports
+	clock    func() time.Time
+	watch    atomic.Pointer[watch]
+	popular  chan []store.Key
 
 	numbering sync.Mutex
 	numbered  uint32
 	positions [256]atomic.Uint32
 }
 
+// Records is the table in which the counts, text ids and visibility of items are kept together.
+type Records = records.Table
+
+// NewRecords returns a table for the given number of items.
+func NewRecords(items int) *Records { return records.New(items) }
+
+// Records returns the table that holds the counts, for the other caches to share.
+func (c *Counts) Records() *Records { return c.records }
+
 // NewCounts returns a cache with records for the given number of items.
 func NewCounts(recent *Cache[store.Key, Count], items int) *Counts {
-	c := &Counts{recent: recent, popular: make(chan []store.Key, popularBatch)}
-	for i := range c.records {
-		c.records[i].Reset(items/shards + 1)
-	}
+	c := &Counts{recent: recent, records: NewRecords(items), popular: make(chan []store.Key, popularBatch)}
 	c.watch.Store(new(watch))
 	return c
 }
@@ -55,23 +66,59 @@ func (c *Counts) now() time.Duration { return time.Since(c.recent.origin) }
 func (c *Counts) Page(
 	generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
 ) (missing []store.Key, at []int) {
+	return c.page(nil, generation, counters, items, accept)
+}
+
+// PageIn is Page, but uses the records that the request has already looked up.
+func (c *Counts) PageIn(
+	ctx context.Context, generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
+) (missing []store.Key, at []int) {
+	return c.page(records.In(ctx), generation, counters, items, accept)
+}
+
+// copies returns the page, or nil if it may lack the changes of the last poll.
+func (c *Counts) copies(page *records.Page, w *watch) *records.Page {
+	if page == nil || page.Copied.Sub(c.recent.origin) <= w.applied {
+		return nil
+	}
+	return page
+}
+
+// read returns one record of an item and its tag, from the page if that has it. With counters, it counts as a read of those.
+func (c *Counts) read(page *records.Page, item likes.Item, first uint32, counters []likes.Counter, space *records.Counts) (*records.Counts, uint8) {
+	if e := page.Of(c.records, item); e != nil && first == 0 && (e.Tag != 1 || counters == nil || len(c.popular) == cap(c.popular)) {
+		return &e.Counts, e.Tag
+	}
+	p := c.lock(item, first)
+	defer p.Unlock()
+	slot := p.Use()
+	if *space = (records.Counts{}); slot == nil {
+		return space, 0
+	}
+	tag := slot.Tag
+	if *space = slot.Value.Counts; counters != nil {
+		c.noteRead(&slot.Tag, counters, item)
+	}
+	return space, tag
+}
+
+func (c *Counts) page(
+	page *records.Page, generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
+) (missing []store.Key, at []int) {
 	w, now := c.watch.Load(), c.now()
-	watched := w.current(generation, now)
+	page, watched := c.copies(page, w), w.current(generation, now)
 	positions, selections := c.selections(counters)
+	var space records.Counts
 	var values unpacked
 	var v Count
 	for _, s := range selections {
 		for i, item := range items {
-			unchanged, loaded := uint16(0), false
-			p := c.lock(item, s.first)
-			if slot := p.slot(); slot != nil {
-				if loaded = slot.Tag == popularReads; watched && w.covers(&slot.Value, now) {
-					unchanged = slot.Value.unchanged
-					slot.Value.unpack(&values)
-				}
-				c.noteRead(&slot.Tag, counters, item)
+			r, tag := c.read(page, item, s.first, counters, &space)
+			unchanged, loaded := uint16(0), tag == popularReads
+			if watched && w.covers(r, now) {
+				unchanged = r.Unchanged
+				unpack(r, &values)
 			}
-			p.mu.Unlock()
 			for n, position := range positions {
 				k, bit := store.Key{Counter: counters[n], Item: item}, position-s.first
 				if bit >= recordCounters {
@@ -104,18 +151,17 @@ func (c *Counts) Disputes(k store.Key, v Count, at time.Time) bool {
 func (c *Counts) Last(k store.Key) (Count, bool) {
 	w, position := c.watch.Load(), c.position(k.Counter)
 	p, bit := c.lock(k.Item, position), position%recordCounters
-	defer p.mu.Unlock()
+	defer p.Unlock()
 	v, _, ok := c.recent.Last(k)
-	slot := p.slot()
-	if slot == nil || slot.Value.stored&(1<<bit) == 0 {
+	slot := p.Use()
+	if slot == nil || slot.Value.Counts.Stored&(1<<bit) == 0 {
 		return v, ok
 	}
+	r := &slot.Value.Counts
 	if !ok {
-		var values unpacked
-		slot.Value.unpack(&values)
-		v.CellValue = values[bit]
+		v.CellValue = countIn(r, bit)
 	}
-	if slot.Value.era == w.era && slot.Value.unchanged&(1<<bit) != 0 {
+	if r.Era == w.era && r.Unchanged&(1<<bit) != 0 {
 		v.AsOf = max(v.AsOf, w.asOf)
 	}
 	return v, true
@@ -129,30 +175,37 @@ func (c *Counts) Truth(k store.Key, v Count, at time.Time) Count { return c.put(
 
 func (c *Counts) put(k store.Key, v Count, at time.Time, truth bool, popularAfter uint8) Count {
 	w, position, began := c.watch.Load(), c.position(k.Counter), at.Sub(c.recent.origin)
-	p := c.lock(k.Item, position)
-	defer p.mu.Unlock()
+	p, bit := c.lock(k.Item, position), position%recordCounters
+	defer p.Unlock()
 	if newer := c.recent.put(k, v, at, truth); newer != v {
 		return newer
 	}
-	slot := p.slot()
-	if slot == nil {
-		p.Add(p.hash, p.key, record{})
-		slot = p.slot()
+	slot, last, now := p.Make(), c.reports(&p), c.now()
+	r := &slot.Value.Counts
+	// A load begins a new life, unless it only adds a counter to a young record.
+	if !w.covers(r, now) || popularAfter > 0 && r.Expires < seconds(now+journal.MaxAge/2) {
+		r.Era, r.Expires, r.Unchanged = w.era, seconds(journal.Expiry(now)), 0
 	}
-	r := &slot.Value
-	if now := c.now(); !w.covers(r, now) {
-		r.era, r.expires, r.unchanged = w.era, seconds(journal.Expiry(now)), 0
+	unchanged := began > w.since && began > last.any
+	if !unchanged && r.Unchanged&(1<<bit) != 0 && w.orders(last, began) { // the record has followed the reports since then
+		old := countIn(r, bit)
+		if unchanged = old.Epoch == v.Epoch && (old.Version < v.Version || old == v.CellValue); old.Epoch == v.Epoch && old.Version > v.Version {
+			return Count{CellValue: old, AsOf: w.asOf}
+		}
 	}
-	r.set(position%recordCounters, v.CellValue, began > w.since && began > *p.lastReport())
+	set(r, bit, v.CellValue, unchanged)
 	slot.Tag = max(slot.Tag, popularAfter)
 	return v
 }
 
-// Drop forgets a count, and the record that holds it.
+// Drop forgets a count, and the others of its record.
 func (c *Counts) Drop(k store.Key) {
 	p := c.lock(k.Item, c.position(k.Counter))
-	defer p.mu.Unlock()
+	defer p.Unlock()
 	c.recent.Drop(k)
-	p.Delete(p.hash, p.key)
-	*p.lastReport() = c.now()
+	if slot := p.Peek(); slot != nil {
+		slot.Value.Counts, slot.Tag = records.Counts{}, 0
+	}
+	now := c.now()
+	*c.reports(&p) = reports{now, now}
 }

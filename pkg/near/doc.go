@@ -22,6 +22,9 @@
 //
 //   - A writer announces a count after updating the shared cache, and before it deletes its dirty row or sends a heartbeat.
 //   - A value is not kept beyond its TTL if a change was reported after its read began.
+//   - An announced value replaces only a lower version of the same epoch, in a count that has followed all reports. It
+//     never extends a record's life. Any other value invalidates the count, unless it is merely outdated.
+//   - Repairs, deletions and sharded counters announce the key alone. A value from before such a report only invalidates.
 //   - A gap in the log, or a new generation, invalidates all records.
 //   - Records are served only for a second after a poll, and for no longer than [journal.MaxAge].
 //

@@ -156,7 +156,7 @@ func (c *Cache[K, V]) Truth(key K, value V, at time.Time) V {
 func (c *Cache[K, V]) put(key K, value V, at time.Time, truth bool) V {
 	e := entry[V]{value: value, at: at.Sub(c.origin), storedAt: time.Since(c.origin)}
 	if edge, ok := any(&key).(*likes.Edge); ok {
-		c.users.of(edge.User).Store(seconds(e.storedAt + recentFor))
+		c.users.add(edge, e.storedAt)
 	}
 	s, hash := c.shard(key)
 	s.mu.Lock()

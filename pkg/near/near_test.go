@@ -176,6 +176,8 @@ func TestHasRecent_CoversAUsersEdgesBeyondTheirFreshness(t *testing.T) {
 	require.False(t, c.HasRecent(e.User, at))
 	c.Offer(e, value{1, 1}, at)
 	require.True(t, c.HasRecent(e.User, at.Add(10*time.Second)))
+	require.True(t, c.Recent(e.User, at).Has(e.Item))
+	require.False(t, c.Recent(e.User, at).Has(likes.Item{Type: e.Item.Type, ID: e.Item.ID + 1}))
 	require.False(t, c.HasRecent(e.User+1, at))
 	require.False(t, c.HasRecent(e.User, time.Now().Add(time.Minute)))
 }

@@ -4,10 +4,9 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"slices"
-	"sync"
 	"time"
 
-	"likectl/pkg/internal/capped"
+	"likectl/pkg/internal/records"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -15,85 +14,67 @@ import (
 // recordCounters is the number of counters that share a record. An item with more counters in use has several records.
 const recordCounters = 16
 
-// recordKey holds an item's id and type, and which of the item's records is meant. Bytes need no padding.
-type recordKey [11]byte
-
-// record holds the counts of one item. Bit n of each mask stands for the n-th counter of the record.
-type record struct {
-	// era and expires apply to the unchanged counts: the watch.era in which they were read, and the second at which the
-	// oldest of them reaches its maximum age.
-	era, expires uint32
-	// seen marks the counts that were ever offered, stored those that fit in data, and unchanged the stored counts for
-	// which no change has been reported since they were read.
-	seen, stored, unchanged uint16
-	// data has varints: the epoch, and then each stored count with the difference between its version and the previous one.
-	data [54]byte
-}
-
 type unpacked [recordCounters]store.CellValue
 
-func (r *record) unpack(to *unpacked) {
-	epoch, at := binary.Varint(r.data[:])
+func unpack(r *records.Counts, to *unpacked) {
+	epoch, at := binary.Varint(r.Data[:])
 	var version int64
-	for left := r.stored; left != 0; left &= left - 1 {
-		n, size := binary.Varint(r.data[at:])
-		step, more := binary.Varint(r.data[at+size:])
+	for left := r.Stored; left != 0; left &= left - 1 {
+		n, size := binary.Varint(r.Data[at:])
+		step, more := binary.Varint(r.Data[at+size:])
 		at, version = at+size+more, version+step
 		to[bits.TrailingZeros16(left)] = store.CellValue{Epoch: likes.Epoch(epoch), Version: version, N: n}
 	}
 }
 
-// set stores the n-th count. It drops the counts of other epochs, and those that no longer fit.
-func (r *record) set(n uint32, v store.CellValue, unchanged bool) {
+func countIn(r *records.Counts, n uint32) store.CellValue {
 	var all unpacked
-	r.unpack(&all)
-	all[n], r.seen, r.unchanged = v, r.seen|1<<n, r.unchanged&^(1<<n)
+	unpack(r, &all)
+	return all[n]
+}
+
+// set stores the n-th count. It drops the counts of other epochs, and those that no longer fit.
+func set(r *records.Counts, n uint32, v store.CellValue, unchanged bool) {
+	var all unpacked
+	unpack(r, &all)
+	all[n], r.Seen, r.Unchanged = v, r.Seen|1<<n, r.Unchanged&^(1<<n)
 	if unchanged {
-		r.unchanged |= 1 << n
+		r.Unchanged |= 1 << n
 	}
-	b := binary.AppendVarint(make([]byte, 0, len(r.data)+2*binary.MaxVarintLen64), int64(v.Epoch))
+	b := binary.AppendVarint(make([]byte, 0, len(r.Data)+2*binary.MaxVarintLen64), int64(v.Epoch))
 	var version int64
-	left := r.stored | 1<<n
-	for r.stored = 0; left != 0; left &= left - 1 {
+	left := r.Stored | 1<<n
+	for r.Stored = 0; left != 0; left &= left - 1 {
 		c := &all[bits.TrailingZeros16(left)]
-		if longer := binary.AppendVarint(binary.AppendVarint(b, c.N), c.Version-version); c.Epoch == v.Epoch && len(longer) <= len(r.data) {
-			b, version, r.stored = longer, c.Version, r.stored|left&-left
+		if longer := binary.AppendVarint(binary.AppendVarint(b, c.N), c.Version-version); c.Epoch == v.Epoch && len(longer) <= len(r.Data) {
+			b, version, r.Stored = longer, c.Version, r.Stored|left&-left
 		}
 	}
-	copy(r.data[:], b)
-	r.unchanged &= r.stored
+	copy(r.Data[:], b)
+	r.Unchanged &= r.Stored
 }
 
-// recordShard is a separately locked part of the records.
-type recordShard struct {
-	mu sync.Mutex
-	// A slot's Tag is the number of reads left until the item counts as popular, or 0.
-	capped.Table[recordKey, record]
-	// reported holds the time of the last reported change, by hash. It covers the counts that were being read at that time.
-	reported [1024]time.Duration
+// reports holds the times of the last reported changes of the records that share a hash. They cover the counts that were
+// being read at those times. A key comes alone after a repair or a deletion, which versions do not order.
+type reports struct{ any, alone time.Duration }
+
+func (c *Counts) reports(p *records.Place) *reports {
+	return &c.reported[p.Shard][int(p.Hash>>1)%len(c.reported[0])]
 }
 
-// place locates a record.
-type place struct {
-	*recordShard
-	hash uint32
-	key  recordKey
+// lock locks the record that holds the counter with the given position.
+func (c *Counts) lock(item likes.Item, position uint32) records.Place {
+	return c.records.Lock(item, uint8(position/recordCounters)) //nolint:gosec // there are at most 256 positions
 }
 
-func (p *place) slot() *capped.Slot[recordKey, record] { return p.Get(p.hash, p.key) }
-func (p *place) lastReport() *time.Duration            { return &p.reported[int(p.hash>>1)%len(p.reported)] }
-
-// lock locks the shard of the record that holds the counter with the given position.
-//
-//nolint:gosec // the conversions preserve all bits
-func (c *Counts) lock(item likes.Item, position uint32) (p place) {
-	binary.LittleEndian.PutUint64(p.key[:], uint64(item.ID))
-	binary.LittleEndian.PutUint16(p.key[8:], uint16(item.Type))
-	p.key[10] = byte(position / recordCounters)
-	hash := c.recent.hash(store.Key{Counter: likes.Counter(p.key[10]), Item: item})
-	p.recordShard, p.hash = &c.records[hash%shards], uint32(hash>>32)|1
-	p.mu.Lock()
-	return p
+// Counters returns the counters that have been in use.
+func (c *Counts) Counters() (all []likes.Counter) {
+	for counter := likes.Counter(1); int(counter) < len(c.positions); counter++ {
+		if c.positions[counter].Load() != 0 {
+			all = append(all, counter)
+		}
+	}
+	return all
 }
 
 // position numbers the counters in the order of their first use, so that those in use share a record.

@@ -4,12 +4,13 @@ import (
 	"context"
 	"time"
 
+	"likectl/pkg/internal/records"
 	"likectl/pkg/store"
 )
 
 // ChangeLog is a short log in the shared cache that names the counts that have changed.
 type ChangeLog interface {
-	// Announce appends keys to the log. Call it after their entries in the shared cache were updated or evicted.
+	// Announce appends keys to the log, which may have values; see [Announcement]. Call it after their entries in the shared cache were updated or evicted.
 	// Otherwise a reader could fetch an old entry after the report, and keep it.
 	Announce(ctx context.Context, keys []store.Key) error
 	// Changes returns the keys announced since the call that returned the cursor, and the next cursor. The result is
@@ -28,7 +29,8 @@ const (
 type watch struct {
 	cursor           string
 	generation, asOf int64
-	polled           time.Duration
+	// The poll began at polled, and the records had its changes at applied.
+	polled, applied time.Duration
 	// An era is a period in which no report was missed. It began at since, and the one before it at previous.
 	era             uint32
 	since, previous time.Duration
@@ -38,8 +40,14 @@ func (w *watch) current(generation int64, now time.Duration) bool {
 	return generation != 0 && generation == w.generation && now-w.polled < pollLasts
 }
 
-func (w *watch) covers(r *record, now time.Duration) bool {
-	return r.era == w.era && seconds(now) < r.expires
+func (w *watch) covers(r *records.Counts, now time.Duration) bool {
+	return r.Era == w.era && seconds(now) < r.Expires
+}
+
+// orders reports whether versions can order a value whose read began at the given time against a record. They cannot if a
+// repair or a deletion may have come in between.
+func (w *watch) orders(last *reports, began time.Duration) bool {
+	return began > w.since && began > last.alone
 }
 
 // settled reports whether the era is likely to last.
@@ -47,7 +55,7 @@ func (w *watch) settled(now time.Duration) bool {
 	return now-w.since > settleTime || w.since-w.previous > settleTime
 }
 
-// Poll reads the log once, and invalidates the counts that it names. Only one goroutine may call it.
+// Poll reads the log once, and updates or invalidates the counts that it names. Only one goroutine may call it.
 //
 // The caller asserts that every change made before asOf has been announced, or else that the generation differs from
 // the last one. Generation 0 asserts nothing. While polls fail, counts expire with their TTL.
@@ -58,15 +66,16 @@ func (c *Counts) Poll(ctx context.Context, log ChangeLog, generation int64, asOf
 		return
 	}
 	now := c.now()
-	for _, k := range keys {
-		position := c.position(k.Counter)
-		p := c.lock(k.Item, position)
-		if slot := p.Peek(p.hash, p.key); slot != nil {
-			slot.Value.unchanged &^= 1 << (position % recordCounters)
-		}
-		*p.lastReport() = max(*p.lastReport(), now)
-		p.mu.Unlock()
+	var clock time.Time
+	if c.clock != nil && complete {
+		clock = c.clock()
 	}
+	for len(keys) > 0 {
+		var change Change
+		change, keys = nextChange(keys)
+		c.report(&w, change, now, clock)
+	}
+	w.applied = c.now()
 	if w.cursor = next; !complete || generation != 0 && generation != w.generation {
 		w.era, w.since, w.previous = w.era+1, now, w.since
 	}

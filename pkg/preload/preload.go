@@ -1,6 +1,5 @@
-// Package preload fills the in-process caches for a page of items with one statement for each database. Without it, an
-// item that was not read lately would cost a statement each for its text id, its visibility and its counts, one after
-// the other. It is not meant for use outside likectl.
+// Package preload finds the records of a request's items (pkg/internal/records), and reads the missing ones with one
+// statement for each database. It is not meant for use outside likectl.
 //
 // A text id's key is almost always the first candidate, so the statement can read the rows of that key before it is
 // confirmed. Preloading decides nothing: the request then takes its usual path, which reads whatever is still missing.
@@ -16,13 +15,15 @@ import (
 
 	"likectl/pkg/coalesce"
 	"likectl/pkg/ids"
+	"likectl/pkg/internal/records"
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
 )
 
 const (
-	// minItems is the size of the smallest page. Smaller reads fill the shared cache instead.
+	// minItems is the size of the smallest page whose counts are loaded. Smaller reads fill the shared cache instead.
 	minItems = 5
 	// timeout limits a statement, and is also the pause after a failed one.
 	timeout  = time.Second
@@ -69,6 +70,12 @@ type Counts interface {
 	ExpectCounts(q *Query) (keep func())
 }
 
+// Cached is a [Counts] that gives access to its cache.
+type Cached interface {
+	// Near returns the cache and its current generation.
+	Near() (counts *near.Counts, generation int64)
+}
+
 // Config names a loader's source and caches. Names, Counts and Log may be nil.
 type Config struct {
 	Source Source
@@ -78,6 +85,8 @@ type Config struct {
 	Names  *ids.Dictionary
 	Guard  *visibility.Guard
 	Counts Counts
+	// Records is the table that Names, Guard and Counts share. Without it, each looks the items up in its own.
+	Records *near.Records
 	// Databases is the number of databases behind Source.
 	Databases int
 	Log       *slog.Logger
@@ -90,86 +99,40 @@ type Loader struct {
 	failed atomic.Pointer[time.Time]
 }
 
-// want is one thing to read. Exactly one field is set.
+// want is one thing to read: parts of an item's record, a user's text id, blocks or follows, or a counter of all items.
 type want struct {
-	name            ids.Name
-	item, counted   likes.Item
-	blocks, follows likes.UserID
-	counter         likes.Counter
+	item likes.Item
+	name ids.Name
+	// key asks for the text id that owns the item's key. whole starts a new life of the record.
+	key, facts, counts, whole bool
+	blocks, follows           likes.UserID
+	counter                   likes.Counter
 }
 
 // New returns a loader.
 func New(cfg Config) *Loader {
+	if cfg.Records == nil {
+		cfg.Records = records.New(0)
+	}
 	l := &Loader{cfg: cfg}
 	// A batch costs a statement in each database, so with more databases fewer batches run at once.
 	l.reads = coalesce.New(max(1, runtime.GOMAXPROCS(0)/2/max(1, cfg.Databases)), maxBatch, l.read)
 	return l
 }
 
-// Page loads what the caches lack for a viewer's page. Text ids are given as handles, which texts resolves.
-func (l *Loader) Page(ctx context.Context, texts *ids.Known, viewer likes.UserID, items []likes.Item, counters []likes.Counter) {
-	if l == nil || len(items) < minItems {
-		return
-	}
-	viewer, items, wants := l.likelyKeys(texts, viewer, items)
-	if l.cfg.Counts != nil {
-		cold := l.cfg.Counts.ColdItems(counters, items)
-		for _, item := range cold {
-			wants = append(wants, want{counted: item})
-		}
-		for i := 0; i < len(counters) && len(cold) > 0; i++ {
-			wants = append(wants, want{counter: counters[i]})
-		}
-	}
-	rows := l.cfg.Guard.Cold(viewer, items)
-	for _, item := range rows.Items {
-		wants = append(wants, want{item: item})
-	}
-	if len(rows.BlocksOf) > 0 {
-		wants = append(wants, want{blocks: viewer})
-	}
-	if len(rows.FollowsOf) > 0 && len(wants) > 0 { // most pages do not need them
-		wants = append(wants, want{follows: viewer})
-	}
-	if failed := l.failed.Load(); len(wants) > 0 && (failed == nil || time.Since(*failed) > timeout) && l.cfg.Up() {
-		_ = l.reads.Read(ctx, wants, make([]struct{}, len(wants))) // the usual path tries again, and reports errors
-	}
-}
-
-// likelyKeys replaces handles by cached keys, or else by the first candidates. It also returns the names to confirm.
-func (l *Loader) likelyKeys(texts *ids.Known, viewer likes.UserID, items []likes.Item) (_ likes.UserID, _ []likes.Item, wants []want) {
-	if l.cfg.Names == nil {
-		return viewer, items, nil
-	}
-	items = slices.Clone(items)
-	names, places := make([]ids.Name, 0, 32), make([]*int64, 0, 32)
-	add := func(kind ids.Kind, id *int64) {
-		if text := texts[kind][*id]; text != "" {
-			names, places = append(names, ids.Name{Kind: kind, Text: l.cfg.Text.Normalize(text)}), append(places, id)
-		}
-	}
-	add(ids.Users, (*int64)(&viewer))
-	for i := range items {
-		add(ids.Items, (*int64)(&items[i].ID))
-	}
-	l.cfg.Names.Peek(names, func(i int, key int64, cold bool) {
-		if *places[i] = key; cold {
-			wants = append(wants, want{name: names[i]})
-		}
-	})
-	return viewer, items, wants
-}
-
 func (l *Loader) read(ctx context.Context, wants []want, _ []struct{}) error {
 	q, names := queryFor(wants)
 	// Each cache notes its state before the statement, so that it notices changes during the statement.
 	keepNames, keepRows, keepCounts := func([]ids.Entry) {}, l.cfg.Guard.Expect(&q.RowQuery), func() {}
-	if len(names) > 0 {
+	if len(q.Names) > 0 {
+		keepNames = l.cfg.Names.ExpectRenewal()
+	} else if len(names) > 0 {
 		q.Names, keepNames = l.cfg.Names.Expect(names)
 	}
 	if len(q.Counted) > 0 {
 		keepCounts = l.cfg.Counts.ExpectCounts(&q)
 	}
+	began := time.Now()
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	rows, err := l.cfg.Source.Preload(limited, q)
@@ -179,9 +142,14 @@ func (l *Loader) read(ctx context.Context, wants []want, _ []struct{}) error {
 		}
 		return err
 	}
-	keepNames(rows.Names)
 	keepRows(rows.Items, rows.Ties)
 	keepCounts()
+	keepNames(rows.Names) // last, since a text id makes no record
+	for i := range wants {
+		if wants[i].whole {
+			l.cfg.Records.Loaded(wants[i].item, began)
+		}
+	}
 	return nil
 }
 
@@ -193,19 +161,27 @@ func (l *Loader) pause(ctx context.Context, err error) {
 }
 
 func queryFor(wants []want) (q Query, names []ids.Name) {
+	asked := make(map[likes.Item]want, len(wants)) // two requests may want different parts of an item
 	for _, w := range wants {
-		switch {
-		case w.name.Text != "":
+		if w.name.Text != "" {
 			names = append(names, w.name)
+		} else if w.key {
+			q.Names = append(q.Names, int64(w.item.ID))
+		}
+		switch before := asked[w.item]; {
 		case w.item != likes.Item{}:
-			q.Items = append(q.Items, w.item)
-		case w.counted != likes.Item{}:
-			q.Counted = append(q.Counted, &Counted{Item: w.counted})
+			if w.facts && !before.facts {
+				q.Items = append(q.Items, w.item)
+			}
+			if w.counts && !before.counts {
+				q.Counted = append(q.Counted, &Counted{Item: w.item})
+			}
+			asked[w.item] = want{facts: w.facts || before.facts, counts: w.counts || before.counts}
 		case w.blocks != 0:
 			q.BlocksOf = append(q.BlocksOf, w.blocks)
 		case w.follows != 0:
 			q.FollowsOf = append(q.FollowsOf, w.follows)
-		case !slices.Contains(q.Counters, w.counter):
+		case w.counter != 0 && !slices.Contains(q.Counters, w.counter):
 			q.Counters = append(q.Counters, w.counter)
 		}
 	}

@@ -85,11 +85,11 @@ func TestAMillionItemsFitIn256MB(t *testing.T) {
 	recent, err1 := near.New[store.Key](near.Config{Entries: size.Entries / scale, Fresh: time.Second}, near.OlderCount)
 	c := &catalog{Counts: near.NewCounts(recent, size.Items()/scale)}
 	guard, err2 := visibility.New(visibility.Config{
-		Source: memory.New(), Rows: c, Journal: follower, Cache: time.Hour, Stale: time.Hour, MaxEntries: 10, Items: size.Items() / scale,
+		Source: memory.New(), Rows: c, Journal: follower, Cache: time.Hour, Stale: time.Hour, MaxEntries: 10, Records: c.Records(),
 	})
-	names, err3 := ids.Start(ids.Config{Secret: func() [16]byte { return [16]byte{1} }, Journal: follower, Entries: size.Items() / scale})
+	names, err3 := ids.Start(ids.Config{Secret: func() [16]byte { return [16]byte{1} }, Journal: follower, Entries: size.Items() / scale, Records: c.Records()})
 	require.NoError(t, errors.Join(err1, err2, err3))
-	loader := preload.New(preload.Config{Source: c, Up: func() bool { return true }, Names: names, Guard: guard, Counts: c})
+	loader := preload.New(preload.Config{Source: c, Up: func() bool { return true }, Names: names, Guard: guard, Counts: c, Records: c.Records()})
 	counters := []likes.Counter{likes.Likes, likes.Views, likes.Shares, likes.Saves}
 	pageAt := func(from int) (texts ids.Known, handles, keys []likes.Item) {
 		texts[ids.Items], c.texts = map[int64]string{}, map[int64]string{}

@@ -3,13 +3,13 @@ package visibility
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"slices"
 	"sync"
 	"time"
 
 	"likectl/pkg/coalesce"
 	"likectl/pkg/internal/capped"
+	"likectl/pkg/internal/records"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 )
@@ -75,31 +75,14 @@ type itemFacts struct {
 	Facts
 }
 
-// packedKey and packedFacts are an item and its itemFacts without padding, since the cache holds a million of them.
-type (
-	packedKey   [10]byte
-	packedFacts struct {
-		read                       journal.Packed
-		owner                      likes.UserID
-		level                      Level
-		state                      State
-		known, hideCounts, standby bool
+func (f itemFacts) pack() records.Facts {
+	return records.Facts{
+		Read: f.Pack(), Owner: f.Owner, Level: uint8(f.Level), State: uint8(f.State), Cached: true, Known: f.Known, HideCounts: f.HideCounts, Standby: f.standby,
 	}
-)
-
-//nolint:gosec // the conversions preserve all bits
-func packKey(item likes.Item) (k packedKey) {
-	binary.LittleEndian.PutUint64(k[:], uint64(item.ID))
-	binary.LittleEndian.PutUint16(k[8:], uint16(item.Type))
-	return k
 }
 
-func (f itemFacts) pack() packedFacts {
-	return packedFacts{f.Pack(), f.Owner, f.Level, f.State, f.Known, f.HideCounts, f.standby}
-}
-
-func (p packedFacts) unpack() itemFacts {
-	return itemFacts{origin{p.read.Stamp(), p.standby}, Facts{Known: p.known, Owner: p.owner, Level: p.level, State: p.state, HideCounts: p.hideCounts}}
+func unpack(p *records.Facts) itemFacts {
+	return itemFacts{origin{p.Read.Stamp(), p.Standby}, Facts{Known: p.Known, Owner: p.Owner, Level: Level(p.Level), State: State(p.State), HideCounts: p.HideCounts}}
 }
 
 // ties are a user's blocks or follows.
@@ -148,16 +131,20 @@ type factCache struct {
 	cfg   Config
 	reads *coalesce.Reader[subject, fact]
 
-	mu    sync.RWMutex
-	items *capped.Map[packedKey, packedFacts]
-	ties  *capped.Map[likes.UserID, ties] // each user's blocks and follows, keyed by subject.tiesKey
+	items *records.Table
+
+	mu   sync.RWMutex
+	ties *capped.Map[likes.UserID, ties] // each user's blocks and follows, keyed by subject.tiesKey
 }
 
 func newFactCache(cfg Config, entries int) *factCache {
 	const concurrency = 2
 	c := &factCache{
-		cfg: cfg, items: capped.New[packedKey, packedFacts](max(entries/2, cfg.Items), nil),
+		cfg: cfg, items: cfg.Records,
 		ties: capped.New[likes.UserID](entries/2, func(t ties) int { return 1 + len(t.others)/tiesPerEntry }),
+	}
+	if c.items == nil {
+		c.items = records.New(max(entries/2, cfg.Items))
 	}
 	c.reads = coalesce.New(concurrency, likes.MaxRead, c.readShared)
 	return c
@@ -212,13 +199,27 @@ func (c *factCache) keep(from origin, subjects []subject, items []Item, found []
 		slices.SortFunc(t.others, compareKeys)
 		t.origin, out[i].item.origin = from, from
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, s := range subjects {
-		if s.user == 0 {
-			c.items.Put(packKey(s.item), of[s].item.pack())
-		} else {
-			c.ties.Put(s.tiesKey(), of[s].ties)
+	view := c.cfg.Journal.View()
+	for i, s := range subjects {
+		if s.user != 0 {
+			c.mu.Lock()
+			c.ties.Put(s.tiesKey(), out[i].ties)
+			c.mu.Unlock()
+			continue
 		}
+		p := c.items.Lock(s.item, 0)
+		if view.Unchanged(from.Stamp, journal.OfItem(s.item)) { // under the lock, so that forget cannot be overtaken
+			p.Make().Value.Facts = out[i].item.pack()
+		}
+		p.Unlock()
+	}
+}
+
+// forget drops an item's row. Touch its bucket first.
+func (c *factCache) forget(item likes.Item) {
+	p := c.items.Lock(item, 0)
+	defer p.Unlock()
+	if s := p.Peek(); s != nil {
+		s.Value.Facts = records.Facts{}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sync/singleflight"
 
+	"likectl/pkg/internal/records"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 )
@@ -53,8 +54,10 @@ type Config struct {
 	Cache time.Duration
 	// MaxEntries bounds the cached facts and decisions, about 250 bytes each.
 	MaxEntries int
-	// Items is the number of cached items, if that exceeds their share of MaxEntries. Each takes 50 bytes.
+	// Items is the number of cached items, if that exceeds their share of MaxEntries. Each takes 170 bytes.
 	Items int
+	// Records, if not nil, holds the items instead, together with their text ids and counts.
+	Records *records.Table
 	// Stale is the maximum age of cached data that is used while Source is down. It must be at least Cache. It does
 	// not apply to Authorizer.
 	Stale time.Duration
@@ -256,7 +259,9 @@ func (g *Guard) ForgetItem(item likes.Item) {
 	if g == nil {
 		return
 	}
-	g.journal.Touch(journal.OfItem(item))
+	if g.journal.Touch(journal.Inserted(journal.OfItem(item))); g.facts != nil { // other rows of the bucket stay
+		g.facts.forget(item)
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.rows++

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"likectl/pkg/internal/records"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 )
@@ -69,7 +70,7 @@ func (g *Guard) look(ctx context.Context, q request) (Decisions, error) {
 	for i := range q.items {
 		missing = append(missing, i)
 	}
-	l := lookup{factCache: g.facts, view: g.journal.View(), maxAge: g.keep}
+	l := lookup{factCache: g.facts, page: records.In(ctx), view: g.journal.View(), maxAge: g.keep}
 	switch missing = g.fromMemory(&l, &q, missing); {
 	case len(missing) == 0, (err != nil || g.backingOff()) && g.lastKnown(&q, missing):
 		return q.out, nil

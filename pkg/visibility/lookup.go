@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/internal/records"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 )
@@ -13,6 +14,7 @@ import (
 // lookup decides one request from cached facts.
 type lookup struct {
 	*factCache
+	page   *records.Page // the records that the request has already looked up, or nil
 	view   journal.View
 	maxAge time.Duration
 	// outage permits rows that have reached journal.MaxAge, since they cannot be read again.
@@ -48,13 +50,29 @@ func (l *lookup) want(s subject) (fact, bool) {
 }
 
 func (l *lookup) usable(o origin, b journal.Bucket) bool {
-	return l.view.Unchanged(o.Stamp, b) && o.age(&l.view) < l.maxAge && (l.outage || !l.view.Expired(o.Stamp))
+	return l.view.Unchanged(o.Stamp, b) && l.young(o)
+}
+
+func (l *lookup) young(o origin) bool {
+	return o.age(&l.view) < l.maxAge && (l.outage || !l.view.Expired(o.Stamp))
 }
 
 func (l *lookup) cachedItem(item likes.Item) (itemFacts, bool) {
-	packed, ok := l.items.Get(packKey(item))
-	f := packed.unpack()
-	return f, ok && l.usable(f.origin, journal.OfItem(item))
+	var packed records.Facts
+	if e := l.page.Of(l.items, item); e != nil && l.fetched == nil {
+		packed = e.Facts
+	} else {
+		p := l.items.Lock(item, 0)
+		if s := p.Use(); s != nil {
+			packed = s.Value.Facts
+		}
+		p.Unlock()
+	}
+	f := unpack(&packed)
+	if f.Known { // a new item can only end an absence
+		return f, l.view.RowUnchanged(f.Stamp, item) && l.young(f.origin)
+	}
+	return f, packed.Cached && l.usable(f.origin, journal.OfItem(item))
 }
 
 func (l *lookup) cachedTies(s subject) (ties, bool) {

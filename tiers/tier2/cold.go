@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
 )
@@ -13,6 +14,9 @@ var _ preload.Counts = (*Service)(nil)
 
 // generation is the generation of the counts in memory. They follow the same rules as the users' sets.
 func (s *Service) generation() int64 { return int64(s.setGeneration(likes.Epoch(s.epoch.Load()))) }
+
+// Near implements [preload.Cached].
+func (s *Service) Near() (*near.Counts, int64) { return s.counts, s.generation() }
 
 // ColdItems implements [preload.Counts].
 func (s *Service) ColdItems(counters []likes.Counter, items []likes.Item) []likes.Item {

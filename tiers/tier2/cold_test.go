@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/changelog"
 	"likectl/tiers/simtest"
 	"likectl/tiers/tier2"
 )
@@ -17,11 +18,6 @@ import (
 func TestCompare_ReachesCountsThatAreOnlyInMemory(t *testing.T) {
 	t.Parallel()
 	onRig(t, true, func(t *testing.T, old *rig) {
-		watched := func(d *tier2.Deps, b *batch.Config) {
-			withSets(d, b)
-			p, _ := d.Primary.(countedPrimary)
-			d.Cells = simtest.Watched{Cells: simtest.Cells{Node: p.Node}}
-		}
 		reader, other := startRig(t, old.world, 1, watched), startRig(t, old.world, 2, watched)
 		defer reader.close(t)
 		defer other.close(t)
@@ -37,4 +33,42 @@ func TestCompare_ReachesCountsThatAreOnlyInMemory(t *testing.T) {
 		require.NoError(t, err)
 		require.Zero(t, later())
 	})
+}
+
+func TestLikesOfACachedItemCauseNoReadOfIt(t *testing.T) {
+	t.Parallel()
+	onRig(t, true, func(t *testing.T, old *rig) {
+		writer, reader := startRig(t, old.world, 1, watched), startRig(t, old.world, 2, watched)
+		defer writer.close(t)
+		defer reader.close(t)
+		<-time.After(10 * time.Second)
+		for round := range 20 {
+			for _, r := range []*rig{writer, reader} {
+				require.EqualValues(t, 40*round, r.count(t, 1).N)
+				if took := r.took(); round > 0 {
+					require.Empty(t, took["get"])
+					require.Empty(t, took["mark"])
+				}
+			}
+			<-time.After(2 * time.Second)
+			ms := make([]likes.Mutation, 40) // so many that their entries are not filled
+			for n := range ms {
+				ms[n] = likes.Mutation{Op: likes.Set, Edge: likeOf(1+40*round+n, 1)}
+			}
+			writer.Apply(t.Context(), ms)
+			<-time.After(time.Second)
+		}
+	})
+}
+
+// watched gives an instance users' sets and the log of changed counts.
+func watched(d *tier2.Deps, b *batch.Config) {
+	withSets(d, b)
+	p, _ := d.Primary.(countedPrimary)
+	d.Cells = watchedCells{countedCells{p.counted}, simtest.Watched{Cells: simtest.Cells{Node: p.Node}}}
+}
+
+type watchedCells struct {
+	countedCells
+	changelog.Cache
 }

@@ -38,7 +38,7 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 			return s.spoolAfter(ctx, err, tx.Writes, out, time.Time{})
 		}
 	}
-	began := time.Now()
+	began, asOf := time.Now(), s.clock.Time()
 	var row int64
 	tx.Dirty = &row
 	killpoint.Here("before commit")
@@ -53,7 +53,7 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 			written = append(written, tx.Writes[i])
 		}
 	}
-	s.startUpdate(ctx, row, s.keepWritten(tx.Writes, out, began), written)
+	s.startUpdate(ctx, row, s.keepWritten(tx.Writes, out, began), asOf, written)
 	return nil
 }
 
@@ -129,7 +129,9 @@ func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store
 		return nil
 	}
 	if clean, err := s.refresh(ctx, []store.Dirty{dirty}); err == nil {
-		s.cleaner.add(nil, clean...)
+		for _, row := range clean {
+			s.cleaner.add(row, new(cells.Batch), time.Time{}, nil)
+		}
 	}
 	return nil // the writes are committed; the next scan handles any remaining dirty row
 }
@@ -150,7 +152,7 @@ func (c committer) Add(ctx context.Context, adds []store.Add, _ *int64, out []st
 
 // add commits the events to the primary, and starts to update the cache.
 func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) error {
-	began := time.Now()
+	began, asOf := time.Now(), s.clock.Time()
 	var row int64
 	if _, err := s.commit(ctx, func(ctx context.Context) error { return s.primary.Add(ctx, adds, &row, out) }); err != nil {
 		return err
@@ -165,7 +167,7 @@ func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) 
 		s.counts.Truth(adds[i].Key, count{CellValue: n, AsOf: began.UnixMicro()}, began)
 		b.Add(store.CellOf(adds[i].Key), n)
 	}
-	s.startUpdate(ctx, row, b, nil)
+	s.startUpdate(ctx, row, b, asOf, nil)
 	return nil
 }
 

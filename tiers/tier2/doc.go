@@ -11,7 +11,8 @@
 //
 // # Flow
 //
-//	Apply   batch → commit with a dirty row → update cache → respond → fill → announce → delete row
+//	Apply   batch → commit with a dirty row → note in the user's set → respond
+//	bulk    every 0.1 s: update cache → fill → announce the new counts → delete rows
 //	Counts  in-process cache → Redis → lease, read the primary, fill
 //	Has     the user's set, or in-process cache → unleased entry → primary; then the spool
 //	pass    every 0.5 s on each instance: rows older than 0.3 s → update cache → announce → delete rows → poll
@@ -21,8 +22,8 @@
 // concurrent reads share (pkg/near, [cells.Shared]).
 //
 // A commit takes no leases. It updates counts that are already cached, and deletes the entries of its edges. This
-// revokes the leases of concurrent readers, so they cannot store an outdated value (rule R2 below). The entries of
-// small batches are filled after the response, as a reader would fill them.
+// revokes the leases of concurrent readers, so they cannot store an outdated value (rule R2 below). While writes
+// are few, their entries are then filled, as a reader would fill them.
 //
 // # Rules
 //

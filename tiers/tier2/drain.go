@@ -3,7 +3,6 @@ package tier2
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"likectl/pkg/cells"
@@ -152,74 +151,4 @@ func (s *Service) remove(ctx context.Context, ids []int64) error {
 		return nil
 	}
 	return s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.primary.Clean(ctx, ids) })
-}
-
-// cleaner collects the ids of dirty rows whose cache updates are confirmed, for deletion.
-type cleaner struct {
-	mu       sync.Mutex
-	ids      []int64
-	changed  []store.Key     // the counts to announce first
-	unfilled []store.CellKey // for fillWritten
-	busy     bool
-	wake     chan struct{}
-}
-
-// add queues the ids of dirty rows for deletion, ignoring 0. If the queue is full, a later scan deletes the rows instead.
-func (c *cleaner) add(updated []store.CellKey, ids ...int64) {
-	c.mu.Lock()
-	for _, id := range ids {
-		if id != 0 && len(c.ids) < maxUncleaned {
-			c.ids, c.changed = append(c.ids, id), changelog.AppendCounts(c.changed, updated)
-		}
-	}
-	c.mu.Unlock()
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
-
-// addUnfilled queues entries to fill. A busy instance fills none: that would cost as much as the likes, and most are never read.
-func (c *cleaner) addUnfilled(counts, edges []store.CellKey, bulk int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.busy = c.busy || max(len(counts), len(edges)) >= bulk || len(c.unfilled) >= stateKeys; c.busy {
-		c.unfilled = nil
-	} else {
-		c.unfilled = append(append(c.unfilled, counts...), edges...)
-	}
-}
-
-// cleanQueued announces the counts of the queued rows, and then deletes the rows. After a failure, a later scan does both.
-func (s *Service) cleanQueued(ctx context.Context) {
-	c := &s.cleaner
-	c.mu.Lock()
-	ids, changed, unfilled := c.ids, c.changed, c.unfilled
-	c.ids, c.changed, c.unfilled, c.busy = nil, nil, nil, false
-	c.mu.Unlock()
-	s.fillWritten(ctx, unfilled) // first, because other instances read what is announced
-	if s.changes.Announce(ctx, changed) == nil {
-		_ = s.remove(ctx, ids)
-	}
-}
-
-// clean deletes the dirty rows whose cache updates are confirmed, until the context ends. If a deletion fails, the next
-// scan of the dirty rows handles those rows.
-func (s *Service) clean(ctx context.Context) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.cleaner.wake:
-		}
-		s.cleanQueued(ctx)
-		timer.Reset(s.timing.cleanEvery)
-	}
 }

@@ -38,15 +38,17 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	} else if set != "" {
 		kind = &from.Hit
 	}
-	now := time.Now()
-	if set != "" && len(seen) == 0 && !s.edges.HasRecent(user, now) && (s.spool == nil || s.spool.Len() == 0) && s.current(store.CellValue{Epoch: epoch}) {
-		*kind = len(out)
-		s.hooks.read(Edges, from)
+	now, open := time.Now(), ^near.RecentItems(0) // the items that the set alone does not answer
+	if set != "" && len(seen) == 0 && (s.spool == nil || s.spool.Len() == 0) && s.current(store.CellValue{Epoch: epoch}) {
 		set.Page(counters, items, out)
-		return
+		open = s.edges.Recent(user, now)
 	}
-	page := store.PageEdges(counters, user, items)
-	for i, e := range page {
+	for i := range len(counters) * len(items) {
+		e := likes.Edge{Counter: counters[i/len(items)], Item: items[i%len(items)], User: user}
+		if !open.Has(e.Item) {
+			*kind++
+			continue
+		}
 		after, lost := s.clockOfToken(seen, e)
 		v, ok := s.inMemory(e, set, epoch, now)
 		switch {

@@ -25,7 +25,7 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 		return
 	}
 	var from Reads
-	missing, places := s.counts.Page(s.generation(), counters, items, func(i int, k store.Key, v *count) bool {
+	missing, places := s.counts.PageIn(ctx, s.generation(), counters, items, func(i int, k store.Key, v *count) bool {
 		if !s.current(v.CellValue) || len(seen) > 0 && !floorOf(seen, k).satisfiedBy(v.CellValue) {
 			return false
 		}

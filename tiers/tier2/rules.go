@@ -16,7 +16,7 @@ type timing struct {
 	// rows. It equals three times drainEvery, so a single failed scan does not disable the cache. A cached value is wrong
 	// for at most blind + drainAge, plus any delay at a Redis node.
 	blind time.Duration
-	// cleanEvery is the interval between deletions of the dirty rows whose cache updates are confirmed. It must be below
+	// cleanEvery is the interval between the cache updates of commits, which then delete their dirty rows. It must be below
 	// drainAge, or every scan would process those rows again.
 	cleanEvery time.Duration
 	// recoverEvery is the interval between attempts to replay the spool.
@@ -45,7 +45,7 @@ type timing struct {
 	closeBehind time.Duration
 	// setItems is the minimum number of items for which a read of one counter uses the user's cached set.
 	setItems int
-	// bulk is the batch size at or above which a commit fills no cache entries.
+	// bulk is the number of writes within cleanEvery from which on no cache entries are filled.
 	bulk int
 }
 
@@ -74,6 +74,6 @@ const (
 	fewEdges = 4
 	// lagRows limits the dirty rows that Lag counts.
 	lagRows = 1000
-	// maxUncleaned limits the dirty rows queued for deletion. Later passes delete any that do not fit.
+	// maxUncleaned limits the queued dirty rows and cache updates. Later passes handle any that do not fit.
 	maxUncleaned = 10_000
 )

@@ -290,6 +290,7 @@ func TestApply_OfALargeBatchFillsNothingAndLeavesNothingOld(t *testing.T) {
 			ms = append(ms, likes.Mutation{Op: likes.Set, Edge: likeOf(2+user, 1)})
 		}
 		r.Apply(t.Context(), ms)
+		filled()
 		require.Empty(t, r.took()["mark"])
 		require.Len(t, r.world.Redis.Cells, 1, "the count that was cached before")
 		fresh()

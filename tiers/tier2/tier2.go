@@ -137,6 +137,7 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 		return nil, err
 	}
 	s.counts, s.edges = near.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters)), edges
+	s.counts.UseValues(d.Clock.Time)
 	s.changes = changelog.Of(d.Cells, d.CacheGuard)
 	s.watches = s.changes != nil && s.sets != nil && fresh == t.nearFresh
 	if s.path, err = writepath.Start(committer{s}, d.Clock, cfg.Writes, hooks.Hooks); err != nil {

@@ -2,22 +2,29 @@ package tier2
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"likectl/pkg/cells"
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 
-// startUpdate brings a commit to the cache in the background, so that the lane is free for the next batch.
-// [Service.awaitUpdates] waits for it.
-func (s *Service) startUpdate(ctx context.Context, row int64, counts *cells.Batch, writes []store.Write) {
+// startUpdate notes a commit's writes in their users' sets, and queues the other cache updates. It does so in the background,
+// so that the lane is free for the next batch. [Service.awaitUpdates] waits for it.
+func (s *Service) startUpdate(ctx context.Context, row int64, counts *cells.Batch, began time.Time, writes []store.Write) {
 	done := make(chan struct{})
 	earlier := s.updated.Swap(&done)
 	go func() {
 		defer close(done)
-		s.update(context.WithoutCancel(ctx), row, counts, writes) // the cache has its own timeout
+		if s.sets.Note(context.WithoutCancel(ctx), writes) != nil { // the cache has its own timeout
+			row = 0 // the dirty row remains
+		}
+		s.cleaner.add(row, counts, began, writes)
 		if earlier != nil {
 			<-*earlier
 		}
@@ -34,25 +41,89 @@ func (s *Service) awaitUpdates(ctx context.Context) {
 	}
 }
 
-// update corrects the cached counts, evicts the edges and notes them in their users' sets, all at once. It needs no lease,
-// and revokes those of concurrent readers (rule R2 in doc.go).
-func (s *Service) update(ctx context.Context, row int64, counts *cells.Batch, writes []store.Write) {
-	edges := cells.Batch{Keys: make([]store.CellKey, len(writes))}
-	for i := range writes {
-		edges.Keys[i] = writes[i].Edge
+// cleaner collects committed transactions, to bring them to the cache and delete their dirty rows in bulk.
+type cleaner struct {
+	mu sync.Mutex
+	bulk
+	wake chan struct{}
+}
+
+type bulk struct {
+	rows   []int64
+	counts []near.Change
+	edges  []store.CellKey
+}
+
+// add queues a transaction. Its row is 0 if it must not be deleted. If the queue is full, a later scan does the work instead.
+func (c *cleaner) add(row int64, counts *cells.Batch, began time.Time, writes []store.Write) {
+	c.mu.Lock()
+	if max(len(c.rows), len(c.counts), len(c.edges)) < maxUncleaned {
+		if row != 0 {
+			c.rows = append(c.rows, row)
+		}
+		for i, k := range counts.Keys {
+			c.counts = append(c.counts, near.Change{Key: store.KeyOf(k), Value: counts.Values[i], Read: began})
+		}
+		for i := range writes {
+			c.edges = append(c.edges, writes[i].Edge)
+		}
 	}
-	var others sync.WaitGroup
-	dropped, noted := true, true
-	if len(writes) > 0 {
-		others.Go(func() { dropped = s.cache.Drop(ctx, &edges) == 0 })
-		others.Go(func() { noted = s.sets.Note(ctx, writes) == nil })
+	c.mu.Unlock()
+	select {
+	case c.wake <- struct{}{}:
+	default:
 	}
-	offered := s.cache.Offer(ctx, counts)
-	if others.Wait(); !offered || !dropped || !noted {
-		return // the dirty row remains
+}
+
+// clean handles the queued transactions until the context ends.
+func (s *Service) clean(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.cleaner.wake:
+		}
+		if s.cleanQueued(ctx); retry.Sleep(ctx, s.timing.cleanEvery) != nil {
+			return
+		}
 	}
-	s.cleaner.addUnfilled(counts.Keys, edges.Keys, s.timing.bulk)
-	s.cleaner.add(counts.Keys, row)
+}
+
+// cleanQueued corrects the cached counts and evicts the edges, then announces the counts, and then deletes the dirty rows.
+// It needs no lease, and revokes those of concurrent readers (rule R2 in doc.go). After a failure, a later scan does all that.
+func (s *Service) cleanQueued(ctx context.Context) {
+	s.cleaner.mu.Lock()
+	b := s.cleaner.bulk
+	s.cleaner.bulk = bulk{}
+	s.cleaner.mu.Unlock()
+	newest := make(map[store.Key]store.CellValue, len(b.counts))
+	for _, c := range b.counts {
+		if old, ok := newest[c.Key]; !ok || old.Before(c.Value) {
+			newest[c.Key] = c.Value
+		}
+	}
+	var counts cells.Batch
+	for _, k := range slices.SortedFunc(maps.Keys(newest), store.Key.Compare) {
+		counts.Add(store.CellOf(k), newest[k])
+	}
+	confirmed := true
+	for from := 0; from < len(counts.Keys); from += stateKeys {
+		to := min(from+stateKeys, len(counts.Keys))
+		confirmed = s.cache.Offer(ctx, &cells.Batch{Keys: counts.Keys[from:to], Values: counts.Values[from:to]}) && confirmed
+	}
+	for edges := range slices.Chunk(b.edges, 4*stateKeys) {
+		confirmed = s.cache.Drop(ctx, &cells.Batch{Keys: edges}) == 0 && confirmed
+	}
+	if !confirmed {
+		return
+	}
+	// A busy instance fills nothing: that would cost as much as the likes, and most entries are never read.
+	if max(len(counts.Keys), len(b.edges)) < s.timing.bulk {
+		s.fillWritten(ctx, slices.Concat(counts.Keys, b.edges)) // first, because other instances read what is announced
+	}
+	if s.changes.Announce(ctx, near.Announcement(b.counts)) == nil {
+		_ = s.remove(ctx, b.rows)
+	}
 }
 
 // fillWritten adds written counts and edges to the cache, for other instances and for an outage of the primary.

@@ -1,5 +1,7 @@
 package capped
 
+import "iter"
+
 // Table is a bounded hash table with linear probing. A lookup accesses one place in memory, compared with six for a
 // Go map with an LRU list. A full table evicts a key that has not been used recently, chosen by the CLOCK algorithm.
 // The caller supplies the hashes, which must not be 0.
@@ -68,6 +70,28 @@ func (t *Table[K, V]) Peek(hash uint32, key K) *Slot[K, V] {
 		return s
 	}
 	return nil
+}
+
+// Hashed yields the keys that have the given hash, with their slots.
+func (t *Table[K, V]) Hashed(hash uint32) iter.Seq2[K, *Slot[K, V]] {
+	return func(yield func(K, *Slot[K, V]) bool) {
+		for i := t.home(hash); t.slots[i].hash != 0; i = t.next(i) {
+			if s := &t.slots[i]; s.hash == hash && !yield(s.key, s) {
+				return
+			}
+		}
+	}
+}
+
+// All yields all keys with their slots.
+func (t *Table[K, V]) All() iter.Seq2[K, *Slot[K, V]] {
+	return func(yield func(K, *Slot[K, V]) bool) {
+		for i := range t.slots {
+			if s := &t.slots[i]; s.hash != 0 && !yield(s.key, s) {
+				return
+			}
+		}
+	}
 }
 
 // Add inserts a key, which must not be in the table yet.

@@ -32,10 +32,10 @@ const (
 	// restart the postmaster.
 	journalSQL = `
 select pg_current_snapshot()::text, concat(` + startedSQL + `, ' ', (select extract(epoch from stats_reset) from pg_stat_bgwriter)), array(
-	select unnest(buckets) from likectl_journal
+	select unnest(buckets) + new_items::int * $3::int from likectl_journal
 	where writer >= pg_snapshot_xmax($1::text::pg_snapshot) and writer < pg_snapshot_xmax(pg_current_snapshot())
 	union all
-	select unnest(buckets) from likectl_journal where writer = any(array(select pg_snapshot_xip($1::text::pg_snapshot)))
+	select unnest(buckets) + new_items::int * $3::int from likectl_journal where writer = any(array(select pg_snapshot_xip($1::text::pg_snapshot)))
 	limit $2::bigint)
 where not pg_is_in_recovery()`
 
@@ -94,7 +94,7 @@ func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err
 			if err := r.s.recheckPolicies(ctx, on); err != nil {
 				return err
 			}
-			return on.poll(ctx, journalSQL, r.last.snapshot, maxChanges).Scan(&now.snapshot, &now.server, &buckets)
+			return on.poll(ctx, journalSQL, r.last.snapshot, maxChanges, int32(journal.Inserted(0))).Scan(&now.snapshot, &now.server, &buckets)
 		})
 	})
 	if err != nil {

@@ -23,7 +23,7 @@ import (
 //	servers      the replication id and the cluster's masters when it was created
 //	created      the time of that, in milliseconds
 //	first, last  the range of announcements that it still has, and their total size in the field bytes
-//	NUMBER       an announcement: the counter, type and id of each count
+//	NUMBER       an announcement: the counter, type and id of each count. Those with counter 0 hold the value of the count before them
 
 const (
 	changeLen = 2 + 2 + 8
@@ -31,6 +31,8 @@ const (
 	maxLogBytes, maxLogEntries = 32768 * changeLen, 4096
 	// maxLogRate is the bytes a second that readers can follow with four polls.
 	maxLogRate = 4 * maxLogBytes
+	// maxValueRate is the rate above which keys go without their values, which take up to four times the space.
+	maxValueRate = maxLogRate / 8
 	// unsettledFor is how long the log is incomplete after a failover. For that long, writers may still use the old
 	// master, and the new one may hold outdated values; see history.go.
 	unsettledFor = youngFor + youngTTL + time.Second
@@ -101,12 +103,16 @@ func (r *byteRate) add(now time.Time, n int) int {
 	return max(r.current, r.last)
 }
 
+func isValue(k store.Key) bool { return k.Counter == 0 }
+
 // Announce implements near.ChangeLog.
 func (s *Store) Announce(ctx context.Context, keys []store.Key) (err error) {
 	if len(keys) == 0 {
 		return nil
 	}
-	keys = slices.Compact(slices.SortedFunc(slices.Values(keys), store.Key.Compare))
+	if rate := max(s.announced.add(time.Now(), 0), s.polled.add(time.Now(), 0)); rate+len(keys)*changeLen > maxValueRate || !slices.ContainsFunc(keys, isValue) {
+		keys = slices.Compact(slices.DeleteFunc(slices.SortedFunc(slices.Values(keys), store.Key.Compare), isValue))
+	}
 	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout)
 	defer cancel()
 	if size := len(keys) * changeLen; s.announced.add(time.Now(), size) > maxLogRate || size > maxLogBytes {
@@ -161,6 +167,7 @@ func (s *Store) Changes(ctx context.Context, cursor string) (keys []store.Key, n
 	if len(reply) < 4 {
 		return nil, reply[2], false, nil
 	}
+	s.polled.add(time.Now(), len(reply[3]))
 	for b := range slices.Chunk([]byte(reply[3]), changeLen) {
 		if len(b) < changeLen {
 			return nil, reply[2], false, nil

@@ -47,7 +47,7 @@ type Store struct {
 	chosen  atomic.Pointer[layout]
 	large   largeSets
 
-	announced byteRate
+	announced, polled byteRate
 	// failedPolls counts the reads of the log of changed counts that have failed in a row.
 	failedPolls atomic.Int64
 

@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,11 +29,16 @@ func RunJournal(t *testing.T, s Journaled, tooMany int) {
 	ctx, item, read := t.Context(), likes.Item{Type: 2, ID: key}, s.FollowJournal()
 	_, err := read(ctx)
 	require.NoError(t, err)
+	stored := false
 	journaled := func(err error, want ...journal.Bucket) {
 		t.Helper()
 		require.NoError(t, err)
 		got, err := read(ctx)
 		require.NoError(t, err)
+		if i := slices.Index(got, journal.Inserted(journal.OfItem(item))); i >= 0 && !stored { // a store may say that the row is new
+			got[i] = journal.OfItem(item)
+		}
+		stored = true
 		require.Subset(t, got, want)
 		require.Subset(t, want, got)
 	}

@@ -6,11 +6,15 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
 )
 
 var _ preload.Counts = (*Service)(nil)
+
+// Near implements [preload.Cached].
+func (s *Service) Near() (*near.Counts, int64) { return s.counts, int64(s.setGeneration()) }
 
 // ColdItems implements [preload.Counts].
 func (s *Service) ColdItems(counters []likes.Counter, items []likes.Item) []likes.Item {

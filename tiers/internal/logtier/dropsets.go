@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 
+	"likectl/pkg/near"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/usersets"
 )
@@ -33,7 +34,7 @@ func (l *lane) dropSets(ctx context.Context, writes []store.Write) {
 
 // announce adds the published counts to the log of changed counts.
 func (l *lane) announce(ctx context.Context) {
-	if l.changes.Announce(ctx, l.unannounced) == nil {
+	if l.changes.Announce(ctx, near.Announcement(l.unannounced)) == nil {
 		l.unannounced = l.unannounced[:0]
 	} else if len(l.unannounced) > maxUndropped {
 		l.endRun()

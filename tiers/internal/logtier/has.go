@@ -26,6 +26,8 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	if !likes.ValidHasPage(counters, user, items, out) {
 		return
 	}
+	s.feeds.Add(1)
+	defer s.feeds.Add(-1)
 	var from Reads
 	var keys []likes.Edge
 	var at []int
@@ -39,15 +41,17 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	} else if set != "" {
 		kind = &from.Hit
 	}
-	now := time.Now()
-	if set != "" && len(seen) == 0 && !s.edges.HasRecent(user, now) && (s.own.Spool == nil || s.own.Spool.Len() == 0) {
-		*kind = len(out)
-		s.hooks.read(Edges, from)
+	now, open := time.Now(), ^near.RecentItems(0) // the items that the set alone does not answer
+	if set != "" && len(seen) == 0 && (s.own.Spool == nil || s.own.Spool.Len() == 0) {
 		set.Page(counters, items, out)
-		return
+		open = s.edges.Recent(user, now)
 	}
-	page := store.PageEdges(counters, user, items)
-	for i, e := range page {
+	for i := range len(counters) * len(items) {
+		e := likes.Edge{Counter: counters[i/len(items)], Item: items[i%len(items)], User: user}
+		if !open.Has(e.Item) {
+			*kind++
+			continue
+		}
 		if v, ok := s.inMemory(e, set, now); ok {
 			if m := s.checked(ctx, e, v, seen); m.Err == nil {
 				out[i] = m

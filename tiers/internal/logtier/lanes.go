@@ -9,6 +9,7 @@ import (
 
 	"likectl/pkg/fold"
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/store"
 )
 
@@ -40,7 +41,7 @@ type lane struct {
 	leftDue     time.Time      // when to retry the failed cache update
 	beaten      time.Time      // time of the last heartbeats
 	undropped   []likes.UserID // users whose cached sets still need to be evicted
-	unannounced []store.Key    // counts that were published since the last announcement
+	unannounced []near.Change  // counts that were published since the last announcement
 	readers     sync.WaitGroup
 	windowBuffers
 }

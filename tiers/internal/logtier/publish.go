@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/cells"
 	"likectl/pkg/killpoint"
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 )
@@ -127,7 +128,11 @@ func (l *lane) offer(ctx context.Context) bool {
 	}
 	for i, u := range l.owners {
 		if delete(u.share.left, u.Key); l.errs[i] == nil {
-			l.unannounced = append(l.unannounced, u.Key)
+			change := near.Change{Key: u.Key, Value: l.values[i]}
+			if l.cells[i] == store.CellOf(u.Key) && (l.layout.Stripes == 0 || !store.Sharded(change.Value.Version)) { // a shard is not the count
+				change.Read = u.share.asked
+			}
+			l.unannounced = append(l.unannounced, change)
 		}
 	}
 	if ok {

@@ -30,7 +30,7 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 	}
 	var from Reads
 	bound := s.bound()
-	missing, places := s.counts.Page(int64(s.setGeneration()), counters, items, func(i int, k store.Key, v *count) bool {
+	missing, places := s.counts.PageIn(ctx, int64(s.setGeneration()), counters, items, func(i int, k store.Key, v *count) bool {
 		if !s.current(s.cluster(k.Item), v.CellValue) || len(seen) > 0 && !s.past(s.tokensOf(seen, k), v.CellValue) {
 			return false
 		}

@@ -81,6 +81,7 @@ type Service struct {
 	snapshots   []snapshots // reusable buffers for each read lane
 	appends     *batch.Batcher[record, place]
 	appendLanes int
+	feeds       atomic.Int64 // calls of PageHas in progress
 	notes       *batch.Batcher[note, struct{}]
 
 	counts       *near.Counts
@@ -148,6 +149,7 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 		return nil, err
 	}
 	s.counts, s.edges = near.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters)), edges
+	s.counts.UseValues(s.Clock.Time)
 	s.changes = changelog.Of(s.Cells, s.CacheGuard)
 	s.watches = s.changes != nil && s.sets != nil && fresh == t.nearFresh
 	if err := s.openBatchers(cfg); err != nil {
@@ -177,6 +179,7 @@ func (s *Service) openBatchers(cfg Config) (err error) {
 	noting.Lanes = noteLanes
 	s.readLanes, s.appendLanes = cfg.Read.Lanes, cfg.Append.Lanes
 	cfg.Read.Observe, cfg.Append.Observe = observe(Snapshots), observe(Appends)
+	cfg.Append.Gather = s.gatherAppends
 	cfg.Read.Lanes *= len(s.Clusters)
 	if l := splitOf(s.Clusters[0].Database); l != nil && l.Filter() != nil {
 		s.screens, cfg.Read.Lanes = true, 2*cfg.Read.Lanes
@@ -190,6 +193,16 @@ func (s *Service) openBatchers(cfg Config) (err error) {
 	}
 	s.notes, err = batch.Start(noting, s.note)
 	return err
+}
+
+// gatherAppends returns how long an append waits for others, since Kafka's cost depends on the number of requests. Only
+// an instance that is busy with feeds waits: it has other work meanwhile.
+func (s *Service) gatherAppends() time.Duration {
+	const busy, each, most = 8, 200 * time.Microsecond, 5 * time.Millisecond
+	if n := s.feeds.Load(); n >= busy {
+		return min(time.Duration(n)*each, most)
+	}
+	return 0
 }
 
 // Close refuses new mutations and returns when all accepted ones are answered, or when the context
