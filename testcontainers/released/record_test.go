@@ -34,8 +34,10 @@ func TestRecord(t *testing.T) {
 	folder := filepath.Join("testdata", *release)
 	require.NoError(t, os.MkdirAll(folder, 0o755))
 	surface := surfaceOf(t, *binary)
-	for name := range stores {
-		t.Run(name, func(t *testing.T) { record(t, name, filepath.Join(folder, name+".zip")) })
+	for name, s := range stores {
+		if !s.superseded {
+			t.Run(name, func(t *testing.T) { record(t, name, filepath.Join(folder, name+".zip")) })
+		}
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(folder, "surface.txt"), []byte(strings.Join(surface(), "\n")+"\n"), 0o644))
 }
@@ -51,7 +53,7 @@ func record(t *testing.T, name, file string) {
 		postgres = containers.StartPostgres(t)
 		dsn = postgres.Database(t)
 		env = onServers(t, dsn)
-		tiertest.Likectl(t, *binary, env, "schema", "up", "--data", data)
+		tiertest.Likectl(t, *binary, env, append([]string{"schema", "up"}, args...)...)
 	}
 	s := tiertest.StartServer(t, *binary, env, args...)
 	service := token(t, *binary, data, "service")
@@ -61,8 +63,9 @@ func record(t *testing.T, name, file string) {
 	if strings.Contains(stores[name].config, product) {
 		requests = append(requests, fillProduct(t, s, service)...)
 	}
-	hasFeeds := strings.Contains(stores[name].config, feeds)
-	if hasFeeds {
+	hasRules := strings.Contains(stores[name].config, rules)
+	if hasRules {
+		requests = append(requests, fillRules(t, s, service, data)...)
 		requests = append(requests, feedRequests(t, s, service)...)
 	}
 	switch to := stores[name].migrateTo; {
@@ -91,19 +94,30 @@ func record(t *testing.T, name, file string) {
 	write(t, s, edge(http.MethodPost, "save", service, `"user_id":"1","item_id":"1"`), status)
 	write(t, s, edge(http.MethodDelete, "like", service, `"user_id":"1","item_id":"1"`), status)
 	require.NoError(t, s.Kill())
-	if stores[name].migrateTo == "postgres" || name == "postgres-feeds" {
+	if name == "postgres-rules" {
+		_, err := postgres.Exec(t.Context(), "psql", "-U", "postgres", "-c", ownView, database(dsn))
+		require.NoError(t, err)
+	}
+	if stores[name].migrateTo == "postgres" || name == "postgres-rules" {
 		dump(t, postgres, dsn, data)
 	}
 	pack(t, data, file)
 
 	copied := unpack(t, file)
-	s = serve(t, *binary, name, copied)
+	at := serve(t, *binary, name, copied)
+	s = at.Server
 	counted(t, s, `"likes":4`, `"saves":2`, `"views":1`)
-	if hasFeeds {
+	want := expected{Expires: time.Now().AddDate(0, 0, 3650)}
+	if hasRules {
 		shows(t, s, get(topLikes), `"count":4`)
 		shows(t, s, get(topLikes+"&counter=saves"), `"count":2`)
+		shows(t, s, get("/v1/history?item_type=post&item_id=1"), `"count":4`)
+		want.Days = histories(t, s)
+		require.GreaterOrEqual(t, len(want.Days), 3)
 	}
-	want := expected{Expires: time.Now().AddDate(0, 0, 3650)}
+	if hasRules && name != "tier4-rules" {
+		want.Views = at.views(t)
+	}
 	for _, r := range requests {
 		a := r.send(t, s.URL)
 		require.Less(t, a.status, http.StatusInternalServerError, a.body)

@@ -39,24 +39,32 @@ type setup struct {
 	backup bool
 	// migrateTo is the target of an unfinished migration: a tier, or "postgres".
 	migrateTo string
+	// superseded: new releases record another store that has all of this one.
+	superseded bool
 }
 
 // product has what a real product turns on.
-const product = `embedded: true, ids: {users: text, items: text}, lists: {latest_likers: true},
+const product = `ids: {users: text, items: text}, lists: {latest_likers: true},
   counters: {up: {id: 12, kind: set, group: vote}, down: {id: 13, kind: set, group: vote}}`
 
-// feeds turns on the change feed and the top lists, and keeps the recorded changes from expiring.
-const feeds = ", changes: {enabled: true, retention: 87600h}, top: {enabled: true}"
+// changeFeed turns on the change feed, and keeps the recorded changes from expiring. feeds adds the top lists.
+const (
+	changeFeed = ", changes: {enabled: true, retention: 87600h}"
+	feeds      = changeFeed + ", top: {enabled: true}"
+)
 
 var stores = map[string]setup{
 	"sqlite":             {config: "tier: 1, embedded: true", backup: true},
 	"postgres-spool":     {config: "tier: 2"},
 	"embedded-log":       {config: "tier: 3, embedded: true", backlog: true},
-	"tier4-text-ids":     {config: "tier: 4, " + product, backlog: true, backup: true},
-	"tier5-text-ids":     {config: "tier: 5, " + product},
-	"sqlite-feeds":       {config: "tier: 1, " + product + feeds},
-	"postgres-feeds":     {config: "tier: 2" + feeds},
-	"tier4-feeds":        {config: "tier: 4, " + product + feeds, backlog: true},
+	"tier4-text-ids":     {config: "tier: 4, embedded: true, " + product, backlog: true, backup: true},
+	"tier5-text-ids":     {config: "tier: 5, embedded: true, " + product},
+	"sqlite-feeds":       {config: "tier: 1, embedded: true, " + product + feeds, superseded: true},
+	"postgres-feeds":     {config: "tier: 2" + feeds, superseded: true},
+	"tier4-feeds":        {config: "tier: 4, embedded: true, " + product + feeds, backlog: true, superseded: true},
+	"sqlite-rules":       {config: "tier: 1, embedded: true, " + product + rules, backup: true},
+	"postgres-rules":     {config: "tier: 2, " + product + rules},
+	"tier4-rules":        {config: "tier: 4, embedded: true, " + product + rules, backlog: true},
 	"moving-to-tier4":    {config: "tier: 3, embedded: true", migrateTo: "4"},
 	"moving-to-postgres": {config: "tier: 1, embedded: true", migrateTo: "postgres"},
 }
@@ -87,6 +95,8 @@ type expected struct {
 	// Calls carry the release's tokens, version tokens, cursors and event ids.
 	Calls  []exchange
 	Export []string
+	// Days and Views are the results of [histories] and [served.views].
+	Days, Views []string `json:",omitempty"`
 	// Expires is when the store's tokens expire. They are then replaced with new ones.
 	Expires time.Time
 }
@@ -114,7 +124,7 @@ func TestWhatTheReleaseStoredOpensWhole(t *testing.T) {
 				requireWhole(t, bin, s, data)
 				if stores[name].migrateTo != "" {
 					for _, step := range []string{"cutover", "finish"} {
-						administer(t, bin, s, data, "migrate", step, "--execute")
+						administer(t, bin, s.Server, data, "migrate", step, "--execute")
 					}
 					requireWhole(t, bin, s, data)
 				}
@@ -126,18 +136,35 @@ func TestWhatTheReleaseStoredOpensWhole(t *testing.T) {
 	})
 }
 
-func requireWhole(t *testing.T, bin string, s *tiertest.Server, data string) {
+func requireWhole(t *testing.T, bin string, at served, data string) {
 	t.Helper()
+	s := at.Server
 	text, err := os.ReadFile(filepath.Join(data, expectedFile))
 	require.NoError(t, err)
 	var want expected
 	require.NoError(t, json.Unmarshal(text, &want))
 	require.NotEmpty(t, want.Calls)
+	// A backup has no feed. A store with daily rows also knows its Postgres, and starts a new feed when its dump is loaded.
+	newFeed := at.data != data || at.dsn != "" && want.Days != nil
 	for _, call := range want.Calls {
+		if newFeed && strings.HasPrefix(call.Request.Path, "/v1/changes") {
+			continue
+		}
 		if call.Request.Token != "" && time.Until(want.Expires) < 24*time.Hour {
 			call.Request.Token = token(t, bin, data, "service")
 		}
 		eventually(t, func() error { return call.repeat(t, s.URL) })
+	}
+	if want.Days != nil {
+		eventually(t, func() error {
+			if got := recent(histories(t, s)); !slices.Equal(got, recent(want.Days)) {
+				return fmt.Errorf("the days are %q; the release had %q", got, want.Days)
+			}
+			return nil
+		})
+	}
+	if want.Views != nil {
+		require.Equal(t, want.Views, at.views(t))
 	}
 	require.Equal(t, want.Export, export(t, bin, s, data))
 	administer(t, bin, s, data, "erase", "verify", "--user", erased, "--receipt", filepath.Join(data, receiptFile))
@@ -150,7 +177,7 @@ func administer(t *testing.T, bin string, s *tiertest.Server, data string, args 
 }
 
 // restore serves a store's backup from a new folder with the same secret.
-func restore(t *testing.T, bin, name, data string) *tiertest.Server {
+func restore(t *testing.T, bin, name, data string) served {
 	t.Helper()
 	fresh := t.TempDir()
 	require.NoError(t, os.Link(datadir.SecretIn(data), datadir.SecretIn(fresh)))
@@ -183,28 +210,37 @@ func unpack(t *testing.T, file string) string {
 		require.NoError(t, os.Chmod(filepath.Join(data, f.Name), f.Mode().Perm()))
 	}
 	require.NoError(t, os.Chmod(data, 0o700))
+	// An upgrade keeps its folder. With this file, the feed would notice the copy and expire its cursors.
+	require.NoError(t, os.RemoveAll(filepath.Join(data, "feed-end.json")))
 	return data
 }
 
+// served is a server with its store. The dsn is empty for SQLite.
+type served struct {
+	*tiertest.Server
+
+	data, dsn string
+}
+
 // serve starts a server on an unpacked store, as after an upgrade.
-func serve(t *testing.T, bin, name, data string) *tiertest.Server {
+func serve(t *testing.T, bin, name, data string) served {
 	t.Helper()
-	env, flags, target := lasting, stores[name].flags(t, data), ""
+	env, flags, target, dsn := lasting, stores[name].flags(t, data), "", ""
 	if dump, err := os.ReadFile(filepath.Join(data, dumpFile)); err == nil {
 		server := containers.SharedPostgres(t)
-		dsn := server.Database(t)
+		dsn = server.Database(t)
 		require.NoError(t, server.Copy(t.Context(), "/tmp/"+database(dsn), dump))
 		_, err := server.Exec(t.Context(), "psql", "-U", "postgres", "-v", "ON_ERROR_STOP=1", "-1qf", "/tmp/"+database(dsn), database(dsn))
 		require.NoError(t, err)
 		if target = postgresTarget(t, dsn); stores[name].migrateTo == "" {
-			env = onServers(t, dsn)
+			env, target = onServers(t, dsn), flags[len(flags)-1]
 		}
 		tiertest.Likectl(t, bin, env, "schema", "up", "-c", target)
 	}
 	if stores[name].migrateTo != "" {
 		relocate(t, data, flags[len(flags)-1], target)
 	}
-	return tiertest.StartServer(t, bin, env, flags...)
+	return served{tiertest.StartServer(t, bin, env, flags...), data, dsn}
 }
 
 func onServers(t *testing.T, dsn string) []string {
