@@ -157,7 +157,7 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 		return s, refuse("instance %s serves tier %d, not %d; give the running service's configuration with -c and the new one with --target",
 			s.Instances[i].Name, s.Instances[i].Tier, from.Tier)
 	}
-	if i := slices.IndexFunc(s.Instances, func(m Member) bool { return m.Alive() && m.InProcess }); i >= 0 && q.Execute {
+	if i := slices.IndexFunc(s.Instances, func(m Member) bool { return m.Alive() && m.InProcess }); i >= 0 {
 		return s, refuse("instance %s runs inside another program, and cannot follow a migration; switch that program to likectl.Dial, "+
 			"or if it has just ended wait %v", s.Instances[i].Name, silentAfter)
 	}

@@ -83,6 +83,8 @@ func refused(q *request, r *http.Response, body []byte) error {
 	switch {
 	case r.StatusCode == http.StatusTooManyRequests:
 		e.kind = likes.ErrOverloaded
+	case !q.write && (r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden):
+		e.kind = likes.ErrInvalid // a gateway will refuse it again
 	case q.write:
 		e.kind = likes.ErrUncertain
 		e.Detail += "; it may have been applied, retrying is safe"

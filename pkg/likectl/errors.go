@@ -12,7 +12,7 @@ import (
 var (
 	// ErrInvalid means that the request was refused as it is, so that repeating it does not help.
 	ErrInvalid = likes.ErrInvalid
-	// ErrUnauthorized means that a secret, token or signature is wrong.
+	// ErrUnauthorized means that a secret, token or signature is wrong, or that a proxy denies access.
 	ErrUnauthorized = errors.New("unauthorized")
 	// ErrNotFound means that the item does not exist, or that the user may not see it.
 	ErrNotFound = likes.ErrNotFound
@@ -35,7 +35,7 @@ type Error = client.Error
 func classify(err error) error {
 	switch e, ok := errors.AsType[*Error](err); {
 	case !ok:
-	case e.Status == http.StatusUnauthorized:
+	case e.Status == http.StatusUnauthorized, e.Status == http.StatusForbidden && e.Code == "":
 		return likes.Errorf(ErrUnauthorized, "%w", err)
 	case e.Code == "cursor_expired":
 		return likes.Errorf(ErrCursorExpired, "%w", err)

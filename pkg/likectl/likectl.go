@@ -17,10 +17,11 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/client"
+	"likectl/pkg/internal/secretfile/secretenv"
 	"likectl/pkg/likes"
 )
 
-// Options hold the credentials for [Dial]. Secret or Token is required.
+// Options hold the credentials for [Dial]. Without Secret and Token, the secret comes from LIKECTL_SECRET.
 type Options struct {
 	// Secret is the content of the file named secret in the server's data folder.
 	Secret []byte
@@ -42,7 +43,9 @@ type Client struct {
 // Dial returns a client of the server at url, such as http://127.0.0.1:8080. It fails if the server does not respond.
 func Dial(ctx context.Context, url string, o Options) (_ *Client, err error) {
 	if len(o.Secret) == 0 && o.Token == "" {
-		return nil, likes.Errorf(ErrInvalid, "likectl.Options needs the server's Secret, or a service Token")
+		if o.Secret, err = secretenv.Read(); o.Secret == nil {
+			return nil, cmp.Or(err, likes.Errorf(ErrInvalid, "likectl.Options needs the server's Secret or a service Token, unless LIKECTL_SECRET is set"))
+		}
 	}
 	c := &Client{}
 	if len(o.Secret) > 0 {
@@ -57,7 +60,7 @@ func Dial(ctx context.Context, url string, o Options) (_ *Client, err error) {
 		cfg.Token = client.Static(o.Token)
 	}
 	if c.service, err = client.Open(ctx, cfg); err != nil {
-		return nil, err
+		return nil, classify(err)
 	}
 	c.public, err = c.service.As(0, nil)
 	return c, err

@@ -2,6 +2,7 @@ package likectl
 
 import (
 	"context"
+	"errors"
 	"net/http"
 )
 
@@ -33,9 +34,22 @@ func (c *Client) Unreact(ctx context.Context, user string, item Item, counter st
 	return c.write(ctx, http.MethodDelete, fields{"user_id": user, "counter": counter}.with(item))
 }
 
-// View counts a view. Each call counts again.
+// View counts a view of an item that the viewer may see. Each call counts again.
 func (c *Client) View(ctx context.Context, viewer string, item Item) error {
-	return c.call(ctx, http.MethodPost, "view", fields{"user_id": viewer}.with(item), nil)
+	err := c.read(ctx, viewer, http.MethodPost, "view", fields{}.with(item), nil)
+	if e, ok := errors.AsType[*Error](err); viewer != "" || !ok || e.Code != "rate_limited" {
+		return err
+	}
+	// Views without a token are limited by address, and all visitors share this program's. So the service counts the
+	// view, once a read without a token has shown that a visitor may see the item.
+	page, err := c.Reactions(ctx, "", []Item{item}, "views")
+	if err != nil {
+		return err
+	}
+	if page[0].Err != nil {
+		return page[0].Err
+	}
+	return c.call(ctx, http.MethodPost, "view", fields{}.with(item), nil)
 }
 
 func (c *Client) write(ctx context.Context, method string, f fields) (Result, error) {

@@ -14,10 +14,11 @@ test("a Go program outside the checkout mounts the button on its own pool", asyn
   const run = (program: string, ...args: string[]) => execFileSync(program, args, { cwd, encoding: "utf8" }).trim();
   const [address, database] = [await freeAddress(), await freeAddress()];
   const manual = readFileSync(`${root}docs/go.md`, "utf8").replace("127.0.0.1:3000", address);
-  for (const [, name, text = ""] of manual.matchAll(/^```\w+\n(?:#|\/\/) (\S+)\n(.*?)^```/gms)) {
+  for (const [, name, text = ""] of manual.matchAll(/^```\w+\n(?:--|\/\/) (\S+)\n(.*?)^```/gms)) {
     writeFileSync(`${cwd}/${name}`, text);
   }
-  writeFileSync(`${cwd}/secret`, randomBytes(32), { mode: 0o600 });
+  const secret = randomBytes(32);
+  const LIKECTL_SECRET = secret.toString("hex");
   run("go", "mod", "init", "example.com/shop");
   run("go", "mod", "edit", "-require=likectl@v0.0.0", `-replace=likectl=${root}`);
   copyFileSync(`${root}go.sum`, `${cwd}/go.sum`);
@@ -30,7 +31,9 @@ test("a Go program outside the checkout mounts the button on its own pool", asyn
   let app: ChildProcess | undefined;
   try {
     await expect(() => run("docker", "exec", postgres, "pg_isready", "-h", "127.0.0.1")).toPass();
-    app = spawn("./shop", { cwd, env: { ...process.env, DATABASE_URL: dsn }, stdio: "inherit" });
+    run("docker", "exec", postgres, "psql", "-U", "postgres", "-c", readFileSync(`${cwd}/tables.sql`, "utf8"));
+    const env = { ...process.env, DATABASE_URL: dsn, LIKECTL_SECRET };
+    app = spawn("sh", ["-c", "exec ./shop > server.yaml"], { cwd, env, stdio: "inherit" });
     await expect(() => page.request.get(`http://${address}`)).toPass();
     await page.goto(`http://${address}`);
     await Promise.all([page.waitForResponse("**/v1/like"), page.getByRole("button", { name: "Like 0" }).click()]);
@@ -38,8 +41,11 @@ test("a Go program outside the checkout mounts the button on its own pool", asyn
     await expect(page.getByRole("button", { name: "Like 1", pressed: true })).toBeVisible();
 
     // The binary serves the same database, and its like reaches the program's page.
-    const { url } = await serve(["-c", `${cwd}/server.yaml`, "--data", cwd], { LIKECTL_POSTGRES_DSN: dsn });
-    await new Likes({ url, secret: readFileSync(`${cwd}/secret`) }).like("bob", { type: "post", id: "hello" });
+    const { url } = await serve(["-c", `${cwd}/server.yaml`, "--data", cwd], {
+      LIKECTL_POSTGRES_DSN: dsn,
+      LIKECTL_SECRET,
+    });
+    await new Likes({ url, secret }).like("bob", { type: "post", id: "hello" });
     await expect(page.getByRole("button")).toHaveAccessibleName("Like 2");
   } finally {
     app?.kill();

@@ -66,6 +66,7 @@ func conform(t *testing.T, c *likectl.Client, url string) {
 	for name, test := range map[string]func(suite, context.Context){
 		"reactions": suite.reactions, "visibility": suite.visibility, "likers": suite.likers, "changes": suite.changes,
 		"top": suite.top, "erase": suite.erase, "tokens": suite.tokens, "mistakes": suite.mistakes,
+		"misuses": suite.misuses, "signed out": suite.signedOut,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -242,12 +243,8 @@ func (s suite) tokens(ctx context.Context) {
 
 func (s suite) mistakes(ctx context.Context) {
 	for i, err := range []error{
-		errOf(s.c.Like(ctx, "", s.item)),
-		errOf(s.c.Like(ctx, "\xff", s.item)),
-		errOf(s.c.Like(ctx, "ann", likectl.Item{Type: "song", ID: "1"})),
 		errOf(s.c.React(ctx, "ann", s.item, "claps")),
 		errOf(s.c.Reactions(ctx, "ann", slices.Repeat([]likectl.Item{s.item}, 501))),
-		errOf(s.c.Erase(ctx, "")),
 		s.c.SetItem(ctx, s.item, likectl.ItemSettings{Visibility: "secret"}),
 		errOf(likectl.Dial(ctx, s.url, likectl.Options{})),
 	} {

@@ -26,7 +26,9 @@ func fetch(r *require.Assertions, method, url, token, body string) (int, string)
 	request, err := http.NewRequest(method, url, strings.NewReader(body))
 	r.NoError(err)
 	request.Close = true
-	request.Header.Set("Authorization", "Bearer "+token)
+	if token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	}
 	response, err := http.DefaultClient.Do(request)
 	r.NoError(err)
 	defer func() { _ = response.Body.Close() }()

@@ -14,6 +14,8 @@ import (
 //	<script src="/likes/like-button.js" data-token-url="/likes/token"></script>
 //
 // Only the token route looks at your session. A like needs that token, so another site cannot forge one.
+//
+// For live counts, a middleware that wraps the [http.ResponseWriter] needs the method Unwrap, Flush or Hijack.
 func (s *Service) Handler(prefix string, userOf func(*http.Request) string) http.Handler {
 	token := s.TokenHandler(userOf)
 	return http.StripPrefix(strings.TrimSuffix(prefix, "/"), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -22,6 +24,8 @@ func (s *Service) Handler(prefix string, userOf func(*http.Request) string) http
 			token.ServeHTTP(w, r)
 		case "/healthz", "/readyz": // nothing probes the database, so they would always succeed
 			http.NotFound(w, r)
+		case "/v1/stream", "/v1/ws":
+			s.serveStream(w, r)
 		default:
 			s.serve(w, r)
 		}

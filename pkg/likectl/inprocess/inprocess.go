@@ -69,12 +69,17 @@ type Service struct {
 	opened  lifecycle.Stack
 	stopped atomic.Pointer[string] // the reason why requests are refused, if they are
 	closing sync.Mutex
+
+	settings  section // of the equivalent server
+	warned    sync.Once
+	serversMu sync.Mutex
+	servers   map[*http.Server]context.Context // see shutdownOf
 }
 
 // Open starts a service, which runs until [Service.Close]. It returns [likectl.ErrInvalid] if the options contradict the
 // database, or if the database belongs to a higher tier.
 func Open(ctx context.Context, db Database, o Options) (*Service, error) {
-	s := &Service{log: cmp.Or(o.Logger, slog.Default())}
+	s := &Service{log: cmp.Or(o.Logger, slog.Default()), servers: map[*http.Server]context.Context{}}
 	if err := s.open(ctx, db, o); err != nil {
 		return nil, errors.Join(err, s.Close(context.WithoutCancel(ctx)))
 	}
@@ -93,6 +98,7 @@ func (s *Service) open(ctx context.Context, db Database, o Options) (err error) 
 			return err
 		}
 	}
+	s.settings = w.serverSettings()
 	s.Client, err = likectl.Dial(ctx, "http://in-process", likectl.Options{Secret: w.Secret, HTTP: &http.Client{Transport: loopback{s}}})
 	return err
 }

@@ -10,6 +10,7 @@ import (
 
 	"likectl/pkg/datadir"
 	"likectl/pkg/internal/defaults"
+	"likectl/pkg/internal/secretfile/secretenv"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/internal/backend"
@@ -23,14 +24,21 @@ func Migrate(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 	return postgres.SchemaUpOn(ctx, pool, schema)
 }
 
-// Pool names the tables that [Migrate] has made. The secret is 32 random bytes. It signs tokens and receipts, and must be
-// the same in all processes.
+// Pool names the tables that [Migrate] has made. The secret is 32 random bytes, or nil for those in LIKECTL_SECRET. It
+// signs tokens and receipts, and must be the same in all processes.
 //
 // likectl holds a connection only for a transaction, and its settings end with that transaction. It never closes the pool.
 func Pool(pool *pgxpool.Pool, schema string, secret []byte) inprocess.Database {
 	return func(ctx context.Context, _ *lifecycle.Stack, log *slog.Logger) (b backend.Backend, err error) {
+		secret := secret
+		if len(secret) == 0 {
+			if secret, err = secretenv.Read(); err != nil {
+				return b, err
+			}
+		}
 		if len(secret) != datadir.SecretSize {
-			return b, likes.Errorf(likes.ErrInvalid, "the secret has %d bytes, want %d; make one with `openssl rand 32 > secret`", len(secret), datadir.SecretSize)
+			return b, likes.Errorf(likes.ErrInvalid, "the secret has %d bytes, want %d; pass nil, and set LIKECTL_SECRET to the output of `openssl rand -hex 32`",
+				len(secret), datadir.SecretSize)
 		}
 		db, err := postgres.OpenOn(ctx, pool, schema, postgres.Config{
 			StatementTimeout: defaults.StatementTimeout, Writer: "1", SchemaUp: "likepgx.Migrate", Logger: log,
@@ -43,7 +51,7 @@ func Pool(pool *pgxpool.Pool, schema string, secret []byte) inprocess.Database {
 		} else if err != nil {
 			return b, err
 		}
-		b = backend.Backend{Store: db, Engine: "postgres", Secret: secret, Registry: db}
+		b = backend.Backend{Store: db, Engine: "postgres", Secret: secret, Registry: db, Schema: schema}
 		indexed, err := db.IndexedByTime(ctx)
 		if indexed {
 			b.ByTime = db

@@ -52,6 +52,8 @@ type Backend struct {
 	// Folder is the data folder of SQLite. Registry lists the instances on Postgres. Exactly one of the two is set.
 	Folder   string
 	Registry registry.Registry
+	// Schema holds the tables on Postgres.
+	Schema string
 }
 
 // Opener opens a database, and pushes everything that has to be closed.
