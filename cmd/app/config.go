@@ -39,12 +39,23 @@ func AddServeFlags(cmd *cobra.Command) {
 }
 
 // AdminUsage is the help text of --admin.
-const AdminUsage = "run through the server with this admin listener, such as http://127.0.0.1:9090; the token is made from the secret in --data"
+const AdminUsage = "run through the server with this admin listener, such as http://127.0.0.1:9090; a server that runs on --data is found without it"
 
 // UseTarget is [UseStores] for a command that can also work through a running server.
 func UseTarget(cmd *cobra.Command, at *Target) {
-	UseStores(cmd, &at.Config)
+	AddStoreFlags(cmd)
 	cmd.PersistentFlags().StringVar(&at.Admin, "admin", "", AdminUsage)
+	UseTargetConfig(cmd, at)
+}
+
+// UseTargetConfig is [UseTarget] for a command that adds the flags itself.
+func UseTargetConfig(cmd *cobra.Command, at *Target) {
+	UseConfig(cmd, &at.Config, func(cmd *cobra.Command) error {
+		if create, _ := cmd.Flags().GetBool("create"); at.Admin == "" && cmd.Flag("admin") != nil {
+			at.preferServer(create)
+		}
+		return CheckStores(cmd, at.Config)
+	})
 }
 
 // UseStores calls [AddStoreFlags], and arranges for cfg to be loaded before the command or a subcommand runs. The
@@ -54,12 +65,15 @@ func UseStores(cmd *cobra.Command, cfg *config.Config) {
 	UseConfig(cmd, cfg, func(cmd *cobra.Command) error { return CheckStores(cmd, *cfg) })
 }
 
-// UseServer adds --admin to a command that needs a running server. The flag defaults to the configured admin listener.
+// UseServer adds --admin to a command that needs a running server. The flag defaults to the configured admin listener,
+// and if there is none, to that of the server on the data folder.
 func UseServer(cmd *cobra.Command, at *Target) {
-	cmd.Flags().StringVar(&at.Admin, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener; with -c, that of the file")
+	cmd.Flags().StringVar(&at.Admin, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener; with -c, that of the file; found from --data")
 	UseConfig(cmd, &at.Config, func(cmd *cobra.Command) (err error) {
 		if !cmd.Flags().Changed("admin") {
-			at.Admin = "http://" + at.Config.AdminListen
+			if at.Config.AdminListen != config.Default().AdminListen || !at.FindServer() {
+				at.Admin = "http://" + at.Config.AdminListen
+			}
 		} else if at.Admin, err = adminapi.BaseURL(at.Admin); err != nil {
 			return cli.Usagef("--admin: %w", err)
 		}
@@ -101,7 +115,7 @@ func Sources(cmd *cobra.Command) (file string, overrides map[string]any) {
 // CheckStores returns an error if the flags and cfg leave it unclear which store to use. With --admin, the command
 // uses the server's store, so --dsn and --embedded are rejected.
 func CheckStores(cmd *cobra.Command, cfg config.Config) error {
-	if admin, _ := cmd.Flags().GetString("admin"); admin == "" {
+	if admin, _ := cmd.Flags().GetString("admin"); admin == "" || !cmd.Flags().Changed("admin") {
 		return sides.CheckBackends(cfg, cmd.Flag("config").Value.String() != "" || cmd.Flags().Changed("tier"))
 	}
 	for _, name := range []string{"dsn", "embedded"} {

@@ -28,6 +28,7 @@ import (
 	"likectl/pkg/adminapi"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
+	"likectl/pkg/datadir"
 	"likectl/pkg/hot"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/ladder"
@@ -61,6 +62,8 @@ type Server struct {
 
 	opened lifecycle.Stack
 	failed chan error // receives the error of a listener that fails
+	// announced holds requests back until commands can find the server, so that it is not ready earlier.
+	announced chan struct{}
 }
 
 // Open opens the tier and both listeners, and starts to serve requests. If adopt is true, Open registers the secret
@@ -73,12 +76,13 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 }
 
 func openServer(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
-	s := &Server{cfg: cfg, log: log, metrics: telemetry.New(), failed: make(chan error, 2)}
+	s := &Server{cfg: cfg, log: log, metrics: telemetry.New(), failed: make(chan error, 2), announced: make(chan struct{})}
 	s.host = host.Host{Config: cfg, Log: log, RegionMetrics: sync.OnceValue(s.metrics.Regions), Server: s}
 	openTier := func(ctx context.Context) error { return s.openTier(ctx, adopt) }
+	defer close(s.announced)
 	// Open the stores only after the configuration is checked. A bad configuration exits with code 2, which
 	// promises that nothing changed.
-	for _, step := range []func(context.Context) error{s.readConfig, s.openAuthorizer, s.openGuard, s.openHooks, s.trackRecent, s.openTraces, openTier, s.openListeners} {
+	for _, step := range []func(context.Context) error{s.readConfig, s.openAuthorizer, s.openGuard, s.openHooks, s.trackRecent, s.openTraces, openTier, s.openListeners, s.announceToCommands} {
 		if err := step(ctx); err != nil {
 			return nil, errors.Join(err, s.Close(context.WithoutCancel(ctx)))
 		}
@@ -141,6 +145,19 @@ func (s *Server) openListeners(ctx context.Context) error {
 		s.api, err = s.listen(ctx, "API listener", cfg.Listen, apiServer)
 	}
 	return err
+}
+
+// announceToCommands leaves the addresses in the data folder. A read-only folder is no reason not to serve.
+func (s *Server) announceToCommands(ctx context.Context) error {
+	file, err := datadir.Announce(ctx, s.cfg.Data, datadir.Server{
+		API: s.Addr(), Admin: s.AdminAddr(), Issuer: s.cfg.Auth.Issuer, Audience: s.cfg.Auth.Audience, Region: s.tier().Config.Region,
+	})
+	if err != nil {
+		s.log.Debug("commands need --admin to reach this server", "error", err)
+		return nil
+	}
+	s.opened.Push("addresses in the data folder", func(context.Context) error { return file.Close() })
+	return nil
 }
 
 // tier returns the tier that currently serves requests.
@@ -214,6 +231,7 @@ func (s *Server) listen(ctx context.Context, name, address string, server httpSe
 		return nil, fmt.Errorf("%s: %w; is another likectl running? choose another address with --listen and --admin-listen", name, err)
 	}
 	go func() {
+		<-s.announced
 		if err := server.Serve(l); err != nil {
 			s.failed <- err
 		}
@@ -294,7 +312,7 @@ func (s *Server) Banner(w io.Writer, terminal bool) error {
 	_, err = fmt.Fprintf(w, `likectl tier %d: %s
   data      %s
   promise   %s
-  secret    %s/secret signs the tokens: likectl token --user ID --data %s
+  secret    %s signs the tokens: likectl token --user ID --data %s
   API       http://%s
   admin     http://%s (/dashboard, /metrics, profiles)
 
@@ -302,7 +320,7 @@ func (s *Server) Banner(w io.Writer, terminal bool) error {
 
   curl -X POST http://%s/v1/like -H 'Content-Type: application/json' -H "Authorization: Bearer %s" -d '{"item_id":"1","item_type":"%s"}'
 
-`, c.Tier, c.Name, s.tier().Backend, describeContract(c), s.cfg.Data, s.cfg.Data, s.Addr(), s.admin.Addr(), s.Addr(), token, s.itemType())
+`, c.Tier, c.Name, s.tier().Backend, describeContract(c), datadir.SecretSource(s.cfg.Data), s.cfg.Data, s.Addr(), s.admin.Addr(), s.Addr(), token, s.itemType())
 	if err == nil && s.cfg.Demo {
 		_, err = fmt.Fprintf(w, "  or open http://%s/demo in two windows\n\n", s.Addr())
 	}

@@ -38,7 +38,7 @@ compressed, checksummed file, which likectl restore loads into any tier. FILE ma
 be - for standard output.
 
 It is safe while the service runs, and includes everything that was acknowledged
-before it began. While a server runs on an embedded data folder, use --admin.
+before it began.
 
 The file appears whole or not at all, readable by its owner only, and replaces
 one with the same name. It is not encrypted. It does not include the data

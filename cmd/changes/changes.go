@@ -36,9 +36,7 @@ func NewCmd() *cobra.Command {
 		Use:   "changes [--follow]",
 		Short: "Print the change feed as JSON lines",
 		Long: `Print each like and unlike as one line of JSON, oldest first. The servers need
-changes.enabled. The cursor to continue from goes to standard error, or to --cursor-file.
-
-If a server is running on the data folder, use --admin.`,
+changes.enabled. The cursor to continue from goes to standard error, or to --cursor-file.`,
 		Example: `  likectl changes --follow --cursor now --admin http://127.0.0.1:9090
   likectl changes --cursor-file changes.cursor -c likectl.yaml >> changes.jsonl`,
 		Args: cobra.NoArgs,

@@ -11,7 +11,7 @@ counters: # besides likes, saves, views and shares; never renumber
 likers: {service: [saves, downvote], everyone: [upvote]} # who may list a counter's users
 
 changes: {enabled: true} # the feed of likes, for notifications
-top: {enabled: true} # most liked and trending items
+top: {enabled: true} # most liked and trending; lists by owner_id are public unless you add private_owners: true
 erase: {api: true} # your backend may erase users
 http:
   cors: {origins: ["http://localhost:3000"]} # the pages that show buttons

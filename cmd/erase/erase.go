@@ -55,9 +55,7 @@ and prints the same receipt.
 
 The receipt is signed with the secret in the data folder. It identifies the user by
 a keyed hash, and gives the dates when the last logs and backups expire, from
-erase.log_retention and erase.backup_retention.
-
-If a server is running on the data folder, use --admin.`,
+erase.log_retention and erase.backup_retention.`,
 		Example: `  likectl erase --user 42 --dry-run
   likectl erase --user 42 --receipt 42.json
   likectl erase verify --user 42 --receipt 42.json
@@ -140,9 +138,7 @@ The first user is then erased, with a receipt, and later writes for that id are
 refused. The second user can keep liking during the merge. If it is interrupted, run
 it again or run likectl erase resume; a server also resumes it at startup.
 
-It first waits until acknowledged writes in spools, other regions and the log are applied.
-
-If a server is running on the data folder, use --admin.`,
+It first waits until acknowledged writes in spools, other regions and the log are applied.`,
 		Example: `  likectl merge-users --from 41 --into 42 --dry-run
   likectl merge-users --from 41 --into 42 --admin http://127.0.0.1:9090`,
 		Args: cobra.NoArgs,

@@ -60,7 +60,6 @@ The file appears only when it is complete, is readable by its owner only, and
 replaces a file of the same name. A name that ends in .gz is gzipped. On standard
 output, check the exit code to see whether the export is complete.
 
-While a server runs on the data folder, export through it with --admin.
 ` + pseudonymiseHelp,
 		Example: `  likectl export -o likes.csv.gz
   likectl export --user 42 --format jsonl

@@ -77,9 +77,7 @@ wins, and overwrites what the service has.
 
   items     item_type, item_id, and any of owner_id, visibility, state, counts, topic
   blocks    blocker_id or an item, blocked_id, action (block or unblock)
-  follows   follower_id, followee_id, action (follow or unfollow)
-
-While a server runs on the data folder, import through it with --admin.`,
+  follows   follower_id, followee_id, action (follow or unfollow)`,
 		Example: `  likectl import likes.csv --data likectl-data --create
   likectl import likes.jsonl.gz --dry-run
   likectl import votes.csv --columns user_id=UserId,item_id=PostId,liked_at=Created --item-type post
@@ -134,7 +132,7 @@ While a server runs on the data folder, import through it with --admin.`,
 		if o.Batch < 1 || o.Batch > likes.MaxApply {
 			return cli.Usagef("--batch is %d, want 1 to %d", o.Batch, likes.MaxApply)
 		}
-		if o.Create && o.Admin != "" {
+		if o.Create && cmd.Flags().Changed("admin") {
 			return cli.Usagef("--admin and --create exclude each other: the server has its store")
 		}
 		return run(cmd.Context(), streams{cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()}, o)

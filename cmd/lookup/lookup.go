@@ -21,9 +21,7 @@ func NewItemCmd() *cobra.Command {
 		Use:   "item TYPE:ID",
 		Short: "Show an item's counts, owner, visibility and recent likers",
 		Long: `Show what is stored about an item, even if it is private or deleted, and whether its
-counts equal its edges.
-
-If a server is running on the data folder, use --admin.`,
+counts equal its edges.`,
 		Example: `  likectl item post:42
   likectl item post:42 --limit 100 --output json --admin http://127.0.0.1:9090`,
 	}, moderation.Moderator.LookUpItem, printItem)
@@ -35,9 +33,7 @@ func NewUserCmd() *cobra.Command {
 		Use:   "user ID",
 		Short: "Show a user's totals and recent likes",
 		Long: `Show how many reactions a user has given and received, the most recent ones, and whether
-the counts of their items equal the edges. likectl export --user lists all reactions.
-
-If a server is running on the data folder, use --admin.`,
+the counts of their items equal the edges. likectl export --user lists all reactions.`,
 		Example: `  likectl user 7
   likectl user 7 --limit 100 --output json --admin http://127.0.0.1:9090`,
 	}, moderation.Moderator.LookUpUser, printUser)

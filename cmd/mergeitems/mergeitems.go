@@ -41,9 +41,7 @@ reactions of both; a user who liked both counts once. Views, shares and other ta
 are added. This cannot be undone.
 
 The first item is marked as deleted, so requests for it get 404. The second can be
-liked throughout. If the command is interrupted, run it again; nothing counts twice.
-
-If a server is running on the data folder, use --admin.`,
+liked throughout. If the command is interrupted, run it again; nothing counts twice.`,
 		Example: `  likectl merge-items --from post:41 --into post:42 --dry-run
   likectl merge-items --from post:41 --into reel:7 --admin http://127.0.0.1:9090`,
 		Args: cobra.NoArgs,

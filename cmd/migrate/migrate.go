@@ -15,7 +15,6 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate"
 	"likectl/migrate/installation"
-	"likectl/pkg/datadir"
 	"likectl/pkg/retry"
 	"likectl/pkg/usage"
 )
@@ -116,9 +115,7 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 	q.Execute = q.Execute && q.Action != migrate.ActionPlan && q.Action != migrate.ActionStatus
 	waits := q.Execute && q.Action != migrate.ActionPause && q.Action != migrate.ActionEvict
 	service, err := o.Open(ctx, installation.Options{Migrate: true, KeepBacklog: true, AnyIDs: true})
-	if errors.As(err, new(*datadir.LockedError)) {
-		return fmt.Errorf("%w; to migrate a running server, add --admin http://%s", err, o.Config.AdminListen)
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()

@@ -61,9 +61,7 @@ a list that can be read in two ways, such as 1,234, is refused.
 
 All users are first marked as erased, which rejects their writes. Their rows are
 then deleted at a limited rate. If the command is interrupted, run it again or run
-likectl erase resume; a server also resumes it when it starts.
-
-While a server runs on the data folder, purge through it with --admin.`,
+likectl erase resume; a server also resumes it when it starts.`,
 		Example: `  likectl purge --users fakes.txt --dry-run
   likectl purge --users fakes.csv --on-error skip --admin http://127.0.0.1:9090
   likectl purge --users accounts.csv --columns user_id=AccountId --dry-run

@@ -18,12 +18,15 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/config"
+	"likectl/pkg/datadir"
 )
 
 // Options are the parsed flags and arguments.
 type Options struct {
 	// URL is the base URL of a listener of the server.
 	URL string
+	// Data is a data folder. If a server runs on it, that one is asked. URL may then be empty.
+	Data string
 	// Wait is how long to wait for the server to become ready. If it is 0, the server is checked once.
 	Wait   time.Duration
 	Output cli.Output
@@ -55,11 +58,12 @@ or to wait for a server in a script.
 A degraded server is still ready. The exit code is 0 if the server is ready, and 1 if it
 is not ready or does not respond.`,
 		Example: `  likectl ready
-  likectl ready --wait 30s
+  likectl ready --data likectl-data --wait 30s
   likectl ready --admin http://127.0.0.1:9090 --output json`,
 		Args: cobra.NoArgs,
 	}
 	cmd.Flags().StringVar(&o.URL, "admin", "http://"+config.Default().AdminListen, "`URL` of the server's admin listener, or of its API")
+	cmd.Flags().StringVar(&o.Data, "data", datadir.Default, "ask the server that runs on this data folder")
 	cmd.Flags().DurationVar(&o.Wait, "wait", 0, "how long to wait for the server to become ready, at most 1h; 0s: check once")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -68,6 +72,11 @@ is not ready or does not respond.`,
 		}
 		if o.URL, err = adminapi.BaseURL(o.URL); err != nil {
 			return cli.Usagef("--admin: %w", err)
+		}
+		if cmd.Flags().Changed("admin") {
+			o.Data = ""
+		} else if cmd.Flags().Changed("data") {
+			o.URL = ""
 		}
 		return run(cmd.Context(), cmd.OutOrStdout(), o)
 	}
@@ -81,6 +90,9 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 	up := time.NewTimer(o.Wait)
 	defer up.Stop()
 	for {
+		if server, ok := datadir.Running(o.Data); ok && o.Data != "" {
+			o.URL = "http://" + server.Admin
+		}
 		s, err := fetchStatus(ctx, client, o.URL)
 		over := o.Wait == 0
 		if (err != nil || !s.ready) && !over {
@@ -97,6 +109,8 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 		switch {
 		case ctx.Err() != nil:
 			return cli.WithCode(cli.Interrupted, errors.New("interrupted"))
+		case o.URL == "":
+			return fmt.Errorf("no server runs on the data folder %s; start one, or name one with --admin URL", o.Data)
 		case err != nil:
 			return fmt.Errorf("%w; set --admin to the admin address that the server prints at startup", err)
 		}

@@ -71,9 +71,7 @@ Views and shares are checked only within events.retention. If you raised it rece
 pass --since, or events whose ids had already expired would be counted twice.
 
 The exit code is 0 if nothing differed or everything was repaired. It is 4 if --dry-run
-found a difference, or --from-log found one that it could not repair.
-
-If a server is running on the data folder, use --admin.`,
+found a difference, or --from-log found one that it could not repair.`,
 		Example: `  likectl reconcile --dry-run
   likectl reconcile --all -c configs/tier1.yaml
   likectl reconcile --item post:42 --item reel:7 --admin http://127.0.0.1:9090
@@ -95,6 +93,9 @@ If a server is running on the data folder, use --admin.`,
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("counter",
 		cobra.FixedCompletions([]string{likes.Likes.String(), likes.Saves.String()}, cobra.ShellCompDirectiveNoFileComp)))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
+		if o.FromLog && !cmd.Flags().Changed("admin") {
+			o.Admin = "" // no server does this
+		}
 		if err := check(o, all, set.Changed("counter")); err != nil {
 			return err
 		}

@@ -36,9 +36,7 @@ lists fall, and the change feed shows unlikes with "retracted": true. Views, sha
 blocks and follows stay, and the user can like again.
 
 It cannot be undone, so check with --dry-run first. If it is interrupted, run it again.
---users reads the same lists as likectl purge.
-
-If a server is running on the data folder, use --admin.`,
+--users reads the same lists as likectl purge.`,
 		Example: `  likectl retract --user 7 --dry-run
   likectl retract --user 7 --since 2d --admin http://127.0.0.1:9090
   likectl retract --users bots.txt --item post:42`,

@@ -35,9 +35,7 @@ func newDiscardCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "discard [ID...]", Short: "Permanently delete rejected operations",
 		Long: `Permanently delete rejected operations: those with the ids that likectl spool rejected
-lists, or all of them. Operations that still wait to be applied are never deleted.
-
-If a server is running on the data folder, use --admin.`,
+lists, or all of them. Operations that still wait to be applied are never deleted.`,
 		Example: "  likectl spool discard 17 18\n  likectl spool discard --all --admin http://127.0.0.1:9090",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -75,8 +73,8 @@ func (d discard) run(ctx context.Context, w io.Writer) error {
 	return err
 }
 
-// discard deletes rejected operations from the spool. With --admin, it asks the server to do so. Otherwise it opens
-// the spool file, which must already exist.
+// discard deletes rejected operations from the spool. If a server has the spool, it asks the server to do so.
+// Otherwise it opens the spool file, which must already exist.
 func (d discard) discard(ctx context.Context) (n int, err error) {
 	if d.admin != "" {
 		client, err := installation.AdminClient(d.cfg, d.admin)
@@ -92,8 +90,12 @@ func (d discard) discard(ctx context.Context) (n int, err error) {
 	}
 	// This command appends nothing, so the spool's size limits do not matter.
 	s, err := spool.Open(ctx, path, spool.Config{MaxEntries: math.MaxInt, MaxBytes: math.MaxInt64, Log: slog.New(slog.DiscardHandler)})
-	if locked := (*datadir.LockedError)(nil); errors.As(err, &locked) {
-		return 0, cli.WithCode(cli.Usage, err) // the message already suggests --admin
+	if errors.As(err, new(*datadir.LockedError)) {
+		if at := (app.Target{Config: d.cfg}); at.FindServer() {
+			d.cfg, d.admin = at.Config, at.Admin
+			return d.discard(ctx)
+		}
+		return 0, cli.WithCode(cli.Usage, fmt.Errorf("%w; if that is a server, name it with --admin URL", err))
 	}
 	if err != nil {
 		return 0, err

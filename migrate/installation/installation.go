@@ -8,6 +8,7 @@ package installation
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
+	"likectl/pkg/datadir"
 	"likectl/pkg/erase"
 	"likectl/pkg/hot"
 	"likectl/pkg/ids"
@@ -77,6 +79,9 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 		return at.connect(ctx)
 	}
 	t, err := OpenTier(ctx, at.Config, o)
+	if errors.As(err, new(*datadir.LockedError)) { // a server that is starting, or of an earlier release
+		return nil, fmt.Errorf("%w; if that is a server, name it with --admin URL", err)
+	}
 	if err != nil {
 		return nil, err
 	}

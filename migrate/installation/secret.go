@@ -16,6 +16,9 @@ import (
 // secret. If adopt is true, it registers this secret for all instances instead of failing. If the database is down, the
 // comparison is made once the database responds.
 func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
+	if datadir.SecretOverridden(t.Config.Data) {
+		t.log.Warn("LIKECTL_SECRET differs from the secret in the data folder, whose tokens and receipts are no longer accepted", "file", datadir.SecretIn(t.Config.Data))
+	}
 	if t.shared == nil {
 		return nil // an embedded store has already loaded its secret
 	}
@@ -42,7 +45,7 @@ func (t *Tier) claimSecret(ctx context.Context, adopt bool, advice string) error
 	// Retry, because a database is often slow while many instances start.
 	err := retry.Do(ctx, func() error { return t.shared.ClaimSecret(ctx, datadir.Fingerprint(t.Secret), adopt) })
 	if errors.Is(err, postgres.ErrOtherSecret) {
-		return usage.Errorf("%s: %w than %s, so %s", t.Backend, err, datadir.SecretIn(t.Config.Data), advice)
+		return usage.Errorf("%s: %w than %s, so %s", t.Backend, err, datadir.SecretSource(t.Config.Data), advice)
 	}
 	return err
 }

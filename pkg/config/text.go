@@ -13,6 +13,8 @@ import (
 
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/spf13/viper"
+
+	"likectl/pkg/internal/secretfile/secretenv"
 )
 
 // textProblems reports unknown keys, unknown environment variables, and durations without a unit.
@@ -54,7 +56,7 @@ func strayVariables(env, keys []string) (bad []Problem) {
 	for _, e := range env {
 		name, value, _ := strings.Cut(e, "=")
 		switch {
-		case value == "", !strings.HasPrefix(name, envPrefix+"_"), strings.HasPrefix(name, envPrefix+"_TEST_"),
+		case value == "", name == secretenv.Name, !strings.HasPrefix(name, envPrefix+"_"), strings.HasPrefix(name, envPrefix+"_TEST_"),
 			slices.Contains(known, name), slices.Contains(tests, name), serviceLink.MatchString(e):
 		default:
 			bad = append(bad, Problem{name, "sets nothing, although it is in the environment; the nearest is " + nearest(name, known)})

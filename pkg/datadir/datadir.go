@@ -4,6 +4,7 @@
 //	likectl-data/       0700
 //	  lock              held with flock(2) while a process uses the store; names its pid
 //	  secret            32 random bytes, 0600
+//	  server.json       the addresses of the server that runs on the folder
 //	  likes.db          the database (and likes.db-wal, likes.db-shm beside it)
 //
 // The lock is advisory. The kernel releases it when the process ends, even after kill -9, so a crash never leaves the

@@ -135,7 +135,7 @@ func TestLockNamesItsHolderAndEndsWithIt(t *testing.T) {
 	require.ErrorAs(t, err, &locked)
 	require.Equal(t, holder.Process.Pid, locked.PID)
 	require.ErrorContains(t, err, fmt.Sprintf("process %d", holder.Process.Pid))
-	require.ErrorContains(t, err, "--admin URL")
+	require.ErrorContains(t, err, "--data DIR")
 	_, err = datadir.Secret(path)
 	require.NoError(t, err, "tokens are made while a server runs")
 

@@ -36,7 +36,8 @@ func Inspect(path string) (Info, error) {
 	if err != nil {
 		return Info{}, fmt.Errorf("inspect data folder %s: %w", path, err)
 	}
-	i := Info{Path: abs, Database: filepath.Join(abs, databaseName), Secret: fs.ErrNotExist}
+	i := Info{Path: abs, Database: filepath.Join(abs, databaseName)}
+	_, i.Secret = LoadSecret(abs)
 	if i.Free, i.Size, err = space(abs); err != nil {
 		return i, fmt.Errorf("inspect data folder %s: %w", abs, err)
 	}
@@ -52,7 +53,6 @@ func Inspect(path string) (Info, error) {
 		return i, fmt.Errorf("inspect data folder %s: %w", abs, err)
 	}
 	i.Exists, i.Mode = true, info.Mode()
-	_, i.Secret = loadSecret(filepath.Join(abs, secretName))
 	if i.File, err = os.Stat(i.Database); err != nil {
 		i.File = nil
 		if !errors.Is(err, fs.ErrNotExist) {
@@ -89,7 +89,7 @@ func Holder(path string) int {
 		return 0
 	}
 	defer func() { _ = f.Close() }()
-	if pid := holder(f); pid > 0 && errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB), syscall.EWOULDBLOCK) {
+	if pid := holder(f); pid > 0 && locked(f) {
 		return pid
 	}
 	return 0

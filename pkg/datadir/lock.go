@@ -27,7 +27,7 @@ func (e *LockedError) Error() string {
 		stop = fmt.Sprintf("stop that process (kill %d)", e.PID)
 	}
 	return fmt.Sprintf("data folder %s is in use by %s; its data is safe, and only one process may open it: "+
-		"a second server needs a folder of its own (--data DIR), a command can be sent to the running one (--admin URL); or %s and try again", e.Path, holder, stop)
+		"a second server needs a folder of its own (--data DIR); or %s and try again", e.Path, holder, stop)
 }
 
 // acquire locks the folder and writes this process's pid into the lock file. The
@@ -68,6 +68,11 @@ func flock(f *os.File) error {
 			return err
 		}
 	}
+}
+
+// locked reports whether another open file has the exclusive lock.
+func locked(f *os.File) bool {
+	return errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB), syscall.EWOULDBLOCK)
 }
 
 func writePID(f *os.File) error {

@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"likectl/pkg/internal/secretfile"
+	"likectl/pkg/internal/secretfile/secretenv"
 )
 
 // SecretSize is the length of the secret in bytes. The secret is the HMAC-SHA-256 key that signs tokens.
@@ -22,6 +23,8 @@ const SecretSize = 32
 // Secret loads a data folder's secret. It creates the folder and the secret if they
 // are missing. It takes no lock, so tokens can be minted while a server runs. If
 // several calls race to create the secret, they all return the same one.
+//
+// Here and in the rest of the package, the variable LIKECTL_SECRET takes the place of the file.
 func Secret(path string) ([]byte, error) {
 	path, err := create(path)
 	if err != nil {
@@ -33,6 +36,9 @@ func Secret(path string) ([]byte, error) {
 // LoadSecret is like [Secret], but returns [fs.ErrNotExist] instead of creating
 // a missing secret.
 func LoadSecret(path string) ([]byte, error) {
+	if secret, err := secretenv.Read(); secret != nil || err != nil {
+		return secret, err
+	}
 	secret, err := loadSecret(filepath.Join(path, secretName))
 	if errors.Is(err, fs.ErrNotExist) {
 		if abs, e := filepath.Abs(path); e == nil {
@@ -46,7 +52,7 @@ func LoadSecret(path string) ([]byte, error) {
 type noSecretError struct{ path string }
 
 func (e *noSecretError) Error() string {
-	return fmt.Sprintf("no secret in %s; name the server's data folder with --data, or start `likectl serve --data %s` first", e.path, e.path)
+	return fmt.Sprintf("no secret in %s; name the server's data folder with --data, set LIKECTL_SECRET, or start `likectl serve --data %s` first", e.path, e.path)
 }
 
 func (e *noSecretError) Unwrap() error { return fs.ErrNotExist }
@@ -58,7 +64,25 @@ func Fingerprint(secret []byte) string {
 	return hex.EncodeToString(h.Sum(nil)[:8])
 }
 
+// SecretSource names where the secret comes from, for a message: the folder's file, or the variable.
+func SecretSource(path string) string {
+	if secret, err := secretenv.Read(); secret != nil || err != nil {
+		return secretenv.Name
+	}
+	return SecretIn(path)
+}
+
+// SecretOverridden reports whether the folder has a secret that differs from the one in the environment.
+func SecretOverridden(path string) bool {
+	given, _ := secretenv.Read()
+	own, _ := loadSecret(SecretIn(path))
+	return given != nil && own != nil && !hmac.Equal(given, own)
+}
+
 func loadOrCreate(dir string) ([]byte, error) {
+	if secret, err := secretenv.Read(); secret != nil || err != nil {
+		return secret, err
+	}
 	path := filepath.Join(dir, secretName)
 	secret, err := loadSecret(path)
 	if !errors.Is(err, fs.ErrNotExist) {

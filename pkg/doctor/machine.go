@@ -56,6 +56,8 @@ func (r *Report) folder(cfg config.Config) *datadir.Info {
 func (r *Report) secret(info datadir.Info) {
 	const check = "secret"
 	switch {
+	case info.Secret == nil && datadir.SecretSource(info.Path) != datadir.SecretIn(info.Path):
+		r.ok(check, "32 bytes in LIKECTL_SECRET", "tokens can be issued and verified; all instances and commands need the same")
 	case info.Secret == nil:
 		r.ok(check, "32 bytes, readable by its owner only", "tokens can be issued and verified; instances behind one load balancer need the same secret")
 	case errors.Is(info.Secret, fs.ErrNotExist):

@@ -54,7 +54,8 @@ func (c IDCheck) Run(ctx context.Context, db tables.Store) error {
 			return usage.Errorf("the store has text ids for %v, but ids.%[1]v is integer; nothing was changed; set it to text in the file given with -c, or set LIKECTL_IDS_%s=text",
 				kind, strings.ToUpper(kind.String()))
 		case used && !named:
-			return usage.Errorf("the store has integer ids for %v, but ids.%[1]v is text; nothing was changed; set it to integer, or export the likes and import them into a new store", kind)
+			return usage.Errorf("the store has integer ids for %v, but ids.%[1]v is text; nothing was changed; start on a new folder with --data DIR, "+
+				"or on a new Postgres database; to keep these likes, set it to integer, or export them and import them there", kind)
 		}
 	}
 	return c.checkNormalization(ctx, p.IDs)
