@@ -340,6 +340,10 @@ linters:
       - path: (_test\.go|^testcontainers/.*\.go|test/[^/]+\.go)$
         linters: [usetesting, contextcheck]
         text: (context\.Background|pass the context parameter|Non-inherited new context)
+      # Released names keep their tests.
+      - path: (_test\.go|test/[^/]+\.go)$
+        linters: [staticcheck]
+        text: SA1019
       # main begins the program's context.
       - path: ^cmd/[^/]+/main\.go$
         linters: [forbidigo]

@@ -124,7 +124,7 @@ func (j *Job) Load(ctx context.Context, name string, value any) error {
 	return err
 }
 
-// Begin starts a named phase of work, whose progress [Job.Pace] then counts. A total of 0 means unknown.
+// Begin starts a named phase of work, whose progress [Job.Runner] then counts. A total of 0 means unknown.
 func (j *Job) Begin(ctx context.Context, work string, done, total int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -133,10 +133,7 @@ func (j *Job) Begin(ctx context.Context, work string, done, total int64) {
 	j.report(ctx, "")
 }
 
-// Pace adds n finished rows to the progress. It then sleeps as long as the rate limit requires. It also blocks while the
-// migration is paused.
-func (j *Job) Pace(ctx context.Context, n int) error { return j.pace(ctx, n, n) }
-
+// pace adds finished rows to the progress. It blocks while the rate limit requires it, or the migration is paused.
 func (j *Job) pace(ctx context.Context, done, charged int) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -174,13 +174,6 @@ type Verification struct {
 	audits int // number of VerifyCounts calls so far; it gives each call its own checkpoint name
 }
 
-// Found adds one difference to the results.
-func (v *Verification) Found(repaired bool, format string, args ...any) {
-	var t ranges.Totals
-	t.Found(repaired, format, args...)
-	v.add(t)
-}
-
 func (v *Verification) add(t ranges.Totals) {
 	sum := ranges.Totals{Rows: v.Checked, Differences: v.Differences, Repaired: v.Repaired, Examples: v.Examples}
 	sum.Add(t)

@@ -14,7 +14,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
-	"likectl/pkg/store/backlog"
 	"likectl/pkg/store/profile"
 	"likectl/pkg/store/tables"
 )
@@ -157,9 +156,4 @@ func (s Source) unchanged(ctx context.Context, first tables.Reader, before stamp
 		return likes.Errorf(likes.ErrUnavailable, "slots were moved or item types changed during the backup; run it again")
 	}
 	return nil
-}
-
-// Await polls a backlog until it is empty. It fails if the backlog has not shrunk for the given duration.
-func Await(ctx context.Context, patience time.Duration, size func() (int64, error)) error {
-	return backlog.Await(ctx, patience, size)
 }

@@ -54,22 +54,16 @@ type Page struct {
 }
 
 // Copy makes the target equal to the source, starting at the given position. It runs the callback after each page, so
-// that the caller can limit the rate and save the position. [Copier.Run] should run at the same time, to copy new
-// changes.
+// that the caller can limit the rate and save the position. Call [Copier.Drain] meanwhile, to copy new changes.
 func (c *Copier) Copy(ctx context.Context, from Position, done func(Page) error) error {
 	return c.pass(ctx, from, done, c.repair)
-}
-
-// Verify compares all rows, and corrects the target if repair is set. It ignores rows with a change that is
-// waiting to be copied.
-func (c *Copier) Verify(ctx context.Context, repair bool, done func(Page) error) error {
-	return c.pass(ctx, Position{}, done, c.verifier(repair))
 }
 
 // Copying is [Copier.Copy] as resumable work.
 func (c *Copier) Copying() ranges.Work { return c.work(c.repair, func(Difference, *ranges.Totals) {}) }
 
-// Verifying is [Copier.Verify] as resumable work.
+// Verifying is resumable work that compares all rows, and corrects the target if repair is set. It ignores rows with a
+// change that is waiting to be copied.
 func (c *Copier) Verifying(repair bool) ranges.Work {
 	return c.work(c.verifier(repair), func(d Difference, t *ranges.Totals) { t.Found(repair, "%v", d) })
 }

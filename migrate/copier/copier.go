@@ -10,7 +10,7 @@
 // # Invariant
 //
 // After one full [Copier.Copy], a row differs between the stores only while the source has a record of its key.
-// [Copier.Verify] relies on this, and therefore raises no false alarm under traffic. Only one Copier with a given name
+// [Copier.Verifying] relies on this, and therefore raises no false alarm under traffic. Only one Copier with a given name
 // may run at a time: two could write an old row over a newer one.
 package copier
 
@@ -18,11 +18,9 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store/tables"
 )
@@ -50,18 +48,6 @@ func (c *Copier) Drain(ctx context.Context) (copied int, err error) {
 		n, err = c.copyChanges(ctx)
 	}
 	return copied, err
-}
-
-// Run drains at an interval until the context ends or a store fails.
-func (c *Copier) Run(ctx context.Context, every time.Duration) error {
-	for {
-		if _, err := c.Drain(ctx); err != nil {
-			return err
-		}
-		if err := retry.Sleep(ctx, every); err != nil {
-			return err
-		}
-	}
 }
 
 // divided is a source that consists of several databases.

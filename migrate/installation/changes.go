@@ -95,12 +95,7 @@ func (t *Tier) TopStores(ctx context.Context) (stores top.Stores, err error) {
 	return stores, err
 }
 
-// ChangesPage returns a page of the feed.
-func (t *Tier) ChangesPage(ctx context.Context, cursor string) (page changes.Page, err error) {
-	return t.SelectChanges(ctx, cursor, changes.Selection{})
-}
-
-// SelectChanges is [Tier.ChangesPage] with a filter.
+// SelectChanges returns a page of the feed, with only the selected changes.
 func (t *Tier) SelectChanges(ctx context.Context, cursor string, only changes.Selection) (page changes.Page, err error) {
 	filter, err := only.Parse(t.Types().Counters, t.Config.Counters.Recorded().Groups())
 	if err != nil {

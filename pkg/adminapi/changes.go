@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"likectl/pkg/changes"
-	"likectl/pkg/likes"
 )
 
 const pathChanges = "/admin/v1/changes"
@@ -12,16 +11,6 @@ const pathChanges = "/admin/v1/changes"
 type changesRequest struct {
 	Cursor string `json:"cursor"`
 	changes.Selection
-}
-
-// WithChanges is like [Handler.WithSelectedChanges], but refuses filters.
-func (h *Handler) WithChanges(read func(ctx context.Context, cursor string) (changes.Page, error)) *Handler {
-	return h.WithSelectedChanges(func(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error) {
-		if only != (changes.Selection{}) {
-			return changes.Page{}, likes.Errorf(likes.ErrInvalid, "this server cannot filter changes")
-		}
-		return read(ctx, cursor)
-	})
 }
 
 // WithSelectedChanges adds the call that reads a page of the change feed.

@@ -91,9 +91,6 @@ type Batch struct {
 	Errs []error
 }
 
-// Reset empties the batch.
-func (b *Batch) Reset() { b.Keys, b.Values = b.Keys[:0], b.Values[:0] }
-
 // Add appends a key and its new value.
 func (b *Batch) Add(k store.CellKey, v store.CellValue) {
 	b.Keys, b.Values = append(b.Keys, k), append(b.Values, v)

@@ -20,9 +20,6 @@ import (
 	"path/filepath"
 )
 
-// Default is the folder that commands use unless told otherwise.
-const Default = "./likectl-data"
-
 const (
 	lockName     = "lock"
 	secretName   = "secret"

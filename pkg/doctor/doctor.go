@@ -47,16 +47,6 @@ func (r *Report) bad(s State, check, found, means, do string) {
 	r.Findings = append(r.Findings, Finding{check, s, found, means, do})
 }
 
-// Count returns the number of findings in a state.
-func (r *Report) Count(s State) (n int) {
-	for _, f := range r.Findings {
-		if f.State == s {
-			n++
-		}
-	}
-	return n
-}
-
 // Run performs all checks, assuming the given number of instances (at least 1).
 func Run(ctx context.Context, cfg config.Config, instances int) *Report {
 	r := &Report{}

@@ -161,14 +161,9 @@ func ParseKey(key []byte) (likes.Item, error) {
 	return likes.Item{}, poison("the key %.40q is not TYPE:ID", key)
 }
 
-// ParseRecord decodes the value of a log record into a mutation. It checks that the mutation is for the given
-// item, which comes from the record's key. It also checks that the record was read from the right partition,
-// given the number of partitions. All errors are permanent: ErrVersion, ErrPoison or likes.ErrInvalid.
-func ParseRecord(item likes.Item, value []byte, partition, partitions int) (likes.Mutation, error) {
-	return ParseIn(shard.Layout{Partitions: partitions}, item, value, partition)
-}
-
-// ParseIn is like [ParseRecord], but takes a layout, which may spread an item over several partitions.
+// ParseIn decodes the value of a log record into a mutation. It checks that the mutation is for the given item, which
+// comes from the record's key, and that the layout puts it in the partition that it was read from. All errors are
+// permanent: ErrVersion, ErrPoison or likes.ErrInvalid.
 func ParseIn(l shard.Layout, item likes.Item, value []byte, partition int) (likes.Mutation, error) {
 	e, err := EventIn(l, item, value, partition)
 	return e.Mutation, err

@@ -34,14 +34,6 @@ type ServerConfig struct {
 	MaxConns int
 }
 
-// DefaultServer returns the default limits.
-func DefaultServer() ServerConfig {
-	return ServerConfig{
-		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second, WriteTimeout: 30 * time.Second,
-		IdleTimeout: time.Minute, MaxHeader: 16 << 10, MaxConns: 20_000,
-	}
-}
-
 func (c ServerConfig) check() error {
 	for _, d := range []struct {
 		name string
@@ -163,16 +155,6 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		return fmt.Errorf("stop serving: requests still in flight were cut off: %w", err)
 	}
 	return nil
-}
-
-// Refused returns how many connections were closed because the connection limit was reached.
-func (s *Server) Refused() int64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.conns == nil {
-		return 0
-	}
-	return s.conns.refused.Load()
 }
 
 // serve passes a fasthttp request to the net/http handler.

@@ -151,11 +151,6 @@ type Known [2]map[int64]string
 
 type knownKey struct{}
 
-// WithKnown returns a context in which [Format] finds these ids.
-func WithKnown(ctx context.Context, known *Known) context.Context {
-	return Text{}.WithKnown(ctx, known)
-}
-
 type knownIDs struct {
 	*Known
 	text Text
@@ -166,7 +161,7 @@ func (t Text) WithKnown(ctx context.Context, known *Known) context.Context {
 	return context.WithValue(ctx, knownKey{}, knownIDs{known, t})
 }
 
-// Format returns the text id that [WithKnown] stored in the context for id. If there is none, it formats id as a number.
+// Format returns the text id that [Text.WithKnown] stored in the context for id. If there is none, it formats id as a number.
 func Format(ctx context.Context, kind Kind, id int64) string {
 	if k, ok := ctx.Value(knownKey{}).(knownIDs); ok && k.Known[kind][id] != "" {
 		return k.text.Normalize(k.Known[kind][id])

@@ -27,11 +27,6 @@ type Users struct {
 	Bad     []*LineError
 }
 
-// ReadUsers is like [ReadUsersWith], but detects the layout.
-func ReadUsers(r io.Reader, limit int, skip bool) (Users, error) {
-	return ReadUsersWith(r, Layout{}, limit, skip)
-}
-
 // ReadUsersWith reads a list of at most limit users. The list has one id per line, or is a table with a user_id
 // column. A bad line causes a [*LineError] unless skip is set. A list is always rejected if it is ambiguous, or if
 // it is not empty but names no user. On error, no users are returned.

@@ -149,11 +149,6 @@ const (
 	warnAfter = 20
 )
 
-// Poll reads the journal once.
-func (f *Follower) Poll(ctx context.Context, read Reader) error {
-	return f.poll(ctx, []Reader{read}, 0)
-}
-
 func (f *Follower) poll(ctx context.Context, all []Reader, n int) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
@@ -172,18 +167,14 @@ func (f *Follower) poll(ctx context.Context, all []Reader, n int) error {
 	return err
 }
 
-// Follow polls the journal until the context ends. It polls often enough to confirm cached values before they reach maxAge.
-func (f *Follower) Follow(ctx context.Context, read Reader, maxAge time.Duration, log *slog.Logger) {
-	f.FollowAll(ctx, []Reader{read}, maxAge, log)
-}
-
 // PollAll reads the journals of several databases once, and ignores those that fail.
 func (f *Follower) PollAll(ctx context.Context, all []Reader) {
 	concurrently(len(all), func(n int) { _ = f.poll(ctx, all, n) })
 }
 
-// FollowAll is like Follow, for several databases. Cached values stay fresh only while the polls of all databases
-// succeed, so they expire if any database is down. Changes in the other databases are still detected without delay.
+// FollowAll polls the journals of several databases until the context ends, often enough to confirm cached values
+// before they reach maxAge. Values stay fresh only while the polls of all databases succeed, so they expire if any
+// database is down. Changes in the other databases are still detected without delay.
 func (f *Follower) FollowAll(ctx context.Context, all []Reader, maxAge time.Duration, log *slog.Logger) {
 	concurrently(len(all), func(n int) { f.follow(ctx, all, n, maxAge, log) })
 }

@@ -93,9 +93,6 @@ func (b *Backend) Name() string { return b.cfg.Name }
 // Up reports whether the circuit breaker lets requests through.
 func (b *Backend) Up() bool { return b.state.Load().err == nil }
 
-// Since returns when Up last changed.
-func (b *Backend) Since() time.Time { return b.state.Load().since }
-
 // Err returns nil if the backend is up. Otherwise it returns an ErrUnavailable with the outage's start, cause and
 // effect.
 func (b *Backend) Err() error { return b.state.Load().err }
@@ -123,13 +120,6 @@ func (b *Backend) Do(ctx context.Context, step func(context.Context) error) erro
 		return err // skip the breaker: only probes test for recovery
 	}
 	return b.execute(ctx, b.cfg.Policy.Timeout, step)
-}
-
-// Retry is like Do for an idempotent step. It retries according to the policy while the backend is up and the context
-// is live, and returns the last error.
-func (b *Backend) Retry(ctx context.Context, step func(context.Context) error) error {
-	again := func(err error) bool { return failed(err) && b.Up() }
-	return b.cfg.Policy.Retry.Do(ctx, again, func(ctx context.Context) error { return b.Do(ctx, step) })
 }
 
 // execute runs a step through the breaker.

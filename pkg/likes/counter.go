@@ -175,11 +175,5 @@ func (c Counter) String() string { return CounterNames(nil).Name(c) }
 // Counters is [CounterNames.All] with the default names.
 func Counters() []Counter { return CounterNames(nil).All() }
 
-// SetCounters is [CounterNames.Sets] with the default names.
-func SetCounters() []Counter { return CounterNames(nil).Sets() }
-
 // ParseCounter is [CounterNames.Parse] with the default names.
 func ParseCounter(name string) (Counter, error) { return CounterNames(nil).Parse(name) }
-
-// ParseSetCounter is [CounterNames.ParseSet] with the default names.
-func ParseSetCounter(name string) (Counter, error) { return CounterNames(nil).ParseSet(name) }

@@ -60,16 +60,9 @@ func NewCounts(recent *Cache[store.Key, Count], items int) *Counts {
 
 func (c *Counts) now() time.Duration { return time.Since(c.recent.origin) }
 
-// Page calls accept for each count of the items that is fresh. It returns the keys that were missing, expired or not
+// PageIn calls accept for each count of the items that is fresh. It returns the keys that were missing, expired or not
 // accepted, and their indexes as in [likes.PageReader]. The generation is as in [Counts.Poll]. The first read after
-// [Counts.Load] has Stored set.
-func (c *Counts) Page(
-	generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
-) (missing []store.Key, at []int) {
-	return c.page(nil, generation, counters, items, accept)
-}
-
-// PageIn is Page, but uses the records that the request has already looked up.
+// [Counts.Load] has Stored set. PageIn uses the records that the request has already looked up.
 func (c *Counts) PageIn(
 	ctx context.Context, generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
 ) (missing []store.Key, at []int) {

@@ -32,8 +32,6 @@
 // when the slot of a missing key moves. The log's price is that every instance reads every change. If changes outrun
 // the log, counts expire with their TTL.
 //
-// likectl itself does not use [Cache.Renew], [Cache.Use] and [UsePage].
-//
 // # Layout
 //
 // The cache is divided into shards. Each shard has a mutex, so that comparing and replacing a value is atomic.

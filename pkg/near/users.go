@@ -51,8 +51,3 @@ func (c *Cache[K, V]) Recent(user likes.UserID, now time.Time) RecentItems {
 	}
 	return recentAt(c.users.of(user).Load(), now.Sub(c.origin))
 }
-
-// HasRecent reports whether [Cache.Recent] returns any item.
-func (c *Cache[K, V]) HasRecent(user likes.UserID, now time.Time) bool {
-	return c.Recent(user, now) != 0
-}

@@ -10,11 +10,6 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Page loads what the caches lack for a viewer's page. Text ids are given as handles, which texts resolves.
-func (l *Loader) Page(ctx context.Context, texts *ids.Known, viewer likes.UserID, items []likes.Item, counters []likes.Counter) {
-	l.Find(ctx, new(records.Page), texts, viewer, slices.Clone(items), counters)
-}
-
 // Find looks each item up once, and loads what is missing. The returned context carries the items' records in page, for
 // the guard and the service. Find replaces the handles in items by the keys that it knows, and adds those to texts.
 func (l *Loader) Find(

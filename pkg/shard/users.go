@@ -25,12 +25,3 @@ func ParseUserRanges(text string) (r UserRanges, err error) {
 	}
 	return r, nil
 }
-
-// Has reports whether a user is in the ranges.
-func (r UserRanges) Has(user likes.UserID) bool {
-	n := int(user % userRanges)
-	return r.First <= n && n <= r.Last
-}
-
-// Share returns the fraction of all users that the ranges cover.
-func (r UserRanges) Share() float64 { return float64(r.Last-r.First+1) / userRanges }

@@ -160,14 +160,6 @@ func (s *Spool) Aside() int {
 	return s.state.aside
 }
 
-// Bytes returns the size of all queued and rejected entries, including row
-// overhead.
-func (s *Spool) Bytes() int64 {
-	s.state.mu.Lock()
-	defer s.state.mu.Unlock()
-	return s.state.bytes
-}
-
 // Oldest returns the age of the oldest queued entry, or 0 if there is none.
 func (s *Spool) Oldest() time.Duration {
 	s.state.mu.Lock()

@@ -56,7 +56,7 @@ func (v *View) Close() error { return v.db.Close() }
 // Status summarizes a spool's contents.
 type Status struct {
 	// Entries is the number of queued entries, and Rejected is the number of rejected entries. Bytes is the size
-	// of both together, as in [Spool.Bytes].
+	// of both together, including row overhead.
 	Entries, Rejected int
 	Bytes             int64
 	// Oldest and Newest are the times at which the first and the last queued entry were added. They are zero if

@@ -48,16 +48,6 @@ type Cell struct {
 // all processes.
 type MarkID [16]byte
 
-type repeated struct{}
-
-// Repeated returns a context that tells [Cells.Get] that the same counters will be read again soon. Get may then keep
-// the values in memory and subscribe to invalidations, instead of fetching them each time. The results are the same,
-// except that a value may be served for a minute after it has expired. likectl's own stores ignore the hint.
-func Repeated(ctx context.Context) context.Context { return context.WithValue(ctx, repeated{}, true) }
-
-// IsRepeated says whether the context is from [Repeated].
-func IsRepeated(ctx context.Context) bool { return ctx.Value(repeated{}) != nil }
-
 // Cells is the cache that instances share. Each entry holds a value and any number of leases, which the method names call
 // marks. A lease announces that an operation is about to change the entry.
 //

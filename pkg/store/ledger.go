@@ -131,7 +131,7 @@ type EdgeAt struct {
 	// Count is the item's counter. Count.Version.N is the offset up to which the item's log partition has been applied
 	// in the snapshot.
 	Count CountRow
-	// NoCount means that only the epoch of Count is set. See [EdgeQuerier].
+	// NoCount means that only the epoch of Count is set. See [EdgeQuery].
 	NoCount bool
 }
 
@@ -141,13 +141,6 @@ type EdgeQuery struct {
 	// Cached means that the caller already has the item's count, from a read before this query. If the edge turns out not
 	// to be stored, that count cannot include the edge, so the store need not read the count again.
 	Cached bool
-}
-
-// EdgeQuerier is a [Ledger] that can leave out counts which its caller has cached.
-type EdgeQuerier interface {
-	// QueryEdges is like [Ledger.EdgesAt], but may skip an item's count and set [EdgeAt.NoCount] instead. It does so if
-	// every query for the item has Cached set and none of the queried edges is stored.
-	QueryEdges(ctx context.Context, topic string, queries []EdgeQuery, partitions []int, out []EdgeAt) error
 }
 
 // EventAt is the state of a tally event in one snapshot.

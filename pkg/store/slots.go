@@ -1,8 +1,6 @@
 package store
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"time"
 
@@ -129,11 +127,6 @@ type SlotPage[Row, Key any] struct {
 	// Next is the position of the next page, if More is set.
 	Next Key
 	More bool
-}
-
-// CompareEvents is the scan order of events: by event id, then by counter.
-func CompareEvents(a, b Add) int {
-	return cmp.Or(bytes.Compare(a.Event[:], b.Event[:]), a.Key.Compare(b.Key))
 }
 
 // SlotTable identifies a table that is partitioned by slot.

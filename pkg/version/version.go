@@ -41,8 +41,6 @@ import (
 const (
 	// MaxMark is the maximum length of a version's mark (its log position), in bytes.
 	MaxMark = 128
-	// MaxToken is the longest token, in characters.
-	MaxToken = (maxRaw*8 + 5) / 6
 
 	format  = 1
 	bodyLen = 1 + 2 + 2 + 4*8

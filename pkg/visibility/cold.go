@@ -7,12 +7,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Cold returns the rows that are not cached, of those that the viewer's decisions about the items may need.
-func (g *Guard) Cold(viewer likes.UserID, items []likes.Item) RowQuery {
-	return g.cold(nil, viewer, items)
-}
-
-// ColdIn is Cold, but uses the records that the request has already looked up.
+// ColdIn returns the rows that are not cached, of those that the viewer's decisions about the items may need. It uses
+// the records that the request has already looked up.
 func (g *Guard) ColdIn(ctx context.Context, viewer likes.UserID, items []likes.Item) RowQuery {
 	return g.cold(records.In(ctx), viewer, items)
 }
@@ -40,7 +36,7 @@ func (g *Guard) cold(page *records.Page, viewer likes.UserID, items []likes.Item
 	return q
 }
 
-// Expect completes a query made of results of [Guard.Cold]. The caller then runs it on Config.Rows, and passes the rows
+// Expect completes a query made of results of [Guard.ColdIn]. The caller then runs it on Config.Rows, and passes the rows
 // to keep.
 func (g *Guard) Expect(q *RowQuery) (keep func([]Item, []Tie)) {
 	if g == nil || g.facts == nil {

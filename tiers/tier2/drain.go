@@ -12,14 +12,6 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// Kick requests a scan of the dirty rows. If a scan is running, the new scan starts right after it.
-func (s *Service) Kick() {
-	select {
-	case s.kicked <- struct{}{}:
-	default:
-	}
-}
-
 // drain scans the dirty rows periodically until the context ends. Every instance runs its own scans, because an instance
 // may read the cache only if it has completed a scan recently (rule R6 in doc.go).
 func (s *Service) drain(ctx context.Context) {

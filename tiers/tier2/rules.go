@@ -72,8 +72,6 @@ const (
 	drainRows, stateKeys = 100, 256
 	// fewEdges is the maximum number of edges for which a read tries Redis before the primary.
 	fewEdges = 4
-	// lagRows limits the dirty rows that Lag counts.
-	lagRows = 1000
 	// maxUncleaned limits the queued dirty rows and cache updates. Later passes handle any that do not fit.
 	maxUncleaned = 10_000
 )

@@ -24,11 +24,6 @@ type HomeStore struct {
 	waits waits
 }
 
-// AtHome returns the databases of a home region whose peers never change.
-func AtHome(db clusters.DB, peers []*Peer) *HomeStore {
-	return &HomeStore{DB: db, peers: func() []*Peer { return peers }}
-}
-
 // Databases returns this region's databases. While this is the home region, an erasure in these databases waits for the
 // other regions to finish.
 func (r *Regions) Databases() *HomeStore {

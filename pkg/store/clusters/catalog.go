@@ -38,12 +38,8 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 	return SumTotalsOf(ctx, s, s.dbs[0], user)
 }
 
-// SumTotals computes a user's totals page by page, for stores that cannot do it in one query.
-func SumTotals(ctx context.Context, s DB, user likes.UserID) (store.Totals, error) {
-	return SumTotalsOf(ctx, s, s, user)
-}
-
-// SumTotalsOf is like [SumTotals], but takes the store's first database separately and reads the list of counters from there.
+// SumTotalsOf computes a user's totals page by page, for stores that cannot do it in one query. It reads the list of
+// counters from the store's first database.
 func SumTotalsOf(ctx context.Context, s DB, first any, user likes.UserID) (store.Totals, error) {
 	if err := likes.CheckUser(user); err != nil {
 		return store.Totals{}, err

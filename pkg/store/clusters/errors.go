@@ -17,14 +17,6 @@ type PartialError struct {
 	errs  []error // the error of each database, or nil if its read succeeded
 }
 
-// Of returns the error that prevented reading item, or nil if item was read.
-func (e *PartialError) Of(item likes.Item) error {
-	if c := e.slots.Cluster(item); c < len(e.errs) {
-		return e.errs[c]
-	}
-	return nil
-}
-
 func (e *PartialError) Error() string {
 	var texts []string
 	for c, err := range e.errs {
@@ -44,15 +36,6 @@ func (e *PartialError) Unwrap() []error {
 		}
 	}
 	return all
-}
-
-// ErrorOf returns the part of err that applies to item, or nil if that item was
-// read successfully.
-func ErrorOf(err error, item likes.Item) error {
-	if partial := (*PartialError)(nil); errors.As(err, &partial) {
-		return partial.Of(item)
-	}
-	return err
 }
 
 // readError combines the databases' read errors.

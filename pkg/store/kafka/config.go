@@ -67,14 +67,6 @@ const (
 	LZ4  Compression = "lz4"
 )
 
-// Default returns the default configuration for a topic.
-func Default(topic string, addrs ...string) Config {
-	return Config{
-		Addrs: addrs, Topic: topic, Partitions: 64, Create: true, Replication: 3, MinISR: 2, Retention: 7 * 24 * time.Hour,
-		Timeout: 5 * time.Second, MaxFetch: 1 << 20,
-	}
-}
-
 // Check validates the configuration without connecting.
 func (c *Config) Check() error {
 	_, login := loginOf(c)

@@ -23,16 +23,6 @@ type Finding struct {
 	Means string
 }
 
-// CheckDurability reads the settings that decide whether an acknowledged like
-// survives a crash of the server.
-func (s *Store) CheckDurability(ctx context.Context) ([]Finding, error) {
-	found, err := durability(ctx, s.pool)
-	if err != nil {
-		return nil, s.readErr("check durability", err)
-	}
-	return found, nil
-}
-
 // serviceSQL detects Neon and Aurora, two hosted services that replace Postgres's storage with replicated storage. It
 // selects the name of the service, or "" on any other server.
 const serviceSQL = `case when coalesce(current_setting('neon.timeline_id', true), '') <> '' then 'Neon'

@@ -10,8 +10,6 @@ import (
 	"likectl/pkg/store"
 )
 
-var _ store.EdgeQuerier = (*Store)(nil)
-
 // These values tell edgesAtSQL which data to return for an edge even if the edge is not stored.
 const (
 	wantsCount = iota + 1
@@ -27,7 +25,7 @@ func (s *Store) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, p
 	return s.QueryEdges(ctx, topic, queries, partitions, out)
 }
 
-// QueryEdges implements [store.EdgeQuerier] with one statement.
+// QueryEdges is like [Store.EdgesAt], but may skip counts that the caller has cached.
 func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQuery, partitions []int, out []store.EdgeAt) error {
 	n := len(qs)
 	if n == 0 {

@@ -46,14 +46,6 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Default returns a configuration for the addresses.
-func Default(addrs ...string) Config {
-	return Config{
-		Addrs: addrs, MaxConns: 32, Timeout: 50 * time.Millisecond,
-		CounterTTL: time.Hour, RecentTTL: 24 * time.Hour,
-	}
-}
-
 const (
 	// reloadInterval is the maximum age of the cached cluster topology. With the driver's default, writes would fail
 	// for a minute after a failover.

@@ -95,9 +95,6 @@ func Where(f func(*Table) bool) []*Table {
 	return slices.DeleteFunc(All(), func(t *Table) bool { return !f(t) })
 }
 
-// Catalog returns the tables for id mappings and visibility.
-func Catalog() []*Table { return Where(func(t *Table) bool { return t.Home != BySlot }) }
-
 // Named returns the table with a name, or nil.
 func Named(name string) *Table {
 	if i := slices.IndexFunc(declared, func(t *Table) bool { return t.Name == name }); i >= 0 {

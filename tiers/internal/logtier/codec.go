@@ -17,11 +17,6 @@ func appendEvent(b []byte, m likes.Mutation) []byte {
 	return event.Append(b, event.Of(m, likes.EventID{}, "", 0))
 }
 
-func parseEvent(value []byte) (likes.Mutation, error) {
-	e, err := event.Parse(value)
-	return e.Mutation, err
-}
-
 func appendDeadLetter(ctx context.Context, dead store.Log, topic string, partition int, r store.Record, reason error) error {
 	return deadletter.Append(ctx, dead, []deadletter.Letter{deadletter.Of(topic, partition, r, reason)})
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -66,8 +67,13 @@ func StartAggregatorWithout(b Backends, dead store.Log, cfg AggregatorConfig, ho
 var (
 	AppendEvent = appendEvent
 	AppendKey   = appendKey
-	ParseEvent  = parseEvent
 )
+
+// ParseEvent decodes the value of a record.
+func ParseEvent(value []byte) (likes.Mutation, error) {
+	e, err := event.Parse(value)
+	return e.Mutation, err
+}
 
 // Timing overrides an instance's intervals. Zero keeps the default.
 type Timing struct{ NearFresh, Doubt, WatchEvery, ReadTimeout, WaitMost, Learn time.Duration }

@@ -61,6 +61,4 @@ const (
 	noteLanes = 2
 	// logged is the maximum time from assigning an operation's timestamp until the operation reaches the log.
 	logged = 10 * time.Second
-	// maxDirty limits the dirty rows that Lag counts.
-	maxDirty = 1000
 )

@@ -6,10 +6,20 @@ import (
 	"likectl/pkg/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/clusters"
 	"likectl/pkg/visibility"
 )
 
+// AtHome returns the databases of a home region whose peers never change.
+//
+// Deprecated: use [Regions.Databases].
+func AtHome(db clusters.DB, peers []*Peer) *HomeStore {
+	return &HomeStore{DB: db, peers: func() []*Peer { return peers }}
+}
+
 // CatalogCopy is a catalog that refuses changes. Tiers use [Regions.Catalog], which forwards them.
+//
+// Deprecated: use [Regions.Catalog], which forwards changes to the home region.
 type CatalogCopy struct {
 	store.Catalog
 	Home string
@@ -31,6 +41,8 @@ func (c CatalogCopy) PutFollow(context.Context, store.Follow, bool) (bool, error
 }
 
 // ErasuresCopy refuses to begin erasures. Tiers use [Regions.Erasures], which forwards them.
+//
+// Deprecated: use [Regions.Erasures], which forwards erasures to the home region.
 type ErasuresCopy struct {
 	erase.Store
 	Home string

@@ -4,20 +4,62 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
-const (
-	// MinRenewal is the default minimum batch size for a background refresh.
-	MinRenewal = 64
-	// maxRefreshes is the number of times that a key is refreshed in the background after its last use. One cache miss costs
-	// more than all these refreshes, and delays a whole page.
-	maxRefreshes = 4
-	// renewalBatch is the maximum number of keys per refresh. It keeps a round trip at a few milliseconds. With smaller
-	// batches, keys would expire before a busy process reaches them.
-	renewalBatch = 1024
-	// minRenewalPause limits the refresh work when the TTL is very short.
-	minRenewalPause = 20 * time.Millisecond
-)
+// Page is [Counts.PageIn] without the records of a request.
+//
+// Deprecated: use [Counts.PageIn].
+func (c *Counts) Page(
+	generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
+) (missing []store.Key, at []int) {
+	return c.page(nil, generation, counters, items, accept)
+}
+
+// Prefetch does nothing. It remains for compatibility.
+//
+// Deprecated: remove the call.
+func (*Cache[K, V]) Prefetch(int, func(int) K) {}
+
+// UsePage is like [Cache.Use], for every combination of the counters and items. It calls accept for each fresh
+// value.
+//
+// UsePage returns the keys that were missing, expired or not accepted, and their indexes. The index for counters[n]
+// and items[i] is n*len(items)+i, as in [likes.PageReader].
+//
+// Deprecated: use [Counts.PageIn].
+func UsePage[V any](
+	c *Cache[store.Key, V], counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *V) bool,
+) (missing []store.Key, at []int) {
+	now := time.Now()
+	for i, item := range items {
+		for n, counter := range counters {
+			k := store.Key{Counter: counter, Item: item}
+			if v, fresh := c.Use(k, now); !fresh || !accept(n*len(items)+i, k, &v) {
+				missing, at = append(missing, k), append(at, n*len(items)+i)
+			}
+		}
+	}
+	return missing, at
+}
+
+// MinRenewal is the default minimum batch size for a background refresh.
+//
+// Deprecated: use [Counts], which needs no refresh.
+const MinRenewal = 64
+
+// maxRefreshes is the number of times that a key is refreshed in the background after its last use. One cache miss costs
+// more than all these refreshes, and delays a whole page.
+const maxRefreshes = 4
+
+// renewalBatch is the maximum number of keys per refresh. It keeps a round trip at a few milliseconds. With smaller
+// batches, keys would expire before a busy process reaches them.
+const renewalBatch = 1024
+
+// minRenewalPause limits the refresh work when the TTL is very short.
+const minRenewalPause = 20 * time.Millisecond
 
 // renewal is a key in the refresh queue, with the time of its last known update or refresh.
 type renewal[K comparable] struct {
@@ -26,6 +68,8 @@ type renewal[K comparable] struct {
 }
 
 // Use is like Fresh, but also schedules the key for refresh. [Cache.Renew] must be running.
+//
+// Deprecated: use [Cache.Fresh].
 func (c *Cache[K, V]) Use(key K, now time.Time) (value V, fresh bool) {
 	s, hash := c.shard(key)
 	s.mu.Lock()
@@ -57,6 +101,8 @@ func (s *shard[K, V]) use(hash uint32, key K, expired time.Duration) (value *V, 
 // Renew refreshes recently used keys just before they expire, until the context ends. It periodically collects the
 // keys that are about to expire, and passes them to fetch. If there are fewer keys than the given minimum, it skips
 // them. The fetch function should call [Cache.Offer] with any values that it can get cheaply.
+//
+// Deprecated: use [Counts.Poll], which follows a log of changes.
 func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func([]K)) {
 	tick := time.NewTicker(max(c.fresh/20, minRenewalPause))
 	defer tick.Stop()
@@ -113,4 +159,11 @@ func (c *Cache[K, V]) due(keys []K) []K {
 		s.mu.Unlock()
 	}
 	return keys
+}
+
+// HasRecent reports whether [Cache.Recent] returns any item.
+//
+// Deprecated: use [Cache.Recent].
+func (c *Cache[K, V]) HasRecent(user likes.UserID, now time.Time) bool {
+	return c.Recent(user, now) != 0
 }
