@@ -65,10 +65,10 @@ run: build ## build and start the service
 	bin/likectl serve
 
 .PHONY: quick
-quick: format-check ## checks for every commit, at most 2 minutes with warm caches, no Docker
+quick: format-check ## checks for every commit, without root or Docker
 	go vet ./...
 	go test -short -vet=off -p 4 $$(go list ./... | grep -v /migrate/e2etest)
-	$(if $(CORE),go test -short -vet=off -race $(CORE))
+	@if [ "$$(go env CGO_ENABLED)" = 1 ]; then go test -short -vet=off -race $(CORE); else echo "race detector not run: it needs a C compiler"; fi
 	@if [ -x $(LINT) ]; then $(LINT) run; else echo "lint not run: make tools installs it"; fi
 
 .PHONY: test

@@ -136,6 +136,9 @@ func SmallDisk(dir string) (lift func() error, err error) {
 // FullDisk runs a child that may mount file systems, and returns what it prints.
 func FullDisk(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
+	if testing.Short() && os.Getuid() != 0 { // Ubuntu, for one, grants the namespace and then refuses the mount
+		t.Skip("mounts a file system, which may need root; run without -short")
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNS,
 		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},

@@ -22,11 +22,18 @@ import (
 
 func TestMain(m *testing.M) { containers.Main(m) }
 
+// modest returns the default configuration, but for a user who may open few files.
+func modest() config.Config {
+	cfg := config.Default()
+	cfg.HTTP.MaxConnections = 100
+	return cfg
+}
+
 // embedded returns a configuration with a data folder as a server leaves it. The machine
 // may be busy, and servers are looked at once.
 func embedded(t *testing.T) config.Config {
 	t.Helper()
-	cfg := config.Default()
+	cfg := modest()
 	cfg.Data = filepath.Join(t.TempDir(), "data")
 	cfg.Redis.Timeout, cfg.Kafka.Timeout, cfg.Postgres.StatementTimeout = 10*time.Second, 10*time.Second, 10*time.Second
 	dir, err := datadir.Open(cfg.Data)
@@ -79,7 +86,7 @@ func TestAFolderOfSomebodyElseFails(t *testing.T) {
 		require.NoError(t, syscall.Setreuid(nobody, 0))
 		defer func() { require.NoError(t, syscall.Setreuid(0, 0)) }()
 	}
-	cfg := config.Default()
+	cfg := modest()
 	above := t.TempDir()
 	require.NoError(t, os.Chmod(above, 0o500))
 	for _, cfg.Data = range []string{above, filepath.Join(above, "data")} {
@@ -88,7 +95,7 @@ func TestAFolderOfSomebodyElseFails(t *testing.T) {
 }
 
 func TestAFolderThatIsNotThereIsNotMade(t *testing.T) {
-	cfg := config.Default()
+	cfg := modest()
 	cfg.Data = filepath.Join(t.TempDir(), "a", "b")
 	require.Empty(t, worse(t, Run(t.Context(), cfg, 1)))
 	require.NoDirExists(t, filepath.Dir(cfg.Data))
