@@ -81,7 +81,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{Rule: cleanByItem, With: "lost+stall", Seed: 11},
 		{Rule: noWatch, With: "cut+away", Seed: 68},
 		{Rule: noEpoch, With: "pgloss"},
-		{Rule: trustMarks, With: "late+evict", Seed: 2377},
+		{Rule: trustMarks, With: "late+evict", Seed: 6172},
 		{Rule: unconfirmed, With: "cut", Seed: 4},
 		{Rule: noCompare, With: "stall", Seed: 23},
 		{Rule: lateBoarding, With: "stall", Seed: 1398},
@@ -89,7 +89,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{Rule: noMargin, With: "away+cut", Seed: 419},
 		{Rule: noSetLease, With: "stall", Seed: 1064},
 		{Rule: missedDrop, With: "refuse"},
-		{Rule: unannounced, With: "cut", Seed: 2399},
+		{Rule: unannounced, With: "cut", Seed: 3229},
 		{Rule: noGaps, With: "flush"},
 		{Rule: youngLog, With: "split", Seed: 1090},
 	})

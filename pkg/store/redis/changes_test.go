@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis/standin"
 	containers "likectl/testcontainers"
@@ -84,6 +85,25 @@ func TestChanges_AreCompleteOrSaySo(t *testing.T) {
 	require.NoError(t, err)
 	defer embedded.Close()
 	t.Run("embedded", func(t *testing.T) { test(t, []string{embedded.Addr()}) })
+}
+
+func TestChanges_CarryValuesUntilTheLogFills(t *testing.T) {
+	r := follow(open(t, config(containers.SharedRedis(t).Addr())))
+	announce := func(n int) (sent, got []store.Key) {
+		changes := make([]near.Change, n)
+		for i, k := range counters(n) {
+			changes[i] = near.Change{Key: store.KeyOf(k), Value: store.CellValue{Epoch: 1 << 32, Version: int64(n - i), N: 7}, Read: time.Now()}
+		}
+		sent = near.Announcement(changes)
+		require.NoError(t, r.Announce(t.Context(), sent))
+		got, complete := r.poll()
+		require.True(t, complete)
+		return sent, got
+	}
+	sent, got := announce(3)
+	require.Equal(t, sent, got)
+	sent, got = announce(20_000)
+	require.Equal(t, slices.DeleteFunc(sent, func(k store.Key) bool { return k.Counter == 0 }), got)
 }
 
 func TestChanges_AreNotSentWhileReadersCannotFollow(t *testing.T) {
