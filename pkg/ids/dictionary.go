@@ -342,6 +342,9 @@ func (d *Dictionary) Texts(ctx context.Context, keys []int64) (map[int64]string,
 	texts := make(map[int64]string, len(keys))
 	for part := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(keys))), maxBatch) {
 		entries, err := d.cfg.Store.Names(ctx, part)
+		if err == nil && len(entries) < len(part) {
+			entries, err = d.added.complete(ctx, part, entries)
+		}
 		for _, e := range entries {
 			texts[e.Key] = e.Text
 		}

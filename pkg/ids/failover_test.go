@@ -64,3 +64,15 @@ func TestAnIDThatAFailoverLostIsStoredAgainByItsCreator(t *testing.T) {
 		return err == nil && texts[made[0]] == "ann"
 	}, time.Minute, 10*time.Millisecond)
 }
+
+func TestALostIDHasItsTextBeforeTheJournalReportsTheFailover(t *testing.T) {
+	db := new(primary)
+	db.Store(open(t))
+	d := db.start(t, nil)
+	made := keys(t, d, ids.Create, users("ann"))
+
+	db.Store(open(t))
+	texts, err := d.Texts(t.Context(), append(made, 1))
+	require.NoError(t, err)
+	require.Equal(t, map[int64]string{made[0]: "ann"}, texts)
+}

@@ -27,6 +27,9 @@ type recent struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
+	// restoring is held while entries are taken out to be stored again.
+	restoring sync.Mutex
+
 	mu      sync.Mutex
 	entries []stored
 }
@@ -71,10 +74,33 @@ func (r *recent) keep(entries []Entry, before journal.Stamp) {
 	r.entries = r.entries[max(len(r.entries)-maxRecent, 0):]
 }
 
+// complete adds to the entries that were found for the ascending keys those that the database has lost, and stores them
+// again. A reader can meet their likes before the journal has reported the failover.
+func (r *recent) complete(ctx context.Context, keys []int64, found []Entry) ([]Entry, error) {
+	var known []Entry
+	r.restoring.Lock()
+	r.mu.Lock()
+	for _, e := range r.entries {
+		if _, ok := slices.BinarySearch(keys, e.Key); ok {
+			known = append(known, e.Entry)
+		}
+	}
+	r.mu.Unlock()
+	r.restoring.Unlock()
+	_, lost := Split(known, KeysOf(found))
+	if len(lost) == 0 {
+		return found, nil
+	}
+	restored, err := r.store(ctx, lost)
+	return append(found, restored...), err
+}
+
 // storeAgain stores the entries that are in doubt. Those that fail stay in doubt.
 func (r *recent) storeAgain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, recentTimeout)
 	defer cancel()
+	r.restoring.Lock()
+	defer r.restoring.Unlock()
 	var err error
 	for part := range slices.Chunk(r.takeDoubtful(), maxBatch) {
 		if err == nil {
