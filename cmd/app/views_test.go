@@ -82,9 +82,10 @@ func TestViewsShowWhatTheAPIShows(t *testing.T) {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			t.Parallel()
 			s := serveText(t, c[0], map[string]any{"ids.users": c[1], "ids.items": c[2], "counters": map[string]any{
-				"👍":    map[string]any{"id": 10, "kind": "set", "group": "vote", "weight": 2},
-				"down": map[string]any{"id": 11, "kind": "set", "group": "vote", "weight": -1},
-				"old":  map[string]any{"id": 12, "kind": "tally", "adds_to": "👍"},
+				"👍":     map[string]any{"id": 10, "kind": "set", "group": "vote", "weight": 2},
+				"down":  map[string]any{"id": 11, "kind": "set", "group": "vote", "weight": -1},
+				"old":   map[string]any{"id": 12, "kind": "tally", "adds_to": "👍"},
+				"likes": map[string]any{"id": 1, "kind": "set", "score": "loved", "weight": 3},
 			}})[0]
 			ctx, tier, db, w := t.Context(), s.tier(), openSQL(t, s), writers{caller{t, s, ""}}
 			w.load("7,1,likes,2024-01-02T03:04:05.000006Z", "8,1,likes,", "7,1,👍,1998-06-01", "8,1,down,2024-01-01", "9,2,down,2024-01-01", "8,3,down,2024-01-01")
@@ -102,7 +103,7 @@ func TestViewsShowWhatTheAPIShows(t *testing.T) {
 			}, db.rows("select * from likectl_likes"))
 			counts := db.rows("select * from likectl_counts where count <> 0")
 			require.ElementsMatch(t, []string{
-				"post 1 likes 2", "post 1 👍 501", "post 1 down 1", "post 1 vote 1001",
+				"post 1 likes 2", "post 1 👍 501", "post 1 down 1", "post 1 vote 1001", "post 1 loved 6",
 				"post 2 👍 30", "post 2 vote 60", "post 2 views 4", "post 3 down 1", "post 3 vote -1",
 			}, counts)
 			for _, row := range tables.Map(counts, strings.Fields) {

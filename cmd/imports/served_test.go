@@ -94,12 +94,14 @@ func TestNamesOfReactions(t *testing.T) {
 
 func TestWrongCountersAreRefused(t *testing.T) {
 	for counters, want := range map[string]string{
-		`likes: {group: mood}`:                         "write {id: 1, kind: set, group: NAME}",
-		`heart: {id: 1, kind: set}`:                    "want 5 to 63",
-		`'a"b': {id: 9, kind: set}`:                    "want a name",
-		`up: {id: 9, kind: set, weight: 1}`:            "a weight needs a group",
-		`up: {id: 9, kind: set, group: up, weight: 1}`: "that no counter has",
-		`old: {id: 9, kind: tally, adds_to: views}`:    "only a tally can add to",
+		`likes: {group: mood}`:                                      "write {id: 1, kind: set, group: NAME}",
+		`heart: {id: 1, kind: set}`:                                 "want 5 to 63",
+		`'a"b': {id: 9, kind: set}`:                                 "want a name",
+		`up: {id: 9, kind: set, weight: 1}`:                         "a weight needs a group",
+		`up: {id: 9, kind: set, group: up, weight: 1}`:              "that no counter has",
+		`up: {id: 9, kind: set, score: all}`:                        "only a set with a weight",
+		`up: {id: 9, kind: set, group: all, score: all, weight: 1}`: "no counter or group has",
+		`old: {id: 9, kind: tally, adds_to: views}`:                 "only a tally can add to",
 	} {
 		require.Contains(t, refusal(t, t.TempDir(), "counters: {"+counters+"}", ""), want)
 	}

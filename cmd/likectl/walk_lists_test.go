@@ -43,8 +43,8 @@ func (w *walk) rankForum() {
 
 	lines = []string{"user_id,item_id,counter,liked_at"}
 	ages, now := []time.Duration{0, 5 * time.Hour, 3 * aDay, 20 * aDay, 200 * aDay, 400 * aDay}, time.Now()
-	for _, n := range w.random.Perm(128)[:90] {
-		e := edge{users[n%8], posts[n/8%8], []string{"likes", w.pick("up", "up", "down")}[n/64]}
+	for _, n := range w.random.Perm(192)[:130] {
+		e := edge{users[n%8], posts[n/8%8], []string{"likes", w.pick("up", "up", "down"), "saves"}[n/64]}
 		at := now.Add(-ages[w.random.IntN(len(ages))] - time.Duration(n)*time.Second)
 		lines = append(lines, strings.Join([]string{e.user, e.item, e.counter, at.Format(time.RFC3339)}, ","))
 		w.model.put(e, at.Unix())
@@ -82,7 +82,7 @@ func (w *walk) checkForum(windows ...string) {
 	for _, region := range w.regions() {
 		w.in(region, func() {
 			require.EventuallyWithT(w.t, func(t *assert.CollectT) {
-				for _, counter := range []string{"likes", "vote"} {
+				for _, counter := range []string{"likes", "vote", "loved"} {
 					w.checkHistories(t, counter)
 					for _, window := range windows {
 						w.checkForumLists(t, counter, window)
@@ -95,7 +95,7 @@ func (w *walk) checkForum(windows ...string) {
 
 // recount returns a post's count or score in a window, in total and by date.
 func (m *model) recount(post, counter, window string) (sum int64, days map[string]int64) {
-	weights, days := map[string]map[string]int64{"likes": {"likes": 1}, "vote": {"up": 1, "down": -1}}[counter], map[string]int64{}
+	weights, days := map[string]map[string]int64{"likes": {"likes": 1}, "vote": {"up": 1, "down": -1}, "loved": {"likes": 1, "saves": 3}}[counter], map[string]int64{}
 	for e := range m.touched {
 		if e.item != post {
 			continue

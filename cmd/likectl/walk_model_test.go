@@ -186,9 +186,11 @@ func (m *model) count(c likes.Counter, item string) int64 {
 	return m.reference.Counts(m.t.Context(), c, []likes.Item{m.item(item)}, nil)[0].N
 }
 
+const countsFormat = `{"likes":%d,"views":%d,"saves":%d,"up":%d,"down":%d,"vote":%d,"loved":%d}`
+
 // counts returns an item's counts as the API writes them.
 func (m *model) counts(item string) string {
 	n := func(counter string) int64 { return m.count(walkCounters[counter], item) }
-	return fmt.Sprintf(`{"likes":%d,"views":%d,"saves":%d,"up":%d,"down":%d,"vote":%d}`,
-		n("likes"), m.count(likes.Views, item), n("saves"), n("up"), n("down"), n("up")-n("down"))
+	return fmt.Sprintf(countsFormat,
+		n("likes"), m.count(likes.Views, item), n("saves"), n("up"), n("down"), n("up")-n("down"), n("likes")+3*n("saves"))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -11,22 +12,42 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/changes"
+	"likectl/pkg/likes"
 	"likectl/pkg/moderation"
 	"likectl/pkg/store/tables"
 )
 
-func init() { addSteps((*walk).retract, (*walk).notifyOnce) }
+func init() { addSteps((*walk).retract, (*walk).retractItem, (*walk).notifyOnce) }
 
-// retract takes back a user's reactions to one item or to all. The look-ups must then equal the model.
+// retract takes back a user's reactions to one item or to all.
 func (w *walk) retract() {
-	user, item := w.pick(w.users...), w.pick("", w.items[0])
-	args, want := []string{"retract", "--user", user, "--output", "json"}, 0
-	if item != "" {
-		args = append(args, "--item", "post:"+item)
+	w.retractOnly(edge{w.pick(w.users...), w.pick("", w.items[0]), w.pick("", "", "down", "likes")})
+}
+
+// retractItem takes back the reactions of all users to an item, of whom some fill more than one step.
+func (w *walk) retractItem() {
+	only := edge{"", w.items[0], w.pick("", "saves")}
+	rows := []string{"user_id,item_id,counter"}
+	for range likes.MaxRead + 1 {
+		e := edge{w.name("saver"), only.item, "saves"}
+		rows = append(rows, e.user+","+e.item+",saves")
+		w.model.write(e, true)
+	}
+	w.importLines("likes", rows...)
+	w.retractOnly(only)
+}
+
+// retractOnly takes back the reactions that have the given parts. The look-ups must then equal the model.
+func (w *walk) retractOnly(only edge) {
+	args, want := []string{"retract", "--output", "json"}, 0
+	for flag, value := range map[string]string{"--user=": only.user, "--item=post:": only.item, "--counter=": only.counter} {
+		if value != "" {
+			args = append(args, flag+value)
+		}
 	}
 	rows := []string{"user_id,item_id,counter,liked_at"}
 	for e := range w.model.touched {
-		if e.user == user && (item == "" || e.item == item) && w.model.since(e) > 0 {
+		if e == (edge{cmp.Or(only.user, e.user), cmp.Or(only.item, e.item), cmp.Or(only.counter, e.counter)}) && w.model.since(e) > 0 {
 			w.model.put(e, 0)
 			rows = append(rows, strings.Join([]string{e.user, e.item, e.counter, time.Now().Format(time.RFC3339Nano)}, ","))
 			want++

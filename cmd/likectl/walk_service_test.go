@@ -26,6 +26,8 @@ ids: {users: text, items: text}
 counters:
   up: {id: 10, kind: set, group: vote, weight: 1}
   down: {id: 11, kind: set, group: vote, weight: -1}
+  likes: {id: 1, kind: set, score: loved, weight: 1}
+  saves: {id: 4, kind: set, score: loved, weight: 3}
 limits: {enabled: false}
 changes: {enabled: true}
 log: {format: json}

@@ -24,12 +24,12 @@ func (w *walk) checkViews() {
 		require.ElementsMatch(w.t, w.model.edges(), edges)
 		for _, item := range w.items {
 			var counts []any
-			for _, counter := range []string{"likes", "views", "saves", "up", "down", "vote"} {
+			for _, counter := range []string{"likes", "views", "saves", "up", "down", "vote", "loved"} {
 				var n int64
 				require.NoError(w.t, db.QueryRow("SELECT coalesce(sum(count), 0) FROM likectl_counts WHERE item_id = ? AND counter = ?", item, counter).Scan(&n))
 				counts = append(counts, n)
 			}
-			require.Equal(w.t, w.model.counts(item), fmt.Sprintf(`{"likes":%d,"views":%d,"saves":%d,"up":%d,"down":%d,"vote":%d}`, counts...))
+			require.Equal(w.t, w.model.counts(item), fmt.Sprintf(countsFormat, counts...))
 		}
 	})
 }

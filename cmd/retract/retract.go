@@ -29,17 +29,19 @@ type options struct {
 func NewCmd() *cobra.Command {
 	var o options
 	cmd := &cobra.Command{
-		Use:   "retract --user ID | --users FILE",
+		Use:   "retract --user ID | --users FILE | --item TYPE:ID",
 		Short: "Take back a user's reactions and keep the account",
 		Long: `Take back the likes, saves and other reactions of a user, such as a bot. Counts and top
 lists fall, and the change feed shows unlikes with "retracted": true. Views, shares, items,
-blocks and follows stay, and the user can like again.
+blocks and follows stay, and the user can like again. --item without a user takes back
+the reactions of all users to that item.
 
 It cannot be undone, so check with --dry-run first. If it is interrupted, run it again.
 --users reads the same lists as likectl purge.`,
 		Example: `  likectl retract --user 7 --dry-run
   likectl retract --user 7 --since 2d --admin http://127.0.0.1:9090
-  likectl retract --users bots.txt --item post:42`,
+  likectl retract --users ring.txt --counter downvote
+  likectl retract --item post:42 --since 2026-01-31`,
 		Args: cobra.NoArgs,
 	}
 	app.UseTarget(cmd, &o.Target)
@@ -48,7 +50,8 @@ It cannot be undone, so check with --dry-run first. If it is interrupted, run it
 	set.StringArrayVar(&o.users, "user", nil, "the user with this `ID`; may be repeated")
 	set.StringVar(&o.file, "users", "", "the users in a `FILE`, - for standard input")
 	set.StringArrayVar(&o.selection.Items, "item", nil, "only reactions to the item `TYPE:ID`; may be repeated")
-	set.StringVar(&o.since, "since", "", "only reactions since this `TIME`, such as 6h, 2d or 2026-01-31T12:00:00Z")
+	set.StringArrayVar(&o.selection.Counters, "counter", nil, "only reactions of the counter `NAME`; may be repeated")
+	set.StringVar(&o.since, "since", "", "only reactions since this `TIME`, such as 6h, 2d, 2026-01-31 (UTC) or 2026-01-31T12:00:00Z")
 	set.BoolVar(&o.selection.DryRun, "dry-run", false, "show how much would be taken back, change nothing")
 	set.BoolVar(&o.noWait, "no-wait", false, "do not wait for spools, other regions and the log; reactions that are still there stay")
 	cli.OutputFlag(cmd, &o.output)
@@ -70,8 +73,11 @@ func (o *options) complete(cmd *cobra.Command) (err error) {
 		return err
 	case o.since == "" && cmd.Flags().Changed("since"): // an unset shell variable must not select everything
 		return cli.Usagef("--since is empty, want a time such as 24h")
+	case len(o.users) == 0 && !cmd.Flags().Changed("users") && len(o.selection.Items) > 0:
+		o.selection.AllUsers, o.users = true, []string{""}
+		return nil
 	case (len(o.users) == 0) == (o.file == ""):
-		return cli.Usagef("want either --user ID or --users FILE")
+		return cli.Usagef("want either --user ID or --users FILE, or --item TYPE:ID for all of an item's users")
 	case o.file == "":
 		slices.Sort(o.users)
 		o.users = slices.Compact(o.users)

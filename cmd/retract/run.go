@@ -20,7 +20,7 @@ import (
 type report struct {
 	DryRun bool `json:"dry_run"`
 	Listed int  `json:"listed"`
-	// Users is the number of listed users who had a selected reaction.
+	// Users is the number of users who had a selected reaction.
 	Users     int              `json:"users"`
 	Retracted int64            `json:"retracted"`
 	Counters  map[string]int64 `json:"counters"`
@@ -55,22 +55,27 @@ func (o *options) run(ctx context.Context, in *app.Service, out, errOut io.Write
 
 // checkIDs finds a mistake in the flags before the first user is changed.
 func (o *options) checkIDs(ctx context.Context, in *app.Service) (err error) {
-	if o.file == "" {
+	if o.file == "" && !o.selection.AllUsers {
 		_, err = in.IDs.Parse(ctx, ids.Users, ids.Fresh, o.users...)
 	}
 	if err == nil && len(o.users) > 0 {
-		_, err = in.Moderator.Retract(ctx, moderation.Retraction{User: o.users[0], Items: o.selection.Items, DryRun: true})
+		trial := o.selection
+		trial.User, trial.DryRun = o.users[0], true
+		_, err = in.Moderator.Retract(ctx, trial)
 	}
 	return err
 }
 
 func (o *options) retract(ctx context.Context, m moderation.Moderator, errOut io.Writer) (*report, error) {
-	r, affected := &report{DryRun: o.selection.DryRun, Listed: len(o.users), Counters: map[string]int64{}}, map[int]bool{}
+	r, affected := &report{DryRun: o.selection.DryRun, Listed: len(o.users), Counters: map[string]int64{}}, map[int64]bool{}
 	var mu sync.Mutex
 	var finished int64
 	unit, done, total := "users", &finished, int64(r.Listed)
 	if r.Listed == 1 {
 		unit, done, total = "reactions", &r.Retracted, 0
+	}
+	if o.selection.AllUsers {
+		r.Listed = 0
 	}
 	defer progress.Start(errOut, unit, func() progress.Sample {
 		mu.Lock()
@@ -83,7 +88,12 @@ func (o *options) retract(ctx context.Context, m moderation.Moderator, errOut io
 		for counter, n := range step.Counters {
 			r.Counters[counter] += n
 			r.Retracted += n
-			affected[user] = true
+		}
+		for _, id := range step.Users {
+			affected[int64(id)] = true
+		}
+		if len(step.Counters) > 0 && !o.selection.AllUsers {
+			affected[int64(user)] = true
 		}
 		if r.Users = len(affected); step.Next.Counter == 0 {
 			finished++
@@ -102,9 +112,12 @@ func (r *report) print(w io.Writer, output cli.Output) error {
 	for _, counter := range slices.Sorted(maps.Keys(r.Counters)) {
 		rows = append(rows, []string{counter, fmt.Sprint(r.Counters[counter])})
 	}
-	last := "took back %s of %s (%d listed)"
-	if r.DryRun {
-		last = "would take back %s of %s (%d listed); nothing was changed: this was a dry run"
+	last := fmt.Sprintf("%s of %s", cli.Count(r.Retracted, "reaction"), cli.Count(int64(r.Users), "user"))
+	if r.Listed > 0 {
+		last += fmt.Sprintf(" (%d listed)", r.Listed)
 	}
-	return cli.PrintTable(w, append(rows, []string{fmt.Sprintf(last, cli.Count(r.Retracted, "reaction"), cli.Count(int64(r.Users), "user"), r.Listed)}))
+	if r.DryRun {
+		return cli.PrintTable(w, append(rows, []string{"would take back " + last + "; nothing was changed: this was a dry run"}))
+	}
+	return cli.PrintTable(w, append(rows, []string{"took back " + last}))
 }

@@ -22,6 +22,7 @@ type Counter struct {
 	Weight      int    `json:"weight,omitempty"       mapstructure:"weight"       doc:"what each user adds to the score of the group, -100 to 100"`
 	RenamedFrom string `json:"renamed_from,omitempty" mapstructure:"renamed_from" doc:"the name that the store may still have for this id"`
 	AddsTo      string `json:"adds_to,omitempty"      mapstructure:"adds_to"      doc:"the set whose imported starting totals this tally holds"`
+	Score       string `json:"score,omitempty"        mapstructure:"score"        doc:"the score that the weight adds to, instead of the group's; its sets need not exclude each other"`
 }
 
 // Stored returns the number under which the counter is stored.
@@ -53,6 +54,9 @@ func (cs Counters) String() string {
 		names[i] = strings.TrimSuffix(fmt.Sprintf("%s=%d,%s,%s", name, c.ID, c.Kind, c.Group), ",")
 		if c.Weight != 0 {
 			names[i] += fmt.Sprintf(",weight:%d", c.Weight)
+		}
+		if c.Score != "" {
+			names[i] += ",score:" + c.Score
 		}
 		if c.AddsTo != "" {
 			names[i] += ",adds_to:" + c.AddsTo

@@ -24,26 +24,26 @@ func CountersOf(cs profile.Counters) (all []Counter) {
 	for _, name := range slices.Compact(names) {
 		c := cs[name] // c is the zero value for the built-in likes and saves
 		counter := cmp.Or(cs.Set(name), c.Stored())
-		all = append(all, Counter{Name: name, Counter: counter, Group: c.Group, Weight: c.Weight, StartingTotals: starts[name]})
+		all = append(all, Counter{Name: name, Counter: counter, Group: c.Group, Weight: c.Weight, StartingTotals: starts[name], Score: c.Score})
 	}
 	return all
 }
 
-// ScoresOf returns the scores of the counters' groups, for the top lists.
+// ScoresOf returns the scores of the counters, for the top lists.
 func ScoresOf(cs []Counter) top.Scores {
 	scores := top.Scores{}
-	for _, group := range counters(cs).scored() {
-		weights := counters(cs).weights(group)
+	for _, name := range counters(cs).scored() {
+		weights := counters(cs).weights(name)
 		scores[weights.Counter()] = weights
 	}
 	return scores
 }
 
-// weights returns the weights of a group. It is empty for any other name.
-func (cs counters) weights(group string) top.Weights {
+// weights returns the weights of a score. It is empty for any other name.
+func (cs counters) weights(score string) top.Weights {
 	weights := top.Weights{}
 	for _, c := range cs {
-		if c.Weight != 0 && c.Group == group {
+		if c.Weight != 0 && c.score() == score {
 			weights[c.Counter] = int64(c.Weight)
 		}
 	}

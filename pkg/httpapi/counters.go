@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -15,12 +16,17 @@ type Counter struct {
 	Counter likes.Counter
 	// Group, if not empty, is the name of the counter's group. A user can set only one counter of a group on each item.
 	Group string
-	// Weight is this counter's factor in the group's score, which is the weighted sum of the group's counts.
+	// Weight is this counter's factor in its score, which is a weighted sum of counts.
 	Weight int
 	// StartingTotals is a second counter that holds the totals imported from another system, or 0 if there is none.
 	// Responses show the sum of both counters.
 	StartingTotals likes.Counter
+	// Score is the name of the counter's score, if that is not its group.
+	Score string
 }
+
+// score returns the name of the score that the counter's weight adds to.
+func (c Counter) score() string { return cmp.Or(c.Score, c.Group) }
 
 // Audience says who may list an item's likers. A request with a service token and no user_id may always list them.
 type Audience uint8

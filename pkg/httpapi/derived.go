@@ -13,12 +13,12 @@ import (
 // imported starting total. They are computed for each response, because a stored count of likes must equal the number
 // of edges. Reconciliation would treat any difference as drift.
 
-// expand appends the counters that one name in the counter_types parameter selects. If the name is that of a group, it
-// selects every counter in the group that has a weight.
+// expand appends the counters that one name in the counter_types parameter selects. If the name is that of a score, it
+// selects every counter of that score.
 func (cs counters) expand(list []likes.Counter, name []byte) ([]likes.Counter, error) {
 	before := len(list)
 	for _, c := range cs {
-		if c.Weight != 0 && c.Group == string(name) {
+		if c.Weight != 0 && c.score() == string(name) {
 			list = append(list, c.Counter)
 		}
 	}
@@ -29,46 +29,46 @@ func (cs counters) expand(list []likes.Counter, name []byte) ([]likes.Counter, e
 	return append(list, c), err
 }
 
-// scored returns the names of the groups that have a score.
-func (cs counters) scored() (groups []string) {
+// scored returns the names of the scores.
+func (cs counters) scored() (names []string) {
 	for _, c := range cs {
-		if c.Weight != 0 && !slices.Contains(groups, c.Group) {
-			groups = append(groups, c.Group)
+		if c.Weight != 0 && !slices.Contains(names, c.score()) {
+			names = append(names, c.score())
 		}
 	}
-	return groups
+	return names
 }
 
-// appendScores appends the score of each group, which is the weighted sum of the group's counts. The
-// slice named read holds the available counters, and count(i) returns the count of read[i]. A group is
-// skipped if it needs any other counter.
+// appendScores appends each score. The slice named read holds the available counters, and count(i) returns the count of
+// read[i]. A score is skipped if it needs any other counter.
 func (cs counters) appendScores(b []byte, read []likes.Counter, count func(int) int64) []byte {
-groups:
-	for _, group := range cs.scored() {
+scores:
+	for _, name := range cs.scored() {
 		var score int64
 		for _, c := range cs {
-			if c.Group != group || c.Weight == 0 {
+			if c.score() != name || c.Weight == 0 {
 				continue
 			}
 			i := slices.Index(read, c.Counter)
 			if i < 0 {
-				continue groups
+				continue scores
 			}
 			score += int64(c.Weight) * count(i)
 		}
-		b = strconv.AppendInt(append(appendString(separate(b), group), ':'), score, 10)
+		b = strconv.AppendInt(append(appendString(separate(b), name), ':'), score, 10)
 	}
 	return b
 }
 
-// appendWeights appends the member "weights", if there are scores. With it, a client can show a vote's effect at once.
+// appendWeights appends the member "weights", if groups have scores. With it, a client can show a vote's effect at once.
 func (cs counters) appendWeights(b []byte) []byte {
-	if !slices.ContainsFunc(cs, func(c Counter) bool { return c.Weight != 0 }) {
+	inGroupScore := func(c Counter) bool { return c.Weight != 0 && c.Score == "" }
+	if !slices.ContainsFunc(cs, inGroupScore) {
 		return b
 	}
 	b = append(b, `,"weights":{`...)
 	for _, c := range cs {
-		if c.Weight != 0 {
+		if inGroupScore(c) {
 			b = strconv.AppendInt(append(appendString(separate(b), c.Name), ':'), int64(c.Weight), 10)
 		}
 	}

@@ -138,7 +138,7 @@ func (q *query) top(types *likes.ItemTypes) (which top.Query, err error) {
 	return which, bulk.CheckTopic(topic)
 }
 
-// counterOrScore parses the counter parameter, which may name any counter, or a group with weights.
+// counterOrScore parses the counter parameter, which may name any counter, or a score.
 func (q *query) counterOrScore() (likes.Counter, error) {
 	name, given := q.get("counter")
 	if !given {

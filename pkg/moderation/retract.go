@@ -15,23 +15,30 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// Retraction selects the reactions of one user that are taken back.
+// Retraction selects the reactions that are taken back.
 type Retraction struct {
 	User string `json:"user_id"`
-	// Items, written as TYPE:ID, and Since narrow the selection. Since leaves out reactions without a time.
-	Items  []string  `json:"items,omitempty"`
-	Since  time.Time `json:"since,omitzero"`
-	DryRun bool      `json:"dry_run"`
-	// After is the Next of the previous step.
-	After store.Key `json:"after,omitzero"`
+	// AllUsers replaces User, and needs Items.
+	AllUsers bool `json:"all_users,omitempty"`
+	// Items, written as TYPE:ID, Counters and Since narrow the selection. Since leaves out reactions without a time.
+	Items    []string  `json:"items,omitempty"`
+	Counters []string  `json:"counters,omitempty"`
+	Since    time.Time `json:"since,omitzero"`
+	DryRun   bool      `json:"dry_run"`
+	// After and AfterUser are the Next and NextUser of the previous step.
+	After     store.Key    `json:"after,omitzero"`
+	AfterUser likes.UserID `json:"after_user,omitempty"`
 }
 
 // Retracted is the result of one step of a retraction.
 type Retracted struct {
 	// Counters holds the number of reactions for each counter that had any.
 	Counters map[string]int64 `json:"counters"`
+	// Users holds, for [Retraction.AllUsers], the stored id of each reaction's user.
+	Users []likes.UserID `json:"users,omitempty"`
 	// Next is zero after the last step.
-	Next store.Key `json:"next,omitzero"`
+	Next     store.Key    `json:"next,omitzero"`
+	NextUser likes.UserID `json:"next_user,omitempty"`
 }
 
 // Retract does one step, which reads at most one page of each counter. It is safe to repeat.
@@ -40,7 +47,7 @@ func (s Stores) Retract(ctx context.Context, r Retraction) (Retracted, error) {
 	if len(r.Items) > likes.MaxRead {
 		return done, likes.Errorf(likes.ErrInvalid, "%d items, want at most %d", len(r.Items), likes.MaxRead)
 	}
-	user, err := s.parseUser(ctx, r.User)
+	counters, err := s.selectedCounters(r.Counters)
 	if err != nil {
 		return done, err
 	}
@@ -48,27 +55,17 @@ func (s Stores) Retract(ctx context.Context, r Retraction) (Retracted, error) {
 	if err != nil {
 		return done, err
 	}
-	var unlikes []likes.Mutation
-	names := s.Types().Counters
-	for _, c := range slices.Sorted(slices.Values(names.Sets())) {
-		if c < r.After.Counter || done.Next.Counter != 0 {
-			continue
-		}
-		if len(r.Items) == 0 {
-			if items, done.Next, err = s.nextItems(ctx, c, user, r.After); err != nil {
-				return done, err
-			}
-		}
-		some, err := s.unlikes(ctx, c, user, items, r.Since)
-		if err != nil {
-			return done, err
-		}
-		if len(some) > 0 {
-			unlikes, done.Counters[names.Name(c)] = append(unlikes, some...), int64(len(some))
-		}
+	step := s.unlikesOfUser
+	if r.AllUsers {
+		step = s.unlikesOfAll
 	}
-	if r.DryRun {
-		return done, nil
+	unlikes, err := step(ctx, r, counters, items, &done)
+	names := s.Types().Counters
+	for _, m := range unlikes {
+		done.Counters[names.Name(m.Edge.Counter)]++
+	}
+	if err != nil || r.DryRun {
+		return done, err
 	}
 	for part := range slices.Chunk(unlikes, likes.MaxApply) {
 		for _, result := range s.Apply(ctx, part) {
@@ -76,6 +73,77 @@ func (s Stores) Retract(ctx context.Context, r Retraction) (Retracted, error) {
 		}
 	}
 	return done, err
+}
+
+// unlikesOfUser returns the unlikes of one step for one user, and sets the step's end.
+func (s Stores) unlikesOfUser(ctx context.Context, r Retraction, counters []likes.Counter, items []likes.Item, done *Retracted) (all []likes.Mutation, _ error) {
+	user, err := s.parseUser(ctx, r.User)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range counters {
+		if c < r.After.Counter || done.Next.Counter != 0 {
+			continue
+		}
+		if len(r.Items) == 0 {
+			if items, done.Next, err = s.nextItems(ctx, c, user, r.After); err != nil {
+				return nil, err
+			}
+		}
+		some, err := s.unlikes(ctx, c, user, items, r.Since)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, some...)
+	}
+	return all, nil
+}
+
+// unlikesOfAll is like [Stores.unlikesOfUser] for all users of the items. A step ends after the first likers that it finds.
+func (s Stores) unlikesOfAll(ctx context.Context, r Retraction, counters []likes.Counter, items []likes.Item, done *Retracted) (all []likes.Mutation, _ error) {
+	if len(items) == 0 || r.User != "" {
+		return nil, likes.Errorf(likes.ErrInvalid, "all_users needs items, and excludes user_id")
+	}
+	keys := make([]store.Key, 0, len(counters)*len(items))
+	for _, c := range counters {
+		keys = append(keys, tables.Map(items, func(item likes.Item) store.Key { return store.Key{Counter: c, Item: item} })...)
+	}
+	slices.SortFunc(keys, store.Key.Compare)
+	first, _ := slices.BinarySearchFunc(keys, r.After, store.Key.Compare)
+	for _, k := range keys[first:] {
+		if k != r.After {
+			r.AfterUser = 0
+		}
+		page, err := s.Edges.Likers(ctx, k.Counter, k.Item, r.AfterUser, likes.MaxRead)
+		for _, liker := range page {
+			some, err := s.unlikes(ctx, k.Counter, liker.Edge.User, []likes.Item{k.Item}, r.Since)
+			if err != nil {
+				return nil, err
+			}
+			if done.Next, done.NextUser = k, liker.Edge.User; len(some) > 0 {
+				all, done.Users = append(all, some...), append(done.Users, liker.Edge.User)
+			}
+		}
+		if err != nil || len(page) > 0 {
+			return all, err
+		}
+	}
+	return nil, nil
+}
+
+// selectedCounters returns the named sets in ascending order, or all sets if none is named.
+func (s Stores) selectedCounters(texts []string) ([]likes.Counter, error) {
+	names, counters := s.Types().Counters, make([]likes.Counter, len(texts))
+	for i, text := range texts {
+		var err error
+		if counters[i], err = names.ParseSet(text); err != nil {
+			return nil, likes.Errorf(likes.ErrInvalid, "counter: %w", err)
+		}
+	}
+	if len(texts) == 0 {
+		counters = names.Sets()
+	}
+	return slices.Compact(slices.Sorted(slices.Values(counters))), nil
 }
 
 // selectedItems returns the distinct items that now hold the reactions to the given ones.
@@ -137,7 +205,7 @@ func (s Stores) unlikes(ctx context.Context, c likes.Counter, user likes.UserID,
 const parallelUsers = 4
 
 // RetractAll runs all steps of a retraction for each of the users, and retries during a short outage. It calls stepped
-// after each step, from several goroutines, with the user's index.
+// after each step, from several goroutines, with the user's index. For [Retraction.AllUsers], users is one empty id.
 func RetractAll(ctx context.Context, m Moderator, users []string, selection Retraction, stepped func(user int, step Retracted)) error {
 	all, running := errgroup.WithContext(ctx)
 	all.SetLimit(parallelUsers)
@@ -151,7 +219,7 @@ func RetractAll(ctx context.Context, m Moderator, users []string, selection Retr
 					return err
 				}
 				stepped(i, step)
-				r.After = step.Next
+				r.After, r.AfterUser = step.Next, step.NextUser
 			}
 			return nil
 		})

@@ -38,7 +38,7 @@ func buttons(cs config.Counters) (all []button, score string) {
 		if c.Stored().IsSet() && c.Stored().IsConfigured() && len(all) < maxButtons {
 			all = append(all, cmp.Or(ownButtons[name], button{name, name, name}))
 		}
-		if c.Weight != 0 {
+		if c.Weight != 0 && c.Score == "" {
 			score = cmp.Or(score, c.Group)
 		}
 	}

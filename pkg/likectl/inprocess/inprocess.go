@@ -58,6 +58,8 @@ type Counter struct {
 	Weight int
 	// RenamedFrom is the counter's earlier name. AddsTo names the set whose imported totals this tally holds.
 	RenamedFrom, AddsTo string
+	// Score names a score that gets the Weight instead of the group. Its counters need not exclude each other.
+	Score string
 }
 
 // Service is a running tier 1. It is safe for concurrent use.

@@ -39,7 +39,7 @@ begin
 	return query %s;
 end $$;`
 
-	configuredSQL = `select key, (value->>'id')::int, value->>'kind', value->>'group', (value->>'weight')::int, value->>'adds_to' from jsonb_each(profile->'counters')`
+	configuredSQL = `select key, (value->>'id')::int, value->>'kind', coalesce(value->>'score', value->>'group'), (value->>'weight')::int, value->>'adds_to' from jsonb_each(profile->'counters')`
 
 	// viewStateSQL selects the schema, the checksum of the views' definitions if both exist, and whether their ids are text.
 	viewStateSQL = `

@@ -21,6 +21,7 @@ type Counter struct {
 	Weight      int    `json:"weight,omitempty"`
 	RenamedFrom string `json:"renamed_from,omitempty"`
 	AddsTo      string `json:"adds_to,omitempty"`
+	Score       string `json:"score,omitempty"`
 }
 
 // Stored returns the number under which the counter is stored.
@@ -56,10 +57,10 @@ func (cs Counters) Or(other Counters) Counters {
 	all := other.namedAs(cs)
 	for name, c := range cs {
 		if o := all[name]; o.Stored() == c.Stored() {
-			if c.Group = cmp.Or(c.Group, o.Group); c.Group == o.Group {
-				c.Weight = cmp.Or(c.Weight, o.Weight)
+			c.Group, c.AddsTo = cmp.Or(c.Group, o.Group), cmp.Or(c.AddsTo, o.AddsTo)
+			if c.Weight == 0 && c.Score == "" && (o.Score != "" || c.Group == o.Group) {
+				c.Weight, c.Score = o.Weight, o.Score
 			}
-			c.AddsTo = cmp.Or(c.AddsTo, o.AddsTo)
 		}
 		all[name] = c
 	}

@@ -19,6 +19,12 @@ func isReserved(name string) bool {
 	return slices.Contains([]string{"likes", "saves", "views", "shares", "hidden"}, name)
 }
 
+// isFree reports whether a score may have a name.
+func (cs Counters) isFree(name string) bool {
+	_, taken := cs[name]
+	return counterName.MatchString(name) && !taken && !isReserved(name)
+}
+
 // Validate calls check for each rule, with its outcome, the configuration key and the requirement.
 func (cs Counters) Validate(check func(ok bool, key, want string)) {
 	byID, byName, byTarget := map[int]string{}, map[string]string{}, map[string]string{}
@@ -36,9 +42,13 @@ func (cs Counters) Validate(check func(ok bool, key, want string)) {
 		check(byID[c.ID] == "", key+".id", "is also the id of "+byID[c.ID])
 		check(c.Kind == "set" || c.Kind == "tally", key+".kind", "want set or tally")
 		check(c.Group == "" || c.Kind != "tally", key+".group", "only sets can exclude each other")
-		if _, taken := cs[c.Group]; c.Weight != 0 {
-			check(c.Weight >= -maxWeight && c.Weight <= maxWeight, key+".weight", fmt.Sprintf("want -%d to %[1]d", maxWeight))
-			check(counterName.MatchString(c.Group) && !taken && !isReserved(c.Group), key+".group", "a weight needs a group, with a lower-case name that no counter has")
+		check(c.Weight >= -maxWeight && c.Weight <= maxWeight, key+".weight", fmt.Sprintf("want -%d to %[1]d", maxWeight))
+		if c.Score != "" {
+			isGroup := slices.Contains(slices.Collect(maps.Values(cs.Groups())), c.Score)
+			check(cs.isFree(c.Score) && !isGroup, key+".score", "want a lower-case name that no counter or group has")
+			check(c.Kind == "set" && c.Weight != 0, key+".score", "only a set with a weight can be in a score")
+		} else if c.Weight != 0 {
+			check(cs.isFree(c.Group), key+".group", "a weight needs a group, with a lower-case name that no counter has, or a score")
 		}
 		if c.AddsTo != "" {
 			check(c.Kind == "tally" && (builtInSets[c.AddsTo] != 0 || cs[c.AddsTo].Kind == "set"), key+".adds_to", "only a tally can add to likes, saves or a configured set")

@@ -13,8 +13,8 @@ import (
 const (
 	profileNote = "(SELECT text FROM likectl_notes WHERE name = 'profile')"
 
-	selectConfigured = `SELECT key, json_extract(value, '$.id'), json_extract(value, '$.kind'), json_extract(value, '$.group'),
-	json_extract(value, '$.weight'), json_extract(value, '$.adds_to') FROM json_each(` + profileNote + `, '$.counters')`
+	selectConfigured = `SELECT key, json_extract(value, '$.id'), json_extract(value, '$.kind'),
+	coalesce(json_extract(value, '$.score'), json_extract(value, '$.group')), json_extract(value, '$.weight'), json_extract(value, '$.adds_to') FROM json_each(` + profileNote + `, '$.counters')`
 
 	// likedAtText is null for the times that [likes.Member.Dated] rejects.
 	likedAtText = `iif(e.liked_at BETWEEN 1577836800000001 AND 1577836800999999, NULL,
