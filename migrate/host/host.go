@@ -198,6 +198,7 @@ func (h *Host) openSide(ctx context.Context, r *migrate.Record, side migrate.Sid
 		return nil, err
 	}
 	serving := h.Serving().Tier
+	cfg = cfg.WithPolicy(serving.Config.Policy().Or(cfg.Policy())) // an earlier target may have added rules
 	// A move between SQLite and Postgres copies the item types, so that move does not register them here.
 	t, err := serving.OpenSide(ctx, cfg, side, installation.Options{Serve: true, Hooks: h.Hooks, Register: !r.Exclusive()})
 	if err == nil && side.Embedded == serving.Side.Embedded {
