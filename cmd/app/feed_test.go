@@ -23,6 +23,8 @@ import (
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
+	"likectl/pkg/near"
+	"likectl/pkg/preload"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres"
@@ -185,6 +187,24 @@ func TestFeedStatements(t *testing.T) {
 					user := fmt.Sprint("cold", len(counters), "-", n, "-")
 					path, keys := r.newPage(user)
 					return r.log.during(func() { r.as(user).write("GET", path+strings.Join(counters, ","), "") }, keys...)
+				})
+			}
+			if cached, ok := r.s.tier().Service.(preload.Cached); ok { // Page reads only the process's memory
+				item, n := likes.Item{Type: 1, ID: likes.ItemID(keys[5])}, int64(0)
+				settles("a like that reaches the memory without a read", 0, func() int {
+					n++
+					r.as("ann").write("GET", path, "")
+					r.as(fmt.Sprint("fan", n)).write("POST", "/v1/like", post("ann5"))
+					// A gap in the log would make the instance forget the count, so this gives up after a few polls.
+					for poll, end := time.Tick(20*time.Millisecond), time.Now().Add(3*time.Second); time.Now().Before(end); <-poll {
+						counts, generation := cached.Near()
+						_, own := counts.Fresh(store.Key{Counter: likes.Likes, Item: item}, time.Now())
+						absent, _ := counts.Page(generation, []likes.Counter{likes.Likes}, []likes.Item{item}, func(_ int, _ store.Key, v *near.Count) bool { return v.N == n })
+						if !own && len(absent) == 0 {
+							return 0
+						}
+					}
+					return 1
 				})
 			}
 			if tier <= "2" { // later tiers write in the background
