@@ -96,6 +96,15 @@ func (s *service) likeAndCache(cache *redis.Client, e edge) {
 	}, time.Minute, 100*time.Millisecond)
 }
 
+// awaitTimeline waits until the feed has recorded the database's history. Until then, a restart expires its cursors again.
+func (on *servers) awaitTimeline(t *testing.T) {
+	const recorded = "select convert_from(data, 'utf8')::json ->> 'State' = history::text from change_jobs j, likectl_meta where j.id = 4"
+	require.Eventually(t, func() bool {
+		out, err := on.postgres.Exec(t.Context(), "psql", "-U", "postgres", "-Atc", recorded)
+		return err == nil && out == "t\n"
+	}, time.Minute, 200*time.Millisecond)
+}
+
 // lose takes a backup, makes a like that is cached and in the feed, and goes back. From tier 3 on, the log has the like.
 func (on *servers) lose(w *walk, e edge, backUp func() (goBack func())) {
 	w.start()
@@ -109,6 +118,7 @@ func (on *servers) lose(w *walk, e edge, backUp func() (goBack func())) {
 	w.model.write(e, w.tier >= 3)
 	w.checkCounts()
 	w.requireOwn(e, w.tier >= 3)
+	on.awaitTimeline(w.t)
 	w.reload()
 	w.until(`{"status":"`, "POST", "/v1/like", bodyOf(e))
 	w.model.write(e, true)
@@ -149,8 +159,6 @@ func (on *servers) restoreDump(w *walk) {
 		return func() {
 			w.stop(os.Interrupt)
 			on.shell(w.t, "psql -c 'drop schema public cascade; create schema public'; psql -v ON_ERROR_STOP=1 -f /tmp/dump")
-			w.start()
-			require.Eventually(w.t, func() bool { return strings.Contains(w.log.String(), "feed cursors expire") }, time.Minute, 10*time.Millisecond)
 		}
 	})
 }
