@@ -156,6 +156,13 @@ func MovedConfig(own config.Config, r *migrate.Record, serve bool) (config.Confi
 
 // RestartAdvice says how to start the instances of a side.
 func RestartAdvice(side migrate.Side) string {
+	if side.File == "" {
+		return startAdvice(side)
+	}
+	return startAdvice(side) + "; first copy all your rules into that file, because a starting server drops those that it lacks, such as `likers`"
+}
+
+func startAdvice(side migrate.Side) string {
 	switch {
 	case side.File != "" && side.Region != "" && !side.Embedded:
 		return fmt.Sprintf("start likectl with `-c %s --region %s` from now on", side.File, side.Region)
