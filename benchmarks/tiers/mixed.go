@@ -24,10 +24,10 @@ const quietConnections = 2
 // dayLoad returns the closed loop of mixed, quietMixed or quietLike.
 func (a *audience) dayLoad(load runner.Traffic, d time.Duration) runner.Load {
 	l := runner.Load{Connections: quietConnections, Duration: d, Script: a.mixedScript}
-	switch load {
-	case mixed:
+	if load == mixed {
 		l.Connections = batches
-	case quietLike:
+	}
+	if load == quietLike {
 		l.Script = a.likeScript
 	}
 	return l

@@ -25,7 +25,7 @@ func watch(t *testing.T, c *http.Client, api, id string) (await func(likes int))
 	t.Cleanup(cancel)
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, api+"/v1/stream", strings.NewReader(`{"items":[{"item_type":"post","item_id":"`+id+`"}]}`))
 	require.NoError(t, err)
-	response, err := c.Do(request) //nolint:bodyclose // the clean-up does
+	response, err := c.Do(request)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = response.Body.Close() })
 	require.Equal(t, http.StatusOK, response.StatusCode)

@@ -75,13 +75,13 @@ type Service struct {
 	settings  section // of the equivalent server
 	warned    sync.Once
 	serversMu sync.Mutex
-	servers   map[*http.Server]context.Context // see shutdownOf
+	servers   map[*http.Server]chan struct{} // see shutdownOf
 }
 
 // Open starts a service, which runs until [Service.Close]. It returns [likectl.ErrInvalid] if the options contradict the
 // database, or if the database belongs to a higher tier.
 func Open(ctx context.Context, db Database, o Options) (*Service, error) {
-	s := &Service{log: cmp.Or(o.Logger, slog.Default()), servers: map[*http.Server]context.Context{}}
+	s := &Service{log: cmp.Or(o.Logger, slog.Default()), servers: map[*http.Server]chan struct{}{}}
 	if err := s.open(ctx, db, o); err != nil {
 		return nil, errors.Join(err, s.Close(context.WithoutCancel(ctx)))
 	}

@@ -2,12 +2,12 @@ package inprocess
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"io"
 	"maps"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"likectl/pkg/likes"
@@ -23,8 +23,13 @@ func (s *Service) serveStream(w http.ResponseWriter, r *http.Request) {
 	s.serve(h, r)
 	switch {
 	case h.relayed != nil:
-		defer context.AfterFunc(r.Context(), func() { _ = h.relayed.Close() })()
-		defer context.AfterFunc(s.shutdownOf(r), func() { _ = h.relayed.Close() })() //nolint:contextcheck // it belongs to the server
+		go func(gone, shutdown <-chan struct{}) {
+			select {
+			case <-gone:
+			case <-shutdown:
+			}
+			_ = h.relayed.Close()
+		}(r.Context().Done(), s.shutdownOf(r))
 		relay(w, h.relayed)
 	case h.refused && !canFlush(w): // otherwise the button goes on with events
 		s.warned.Do(func() { s.log.Warn(errWrapped.Error()) })
@@ -92,19 +97,19 @@ func (f flushing) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// shutdownOf returns a context that ends when the request's server shuts down. The server would otherwise wait for
+// shutdownOf returns a channel that is closed when the request's server shuts down. The server would otherwise wait for
 // relayed streams for ever.
-func (s *Service) shutdownOf(r *http.Request) context.Context {
+func (s *Service) shutdownOf(r *http.Request) <-chan struct{} {
 	server, ok := r.Context().Value(http.ServerContextKey).(*http.Server)
 	if !ok {
-		return r.Context()
+		return nil
 	}
 	s.serversMu.Lock()
 	defer s.serversMu.Unlock()
 	if s.servers[server] == nil {
-		ctx, cancel := context.WithCancel(context.Background()) //nolint:forbidigo // it lasts as long as the server
-		server.RegisterOnShutdown(cancel)
-		s.servers[server] = ctx //nolint:fatcontext // one for each server
+		shutdown := make(chan struct{})
+		server.RegisterOnShutdown(sync.OnceFunc(func() { close(shutdown) }))
+		s.servers[server] = shutdown
 	}
 	return s.servers[server]
 }
