@@ -60,7 +60,7 @@ func (t *Tier) openIDs(context.Context) error {
 	if regions := t.Stores.Regions; regions != nil {
 		c.Store = regions.Names(own)
 	}
-	dictionary, err := ids.Start(c)
+	dictionary, err := ids.Start(c) //nolint:contextcheck // its workers outlive ctx; Close stops them
 	if err == nil {
 		t.Codec.Resolver, t.dictionary = t.Codec.Normalizing(dictionary), dictionary
 		t.opened.Push("text ids", dictionary.Close)

@@ -33,7 +33,7 @@ type listed struct {
 }
 
 func list(args ...string) (all []listed, err error) {
-	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Dir,Export,GoFiles,Imports"}, args...)...) //nolint:gosec,noctx // our own arguments
+	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Dir,Export,GoFiles,Imports"}, args...)...) //nolint:gosec // our own arguments
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	for in := json.NewDecoder(bytes.NewReader(out)); err == nil && in.More(); {

@@ -65,7 +65,7 @@ func TestLikesOfACachedItemCauseNoReadOfIt(t *testing.T) {
 func watched(d *tier2.Deps, b *batch.Config) {
 	withSets(d, b)
 	p, _ := d.Primary.(countedPrimary)
-	d.Cells = watchedCells{countedCells{p.counted}, simtest.Watched{Cells: simtest.Cells{Node: p.Node}}}
+	d.Cells = watchedCells{countedCells(p), simtest.Watched{Cells: simtest.Cells{Node: p.Node}}}
 }
 
 type watchedCells struct {

@@ -69,7 +69,7 @@ func (w *wiring) startTier(ctx context.Context) error {
 func (w *wiring) startCaches(ctx context.Context) (err error) {
 	follower, readers := journal.New(), []journal.Reader{w.Store.FollowJournal()}
 	if w.http.IDs.Text = w.profile.IDs; w.profile.IDs.Any() {
-		dictionary, err := ids.Start(ids.Config{Store: w.Store, Copy: w.Store, Secret: func() [16]byte { return w.Store.HashUser(0) }, Journal: follower})
+		dictionary, err := ids.Start(ids.Config{Store: w.Store, Copy: w.Store, Secret: func() [16]byte { return w.Store.HashUser(0) }, Journal: follower}) //nolint:contextcheck // its workers outlive ctx; Close stops them
 		if err != nil {
 			return err
 		}

@@ -60,7 +60,7 @@ func (i *Inspector) privileges(ctx context.Context, query string) ([]privilege, 
 
 // statementsFor joins the statements that change privileges. Each format takes a list of objects and a list of roles.
 func statementsFor(all []privilege, onRelations, onFunctions string) string {
-	var statements []string
+	statements := make([]string, 0, len(all))
 	for _, format := range []string{onRelations, onFunctions} {
 		objects, roles := map[string][]string{}, map[string][]string{}
 		for _, p := range all {

@@ -44,7 +44,7 @@ func (w *wal) open(database string) (err error) {
 func (s *Store) checkWAL(op string) error {
 	var info syscall.Stat_t
 	if syscall.Fstat(int(s.wal.file.Fd()), &info) != nil || info.Nlink > 0 {
-		return nil
+		return nil //nolint:nilerr // without the file's status there is no sign of a deletion
 	}
 	return likes.Errorf(likes.ErrUncertain, "%s: may be lost, because %s-wal was deleted while in use; stop this program cleanly and start it again; "+
 		`never delete that file, and in this program open the database only with the driver "sqlite"`, op, s.path)
