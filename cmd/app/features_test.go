@@ -111,6 +111,7 @@ func TestFeaturesAtEveryTier(t *testing.T) {
 			}})
 			for name, check := range map[string]func(home, far caller){
 				"new names at once": checkNewNames, "counters": checkReactions, "latest": checkLatest, "live": checkLive, "erase": checkErase, "merge": checkMerge,
+				"locked": checkLocked,
 			} {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
@@ -161,6 +162,33 @@ func checkReactions(home, far caller) {
 	for path, counter := range map[string]string{"/v1/like": "plays", "/v1/view": "shares", "/v1/save": "up"} {
 		require.Contains(far.t, far.as("ann").call("POST", path, post("song", `"counter":"`+counter+`"`)), "400 {")
 	}
+}
+
+func checkLocked(home, far caller) {
+	const page = "/v1/reactions?item_type=post&item_ids=closed,other&counter_types=likes,views"
+	far.as("ann").write("POST", "/v1/like", post("closed"))
+	far.as("bob").write("POST", "/v1/like", post("closed"))
+	home.until("400 {", "PUT", "/v1/items", post("closed", `"locked":"true"`))
+	home.until(`"locked":true,"changed":`, "PUT", "/v1/items", post("closed", `"locked":true`))
+	home.until(`"locked":true,"changed":`, "PUT", "/v1/items", post("closed", `"owner_id":"cy"`))
+	for _, c := range []caller{home.as("cy"), far.as("dee")} {
+		c.until(`"locked":["post:closed"]`, "GET", page, "")
+		for path, body := range map[string]string{"/v1/like": post("closed", `"counter":"up"`), "/v1/save": post("closed")} {
+			require.Regexp(c.t, "^403 .*is locked", c.call("POST", path, body))
+		}
+		batch := `{"ops":[` + post("closed", `"action":"like","user_id":"eve"`) + "," + post("other", `"action":"like","user_id":"eve"`) + "]}"
+		require.Regexp(c.t, `^200 .*"error":"refused".*"status":"`, c.as("backend").call("POST", "/v1/likes:batch", batch))
+	}
+	far.as("bob").write("DELETE", "/v1/like", post("closed"))
+	far.write("POST", "/v1/view", post("closed"))
+	far.until(`"post:closed":{"likes":1,"views":1}`, "GET", page, "")
+	far.as("dee").until(`"user_id":"ann"`, "GET", "/v1/likers?item_type=post&item_id=closed", "")
+
+	home.write("PUT", "/v1/items", post("closed", `"visibility":"private"`))
+	require.NotContains(far.t, far.until("not_found", "GET", page, ""), "locked")
+	require.Contains(far.t, far.as("dee").call("POST", "/v1/like", post("closed")), "404 {")
+	home.write("POST", "/v1/items:batch", `{"ops":[`+post("closed", `"locked":false,"visibility":"public"`)+"]}")
+	far.as("dee").write("POST", "/v1/like", post("closed"))
 }
 
 func checkLatest(home, far caller) {

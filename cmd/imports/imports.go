@@ -75,7 +75,7 @@ source has new rows, run it again.
 --kind imports the rows that decide who sees what. They have no time: a later row
 wins, and overwrites what the service has.
 
-  items     item_type, item_id, and any of owner_id, visibility, state, counts, topic
+  items     item_type, item_id, and any of owner_id, visibility, state, counts, topic, locked
   blocks    blocker_id or an item, blocked_id, action (block or unblock)
   follows   follower_id, followee_id, action (follow or unfollow)`,
 		Example: `  likectl import likes.csv --data likectl-data --create

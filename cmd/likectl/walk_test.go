@@ -111,7 +111,7 @@ type walk struct {
 	random *rand.Rand
 	// users and items are in use. The former ones are erased, merged or private.
 	users, formerUsers, items, formerItems []string
-	imported                               []string
+	imported, locked                       []string
 	names, slotMoves                       int
 }
 
@@ -195,6 +195,7 @@ func (w *walk) checkCounts() {
 
 func (w *walk) checkRegion() {
 	w.checkOwn()
+	w.checkLocks()
 	for _, item := range slices.Concat(w.items, w.formerItems) {
 		if w.model.merged[item] == "" {
 			w.until(w.model.counts(item), "GET", countOf(item), "")

@@ -26,6 +26,9 @@ func printItem(w io.Writer, item moderation.Item) error {
 	} else {
 		rows = append(rows, []string{"state", "not registered, so without an owner or a visibility"})
 	}
+	if item.Locked {
+		rows = append(rows, []string{"locked", "yes"})
+	}
 	if item.Topic != "" {
 		rows = append(rows, []string{"topic", cli.Word(item.Topic)})
 	}

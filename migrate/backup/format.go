@@ -16,7 +16,6 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -40,6 +39,10 @@ const (
 
 // required lists the tables with which every file of version 1 begins, in this order.
 var required = []*tables.Table{tables.Items, tables.Blocks, tables.ItemBlocks, tables.Follows, tables.Edges, tables.Counters, tables.Events}
+
+// unlockedItems has the columns of items that earlier releases know. A file uses them until the first page with a locked
+// item, and then begins the table again with all columns. A file without locks can thus be read by those releases.
+var unlockedItems = &tables.Table{Name: tables.Items.Name, Keys: tables.Items.Keys, Columns: tables.Items.Columns[:tables.Items.Index("locked")]}
 
 // optional reports whether a backup may omit table t. Such a table is omitted if it is empty, or if the release that
 // wrote the backup did not have it.
@@ -105,8 +108,25 @@ func (e *encoder) line(v any) error { return json.NewEncoder(e).Encode(v) }
 
 // section writes a table.
 func (e *encoder) section(ctx context.Context, t *tables.Table, walk func(context.Context, *tables.Table, func([]tables.Row) error) error) error {
-	begin := sync.OnceValue(func() error { return e.line(control{Table: t.Name, Columns: columnNames(t)}) })
-	if err := walk(ctx, t, func(rows []tables.Row) error { return cmp.Or(begin(), e.rows(t, rows)) }); err != nil || optional(t) {
+	var begun *tables.Table
+	form := t
+	if t == tables.Items {
+		form = unlockedItems
+	}
+	begin := func() error {
+		if begun == form {
+			return nil
+		}
+		begun = form
+		return e.line(control{Table: t.Name, Columns: columnNames(form)})
+	}
+	err := walk(ctx, t, func(rows []tables.Row) error {
+		if form == unlockedItems && slices.ContainsFunc(rows, tables.IsLocked) {
+			form = t
+		}
+		return cmp.Or(begin(), e.rows(form, rows))
+	})
+	if err != nil || optional(t) {
 		return err
 	}
 	return begin()
@@ -273,9 +293,22 @@ func (d *decoder) section(t *tables.Table, line []byte, f func([]tables.Row) err
 	if c.Table != t.Name && optional(t) {
 		return line, nil
 	}
+	if t == tables.Items && c.Table == t.Name && slices.Equal(c.Columns, columnNames(unlockedItems)) {
+		if line, err = d.rows(unlockedItems, line, f); err != nil {
+			return nil, err
+		}
+		if c, err = d.control(line); err != nil || c.Table != t.Name {
+			return line, err
+		}
+	}
 	if c.Table != t.Name || !slices.Equal(c.Columns, columnNames(t)) {
 		return nil, bad("it is damaged: line %d does not begin the table %s, as format version %d requires", d.number, t.Name, d.summary.Header.Version)
 	}
+	return d.rows(t, line, f)
+}
+
+// rows reads the rows after the line that begins a table, and returns the line that follows them.
+func (d *decoder) rows(t *tables.Table, line []byte, f func([]tables.Row) error) (_ []byte, err error) {
 	rows := make([]tables.Row, 0, tables.Page)
 	for {
 		d.sum.Write(line)

@@ -55,7 +55,7 @@ func survivor(t *tables.Table, own, other *tables.Row, otherIsFresher bool) *tab
 		return older
 	case t == tables.Items:
 		item := *newer
-		for _, i := range tables.Map([]string{"level", "state", "hide_counts"}, t.Index) {
+		for _, i := range tables.Map([]string{"level", "state", "hide_counts", "locked"}, t.Index) {
 			item.N[i] = max(item.N[i], older.N[i])
 		}
 		return &item

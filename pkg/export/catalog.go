@@ -41,6 +41,15 @@ func Catalog(ctx context.Context, pages CatalogPages, kind bulk.Table, out io.Wr
 		} else if len(e.topics.rows) > 0 {
 			e.columns = append(slices.Clip(e.columns), "topic")
 		}
+		locks := c.Format == JSONL // its lines omit empty fields
+		if !locks {
+			if locks, err = anyLocked(ctx, pages); err != nil {
+				return 0, err
+			}
+		}
+		if locks {
+			e.columns = append(slices.Clip(e.columns), "locked")
+		}
 	}
 	if c.Format == CSV {
 		e.text = []byte(strings.Join(e.columns, ",") + "\n")
@@ -64,6 +73,18 @@ func Catalog(ctx context.Context, pages CatalogPages, kind bulk.Table, out io.Wr
 		}
 	}
 	return n, nil
+}
+
+// anyLocked reads the items until it finds a locked one.
+func anyLocked(ctx context.Context, pages CatalogPages) (bool, error) {
+	for after := (*tables.Row)(nil); ; {
+		var rows []tables.Row
+		err := retry.Do(ctx, func() (err error) { rows, err = pages(ctx, tables.Items.Name, after); return err })
+		if found := slices.ContainsFunc(rows, tables.IsLocked); err != nil || found || len(rows) == 0 {
+			return found, err
+		}
+		after = &rows[len(rows)-1]
+	}
 }
 
 // catalogEncoder turns stored rows into lines of text.
@@ -118,7 +139,9 @@ func (e *catalogEncoder) addRow(ctx context.Context, t *tables.Table, r tables.R
 			cells[c.Name] = visibility.State(n).String()
 		case c.Name == "hide_counts":
 			cells["counts"] = [...]string{"shown", "hidden"}[n&1]
-		case n == 0: // no owner
+		case n == 0: // no owner, or not locked
+		case c.Name == "locked":
+			cells[c.Name] = "true"
 		case !e.isText(c):
 			cells[c.Name] = string(id(nil, n, ""))
 		case texts[n] != "":
@@ -141,6 +164,8 @@ func (e *catalogEncoder) addLine(cells map[string]string) {
 	for _, name := range e.columns {
 		if e.Format == CSV {
 			parts = append(parts, cells[name])
+		} else if name == "locked" && cells[name] != "" {
+			parts = append(parts, `"locked":true`)
 		} else if cells[name] != "" {
 			parts = append(parts, `"`+name+`":"`+cells[name]+`"`)
 		}

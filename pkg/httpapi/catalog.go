@@ -73,6 +73,9 @@ func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange, 
 	b = append(append(append(b, `,"visibility":"`...), now.Level.String()...), '"')
 	b = append(append(append(b, `,"state":"`...), now.State.String()...), '"')
 	b = append(append(append(b, `,"counts":"`...), countsName(now.HideCounts)...), `",`...)
+	if now.Locked {
+		b = append(b, `"locked":true,`...)
+	}
 	c.out = append(appendBool(b, "changed", changed || topicChanged), '}')
 	return nil
 }

@@ -1,6 +1,8 @@
 package httpapi
 
 import (
+	"bytes"
+
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
@@ -39,7 +41,7 @@ func (d *decoder) user(to *likes.UserID) error {
 
 // catalogFields holds the JSON members that a row of each table may have.
 var catalogFields = map[bulk.Table]struct{ required, optional fields }{
-	bulk.Items:   {fItemID | fItemType, fOwnerID | fVisibility | fState | fCounts | fTopic},
+	bulk.Items:   {fItemID | fItemType, fOwnerID | fVisibility | fState | fCounts | fTopic | fLocked},
 	bulk.Blocks:  {fBlockedID, fBlockerID | fItemID | fItemType},
 	bulk.Follows: {fFollowerID | fFolloweeID, 0},
 }
@@ -73,6 +75,9 @@ func (d *decoder) catalogRow(table bulk.Table) (r bulk.Row, err error) {
 			var text []byte
 			text, err = d.anyText(`a text in quotes, or "" for none`)
 			r.Topic = new(string(text))
+		case fLocked:
+			r.Locked = new(bool)
+			*r.Locked, err = d.boolean()
 		case fAction:
 			r.Remove, err = d.either(table.Actions())
 		}
@@ -120,6 +125,19 @@ func word[T interface{ String() string }](d *decoder, want string, to *T, words 
 		}
 	}
 	return d.fail("%q is unknown, want %s", clip(text), want)
+}
+
+// boolean reads true or false.
+func (d *decoder) boolean() (bool, error) {
+	word := "false"
+	if d.peek() == 't' {
+		word = "true"
+	}
+	if !bytes.HasPrefix(d.b[d.i:], []byte(word)) {
+		return false, d.wrong("true or false without quotes")
+	}
+	d.i += len(word)
+	return word == "true", nil
 }
 
 // either reads one of two words, and reports whether it is the second.

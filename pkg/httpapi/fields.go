@@ -26,6 +26,7 @@ const (
 	fFollowerID
 	fFolloweeID
 	fTopic
+	fLocked
 )
 
 // fieldOf returns the member of that name, or 0. It does not allocate.
@@ -69,6 +70,8 @@ func fieldOf(name []byte) fields {
 		return fFolloweeID
 	case "topic":
 		return fTopic
+	case "locked":
+		return fLocked
 	default:
 		return 0
 	}
@@ -115,9 +118,11 @@ func (f fields) String() string {
 		return "followee_id"
 	case fTopic:
 		return "topic"
+	case fLocked:
+		return "locked"
 	}
 	var names []string
-	for one := fields(1); one <= fTopic; one <<= 1 {
+	for one := fields(1); one <= fLocked; one <<= 1 {
 		if f&one != 0 {
 			names = append(names, one.String())
 		}

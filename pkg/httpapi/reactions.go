@@ -50,8 +50,8 @@ func (c *call) memberships(
 	return newGrid(len(items), at, members, likes.Membership{Err: likes.ErrNotFound})
 }
 
-// appendReactions appends up to three JSON members. "mine" has the viewer's reactions, and is omitted without a viewer.
-// "groups" maps counters to their groups, and "weights" to their part in a score.
+// appendReactions appends up to four JSON members. "mine" has the viewer's reactions, and is omitted without a viewer.
+// "groups" maps counters to their groups, and "weights" to their part in a score. "locked" lists the locked items, if any.
 func (c *call) appendReactions(b []byte, items []likes.Item, t *totals, mine [][]likes.Counter) []byte {
 	if mine != nil {
 		b = append(b, `,"mine":{`...)
@@ -66,6 +66,15 @@ func (c *call) appendReactions(b []byte, items []likes.Item, t *totals, mine [][
 			b = append(b, ']')
 		}
 		b = append(b, '}')
+	}
+	if slices.ContainsFunc(t.decisions, func(d visibility.Decision) bool { return d.Locked }) {
+		b = append(b, `,"locked":[`...)
+		for i, item := range items {
+			if t.decisions[i].Locked {
+				b = c.appendItemKey(separate(b), item)
+			}
+		}
+		b = append(b, ']')
 	}
 	b = append(b, `,"groups":{`...)
 	for _, counter := range c.api.cfg.Counters {

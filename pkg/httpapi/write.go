@@ -11,6 +11,8 @@ import (
 	"likectl/pkg/visibility"
 )
 
+var errLocked = &problemError{kind: abuse.ErrRefused, detail: "the item is locked and takes no new reactions; nothing was applied"}
+
 // write holds one mutation of a request, and its state while it is checked and applied.
 type write struct {
 	likes.Mutation
@@ -102,7 +104,8 @@ func (c *call) lookUpIDs(ctx context.Context, ws []write) context.Context {
 func (c *call) isNewUser(u likes.UserID) bool { return c.names.isHandle(ids.Users, int64(u)) }
 func (c *call) isNewItem(i likes.Item) bool   { return c.names.isHandle(ids.Items, int64(i.ID)) }
 
-// checkVisibility refuses writes to items that their viewers cannot see, except for unlikes.
+// checkVisibility refuses writes to items that their viewers cannot see, except for unlikes. It also refuses new
+// reactions to locked items.
 func (c *call) checkVisibility(ctx context.Context, ws []write) {
 	guard := c.api.cfg.Guard
 	if guard.Open() {
@@ -137,6 +140,8 @@ func (c *call) checkVisibility(ctx context.Context, ws []write) {
 func (c *call) enforce(w *write, d visibility.Decision) {
 	c.stale, w.countsHidden = c.stale || d.Stale, !d.CountsShown
 	switch {
+	case d.Locked && w.Op == likes.Set:
+		w.result.Err = errLocked
 	case d.Visible:
 	case w.Op == likes.Clear:
 		w.unseen = true

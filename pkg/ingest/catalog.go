@@ -88,7 +88,22 @@ func (r *Reader) itemSettings(row *bulk.Row) error {
 	if topic := string(r.fields[itemTopic]); topic != "" {
 		row.Topic = &topic
 	}
-	return cmp.Or(levelErr, stateErr, countsErr)
+	var lockedErr error
+	row.Locked, lockedErr = r.flag(itemLocked)
+	return cmp.Or(levelErr, stateErr, countsErr, lockedErr)
+}
+
+// flag parses a boolean as databases and spreadsheets write it. It returns nil if the field has no value.
+func (r *Reader) flag(f field) (on *bool, err error) {
+	switch value := r.fields[f]; strings.ToLower(string(value)) {
+	case "true", "t", "1", "yes":
+		on = new(true)
+	case "false", "f", "0", "no":
+		on = new(false)
+	default:
+		_, err = r.choice(f, "true", "false")
+	}
+	return on, err
 }
 
 func (r *Reader) removes() (bool, error) {

@@ -29,6 +29,7 @@ const (
 	blockedID
 	followerID
 	followeeID
+	itemLocked
 	// firstFilter and the fields after it hold the columns that are used only in --where conditions.
 	firstFilter
 
@@ -38,7 +39,7 @@ const (
 
 var fieldNames = [firstFilter]string{
 	"user_id", "item_type", "item_id", "action", "liked_at", "counter", "count", "visibility", "state", "counts", "topic",
-	"owner_id", "blocker_id", "blocked_id", "follower_id", "followee_id",
+	"owner_id", "blocker_id", "blocked_id", "follower_id", "followee_id", "locked",
 }
 
 func (f field) String() string {
@@ -51,7 +52,7 @@ func (f field) String() string {
 // tableFields lists the fields of each kind of input. The key "" stands for a table of likes.
 var tableFields = map[bulk.Table]struct{ all, required []field }{
 	"":           {[]field{userID, itemType, itemID, action, likedAt, counter, count}, []field{userID, itemID}},
-	bulk.Items:   {[]field{itemType, itemID, ownerID, itemVisibility, itemState, itemCounts, itemTopic}, []field{itemID}},
+	bulk.Items:   {[]field{itemType, itemID, ownerID, itemVisibility, itemState, itemCounts, itemTopic, itemLocked}, []field{itemID}},
 	bulk.Blocks:  {[]field{blockerID, itemType, itemID, blockedID, action}, []field{blockedID}},
 	bulk.Follows: {[]field{followerID, followeeID, action}, []field{followerID, followeeID}},
 }

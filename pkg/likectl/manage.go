@@ -23,11 +23,16 @@ type ItemSettings struct {
 	Counts string
 	// Topic is the item's category, thread or community, for [TopOptions].
 	Topic string
+	// Locked, if true, keeps the item visible and refuses new likes, saves and reactions with [ErrInvalid].
+	Locked *bool
 }
 
 // SetItem changes an item's settings. An item without settings is public and has no owner.
 func (c *Client) SetItem(ctx context.Context, item Item, s ItemSettings) error {
 	f := fields{"owner_id": s.Owner, "visibility": s.Visibility, "state": s.State, "counts": s.Counts, "topic": s.Topic}
+	if s.Locked != nil {
+		f["locked"] = *s.Locked
+	}
 	return c.call(ctx, http.MethodPut, "items", f.with(item), nil)
 }
 

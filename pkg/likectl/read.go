@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"iter"
 	"net/http"
+	"slices"
 	"time"
 
 	"likectl/pkg/likes"
@@ -19,6 +20,8 @@ type Reactions struct {
 	Mine map[string]bool
 	// Err is set if this item could not be read. It is [ErrNotFound] if the viewer may not see the item.
 	Err error
+	// Locked is true if the item takes no new reactions.
+	Locked bool
 }
 
 // Reactions reads up to 500 items in one request, and returns them in their order. It reads the given counters and
@@ -35,6 +38,7 @@ func (c *Client) Reactions(ctx context.Context, viewer string, items []Item, cou
 		Counts map[string]map[string]json.RawMessage
 		Mine   map[string][]string
 		Errors map[string]itemError
+		Locked []string
 	}
 	if err := c.read(ctx, viewer, http.MethodPost, "reactions", f, &response); err != nil {
 		return nil, err
@@ -42,6 +46,7 @@ func (c *Client) Reactions(ctx context.Context, viewer string, items []Item, cou
 	page := make([]Reactions, len(items))
 	for i, item := range items {
 		key, r := item.Type+":"+item.ID, Reactions{Item: item, Counts: map[string]int64{}, Mine: map[string]bool{}}
+		r.Locked = slices.Contains(response.Locked, key)
 		if e, failed := response.Errors[key]; failed {
 			r.Err = e.of(item)
 		} else if response.Counts[key] == nil {

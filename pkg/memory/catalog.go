@@ -93,7 +93,7 @@ func (s *Service) Facts(_ context.Context, viewer likes.UserID, items []likes.It
 		_, follows := s.catalog.follows[store.Follow{Follower: viewer, Followee: row.Owner}]
 		_, blocked := s.catalog.blocks[store.Block{Item: item, Blocked: viewer}]
 		out[i] = visibility.Facts{
-			Known: known, Owner: row.Owner, Level: row.Level, State: row.State, HideCounts: row.HideCounts,
+			Known: known, Owner: row.Owner, Level: row.Level, State: row.State, HideCounts: row.HideCounts, Locked: row.Locked,
 			Follows: follows,
 			Blocked: blocked || s.catalog.between(viewer, row.Owner),
 		}

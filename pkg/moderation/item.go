@@ -24,6 +24,7 @@ type Item struct {
 	Visibility   string  `json:"visibility,omitempty"`
 	State        string  `json:"state,omitempty"`
 	CountsHidden bool    `json:"counts_hidden"`
+	Locked       bool    `json:"locked,omitempty"`
 	Topic        string  `json:"topic,omitempty"`
 	// MergedInto is the item that now has this item's likes, as TYPE:ID.
 	MergedInto string      `json:"merged_into,omitempty"`
@@ -95,6 +96,7 @@ func (s Stores) readCatalog(ctx context.Context, item likes.Item, into *Item) (e
 	}
 	f := facts[0]
 	into.Registered, into.Visibility, into.State, into.CountsHidden = true, f.Level.String(), f.State.String(), f.HideCounts
+	into.Locked = f.Locked
 	if f.Owner != 0 {
 		names, err := s.names(ctx, ids.Users, int64(f.Owner))
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 )
 
 // ItemChange is a partial update of an item. Zero and nil fields keep the
-// stored value. A new item defaults to public and live, with no owner and
+// stored value. A new item defaults to public, live and unlocked, with no owner and
 // visible counts.
 type ItemChange struct {
 	Item       likes.Item
@@ -16,6 +16,7 @@ type ItemChange struct {
 	Level      visibility.Level
 	State      visibility.State
 	HideCounts *bool
+	Locked     *bool
 }
 
 // Block denies a user access to one item, or to all items of another user.

@@ -18,12 +18,16 @@ func (c ItemChange) Over(old visibility.Item) visibility.Item {
 		Level:      cmp.Or(c.Level, old.Level, visibility.Public),
 		State:      cmp.Or(c.State, old.State, visibility.Live),
 		HideCounts: old.HideCounts,
+		Locked:     old.Locked,
 	}
 	if c.Owner != nil {
 		now.Owner = *c.Owner
 	}
 	if c.HideCounts != nil {
 		now.HideCounts = *c.HideCounts
+	}
+	if c.Locked != nil {
+		now.Locked = *c.Locked
 	}
 	return now
 }

@@ -21,7 +21,7 @@ type Transfer interface {
 
 // Contents reports which kinds of data a store holds.
 type Contents struct {
-	// RestrictedItems is true if any item is not public, is not live, or hides its counts.
+	// RestrictedItems is true if any item is not public, is not live, is locked, or hides its counts.
 	RestrictedItems bool `json:"restricted_items"`
 	// Items is true if any item is registered, for example with an owner.
 	Items    bool `json:"items"`

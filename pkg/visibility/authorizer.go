@@ -42,7 +42,8 @@ const (
 //
 //	{"decisions":[{"visible":true,"counts":"shown"}]}
 //
-// The member "counts" is "shown" or "hidden". It may be omitted for invisible items. Any other response is an error.
+// The member "counts" is "shown" or "hidden". It may be omitted for invisible items. The member "locked" is optional.
+// Any other response is an error.
 type Authorizer struct {
 	service *outside.Service
 	types   likes.ItemTypes
@@ -80,6 +81,7 @@ type (
 	verdict struct {
 		Visible *bool  `json:"visible"`
 		Counts  string `json:"counts"`
+		Locked  bool   `json:"locked"`
 	}
 )
 
@@ -117,7 +119,7 @@ func decisions(vs []verdict, out []Decision) error {
 		case v.Counts != "shown" && v.Counts != "hidden" && (*v.Visible || v.Counts != ""):
 			return fmt.Errorf("decisions[%d]: counts %.20q, want shown or hidden", i, v.Counts)
 		}
-		out[i] = Decision{Visible: *v.Visible, CountsShown: *v.Visible && v.Counts == "shown"}
+		out[i] = Decision{Visible: *v.Visible, CountsShown: *v.Visible && v.Counts == "shown", Locked: *v.Visible && v.Locked}
 	}
 	return nil
 }

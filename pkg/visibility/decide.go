@@ -13,12 +13,14 @@ const (
 
 // Decision is a viewer's access to an item.
 type Decision struct {
-	// Visible means that the viewer may see the item, like it, and see who else likes it.
+	// Visible means that the viewer may see the item and who likes it, and may like it unless it is locked.
 	Visible bool
 	// CountsShown means that the viewer may see the item's counts. It implies Visible.
 	CountsShown bool
 	// Stale means that the database is down and this is the last known decision.
 	Stale bool
+	// Locked means that the item takes no new likes, saves or reactions. It implies Visible.
+	Locked bool
 }
 
 // open is the decision for an unrestricted item.
@@ -30,6 +32,7 @@ func Decide(f Facts, viewer likes.UserID, registered bool) Decision {
 	owns := f.Known && viewer > 0 && viewer == f.Owner
 	d := Decision{Visible: visible(f, viewer, owns, registered)}
 	d.CountsShown = d.Visible && (owns || !f.Known || !f.HideCounts)
+	d.Locked = d.Visible && f.Locked
 	return d
 }
 

@@ -77,12 +77,13 @@ type itemFacts struct {
 
 func (f itemFacts) pack() records.Facts {
 	return records.Facts{
-		Read: f.Pack(), Owner: f.Owner, Level: uint8(f.Level), State: uint8(f.State), Cached: true, Known: f.Known, HideCounts: f.HideCounts, Standby: f.standby,
+		Read: f.Pack(), Owner: f.Owner, Level: uint8(f.Level), State: uint8(f.State), Cached: true, Known: f.Known,
+		HideCounts: f.HideCounts, Locked: f.Locked, Standby: f.standby,
 	}
 }
 
 func unpack(p *records.Facts) itemFacts {
-	return itemFacts{origin{p.Read.Stamp(), p.Standby}, Facts{Known: p.Known, Owner: p.Owner, Level: Level(p.Level), State: State(p.State), HideCounts: p.HideCounts}}
+	return itemFacts{origin{p.Read.Stamp(), p.Standby}, Facts{Known: p.Known, Owner: p.Owner, Level: Level(p.Level), State: State(p.State), HideCounts: p.HideCounts, Locked: p.Locked}}
 }
 
 // ties are a user's blocks or follows.
@@ -185,7 +186,7 @@ func (c *factCache) keep(from origin, subjects []subject, items []Item, found []
 		of[s] = &out[i]
 	}
 	for _, i := range items {
-		of[subject{item: i.Item}].item.Facts = Facts{Known: true, Owner: i.Owner, Level: i.Level, State: i.State, HideCounts: i.HideCounts}
+		of[subject{item: i.Item}].item.Facts = Facts{Known: true, Owner: i.Owner, Level: i.Level, State: i.State, HideCounts: i.HideCounts, Locked: i.Locked}
 	}
 	for _, t := range found {
 		list := &of[subject{user: t.User, follows: t.Follow}].ties

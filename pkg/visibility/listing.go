@@ -14,7 +14,7 @@ import (
 
 // Restricted lists the items and users that any restriction affects.
 type Restricted struct {
-	// Items holds every item that is not public, is not live, hides its counts, or has blocked users.
+	// Items holds every item that is not public, is not live, hides its counts, is locked, or has blocked users.
 	Items []likes.Item
 	// Users holds the users who block or are blocked. Owned holds the items that those users own. A block between users
 	// matters only if the viewer is in Users and the item is in Owned.

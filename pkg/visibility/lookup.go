@@ -32,7 +32,7 @@ type lookup struct {
 // ruling is a decision that was computed from cached rows.
 type ruling struct {
 	Decision
-	// public is true if the item is open to everybody, and the viewer is not blocked.
+	// public is true if everybody may see the item and its counts, and the viewer is not blocked.
 	public bool
 	// age is the age of the oldest cached row that the decision used.
 	age time.Duration
@@ -115,8 +115,8 @@ func (l *lookup) decide(viewer likes.UserID, item likes.Item) (ruling, bool) {
 		of := subject{user: viewer}
 		f.Blocked, age = l.has(&l.blocks, of, owner) || l.has(&l.blocks, of, keyOf(item)), max(age, l.blocks.age(&l.view))
 	}
-	if !f.Blocked && Decide(f.Facts, Anonymous, l.cfg.Registered) == open {
-		return ruling{open, true, age}, true
+	if d := Decide(f.Facts, Anonymous, l.cfg.Registered); !f.Blocked && d.CountsShown {
+		return ruling{d, true, age}, true
 	}
 	// Load the viewer's follows before every denial, even if they cannot matter. Otherwise the response time would
 	// reveal whether an item is followers-only or deleted.

@@ -102,7 +102,7 @@ func (g *Guard) lastDecision(l *lookup, k key) (Decision, bool) {
 		g.facts.mu.RLock()
 		defer g.facts.mu.RUnlock()
 		if v, ok := l.decide(k.viewer, k.item); ok {
-			return open, v.public
+			return v.Decision, v.public
 		}
 	}
 	return open, g.listing.open(&l.view, k, l.maxAge)

@@ -92,6 +92,35 @@ func TestStale_AGuardThatNobodyHasAskedGoesOnToo(t *testing.T) {
 	})
 }
 
+func TestStale_ALockedItemStaysVisibleAndLocked(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		g, s := newGuard(t, staleFor5m, func(c *visibility.Config) { c.Rows = lockedRows{c.Source} })
+		makePrivate(t, s, secretItem)
+		want := visibility.Decision{Visible: true, CountsShown: true, Locked: true}
+		d, err := g.One(t.Context(), 9, openItem)
+		require.NoError(t, err)
+		require.Equal(t, want, d)
+
+		s.fail(errors.New("away"))
+		time.Sleep(time.Minute)
+		want.Stale = true
+		d, err = g.One(t.Context(), visibility.Anonymous, openItem)
+		require.NoError(t, err)
+		require.Equal(t, want, d)
+	})
+}
+
+// lockedRows has only public, locked items. It fails when its source does.
+type lockedRows struct{ visibility.Source }
+
+func (r lockedRows) CatalogRows(ctx context.Context, q visibility.RowQuery) (items []visibility.Item, _ []visibility.Tie, err error) {
+	for _, item := range q.Items {
+		items = append(items, visibility.Item{Item: item, Level: visibility.Public, State: visibility.Live, Locked: true})
+	}
+	_, err = r.Restricts(ctx)
+	return items, nil, err
+}
+
 // An outage never opens an item that may be restricted. Earlier decisions for the same viewer and item still apply.
 func TestStale_WhereSomethingIsRestrictedOnlyKnownDecisionsGoOn(t *testing.T) {
 	for name, change := range map[string]func(*visibility.Config){"rows": func(*visibility.Config) {}, "registered": registered} {

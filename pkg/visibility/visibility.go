@@ -42,6 +42,8 @@ type Item struct {
 	State State
 	// HideCounts shows the item's counts only to its owner.
 	HideCounts bool
+	// Locked refuses new likes, saves and reactions.
+	Locked bool
 }
 
 // Facts are the inputs of one decision about an item and a viewer.
@@ -53,6 +55,7 @@ type Facts struct {
 	Level      Level
 	State      State
 	HideCounts bool
+	Locked     bool
 	// Follows is true if the viewer follows the item's owner.
 	Follows bool
 	// Blocked is true if the viewer is blocked from this item, or if either the owner

@@ -22,6 +22,8 @@ export declare class Entry {
     /** Grows with every write, so that a read from before it is discarded. */
     writes: number;
     state: "loading" | "ready" | "unavailable";
+    /** A locked item only lets the visitor withdraw. */
+    locked: boolean;
     constructor(item: Item, host: Host);
     get sending(): boolean;
     isOn(counter: string): boolean;
@@ -31,7 +33,7 @@ export declare class Entry {
     weights(score: string): [string, number][];
     failure(counter: string): LikeError | undefined;
     /** Takes the result of a read. `mine` is undefined for a visitor who is signed out. */
-    loaded(counts: Counts, mine: string[] | undefined): void;
+    loaded(counts: Counts, mine: string[] | undefined, locked?: boolean): void;
     /** Takes live counts, or undefined when the stream is lost. */
     live(counts: Counts | undefined): void;
     unavailable(): void;

@@ -14,6 +14,8 @@ export class Entry {
     /** Grows with every write, so that a read from before it is discarded. */
     writes = 0;
     state = "loading";
+    /** A locked item only lets the visitor withdraw. */
+    locked = false;
     #counts = {};
     #mine = new Set();
     #wanted = new Map();
@@ -51,7 +53,8 @@ export class Entry {
         return this.#failure?.counter === counter ? this.#failure.error : undefined;
     }
     /** Takes the result of a read. `mine` is undefined for a visitor who is signed out. */
-    loaded(counts, mine) {
+    loaded(counts, mine, locked = false) {
+        this.locked = locked;
         this.#counts = merge(counts, this.#held ? undefined : this.#live);
         this.#mine = new Set(mine);
         if (mine && this.#failure) {
@@ -77,6 +80,8 @@ export class Entry {
     }
     toggle(counter) {
         const on = !this.isOn(counter);
+        if (on && this.locked)
+            return;
         if (on)
             for (const rival of this.#rivals(counter))
                 this.#wanted.set(rival, false);

@@ -175,7 +175,7 @@ export class Page {
             this.#stream.renew();
     }
     /** Gives an entry its part of a response. Returns false if it must be read again. */
-    #take(entry, { counts, errors, mine }) {
+    #take(entry, { counts, errors, mine, locked }) {
         const key = keyOf(entry.item);
         const error = errors?.[key];
         if (error?.error === "not_found")
@@ -183,7 +183,7 @@ export class Page {
         else if (error?.error === "invalid")
             this.#refuse(new LikeError(400, error.error, error.detail), [entry.item], []);
         else if (counts[key])
-            entry.loaded(foldKeys(counts[key]), mine && (mine[key] ?? []).map(fold));
+            entry.loaded(foldKeys(counts[key]), mine && (mine[key] ?? []).map(fold), locked?.includes(key));
         else
             return false;
         return true;

@@ -26,6 +26,8 @@ export interface ItemReactions<Counter extends string = string> {
     /** Counts and scores. One that is hidden or not loaded is undefined. */
     counts: Record<Counter, number | undefined>;
     mine: Record<Counter, boolean>;
+    /** True if the item takes no new reactions. `toggle` then only removes them. */
+    locked: boolean;
     /** True once it is known that the visitor has no valid token. Ask them to sign in. */
     signedOut: boolean;
     /** Why the last click or read failed, or why the id or a counter is refused. */

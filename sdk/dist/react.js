@@ -33,7 +33,7 @@ function attempt(check) {
 function seed(entry, initial) {
     const known = entry.state === "loading" && initial.find(({ item }) => keyOf(itemOf(item)) === keyOf(entry.item));
     if (known && !known.error)
-        entry.loaded(known.hidden ? { hidden: true } : foldKeys(known.counts), known.mine.map(fold));
+        entry.loaded(known.hidden ? { hidden: true } : foldKeys(known.counts), known.mine.map(fold), known.locked);
     else if (known && known.error?.error === "not_found")
         entry.unavailable();
     return entry;
@@ -86,6 +86,7 @@ export function useReactions(type, ids, counters, options = {}) {
             state: entry && entry.state !== "loading" ? entry.state : waiting,
             counts: each((counter) => entry?.count(counter)),
             mine: each((counter) => entry?.isOn(counter) ?? false),
+            locked: entry?.locked ?? false,
             signedOut,
             error: [...mistakes, ...names.map((name) => entry?.failure(name)), pageError].find(Boolean),
             toggle(counter) {

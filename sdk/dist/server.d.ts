@@ -22,6 +22,8 @@ export interface ItemSettings {
     counts?: "shown" | "hidden";
     /** The category, thread or community, for top lists. "" removes it. */
     topic?: string;
+    /** A locked item stays visible, and refuses new reactions with 403. */
+    locked?: boolean;
 }
 export interface Liker {
     user_id: string;

@@ -58,12 +58,14 @@ export class LikeButton extends ItemElement {
     this.#button.ariaLabel = count === undefined ? this.label : `${this.label} ${count.toLocaleString()}`;
     this.#button.ariaPressed = String(this.entry?.isOn(this.counterName) ?? false);
     this.#button.ariaDisabled = String(!this.#enabled);
+    this.#button.title = this.#button.part.toggle("locked", this.entry?.locked ?? false) ? "Locked" : "";
     const message = error ? (messages[error.status] ?? "Not saved. Try again.") : "";
     if (this.#status.textContent !== message) this.#status.textContent = message; // or it is announced again
     this.#status.title = error?.status === 400 ? error.message : "";
   }
 
   get #enabled(): boolean {
-    return this.entry?.state === "ready" && !this.mistake;
+    const { entry } = this;
+    return entry?.state === "ready" && !this.mistake && (!entry.locked || entry.isOn(this.counterName));
   }
 }

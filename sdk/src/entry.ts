@@ -31,6 +31,8 @@ export class Entry {
   /** Grows with every write, so that a read from before it is discarded. */
   writes = 0;
   state: "loading" | "ready" | "unavailable" = "loading";
+  /** A locked item only lets the visitor withdraw. */
+  locked = false;
 
   #counts: Counts = {};
   #mine = new Set<string>();
@@ -74,7 +76,8 @@ export class Entry {
   }
 
   /** Takes the result of a read. `mine` is undefined for a visitor who is signed out. */
-  loaded(counts: Counts, mine: string[] | undefined) {
+  loaded(counts: Counts, mine: string[] | undefined, locked = false) {
+    this.locked = locked;
     this.#counts = merge(counts, this.#held ? undefined : this.#live);
     this.#mine = new Set(mine);
     if (mine && this.#failure) {
@@ -100,6 +103,7 @@ export class Entry {
 
   toggle(counter: string) {
     const on = !this.isOn(counter);
+    if (on && this.locked) return;
     if (on) for (const rival of this.#rivals(counter)) this.#wanted.set(rival, false);
     this.#wanted.set(counter, on);
     this.#failure = undefined;

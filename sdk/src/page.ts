@@ -178,12 +178,13 @@ export class Page implements Host {
   }
 
   /** Gives an entry its part of a response. Returns false if it must be read again. */
-  #take(entry: Entry, { counts, errors, mine }: Reactions): boolean {
+  #take(entry: Entry, { counts, errors, mine, locked }: Reactions): boolean {
     const key = keyOf(entry.item);
     const error = errors?.[key];
     if (error?.error === "not_found") entry.unavailable();
     else if (error?.error === "invalid") this.#refuse(new LikeError(400, error.error, error.detail), [entry.item], []);
-    else if (counts[key]) entry.loaded(foldKeys(counts[key]), mine && (mine[key] ?? []).map(fold));
+    else if (counts[key])
+      entry.loaded(foldKeys(counts[key]), mine && (mine[key] ?? []).map(fold), locked?.includes(key));
     else return false;
     return true;
   }

@@ -17,6 +17,8 @@ export interface Update {
 
 export interface Reactions extends Update {
   mine?: Record<string, string[]>;
+  /** The items that take no new reactions, as `type:id`. */
+  locked?: string[];
   groups: Record<string, string>;
   /** What each counter adds to the score of its group. */
   weights?: Record<string, number>;
@@ -29,6 +31,8 @@ export interface ItemReactions {
   counts: Record<string, number>;
   mine: string[];
   hidden: boolean;
+  /** Present if the item takes no new reactions. */
+  locked?: true;
   /** `not_found` if the viewer may not see the item. */
   error?: { error: string; detail: string };
 }

@@ -67,6 +67,8 @@ export interface ItemReactions<Counter extends string = string> {
   /** Counts and scores. One that is hidden or not loaded is undefined. */
   counts: Record<Counter, number | undefined>;
   mine: Record<Counter, boolean>;
+  /** True if the item takes no new reactions. `toggle` then only removes them. */
+  locked: boolean;
   /** True once it is known that the visitor has no valid token. Ask them to sign in. */
   signedOut: boolean;
   /** Why the last click or read failed, or why the id or a counter is refused. */
@@ -84,7 +86,7 @@ export interface ReactionsOptions {
 function seed(entry: Entry, initial: readonly Rendered[]): Entry {
   const known = entry.state === "loading" && initial.find(({ item }) => keyOf(itemOf(item)) === keyOf(entry.item));
   if (known && !known.error)
-    entry.loaded(known.hidden ? { hidden: true } : foldKeys(known.counts), known.mine.map(fold));
+    entry.loaded(known.hidden ? { hidden: true } : foldKeys(known.counts), known.mine.map(fold), known.locked);
   else if (known && known.error?.error === "not_found") entry.unavailable();
   return entry;
 }
@@ -142,6 +144,7 @@ export function useReactions<const Counter extends string>(
       state: entry && entry.state !== "loading" ? entry.state : waiting,
       counts: each((counter) => entry?.count(counter)),
       mine: each((counter) => entry?.isOn(counter) ?? false),
+      locked: entry?.locked ?? false,
       signedOut,
       error: [...mistakes, ...names.map((name) => entry?.failure(name)), pageError].find(Boolean),
       toggle(counter) {

@@ -70,6 +70,8 @@ export interface ItemSettings {
   counts?: "shown" | "hidden";
   /** The category, thread or community, for top lists. "" removes it. */
   topic?: string;
+  /** A locked item stays visible, and refuses new reactions with 403. */
+  locked?: boolean;
 }
 
 export interface Liker {
@@ -155,6 +157,7 @@ export class Likes {
         counts: Object.fromEntries(Object.entries(counts).map(([name, n]) => [spell(name), Number(n)])),
         mine: answer.mine?.[key]?.map(spell) ?? [],
         hidden: hidden === true,
+        ...(answer.locked?.includes(key) && { locked: true }),
         error: answer.errors?.[key],
       };
     });
@@ -205,13 +208,14 @@ export class Likes {
   async setItem(item: Item, settings: ItemSettings): Promise<void> {
     if (!settings || typeof settings !== "object" || isPromise(settings))
       throw wrong("settings", "an object", settings);
-    const { owner_id, owner = owner_id, ...rest } = settings;
-    const fields: Record<string, unknown> = { owner_id: owner ? userOf(owner, "owner") : owner };
+    const { owner_id, owner = owner_id, locked, ...rest } = settings;
+    if (locked !== undefined && typeof locked !== "boolean") throw wrong("locked", "true or false", locked);
+    const fields: Record<string, unknown> = { owner_id: owner ? userOf(owner, "owner") : owner, locked };
     if (owner_id && userOf(owner_id, "owner_id") !== fields.owner_id) throw invalid("owner and owner_id differ");
     for (const [name, value] of Object.entries(rest)) {
       if (value === undefined || name === "item_type" || name === "item_id") continue;
       if (!["visibility", "state", "counts", "topic"].includes(name)) {
-        throw invalid(`setItem has no setting ${name}; it has owner, visibility, state, counts and topic`);
+        throw invalid(`setItem has no setting ${name}; it has owner, visibility, state, counts, topic and locked`);
       }
       fields[name] = value && textOf(value, name);
     }

@@ -1,5 +1,6 @@
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { type Browser, expect, type Page, type Route } from "@playwright/test";
+import { Likes } from "likectl/server";
 import { likectl, type Server, site, test } from "./server";
 
 const text = { LIKECTL_IDS_USERS: "text", LIKECTL_IDS_ITEMS: "text" };
@@ -16,6 +17,27 @@ async function visit(browser: Browser, server: Server, visitor: number): Promise
   await expect(like(page, 0)).toBeEnabled();
   return page;
 }
+
+test("a locked item only lets a visitor withdraw", async ({ page, serve }) => {
+  const { url, data } = await serve([], { LIKECTL_HTTP_CORS_ORIGINS: "*" });
+  const [likes, item] = [new Likes({ url, secret: readFileSync(`${data}/secret`) }), { type: "post", id: "1" }];
+  await likes.like("7", item);
+  await likes.setItem(item, { locked: true });
+  expect(await likes.reactions("7", [item])).toMatchObject([{ locked: true }]);
+  const token = await likectl("token", "--user", "7", "--data", data);
+  const html = `<script src="${url}/like-button.js" data-token="${token}"></script>
+    <like-button item-type="post" item-id="1"></like-button>`;
+  await page.goto(await site(() => html));
+  await expect(like(page, 0)).toHaveAttribute("part", "button locked");
+  await Promise.all([page.waitForResponse(/v1\/like/), like(page, 0).click()]);
+  await shows(page, 0, 0, false);
+  await expect(like(page, 0)).toBeDisabled();
+
+  await likes.setItem(item, { locked: false });
+  await page.reload();
+  await like(page, 0).click();
+  await shows(page, 0, 1, true);
+});
 
 test("a click shows in another window, and ids stay text", async ({ browser, serve }, info) => {
   const server = await serve(["--demo"], text);

@@ -27,6 +27,7 @@ interface Item extends Key, Findings {
   visibility?: string;
   state?: string;
   counts_hidden: boolean;
+  locked?: boolean;
   topic?: string;
   merged_into?: string;
   counters: { counter: string; count: number; days?: Day[] }[];
@@ -85,6 +86,7 @@ function historyOf({ counters, no_history }: Item): HTMLElement {
 function showItem(item: Item): HTMLElement[] {
   const about = el("p.muted", item.registered ? `${item.visibility} · ${item.state}` : "No owner or visibility is set");
   if (item.counts_hidden) about.append(" · counts hidden");
+  if (item.locked) about.append(" · locked");
   if (item.topic) about.append(` · topic ${item.topic}`);
   if (item.owner_id) about.append(" · owner ", link("user", item.owner_id));
   if (item.merged_into) about.append(" · merged into ", link("item", item.merged_into));

@@ -40,10 +40,10 @@ type Name struct {
 
 // Facts is an item's row in the catalog, or its absence.
 type Facts struct {
-	Read                               journal.Packed
-	Owner                              likes.UserID
-	Level, State                       uint8
-	Cached, Known, HideCounts, Standby bool
+	Read                                       journal.Packed
+	Owner                                      likes.UserID
+	Level, State                               uint8
+	Cached, Known, HideCounts, Locked, Standby bool
 }
 
 // Counts holds up to 16 counts. Bit n of each mask stands for the n-th of them.

@@ -47,11 +47,13 @@ type Row struct {
 	Remove bool `json:"remove,omitzero"`
 	// Topic is the item's category, thread or community. A pointer to "" removes it.
 	Topic *string `json:"topic,omitzero"`
+	// Locked makes the item refuse new reactions, or take them again.
+	Locked *bool `json:"locked,omitzero"`
 }
 
 // ItemChange returns a row of [Items] as a single change.
 func (r Row) ItemChange() store.ItemChange {
-	c := store.ItemChange{Item: r.Item, Level: r.Level, State: r.State, HideCounts: r.HideCounts}
+	c := store.ItemChange{Item: r.Item, Level: r.Level, State: r.State, HideCounts: r.HideCounts, Locked: r.Locked}
 	if r.User != 0 {
 		c.Owner = &r.User
 	}
@@ -128,7 +130,7 @@ func (b Batch) Fold() ([]Row, error) {
 			old := rows[last]
 			r.User, r.Level = cmp.Or(r.User, old.User), cmp.Or(r.Level, old.Level)
 			r.State, r.HideCounts = cmp.Or(r.State, old.State), cmp.Or(r.HideCounts, old.HideCounts)
-			r.Topic = cmp.Or(r.Topic, old.Topic)
+			r.Topic, r.Locked = cmp.Or(r.Topic, old.Topic), cmp.Or(r.Locked, old.Locked)
 			rows = rows[:last]
 		}
 		rows = append(rows, r)

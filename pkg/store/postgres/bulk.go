@@ -34,17 +34,17 @@ select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint 
 	mergedItemSQL = `(
 		select case when ($3::bigint[])[n] <> all(array(select id from erased where merged) || 0::bigint) then excluded.owner_id else i.owner_id end,
 			coalesce(nullif(($5::smallint[])[n], 0), i.level), coalesce(nullif(($6::smallint[])[n], 0), i.state),
-			coalesce(($7::bool[])[n], i.hide_counts)
+			coalesce(($7::bool[])[n], i.hide_counts), coalesce(($13::bool[])[n], i.locked)
 		from (select ((select by_key from positions) -> (i.item_type || ':' || i.item_id))::int as n offset 0) p)`
 
 	bulkItemsSQL = `
 positions as materialized (select jsonb_object_agg(type || ':' || item, n) as by_key from w),
 changed_items as (
-	insert into items as i (item_type, item_id, owner_id, level, state, hide_counts)
-	select type, item, case when erased then 0 else usr end, greatest(lvl, 1), greatest(st, 1), hide is true from w
+	insert into items as i (item_type, item_id, owner_id, level, state, hide_counts, locked)
+	select type, item, case when erased then 0 else usr end, greatest(lvl, 1), greatest(st, 1), hide is true, ($13::bool[])[n] is true from w
 	where (select likectl_keeps($1::smallint[], $2::bigint[], $12::bool))
-	on conflict (item_type, item_id) do update set (owner_id, level, state, hide_counts) = ` + mergedItemSQL + `
-	where (i.owner_id, i.level, i.state, i.hide_counts) <> ` + mergedItemSQL + `
+	on conflict (item_type, item_id) do update set (owner_id, level, state, hide_counts, locked) = ` + mergedItemSQL + `
+	where (i.owner_id, i.level, i.state, i.hide_counts, i.locked) <> ` + mergedItemSQL + `
 	returning item_type, item_id),`
 
 	// bulkTopicsSQL is formatted with the number of the parameter that holds the topics.
@@ -82,7 +82,7 @@ var bulkSQL = map[bulk.Table]string{
 
 // bulkWithTopicsSQL replaces bulkSQL for a batch that has topics.
 var bulkWithTopicsSQL = map[bulk.Table]string{
-	bulk.Items:  bulkItemsSQL + fmt.Sprintf(bulkTopicsSQL, 13) + "changed as (table changed_items union table set_topics union table removed_topics)",
+	bulk.Items:  bulkItemsSQL + fmt.Sprintf(bulkTopicsSQL, 14) + "changed as (table changed_items union table set_topics union table removed_topics)",
 	bulk.Topics: fmt.Sprintf(bulkTopicsSQL, 12) + "changed as (table set_topics union all table removed_topics)",
 }
 
@@ -110,7 +110,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 			s.serverDeadline(ctx),
 		}
 		if b.Table == bulk.Items {
-			args = append(args, s.divided.Load())
+			args = append(args, s.divided.Load(), columnOf(rows, func(r bulk.Row) *bool { return r.Locked }))
 		}
 		writes := bulkSQL[b.Table]
 		if b.HasTopics() {

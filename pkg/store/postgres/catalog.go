@@ -20,25 +20,20 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 	err = s.put(ctx, fmt.Sprintf("put item %d:%d", c.Item.Type, c.Item.ID), putItemStatement, c.Names(), func(p *params) {
 		p.int2(int16(c.Item.Type))
 		p.int8(int64(c.Item.ID))
-		owner, hide := likes.UserID(-1), int16(-1)
+		owner := likes.UserID(-1)
 		if c.Owner != nil {
 			owner = *c.Owner
-		}
-		if c.HideCounts != nil {
-			hide = 0
-			if *c.HideCounts {
-				hide = 1
-			}
 		}
 		p.int8(int64(owner))
 		p.int2(int16(c.Level))
 		p.int2(int16(c.State))
-		p.int2(hide)
+		p.int2(optionalFlag(c.HideCounts))
 		p.bool(s.divided.Load())
+		p.int2(optionalFlag(c.Locked))
 	}, func(v [][]byte) {
 		changed = boolean(v[0])
 		now = visibility.Item{
-			Item: c.Item, Owner: likes.UserID(bigint(v[1])),
+			Item: c.Item, Owner: likes.UserID(bigint(v[1])), Locked: boolean(v[5]),
 			Level: visibility.Level(smallint(v[2])), State: visibility.State(smallint(v[3])), HideCounts: boolean(v[4]), //nolint:gosec // the values were stored from these types
 		}
 	})
@@ -46,6 +41,18 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 		return visibility.Item{}, false, err
 	}
 	return now, changed, nil
+}
+
+// optionalFlag encodes a flag for putItemSQL.
+func optionalFlag(on *bool) int16 {
+	switch {
+	case on == nil:
+		return -1
+	case *on:
+		return 1
+	default:
+		return 0
+	}
 }
 
 // PutBlock implements [store.Catalog] with one statement.
@@ -151,7 +158,7 @@ func (s *Store) FactsEach(ctx context.Context, viewers []likes.UserID, items []l
 		out[bigint(v[0])-1] = visibility.Facts{
 			Known: boolean(v[1]), Owner: likes.UserID(bigint(v[2])),
 			Level: visibility.Level(smallint(v[3])), State: visibility.State(smallint(v[4])), HideCounts: boolean(v[5]), //nolint:gosec // the values were stored from these types
-			Follows: boolean(v[6]), Blocked: boolean(v[7]),
+			Locked: boolean(v[6]), Follows: boolean(v[7]), Blocked: boolean(v[8]),
 		}
 	})
 }
@@ -225,7 +232,7 @@ func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item,
 	}, func(v [][]byte) {
 		items = append(items, visibility.Item{
 			Item:  likes.Item{Type: likes.ItemType(smallint(v[0])), ID: likes.ItemID(bigint(v[1]))},
-			Owner: owner, Level: visibility.Level(smallint(v[2])), State: visibility.Live, HideCounts: boolean(v[3]), //nolint:gosec // the value was stored from this type
+			Owner: owner, Level: visibility.Level(smallint(v[2])), State: visibility.Live, HideCounts: boolean(v[3]), Locked: boolean(v[4]), //nolint:gosec // the value was stored from this type
 		})
 	})
 	if err != nil {

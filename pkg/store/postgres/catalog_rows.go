@@ -11,21 +11,22 @@ import (
 const (
 	catalogRowsStatement = "likectl_catalog_rows"
 	// The result mixes items, blocks and follows. For an item, the first column is the owner. For a block or a follow,
-	// the first column is the user and the level is null. The last column then says whether the row is a follow.
+	// the first column is the user and the level is null. The sixth column then says whether the row is a follow.
+	// The last column is a number, because preloadSQL also has versions in it.
 	catalogRowsSQL = itemRowsSQL + `
 where (select likectl_holds($1::smallint[], $2::bigint[], $6::bool))
 union all` + tieRowsSQL
 	itemRowsSQL = `
 select i.* from unnest($1::smallint[], $2::bigint[]) as k(t, id) cross join lateral (
-	select owner_id, item_type, item_id, level, state, hide_counts from items where item_type = k.t and item_id = k.id offset 0) i`
+	select owner_id, item_type, item_id, level, state, hide_counts, locked::int::bigint from items where item_type = k.t and item_id = k.id offset 0) i`
 	tieRowsSQL = `
-select u, b.*, null::smallint, null::smallint, false from unnest($3::bigint[]) as u cross join lateral (
+select u, b.*, null::smallint, null::smallint, false, null::bigint from unnest($3::bigint[]) as u cross join lateral (
 	(select 0::smallint, blocked_id from blocks where blocker_id = u order by blocked_id)
 	union all (select 0::smallint, blocker_id from blocks where blocked_id = u order by blocker_id)
 	union all select item_type, item_id from item_blocks where blocked_id = u
 	limit $5::bigint) b
 union all
-select u, f.*, null, null, true from unnest($4::bigint[]) as u cross join lateral (
+select u, f.*, null, null, true, null from unnest($4::bigint[]) as u cross join lateral (
 	select 0::smallint, followee_id from follows where follower_id = u order by followee_id limit $5::bigint) f`
 )
 
@@ -52,7 +53,7 @@ func addCatalogRow(to *preload.Rows, v [][]byte) {
 		return
 	}
 	to.Items = append(to.Items, visibility.Item{
-		Item: likes.Item{Type: of, ID: likes.ItemID(id)}, Owner: user,
+		Item: likes.Item{Type: of, ID: likes.ItemID(id)}, Owner: user, Locked: bigint(v[6]) != 0,
 		Level: visibility.Level(smallint(v[3])), State: visibility.State(smallint(v[4])), HideCounts: boolean(v[5]), //nolint:gosec // the values were stored from these types
 	})
 }

@@ -34,7 +34,7 @@ func catalogStatements() []statement {
 // Each statement normally returns one row. If a user is erased or the deadline has passed, it changes nothing and
 // returns no row.
 const (
-	// To keep a stored value, pass -1 for owner_id or hide_counts, and 0 for level or state. New rows get the defaults
+	// To keep a stored value, pass -1 for owner_id, hide_counts or locked, and 0 for level or state. New rows get the defaults
 	// of store.ItemChange.
 	//
 	// If the upsert changes nothing, the CTE "same" reads the item instead. ON CONFLICT has locked the row even then,
@@ -43,27 +43,29 @@ const (
 	putItemSQL = `
 with t as materialized (
 	select likectl_keeps(array[$1::smallint], array[$2::bigint], $7::bool)
-		and clock_timestamp() <= $9::timestamptz and not exists (select from erasures where user_hash = any($8::uuid[])) as ok),
+		and clock_timestamp() <= $10::timestamptz and not exists (select from erasures where user_hash = any($9::uuid[])) as ok),
 up as (
-	insert into items as i (item_type, item_id, owner_id, level, state, hide_counts)
-	select $1::smallint, $2::bigint, greatest($3::bigint, 0), greatest($4::smallint, 1), greatest($5::smallint, 1), $6::smallint = 1
+	insert into items as i (item_type, item_id, owner_id, level, state, hide_counts, locked)
+	select $1::smallint, $2::bigint, greatest($3::bigint, 0), greatest($4::smallint, 1), greatest($5::smallint, 1), $6::smallint = 1, $8::smallint = 1
 	from t where ok
 	on conflict (item_type, item_id) do update set
 		owner_id = case when $3::bigint >= 0 then $3::bigint else i.owner_id end,
 		level = case when $4::smallint > 0 then $4::smallint else i.level end,
 		state = case when $5::smallint > 0 then $5::smallint else i.state end,
-		hide_counts = case when $6::smallint >= 0 then $6::smallint = 1 else i.hide_counts end
+		hide_counts = case when $6::smallint >= 0 then $6::smallint = 1 else i.hide_counts end,
+		locked = case when $8::smallint >= 0 then $8::smallint = 1 else i.locked end
 	where ($3::bigint >= 0 and $3::bigint <> i.owner_id)
 		or ($4::smallint > 0 and $4::smallint <> i.level)
 		or ($5::smallint > 0 and $5::smallint <> i.state)
 		or ($6::smallint >= 0 and ($6::smallint = 1) <> i.hide_counts)
-	returning owner_id, level, state, hide_counts),
+		or ($8::smallint >= 0 and ($8::smallint = 1) <> i.locked)
+	returning owner_id, level, state, hide_counts, locked),
 same as (
-	select owner_id, level, state, hide_counts from items
+	select owner_id, level, state, hide_counts, locked from items
 	where item_type = $1::smallint and item_id = $2::bigint and (select ok from t) and not exists (select from up)
 	for share)
-select true, owner_id, level, state, hide_counts from up
-union all select false, owner_id, level, state, hide_counts from same`
+select true, owner_id, level, state, hide_counts, locked from up
+union all select false, owner_id, level, state, hide_counts, locked from same`
 
 	// Both the insert and the delete wait for concurrent writers of the row, so if several callers make the same change
 	// at once, exactly one of them is told that the row changed.
@@ -104,10 +106,10 @@ const (
 	// avoids EXISTS and OR, which would skip some lookups. For a missing item, it uses user 0 as the owner.
 	factsSQL = `
 select n, i.owner_id is not null, coalesce(i.owner_id, 0), coalesce(i.level, 0::smallint), coalesce(i.state, 0::smallint),
-	coalesce(i.hide_counts, false),` + tieColumnsSQL + `
+	coalesce(i.hide_counts, false), coalesce(i.locked, false),` + tieColumnsSQL + `
 from unnest($1::bigint[], $2::smallint[], $3::bigint[]) with ordinality as k(viewer, t, id, n)
 left join lateral (
-	select owner_id, level, state, hide_counts from items where item_type = k.t and item_id = k.id offset 0) i on true
+	select owner_id, level, state, hide_counts, locked from items where item_type = k.t and item_id = k.id offset 0) i on true
 where (select likectl_holds($2::smallint[], $3::bigint[], false))`
 	tiesSQL = `
 select n,` + tieColumnsSQL + `
@@ -128,7 +130,7 @@ select n,
 from unnest($2::bigint[]) with ordinality as k(id, n)`
 
 	ownedSQL = `
-select item_type, item_id, level, hide_counts from items
+select item_type, item_id, level, hide_counts, locked from items
 where owner_id = $1::bigint and owner_id > 0 and (item_type, item_id) > ($2::smallint, $3::bigint) and state = 1
 order by item_type, item_id limit $4::bigint`
 

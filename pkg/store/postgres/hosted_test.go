@@ -259,6 +259,7 @@ func TestRestrictedListsAllThatIsNotOpen(t *testing.T) {
 	r := newRaw(t, containers.SharedPostgres(t))
 	execute(t, r.conn, `insert into items (item_type, item_id, owner_id, level, state, hide_counts) values
 			(1, 1, 5, 1, 1, false), (1, 2, 5, 2, 1, false), (1, 3, 0, 1, 3, false), (1, 4, 5, 1, 1, true), (1, 5, 6, 1, 1, false), (1, 6, 7, 1, 1, false);
+		insert into items (item_type, item_id, owner_id, level, state, hide_counts, locked) values (1, 7, 5, 1, 1, false, true);
 		insert into item_blocks (item_type, item_id, blocked_id) values (1, 9, 5), (1, 9, 6);
 		insert into blocks values (6, 7)`)
 	posts := func(ids ...likes.ItemID) (items []likes.Item) {
@@ -267,12 +268,12 @@ func TestRestrictedListsAllThatIsNotOpen(t *testing.T) {
 		}
 		return items
 	}
-	list, err := r.Restricted(t.Context(), 8)
+	list, err := r.Restricted(t.Context(), 9)
 	require.NoError(t, err)
-	require.ElementsMatch(t, posts(2, 3, 4, 9), list.Items)
+	require.ElementsMatch(t, posts(2, 3, 4, 7, 9), list.Items)
 	require.ElementsMatch(t, posts(5, 6), list.Owned)
 	require.ElementsMatch(t, []likes.UserID{6, 7}, list.Users)
-	list, err = r.Restricted(t.Context(), 7)
+	list, err = r.Restricted(t.Context(), 8)
 	require.NoError(t, err)
 	require.Nil(t, list, "a part of the list would open the rest")
 }

@@ -32,7 +32,7 @@ var (
 	}
 
 	// laterIndexes are the indexes that every store should have. The condition of the last is that of restrictedSQL.
-	laterIndexes = append(slices.Clone(itemIndexes), index{"items", "_restricted", "(item_type, item_id) where level <> 1 or state <> 1 or hide_counts"})
+	laterIndexes = append(slices.Clone(itemIndexes), index{"items", "_restricted", "(item_type, item_id) where level <> 1 or state <> 1 or hide_counts or locked"})
 )
 
 const (

@@ -54,8 +54,8 @@ func preloadSQL(with branches) string {
 	}
 	var parts []string
 	for n, sql := range [...]string{
-		`select c.*, null::bigint, null::text, 0::smallint from (` + itemRowsSQL + `) c`,
-		`select c.*, null::bigint, null::text, 0::smallint from (` + tieRowsSQL + `) c`,
+		`select c.*, null::text, 0::smallint from (` + itemRowsSQL + `) c`,
+		`select c.*, null::text, 0::smallint from (` + tieRowsSQL + `) c`,
 		`select key_number, null::smallint, digest, ` + noFacts + `, null::bigint, name, 1::smallint from text_ids where key_number = any($7::bigint[])`,
 		`select n, counter, count, ` + noFacts + `, version, null::text, 2::smallint from ` + items + `
 cross join lateral (select counter, count, version from counters where ` + ofItem + `) k`,

@@ -14,7 +14,7 @@ var _ visibility.Lister = (*Store)(nil)
 // In this query, level 1 means public and state 1 means live.
 const restrictedSQL = `
 with users as materialized (select blocker_id as id from blocks union select blocked_id from blocks union select unnest($2::bigint[]))
-select 'item', item_type, item_id from items where (level <> 1 or state <> 1 or hide_counts) and (select $3::bool or likectl_holds(null, null, false))
+select 'item', item_type, item_id from items where (level <> 1 or state <> 1 or hide_counts or locked) and (select $3::bool or likectl_holds(null, null, false))
 union all select distinct 'item', item_type, item_id from item_blocks
 union all select 'user', 0::smallint, id from users
 union all select 'owned', item_type, item_id from users join items on owner_id = id and owner_id > 0

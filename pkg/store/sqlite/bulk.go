@@ -16,15 +16,15 @@ import (
 const (
 	bulkRows = `WITH w AS MATERIALIZED (
 		SELECT value->>0 AS type, value->>1 AS item, value->>2 AS usr, value->>3 AS target, value->>4 AS lvl,
-			value->>5 AS st, value->>6 AS hide, value->>7 AS remove, value->>8 AS erased, value->>9 AS topic FROM json_each(?)) `
+			value->>5 AS st, value->>6 AS hide, value->>7 AS remove, value->>8 AS erased, value->>9 AS topic, value->>10 AS locks FROM json_each(?)) `
 
-	bulkItems statement = bulkRows + `INSERT INTO items (item_type, item_id, owner_id, level, state, hide_counts)
+	bulkItems statement = bulkRows + `INSERT INTO items (item_type, item_id, owner_id, level, state, hide_counts, locked)
 		SELECT type, item, iif(erased, 0, coalesce(nullif(usr, 0), i.owner_id, 0)), coalesce(nullif(lvl, 0), i.level, 1),
-			coalesce(nullif(st, 0), i.state, 1), coalesce(hide, i.hide_counts, 0)
+			coalesce(nullif(st, 0), i.state, 1), coalesce(hide, i.hide_counts, 0), coalesce(locks, i.locked, 0)
 		FROM w LEFT JOIN items AS i ON i.item_type = type AND i.item_id = item WHERE true
 		ON CONFLICT DO UPDATE SET owner_id = excluded.owner_id, level = excluded.level, state = excluded.state,
-			hide_counts = excluded.hide_counts
-		WHERE (owner_id, level, state, hide_counts) <> (excluded.owner_id, excluded.level, excluded.state, excluded.hide_counts)
+			hide_counts = excluded.hide_counts, locked = excluded.locked
+		WHERE (owner_id, level, state, hide_counts, locked) <> (excluded.owner_id, excluded.level, excluded.state, excluded.hide_counts, excluded.locked)
 		RETURNING item_type, item_id`
 
 	bulkSetTopics statement = bulkRows + `INSERT INTO item_topics (item_type, item_id, topic) SELECT type, item, topic FROM w WHERE topic <> ''
@@ -65,7 +65,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Res
 			if b.Table == bulk.Items && r.Stores(merged) {
 				r.User = 0 // keep the stored owner
 			}
-			values[i] = []any{r.Item.Type, int64(r.Item.ID), int64(r.User), int64(r.Target), r.Level, r.State, r.HideCounts, r.Remove, r.Stores(erased), r.Topic}
+			values[i] = []any{r.Item.Type, int64(r.Item.ID), int64(r.User), int64(r.Target), r.Level, r.State, r.HideCounts, r.Remove, r.Stores(erased), r.Topic, r.Locked}
 		}
 		text, err := json.Marshal(values)
 		if err != nil {

@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	selectItem statement = `SELECT owner_id, level, state, hide_counts FROM items WHERE item_type = ? AND item_id = ?`
+	selectItem statement = `SELECT owner_id, level, state, hide_counts, locked FROM items WHERE item_type = ? AND item_id = ?`
 
-	upsertItem statement = `INSERT INTO items (item_type, item_id, owner_id, level, state, hide_counts) VALUES (?,?,?,?,?,?)
+	upsertItem statement = `INSERT INTO items (item_type, item_id, owner_id, level, state, hide_counts, locked) VALUES (?,?,?,?,?,?,?)
 		ON CONFLICT DO UPDATE SET owner_id = excluded.owner_id, level = excluded.level, state = excluded.state,
-			hide_counts = excluded.hide_counts`
+			hide_counts = excluded.hide_counts, locked = excluded.locked`
 
 	insertBlock     statement = "INSERT INTO blocks (blocker_id, blocked_id) VALUES (?,?) ON CONFLICT DO NOTHING RETURNING 1"
 	deleteBlock     statement = "DELETE FROM blocks WHERE blocker_id = ? AND blocked_id = ? RETURNING 1"
@@ -28,7 +28,7 @@ const (
 
 const (
 	// Always make five lookups per item, so that timing does not reveal private items.
-	selectFacts statement = `SELECT k.column1, i.owner_id, i.level, i.state, i.hide_counts,
+	selectFacts statement = `SELECT k.column1, i.owner_id, i.level, i.state, i.hide_counts, i.locked,
 			(SELECT count(*) FROM follows WHERE follower_id = v.id AND followee_id = coalesce(i.owner_id, 0)),
 			(SELECT count(*) FROM item_blocks WHERE item_type = k.column2 AND item_id = k.column3 AND blocked_id = v.id)
 			+ (SELECT count(*) FROM blocks WHERE blocker_id = coalesce(i.owner_id, 0) AND blocked_id = v.id)
@@ -54,7 +54,7 @@ const (
 		CROSS JOIN counters AS c ON c.counter = ? AND c.item_type = i.item_type AND c.item_id = i.item_id
 		WHERE i.owner_id = ? AND i.owner_id > 0 AND i.state = 1`
 
-	selectOwned statement = `SELECT item_type, item_id, level, hide_counts FROM items INDEXED BY items_by_owner
+	selectOwned statement = `SELECT item_type, item_id, level, hide_counts, locked FROM items INDEXED BY items_by_owner
 		WHERE owner_id = ? AND owner_id > 0 AND (item_type, item_id) > (?, ?) AND state = 1
 		ORDER BY item_type, item_id LIMIT ?`
 )
@@ -74,7 +74,7 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 			return err
 		}
 		w.bindItem(now.Item)
-		w.bind(int64(now.Owner), int64(now.Level), int64(now.State), number01(now.HideCounts))
+		w.bind(int64(now.Owner), int64(now.Level), int64(now.State), number01(now.HideCounts), number01(now.Locked))
 		return w.exec(ctx, upsertItem, 1)
 	})
 	if err != nil {
@@ -163,7 +163,7 @@ func (s *Store) Facts(ctx context.Context, viewer likes.UserID, items []likes.It
 			}
 			out[n] = visibility.Facts{
 				Known: v[1] != nil, Owner: likes.UserID(number(v[1])), Level: level(v[2]), State: state(v[3]),
-				HideCounts: number(v[4]) != 0, Follows: number(v[5]) != 0, Blocked: number(v[6]) != 0,
+				HideCounts: number(v[4]) != 0, Locked: number(v[5]) != 0, Follows: number(v[6]) != 0, Blocked: number(v[7]) != 0,
 			}
 		})
 	})
@@ -245,7 +245,7 @@ func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item,
 		return r.query(ctx, selectOwned, 1, func(v []driver.Value) {
 			items = append(items, visibility.Item{
 				Item:  likes.Item{Type: likes.ItemType(number(v[0])), ID: likes.ItemID(number(v[1]))}, //nolint:gosec // the value was stored from this type
-				Owner: owner, Level: level(v[2]), State: visibility.Live, HideCounts: number(v[3]) != 0,
+				Owner: owner, Level: level(v[2]), State: visibility.Live, HideCounts: number(v[3]) != 0, Locked: number(v[4]) != 0,
 			})
 		})
 	})

@@ -79,6 +79,7 @@ func bulkEqualsSingles(t *testing.T, s BulkStore, reference store.Catalog) {
 			case bulk.Items, bulk.Topics:
 				r = bulk.Row{Item: item, User: r.User, Level: visibility.Level(random.IntN(4)), State: visibility.State(random.IntN(4))}
 				r.HideCounts = []*bool{nil, &hide, &show}[random.IntN(3)]
+				r.Locked = []*bool{nil, new(true), new(false)}[random.IntN(3)]
 				_, _, err = reference.PutItem(ctx, r.ItemChange())
 			case bulk.Blocks:
 				if r.User == 0 {

@@ -99,7 +99,7 @@ func testPutItem(t *testing.T, c Catalog) {
 		require.Equal(t, want, now)
 		require.Equal(t, wantChanged, changed)
 		require.Equal(t, []visibility.Facts{{
-			Known: true, Owner: want.Owner, Level: want.Level, State: want.State, HideCounts: want.HideCounts,
+			Known: true, Owner: want.Owner, Level: want.Level, State: want.State, HideCounts: want.HideCounts, Locked: want.Locked,
 		}}, facts(t, c, 99, item(1)))
 	}
 	step(store.ItemChange{}, visibility.Item{Level: visibility.Public, State: visibility.Live}, true)
@@ -109,6 +109,9 @@ func testPutItem(t *testing.T, c Catalog) {
 	step(everything, full, true)
 	step(everything, full, false)
 	step(store.ItemChange{}, full, false)
+	full.Locked = true
+	step(store.ItemChange{Locked: yes()}, full, true)
+	step(store.ItemChange{Locked: yes()}, full, false)
 	full.Level = visibility.Followers
 	step(store.ItemChange{Level: visibility.Followers}, full, true)
 	full.State = visibility.Deleted
@@ -116,6 +119,8 @@ func testPutItem(t *testing.T, c Catalog) {
 	full.HideCounts = false
 	step(store.ItemChange{HideCounts: no()}, full, true)
 	step(store.ItemChange{HideCounts: no()}, full, false)
+	full.Locked = false
+	step(store.ItemChange{Locked: no()}, full, true)
 	full.Owner = 0
 	step(store.ItemChange{Owner: of(0)}, full, true)
 	step(store.ItemChange{Owner: of(0), State: visibility.Deleted}, full, false)

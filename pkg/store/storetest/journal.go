@@ -44,7 +44,7 @@ func RunJournal(t *testing.T, s Journaled, tooMany int) {
 	}
 	var row visibility.Item
 	for _, level := range []visibility.Level{visibility.Private, visibility.Followers} {
-		row, _, err = s.PutItem(ctx, store.ItemChange{Item: item, Owner: new(likes.UserID(ann)), Level: level, HideCounts: new(true)})
+		row, _, err = s.PutItem(ctx, store.ItemChange{Item: item, Owner: new(likes.UserID(ann)), Level: level, HideCounts: new(true), Locked: new(true)})
 		journaled(err, journal.OfItem(item))
 	}
 	_, err = s.AddNames(ctx, []ids.Entry{{Key: key, Digest: 1, Text: "a"}})

@@ -21,7 +21,7 @@ import (
 //	edges(counter, item_type, item_id, user_id, clock, liked, …)
 //	counters(counter, item_type, item_id, count, version)
 //	tally_events(event_id, counter, item_type, item_id, at)
-//	items(item_type, item_id, owner_id, level, state, hide_counts)
+//	items(item_type, item_id, owner_id, level, state, hide_counts, locked)
 //	blocks(blocker_id, blocked_id)
 //	item_blocks(item_type, item_id, blocked_id)
 //	follows(follower_id, followee_id)

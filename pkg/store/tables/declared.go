@@ -15,7 +15,7 @@ var (
 	CounterTypes = Declare(Table{Name: "counter_types", Keys: 1, Columns: []Column{col("counter", Small), col("name", Text)}})
 	TextIDs      = Declare(Table{Name: "text_ids", Keys: 1, Columns: []Column{col("key_number", Int), col("digest", Int), col("name", Text)}})
 	Items        = Declare(Table{Name: "items", Keys: 2, Columns: []Column{
-		itemType, itemID, user("owner_id", Int), col("level", Small), col("state", Small), col("hide_counts", Bool),
+		itemType, itemID, user("owner_id", Int), col("level", Small), col("state", Small), col("hide_counts", Bool), col("locked", Bool),
 	}})
 	Blocks     = Declare(Table{Name: "blocks", Keys: 2, Columns: []Column{user("blocker_id", Int), user("blocked_id", Int)}})
 	ItemBlocks = Declare(Table{Name: "item_blocks", Keys: 3, Columns: []Column{itemType, itemID, user("blocked_id", Int)}})

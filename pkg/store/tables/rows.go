@@ -13,6 +13,9 @@ func (t *Table) ItemOf(r Row) likes.Item {
 	return likes.Item{Type: likes.ItemType(r.N[i]), ID: likes.ItemID(r.N[i+1])}
 }
 
+// IsLocked says whether a row of [Items] is locked.
+func IsLocked(item Row) bool { return item.N[6] != 0 }
+
 // EdgeOf converts a row of [Edges].
 func EdgeOf(r Row) store.SlotEdge {
 	return store.SlotEdge{
