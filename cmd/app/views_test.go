@@ -19,8 +19,10 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/store"
+	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
+	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
 )
 
@@ -72,7 +74,7 @@ func (db ownSQL) rows(query string) (all []string) {
 
 func (db ownSQL) refuses(why string) {
 	db.t.Helper()
-	for _, view := range []string{"likectl_counts", "likectl_likes"} {
+	for _, view := range []string{"likectl_counts", "likectl_likes", "likectl_items"} {
 		require.ErrorContains(db.t, db.QueryRow("select count(*) from "+view+" where item_id = '404'").Scan(new(int)), why)
 	}
 }
@@ -110,6 +112,17 @@ func TestViewsShowWhatTheAPIShows(t *testing.T) {
 				w.until(fmt.Sprintf("%q:%s", row[2], row[3]), "GET", "/v1/count?item_type=post&counter_types=likes,views,vote&item_id="+row[1], "")
 			}
 
+			_, err = tier.WriteCatalog(ctx, bulk.Batch{Table: bulk.Items, Rows: []bulk.Row{
+				{Item: w.item("1"), User: w.userID("7"), Topic: new("go"), Locked: new(true)},
+				{Item: w.item("2"), Level: visibility.Followers, State: visibility.Hidden},
+				{Item: w.item("3"), User: w.userID("8"), Level: visibility.Private, State: visibility.Deleted},
+			}})
+			require.NoError(t, err)
+			eraseUser(t, tier.Erasures, w.userID("8"))
+			require.ElementsMatch(t, []string{"post 1 7 go public live", "post 2 <nil> <nil> followers hidden", "post 3 <nil> <nil> private deleted"},
+				db.rows("select item_type, item_id, owner_id, topic, visibility, state from likectl_items"))
+			require.Equal(t, []string{"1"}, db.rows("select item_id from likectl_items where locked and owner_id = '7'"))
+
 			require.NoError(t, tier.EditProfile(ctx, func(p *profile.Profile) { p.Tier = 3 }))
 			db.refuses("only at tiers 1 and 2")
 			require.NoError(t, tier.Tables()[0].SetNote(ctx, tables.Closed, "moved"))
@@ -138,6 +151,7 @@ func TestViewsKeepTheirGrantsAndDependents(t *testing.T) {
 	db.exec("set role pg_monitor; set search_path = ''")
 	require.Equal(t, []string{"post a likes 1"}, db.rows("table public.likectl_counts"))
 	require.ErrorContains(t, db.QueryRow("table public.likectl_likes").Scan(), "permission denied")
+	require.ErrorContains(t, db.QueryRow("table public.likectl_items").Scan(), "permission denied")
 	db.exec("reset role; reset search_path")
 	require.NoError(t, s.tier().RecordIDs(ctx, ids.Text{}))
 	db.refuses("other types of ids")
@@ -147,7 +161,7 @@ func TestTheManualsJoinsUseIndexes(t *testing.T) {
 	page, err := os.ReadFile("../../docs/sql.md")
 	require.NoError(t, err)
 	queries := regexp.MustCompile("(?s)```sql\n(select.*?);").FindAllStringSubmatch(string(page), -1)
-	require.Len(t, queries, 3)
+	require.Len(t, queries, 6)
 	const leftJoin = `select posts.id, coalesce(c.count, 0) as likes from posts
 		left join likectl.likectl_counts c on c.item_type = 'post' and c.counter = 'likes' and c.item_id = posts.id where author_id = 7 order by likes desc`
 	casts := regexp.MustCompile("`(cast\\((\\S+) .*?)`").FindAllStringSubmatch(string(page), -1)
@@ -170,11 +184,16 @@ func TestTheManualsJoinsUseIndexes(t *testing.T) {
 				create index posts_by_author on posts (author_id); create unique index posts_by_id on posts (id);
 				insert into text_ids select n + %d, 0, id from posts union all select author_id, 0, 'user-' || author_id from posts where n %% 5 = 0;
 				insert into counters (counter, item_type, item_id, count, version) select 1, 1, n + %[2]d, n, 1 from posts where n <> 39`, items, int64(ids.FirstItem)))
+			// Post 36 is hidden. The posts from 35 to 39 have the tag go.
+			db.exec(fmt.Sprintf(`insert into items (item_type, item_id, owner_id, level, state, hide_counts)
+					select 1, n + %d, author_id, 1, case n when 36 then 2 else 1 end, false from posts;
+				create table post_tags as select id as post_id, case author_id when 7 then 'go' else id end as tag from posts;
+				create index post_tags_by_tag on post_tags (tag)`, int64(ids.FirstItem)))
 			edges := fmt.Sprintf("insert into edges (counter, item_type, item_id, user_id, clock, liked, liked_at%%s) select 4, 1, n + %d, author_id, 1, true, %%s from posts", int64(ids.FirstItem))
 			explain, scan := "explain query plan ", `SCAN (c|e|i|o|u|posts|likectl_counts|l)\b|SEARCH [ceiou] USING (AUTOMATIC|.*\(counter=\?( AND item_type=\?)?\))`
 			if setup == "postgres" {
-				db.exec(fmt.Sprintf(edges, ", was", "to_timestamp(n), false") + "; analyze; alter table posts set schema public; set search_path = public")
-				explain, scan = "explain (analyze, costs off) ", `Seq Scan on (counters|edges|text_ids|posts)|(rows=|Filter: )\d{3}`
+				db.exec(fmt.Sprintf(edges, ", was", "to_timestamp(n), false") + "; analyze; alter table posts set schema public; alter table post_tags set schema public; set search_path = public")
+				explain, scan = "explain (analyze, costs off) ", `Seq Scan on (counters|edges|text_ids|items|posts)|(rows=|Filter: )\d{3}`
 			} else {
 				db.exec(fmt.Sprintf(edges, "", "n") + "; attach 'file:" + datadir.DatabaseIn(s.cfg.Data) + "?mode=ro' as likectl")
 			}
@@ -188,6 +207,28 @@ func TestTheManualsJoinsUseIndexes(t *testing.T) {
 			check(queries[0][1], sorted...)
 			check(queries[1][1], "post-39", "post-38", "post-37", "post-36", "post-35")
 			check(queries[2][1], "user-7")
+			check(queries[5][1], "post-38 38", "post-37 37", "post-35 35", "post-39 0")
+			check("select item_id from likectl.likectl_items where item_type = 'post' and owner_id = 'user-7' and state = 'hidden'", "post-36")
+
+			// Each post gets one like. Those of the authors 7 and 8 are from this year, and an hour apart.
+			perDay, columns, at := queries[4][1], "likectl.edges (was, ", "false, to_timestamp(%s)"
+			if setup != "postgres" {
+				onSQLite := regexp.MustCompile("`(date\\(.*?)`").FindStringSubmatch(string(page))[1]
+				perDay, columns, at = regexp.MustCompile(`date\(.*?\)`).ReplaceAllString(perDay, onSQLite), "main.edges (", "(%s) * 1000000"
+			}
+			db.exec(fmt.Sprintf("insert into %sliked_at, counter, item_type, item_id, user_id, clock, liked) select "+at+", 1, 1, n + %d, 1, 1, true from posts",
+				columns, fmt.Sprintf("case when n between 35 and 44 then %d + (n - 37) * 3600 else 0 end", time.Date(2026, 1, 2, 15, 0, 0, 0, time.UTC).Unix()), int64(ids.FirstItem)))
+			if setup == "postgres" {
+				db.exec("analyze likectl.edges")
+			}
+			for _, recipe := range [][]string{
+				{queries[3][1], "user-8 5", "user-7 4"},
+				{"select cast(day as text), likes from (" + perDay + ") d", "2026-01-03 8", "2026-01-02 2", fmt.Sprint("1970-01-01 ", items-10)},
+			} {
+				began := time.Now()
+				require.Equal(t, recipe[1:], db.rows(recipe[0]))
+				t.Log(time.Since(began), recipe[0])
+			}
 			if setup != "postgres" {
 				return
 			}

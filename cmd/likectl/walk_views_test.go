@@ -22,6 +22,11 @@ func (w *walk) checkViews() {
 			edges = append(edges, fmt.Sprintf("{%s %s %s}", row...))
 		}
 		require.ElementsMatch(w.t, w.model.edges(), edges)
+		var locked []string
+		for _, row := range w.query(db, "SELECT item_id FROM likectl_items WHERE locked") {
+			locked = append(locked, fmt.Sprintf("%s", row...))
+		}
+		require.ElementsMatch(w.t, w.locked, locked)
 		for _, item := range w.items {
 			var counts []any
 			for _, counter := range []string{"likes", "views", "saves", "up", "down", "vote", "loved"} {

@@ -82,7 +82,7 @@ func TestTheAdviceEndsDefaultGrants(t *testing.T) {
 	_, err = postgres.CreateViews(ctx, dsn, ids.Text{})
 	require.NoError(t, err)
 	// An earlier release left the first two grants. The last one is the manual's.
-	o.exec("grant all on likectl_likes to " + anon + "; grant execute on function likectl_journal_erase to public; " +
+	o.exec("grant all on likectl_likes, likectl_items to " + anon + "; grant execute on function likectl_journal_erase to public; " +
 		"grant select (user_id) on edges to public; grant select on likectl_counts to " + app)
 
 	o.follow("postgres grants")

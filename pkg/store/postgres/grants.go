@@ -29,7 +29,7 @@ func nameArray(names []string) string { return "'{" + strings.Join(names, ",") +
 // relationsSQL selects the oids of likectl's tables, partitions, views and sequences.
 func relationsSQL() string {
 	names := slices.DeleteFunc(tables.Local(), func(name string) bool { return !strings.HasPrefix(name, "likectl_") })
-	names = append(names, "likectl_counts", "likectl_likes", "likectl_set_generation")
+	names = append(names, "likectl_counts", "likectl_likes", "likectl_items", "likectl_set_generation")
 	for _, t := range tables.Migrated() {
 		names = append(names, t.Name)
 	}
@@ -114,7 +114,7 @@ end $$`
 func keepingViewOptions(replace string) string {
 	return `
 select set_config('likectl.view_options', coalesce(string_agg(format('alter view %s set (%s)', oid::regclass, array_to_string(reloptions, ', ')), ';'), 'select'), true)
-from pg_class where oid in (to_regclass('likectl_counts'), to_regclass('likectl_likes')) and reloptions is not null;
+from pg_class where oid in (to_regclass('likectl_counts'), to_regclass('likectl_likes'), to_regclass('likectl_items')) and reloptions is not null;
 ` + replace + `
 ;do $$ begin execute current_setting('likectl.view_options'); end $$`
 }

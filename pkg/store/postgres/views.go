@@ -41,14 +41,14 @@ end $$;`
 
 	configuredSQL = `select key, (value->>'id')::int, value->>'kind', coalesce(value->>'score', value->>'group'), (value->>'weight')::int, value->>'adds_to' from jsonb_each(profile->'counters')`
 
-	// viewStateSQL selects the schema, the checksum of the views' definitions if both exist, and whether their ids are text.
+	// viewStateSQL selects the schema, the checksum of the views' definitions if all exist, and whether their ids are text.
 	viewStateSQL = `
 select (select relnamespace::regnamespace::text from pg_class where oid = 'edges'::regclass),
 	coalesce((select obj_description(to_regprocedure('likectl_view_parts(bool, bool)'), 'pg_proc')
-		where to_regclass('likectl_counts') is not null and to_regclass('likectl_likes') is not null), ''),
-	coalesce(bool_or(atttypid = 'text'::regtype) filter (where attname = 'user_id'), $1::bool),
+		where to_regclass('likectl_counts') is not null and to_regclass('likectl_likes') is not null and to_regclass('likectl_items') is not null), ''),
+	coalesce(bool_or(atttypid = 'text'::regtype) filter (where attname in ('user_id', 'owner_id')), $1::bool),
 	coalesce(bool_or(atttypid = 'text'::regtype) filter (where attname = 'item_id'), $2::bool)
-from pg_attribute where attrelid in (to_regclass('likectl_likes'), to_regclass('likectl_counts'))`
+from pg_attribute where attrelid in (to_regclass('likectl_likes'), to_regclass('likectl_counts'), to_regclass('likectl_items'))`
 )
 
 func viewsSQL(schema string, text ids.Text) string {
@@ -61,7 +61,8 @@ func viewsSQL(schema string, text ids.Text) string {
 		`(profile->>'tier')::int > 2 or exists (select from likectl_placements) or exists (select from likectl_slots where cluster > 0 or btrim(home, '\x00') <> '')`,
 		"not profile->'text_ids' @> jsonb_build_object('users', text_users, 'items', text_items)")
 	return fmt.Sprintf(viewPartsSQL, schema, refusal, views.Parts(configuredSQL)) +
-		"create or replace view likectl_counts as" + d.Counts(text) + "; create or replace view likectl_likes as" + d.Likes(text)
+		"create or replace view likectl_counts as" + d.Counts(text) + "; create or replace view likectl_likes as" + d.Likes(text) +
+		"; create or replace view likectl_items as" + d.Items(text)
 }
 
 // syncViews creates or updates the views in the open transaction. Replacing a view keeps its grants and the views that
@@ -78,7 +79,7 @@ func syncViews(ctx context.Context, tx transaction, text ids.Text, retype bool) 
 	if !retype {
 		text = had
 	} else if text != had {
-		drop = "drop view if exists likectl_counts, likectl_likes;"
+		drop = "drop view if exists likectl_counts, likectl_likes, likectl_items;"
 	}
 	create := viewsSQL(schema, text)
 	checksum := fmt.Sprint(crc32.ChecksumIEEE([]byte(create)))
@@ -98,7 +99,7 @@ func syncViews(ctx context.Context, tx transaction, text ids.Text, retype bool) 
 	return text, err
 }
 
-// SyncViews creates or updates the views likectl_counts and likectl_likes. It only logs a failure, because a server's
+// SyncViews creates or updates the SQL views. It only logs a failure, because a server's
 // role may lack the rights, and the service does not need the views.
 func (s *Store) SyncViews(ctx context.Context, text ids.Text) error {
 	err := s.withLongTx(ctx, pgx.TxOptions{}, func(tx pgx.Tx) error {
@@ -106,7 +107,7 @@ func (s *Store) SyncViews(ctx context.Context, text ids.Text) error {
 		return err
 	})
 	if err != nil && ctx.Err() == nil {
-		s.log.WarnContext(ctx, "the views likectl_counts and likectl_likes are missing or outdated; likes are not affected; "+
+		s.log.WarnContext(ctx, "the views likectl_counts, likectl_likes and likectl_items are missing or outdated; likes are not affected; "+
 			"to use the views, run `likectl schema up` with this configuration and the role that owns the tables", "error", err)
 	}
 	return ctx.Err()

@@ -23,7 +23,7 @@ const (
 	createByName statement = "CREATE INDEX IF NOT EXISTS text_ids_by_name ON text_ids (name) WHERE name <> ''"
 )
 
-// SyncViews creates or updates the views likectl_counts and likectl_likes, and the index that they need.
+// SyncViews creates or updates the SQL views, and the index that they need.
 func (s *Store) SyncViews(ctx context.Context, text ids.Text) error {
 	refusal := views.Refusal("EXISTS (SELECT 1 FROM likectl_notes WHERE name = '"+tables.Closed+"')",
 		"json_extract("+profileNote+", '$.tier') > 2 OR EXISTS (SELECT 1 FROM likectl_placements)", "false")
@@ -36,7 +36,7 @@ func (s *Store) SyncViews(ctx context.Context, text ids.Text) error {
 		if err == nil && text.Any() {
 			err = w.exec(ctx, createByName, 1)
 		}
-		for name, query := range map[string]string{"likectl_counts": d.Counts(text), "likectl_likes": d.Likes(text)} {
+		for name, query := range map[string]string{"likectl_counts": d.Counts(text), "likectl_likes": d.Likes(text), "likectl_items": d.Items(text)} {
 			if err == nil {
 				err = w.replaceView(ctx, name, fmt.Sprintf("WITH parts AS MATERIALIZED (%s)%s", views.Parts(selectConfigured), query))
 			}

@@ -1,4 +1,4 @@
-// Package views has the SQL of likectl_counts and likectl_likes that both SQL stores share.
+// Package views has the SQL of likectl_counts, likectl_likes and likectl_items that both SQL stores share.
 //
 // A view's definition depends only on which ids are text, and that cannot change once a store has data. The views read
 // all other settings from the store's profile, so they stay correct if a server may not replace them.
@@ -76,6 +76,25 @@ func (d Dialect) Likes(text ids.Text) string {
 select %s as user_id, `+itemType+` as item_type, %s as item_id, p.name as counter, %s as liked_at
 from %s%s%s
 where %s and p.own and e.liked`, user, item, d.LikedAt, d.joinNames("edges", "e"), userJoin, itemJoin, d.Usable)
+}
+
+// Items returns the query of likectl_items. An item's owner comes from an outer join, because an expression that turned
+// 0 into null would keep a query from using the index of owners.
+func (d Dialect) Items(text ids.Text) string {
+	const sameItem = "%[1]s.item_type = c.item_type and %[1]s.item_id = c.item_id"
+	item, itemJoin := d.id(text.Items, "c.item_id", "i")
+	owner, ownerJoin := d.id(text.Users, "c.owner_id", "u")
+	if !text.Users {
+		owner, ownerJoin = "u.owner_id", " join items u on "+fmt.Sprintf(sameItem, "u")+" and u.owner_id > 0"
+	} else {
+		ownerJoin += " and c.owner_id > 0"
+	}
+	return fmt.Sprintf(`
+select `+itemType+` as item_type, %s as item_id, %s as owner_id, o.topic,
+	cast(case c.level when 1 then 'public' when 2 then 'followers' else 'private' end as text) as visibility,
+	cast(case c.state when 1 then 'live' when 2 then 'hidden' else 'deleted' end as text) as state, c.locked
+from item_types t %s items c on `+d.Broad+`%s left%s left join item_topics o on %s
+where %s`, item, owner, d.OrderedJoin, "c.item_type = t.type", itemJoin, ownerJoin, fmt.Sprintf(sameItem, "o"), d.Usable)
 }
 
 // joinNames joins the names of a table's counters and item types.
