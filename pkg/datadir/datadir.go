@@ -20,6 +20,9 @@ import (
 	"path/filepath"
 )
 
+// Default is the folder that commands use unless told otherwise.
+const Default = "./likectl-data"
+
 const (
 	lockName     = "lock"
 	secretName   = "secret"
