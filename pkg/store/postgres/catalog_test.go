@@ -192,7 +192,7 @@ func TestNoPutChangesAnythingLate(t *testing.T) {
 		sql     string
 		on, off []any
 	}{
-		{postgres.PutItemSQL, []any{1, 1, 7, 1, 1, 1, false}, []any{1, 1, 8, 3, 3, 0, false}},
+		{postgres.PutItemSQL, []any{1, 1, 7, 1, 1, 1, false, 1}, []any{1, 1, 8, 3, 3, 0, false, 0}},
 		{postgres.PutBlockSQL, []any{1, 2, true}, []any{1, 2, false}},
 		{postgres.PutItemBlockSQL, []any{1, 1, 2, true}, []any{1, 1, 2, false}},
 		{postgres.PutFollowSQL, []any{1, 2, true}, []any{1, 2, false}},
