@@ -14,10 +14,11 @@ import (
 
 // The cases of a comparison besides feed and like.
 const (
-	itemImport  runner.Traffic = "import"
-	footprint   runner.Traffic = "space"
-	emptyRedis  runner.Traffic = "emptied Redis"
-	newInstance runner.Traffic = "new instance"
+	itemImport   runner.Traffic = "import"
+	footprint    runner.Traffic = "space"
+	emptyRedis   runner.Traffic = "emptied Redis"
+	newInstance  runner.Traffic = "new instance"
+	twoInstances runner.Traffic = "two instances"
 )
 
 var comparedDatasets = []string{large, small, history}
@@ -67,6 +68,7 @@ func (l *lab) comparisons() (parts []part) {
 		add(feed, someRounds, requests)
 		add(like, someRounds, requests)
 		if name == large {
+			add(twoInstances, 1, "*mixed*, with half of the connections on a second process. The CPU time of both is listed under likectl.")
 			add(itemImport, 1, "`likectl import --kind items` through a running server, and COPY of the same file into the table of *sql*.")
 			add(footprint, 1, "Memory after the four counts of every item were read once.")
 			add(emptyRedis, 1, "Feeds from the moment of a FLUSHALL. Tier 1 and *sql* are warm.")
@@ -124,6 +126,9 @@ func (c *comparison) tier(tier int, d *dataset, program string) *contender {
 	cases := map[runner.Traffic]measure{
 		feed: s.reads(feed), like: writing(s.likeClosedLoop),
 		itemImport: recorded(&s.imported), footprint: s.footprint, emptyRedis: s.afterFlush, newInstance: s.afterRestart,
+	}
+	if tier <= 2 {
+		cases[twoInstances] = s.onTwoInstances
 	}
 	for _, load := range dayLoads {
 		cases[load] = writing(s.day(load))
