@@ -115,7 +115,8 @@ func Sources(cmd *cobra.Command) (file string, overrides map[string]any) {
 // CheckStores returns an error if the flags and cfg leave it unclear which store to use. With --admin, the command
 // uses the server's store, so --dsn and --embedded are rejected.
 func CheckStores(cmd *cobra.Command, cfg config.Config) error {
-	if admin, _ := cmd.Flags().GetString("admin"); admin == "" || !cmd.Flags().Changed("admin") {
+	// A command that needs a server has a default for the flag. A server that was found on the data folder does not count.
+	if admin := cmd.Flags().Lookup("admin"); admin == nil || admin.Value.String() == "" || !admin.Changed && admin.DefValue == "" {
 		return sides.CheckBackends(cfg, cmd.Flag("config").Value.String() != "" || cmd.Flags().Changed("tier"))
 	}
 	for _, name := range []string{"dsn", "embedded"} {

@@ -188,7 +188,7 @@ func TestWhatIsWrongWithACallIsSaid(t *testing.T) {
 		"list --after x":                "--after",
 		"list --since yesterday":        "--since yesterday: want a time such as 20",
 		"list --since -1h":              "--since",
-		"replay --until 2026-11-30":     "--until",
+		"replay --until 30.11.2026":     "--until",
 		"replay --since 1h --until 24h": "the range is empty",
 		"list -c missing.yaml":          "missing.yaml",
 	} {

@@ -162,11 +162,12 @@ func (e *catalogEncoder) addRow(ctx context.Context, t *tables.Table, r tables.R
 func (e *catalogEncoder) addLine(cells map[string]string) {
 	var parts []string
 	for _, name := range e.columns {
-		if e.Format == CSV {
+		switch {
+		case e.Format == CSV:
 			parts = append(parts, cells[name])
-		} else if name == "locked" && cells[name] != "" {
+		case name == "locked" && cells[name] != "":
 			parts = append(parts, `"locked":true`)
-		} else if cells[name] != "" {
+		case cells[name] != "":
 			parts = append(parts, `"`+name+`":"`+cells[name]+`"`)
 		}
 	}
