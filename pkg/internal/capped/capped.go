@@ -52,10 +52,13 @@ func (m *Map[K, V]) Put(key K, value V) {
 	}
 }
 
-// Delete removes a key, if it is there.
+// Delete removes a key, if it is there. A map that has become sparse gives memory back.
 func (m *Map[K, V]) Delete(key K) {
 	if i := m.table.find(m.hash(key), key); m.table.slots[i].hash != 0 {
 		m.room += m.weigh(m.table.slots[i].Value)
 		m.table.remove(i)
+		if slots := len(m.table.slots); slots > 1024 && 4*m.table.len < slots {
+			m.table.resize(slots / 2)
+		}
 	}
 }

@@ -32,3 +32,19 @@ func TestMap_KeepsLatestValuesWithinItsLimit(t *testing.T) {
 		require.Zero(t, m.Len())
 	}
 }
+
+func TestMap_ShrinksWhenItIsSparse(t *testing.T) {
+	const keys = 100_000
+	m := New[int, int](keys, nil)
+	for k := range keys {
+		m.Put(k, k)
+	}
+	for k := range keys - 1000 {
+		m.Delete(k)
+	}
+	require.LessOrEqual(t, len(m.table.slots), 4*m.Len())
+	for k := keys - 1000; k < keys; k++ {
+		v, _ := m.Get(k)
+		require.Equal(t, k, v)
+	}
+}

@@ -100,16 +100,20 @@ func (t *Table[K, V]) Add(hash uint32, key K, value V) {
 		t.evict()
 	}
 	if full := t.most + t.most/4 + 1; 3*(t.len+1) >= 2*len(t.slots) && len(t.slots) < full {
-		old := t.slots
-		t.slots = make([]Slot[K, V], min(2*len(old)+2, full))
-		for _, s := range old {
-			if s.hash != 0 {
-				t.slots[t.find(s.hash, s.key)] = s
-			}
-		}
+		t.resize(min(2*len(t.slots)+2, full))
 	}
 	t.slots[t.find(hash, key)] = Slot[K, V]{hash: hash, key: key, Value: value}
 	t.len++
+}
+
+func (t *Table[K, V]) resize(slots int) {
+	old := t.slots
+	t.slots = make([]Slot[K, V], slots)
+	for _, s := range old {
+		if s.hash != 0 {
+			t.slots[t.find(s.hash, s.key)] = s
+		}
+	}
 }
 
 // evict removes one key and returns its value. The table must not be empty.
