@@ -11,7 +11,6 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/visibility"
 )
 
@@ -72,6 +71,8 @@ type hub struct {
 	latest atomic.Pointer[round]
 	// largeMessages is a semaphore for receiving large WebSocket messages.
 	largeMessages chan struct{}
+	// ended cuts the pause after a poll short, so that the hub does not outlast its service.
+	ended chan struct{}
 
 	mu       sync.Mutex
 	watchers map[*watcher]struct{}
@@ -102,6 +103,7 @@ type watcher struct {
 func newHub(a *API) *hub {
 	h := &hub{api: a, watchers: map[*watcher]struct{}{}, topics: map[topic]map[likes.Counter]int{}, viewers: map[string]int{}}
 	h.clients, h.largeMessages = map[streamClient]int{}, make(chan struct{}, maxLargeMessages)
+	h.ended = make(chan struct{}, 1)
 	h.latest.Store(&round{superseded: make(chan struct{})})
 	return h
 }
@@ -119,6 +121,10 @@ func (a *API) EndStreams() {
 	defer a.hub.mu.Unlock()
 	for w := range a.hub.watchers {
 		w.end()
+		delete(a.hub.watchers, w)
+	}
+	if a.hub.running && len(a.hub.ended) == 0 {
+		a.hub.ended <- struct{}{}
 	}
 }
 
@@ -220,7 +226,10 @@ func (h *hub) run(ctx context.Context) {
 		h.read(limited, r, viewers)
 		cancel()
 		close(h.latest.Swap(r).superseded)
-		_ = retry.Sleep(ctx, h.api.cfg.Live.Interval) // ctx never ends
+		select {
+		case <-h.ended:
+		case <-time.After(h.api.cfg.Live.Interval):
+		}
 	}
 }
 

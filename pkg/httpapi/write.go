@@ -81,7 +81,7 @@ func viewersAndItems(ws []write) ([]likes.UserID, []likes.Item) {
 func (c *call) lookUpIDs(ctx context.Context, ws []write) context.Context {
 	guard, first := c.api.cfg.Guard, &ws[0]
 	needed := !guard.Open() || c.api.cfg.Abuse != nil || first.Edge.Counter == likes.Shares || c.limitsNewItem(first)
-	if !needed {
+	if !needed || !c.names.text.Any() {
 		return ctx
 	}
 	viewers, items := viewersAndItems(ws)
