@@ -90,7 +90,9 @@ func (w *walk) mergeWithDataAlone() {
 	if w.external {
 		return
 	}
-	if w.tier == 5 { // a region that has yet to learn of a withdrawal takes the vote as a repeat, and keeps its time
+	// A server that has yet to learn of a withdrawal takes the vote as a repeat, and keeps its time. That can be another
+	// region, or one whose embedded Redis was killed before the log was applied.
+	if w.tier >= 3 {
 		w.checkCounts()
 	}
 	from, into := w.retireUser()
