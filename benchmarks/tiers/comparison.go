@@ -19,6 +19,7 @@ const (
 	emptyRedis   runner.Traffic = "emptied Redis"
 	newInstance  runner.Traffic = "new instance"
 	twoInstances runner.Traffic = "two instances"
+	longRun      runner.Traffic = "15 minutes"
 )
 
 var comparedDatasets = []string{large, small, history}
@@ -73,6 +74,8 @@ func (l *lab) comparisons() (parts []part) {
 			add(footprint, 1, "Memory after the four counts of every item were read once.")
 			add(emptyRedis, 1, "Feeds from the moment of a FLUSHALL. Tier 1 and *sql* are warm.")
 			add(newInstance, 1, "Feeds from the moment at which a new process is ready. *sql* is warm.")
+			add(longRun, 1, "*mixed* in 15 runs of 20 times -length. The CPU times are those of the last.")
+			parts[len(parts)-1].optional = true
 		}
 	}
 	return parts
@@ -127,6 +130,7 @@ func (c *comparison) tier(tier int, d *dataset, program string) *contender {
 		feed: s.reads(feed), like: writing(s.likeClosedLoop),
 		itemImport: recorded(&s.imported), footprint: s.footprint, emptyRedis: s.afterFlush, newInstance: s.afterRestart,
 	}
+	cases[longRun] = writing(s.dayLong)
 	if tier <= 2 {
 		cases[twoInstances] = s.onTwoInstances
 	}

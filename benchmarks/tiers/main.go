@@ -40,6 +40,7 @@ type options struct {
 	binary, costs string
 	before        string
 	merge, repeat bool
+	redisCluster  bool
 	// javaWarmup is roughly how long a new JVM under load needs to finish its JIT compilation.
 	javaWarmup time.Duration
 	// scale multiplies the sizes of import files, preloaded stores and Kafka backlogs.
@@ -58,7 +59,7 @@ func main() {
 	flag.TextVar(o.only, "only", o.only, "run the cases whose names match this `regexp`; an optional part runs if the regexp contains its name")
 	flag.BoolVar(&o.list, "list", false, "print the names of all cases")
 	flag.StringVar(&o.out, "out", "", "store the result as `PATH`.md, .json and .png; without -only the default is benchmarks/results/tiers")
-	flag.StringVar(&o.profile, "profile", "", "store a CPU profile of each likectl process for each closed-loop run in this `folder`")
+	flag.StringVar(&o.profile, "profile", "", "store a CPU profile of each likectl process, and Redis's command statistics, for each closed-loop run in this `folder`")
 	flag.Float64Var(&o.scale, "scale", 1, "multiplies the sizes of imports, backlogs and large stores; use 0.05 to see that they work")
 	flag.Float64Var(&o.quota, "quota", 0.1, "`cores` of each database in the part scale-out, 0.1 or more")
 	flag.StringVar(&o.binary, "likectl", "", "measure this `binary` instead of building one")
@@ -66,6 +67,7 @@ func main() {
 	flag.StringVar(&o.costs, "costs", "", "update the costs of the capacity model in this `file`, benchmarks/capacity/costs.json")
 	flag.BoolVar(&o.merge, "merge", false, "keep the other cases of the report that -out names")
 	flag.BoolVar(&o.repeat, "repeat", false, "keep the stores, and measure again at each SIGUSR1; the binary may be replaced meanwhile")
+	flag.BoolVar(&o.redisCluster, "redis-cluster", false, "run each Redis as a cluster of one node")
 	flag.DurationVar(&o.javaWarmup, "java-warmup", time.Minute, "how long Kafka and Cassandra are warmed up before likes are measured")
 	flag.Parse()
 	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.scale < 0.01 || o.quota < 0.1 {

@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"likectl/benchmarks/runner"
@@ -68,10 +70,25 @@ func (s *site) day(load runner.Traffic) measure {
 			err = run(warmup)
 		}
 		if err == nil {
-			err = s.profiled(ctx, load, d, func() error { return run(d) })
+			err = s.profiled(ctx, load, d, func() error {
+				return s.countingRedis(ctx, load, &got, func() error { return run(d) })
+			})
 		}
 		return got, err
 	}
+}
+
+// dayLong measures mixed for 15 minutes, to show whether the cost of a request or the memory grows.
+func (s *site) dayLong(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
+	figures := map[string]float64{}
+	for minute := 1; minute <= 15 && err == nil; minute++ {
+		if got, err = s.day(mixed)(ctx, 20*d); err == nil && slices.Contains([]int{1, 6, 10, 15}, minute) {
+			figures[fmt.Sprintf("minute_%02d_CPU", minute)] = servers(got)
+			figures[fmt.Sprintf("minute_%02d_%s", minute, liveHeap)], err = s.liveHeap(ctx)
+		}
+	}
+	got.Extra = figures
+	return got, err
 }
 
 func (y *yardstick) day(load runner.Traffic) measure {

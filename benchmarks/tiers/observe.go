@@ -70,11 +70,15 @@ func (s *system) profiled(ctx context.Context, load runner.Traffic, d time.Durat
 			if err != nil {
 				return err
 			}
-			return os.WriteFile(fmt.Sprintf("%s/%s-%s-%s-%s.pprof", s.profile, s.name, strings.ReplaceAll(string(load), " ", "_"), name, time.Now().Format("150405")), profile, 0o644)
+			return os.WriteFile(s.profilePath(load, name+".pprof"), profile, 0o644)
 		})
 	}
 	all.Go(step)
 	return all.Wait()
+}
+
+func (s *system) profilePath(load runner.Traffic, name string) string {
+	return fmt.Sprintf("%s/%s-%s-%s-%s", s.profile, s.name, strings.ReplaceAll(string(load), " ", "_"), time.Now().Format("150405"), name)
 }
 
 func get(ctx context.Context, url string) ([]byte, error) {

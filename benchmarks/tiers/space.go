@@ -32,16 +32,22 @@ func (l *lab) space(tier1 *system) part {
 	return p
 }
 
+// liveHeap returns the megabytes of the API's heap after a collection.
+func (s *site) liveHeap(ctx context.Context) (float64, error) {
+	if _, err := get(ctx, s.api.admin+"/debug/pprof/heap?gc=1"); err != nil {
+		return 0, err
+	}
+	m, err := s.api.metrics(ctx)
+	return m.sum("go_memstats_heap_alloc_bytes") / 1e6, err
+}
+
 // footprint reads every item, and then measures the API's live heap and the memory of Redis.
 func (s *site) footprint(ctx context.Context, _ time.Duration) (got runner.Sample, err error) {
 	if err := errors.Join(s.warm(ctx), s.browse(ctx, s.Items/pageSize, pageSize)); err != nil {
 		return got, err
 	}
-	if _, err := get(ctx, s.api.admin+"/debug/pprof/heap?gc=1"); err != nil {
-		return got, err
-	}
-	m, err := s.api.metrics(ctx)
-	got.Set(liveHeap, m.sum("go_memstats_heap_alloc_bytes")/1e6)
+	heap, err := s.liveHeap(ctx)
+	got.Set(liveHeap, heap)
 	got.Set(peakMemory, float64(process.PeakMemory(s.api.PID()))/1e6)
 	if err != nil || s.tier < 2 {
 		return got, err

@@ -220,7 +220,7 @@ func (s *system) startBackends(ctx context.Context, tier int) (err error) {
 	}
 	s.created, s.pids[database] = true, s.pg[0].PID
 	if tier >= 2 {
-		s.redis, err = use(ctx, s.lab, s.name+cache, func(ctx context.Context) (*containers.Redis, error) { return containers.OpenRedis(ctx) })
+		s.redis, err = use(ctx, s.lab, s.name+cache, s.openRedis)
 		watch(cache, s.redis)
 	}
 	if tier >= 3 && err == nil {

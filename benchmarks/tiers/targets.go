@@ -92,6 +92,7 @@ func (v *verdicts) comparison(dataset string, tier int) {
 		v.Ratio(atMost("feed", "Postgres CPU over the SQL service", 0.2), of(name, feed), of(ownSQL, feed), runner.CPU(database))
 	}
 	v.Ratio(atLeast("like", "rate over tier 1", []float64{0.8, 0.65, 0.45}[tier-2]), of(name, like), of(tier1, like), runner.Rate)
+	v.Ratio(atMost("like", "Redis CPU over the earlier binary", []float64{0.6, 0.6, 0.5}[tier-2]), of(name, like), of(name+" before", like), runner.CPU(cache))
 	warm := of(tier1, emptyRedis) // tier 1 has no Redis to lose
 	v.Ratio(atLeast("cold", "rate over a warm tier 1", 0.67), of(name, emptyRedis), warm, runner.Rate)
 	v.Ratio(atLeast("cold", "rate over a warm tier 1", 0.67), of(name, newInstance), warm, runner.Rate)

@@ -41,7 +41,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 	}
 	require.Len(t, replace(nil, r.Cases, (*runner.Case).Name), len(r.Cases), "the report finds a case by its name")
 	r.Cases[0].Missing = []string{"round 1: no server"}
-	for _, p := range parts[:27] {
+	for _, p := range parts[:28] {
 		for _, c := range p.cases {
 			c.Samples = []runner.Sample{{Rate: 1000, CPU: map[string]float64{api: 10, database: 20}}}
 		}

@@ -103,7 +103,9 @@ func (s *system) closedLoop(load runner.Traffic) measure {
 			err = longEnough(warmup, run(warmup))
 		}
 		if err == nil {
-			err = s.profiled(ctx, load, d, func() error { return longEnough(d, run(d)) })
+			err = s.profiled(ctx, load, d, func() error {
+				return longEnough(d, func() error { return s.countingRedis(ctx, load, &got, run(d)) })
+			})
 		}
 		return got, err
 	}
