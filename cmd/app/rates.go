@@ -44,6 +44,7 @@ func (s *stack) sharedLimits() (*limit.Shared, error) {
 	}
 	c, inRedis := limit.DefaultShared(), limits.Default(s.Tier.Secret) // the secret is used to hash user ids and addresses
 	c.Timeout, inRedis.Timeout = s.cfg.Redis.Timeout, s.cfg.Redis.Timeout
+	inRedis.Send = s.Tier.Stores.Cache.Send
 	c.Decided, c.Failed, c.Log = s.metrics.LimitDecided, s.metrics.LimitFailed, s.log
 	store, err := limits.Start(s.Tier.Stores.Cache.Client(), inRedis)
 	if err != nil {

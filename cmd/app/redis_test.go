@@ -1,6 +1,7 @@
 package app_test
 
 import (
+	"errors"
 	"log/slog"
 	"regexp"
 	"testing"
@@ -29,6 +30,13 @@ func TestOperatingRedis(t *testing.T) {
 		reads := []store.BlockRead{{Name: "a", At: []uint32{5000, uint32(len(blocks) - 1)}}}
 		s.ReadBlocks(t.Context(), reads)
 		require.Equal(t, []store.FilterBlock{{7}, {}, {1}}, append(reads[0].Blocks, reads[0].Header))
+		for _, expected := range []int{len(blocks), len(blocks) + 9} { // the second index is beyond the end
+			reads = []store.BlockRead{{Name: "none", At: []uint32{1}, Length: 5}, {Name: "a", At: []uint32{5000, uint32(len(blocks) + 1)}, Length: uint32(expected)}}
+			s.ReadBlocks(t.Context(), reads)
+			require.NoError(t, errors.Join(reads[0].Err, reads[1].Err))
+			require.Empty(t, reads[0].Blocks)
+			require.Equal(t, []store.FilterBlock{{7}, {}, {1}}, append(reads[1].Blocks, reads[1].Header))
+		}
 		client := driver.NewClient(&driver.Options{Addr: cache.Addr()})
 		defer func() { require.NoError(t, client.Close()) }()
 		require.InDelta(t, size, client.MemoryUsage(t.Context(), "f:{a}").Val(), 200)

@@ -13,6 +13,9 @@ type BlockRead struct {
 	Name string
 	// At holds the indexes of the blocks to read. Each index is taken modulo the number of blocks in the filter.
 	At []uint32
+	// Length, if set, is the number of blocks that the caller expects. The cache may use it in place of the true number,
+	// so Blocks are valid only if the header confirms it.
+	Length uint32
 
 	// Header is zero and Blocks is empty if the cache has no filter with this name.
 	Header FilterBlock

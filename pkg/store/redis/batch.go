@@ -26,6 +26,8 @@ type group[T any] struct {
 	at    []int
 	cells []*T
 	cmds  []driver.Cmder
+	// alone keeps commands with large values out of the node's shared pipeline.
+	alone bool
 	// text holds all values, concatenated. Value n ends at offset ends[n].
 	text []byte
 	ends []int
@@ -82,7 +84,7 @@ func (b *batch[T]) group(s *Store, client *driver.Client) *group[T] {
 	g := b.groups[b.used]
 	b.used++
 	g.client, g.node, g.at, g.cmds = client, s.node(client), g.at[:0], g.cmds[:0]
-	g.text, g.ends = g.text[:0], g.ends[:0]
+	g.text, g.ends, g.alone = g.text[:0], g.ends[:0], false
 	return g
 }
 
@@ -99,16 +101,6 @@ func (b *batch[T]) run(f func(*group[T])) {
 	for _, g := range b.groups[:b.used] {
 		g.client, g.node = nil, nil
 	}
-}
-
-// exec sends the commands in one round trip. Each command has its own error.
-func (g *group[T]) exec(ctx context.Context) {
-	for _, c := range g.cmds {
-		c.SetErr(nil)
-	}
-	p := g.client.Pipeline()
-	_ = p.BatchProcess(ctx, g.cmds...)
-	_, _ = p.Exec(ctx)
 }
 
 // shared remembers the last driver error and its translation. When many entries fail with the same error, it is

@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -85,25 +87,75 @@ type keyScript struct {
 
 // ReadBlocks implements [store.BlockCache].
 func (s *Store) ReadBlocks(ctx context.Context, reads []store.BlockRead) {
-	runs := make([]keyScript, len(reads))
-	for i, r := range reads {
-		runs[i] = keyScript{key: s.blocksKey(r.Name), args: append(make([]any, 0, 1+len(r.At)), int(blocksTTL.Seconds()))}
+	var runs []keyScript
+	left := s.readRanges(ctx, reads)
+	for _, r := range left {
+		args := append(make([]any, 0, 1+len(r.At)), int(blocksTTL.Seconds()))
 		for _, at := range r.At {
-			runs[i].args = append(runs[i].args, at)
+			args = append(args, at)
 		}
+		runs = append(runs, keyScript{key: s.blocksKey(r.Name), args: args})
 	}
 	s.runOnKeys(ctx, readBlocksScript, runs)
-	for i, run := range runs {
-		r := &reads[i]
-		if r.Err = run.err; r.Err != nil || len(run.result) != (1+len(r.At))*store.BlockSize {
-			continue
-		}
-		copy(r.Header[:], run.result)
-		r.Blocks = make([]store.FilterBlock, len(r.At))
-		for n := range r.Blocks {
-			copy(r.Blocks[n][:], run.result[(1+n)*store.BlockSize:])
+	for i, r := range left {
+		if r.Err = runs[i].err; r.Err == nil {
+			setBlocks(r, runs[i].result)
 		}
 	}
+}
+
+// setBlocks stores a header and the blocks that follow it, and reports whether all are there.
+func setBlocks(r *store.BlockRead, text string) bool {
+	if len(text) != (1+len(r.At))*store.BlockSize {
+		return false
+	}
+	copy(r.Header[:], text)
+	r.Blocks = make([]store.FilterBlock, len(r.At))
+	for n := range r.Blocks {
+		copy(r.Blocks[n][:], text[(1+n)*store.BlockSize:])
+	}
+	return true
+}
+
+// readRanges does the small reads of filters of known length without a script, and returns the others. It reads each header
+// before and after the blocks. Every write changes the header, so equal ones show that the read was atomic.
+func (s *Store) readRanges(ctx context.Context, reads []store.BlockRead) (left []*store.BlockRead) {
+	var plain []*store.BlockRead
+	var keys []string
+	var cmds []driver.Cmder
+	for i := range reads {
+		r := &reads[i]
+		if r.Length == 0 || len(r.At) == 0 || len(cmds)+len(r.At) > tripBlocks {
+			left = append(left, r)
+			continue
+		}
+		key := s.blocksKey(r.Name)
+		get := func(block int64) {
+			keys, cmds = append(keys, key), append(cmds, driver.NewStringCmd(ctx, "getrange", key, block*store.BlockSize, (block+1)*store.BlockSize-1))
+		}
+		get(0)
+		for _, at := range r.At {
+			get(1 + int64(at%r.Length))
+		}
+		get(0)
+		plain = append(plain, r)
+	}
+	s.Send(ctx, keys, cmds)
+	for _, r := range plain {
+		var text []byte
+		var err error
+		for _, c := range cmds[:2+len(r.At)] {
+			text, err = append(text, c.(*driver.StringCmd).Val()...), cmp.Or(err, c.Err()) //nolint:forcetypeassert // as made above
+		}
+		cmds = cmds[2+len(r.At):]
+		switch end := len(text) - store.BlockSize; {
+		case err != nil:
+			r.Err = readErr(r.Name, err)
+		case end <= 0 || !bytes.HasPrefix(text, text[end:]) || !setBlocks(r, string(text[:end])):
+			left = append(left, r)
+		}
+	}
+	return left
 }
 
 // WriteBlocks implements [store.BlockCache].
@@ -143,10 +195,7 @@ func (s *Store) scriptTrip(ctx context.Context, script *driver.Script, runs []ke
 		for _, c := range g.cells {
 			g.cmds = append(g.cmds, *c)
 		}
-		g.exec(ctx)
-		if err := g.cmds[0].Err(); err != nil && noScript(err) && script.Load(ctx, g.client).Err() == nil {
-			g.exec(ctx)
-		}
+		g.execScripts(ctx, script)
 		var errs shared
 		for n, i := range g.at {
 			if runs[i].result, runs[i].err = (*g.cells[n]).Result(); runs[i].err != nil {

@@ -54,8 +54,8 @@ func appendKey(b []byte, prefix string, k store.CellKey) []byte {
 // appendValue appends the encoding of v to b. The label is the start of the node's replication id.
 func appendValue(b []byte, label string, v store.CellValue) []byte {
 	b = append(b, label...)
-	b = appendWord(b, uint64(v.Epoch))            //nolint:gosec // putCells rejects a negative epoch
-	b = appendWord(b, uint64(v.Version))          //nolint:gosec // putCells rejects a negative version
+	b = appendWord(b, uint64(v.Epoch))            //nolint:gosec // checkOrder rejects a negative epoch
+	b = appendWord(b, uint64(v.Version))          //nolint:gosec // checkOrder rejects a negative version
 	return strconv.AppendUint(b, uint64(v.N), 16) //nolint:gosec // a negative N is stored in two's complement
 }
 

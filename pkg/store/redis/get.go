@@ -66,14 +66,12 @@ func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKe
 // readInHistory sends INFO replication and the group's read commands in one pipeline. It returns the node's replication
 // id, or nil if the node is not a master.
 func readInHistory[T any](ctx context.Context, s *Store, g *group[T], command func(n int) driver.Cmder) (h *history, err error) {
-	info := driver.NewStringCmd(ctx, "info", "replication")
-	g.cmds = append(g.cmds, info)
 	for n := range g.at {
 		if c := command(n); c != nil {
 			g.cmds = append(g.cmds, c)
 		}
 	}
-	g.exec(ctx)
+	info := g.send(ctx, g.cmds, true)
 	if info.Err() == nil {
 		if h = g.node.observe(info.Val(), time.Now()); h == nil {
 			s.failed(ctx, g.node, errReplica)

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
@@ -26,34 +27,39 @@ type putCell struct {
 }
 
 // putMode holds the arguments shared by all entries of a script call.
-type putMode struct {
-	field, label string
-	how          string // "note" for Recents.Note, which needs no lease and renews the TTL; "" for Put
-}
+type putMode struct{ field, label string }
 
-// Put implements [store.Cells].
-func (s *Store) Put(ctx context.Context, id store.MarkID, keys []store.CellKey, values []store.CellValue, out []error) {
-	field := ""
-	if id != (store.MarkID{}) {
-		field = markField(id)
-	}
-	s.putCells(ctx, s.cfg.Prefix, "", field, keys, values, out)
-}
+// minProbed is the number of entries from which a Put without a lease first asks which of them exist. Most do not, and
+// asking costs Redis a fifth of what the script does. For fewer entries, a second round trip would cost more.
+const minProbed = 8
 
-func (s *Store) putCells(ctx context.Context, prefix, how, field string, keys []store.CellKey, values []store.CellValue, out []error) {
+// checkOrder fails all entries if a value cannot be encoded, and reports whether all can.
+func (s *Store) checkOrder(values []store.CellValue, out []error) bool {
 	clear(out)
 	for _, v := range values {
 		if v.Epoch < 0 || v.Version < 0 {
 			fill(out, likes.Errorf(likes.ErrInvalid, "put cache entries in %s: epoch %d and version %d do not order, want 0 or more", s, v.Epoch, v.Version))
-			return
+			return false
 		}
+	}
+	return true
+}
+
+// Put implements [store.Cells].
+func (s *Store) Put(ctx context.Context, id store.MarkID, keys []store.CellKey, values []store.CellValue, out []error) {
+	if !s.checkOrder(values, out) {
+		return
+	}
+	field := ""
+	if id != (store.MarkID{}) {
+		field = markField(id)
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
 	b := s.puts.Get().(*batch[putCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.puts.Put(b)
 	l := s.layout()
-	l.write(prefix, keys, out, func(name namer, out []error) {
+	l.write(s.cfg.Prefix, keys, out, func(name namer, out []error) {
 		b.splitNamed(ctx, s, len(out), name,
 			func(c *putCell, i int, key string) {
 				if c.key, c.baseTTL, c.kind = key, s.cfg.RecentTTL, "d"; i >= len(keys) {
@@ -67,12 +73,50 @@ func (s *Store) putCells(ctx context.Context, prefix, how, field string, keys []
 				}
 			},
 			func(i int, err error) { out[i] = writeErr("put", "cluster", err) })
-		b.run(func(g *group[putCell]) { s.put(ctx, g, field, how, values, out) })
+		b.run(func(g *group[putCell]) {
+			if field == "" && len(keys) >= minProbed {
+				s.skipMissing(ctx, g, out)
+			}
+			if len(g.at) > 0 {
+				s.put(ctx, g, field, values, out)
+			}
+		})
 	})
 }
 
+// skipMissing does the group's deletions, and leaves in it only the entries that exist. A missing entry has no lease to
+// revoke, and whoever takes one later reads the database after the caller's commit.
+func (s *Store) skipMissing(ctx context.Context, g *group[putCell], out []error) {
+	for _, c := range g.cells[:len(g.at)] {
+		if c.kind == "d" {
+			g.cmds = append(g.cmds, driver.NewIntCmd(ctx, "unlink", &c.key))
+		} else {
+			g.cmds = append(g.cmds, driver.NewStringSliceCmd(ctx, "hgetall", &c.key))
+		}
+	}
+	info := g.send(ctx, g.cmds, true)
+	if err := info.Err(); err != nil || g.node.observe(info.Val(), time.Now()) == nil { // a replica may lack an entry that exists
+		s.failAll(ctx, "put", g.node, g.at, out, cmp.Or(err, errReplica))
+		g.at = g.at[:0]
+		return
+	}
+	var errs shared
+	left := 0
+	for n, i := range g.at {
+		fields, _ := g.cmds[n].(*driver.StringSliceCmd)
+		switch err := g.cmds[n].Err(); {
+		case err != nil && !wrongType(err):
+			out[i] = s.writeFailed(ctx, "put", g.node, err, &errs)
+		case err != nil || fields != nil && len(fields.Val()) > 0:
+			g.at[left], g.cells[left], g.cells[n] = i, g.cells[n], g.cells[left]
+			left++
+		}
+	}
+	g.at = g.at[:left]
+}
+
 // put writes the cache entries that are on one node.
-func (s *Store) put(ctx context.Context, g *group[putCell], field, how string, values []store.CellValue, out []error) {
+func (s *Store) put(ctx context.Context, g *group[putCell], field string, values []store.CellValue, out []error) {
 	h, err := s.history(ctx, g.client, g.node)
 	if err != nil {
 		s.failAll(ctx, "put", g.node, g.at, out, err)
@@ -90,7 +134,7 @@ func (s *Store) put(ctx context.Context, g *group[putCell], field, how string, v
 		c.text, from = all[from:end], end
 		c.ttl = ttl(c.baseTTL, young).Milliseconds()
 	}
-	mode := &putMode{field: field, label: h.label, how: how}
+	mode := &putMode{field: field, label: h.label}
 	s.inBatches(g.node, len(g.at), func(keys int) bool { return s.runScripts(ctx, g, mode, keys) })
 	var errs shared
 	for n, i := range g.at {
@@ -113,21 +157,16 @@ func (s *Store) inBatches(n *node, entries int, run func(keys int) (anyRefused b
 }
 
 // runScripts runs put.lua with the given number of keys per call, and stores any error in the affected entries. It
-// reports whether the node rejected any call. If the node lacks the script, runScripts loads it and retries.
+// reports whether the node rejected any call.
 func (s *Store) runScripts(ctx context.Context, g *group[putCell], mode *putMode, keys int) (anyRefused bool) {
 	cells := g.cells[:len(g.at)]
 	g.cmds = g.cmds[:0]
 	for some := range slices.Chunk(cells, keys) {
 		g.cmds = append(g.cmds, s.putCommand(ctx, mode, some))
 	}
-	g.exec(ctx)
-	scripts := g.cmds
-	if slices.ContainsFunc(scripts, func(c driver.Cmder) bool { return c.Err() != nil && noScript(c.Err()) }) {
-		g.cmds = append([]driver.Cmder{driver.NewStringCmd(ctx, "script", "load", putScript)}, scripts...)
-		g.exec(ctx)
-	}
+	g.execScripts(ctx, putScript)
 	for i, c := range cells {
-		c.err = scripts[i/keys].Err()
+		c.err = g.cmds[i/keys].Err()
 		anyRefused = anyRefused || c.err != nil && refused(c.err)
 	}
 	return anyRefused
@@ -136,11 +175,11 @@ func (s *Store) runScripts(ctx context.Context, g *group[putCell], mode *putMode
 // putCommand builds one call of put.lua. It passes the arguments as pointers, because converting a pointer to an
 // interface does not allocate.
 func (s *Store) putCommand(ctx context.Context, mode *putMode, cells []*putCell) driver.Cmder {
-	args := append(make([]any, 0, 6+4*len(cells)), "evalsha", &s.sha, len(cells))
+	args := append(make([]any, 0, 5+4*len(cells)), "evalsha", putScript.Hash(), len(cells))
 	for _, c := range cells {
 		args = append(args, &c.key)
 	}
-	args = append(args, &mode.field, &mode.label, &mode.how)
+	args = append(args, &mode.field, &mode.label)
 	for _, c := range cells {
 		args = append(args, &c.text, &c.ttl, &c.kind)
 	}

@@ -1,11 +1,10 @@
 -- Offers a value to each of the cache entries KEYS, and removes a lease from them.
--- ARGV: 1 field of the lease, empty without one; 2 label of the history; 3 'note' to fill an
--- empty entry without a lease, and to renew the expiry of one that is written. Then for each
+-- ARGV: 1 field of the lease, empty without one; 2 label of the history. Then for each
 -- key: the text of the value, milliseconds to keep an entry that was empty, and 'u' for an unlike,
 -- 'd' to delete the key, or the counter's field in an item's hash (items.go).
 -- Values and leases with another label do not exist. Doing all of it twice is the same as once.
 -- The script starts with order.lua.
-local mark, label, note = ARGV[1], ARGV[2], ARGV[3] == 'note'
+local mark, label = ARGV[1], ARGV[2]
 local call, try, sub = redis.call, redis.pcall, string.sub
 
 -- A full Redis that evicts nothing refuses new values but not removals.
@@ -29,17 +28,10 @@ local function put(cell, new, ttl, unlike)
     if newer or not string.find(old, '[^0-9a-f]') then -- text that is no value does not win
       -- The entry keeps its expiry: a value that is written all the time is read from the
       -- database once in that time, and leases whose put was lost go with it.
-      if newer then
-        if not set(cell, new) then return false end
-        if note then call('PEXPIRE', cell, ttl) end
-      end
-      return true
+      return not newer or set(cell, new)
     end
   end
 
-  if note then -- such entries never have leases
-    return set(cell, new) and call('PEXPIRE', cell, ttl)
-  end
   if mark == '' then return false end
   local fields, mine = call('HGETALL', cell), false
   for i = 1, #fields, 2 do
@@ -89,7 +81,7 @@ end
 -- Removals come last: after its first write, a script is no longer held to maxmemory.
 local kept, counters = {}, {}
 for i, cell in ipairs(KEYS) do
-  local new, ttl, kind = ARGV[3 * i + 1], ARGV[3 * i + 2], ARGV[3 * i + 3]
+  local new, ttl, kind = ARGV[3 * i], ARGV[3 * i + 1], ARGV[3 * i + 2]
   if kind == '' or kind == 'u' then
     kept[i], counters[i] = put(cell, new, ttl, kind == 'u'), ''
   elseif kind ~= 'd' then

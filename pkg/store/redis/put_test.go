@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	driver "github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
 )
@@ -48,4 +50,38 @@ func runs(t *testing.T, server *driver.Client, command string, f func()) (n int)
 	_, err := fmt.Sscanf(calls, "%d", &n)
 	require.NoError(t, err)
 	return n
+}
+
+func TestAnOfferRunsNoScriptForEntriesThatAreMissing(t *testing.T) {
+	addr := containers.StartRedis(t).Addr()
+	c := config(addr)
+	s, server, keys := settled(t, c), direct(t, addr), counters(100)
+	s.ChooseLayout(time.Hour * 24)
+	s.fill(value(1, 7), keys[0])
+	reader := newMark()
+	s.mark(reader, keys[1])
+	require.NoError(t, server.Set(t.Context(), s.Key(keys[2]), "no hash", 0).Err())
+	older := settled(t, c) // keeps one key for each count
+	older.fill(value(1, 7), keys[3])
+
+	require.Equal(t, len(keys)+3, runs(t, server, "hgetall", func() { s.put(store.MarkID{}, value(2, 8), keys...) }), "the script sees three entries")
+	s.holds(value(2, 8), keys[0])
+	s.put(reader, value(1, 7), keys[1])
+	s.misses(keys[1:]...)
+	older.misses(keys[3])
+	require.Zero(t, server.Exists(t.Context(), s.Key(keys[2])).Val())
+}
+
+func TestScriptsAreSentOnce(t *testing.T) {
+	addr := containers.StartRedis(t).Addr()
+	s, server, errs := settled(t, config(addr)), direct(t, addr), make([]error, 1)
+	require.Equal(t, 2, runs(t, server, "script|load", func() {
+		for range 3 {
+			s.NoteInSets(t.Context(), []likes.UserID{1}, []string{"note"}, errs)
+			require.NoError(t, errs[0])
+			s.Recents().Note(t.Context(), []store.CellKey{edge(1, 1)}, []store.CellValue{value(1, 1)}, errs)
+			require.NoError(t, errs[0])
+		}
+	}))
+	require.NotContains(t, server.Info(t.Context(), "commandstats").Val(), "cmdstat_eval:")
 }

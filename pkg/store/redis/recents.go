@@ -33,7 +33,13 @@ func (r recents) Get(ctx context.Context, keys []store.CellKey, out []store.Cell
 }
 
 func (r recents) Note(ctx context.Context, keys []store.CellKey, values []store.CellValue, out []error) {
-	r.putCells(ctx, r.prefix, "note", "", keys, values, out)
+	if !r.checkOrder(values, out) {
+		return
+	}
+	r.writeNamed(ctx, len(keys), r.layout().names(r.prefix, keys), out, func(ctx context.Context, g *group[string], h *history) {
+		text := func(i int) string { return string(appendValue(make([]byte, 0, maxTextLen), h.label, values[i])) }
+		r.runOnEach(ctx, g, out, recentScript, text, ttl(r.cfg.RecentTTL, h.young(time.Now())).Milliseconds())
+	})
 }
 
 func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
@@ -41,27 +47,24 @@ func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
 }
 
 // shortenScript lowers the TTL of each entry that is not newer than its argument, a stored clock. The last argument is the TTL.
-var shortenScript = orderLua + `
+var shortenScript = driver.NewScript(orderLua + `
 for i, key in ipairs(KEYS) do
   local v = redis.pcall('HGET', key, 'v')
   if type(v) == 'string' and not before(ARGV[i], string.sub(v, 29, 44)) then redis.call('PEXPIRE', key, ARGV[#KEYS + 1], 'LT') end
 end
-return 1`
+return 1`)
 
 // ShortenRecents lets the recent operations that the stored writes cover expire within ttl. After a failure they keep
 // their full TTL, which costs only memory.
 func (s *Store) ShortenRecents(ctx context.Context, stored []store.Write, ttl time.Duration) {
 	prefix := s.cfg.Prefix + recentPrefix
 	for some := range slices.Chunk(stored, evictBatch) {
-		ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
-		b, errs := batch[string]{fresh: func() *string { return new(string) }}, make([]error, len(some))
-		b.splitNamed(ctx, s, len(some), func(b []byte, i int) []byte { return appendKey(b, prefix, some[i].Edge) },
-			func(c *string, _ int, key string) { *c = key }, func(int, error) {})
-		b.run(func(g *group[string]) {
-			clock := func(i int) string { return string(appendWord(nil, uint64(some[i].Clock))) } //nolint:gosec // clocks are positive
+		name := func(b []byte, i int) []byte { return appendKey(b, prefix, some[i].Edge) }
+		clock := func(i int) string { return string(appendWord(nil, uint64(some[i].Clock))) } //nolint:gosec // clocks are positive
+		errs := make([]error, len(some))
+		s.byNode(ctx, len(some), name, func(int, error) {}, func(ctx context.Context, g *group[string]) {
 			s.runOnEach(ctx, g, errs, shortenScript, clock, ttl.Milliseconds())
 		})
-		cancel()
 	}
 }
 

@@ -50,41 +50,35 @@ func (l *largeSets) put(user likes.UserID, text string) {
 var _ store.SetCache = (*Store)(nil)
 
 // These scripts take one argument for each key, and then the shared arguments.
-const (
+var (
 	// putSetsScript stores each entry if its key still holds the lease. The last argument is the TTL in milliseconds.
-	putSetsScript = `
+	putSetsScript = driver.NewScript(`
 for i, key in ipairs(KEYS) do
   if redis.pcall('GET', key) == ARGV[#KEYS + 1] then redis.call('SET', key, ARGV[i], 'PX', ARGV[#KEYS + 2]) end
 end
-return 1`
+return 1`)
 	// noteScript appends to each set that is below the size limit. It deletes anything else, including a lease.
-	noteScript = `
+	noteScript = driver.NewScript(`
 for i, key in ipairs(KEYS) do
   local kind = redis.pcall('GETRANGE', key, '12', '12')
   local size = kind == '` + setKind + `' and redis.pcall('APPEND', key, ARGV[i])
   if kind ~= '' and (type(size) ~= 'number' or size > tonumber(ARGV[#KEYS + 1])) then redis.call('DEL', key) end
 end
-return 1`
+return 1`)
 )
 
 func appendUserKey(b []byte, prefix string, user likes.UserID) []byte {
 	return strconv.AppendInt(append(append(b, prefix...), "u:"...), int64(user), 10)
 }
 
-// byNode groups the users' keys by Redis node, and calls run for each group concurrently.
-func (s *Store) byNode(ctx context.Context, users []likes.UserID, fail func(i int, err error), run func(context.Context, *group[string])) {
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
-	defer cancel()
-	b := batch[string]{fresh: func() *string { return new(string) }}
-	b.splitNamed(ctx, s, len(users), func(b []byte, i int) []byte { return appendUserKey(b, s.cfg.Prefix, users[i]) },
-		func(c *string, _ int, key string) { *c = key }, fail)
-	b.run(func(g *group[string]) { run(ctx, g) })
+func (s *Store) setNames(users []likes.UserID) namer {
+	return func(b []byte, i int) []byte { return appendUserKey(b, s.cfg.Prefix, users[i]) }
 }
 
 // GetSets implements [store.SetCache]. It makes a second round trip if a large set was replaced.
 func (s *Store) GetSets(ctx context.Context, users []likes.UserID, out []store.CachedSet) {
 	clear(out)
-	s.byNode(ctx, users, func(i int, err error) { out[i].Err = readErr("cluster", err) }, func(ctx context.Context, g *group[string]) {
+	s.byNode(ctx, len(users), s.setNames(users), func(i int, err error) { out[i].Err = readErr("cluster", err) }, func(ctx context.Context, g *group[string]) {
 		known := make([]string, len(users))
 		for _, i := range g.at {
 			known[i] = s.large.get(users[i])
@@ -149,7 +143,8 @@ func (s *Store) LeaseSet(ctx context.Context, user likes.UserID, lease store.Mar
 func (s *Store) TakeSets(ctx context.Context, users []likes.UserID, lease store.MarkID, out []store.CachedSet) {
 	clear(out)
 	errs := make([]error, len(users))
-	s.writeSets(ctx, users, errs, func(ctx context.Context, g *group[string], h *history) {
+	s.writeNamed(ctx, len(users), s.setNames(users), errs, func(ctx context.Context, g *group[string], h *history) {
+		g.alone = true
 		swaps := make([]*driver.StringCmd, len(g.at))
 		now, _ := readInHistory(ctx, s, g, func(n int) driver.Cmder {
 			swaps[n] = driver.NewStringCmd(ctx, "set", g.cells[n], h.label+markField(lease), "px", markTTL.Milliseconds(), "get")
@@ -176,7 +171,8 @@ func (s *Store) PutSet(ctx context.Context, user likes.UserID, lease store.MarkI
 
 // PutSets is like PutSet for several users.
 func (s *Store) PutSets(ctx context.Context, users []likes.UserID, lease store.MarkID, data []string, out []error) {
-	s.writeSets(ctx, users, out, func(ctx context.Context, g *group[string], h *history) {
+	s.writeNamed(ctx, len(users), s.setNames(users), out, func(ctx context.Context, g *group[string], h *history) {
+		g.alone = true
 		kind, young := setKind, h.young(time.Now())
 		if young {
 			kind = youngSetKind
@@ -188,54 +184,12 @@ func (s *Store) PutSets(ctx context.Context, users []likes.UserID, lease store.M
 
 // NoteInSets appends a note to the data of each user's entry, or else removes the entry or lease.
 func (s *Store) NoteInSets(ctx context.Context, users []likes.UserID, notes []string, out []error) {
-	s.writeSets(ctx, users, out, func(ctx context.Context, g *group[string], _ *history) {
+	s.writeNamed(ctx, len(users), s.setNames(users), out, func(ctx context.Context, g *group[string], _ *history) {
 		s.runOnEach(ctx, g, out, noteScript, func(i int) string { return notes[i] }, maxSetBytes)
-	})
-}
-
-// runOnEach runs a script for the keys of one node.
-func (s *Store) runOnEach(ctx context.Context, g *group[string], out []error, script string, arg func(i int) string, common ...any) {
-	s.inBatches(g.node, len(g.at), func(keys int) (anyRefused bool) {
-		g.cmds = g.cmds[:0]
-		for from := 0; from < len(g.at); from += keys {
-			to := min(from+keys, len(g.at))
-			args := append(make([]any, 0, 3+2*keys+len(common)), "eval", script, to-from)
-			for _, key := range g.cells[from:to] {
-				args = append(args, key)
-			}
-			for _, i := range g.at[from:to] {
-				args = append(args, arg(i))
-			}
-			g.cmds = append(g.cmds, driver.NewIntCmd(ctx, append(args, common...)...))
-		}
-		g.exec(ctx)
-		for n, i := range g.at {
-			out[i] = g.cmds[n/keys].Err()
-			anyRefused = anyRefused || out[i] != nil && refused(out[i])
-		}
-		return anyRefused
-	})
-}
-
-// writeSets calls write for each node, and translates the errors that it stores in out.
-func (s *Store) writeSets(ctx context.Context, users []likes.UserID, out []error, write func(context.Context, *group[string], *history)) {
-	s.byNode(ctx, users, func(i int, err error) { out[i] = writeErr("put", "cluster", err) }, func(ctx context.Context, g *group[string]) {
-		h, err := s.history(ctx, g.client, g.node)
-		if err != nil {
-			s.failAll(ctx, "put", g.node, g.at, out, err)
-			return
-		}
-		write(ctx, g, h)
-		var errs shared
-		for _, i := range g.at {
-			if out[i] != nil {
-				out[i] = s.writeFailed(ctx, "put", g.node, out[i], &errs)
-			}
-		}
 	})
 }
 
 // DropSets implements [store.SetCache].
 func (s *Store) DropSets(ctx context.Context, users []likes.UserID, out []error) {
-	s.unlink(ctx, len(users), func(b []byte, i int) []byte { return appendUserKey(b, s.cfg.Prefix, users[i]) }, out)
+	s.unlink(ctx, len(users), s.setNames(users), out)
 }

@@ -22,7 +22,10 @@ var (
 	orderLua string
 	//go:embed put.lua
 	putLua    string
-	putScript = orderLua + putLua
+	putScript = driver.NewScript(orderLua + putLua)
+	//go:embed recent.lua
+	recentLua    string
+	recentScript = driver.NewScript(orderLua + recentLua)
 )
 
 // Store is the shared cache on one Redis or Redis Cluster.
@@ -34,7 +37,6 @@ type Store struct {
 	// base is the context stored in reused commands. Deadlines come from the
 	// pipeline's context.
 	base context.Context
-	sha  string
 	// nodes holds every past and present master, by address.
 	nodes map[string]*node
 	mu    sync.Mutex
@@ -74,7 +76,6 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	s := &Store{
 		cfg: c, dialer: d,
 		base:  context.WithoutCancel(ctx),
-		sha:   driver.NewScript(putScript).Hash(),
 		nodes: make(map[string]*node),
 		large: largeSets{texts: capped.New[likes.UserID](maxLargeSets, func(text string) int { return len(text) })},
 	}
@@ -122,7 +123,7 @@ func (s *Store) start(ctx context.Context) error {
 			}
 			return nil
 		}
-		return n.ScriptLoad(ctx, putScript).Err()
+		return putScript.Load(ctx, n).Err()
 	})
 }
 
@@ -205,7 +206,7 @@ func (s *Store) node(c *driver.Client) *node {
 	defer s.mu.Unlock()
 	n := s.nodes[addr]
 	if n == nil {
-		n = &node{name: name(c), addr: addr}
+		n = &node{name: name(c), addr: addr, pipeline: newPipeline(), timeout: s.cfg.Timeout}
 		s.nodes[addr] = n
 	}
 	return n

@@ -43,6 +43,8 @@ type Filter struct {
 	// committed maps each partition to the filter header that this process wrote for the partition's last committed
 	// window.
 	committed map[int]header
+	// lengths holds the number of blocks that each partition's filter had when it was last read.
+	lengths sync.Map
 }
 
 // New returns the filters of the database with the given number.
@@ -124,13 +126,24 @@ func (f *Filter) viewsOf(partitions []int, edges []likes.Edge) (views []*view) {
 func (f *Filter) read(ctx context.Context, views ...*view) {
 	reads := make([]store.BlockRead, len(views))
 	for i, v := range views {
+		length, _ := f.lengths.Load(v.partition)
 		reads[i] = store.BlockRead{Name: f.name(v.partition), At: make([]uint32, len(v.hashes))}
+		reads[i].Length, _ = length.(uint32)
 		for n, h := range v.hashes {
 			reads[i].At[n] = h.block
 		}
 	}
 	f.cfg.Cache.ReadBlocks(ctx, reads)
+	var resized []*view
 	for i, v := range views {
 		v.header, v.blocks, v.err = parseHeader(reads[i].Header), reads[i].Blocks, reads[i].Err
+		if length := uint32(v.length); v.err == nil && length != reads[i].Length {
+			if f.lengths.Store(v.partition, length); reads[i].Length != 0 && len(v.blocks) > 0 {
+				resized = append(resized, v)
+			}
+		}
+	}
+	if len(resized) > 0 { // the blocks came from the wrong places
+		f.read(ctx, resized...)
 	}
 }

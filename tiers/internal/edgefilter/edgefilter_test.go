@@ -42,6 +42,18 @@ func (s *service) Scan(_ context.Context, cursor []byte, _ int) ([]store.SlotEdg
 	return s.stored[len(s.stored)/2:], nil, nil
 }
 
+// trusting is a cache that uses the length which a reader expects, as Redis does.
+type trusting struct{ *Memory }
+
+func (c trusting) ReadBlocks(ctx context.Context, reads []store.BlockRead) {
+	for _, r := range reads {
+		for n := 0; n < len(r.At) && r.Length > 0; n++ {
+			r.At[n] %= r.Length
+		}
+	}
+	c.Memory.ReadBlocks(ctx, reads)
+}
+
 func edges(from, to int) (all []likes.Edge) {
 	for n := from; n < to; n++ {
 		all = append(all, likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: likes.ItemID(n%97 + 1)}, User: likes.UserID(n/97 + 1)})
@@ -51,7 +63,7 @@ func edges(from, to int) (all []likes.Edge) {
 
 func start(t *testing.T, stored int, minKeys, maxBytes int64) *service {
 	s := &service{t: t, log: storetest.NewMemoryLog(1), epoch: 1}
-	s.filter = New(0, Config{Layout: shard.Layout{Partitions: 1, Stripes: 1}, Log: s.log, Cache: new(Memory)})
+	s.filter = New(0, Config{Layout: shard.Layout{Partitions: 1, Stripes: 1}, Log: s.log, Cache: trusting{new(Memory)}})
 	s.builder = Builder{
 		Databases: []Database{s}, Slots: func() *shard.Map { return new(shard.Map) }, Registers: s, MinKeys: minKeys, MaxBytes: maxBytes,
 		Estimate: func(context.Context) (int64, error) { return 0, nil }, Log: slog.New(slog.DiscardHandler),

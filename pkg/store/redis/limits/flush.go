@@ -16,6 +16,8 @@ import (
 type group struct {
 	ops []int // indices into the batch
 	cmd *redis.Cmd
+	// claimed is the usage if cmd is a claim of an idle key, and succeeds.
+	claimed *limit.Usage
 }
 
 // groupKey is the map key by which identical requests are grouped. Limits can be compared by pointer, because changing
@@ -41,73 +43,111 @@ func grouped(ops []op) []*group {
 	return groups
 }
 
-// flush checks a batch of requests against their rate limits. It uses one pipeline, which is sent to the nodes in
-// parallel. If a node is down, only the requests for that node fail.
+// flush checks a batch of requests against their rate limits. The nodes are asked in parallel. If a node is down, only
+// the requests for that node fail.
 func (s *Store) flush(ctx context.Context, _ int, ops []op, out []answer) error {
-	groups := grouped(ops)
-	s.run(ctx, ops, groups, s.script.EvalSha)
-	// A node that lacks the script, as after a restart, has applied nothing. Resend with the script's text.
-	var missing []*group
+	groups, asked := grouped(ops), time.Now()
 	for _, g := range groups {
-		if err := g.cmd.Err(); errors.Is(err, redis.ErrNoScript) || redis.HasErrorPrefix(err, "NOSCRIPT") {
-			missing = append(missing, g)
+		if len(g.ops) == 1 {
+			if cmd, usage := s.idle.claim(ctx, &ops[g.ops[0]], asked); cmd != nil {
+				g.cmd, g.claimed = cmd, &usage
+				continue
+			}
 		}
+		g.call(ctx, ops, "evalsha", s.script.Hash())
 	}
-	if len(missing) > 0 {
-		s.run(ctx, ops, missing, s.script.Eval)
-	}
+	run(ctx, ops, groups, s.send)
+	// Each of these has changed nothing: a claim of a key that exists, and a command that the node has refused. The node
+	// may lack the script after a restart, or the key may be moving to another.
+	again(ctx, ops, groups, func(err error) bool { return errors.Is(err, redis.Nil) }, "evalsha", s.script.Hash(), s.send)
+	again(ctx, ops, groups, func(err error) bool { return errors.As(err, new(redis.Error)) }, "eval", takeScript, s.pipeline)
 	for _, g := range groups {
-		g.answer(ops, out)
+		s.answer(ctx, g, ops, asked, out)
 	}
 	return nil
 }
 
-type evalFunc func(ctx context.Context, c redis.Scripter, keys []string, args ...any) *redis.Cmd
+type sendFunc = func(ctx context.Context, keys []string, cmds []redis.Cmder)
 
-// run sends one script call for each group. Errors are stored in the commands.
-func (s *Store) run(ctx context.Context, ops []op, groups []*group, eval evalFunc) {
-	pipe := s.client.Pipeline()
+// again calls the script for the groups whose command has failed in a certain way.
+func again(ctx context.Context, ops []op, groups []*group, failed func(error) bool, command, script string, send sendFunc) {
+	var some []*group
 	for _, g := range groups {
-		first := &ops[g.ops[0]]
-		calls, look := len(g.ops), 0
-		if first.Look {
-			calls, look = 1, 1
+		if err := g.cmd.Err(); err != nil && failed(err) {
+			g.call(ctx, ops, command, script)
+			some = append(some, g)
 		}
-		args := make([]any, 0, 2+3*limit.MaxWindows)
-		args = append(args, calls, look)
-		for _, l := range first.Limits {
-			args = append(args, int64(l.Window/time.Second), l.Max, l.AtOnce())
-		}
-		g.cmd = eval(ctx, pipe, []string{first.key}, args...)
 	}
+	if len(some) > 0 {
+		run(ctx, ops, some, send)
+	}
+}
+
+// call prepares a call of the script.
+func (g *group) call(ctx context.Context, ops []op, command, script string) {
+	first := &ops[g.ops[0]]
+	calls, look := len(g.ops), 0
+	if first.Look {
+		calls, look = 1, 1
+	}
+	args := append(make([]any, 0, 6+3*len(first.Limits)), command, script, 1, first.key, calls, look)
+	for _, l := range first.Limits {
+		args = append(args, int64(l.Window/time.Second), l.Max, l.AtOnce())
+	}
+	g.cmd, g.claimed = redis.NewCmd(ctx, args...), nil
+	g.cmd.SetFirstKeyPos(3)
+}
+
+// run sends each group's command. Errors are stored in the commands.
+func run(ctx context.Context, ops []op, groups []*group, send sendFunc) {
+	keys, cmds := make([]string, len(groups)), make([]redis.Cmder, len(groups))
+	for i, g := range groups {
+		keys[i], cmds[i] = ops[g.ops[0]].key, g.cmd
+	}
+	send(ctx, keys, cmds)
+}
+
+// pipeline sends commands through the client, which follows a cluster's redirects.
+func (s *Store) pipeline(ctx context.Context, _ []string, cmds []redis.Cmder) {
+	pipe := s.client.Pipeline()
+	_ = pipe.BatchProcess(ctx, cmds...)
 	_, _ = pipe.Exec(ctx)
 }
 
 // answer stores the result of each request in the group. If Redis granted only some requests, the earliest are allowed.
-func (g *group) answer(ops []op, out []answer) {
-	n := len(ops[g.ops[0]].Limits)
-	granted, usage, err := parse(g.cmd, n)
+func (s *Store) answer(ctx context.Context, g *group, ops []op, asked time.Time, out []answer) {
+	first := &ops[g.ops[0]]
+	if g.claimed != nil && g.cmd.Err() == nil {
+		s.idle.used(first, g.claimed, asked)
+		out[g.ops[0]] = answer{usage: *g.claimed}
+		return
+	}
+	now, granted, usage, err := parse(g.cmd, len(first.Limits))
+	if err == nil {
+		s.idle.used(first, &usage, asked)
+		s.idle.clocks.Store(s.idle.node(ctx, first.key), &reading{now, asked})
+	}
 	for place, i := range g.ops {
 		out[i] = answer{usage, err}
 		out[i].usage.Allowed = err == nil && (int64(place) < granted || granted > 0 && ops[i].Look)
 	}
 }
 
-// parse decodes the script's reply: the number of granted calls, followed by the state of each of the n limits.
-func parse(cmd *redis.Cmd, n int) (granted int64, u limit.Usage, err error) {
+// parse decodes the script's reply: the time, the number of granted calls, and the state of each of the n limits.
+func parse(cmd *redis.Cmd, n int) (now, granted int64, u limit.Usage, err error) {
 	reply, err := cmd.Int64Slice()
 	if err != nil {
-		return 0, u, fmt.Errorf("take calls in redis: %w", err)
+		return 0, 0, u, fmt.Errorf("take calls in redis: %w", err)
 	}
 	const each = 3
-	if len(reply) != 1+each*n {
-		return 0, u, fmt.Errorf("take calls in redis: %d numbers about %d limits, want %d", len(reply), n, 1+each*n)
+	if len(reply) != 2+each*n {
+		return 0, 0, u, fmt.Errorf("take calls in redis: %d numbers about %d limits, want %d", len(reply), n, 2+each*n)
 	}
 	for i := range n {
-		r := reply[1+each*i:]
+		r := reply[2+each*i:]
 		u.Windows[i] = limit.Standing{
 			Remaining: int(r[0]), Reset: time.Duration(r[1]) * time.Microsecond, Wait: time.Duration(r[2]) * time.Microsecond,
 		}
 	}
-	return reply[0], u, nil
+	return reply[0], reply[1], u, nil
 }

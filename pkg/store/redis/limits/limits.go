@@ -7,7 +7,7 @@
 // Existing libraries are not used, because they check one window at a time: a call rejected by the daily limit still uses
 // up the per-minute limit. They also mishandle a limit that has been lowered.
 //
-// Only Redis's clock is used. A failover may forget the latest calls. A call whose reply is lost may have been
+// Times are those of Redis's clock. A failover may forget the latest calls. A call whose reply is lost may have been
 // counted.
 package limits
 
@@ -42,6 +42,9 @@ type Config struct {
 	// Secret is the key with which users and addresses are hashed. It must have at least 16 bytes, and be the same on
 	// all instances.
 	Secret []byte
+	// Send, if set, runs each command on the node of its key, in place of a pipeline of the client. The client is then
+	// used only for commands that a node has refused.
+	Send func(ctx context.Context, keys []string, cmds []redis.Cmder)
 }
 
 // Default returns the default configuration. The number of queues (Lanes) is small, so that many requests share a
@@ -53,7 +56,9 @@ func Default(secret []byte) Config {
 // Store is a limit.Store. It is safe for concurrent use.
 type Store struct {
 	client  redis.UniversalClient
+	send    sendFunc
 	script  *redis.Script
+	idle    idleKeys
 	lanes   uint64
 	key     [2]uint64
 	batcher *batch.Batcher[op, answer]
@@ -65,7 +70,8 @@ var _ limit.Store = (*Store)(nil)
 type op struct {
 	limit.Request
 
-	key string
+	key  string
+	hash uint64
 }
 
 type answer struct {
@@ -84,7 +90,10 @@ func Start(client redis.UniversalClient, cfg Config) (*Store, error) {
 	sum := sha256.Sum256(append([]byte("likectl limits in redis\x00"), cfg.Secret...))
 	s := &Store{client: client, script: redis.NewScript(takeScript), key: [2]uint64{
 		binary.LittleEndian.Uint64(sum[:8]), binary.LittleEndian.Uint64(sum[8:16]),
-	}}
+	}, send: cfg.Send, idle: idleKeys{client: client, began: time.Now()}}
+	if s.send == nil {
+		s.send = s.pipeline
+	}
 	var err error
 	s.batcher, err = batch.Start(batch.Config{
 		Lanes: cfg.Lanes, MaxBatch: cfg.MaxBatch, MaxQueue: cfg.MaxQueue, FlushTimeout: cfg.Timeout, Lead: true,
@@ -101,9 +110,10 @@ func (s *Store) Close(ctx context.Context) error { return s.batcher.Close(ctx) }
 
 // Take decides whether to allow one call. It fails with a Redis error, the context's error, or likes.ErrOverloaded.
 func (s *Store) Take(ctx context.Context, r limit.Request) (limit.Usage, error) {
-	key, lane := s.name(r.Bucket, r.Key)
+	key, hash := s.name(r.Bucket, r.Key)
+	lane := int(hash % s.lanes) //nolint:gosec // the remainder is less than the number of lanes
 	var out [1]batch.Answer[answer]
-	s.batcher.Do(ctx, []op{{r, key}}, []int{lane}, out[:])
+	s.batcher.Do(ctx, []op{{r, key, hash}}, []int{lane}, out[:])
 	switch err := out[0].Err; {
 	case errors.Is(err, likes.ErrUncertain):
 		return limit.Usage{}, fmt.Errorf("take a call in redis: no answer in time, it may be counted: %w", context.Cause(ctx))
@@ -113,10 +123,10 @@ func (s *Store) Take(ctx context.Context, r limit.Request) (limit.Usage, error) 
 	return out[0].Res.usage, out[0].Res.err
 }
 
-// name returns the Redis key for a user or address, l:{hash}:bucket, and the lane that queues its requests. The hash
+// name returns the Redis key for a user or address, l:{hash}:bucket, and a hash of that key. The hash
 // depends on the secret, so a Redis dump does not reveal users. All buckets of a user or address are in one cluster
 // slot.
-func (s *Store) name(bucket, key string) (string, int) {
+func (s *Store) name(bucket, key string) (string, uint64) {
 	low, high := siphash.Hash128(s.key[0], s.key[1], []byte(key))
 	var sum [16]byte
 	binary.LittleEndian.PutUint64(sum[:8], low)
@@ -124,5 +134,5 @@ func (s *Store) name(bucket, key string) (string, int) {
 	b := make([]byte, 0, 64)
 	b = base64.RawURLEncoding.AppendEncode(append(b, "l:{"...), sum[:])
 	b = append(append(b, "}:"...), bucket...)
-	return string(b), int(low % s.lanes) //nolint:gosec // the remainder is less than the number of lanes
+	return string(b), siphash.Hash(s.key[0], s.key[1], b)
 }

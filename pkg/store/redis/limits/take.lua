@@ -14,15 +14,15 @@
 -- one call is as high as its window is long, it drains by max a microsecond, and
 -- all of it stays a whole number.
 --
--- Returns the calls granted and for each limit: calls left, microseconds until
--- all are back, microseconds until one is.
+-- Returns the time, the calls granted and for each limit: calls left, microseconds
+-- until all are back, microseconds until one is. idle.go writes such values too.
 local t = redis.call('TIME')
 local now = t[1] * 1000000 + t[2]
 local wanted, look = tonumber(ARGV[1]), ARGV[2] == '1'
 
 local state = redis.call('GET', KEYS[1])
 
--- Nearly every call has one unchanged limit and fits. That needs no tables, and '%d' is
+-- Most calls have one unchanged limit and fits. That needs no tables, and '%d' is
 -- much cheaper than '%.0f' for levels that fit in 64 bits.
 if #ARGV == 5 and not look then
   local call, max = ARGV[3] * 1000000, tonumber(ARGV[4])
@@ -35,7 +35,7 @@ if #ARGV == 5 and not look then
   if same and level <= brim and level < 2^62 then
     local reset = math.ceil(level / max)
     redis.call('SET', KEYS[1], string.format('%d %s:%s:%d', now, ARGV[3], ARGV[4], level), 'PX', string.format('%d', math.ceil(reset / 1000) + 1))
-    return {wanted, math.floor((brim - level) / call), reset, math.max(0, math.ceil((call - brim + level) / max))}
+    return {now, wanted, math.floor((brim - level) / call), reset, math.max(0, math.ceil((call - brim + level) / max))}
   end
 end
 
@@ -92,7 +92,7 @@ for i = 3, #ARGV, 3 do
   windows[#windows + 1] = w
 end
 
-local reply, longest, text = {granted}, 0, {string.format('%.0f', now)}
+local reply, longest, text = {now, granted}, 0, {string.format('%.0f', now)}
 for _, w in ipairs(windows) do
   if not look then
     w.level = w.level + granted * w.call

@@ -1,0 +1,107 @@
+package redis
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	driver "github.com/redis/go-redis/v9"
+
+	"likectl/pkg/coalesce"
+)
+
+// A round trip costs Redis as much as ten small commands, so concurrent calls share one pipeline to each node. A call joins
+// only a pipeline that has not been sent, and therefore sees every write that finished before it.
+
+const (
+	// maxSharedEntries is the size above which a call gets a pipeline of its own, so that it delays no other.
+	maxSharedEntries = 128
+	maxSharingCalls  = 64
+)
+
+// call holds the commands that one caller adds to a pipeline.
+type call struct {
+	client *driver.Client
+	cmds   []driver.Cmder
+	// identify asks for INFO replication before the commands, and info is its reply.
+	identify bool
+	info     *driver.StringCmd
+	deadline time.Time
+}
+
+func newPipeline() *coalesce.Reader[*call, struct{}] {
+	return coalesce.New(1, maxSharingCalls, func(ctx context.Context, calls []*call, _ []struct{}) error {
+		ctx, cancel := context.WithDeadline(ctx, slices.MaxFunc(calls, func(a, b *call) int { return a.deadline.Compare(b.deadline) }).deadline)
+		defer cancel()
+		send(ctx, calls...)
+		return nil
+	})
+}
+
+// send makes one round trip, and never repeats it. Each command has its own error.
+func send(ctx context.Context, calls ...*call) {
+	pipe := calls[len(calls)-1].client.Pipeline()
+	var info *driver.StringCmd
+	if slices.ContainsFunc(calls, func(p *call) bool { return p.identify }) {
+		info = pipe.Info(ctx, "replication")
+	}
+	for _, p := range calls {
+		for _, c := range p.cmds {
+			c.SetErr(nil)
+		}
+		p.info, _ = info, pipe.BatchProcess(ctx, p.cmds...)
+	}
+	_, _ = pipe.Exec(ctx)
+}
+
+// exec sends the group's commands in one round trip.
+func (g *group[T]) exec(ctx context.Context) { g.send(ctx, g.cmds, false) }
+
+// send returns the reply to INFO replication if identify is set.
+func (g *group[T]) send(ctx context.Context, cmds []driver.Cmder, identify bool) *driver.StringCmd {
+	p := &call{client: g.client, cmds: cmds, identify: identify}
+	p.deadline, _ = ctx.Deadline()
+	// A caller cannot leave a shared pipeline, which writes to its commands. One that is short of time goes alone.
+	if g.alone || len(g.at) > maxSharedEntries || ctx.Err() != nil || time.Until(p.deadline) < g.node.timeout/2 {
+		send(ctx, p)
+	} else if err := g.node.pipeline.Read(context.WithoutCancel(ctx), []*call{p}, make([]struct{}, 1)); err != nil {
+		panic(err) // only a panic in the pipeline's goroutine is an error
+	}
+	return p.info
+}
+
+// execScripts is like exec for commands that call a script. A node that lacks the script has refused those calls, so they are
+// sent again after it is loaded.
+func (g *group[T]) execScripts(ctx context.Context, script *driver.Script) {
+	g.exec(ctx)
+	var again []driver.Cmder
+	for _, c := range g.cmds {
+		if err := c.Err(); err != nil && noScript(err) {
+			again = append(again, c)
+		}
+	}
+	if len(again) > 0 && script.Load(ctx, g.client).Err() == nil {
+		g.send(ctx, again, false)
+	}
+}
+
+// Send runs each command on the master of its key, in the pipelines that the cache uses. It follows no redirects.
+func (s *Store) Send(ctx context.Context, keys []string, cmds []driver.Cmder) {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	defer cancel()
+	b := batch[struct{}]{fresh: func() *struct{} { return nil }}
+	b.splitNamed(ctx, s, len(keys), func(to []byte, i int) []byte { return append(to, keys[i]...) },
+		func(*struct{}, int, string) {}, func(i int, err error) { cmds[i].SetErr(err) })
+	b.run(func(g *group[struct{}]) {
+		for _, i := range g.at {
+			g.cmds = append(g.cmds, cmds[i])
+		}
+		g.exec(ctx)
+		var errs shared
+		for _, c := range g.cmds {
+			if err := unlessMissing(c.Err()); err != nil && !noScript(err) {
+				_ = s.readFailed(ctx, g.node, err, &errs) // reloads the topology
+			}
+		}
+	})
+}
