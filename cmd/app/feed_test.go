@@ -207,6 +207,9 @@ func TestFeedStatements(t *testing.T) {
 					return 1
 				})
 			}
+			if tier >= "2" {
+				r.requireFirstLikeCommands(t, tier)
+			}
 			if tier <= "2" { // later tiers write in the background
 				settles("a like", 1, func() int {
 					return r.log.during(func() { r.as("ann").write("POST", "/v1/like", post("ann4")) }, keys...)
