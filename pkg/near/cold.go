@@ -19,19 +19,11 @@ const (
 	popularBatch, popularEvery = 32, 250 * time.Millisecond
 )
 
-// Cold returns the items whose counts are best read from the database and passed to [Counts.Load]. Counts that have just
-// changed, or that cannot be kept beyond their TTL at present, are left to the shared cache.
-func (c *Counts) Cold(generation int64, counters []likes.Counter, items []likes.Item) (cold []likes.Item) {
-	return c.cold(nil, generation, counters, items)
-}
-
-// ColdIn is Cold, but uses the records that the request has already looked up.
-func (c *Counts) ColdIn(ctx context.Context, generation int64, counters []likes.Counter, items []likes.Item) []likes.Item {
-	return c.cold(records.In(ctx), generation, counters, items)
-}
-
-func (c *Counts) cold(page *records.Page, generation int64, counters []likes.Counter, items []likes.Item) (cold []likes.Item) {
-	w, now := c.watch.Load(), c.now()
+// ColdIn returns the items whose counts are best read from the database and passed to [Counts.Load]. Counts that have just
+// changed, or that cannot be kept beyond their TTL at present, are left to the shared cache. ColdIn uses the records
+// that the request has already looked up.
+func (c *Counts) ColdIn(ctx context.Context, generation int64, counters []likes.Counter, items []likes.Item) (cold []likes.Item) {
+	page, w, now := records.In(ctx), c.watch.Load(), c.now()
 	lasting := w.current(generation, now) && w.settled(now)
 	_, selections := c.selections(counters)
 	var space records.Counts

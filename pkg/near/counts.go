@@ -36,6 +36,8 @@ type Counts struct {
 	clock    func() time.Time
 	watch    atomic.Pointer[watch]
 	popular  chan []store.Key
+	// without names a rule of [Counts.report] that a simulation has disabled, to show that it is needed.
+	without string
 
 	numbering sync.Mutex
 	numbered  uint32
@@ -66,40 +68,11 @@ func (c *Counts) now() time.Duration { return time.Since(c.recent.origin) }
 func (c *Counts) PageIn(
 	ctx context.Context, generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
 ) (missing []store.Key, at []int) {
-	return c.page(records.In(ctx), generation, counters, items, accept)
-}
-
-// copies returns the page, or nil if it may lack the changes of the last poll.
-func (c *Counts) copies(page *records.Page, w *watch) *records.Page {
-	if page == nil || page.Copied.Sub(c.recent.origin) <= w.applied {
-		return nil
-	}
-	return page
-}
-
-// read returns one record of an item and its tag, from the page if that has it. With counters, it counts as a read of those.
-func (c *Counts) read(page *records.Page, item likes.Item, first uint32, counters []likes.Counter, space *records.Counts) (*records.Counts, uint8) {
-	if e := page.Of(c.records, item); e != nil && first == 0 && (e.Tag != 1 || counters == nil || len(c.popular) == cap(c.popular)) {
-		return &e.Counts, e.Tag
-	}
-	p := c.lock(item, first)
-	defer p.Unlock()
-	slot := p.Use()
-	if *space = (records.Counts{}); slot == nil {
-		return space, 0
-	}
-	tag := slot.Tag
-	if *space = slot.Value.Counts; counters != nil {
-		c.noteRead(&slot.Tag, counters, item)
-	}
-	return space, tag
-}
-
-func (c *Counts) page(
-	page *records.Page, generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
-) (missing []store.Key, at []int) {
 	w, now := c.watch.Load(), c.now()
-	page, watched := c.copies(page, w), w.current(generation, now)
+	page, watched := records.In(ctx), w.current(generation, now)
+	if page != nil && page.Copied.Sub(c.recent.origin) <= w.applied { // the copies may lack the changes of the last poll
+		page = nil
+	}
 	positions, selections := c.selections(counters)
 	var space records.Counts
 	var values unpacked
@@ -130,6 +103,24 @@ func (c *Counts) page(
 		}
 	}
 	return missing, at
+}
+
+// read returns one record of an item and its tag, from the page if that has it. With counters, it counts as a read of those.
+func (c *Counts) read(page *records.Page, item likes.Item, first uint32, counters []likes.Counter, space *records.Counts) (*records.Counts, uint8) {
+	if e := page.Of(c.records, item); e != nil && first == 0 && (e.Tag != 1 || counters == nil || len(c.popular) == cap(c.popular)) {
+		return &e.Counts, e.Tag
+	}
+	p := c.lock(item, first)
+	defer p.Unlock()
+	slot := p.Use()
+	if *space = (records.Counts{}); slot == nil {
+		return space, 0
+	}
+	tag := slot.Tag
+	if *space = slot.Value.Counts; counters != nil {
+		c.noteRead(&slot.Tag, counters, item)
+	}
+	return space, tag
 }
 
 // Fresh is [Cache.Fresh]. It returns only counts that were read or written within the TTL.
@@ -180,9 +171,9 @@ func (c *Counts) put(k store.Key, v Count, at time.Time, truth bool, popularAfte
 		r.Era, r.Expires, r.Unchanged = w.era, seconds(journal.Expiry(now)), 0
 	}
 	unchanged := began > w.since && began > last.any
-	if !unchanged && r.Unchanged&(1<<bit) != 0 && w.orders(last, began) { // the record has followed the reports since then
-		old := countIn(r, bit)
-		if unchanged = old.Epoch == v.Epoch && (old.Version < v.Version || old == v.CellValue); old.Epoch == v.Epoch && old.Version > v.Version {
+	if !unchanged {
+		var old store.CellValue
+		if old, unchanged = w.ordered(r, bit, last, v.CellValue, began); unchanged && v.Before(old) {
 			return Count{CellValue: old, AsOf: w.asOf}
 		}
 	}

@@ -15,7 +15,14 @@ import (
 func (c *Counts) Page(
 	generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
 ) (missing []store.Key, at []int) {
-	return c.page(nil, generation, counters, items, accept)
+	return c.PageIn(context.Background(), generation, counters, items, accept) //nolint:forbidigo // there is no request
+}
+
+// Cold is [Counts.ColdIn] without the records of a request.
+//
+// Deprecated: use [Counts.ColdIn].
+func (c *Counts) Cold(generation int64, counters []likes.Counter, items []likes.Item) (cold []likes.Item) {
+	return c.ColdIn(context.Background(), generation, counters, items) //nolint:forbidigo // there is no request
 }
 
 // Prefetch does nothing. It remains for compatibility.
@@ -166,4 +173,18 @@ func (c *Cache[K, V]) due(keys []K) []K {
 // Deprecated: use [Cache.Recent].
 func (c *Cache[K, V]) HasRecent(user likes.UserID, now time.Time) bool {
 	return c.Recent(user, now) != 0
+}
+
+// Len returns how many keys are kept.
+//
+// Deprecated: remove the call. Config.Entries bounds the number.
+func (c *Cache[K, V]) Len() int {
+	n := 0
+	for i := range c.shards {
+		s := &c.shards[i]
+		s.mu.Lock()
+		n += s.Len()
+		s.mu.Unlock()
+	}
+	return n
 }

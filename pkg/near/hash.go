@@ -2,9 +2,9 @@ package near
 
 import (
 	"hash/maphash"
-	"math/bits"
 	"math/rand/v2"
 
+	"likectl/pkg/internal/records"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -13,15 +13,11 @@ import (
 // the runtime hashes padded structs field by field.
 func hasher[K comparable]() func(K) uint64 {
 	a, b, c := rand.Uint64(), rand.Uint64(), rand.Uint64() //nolint:gosec // the runtime seeds this generator randomly
-	mix := func(x, y uint64) uint64 {
-		hi, lo := bits.Mul64(x, y)
-		return hi ^ lo
-	}
 	ofKey := func(k store.Key) uint64 {
-		return withCounter(mix(mix(uint64(k.Item.ID)^a, uint64(k.Item.Type)^b), c), k.Counter) //nolint:gosec // overflow is harmless in a hash
+		return withCounter(records.Mix(records.Mix(uint64(k.Item.ID)^a, uint64(k.Item.Type)^b), c), k.Counter) //nolint:gosec // overflow is harmless in a hash
 	}
 	ofEdge := func(e likes.Edge) uint64 {
-		return mix(mix(ofKey(store.KeyOf(e))^a, uint64(e.User)^b), c) //nolint:gosec // overflow is harmless in a hash
+		return records.Mix(records.Mix(ofKey(store.KeyOf(e))^a, uint64(e.User)^b), c) //nolint:gosec // overflow is harmless in a hash
 	}
 	for _, f := range []any{ofKey, ofEdge} {
 		if f, ok := f.(func(K) uint64); ok {

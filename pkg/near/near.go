@@ -186,15 +186,3 @@ func (c *Cache[K, V]) Drop(key K) {
 	s.Delete(hash, key)
 	s.mu.Unlock()
 }
-
-// Len returns how many keys are kept.
-func (c *Cache[K, V]) Len() int {
-	n := 0
-	for i := range c.shards {
-		s := &c.shards[i]
-		s.mu.Lock()
-		n += s.Len()
-		s.mu.Unlock()
-	}
-	return n
-}

@@ -82,19 +82,27 @@ func (c *Counts) report(w *watch, change Change, now time.Duration, clock time.T
 	p, bit := c.lock(change.Item, position), position%recordCounters
 	defer p.Unlock()
 	last, alone := c.reports(&p), change.Read.IsZero()
-	if last.any = max(last.any, now); alone {
+	if alone || c.without != "stamp" {
+		last.any = max(last.any, now)
+	}
+	if alone {
 		last.alone = last.any
 	}
 	slot := p.Peek()
-	if slot == nil || slot.Value.Counts.Unchanged&(1<<bit) == 0 {
+	if slot == nil {
 		return
 	}
-	r := &slot.Value.Counts
-	old, v := countIn(r, bit), Count{CellValue: change.Value, AsOf: w.asOf}
-	switch {
-	case alone, clock.IsZero(), !w.orders(last, now-clock.Sub(change.Read)-clockError), old.Epoch != v.Epoch, old.Version == v.Version && old.N != v.N:
+	r, v, began := &slot.Value.Counts, Count{CellValue: change.Value, AsOf: w.asOf}, now-clock.Sub(change.Read)-clockError
+	switch c.without {
+	case "mark":
+		r.Unchanged |= r.Stored & (1 << bit)
+	case "age":
+		began = now + 1
+	}
+	switch old, ok := w.ordered(r, bit, last, v.CellValue, began); {
+	case alone, clock.IsZero(), !ok:
 		r.Unchanged &^= 1 << bit
-	case old.Version < v.Version:
+	case old.Before(v.CellValue), c.without == "order":
 		set(r, bit, v.CellValue, c.recent.put(change.Key, v, time.Time{}, false) == v)
 	}
 }

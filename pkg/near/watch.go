@@ -44,10 +44,14 @@ func (w *watch) covers(r *records.Counts, now time.Duration) bool {
 	return r.Era == w.era && seconds(now) < r.Expires
 }
 
-// orders reports whether versions can order a value whose read began at the given time against a record. They cannot if a
-// repair or a deletion may have come in between.
-func (w *watch) orders(last *reports, began time.Duration) bool {
-	return began > w.since && began > last.alone
+// ordered returns the n-th count of a record, and reports whether versions order it against v, whose read began at the
+// given time. They do not if the count has missed a report, or if a repair or a deletion may have come in between.
+func (w *watch) ordered(r *records.Counts, n uint32, last *reports, v store.CellValue, began time.Duration) (old store.CellValue, ok bool) {
+	if r.Unchanged&(1<<n) == 0 || began <= w.since || began <= last.alone {
+		return old, false
+	}
+	old = countIn(r, n)
+	return old, old.Epoch == v.Epoch && (old.Version != v.Version || old.N == v.N)
 }
 
 // settled reports whether the era is likely to last.

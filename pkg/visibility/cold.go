@@ -9,15 +9,11 @@ import (
 
 // ColdIn returns the rows that are not cached, of those that the viewer's decisions about the items may need. It uses
 // the records that the request has already looked up.
-func (g *Guard) ColdIn(ctx context.Context, viewer likes.UserID, items []likes.Item) RowQuery {
-	return g.cold(records.In(ctx), viewer, items)
-}
-
-func (g *Guard) cold(page *records.Page, viewer likes.UserID, items []likes.Item) (q RowQuery) {
+func (g *Guard) ColdIn(ctx context.Context, viewer likes.UserID, items []likes.Item) (q RowQuery) {
 	if g == nil || g.facts == nil || g.until.Load() > 0 {
 		return q
 	}
-	l := lookup{factCache: g.facts, page: page, view: g.journal.View(), maxAge: g.keep}
+	l := lookup{factCache: g.facts, page: records.In(ctx), view: g.journal.View(), maxAge: g.keep}
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	for _, item := range items {

@@ -1,6 +1,8 @@
 package visibility
 
 import (
+	"context"
+
 	"likectl/pkg/likes"
 )
 
@@ -8,5 +10,5 @@ import (
 //
 // Deprecated: use [Guard.ColdIn].
 func (g *Guard) Cold(viewer likes.UserID, items []likes.Item) RowQuery {
-	return g.cold(nil, viewer, items)
+	return g.ColdIn(context.Background(), viewer, items) //nolint:forbidigo // there is no request
 }

@@ -3,9 +3,11 @@ package simtest
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
+	"likectl/pkg/near"
 	"likectl/pkg/store"
 )
 
@@ -20,6 +22,26 @@ type Watched struct {
 	Cells
 	// NoConfirm reports a failed announcement as done. NoGaps hides gaps. NoWait trusts the log right after a failover.
 	NoConfirm, NoGaps, NoWait bool
+	// NoFallback lets a full log drop the changes that have values. NoKeys hides them from an earlier release.
+	NoFallback, NoKeys bool
+}
+
+// Disable disables a rule of the counts in memory. The field is unexported so that no program can come to depend on it.
+func Disable(c *near.Counts, rule string) {
+	*(*string)(reflect.ValueOf(c).Elem().FieldByName("without").Addr().UnsafePointer()) = rule
+}
+
+// earlier reports whether the process is of a release that knows no values. The fault "old" has one such process in each role.
+func (c Watched) earlier() bool { return c.N == 0 && c.world.On("old") }
+
+// withoutValues removes the values from a part of the log, and optionally the keys that have one.
+func withoutValues(all []store.Key, andTheirKeys bool) (keys []store.Key) {
+	for i, k := range all {
+		if k.Counter != 0 && (!andTheirKeys || i+1 == len(all) || all[i+1].Counter != 0) {
+			keys = append(keys, k)
+		}
+	}
+	return keys
 }
 
 const logLength, unsettled = 4, young + short + time.Second
@@ -30,6 +52,9 @@ func (Watched) ChooseLayout(time.Duration) {}
 // Announce implements near.ChangeLog.
 func (c Watched) Announce(_ context.Context, keys []store.Key) error {
 	keys = slices.Clone(keys) // it may be performed later
+	if full := c.world.On("full") && c.Chance("announce", .3); full || c.earlier() {
+		keys = withoutValues(keys, full && c.NoFallback)
+	}
 	err := c.Ask("announce", func(q *Master) {
 		if q.Log != nil {
 			q.Log.announcements = append(q.Log.announcements, keys)
@@ -63,5 +88,8 @@ func (c Watched) Changes(_ context.Context, cursor string) (keys []store.Key, ne
 	if id != log.id || len(log.announcements)-seen > logLength {
 		return nil, next, c.NoGaps, nil
 	}
-	return slices.Concat(log.announcements[seen:]...), next, true, nil
+	if keys = slices.Concat(log.announcements[seen:]...); c.earlier() {
+		keys = withoutValues(keys, c.NoKeys)
+	}
+	return keys, next, true, nil
 }

@@ -2,6 +2,7 @@ package simtest
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -57,11 +58,19 @@ func (k *Node) Between(kind string, from, to time.Duration) time.Duration {
 	return from + time.Duration(k.rng[kind].Int64N(int64(to-from)))
 }
 
+// MaxLag limits the delays of the fault "lag". They reorder calls, but are mostly over before anything repeats the work.
+const MaxLag = 200 * time.Millisecond
+
+var lagging = []string{"announce", "get", "read", "write"}
+
 // Pause simulates the delay before or after a call. It occasionally stalls the process, ignoring the context.
 func (k *Node) Pause(kind string) {
 	d := k.Between(kind, 500*time.Microsecond, 2500*time.Microsecond)
 	if k.world.On("stall") && k.Chance(kind, .02) {
 		d += k.Between(kind, 0, 4*time.Second)
+	}
+	if k.world.On("lag") && slices.Contains(lagging, kind) && k.Chance(kind, .4) {
+		d += k.Between(kind, 0, MaxLag)
 	}
 	k.Spring(kind)
 	k.world.Mu.Lock()
@@ -105,7 +114,7 @@ const cacheTimeout = 50 * time.Millisecond
 func (k *Node) Ask(kind string, do func(q *Master)) error {
 	k.world.Called(kind)
 	k.Pause(kind)
-	if k.world.On("late") && k.Chance(kind, .08) {
+	if k.world.On("late") && k.Chance(kind, .08) || kind == "announce" && k.world.On("delay") && k.Chance(kind, .25) {
 		late := k.Between(kind, 0, 3*time.Second)
 		time.AfterFunc(late, func() { _ = k.perform(true, do) })
 		<-time.After(cacheTimeout)

@@ -18,11 +18,6 @@ func (s *Service) generation() int64 { return int64(s.setGeneration(likes.Epoch(
 // Near implements [preload.Cached].
 func (s *Service) Near() (*near.Counts, int64) { return s.counts, s.generation() }
 
-// ColdItems implements [preload.Counts].
-func (s *Service) ColdItems(counters []likes.Counter, items []likes.Item) []likes.Item {
-	return s.counts.Cold(s.generation(), counters, items)
-}
-
 // ExpectCounts implements [preload.Counts].
 func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
 	began, asOf := time.Now(), s.clock.Time().UnixMicro()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"likectl/pkg/likes"
 )
 
 // Kick requests a scan of the dirty rows. If a scan is running, the new scan starts right after it.
@@ -52,4 +54,11 @@ func (s *Service) Lag(ctx context.Context) (Lag, error) {
 		return l, fmt.Errorf("ask for dirty rows: %w", err)
 	}
 	return l, nil
+}
+
+// ColdItems implements [preload.Counts].
+//
+// Deprecated: use [Service.Near].
+func (s *Service) ColdItems(counters []likes.Counter, items []likes.Item) []likes.Item {
+	return s.counts.Cold(s.generation(), counters, items)
 }

@@ -137,6 +137,9 @@ func (p primary) Now(ctx context.Context) (now time.Time, err error) {
 }
 
 func (p primary) Dirty(ctx context.Context, age time.Duration, limit int) (rows []store.Dirty, err error) {
+	if p.On("slow") {
+		age += slowest
+	}
 	err = p.step(ctx, "pass", func() error { rows = p.dirty.Older(age, limit); return nil })
 	return rows, err
 }

@@ -80,8 +80,12 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
 		for n := range r.nodes {
 			r.boot(t, n)
 		}
-		for range 10 + r.rng.IntN(40) {
-			r.turn(t)
+		if r.On("bursts") {
+			r.bursts(t)
+		} else {
+			for range 10 + r.rng.IntN(40) {
+				r.turn(t)
+			}
 		}
 		r.calls.Wait()
 		r.settle(t)
@@ -108,6 +112,9 @@ func (r *run) boot(t *testing.T, n int) {
 		d.SetSource, d.SetCache = primary{k}, simtest.NotedSets{Sets: simtest.Sets{Node: k.Node}}
 		d.Cells = simtest.Watched{Cells: simtest.Cells{Node: k.Node}, NoConfirm: r.broken == unannounced, NoGaps: r.broken == noGaps, NoWait: r.broken == youngLog}
 	}
+	if r.On("bursts") {
+		d.SetSource, d.SetCache, d.Cells = primary{k}, simtest.NotedSets{Sets: simtest.Sets{Node: k.Node}}, k.valuesCache()
+	}
 	if r.On("away") {
 		r.spool[n].Use(k.Node)
 		d.Spool = &r.spool[n]
@@ -117,10 +124,17 @@ func (r *run) boot(t *testing.T, n int) {
 		Writes:       writepath.Config{Issue: b, Replay: b, Tally: b, Retention: 24 * time.Hour},
 		NearCounters: 1000, NearBytes: 1 << 20,
 	}
+	if r.On("bursts") && r.Seed%4 < 2 {
+		cfg.NearCounters, cfg.NearItems = 1, 1000 // an item's counts evict each other, and only its record keeps both
+	}
 	timing := r.broken.timing(r.near)
 	timing.Busy = r.busy
 	s, err := tier2.StartTimed(d, tiers.Tier2(), cfg, tier2.Hooks{}, timing)
 	require.NoError(t, err)
+	if rule, ok := nearRules[r.broken]; ok {
+		counts, _ := s.Near()
+		simtest.Disable(counts, rule)
+	}
 	ctx, stop := context.WithCancel(t.Context())
 	r.nodes[n] = &instance{node: k, service: s, stop: stop}
 	r.follows.Go(func() { d.Clock.Follow(ctx, primary{k}.Now, 10*time.Second, func(error) {}) })

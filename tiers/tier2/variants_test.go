@@ -75,7 +75,7 @@ func TestSimulation(t *testing.T) {
 func TestEveryRuleIsNeeded(t *testing.T) {
 	simtest.Run[variant](simulated).EveryRuleIsNeeded(t, 4000, []simtest.Rule[variant]{
 		{Rule: noRows, With: "cut"},
-		{Rule: noOwnMark, With: "stall+evict", Seed: 178},
+		{Rule: noOwnMark, With: "stall+evict", Seed: 242},
 		{Rule: noReplicationID, With: "failover", Seed: 21},
 		{Rule: noYouth, With: "split", Seed: 30},
 		{Rule: cleanByItem, With: "lost+stall", Seed: 11},
@@ -92,5 +92,13 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{Rule: unannounced, With: "cut", Seed: 3229},
 		{Rule: noGaps, With: "flush"},
 		{Rule: youngLog, With: "split", Seed: 1090},
+		{Rule: unordered, With: "bursts+slow", Seed: 4},
+		{Rule: valuesMark, With: "bursts+slow", Seed: 5},
+		{Rule: unstamped, With: "bursts+slow", Seed: 5},
+		{Rule: announceFirst, With: "bursts+full"},
+		{Rule: deletionValue, With: "bursts+delete"},
+		{Rule: anyAge, With: "bursts+delay+delete", Seed: 1},
+		{Rule: noKeys, With: "bursts+old"},
+		{Rule: noFallback, With: "bursts+full"},
 	})
 }

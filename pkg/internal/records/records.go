@@ -94,7 +94,8 @@ type Place struct {
 	key   key
 }
 
-func mix(x, y uint64) uint64 {
+// Mix is a step of a hash function.
+func Mix(x, y uint64) uint64 {
 	hi, lo := bits.Mul64(x, y)
 	return hi ^ lo
 }
@@ -108,7 +109,7 @@ func (t *Table) Lock(item likes.Item, part uint8) (p Place) {
 	if p.key[10] = part; item.ID >= firstText {
 		item.Type = 0 // a text id has no type, and must find the records of all types
 	}
-	hash := mix(mix(uint64(item.ID)^t.seeds[0], (uint64(item.Type)<<8|uint64(part))^t.seeds[1]), t.seeds[2])
+	hash := Mix(Mix(uint64(item.ID)^t.seeds[0], (uint64(item.Type)<<8|uint64(part))^t.seeds[1]), t.seeds[2])
 	p.Shard, p.Hash = int(hash%Shards), uint32(hash>>32)|1
 	p.in = &t.shards[p.Shard]
 	p.in.mu.Lock()

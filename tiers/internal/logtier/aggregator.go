@@ -86,6 +86,7 @@ type omit struct {
 	redo, unite bool
 	lease       bool // if set, heartbeats are sent without a confirmed lease
 	applied     bool // if set, heartbeats claim that the log is fully applied
+	alone       bool // if set, a shard's value is announced as the count
 }
 
 // Aggregator applies the log to the databases and updates the cache. Any number of aggregators may run. Leases ensure

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
@@ -15,11 +14,6 @@ var _ preload.Counts = (*Service)(nil)
 
 // Near implements [preload.Cached].
 func (s *Service) Near() (*near.Counts, int64) { return s.counts, int64(s.setGeneration()) }
-
-// ColdItems implements [preload.Counts].
-func (s *Service) ColdItems(counters []likes.Counter, items []likes.Item) []likes.Item {
-	return s.counts.Cold(int64(s.setGeneration()), counters, items)
-}
 
 // ExpectCounts implements [preload.Counts]. It leaves the counts of slots that may have moved to [readAt].
 func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {

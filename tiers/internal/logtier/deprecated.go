@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/backlog"
 )
@@ -64,4 +65,11 @@ func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 		}
 	}
 	return l, nil
+}
+
+// ColdItems implements [preload.Counts].
+//
+// Deprecated: use [Service.Near].
+func (s *Service) ColdItems(counters []likes.Counter, items []likes.Item) []likes.Item {
+	return s.counts.Cold(int64(s.setGeneration()), counters, items)
 }

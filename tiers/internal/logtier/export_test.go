@@ -13,9 +13,9 @@ import (
 
 // Omit selects the protocol rules to disable.
 type Omit struct {
-	Redo, Unite, Lease, Applied bool // of an aggregator
-	Latest, Wait, After         bool // of an instance
-	Demand                      bool // a single item is enough for a user's set
+	Redo, Unite, Lease, Applied, Alone bool // of an aggregator
+	Latest, Wait, After                bool // of an instance
+	Demand                             bool // a single item is enough for a user's set
 }
 
 // omitted has the Omit of each Service that lacks a rule.
@@ -60,7 +60,7 @@ func init() {
 
 // StartAggregatorWithout is StartAggregator with rules taken away.
 func StartAggregatorWithout(b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks, o Omit) (*Aggregator, error) {
-	return startAggregator(b, dead, cfg, hooks, omit{redo: o.Redo, unite: o.Unite, lease: o.Lease, applied: o.Applied})
+	return startAggregator(b, dead, cfg, hooks, omit{redo: o.Redo, unite: o.Unite, lease: o.Lease, applied: o.Applied, alone: o.Alone})
 }
 
 // The records of the log.

@@ -129,7 +129,7 @@ func (l *lane) offer(ctx context.Context) bool {
 	for i, u := range l.owners {
 		if delete(u.share.left, u.Key); l.errs[i] == nil {
 			change := near.Change{Key: u.Key, Value: l.values[i]}
-			if l.cells[i] == store.CellOf(u.Key) && (l.layout.Stripes == 0 || !store.Sharded(change.Value.Version)) { // a shard is not the count
+			if l.cells[i] == store.CellOf(u.Key) && (l.layout.Stripes == 0 || !store.Sharded(change.Value.Version)) || l.without.alone { // a shard is not the count
 				change.Read = u.share.asked
 			}
 			l.unannounced = append(l.unannounced, change)

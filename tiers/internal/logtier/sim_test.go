@@ -88,7 +88,8 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant, tier int) *ru
 	r := newRun(seed)
 	simtest.Bubble(t, func(t *testing.T) {
 		r.world = newWorld(seed, f, broken, 1+r.rng.IntN(2))
-		r.sets = slices.Contains([]variant{noSetLease, missedDrop, oneSetRun, unannounced, noGaps}, broken) || broken == intact && seed%4 >= 2
+		r.sets = slices.Contains([]variant{noSetLease, missedDrop, oneSetRun, unannounced, noGaps, shardValue}, broken) ||
+			broken == intact && (seed%4 >= 2 || r.On("delay"))
 		r.Without.Youth = r.On("clicks") && !r.On("failover") // a new cache is quick to forget
 		if tier == 4 {
 			r.splitUp()

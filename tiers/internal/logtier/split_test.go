@@ -26,7 +26,7 @@ import (
 func TestSplitSimulation(t *testing.T) {
 	simtest.Run[variant](simulatedSplit).All(t, []faults{
 		"none", "crash", "zombie", "produce", "away", "lost", "repair", "failover+zombie", "cut+crash", "away+zombie", "lost+crash", "repair+evict+stall", "repair+cut+crash", "all",
-		"clicks+zombie", "clicks+failover", "clicks+all",
+		"clicks+zombie", "clicks+failover", "clicks+all", "repair+delay",
 	}, 10)
 }
 
@@ -44,6 +44,7 @@ func TestSplitRulesAreNeeded(t *testing.T) {
 		{Rule: lateLimit, With: "clicks"},
 		{Rule: votesApart, With: "clicks"},
 		{Rule: shortTTL, With: "clicks+zombie"},
+		{Rule: shardValue, With: "repair", Seed: 3},
 	})
 }
 

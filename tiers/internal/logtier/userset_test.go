@@ -45,7 +45,7 @@ func (k *node) setCache() store.SetCache {
 // countCache has a log of changed counts in runs with sets.
 func (k *node) countCache() store.Cells {
 	plain := simtest.Cells{Node: k.Node}
-	if k.sets && slices.Contains([]variant{intact, unannounced, noGaps}, k.broken) {
+	if k.sets && slices.Contains([]variant{intact, unannounced, noGaps, shardValue}, k.broken) {
 		return simtest.Watched{Cells: plain, NoConfirm: k.broken == unannounced, NoGaps: k.broken == noGaps}
 	}
 	return plain
@@ -70,6 +70,7 @@ const (
 	oneSetRun   variant = "sets outlive a takeover"
 	unannounced variant = "a failed announcement of counts counts as done"
 	noGaps      variant = "counts are kept across a gap in the log of changes"
+	shardValue  variant = "a shard's value is announced as the count"
 )
 
 // likedOf100 returns which of 100 items from one on user 7 likes.

@@ -25,7 +25,7 @@ const (
 
 func (v variant) omit() logtier.Omit {
 	return logtier.Omit{
-		Redo: v == noRedo, Unite: v == noUnite, Lease: v == noLease, Applied: v == noApplied,
+		Redo: v == noRedo, Unite: v == noUnite, Lease: v == noLease, Applied: v == noApplied, Alone: v == shardValue,
 		Latest: v == notLatest, Wait: v == noWait, After: v == notAfter,
 	}
 }

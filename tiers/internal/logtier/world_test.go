@@ -19,11 +19,12 @@ type faults = simtest.Faults
 // of its calls; stall: it stands still; zombie: an aggregator stands still for longer than its lease and goes on;
 // produce: an append gives an error although it happened, happens later, or twice; spool: the log is away; evict,
 // flush, failover: the cache forgets; cut: a process does not reach the cache; away: nobody, or one aggregator,
-// reaches a database; lost: answers of databases and of the cache are lost; repair: a count is set right.
+// reaches a database; lost: answers of databases and of the cache are lost; repair: a count is set right; delay: an
+// announcement fails, and arrives seconds later; full: it loses its values; old: some processes know no values.
 var allFaults = []faults{
 	"none", "crash", "stall", "zombie", "produce", "spool", "evict", "flush", "failover", "cut", "away", "lost", "repair",
 	"cut+crash", "cut+away", "zombie+evict+stall", "crash+failover", "spool+flush", "away+zombie", "lost+crash", "repair+evict+stall", "all",
-	"clicks+zombie", "clicks+all",
+	"clicks+zombie", "clicks+all", "repair+delay+old+full",
 }
 
 // partitions is how many the simulated log has; the pseudo partition of the dirty rows
