@@ -56,9 +56,9 @@ It is safe while the service runs, but it is not one snapshot. A like that exist
 throughout the export is in it exactly once; one that changes meanwhile may or may
 not be.
 
-The file appears only when it is complete, is readable by its owner only, and
-replaces a file of the same name. A name that ends in .gz is gzipped. On standard
-output, check the exit code to see whether the export is complete.
+The file appears only at the end, is readable by its owner only, and replaces a
+file of the same name. A name that ends in .gz is gzipped. Check the exit code to
+see whether the export is complete.
 
 ` + pseudonymiseHelp,
 		Example: `  likectl export -o likes.csv.gz

@@ -222,3 +222,35 @@ func TestPseudonymsRotate(t *testing.T) {
 	require.ErrorContains(t, err, "0644")
 	require.Equal(t, cli.Failure, code)
 }
+
+// A failover can lose a text id, while the log still has its likes.
+func TestAnExportFinishesWithoutLostTextIDs(t *testing.T) {
+	t.Setenv("LIKECTL_IDS_USERS", "text")
+	t.Setenv("LIKECTL_IDS_ITEMS", "text")
+	dsn, dir := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp), t.TempDir()
+	store, path := []string{"--dsn", dsn, "--data", filepath.Join(dir, "data")}, filepath.Join(dir, "file.csv")
+	load := func(text string, args ...string) {
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		importInto(t, path, append(args, store...)...)
+	}
+	load("user_id,item_type,item_id\nann,post,kept\nann,post,lost\nbob,post,kept\n")
+	load("item_type,item_id,owner_id,visibility\npost,kept,bob,private\npost,lost,ann,private\n", "--kind", "items")
+	conn, err := pgx.Connect(t.Context(), dsn)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, conn.Close(t.Context())) }()
+	_, err = conn.Exec(t.Context(), "delete from text_ids where name in ('bob', 'lost')")
+	require.NoError(t, err)
+
+	for kind, want := range map[string]string{"likes": `"ann",post,"kept",.*`, "items": `post,"kept",,private,live,shown`} {
+		_, _, code, err := execute(t.Context(), NewCmd(), append([]string{"--kind", kind, "-o", path}, store...)...)
+		require.ErrorContains(t, err, "leaves out 2 of its rows")
+		require.Equal(t, 1, code)
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.Regexp(t, "^.*\n"+want+"\n$", string(text))
+	}
+	load("user_id,item_type,item_id\nbob,post,lost\n")
+	out, _, _, err := execute(t.Context(), NewCmd(), store...)
+	require.NoError(t, err)
+	require.Equal(t, 5, strings.Count(out, "\n"), "the ids are back with their rows")
+}

@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,10 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 		}
 	}
 	sum, err := exportTo(ctx, out, errOut, o, s)
+	if errors.Is(err, export.ErrLostIDs) {
+		return fmt.Errorf("%w; %s has the rest. A failover has lost those ids, or this region has not copied them yet. "+
+			"Their rows are still stored, and are exported again after the next write that names the id", err, o.name())
+	}
 	if err != nil {
 		return explain(ctx, o, sum, err)
 	}
@@ -62,10 +67,10 @@ func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *app.Serv
 		return export.Summary{}, err
 	}
 	sum, err := write(ctx, file, errOut, o, s)
-	if err != nil {
+	if err != nil && !errors.Is(err, export.ErrLostIDs) {
 		return sum, errors.Join(err, file.Discard())
 	}
-	return sum, file.Commit()
+	return sum, cmp.Or(file.Commit(), err)
 }
 
 func write(ctx context.Context, out, errOut io.Writer, o Options, s *app.Service) (export.Summary, error) {

@@ -28,7 +28,7 @@ var catalogs = map[bulk.Table]struct {
 type CatalogPages = func(ctx context.Context, table string, after *tables.Row) ([]tables.Row, error)
 
 // Catalog writes all items, blocks or follows as CSV or JSON Lines, and returns their number. It uses only the Format,
-// Types and IDs of c. After an error the output is incomplete.
+// Types and IDs of c. After an error other than [ErrLostIDs], the output is unusable.
 func Catalog(ctx context.Context, pages CatalogPages, kind bulk.Table, out io.Writer, c Config) (n int64, err error) {
 	catalog, ok := catalogs[kind]
 	if !ok || c.Format != CSV && c.Format != JSONL {
@@ -72,7 +72,7 @@ func Catalog(ctx context.Context, pages CatalogPages, kind bulk.Table, out io.Wr
 			after = &rows[len(rows)-1]
 		}
 	}
-	return n, nil
+	return n, e.lost.err()
 }
 
 // anyLocked reads the items until it finds a locked one.
@@ -94,6 +94,7 @@ type catalogEncoder struct {
 	text    []byte
 	lines   int64
 	topics  topics
+	lost    lostIDs
 }
 
 func (e *catalogEncoder) isText(c tables.Column) bool {
@@ -146,8 +147,10 @@ func (e *catalogEncoder) addRow(ctx context.Context, t *tables.Table, r tables.R
 			cells[c.Name] = string(id(nil, n, ""))
 		case texts[n] != "":
 			cells[c.Name] = string(id(nil, n, texts[n]))
-		case i < t.Keys: // the user was erased after the page was read
-			return nil
+		default: // the id is lost, or the user was erased after the page was read
+			if e.lost.lacks(texts, n); i < t.Keys { // an item without its owner stays, so that an import keeps it private
+				return nil
+			}
 		}
 	}
 	if topic, err := e.topics.of(ctx, r); err != nil {

@@ -48,6 +48,7 @@ type Export struct {
 	out      sink
 	rows     []row
 	sum      Summary
+	lost     lostIDs
 	done     atomic.Int64
 	estimate atomic.Int64
 }
@@ -77,7 +78,7 @@ func New(w store.Walker, out io.Writer, c Config) (*Export, error) {
 // The estimate is 0 if it is unknown. Progress may be called while the export runs.
 func (e *Export) Progress() (done, estimate int64) { return e.done.Load(), e.estimate.Load() }
 
-// Run writes all edges and returns their number. After an error the output is incomplete.
+// Run writes all edges and returns their number. After an error other than [ErrLostIDs], the output is unusable.
 func (e *Export) Run(ctx context.Context) (Summary, error) {
 	run := e.walk
 	if e.config.User > 0 {
@@ -89,7 +90,7 @@ func (e *Export) Run(ctx context.Context) (Summary, error) {
 	if err := e.out.close(); err != nil {
 		return e.sum, writeError(err)
 	}
-	return e.sum, nil
+	return e.sum, e.lost.err()
 }
 
 // walk writes the edges of all users, in the order of the primary key: counter,
@@ -178,11 +179,6 @@ func textsOf(ctx context.Context, codec ids.Codec, keys []int64) (texts map[int6
 	if err := retry.Do(ctx, func() (err error) { texts, err = codec.Texts(ctx, keys); return err }); err != nil {
 		return nil, fmt.Errorf("read text ids: %w", err)
 	}
-	for _, key := range keys {
-		if _, ok := texts[key]; !ok {
-			return nil, fmt.Errorf("the store has rows of the key %d, but not its text id", key)
-		}
-	}
 	return texts, nil
 }
 
@@ -200,6 +196,9 @@ func (e *Export) write(ctx context.Context, page []likes.Member) error {
 				m.Edge, m.Edge.Item.Type)
 		}
 		r := row{edge: m.Edge, itemType: name, counter: e.config.Types.Counters.Name(m.Edge.Counter)}
+		if e.config.IDs.Items && e.lost.lacks(texts, int64(m.Edge.Item.ID)) || e.config.IDs.Users && e.lost.lacks(texts, int64(m.Edge.User)) {
+			continue
+		}
 		if e.config.IDs.Items {
 			r.item = texts[int64(m.Edge.Item.ID)]
 		}
