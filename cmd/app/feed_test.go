@@ -210,6 +210,21 @@ func TestFeedStatements(t *testing.T) {
 			if tier >= "2" {
 				r.requireFirstLikeCommands(t, tier)
 			}
+			registered := 0
+			settles("registering an item with a new text id", 1, func() int {
+				registered++
+				item, keys := fmt.Sprint("new", registered), []int64{r.key(ids.Users, "author"), 0}
+				put := func() string {
+					return r.call("PUT", "/v1/items", post(item, `"owner_id":"author","state":"live","locked":true`))
+				}
+				want := `200 {"item_id":"` + item + `","item_type":"post","owner_id":"author","visibility":"public","state":"live","counts":"shown","locked":true,"changed":`
+				n := r.log.during(func() {
+					require.Contains(t, put(), want+"true}")
+					keys[1] = r.key(ids.Items, item)
+				}, keys...)
+				require.Contains(t, put(), want+"false}")
+				return n
+			})
 			if tier <= "2" { // later tiers write in the background
 				settles("a like", 1, func() int {
 					return r.log.during(func() { r.as("ann").write("POST", "/v1/like", post("ann4")) }, keys...)

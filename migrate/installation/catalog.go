@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -50,7 +51,36 @@ func (t *Tier) CatalogPage(ctx context.Context, table string, after *tables.Row)
 
 // GuardedCatalog returns the catalog behind the database's circuit breaker. While the database is down, visibility checks use
 // the replica, if there is one.
-func (t *Tier) GuardedCatalog() store.Catalog { return catalog{t.Catalog, t, t} }
+func (t *Tier) GuardedCatalog() store.Catalog {
+	c := catalog{t.Catalog, t, t}
+	if t.dictionary != nil && t.Stores.Regions == nil && len(t.Stores.Databases) == 1 {
+		if db, ok := t.Stores.Databases[0].(itemAdder); ok {
+			return addingCatalog{c, db}
+		}
+	}
+	return c
+}
+
+type itemAdder interface {
+	AddItem(ctx context.Context, name ids.Entry, c store.ItemChange) (added, named bool, err error)
+}
+
+// addingCatalog is the catalog of one Postgres database, which has both an item and its text id.
+type addingCatalog struct {
+	catalog
+	db itemAdder
+}
+
+// AddItem stores an item if its text id is new. It returns the key that it has tried, or 0.
+func (c addingCatalog) AddItem(ctx context.Context, text string, change store.ItemChange) (key likes.ItemID, added bool, err error) {
+	err = c.t.dictionary.CreateWith(ctx, ids.Name{Kind: ids.Items, Text: c.t.Codec.Normalize(text)}, func(name ids.Entry) (named bool, err error) {
+		key = likes.ItemID(name.Key)
+		change.Item.ID = key
+		err = c.t.guarded(ctx, func(ctx context.Context) (err error) { added, named, err = c.db.AddItem(ctx, name, change); return err })
+		return named, err
+	})
+	return key, added, err
+}
 
 type catalog struct {
 	store.Catalog

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
@@ -40,28 +41,21 @@ func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange, 
 	if _, ok := a.cfg.Catalog.(bulk.Writer); topic != nil && !ok {
 		return likes.Errorf(likes.ErrInvalid, "topic: this service stores no topics")
 	}
-	owner := new(likes.UserID)
-	if change.Owner != nil {
-		owner = change.Owner
-	}
-	if err := c.resolveRelation(ctx, true, &change.Item, owner); err != nil {
-		return err
-	}
-	// Invalidate the cache even after an error, since the write may have been applied.
-	defer a.cfg.Guard.ForgetItem(change.Item)
-	now, changed, err := a.cfg.Catalog.PutItem(ctx, change)
+	now, changed, added, err := a.storeItem(ctx, c, change)
 	if err != nil {
 		return err
 	}
 	b := c.appendItem(append(c.out, `{"item_id":`...), now.Item.ID)
 	b = append(append(append(b, `,"item_type":"`...), a.cfg.Types.Name(now.Item.Type)...), '"')
-	stored, topicChanged, err := a.changeTopic(ctx, now.Item, topic)
+	stored, topicChanged, err := a.changeTopic(ctx, now.Item, topic, added)
 	if err != nil {
 		return likes.Errorf(likes.ErrUncertain, "the item is stored, but its topic is not confirmed: %s", err.Error())
 	} else if stored != "" {
 		b = appendString(append(b, `,"topic":`...), stored)
 	}
-	if now.Owner != 0 {
+	if given := c.names.known[ids.Users][int64(now.Owner)]; given != "" && change.Owner != nil {
+		b = appendString(append(b, `,"owner_id":`...), c.names.text.Normalize(given))
+	} else if now.Owner != 0 {
 		owners, err := c.loadTextIDs(ctx, ids.Users, []likes.Member{{Edge: likes.Edge{User: now.Owner}}})
 		if err != nil {
 			return likes.Errorf(likes.ErrUncertain, "the item is stored, but its owner's id was not read: %w", err)
@@ -80,13 +74,45 @@ func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange, 
 	return nil
 }
 
-// changeTopic sets an item's topic unless it is nil, and returns the current one.
-func (a *API) changeTopic(ctx context.Context, item likes.Item, topic *string) (now string, changed bool, err error) {
+// itemAdder is a catalog that can store an item together with its text id, if that is new.
+type itemAdder interface {
+	AddItem(ctx context.Context, text string, change store.ItemChange) (key likes.ItemID, added bool, err error)
+}
+
+// storeItem resolves the ids of a change, and applies it. If added is true, the item's text id is new. It invalidates the
+// cache even after an error, since the write may have been applied.
+func (a *API) storeItem(ctx context.Context, c *call, change store.ItemChange) (now visibility.Item, changed, added bool, err error) {
+	owner := cmp.Or(change.Owner, new(likes.UserID))
+	if adder, ok := a.cfg.Catalog.(itemAdder); ok && c.names.isHandle(ids.Items, int64(change.Item.ID)) {
+		owners := []likes.UserID{*owner}
+		for _, mode := range []ids.Mode{ids.Cached, ids.Create} { // most owners exist, and creating those again takes two statements
+			if err := c.resolve(ctx, mode, owners, nil); err != nil {
+				return now, false, false, err
+			}
+		}
+		*owner = owners[0]
+		text, tried := c.names.known[ids.Items][int64(change.Item.ID)], change
+		if tried.Item.ID, added, err = adder.AddItem(ctx, text, change); added || err != nil {
+			a.cfg.Guard.ForgetItem(tried.Item)
+			c.names.remember(ids.Items, int64(tried.Item.ID), text)
+			return tried.Over(now), added, added, err
+		}
+	}
+	if err := c.resolveRelation(ctx, true, &change.Item, owner); err != nil {
+		return now, false, false, err
+	}
+	defer a.cfg.Guard.ForgetItem(change.Item)
+	now, changed, err = a.cfg.Catalog.PutItem(ctx, change)
+	return now, changed, false, err
+}
+
+// changeTopic sets an item's topic unless it is nil, and returns the current one. An item that was just added has none.
+func (a *API) changeTopic(ctx context.Context, item likes.Item, topic *string, added bool) (now string, changed bool, err error) {
 	if w, ok := a.cfg.Catalog.(bulk.Writer); ok && topic != nil {
 		result, err := w.WriteCatalog(ctx, bulk.Batch{Table: bulk.Topics, Rows: []bulk.Row{{Item: item, Topic: topic}}})
 		return *topic, result.Changed > 0, err
 	}
-	if a.cfg.Topic != nil {
+	if a.cfg.Topic != nil && !added {
 		now, err = a.cfg.Topic(ctx, item)
 	}
 	return now, false, err

@@ -2,14 +2,17 @@ package ids_test
 
 import (
 	"context"
+	"log/slog"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/bubbletest"
 	"likectl/pkg/ids"
 	"likectl/pkg/journal"
+	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlite"
 )
 
@@ -75,4 +78,42 @@ func TestALostIDHasItsTextBeforeTheJournalReportsTheFailover(t *testing.T) {
 	texts, err := d.Texts(t.Context(), append(made, 1))
 	require.NoError(t, err)
 	require.Equal(t, map[int64]string{made[0]: "ann"}, texts)
+}
+
+// flaky is a database that has lost everything, and whose next writes fail.
+type flaky struct {
+	ids.Store
+	failures, stored atomic.Int64
+}
+
+func (f *flaky) AddNames(_ context.Context, entries []ids.Entry) ([]ids.Entry, error) {
+	if f.failures.Add(-1) >= 0 {
+		return nil, likes.ErrUnavailable
+	}
+	f.stored.Add(int64(len(entries)))
+	return entries, nil
+}
+
+func TestIDsAreStoredAgainAfterEachFailoverUntilTheyAreOld(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		db, f := new(flaky), journal.New()
+		poll := func(context.Context) ([]journal.Bucket, error) { return nil, nil }
+		go f.FollowAll(t.Context(), []journal.Reader{poll}, time.Second, slog.New(slog.DiscardHandler))
+		d, err := ids.Start(ids.Config{Store: db, Copy: db, Secret: func() [16]byte { return [16]byte{1} }, Journal: f})
+		require.NoError(t, err)
+		storedAgain := func(failures int64) int64 {
+			db.stored.Store(0)
+			db.failures.Store(failures)
+			f.Touch(journal.All)
+			time.Sleep(time.Second)
+			return db.stored.Load()
+		}
+		keys(t, d, ids.Create, users("ann"))
+		require.NoError(t, d.CreateWith(t.Context(), ids.Name{Kind: ids.Items, Text: "a"}, func(ids.Entry) (bool, error) { return true, nil }))
+		require.EqualValues(t, 2, storedAgain(0))
+		require.EqualValues(t, 2, storedAgain(3))
+		time.Sleep(journal.MaxAge + time.Second)
+		require.Zero(t, storedAgain(0))
+		require.NoError(t, d.Close(t.Context()))
+	})
 }

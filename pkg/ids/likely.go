@@ -1,6 +1,9 @@
 package ids
 
 import (
+	"context"
+
+	"likectl/pkg/admission"
 	"likectl/pkg/internal/records"
 	"likectl/pkg/likes"
 )
@@ -14,6 +17,29 @@ func (d *Dictionary) LikelyKey(name Name) int64 {
 		return 0
 	}
 	return d.candidate(name, digestOf(secret, name.Kind, []byte(name.Text)), 0).Key
+}
+
+// CreateWith lets add store a name's likely entry, in a statement that also does other work. The callback reports whether
+// the key now belongs to the name. It is not called if the name's key is cached.
+func (d *Dictionary) CreateWith(ctx context.Context, name Name, add func(Entry) (named bool, err error)) error {
+	secret, view := d.cfg.Secret(), d.cfg.Journal.View()
+	sum := digestOf(secret, name.Kind, []byte(name.Text))
+	d.mu.RLock()
+	known := d.get(name.Kind, sum)
+	d.mu.RUnlock()
+	if secret == [16]byte{} || d.current(known, &view, Create) {
+		return nil
+	}
+	if err := admission.Check(ctx); err != nil {
+		return err
+	}
+	e := d.candidate(name, sum, 0)
+	named, err := add(e)
+	if named {
+		d.added.keep([]Entry{e}, view.Stamp)
+		d.settle(sum, e, e, view.Pack())
+	}
+	return err
 }
 
 // Peek calls found with each name's cached key, or with its likely key if the name is cold: not cached, or expired. It

@@ -32,6 +32,7 @@ type recent struct {
 
 	mu      sync.Mutex
 	entries []stored
+	oldest  journal.Packed // no entry's stamp is earlier
 }
 
 type stored struct {
@@ -66,6 +67,7 @@ func (r *recent) store(ctx context.Context, wanted []Entry) ([]Entry, error) {
 func (r *recent) keep(entries []Entry, before journal.Stamp) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.oldest = min(r.oldest, before.Pack())
 	for _, e := range entries {
 		if e.Text != "" {
 			r.entries = append(r.entries, stored{e, before})
@@ -118,12 +120,17 @@ func (r *recent) takeDoubtful() (doubtful []Entry) {
 	view := r.journal.View()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.entries = slices.DeleteFunc(r.entries, func(e stored) bool {
-		if !view.Unchanged(e.before, journal.All) {
-			doubtful = append(doubtful, e.Entry)
-			return true
-		}
-		return view.At-view.Age(e.before)-e.before.At > journal.MaxAge
-	})
+	if !view.Unchanged(r.oldest.Stamp(), journal.All) {
+		r.oldest = view.Pack()
+		r.entries = slices.DeleteFunc(r.entries, func(e stored) (lost bool) {
+			if lost = !view.Unchanged(e.before, journal.All); lost {
+				doubtful = append(doubtful, e.Entry)
+			}
+			return lost
+		})
+	}
+	for len(r.entries) > 0 && view.At-view.Age(r.entries[0].before)-r.entries[0].before.At > journal.MaxAge {
+		r.entries[0], r.entries = stored{}, r.entries[1:]
+	}
 	return distinct(doubtful)
 }

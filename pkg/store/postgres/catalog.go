@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
@@ -18,18 +19,7 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 		return visibility.Item{}, false, err
 	}
 	err = s.put(ctx, fmt.Sprintf("put item %d:%d", c.Item.Type, c.Item.ID), putItemStatement, c.Names(), func(p *params) {
-		p.int2(int16(c.Item.Type))
-		p.int8(int64(c.Item.ID))
-		owner := likes.UserID(-1)
-		if c.Owner != nil {
-			owner = *c.Owner
-		}
-		p.int8(int64(owner))
-		p.int2(int16(c.Level))
-		p.int2(int16(c.State))
-		p.int2(optionalFlag(c.HideCounts))
-		p.bool(s.divided.Load())
-		p.int2(optionalFlag(c.Locked))
+		s.encodeChange(p, c)
 	}, func(v [][]byte) {
 		changed = boolean(v[0])
 		now = visibility.Item{
@@ -41,6 +31,35 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 		return visibility.Item{}, false, err
 	}
 	return now, changed, nil
+}
+
+// AddItem stores a new item and its text id with one statement. The item's id must be the entry's key. If the key or the
+// item exists, AddItem leaves the item as it is. The result named reports that the key belongs to the entry's text.
+func (s *Store) AddItem(ctx context.Context, name ids.Entry, c store.ItemChange) (added, named bool, err error) {
+	if err := c.Validate(); err != nil {
+		return false, false, err
+	}
+	err = s.put(ctx, fmt.Sprintf("add item %d:%d", c.Item.Type, c.Item.ID), addItemStatement, c.Names(), func(p *params) {
+		s.encodeChange(p, c)
+		p.int8(name.Digest)
+		p.text(name.Text)
+	}, func(v [][]byte) { added, named = boolean(v[0]), boolean(v[1]) })
+	return added && err == nil, named && err == nil, err
+}
+
+func (s *Store) encodeChange(p *params, c store.ItemChange) {
+	p.int2(int16(c.Item.Type))
+	p.int8(int64(c.Item.ID))
+	owner := likes.UserID(-1)
+	if c.Owner != nil {
+		owner = *c.Owner
+	}
+	p.int8(int64(owner))
+	p.int2(int16(c.Level))
+	p.int2(int16(c.State))
+	p.int2(optionalFlag(c.HideCounts))
+	p.bool(s.divided.Load())
+	p.int2(optionalFlag(c.Locked))
 }
 
 // optionalFlag encodes a flag for putItemSQL.

@@ -3,6 +3,7 @@ package postgres
 // The names of the prepared statements of the catalog.
 const (
 	putItemStatement      = "likectl_put_item"
+	addItemStatement      = "likectl_add_item"
 	putBlockStatement     = "likectl_put_block"
 	putItemBlockStatement = "likectl_put_item_block"
 	putFollowStatement    = "likectl_put_follow"
@@ -17,6 +18,7 @@ const (
 func catalogStatements() []statement {
 	return []statement{
 		{putItemStatement, putItemSQL},
+		{addItemStatement, addItemSQL},
 		{putBlockStatement, putBlockSQL},
 		{putItemBlockStatement, putItemBlockSQL},
 		{putFollowStatement, putFollowSQL},
@@ -66,6 +68,21 @@ same as (
 	for share)
 select true, owner_id, level, state, hide_counts, locked from up
 union all select false, owner_id, level, state, hide_counts, locked from same`
+
+	// addItemSQL takes the first parameters of putItemSQL, and then the digest and text of the item's id.
+	addItemSQL = `
+with t as materialized (
+	select likectl_keeps(array[$1::smallint], array[$2::bigint], $7::bool) and likectl_keeps(null, array[$2::bigint], $7::bool)
+		and clock_timestamp() <= $12::timestamptz and not exists (select from erasures where user_hash = any($11::uuid[])) as ok),
+named as (
+	insert into text_ids (key_number, digest, name) select $2::bigint, $9::bigint, $10::text from t where ok
+	on conflict do nothing returning 1),
+added as (
+	insert into items (item_type, item_id, owner_id, level, state, hide_counts, locked)
+	select $1::smallint, $2::bigint, greatest($3::bigint, 0), greatest($4::smallint, 1), greatest($5::smallint, 1), $6::smallint = 1, $8::smallint = 1
+	from named on conflict do nothing returning 1)
+select exists(select from added), exists(select from named) or exists(select from text_ids where key_number = $2::bigint and name = $10::text)
+from t where ok`
 
 	// Both the insert and the delete wait for concurrent writers of the row, so if several callers make the same change
 	// at once, exactly one of them is told that the row changed.

@@ -3,6 +3,7 @@ package postgres_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
@@ -42,6 +44,30 @@ func TestFactsEachUsesTheViewerOfEachItem(t *testing.T) {
 	got := make([]visibility.Facts, 6)
 	require.NoError(t, r.FactsEach(t.Context(), []likes.UserID{5, 1, 2, 3, 4, 1}, []likes.Item{item, item, item, item, item, {Type: 1, ID: 2}}, got))
 	require.Equal(t, []visibility.Facts{stranger, blocked, blocked, blocked, follower, {}}, got)
+}
+
+func TestAddItemStoresOnlyANewItemUnderItsOwnID(t *testing.T) {
+	r := newRaw(t, containers.SharedPostgres(t))
+	const key = ids.FirstItem + 1
+	add := func(key likes.ItemID, text string, owner likes.UserID) string {
+		change := store.ItemChange{Item: likes.Item{Type: 1, ID: key}, Owner: &owner, Level: visibility.Private}
+		added, named, err := r.AddItem(t.Context(), ids.Entry{Key: int64(key), Digest: 5, Text: text}, change)
+		return fmt.Sprint(added, named, errors.Is(err, likes.ErrErased), err == nil)
+	}
+	require.Equal(t, "true true false true", add(key, "a", 7))
+	require.Equal(t, "false true false true", add(key, "a", 8), "the id exists")
+	require.Equal(t, "false false false true", add(key, "b", 8), "the key belongs to another id")
+	putItem(t, r, key+1, 7, visibility.Private)
+	require.Equal(t, "false true false true", add(key+1, "c", 8), "the item has outlived its id")
+	require.NoError(t, r.BeginErase(t.Context(), []likes.UserID{9}, 0))
+	require.Equal(t, "false false true false", add(key+2, "d", 9))
+
+	names, err := r.Names(t.Context(), []int64{key, key + 1, key + 2})
+	require.NoError(t, err)
+	require.ElementsMatch(t, []ids.Entry{{Key: key, Digest: 5, Text: "a"}, {Key: key + 1, Digest: 5, Text: "c"}}, names)
+	got, want := make([]visibility.Facts, 3), visibility.Facts{Known: true, Owner: 7, Level: visibility.Private, State: visibility.Live}
+	require.NoError(t, r.Facts(t.Context(), 1, []likes.Item{{Type: 1, ID: key}, {Type: 1, ID: key + 1}, {Type: 1, ID: key + 2}}, got))
+	require.Equal(t, []visibility.Facts{want, want, {}}, got)
 }
 
 // planNode is a node of EXPLAIN's answer.
