@@ -5,8 +5,6 @@ SHELL := /bin/bash
 # Without -trimpath every clone would compile the project anew.
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 LINT := $(shell testcontainers/tools.sh --path golangci-lint)
-# The linter caches findings with their paths, which its exclusions would not match in another clone.
-export GOLANGCI_LINT_CACHE := $(CURDIR)/.cache/lint
 # A count, not a duration: at a deadline the fuzzing coordinator can report its own
 # "context deadline exceeded" as a failure without an input (golang/go#75804).
 # Inputs are made smaller by count too: else one that is merely new can take a minute.
@@ -69,7 +67,7 @@ quick: format-check ## checks for every commit, without root or Docker
 	go vet ./...
 	go test -short -vet=off -p 4 $$(go list ./... | grep -v /migrate/e2etest)
 	@if [ "$$(go env CGO_ENABLED)" = 1 ]; then go test -short -vet=off -race $(CORE); else echo "race detector not run: it needs a C compiler"; fi
-	@if [ -x $(LINT) ]; then $(LINT) run; else echo "lint not run: make tools installs it"; fi
+	@if [ -x $(LINT) ]; then testcontainers/lint.sh; else echo "lint not run: make tools installs it"; fi
 
 .PHONY: test
 test: ## every check, on real servers; installs what it needs (Debian, root, Go). PARTS="race lint" runs only those, SINCE=main what a change affects
@@ -102,7 +100,7 @@ fuzz: ## run every fuzz target for FUZZ_INPUTS (10000) inputs at a time, for at 
 .PHONY: lint
 lint: linter format-check ## run golangci-lint with .golangci.yml, and check import groups and exported names
 	go run ./testcontainers/structure
-	$(LINT) run
+	testcontainers/lint.sh
 	@sleeping=$$(grep -lr --include='*_test.go' 'time\.Sleep(' . | xargs -r grep -L 'bubbletest\.Run('); \
 	[ -z "$$sleeping" ] || { echo "a test waits for a condition, and sleeps only in a bubble of virtual time:"; echo "$$sleeping"; exit 1; }
 
