@@ -1,7 +1,7 @@
 #!/bin/bash
 # Runs every check on a fresh Debian machine (root, Go installed); `make test` calls it.
 #   test.sh [PART...]        default: all parts. With SINCE=COMMIT, only the tests that the changes since then can affect
-# After everything is installed and compiled, two lanes run side by side. Fleets come after them: they judge modes and
+# After everything is installed, two lanes run side by side. Fleets come after them: they judge modes and
 # timeouts. More at once is no faster on two cores, and makes backends look down.
 # A failed part does not end the run. The run ends with the skipped tests, the slowest ones, and the time of each part.
 # New packages and tests are found without a change here. Logs are kept in .cache/test.
@@ -72,15 +72,20 @@ units=$(pick '^likectl/(pkg|tiers|migrate)(/|$)' "$(grep -vE '[[ ]likectl/testco
 migrations=$(omit "$units" "$(pick '^likectl/migrate/' "$tested")")
 commands=$(omit "$(printf '%s\n' $logged $stores $units $migrations $fleets)" "$tested")
 
-# Compiling beside the tests would take their processor time. A run of some parts compiles what they need as it goes.
+# Compiling beside the tests would take their processor time, so the first parts are compiled before they start, and the
+# spare lane compiles the later ones. A run of some parts compiles what they need as it goes.
+ahead() { [ "$wanted${SINCE:-}" != "  " ] || "$@" >/dev/null; }
 compile() {
-  go build -o "$work/report" ./testcontainers/report && make -s build && cp bin/likectl "$LIKECTL_TEST_BIN" || return
-  [ "$wanted${SINCE:-}" = "  " ] || return 0
-  go build -tags killpoints -o "$LIKECTL_TEST_BIN/likectl-killpoints" ./cmd/likectl &&
-    go list -export -deps -test $logged $stores $migrations $commands $fleets >/dev/null
+  go build -o "$work/report" ./testcontainers/report && make -s build && cp bin/likectl "$LIKECTL_TEST_BIN" &&
+    ahead go list -export -deps -test $logged $stores
 }
-# The race detector needs everything compiled again. The spare lane begins with that, and its tests come last.
-compile_raced() { [ "$wanted${SINCE:-}" != "  " ] || flock "$work/raced" go list -export -deps -test "${race[@]}" $logged $stores $units >/dev/null; }
+compile_later() { # the tests report what does not compile
+  local killing=$LIKECTL_TEST_BIN/likectl-killpoints
+  ahead go list -export -deps -test $commands $migrations $fleets
+  ahead flock "$killing.lock" go build -tags killpoints -o "$killing" ./cmd/likectl # the lock is tiertest.Build's
+}
+# The race detector needs everything compiled again, so its tests come last.
+compile_raced() { ahead flock "$work/raced" go list -export -deps -test "${race[@]}" $logged $stores $units; }
 install() { # one after the other: all use apt
   step images testcontainers/images/setup.sh
   step tools testcontainers/tools.sh
@@ -102,9 +107,10 @@ suites() {
 }
 # These need only the processor, and get it while the suites wait. Linux shares it out by session first, so without a
 # session of their own they would compete with the servers however nice they were.
-spare_lane() { setsid nice -n 19 bash -uo pipefail -c "$(declare -p work logs wanted race logged stores units simulations simulated; declare -f); spare" & }
+spare_lane() { setsid nice -n 19 bash -uo pipefail -c "$(declare -p work logs wanted race logged stores units migrations commands fleets simulations simulated; declare -f); spare" & }
 spare() {
   { echo 19 >/proc/self/autogroup; } 2>/dev/null
+  compile_later
   compile_raced
   part modules go mod tidy -diff
   part lint env GOGC=200 make -s lint # includes go vet, and has a large heap
