@@ -2,7 +2,8 @@
 # Runs every check on a fresh Debian machine (root, Go installed); `make test` calls it.
 #   test.sh [PART...]        default: all parts. With SINCE=COMMIT, only the tests that the changes since then can affect
 # After everything is installed, two lanes run side by side. Fleets come after them: they judge modes and
-# timeouts. More at once is no faster on two cores, and makes backends look down.
+# timeouts, so only light or low-priority work runs beside them. More at once is no faster on two cores, and makes
+# backends look down.
 # A failed part does not end the run. The run ends with the skipped tests, the slowest ones, and the time of each part.
 # New packages and tests are found without a change here. Logs are kept in .cache/test.
 set -uo pipefail
@@ -70,7 +71,8 @@ stores=$(pick '^likectl/(tiers/tier[12]|pkg/store/(postgres|redis|kafka))$' "$te
 units=$(pick '^likectl/(pkg|tiers|migrate)(/|$)' "$(grep -vE '[[ ]likectl/testcontainers[] ]' <<<"$imports" | cut -d' ' -f1)" |
   grep -vE '/pkg/(config|export|deadletter)$')
 migrations=$(omit "$units" "$(pick '^likectl/migrate/' "$tested")")
-commands=$(omit "$(printf '%s\n' $logged $stores $units $migrations $fleets)" "$tested")
+commands=$(pick '^likectl/cmd/' "$tested")
+others=$(omit "$(printf '%s\n' $logged $stores $units $migrations $commands $fleets)" "$tested")
 
 # Compiling beside the tests would take their processor time, so the first parts are compiled before they start, and the
 # spare lane compiles the later ones. A run of some parts compiles what they need as it goes.
@@ -81,7 +83,7 @@ compile() {
 }
 compile_later() { # the tests report what does not compile
   local killing=$LIKECTL_TEST_BIN/likectl-killpoints
-  ahead go list -export -deps -test $commands $migrations $fleets
+  ahead go list -export -deps -test $commands $others $migrations $fleets
   ahead flock "$killing.lock" go build -tags killpoints -o "$killing" ./cmd/likectl # the lock is tiertest.Build's
 }
 # The race detector needs everything compiled again, so its tests come last.
@@ -97,19 +99,21 @@ suites() {
   part logged tests logged -skip "$simulations|$contending" $logged
   part stores tests stores -skip "$simulations|$contending" $stores
   part commands tests commands $commands
-  part migrations tests migrations $migrations
+  part others tests others $others
   part browser product testcontainers/browser.sh test
+  part migrations tests migrations $migrations
+  compile_raced
+  part race tests race "${race[@]}" -run "$contending" $logged $stores
   part manual product testcontainers/readme.sh
   part schemathesis product testcontainers/schemathesis.sh
-  compile_raced
-  part units tests units "${race[@]}" -skip "$simulations" $units
-  part race tests race "${race[@]}" -run "$contending" $logged $stores
 }
-# These need only the processor, and get it while the suites wait. Linux shares it out by session first, so without a
-# session of their own they would compete with the servers however nice they were.
-spare_lane() { setsid nice -n 19 bash -uo pipefail -c "$(declare -p work logs wanted race logged stores units migrations commands fleets simulations simulated; declare -f); spare" & }
+# A lane for work that needs only the processor, and gets it while the others wait. Linux shares it out by session first,
+# so without a session of its own the lane would compete with the servers however nice it was.
+nice_lane() { # NICENESS FUNCTION
+  local known; known=$(declare -p work logs wanted race logged stores units migrations commands others fleets simulations simulated; declare -f)
+  setsid nice -n "$1" bash -uo pipefail -c "$known; { echo $1 >/proc/self/autogroup; } 2>/dev/null; $2" &
+}
 spare() {
-  { echo 19 >/proc/self/autogroup; } 2>/dev/null
   compile_later
   compile_raced
   part modules go mod tidy -diff
@@ -119,6 +123,8 @@ spare() {
   part alerts testcontainers/alerts.sh
   part simulations tests simulations -run "$simulations" $simulated
 }
+# They have no servers, so two packages run at a time. Some use real time, and must not starve as the spare lane may.
+unit_tests() { part units tests units "${race[@]}" -exec env -skip "$simulations" $units; }
 
 step packages system_packages || exit
 lane install
@@ -126,11 +132,13 @@ step compile compile
 wait
 ! failed || exit
 store_in_memory
-spare_lane
+nice_lane 19 spare
 lane suites; first=$!
 lane suites; wait $first $!
 lane part fleets tests fleets -parallel 1 -run Tier $fleets
 lane part proxies tests proxies -parallel 1 -skip Tier $fleets # tier 1, which mostly waits
+wait $!
+nice_lane 5 unit_tests
 wait
 [ $# = 0 ] || for name; do grep -q "^$name " "$work/parts" || { echo "there is no part $name" >&2; exit 2; }; done
 ! failed
