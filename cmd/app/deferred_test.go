@@ -21,6 +21,7 @@ import (
 )
 
 func TestLikesWaitForTheDictionary(t *testing.T) {
+	t.Parallel()
 	db := containers.StartPostgres(t)
 	for _, tier := range []string{"2", "3"} {
 		t.Run(tier, func(t *testing.T) {

@@ -109,6 +109,7 @@ func checkVerification(t *testing.T, all []*tier5.Stores) {
 }
 
 func TestARegionThatMissedAPromotionServesOnlyTheNewCatalog(t *testing.T) {
+	t.Parallel()
 	ctx, servers := t.Context(), serveText(t, "5", nil)
 	all, home, returning := servers[0].tier().AsSide().Embedded, servers[0].tier().Region(), servers[1].tier()
 	returning.StopRegionWorkers()

@@ -24,6 +24,7 @@ import (
 )
 
 func TestInstancesOnOnePostgres(t *testing.T) {
+	t.Parallel()
 	ctx, pg := t.Context(), containers.StartPostgres(t)
 	dsn := pg.Database(t)
 	_, err := postgres.SchemaUpPartitioned(ctx, dsn, 2)

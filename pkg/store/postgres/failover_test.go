@@ -53,6 +53,7 @@ func epochOf(t *testing.T, s store.Edges, w store.Write) likes.Epoch {
 // replica promoted. The store finds it by itself, in a new epoch, with every like
 // that was acknowledged; and when the old primary comes back it stays.
 func TestPromotionLosesNothing(t *testing.T) {
+	t.Parallel()
 	const writers, batch = 4, 10
 	pair, s := openPair(t)
 	before := epochOf(t, s, like(1, 1000))
@@ -140,6 +141,7 @@ func TestPromotionLosesNothing(t *testing.T) {
 // TestReplica reads a standby, tells how far behind it is, and goes on while its primary is down and after its
 // promotion.
 func TestReplica(t *testing.T) {
+	t.Parallel()
 	pair, s := openPair(t)
 	_, err := postgres.Open(t.Context(), config(pair.Standby.DSN("postgres")))
 	require.ErrorIs(t, err, likes.ErrUnavailable)
@@ -229,6 +231,7 @@ func TestReplica(t *testing.T) {
 // TestAReplicaOfTheOldTimelineIsNotClose: a former primary that kept writing has a higher WAL position, but none of
 // the new primary's commits.
 func TestAReplicaOfTheOldTimelineIsNotClose(t *testing.T) {
+	t.Parallel()
 	pair, s := openPair(t)
 	require.NoError(t, commit(t.Context(), s, like(1, 1)))
 	before, err := s.LogEnd(t.Context())
@@ -287,6 +290,7 @@ func TestARefusedWriteDropsItsConnection(t *testing.T) {
 
 // The first host falls silent under the only connection, and the second one takes writes.
 func TestASilentHostIsWaitedForOnce(t *testing.T) {
+	t.Parallel()
 	server := containers.SharedPostgres(t)
 	r := newRaw(t, server)
 	first := containers.NewProxy(t, server.Addr())

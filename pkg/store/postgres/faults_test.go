@@ -63,6 +63,7 @@ func ownServer(t *testing.T) (*containers.Postgres, *postgres.Store) {
 }
 
 func TestKilledServerKeepsEveryAcknowledgedLike(t *testing.T) {
+	t.Parallel()
 	const cycles, writers, batch = 3, 4, 20
 	server, s := ownServer(t)
 	var acknowledged, uncertain int
@@ -119,6 +120,7 @@ func TestKilledServerKeepsEveryAcknowledgedLike(t *testing.T) {
 }
 
 func TestPausedServerIsUncertainWithinTheDeadline(t *testing.T) {
+	t.Parallel()
 	server, s := ownServer(t)
 	var err error
 	poll(t, "a commit is sent", func() bool {
@@ -191,6 +193,7 @@ func TestLostAnswersAndClosedPorts(t *testing.T) {
 // TestASilentServerKeepsNoPlaceOfThePool checks that session setup times out, so that a silent server cannot hold a
 // slot in the pool.
 func TestASilentServerKeepsNoPlaceOfThePool(t *testing.T) {
+	t.Parallel()
 	server := containers.SharedPostgres(t)
 	r := newRaw(t, server)
 	proxy := containers.NewProxy(t, server.Addr())

@@ -26,6 +26,7 @@ func inspect(t *testing.T, dsn string) *postgres.Inspection {
 }
 
 func TestInspectorSeesWhatIsThere(t *testing.T) {
+	t.Parallel()
 	server := containers.StartPostgres(t, "autovacuum=off", "max_connections=50", "superuser_reserved_connections=4")
 	empty := inspect(t, server.DSN("postgres"))
 	require.ErrorContains(t, empty.Schema, "likectl schema up")

@@ -18,6 +18,7 @@ import (
 // TestADatabaseThatIsAwayIsOpenedLate: the startup checks run once the database is back. Nothing is read or written
 // until they pass.
 func TestADatabaseThatIsAwayIsOpenedLate(t *testing.T) {
+	t.Parallel()
 	server := containers.StartPostgres(t)
 	good, bare := server.Database(t), server.Database(t)
 	_, err := postgres.SchemaUp(t.Context(), good)

@@ -113,6 +113,7 @@ func TestConfigHasNoUnlimited(t *testing.T) {
 }
 
 func TestUnsafeServerIsRefused(t *testing.T) {
+	t.Parallel()
 	server := containers.StartPostgres(t, "fsync=off", "synchronous_commit=off")
 	dsn := server.DSN("postgres")
 	_, err := postgres.SchemaUp(t.Context(), dsn)

@@ -105,6 +105,7 @@ func TestWritersReadersAndEvictions(t *testing.T) {
 // TestSlotsMove: while the slots of a cluster move, calls fail
 // and none is CROSSSLOT, and afterwards all are right again.
 func TestSlotsMove(t *testing.T) {
+	t.Parallel()
 	c := containers.StartRedisCluster(t)
 	s := settled(t, config(c.Addrs()...))
 	keys := counters(100)

@@ -115,6 +115,7 @@ func TestKilledMaster(t *testing.T) {
 // TestPausedNode: a node that does not answer fails its own cells, within the
 // timeout, and is back with the next call.
 func TestPausedNode(t *testing.T) {
+	t.Parallel()
 	// Long enough to count as failed never: no failover.
 	c := containers.StartRedisCluster(t, "--cluster-replica-no-failover", "yes")
 	cfg := config(c.Addrs()...)
@@ -183,6 +184,7 @@ func (s cells) failures(keys []store.CellKey) (n int) {
 // TestLostWrites: a partitioned master keeps accepting writes while its replica is promoted. Neither node's values
 // from before the failover may be served.
 func TestLostWrites(t *testing.T) {
+	t.Parallel()
 	c := containers.StartRedisCluster(t, "--cluster-allow-reads-when-down", "no")
 	cfg := config(c.Addrs()...)
 	cfg.Timeout = 2 * time.Second
@@ -214,6 +216,7 @@ func TestLostWrites(t *testing.T) {
 
 // TestRestoredCopy: a server starts with the file of an hour ago.
 func TestRestoredCopy(t *testing.T) {
+	t.Parallel()
 	server := containers.StartRedis(t, "--dir", "/tmp", "--dbfilename", "old.rdb")
 	s := settled(t, config(server.Addr()))
 	c, e := counter(1), edge(1, 1)
@@ -266,6 +269,7 @@ func TestServerIsAwayAtFirst(t *testing.T) {
 // TestAClusterThatNobodyHasCreated: its node answers, and has no slots. It is down until it has, and not there without
 // any master to ask.
 func TestAClusterThatNobodyHasCreated(t *testing.T) {
+	t.Parallel()
 	server := containers.StartRedis(t, "--cluster-enabled", "yes")
 	s := open(t, config(server.Addr()))
 	err := s.Ping(t.Context())

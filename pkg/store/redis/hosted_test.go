@@ -115,6 +115,7 @@ func movable(t *testing.T, to *atomic.Value) string {
 }
 
 func TestAnAddressThatMovesToANewPrimary(t *testing.T) {
+	t.Parallel()
 	old, next := containers.StartRedis(t), containers.StartRedis(t)
 	var to atomic.Value
 	to.Store(old.Addr())
@@ -131,6 +132,7 @@ func TestAnAddressThatMovesToANewPrimary(t *testing.T) {
 }
 
 func TestSentinelFindsTheNewMaster(t *testing.T) {
+	t.Parallel()
 	old := containers.StartRedis(t, "--repl-diskless-sync-delay", "0")
 	ip, err := old.IP(t.Context())
 	require.NoError(t, err)

@@ -35,6 +35,7 @@ func TestOneScriptWritesManyEntries(t *testing.T) {
 }
 
 func TestAServerThatRefusesSeveralKeysGetsThemOneByOne(t *testing.T) {
+	t.Parallel()
 	s, keys := settled(t, config(containers.StartRedisCluster(t).Addrs()...)), counters(100)
 	s.AssumeStandalone()
 	s.fill(value(1, 7), keys...)

@@ -338,6 +338,7 @@ func TestWrongLabel(t *testing.T) {
 }
 
 func TestReplicaHasNoCells(t *testing.T) {
+	t.Parallel()
 	master, replica := containers.StartRedis(t), containers.StartRedis(t)
 	s := settled(t, config(replica.Addr()))
 	s.fill(value(1, 1), counter(1))
