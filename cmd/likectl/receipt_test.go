@@ -24,6 +24,7 @@ func (s *service) act() {
 }
 
 func TestAReceiptIsTrueWhenItIsSigned(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		tier   int
 		before func(*service)

@@ -17,6 +17,7 @@ import (
 
 // TestWalkWithLosses walks on a real Postgres that loses commits, while Redis keeps what it has cached of them.
 func TestWalkWithLosses(t *testing.T) {
+	t.Parallel()
 	for _, tier := range longtest.Pick([]int{2}, []int{2, 3}) {
 		t.Run(fmt.Sprint("tier ", tier), func(t *testing.T) {
 			t.Parallel()

@@ -28,7 +28,7 @@ import (
 // running, stopped, killed, or has left a backlog in its log. The store must then equal the model.
 // To cover a new feature, call [addSteps]. LIKECTL_TEST_STEPS, a regular expression, selects steps by name.
 func TestWalk(t *testing.T) {
-	for _, tier := range longtest.Pick([]int{1, 3, 5}, []int{1, 2, 3, 4, 5}) {
+	for _, tier := range longtest.Pick([]int{3, 1, 5}, []int{1, 2, 3, 4, 5}) { // 3 takes as long as the two others
 		t.Run(fmt.Sprint("from tier ", tier), func(t *testing.T) {
 			t.Parallel()
 			steps := append(commonSteps(), (*walk).backUpAndRestore, (*walk).restoreFolder, (*walk).migrate)
