@@ -69,27 +69,38 @@ The exit code is 1 if anything failed, else 0.`,
 
 // Run performs the checks, prints them, and returns an error if any failed.
 func Run(ctx context.Context, w io.Writer, o Options) error {
-	report := &doctor.Report{Findings: app.Diagnose(ctx, o.Config, o.Instances)}
+	report := findings(app.Diagnose(ctx, o.Config, o.Instances))
 	if ctx.Err() != nil {
 		return cli.WithCode(cli.Interrupted, errors.New("interrupted; nothing was changed"))
 	}
 	if err := printReport(w, o.Output, report); err != nil {
 		return err
 	}
-	if n := report.Count(doctor.Fail); n > 0 {
-		return fmt.Errorf("%d of %d checks failed", n, len(report.Findings))
+	if n := report.count(doctor.Fail); n > 0 {
+		return fmt.Errorf("%d of %d checks failed", n, len(report))
 	}
 	return nil
 }
 
-func printReport(w io.Writer, output cli.Output, r *doctor.Report) error {
+type findings []doctor.Finding
+
+func (all findings) count(s doctor.State) (n int) {
+	for _, f := range all {
+		if f.State == s {
+			n++
+		}
+	}
+	return n
+}
+
+func printReport(w io.Writer, output cli.Output, r findings) error {
 	if output == cli.JSON {
 		return json.NewEncoder(w).Encode(struct {
 			OK       bool             `json:"ok"`
 			Findings []doctor.Finding `json:"findings"`
-		}{r.Count(doctor.Fail) == 0, r.Findings})
+		}{r.count(doctor.Fail) == 0, r})
 	}
-	for _, f := range r.Findings {
+	for _, f := range r {
 		text := fmt.Sprintf("%-4s  %s: %s\n      %s\n", f.State, f.Check, strings.Join(strings.Fields(f.Found), " "), f.Means)
 		if f.Do != "" {
 			text += "      -> " + f.Do + "\n"
@@ -98,7 +109,7 @@ func printReport(w io.Writer, output cli.Output, r *doctor.Report) error {
 			return err
 		}
 	}
-	_, err := fmt.Fprintf(w, "%d ok, %s, %s\n", r.Count(doctor.OK),
-		cli.Count(int64(r.Count(doctor.Warn)), "warning"), cli.Count(int64(r.Count(doctor.Fail)), "failure"))
+	_, err := fmt.Fprintf(w, "%d ok, %s, %s\n", r.count(doctor.OK),
+		cli.Count(int64(r.count(doctor.Warn)), "warning"), cli.Count(int64(r.count(doctor.Fail)), "failure"))
 	return err
 }

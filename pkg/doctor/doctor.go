@@ -39,16 +39,6 @@ type Report struct {
 	Findings []Finding
 }
 
-// Count returns the number of findings in a state.
-func (r *Report) Count(s State) (n int) {
-	for _, f := range r.Findings {
-		if f.State == s {
-			n++
-		}
-	}
-	return n
-}
-
 func (r *Report) ok(check, found, means string) {
 	r.Findings = append(r.Findings, Finding{check, OK, found, means, ""})
 }
