@@ -22,6 +22,9 @@ import (
 // maxBatchWait is the longest time that a batch waits for earlier reads, which may be stuck on bad connections.
 const maxBatchWait = 50 * time.Millisecond
 
+// burst is how many reads in a row a paced Reader that has been idle starts without a pause.
+const burst = 16
+
 // ReadFunc stores the result for keys[i] in out[i]. An error applies to all keys. The function must return when its
 // context ends, which happens when all callers have stopped waiting.
 type ReadFunc[K comparable, V any] func(ctx context.Context, keys []K, out []V) error
@@ -34,11 +37,15 @@ type Reader[K comparable, V any] struct {
 	// busy is true if the last batched read had several callers. More callers are then likely, so every call joins a
 	// batch instead of reading directly.
 	busy atomic.Bool
+	// interval is the pace of the reads, or 0.
+	interval time.Duration
 
 	mu   sync.Mutex
 	open *group[K, V] // the group that new calls join, or nil
 	// at maps each key of the open group to its index. The map is reused, since growing a map costs more than filling it.
 	at map[K]int
+	// due is the time at which the pace allowed the last read.
+	due time.Time
 }
 
 // group is a set of calls that share one read.
@@ -59,10 +66,28 @@ func New[K comparable, V any](concurrency, maxKeys int, read ReadFunc[K, V]) *Re
 	return &Reader[K, V]{read: read, maxKeys: maxKeys, at: map[K]int{}, semaphore: make(chan struct{}, concurrency)}
 }
 
+// Pace makes a busy Reader start one read in each interval, or more if they are full. That bounds the load that a process
+// puts on a server which all processes share. A call waits for at most one interval. Call Pace before the first read.
+func (r *Reader[K, V]) Pace(interval time.Duration) *Reader[K, V] {
+	r.interval = interval
+	return r
+}
+
+// pause returns how long a new group gathers calls. The caller holds the lock.
+func (r *Reader[K, V]) pause() time.Duration {
+	if r.interval == 0 {
+		return 0
+	}
+	now := time.Now()
+	pause := min(max(r.due.Sub(now)+r.interval, (1-burst)*r.interval), r.interval)
+	r.due = now.Add(pause)
+	return pause
+}
+
 // Read stores the result for keys[i] in out[i]. It returns the read's error, or ErrUnavailable if the context ends
 // while waiting.
 func (r *Reader[K, V]) Read(ctx context.Context, keys []K, out []V) error {
-	if !r.busy.Load() {
+	if r.interval == 0 && !r.busy.Load() {
 		select {
 		case r.semaphore <- struct{}{}:
 			defer func() { <-r.semaphore }()
@@ -100,7 +125,7 @@ func (r *Reader[K, V]) join(ctx context.Context, keys []K) (*group[K, V], []int)
 		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the read may outlive its first caller
 		r.open = &group[K, V]{keys: make([]K, 0, len(r.at)), cancel: cancel, full: make(chan struct{}), done: make(chan struct{})}
 		clear(r.at)
-		go r.run(ctx, r.open)
+		go r.run(ctx, r.open, r.pause())
 	}
 	g := r.open
 	g.waiting++
@@ -132,10 +157,18 @@ func (r *Reader[K, V]) seal(g *group[K, V]) {
 	}
 }
 
-// run performs a group's read. It first waits until the concurrency limit allows another read, the group is full, or
-// the wait times out.
-func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V]) {
+// run performs a group's read. It first waits until the pace and the concurrency limit allow another read, the group is
+// full, or the wait times out.
+func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V], pause time.Duration) {
 	defer g.cancel()
+	if pause > 0 {
+		select {
+		case <-time.After(pause):
+		case <-g.full:
+		case <-ctx.Done():
+			return
+		}
+	}
 	select {
 	case r.semaphore <- struct{}{}:
 		defer func() { <-r.semaphore }()

@@ -3,6 +3,8 @@ package coalesce_test
 import (
 	"context"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -134,4 +136,42 @@ func TestAReadThatHangsStopsNoOther(t *testing.T) {
 		defer cancel()
 		require.NoError(t, r.Read(ctx, []int{2}, make([]int, 1)))
 	})
+}
+
+func TestOnlyABusyReaderIsPaced(t *testing.T) {
+	const interval, calls = 10 * time.Millisecond, 1000
+	for name, c := range map[string]struct {
+		gap, longest   time.Duration
+		maxKeys, reads int
+	}{
+		"idle":         {interval, 0, calls, calls},
+		"busy":         {interval / 10, interval, calls, calls/10 + 16},
+		"full batches": {interval / 10, interval, 5, calls/5 + 16},
+	} {
+		bubbletest.Run(t, func(t *testing.T) {
+			var reads atomic.Int64
+			r := coalesce.New(1, c.maxKeys, func(_ context.Context, keys, out []int) error {
+				reads.Add(1)
+				copy(out, keys)
+				return nil
+			}).Pace(interval)
+			var all sync.WaitGroup
+			got, waits, errs := make([]int, calls), make([]time.Duration, calls), make([]error, calls)
+			for i := range calls {
+				all.Go(func() {
+					began := time.Now()
+					errs[i] = r.Read(t.Context(), []int{i}, got[i:])
+					waits[i] = time.Since(began)
+				})
+				time.Sleep(c.gap)
+			}
+			all.Wait()
+			for i := range calls {
+				require.NoError(t, errs[i])
+				require.Equal(t, i, got[i])
+			}
+			require.LessOrEqual(t, slices.Max(waits), c.longest, name)
+			require.InDelta(t, c.reads, reads.Load(), 4, name)
+		})
+	}
 }

@@ -125,12 +125,14 @@ func (s subject) tiesKey() likes.UserID {
 type fact struct {
 	item itemFacts
 	ties ties
+	// unread means that the shared cache lacks the ties, and the database has yet to be asked.
+	unread bool
 }
 
 // factCache caches each item's row once for all viewers. It caches each viewer's blocks and follows once for all items.
 type factCache struct {
-	cfg   Config
-	reads *coalesce.Reader[subject, fact]
+	cfg            Config
+	reads, viewers *coalesce.Reader[subject, fact]
 
 	items *records.Table
 
@@ -148,6 +150,7 @@ func newFactCache(cfg Config, entries int) *factCache {
 		c.items = records.New(max(entries/2, cfg.Items))
 	}
 	c.reads = coalesce.New(concurrency, likes.MaxRead, c.readShared)
+	c.viewers = coalesce.New(concurrency, likes.MaxRead, c.readAndShare).Pace(viewerPace)
 	return c
 }
 

@@ -138,7 +138,7 @@ func (l *lookup) fetch(ctx context.Context) error {
 	}
 	for part := range slices.Chunk(slices.Collect(maps.Keys(l.wanted)), 2*likes.MaxRead) {
 		facts := make([]fact, len(part))
-		if err := l.reads.Read(ctx, part, facts); err != nil {
+		if err := l.readInBatches(ctx, part, facts); err != nil {
 			return err
 		}
 		for i, s := range part {

@@ -5,9 +5,11 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"slices"
+	"time"
 
 	"github.com/dchest/siphash"
 
+	"likectl/pkg/coalesce"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 )
@@ -76,30 +78,61 @@ func (s *Sharing) decode(f *journal.Follower, value []byte) (t ties, ok bool) {
 	return t, ok
 }
 
-// readShared is like read, but takes blocks and follows from the shared cache where it can, and adds the others to it.
-func (c *factCache) readShared(ctx context.Context, subjects []subject, out []fact) error {
-	s := c.cfg.Sharing
-	if !s.on() || c.takeShared(ctx, subjects, out) != nil {
-		return c.read(ctx, subjects, out)
+// viewerPace is the interval between a busy instance's statements for viewers that the shared cache lacks. They all go to the
+// first database, and a statement costs it as much as 25 viewers.
+const viewerPace = 5 * time.Millisecond
+
+// readInBatches is like read, but shares its round trips with concurrent requests.
+func (c *factCache) readInBatches(ctx context.Context, subjects []subject, out []fact) error {
+	if err := c.reads.Read(ctx, subjects, out); err != nil {
+		return err
 	}
-	var missing []subject
-	var places []*fact
+	return readWhere(ctx, c.viewers.Read, subjects, out, func(i int) bool { return out[i].unread })
+}
+
+// readWhere reads the wanted subjects, and leaves the others in out as they are.
+func readWhere(ctx context.Context, read coalesce.ReadFunc[subject, fact], subjects []subject, out []fact, wanted func(i int) bool) error {
+	var some []subject
+	var places []int
 	for i, of := range subjects {
-		if !out[i].ties.hashed {
-			missing, places = append(missing, of), append(places, &out[i])
+		if wanted(i) {
+			some, places = append(some, of), append(places, i)
 		}
 	}
-	if len(missing) == 0 {
+	if len(some) == 0 {
 		return nil
 	}
-	at, found := s.Polls.Last(), make([]fact, len(missing))
-	if err := c.read(ctx, missing, found); err != nil {
+	found := make([]fact, len(some))
+	err := read(ctx, some, found)
+	for n, i := range places {
+		out[i] = found[n]
+	}
+	return err
+}
+
+// readShared is like read, but takes blocks and follows from the shared cache. It marks the missing ones as unread, so that
+// the other callers need not wait for them.
+func (c *factCache) readShared(ctx context.Context, subjects []subject, out []fact) error {
+	if !c.cfg.Sharing.on() || c.takeShared(ctx, subjects, out) != nil {
+		return c.read(ctx, subjects, out)
+	}
+	for i, of := range subjects {
+		out[i].unread = of.user != 0 && !out[i].ties.hashed
+	}
+	return readWhere(ctx, c.read, subjects, out, func(i int) bool { return subjects[i].user == 0 })
+}
+
+// readAndShare reads blocks and follows from the database, and adds them to the shared cache.
+func (c *factCache) readAndShare(ctx context.Context, subjects []subject, out []fact) error {
+	s := c.cfg.Sharing
+	at := s.Polls.Last()
+	if err := c.read(ctx, subjects, out); err != nil {
 		return err
 	}
 	var names, values []string
-	for i, of := range missing {
-		if *places[i] = found[i]; of.user != 0 && !found[i].ties.standby {
-			names, values = append(names, s.name(of)), append(values, s.encode(at, of, found[i].ties))
+	for i, of := range subjects {
+		if !out[i].ties.standby {
+			names, values = append(names, s.name(of)), append(values, s.encode(at, of, out[i].ties))
 		}
 	}
 	s.Put(ctx, names, values)

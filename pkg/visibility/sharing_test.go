@@ -114,6 +114,43 @@ func TestSharing_ReadsAViewerOnce(t *testing.T) {
 	})
 }
 
+func TestSharing_ABusyInstanceSendsFewStatements(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		const viewers = 1000 // in one second
+		f := newFleet(t)
+		for viewer := likes.UserID(1002); viewer <= 1000+viewers; viewer += 2 {
+			f.setTie(t, visibility.Tie{User: viewer, Other: int64(owner)}, true)
+		}
+		a, b := f.start(t), f.start(t)
+		ask := func(g *visibility.Guard, first likes.UserID) (waited time.Duration) {
+			var all sync.WaitGroup
+			decisions, waits, errs := make([]visibility.Decision, viewers), make([]time.Duration, viewers), make([]error, viewers)
+			for i := range viewers {
+				all.Go(func() {
+					began := time.Now()
+					decisions[i], errs[i] = g.One(t.Context(), first+likes.UserID(i), openItem)
+					waits[i] = time.Since(began)
+				})
+				time.Sleep(time.Millisecond)
+			}
+			all.Wait()
+			for i, d := range decisions {
+				require.NoError(t, errs[i])
+				require.Equal(t, first > 1000+viewers || i%2 == 0, d.Visible, "viewer %d", i)
+			}
+			return slices.Max(waits)
+		}
+		before := f.reads.Load()
+		require.LessOrEqual(t, ask(a, 1001), 2*5*time.Millisecond, "a denial waits for the blocks, and then for the follows")
+		require.LessOrEqual(t, f.reads.Load()-before, int64(220))
+
+		var newcomers sync.WaitGroup
+		newcomers.Go(func() { ask(b, 5001) })
+		require.Zero(t, ask(b, 1001), "viewers in the shared cache do not wait for the others")
+		newcomers.Wait()
+	})
+}
+
 func TestSharing_IgnoresOutdatedEntries(t *testing.T) {
 	block := visibility.Tie{User: 1, Other: int64(owner)}
 	unreported := func(f *fleet, restarts byte) {

@@ -13,6 +13,7 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 
+	"likectl/pkg/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -33,6 +34,8 @@ const (
 	maxLogRate = 4 * maxLogBytes
 	// maxValueRate is the rate above which keys go without their values, which take up to four times the space.
 	maxValueRate = maxLogRate / 8
+	// deletionPace is the interval between a process's deletions of a log that readers cannot follow.
+	deletionPace = 20 * time.Millisecond
 	// unsettledFor is how long the log is incomplete after a failover. For that long, writers may still use the old
 	// master, and the new one may hold outdated values; see history.go.
 	unsettledFor = youngFor + youngTTL + time.Second
@@ -113,19 +116,36 @@ func (s *Store) Announce(ctx context.Context, keys []store.Key) (err error) {
 	if rate := max(s.announced.add(time.Now(), 0), s.polled.add(time.Now(), 0)); rate+len(keys)*changeLen > maxValueRate || !slices.ContainsFunc(keys, isValue) {
 		keys = slices.Compact(slices.DeleteFunc(slices.SortedFunc(slices.Values(keys), store.Key.Compare), isValue))
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout)
-	defer cancel()
 	if size := len(keys) * changeLen; s.announced.add(time.Now(), size) > maxLogRate || size > maxLogBytes {
 		// Readers would miss changes anyway. Deleting tells them so, and spares the one node that has the log.
-		err = s.client.Del(ctx, s.changesKey()...).Err()
+		err = s.logDeletions.Read(ctx, s.changesKey(), make([]struct{}, 1))
 	} else {
-		err = announceScript.Run(ctx, s.client, s.changesKey(), encodeChanges(keys), maxLogBytes, maxLogEntries).Err()
+		err = s.writeLog(ctx, func(ctx context.Context) error {
+			return announceScript.Run(ctx, s.client, s.changesKey(), encodeChanges(keys), maxLogBytes, maxLogEntries).Err()
+		})
 	}
 	if err != nil {
-		s.failed(ctx, nil, err)
 		return likes.Errorf(likes.ErrUncertain, "announce changed counts in %s: %w", s, err)
 	}
 	return nil
+}
+
+// newLogDeletions lets the writers of a process share deletions of the log. Each waits for one that begins after its call.
+func (s *Store) newLogDeletions() *coalesce.Reader[string, struct{}] {
+	const neverFull = 2 // all callers name the same key
+	return coalesce.New(1, neverFull, func(ctx context.Context, keys []string, _ []struct{}) error {
+		return s.writeLog(ctx, func(ctx context.Context) error { return s.client.Del(ctx, keys...).Err() })
+	}).Pace(deletionPace)
+}
+
+func (s *Store) writeLog(ctx context.Context, write func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout)
+	defer cancel()
+	err := write(ctx)
+	if err != nil {
+		s.failed(ctx, nil, err)
+	}
+	return err
 }
 
 //nolint:gosec // the conversions preserve all bits

@@ -1,14 +1,18 @@
 package redis_test
 
 import (
+	"context"
 	"errors"
 	"math"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	driver "github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
@@ -119,6 +123,43 @@ func TestChanges_AreNotSentWhileReadersCannotFollow(t *testing.T) {
 		r.CountAnnounced(now, 200_000)
 		require.NoError(t, r.Announce(t.Context(), someCounts))
 		r.requireGap("the log was deleted")
+	})
+}
+
+// deletions is a hook that counts the DEL commands.
+type deletions struct{ atomic.Int64 }
+
+func (*deletions) DialHook(next driver.DialHook) driver.DialHook { return next }
+
+func (*deletions) ProcessPipelineHook(next driver.ProcessPipelineHook) driver.ProcessPipelineHook {
+	return next
+}
+
+func (d *deletions) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
+	return func(ctx context.Context, cmd driver.Cmder) error {
+		if cmd.Name() == "del" {
+			d.Add(1)
+		}
+		return next(ctx, cmd)
+	}
+}
+
+func TestChanges_WritersShareTheDeletionsOfAFlood(t *testing.T) {
+	both(t, func(t *testing.T, addrs []string) {
+		r, sent := follow(open(t, config(addrs...))), new(deletions)
+		r.Client().AddHook(sent)
+		r.CountAnnounced(time.Now().Add(time.Hour), 200_000)
+		began := time.Now()
+		for range 5 {
+			var lanes errgroup.Group
+			for range 200 {
+				lanes.Go(func() error { return r.Announce(t.Context(), someCounts) })
+			}
+			require.NoError(t, lanes.Wait())
+			r.requireGap("the log was deleted")
+		}
+		require.GreaterOrEqual(t, sent.Load(), int64(5))
+		require.LessOrEqual(t, sent.Load(), 17+time.Since(began).Milliseconds()/20, "of 1,000 announcements")
 	})
 }
 

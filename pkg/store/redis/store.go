@@ -12,6 +12,7 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 
+	"likectl/pkg/coalesce"
 	"likectl/pkg/internal/capped"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -50,6 +51,7 @@ type Store struct {
 	large   largeSets
 
 	announced, polled byteRate
+	logDeletions      *coalesce.Reader[string, struct{}]
 	// failedPolls counts the reads of the log of changed counts that have failed in a row.
 	failedPolls atomic.Int64
 
@@ -89,6 +91,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	s.client.OnNewNode(func(n *driver.Client) {
 		n.AddHook(singleHook{client: n, singleAddr: len(c.Addrs) == 1, standalone: &s.standalone, masters: &s.masters})
 	})
+	s.logDeletions = s.newLogDeletions()
 	s.gets.New = func() any { return &batch[getCell]{fresh: s.newGet} }
 	s.marks.New = func() any { return &batch[markCell]{fresh: s.newMark} }
 	s.puts.New = func() any { return &batch[putCell]{fresh: func() *putCell { return new(putCell) }} }
