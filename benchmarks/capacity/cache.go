@@ -9,6 +9,10 @@ const (
 	appliedTTL = 60
 	// The log of changed counts keeps so many counts and announcements. It is written and polled four times a second.
 	loggedCounts, loggedAnnouncements, logRate = 32768, 4096, 4
+	// Counts come with their values, which take four times the space, until the log gets valueRate entries a second.
+	valueRate, valueEntries = 16384, 4
+	// deletionRate is the most deletions a second that a process sends, once readers cannot follow its announcements.
+	deletionRate = 50
 	// expiredItems is how many of a feed's items an instance is assumed not to have read in the last second.
 	expiredItems = 5
 )
@@ -34,34 +38,47 @@ func (p *Plan) logOverflows(f fleet) bool {
 func (p *Plan) changeLogCores(f fleet) float64 {
 	changed := p.Load.Likes - p.Load.Hot
 	if p.Tier >= 3 && changed/f.aggregators > logRate*loggedCounts {
-		return (p.announcements(f)*floodAnnouncement.server + logRate*f.instances*floodPoll.server) / 1e6
+		return (min(p.announcements(f), deletionRate*f.aggregators)*floodAnnouncement.server + logRate*f.instances*floodPoll.server) / 1e6
 	}
-	cpu := p.announcements(f)*announcement.server + changed*announcedCount.server + logRate*f.instances*changesPoll.server
+	entries := max(changed, min(valueEntries*changed, valueRate))
+	cpu := p.announcements(f)*announcement.server + entries*announcedCount.server + logRate*f.instances*changesPoll.server
 	if !p.logOverflows(f) {
-		cpu += f.instances * changed * polledCount.server
+		cpu += f.instances * entries * polledCount.server
 	}
 	return cpu / 1e6
 }
 
+// cacheCommands returns the small commands per second that Redis gets beyond those in the costs of requests.
+func (p *Plan) cacheCommands(f fleet) (commands float64) {
+	_, reads := p.requests()
+	switch changed := p.Load.Likes - p.Load.Hot; {
+	case p.logOverflows(f):
+		commands = reads * expiredItems
+	case valueEntries*changed > valueRate: // each instance may read a changed count again
+		commands = min(reads*expiredItems, changed*f.instances)
+	}
+	if p.sharesBlocks(f) {
+		commands += p.viewerLookups(f) + p.visits()
+	}
+	return commands
+}
+
 // cache sizes Redis. It also reports whether the plan sets redis.applied_ttl, which it does if that saves machines.
 func (p *Plan) cache(f fleet) (_ Part, shortened bool) {
-	l, commands := p.Load, 0.0
-	if _, reads := p.requests(); p.logOverflows(f) {
-		commands = reads * expiredItems
-	}
+	l := p.Load
 	memory := l.Edges / edgesPerItem * cachedShare * counterBytes
 	if p.sharesBlocks(f) { // an entry is taken to be as large as a count's
-		commands, memory = commands+p.viewerLookups(f)+p.visits(), memory+p.visits()*journal.MaxAge.Seconds()*counterBytes
+		memory += p.visits() * journal.MaxAge.Seconds() * counterBytes
 	}
 	if p.Tier >= 4 {
 		memory += 2 * p.filterSize() // the old and new Bloom filters coexist during a rebuild
 	}
 	size := func(commands, recents float64) Part {
-		part := p.part(redis, commands*redisCommand(), memory+min(recents, l.Edges)*recentBytes, 0)
+		part := p.part(redis, p.overhead(redis, f)+commands*redisCommand(), memory+min(recents, l.Edges)*recentBytes, 0)
 		part.Partitions = max(part.Machines, ceil(part.Cores)) // a Redis master uses only one core
 		return part
 	}
-	long, short := size(commands, l.Likes/peakToAverage*day), size(commands+l.Likes, l.Likes*appliedTTL)
+	long, short := size(0, l.Likes/peakToAverage*day), size(l.Likes, l.Likes*appliedTTL)
 	if p.Tier >= 3 && short.Machines < long.Machines {
 		return short, true
 	}

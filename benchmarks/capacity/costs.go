@@ -35,6 +35,8 @@ type Cost struct {
 	// CPU maps each name in [Parts] to that component's CPU time, in microseconds.
 	CPU   map[string]float64 `json:"cpu_us"`
 	Basis string             `json:"basis"`
+	// batch is each component's fixed CPU time for a batch: what a request costs more if it comes alone. Only likes have it.
+	batch map[string]float64
 }
 
 // Costs holds one Cost for each kind of request. Index 0 is a like, and the other entries are reads.
@@ -52,33 +54,47 @@ const (
 	readKnee  = 0.73
 )
 
-// costs.json holds CPU times by kind of request, tier and part, for the machine described in docs/performance.md.
-// The flag -costs of benchmarks/tiers updates "write" and "feed". "counts" comes from benchmarks/results/tiers.md.
+// Table holds CPU times in microseconds, by kind of request, tier and part.
+type Table map[string]map[int]map[string]float64
+
+// LoneWrite is the kind of request in a [Table] that is a like without others in its batch.
+const LoneWrite = "lone write"
+
+// costs.json is the Table of the machine described in docs/performance.md. The flag -costs of benchmarks/tiers updates
+// "write", "lone write" and "feed". "counts" comes from benchmarks/results/tiers.md.
 // "count" and "has" come from knees.md in the same folder, and were measured without signed-in users.
 //
 //go:embed costs.json
 var costsFile []byte
 
-var shippedCosts = sync.OnceValue(func() (all map[string]map[int]map[string]float64) {
+// Shipped returns a copy of the built-in costs.
+func Shipped() (all Table) {
 	if err := json.Unmarshal(costsFile, &all); err != nil {
 		panic(err) // the file is embedded
 	}
 	return all
-})
+}
 
-// builtInCosts returns a tier's built-in costs. A cost that was not measured is that of the next lower tier.
-func builtInCosts(tier int) (costs Costs) {
+var shippedCosts = sync.OnceValue(Shipped)
+
+// of returns a tier's costs. A cost that was not measured is that of the next lower tier.
+func (t Table) of(tier int) (costs Costs) {
 	for i, kind := range kinds {
 		from, basis := max(tier, 1), "measured"
-		for from > 1 && shippedCosts()[kind][from] == nil {
+		for from > 1 && t[kind][from] == nil {
 			from--
 			basis = fmt.Sprint("extrapolated from tier ", from)
 		}
-		cpu := maps.Clone(shippedCosts()[kind][from])
+		cpu := maps.Clone(t[kind][from])
 		if kind == "has" && tier >= 4 {
 			cpu[cassandra], cpu[postgres] = cpu[postgres], 0
 		}
-		costs[i] = Cost{kind, cpu, basis}
+		if costs[i] = (Cost{Kind: kind, CPU: cpu, Basis: basis}); kind == "write" {
+			costs[i].batch = map[string]float64{}
+			for part, alone := range t[LoneWrite][from] {
+				costs[i].batch[part] = max(0, alone-cpu[part])
+			}
+		}
 	}
 	return costs
 }
@@ -144,7 +160,7 @@ func watched(r *result.Run) (cpu map[string]float64, tier int, err error) {
 
 // costs returns a tier's costs, using the user's measurements where they exist and the built-in costs otherwise.
 func (m *Measured) costs(tier int) Costs {
-	costs := builtInCosts(tier)
+	costs := shippedCosts().of(tier)
 	if m == nil || m.tier != min(tier, 4) { // each region of tier 5 has the costs of tier 4
 		return costs
 	}

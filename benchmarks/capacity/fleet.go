@@ -5,6 +5,8 @@ import "math"
 // step is the CPU time, in microseconds, of an operation whose load cannot be spread over more machines.
 type step struct{ server, client float64 }
 
+func (s step) total() float64 { return s.server + s.client }
+
 // These costs come from "Fleet costs" in benchmarks/results/tiers.md. They were measured through a connection pooler,
 // because they matter only in a fleet that is large enough to need one.
 var (
@@ -19,14 +21,13 @@ var (
 // These costs come from BenchmarkSteps in benchmarks/features.
 var (
 	changesPoll, announcement   = step{78, 95}, step{65, 80}
-	announcedCount, polledCount = step{0.14, 0.19}, step{0.11, 0.11}
+	announcedCount, polledCount = step{0.23, 0.4}, step{0.11, 0.11}
 	copiedRow, globalCount      = step{12.5, 6.5}, step{35, 6}
 	// In a flood, writers delete the log and polls create it again.
-	floodAnnouncement, floodPoll = step{34, 98}, step{94, 112}
+	floodAnnouncement, floodPoll = step{35, 66}, step{149, 154}
+	// The costs of a like in the jobs of the change feed and the top lists. A job waits for its statements.
+	feedJob, topJob = step{0.8, 0.8}, step{16, 9.5}
 )
-
-// feedCost and topCost are the assumed CPU times of a like in the jobs of the change feed and the top lists.
-const feedCost, topCost = 4, 21
 
 const (
 	// rebalanceTime is how long an aggregator locks the leases while it searches for unowned partitions, in microseconds.
@@ -38,9 +39,9 @@ const (
 	requestsPerVisit = 100
 	// blockLanes is how many reads of blocks an instance has in flight; see package visibility.
 	blockLanes = 2
-	// A feed request covers 20 items. Each item takes two lookups: one for its row and one for its text id.
-	lookupsPerFeed                 = 40
-	journalBuckets, maxFilterBytes = 262_139, 256 << 20
+	// sharedBlockRate is the most such reads that it sends in a second, while instances share blocks.
+	sharedBlockRate = 200
+	maxFilterBytes  = 256 << 20
 )
 
 // polls returns the CPU time spent each second when one process polls one database. A process reads the journal four
@@ -80,6 +81,15 @@ func (p *Plan) blockLookups(f fleet) float64 {
 	return p.viewerLookups(f)
 }
 
+// blockStatements returns how many statements a second those reads take.
+func (p *Plan) blockStatements(f fleet) float64 {
+	batches := Batches(p.blockLookups(f), f.instances*max(blockLanes, p.feedLanes(f)), p.roundTrip())
+	if p.sharesBlocks(f) {
+		return min(batches, sharedBlockRate*f.instances)
+	}
+	return batches
+}
+
 // viewerLookups returns how often a second an instance gets the first request of a user's visit.
 func (p *Plan) viewerLookups(f fleet) float64 {
 	visits := p.visits()
@@ -110,8 +120,7 @@ func (p *Plan) checkShared() {
 	// of storing likes is left out, because an operator can move all of that work to the other databases.
 	const extraPolls = 5 // per second
 	f := p.fleet()
-	viewers := p.blockLookups(f)
-	first := polled + ((extraPolls*p.processes()+Batches(viewers, f.instances*max(blockLanes, p.feedLanes(f)), statementTrip))*statement.server+viewers*lookup.server)/1e6
+	first := polled + ((extraPolls*p.processes()+p.blockStatements(f))*statement.server+p.blockLookups(f)*lookup.server)/1e6
 	p.ceiling("cores of the first database for blocks, follows and polls", first, usable)
 	if p.peers() > 0 {
 		p.ceiling("cores of one aggregator for copying items from the home region", p.copiedRows()*copiedRow.client/1e6, spare)

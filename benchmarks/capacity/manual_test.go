@@ -17,14 +17,29 @@ var update = flag.Bool("update", false, "rewrite the plans in docs/capacity.md")
 func largePlans() string {
 	large := Machine{Cores: 64, Memory: 256e9, Disk: 4e12}
 	plans := []Plan{
-		Size(4, Load{Likes: 1e7, Reads: 5e7, Hot: 1e5, Edges: 5e11, Regions: 1}, large, nil),
-		Size(5, Load{Likes: 1e8, Reads: 5e8, Hot: 1e6, Edges: 1e13, Regions: 3}, large, nil),
+		Lowest(Load{Likes: 5e5, Reads: 2.5e6, Hot: 5e3, Edges: 5e11, Regions: 1}, large, nil),
+		Lowest(Load{Likes: 1e7, Reads: 2.5e6, Hot: 1e5, Edges: 5e11, Regions: 1}, large, nil),
+		Lowest(Load{Likes: 1e8, Reads: 2.5e6, Hot: 1e6, Edges: 1e13, Regions: 3}, large, nil),
 	}
-	text := "| | 10 million, tier 4 | 100 million, tier 5, in each region |\n|---|---|---|\n"
+	text := "| Likes a second | 500,000 | 10 million | 100 million in 3 regions; machines of one |\n|---|---|---|---|\n"
 	row := func(name string, cell func(Plan) any) {
-		text += fmt.Sprintf("| %s | %v | %v |\n", name, cell(plans[0]), cell(plans[1]))
+		text += fmt.Sprintf("| %s | %v | %v | %v |\n", name, cell(plans[0]), cell(plans[1]), cell(plans[2]))
 	}
-	row("The rule of thumb", func(p Plan) any { r := References[p.Tier-1]; return r.Servers + " servers; " + r.Backends })
+	carried := func(p Plan) any {
+		if p.Share == 1 {
+			return "**all of it**"
+		}
+		return fmt.Sprintf("**%.1f million**", p.Share*p.Load.Likes/1e6)
+	}
+	row("One service carries", carried)
+	row("With `--sticky`", func(p Plan) any { p.Load.Sticky = true; return carried(Lowest(p.Load, large, nil)) })
+	row("First limit", func(p Plan) any {
+		if p.Share == 1 {
+			return fmt.Sprintf("%s, %.0f %% used", strings.TrimPrefix(p.Ceilings[0].Name, "% of "), 100*p.Ceilings[0].Used)
+		}
+		return strings.TrimPrefix(p.FirstLimit, "% of ")
+	})
+	row("Tier", func(p Plan) any { return p.Tier })
 	for _, part := range [][2]string{
 		{"API instances", api},
 		{"Aggregators", aggregator},
@@ -38,18 +53,7 @@ func largePlans() string {
 	row("Redis masters", func(p Plan) any {
 		return fmt.Sprintf("%d on %d machines", p.of(redis).Partitions, p.of(redis).Machines)
 	})
-	most := func(name string, change func(*Load)) {
-		row(name, func(p Plan) any {
-			change(&p.Load)
-			if p = Size(p.Tier, p.Load, large, nil); p.Share == 1 {
-				return "all of it"
-			}
-			return fmt.Sprintf("**%.1f million**: %s", p.Share*p.Load.Likes/1e6, strings.TrimPrefix(p.FirstLimit, "% of "))
-		})
-	}
-	most("Likes per second that one service carries, and its first limit", func(*Load) {})
-	most("The same with `--sticky`", func(l *Load) { l.Sticky = true })
-	most("The same with `--sticky` and no reads", func(l *Load) { l.Sticky, l.Reads = true, 0 })
+	row("The design's rule of thumb, which counts no reads", func(p Plan) any { r := References[p.Tier-1]; return r.Servers + " servers; " + r.Backends })
 	return text
 }
 
@@ -57,7 +61,7 @@ func TestTheManualHasTheCurrentPlans(t *testing.T) {
 	const path = "../../docs/capacity.md"
 	page, err := os.ReadFile(path)
 	require.NoError(t, err)
-	table := regexp.MustCompile(`\| \| 10 million.*\n(\|.*\n)*`)
+	table := regexp.MustCompile(`\| Likes a second \|.*\n(\|.*\n)*`)
 	if *update {
 		page = table.ReplaceAllLiteral(page, []byte(largePlans()))
 		require.NoError(t, os.WriteFile(path, page, 0o600))

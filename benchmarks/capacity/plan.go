@@ -5,6 +5,7 @@ package capacity
 import (
 	"fmt"
 	"math"
+	"time"
 )
 
 // Load is the traffic to plan for, in peak rates per second.
@@ -63,6 +64,8 @@ type Plan struct {
 	// reads. It assumes that the machine runs likectl, all backends and the load generator.
 	Knee  float64 `json:"one_machine_knee"`
 	Costs Costs   `json:"costs"`
+
+	trip time.Duration // replaces statementTrip, if set
 }
 
 // Measured sizes and rates; docs/performance.md and benchmarks/results/knees.md have their sources.
@@ -100,6 +103,7 @@ const (
 func Basis() (measured, extrapolated []string) {
 	measured = []string{
 		"The shipped CPU times, on one machine with 2 cores.",
+		"The fixed cost of a batch of likes in each part, which is what a like costs more if it comes alone.",
 		fmt.Sprintf("Latency passes its goal at %.0f %% of the highest rate for likes, and at %.0f %% for reads.", 100*writeKnee, 100*readKnee),
 		fmt.Sprintf("A like takes %d B in Postgres, %d B in Kafka, and %d B in Redis for a day. A cached count takes %d B.",
 			edgeBytes, recordBytes, recentBytes, counterBytes),
@@ -110,6 +114,7 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("An item and its text id take %d B. An aggregator scans %d edges per second.", itemBytes, scanRate),
 		fmt.Sprintf("A statement costs Postgres %.0f µs before its first row. A write to the log of changed counts costs Redis %.0f µs, and a poll %.0f µs.",
 			statement.server, announcement.server, changesPoll.server),
+		fmt.Sprintf("A like costs the job of the change feed %.1f µs, and that of the top lists %.1f µs, with their statements.", feedJob.total(), topJob.total()),
 		fmt.Sprintf("A like costs the global store %.0f µs. A row for another region costs Postgres %.0f µs.", globalCount.server, copiedRow.server),
 	}
 	extrapolated = []string{
@@ -117,15 +122,15 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("Cores, memory and disks are %.0f %% used at the peak. The day's average is 1/%d of the peak.", 100*headroom, peakToAverage),
 		fmt.Sprintf("An item has %d likes, %.0f %% of the counts are cached, and databases cache a day's likes.", edgesPerItem, 100*cachedShare),
 		fmt.Sprintf("Kafka (for %d days) and Cassandra keep %d copies, each at the full cost. A like in Cassandra is as large as in Postgres.", logDays, copies),
-		fmt.Sprintf("A statement takes %v and an aggregator's window %v, which decides how large batches get. Batches for Redis, Kafka and Cassandra do not shrink.",
+		fmt.Sprintf("A statement takes %v and an aggregator's window %v, which decides how large batches get. Splitting a batch among Redis masters, brokers or Cassandra nodes is free.",
 			statementTrip, windowTrip),
-		fmt.Sprintf("A feed reads %d rows that its instance has not cached. While the log of changed counts overflows, it also reads %d items from Redis.", coldLookups, expiredItems),
+		fmt.Sprintf("A feed has %d items that its instance has not cached. While the log of changed counts has no room for values, it also reads up to %d items from Redis.",
+			coldItems, expiredItems),
 		fmt.Sprintf("A Redis Cluster has up to %d masters. A record costs MirrorMaker as much as a broker, and regions are %.0f ms apart.", maxMasters, 1000*regionTrip),
-		fmt.Sprintf("A like costs the job of the change feed %d µs, and that of the top lists %d µs.", feedCost, topCost),
 		"Likes and reads cost the same through a pooler; only polls, leases and lookups were measured with one.",
 		fmt.Sprintf("A user sends %d requests in a visit. Each instance that gets one of them reads the user's blocks once. With several databases, all but the first read them from Redis.", requestsPerVisit),
 		"Blocks and follows change too rarely to evict a user's entry during a visit.",
-		"Standbys, load balancers, views, and the memory for users' sets of reactions are not counted.",
+		"Standbys, load balancers, views, registering items, and the memory for users' sets of reactions are not counted.",
 	}
 	return measured, extrapolated
 }
@@ -239,33 +244,32 @@ func (p *Plan) addParts() {
 }
 
 func (p *Plan) sizeFor(f fleet) {
-	l, s := p.Load, p.statements(f)
+	l := p.Load
 	daily, disk := l.Likes/peakToAverage*day, l.Edges/edgesPerItem*edgeBytes
 	if p.Tier < 4 {
 		disk += l.Edges * edgeBytes
 	}
-	extra := (s.likes+s.lookups+s.windows)*statement.server + p.peers()*p.copiedRows()*copiedRow.server
 	if p.Tier >= 3 {
-		disk, extra = disk+p.itemsDisk(), extra+(p.blockLookups(f)+p.viewerLookups(f))*lookup.server // blocks and the text id
+		disk += p.itemsDisk()
 	}
-	databases := p.store(postgres, extra, daily*edgeBytes, disk)
+	databases := p.store(postgres, p.overhead(postgres, f), daily*edgeBytes, disk)
 	if p.Tier >= 3 {
 		databases.Machines = max(databases.Machines, ceil(p.databasesForCopier()))
 		p.addPolls(&databases, f)
 	}
 	databases.Partitions = databases.Machines
-	p.Parts = []Part{p.process(api, (s.likes+s.lookups)*statement.client), databases}
+	p.Parts = []Part{p.process(api, p.overhead(api, f)), databases}
 	if p.Tier >= 2 {
 		cache, _ := p.cache(f)
 		p.Parts = append(p.Parts, cache)
 	}
 	if p.Tier >= 3 {
-		aggregators, log := p.process(aggregator, s.windows*statement.client), p.store(kafka, 0, 0, daily*logDays*recordBytes)
+		aggregators, log := p.process(aggregator, p.overhead(aggregator, f)), p.store(kafka, copies*p.overhead(kafka, f), 0, daily*logDays*recordBytes)
 		aggregators.Partitions, log.Partitions = p.stripes(), p.partitions(f)
 		p.Parts = append(p.Parts, log, aggregators)
 	}
 	if p.Tier >= 4 {
-		p.Parts = append(p.Parts, p.store(cassandra, 0, daily*edgeBytes*copies, l.Edges*edgeBytes))
+		p.Parts = append(p.Parts, p.store(cassandra, copies*p.overhead(cassandra, f), daily*edgeBytes*copies, l.Edges*edgeBytes))
 	}
 	if p.peers() > 0 {
 		p.Parts = append(p.Parts, p.mirrors())

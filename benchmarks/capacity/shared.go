@@ -66,12 +66,10 @@ func (p *Plan) addNotes() {
 	note(shortened, "Set redis.applied_ttl to %ds. Otherwise Redis keeps a day's likes.", appliedTTL)
 	note(p.Tier >= 2 && l.Reads > 0 && p.logOverflows(f), "The log of changed counts overflows, so instances read each count from Redis again after a second. That is included.")
 	// One job at a time writes the feed, and one the lists.
-	note(l.Likes*feedCost > headroom*1e6, "One change feed cannot carry this load: its limit is about %.0f likes a second. Leave changes.enabled off.", headroom*1e6/feedCost)
-	note(l.Likes*topCost > headroom*1e6, "The top lists cannot follow this load: their limit is about %.0f likes a second. Leave top.enabled off.", math.Floor(headroom*1e3/topCost)*1e3)
+	most := func(job step) float64 { return math.Floor(headroom*1e3/job.total()) * 1e3 }
+	note(l.Likes > most(feedJob), "One change feed cannot carry this load: its limit is about %.0f likes a second. Leave changes.enabled off.", most(feedJob))
+	note(l.Likes > most(topJob), "The top lists cannot follow this load: their limit is about %.0f likes a second. Leave top.enabled off.", most(topJob))
 	note(p.Tier == topTier, "The optional global store is not included. On Postgres it needs up to %.0f cores.", math.Ceil((1+p.peers())*l.Likes*globalCount.server/1e6/headroom))
-	evictedAfter := journalBuckets / (l.Likes / edgesPerItem)
-	note(evictedAfter < 60, "Reads are sized for warm caches, but %.0f new items a second evict each cached item every %.0f s. Each 1 %% of misses adds %.0f cores of Postgres.",
-		l.Likes/edgesPerItem, math.Ceil(evictedAfter), l.Reads*lookupsPerFeed*lookup.server/1e8)
 	note(p.Tier >= 4 && p.filterSize() > defaultFilterBytes,
 		"Set filter.max_bytes to %.0f. The aggregators need at least %.1f hours to rebuild the filters after a loss, a slot move or a migration, and their likes read Cassandra meanwhile.",
 		p.filterSize(), l.Edges/scanRate/float64(p.of(aggregator).Machines)/3600)

@@ -1,17 +1,26 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"math"
+	"math/rand/v2"
 	"os"
+	"slices"
+	"sync"
 	"testing"
 	"time"
 
+	driver "github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"likectl/benchmarks/bench"
 	"likectl/migrate/copier"
+	"likectl/pkg/changes"
 	"likectl/pkg/config"
+	"likectl/pkg/fold"
 	"likectl/pkg/global"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -20,6 +29,7 @@ import (
 	"likectl/pkg/store/postgres/globalcounts"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/tables"
+	"likectl/pkg/top"
 	containers "likectl/testcontainers"
 )
 
@@ -56,11 +66,10 @@ func BenchmarkSteps(b *testing.B) {
 		require.NoError(b, cache.Announce(ctx, keys[:100]))
 	}
 	measure("polledCount", node.Container, 300, 100*100, poll)
-	for range 300 {
-		require.NoError(b, cache.Announce(ctx, keys))
-	}
-	measure("floodAnnouncement", node.Container, 5000, 1, func() error { return cache.Announce(ctx, keys[:100]) })
-	measure("floodPoll, with an announcement", node.Container, 2000, 1, func() error { return errors.Join(cache.Announce(ctx, keys[:200]), poll()) })
+	direct := driver.NewClient(&driver.Options{Addr: node.Addr()})
+	flood := func() error { return direct.Del(ctx, c.Prefix+"changed").Err() } // Announce would pace it
+	measure("floodAnnouncement", node.Container, 5000, 1, flood)
+	measure("floodPoll, with an announcement", node.Container, 2000, 1, func() error { return errors.Join(flood(), poll()) })
 
 	var both [2]*postgres.Store
 	for i := range both {
@@ -82,5 +91,56 @@ func BenchmarkSteps(b *testing.B) {
 	require.NoError(b, err)
 	require.NoError(b, shared.SchemaUp(ctx))
 	measure("globalCount", pg.Container, 20, 500, func() error { return shared.Put(ctx, counts[:500]) })
-	require.NoError(b, errors.Join(cache.Close(), both[0].Close(), both[1].Close(), shared.Close()))
+
+	feed := &changes.Feed{
+		Databases: []changes.Database{both[1]}, Registers: func() bool { return false }, Instance: "bench", Retention: time.Hour,
+		Log: slog.Default(), Edges: both[1], Catalog: both[1], Types: likes.DefaultItemTypes(),
+	}
+	require.NoError(b, feed.Record(ctx))
+	stop := run(b, func(ctx context.Context) { feed.Run(ctx, nil) })
+	rank(b, feed, 0) // builds the lists, so that later runs only follow the feed
+	stop()
+	const rounds, each = 3, 100_000
+	most := int64(0)
+	for round := range rounds {
+		most += commitLikes(b, both[1], round*each, each)
+		measure("feedJob", pg.Container, 1, each, func() error { return feed.Settle(ctx) })
+		measure("topJob", pg.Container, 1, each, func() error { rank(b, feed, most); return nil })
+	}
+	require.NoError(b, errors.Join(cache.Close(), direct.Close(), both[0].Close(), both[1].Close(), shared.Close()))
+}
+
+// commitLikes stores likes of a million items, by Zipf's law. It returns those of the first item, which also gets the last like.
+func commitLikes(b *testing.B, db *postgres.Store, after, n int) (first int64) {
+	ms := make([]likes.Mutation, n)
+	for i := range ms {
+		item := likes.Item{Type: 1, ID: likes.ItemID(math.Pow(1e6, rand.Float64()))}
+		if item.ID == 1 || i == n-1 {
+			item.ID, first = 1, first+1
+		}
+		ms[i] = likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: item, User: likes.UserID(1 + after + i)}, Fixed: likes.ClockAt(time.Now(), 1)}
+	}
+	for window := range slices.Chunk(ms, 500) {
+		var f fold.Folder
+		writes := f.Replay(window)
+		require.NoError(b, db.Commit(b.Context(), store.Commit{Replay: true, Writes: writes}, f.Written()))
+	}
+	return first
+}
+
+func run(b *testing.B, work func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(b.Context())
+	var job sync.WaitGroup
+	job.Go(func() { work(ctx) })
+	return func() { cancel(); job.Wait() }
+}
+
+// rank runs the job of the top lists until the first item has so many likes in the last hour.
+func rank(b *testing.B, feed *changes.Feed, want int64) {
+	lists := top.New(feed, func(context.Context) (top.Stores, error) { return top.Stores{}, nil })
+	defer run(b, lists.Run)()
+	require.Eventually(b, func() bool {
+		list, err := lists.Read(b.Context(), top.Query{Board: top.Board{Counter: likes.Likes, Type: 1}, Window: top.Hour})
+		return err == nil && (want == 0 || len(list.Items) > 0 && list.Items[0].Count == want)
+	}, time.Minute, 200*time.Millisecond)
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"likectl/benchmarks/capacity"
 	"likectl/benchmarks/runner"
 )
 
@@ -67,10 +68,20 @@ func replace[T any](list, newer []T, key func(T) string) []T {
 // updateCosts writes the CPU times of the large dataset's likes and feeds into the capacity model's file. It keeps
 // the costs that were not measured.
 func updateCosts(path string, cases []*runner.Case) error {
-	var costs map[string]map[int]map[string]float64 // by kind of request, tier and process
+	var costs capacity.Table
 	if err := readJSON(path, &costs); err != nil {
 		return err
 	}
+	addCosts(costs, cases)
+	text, err := json.MarshalIndent(costs, "", "  ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, append(text, '\n'), 0o644)
+}
+
+// addCosts replaces those costs that the cases have measured.
+func addCosts(costs capacity.Table, cases []*runner.Case) {
 	j := runner.Judge{Cases: cases}
 	update := func(kind string, load runner.Traffic, tier int, of ...string) {
 		c := j.Find(compared(large, tierName(tier)), load, 0)
@@ -87,13 +98,9 @@ func updateCosts(path string, cases []*runner.Case) error {
 	}
 	for _, tier := range siteTiers {
 		update("write", like, tier, processes...)
+		update(capacity.LoneWrite, quietLike, tier, processes...)
 		update("feed", feed, tier, api, database, cache) // the other processes only idle, or count the few likes
 	}
-	text, err := json.MarshalIndent(costs, "", "  ")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(path, append(text, '\n'), 0o644)
 }
 
 func readJSON(path string, into any) error {

@@ -2,8 +2,11 @@ package main
 
 import (
 	"fmt"
+	"time"
 
+	"likectl/benchmarks/capacity"
 	"likectl/benchmarks/runner"
+	"likectl/benchmarks/workload"
 )
 
 // servers is the CPU time of all processes but the load generator.
@@ -34,6 +37,7 @@ func judge(cases []*runner.Case, o options) []runner.Target {
 	v := &verdicts{runner.Judge{Cases: cases}}
 	for _, tier := range siteTiers {
 		v.day(tier)
+		v.plan(tier)
 	}
 	for _, dataset := range comparedDatasets {
 		for _, tier := range siteTiers {
@@ -72,6 +76,21 @@ func (v *verdicts) day(tier int) {
 	const latency = "median latency over the SQL service"
 	over(atMost("quiet", latency, []float64{1.3, 1.3, 1.3, 1.8}[tier-1]), ownSQL, quietMixed, runner.Extra(median))
 	over(atMost("quiet", latency, []float64{1.5, 2.1, 2.8, 4}[tier-1]), ownSQL, quietLike, runner.Extra(median))
+}
+
+// plan checks the capacity model against mixed. The model gets the rate and the latency of mixed, but only the CPU times of
+// other loads: those of this run, or else the shipped ones.
+func (v *verdicts) plan(tier int) {
+	const likeShare = float64(workload.MixedLikes) / (workload.MixedLikes + workload.MixedFeeds)
+	costs := capacity.Shipped()
+	addCosts(costs, v.Cases)
+	const what = "CPU by bench plan over the measured CPU"
+	for _, t := range []runner.Target{atLeast("plan", what, 0.75), atMost("plan", what, 1.33)} {
+		v.Absolute(in("x", t), v.of(compared(large, tierName(tier)), mixed), func(s runner.Sample) float64 {
+			load := capacity.Load{Likes: likeShare * s.Rate, Reads: (1 - likeShare) * s.Rate}
+			return capacity.Predict(costs, tier, load, time.Duration(s.P50*float64(time.Millisecond))) / servers(s)
+		})
+	}
 }
 
 func (v *verdicts) comparison(dataset string, tier int) {

@@ -52,7 +52,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 		lines[target.ID]++
 	}
 	require.Equal(t, map[string]int{
-		"mixed": 8, "quiet": 8, "deleted": 12, "product": 12, "feed": 15, "like": 9, "cold": 9, "half load": 4, "memory": 7, "distance": 2,
+		"mixed": 8, "plan": 8, "quiet": 8, "deleted": 12, "product": 12, "feed": 15, "like": 9, "cold": 9, "half load": 4, "memory": 7, "distance": 2,
 		"batches": 1, "pages": 4, "has_liked": 8, "cache": 2, "edge store": 1, "scale-out": 2, "import": 7, "latency": 10, "size": 6,
 	}, lines)
 	text := r.markdown(o)
@@ -141,6 +141,22 @@ func TestDatasetsHaveTheirShapes(t *testing.T) {
 	}
 	slices.Sort(sizes)
 	require.InEpsilon(t, 1000, sizes[5000], 0.2, "each power of ten takes a sixth of the traffic")
+}
+
+func TestThePlanIsCheckedWithTheCostsOfOtherLoads(t *testing.T) {
+	ratio := func(mixedCPU, loneCPU float64) float64 {
+		var cases []*runner.Case
+		for load, cpu := range map[runner.Traffic]float64{feed: 100, like: 100, quietLike: loneCPU, mixed: mixedCPU} {
+			sample := runner.Sample{Rate: 6, P50: 1, CPU: map[string]float64{api: cpu}}
+			cases = append(cases, &runner.Case{System: compared(large, tierName(1)), Traffic: load, Samples: []runner.Sample{sample}})
+		}
+		targets := judge(cases, testOptions(""))
+		require.Len(t, targets, 2)
+		return targets[0].Value
+	}
+	require.InDelta(t, 1, ratio(100, 100), 0.001)
+	require.InDelta(t, 0.5, ratio(200, 100), 0.001)
+	require.InDelta(t, 1, ratio(200, 700), 0.01, "at this rate each like is a batch")
 }
 
 func TestSeparateRunsMergeIntoOneReportAndTheCosts(t *testing.T) {
