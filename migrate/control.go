@@ -162,6 +162,9 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 			"or if it has just ended wait %v", s.Instances[i].Name, silentAfter)
 	}
 	plan, err := c.Plan(ctx, from, q)
+	if err == nil {
+		err = requireRepartitions(plan.Route, s.Instances)
+	}
 	if err != nil {
 		return s, err
 	}

@@ -41,8 +41,11 @@ func (m InPlace) Drain(ctx context.Context, j *Job, from End) error {
 	return AwaitApplied(ctx, j, m.Logs[from])
 }
 
-// Verify implements [Move].
+// Verify implements [Move]. A change of the topic keeps the code that counts, so its cutover does not wait for a recount.
 func (m InPlace) Verify(ctx context.Context, j *Job, v *Verification) error {
+	if j.Record.Repartitions() && j.Record.Asked == nil {
+		return nil
+	}
 	return VerifyCounts(ctx, j, m.Auditor, v)
 }
 

@@ -217,7 +217,7 @@ func (n *Node) followWithHeartbeats(ctx context.Context, r Record) error {
 // heartbeat reports the instance's state if that has changed or a report is due.
 func (n *Node) heartbeat(ctx context.Context) error {
 	m := n.host.Describe()
-	m.Name, m.Confirmed, m.Problem, m.Grows = n.name, n.self.Confirmed, n.self.Problem, true
+	m.Name, m.Confirmed, m.Problem, m.Grows, m.Repartitions = n.name, n.self.Confirmed, n.self.Problem, true, true
 	every := idleHeartbeat
 	if n.Record().Active() {
 		every = activeHeartbeat

@@ -30,6 +30,8 @@ type Member struct {
 	InProcess bool `json:"in_process,omitempty"`
 	// Grows is true if the instance's version supports slot moves and topic changes at tier 4.
 	Grows bool `json:"grows,omitempty"`
+	// Repartitions is true if it also supports topic changes at tier 3.
+	Repartitions bool `json:"repartitions,omitempty"`
 	// Databases lists how many databases the instance knows in each region, as in "us-west:2 eu-west:1". It is empty
 	// below tier 5, and in versions whose regions cannot grow.
 	Databases string `json:"databases,omitempty"`

@@ -10,12 +10,21 @@ import (
 	"likectl/pkg/config"
 )
 
-// Repartitions reports whether the present move is to another topic within tier 4 or 5.
+// Repartitions reports whether the present move is to another topic within tier 3, 4 or 5.
 func (r *Record) Repartitions() bool { return repartitions(r.Side(Source), r.Side(Target)) }
 
 func repartitions(a, b Side) bool {
-	sameRegions := a.Needs().Regions && !a.Embedded && len(a.RegionsBeyond(b))+len(b.RegionsBeyond(a)) == 0
-	return a.Tier == b.Tier && (a.Tier == RegionTier || sameRegions) && !copies(a, b) && a.Topic != b.Topic
+	sameRegions := !a.Needs().Regions || !a.Embedded && len(a.RegionsBeyond(b))+len(b.RegionsBeyond(a)) == 0
+	return a.Tier == b.Tier && a.Needs().Log && sameRegions && !copies(a, b) && a.Topic != b.Topic
+}
+
+// requireRepartitions returns ErrInvalid if a route changes the topic of tier 3, and a running instance cannot do that.
+func requireRepartitions(route []Side, all []Member) error {
+	i := slices.IndexFunc(all, func(m Member) bool { return m.Alive() && !m.Repartitions })
+	if i >= 0 && len(route) == 2 && repartitions(route[0], route[1]) && !route[0].Needs().Registers {
+		return refuse("instance %s runs an older likectl, which cannot change the topic of tier 3; upgrade it first", all[i].Name)
+	}
+	return nil
 }
 
 // RequireGrowth returns ErrInvalid if a running instance is of a release that cannot move slots or change topics at tier

@@ -104,7 +104,7 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 	b := logtier.Backends{
 		Slots: s.Slots, Follow: s.Follow, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Layout().Stripes,
 		Log: s.Log, Cells: roleCells{s.Cache, &t.role}, Recents: s.Cache.Recents(), Beats: s.Cache, SetCache: roleSets{s.Cache, &t.role}, Clock: clk,
-		Standby: func() bool { return t.role.is(Standby) },
+		Standby: func() bool { return t.role.is(Standby) }, OtherLog: s.OtherLog,
 	}
 	if ttl := t.cfg.Redis.AppliedTTL; ttl > 0 {
 		b.Stored = func(ctx context.Context, writes []store.Write) {
@@ -222,7 +222,7 @@ func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks 
 		return err
 	}
 	t.opened.Push("instance", service.Close)
-	t.Service, t.Queued, t.Cache = service, service.Queued, service
+	t.Service, t.Queued, t.Cache, t.Applied = service, service.Queued, service, service.Applied
 	return nil
 }
 

@@ -79,6 +79,9 @@ type Tier struct {
 	// Behind says how far the databases are behind the log, for the partitions that this process applies.
 	// It is nil if the process applies none.
 	Behind func() []logtier.Behind
+	// Applied returns a time up to which the whole log is applied, or zero if that is unknown. It is nil unless the tier
+	// serves with a log.
+	Applied func() time.Time
 	// Clock stamps this process's operations.
 	Clock *clock.Clock
 	// Held returns the time left on the instance id's lease. It is nil if the tier leases no id.

@@ -2,6 +2,7 @@ package tiers
 
 import (
 	"context"
+	"time"
 
 	"likectl/pkg/fromlog"
 	"likectl/pkg/likes"
@@ -74,6 +75,8 @@ type Stores struct {
 	Log, Dead Log
 	// Ends returns the log's end offsets. Unlike Log, it is also set for CLI commands.
 	Ends func(context.Context) ([]store.LogBounds, error)
+	// OtherLog is optional. While another topic may have unapplied writes, it returns that topic's [Tier.Applied] and true.
+	OtherLog func() (time.Time, bool)
 	// Upstream, if set, returns a function that is polled before a user is merged. That function returns 0 once no other
 	// instance or region has pending writes by the user.
 	Upstream func(likes.UserID) func(context.Context) (int64, error)

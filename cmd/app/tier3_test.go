@@ -140,7 +140,7 @@ func TestTierThreeWithAnotherTopic(t *testing.T) {
 	require.ErrorIs(t, err, likes.ErrInvalid)
 	require.ErrorContains(t, err, `counts the likes of topic "likes", not of "lkes"`)
 
-	exec("delete from likectl_log") // as docs/tier-3.md says
+	exec("delete from likectl_log") // as earlier releases advised
 	startsWith("likes-2")
 }
 

@@ -33,7 +33,8 @@ func NewCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "migrate",
 		Short: "Move a running service to another tier, or back",
-		Long: `Move a service to another tier while it keeps answering requests.
+		Long: `Move a service to another tier, or to a topic with more partitions, while it
+keeps answering requests.
 
   plan      check the target and list the steps
   start     open the target on every instance, and copy what it lacks

@@ -119,14 +119,18 @@ func printStatus(w io.Writer, output cli.Output, s *migrate.Status) error {
 	} else {
 		fmt.Fprintf(&b, "%s%s\n", headline(s), details(s))
 	}
-	if v := r.Verified; v != nil && r.Active() {
+	if v := r.Verified; v != nil && r.Active() && (v.Checked > 0 || !r.Repartitions()) { // a change of the topic skips it
 		fmt.Fprintf(&b, "Verified %s at %s: %s, %d repaired.\n", cli.Count(v.Checked, "row"), v.Ended.UTC().Format(time.RFC3339), cli.Count(v.Differences, "difference"), v.Repaired)
 		for _, e := range v.Examples {
 			fmt.Fprintf(&b, "  %s\n", e)
 		}
 	}
 	if r.Exists() {
-		fmt.Fprintf(&b, "Tier %d serves.%s\n%s", s.Tier, advice(r), regionsAdvice(r))
+		topic := ""
+		if r.Repartitions() {
+			topic = " with topic " + r.Side(r.Serving()).Topic
+		}
+		fmt.Fprintf(&b, "Tier %d serves%s.%s\n%s", s.Tier, topic, advice(r), regionsAdvice(r))
 	}
 	if len(s.Instances) > 0 && (r.Active() || len(s.Instances) > 1) {
 		b.WriteString("\n")

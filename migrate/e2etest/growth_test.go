@@ -46,12 +46,7 @@ func TestTier4Grows(t *testing.T) {
 	f.dsn = newDatabase(t)
 	f.env = append(slices.DeleteFunc(f.env, setsPartitions), textIDs...)
 	second := &fleet{t: t, dsn: newDatabase(t)}
-	rewrite := func(from, name string, pairs ...string) string {
-		text, err := os.ReadFile(from)
-		require.NoError(t, err)
-		return f.write(name, strings.NewReplacer(pairs...).Replace(string(text)))
-	}
-	file := rewrite(f.config(4), "tier4.yaml", "kafka: {", "kafka: {partitions: 4, ")
+	file := f.rewrite(f.config(4), "tier4.yaml", "kafka: {", "kafka: {partitions: 4, ")
 	f.serve("-c", file)
 	f.serve("-c", file)
 	f.flags = []string{"--data", f.data(0), "-c", file}
@@ -66,7 +61,7 @@ func TestTier4Grows(t *testing.T) {
 	p := startPosting(l)
 	f.admin(0, "hot", "promote", fmt.Sprint("post:", l.base))
 
-	rewrite(file, "tier4.yaml", fmt.Sprintf("dsn: %q", f.dsn), fmt.Sprintf("clusters: [{dsn: %q}, {dsn: %q}]", f.dsn, second.dsn))
+	f.rewrite(file, "tier4.yaml", fmt.Sprintf("dsn: %q", f.dsn), fmt.Sprintf("clusters: [{dsn: %q}, {dsn: %q}]", f.dsn, second.dsn))
 	run(0, "schema", "up")
 	for _, s := range f.servers {
 		require.NoError(t, s.Stop())
@@ -96,14 +91,14 @@ func TestTier4Grows(t *testing.T) {
 	require.Contains(t, run(0, "slots", "list"), half)
 	l.more()
 
-	require.Contains(t, f.migrate(2, "plan", "--target", rewrite(file, "same.yaml", "partitions: 4", "partitions: 8")), "new names")
-	f.do("start", "--target", rewrite(file, "wider.yaml", "partitions: 4", "partitions: 8", "likes4-", "wider-", "dead-", "dead8-"))
+	require.Contains(t, f.migrate(2, "plan", "--target", f.rewrite(file, "same.yaml", "partitions: 4", "partitions: 8")), "new names")
+	f.do("start", "--target", f.rewrite(file, "wider.yaml", "partitions: 4", "partitions: 8", "likes4-", "wider-", "dead-", "dead8-"))
 	f.do("cutover")
 	l.more()
 	f.do("rollback")
 	f.requireAt("rolled back", 4)
 
-	wider := rewrite(file, "again.yaml", "partitions: 4", "partitions: 8", "likes4-", "again-", "dead-", "dead8-")
+	wider := f.rewrite(file, "again.yaml", "partitions: 4", "partitions: 8", "likes4-", "again-", "dead-", "dead8-")
 	f.do("start", "--target", wider)
 	cutover := f.command(t.Context(), append([]string{"migrate", "cutover", "--execute"}, f.flags...)...)
 	require.NoError(t, cutover.Start())

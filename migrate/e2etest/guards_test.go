@@ -22,21 +22,25 @@ import (
 	containers "likectl/testcontainers"
 )
 
+// appendLike appends a like by user 1 to a topic with 4 partitions.
+func appendLike(t *testing.T, topic string, item likes.ItemID) {
+	c := kafka.Default(topic, containers.SharedKafka(t).Addr())
+	c.Partitions, c.Replication, c.MinISR, c.Timeout = 4, 1, 1, time.Minute
+	log, err := kafka.Open(t.Context(), c)
+	require.NoError(t, err)
+	like := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: item}, User: 1}, Fixed: 1}
+	require.NoError(t, event.AppendTo(t.Context(), log, shard.Layout{Partitions: 4}, []likes.Mutation{like}, nil))
+	require.NoError(t, log.Close())
+}
+
 func TestPlanRefusesAndChangesNothing(t *testing.T) {
 	f := onServers(t, 2)
 	good, err := os.ReadFile(f.config(3))
 	require.NoError(t, err)
-	broker := containers.SharedKafka(t)
 	nobody, err := porttest.Addr(t.Context())
 	require.NoError(t, err)
-	used := broker.Topic(t, 4)
-	c := kafka.Default(used, broker.Addr())
-	c.Partitions, c.Replication, c.MinISR, c.Timeout = 4, 1, 1, time.Minute
-	log, err := kafka.Open(t.Context(), c)
-	require.NoError(t, err)
-	like := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}, Fixed: 1}
-	require.NoError(t, event.AppendTo(t.Context(), log, shard.Layout{Partitions: 4}, []likes.Mutation{like}, nil))
-	require.NoError(t, log.Close())
+	used := containers.SharedKafka(t).Topic(t, 4)
+	appendLike(t, used, 1)
 	other := containers.SharedPostgres(t).Database(t)
 	_, err = postgres.SchemaUp(t.Context(), other)
 	require.NoError(t, err)

@@ -10,6 +10,7 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
+	"likectl/pkg/likes"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/backlog"
@@ -50,18 +51,31 @@ func (t *Tier) awaitSpool(ctx context.Context) error {
 	return nil
 }
 
-func (t *Tier) awaitLog(ctx context.Context) error {
-	topic, ends, err := t.logEnds(ctx)
+func (t *Tier) awaitLog(ctx context.Context) (err error) {
+	if other, switching := t.otherTopic(); other != nil {
+		err = t.awaitTopic(ctx, other)
+	} else if switching {
+		err = likes.Errorf(likes.ErrUnavailable, "this instance has not opened both topics of the migration yet; try again")
+	}
+	if err == nil {
+		err = t.awaitTopic(ctx, t)
+	}
+	if err == nil && t.Flush != nil {
+		_, err = t.Flush(ctx)
+	}
+	return err
+}
+
+// awaitTopic waits until the databases of t have applied the log of a tier.
+func (t *Tier) awaitTopic(ctx context.Context, of *Tier) error {
+	topic, ends, err := of.logEnds(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot tell whether acknowledged operations wait in the log: %w", err)
 	}
 	if err := t.await(ctx, t.Behind != nil, func() (int64, error) { return t.leftInLog(ctx, topic, ends) }); err != nil {
 		return fmt.Errorf("acknowledged operations wait in the log (%w): a server of tier 3 or higher with the aggregator role must be running", err)
 	}
-	if t.Flush != nil {
-		_, err = t.Flush(ctx)
-	}
-	return err
+	return nil
 }
 
 // logEnds returns the topic and end offsets of the store's log, even if the configured tier uses no log. The offsets are nil if

@@ -26,6 +26,8 @@ type local struct {
 	feeds    atomic.Int64 // the number of tiers that run the change feed
 	// striped is the open tier that keeps its edges in Cassandra.
 	striped atomic.Pointer[Tier]
+	// topics maps the name of each open topic to its *Tier.
+	topics sync.Map
 	// redis and kafka are the addresses of the in-process substitutes for those servers.
 	redis, kafka string
 	outdated     bool       // see Tier.outdateCache

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"time"
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
@@ -158,6 +159,31 @@ func (t *Tier) Migration() *migrate.Record { return cmp.Or(t.local.followed.Load
 // SetMigration sets the record for all tiers of this process.
 func (t *Tier) SetMigration(r *migrate.Record) { t.local.followed.Store(r) }
 
+// otherTopic reports whether the service is switching topics, so that the other topic may have acknowledged writes that
+// are not applied. It also returns that topic's tier, or nil if this process has not opened it yet.
+func (t *Tier) otherTopic() (other *Tier, switching bool) {
+	r := t.Migration()
+	if !r.Mixed() || !r.Repartitions() {
+		return nil, false
+	}
+	topic := r.Side(migrate.Source).Topic
+	if topic == t.Side.Topic {
+		topic = r.Side(migrate.Target).Topic
+	}
+	open, _ := t.local.topics.Load(topic)
+	other, _ = open.(*Tier)
+	return other, true
+}
+
+// otherLog implements [tiers.Stores.OtherLog].
+func (t *Tier) otherLog() (applied time.Time, switching bool) {
+	other, switching := t.otherTopic()
+	if other != nil {
+		applied = other.Applied()
+	}
+	return applied, switching
+}
+
 // SetCached tells the data folder's database, if it is open, whether a cache depends on its writes.
 func (t *Tier) SetCached(ctx context.Context, cached bool) error {
 	if t.local.db == nil {
@@ -175,7 +201,9 @@ func (t *Tier) StartProbes(ctx context.Context, log *slog.Logger) (*ladder.Ladde
 	if t.Side.Needs().Registers {
 		t.local.striped.Store(t)
 	}
+	t.local.topics.Store(t.Side.Topic, t)
 	t.opened.Push("probes", func(ctx context.Context) error {
+		t.local.topics.CompareAndDelete(t.Side.Topic, t)
 		t.local.striped.CompareAndSwap(t, nil)
 		return l.Close(ctx)
 	})

@@ -105,7 +105,7 @@ func (t *Tier) check(ctx context.Context) error {
 // before it opens anything.
 func (t *Tier) openRest(ctx context.Context) error {
 	answered, needs := t.Stores.Answered(), t.Config.Needs()
-	t.Stores.Upstream, t.Stores.Ends = t.userBacklog, func(ctx context.Context) ([]store.LogBounds, error) {
+	t.Stores.OtherLog, t.Stores.Upstream, t.Stores.Ends = t.otherLog, t.userBacklog, func(ctx context.Context) ([]store.LogBounds, error) {
 		_, ends, err := t.logEnds(ctx)
 		return ends, err
 	}

@@ -46,19 +46,21 @@ func (t *Tier) Move(own config.Config, r *migrate.Record, open []*Tier) migrate.
 			ends[end] = logged{open[i]}
 		}
 	}
-	if r.Repartitions() {
-		m := repartition{migrate.InPlace{Auditor: t.Auditor, Logs: [2]migrate.Log{ends[0], ends[1]}}, t, own}
-		if t.Side.Needs().Regions {
-			return regionalRepartition{m}
-		}
-		return m
-	}
-	if r.Copies() {
+	inPlace := migrate.InPlace{Auditor: t.Auditor, Logs: [2]migrate.Log{ends[0], ends[1]}, Allow: allow}
+	switch {
+	case r.Copies():
 		return feedHandover{&migrate.Relayed{Ends: ends, Allow: allow, Drop: func(ctx context.Context, _ *migrate.Job, e migrate.End) error {
 			return t.dropEdges(ctx, own, r, r.Side(e))
 		}}, t}
+	case !r.Repartitions():
+		return inPlace
+	case t.Side.Needs().Regions:
+		return regionalRepartition{repartition{inPlace, t, own}}
+	case t.Side.Needs().Registers:
+		return repartition{inPlace, t, own}
+	default:
+		return unstripedRepartition{inPlace, t.Postgres}
 	}
-	return migrate.InPlace{Auditor: t.Auditor, Logs: [2]migrate.Log{ends[0], ends[1]}, Allow: allow}
 }
 
 // allowTopic permits the tier's databases to be used with another topic. It does nothing if topic is empty.

@@ -12,6 +12,25 @@ import (
 	"likectl/pkg/store/postgres"
 )
 
+// unstripedRepartition is the move to another topic within tier 3. Both topics may write at once: Postgres changes a
+// count together with its edge, and the newest operation wins in any order.
+type unstripedRepartition struct {
+	migrate.InPlace
+	databases []*postgres.Store
+}
+
+// Drain implements [migrate.Move]. It ends with a new epoch, because a count's version is an offset in one topic and does
+// not show the other topic's writes. A cached count could otherwise lack them for good.
+func (m unstripedRepartition) Drain(ctx context.Context, j *migrate.Job, from migrate.End) error {
+	err := m.InPlace.Drain(ctx, j, from)
+	for _, db := range m.databases {
+		if err == nil {
+			err = db.RaiseEpoch(ctx)
+		}
+	}
+	return err
+}
+
 // repartition is the move to another topic within tier 4. The source and the target use the same edges and counts, so nothing
 // is copied or relayed. Only one topic at a time may write to a database ([store.TopicTurns]).
 type repartition struct {
@@ -79,15 +98,6 @@ func (s topicStores) takeTurn(ctx context.Context) error {
 	return err
 }
 
-// Verify implements [migrate.Move]. It runs only if the operator asked for it. Nothing was copied, so a cutover
-// need not wait for a recount of all edges.
-func (m repartition) Verify(ctx context.Context, j *migrate.Job, v *migrate.Verification) error {
-	if j.Record.Asked == nil {
-		return nil
-	}
-	return m.InPlace.Verify(ctx, j, v)
-}
-
 // Drain implements [migrate.Move].
 func (m repartition) Drain(ctx context.Context, j *migrate.Job, from migrate.End) error {
 	if err := m.InPlace.Drain(ctx, j, from); err != nil {
@@ -125,14 +135,14 @@ func dropTopic(ctx context.Context, db *postgres.Store, topic string) error {
 	return err
 }
 
-// addRepartition extends a route that stays at tier 4 or 5, if the target has another topic.
+// addRepartition extends a route that stays at a tier with a log, if the target has another topic.
 func (p planner) addRepartition(ctx context.Context, to migrate.Side, q migrate.Request) error {
-	if len(p.Route) > 1 || q.Target == "" || to.Tier < RegionTier {
+	if len(p.Route) > 1 || q.Target == "" || !to.Needs().Log {
 		return nil
 	}
 	now := p.t.Config
 	cfg, err := loadFile(q.Target)
-	if cfg = inRegion(cfg, to, to.Region); err != nil || placement.Of(cfg) == placement.Of(now) {
+	if cfg = inRegion(cfg, to, to.Region); err != nil || sameLog(cfg, now, to) {
 		return err
 	}
 	last, err := migrate.Load(ctx, p.reg)
@@ -143,13 +153,23 @@ func (p planner) addRepartition(ctx context.Context, to migrate.Side, q migrate.
 		return invalid("only a service on real servers can change its topic")
 	case to.File == Of(p.own).File || to.File == Of(now).File:
 		return invalid("--target must be a new file, because the instances need the present one until the migration ends")
-	case cfg.Kafka.Stripes != now.Kafka.Stripes || cfg.Cassandra.Keyspace != now.Cassandra.Keyspace || !slices.Equal(cfg.Cassandra.Addrs, now.Cassandra.Addrs):
+	case to.Needs().Registers &&
+		(cfg.Kafka.Stripes != now.Kafka.Stripes || cfg.Cassandra.Keyspace != now.Cassandra.Keyspace || !slices.Equal(cfg.Cassandra.Addrs, now.Cassandra.Addrs)):
 		return invalid("the edges stay where they are, so %s must keep kafka.stripes, cassandra.addrs and cassandra.keyspace", q.Target)
 	case cfg.Kafka.Topic == now.Kafka.Topic || slices.Contains(last.Retired, cfg.Kafka.Topic):
 		return invalid("the service has used topic %s; set kafka.topic and kafka.dead_letter_topic in %s to new names", cfg.Kafka.Topic, q.Target)
 	}
 	p.Route = append(p.Route, to)
 	return migrate.RequireGrowth(ctx, p.reg)
+}
+
+// sameLog reports whether two configurations of a side need no migration.
+func sameLog(a, b config.Config, side migrate.Side) bool {
+	if side.Needs().Registers {
+		return placement.Of(a) == placement.Of(b)
+	}
+	// A migration may have renamed an embedded topic.
+	return a.Layout() == b.Layout() && (side.Embedded || a.Kafka.Topic == b.Kafka.Topic)
 }
 
 // checkSlotMove refuses a migration while slots are being moved, because a slot move depends on the current topic.

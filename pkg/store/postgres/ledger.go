@@ -136,7 +136,7 @@ func checkTopic(ctx context.Context, conn querier, topic string) error {
 		return fmt.Errorf("read likectl_log: %w", err)
 	}
 	return likes.Errorf(likes.ErrInvalid, "it counts the likes of topic %q, not of %q: those in one of the two would be acknowledged and never counted; "+
-		"nothing was changed; set kafka.topic to %[1]q, or see docs/tier-3.md#changing-the-topic", other, topic)
+		"nothing was changed; set kafka.topic to %[1]q; to change it, use `likectl migrate` (docs/tier-3.md#add-partitions)", other, topic)
 }
 
 // CountsAt implements [store.Ledger] with one statement.

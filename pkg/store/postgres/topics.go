@@ -55,6 +55,14 @@ func (s *Store) TakeTurn(ctx context.Context, topic string, least time.Duration)
 	return has && err == nil, err
 }
 
+// RaiseEpoch outdates all versions of counts. Like a rewind, it first waits for the windows under way.
+func (s *Store) RaiseEpoch(ctx context.Context) error {
+	return s.transact(ctx, "begin a new epoch", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, pauseWindowsSQL+"; update likectl_meta set epoch = epoch + 1")
+		return err
+	})
+}
+
 // Spread reports whether all readers of the topic support two features: view events in any stripe, and a separate
 // heartbeat key for each database. The flag is stored in likectl_placements.
 func (s *Store) Spread(ctx context.Context, topic string) (bool, error) {

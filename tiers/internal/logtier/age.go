@@ -42,7 +42,25 @@ type freshness struct {
 
 // databaseFreshness captures the freshness bound for a database read. Call it before the read.
 func (s *Service) databaseFreshness(cluster, group int) freshness {
-	return freshness{s.passed(), s.furthest(cluster, group, s.beats[cluster].polled)}
+	return freshness{s.inBothLogs(s.passed()), s.furthest(cluster, group, s.beats[cluster].polled)}
+}
+
+// Applied returns a time up to which all partitions are applied to all databases. It is zero if that is unknown.
+func (s *Service) Applied() time.Time {
+	if state := s.setState.Load(); state != nil {
+		return state.asOf
+	}
+	return time.Time{}
+}
+
+// inBothLogs limits a time, in Unix microseconds, to the progress of [Backends.OtherLog].
+func (s *Service) inBothLogs(at int64) int64 {
+	if s.OtherLog != nil {
+		if applied, ok := s.OtherLog(); ok {
+			return min(at, max(applied.UnixMicro(), 0))
+		}
+	}
+	return at
 }
 
 // furthest returns a group's progress from the heartbeats or from the given polls, whichever is further.
@@ -58,7 +76,7 @@ func (s *Service) furthest(cluster, group int, polled []atomic.Pointer[progress]
 func (s *Service) edgeLag(cluster, group int) time.Duration {
 	asOf := int64(0)
 	if p := s.furthest(cluster, group, s.beats[cluster].polledEdges); p != nil && int64(p.epoch) >= s.beats[cluster].epoch.Load() {
-		asOf = p.at
+		asOf = s.inBothLogs(p.at)
 	}
 	e, _ := s.Clock.Bound()
 	return s.Clock.Time().Add(e).Sub(time.UnixMicro(asOf))

@@ -48,6 +48,9 @@ type Backends struct {
 	Stripes int
 	// Standby, if set, reports whether another tier serves during a migration.
 	Standby func() bool
+	// OtherLog is optional. While another log may have unapplied writes for the same edges, it returns that log's
+	// [Service.Applied] and true.
+	OtherLog func() (time.Time, bool)
 	// SpreadEvents reports whether views and shares go to all stripes. If it is nil, they go to stripe 0.
 	SpreadEvents func() bool
 	Log          store.Log
