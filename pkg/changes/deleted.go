@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// An operator may delete edges with SQL. The Postgres trigger reports them like those of an erasure. Their user may
+// An operator may delete edges with SQL. A trigger reports them like those of an erasure. Their user may
 // also be left without edges, so that a later erasure adds no entry from which the cleanup job could learn of it.
 
 // decode returns the kind and the entries of a row from database n's outbox. It turns the deletion of an edge into a

@@ -3,8 +3,10 @@ package top_test
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"math"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -301,6 +303,34 @@ func TestARepairedCountIsRanked(t *testing.T) {
 		require.NoError(t, err)
 		requireList(t, lists, q, []top.Item{{ID: 1, Count: 1}})
 	})
+}
+
+func TestWindowsDropEdgesThatAreDeletedBySQL(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "likes.db")
+	r := feedtest.SQLiteAt(t, path)
+	lists := start(r)
+	r.Go(lists.Run)
+	requireWindows := func(want ...top.Item) {
+		for _, w := range []top.Window{top.Hour, top.Week, top.Year} {
+			requireList(t, lists, top.Query{Board: posts, Window: w}, want)
+		}
+	}
+	for user := 1; user <= 4; user++ {
+		r.Replay(feedtest.Write(likes.Set, user, 1, time.Now()))
+	}
+	requireWindows(top.Item{ID: 1, Count: 4})
+
+	db, err := sql.Open("sqlite", "file:"+path+"?_pragma=busy_timeout(60000)")
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, db.Close()) })
+	_, err = db.ExecContext(t.Context(), "delete from edges where user_id = 1")
+	require.NoError(t, err)
+	requireWindows(top.Item{ID: 1, Count: 3})
+
+	r.Erase(2, 0) // likectl's own deletion counts once
+	r.Replay(feedtest.Write(likes.Set, 1, 2, time.Now()))
+	requireWindows(top.Item{ID: 1, Count: 2}, top.Item{ID: 2, Count: 1})
 }
 
 func TestDeletedItemsDoNotCrowdOutTheOthers(t *testing.T) {

@@ -58,6 +58,9 @@ var all = []derived{
 		name: "the viewers' blocks and follows", prefixes: []string{"v:"},
 		anonymous: "they have only keyed hashes, for five minutes",
 	}, {
+		name: "the edges deleted by SQL", tables: []string{"deleted_edges"},
+		anonymous: "any write, such as an erasure, moves them to the change feed",
+	}, {
 		name: "the change feed", tables: []string{"change_outbox", "change_held", "change_pages", "change_jobs"}, migrates: true,
 		erase: (*Region).eraseInFeed, search: (*Region).searchFeed, reset: (*Region).removeFeed, uses: (*Region).itemsInFeed, collect: (*Region).voidEvents,
 	}, {

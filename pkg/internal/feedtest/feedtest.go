@@ -58,8 +58,11 @@ func Postgres(t *testing.T, dsn string) Rig {
 }
 
 // SQLite returns a rig that needs no server.
-func SQLite(t *testing.T) Rig {
-	db, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "likes.db"))
+func SQLite(t *testing.T) Rig { return SQLiteAt(t, filepath.Join(t.TempDir(), "likes.db")) }
+
+// SQLiteAt returns a rig on a new file.
+func SQLiteAt(t *testing.T, path string) Rig {
+	db, err := sqlite.Open(t.Context(), path)
 	require.NoError(t, err)
 	return rig(t, db)
 }

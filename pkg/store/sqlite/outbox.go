@@ -5,6 +5,8 @@ import (
 	"context"
 	"database/sql/driver"
 
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
 )
@@ -17,6 +19,10 @@ const (
 	// The first parameter is a lower bound for the new id. It keeps ids increasing even after the table has been
 	// emptied. AUTOINCREMENT would do the same, but would write an extra page.
 	insertOutbox statement = "INSERT INTO change_outbox VALUES (max(?, (SELECT coalesce(max(id), 0) + 1 FROM change_outbox)), ?)"
+
+	selectDeleted statement = "SELECT counter, item_type, item_id, user_id, liked, clock, liked_at FROM deleted_edges"
+	// Without a condition, SQLite would write a page even if the table is empty.
+	clearDeleted statement = "DELETE FROM deleted_edges WHERE rowid > 0"
 )
 
 // recorder collects the entries for the outbox row of the current write transaction.
@@ -30,6 +36,24 @@ func (r *recorder) add(e outbox.Entry) {
 	if r.on {
 		r.entries = e.Append(r.entries)
 	}
+}
+
+// recordWith runs fn, and records its writes after the edges that other programs have deleted since the last write.
+func (c *conn) recordWith(ctx context.Context, fn func(context.Context, *conn) error) error {
+	if c.recorder.entries = c.recorder.entries[:0]; !c.recorder.on {
+		return fn(ctx, c)
+	}
+	err := c.query(ctx, selectDeleted, 1, func(v []driver.Value) {
+		e := slotEdgeOf(v)
+		c.recorder.add(outbox.Written(e.Edge, e.Register, likes.Register{Clock: store.Gone}, likes.ByErasure)) // the feed corrects the cause
+	})
+	if err == nil {
+		err = fn(ctx, c)
+	}
+	if err == nil { // this also drops the deletions of fn, which records its own
+		err = c.exec(ctx, clearDeleted, 1)
+	}
+	return err
 }
 
 // record adds a row to the outbox, unless recording is off or there are no entries.

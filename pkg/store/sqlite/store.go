@@ -226,8 +226,7 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 			c.recorder.on = recording
 		}
 	}()
-	c.recorder.entries = c.recorder.entries[:0]
-	if err := fn(ctx, c); err != nil {
+	if err := c.recordWith(ctx, fn); err != nil {
 		return s.refused(op, err)
 	}
 	if err := c.record(ctx, outbox.SQL, c.recorder.entries); err != nil {

@@ -62,7 +62,7 @@ func Local() []string {
 		"likectl_log", "likectl_members", "likectl_instances", "likectl_turns", "likectl_peers", // offsets and leases
 		"likectl_slots", "likectl_move", "likectl_migration", "likectl_followers", "likectl_changes", // slot moves and migrations
 		"registers", "edge_counts", "likectl_redo", // tier 4 rebuilds these from replayed edges
-		"cache_dirty", "likectl_journal", // pending updates of caches
+		"cache_dirty", "likectl_journal", "deleted_edges", // pending updates of caches and of the change feed
 	}
 }
 
