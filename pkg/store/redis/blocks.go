@@ -87,14 +87,14 @@ type keyScript struct {
 
 // ReadBlocks implements [store.BlockCache].
 func (s *Store) ReadBlocks(ctx context.Context, reads []store.BlockRead) {
-	var runs []keyScript
 	left := s.readRanges(ctx, reads)
-	for _, r := range left {
+	runs := make([]keyScript, len(left))
+	for i, r := range left {
 		args := append(make([]any, 0, 1+len(r.At)), int(blocksTTL.Seconds()))
 		for _, at := range r.At {
 			args = append(args, at)
 		}
-		runs = append(runs, keyScript{key: s.blocksKey(r.Name), args: args})
+		runs[i] = keyScript{key: s.blocksKey(r.Name), args: args}
 	}
 	s.runOnKeys(ctx, readBlocksScript, runs)
 	for i, r := range left {
