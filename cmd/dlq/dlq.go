@@ -107,7 +107,11 @@ where aggregators apply them as usual. The others stay, with their reason. It is
 under traffic, and to run again after an interruption.
 
 A record goes to the partition of the item that its event names. A record whose key names a
-different item is ambiguous and is not replayed.`,
+different item is ambiguous and is not replayed.
+
+A replay is refused during a migration, and into a topic that a migration has closed. For the
+dead letters of such a topic, give the service's present configuration, and name their
+dead-letter topic in LIKECTL_KAFKA_DEAD_LETTER_TOPIC.`,
 		Example: `  likectl dlq replay -c configs/tier3.yaml
   likectl dlq replay -c configs/tier3.yaml --reason version --dry-run=false
   likectl dlq replay -c configs/tier3.yaml --partition 3 --offset 17 --dry-run=false -o json`,
@@ -174,6 +178,11 @@ func List(ctx context.Context, w io.Writer, open logs, o Options) error {
 // Replay appends dead letters to the log again, or lists them in a dry run.
 func Replay(ctx context.Context, w io.Writer, open logs, o Options) error {
 	return withLogs(ctx, open, o, func(log, dead store.Log) error {
+		if !o.DryRun {
+			if err := installation.CheckAppend(ctx, o.Config); err != nil {
+				return err
+			}
+		}
 		p := &printer{w: w, o: o}
 		report, err := deadletter.Replay(ctx, dead, log, deadletter.Options{Filter: o.Filter, Stripes: o.Config.Layout().Stripes, DryRun: o.DryRun, Each: p.letter})
 		return errors.Join(err, p.end(report, err))

@@ -58,6 +58,9 @@ func TestTier3ChangesALaggingTopic(t *testing.T) {
 	require.Contains(t, f.migrate(2, "plan", "--target", f.widen(file, "likes3", 8)), "new names")
 	require.Contains(t, f.migrate(2, "plan", "--target", f.widen(file, "widest", 512)), "256")
 	f.do("start", "--target", wider)
+	code, out := f.try("dlq", "replay", "--dry-run=false", "-c", file)
+	require.Equal(t, 2, code, out)
+	require.Contains(t, out, "a migration is under way")
 
 	l := &load{f: f, base: int(time.Now().UnixMicro())}
 	kept, undone, row := edge{loyal, 0}, edge{owner, 0}, fmt.Sprint("\n", loyal, ",")
@@ -108,9 +111,13 @@ func TestTier3ChangesALaggingTopic(t *testing.T) {
 	})
 	require.Empty(t, l.failures)
 
-	code, out := f.try("slots", "move", "--slots", "0", "--to", "0", "-c", file)
-	require.Equal(t, 2, code, out)
-	require.Contains(t, out, "has closed topic likes3-")
+	for _, args := range [][]string{{"slots", "move", "--slots", "0", "--to", "0"}, {"dlq", "replay", "--dry-run=false"}} {
+		code, out = f.try(append(args, "-c", file)...)
+		require.Equal(t, 2, code, out)
+		require.Contains(t, out, "has closed topic likes3-")
+	}
+	code, out = f.try("dlq", "replay", "--dry-run=false", "-c", f.rewrite(wider, "old-letters.yaml", "deadwider-", "dead-"))
+	require.Zero(t, code, out)
 }
 
 // Each step has its own service with two databases. Either the driver dies with its work done, or all instances at once.

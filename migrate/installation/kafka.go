@@ -7,7 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
+	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/fromlog"
@@ -15,6 +17,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	kafkastandin "likectl/pkg/store/kafka/standin"
+	"likectl/pkg/store/postgres"
 	"likectl/pkg/usage"
 	"likectl/tiers"
 )
@@ -52,11 +55,45 @@ func OpenLogs(ctx context.Context, cfg config.Config) (_, _ store.Log, closeBoth
 		return nil, nil, nil, err
 	}
 	c.Topic = cfg.Kafka.DeadLetterTopic
+	if found, err := kafka.Inspect(ctx, c); err == nil && !found.Missing {
+		c.Partitions = found.Partitions // the dead letters may be those of a closed topic with fewer partitions
+	}
 	dead, err := kafka.Open(ctx, c)
 	if err != nil {
 		return nil, nil, nil, errors.Join(err, main.Close())
 	}
 	return main, dead, func(context.Context) error { return errors.Join(main.Close(), dead.Close()) }, nil
+}
+
+// CheckAppend fails if aggregators might never read what a command appends to the configured topic. It cannot tell, and
+// returns nil, if no database is configured.
+func CheckAppend(ctx context.Context, cfg config.Config) error {
+	if cfg.Postgres.DSN == "" {
+		return nil
+	}
+	c := cfg.Postgres.Store(cfg.Postgres.DSNs()[0])
+	c.Passive, c.AllowUnsafe, c.SchemaUp = true, true, schemaUp(cfg)
+	db, err := postgres.Open(ctx, c)
+	if err != nil {
+		return Unreached(cfg, err)
+	}
+	defer func() { _ = db.Close() }() // read-only, so a close error loses nothing
+	r, err := migrate.Load(ctx, db)
+	if err != nil {
+		return err
+	}
+	if r.Active() {
+		return usage.Errorf("a migration is under way, and may close topic %s; nothing was changed; finish it or roll it back first", cfg.Kafka.Topic)
+	}
+	return refuseRetired(&r, cfg.Kafka.Topic)
+}
+
+// refuseRetired fails if a migration has closed the topic.
+func refuseRetired(r *migrate.Record, topic string) error {
+	if slices.Contains(r.Retired, topic) {
+		return usage.Errorf("a migration has closed topic %s; nothing was changed; give the configuration that the service runs with now", topic)
+	}
+	return nil
 }
 
 // openLog opens the log, and makes its topic if that is missing.

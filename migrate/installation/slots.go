@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
@@ -53,8 +52,8 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 		return nil, nil, nil, err
 	} else if r.Active() {
 		return nil, nil, nil, usage.Errorf("slots cannot be moved during a migration; nothing was changed; finish it or roll it back first")
-	} else if slices.Contains(r.Retired, m.Topic) { // the move would miss the likes in the topic that serves
-		return nil, nil, nil, usage.Errorf("a migration has closed topic %s; nothing was changed; give the configuration that the service runs with now", m.Topic)
+	} else if err := refuseRetired(&r, m.Topic); err != nil { // the move would miss the likes in the topic that serves
+		return nil, nil, nil, err
 	}
 	// Moving slots with the configuration of another tier would lose the counts.
 	if _, err := placement.Check(ctx, cfg, first, first, false); err != nil {
