@@ -66,7 +66,7 @@ func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 // WarnMoved logs how to update a configuration that a migration has made outdated.
 func (t *Tier) WarnMoved(own config.Config) {
 	if was := sides.Of(own); !t.Record.Active() && (was.Tier != t.Side.Tier || was.Embedded != t.Side.Embedded || was.Topic != t.Side.Topic && !was.Embedded) {
-		t.log.Warn(fmt.Sprintf("this service has been migrated and is served as %v, but the configuration is that of %v; %s", t.Side, was, sides.RestartAdvice(t.Side)))
+		t.log.Warn(fmt.Sprintf("this service has been migrated and is served as %v, but the configuration does not match; %s", t.Side, sides.RestartAdvice(t.Side)))
 	}
 }
 

@@ -148,8 +148,8 @@ func MovedConfig(own config.Config, r *migrate.Record, serve bool) (config.Confi
 		return Load(own, side)
 	}
 	if err != nil {
-		return cfg, likes.Errorf(likes.ErrInvalid, "this service has been migrated to %v, but the configuration is that of %v; nothing was changed; %s (%w)",
-			side, Of(own), RestartAdvice(side), err)
+		return cfg, likes.Errorf(likes.ErrInvalid, "this service has been migrated to %v, but the configuration does not match; nothing was changed; %s (%w)",
+			side, RestartAdvice(side), err)
 	}
 	return cfg, nil
 }
