@@ -5,8 +5,11 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
 // From tier 3 on, an instance can start while a database is down. Startup steps that need the first database are
@@ -46,6 +49,23 @@ func (l *lateSteps) do(ctx context.Context) error {
 		l.steps = l.steps[1:]
 	}
 	return nil
+}
+
+// admittedClock withholds the reference clock until [Stores.Admit] has succeeded.
+type admittedClock struct {
+	store.Edges
+	admit    func(context.Context) error
+	admitted atomic.Bool
+}
+
+func (c *admittedClock) Now(ctx context.Context) (time.Time, error) {
+	if c.admit != nil && !c.admitted.Load() {
+		if err := c.admit(ctx); err != nil {
+			return time.Time{}, err
+		}
+		c.admitted.Store(true)
+	}
+	return c.Edges.Now(ctx)
 }
 
 func unanswered(err error) bool {

@@ -61,10 +61,11 @@ func (t *Tier) startTier3(ctx context.Context, hooks Hooks) error {
 // reports a transaction's outcome to that database's health check.
 func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func(error), err error) {
 	s := t.stores
-	clk := t.followClock(ctx, clock.NewUnheld(), s.All, closeClockEvery)
+	reference := &admittedClock{Edges: s.All, admit: s.Admit}
+	clk := t.followClock(ctx, clock.NewUnheld(), reference, closeClockEvery)
 	// No like is accepted until the clock has been synchronized.
 	if err = errNotAnswered; s.Answered() {
-		err = clk.Measure(ctx, s.All.Now)
+		err = clk.Measure(ctx, reference.Now)
 	}
 	if err != nil {
 		t.log.Warn("reference clock not read; likes are refused until it is", "error", err)

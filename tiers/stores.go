@@ -77,6 +77,8 @@ type Stores struct {
 	Ends func(context.Context) ([]store.LogBounds, error)
 	// OtherLog is optional. While another topic may have unapplied writes, it returns that topic's [Tier.Applied] and true.
 	OtherLog func() (time.Time, bool)
+	// Admit is optional. Until it has succeeded once, the clock is not synchronized, so no write is accepted.
+	Admit func(context.Context) error
 	// Upstream, if set, returns a function that is polled before a user is merged. That function returns 0 once no other
 	// instance or region has pending writes by the user.
 	Upstream func(likes.UserID) func(context.Context) (int64, error)

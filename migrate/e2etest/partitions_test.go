@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"likectl/migrate"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
+	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
 )
 
@@ -118,6 +120,35 @@ func TestTier3ChangesALaggingTopic(t *testing.T) {
 	}
 	code, out = f.try("dlq", "replay", "--dry-run=false", "-c", f.rewrite(wider, "old-letters.yaml", "deadwider-", "dead-"))
 	require.Zero(t, code, out)
+
+	require.NoError(t, os.Remove(wider))
+	refusesLikesAfterBlindStart(t, l, file)
+}
+
+// refusesLikesAfterBlindStart starts an instance with the configuration of a closed topic while the database is down.
+// The instance cannot open the topic that serves, because the target's file is gone.
+func refusesLikesAfterBlindStart(t *testing.T, l *load, old string) {
+	f, database := l.f, containers.SharedPostgres(t).Addr()
+	proxy := containers.NewProxy(t, database)
+	proxy.Down(t)
+	data := t.TempDir()
+	secret, err := os.ReadFile(filepath.Join(f.data(0), "secret"))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(data, "secret"), secret, 0o600))
+	s := tiertest.NewServer(t, f.bin, f.env, "-c", f.rewrite(old, "blind.yaml", database, proxy.Addr()), "--data", data)
+	f.servers = append(f.servers, s)
+	require.NoError(t, s.Launch())
+	eventually(t, func() error {
+		_, err := l.call(t.Context(), 1, "GET", "/healthz", "", "")
+		return err
+	})
+	proxy.Up(t)
+	f.await("exists (select from likectl_peers where state->>'problem' <> '')")
+	require.Never(t, func() bool {
+		like, _ := l.call(t.Context(), 1, "POST", "/v1/like", l.body(edge{loyal, 2}), "")
+		view, _ := l.call(t.Context(), 1, "POST", "/v1/view", l.body(edge{loyal, 2}), "")
+		return like.status/100 == 2 || view.status/100 == 2
+	}, 3*time.Second, 100*time.Millisecond, "a write to the closed topic is lost")
 }
 
 // Each step has its own service with two databases. Either the driver dies with its work done, or all instances at once.

@@ -8,12 +8,14 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/ladder"
+	"likectl/pkg/likes"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
 )
@@ -42,6 +44,7 @@ func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 	} else {
 		text, _ := os.ReadFile(HintIn(cfg.Data)) // without this file, the configuration decides
 		t.Record, _ = migrate.Parse(text)
+		t.Stores.Admit = t.confirmSide
 	}
 	if err != nil || !t.Record.Exists() {
 		return err
@@ -60,6 +63,19 @@ func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 			"go through a running server with --admin URL, or wait until it has finished; nothing was changed", t.Record.Side(migrate.Target))
 	}
 	t.Side = side
+	return nil
+}
+
+// confirmSide is for a tier that was opened while the first database was down. It fails if a migration has closed that
+// tier, whose log nobody reads, or if this process has yet to join a migration that could close it.
+func (t *Tier) confirmSide(ctx context.Context) error {
+	r, err := migrate.Load(ctx, t.Registry())
+	if err != nil || !r.Exists() {
+		return err
+	}
+	if !slices.ContainsFunc(sides.Open(t.Config, &r), t.Side.Same) || r.Active() && !r.Started.Equal(t.Migration().Started) {
+		return likes.Errorf(likes.ErrUnavailable, "this instance has not followed the latest migration yet")
+	}
 	return nil
 }
 

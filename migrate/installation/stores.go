@@ -113,7 +113,9 @@ func (t *Tier) openRest(ctx context.Context) error {
 		when(t.options.Serve || needs.Registers, t.openOthers), // below tier 4, a command needs only the databases
 		t.assemble, when(needs.Regions, t.followTopology), t.openIDs,
 		when(t.options.Serve && needs.Cache && t.shared == nil, t.watchDisk),
-		when(!answered, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.check) }))
+		when(!answered, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.check) }),
+		// Health checks report the first database as down for as long as writes are refused.
+		when(!answered && t.Stores.Admit != nil, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.Stores.Admit) }))
 }
 
 func (t *Tier) assemble(ctx context.Context) (err error) {
