@@ -4,8 +4,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"likectl/pkg/coalesce"
 )
 
 // Every cached value is labelled with the replication id of the master that it was written to. This package calls that
@@ -43,7 +41,7 @@ func (h *history) young(now time.Time) bool { return now.Sub(h.since) < youngFor
 // node holds the known state of the server at one address.
 type node struct {
 	name, addr string
-	pipeline   *coalesce.Reader[*call, struct{}]
+	pipelines  pipelines
 	timeout    time.Duration
 	seen       atomic.Pointer[history]
 	// needsRecheck is set after a connection failure, since a different server may answer next.

@@ -2,21 +2,24 @@ package redis
 
 import (
 	"context"
+	"runtime"
 	"slices"
+	"sync"
 	"time"
 
 	driver "github.com/redis/go-redis/v9"
-
-	"likectl/pkg/coalesce"
 )
 
 // A round trip costs Redis as much as ten small commands, so concurrent calls share one pipeline to each node. A call joins
-// only a pipeline that has not been sent, and therefore sees every write that finished before it.
+// only a pipeline that has not been sent, and therefore sees every write that finished before it. It never waits for
+// another pipeline's reply, which would add a round trip to its request.
 
 const (
 	// maxSharedEntries is the size above which a call gets a pipeline of its own, so that it delays no other.
 	maxSharedEntries = 128
 	maxSharingCalls  = 64
+	// maxYields limits how often the first call of a pipeline lets other goroutines run.
+	maxYields = 4
 )
 
 // call holds the commands that one caller adds to a pipeline.
@@ -29,13 +32,45 @@ type call struct {
 	deadline time.Time
 }
 
-func newPipeline() *coalesce.Reader[*call, struct{}] {
-	return coalesce.New(1, maxSharingCalls, func(ctx context.Context, calls []*call, _ []struct{}) error {
-		ctx, cancel := context.WithDeadline(ctx, slices.MaxFunc(calls, func(a, b *call) int { return a.deadline.Compare(b.deadline) }).deadline)
-		defer cancel()
-		send(ctx, calls...)
-		return nil
-	})
+// pipeline holds the calls of one round trip.
+type pipeline struct {
+	calls []*call
+	done  chan struct{}
+}
+
+// pipelines gathers the calls for one node.
+type pipelines struct {
+	mu   sync.Mutex
+	open *pipeline
+}
+
+// share sends a call together with those of the goroutines that are ready to run. So an idle process never waits, and a busy
+// one sends fuller pipelines.
+func (ps *pipelines) share(ctx context.Context, c *call) {
+	ps.mu.Lock()
+	if p := ps.open; p != nil && len(p.calls) < maxSharingCalls {
+		p.calls = append(p.calls, c)
+		ps.mu.Unlock()
+		<-p.done
+		return
+	}
+	p := &pipeline{calls: []*call{c}, done: make(chan struct{})}
+	defer close(p.done)
+	ps.open = p
+	for yields, joined := 0, 0; yields < maxYields && joined < len(p.calls); yields++ {
+		joined = len(p.calls)
+		ps.mu.Unlock()
+		runtime.Gosched()
+		ps.mu.Lock()
+	}
+	if ps.open == p {
+		ps.open = nil
+	}
+	ps.mu.Unlock()
+	last := slices.MaxFunc(p.calls, func(a, b *call) int { return a.deadline.Compare(b.deadline) })
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), last.deadline)
+	defer cancel()
+	send(ctx, p.calls...)
 }
 
 // send makes one round trip, and never repeats it. Each command has its own error.
@@ -64,8 +99,8 @@ func (g *group[T]) send(ctx context.Context, cmds []driver.Cmder, identify bool)
 	// A caller cannot leave a shared pipeline, which writes to its commands. One that is short of time goes alone.
 	if g.alone || len(g.at) > maxSharedEntries || ctx.Err() != nil || time.Until(p.deadline) < g.node.timeout/2 {
 		send(ctx, p)
-	} else if err := g.node.pipeline.Read(context.WithoutCancel(ctx), []*call{p}, make([]struct{}, 1)); err != nil {
-		panic(err) // only a panic in the pipeline's goroutine is an error
+	} else {
+		g.node.pipelines.share(ctx, p)
 	}
 	return p.info
 }

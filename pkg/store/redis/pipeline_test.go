@@ -2,6 +2,7 @@ package redis_test
 
 import (
 	"context"
+	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -37,10 +38,11 @@ func TestConcurrentCallsShareAPipeline(t *testing.T) {
 	g := gate{make(chan []driver.Cmder, 1000), make(chan struct{})}
 	require.NoError(t, s.each(func(_ context.Context, c *driver.Client) error { c.AddHook(g); return nil }))
 
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // so that the callers are ready to run at the same time
 	const callers = 30
 	var all sync.WaitGroup
 	all.Go(func() { s.get(counter(1)) })
-	<-g.sent // the others cannot join this one
+	<-g.sent // the others neither join this one nor wait for it
 	got, refused := make([]store.Cell, callers), make([]driver.Cmder, callers)
 	for i := range callers {
 		refused[i] = driver.NewCmd(t.Context(), "hget", spoilt, "v")

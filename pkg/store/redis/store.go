@@ -209,7 +209,7 @@ func (s *Store) node(c *driver.Client) *node {
 	defer s.mu.Unlock()
 	n := s.nodes[addr]
 	if n == nil {
-		n = &node{name: name(c), addr: addr, pipeline: newPipeline(), timeout: s.cfg.Timeout}
+		n = &node{name: name(c), addr: addr, timeout: s.cfg.Timeout}
 		s.nodes[addr] = n
 	}
 	return n

@@ -56,10 +56,10 @@ func (s *Store) flush(ctx context.Context, _ int, ops []op, out []answer) error 
 		}
 		g.call(ctx, ops, "evalsha", s.script.Hash())
 	}
-	run(ctx, ops, groups, s.send)
+	run(ctx, ops, groups, s.cfg.Send)
 	// Each of these has changed nothing: a claim of a key that exists, and a command that the node has refused. The node
 	// may lack the script after a restart, or the key may be moving to another.
-	again(ctx, ops, groups, func(err error) bool { return errors.Is(err, redis.Nil) }, "evalsha", s.script.Hash(), s.send)
+	again(ctx, ops, groups, func(err error) bool { return errors.Is(err, redis.Nil) }, "evalsha", s.script.Hash(), s.cfg.Send)
 	again(ctx, ops, groups, func(err error) bool { return errors.As(err, new(redis.Error)) }, "eval", takeScript, s.pipeline)
 	for _, g := range groups {
 		s.answer(ctx, g, ops, asked, out)

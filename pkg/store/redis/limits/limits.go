@@ -56,9 +56,9 @@ func Default(secret []byte) Config {
 // Store is a limit.Store. It is safe for concurrent use.
 type Store struct {
 	client  redis.UniversalClient
-	send    sendFunc
+	cfg     *Config
 	script  *redis.Script
-	idle    idleKeys
+	idle    *idleKeys
 	lanes   uint64
 	key     [2]uint64
 	batcher *batch.Batcher[op, answer]
@@ -90,9 +90,9 @@ func Start(client redis.UniversalClient, cfg Config) (*Store, error) {
 	sum := sha256.Sum256(append([]byte("likectl limits in redis\x00"), cfg.Secret...))
 	s := &Store{client: client, script: redis.NewScript(takeScript), key: [2]uint64{
 		binary.LittleEndian.Uint64(sum[:8]), binary.LittleEndian.Uint64(sum[8:16]),
-	}, send: cfg.Send, idle: idleKeys{client: client, began: time.Now()}}
-	if s.send == nil {
-		s.send = s.pipeline
+	}, cfg: &cfg, idle: &idleKeys{client: client, began: time.Now()}}
+	if cfg.Send == nil {
+		cfg.Send = s.pipeline
 	}
 	var err error
 	s.batcher, err = batch.Start(batch.Config{
