@@ -68,7 +68,8 @@ func TestWritesFollowMerges(t *testing.T) {
 				during := w.as("eve").call("DELETE", "/v1/like", post("old"))
 				w.mergeItems("old", "new")
 				require.Len(t, w.reactions("ann", "new"), 1)
-				require.Equal(t, `200 {"status":"unliked","user_liked":false}`, strings.TrimSpace(ann.call("DELETE", "/v1/like", post("old"))))
+				// A server that has just started may find the record above, and run the merge once more.
+				ann.until(`200 {"status":"unliked","user_liked":false}`, "DELETE", "/v1/like", post("old"))
 				require.Empty(t, w.reactions("ann", "new"))
 				require.Contains(t, during, "503 ")
 			})
