@@ -17,6 +17,10 @@ func command() string {
 		switch f.Name {
 		case "only":
 			text += fmt.Sprintf(" -only '%s'", f.Value)
+		case "redis-cluster":
+			text += " -redis-cluster"
+		case "before":
+			text += " -before EARLIER_BINARY"
 		case "length", "rounds", "scale", "quota", "java-warmup":
 			text += fmt.Sprintf(" -%s %s", f.Name, f.Value)
 		}
