@@ -177,6 +177,7 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 			return refuse("another migration has begun meanwhile")
 		}
 		r.Route, r.Goal, r.Returning, r.Paused = slices.Clone(plan.Route), Prepared, false, false
+		r.Rules = plan.Rules
 		if r.MaxRate, r.Started = plan.MaxRate, time.Now().UTC(); q.Action == ActionRun {
 			r.Goal = Finished
 		}

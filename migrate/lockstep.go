@@ -74,6 +74,7 @@ func (r *Record) copyStep(home *Record, region string, epoch int64) error {
 			route[Source].Generation = r.Side(r.Serving()).Generation
 		}
 		r.Route, r.Started, r.MaxRate, r.Returning, r.Paused = route, home.Started, home.MaxRate, false, false
+		r.Rules = home.Rules
 		r.begin(0)
 	}
 	if r.Step == MixedNew && home.Step == MixedOld {

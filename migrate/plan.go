@@ -23,6 +23,8 @@ type Plan struct {
 	// SQL and Registers are the measured costs of the two kinds of edge store.
 	SQL       Cost `json:"-"`
 	Registers Cost `json:"-"`
+	// Rules becomes [Record.Rules].
+	Rules *Rules `json:"-"`
 }
 
 // Cost is the time that a store takes to look up one edge, and to compare one count with its edges.

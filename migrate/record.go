@@ -125,6 +125,8 @@ type Record struct {
 	Paused    bool      `json:"paused,omitempty"`
 	MaxRate   int       `json:"max_rate"`
 	Started   time.Time `json:"started"`
+	// Rules is nil if an earlier release wrote the record.
+	Rules *Rules `json:"rules,omitempty"`
 
 	// Regional reports whether this or an earlier migration involved tier 5.
 	Regional bool `json:"regional,omitempty"`

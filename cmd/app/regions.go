@@ -17,6 +17,8 @@ import (
 // use, it listens on any free ports.
 func (s *Server) ServeRegion(ctx context.Context, of config.Config, n int) (r installation.EmbeddedRegion, err error) {
 	cfg, log := s.cfg, s.log.With("region", of.Region)
+	cfg.Visibility.Authorizer = of.Visibility.Authorizer
+	cfg = cfg.WithRules(of.Rules())
 	cfg.Tier, cfg.Embedded, cfg.Data, cfg.Roles, cfg.Region, cfg.Regions = of.Tier, true, of.Data, of.Roles, of.Region, of.Regions
 	cfg.Postgres, cfg.Redis, cfg.Kafka, cfg.Cassandra = of.Postgres, of.Redis, of.Kafka, of.Cassandra
 	cfg.Listen, cfg.AdminListen, err = portAfter(cfg.Listen, n), portAfter(cfg.AdminListen, n), syscall.EADDRINUSE
@@ -34,6 +36,10 @@ func (s *Server) ServeRegion(ctx context.Context, of config.Config, n int) (r in
 	if err != nil {
 		return r, err
 	}
+	if s.started.Load() {
+		next.recordRules(ctx)
+	}
+	close(next.announced)
 	log.Info("region started", "api", next.Addr(), "admin", next.AdminAddr())
 	return installation.EmbeddedRegion{Tier: next.tier(), Server: next}, nil
 }

@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
@@ -38,7 +39,6 @@ import (
 	"likectl/pkg/store/tables"
 	"likectl/pkg/telemetry"
 	"likectl/pkg/usage"
-	"likectl/pkg/visibility"
 )
 
 // Server serves a tier on an API listener and an admin listener.
@@ -51,8 +51,7 @@ type Server struct {
 	metrics *telemetry.Metrics
 	types   likes.ItemTypes
 	keys    []auth.Source
-	recent  *reconcile.Recent      // nil without the reconciler role
-	outside *visibility.Authorizer // the external visibility service; nil if none is configured
+	recent  *reconcile.Recent // nil without the reconciler role
 	hot     *hot.Tracker
 	tokens  *auth.Authority
 	guard   *abuse.Guard // nil if no abuse rule is configured
@@ -60,8 +59,9 @@ type Server struct {
 	api     net.Listener
 	admin   net.Listener
 
-	opened lifecycle.Stack
-	failed chan error // receives the error of a listener that fails
+	opened  lifecycle.Stack
+	failed  chan error // receives the error of a listener that fails, or of watchRules
+	started atomic.Bool
 	// announced holds requests back until commands can find the server, so that it is not ready earlier.
 	announced chan struct{}
 }
@@ -72,19 +72,27 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	if cfg.Embedded && cfg.Needs().Regions { // start as the first region, which then starts the other regions
 		cfg = cfg.In(cfg.Regions[0])
 	}
-	return openServer(ctx, cfg, log, adopt)
+	s, err := openServer(ctx, cfg, log, adopt)
+	if err != nil {
+		return nil, err
+	}
+	s.settleRules(ctx)
+	close(s.announced)
+	return s, nil
 }
 
+// openServer opens a server that holds its requests until the caller closes s.announced.
 func openServer(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
-	s := &Server{cfg: cfg, log: log, metrics: telemetry.New(), failed: make(chan error, 2), announced: make(chan struct{})}
+	s := &Server{cfg: cfg, log: log, metrics: telemetry.New(), failed: make(chan error, 3), announced: make(chan struct{})}
 	s.host = host.Host{Config: cfg, Log: log, RegionMetrics: sync.OnceValue(s.metrics.Regions), Server: s}
 	openTier := func(ctx context.Context) error { return s.openTier(ctx, adopt) }
-	defer close(s.announced)
 	// Open the stores only after the configuration is checked. A bad configuration exits with code 2, which
 	// promises that nothing changed.
-	for _, step := range []func(context.Context) error{s.readConfig, s.openAuthorizer, s.openGuard, s.openHooks, s.trackRecent, s.openTraces, openTier, s.openListeners, s.announceToCommands} {
+	for _, step := range []func(context.Context) error{s.readConfig, s.checkAuthorizer, s.openGuard, s.openHooks, s.trackRecent, s.openTraces, openTier, s.openListeners, s.announceToCommands} {
 		if err := step(ctx); err != nil {
-			return nil, errors.Join(err, s.Close(context.WithoutCancel(ctx)))
+			err = errors.Join(err, s.Close(context.WithoutCancel(ctx)))
+			close(s.announced)
+			return nil, err
 		}
 	}
 	return s, nil
@@ -107,6 +115,9 @@ func (s *Server) openTier(ctx context.Context, adopt bool) error {
 	if err != nil {
 		return err
 	}
+	if _, err := t.OrClose(ctx, s.adoptRules(ctx, t)); err != nil {
+		return err
+	}
 	if err = t.LoadSecret(ctx, adopt); err == nil {
 		s.tokens, err = auth.Open(ctx, installation.AuthConfig(s.cfg, t.Secret, s.cfg.Auth.Cache), auth.Keys{
 			Sources: s.keys, FileEvery: s.cfg.Auth.FileRefresh, URLEvery: s.cfg.Auth.JWKSRefresh, Log: s.log, Read: s.metrics.KeysRead,
@@ -116,9 +127,6 @@ func (s *Server) openTier(ctx context.Context, adopt bool) error {
 		return err
 	}
 	s.opened.Push("token keys", s.tokens.Close)
-	if err := t.WhenAnswered(ctx, t.RecordServer); err != nil { // not fatal: a read-only database can still serve reads
-		s.log.Warn("the store's record of its tier and regions was not updated; commands go by the earlier one until the next start", "error", err)
-	}
 	t.WarnUnapplied(ctx)
 	t.WarnMoved(s.cfg)
 	return s.host.Start(ctx, t, &s.opened)

@@ -31,7 +31,7 @@ type stack struct {
 
 // AddHandlers implements [host.Server].
 func (s *Server) AddHandlers(ctx context.Context, to *host.Stack) error {
-	receipts, err := to.Tier.Receipts(s.cfg.WithPolicy(to.Tier.Config.Policy()))
+	receipts, err := to.Tier.Receipts(to.Tier.Config)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func (s *Server) AddHandlers(ctx context.Context, to *host.Stack) error {
 	if to.Admin, to.StartWorkers = st.adminHandler(), st.startWorkers; !s.cfg.Has(config.RoleAPI) {
 		return nil
 	}
-	if to.Visibility, err = st.openVisibility(ctx, s.outside); err != nil {
+	if to.Visibility, err = st.openVisibility(ctx); err != nil {
 		return err
 	}
 	if to.API, err = st.apiHandler(ctx); err == nil {

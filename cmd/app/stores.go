@@ -130,7 +130,9 @@ func OpenQuery(ctx context.Context, dsn, query string) (Query, error) {
 // Diagnose runs the checks of `doctor`.
 func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Finding {
 	report := doctor.Run(ctx, cfg, instances)
-	report.CheckLikers(cfg)
+	served, rules := installation.DiagnoseRules(ctx, cfg)
+	report.Findings = append(report.Findings, rules...)
+	report.CheckLikers(served)
 	report.CheckSignIn(cfg)
 	if err := installation.Refusal(ctx, cfg); err != nil {
 		return append(report.Findings, doctor.Finding{

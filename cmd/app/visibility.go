@@ -5,32 +5,44 @@ import (
 	"errors"
 
 	"likectl/cmd/cli"
+	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/visibility"
 )
 
-// openAuthorizer opens the external visibility service, if there is one.
-func (s *Server) openAuthorizer(ctx context.Context) (err error) {
+// checkAuthorizer rejects bad settings for the external visibility service before any store is opened.
+func (s *Server) checkAuthorizer(ctx context.Context) error {
 	if s.cfg.Visibility.Authorizer.URL == "" {
 		return nil
 	}
-	s.outside, err = visibility.OpenAuthorizer(ctx, visibility.AuthorizerConfig{Endpoint: s.cfg.Visibility.Authorizer.Endpoint(), Types: s.types, Log: s.log})
+	authorizer, err := s.openAuthorizer(ctx, s.cfg.Visibility.Authorizer)
+	if err != nil {
+		return err
+	}
+	return authorizer.Close(ctx)
+}
+
+func (s *Server) openAuthorizer(ctx context.Context, c config.Authorizer) (*visibility.Authorizer, error) {
+	authorizer, err := visibility.OpenAuthorizer(ctx, visibility.AuthorizerConfig{Endpoint: c.Endpoint(), Types: s.types, Log: s.log})
 	if errors.Is(err, likes.ErrInvalid) {
 		err = cli.Usagef("visibility.authorizer.%w", err)
-	} else if err == nil {
-		s.opened.Push("authorizer", s.outside.Close)
 	}
-	return err
+	return authorizer, err
 }
 
 // openVisibility creates the Guard that decides who may see an item. The Guard asks the external authorizer if there is
 // one, and reads the store otherwise.
-func (s *stack) openVisibility(ctx context.Context, outside *visibility.Authorizer) (*visibility.Guard, error) {
-	cfg, t := s.cfg.WithPolicy(s.Tier.Config.Policy()), s.Tier
+func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
+	cfg, t := s.Tier.Config, s.Tier
 	s.followJournal(ctx)
 	v := visibility.Config{Registered: cfg.Items.Registered, Cache: cfg.Visibility.Cache, MaxEntries: cfg.Visibility.MaxEntries, Stale: cfg.Visibility.Stale}
-	if outside != nil {
-		v.Authorizer = outside
+	if cfg.Visibility.Authorizer.URL != "" {
+		authorizer, err := s.openAuthorizer(ctx, cfg.Visibility.Authorizer)
+		if err != nil {
+			return nil, err
+		}
+		s.Opened.Push("authorizer", authorizer.Close)
+		v.Authorizer = authorizer
 		return visibility.New(v)
 	}
 	v.Source, v.Do = t.Catalog, t.Guarded

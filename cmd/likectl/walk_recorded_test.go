@@ -4,8 +4,6 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -16,7 +14,7 @@ import (
 
 func init() { addSteps((*walk).importWithOlderFile, (*walk).restoreItem) }
 
-// checkRecorded requires that every region's store has all rules of walkConfig.
+// checkRecorded requires that every region's store has exactly the rules of walkConfig.
 func (w *walk) checkRecorded() {
 	if w.external {
 		return
@@ -26,6 +24,7 @@ func (w *walk) checkRecorded() {
 		for _, rule := range []string{
 			`{"owner_likers":[139],"refuse_own":[1],"private_owners":true,"visibility_cache":20000000}`,
 			`"up":{"id":10,"kind":"set","group":"vote","weight":1}`, `"down":{"id":11,"kind":"set","group":"vote","weight":-1}`,
+			`"likes":{"id":1,"kind":"set","weight":1,"score":"loved"}`, `"saves":{"id":4,"kind":"set","weight":3,"score":"loved"}`,
 		} {
 			require.Contains(w.t, notes, rule)
 		}
@@ -68,18 +67,15 @@ func (w *walk) importWithOlderFile() {
 	if w.external {
 		return
 	}
-	usual, err := os.ReadFile(filepath.Join(w.dir, "walk.yaml"))
-	require.NoError(w.t, err)
-	w.stop(os.Interrupt)
-	w.writeFile("walk.yaml", strings.NewReplacer(walkPolicy, "", ", group: vote, weight: 1", "", ", group: vote, weight: -1", "").Replace(string(usual)))
+	older := strings.NewReplacer(walkPolicy, "", ", group: vote, weight: 1", "", ", group: vote, weight: -1", "")
 	vote := edge{w.name("voter"), w.pick(w.items...), "down"}
 	row := func(counter string, ago time.Duration) string {
 		return strings.Join([]string{vote.user, vote.item, counter, time.Now().Add(-ago).Format(time.RFC3339)}, ",")
 	}
-	w.importLines("likes", "user_id,item_id,counter,liked_at", row("up", time.Hour), row("down", time.Minute))
+	w.withFile(older.Replace, func() {
+		w.importLines("likes", "user_id,item_id,counter,liked_at", row("up", time.Hour), row("down", time.Minute))
+	})
 	w.model.write(vote, true)
-	w.checkRecorded() // before a server records the rules again
-	w.writeFile("walk.yaml", string(usual))
 }
 
 // restoreItem restores a merged item and deletes it again. Its unlikes must no longer reach the other item.

@@ -123,7 +123,7 @@ func (s *service) start(flags ...string) {
 	s.until(`"mode":1,`, "GET", "/readyz", "")
 	s.regions()
 	if s.token == "" {
-		out, err := s.command("token", "--user", "backend", "--scope", "service").Output()
+		out, err := s.command("token", "--user", "999", "--scope", "service").Output()
 		s.token = strings.TrimSpace(s.must(string(out), err))
 	}
 }

@@ -186,7 +186,11 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 		return tier.Name, nil
 	}
 	h := sum.Header
-	if err := tier.RecordRules(ctx, h.IDs, h.Counters.With(o.config.Counters.Recorded()), h.Policy.Or(o.config.Policy())); err != nil {
+	counters := o.config.Counters.Recorded()
+	if len(h.Counters) > 0 { // an outdated file must not regroup the backup's reactions
+		counters = h.Counters.WithNew(counters, nil)
+	}
+	if err := tier.RecordRules(ctx, h.IDs, counters, h.Policy.Or(o.config.Policy())); err != nil {
 		return "", unchanged(ctx, err)
 	}
 	if resumes {

@@ -3,6 +3,7 @@ package serve
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 
@@ -11,6 +12,7 @@ import (
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/cmd/internal/demo"
+	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/progress"
 )
@@ -74,6 +76,10 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 		return err
 	}
 	err = run(ctx, w, o, log)
+	for errors.Is(err, installation.ErrRulesChanged) && ctx.Err() == nil {
+		log.Info("reopening with the store's rules")
+		err = run(ctx, w, o, log)
+	}
 	if err != nil && o.Config.Log.Format == "json" {
 		log.Error("likectl has failed", "error", err, "exit_code", cli.CodeOf(err))
 		err = cli.Reported(err)

@@ -106,7 +106,6 @@ func TestFence(t *testing.T) {
 	log, err := f.servers[1].Log()
 	require.NoError(t, err)
 	require.Contains(t, log, "start likectl with `-c "+f.config(2))
-	require.Contains(t, log, "first copy all your rules into that file")
 	f.requireAt("finished", 2)
 	l.finish()
 

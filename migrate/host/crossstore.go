@@ -51,7 +51,7 @@ func copyRules(ctx context.Context, from, to *installation.Tier) error {
 		p.IDs = from.Config.IDs.Text()
 	}
 	// The target may have outdated rules from a time when it served.
-	if _, err := profile.Replace(ctx, to.Tables()[0], func(old *profile.Profile) { old.Counters, old.Policy = p.Counters, p.Policy }); err != nil {
+	if _, err := profile.Replace(ctx, to.Tables()[0], func(old *profile.Profile) { old.SetRules(p.Rules()) }); err != nil {
 		return err
 	}
 	return to.RecordRules(ctx, p.IDs, p.Counters, p.Policy)
@@ -71,6 +71,6 @@ func (h *Host) takeOver(ctx context.Context, r *migrate.Record, next *Stack) err
 		if err != nil {
 			return nil, err
 		}
-		return before.Tier.Tables()[0], nil
+		return before.Tier.Tables()[0], copyRules(ctx, before.Tier, next.Tier) // a restart may have changed them
 	})
 }

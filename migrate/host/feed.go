@@ -78,7 +78,7 @@ func (s *Stack) startFeed(ctx context.Context) {
 		})
 	case installation.RecordsChanges(s.host.Config):
 		s.Workers.Go(ctx, "change feed", func(ctx context.Context) { s.Tier.RunFeed(ctx, s.Feed, s.webhooks()) })
-	case s.host.Server != nil:
+	case s.host.Server != nil && s.host.Config.Has(config.RoleAPI): // a worker's file does not decide this
 		s.Workers.Go(ctx, "unused change feed", s.Feed.RemoveIfUnused)
 	}
 	if installation.Ranks(s.host.Config) {

@@ -3,11 +3,9 @@ package host
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -41,6 +39,7 @@ type Host struct {
 	Node     *migrate.Node
 
 	stacks []*Stack
+	base   config.Config // has the rules that stay if the current migration is rolled back
 }
 
 // Server is the part of a process that answers requests.
@@ -91,8 +90,10 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	}
 	h.closeUnwanted(ctx, wanted)
 	if !wanted[0].Embedded {
-		text, _ := json.Marshal(r)
-		_ = os.WriteFile(installation.HintIn(h.Config.Data), text, 0o600) // at tier 1, the data folder may be read-only
+		serving.Tier.SaveHints(&r)
+	}
+	if err := h.commitRules(ctx, &r, serving.Tier); err != nil {
+		return err
 	}
 	if len(wanted) > 1 {
 		_, err = h.open(ctx, &r, wanted[1])
@@ -198,7 +199,9 @@ func (h *Host) openSide(ctx context.Context, r *migrate.Record, side migrate.Sid
 		return nil, err
 	}
 	serving := h.Serving().Tier
-	cfg = cfg.WithPolicy(serving.Config.Policy().Or(cfg.Policy())) // an earlier target may have added rules
+	if cfg, err = h.withRules(cfg, r, side); err != nil {
+		return nil, err
+	}
 	// A move between SQLite and Postgres copies the item types, so that move does not register them here.
 	t, err := serving.OpenSide(ctx, cfg, side, installation.Options{Serve: true, Hooks: h.Hooks, Register: !r.Exclusive()})
 	if err == nil && side.Embedded == serving.Side.Embedded {
@@ -206,6 +209,9 @@ func (h *Host) openSide(ctx context.Context, r *migrate.Record, side migrate.Sid
 	}
 	if err != nil {
 		return nil, err
+	}
+	if !r.Committed() {
+		t.Base = h.base
 	}
 	return h.newStack(ctx, t)
 }

@@ -17,6 +17,7 @@ import (
 // given [lifecycle.Stack].
 func (h *Host) Start(ctx context.Context, t *installation.Tier, opened *lifecycle.Stack) error {
 	t.SetMigration(&t.Record)
+	h.base = t.Base
 	first, err := h.newStack(ctx, t)
 	if err != nil {
 		return err

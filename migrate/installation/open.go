@@ -38,7 +38,7 @@ type Options struct {
 }
 
 func newTier(cfg config.Config, o Options) *Tier {
-	return &Tier{Databases: profile.Databases{Config: cfg}, Side: sides.Of(cfg), options: o, local: new(local), log: cmp.Or(o.Log, Quiet())}
+	return &Tier{Databases: profile.Databases{Config: cfg}, Base: cfg, Side: sides.Of(cfg), options: o, local: new(local), log: cmp.Or(o.Log, Quiet())}
 }
 
 // OrClose returns the tier if err is nil. Otherwise it closes the tier.
@@ -55,6 +55,9 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 		return nil, err
 	}
 	t, err := openRecorded(ctx, cfg, o)
+	if err == nil && (!o.Serve || t.isServer()) {
+		t.reportRules()
+	}
 	if err == nil && !o.Serve && !o.KeepBacklog {
 		t, err = t.applyBacklog(ctx)
 	}
@@ -81,7 +84,8 @@ func openRecorded(ctx context.Context, own config.Config, o Options) (*Tier, err
 	for try, next := 1, (&reopenError{own}); ; try++ {
 		t := newTier(next.cfg, o)
 		findSide := func(ctx context.Context) error { return t.findSide(ctx, own) }
-		opened, err := t.OrClose(ctx, inOrder(ctx, t.openDatabases, findSide, when(!o.Serve && !o.Restore, t.followProfile), t.openRest))
+		followRules := func(ctx context.Context) error { return t.followRules(ctx, own) }
+		opened, err := t.OrClose(ctx, inOrder(ctx, t.openDatabases, findSide, when(!o.Serve && !o.Restore, t.followProfile), followRules, t.openRest))
 		if !errors.As(err, &next) || try == tries || o.Restore {
 			return opened, err
 		}
@@ -92,6 +96,7 @@ func openRecorded(ctx context.Context, own config.Config, o Options) (*Tier, err
 func (t *Tier) OpenSide(ctx context.Context, cfg config.Config, side migrate.Side, o Options) (*Tier, error) {
 	next := newTier(cfg, o)
 	next.Side, next.Placed, next.Secret, next.local, next.log = side, true, t.Secret, t.local, t.log
+	next.ruleSource = t.ruleSource
 	return next.OrClose(ctx, inOrder(ctx, next.openDatabases, next.openRest))
 }
 

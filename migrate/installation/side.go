@@ -86,16 +86,6 @@ func (t *Tier) WarnMoved(own config.Config) {
 	}
 }
 
-// RecordServer records the settings of a starting server, and warns if they lift a recorded restriction.
-func (t *Tier) RecordServer(ctx context.Context) error {
-	keys, err := t.ReplaceProfile(ctx)
-	if len(keys) > 0 {
-		t.log.Warn("this configuration lifts restrictions that the store had, so users can see more than before; "+
-			"if that is not intended, set these keys and restart", "keys", keys)
-	}
-	return err
-}
-
 // AsSide returns t as a [sides.Tier], for use in a migration.
 func (t *Tier) AsSide() *sides.Tier {
 	s := &sides.Tier{Tier: t.Tier, Side: t.Side, Config: t.Config, Stores: &t.Stores, Postgres: t.Postgres, OpenRegion: t.openOther}
@@ -105,19 +95,17 @@ func (t *Tier) AsSide() *sides.Tier {
 	return s
 }
 
-// followProfile completes a command's configuration with the settings that are recorded in the store. These settings are
-// the counters, the policy and, for an embedded store, the tier and the regions. If the tier changes, followProfile returns
-// the configuration in a [reopenError].
+// followProfile gives a command the tier and the regions that an embedded store has recorded. If the tier changes, it
+// returns the configuration in a [reopenError].
 func (t *Tier) followProfile(ctx context.Context) error {
+	if t.shared != nil {
+		return nil
+	}
 	p, err := t.Profile(ctx)
 	if err != nil {
 		return err
 	}
-	t.Config = p.Complete(t.Config)
 	cfg := t.Config
-	if t.shared != nil {
-		return nil
-	}
 	placements, err := t.local.db.Placements(ctx)
 	if err != nil {
 		return err

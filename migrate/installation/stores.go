@@ -41,8 +41,11 @@ type Tier struct {
 	Journal  *journal.Follower
 	Codec    ids.Codec
 	Deferrer httpapi.Deferrer // nil unless the tier has both text ids and a spool
+	// Base is Config without the restrictions of a migration that can still be rolled back.
+	Base config.Config
 
 	regional
+	ruleSource
 	derived derivedCopies
 	options Options
 	local   *local
@@ -89,6 +92,7 @@ func (t *Tier) openDatabases(ctx context.Context) error {
 // check refuses a configuration that contradicts the first database.
 func (t *Tier) check(ctx context.Context) error {
 	o := t.options
+	o.Register = o.Register && !t.following
 	if err := inOrder(ctx, when(!o.Restore && !t.Placed, func(ctx context.Context) error { return refuseClosed(ctx, &t.Record, t.Tables()[0]) }),
 		func(ctx context.Context) error { return t.CheckRegions(ctx, o.Serve) },
 		when(o.Register, func(ctx context.Context) error { return t.CheckIDs(ctx, o.Serve) }),
@@ -113,6 +117,7 @@ func (t *Tier) openRest(ctx context.Context) error {
 		when(t.options.Serve || needs.Registers, t.openOthers), // below tier 4, a command needs only the databases
 		t.assemble, when(needs.Regions, t.followTopology), t.openIDs,
 		when(t.options.Serve && needs.Cache && t.shared == nil, t.watchDisk),
+		when(!answered && t.isServer() && !t.Placed, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.CheckRules) }),
 		when(!answered, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.check) }),
 		// Health checks report the first database as down for as long as writes are refused.
 		when(!answered && t.Stores.Admit != nil, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.Stores.Admit) }))

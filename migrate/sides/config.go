@@ -117,6 +117,9 @@ func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 	// If the process is configured for a tier without a log, its roles do not say whether it should aggregate. In that
 	// case the side's configuration file decides. Without a file, the process aggregates.
 	aggregates := own.Has(config.RoleAggregator) || !own.Needs().Log && (side.File == "" || cfg.Has(config.RoleAggregator))
+	if !own.Policy().Authorizer {
+		own.Visibility.Authorizer = cfg.Visibility.Authorizer
+	}
 	cfg = own.WithBackends(cfg).WithPolicy(own.Policy().Or(cfg.Policy()))
 	cfg.Tier, cfg.Roles = side.Tier, slices.DeleteFunc(slices.Clone(own.Roles), func(role string) bool { return role == config.RoleAggregator })
 	if aggregates {
@@ -156,13 +159,6 @@ func MovedConfig(own config.Config, r *migrate.Record, serve bool) (config.Confi
 
 // RestartAdvice says how to start the instances of a side.
 func RestartAdvice(side migrate.Side) string {
-	if side.File == "" {
-		return startAdvice(side)
-	}
-	return startAdvice(side) + "; first copy all your rules into that file, because a starting server drops those that it lacks, such as `likers`"
-}
-
-func startAdvice(side migrate.Side) string {
 	switch {
 	case side.File != "" && side.Region != "" && !side.Embedded:
 		return fmt.Sprintf("start likectl with `-c %s --region %s` from now on", side.File, side.Region)

@@ -80,6 +80,9 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 			}
 		}
 	}
+	if err := p.planRules(ctx, q.Target); err != nil {
+		return err
+	}
 	if p.Edges, err = p.t.Walker.EstimateEdges(ctx, 0); err != nil {
 		return err
 	}
@@ -113,12 +116,6 @@ func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, err
 		}
 		if q.To != 0 && q.To != cfg.Tier {
 			return to, invalid("--to is %d, but %s configures tier %d", q.To, q.Target, cfg.Tier)
-		}
-		if keys := cfg.Lacks(p.t.Config); len(keys) > 0 {
-			p.Findings = append(p.Findings, doctor.Finding{
-				Check: "target rules", State: doctor.Warn, Found: fmt.Sprintf("%s lacks %s", q.Target, strings.Join(keys, ", ")),
-				Means: "the migration keeps them, but a server that is started with this file drops them", Do: "copy them to the file before you restart with it",
-			})
 		}
 		to = Of(cfg)
 		to.Topic = ""

@@ -14,7 +14,7 @@ import (
 // The tag "is" of a key, or of its section, says who decides its value.
 const (
 	// A rule restricts access or sets a retention. The store records it in the field of [profile.Policy] that names the key.
-	// The file of a command or of a migration's target can only add to the rules.
+	// An API server replaces the rules, and a migration's target can add to them.
 	rule = "rule"
 	// A schema key is a rule for the form of the stored data. The store records it in a table, an index or a trigger.
 	schema = "schema"

@@ -69,33 +69,37 @@ func (d *Databases) EditProfile(ctx context.Context, edit func(*Profile)) error 
 	return stored.Edit(ctx, d.Tables()[0], func(s *stored.Profile) {
 		p := fromStored(*s)
 		edit(&p)
-		*s = stored.Profile{Tier: p.Tier, Topic: p.Topic, Regions: p.Regions, IDs: p.IDs, Counters: p.Counters.Recorded(), Policy: p.Policy}
+		*s = stored.Profile{Tier: p.Tier, Topic: p.Topic, Regions: p.Regions, IDs: p.IDs, Counters: p.Counters.Recorded(), Policy: p.Policy, Features: s.Features}
 	})
 }
 
-// RecordProfile records the tier's configuration as the one that serves the store. It keeps recorded rules that the
-// configuration lacks.
+// RecordProfile records the tier as the one that serves the store. It records the tier's rules only if the store has none.
 func (d *Databases) RecordProfile(ctx context.Context) error {
 	if err := d.syncTextIDs(ctx); err != nil {
 		return err
 	}
-	return stored.Edit(ctx, d.Tables()[0], d.describe)
+	return stored.Edit(ctx, d.Tables()[0], func(p *stored.Profile) {
+		if !p.HasRules() {
+			p.IDs, p.Counters, p.Policy = d.Config.IDs.Text(), d.Config.Counters.Recorded(), d.Config.Policy()
+		}
+		d.describeTier(p)
+	})
 }
 
-// ReplaceProfile is [Databases.RecordProfile] for a starting server, which alone may remove rules. It returns the keys
-// of the restrictions that it has lifted.
-func (d *Databases) ReplaceProfile(ctx context.Context) (lifted []string, err error) {
+// ReplaceRules is [Databases.RecordProfile] for an API server that has started, which alone replaces the rules. It returns
+// the keys of the restrictions that it has lifted.
+func (d *Databases) ReplaceRules(ctx context.Context, rules stored.Rules) (lifted []string, err error) {
 	viewErr := d.syncTextIDs(ctx)
-	lifted, err = stored.Replace(ctx, d.Tables()[0], d.describe)
+	lifted, err = stored.Replace(ctx, d.Tables()[0], func(p *stored.Profile) {
+		p.SetRules(rules)
+		d.describeTier(p)
+	})
 	return lifted, cmp.Or(viewErr, err)
 }
 
-func (d *Databases) describe(p *stored.Profile) {
-	cfg := d.Config
-	*p = stored.Profile{
-		Tier: cfg.Tier, Regions: cfg.RegionNames(), IDs: cfg.IDs.Text(), Counters: cfg.Counters.Recorded(), Policy: cfg.Policy(),
-		Topic: cmp.Or(sides.Of(cfg).Topic, p.Topic), // a tier without a log keeps the topic, which may have unapplied records
-	}
+func (d *Databases) describeTier(p *stored.Profile) {
+	p.Tier, p.Regions = d.Config.Tier, d.Config.RegionNames()
+	p.Topic = cmp.Or(sides.Of(d.Config).Topic, p.Topic) // a tier without a log keeps the topic, which may have unapplied records
 }
 
 // syncTextIDs updates the marker file and the SQL views, which depend on the kinds of ids.
@@ -103,15 +107,15 @@ func (d *Databases) syncTextIDs(ctx context.Context) error {
 	if _ = os.Remove(TextUsersMarker(d.Config)); d.Stores.Engine == tiers.Postgres && d.Config.IDs.Text().Users {
 		_ = os.WriteFile(TextUsersMarker(d.Config), nil, 0o600) // the folder may be read-only
 	}
-	return d.syncViews(ctx, d.Config.IDs.Text())
+	return d.syncViews(ctx, d.Config.IDs.Text(), ItemTypes(d.Config))
 }
 
 // syncViews creates the SQL views, at the tiers whose first database has all likes.
-func (d *Databases) syncViews(ctx context.Context, text ids.Text) error {
+func (d *Databases) syncViews(ctx context.Context, text ids.Text, spellings map[string]likes.ItemType) error {
 	if d.Config.Needs().Log {
 		return nil
 	}
-	if err := stored.RecordSpellings(ctx, d.Tables()[0], ItemTypes(d.Config)); err != nil {
+	if err := stored.RecordSpellings(ctx, d.Tables()[0], spellings); err != nil {
 		return err
 	}
 	return sqlstore.Of(d.Stores.Databases[0]).SyncViews(ctx, text)

@@ -29,12 +29,25 @@ func (p Profile) Complete(cfg config.Config) config.Config {
 	return cfg.WithPolicy(policy)
 }
 
-// RecordRules adds the rules under which a command fills the store to the recorded ones.
+// RecordRules records the rules under which a command fills the store. A store that has rules takes only new counters.
 func (d *Databases) RecordRules(ctx context.Context, text ids.Text, counters stored.Counters, policy stored.Policy) error {
-	if err := d.syncViews(ctx, text); err != nil {
+	before, err := stored.Read(ctx, d.Tables()[0])
+	if err != nil {
+		return err
+	}
+	spellings := ItemTypes(d.Config)
+	if before.Tier != 0 {
+		spellings = nil
+	}
+	if err := d.syncViews(ctx, text, spellings); err != nil {
 		return err
 	}
 	return stored.Edit(ctx, d.Tables()[0], func(p *stored.Profile) {
-		p.IDs, p.Counters, p.Policy = text, p.Counters.With(counters), p.Policy.Or(policy)
+		p.IDs = text
+		if p.HasRules() {
+			p.Counters = p.Counters.WithNew(counters, nil)
+		} else {
+			p.Counters, p.Policy = counters, policy
+		}
 	})
 }

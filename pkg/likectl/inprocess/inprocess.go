@@ -95,7 +95,7 @@ func (s *Service) open(ctx context.Context, db Database, o Options) (err error) 
 	if w.Backend, err = db(ctx, &s.opened, s.log); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context) error{w.join, w.loadRules, w.recordRules, w.startTier, w.startCaches, w.startFeed, w.startErasures, w.startAPI} {
+	for _, step := range []func(context.Context) error{w.join, w.loadRules, w.checkRules, w.startTier, w.startCaches, w.startFeed, w.startErasures, w.startAPI, w.recordRules} {
 		if err := step(ctx); err != nil {
 			return err
 		}

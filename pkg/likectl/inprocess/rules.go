@@ -71,8 +71,8 @@ func (w *wiring) applyOptions(check func(ok bool, key, want string)) {
 	}
 }
 
-// recordRules checks the rules against the data and stores them, as a starting server does.
-func (w *wiring) recordRules(ctx context.Context) (err error) {
+// checkRules checks the rules against the data, and registers the counters and item types.
+func (w *wiring) checkRules(ctx context.Context) (err error) {
 	db := w.Store.Tables()
 	if w.http.Types, err = likes.NewItemTypes(w.types); err == nil {
 		err = profile.IDCheck{Want: w.profile.IDs, Starting: true}.Run(ctx, db)
@@ -96,5 +96,13 @@ func (w *wiring) recordRules(ctx context.Context) (err error) {
 	}
 	w.http.Counters, w.http.Likers = httpapi.CountersOf(w.profile.Counters), httpapi.AudiencesOf(w.profile.Policy)
 	w.http.RefuseOwn, w.http.PrivateOwners = w.profile.Policy.RefuseOwn, w.profile.Policy.PrivateOwners
-	return profile.Edit(ctx, db, func(p *profile.Profile) { *p = w.profile })
+	return nil
+}
+
+// recordRules is the last step of a start, so that a program that fails to start changes no rule.
+func (w *wiring) recordRules(ctx context.Context) error {
+	own := profile.Rules{Features: &profile.Features{ItemTypes: w.options.ItemTypes, Changes: w.options.Changes, Top: w.options.Top}}
+	w.profile.Features = own.Or(w.profile.Rules()).Features
+	_, err := profile.Replace(ctx, w.Store.Tables(), func(p *profile.Profile) { *p = w.profile })
+	return err
 }

@@ -52,12 +52,15 @@ func (cs Counters) Groups() map[likes.Counter]string {
 }
 
 // Or returns the counters of cs, and those of other whose ids and names cs does not use. Fields that a counter of cs
-// leaves empty come from other.
+// leaves empty come from other, except that a new score replaces a group.
 func (cs Counters) Or(other Counters) Counters {
 	all := other.namedAs(cs)
 	for name, c := range cs {
 		if o := all[name]; o.Stored() == c.Stored() {
-			c.Group, c.AddsTo = cmp.Or(c.Group, o.Group), cmp.Or(c.AddsTo, o.AddsTo)
+			c.AddsTo = cmp.Or(c.AddsTo, o.AddsTo)
+			if c.Score == "" || o.Score != "" {
+				c.Group = cmp.Or(c.Group, o.Group)
+			}
 			if c.Weight == 0 && c.Score == "" && (o.Score != "" || c.Group == o.Group) {
 				c.Weight, c.Score = o.Weight, o.Score
 			}
@@ -67,12 +70,12 @@ func (cs Counters) Or(other Counters) Counters {
 	return all
 }
 
-// With returns the recorded counters cs with the additions of a file. The file may rename a counter, but cannot replace
+// With returns the recorded counters cs with the other counters of a file. The file may rename a counter, but cannot change
 // its rules. If it gives a name another id or kind, that stays in the result for [Counters.Check] to refuse.
 func (cs Counters) With(file Counters) Counters {
-	all := cs.namedAs(file).Or(file)
+	all := cs.namedAs(file)
 	for name, c := range file {
-		if kept := all[name]; kept.Stored() == c.Stored() {
+		if kept, ok := all[name]; ok && kept.Stored() == c.Stored() {
 			kept.RenamedFrom = c.RenamedFrom
 			c = kept
 		}

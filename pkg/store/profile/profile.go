@@ -21,13 +21,15 @@ type Profile struct {
 	IDs      ids.Text `json:"text_ids"`
 	Counters Counters `json:"counters,omitempty"`
 	Policy   Policy   `json:"-"`
+	// Features is nil until an API server has recorded them.
+	Features *Features `json:"-"`
 }
 
-// noteNames names the notes that hold [Profile.parts]. The policy has its own note, because an instance of an earlier
-// release rewrites the other one without the fields that it does not know.
-var noteNames = [...]string{"policy", "profile"}
+// noteNames names the notes that hold [Profile.parts]. There are several, because an instance of an earlier
+// release rewrites a note without the fields that it does not know.
+var noteNames = [...]string{"policy", "profile", "features"}
 
-func (p *Profile) parts() [len(noteNames)]any { return [...]any{&p.Policy, p} }
+func (p *Profile) parts() [len(noteNames)]any { return [...]any{&p.Policy, p, &p.Features} }
 
 func (p *Profile) encode() (notes [len(noteNames)]string) {
 	for i, part := range p.parts() {

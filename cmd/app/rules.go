@@ -1,0 +1,63 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"time"
+
+	"likectl/migrate/installation"
+	"likectl/pkg/config"
+	"likectl/pkg/retry"
+)
+
+// rulesEvery is how often a worker compares its rules with the store's.
+const rulesEvery = time.Second
+
+// adoptRules gives an API server the rules that it keeps from the store, and reopens the parts that depend on them.
+func (s *Server) adoptRules(ctx context.Context, t *installation.Tier) error {
+	rules := t.Base.Rules()
+	rules.Policy = s.cfg.Policy() // each tier has its own
+	if !s.cfg.Has(config.RoleAPI) || reflect.DeepEqual(s.cfg.WithRules(rules), s.cfg.WithRules(s.cfg.Rules())) {
+		return nil
+	}
+	s.cfg = s.cfg.WithRules(rules)
+	s.host.Config = s.cfg
+	if err := s.readConfig(ctx); err != nil {
+		return err
+	}
+	return s.openGuard(ctx)
+}
+
+// settleRules is the last step of a start, so that a server that fails to start changes no rule in any embedded region.
+func (s *Server) settleRules(ctx context.Context) {
+	s.started.Store(true)
+	for _, region := range s.regions() {
+		region.recordRules(ctx)
+	}
+	if s.tier().RulesMayChange() {
+		s.opened.Go(ctx, "rules", s.watchRules)
+	}
+}
+
+func (s *Server) recordRules(ctx context.Context) {
+	t := s.tier()
+	if err := t.WhenAnswered(ctx, t.RecordServer); err != nil { // not fatal: a read-only database can still serve reads
+		s.log.Warn("the store's record of its tier and rules was not updated; commands go by the earlier one until the next start", "error", err)
+	}
+}
+
+// watchRules ends [Server.Serve] with [installation.ErrRulesChanged] when the server's rules are outdated. An API server
+// checks only once, since it may have started while the database was down.
+func (s *Server) watchRules(ctx context.Context) {
+	for retry.Sleep(ctx, rulesEvery) == nil {
+		err := s.tier().CheckRules(ctx)
+		if errors.Is(err, installation.ErrRulesChanged) {
+			s.failed <- err
+			return
+		}
+		if err == nil && s.cfg.Has(config.RoleAPI) {
+			return
+		}
+	}
+}

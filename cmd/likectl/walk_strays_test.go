@@ -1,0 +1,68 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+)
+
+func init() { addSteps((*walk).useStrayFile, (*walk).rollBack) }
+
+// withFile stops the server, and runs f with an edited configuration.
+func (w *walk) withFile(edit func(string) string, f func()) {
+	usual, err := os.ReadFile(filepath.Join(w.dir, "walk.yaml"))
+	require.NoError(w.t, err)
+	w.stop(os.Interrupt)
+	w.writeFile("walk.yaml", edit(string(usual)))
+	f()
+	w.stop(os.Interrupt)
+	w.checkRecorded() // before a server records the rules again
+	w.writeFile("walk.yaml", string(usual))
+}
+
+// useStrayFile gives commands and a worker a file in which likes and saves exclude each other, and which has another policy.
+func (w *walk) useStrayFile() {
+	if w.external {
+		return
+	}
+	user, item := w.name("collector"), w.pick(w.items...)
+	w.withFile(strings.NewReplacer("score: loved", "group: loved", "refuse_own: [likes]", "registered: true").Replace, func() {
+		w.importLines("likes", "user_id,item_id,counter", user+","+item+",likes", user+","+item+",saves")
+		w.run("reconcile", "--all")
+		w.checkRecorded()
+		w.startWorker()
+	})
+	w.model.write(edge{user, item, "likes"}, true)
+	w.model.write(edge{user, item, "saves"}, true)
+}
+
+// rollBack switches to a target that has one restriction and lacks all other rules, and returns. The server restarts in
+// between, with its usual file or with the target.
+func (w *walk) rollBack() {
+	if w.external || w.tier == 5 {
+		return
+	}
+	from, to := w.tier, w.tier-1
+	if from == 1 {
+		to = 2
+	}
+	target, unregistered := fmt.Sprint("tier: ", to, walkBackends, "items: {registered: true}"), countOf(w.name("/unregistered"))+"&user_id="+w.users[0]
+	w.start()
+	w.migrateTo(target, "start", "cutover")
+	w.checkRecorded()
+	restartWithTarget := w.random.IntN(2) == 0
+	w.withFile(func(usual string) string { return map[bool]string{true: target, false: usual}[restartWithTarget] }, func() {
+		if restartWithTarget {
+			w.tier = to
+		}
+		w.start()
+		w.until("404 Not Found", "GET", unregistered, "")
+		w.tier = from
+	})
+	w.start()
+	w.run("migrate", "rollback", "--execute")
+	w.until("200 OK", "GET", unregistered, "")
+}

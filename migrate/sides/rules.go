@@ -1,0 +1,161 @@
+package sides
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"likectl/migrate"
+	"likectl/pkg/config"
+	"likectl/pkg/doctor"
+	"likectl/pkg/store/profile"
+)
+
+// FileOf describes the file of a configuration.
+func FileOf(cfg config.Config) migrate.TargetFile {
+	side := Of(cfg)
+	return migrate.TargetFile{Path: side.File, Side: strings.TrimSpace(side.String() + " " + side.Topic), Digest: cfg.RulesDigest()}
+}
+
+// IsPendingTarget reports whether own is the unchanged target of a migration that was rolled back, or still can be.
+func IsPendingTarget(own config.Config, r *migrate.Record) bool {
+	return r.Rules != nil && !r.Committed() && r.Rules.Target.Is(FileOf(own))
+}
+
+// IsPartialTarget reports whether own is the unchanged target of a migration, and may lack rules of the service.
+func IsPartialTarget(own config.Config, r *migrate.Record) bool {
+	if r.Rules != nil {
+		return slices.ContainsFunc(r.Rules.Partial, FileOf(own).Is)
+	}
+	info, err := os.Stat(own.File())
+	return err == nil && Of(own).File == targetPath(r) && info.ModTime().Before(r.Started)
+}
+
+// targetPath returns the target file in a record of an earlier release, which has no [migrate.Rules], or "".
+func targetPath(r *migrate.Record) string {
+	if !r.Exists() || r.Returning || r.Route[0].File == r.Route[len(r.Route)-1].File {
+		return ""
+	}
+	return r.Route[len(r.Route)-1].File
+}
+
+// AddedPolicy returns the restrictions of a migration's target file.
+func AddedPolicy(r *migrate.Record) profile.Policy {
+	if r.Rules != nil {
+		return r.Rules.Added
+	}
+	cfg, err := loadFile(targetPath(r))
+	if err != nil || cfg.File() == "" { // opening the target reports the error
+		return profile.Policy{}
+	}
+	return cfg.Policy()
+}
+
+// WithTargetRules adds the restrictions of a migration's target file to cfg. An API server also gets its authorizer.
+func WithTargetRules(cfg config.Config, r *migrate.Record, api bool) (config.Config, error) {
+	added := AddedPolicy(r)
+	if added.Authorizer && api {
+		target, err := loadFile(r.Side(migrate.Target).File)
+		if err != nil {
+			return cfg, err
+		}
+		if target.Visibility.Authorizer.URL == "" {
+			return cfg, invalid("%s had visibility.authorizer.url when the migration began, and lacks it here", target.File())
+		}
+		cfg.Visibility.Authorizer = target.Visibility.Authorizer
+	}
+	return cfg.WithPolicy(cfg.Policy().Or(added)), nil
+}
+
+// WithSourceRules returns cfg with the rules that own has without a migration's target.
+func WithSourceRules(cfg, own config.Config, r *migrate.Record) config.Config {
+	origin := r.Route[0]
+	if r.Returning {
+		origin = r.Route[len(r.Route)-1]
+	}
+	source, err := Config(own, r, origin) // its file may be the target of an earlier migration
+	if err != nil {
+		source = own
+	}
+	cfg.Visibility.Authorizer = source.Visibility.Authorizer
+	return cfg.WithRules(source.Rules())
+}
+
+// planRules sets the plan's rules, and reports how the target file differs from the service's rules.
+func (p planner) planRules(ctx context.Context, path string) error {
+	earlier, err := migrate.Load(ctx, p.reg)
+	if err != nil {
+		return err
+	}
+	p.Rules = new(migrate.Rules)
+	if earlier.Rules != nil {
+		p.Rules.Partial = earlier.Rules.Partial
+	}
+	if path == "" {
+		return nil
+	}
+	target, err := loadFile(path)
+	if err != nil {
+		return invalid("--target: %v", err)
+	}
+	recorded, err := profile.Read(ctx, p.t.Stores.Region(p.t.Config).Databases[0].Tables())
+	if err != nil {
+		return err
+	}
+	p.Rules.Added, p.Rules.Target = target.Policy(), FileOf(target)
+	p.checkAdded(target, recorded.Policy)
+	p.checkLacking(target, recorded.Rules().Or(p.t.Config.Rules()))
+	return nil
+}
+
+func (p planner) warnRules(found, means, do string) {
+	p.Findings = append(p.Findings, doctor.Finding{Check: "target rules", State: doctor.Warn, Found: found, Means: means, Do: do})
+}
+
+// checkAdded reports the restrictions that the target adds.
+func (p planner) checkAdded(target config.Config, recorded profile.Policy) {
+	keys := recorded.Lifts(target.Policy())
+	found := fmt.Sprintf("%s adds %s", target.File(), strings.Join(keys, ", "))
+	last := migrate.Record{Route: p.Route[len(p.Route)-2:], Step: migrate.Starting}
+	keepsTier := last.ChangesRegions() && last.Route[0].Tier == last.Route[1].Tier
+	if keepsTier {
+		p.Rules.Added = profile.Policy{}
+	}
+	switch {
+	case len(keys) == 0:
+	case keepsTier:
+		p.warnRules(found, "a change of regions switches no tier, so the running servers keep their rules", "restart them with these keys")
+	case target.Policy().Authorizer && len(recorded.RefuseOwn) > 0:
+		p.warnRules(found, "with an authorizer, items.refuse_own no longer applies after the switch", "let your application refuse these likes")
+	default:
+		p.Findings = append(p.Findings, doctor.Finding{Check: "target rules", State: doctor.OK, Found: found, Means: "they apply from the switch on, and a rollback undoes them"})
+	}
+}
+
+// checkLacking reports the rules that the target lacks, and notes the file as partial.
+func (p planner) checkLacking(target config.Config, service profile.Rules) {
+	kept := target.Rules().Or(service)
+	keys := slices.Concat(target.Lacks(target.WithRules(kept)), kept.Differences(target.Rules()))
+	if len(keys) == 0 {
+		return
+	}
+	if !slices.Contains(p.Rules.Partial, p.Rules.Target) {
+		p.Rules.Partial = append(p.Rules.Partial, p.Rules.Target)
+	}
+	slices.Sort(keys)
+	found := fmt.Sprintf("%s lacks %s", target.File(), strings.Join(slices.Compact(keys), ", "))
+	from, to := p.Route[0], p.Route[len(p.Route)-1]
+	addsRegions := !to.Embedded && len(to.RegionsBeyond(from)) > 0
+	switch {
+	case addsRegions && len(target.Policy().Lifts(service.Policy)) > 0:
+		p.Fail("target rules", found, "a new region has only this file, and would show more than the others", "copy them to the file")
+	case addsRegions:
+		p.warnRules(found, "the servers of a new region have only this file", "copy them to the file")
+	case service.Policy.Authorizer && !target.Policy().Authorizer:
+		p.warnRules(found, "the migration keeps them, but no server starts without the authorizer's URL", "copy them to the file before you restart with it")
+	default:
+		p.warnRules(found, "the migration keeps them, and so does a server that starts with this file", "copy them to the file before you change a rule in it")
+	}
+}

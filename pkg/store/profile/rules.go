@@ -1,0 +1,125 @@
+package profile
+
+import (
+	"cmp"
+	"maps"
+	"reflect"
+	"slices"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+)
+
+// Rules are the parts of a [Profile] that only an API server or an in-process program replaces.
+type Rules struct {
+	IDs      ids.Text  `json:"text_ids"`
+	Counters Counters  `json:"counters,omitempty"`
+	Policy   Policy    `json:"policy"`
+	Features *Features `json:"features,omitempty"`
+}
+
+// Features are the item types and the optional tables that a store's API servers use.
+type Features struct {
+	// ItemTypes is empty for the default types.
+	ItemTypes    map[string]int `json:"item_types,omitempty"`
+	Changes      bool           `json:"changes,omitzero"`
+	Top          bool           `json:"top,omitzero"`
+	LatestLikers bool           `json:"latest_likers,omitzero"`
+}
+
+// Rules returns the profile's rules.
+func (p Profile) Rules() Rules { return Rules{p.IDs, p.Counters, p.Policy, p.Features} }
+
+// SetRules replaces the profile's rules.
+func (p *Profile) SetRules(r Rules) {
+	p.IDs, p.Counters, p.Policy, p.Features = r.IDs, r.Counters, r.Policy, r.Features
+}
+
+// HasRules reports whether a server, an import or a restore has given the store its rules.
+func (p Profile) HasRules() bool { return p.Tier != 0 || len(p.Counters) > 0 || p.HasPolicy() }
+
+// HasPolicy reports whether the policy is known. An empty one is unknown if an earlier release wrote the profile, because
+// some recorded none.
+func (p Profile) HasPolicy() bool {
+	return p.Features != nil || len(p.Policy.differences(Policy{})) > 0
+}
+
+// Or returns r together with the rules of other that r lacks.
+func (r Rules) Or(other Rules) Rules {
+	return Rules{
+		IDs:      cmp.Or(other.IDs, r.IDs), // the data fixes the kinds of ids
+		Counters: r.Counters.Or(other.Counters),
+		Policy:   r.Policy.Or(other.Policy),
+		Features: r.Features.or(other.Features),
+	}
+}
+
+func (f *Features) or(other *Features) *Features {
+	if f == nil || other == nil {
+		return cmp.Or(f, other)
+	}
+	types := map[string]int{}
+	maps.Copy(types, f.ItemTypes)
+	numbers := slices.Collect(maps.Values(types))
+	for name, n := range other.ItemTypes {
+		if types[name] == 0 && !slices.Contains(numbers, n) {
+			types[name] = n
+		}
+	}
+	return &Features{types, f.Changes || other.Changes, f.Top || other.Top, f.LatestLikers || other.LatestLikers}
+}
+
+// Differences returns the configuration keys of the ids, counters and policy in which two sets of rules differ.
+func (r Rules) Differences(other Rules) []string {
+	keys := r.Policy.differences(other.Policy)
+	if r.IDs != other.IDs {
+		keys = append(keys, "ids")
+	}
+	for _, counters := range []Counters{r.Counters, other.Counters} {
+		for name := range counters {
+			a, b := r.Counters[name], other.Counters[name]
+			a.RenamedFrom = b.RenamedFrom
+			if a != b {
+				keys = append(keys, "counters."+name)
+			}
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+// Overridden returns the keys that r sets and that have another value in other.
+func (r Rules) Overridden(other Rules) []string {
+	set := r.Differences(Rules{})
+	return slices.DeleteFunc(r.Differences(other), func(key string) bool { return !slices.Contains(set, key) })
+}
+
+func (p Policy) differences(other Policy) (keys []string) {
+	p, other = p.Or(Policy{}), other.Or(Policy{}) // sorts the lists
+	theirs := other.Rules()
+	for key, rule := range p.Rules() {
+		if !reflect.DeepEqual(rule.Interface(), theirs[key].Interface()) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// WithNew is like [Counters.With], but adds no rule to a counter that may have data: a built-in one, or one of known. A new
+// counter keeps its rules only if they fit those of cs.
+func (cs Counters) WithNew(file Counters, known likes.CounterNames) Counters {
+	recorded, all := cs.namedAs(file), cs.With(file)
+	fits := true
+	all.Validate(func(ok bool, _, _ string) { fits = fits && ok })
+	for name, c := range file {
+		_, isRecorded := recorded[name]
+		switch {
+		case isRecorded:
+		case !c.Stored().IsConfigured():
+			delete(all, name)
+		case known[c.Stored()] != "" || !fits:
+			all[name] = Counter{ID: c.ID, Kind: c.Kind, RenamedFrom: c.RenamedFrom}
+		}
+	}
+	return all
+}
