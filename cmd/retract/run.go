@@ -24,6 +24,8 @@ type report struct {
 	Users     int              `json:"users"`
 	Retracted int64            `json:"retracted"`
 	Counters  map[string]int64 `json:"counters"`
+	// MergedInto is [moderation.Retracted.MergedInto].
+	MergedInto map[string]string `json:"merged_into,omitempty"`
 }
 
 func (o *options) run(ctx context.Context, in *app.Service, out, errOut io.Writer) error {
@@ -85,6 +87,7 @@ func (o *options) retract(ctx context.Context, m moderation.Moderator, errOut io
 	return r, moderation.RetractAll(ctx, m, o.users, o.selection, func(user int, step moderation.Retracted) {
 		mu.Lock()
 		defer mu.Unlock()
+		r.MergedInto = step.MergedInto
 		for counter, n := range step.Counters {
 			r.Counters[counter] += n
 			r.Retracted += n
@@ -104,6 +107,12 @@ func (o *options) retract(ctx context.Context, m moderation.Moderator, errOut io
 func (r *report) print(w io.Writer, output cli.Output) error {
 	if output == cli.JSON {
 		return json.NewEncoder(w).Encode(r)
+	}
+	for _, item := range slices.Sorted(maps.Keys(r.MergedInto)) {
+		note := fmt.Sprintf("%s was merged into %s, so this selects the reactions to %[2]s, its own included", item, r.MergedInto[item])
+		if err := cli.PrintTable(w, [][]string{{note}}); err != nil {
+			return err
+		}
 	}
 	if r.Retracted == 0 {
 		return cli.PrintTable(w, [][]string{{"no reaction matches, so nothing was changed; likectl user ID shows a user's reactions"}})

@@ -107,14 +107,19 @@ func (s Stores) readCatalog(ctx context.Context, item likes.Item, into *Item) (e
 	if into.Topic, err = s.Topic(ctx, item); err != nil {
 		return err
 	}
+	into.MergedInto, err = s.mergedInto(ctx, item)
+	return err
+}
+
+// mergedInto returns the item that now has an item's likes, as TYPE:ID, or "" if it was not merged.
+func (s Stores) mergedInto(ctx context.Context, item likes.Item) (string, error) {
 	paths, err := s.Merged(ctx, []likes.Item{item})
 	if len(paths[item]) == 0 {
-		return err
+		return "", err
 	}
 	target := paths[item][len(paths[item])-1]
 	names, err := s.names(ctx, ids.Items, int64(target.ID))
-	into.MergedInto = s.Types().Name(target.Type) + ":" + names[int64(target.ID)]
-	return err
+	return s.Types().Name(target.Type) + ":" + names[int64(target.ID)], err
 }
 
 func (s Stores) count(ctx context.Context, k store.Key) (ItemCount, error) {

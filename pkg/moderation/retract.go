@@ -36,6 +36,8 @@ type Retracted struct {
 	Counters map[string]int64 `json:"counters"`
 	// Users holds, for [Retraction.AllUsers], the stored id of each reaction's user.
 	Users []likes.UserID `json:"users,omitempty"`
+	// MergedInto maps each selected item that was merged to the item whose reactions are taken back instead.
+	MergedInto map[string]string `json:"merged_into,omitempty"`
 	// Next is zero after the last step.
 	Next     store.Key    `json:"next,omitzero"`
 	NextUser likes.UserID `json:"next_user,omitempty"`
@@ -43,7 +45,7 @@ type Retracted struct {
 
 // Retract does one step, which reads at most one page of each counter. It is safe to repeat.
 func (s Stores) Retract(ctx context.Context, r Retraction) (Retracted, error) {
-	done := Retracted{Counters: map[string]int64{}}
+	done := Retracted{Counters: map[string]int64{}, MergedInto: map[string]string{}}
 	if len(r.Items) > likes.MaxRead {
 		return done, likes.Errorf(likes.ErrInvalid, "%d items, want at most %d", len(r.Items), likes.MaxRead)
 	}
@@ -51,7 +53,7 @@ func (s Stores) Retract(ctx context.Context, r Retraction) (Retracted, error) {
 	if err != nil {
 		return done, err
 	}
-	items, err := s.selectedItems(ctx, r.Items)
+	items, err := s.selectedItems(ctx, r.Items, done.MergedInto)
 	if err != nil {
 		return done, err
 	}
@@ -146,8 +148,8 @@ func (s Stores) selectedCounters(texts []string) ([]likes.Counter, error) {
 	return slices.Compact(slices.Sorted(slices.Values(counters))), nil
 }
 
-// selectedItems returns the distinct items that now hold the reactions to the given ones.
-func (s Stores) selectedItems(ctx context.Context, texts []string) (items []likes.Item, _ error) {
+// selectedItems returns the distinct items that now hold the reactions to the given ones, and fills mergedInto.
+func (s Stores) selectedItems(ctx context.Context, texts []string, mergedInto map[string]string) (items []likes.Item, _ error) {
 	for _, text := range texts {
 		item, err := s.parseItem(ctx, text)
 		if err != nil {
@@ -156,6 +158,11 @@ func (s Stores) selectedItems(ctx context.Context, texts []string) (items []like
 		paths, err := s.Merged(ctx, []likes.Item{item})
 		if err != nil {
 			return nil, err
+		}
+		if len(paths[item]) > 0 {
+			if mergedInto[text], err = s.mergedInto(ctx, item); err != nil {
+				return nil, err
+			}
 		}
 		for _, holder := range append(paths[item], item) { // a merge may be unfinished
 			if !slices.Contains(items, holder) {
