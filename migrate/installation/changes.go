@@ -30,6 +30,8 @@ func (t *Tier) NewFeed() *changes.Feed {
 	}
 	if t.shared == nil {
 		f.EndFile = filepath.Join(t.Config.Data, "feed-end.json")
+	} else {
+		f.WitnessFile = filepath.Join(t.Config.Data, "feed-end.postgres.json")
 	}
 	for _, c := range APICounters(t.Config) {
 		if c.StartingTotals != 0 {

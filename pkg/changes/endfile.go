@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"os"
@@ -19,18 +20,24 @@ type endFile struct {
 // endFiles serializes the two tiers of a migration, which share the file.
 var endFiles sync.Mutex
 
+func readEndFile(path string) (saved endFile, found, copied bool) {
+	endFiles.Lock()
+	defer endFiles.Unlock()
+	text, _ := os.ReadFile(path) // a missing or torn file shows nothing
+	if err := json.Unmarshal(text, &saved); err != nil {
+		return saved, false, false
+	}
+	return saved, true, saved.Created != createdAt(path)
+}
+
 // checkEndFile expires the cursors if the database or its folder was restored from a copy.
 func (f *Feed) checkEndFile(ctx context.Context) error {
 	h, err := f.head(ctx)
 	if err != nil || f.EndFile == "" {
 		return err
 	}
-	var saved endFile
-	endFiles.Lock()
-	text, _ := os.ReadFile(f.EndFile) // a missing or torn file shows nothing
-	found, created := json.Unmarshal(text, &saved) == nil, createdAt(f.EndFile)
-	endFiles.Unlock()
-	if found && saved.Created != created {
+	saved, found, copied := readEndFile(f.EndFile)
+	if copied {
 		err = f.expire(ctx, h.End.Feed)
 	} else if found {
 		f.seen.Store(&saved.End)
@@ -45,19 +52,20 @@ func (f *Feed) checkEndFile(ctx context.Context) error {
 func (f *Feed) saveEnd() {
 	endFiles.Lock()
 	defer endFiles.Unlock()
-	end := f.seen.Load()
-	if f.EndFile == "" || end == nil || *end == f.savedEnd {
+	path, end := cmp.Or(f.EndFile, f.WitnessFile), f.seen.Load()
+	if path == "" || end == nil || *end == f.savedEnd {
 		return
 	}
-	next := f.EndFile + ".new"
+	next := path + ".new"
 	err := os.WriteFile(next, nil, 0o600)
 	if text, _ := json.Marshal(endFile{*end, createdAt(next)}); err == nil {
 		err = os.WriteFile(next, text, 0o600)
 	}
 	if err == nil {
-		err = os.Rename(next, f.EndFile)
+		err = os.Rename(next, path)
 	}
-	if f.savedEnd = *end; err != nil {
-		f.Log.Warn("the end of the change feed was not saved; webhooks may get no gap if the data folder is restored", "error", err)
+	if err != nil && !f.unsaved {
+		f.Log.Warn("the end of the change feed was not saved, so a restart and a restore of the database look alike", "error", err)
 	}
+	f.savedEnd, f.unsaved = *end, err != nil
 }

@@ -44,6 +44,8 @@ type Feed struct {
 	Log       *slog.Logger
 	// EndFile, if set, is a file beside an embedded database. It reveals that files were restored from a copy.
 	EndFile string
+	// WitnessFile, if set, is the same for a database on Postgres. Each instance has its own.
+	WitnessFile string
 
 	Edges store.Edges
 	// StartingTotals maps a counter, such as likes, to a second counter that holds the totals imported from another
@@ -56,7 +58,10 @@ type Feed struct {
 	behind sync.Map               // maps a job's id to the time of its oldest pending work
 	seen   atomic.Pointer[Cursor] // the end of the feed when this process last read it
 
-	savedEnd Cursor       // the end in EndFile
+	savedEnd Cursor       // the end in EndFile or WitnessFile
+	unsaved  bool         // the last attempt to save it has failed
+	expired  atomic.Bool  // this process has expired the cursors
+	epoch    atomic.Int64 // the first database's epoch when this process last read it
 	timeline atomic.Int64 // the first database's timeline when this process last read it
 	process  atomic.Int64 // a random id of this process
 	outboxes sync.Map     // maps a database's number to its [outbox.Reader]
@@ -97,6 +102,7 @@ func (f *Feed) Remove(ctx context.Context) error {
 func (f *Feed) Run(ctx context.Context, hooks []Webhook) {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
+	restarts := &restartWatch{feed: f, witnessed: f.loadWitness()}
 	// This also creates a missing feed, so that the jobs do not race to create it.
 	for err := f.checkEndFile(ctx); err != nil && f.EndFile != ""; err = f.checkEndFile(ctx) {
 		if retry.Sleep(ctx, time.Second) != nil {
@@ -110,7 +116,7 @@ func (f *Feed) Run(ctx context.Context, hooks []Webhook) {
 		jobs.Go(func() { RunJob(ctx, f, h.job(), "webhook "+h.host(), h.deliver) })
 	}
 	jobs.Go(func() { RunJob(ctx, f, cleanerJob, "change feed cleanup", f.clean) })
-	jobs.Go(func() { f.watch(ctx) })
+	jobs.Go(func() { f.watch(ctx, restarts) })
 	RunJob(ctx, f, sequencerJob, "change feed", f.sequence)
 }
 

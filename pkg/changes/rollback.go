@@ -22,7 +22,11 @@ func expireCursors(ctx context.Context, j *Job[head], database int) error {
 		"database", database)
 	j.State.End.Feed = newFeedID(true)
 	j.State.Start = j.State.End
-	return j.Save(ctx, outbox.Edit{})
+	if err := j.Save(ctx, outbox.Edit{}); err != nil {
+		return err
+	}
+	j.feed.expired.Store(true)
+	return nil
 }
 
 // checkEnd expires the cursors if the feed has lost an end that this process saw before it loaded j.
@@ -65,13 +69,20 @@ func (f *Feed) countBatch(ctx context.Context, j *Job[head], n int) error {
 }
 
 // watch runs on every server, so that each has seen a recent end of the feed when the first database fails over.
-func (f *Feed) watch(ctx context.Context) {
-	defer f.saveEnd()
+func (f *Feed) watch(ctx context.Context, restarts *restartWatch) {
+	checked := f.WitnessFile == "" // a witness must not vouch for a feed that it has not checked
 	for watching := false; ctx.Err() == nil; _ = retry.Sleep(ctx, time.Second) {
-		if f.checkTimeline(ctx, watching) == nil { // the jobs report outages
-			watching = true
+		if err := f.checkTimeline(ctx, watching); err != nil { // the jobs report outages
+			continue
+		}
+		watching = true
+		if err := restarts.check(ctx); err == nil {
+			checked = true
 			f.saveEnd()
 		}
+	}
+	if checked {
+		f.saveEnd()
 	}
 }
 
@@ -116,6 +127,7 @@ func (f *Feed) readTimeline(ctx context.Context) (int64, error) {
 	timeline := int64(epoch) & math.MaxUint32 // slot moves change only the high bits
 	if err == nil {
 		f.timeline.Store(timeline)
+		f.epoch.Store(int64(epoch))
 	}
 	return timeline, err
 }

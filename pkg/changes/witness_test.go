@@ -1,0 +1,34 @@
+package changes_test
+
+import (
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/bubbletest"
+	"likectl/pkg/changes"
+)
+
+func TestAnUnwatchedRestartNeedsAWitness(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		r, dir := recording(t), t.TempDir()
+		db := &withEpoch{Database: r.DB}
+		r.Feed.Databases[0] = db
+		cursor := read(r, "", 10).NextCursor
+		start := func(restarts int64, folder string) error {
+			db.epoch.Store(restarts<<32 + 1)
+			r.Feed.WitnessFile = filepath.Join(dir, folder)
+			stop := serve(r)
+			time.Sleep(15 * time.Second)
+			stop()
+			_, err := r.Feed.Read(t.Context(), cursor, 10)
+			return err
+		}
+		require.NoError(t, start(1, "a"))
+		require.NoError(t, start(2, "a"), "the file shows that nothing was lost")
+		require.NoError(t, start(2, "b"), "Postgres has kept running")
+		require.ErrorIs(t, start(3, "c"), changes.ErrExpired)
+	})
+}
