@@ -145,6 +145,10 @@ func (r *Report) settings(check string, found *kafka.Inspection) {
 	default:
 		r.ok(check+" retention", found.Retention.String(), "a database may be down for this long")
 	}
+	if found.Retention >= 0 && found.Segment > 24*time.Hour {
+		r.bad(Warn, check+" segment.ms", found.Segment.String(), "an erased user's likes can outlive retention.ms by this long, and receipts name the later date",
+			"set it to 86400000 for the topic")
+	}
 	if found.AppendTime {
 		r.bad(Warn, check+" message.timestamp.type", "LogAppendTime", "lag is measured by the brokers' clocks; nothing is lost", "set it to CreateTime for the topic")
 	}

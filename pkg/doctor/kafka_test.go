@@ -58,6 +58,7 @@ func TestKafkaIsLookedAtFromTier3On(t *testing.T) {
 		"cleanup.policy":                 {"compact", "cleanup.policy", Fail},
 		"min.insync.replicas":            {"2", "min.insync.replicas", Fail},
 		"retention.ms":                   {"3600000", "retention.ms", Warn},
+		"segment.ms":                     {"604800000", "segment.ms", Warn},
 		"retention.bytes":                {"1000000", "retention.bytes", Warn},
 		"message.timestamp.type":         {"LogAppendTime", "message.timestamp.type", Warn},
 		"max.message.bytes":              {"1000", "max.message.bytes", Warn},

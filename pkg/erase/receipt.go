@@ -2,6 +2,7 @@ package erase
 
 import (
 	"bytes"
+	"context"
 	"crypto/hkdf"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -10,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"likectl/pkg/likes"
@@ -43,7 +45,7 @@ type Receipt struct {
 	Tombstones int64 `json:"tombstones"`
 	Relations  int64 `json:"relations"`
 	// LogExpiresAt and BackupsExpireAt are when the last logs and backups that may contain the user expire, given the
-	// configured retention.
+	// configured retention and that of Kafka's topics.
 	LogExpiresAt    time.Time `json:"log_expires_at"`
 	BackupsExpireAt time.Time `json:"backups_expire_at"`
 	// Store is the kind of store that the user was erased from.
@@ -139,6 +141,15 @@ type ReceiptConfig struct {
 	Copies Copies
 	// LogRetention and BackupRetention are how long logs and backups are kept. Both must be positive.
 	LogRetention, BackupRetention time.Duration
+	// Log, if set, returns how long Kafka keeps the service's records.
+	Log func(context.Context) LogLifetime
+}
+
+// LogLifetime says how long Kafka keeps a record.
+type LogLifetime struct {
+	AtMost time.Duration
+	// Remains describes the records that may stay longer.
+	Remains string
 }
 
 // signer makes and checks receipts.
@@ -162,17 +173,18 @@ func newSigner(c ReceiptConfig) (*signer, error) {
 }
 
 // receipt returns the receipt for a finished erasure. It is deterministic.
-func (s *signer) receipt(e store.Erasure) Receipt {
+func (s *signer) receipt(e store.Erasure, log LogLifetime) Receipt {
 	begun, finished := e.Begun.UTC().Truncate(time.Microsecond), e.Finished.UTC().Truncate(time.Microsecond)
 	r := Receipt{
 		Version: format, UserHash: e.User.String(), BegunAt: begun, FinishedAt: finished, Merged: e.Merged,
 		Edges: e.Edges, Tombstones: e.Tombstones, Relations: e.Relations,
-		LogExpiresAt: finished.Add(s.config.LogRetention), BackupsExpireAt: finished.Add(s.config.BackupRetention),
+		LogExpiresAt: finished.Add(max(s.config.LogRetention, log.AtMost)), BackupsExpireAt: finished.Add(s.config.BackupRetention),
 		Store: s.config.Store,
 	}
 	if s.config.Cassandra {
 		r.Remains = "Cassandra tombstones with the user's numeric id and the items, until they are compacted"
 	}
+	r.Remains = strings.Trim(r.Remains+"; "+log.Remains, "; ")
 	r.Signature = s.sign(r)
 	return r
 }

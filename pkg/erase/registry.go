@@ -61,7 +61,11 @@ func (l *Local) Receipt(ctx context.Context, user likes.UserID) (Receipt, error)
 	if err := l.eraseCopies(ctx, user); err != nil {
 		return Receipt{}, likes.Errorf(likes.ErrNotYet, "a copy may still name user %v: %w", e.User, err)
 	}
-	return l.signer.receipt(e), nil
+	var log LogLifetime
+	if l.signer.config.Log != nil {
+		log = l.signer.config.Log(ctx)
+	}
+	return l.signer.receipt(e, log), nil
 }
 
 // Verify implements [Registry].
@@ -118,7 +122,7 @@ func (l *Local) compare(r Receipt, e store.Erasure, begun bool) []Finding {
 	if !begun || e.Finished.IsZero() {
 		return nil // Verify has already reported the missing or unfinished erasure
 	}
-	want := l.signer.receipt(e)
+	want := l.signer.receipt(e, LogLifetime{})
 	if r.UserHash != want.UserHash {
 		return []Finding{{"receipt", "the receipt is that of another user"}}
 	}

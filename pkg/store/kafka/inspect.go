@@ -40,6 +40,8 @@ type Inspection struct {
 	// either limit, even if they are unread. A negative value means no limit.
 	Retention      time.Duration
 	RetentionBytes int64
+	// Segment is segment.ms, the longest time that one file of a partition spans.
+	Segment time.Duration
 	// Compacted means that cleanup.policy keeps only the last record of each key. Records are keyed by item, so only
 	// the last operation on each item would survive.
 	Compacted bool
@@ -102,7 +104,7 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 		return i, nil
 	}
 	i.Hidden = noteSettings(i, ctx, l, driver.ResourceTypeTopic, l.cfg.Topic, "min.insync.replicas", "unclean.leader.election.enable",
-		"retention.ms", "retention.bytes", "cleanup.policy", "message.timestamp.type", "max.message.bytes")
+		"retention.ms", "segment.ms", "retention.bytes", "cleanup.policy", "message.timestamp.type", "max.message.bytes")
 	i.checkPermissions(ctx, l)
 	return i, nil
 }
@@ -165,6 +167,8 @@ func (i *Inspection) set(name, value string) {
 		if i.Retention = time.Duration(n) * time.Millisecond; n > maxMilliseconds {
 			i.Retention = -1
 		}
+	case "segment.ms":
+		i.Segment = time.Duration(min(n, maxMilliseconds)) * time.Millisecond
 	case "retention.bytes":
 		i.RetentionBytes = n
 	case "cleanup.policy":

@@ -137,15 +137,24 @@ func Remedy(partitions int) string {
 // create creates the topic. If onlyAsk is set, it only checks that the topic could be created. It succeeds if
 // the topic already exists.
 func (l *Log) create(ctx context.Context, onlyAsk bool) error {
+	segment := driver.ConfigEntry{ConfigName: "segment.ms", ConfigValue: strconv.FormatInt(segmentFor(l.cfg.Retention).Milliseconds(), 10)}
+	err := l.createWith(ctx, onlyAsk, segment)
+	if errors.Is(err, likes.ErrInvalid) { // some hosted services do not allow the setting
+		return l.createWith(ctx, onlyAsk)
+	}
+	return err
+}
+
+func (l *Log) createWith(ctx context.Context, onlyAsk bool, optional ...driver.ConfigEntry) error {
 	r, err := l.client.CreateTopics(ctx, &driver.CreateTopicsRequest{ValidateOnly: onlyAsk, Topics: []driver.TopicConfig{{
 		Topic: l.cfg.Topic, NumPartitions: l.cfg.Partitions, ReplicationFactor: l.cfg.Replication,
-		ConfigEntries: []driver.ConfigEntry{
+		ConfigEntries: append([]driver.ConfigEntry{
 			{ConfigName: "min.insync.replicas", ConfigValue: strconv.Itoa(l.cfg.MinISR)},
 			{ConfigName: "retention.ms", ConfigValue: strconv.FormatInt(l.cfg.Retention.Milliseconds(), 10)},
 			{ConfigName: "cleanup.policy", ConfigValue: "delete"},
 			{ConfigName: "unclean.leader.election.enable", ConfigValue: "false"},
 			{ConfigName: "message.timestamp.type", ConfigValue: "CreateTime"},
-		},
+		}, optional...),
 	}}})
 	if err == nil {
 		err = r.Errors[l.cfg.Topic]

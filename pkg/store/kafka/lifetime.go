@@ -1,0 +1,59 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	driver "github.com/segmentio/kafka-go"
+)
+
+const (
+	// DefaultSegment is Kafka's default for segment.ms.
+	DefaultSegment = 7 * 24 * time.Hour
+	// Forever is the lifetime of records that never expire.
+	Forever = time.Duration(math.MaxInt64)
+
+	// deletionDelay covers the brokers' interval between retention checks, and their delay before a file is removed.
+	deletionDelay = time.Hour
+)
+
+// segmentFor returns segment.ms for a new topic. Hosted services refuse very short segments.
+func segmentFor(retention time.Duration) time.Duration {
+	return min(max(retention/7, 4*time.Hour), 24*time.Hour)
+}
+
+// Lifetime returns how long a record can stay in the topic. Kafka deletes a segment only when its newest record has expired.
+func (i *Inspection) Lifetime() time.Duration {
+	segment := cmp.Or(i.Segment, DefaultSegment)
+	if i.Compacted || i.Retention < 0 || max(i.Retention, segment) > Forever/4 {
+		return Forever
+	}
+	return i.Retention + segment + deletionDelay
+}
+
+// Lifetime returns the longest [Inspection.Lifetime] of those topics that exist.
+func Lifetime(ctx context.Context, c Config, topics ...string) (longest time.Duration, err error) {
+	l, err := newLog(ctx, c)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, l.Close()) }()
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	if _, err := l.bootstrap(ctx); err != nil {
+		return 0, err
+	}
+	for _, topic := range topics {
+		found := Inspection{Retention: c.Retention}
+		failed := noteSettings(&found, ctx, l, driver.ResourceTypeTopic, topic, "retention.ms", "segment.ms", "cleanup.policy")
+		if failed == nil {
+			longest = max(longest, found.Lifetime())
+		} else if !errors.Is(failed, driver.UnknownTopicOrPartition) {
+			err = failed
+		}
+	}
+	return longest, err
+}
