@@ -122,7 +122,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 func (s *stack) adminHandler() http.Handler {
 	mux := httpapi.NewAdmin(s.Health)
 	config := adminapi.Config{
-		Service: ruledService{s.Tier.Service, s.Tier.Writer()}, Votes: s.Tier.Conflicts(),
+		Service: ruledService{s.Tier.Service, s.Tier.Writer()}, Votes: s.Tier.Conflicts(), ScanIDs: s.Tier.ScanIDs,
 		Auditor: s.Tier.Auditor, Walker: s.Tier.Walker, Hot: s.hot, Shards: s.Tier.Shards, Erasures: s.erasures, Types: s.cfg.Items.Types,
 		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log, Transfer: s.Tier,
 		IDs: s.Tier.Codec, Counters: s.Tier.Counters, MergeItems: s.Tier.MergeItems,

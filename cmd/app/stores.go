@@ -33,6 +33,7 @@ type Stores struct {
 
 	Types         func() likes.ItemTypes
 	WithLog       func(context.Context) (fromlog.Stores, error)
+	BindTopic     func(context.Context) (int, error)
 	RestoreTarget func(context.Context) (backup.Target, error)
 	RecordRules   func(context.Context, ids.Text, profile.Counters, profile.Policy) error
 	Close         func(context.Context) error
@@ -46,7 +47,7 @@ func OpenStores(ctx context.Context, cfg config.Config, o installation.Options) 
 	}
 	return &Stores{
 		Config: t.Config, Name: t.Backend, Embedded: t.Side.Embedded,
-		Types: t.Types, WithLog: t.WithLog, RestoreTarget: t.RestoreTarget, RecordRules: t.RecordRules, Close: t.Close,
+		Types: t.Types, WithLog: t.WithLog, BindTopic: t.BindTopic, RestoreTarget: t.RestoreTarget, RecordRules: t.RecordRules, Close: t.Close,
 	}, nil
 }
 
@@ -132,6 +133,7 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 	report := doctor.Run(ctx, cfg, instances)
 	served, rules := installation.DiagnoseRules(ctx, cfg)
 	report.Findings = append(report.Findings, rules...)
+	report.Findings = append(report.Findings, installation.DiagnoseIDs(ctx, cfg)...)
 	report.CheckLikers(served)
 	report.CheckSignIn(cfg)
 	if err := installation.Refusal(ctx, cfg); err != nil {

@@ -22,7 +22,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err erro
 	if !o.Config.Needs().Log && installation.RequireStore(o.Config) != nil {
 		return noLog(o.Config.Tier)
 	}
-	t, err := app.OpenStores(ctx, o.Config, installation.Options{KeepBacklog: true})
+	t, err := app.OpenStores(ctx, o.Config, installation.Options{KeepBacklog: true, ClosedTopic: o.Log.ClosedTopic})
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
@@ -48,7 +48,24 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err erro
 	if o.Log.Rewind {
 		return rewind(ctx, p, errOut, o, walk)
 	}
-	return compareLog(ctx, p, errOut, o, walk)
+	sum, err := compareLog(ctx, p, errOut, walk)
+	if err == nil && o.Log.ClosedTopic != "" && !o.DryRun {
+		err = bindTopic(ctx, errOut, t)
+	}
+	return logVerdict(o, sum, err)
+}
+
+func bindTopic(ctx context.Context, errOut io.Writer, t *app.Stores) error {
+	n, err := t.BindTopic(ctx)
+	if n > 0 {
+		_, _ = fmt.Fprintf(errOut, "bound %s to topic %s; start the instances with this configuration, and they apply it\n", cli.Count(int64(n), "database"), t.Config.Kafka.Topic)
+	}
+	return err
+}
+
+// goesOnElsewhere reports whether later likes are in a topic that the configured service does not read.
+func goesOnElsewhere(o Options, sum fromlog.Summary) bool {
+	return sum.ContinuedIn != "" && sum.ContinuedIn != o.Config.Kafka.Topic
 }
 
 func noLog(tier int) error {
@@ -56,9 +73,9 @@ func noLog(tier int) error {
 		"pass the configuration of a tier 3 service, as in -c configs/tier3.yaml", tier)
 }
 
-func compareLog(ctx context.Context, p *logPrinter, errOut io.Writer, o Options, walk *fromlog.Walk) error {
+func compareLog(ctx context.Context, p *logPrinter, errOut io.Writer, walk *fromlog.Walk) (fromlog.Summary, error) {
 	if err := p.begin(); err != nil {
-		return err
+		return fromlog.Summary{}, err
 	}
 	began := time.Now()
 	bar := progress.Start(errOut, "records", func() progress.Sample {
@@ -70,7 +87,7 @@ func compareLog(ctx context.Context, p *logPrinter, errOut io.Writer, o Options,
 	if e := p.summary(sum, time.Since(began), err == nil); err == nil {
 		err = e
 	}
-	return logVerdict(o, sum, err)
+	return sum, err
 }
 
 // logVerdict converts the result of a comparison into the command's error and exit code.
@@ -78,12 +95,19 @@ func logVerdict(o Options, sum fromlog.Summary, err error) error {
 	switch left := sum.Differences - sum.Repaired; {
 	case err != nil:
 		return unfinished(o, cli.Count(sum.Records, "record"), err)
+	case goesOnElsewhere(o, sum) && o.Log.ClosedTopic != "":
+		return cli.WithCode(cli.Difference, fmt.Errorf("later likes went to topic %s; run this again with --closed-topic %[1]s", sum.ContinuedIn))
+	case goesOnElsewhere(o, sum):
+		return cli.WithCode(cli.Difference, fmt.Errorf("a migration has closed topic %s, and later likes are in topic %s, which these databases do not apply; "+
+			"stop the instances, and run `likectl reconcile --from-log --closed-topic %[1]s` with the configuration of %[2]s", o.Config.Kafka.Topic, sum.ContinuedIn))
 	case o.DryRun && left > 0:
 		return cli.WithCode(cli.Difference, fmt.Errorf("%s; nothing was changed, repair them without --dry-run", cli.Count(left, "difference")))
 	case left > 0:
 		return cli.WithCode(cli.Difference, fmt.Errorf("%s could not be repaired; the list gives the reasons, and all others are repaired", cli.Count(left, "difference")))
+	case sum.Missed > 0:
+		return cli.WithCode(cli.Difference, fmt.Errorf("%s expired before a database applied them; restore a newer backup, or import an export", cli.Count(sum.Missed, "record")))
 	default:
-		return nil
+		return lostIDs(sum.LostIDs)
 	}
 }
 

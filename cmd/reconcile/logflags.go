@@ -19,6 +19,8 @@ type LogOptions struct {
 	Partitions []int
 	// Rewind makes the aggregators reapply the records. NoWait returns without waiting for them.
 	Rewind, NoWait bool
+	// ClosedTopic is a topic that a migration has closed. All of it is read, instead of the configured one.
+	ClosedTopic string
 }
 
 // given holds the unparsed flags of --from-log.
@@ -36,13 +38,14 @@ func logFlags(cmd *cobra.Command, o *Options) *given {
 	set.StringVar(&g.partitions, "partitions", "", "with --from-log: these partitions of the log only, such as `0-7,63`")
 	set.BoolVar(&o.Log.Rewind, "rewind", false, "with --from-log: have running aggregators apply the records again, and compare nothing")
 	set.BoolVar(&o.Log.NoWait, "no-wait", false, "with --rewind: do not wait for the aggregators to finish")
+	set.StringVar(&o.Log.ClosedTopic, "closed-topic", "", "with --from-log: apply all of this `TOPIC`, which a migration has closed")
 	return g
 }
 
 // complete parses the flags into o.Log. It rejects flags that would have no effect or that contradict each other.
 func (g *given) complete(o *Options, now time.Time) (err error) {
 	set := g.cmd.Flags()
-	for _, name := range []string{"since", "until", "partitions", "rewind", "no-wait"} {
+	for _, name := range []string{"since", "until", "partitions", "rewind", "no-wait", "closed-topic"} {
 		if set.Changed(name) && !o.FromLog {
 			return cli.Usagef("--%s goes with --from-log", name)
 		}
@@ -59,6 +62,10 @@ func (g *given) complete(o *Options, now time.Time) (err error) {
 		}
 	}
 	switch {
+	case set.Changed("closed-topic") && o.Log.ClosedTopic == "":
+		return cli.Usagef("--closed-topic is empty, want the name of a topic")
+	case o.Log.ClosedTopic != "" && (o.Log.Rewind || g.since+g.until+g.partitions != ""):
+		return cli.Usagef("--closed-topic reads the whole topic: leave out --since, --until, --partitions and --rewind")
 	case o.Log.Since.After(now):
 		return cli.Usagef("--since %s is in the future", g.since)
 	case !o.Log.Since.IsZero() && !o.Log.Until.IsZero() && !o.Log.Since.Before(o.Log.Until):

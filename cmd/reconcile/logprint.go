@@ -159,6 +159,10 @@ type summaryLine struct {
 	Forgotten  int64 `json:"forgotten"`
 	Expired    int64 `json:"expired"`
 	Gaps       int64 `json:"gaps"`
+	Missed     int64 `json:"missed"`
+	LostIDs    int64 `json:"lost_ids"`
+
+	ContinuedIn string `json:"continued_in,omitempty"`
 
 	Seconds float64 `json:"seconds"`
 }
@@ -172,7 +176,7 @@ func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete b
 		}
 		text, err := json.Marshal(summaryLine{
 			p.target, p.o.DryRun, complete, sum.Records, sum.Unreadable, sum.Edges, sum.Events, sum.Counters, sum.Differences, sum.Repaired,
-			sum.Ahead, sum.Lost, sum.Erased, sum.Forgotten, sum.Expired, sum.Gaps, took.Seconds(),
+			sum.Ahead, sum.Lost, sum.Erased, sum.Forgotten, sum.Expired, sum.Gaps, sum.Missed, sum.LostIDs, sum.ContinuedIn, took.Seconds(),
 		})
 		if err != nil {
 			return err
@@ -184,6 +188,8 @@ func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete b
 	switch {
 	case sum.Records == 0 && complete:
 		text = "there is nothing to compare"
+	case sum.Differences == 0 && complete && (sum.Missed+sum.LostIDs > 0 || goesOnElsewhere(p.o, sum)):
+		text = "none of these differs, but data is missing"
 	case sum.Differences == 0 && !complete:
 		text = "all of it is there, the rest was not checked"
 	case sum.Differences > 0 && p.o.DryRun:
@@ -198,6 +204,8 @@ func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete b
 		one, what, s string
 	}{
 		{sum.Ahead, "record", "beyond what a database has applied", "nothing is expected of these yet"},
+		{sum.Missed, "record", "gone from the log before a database applied them", "these are lost"},
+		{sum.LostIDs, "like", "without the text id of the user or the item", "reads do not find these"},
 		{sum.Erased, "edge", "of users who are erased", "these stay erased"},
 		{sum.Unreadable, "record", "that cannot be applied", "see likectl dlq list"},
 		{sum.Forgotten, "event", "older than events.retention", "it is unknown whether these were counted"},

@@ -156,8 +156,8 @@ func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bo
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(p.w, "%s,\"largest\":%s,\"cache\":%s,\"target\":%s,\"dry_run\":%t,\"complete\":%t,\"checked\":%d,\"busy\":%d,\"drifted\":%d,\"repaired\":%d,\"magnitude\":%d,\"extra_votes\":%d,\"seconds\":%.3f}\n",
-			before, top, cache, target, p.dryRun, complete, sum.Checked, sum.Busy, sum.Drifted, sum.Repaired, sum.Magnitude, sum.ExtraVotes, seconds)
+		_, err = fmt.Fprintf(p.w, "%s,\"largest\":%s,\"cache\":%s,\"target\":%s,\"dry_run\":%t,\"complete\":%t,\"checked\":%d,\"busy\":%d,\"drifted\":%d,\"repaired\":%d,\"magnitude\":%d,\"extra_votes\":%d,\"lost_ids\":%d,\"seconds\":%.3f}\n",
+			before, top, cache, target, p.dryRun, complete, sum.Checked, sum.Busy, sum.Drifted, sum.Repaired, sum.Magnitude, sum.ExtraVotes, sum.LostIDs, seconds)
 		return err
 	}
 	if err := p.printLargest(); err != nil {
@@ -169,6 +169,11 @@ func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bo
 	if sum.ExtraVotes > 0 {
 		did := map[bool]string{true: "found", false: "cleared"}[p.dryRun]
 		if err := p.line("%s %s beside a later one of the same user, item and group", did, cli.Count(sum.ExtraVotes, "vote")); err != nil {
+			return err
+		}
+	}
+	if sum.LostIDs > 0 {
+		if err := p.line("found %s without the text id of the user or the item", cli.Count(sum.LostIDs, "like")); err != nil {
 			return err
 		}
 	}

@@ -66,12 +66,15 @@ safe under traffic, and can be repeated.
   --partitions 0-7,63  only these partitions
   --rewind             do not compare; make the aggregators apply the records again,
                        and wait for them. This does not repair edited counters
+  --closed-topic NAME  after a restore to a time before partitions were added: apply the
+                       rest of the old topic, and bind the databases to the configured one
 
 Views and shares are checked only within events.retention. If you raised it recently,
 pass --since, or events whose ids had already expired would be counted twice.
 
 The exit code is 0 if nothing differed or everything was repaired. It is 4 if --dry-run
-found a difference, or --from-log found one that it could not repair.`,
+found a difference, if --from-log found one that it could not repair, or if likes have
+lost their text ids.`,
 		Example: `  likectl reconcile --dry-run
   likectl reconcile --all -c configs/tier1.yaml
   likectl reconcile --item post:42 --item reel:7 --admin http://127.0.0.1:9090

@@ -117,8 +117,16 @@ func verdict(o Options, sum reconcile.Summary, err error) error {
 	case sum.Cache.Left() > 0:
 		return fmt.Errorf("the cache may still have %s: it did not respond; run it again", cli.Count(sum.Cache.Left(), "wrong count"))
 	default:
+		return lostIDs(sum.LostIDs)
+	}
+}
+
+// lostIDs returns the command's error for a number of likes without a text id.
+func lostIDs(n int64) error {
+	if n == 0 {
 		return nil
 	}
+	return cli.WithCode(cli.Difference, fmt.Errorf("the store has lost the text ids of %s; to bring them back, %s", cli.Count(n, "like"), reconcile.LostIDsAdvice))
 }
 
 // unfinished returns the error for a scan that stopped early. The done argument says how far the scan got, as in "12

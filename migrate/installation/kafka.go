@@ -148,6 +148,11 @@ func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 		return s, err
 	}
 	c.Create = false
+	if t.options.ClosedTopic != "" {
+		if c, err = t.closedLog(ctx, c); err != nil {
+			return s, err
+		}
+	}
 	log, err := kafka.Open(ctx, c)
 	if err != nil {
 		return s, usage.Mark(err)
@@ -157,7 +162,10 @@ func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 		t.Backend = fmt.Sprintf("%v, %s", log, t.Backend)
 	}
 	s = t.Ledgers
-	s.Log = log
+	s.Log, s.Topic, s.Closed = log, c.Topic, t.options.ClosedTopic != ""
+	if s.IDs, err = t.lostIDs(ctx); err != nil {
+		return s, err
+	}
 	if f := t.Stores.Follow; f != nil {
 		version := f.Map().Version
 		s.Moved = func() error {

@@ -30,6 +30,8 @@ type Options struct {
 	AnyIDs, Erase bool
 	// Migrate allows opening a store that is being migrated. Restore allows opening a store that is out of service.
 	Migrate, Restore bool
+	// ClosedTopic is a topic that [Tier.WithLog] opens instead of the configured one, which the databases need not know.
+	ClosedTopic string
 	// Serve opens everything that the configured roles need.
 	Serve bool
 	Hooks tiers.Hooks

@@ -93,6 +93,7 @@ type peeked interface {
 	store.Walker
 	placement.Database
 	Tables() tables.Store
+	Names(ctx context.Context, keys []int64) ([]ids.Entry, error)
 }
 
 // refusal makes the same checks as [OpenTier]. The configuration must match the migration record, the store must be in

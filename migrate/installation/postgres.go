@@ -130,7 +130,7 @@ func (t *Tier) openOne(ctx context.Context, dsn config.Secret) (*postgres.Store,
 	if late {
 		c.Accept = t.key.Accept
 	}
-	if t.Config.Needs().Log {
+	if t.Config.Needs().Log && t.options.ClosedTopic == "" {
 		c.Topic = t.Config.Kafka.Topic
 	}
 	db, err := postgres.Open(ctx, c)

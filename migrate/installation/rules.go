@@ -38,7 +38,7 @@ func (t *Tier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 
 // Reconcile compares counters with their edges. It skips the cache, which only a running server can check.
 func (t *Tier) Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error) {
-	c.Votes = t.Conflicts()
+	c.Votes, c.IDs = t.Conflicts(), t.ScanIDs
 	walk, err := reconcile.New(t.Auditor, c, found)
 	if err != nil {
 		return reconcile.Summary{}, err

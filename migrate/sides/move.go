@@ -59,7 +59,7 @@ func (t *Tier) Move(own config.Config, r *migrate.Record, open []*Tier) migrate.
 	case t.Side.Needs().Registers:
 		return repartition{inPlace, t, own}
 	default:
-		return unstripedRepartition{inPlace, t.Postgres}
+		return unstripedRepartition{inPlace, t.Postgres, own}
 	}
 }
 

@@ -2,13 +2,16 @@ package sides
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"likectl/migrate"
 	"likectl/pkg/config"
+	"likectl/pkg/fromlog"
 	"likectl/pkg/placement"
 	"likectl/pkg/store"
+	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 )
 
@@ -17,6 +20,7 @@ import (
 type unstripedRepartition struct {
 	migrate.InPlace
 	databases []*postgres.Store
+	own       config.Config
 }
 
 // Drain implements [migrate.Move]. It ends with a new epoch, because a count's version is an offset in one topic and does
@@ -29,6 +33,29 @@ func (m unstripedRepartition) Drain(ctx context.Context, j *migrate.Job, from mi
 		}
 	}
 	return err
+}
+
+// Retire implements [migrate.Move]. It leaves the new topic's name in the old one, where it outlives a restore of the databases.
+func (m unstripedRepartition) Retire(ctx context.Context, j *migrate.Job, closed migrate.End) error {
+	if closed != migrate.Source {
+		return nil
+	}
+	cfg, err := Config(m.own, &j.Record, j.Record.Side(closed))
+	if err != nil { // an instance that starts now need not have the old file
+		cfg = m.own
+	}
+	c := cfg.Kafka.Store()
+	c.Topic = j.Record.Side(closed).Topic
+	found, err := kafka.Inspect(ctx, c)
+	if err != nil || found.Missing {
+		return err
+	}
+	c.Partitions = found.Partitions
+	log, err := kafka.Open(ctx, c)
+	if err != nil {
+		return err
+	}
+	return errors.Join(fromlog.MarkClosed(ctx, log, j.Record.Side(migrate.Target).Topic), log.Close())
 }
 
 // repartition is the move to another topic within tier 4. The source and the target use the same edges and counts, so nothing

@@ -42,6 +42,7 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c.RightAt, c.Cache, c.Votes = h.rightAt, h.config.Cache, h.config.Votes
+	c.IDs = h.config.ScanIDs
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	events := make(chan event)

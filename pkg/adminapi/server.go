@@ -36,6 +36,8 @@ type Config struct {
 	Cache reconcile.Cache
 	// Votes, if not nil, is checked during reconciliation.
 	Votes reconcile.Votes
+	// ScanIDs, if not nil, runs during a full reconciliation.
+	ScanIDs reconcile.IDScan
 	// Erasures is the store's erasure registry.
 	Erasures erase.Registry
 	// Spool is nil if the server has no spool.

@@ -113,6 +113,9 @@ func (p *pass) lostEdges(ctx context.Context, c int, ops []op, writes []store.Wr
 		if err != nil {
 			return nil, err
 		}
+		if err := p.checkIDs(ctx, some); err != nil {
+			return nil, err
+		}
 		erased := 0
 		for i := range some {
 			w, e := some[i], &p.at[i]
@@ -125,13 +128,27 @@ func (p *pass) lostEdges(ctx context.Context, c int, ops []op, writes []store.Wr
 			}
 			// Skip the record if the database's applied offset was moved back during the scan, and no longer covers
 			// the record. An aggregator will apply the record again.
-			if offset := offsetOf(w); offset < e.Count.Offset() && p.list(w.Edge) {
+			if offset := offsetOf(w); (p.Closed || offset < e.Count.Offset()) && p.list(w.Edge) {
 				lost = append(lost, lostEdge{w, offset, e.Register})
 			}
 		}
 		p.add(func(sum *Summary) { sum.Edges += int64(len(some)); sum.Erased += int64(erased) })
 	}
 	return lost, nil
+}
+
+// checkIDs counts the likes among writes that have no text id. It takes their stored state from p.at, and skips a write that
+// a later one has replaced.
+func (p *pass) checkIDs(ctx context.Context, writes []store.Write) error {
+	var current []likes.Edge
+	for i, w := range writes {
+		if w.Liked && !p.at[i].Erased && w.Clock >= p.at[i].Clock {
+			current = append(current, w.Edge)
+		}
+	}
+	n, err := p.IDs.Among(ctx, current)
+	p.add(func(sum *Summary) { sum.LostIDs += n })
+	return err
 }
 
 // edgePlaces maps the edge of each write to the offset of the log record that the write came from.
@@ -197,7 +214,7 @@ func (p *pass) lostEvents(ctx context.Context, c int, ops []op, adds []store.Add
 			a := some[i]
 			a.At = time.Time{}
 			switch of, e := firsts[a], p.events[i]; {
-			case e.Known || of.offset >= e.Next:
+			case e.Known || !p.Closed && of.offset >= e.Next:
 			case !of.at.After(since):
 				forgotten++
 			default:

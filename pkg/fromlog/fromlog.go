@@ -94,6 +94,10 @@ type Stores struct {
 	Moved func() error
 	// Stripes is the number of stripes in the log; see [shard.Layout].
 	Stripes int
+	// Closed means that no aggregator will apply the rest of the log, so that all of it is compared.
+	Closed bool
+	// IDs finds the likes that have no text id. Its zero value is for integer ids.
+	IDs reconcile.LostIDs
 }
 
 // moved returns an error if s.Slots is known to be out of date.
@@ -160,6 +164,12 @@ type Summary struct {
 	// Expired is the number of records that expired before the scan reached them. Gaps
 	// is the number of offsets that have no record.
 	Expired, Gaps int64
+	// Missed is the number of records that expired before a database had applied them.
+	Missed int64
+	// LostIDs is the number of stored likes whose user or item has no text id.
+	LostIDs int64
+	// ContinuedIn is the next topic, if a migration has closed this one.
+	ContinuedIn string
 }
 
 // span is the offset range to scan in one partition.
@@ -222,6 +232,9 @@ func (w *Walk) plan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := w.checkLastRecord(ctx, bounds[0]); err != nil {
+		return err
+	}
 	since, until, err := w.times(ctx)
 	if err != nil {
 		return err
@@ -243,6 +256,12 @@ func (w *Walk) plan(ctx context.Context) error {
 		}
 		for c := range w.Databases {
 			if w.layout(w.Log.Partitions()).Holds(&w.Slots, c, p) {
+				if next[c][p] > 0 { // a new database need not start with the first record
+					w.sum.Missed += max(0, bounds[p].First-next[c][p])
+				}
+				if w.Closed {
+					next[c][p] = bounds[p].End
+				}
 				s.next[c] = next[c][p]
 				s.to, least = max(s.to, next[c][p]), min(least, next[c][p])
 				w.sum.Lost += max(0, next[c][p]-bounds[p].End)

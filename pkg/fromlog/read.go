@@ -96,6 +96,10 @@ func (p *pass) open(ctx context.Context, at int64) (r store.LogReader, err error
 // take decodes a record. It adds the record to p.ops if the item's database had
 // applied it before the scan began.
 func (p *pass) take(r *store.Record) {
+	if next := r.Headers[continuedHeader]; next != "" {
+		p.add(func(sum *Summary) { sum.ContinuedIn = next })
+		return
+	}
 	item, err := event.ParseKey(r.Key)
 	var m likes.Mutation
 	if err == nil {

@@ -57,6 +57,8 @@ type Config struct {
 	// Votes, if not nil, checks the items in Keys for conflicting votes. It runs after the counters have been
 	// compared.
 	Votes Votes
+	// IDs, if not nil, counts the likes without a text id at the end of a full scan.
+	IDs IDScan
 	// DryRun lists differences without repairing them.
 	DryRun bool
 	// PerSecond bounds how many counters are compared in a second, 1 to
@@ -107,6 +109,8 @@ type Summary struct {
 	// ExtraVotes is the number of votes that conflict with a later vote by the same user, such as an upvote followed
 	// by a downvote. The earlier votes are cleared unless this is a dry run.
 	ExtraVotes int64 `json:",omitempty"`
+	// LostIDs is the number of likes whose user or item has no text id.
+	LostIDs int64 `json:",omitempty"`
 	// Magnitude is the sum of the absolute differences.
 	Magnitude int64
 	// Cache is the result of the cache check, if there was one.
@@ -158,12 +162,29 @@ func (w *Walk) Run(ctx context.Context) (Summary, error) {
 			if err = w.compareCache(ctx); err == nil {
 				err = w.checkVotes(ctx, pacer)
 			}
+			if err == nil {
+				err = w.checkIDs(ctx, pacer)
+			}
 			return w.sum, err
 		}
 		if err := pacer.Wait(ctx, audit.Checked); err != nil {
 			return w.sum, err
 		}
 	}
+}
+
+// likesPerCounter is how many likes count as one counter against [Config.PerSecond] while their ids are checked.
+const likesPerCounter = 10
+
+func (w *Walk) checkIDs(ctx context.Context, pacer *pace.Pacer) (err error) {
+	if w.config.IDs == nil || len(w.config.Keys) > 0 {
+		return nil
+	}
+	w.sum.LostIDs, err = w.config.IDs(ctx, func(ctx context.Context, n int) error { return pacer.Wait(ctx, n/likesPerCounter) })
+	if err != nil {
+		return fmt.Errorf("check text ids: %w", err)
+	}
+	return nil
 }
 
 func (w *Walk) checkVotes(ctx context.Context, pacer *pace.Pacer) (err error) {

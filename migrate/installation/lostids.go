@@ -1,0 +1,90 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"likectl/migrate"
+	"likectl/migrate/installation/profile"
+	"likectl/pkg/config"
+	"likectl/pkg/doctor"
+	"likectl/pkg/ids"
+	"likectl/pkg/reconcile"
+	"likectl/pkg/store/sqlstore"
+)
+
+// lostIDs goes by the recorded kinds of ids, which a command need not be given. Only the home region checks them, because
+// another region may receive a like before its ids.
+func (t *Tier) lostIDs(ctx context.Context) (reconcile.LostIDs, error) {
+	if !t.Stores.Regions.IsHome() {
+		return reconcile.LostIDs{}, nil
+	}
+	p, err := profile.Read(ctx, t.Tables()[0])
+	return reconcile.LostIDs{Text: p.IDs, Names: sqlstore.JoinedOf(t.Stores.All).Names}, err
+}
+
+// ScanIDs implements [reconcile.IDScan].
+func (t *Tier) ScanIDs(ctx context.Context, checked func(context.Context, int) error) (int64, error) {
+	lost, err := t.lostIDs(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return lost.Scan(ctx, t.Walker, checked)
+}
+
+// idSample is how many likes doctor checks in each database. Keys are hashes, so the first ones are of any age.
+const idSample = 100_000
+
+var errSampled = errors.New("the sample is complete")
+
+// DiagnoseIDs looks for likes without a text id in the SQL databases. Other checks report a store that cannot be opened.
+func DiagnoseIDs(ctx context.Context, cfg config.Config) (findings []doctor.Finding) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	_ = peek(ctx, cfg, func(_ migrate.Registry, all []peeked) error {
+		p, err := profile.Read(ctx, all[0].Tables())
+		if err == nil && p.IDs.Any() && !config.NeedsOf(p.Tier).Registers {
+			findings = append(findings, sampleIDs(ctx, p.IDs, all))
+		}
+		return err
+	})
+	return findings
+}
+
+func sampleIDs(ctx context.Context, text ids.Text, all []peeked) doctor.Finding {
+	check := reconcile.LostIDs{Text: text, Names: func(ctx context.Context, keys []int64) (entries []ids.Entry, _ error) {
+		for _, db := range all { // text ids may be spread by slot
+			some, err := db.Names(ctx, keys)
+			if err != nil {
+				return nil, err
+			}
+			entries = append(entries, some...)
+		}
+		return entries, nil
+	}}
+	var lost, checked int64
+	scope := ""
+	for _, db := range all {
+		limit := checked + idSample
+		n, err := check.Scan(ctx, db, func(_ context.Context, n int) error {
+			checked += int64(n)
+			if checked >= limit {
+				return errSampled
+			}
+			return nil
+		})
+		lost += n
+		if errors.Is(err, errSampled) {
+			scope = " in a sample; `likectl reconcile --dry-run` checks all"
+		} else if err != nil {
+			return doctor.Finding{Check: "text ids", State: doctor.Warn, Found: err.Error(), Means: "they were not checked", Do: "run `likectl reconcile --dry-run`"}
+		}
+	}
+	found := fmt.Sprintf("lost for %d of %d likes%s", lost, checked, scope)
+	if lost == 0 {
+		return doctor.Finding{Check: "text ids", State: doctor.OK, Found: found, Means: "each of them has its user and its item"}
+	}
+	return doctor.Finding{Check: "text ids", State: doctor.Warn, Found: found, Means: "their items count 0, or their users do not see them", Do: reconcile.LostIDsAdvice}
+}

@@ -1,0 +1,39 @@
+package migrate
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// RequireStopped fails if an instance is running.
+func RequireStopped(ctx context.Context, reg Registry) error {
+	all, err := members(ctx, reg)
+	if i := slices.IndexFunc(all, Member.Alive); i >= 0 {
+		return refuse("instance %s is running; stop all instances, or if it has just ended wait %v", all[i].Name, silentAfter)
+	}
+	return err
+}
+
+// RecordMove records a finished move between two topics in a database that was restored to a time before it. The target
+// counts as [Rules.Partial], unless it is zero.
+func RecordMove(ctx context.Context, reg Registry, from, to Side, partial TargetFile) error {
+	return update(ctx, reg, func(r *Record) error {
+		if r.Active() {
+			return refuse("a migration is under way; finish it or roll it back first")
+		}
+		rules := new(Rules)
+		if r.Rules != nil {
+			rules.Partial = r.Rules.Partial
+		}
+		if partial != (TargetFile{}) {
+			rules.Partial = append(rules.Partial, partial)
+		}
+		r.Route, r.Goal, r.Returning, r.Paused = []Side{from, to}, Finished, false, false
+		r.Rules, r.Started = rules, time.Now().UTC()
+		r.begin(0)
+		r.enter(Closing)
+		r.endMove()
+		return nil
+	})
+}

@@ -1,0 +1,87 @@
+package reconcile
+
+import (
+	"context"
+	"slices"
+
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+// LostIDsAdvice says how to bring lost text ids back. An id's key is a hash of its text, so any import that names it will do.
+const LostIDsAdvice = "import your items again with `likectl import FILE --kind items`, and your users as likes with the action unlike " +
+	"and an old date (docs/backup.md#lost-text-ids)"
+
+// LostIDs finds likes whose user or item has no text id. The log and the spool have only keys, so they bring back
+// likes whose ids a restore or a failover has lost. No request can name such a like.
+type LostIDs struct {
+	Text  ids.Text
+	Names func(ctx context.Context, keys []int64) ([]ids.Entry, error)
+}
+
+func (l LostIDs) keysOf(e likes.Edge) (keys []int64) {
+	if l.Text.Users {
+		keys = append(keys, int64(e.User))
+	}
+	if l.Text.Items {
+		keys = append(keys, int64(e.Item.ID))
+	}
+	return keys
+}
+
+// Among returns how many of the edges lack a text id.
+func (l LostIDs) Among(ctx context.Context, edges []likes.Edge) (lost int64, err error) {
+	keys := make([]int64, 0, 2*len(edges))
+	for _, e := range edges {
+		keys = append(keys, l.keysOf(e)...)
+	}
+	if len(keys) == 0 {
+		return 0, nil
+	}
+	slices.Sort(keys)
+	keys = slices.Compact(keys)
+	var entries []ids.Entry
+	if err := retry.Do(ctx, func() (err error) { entries, err = l.Names(ctx, keys); return err }); err != nil {
+		return 0, err
+	}
+	named := make(map[int64]bool, len(entries))
+	for _, e := range entries {
+		named[e.Key] = true
+	}
+	for _, e := range edges {
+		if slices.ContainsFunc(l.keysOf(e), func(key int64) bool { return !named[key] }) {
+			lost++
+		}
+	}
+	return lost, nil
+}
+
+// Scan returns how many of a store's likes lack a text id, or after an error how many it has found so far. It calls
+// checked with the size of each page.
+func (l LostIDs) Scan(ctx context.Context, walker store.Walker, checked func(context.Context, int) error) (lost int64, _ error) {
+	var page store.EdgePage
+	for more := l.Text.Any(); more; more = page.Next != (likes.Edge{}) {
+		after := page.Next
+		if err := retry.Do(ctx, func() (err error) { page, err = walker.WalkEdges(ctx, after, likes.MaxPage); return err }); err != nil {
+			return lost, err
+		}
+		edges := make([]likes.Edge, len(page.Members))
+		for i, m := range page.Members {
+			edges[i] = m.Edge
+		}
+		n, err := l.Among(ctx, edges)
+		if err != nil {
+			return lost, err
+		}
+		lost += n
+		if err := checked(ctx, len(edges)); err != nil {
+			return lost, err
+		}
+	}
+	return lost, nil
+}
+
+// IDScan is [LostIDs.Scan] for one store.
+type IDScan func(ctx context.Context, checked func(context.Context, int) error) (lost int64, err error)
