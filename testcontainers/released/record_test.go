@@ -60,8 +60,12 @@ func record(t *testing.T, name, file string) {
 	requests := fill(t, s, service, data)
 
 	status := http.StatusOK
-	if strings.Contains(stores[name].config, product) {
+	if strings.Contains(stores[name].config, textIDs) {
 		requests = append(requests, fillProduct(t, s, service)...)
+	}
+	hasScores := strings.Contains(stores[name].config, scores)
+	if hasScores {
+		requests = append(requests, fillScores(t, s, service)...)
 	}
 	hasRules := strings.Contains(stores[name].config, rules)
 	if hasRules {
@@ -94,11 +98,11 @@ func record(t *testing.T, name, file string) {
 	write(t, s, edge(http.MethodPost, "save", service, `"user_id":"1","item_id":"1"`), status)
 	write(t, s, edge(http.MethodDelete, "like", service, `"user_id":"1","item_id":"1"`), status)
 	require.NoError(t, s.Kill())
-	if name == "postgres-rules" {
+	if name == "postgres-scores" {
 		_, err := postgres.Exec(t.Context(), "psql", "-U", "postgres", "-c", ownView, database(dsn))
 		require.NoError(t, err)
 	}
-	if stores[name].migrateTo == "postgres" || name == "postgres-rules" {
+	if stores[name].migrateTo == "postgres" || name == "postgres-scores" {
 		dump(t, postgres, dsn, data)
 	}
 	pack(t, data, file)
@@ -108,6 +112,9 @@ func record(t *testing.T, name, file string) {
 	s = at.Server
 	counted(t, s, `"likes":4`, `"saves":2`, `"views":1`)
 	want := expected{Expires: time.Now().AddDate(0, 0, 3650)}
+	if hasScores {
+		showsScores(t, s)
+	}
 	if hasRules {
 		shows(t, s, get(topLikes), `"count":4`)
 		shows(t, s, get(topLikes+"&counter=saves"), `"count":2`)
@@ -115,7 +122,7 @@ func record(t *testing.T, name, file string) {
 		want.Days = histories(t, s)
 		require.GreaterOrEqual(t, len(want.Days), 3)
 	}
-	if hasRules && name != "tier4-rules" {
+	if hasRules && name != "tier4-scores" {
 		want.Views = at.views(t)
 	}
 	for _, r := range requests {

@@ -95,7 +95,9 @@ func TestTheRecordedPolicyStillApplies(t *testing.T) {
 	files, err := filepath.Glob("testdata/*/sqlite-rules.zip")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
-	for _, file := range files {
+	later, err := filepath.Glob("testdata/*/sqlite-scores.zip")
+	require.NoError(t, err)
+	for _, file := range append(files, later...) {
 		ctx, soup := t.Context(), likectl.Item{Type: "post", ID: "soup"}
 		s, err := inprocess.Open(ctx, likesqlite.Folder(unpack(t, file)), inprocess.Options{Top: true})
 		require.NoError(t, err)

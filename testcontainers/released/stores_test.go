@@ -44,8 +44,10 @@ type setup struct {
 }
 
 // product has what a real product turns on.
-const product = `ids: {users: text, items: text}, lists: {latest_likers: true},
-  counters: {up: {id: 12, kind: set, group: vote}, down: {id: 13, kind: set, group: vote}}`
+const (
+	textIDs = "ids: {users: text, items: text}, lists: {latest_likers: true}"
+	product = textIDs + ", counters: {up: {id: 12, kind: set, group: vote}, down: {id: 13, kind: set, group: vote}}"
+)
 
 // changeFeed turns on the change feed, and keeps the recorded changes from expiring. feeds adds the top lists.
 const (
@@ -62,9 +64,12 @@ var stores = map[string]setup{
 	"sqlite-feeds":       {config: "tier: 1, embedded: true, " + product + feeds, superseded: true},
 	"postgres-feeds":     {config: "tier: 2" + feeds, superseded: true},
 	"tier4-feeds":        {config: "tier: 4, embedded: true, " + product + feeds, backlog: true, superseded: true},
-	"sqlite-rules":       {config: "tier: 1, embedded: true, " + product + rules, backup: true},
-	"postgres-rules":     {config: "tier: 2, " + product + rules},
-	"tier4-rules":        {config: "tier: 4, embedded: true, " + product + rules, backlog: true},
+	"sqlite-rules":       {config: "tier: 1, embedded: true, " + product + rules, superseded: true},
+	"postgres-rules":     {config: "tier: 2, " + product + rules, superseded: true},
+	"tier4-rules":        {config: "tier: 4, embedded: true, " + product + rules, backlog: true, superseded: true},
+	"sqlite-scores":      {config: "tier: 1, embedded: true, " + scores + rules, backup: true},
+	"postgres-scores":    {config: "tier: 2, " + scores + rules},
+	"tier4-scores":       {config: "tier: 4, embedded: true, " + scores + rules, backlog: true},
 	"moving-to-tier4":    {config: "tier: 3, embedded: true", migrateTo: "4"},
 	"moving-to-postgres": {config: "tier: 1, embedded: true", migrateTo: "postgres"},
 }
