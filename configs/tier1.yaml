@@ -114,9 +114,10 @@ postgres:
   # Schema of likectl's tables, such as likectl; schema up creates it. Empty: the
   # role's default, usually public. Set it in a database that other applications use.
   schema: ""
-  # Connection string of a standby, or empty. Tier 2 uses it for reads without a version
-  # token, and while the primary is down.
+  # Connection string of a standby, or empty. It answers reads while the primary is down.
   replica_dsn: ""
+  # Tier 1 promises current reads, so it uses the standby only if this is true.
+  replica_reads: false
   # Connections of this instance: one per lane of write, replay and tally, the
   # rest serve reads.
   max_conns: 8

@@ -23,6 +23,7 @@ postgres:
   # only its items. After the first start the databases store the slot map, and likectl
   # slots move changes it. Keep their order; add a new one last, without slots.
   # Connection strings are secrets: protect this file.
+  # Give each a replica_dsn, which answers reads while its database is down.
   clusters:
     - {dsn: "postgres://likectl@127.0.0.1:5432/likectl", slots: "0-127"}
     - {dsn: "postgres://likectl@127.0.0.1:5433/likectl", slots: "128-255"}

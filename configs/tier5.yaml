@@ -25,6 +25,8 @@ regions:
   - name: us-west
     # One database or several, as postgres.clusters. The other regions connect to them too.
     postgres: ["postgres://likectl@postgres.us-west.example.com:5432/likectl"]
+    # Their standbys, in the same order, which answer reads during an outage.
+    postgres_replicas: []
     redis: ["redis.us-west.example.com:6379"]
     kafka: ["kafka.us-west.example.com:9092"]
     cassandra: ["cassandra.us-west.example.com:9042"]

@@ -2,10 +2,14 @@ package tiers
 
 import (
 	"context"
+	"slices"
 	"sync"
+	"time"
 
 	"likectl/pkg/journal"
 	"likectl/pkg/ladder"
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
@@ -18,6 +22,31 @@ func (s *Stores) Journals() []journal.Reader {
 		return several.FollowJournals()
 	}
 	return []journal.Reader{sqlstore.Of(s.Databases[0]).FollowJournal()}
+}
+
+// Journals is like [Stores.Journals]. The first poll after an outage empties the caches, so it waits briefly for the
+// database's circuit breaker to close. Until then, requests have nothing but those caches.
+func (t *Tier) Journals() []journal.Reader {
+	readers := t.stores.Journals()
+	for n, db := range t.sources {
+		read := readers[n]
+		readers[n] = func(ctx context.Context) ([]journal.Bucket, error) {
+			changed, err := read(ctx)
+			for !db.breaker.Up() && slices.Contains(changed, journal.All) && ctx.Err() == nil {
+				_ = retry.Sleep(ctx, 10*time.Millisecond) // the poll's timeout ends the wait
+			}
+			return changed, err
+		}
+	}
+	return readers
+}
+
+// HomeOf returns the number of the database that has an item's row in the catalog.
+func (s *Stores) HomeOf(item likes.Item) int {
+	if several, ok := s.All.(*clusters.Store); ok {
+		return several.HomeOf(item)
+	}
+	return 0
 }
 
 // SpreadRows returns a reader of the [tables.Spreadable] tables, whichever databases hold their rows.

@@ -27,7 +27,7 @@ func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error
 		return err
 	}
 	t.opened.Push("write path", service.Close)
-	t.Service, t.Queued = service, service.Queued
+	t.Service, t.Queued = t.withReplica(service), service.Queued
 	return nil
 }
 
@@ -63,11 +63,12 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	if source, ok := s.Databases[0].(store.SetSource); ok {
 		deps.SetSource, deps.SetCache = source, roleSets{s.Cache, &t.role}
 	}
-	if s.Replica != nil {
-		if err := t.guardReplica(s.Replica); err != nil {
-			return err
-		}
-		deps.Replica, deps.ReplicaAsOf = standby{s.Replica, t.StandbyGuarded}, t.followReplica(ctx, s.Replica, primary)
+	replica, err := t.addDatabase(primary)
+	if err != nil {
+		return err
+	}
+	if replica != nil {
+		deps.Replica, deps.ReplicaAsOf = replica, replica.Complete
 	}
 	service, err := tier2.Start(deps, Tier2(), //nolint:contextcheck // batches outlive ctx; Close stops them
 		tier2.Config{Writes: t.writes(), NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh, NearItems: cfg.Near.Items()}, hooks)

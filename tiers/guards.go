@@ -19,12 +19,18 @@ const skipPingFor = time.Second
 // is nil.
 func (t *Tier) watchStore(db store.WriteProber, ping func(context.Context) error, next flushed) (flushed, error) {
 	writes := probe.NewWrites(db.ProbeWrite)
-	err := errors.Join(t.watch(string(t.stores.Engine), withoutStore, func(ctx context.Context) error {
-		if writes.Within(skipPingFor) {
-			return nil
+	var err error
+	if t.cfg.Tier == 1 && t.cfg.Postgres.ReplicaReads && t.stores.replicaOf(0) != nil {
+		err = t.watchWithReplica(ping, writes.Check)
+	} else {
+		connected := func(ctx context.Context) error {
+			if writes.Within(skipPingFor) {
+				return nil
+			}
+			return ping(ctx)
 		}
-		return ping(ctx)
-	}), t.watch("writes", withoutWrites, writes.Check))
+		err = errors.Join(t.watch(string(t.stores.Engine), withoutStore, connected), t.watch("writes", withoutWrites, writes.Check))
+	}
 	return func(kind string, n int, took time.Duration, err error) {
 		writes.Done(err)
 		if next != nil {

@@ -135,7 +135,7 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 	for i, db := range s.Databases {
 		c := ladder.BackendConfig{
 			Name: string(s.Engine), Part: true,
-			Means: "likes of its items are in the log and answered 202 accepted, counted when it is back; reads of them give the last known values, marked stale",
+			Means: "likes of its items are in the log and answered 202 accepted, counted when it is back; reads of them come from its replica or the last known values, marked stale",
 		}
 		if i == 0 { // the first database also supplies instance ids and visibility data
 			c.Probe, c.Instead = t.late.do, func() string { return cmp.Or(t.withoutID(), t.visibilityOutage()) }
@@ -148,6 +148,13 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 			return nil, err
 		}
 		done[i], b.Clusters[i].Guard, guards[i] = report, guard, guard
+		replica, err := t.addDatabase(guard)
+		if err != nil {
+			return nil, err
+		}
+		if replica != nil {
+			b.Clusters[i].Replica = replica
+		}
 	}
 	t.Guarded = guards[0].Do
 	if several, ok := s.All.(*clusters.Store); ok {

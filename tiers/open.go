@@ -113,8 +113,7 @@ type Tier struct {
 	role    role
 	sight   atomic.Pointer[visibility.Guard] // the API's visibility check; nil if it needs no database that may be down
 	cache   *ladder.Backend                  // the circuit breaker of Redis; nil without one
-	replica *ladder.Backend                  // the replica's circuit breaker; nil without a replica
-	behind  atomic.Int64                     // the replica's lag, in nanoseconds
+	sources []database                       // empty if the databases have no circuit breakers
 }
 
 // Open starts the configured tier over its stores. On failure, it stops everything that it had started.
@@ -149,6 +148,7 @@ func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, e
 	}
 	t.Erasures = t.Rules().UserMerges(t.Erasures)
 	t.followHome()
+	t.followReplicas(ctx)
 	return t, nil
 }
 

@@ -2,115 +2,128 @@ package tiers
 
 import (
 	"context"
-	"sync/atomic"
+	"fmt"
+	"slices"
 	"time"
 
 	"likectl/pkg/ladder"
-	"likectl/pkg/likes"
-	"likectl/pkg/store"
+	"likectl/pkg/preload"
+	"likectl/pkg/retry"
 	"likectl/pkg/store/postgres"
-	"likectl/tiers/tier2"
+	"likectl/tiers/internal/failover"
 )
 
-// replicaPollEvery is the interval for polling the replica's position.
-const replicaPollEvery = 250 * time.Millisecond
+// database holds the sources of one database's rows. The replica may be nil.
+type database struct {
+	breaker *ladder.Backend
+	replica *failover.Replica
+}
 
-// followReplica polls the replica until the tier closes. The returned function gives the time up to which the replica has
-// all commits, or the zero time if unknown.
-//
-// To find that time, followReplica reads the primary's WAL position and waits for the replica to reach it on the same
-// timeline. It does not use the age of the last replayed commit, because that age also grows while the primary is idle.
-func (t *Tier) followReplica(ctx context.Context, replica *postgres.Replica, primary *ladder.Backend) func() time.Time {
-	var asOf atomic.Pointer[time.Time]
-	t.opened.Go(ctx, "replica's place", func(ctx context.Context) {
-		tick := time.NewTicker(replicaPollEvery)
-		defer tick.Stop()
-		var end postgres.Place // a WAL position of the primary
-		var at time.Time       // when end was read; zero if it must be read again
-		for {
-			if at.IsZero() {
-				now := time.Now()
-				if primary.Do(ctx, func(ctx context.Context) (err error) { end, err = t.stores.LogEnd(ctx); return err }) == nil {
-					at = now
-				}
-			}
-			if !at.IsZero() {
-				switch lag, err := replica.Lag(ctx); {
-				case err != nil: // the replica's health probe reports the failure
-				case lag.Promoted, lag.Replayed.Timeline != end.Timeline:
-					at = time.Time{} // a timeline changed, so the positions are not comparable
-				case lag.Replayed.Reached(end):
-					reachedAt := at
-					asOf.Store(&reachedAt)
-					at = time.Time{}
-				}
-			}
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-			}
-		}
-	})
-	return func() time.Time {
-		if at := asOf.Load(); at != nil {
-			return *at
-		}
-		return time.Time{}
+func (s *Stores) replicaOf(database int) *postgres.Replica {
+	switch {
+	case database < len(s.Replicas):
+		return s.Replicas[database]
+	case database == 0:
+		return s.Replica
+	default:
+		return nil
 	}
 }
 
-// guardReplica adds a circuit breaker for the replica, which serves reads while the primary is down.
-func (t *Tier) guardReplica(replica *postgres.Replica) (err error) {
-	t.replica, err = t.guard(ladder.BackendConfig{
-		Name: "replica", Role: ladder.Replica, Policy: t.databasePolicy(),
-		Means: "no effect while the primary is up; without both, reads return the last values cached in this process and in redis",
-		Probe: func(ctx context.Context) error {
-			lag, err := replica.Lag(ctx)
-			if err == nil {
-				t.behind.Store(int64(lag.Behind))
-			}
-			return err
-		},
+// addDatabase records the circuit breaker of the next database, and returns its replica or nil.
+func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
+	n := len(t.sources)
+	t.sources = append(t.sources, database{breaker: breaker})
+	server := t.stores.replicaOf(n)
+	primary, ok := t.stores.Databases[n].(interface {
+		Standing(context.Context) (postgres.Standing, error)
 	})
-	if err == nil {
-		t.Standby, t.StandbyGuarded = replica, t.replica.Do
+	if server == nil || !ok {
+		return nil, nil //nolint:nilnil // there is no replica
 	}
-	return err
-}
-
-// ReplicaLag returns how far the replica was behind when it was last probed.
-func (t *Tier) ReplicaLag() time.Duration { return time.Duration(t.behind.Load()) }
-
-// standby is a replica behind a circuit breaker, so that a hung replica does
-// not delay requests.
-type standby struct {
-	replica *postgres.Replica
-	do      func(context.Context, func(context.Context) error) error
-}
-
-var _ tier2.Replica = standby{}
-
-func (s standby) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
-	return s.do(ctx, func(ctx context.Context) error { return s.replica.Counts(ctx, c, items, out) })
-}
-
-func (s standby) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
-	return s.do(ctx, func(ctx context.Context) error { return s.replica.Registers(ctx, c, user, items, out) })
-}
-
-func (s standby) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) (page []likes.Member, err error) {
-	err = s.do(ctx, func(ctx context.Context) error {
-		page, err = s.replica.Likers(ctx, c, item, after, limit)
-		return err
+	r := &failover.Replica{Server: server}
+	r.Replica = server.Standing
+	r.MaxLag = t.cfg.Visibility.Cache
+	r.Counted = t.counted
+	r.Primary = func(ctx context.Context) (postgres.Standing, error) {
+		if err := breaker.Err(); err != nil { // a primary that is starting must not disqualify the replica before it takes over
+			return postgres.Standing{}, err
+		}
+		return primary.Standing(ctx)
+	}
+	name := "replica"
+	if len(t.stores.Databases) > 1 {
+		name = fmt.Sprint("replica-", n)
+	}
+	var err error
+	r.Breaker, err = t.guard(ladder.BackendConfig{
+		Name: name, Role: ladder.Replica, Policy: t.databasePolicy(), Probe: r.Probe,
+		Means: "no effect while the primary is up; without both, only cached values can be read",
 	})
-	return page, err
+	if err != nil {
+		return nil, err
+	}
+	t.sources[n].replica = r
+	if n == 0 {
+		t.Standby, t.StandbyGuarded = server, r.Do
+	}
+	return r, nil
 }
 
-func (s standby) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) (page []likes.Member, err error) {
-	err = s.do(ctx, func(ctx context.Context) error {
-		page, err = s.replica.LikedBy(ctx, c, user, after, limit)
-		return err
-	})
-	return page, err
+// hasReplica reports whether the first database has a replica.
+func (t *Tier) hasReplica() bool { return len(t.sources) > 0 && t.sources[0].replica != nil }
+
+// counted returns a time up to which the primaries have counted all likes, or zero.
+func (t *Tier) counted() time.Time {
+	if t.Applied != nil {
+		return t.Applied()
+	}
+	return t.Clock.Time()
+}
+
+// followReplicas compares each replica with its primary until the tier closes. It gives them a moment, so that the first
+// health check does not report a good replica as down.
+func (t *Tier) followReplicas(ctx context.Context) {
+	for _, db := range t.sources {
+		if db.replica != nil {
+			t.opened.Go(ctx, "replica's place", db.replica.Run)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	refused := func(db database) bool { return db.replica != nil && db.replica.Refusal() != nil }
+	for slices.ContainsFunc(t.sources, refused) {
+		if err := retry.Sleep(ctx, 10*time.Millisecond); err != nil {
+			return
+		}
+	}
+}
+
+// ReplicaLag returns how far the slowest replica was behind when it was last probed.
+func (t *Tier) ReplicaLag() (lag time.Duration) {
+	for _, db := range t.sources {
+		if db.replica != nil {
+			lag = max(lag, db.replica.Behind())
+		}
+	}
+	return lag
+}
+
+// Sources returns each database with its circuit breaker and its replica. It returns nil for SQLite.
+func (t *Tier) Sources() []preload.Database {
+	all := make([]preload.Database, len(t.stores.Databases))
+	for n, db := range t.stores.Databases {
+		primary, ok := db.(preload.Source)
+		if !ok {
+			return nil
+		}
+		all[n].Primary = primary
+	}
+	for n, db := range t.sources {
+		all[n].Breaker = db.breaker
+		if db.replica != nil {
+			all[n].Replica = db.replica
+		}
+	}
+	return all
 }

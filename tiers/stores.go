@@ -55,9 +55,13 @@ type Stores struct {
 	Slots     shard.Map
 	Follow    *slots.Follower
 
-	// Replica is a standby of the first database. LogEnd returns the primary's WAL position.
-	Replica *postgres.Replica
-	LogEnd  func(context.Context) (postgres.Place, error)
+	// Replicas has each database's standby, or nil. If it is empty, Replica is that of the first database.
+	Replicas []*postgres.Replica
+	Replica  *postgres.Replica
+	// LogEnd is ignored.
+	//
+	// Deprecated: leave it unset.
+	LogEnd func(context.Context) (postgres.Place, error)
 
 	Cache *redis.Store
 	Spool *spool.Spool

@@ -20,7 +20,8 @@ func (t *Tier) UseGuard(g *visibility.Guard) { t.sight.Store(g) }
 // checks still work.
 func (t *Tier) visibilityOutage() string {
 	g := t.sight.Load()
-	if g == nil || g.Unrestricted() || t.replica != nil && t.replica.Up() {
+	replicated := t.hasReplica() && t.sources[0].replica.Usable()
+	if g == nil || g.Unrestricted() || replicated {
 		return ""
 	}
 	if g.Listed() {

@@ -55,6 +55,7 @@ func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
 			visibility.Lister
 		}{t.Catalog, lister}
 	}
+	v.Home = t.Stores.HomeOf
 	v.Standby, v.StandbyDo = t.Standby, t.StandbyGuarded
 	g, err := visibility.New(v)
 	if err == nil && t.Guarded != nil { // this tier keeps serving while its database is down
@@ -67,7 +68,7 @@ func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
 // followJournal starts to poll the journal of changes, to keep the caches of visibility data and text ids current.
 // The polling stops when s is closed.
 func (s *stack) followJournal(ctx context.Context) {
-	follower, readers := s.Tier.Journal, s.Tier.Stores.Journals()
+	follower, readers := s.Tier.Journal, s.Tier.Journals()
 	if s.Tier.Stores.Answered() {
 		follower.PollAll(ctx, readers) // the first poll clears the caches, so do it before requests fill them
 	}

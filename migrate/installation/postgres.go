@@ -93,20 +93,6 @@ func (t *Tier) followSlots(ctx context.Context, maps []store.SlotMaps) error {
 	return nil
 }
 
-// openReplica opens the replica that serves reads while the primary is down. A replica that is down or lagging now is used once
-// it recovers.
-func (t *Tier) openReplica(ctx context.Context) error {
-	c := t.Config.Postgres.Store(t.Config.Postgres.ReplicaDSN)
-	c.SchemaUp, c.Logger, c.Late = schemaUp(t.Config), t.log, true
-	replica, err := postgres.OpenReplica(ctx, c)
-	if err != nil {
-		return fmt.Errorf("postgres.replica_dsn: %w", err)
-	}
-	t.opened.Push("replica", func(ctx context.Context) error { return closeWithin(ctx, replica.Close) })
-	t.Stores.Replica, t.Stores.LogEnd = replica, t.shared.LogEnd
-	return nil
-}
-
 // requireSingleDatabase fails if the service has other databases besides db. With a configuration that lists only db,
 // an erasure would miss likes and still report success.
 func requireSingleDatabase(ctx context.Context, db *postgres.Store) error {

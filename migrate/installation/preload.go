@@ -1,9 +1,6 @@
 package installation
 
 import (
-	"slices"
-
-	"likectl/pkg/ladder"
 	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/visibility"
@@ -25,14 +22,22 @@ func (t *Tier) Records() *near.Records {
 
 // Preloader returns the loader of the API's pages. It returns nil for SQLite, where a statement costs no round trip.
 func (t *Tier) Preloader(guard *visibility.Guard) *preload.Loader {
-	source, ok := t.Stores.All.(preload.Source)
-	if _, each := t.Stores.Databases[0].(preload.Source); !ok || !each {
+	sources := t.Sources()
+	if sources == nil {
 		return nil
 	}
 	counts, _ := t.Service.(preload.Counts)
 	return preload.New(preload.Config{
-		Source: source, Text: t.Codec.Text, Names: t.dictionary, Guard: guard, Counts: counts, Records: t.Records(),
-		Databases: len(t.Stores.Databases), Log: t.log,
-		Up: func() bool { return !slices.ContainsFunc(t.Backends, func(b *ladder.Backend) bool { return !b.Up() }) },
+		Sources: sources, Home: t.Stores.HomeOf, Timeout: t.Config.HTTP.RequestTimeout, Journaled: t.journaled,
+		Text: t.Codec.Text, Names: t.dictionary, Guard: guard, Counts: counts, Records: t.Records(),
 	})
+}
+
+func (t *Tier) journaled() bool {
+	for _, db := range t.Postgres {
+		if !db.Journaled() {
+			return false
+		}
+	}
+	return true
 }

@@ -146,7 +146,7 @@ func (t *Tier) openOthers(ctx context.Context) error {
 		when(needs.Regions && serve, t.openProbes),
 		when(needs.Regions && serve, t.openGlobal),
 		when(needs.Cache && serve, t.openSpool),
-		when(needs.Cache && !needs.Log && t.Config.Postgres.ReplicaDSN != "", t.openReplica),
+		when(serve && t.Config.Has(config.RoleAPI), t.openReplicas),
 		when(needs.Regions, t.addPeers), t.nameBackends)
 }
 

@@ -81,7 +81,8 @@ type Postgres struct {
 	DSN              Secret        `mapstructure:"dsn" doc:"connection string; a file needs it or embedded, without a file the default is SQLite in the data folder"`
 	Clusters         []Cluster     `mapstructure:"clusters" doc:"several databases instead of dsn, at tier 3, each with its slots"`
 	Schema           string        `mapstructure:"schema" doc:"schema of likectl's tables, which likectl schema up creates; empty: the role's default, usually public"`
-	ReplicaDSN       Secret        `mapstructure:"replica_dsn" doc:"connection string of a standby, used for reads without a version token and while the primary is down; tier 2"`
+	ReplicaDSN       Secret        `mapstructure:"replica_dsn" doc:"connection string of a standby, which answers reads while the primary is down, and lists at tier 2; tier 1 needs replica_reads"`
+	ReplicaReads     bool          `mapstructure:"replica_reads" doc:"let tier 1 answer from replica_dsn, marked stale, while the primary is down; the other tiers always do"`
 	MaxConns         int           `mapstructure:"max_conns" doc:"connections of this instance; lanes need one each, reads use the rest"`
 	StatementTimeout time.Duration `mapstructure:"statement_timeout" doc:"time after which Postgres cancels a statement"`
 	Partitions       int           `mapstructure:"partitions" doc:"hash partitions of the edges table, applied by likectl schema up while it is empty; 1: not partitioned"`

@@ -52,8 +52,14 @@ func (c Config) Preflight(ctx context.Context) (bad []Problem) {
 			check(key, store.Check())
 		}
 	}
-	if p.ReplicaDSN != "" && needs.Cache && !needs.Log {
-		check("postgres.replica_dsn", p.Store(p.ReplicaDSN).Check())
+	for i, dsn := range c.ReplicaDSNs() {
+		key := "postgres.replica_dsn"
+		if dsn != p.ReplicaDSN {
+			key = fmt.Sprintf("postgres.clusters[%d].replica_dsn", i)
+		}
+		if dsn != "" {
+			check(key, p.Store(dsn).Check())
+		}
 	}
 	const inProcess = "127.0.0.1:1" // placeholder, because an embedded backend has no configured address
 	if cache := c.Redis.Store(); needs.Cache {

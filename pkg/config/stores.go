@@ -48,7 +48,7 @@ func (p *Postgres) applySchema() {
 	}
 	dsns := []*Secret{&p.DSN, &p.ReplicaDSN}
 	for i := range p.Clusters {
-		dsns = append(dsns, &p.Clusters[i].DSN)
+		dsns = append(dsns, &p.Clusters[i].DSN, &p.Clusters[i].ReplicaDSN)
 	}
 	for _, dsn := range dsns {
 		text := dsn.Reveal()

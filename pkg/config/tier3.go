@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,8 +12,9 @@ import (
 
 // Cluster is one of several databases. Each database stores the items of some hash slots.
 type Cluster struct {
-	DSN   Secret `mapstructure:"dsn" doc:"connection string"`
-	Slots string `mapstructure:"slots" doc:"the slots of 0-255 that it has when the first instance starts, such as 0-127 or 0-9,20, empty for a database added later; if no entry has any, they are divided evenly"`
+	DSN        Secret `mapstructure:"dsn" doc:"connection string"`
+	Slots      string `mapstructure:"slots" doc:"the slots of 0-255 that it has when the first instance starts, such as 0-127 or 0-9,20, empty for a database added later; if no entry has any, they are divided evenly"`
+	ReplicaDSN Secret `mapstructure:"replica_dsn" doc:"connection string of its standby, which answers reads while it is down"`
 }
 
 // Kafka configures the log of operations, which tiers 3 and up use.
@@ -62,6 +64,21 @@ func defaultKafka() Kafka {
 
 func defaultAggregate() Aggregate {
 	return Aggregate{Life: 2 * time.Second, Lanes: 2, MaxEvents: 4096}
+}
+
+// ReplicaDSNs returns the connection string of each database's replica, or "" if it has none that the tier uses.
+func (c Config) ReplicaDSNs() []Secret {
+	p := c.Postgres
+	all := make([]Secret, len(p.DSNs()))
+	wanted := c.Tier > 1 || p.ReplicaReads
+	if !wanted || p.DSN == "" {
+		return all
+	}
+	for i, cluster := range p.Clusters {
+		all[i] = cluster.ReplicaDSN
+	}
+	all[0] = cmp.Or(all[0], p.ReplicaDSN)
+	return all
 }
 
 // DSNs returns the connection strings of all databases, in order.
@@ -122,6 +139,7 @@ func (c Config) checkTier3(report func(ok bool, key, want string)) {
 	report(c.Aggregate.Life >= 100*time.Millisecond && c.Aggregate.Life <= time.Minute, "aggregate.life", "want 100ms to 1m")
 	report(c.Aggregate.Lanes <= maxLanes, "aggregate.lanes", fmt.Sprintf("want at most %d", maxLanes))
 	report(c.Aggregate.MaxEvents <= maxWindow, "aggregate.max_events", fmt.Sprintf("want at most %d", maxWindow))
+	report(!c.Postgres.ReplicaReads || c.Tier > 1 || c.Postgres.ReplicaDSN != "", "postgres.replica_reads", "needs postgres.replica_dsn")
 	if len(c.Postgres.Clusters) == 0 {
 		return
 	}

@@ -21,6 +21,8 @@ type Region struct {
 	Cassandra  []string `mapstructure:"cassandra" doc:"its cassandra.addrs"`
 	Keyspace   string   `mapstructure:"keyspace" doc:"its cassandra.keyspace, which no other region has"`
 	Datacenter string   `mapstructure:"datacenter" doc:"its cassandra.datacenter; empty: that key's value"`
+
+	PostgresReplicas []Secret `mapstructure:"postgres_replicas" doc:"connection strings of the standbys of its databases, in the same order; an empty one: none"`
 }
 
 // Global configures the optional store that collects the counts of all regions.
@@ -84,12 +86,15 @@ func (c Config) In(r Region) Config {
 		}
 	}
 	c.Region, c.Postgres.DSN, c.Postgres.Clusters = r.Name, "", []Cluster{}
+	replicas := make([]Secret, len(r.Postgres))
+	copy(replicas, r.PostgresReplicas)
 	if len(r.Postgres) > 0 {
 		c.Postgres.DSN = r.Postgres[0]
+		c.Postgres.ReplicaDSN = replicas[0]
 	}
 	if len(r.Postgres) > 1 {
-		for _, dsn := range r.Postgres {
-			c.Postgres.Clusters = append(c.Postgres.Clusters, Cluster{DSN: dsn})
+		for i, dsn := range r.Postgres {
+			c.Postgres.Clusters = append(c.Postgres.Clusters, Cluster{DSN: dsn, ReplicaDSN: replicas[i]})
 		}
 	}
 	c.Postgres.applySchema()
@@ -181,6 +186,7 @@ func (c Config) checkTier5(report func(ok bool, key, want string)) {
 			continue
 		}
 		report(len(r.Postgres) > 0 && !slices.Contains(r.Postgres, ""), key("postgres"), "want a list of connection strings")
+		report(len(r.PostgresReplicas) <= len(r.Postgres), key("postgres_replicas"), "want at most one for each entry of postgres")
 		for _, dsn := range r.Postgres {
 			own("postgres", dsn.Reveal())
 		}

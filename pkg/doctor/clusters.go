@@ -14,6 +14,7 @@ func (r *Report) clusters(ctx context.Context, cfg config.Config, instances int)
 	for i, c := range cfg.Postgres.Clusters {
 		one := cfg
 		one.Postgres.DSN, one.Postgres.Clusters = c.DSN, nil
+		one.Postgres.ReplicaDSN = cfg.ReplicaDSNs()[i]
 		var of Report
 		all[i] = of.postgres(ctx, one, instances)
 		for _, f := range of.Findings {

@@ -31,8 +31,6 @@ const (
 	// starts at 20% dead rows, so 40% means that it is falling behind.
 	maxDeadShare = 0.4
 	minDead      = 100_000
-	// maxReplicaLag is the replica lag that triggers a warning.
-	maxReplicaLag = 10 * time.Second
 	// inspectTimeout is the total time allowed for the checks of one backend.
 	inspectTimeout = 30 * time.Second
 )
@@ -161,38 +159,6 @@ func noDatabase(tier int) string {
 		return "no server starts; running ones spool likes, return 202, and serve the last known counts"
 	default:
 		return "likes of its items go into the log and get 202; their counts are the last known ones"
-	}
-}
-
-// replica checks the read replica, if one is configured.
-func (r *Report) replica(ctx context.Context, cfg config.Config) {
-	const check = "postgres replica"
-	if cfg.Postgres.ReplicaDSN == "" {
-		return
-	}
-	const without = "it cannot serve reads while the primary is down; no like is at risk"
-	replica, err := postgres.OpenReplica(ctx, cfg.Postgres.Store(cfg.Postgres.ReplicaDSN))
-	if err != nil && !errors.Is(err, likes.ErrUnavailable) && cfg.Tier == 2 {
-		r.bad(Fail, check, err.Error(), noStart, "point postgres.replica_dsn at a standby of postgres.dsn")
-		return
-	}
-	if err != nil {
-		r.bad(Warn, check, err.Error(), without, "check postgres.replica_dsn, the network, and that the standby runs")
-		return
-	}
-	defer func() { _ = replica.Close() }()
-	lag, err := replica.Lag(ctx)
-	switch {
-	case err != nil:
-		r.bad(Warn, check, err.Error(), without, "see the standby's log")
-	case lag.Promoted:
-		r.bad(Warn, check, replica.String()+" is not a standby", "it is a primary of its own: reads from it may not match the real primary",
-			"point postgres.replica_dsn at a standby of postgres.dsn")
-	case !lag.CaughtUp && lag.Behind > maxReplicaLag:
-		r.bad(Warn, check, fmt.Sprintf("%s, %v behind", replica, lag.Behind.Round(time.Millisecond)), "reads from it are that stale",
-			"see pg_stat_wal_receiver there and pg_stat_replication on the primary")
-	default:
-		r.ok(check, replica.String()+", follows the primary", "reads without a version token may go to it")
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/admission"
 	"likectl/pkg/auth"
 	"likectl/pkg/ids"
+	"likectl/pkg/internal/page"
 	"likectl/pkg/internal/widget"
 	"likectl/pkg/likes"
 	pages "likectl/pkg/listing"
@@ -69,7 +70,7 @@ type Config struct {
 	Service likes.Service
 	// Guard checks visibility. If it is nil, everything is public.
 	Guard *visibility.Guard
-	// Preload, if not nil, fills the caches of IDs, Guard and Service before a page of counts is read.
+	// Preload, if not nil, reads what the caches of IDs, Guard and Service lack for a page.
 	Preload *preload.Loader
 	// Catalog stores items, blocks and follows. If it is nil, the API has no routes for them, and lists of likers
 	// include blocked users.
@@ -144,6 +145,7 @@ type API struct {
 	proxy       sync.Once               // warns once about an untrusted proxy
 	logThrottle [len(table)]logThrottle // a log throttle for each kind of error
 	hub         *hub
+	loader      *page.Loader
 	refusals    refusals
 }
 
@@ -207,6 +209,7 @@ func New(cfg Config) (*API, error) {
 	cfg.DeviceHeader = http.CanonicalHeaderKey(cfg.DeviceHeader)
 	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), exact: make(map[target]http.HandlerFunc), ids: newRequestIDs(), gate: gate}
 	a.hub = newHub(a)
+	a.loader = page.New(page.Config{Service: cfg.Service, IDs: cfg.IDs, Guard: cfg.Guard, Records: cfg.Preload, Adjust: a.adjustCounts})
 	a.calls.New = func() any { return &call{api: a} }
 	routes := []route{
 		{"POST", "/v1/like", caller, jsonBody, a.mutate(likes.Likes, likes.Set)},

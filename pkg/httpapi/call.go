@@ -17,7 +17,7 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/ids"
-	"likectl/pkg/internal/records"
+	"likectl/pkg/internal/page"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
@@ -35,13 +35,10 @@ type call struct {
 	user   likes.UserID // the user on whose behalf the request runs; 0 until known
 
 	names names
-	found records.Page // the records of the request's items
+	found page.Page // the result of the last call of read
 
 	in  []byte // the request body
 	out []byte // the response body
-
-	counts  buffer[likes.Count]
-	members buffer[likes.Membership]
 
 	taken []limit.Decision // rate limit decisions, for the response headers
 
@@ -99,12 +96,9 @@ func (c *call) release() {
 	if cap(c.out) > maxPooled {
 		c.out = nil
 	}
-	if cap(c.found.Entries) > maxBuffered {
-		c.found.Entries = nil
-	}
 	*c = call{
 		api: c.api, in: c.in[:0], out: c.out[:0], taken: c.taken[:0],
-		found: records.Page{Entries: c.found.Entries}, names: c.names.reset(), counts: c.counts.reset(), members: c.members.reset(),
+		found: c.found.Reset(), names: c.names.reset(),
 	}
 	c.api.calls.Put(c)
 }

@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-const page = "https://app.example.com"
+const pageOrigin = "https://app.example.com"
 
 func withOrigins(origins ...string) func(*Config) {
 	return func(c *Config) { c.CORS = CORS{Origins: origins, MaxAge: time.Hour} }
@@ -42,22 +42,22 @@ func accessControl(h http.Header) (names []string) {
 
 func TestCORS_IsOffUnlessConfigured(t *testing.T) {
 	f := newFixture(t)
-	rec := preflight(f, page, "POST", "/v1/like", "authorization")
+	rec := preflight(f, pageOrigin, "POST", "/v1/like", "authorization")
 	require.Equal(t, http.StatusMethodNotAllowed, rec.Code)
 	require.Empty(t, accessControl(rec.Header()))
-	a := f.do(f.request("GET", "/v1/count?item_id=1&item_type=post", "", "", "Origin", page))
+	a := f.do(f.request("GET", "/v1/count?item_id=1&item_type=post", "", "", "Origin", pageOrigin))
 	require.Empty(t, accessControl(a.header))
 	require.NotContains(t, a.header.Get("Vary"), "Origin")
 }
 
 func TestCORS_PreflightAllowsWhatEveryRouteTakes(t *testing.T) {
-	f := newFixture(t, withOrigins(page), func(c *Config) { c.Rates.IP = limiter(t, "ip", 1) })
+	f := newFixture(t, withOrigins(pageOrigin), func(c *Config) { c.Rates.IP = limiter(t, "ip", 1) })
 	sent := "authorization,content-type,if-none-match,like-min-version,like-version,x-request-id"
 	for name := range operations(spec()) {
 		method, path, _ := strings.Cut(name, " ")
-		rec := preflight(f, page, method, path, sent)
+		rec := preflight(f, pageOrigin, method, path, sent)
 		require.Equal(t, http.StatusNoContent, rec.Code, name)
-		require.Equal(t, page, rec.Header().Get("Access-Control-Allow-Origin"), name)
+		require.Equal(t, pageOrigin, rec.Header().Get("Access-Control-Allow-Origin"), name)
 		require.Equal(t, method, rec.Header().Get("Access-Control-Allow-Methods"), name)
 		require.Equal(t, sent, rec.Header().Get("Access-Control-Allow-Headers"), name)
 		require.Equal(t, "3600", rec.Header().Get("Access-Control-Max-Age"), name)
@@ -72,7 +72,7 @@ func TestCORS_PreflightAllowsWhatEveryRouteTakes(t *testing.T) {
 
 func TestCORS_PreflightAllowsTheHeadersThatLibrariesAdd(t *testing.T) {
 	const sent = "authorization,baggage,cache-control,sentry-trace,x-datadog-trace-id,x-device-id"
-	rec := preflight(newFixture(t, withOrigins(page)), page, "POST", "/v1/like", sent)
+	rec := preflight(newFixture(t, withOrigins(pageOrigin)), pageOrigin, "POST", "/v1/like", sent)
 	require.Equal(t, sent, rec.Header().Get("Access-Control-Allow-Headers"))
 }
 
@@ -89,7 +89,7 @@ func TestCORS_PatternsMatchSubdomainsOnly(t *testing.T) {
 }
 
 func TestCORS_PreflightAllowsNothingElse(t *testing.T) {
-	f := newFixture(t, withOrigins(page))
+	f := newFixture(t, withOrigins(pageOrigin))
 	for _, c := range [][3]string{
 		{"https://evil.example", "POST", "authorization"},
 		{"https://app.example.com.evil.example", "POST", ""},
@@ -98,7 +98,7 @@ func TestCORS_PreflightAllowsNothingElse(t *testing.T) {
 		{"https://app.example.com:8443", "POST", ""},
 		{"null", "POST", ""},
 		{"*", "POST", ""},
-		{page, "PATCH", ""},
+		{pageOrigin, "PATCH", ""},
 	} {
 		rec := preflight(f, c[0], c[1], "/v1/like", c[2])
 		require.Empty(t, accessControl(rec.Header()), "%v", c)
@@ -107,9 +107,9 @@ func TestCORS_PreflightAllowsNothingElse(t *testing.T) {
 }
 
 func TestCORS_AnswersAreReadableByAllowedPagesOnly(t *testing.T) {
-	f := newFixture(t, withOrigins(page))
+	f := newFixture(t, withOrigins(pageOrigin))
 	user := f.token(1, auth.User)
-	for _, origin := range []string{page, "https://evil.example", ""} {
+	for _, origin := range []string{pageOrigin, "https://evil.example", ""} {
 		for _, a := range []answer{
 			f.do(f.request("POST", "/v1/like", goodLike, user, "Origin", origin)),
 			f.do(f.request("GET", "/v1/count?item_id=1&item_type=post", "", "", "Origin", origin)),
@@ -118,11 +118,11 @@ func TestCORS_AnswersAreReadableByAllowedPagesOnly(t *testing.T) {
 		} {
 			// A shared cache must not give one page's answer to another.
 			require.Contains(t, strings.Split(a.header.Get("Vary"), ", "), "Origin")
-			if origin != page {
+			if origin != pageOrigin {
 				require.Empty(t, accessControl(a.header))
 				continue
 			}
-			require.Equal(t, page, a.header.Get("Access-Control-Allow-Origin"))
+			require.Equal(t, pageOrigin, a.header.Get("Access-Control-Allow-Origin"))
 			require.Empty(t, a.header.Get("Access-Control-Allow-Credentials"))
 			exposed := strings.Split(strings.ToLower(a.header.Get("Access-Control-Expose-Headers")), ", ")
 			for _, name := range []string{"like-version", "ratelimit", "ratelimit-policy", "retry-after", "x-request-id", "etag", "x-stale-data"} {
@@ -130,11 +130,11 @@ func TestCORS_AnswersAreReadableByAllowedPagesOnly(t *testing.T) {
 			}
 		}
 	}
-	count := f.do(f.request("GET", "/v1/count?item_id=1&item_type=post", "", "", "Origin", page))
+	count := f.do(f.request("GET", "/v1/count?item_id=1&item_type=post", "", "", "Origin", pageOrigin))
 	require.Equal(t, []string{"Origin, Authorization, Like-Min-Version"}, count.header["Vary"])
 	head := httptest.NewRecorder()
-	f.api.ServeHTTP(head, f.request("HEAD", "/v1/count?item_id=1&item_type=post", "", "", "Origin", page))
-	require.Equal(t, page, head.Header().Get("Access-Control-Allow-Origin"))
+	f.api.ServeHTTP(head, f.request("HEAD", "/v1/count?item_id=1&item_type=post", "", "", "Origin", pageOrigin))
+	require.Equal(t, pageOrigin, head.Header().Get("Access-Control-Allow-Origin"))
 }
 
 func TestCORS_StarAllowsEveryPageWithoutCredentials(t *testing.T) {
@@ -154,14 +154,14 @@ func TestCORS_RefusesOriginsThatNoBrowserSends(t *testing.T) {
 		"https://App.example.com", "HTTPS://app.example.com", "https://u@app.example.com", "https://app.example.com:443", "http://a.example:80",
 		"https://a.example?x", "https://a.example#x", "https://a.example, https://b.example", "https://a.example:", "//a.example", "https:a.example",
 	} {
-		require.ErrorIs(t, CORS{Origins: []string{page, bad}, MaxAge: time.Hour}.Check(), likes.ErrInvalid, bad)
+		require.ErrorIs(t, CORS{Origins: []string{pageOrigin, bad}, MaxAge: time.Hour}.Check(), likes.ErrInvalid, bad)
 	}
-	for _, good := range []string{page, "http://localhost:3000", "http://127.0.0.1:8000", "http://[::1]:8080", "capacitor://localhost"} {
+	for _, good := range []string{pageOrigin, "http://localhost:3000", "http://127.0.0.1:8000", "http://[::1]:8080", "capacitor://localhost"} {
 		require.NoError(t, CORS{Origins: []string{good}, MaxAge: time.Hour}.Check(), good)
 	}
-	require.ErrorIs(t, CORS{Origins: []string{"*", page}, MaxAge: time.Hour}.Check(), likes.ErrInvalid)
+	require.ErrorIs(t, CORS{Origins: []string{"*", pageOrigin}, MaxAge: time.Hour}.Check(), likes.ErrInvalid)
 	for _, age := range []time.Duration{0, -1, time.Millisecond, 25 * time.Hour} {
-		require.ErrorIs(t, CORS{Origins: []string{page}, MaxAge: age}.Check(), likes.ErrInvalid)
+		require.ErrorIs(t, CORS{Origins: []string{pageOrigin}, MaxAge: age}.Check(), likes.ErrInvalid)
 	}
 	f := newFixture(t)
 	cfg := f.api.cfg

@@ -14,7 +14,7 @@ func (t *totals) etag(item int) string {
 		if i > 0 {
 			b = append(b, '-')
 		}
-		b = strconv.AppendInt(b, t.counts.at(i, item).N, 10)
+		b = strconv.AppendInt(b, t.Count(item, i), 10)
 	}
 	return string(append(b, '"'))
 }

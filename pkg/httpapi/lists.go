@@ -2,9 +2,11 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 
 	"likectl/pkg/cursor"
 	"likectl/pkg/ids"
+	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
 	pages "likectl/pkg/listing"
 )
@@ -51,11 +53,15 @@ func (c *call) listing(q *query) (l listing, err error) {
 
 // page calls ask to read one page. It retries until the page reflects the client's version tokens, or the wait times out.
 func (c *call) page(ctx context.Context, l *listing, ask func(context.Context) error) error {
-	w := c.waiter(l.seen)
-	defer w.stop()
 	ctx = pages.Noting(l.in(ctx), &c.stale)
-	whole := make([]likes.Item, 1) // the retry loop works on items, so one placeholder item stands for the page
-	return readWithRetry(ctx, w, whole, func([]likes.Item) []error { return []error{ask(ctx)} }, func(err error) error { return err })[0]
+	err := ask(ctx)
+	if len(l.seen) > 0 && errors.Is(err, likes.ErrNotYet) {
+		page.Retry(ctx, c.api.cfg.Limits.MinVersionWait, func() bool {
+			err = ask(ctx)
+			return !errors.Is(err, likes.ErrNotYet)
+		})
+	}
+	return err
 }
 
 // likers answers GET /v1/likers.

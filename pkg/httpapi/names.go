@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -16,8 +15,6 @@ import (
 type names struct {
 	text  ids.Text
 	known ids.Known
-	// failed is the error from looking up the ids, if any.
-	failed error
 	// page is a reusable map from an item's handle or stored key to its text id. Only read requests use it. A write
 	// request allocates its own map, since a write queue may keep that map after the request ends.
 	page map[int64]string
@@ -25,7 +22,8 @@ type names struct {
 
 // reset returns empty names for the next request.
 func (n *names) reset() names {
-	if len(n.page) > maxBuffered {
+	const maxKept = 256 // so that a few large requests do not hold memory forever
+	if len(n.page) > maxKept {
 		return names{}
 	}
 	clear(n.page)
@@ -61,7 +59,7 @@ func (n *names) parse(kind ids.Kind, text string) (int64, error) {
 const maxEchoed = 8 << 10
 
 // parseInPage is like parse, for one item of a multi-item read. An id that is too long, such as
-// a percent-encoded URL, fails only its own item; see [names.missing].
+// a percent-encoded URL, fails only its own item.
 func (n *names) parseInPage(text string) (int64, error) {
 	if n.isText(ids.Items) && len(text) > ids.MaxLength && len(text) <= maxEchoed {
 		return n.handle(ids.Items, text), nil
@@ -95,14 +93,6 @@ func (n *names) remember(kind ids.Kind, id int64, text string) {
 
 func (n *names) isHandle(kind ids.Kind, id int64) bool {
 	return id >= ids.FirstHandle && n.text.Of(kind)
-}
-
-// missing returns an error if an id's lookup failed, or the id is invalid.
-func (n *names) missing(kind ids.Kind, id int64) error {
-	if n.isHandle(kind, id) {
-		return cmp.Or(checkLength(n.known[kind][id]), n.failed)
-	}
-	return nil
 }
 
 // appendID appends an id as a JSON string, after a prefix that needs no escaping.
@@ -188,34 +178,7 @@ func (c *call) lookupMode() ids.Mode {
 	return ids.Cached
 }
 
-// find looks up the stored keys for the text ids of a viewer and of items. It returns the viewer's key,
-// and updates the items in place.
-//
-// If the store is down, only cached keys are found, and the caller must check each id with [names.missing]. find itself
-// fails only if the viewer's key is unknown and the visibility checks need it.
-func (c *call) find(ctx context.Context, viewer likes.UserID, items []likes.Item) (likes.UserID, error) {
-	if !c.names.text.Any() {
-		return viewer, nil
-	}
-	users := []likes.UserID{viewer}
-	c.names.failed = c.resolve(ctx, c.lookupMode(), users, items)
-	if guard := c.api.cfg.Guard; c.names.failed == nil || guard.Open() || guard.Unrestricted() {
-		return users[0], nil
-	}
-	return users[0], c.names.missing(ids.Users, int64(users[0]))
-}
-
-// findOne is like find for a single item, but fails if its lookup fails.
-func (c *call) findOne(ctx context.Context, viewer *likes.UserID, item *likes.Item) (err error) {
-	items := []likes.Item{*item}
-	if *viewer, err = c.find(ctx, *viewer, items); err != nil {
-		return err
-	}
-	*item = items[0]
-	return c.names.missing(ids.Items, int64(item.ID))
-}
-
-// findUser resolves one user's id to its stored key. Unlike find, it fails whenever the lookup fails.
+// findUser resolves one user's id to its stored key.
 func (c *call) findUser(ctx context.Context, user likes.UserID) (likes.UserID, error) {
 	users := []likes.UserID{user}
 	err := c.resolve(ctx, c.lookupMode(), users, nil)

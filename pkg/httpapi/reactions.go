@@ -1,81 +1,85 @@
 package httpapi
 
 import (
-	"context"
-	"slices"
+	"strings"
 
-	"likectl/pkg/ids"
-	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
+	"likectl/pkg/internal/page"
 )
 
-// mine returns the viewer's own reactions to each item. If an item cannot be read, mine stores the error in t.
-func (c *call) mine(ctx context.Context, pages likes.PageReader, viewer likes.UserID, items []likes.Item, t *totals, seen []likes.Version) ([][]likes.Counter, error) {
-	if err := c.names.missing(ids.Users, int64(viewer)); err != nil {
-		return nil, err
-	}
-	mine := make([][]likes.Counter, len(items))
-	sets := slices.DeleteFunc(slices.Clone(t.counters), likes.Counter.IsTally)
-	members := c.memberships(ctx, pages, sets, viewer, items, t.decisions, seen)
-	for n := range sets {
-		for i := range items {
-			if m := members.at(n, i); m.Err != nil && t.err(i) == nil {
-				t.fail(i, m.Err)
-			} else if m.Liked {
-				mine[i] = append(mine[i], sets[n])
+// lenient reports whether the client prefers counts without its own reactions to an error (RFC 7240, 4.4).
+func (c *call) lenient() bool {
+	for _, list := range c.r.Header["Prefer"] {
+		for preference := range strings.SplitSeq(list, ",") {
+			preference, _, _ = strings.Cut(preference, ";")
+			name, value, _ := strings.Cut(preference, "=")
+			if strings.EqualFold(strings.TrimSpace(name), "handling") {
+				return strings.Trim(value, " \t\"") == "lenient"
 			}
 		}
 	}
-	return mine, nil
+	return false
 }
 
-// memberships reads whether the user has set each of the counters on each visible item.
-func (c *call) memberships(
-	ctx context.Context, pages likes.PageReader, counters []likes.Counter, user likes.UserID, items []likes.Item, decisions visibility.Decisions, seen []likes.Version,
-) grid[likes.Membership] {
-	some, at := filterByDecision(decisions, items, visible)
-	var members []likes.Membership
-	if len(some) > 0 && len(counters) > 0 {
-		w := c.waiter(seen)
-		defer w.stop()
-		members = readWithRetry(ctx, w, some, func(items []likes.Item) []likes.Membership {
-			out := c.members.take(len(counters) * len(items))
-			pages.PageHas(ctx, counters, user, items, seen, out)
-			return out
-		}, func(m likes.Membership) error { return m.Err })
+// requireOwn fails the items to which the viewer's reactions are unknown. It returns an error if the viewer is unknown.
+func requireOwn(p *page.Page) error {
+	for i := range p.Items {
+		if item := &p.Items[i]; item.Err == nil {
+			item.Err = item.OwnErr
+		}
 	}
-	for i := range members {
-		c.stale = c.stale || members[i].Stale
-	}
-	return newGrid(len(items), at, members, likes.Membership{Err: likes.ErrNotFound})
+	return p.Viewer.Err
 }
 
-// appendReactions appends up to four JSON members. "mine" has the viewer's reactions, and is omitted without a viewer.
-// "groups" maps counters to their groups, and "weights" to their part in a score. "locked" lists the locked items, if any.
-func (c *call) appendReactions(b []byte, items []likes.Item, t *totals, mine [][]likes.Counter) []byte {
-	if mine != nil {
-		b = append(b, `,"mine":{`...)
-		for i, item := range items {
-			if t.err(i) != nil {
-				continue
-			}
-			b = append(c.appendItemKey(separate(b), item), ":["...)
-			for _, counter := range mine[i] {
+func (c *call) appendMine(b []byte, r *page.Request, p *page.Page) []byte {
+	b = append(b, `,"mine":{`...)
+	for i, item := range r.Items {
+		if p.Items[i].Err != nil {
+			continue
+		}
+		if p.Items[i].OwnErr != nil {
+			c.stale = true
+			continue
+		}
+		b = append(c.appendItemKey(separate(b), item), ":["...)
+		for n, counter := range r.Own {
+			if p.Reacted(i, n) {
 				b = appendString(separate(b), counters(c.api.cfg.Counters).name(counter))
-			}
-			b = append(b, ']')
-		}
-		b = append(b, '}')
-	}
-	if slices.ContainsFunc(t.decisions, func(d visibility.Decision) bool { return d.Locked }) {
-		b = append(b, `,"locked":[`...)
-		for i, item := range items {
-			if t.decisions[i].Locked {
-				b = c.appendItemKey(separate(b), item)
 			}
 		}
 		b = append(b, ']')
 	}
+	return append(b, '}')
+}
+
+// appendListed appends head and a list of the items that satisfy a condition, unless there are none.
+func (c *call) appendListed(b []byte, head string, r *page.Request, p *page.Page, listed func(*page.Item) bool) []byte {
+	before := len(b)
+	for i, item := range r.Items {
+		if !listed(&p.Items[i]) {
+			continue
+		}
+		if len(b) == before {
+			b = append(b, head...)
+		}
+		b = c.appendItemKey(separate(b), item)
+	}
+	if len(b) == before {
+		return b
+	}
+	return append(b, ']')
+}
+
+func ownUnknown(item *page.Item) bool { return item.Err == nil && item.OwnErr != nil }
+func isLocked(item *page.Item) bool   { return item.ID.Err == nil && item.Locked }
+
+// appendReactions appends the members that /v1/reactions has beyond /v1/counts. "mine" has the viewer's reactions, and is
+// omitted without a viewer. "groups" maps counters to their groups, and "weights" to their part in a score.
+func (c *call) appendReactions(b []byte, r *page.Request, p *page.Page) []byte {
+	if r.Viewer > 0 {
+		b = c.appendMine(b, r, p)
+	}
+	b = c.appendListed(b, `,"mine_unknown":[`, r, p, ownUnknown)
+	b = c.appendListed(b, `,"locked":[`, r, p, isLocked)
 	b = append(b, `,"groups":{`...)
 	for _, counter := range c.api.cfg.Counters {
 		if counter.Group != "" {

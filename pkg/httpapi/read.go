@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"likectl/pkg/ids"
+	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
 	"likectl/pkg/visibility"
 )
@@ -40,31 +40,25 @@ func (a *API) count(ctx context.Context, c *call) error {
 		// cacheable too. Otherwise a cache could keep serving the old count of an item that is now hidden.
 		c.cache, c.vary = shared, varyCount
 	}
-	one := []likes.Item{item}
 	counters = orLikes(counters)
-	ctx = a.cfg.Preload.Find(ctx, &c.found, &c.names.known, viewer, one, counters)
-	item = one[0]
-	decision, err := c.resolveVisible(ctx, &viewer, &item)
-	if err != nil {
+	p := c.read(ctx, page.Request{Viewer: viewer, Items: []likes.Item{item}, Counters: counters, Seen: seen})
+	if err := p.Items[0].Err; err != nil {
 		return err
 	}
 	b := c.appendItem(append(c.out, `{"item_id":`...), item.ID)
 	b = append(append(b, `,"item_type":"`...), a.cfg.Types.Name(item.Type)...)
-	if !decision.CountsShown {
+	if !p.Items[0].CountsShown {
 		b = append(b, `","hidden":true}`...)
 		c.out = b
 		return nil
 	}
-	totals := c.totals(ctx, a.pages(), counters, []likes.Item{item}, nil, seen)
-	if err := totals.err(0); err != nil {
-		return err
-	}
+	totals := totals{p, a.cfg.Counters, counters}
 	c.etag = totals.etag(0)
 	if c.unchanged() {
 		return nil
 	}
 	b = totals.append(append(b, `","counts":`...), 0)
-	c.out = append(totals.appendOrigin(b, c), '}')
+	c.out = append(totals.appendOrigin(b), '}')
 	return nil
 }
 
@@ -89,54 +83,33 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 			return err
 		}
 		items := unique(body.items)
-		asked := c.names.spellings(items)
-		body.counters = orLikes(body.counters)
-		ctx = a.cfg.Preload.Find(ctx, &c.found, &c.names.known, viewer, items, counters(a.cfg.Counters).withStartingTotals(body.counters))
-		if viewer, err = c.find(ctx, viewer, items); err != nil {
-			return err
-		}
-		decisions, unknown, err := c.decideVisibilityPartial(ctx, viewer, items)
-		if err != nil && decisions == nil {
-			return err
-		}
-		pages := a.pages()
-		if feeds, ok := pages.(feedReader); ok && reactions && viewer > 0 {
-			some, _ := filterByDecision(decisions, items, visible)
-			pages = feeds.Feed(viewer, some)
-		}
-		totals := c.totals(ctx, pages, body.counters, items, decisions, seen)
-		for _, i := range unknown {
-			totals.fail(i, err)
-		}
-		var mine [][]likes.Counter
+		r := page.Request{Viewer: viewer, Items: items, Counters: orLikes(body.counters), Seen: seen}
 		if reactions && viewer > 0 {
-			if mine, err = c.mine(ctx, pages, viewer, items, &totals, seen); err != nil {
+			r.Own = slices.DeleteFunc(slices.Clone(r.Counters), likes.Counter.IsTally)
+		}
+		p := c.read(ctx, r)
+		if len(r.Own) > 0 && !c.lenient() {
+			if err := requireOwn(p); err != nil {
 				return err
 			}
 		}
+		totals := totals{p, a.cfg.Counters, r.Counters}
 		b, err := appendKeyed(ctx, c, `{"counts":{`, len(items),
-			func(b []byte, i int) []byte { return c.appendItemKey(b, asked[i]) },
+			func(b []byte, i int) []byte { return c.appendItemKey(b, items[i]) },
 			totals.append, totals.err)
 		if err != nil {
 			return err
 		}
 		if reactions {
-			b = c.appendReactions(b, asked, &totals, mine)
+			b = c.appendReactions(b, &r, p)
 		}
-		b = totals.appendOrigin(b, c)
+		b = totals.appendOrigin(b)
 		b = strconv.AppendInt(append(b, `,"took_ms":`...), time.Since(start).Milliseconds(), 10)
 		b = append(b, '}')
 		c.out = b
 		return nil
 	}
 }
-
-// feedReader is a service that can read a user's reactions to some items together with the counts.
-type feedReader interface {
-	Feed(user likes.UserID, items []likes.Item) likes.PageReader
-}
-
-func (a *API) pages() likes.PageReader { return likes.Pages(a.cfg.Service) }
 
 func (a *API) countsInput(c *call) (countsBody, error) {
 	if c.r.Method == http.MethodPost {
@@ -159,111 +132,6 @@ func (a *API) countsInput(c *call) (countsBody, error) {
 	return countsBody{items: items, user: likes.UserID(user), counters: counters}, err
 }
 
-// totals holds the counts that one request has read, for each item and counter.
-type totals struct {
-	configured counters
-	counters   []likes.Counter
-	counts     grid[likes.Count]
-	decisions  visibility.Decisions
-	failed     []error // each item's error; nil if no item has failed
-	items      int
-}
-
-func (t *totals) fail(item int, err error) {
-	if t.failed == nil {
-		t.failed = make([]error, t.items)
-	}
-	t.failed[item] = err
-}
-
-// totals reads only the counts that the viewer may see.
-func (c *call) totals(
-	ctx context.Context, pages likes.PageReader, counters []likes.Counter, items []likes.Item, decisions visibility.Decisions, seen []likes.Version,
-) totals {
-	t := totals{configured: c.api.cfg.Counters, counters: counters, decisions: decisions, items: len(items)}
-	shown, at := filterByDecision(decisions, items, countsShown)
-	w := c.waiter(seen)
-	defer w.stop()
-	var counts []likes.Count
-	if len(shown) > 0 {
-		counts = readWithRetry(ctx, w, shown, func(items []likes.Item) []likes.Count {
-			out := c.counts.take(len(counters) * len(items))
-			pages.PageCounts(ctx, counters, items, seen, out)
-			return out
-		}, func(n likes.Count) error { return n.Err })
-	}
-	for i := range counts {
-		if n := &counts[i]; n.Err == nil && !c.api.validCount(n.N) {
-			*n = likes.Count{Err: errImpossible}
-		}
-	}
-	for i := range counters {
-		c.api.addStartingTotals(ctx, counters[i], shown, counts[i*len(shown):])
-	}
-	t.counts = newGrid(len(items), at, counts, likes.Count{Err: likes.ErrNotFound})
-	for i, item := range items {
-		err := c.names.missing(ids.Items, int64(item.ID))
-		for n := 0; n < len(counters) && err == nil && !t.hidden(i); n++ {
-			err = t.counts.at(n, i).Err
-		}
-		if err != nil {
-			t.fail(i, err)
-		}
-	}
-	return t
-}
-
-// hidden reports whether an item is visible but its counts are hidden.
-func (t *totals) hidden(item int) bool {
-	d := t.decisions.At(item)
-	return d.Visible && !d.CountsShown
-}
-
-// err returns an item's first error. A failed item is reported without any counts.
-func (t *totals) err(item int) error {
-	if t.failed == nil {
-		return nil
-	}
-	return t.failed[item]
-}
-
-// append appends the counts of an item.
-func (t *totals) append(b []byte, item int) []byte {
-	if t.hidden(item) {
-		return append(b, `{"hidden":true}`...)
-	}
-	for i, counter := range t.counters {
-		open := byte(',')
-		if i == 0 {
-			open = '{'
-		}
-		b = append(append(append(b, open, '"'), t.configured.name(counter)...), `":`...)
-		b = strconv.AppendInt(b, t.counts.at(i, item).N, 10)
-	}
-	b = t.configured.appendScores(b, t.counters, func(i int) int64 { return t.counts.at(i, item).N })
-	return append(b, '}')
-}
-
-// appendOrigin appends "cached", which is true if any count came from a cache, and "as_of", the time of the oldest count.
-func (t *totals) appendOrigin(b []byte, c *call) []byte {
-	var oldest time.Time
-	cached := false
-	for i := range t.counts.answers {
-		if n := &t.counts.answers[i]; n.Err == nil {
-			cached = cached || n.Source != likes.FromStore
-			c.stale = c.stale || n.Source == likes.FromStale
-			if oldest.IsZero() || n.AsOf.Before(oldest) {
-				oldest = n.AsOf
-			}
-		}
-	}
-	b = appendBool(append(b, ','), "cached", cached)
-	if !oldest.IsZero() {
-		b = appendTime(append(b, `,"as_of":`...), oldest)
-	}
-	return b
-}
-
 // hasLiked answers GET and POST /v1/has_liked.
 func (a *API) hasLiked(ctx context.Context, c *call) error {
 	body, err := a.hasInput(c)
@@ -282,29 +150,14 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 		body.counter = likes.Likes
 	}
 	items := unique(body.items)
-	asked := c.names.spellings(items)
-	ctx = a.cfg.Preload.Find(ctx, &c.found, &c.names.known, user, items, nil)
-	if user, err = c.find(ctx, user, items); err == nil {
-		err = c.names.missing(ids.Users, int64(user))
-	}
-	if err != nil {
+	p := c.read(ctx, page.Request{Viewer: user, Items: items, Own: []likes.Counter{body.counter}, Seen: seen})
+	if err := requireOwn(p); err != nil {
 		return err
-	}
-	decisions, unknown, err := c.decideVisibilityPartial(ctx, user, items)
-	if err != nil && decisions == nil {
-		return err
-	}
-	members := c.memberships(ctx, a.pages(), []likes.Counter{body.counter}, user, items, decisions, seen)
-	undecided := make(map[int]error, len(unknown))
-	for _, i := range unknown {
-		undecided[i] = err
 	}
 	b, err := appendKeyed(ctx, c, `{"liked":{`, len(items),
-		func(b []byte, i int) []byte { return c.appendItem(b, asked[i].ID) },
-		func(b []byte, i int) []byte { return strconv.AppendBool(b, members.at(0, i).Liked) },
-		func(i int) error {
-			return cmp.Or(c.names.missing(ids.Items, int64(items[i].ID)), undecided[i], members.at(0, i).Err)
-		})
+		func(b []byte, i int) []byte { return c.appendItem(b, items[i].ID) },
+		func(b []byte, i int) []byte { return strconv.AppendBool(b, p.Reacted(i, 0)) },
+		func(i int) error { return p.Items[i].Err })
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"likectl/pkg/auth"
+	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
 	"likectl/pkg/visibility"
 )
@@ -19,24 +20,20 @@ func (c *call) viewer(named likes.UserID) (likes.UserID, error) {
 	return user, err
 }
 
-// requireVisible checks that the viewer may see an item. Every refusal is ErrNotFound, so that a private item
-// looks like one that does not exist.
-func (c *call) requireVisible(ctx context.Context, viewer likes.UserID, item likes.Item) (visibility.Decision, error) {
-	d, err := c.api.cfg.Guard.One(ctx, viewer, item)
-	c.stale = c.stale || d.Stale
-	if err == nil && !d.Visible {
-		err = likes.ErrNotFound
+// resolveVisible resolves text ids to keys, and checks that the viewer may see the item. Every refusal is ErrNotFound, so
+// that a private item looks like one that does not exist.
+func (c *call) resolveVisible(ctx context.Context, viewer *likes.UserID, item *likes.Item) (visibility.Decision, error) {
+	p := c.read(ctx, page.Request{Viewer: *viewer, Items: []likes.Item{*item}})
+	if p.Viewer.Err != nil && c.api.viewerMatters() {
+		return visibility.Decision{}, p.Viewer.Err
 	}
-	return d, err
+	*viewer = likes.UserID(p.Viewer.Key())
+	item.ID = likes.ItemID(p.Items[0].ID.Key())
+	return p.Items[0].Decision, p.Items[0].Err
 }
 
-// resolveVisible resolves text ids to keys, and then checks that the viewer may see the item.
-func (c *call) resolveVisible(ctx context.Context, viewer *likes.UserID, item *likes.Item) (visibility.Decision, error) {
-	if err := c.findOne(ctx, viewer, item); err != nil {
-		return visibility.Decision{}, err
-	}
-	return c.requireVisible(ctx, *viewer, *item)
-}
+// viewerMatters reports whether anything may be restricted.
+func (a *API) viewerMatters() bool { return !a.cfg.Guard.Open() && !a.cfg.Guard.Unrestricted() }
 
 // decideVisibility decides whether the viewer may see each item. If a decision is based on stale data, the response
 // is marked as stale.
@@ -46,54 +43,22 @@ func (c *call) decideVisibility(ctx context.Context, viewer likes.UserID, items 
 	return decisions, err
 }
 
-// decideVisibilityPartial is like [call.decideVisibility], but can return partial results. If the store fails, it
-// uses the last cached decisions. It then returns those decisions, the indexes of the items that have none, and
-// the store's error. If no item has a cached decision, it returns only the error.
-func (c *call) decideVisibilityPartial(ctx context.Context, viewer likes.UserID, items []likes.Item) (decisions visibility.Decisions, unknown []int, err error) {
-	if decisions, err = c.decideVisibility(ctx, viewer, items); err == nil {
-		return decisions, nil, nil
-	}
-	if decisions, unknown = c.api.cfg.Guard.LastKnown(viewer, items); len(unknown) == len(items) {
-		return nil, nil, err
-	}
-	c.stale = true
-	return decisions, unknown, err
-}
-
 func stale(d visibility.Decision) bool { return d.Stale }
 
-func visible(d visibility.Decision) bool     { return d.Visible }
-func countsShown(d visibility.Decision) bool { return d.CountsShown }
-
-// filterByDecision returns the entries whose visibility decision satisfies the predicate, and their indexes. If every entry
-// matches, the indexes are nil.
-func filterByDecision[T any](decisions visibility.Decisions, all []T, want func(visibility.Decision) bool) (some []T, at []int) {
-	if !slices.ContainsFunc(decisions, func(d visibility.Decision) bool { return !want(d) }) {
-		return all, nil
-	}
-	some, at = make([]T, 0, len(all)), make([]int, 0, len(all))
-	for i := range all {
-		if want(decisions[i]) {
-			some, at = append(some, all[i]), append(at, i)
-		}
-	}
-	return some, at
-}
-
 // unblocked removes the users who block, or are blocked by, the viewer.
-func (a *API) unblocked(ctx context.Context, viewer likes.UserID, page []likes.Member) ([]likes.Member, error) {
-	if a.cfg.Catalog == nil || viewer <= 0 || len(page) == 0 {
-		return page, nil
+func (a *API) unblocked(ctx context.Context, viewer likes.UserID, members []likes.Member) ([]likes.Member, error) {
+	if a.cfg.Catalog == nil || viewer <= 0 || len(members) == 0 {
+		return members, nil
 	}
-	users, blocked := make([]likes.UserID, len(page)), make([]bool, len(page))
-	for i, m := range page {
+	users, blocked := make([]likes.UserID, len(members)), make([]bool, len(members))
+	for i, m := range members {
 		users[i] = m.Edge.User
 	}
 	if err := a.cfg.Catalog.Blocked(ctx, viewer, users, blocked); err != nil {
 		return nil, likes.Errorf(likes.ErrUnavailable, "blocks: %w", err)
 	}
-	kept := page[:0]
-	for i, m := range page {
+	kept := members[:0]
+	for i, m := range members {
 		if !blocked[i] {
 			kept = append(kept, m)
 		}
@@ -102,18 +67,23 @@ func (a *API) unblocked(ctx context.Context, viewer likes.UserID, page []likes.M
 }
 
 // filterVisible keeps only the items of a page that the viewer may see.
-func (a *API) filterVisible(ctx context.Context, c *call, viewer likes.UserID, page []likes.Member) ([]likes.Member, error) {
-	if len(page) == 0 || a.cfg.Guard.Open() {
-		return page, nil
+func (a *API) filterVisible(ctx context.Context, c *call, viewer likes.UserID, members []likes.Member) ([]likes.Member, error) {
+	if len(members) == 0 || a.cfg.Guard.Open() {
+		return members, nil
 	}
-	items := make([]likes.Item, len(page))
-	for i, m := range page {
+	items := make([]likes.Item, len(members))
+	for i, m := range members {
 		items[i] = m.Edge.Item
 	}
 	decisions, err := c.decideVisibility(ctx, viewer, items)
 	if err != nil {
 		return nil, err
 	}
-	kept, _ := filterByDecision(decisions, page, visible)
+	kept := members[:0]
+	for i, m := range members {
+		if decisions.At(i).Visible {
+			kept = append(kept, m)
+		}
+	}
 	return kept, nil
 }

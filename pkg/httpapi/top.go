@@ -9,6 +9,7 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/ids"
+	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/top"
@@ -50,7 +51,7 @@ func (a *API) top(ctx context.Context, c *call) error {
 	if viewer == visibility.Backend {
 		viewer = visibility.Anonymous
 	}
-	if viewer, err = c.find(ctx, viewer, nil); err != nil {
+	if viewer, err = c.findUser(ctx, viewer); err != nil && a.viewerMatters() {
 		return err
 	}
 	if which.Owner, err = c.findOwner(ctx, viewer, which.Owner); err != nil {
@@ -172,29 +173,32 @@ func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.U
 	for i, m := range members {
 		items[i] = m.Edge.Item
 	}
-	decisions, err := c.decideVisibility(ctx, viewer, items)
-	if err != nil {
-		return nil, err
-	}
-	if items, _ = filterByDecision(decisions, items, countsShown); which.Window == top.AllTime { // match the counts of /v1/count
-		weights := ScoresOf(c.api.cfg.Counters)[which.Counter]
+	var weights top.Weights
+	if which.Window == top.AllTime { // match the counts of /v1/count
+		weights = ScoresOf(c.api.cfg.Counters)[which.Counter]
 		if weights == nil {
 			weights = top.Weights{which.Counter: 1}
 		}
-		parts := slices.Sorted(maps.Keys(weights))
-		current := c.totals(ctx, c.api.pages(), parts, items, nil, nil)
-		for i, item := range items {
-			if current.err(i) == nil {
-				counts[item.ID] = 0
-				for k, part := range parts {
-					counts[item.ID] += weights[part] * current.counts.at(k, i).N
-				}
+	}
+	parts := slices.Sorted(maps.Keys(weights))
+	p := c.read(ctx, page.Request{Viewer: viewer, Items: items, Counters: parts})
+	for i, item := range items {
+		found := &p.Items[i]
+		if found.Undecided != nil {
+			return nil, found.Undecided
+		}
+		if !found.CountsShown {
+			continue
+		}
+		count := counts[item.ID]
+		if len(parts) > 0 && found.Err == nil {
+			count = 0
+			for n, part := range parts {
+				count += weights[part] * p.Count(i, n)
 			}
 		}
-	}
-	for _, item := range items {
-		if counts[item.ID] > 0 {
-			shown = append(shown, top.Item{ID: item.ID, Count: counts[item.ID]})
+		if count > 0 {
+			shown = append(shown, top.Item{ID: item.ID, Count: count})
 		}
 	}
 	return shown, nil

@@ -13,6 +13,7 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/bubbletest"
+	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
 	"likectl/pkg/memory"
 )
@@ -91,7 +92,7 @@ func TestMinVersion_AReadWaitsUntilTheVersionIsThere(t *testing.T) {
 			require.Equal(t, 200, a.status, a.raw)
 			require.JSONEq(t, `{"likes":1}`, jsonOf(t, a.body["counts"]))
 			require.GreaterOrEqual(t, took, lag)
-			require.Less(t, took, lag+maxPause, "the pauses are short")
+			require.Less(t, took, lag+page.MaxPause, "the pauses are short")
 		}
 	})
 }

@@ -8,10 +8,7 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/visibility"
 )
-
-var errLocked = &problemError{kind: abuse.ErrRefused, detail: "the item is locked and takes no new reactions; nothing was applied"}
 
 // write holds one mutation of a request, and its state while it is checked and applied.
 type write struct {
@@ -30,10 +27,12 @@ type write struct {
 // write checks and applies a request's mutations, and stores each result in ws. Each mutation succeeds or fails on its own.
 func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch bool) {
 	ctx = c.limitRate(ctx, ws)
-	ctx = c.lookUpIDs(ctx, ws)
-	c.checkVisibility(ctx, ws)
-	// Check visibility before abuse. Otherwise an abuse error would reveal that a private item exists.
-	c.refuseOwn(ctx, ws)
+	// Check access before abuse. Otherwise an abuse error would reveal that a private item exists.
+	if len(ws) == 1 {
+		c.checkAccess(ctx, &ws[0])
+	} else {
+		c.checkAccessOfBatch(ctx, ws)
+	}
 	c.checkAbuse(ctx, ws, device, batch)
 	c.limitNewItems(ctx, ws)
 	c.followMerges(ctx, ws)
@@ -77,78 +76,8 @@ func viewersAndItems(ws []write) ([]likes.UserID, []likes.Item) {
 	return viewers, items
 }
 
-// lookUpIDs resolves existing text ids to keys, if a later step needs them. The returned context has the record of a single item.
-func (c *call) lookUpIDs(ctx context.Context, ws []write) context.Context {
-	guard, first := c.api.cfg.Guard, &ws[0]
-	needed := !guard.Open() || c.api.cfg.Abuse != nil || first.Edge.Counter == likes.Shares || c.limitsNewItem(first)
-	if !needed || !c.names.text.Any() {
-		return ctx
-	}
-	viewers, items := viewersAndItems(ws)
-	if len(items) == 1 {
-		ctx = c.api.cfg.Preload.Find(ctx, &c.found, &c.names.known, viewers[0], items, nil)
-	}
-	err := c.resolve(ctx, c.lookupMode(), viewers, items)
-	for i, w := range remaining(ws) {
-		if w.viewer, w.Edge.Item = viewers[i], items[i]; err == nil {
-			continue
-		}
-		userMatters := w.Op != likes.Add || w.Edge.Counter == likes.Shares || !guard.Open() && !guard.Unrestricted()
-		if c.isNewItem(w.Edge.Item) || userMatters && c.isNewUser(w.viewer) {
-			c.deferOrFail(w, err)
-		}
-	}
-	return ctx
-}
-
 func (c *call) isNewUser(u likes.UserID) bool { return c.names.isHandle(ids.Users, int64(u)) }
 func (c *call) isNewItem(i likes.Item) bool   { return c.names.isHandle(ids.Items, int64(i.ID)) }
-
-// checkVisibility refuses writes to items that their viewers cannot see, except for unlikes. It also refuses new
-// reactions to locked items.
-func (c *call) checkVisibility(ctx context.Context, ws []write) {
-	guard := c.api.cfg.Guard
-	if guard.Open() {
-		return
-	}
-	if w := &ws[0]; len(ws) == 1 && w.result.Err == nil {
-		d, err := guard.One(ctx, w.viewer, w.Edge.Item)
-		if w.result.Err = err; err == nil {
-			c.enforce(w, d)
-		}
-		return
-	}
-	viewers, items := viewersAndItems(ws)
-	if len(items) == 0 {
-		return
-	}
-	decisions, err := guard.LookEach(ctx, viewers, items)
-	for i, w := range remaining(ws) {
-		var d visibility.Decision
-		if err == nil {
-			d = decisions.At(i)
-		} else if last, unknown := guard.LastKnown(viewers[i], items[i:i+1]); len(unknown) == 0 {
-			d = last.At(0)
-		} else {
-			w.result.Err = err
-			continue
-		}
-		c.enforce(w, d)
-	}
-}
-
-func (c *call) enforce(w *write, d visibility.Decision) {
-	c.stale, w.countsHidden = c.stale || d.Stale, !d.CountsShown
-	switch {
-	case d.Locked && w.Op == likes.Set:
-		w.result.Err = errLocked
-	case d.Visible:
-	case w.Op == likes.Clear:
-		w.unseen = true
-	default:
-		w.result.Err = likes.ErrNotFound
-	}
-}
 
 // checkAbuse applies the abuse rules to likes and saves. It never refuses an unlike.
 func (c *call) checkAbuse(ctx context.Context, ws []write, device abuse.Device, batch bool) {

@@ -155,7 +155,7 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 // current reports whether a cached result is usable.
 func (d *Dictionary) current(e cached, v *journal.View, mode Mode) bool {
 	switch read := e.read.Stamp(); {
-	case e.key == 0 || v.Expired(read):
+	case e.key == 0 || d.expired(e, v):
 		return false
 	case e.key > 0:
 		return v.Unchanged(read, journal.All)
@@ -164,12 +164,33 @@ func (d *Dictionary) current(e cached, v *journal.View, mode Mode) bool {
 	}
 }
 
+// expired reports whether a cached result has reached its maximum age. An item's key lives as long as the item's record,
+// unless its row may have been edited.
+func (d *Dictionary) expired(e cached, v *journal.View) bool {
+	read := e.read.Stamp()
+	if !v.Expired(read) {
+		return false
+	}
+	if e.key < FirstItem || d.cfg.Records == nil {
+		return true
+	}
+	return v.At >= d.cfg.Records.Expiry(read.At) || !v.Unchanged(read, journal.OfName(e.key))
+}
+
+// sameName reports whether a stored entry is the wanted one. The entry of an erased user has only the digest.
+func sameName(wanted, found Entry) bool {
+	if found.Text == "" {
+		return found.Digest == wanted.Digest
+	}
+	return found.Text == wanted.Text
+}
+
 // settle caches the result of trying one key, and returns the name's key or 0. It reports false if another name has the key.
 func (d *Dictionary) settle(sum digest, wanted, found Entry, read journal.Packed) (key int64, done bool) {
 	switch {
 	case found.Key == 0:
 		d.remember(kindOf(wanted.Key), sum, cached{-wanted.Key, read})
-	case found.Text == wanted.Text, found.Text == "" && found.Digest == wanted.Digest:
+	case sameName(wanted, found):
 		d.remember(kindOf(wanted.Key), sum, cached{found.Key, read})
 	default:
 		return 0, false

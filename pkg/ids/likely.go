@@ -5,6 +5,7 @@ import (
 
 	"likectl/pkg/admission"
 	"likectl/pkg/internal/records"
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 )
 
@@ -42,24 +43,55 @@ func (d *Dictionary) CreateWith(ctx context.Context, name Name, add func(Entry) 
 	return err
 }
 
-// Peek calls found with each name's cached key, or with its likely key if the name is cold: not cached, or expired. It
-// skips names that were found to have no key. The callback must not use the dictionary.
-func (d *Dictionary) Peek(names []Name, found func(i int, key int64, cold bool)) {
-	secret, view := d.cfg.Secret(), d.cfg.Journal.View()
+// Recalled is what a dictionary knows about a name without reading the store.
+type Recalled struct {
+	// Key is the name's last known key, or else its [Dictionary.LikelyKey].
+	Key int64
+	// Found means that the name had this key when it was last read. Absent means that it had none, and that the journal
+	// has reported none since.
+	Found, Absent bool
+	// Current means that the name need not be read again.
+	Current bool
+}
+
+// Recall looks a name up in the cache.
+func (d *Dictionary) Recall(name Name, mode Mode) Recalled {
+	secret := d.cfg.Secret()
 	if secret == [16]byte{} {
-		return
+		return Recalled{}
 	}
-	sums := appendDigests(make([]digest, 0, 64), secret, names)
+	view := d.cfg.Journal.View()
+	sum := digestOf(secret, name.Kind, []byte(name.Text))
 	d.mu.RLock()
-	defer d.mu.RUnlock()
-	for i, sum := range sums {
-		switch e := d.get(names[i].Kind, sum); {
-		case e.key > 0:
-			found(i, e.key, !d.current(e, &view, Cached))
-		case e.key == 0:
-			found(i, d.candidate(names[i], sum, 0).Key, true)
-		}
+	e := d.get(name.Kind, sum)
+	d.mu.RUnlock()
+	r := Recalled{Key: e.key, Found: e.key > 0, Current: d.current(e, &view, mode)}
+	if !r.Found {
+		r.Key = d.candidate(name, sum, 0).Key
+		r.Absent = e.key < 0 && view.Unchanged(e.read.Stamp(), journal.OfName(-e.key))
 	}
+	return r
+}
+
+// Owns reports whether a stored entry belongs to the name.
+func (d *Dictionary) Owns(name Name, stored Entry) bool {
+	sum := digestOf(d.cfg.Secret(), name.Kind, []byte(name.Text))
+	return sameName(d.candidate(name, sum, 0), stored)
+}
+
+// PossibleKeys returns the keys among which a name's key is, if it has one. Among a billion names, a fifth attempt is
+// less likely than two equal digests. It returns nil while Config.Secret returns zero.
+func (d *Dictionary) PossibleKeys(name Name) (keys []int64) {
+	const attempts = 4
+	secret := d.cfg.Secret()
+	if secret == [16]byte{} {
+		return nil
+	}
+	sum := digestOf(secret, name.Kind, []byte(name.Text))
+	for attempt := range uint64(attempts) {
+		keys = append(keys, d.candidate(name, sum, attempt).Key)
+	}
+	return keys
 }
 
 // Locate copies the records of a page's entries, whose items have the given text ids. It sets each item's id to its likely

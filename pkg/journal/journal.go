@@ -71,12 +71,10 @@ type Stamp struct {
 
 // Follower knows which buckets have changed. It is safe for concurrent use.
 type Follower struct {
-	start  time.Time
-	polled atomic.Int64 // the minimum value in the polls field
+	start time.Time
 
-	mu sync.Mutex // serializes writers
-	// polls holds the start time of each database's last successful poll, relative to the start field.
-	polls    []time.Duration
+	mu       sync.Mutex // serializes writers
+	polled   atomic.Pointer[polled]
 	revision atomic.Uint64
 	// changed[b+1] is the revision at which bucket b last changed. Index 0 is for the bucket All. From inserts on follow
 	// the buckets of items again, without their inserts.
@@ -85,7 +83,15 @@ type Follower struct {
 
 // New returns a follower. Until it is started it knows only the changes passed to Touch.
 func New() *Follower {
-	return &Follower{start: time.Now(), changed: make([]atomic.Uint64, 1+4*perKind)}
+	f := &Follower{start: time.Now(), changed: make([]atomic.Uint64, 1+4*perKind)}
+	f.polled.Store(new(polled))
+	return f
+}
+
+// polled holds the start time of each database's last successful poll, relative to Follower.start. It is never modified.
+type polled struct {
+	each   []time.Duration
+	oldest time.Duration
 }
 
 // Touch marks buckets as changed. A process calls it after its own writes, so that its caches need not wait for the next poll.
@@ -116,12 +122,12 @@ func (f *Follower) Touch(buckets ...Bucket) {
 type View struct {
 	Stamp
 	f      *Follower
-	polled time.Duration
+	polled *polled
 }
 
 // View returns a snapshot of the follower's current state.
 func (f *Follower) View() View {
-	return View{polled: time.Duration(f.polled.Load()), Stamp: f.stamp(), f: f}
+	return View{polled: f.polled.Load(), Stamp: f.stamp(), f: f}
 }
 
 // Unchanged reports whether bucket b has had no known change since the stamp was taken.
@@ -136,7 +142,15 @@ func (v *View) RowUnchanged(s Stamp, item likes.Item) bool {
 
 // Age returns the time since a cached value was read, or was last confirmed by a poll. The caller must also check
 // Unchanged. The value must come from a database that the follower polls.
-func (v *View) Age(s Stamp) time.Duration { return v.At - max(s.At, v.polled) }
+func (v *View) Age(s Stamp) time.Duration { return v.At - max(s.At, v.polled.oldest) }
+
+// AgeIn is like Age, for a value that comes from the given database. The outage of another one does not age it.
+func (v *View) AgeIn(database int, s Stamp) time.Duration {
+	if database >= len(v.polled.each) {
+		return v.Age(s)
+	}
+	return v.At - max(s.At, v.polled.each[database])
+}
 
 const (
 	// pollsPerAge is the number of polls within the maximum age of a cached value. It is high enough that one slow
@@ -154,17 +168,17 @@ func (f *Follower) poll(ctx context.Context, all []Reader, n int) error {
 	defer cancel()
 	began := time.Since(f.start)
 	buckets, err := all[n](ctx)
-	if err == nil {
-		f.Touch(buckets...)
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		if len(f.polls) != len(all) {
-			f.polls = make([]time.Duration, len(all))
-		}
-		f.polls[n] = began
-		f.polled.Store(int64(slices.Min(f.polls)))
+	if err != nil {
+		return err
 	}
-	return err
+	f.Touch(buckets...)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	each := make([]time.Duration, len(all))
+	copy(each, f.polled.Load().each)
+	each[n] = began
+	f.polled.Store(&polled{each: each, oldest: slices.Min(each)})
+	return nil
 }
 
 // PollAll reads the journals of several databases once, and ignores those that fail.
@@ -173,8 +187,7 @@ func (f *Follower) PollAll(ctx context.Context, all []Reader) {
 }
 
 // FollowAll polls the journals of several databases until the context ends, often enough to confirm cached values
-// before they reach maxAge. Values stay fresh only while the polls of all databases succeed, so they expire if any
-// database is down. Changes in the other databases are still detected without delay.
+// before they reach maxAge. A database that is down does not delay the polls of the others.
 func (f *Follower) FollowAll(ctx context.Context, all []Reader, maxAge time.Duration, log *slog.Logger) {
 	concurrently(len(all), func(n int) { f.follow(ctx, all, n, maxAge, log) })
 }

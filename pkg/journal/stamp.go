@@ -3,7 +3,8 @@ package journal
 import "time"
 
 // MaxAge is the longest that a cache keeps a value for which no change was reported. It bounds the harm of a change that
-// bypasses the reports, such as one made with triggers disabled.
+// bypasses the reports, such as one made with triggers disabled. Only items' records can live longer, while the
+// triggers are watched.
 const MaxAge = 5 * time.Minute
 
 // Expiry returns the time at which a value that was read at the given time expires. Lifetimes are spread over the last

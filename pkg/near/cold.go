@@ -19,32 +19,50 @@ const (
 	popularBatch, popularEvery = 32, 250 * time.Millisecond
 )
 
-// ColdIn returns the items whose counts are best read from the database and passed to [Counts.Load]. Counts that have just
-// changed, or that cannot be kept beyond their TTL at present, are left to the shared cache. ColdIn uses the records
-// that the request has already looked up.
-func (c *Counts) ColdIn(ctx context.Context, generation int64, counters []likes.Counter, items []likes.Item) (cold []likes.Item) {
-	page, w, now := records.In(ctx), c.watch.Load(), c.now()
+// Lacking calls lacks with the index of each item whose counts are best read from the database and passed to [Counts.Load].
+// Counts that have just changed, or that cannot be kept beyond their TTL at present, are left to the shared cache.
+func (c *Counts) Lacking(copies *Copies, generation int64, counters []likes.Counter, items []likes.Item, lacks func(i int)) {
+	w := c.watch.Load()
+	now := c.now()
 	lasting := w.current(generation, now) && w.settled(now)
 	_, selections := c.selections(counters)
-	var space records.Counts
 	for _, s := range selections {
-		for _, item := range items {
-			if r, _ := c.read(page, item, s.first, nil, &space); s.mask&^r.Seen != 0 || lasting && !w.covers(r, now) {
-				cold = append(cold, item)
+		for i, item := range items {
+			record := c.peek(copies, item, s.first)
+			neverRead := s.mask&^record.Seen != 0
+			outdated := lasting && !w.covers(&record, now)
+			if neverRead || outdated {
+				lacks(i)
 			}
 		}
 	}
-	return cold
+}
+
+// peek returns one record of an item, without counting a read.
+func (c *Counts) peek(copies *Copies, item likes.Item, first uint32) records.Counts {
+	if e := copies.Of(c.records, item); e != nil && first == 0 {
+		return e.Counts
+	}
+	p := c.lock(item, first)
+	defer p.Unlock()
+	if slot := p.Use(); slot != nil {
+		return slot.Value.Counts
+	}
+	return records.Counts{}
 }
 
 // Load is like Truth, for a count that was not offered to the shared cache.
 func (c *Counts) Load(k store.Key, v Count, at time.Time) { c.put(k, v, at, true, popularReads) }
 
+func (c *Counts) becomesPopular(readsLeft uint8) bool {
+	return readsLeft == 1 && len(c.popular) < cap(c.popular)
+}
+
 // noteRead counts down the reads until an item is popular, and then queues it as soon as there is room.
 func (c *Counts) noteRead(left *uint8, counters []likes.Counter, item likes.Item) {
 	if *left > 1 {
 		*left--
-	} else if *left == 1 && len(c.popular) < cap(c.popular) {
+	} else if c.becomesPopular(*left) {
 		keys := make([]store.Key, len(counters))
 		for n, counter := range counters {
 			keys[n] = store.Key{Counter: counter, Item: item}

@@ -9,20 +9,37 @@ import (
 	"likectl/pkg/store"
 )
 
-// Page is [Counts.PageIn] without the records of a request.
+// Page is [Counts.Serve] without the records of a request.
 //
-// Deprecated: use [Counts.PageIn].
+// Deprecated: use [Counts.Serve].
 func (c *Counts) Page(
 	generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
 ) (missing []store.Key, at []int) {
-	return c.PageIn(context.Background(), generation, counters, items, accept) //nolint:forbidigo // there is no request
+	return c.Serve(nil, generation, counters, items, accept)
 }
 
-// Cold is [Counts.ColdIn] without the records of a request.
+// PageIn is the same as Page.
 //
-// Deprecated: use [Counts.ColdIn].
+// Deprecated: use [Counts.Serve].
+func (c *Counts) PageIn(
+	_ context.Context, generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
+) (missing []store.Key, at []int) {
+	return c.Serve(nil, generation, counters, items, accept)
+}
+
+// Cold returns the items that [Counts.Lacking] reports.
+//
+// Deprecated: use [Counts.Lacking].
 func (c *Counts) Cold(generation int64, counters []likes.Counter, items []likes.Item) (cold []likes.Item) {
-	return c.ColdIn(context.Background(), generation, counters, items) //nolint:forbidigo // there is no request
+	c.Lacking(nil, generation, counters, items, func(i int) { cold = append(cold, items[i]) })
+	return cold
+}
+
+// ColdIn is the same as Cold.
+//
+// Deprecated: use [Counts.Lacking].
+func (c *Counts) ColdIn(_ context.Context, generation int64, counters []likes.Counter, items []likes.Item) (cold []likes.Item) {
+	return c.Cold(generation, counters, items)
 }
 
 // Prefetch does nothing. It remains for compatibility.
@@ -36,7 +53,7 @@ func (*Cache[K, V]) Prefetch(int, func(int) K) {}
 // UsePage returns the keys that were missing, expired or not accepted, and their indexes. The index for counters[n]
 // and items[i] is n*len(items)+i, as in [likes.PageReader].
 //
-// Deprecated: use [Counts.PageIn].
+// Deprecated: use [Counts.Serve].
 func UsePage[V any](
 	c *Cache[store.Key, V], counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *V) bool,
 ) (missing []store.Key, at []int) {
@@ -45,7 +62,8 @@ func UsePage[V any](
 		for n, counter := range counters {
 			k := store.Key{Counter: counter, Item: item}
 			if v, fresh := c.Use(k, now); !fresh || !accept(n*len(items)+i, k, &v) {
-				missing, at = append(missing, k), append(at, n*len(items)+i)
+				missing = append(missing, k)
+				at = append(at, n*len(items)+i)
 			}
 		}
 	}
@@ -120,7 +138,8 @@ func (c *Cache[K, V]) Renew(ctx context.Context, least int, fetch func([]K)) {
 			return
 		case <-tick.C:
 		}
-		if due = c.due(due[:0]); len(due) < least {
+		due = c.due(due[:0])
+		if len(due) < least {
 			continue
 		}
 		for keys := range slices.Chunk(due, renewalBatch) {
@@ -154,7 +173,8 @@ func (c *Cache[K, V]) due(keys []K) []K {
 			if known == nil || known.Tag == 0 {
 				continue
 			}
-			if r.at = known.Value.at; r.at <= before { // skip keys that were updated after they were queued
+			r.at = known.Value.at
+			if r.at <= before { // skip keys that were updated after they were queued
 				r.at, keys = now, append(keys, r.key)
 				known.Tag--
 			}

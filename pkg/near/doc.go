@@ -26,7 +26,7 @@
 //     never extends a record's life. Any other value invalidates the count, unless it is merely outdated.
 //   - Repairs, deletions and sharded counters announce the key alone. A value from before such a report only invalidates.
 //   - A gap in the log, or a new generation, invalidates all records.
-//   - Records are served only for a second after a poll, and for no longer than [journal.MaxAge].
+//   - Records are served only for a second after a poll, and for no longer than their table's maximum age.
 //
 // Redis's own key tracking would cost it 140 bytes a key and a round trip before each cold read, and it reports nothing
 // when the slot of a missing key moves. The log's price is that every instance reads every change. If changes outrun

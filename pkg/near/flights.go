@@ -100,7 +100,8 @@ func (f *Flights[K, V]) assignKeys(keys []K) (seats []seat[V], mine []K, own *fl
 	defer f.mu.Unlock()
 	for i, k := range keys {
 		s, ok := f.seats[k]
-		if !ok || now.Sub(s.flight.began) >= f.fresh && s.flight != own {
+		shared := ok && (s.flight == own || now.Sub(s.flight.began) < f.fresh)
+		if !shared {
 			if own == nil {
 				own = &flight[V]{began: now, finished: make(chan struct{})}
 				mine = make([]K, 0, len(keys)-i)

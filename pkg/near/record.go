@@ -22,7 +22,8 @@ func unpack(r *records.Counts, to *unpacked) {
 	for left := r.Stored; left != 0; left &= left - 1 {
 		n, size := binary.Varint(r.Data[at:])
 		step, more := binary.Varint(r.Data[at+size:])
-		at, version = at+size+more, version+step
+		at += size + more
+		version += step
 		to[bits.TrailingZeros16(left)] = store.CellValue{Epoch: likes.Epoch(epoch), Version: version, N: n}
 	}
 }
@@ -37,21 +38,35 @@ func countIn(r *records.Counts, n uint32) store.CellValue {
 func set(r *records.Counts, n uint32, v store.CellValue, unchanged bool) {
 	var all unpacked
 	unpack(r, &all)
-	all[n], r.Seen, r.Unchanged = v, r.Seen|1<<n, r.Unchanged&^(1<<n)
+	all[n] = v
+	pack(r, &all, r.Stored|1<<n, v.Epoch)
+	r.Seen |= 1 << n
+	r.Unchanged &^= 1 << n
 	if unchanged {
 		r.Unchanged |= 1 << n
 	}
-	b := binary.AppendVarint(make([]byte, 0, len(r.Data)+2*binary.MaxVarintLen64), int64(v.Epoch))
-	var version int64
-	left := r.Stored | 1<<n
-	for r.Stored = 0; left != 0; left &= left - 1 {
-		c := &all[bits.TrailingZeros16(left)]
-		if longer := binary.AppendVarint(binary.AppendVarint(b, c.N), c.Version-version); c.Epoch == v.Epoch && len(longer) <= len(r.Data) {
-			b, version, r.Stored = longer, c.Version, r.Stored|left&-left
-		}
-	}
-	copy(r.Data[:], b)
 	r.Unchanged &= r.Stored
+}
+
+// pack stores the counts that the mask selects, if they are of the epoch and fit.
+func pack(r *records.Counts, all *unpacked, mask uint16, epoch likes.Epoch) {
+	data := make([]byte, 0, len(r.Data)+2*binary.MaxVarintLen64)
+	data = binary.AppendVarint(data, int64(epoch))
+	r.Stored = 0
+	var version int64
+	for left := mask; left != 0; left &= left - 1 {
+		n := bits.TrailingZeros16(left)
+		count := &all[n]
+		longer := binary.AppendVarint(data, count.N)
+		longer = binary.AppendVarint(longer, count.Version-version)
+		if count.Epoch != epoch || len(longer) > len(r.Data) {
+			continue
+		}
+		data = longer
+		version = count.Version
+		r.Stored |= 1 << n
+	}
+	copy(r.Data[:], data)
 }
 
 // reports holds the times of the last reported changes of the records that share a hash. They cover the counts that were
@@ -65,6 +80,12 @@ func (c *Counts) reports(p *records.Place) *reports {
 // lock locks the record that holds the counter with the given position.
 func (c *Counts) lock(item likes.Item, position uint32) records.Place {
 	return c.records.Lock(item, uint8(position/recordCounters)) //nolint:gosec // there are at most 256 positions
+}
+
+// lockCount locks the record that holds a count, and returns the count's number in it.
+func (c *Counts) lockCount(k store.Key) (records.Place, uint32) {
+	position := c.position(k.Counter)
+	return c.lock(k.Item, position), position % recordCounters
 }
 
 // Counters returns the counters that have been in use.
@@ -104,7 +125,8 @@ func (c *Counts) selections(counters []likes.Counter) (positions []uint32, all [
 		bit := positions[n] % recordCounters
 		at := slices.IndexFunc(all, func(s selection) bool { return s.first == positions[n]-bit })
 		if at < 0 {
-			at, all = len(all), append(all, selection{first: positions[n] - bit})
+			at = len(all)
+			all = append(all, selection{first: positions[n] - bit})
 		}
 		all[at].mask |= 1 << bit
 	}

@@ -21,6 +21,16 @@ type Change struct {
 	Read time.Time
 }
 
+func (c Change) alone() bool { return c.Read.IsZero() }
+
+// replaces reports whether c must be announced instead of another change of the same count.
+func (c Change) replaces(other Change) bool {
+	if c.alone() {
+		return true
+	}
+	return !other.alone() && other.Value.Before(c.Value)
+}
+
 // Announcement returns the argument of [ChangeLog.Announce] for the changes. It reorders them.
 //
 //nolint:gosec // the conversions preserve all bits
@@ -29,11 +39,12 @@ func Announcement(changes []Change) (keys []store.Key) {
 	for i := 0; i < len(changes); {
 		c := changes[i]
 		for i++; i < len(changes) && changes[i].Key == c.Key; i++ {
-			if other := changes[i]; other.Read.IsZero() || !c.Read.IsZero() && c.Value.Before(other.Value) {
-				c = other
+			if changes[i].replaces(c) {
+				c = changes[i]
 			}
 		}
-		if keys = append(keys, c.Key); c.Read.IsZero() {
+		keys = append(keys, c.Key)
+		if c.alone() {
 			continue
 		}
 		var space [5 * valueBytes]byte
@@ -66,7 +77,8 @@ func nextChange(keys []store.Key) (c Change, rest []store.Key) {
 		}
 		fields[i], b = n, b[size:]
 	}
-	c.Value, c.Read = store.CellValue{Epoch: likes.Epoch(fields[0]), Version: fields[1], N: fields[2]}, time.Unix(fields[3], 0)
+	c.Value = store.CellValue{Epoch: likes.Epoch(fields[0]), Version: fields[1], N: fields[2]}
+	c.Read = time.Unix(fields[3], 0)
 	return c, rest
 }
 
@@ -78,31 +90,27 @@ func (c *Counts) UseValues(now func() time.Time) { c.clock = now }
 
 // report applies one change that a poll has found. The service's clock was read at now, or later.
 func (c *Counts) report(w *watch, change Change, now time.Duration, clock time.Time) {
-	position := c.position(change.Counter)
-	p, bit := c.lock(change.Item, position), position%recordCounters
+	p, bit := c.lockCount(change.Key)
 	defer p.Unlock()
-	last, alone := c.reports(&p), change.Read.IsZero()
-	if alone || c.without != "stamp" {
-		last.any = max(last.any, now)
-	}
-	if alone {
+	last := c.reports(&p)
+	last.any = max(last.any, now)
+	if change.alone() {
 		last.alone = last.any
 	}
 	slot := p.Peek()
 	if slot == nil {
 		return
 	}
-	r, v, began := &slot.Value.Counts, Count{CellValue: change.Value, AsOf: w.asOf}, now-clock.Sub(change.Read)-clockError
-	switch c.without {
-	case "mark":
-		r.Unchanged |= r.Stored & (1 << bit)
-	case "age":
-		began = now + 1
-	}
-	switch old, ok := w.ordered(r, bit, last, v.CellValue, began); {
-	case alone, clock.IsZero(), !ok:
+	r := &slot.Value.Counts
+	began := now - clock.Sub(change.Read) - clockError
+	old, ordered := w.ordered(r, bit, last, change.Value, began)
+	if change.alone() || clock.IsZero() || !ordered {
 		r.Unchanged &^= 1 << bit
-	case old.Before(v.CellValue), c.without == "order":
-		set(r, bit, v.CellValue, c.recent.put(change.Key, v, time.Time{}, false) == v)
+		return
+	}
+	if old.Before(change.Value) {
+		v := Count{CellValue: change.Value, AsOf: w.asOf}
+		cached := c.recent.put(change.Key, v, time.Time{}, false)
+		set(r, bit, change.Value, cached == v)
 	}
 }

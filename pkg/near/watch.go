@@ -64,7 +64,8 @@ func (w *watch) settled(now time.Duration) bool {
 // The caller asserts that every change made before asOf has been announced, or else that the generation differs from
 // the last one. Generation 0 asserts nothing. While polls fail, counts expire with their TTL.
 func (c *Counts) Poll(ctx context.Context, log ChangeLog, generation int64, asOf time.Time) {
-	w, began := *c.watch.Load(), c.now()
+	w := *c.watch.Load()
+	began := c.now()
 	keys, next, complete, err := log.Changes(ctx, w.cursor)
 	if err != nil {
 		return
@@ -80,11 +81,17 @@ func (c *Counts) Poll(ctx context.Context, log ChangeLog, generation int64, asOf
 		c.report(&w, change, now, clock)
 	}
 	w.applied = c.now()
-	if w.cursor = next; !complete || generation != 0 && generation != w.generation {
-		w.era, w.since, w.previous = w.era+1, now, w.since
+	w.cursor = next
+	newGeneration := generation != 0 && generation != w.generation
+	if !complete || newGeneration {
+		w.era++
+		w.previous = w.since
+		w.since = now
 	}
 	if generation != 0 {
-		w.generation, w.asOf, w.polled = generation, asOf.UnixMicro(), began
+		w.generation = generation
+		w.asOf = asOf.UnixMicro()
+		w.polled = began
 	}
 	c.watch.Store(&w)
 }

@@ -1,16 +1,15 @@
-// Package preload finds the records of a request's items (pkg/internal/records), and reads the missing ones with one
-// statement for each database. It is not meant for use outside likectl.
+// Package preload reads what the records of a page lack (pkg/internal/page), with one statement for each database.
+// It is not meant for use outside likectl.
 //
 // A text id's key is almost always the first candidate, so the statement can read the rows of that key before it is
-// confirmed. Preloading decides nothing: the request then takes its usual path, which reads whatever is still missing.
+// confirmed. A primary's rows go into the caches. A replica's go only to the pages that asked, in an [Outage].
 package preload
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"runtime"
-	"slices"
-	"sync/atomic"
 	"time"
 
 	"likectl/pkg/coalesce"
@@ -23,11 +22,8 @@ import (
 )
 
 const (
-	// minItems is the size of the smallest page whose counts are loaded. Smaller reads fill the shared cache instead.
-	minItems = 5
-	// timeout limits a statement, and is also the pause after a failed one.
-	timeout  = time.Second
-	maxBatch = 4 * likes.MaxRead
+	maxBatch       = 4 * likes.MaxRead
+	defaultTimeout = 5 * time.Second
 )
 
 // Query asks for the rows that some pages lack.
@@ -46,7 +42,7 @@ type Query struct {
 type Counted struct {
 	likes.Item
 	Database, Partition int
-	// Values receives the counts, in the order of Query.Counters.
+	// Values receives the counts, in the order of Query.Counters. It is set to nil if they could not be read.
 	Values []store.CellValue
 }
 
@@ -76,37 +72,65 @@ type Cached interface {
 	Near() (counts *near.Counts, generation int64)
 }
 
-// Config names a loader's source and caches. Names, Counts and Log may be nil.
+// Config names a loader's sources and caches. Names and Counts may be nil.
 type Config struct {
-	Source Source
-	// Up reports whether the backends are up. Outages are left to the usual path, which has the fallbacks.
-	Up     func() bool
+	// Sources has an entry for each database. Home returns the index of the one that has an item's row, and may be nil
+	// if there is only one.
+	Sources []Database
+	Home    func(likes.Item) int
+	// Timeout is the time that a request has. The default is 5 s.
+	Timeout time.Duration
+	// Journaled, if not nil, reports whether no change can bypass the journal unnoticed. Records then live for an hour.
+	Journaled func() bool
+
 	Text   ids.Text
 	Names  *ids.Dictionary
 	Guard  *visibility.Guard
 	Counts Counts
 	// Records is the table that Names, Guard and Counts share. Without it, each looks the items up in its own.
 	Records *near.Records
-	// Databases is the number of databases behind Source.
+
+	// Source stands for all databases if Sources is empty, and Databases is their number.
+	Source    Source
 	Databases int
-	Log       *slog.Logger
+	// Up, if not nil, turns the loader off while it returns false.
+	Up func() bool
+	// Log is ignored, because the requests that fail are logged.
+	//
+	// Deprecated: leave it unset.
+	Log *slog.Logger
 }
 
-// Loader preloads pages. It is safe for concurrent use, and concurrent pages share a statement. A nil Loader does nothing.
+// Loader reads records. It is safe for concurrent use, and concurrent pages share a statement. A nil Loader does nothing.
 type Loader struct {
-	cfg    Config
-	reads  *coalesce.Reader[want, struct{}]
-	failed atomic.Pointer[time.Time]
+	cfg   Config
+	reads *coalesce.Reader[Want, *Outage]
 }
 
-// want is one thing to read: parts of an item's record, a user's text id, blocks or follows, or a counter of all items.
-type want struct {
-	item likes.Item
-	name ids.Name
-	// key asks for the text id that owns the item's key. whole starts a new life of the record.
-	key, facts, counts, whole bool
-	blocks, follows           likes.UserID
-	counter                   likes.Counter
+// Want is one thing to read: parts of an item's record, a user's text id, blocks or follows, or a counter of all items.
+type Want struct {
+	Item likes.Item
+	Name ids.Name
+	// Facts and Counts ask for those parts of the item. Whole starts a new life of its record.
+	Facts, Counts, Whole bool
+	BlocksOf, FollowsOf  likes.UserID
+	Counter              likes.Counter
+	// renewName asks for the text id that owns the item's key.
+	renewName bool
+}
+
+// Outage holds the outcome of the statements that a primary has not answered. Pages share it, and must not modify it.
+type Outage struct {
+	Names   map[ids.Name]Replicated
+	Catalog visibility.Fallback
+}
+
+// Replicated is the entry that a replica has at a name's likely key, which is zero if the key is unused.
+type Replicated struct {
+	Entry ids.Entry
+	// Err is the primary's error, and Answered says whether a replica has answered instead.
+	Err      error
+	Answered bool
 }
 
 // New returns a loader.
@@ -114,79 +138,42 @@ func New(cfg Config) *Loader {
 	if cfg.Records == nil {
 		cfg.Records = records.New(0)
 	}
+	if len(cfg.Sources) == 0 {
+		cfg.Sources = []Database{{Primary: cfg.Source}}
+	}
+	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
 	l := &Loader{cfg: cfg}
 	// A batch costs a statement in each database, so with more databases fewer batches run at once.
-	l.reads = coalesce.New(max(1, runtime.GOMAXPROCS(0)/2/max(1, cfg.Databases)), maxBatch, l.read)
+	concurrency := runtime.GOMAXPROCS(0) / 2 / max(len(cfg.Sources), cfg.Databases)
+	l.reads = coalesce.New(max(1, concurrency), maxBatch, l.read)
 	return l
 }
 
-func (l *Loader) read(ctx context.Context, wants []want, _ []struct{}) error {
-	q, names := queryFor(wants)
-	// Each cache notes its state before the statement, so that it notices changes during the statement.
-	keepNames, keepRows, keepCounts := func([]ids.Entry) {}, l.cfg.Guard.Expect(&q.RowQuery), func() {}
-	if len(q.Names) > 0 {
-		keepNames = l.cfg.Names.ExpectRenewal()
-	} else if len(names) > 0 {
-		q.Names, keepNames = l.cfg.Names.Expect(names)
+// Config returns the loader's configuration, with its defaults.
+func (l *Loader) Config() Config { return l.cfg }
+
+func (l *Loader) off() bool { return l.cfg.Up != nil && !l.cfg.Up() }
+
+// Load reads the wanted rows. The result is empty if the primaries have answered. Rows can be neither cached nor in
+// the result, for example if they have changed during the statement, or have moved to another database.
+func (l *Loader) Load(ctx context.Context, wants []Want) Outage {
+	if len(wants) == 0 || l.off() {
+		return Outage{}
 	}
-	if len(q.Counted) > 0 {
-		keepCounts = l.cfg.Counts.ExpectCounts(&q)
+	outages := make([]*Outage, len(wants))
+	if err := l.reads.Read(ctx, wants, outages); err != nil {
+		return Outage{} // the request has ended
 	}
-	began := time.Now()
-	limited, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	rows, err := l.cfg.Source.Preload(limited, q)
-	if err != nil {
-		if ctx.Err() == nil {
-			l.pause(ctx, err)
-		}
-		return err
-	}
-	keepRows(rows.Items, rows.Ties)
-	keepCounts()
-	keepNames(rows.Names) // last, since a text id makes no record
-	for i := range wants {
-		if wants[i].whole {
-			l.cfg.Records.Loaded(wants[i].item, began)
-		}
+	return *outages[0]
+}
+
+// read runs the statements of a batch, and gives every want the same result.
+func (l *Loader) read(ctx context.Context, wants []Want, outages []*Outage) error {
+	b := l.newBatch(wants)
+	b.run(ctx, Database.read)
+	outage := b.outage()
+	for i := range outages {
+		outages[i] = outage
 	}
 	return nil
-}
-
-// pause stops preloading for a moment. It logs the first of a series of failures.
-func (l *Loader) pause(ctx context.Context, err error) {
-	if last := l.failed.Swap(new(time.Now())); l.cfg.Log != nil && (last == nil || time.Since(*last) > time.Minute) {
-		l.cfg.Log.WarnContext(ctx, "the statement for a page's uncached items failed; pages stay correct, but take more statements while this lasts", "error", err)
-	}
-}
-
-func queryFor(wants []want) (q Query, names []ids.Name) {
-	asked := make(map[likes.Item]want, len(wants)) // two requests may want different parts of an item
-	for _, w := range wants {
-		if w.name.Text != "" {
-			names = append(names, w.name)
-		} else if w.key {
-			q.Names = append(q.Names, int64(w.item.ID))
-		}
-		switch before := asked[w.item]; {
-		case w.item != likes.Item{}:
-			if w.facts && !before.facts {
-				q.Items = append(q.Items, w.item)
-			}
-			if w.counts && !before.counts {
-				q.Counted = append(q.Counted, &Counted{Item: w.item})
-			}
-			asked[w.item] = want{facts: w.facts || before.facts, counts: w.counts || before.counts}
-		case w.blocks != 0:
-			q.BlocksOf = append(q.BlocksOf, w.blocks)
-		case w.follows != 0:
-			q.FollowsOf = append(q.FollowsOf, w.follows)
-		case w.counter != 0 && !slices.Contains(q.Counters, w.counter):
-			q.Counters = append(q.Counters, w.counter)
-		}
-	}
-	for _, c := range q.Counted {
-		c.Values = make([]store.CellValue, len(q.Counters))
-	}
-	return q, names
 }

@@ -17,7 +17,7 @@ type Decision struct {
 	Visible bool
 	// CountsShown means that the viewer may see the item's counts. It implies Visible.
 	CountsShown bool
-	// Stale means that the database is down and this is the last known decision.
+	// Stale means that the database is down and this decision is a replica's or the last known one.
 	Stale bool
 	// Locked means that the item takes no new likes, saves or reactions. It implies Visible.
 	Locked bool

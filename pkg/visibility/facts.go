@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"likectl/pkg/coalesce"
 	"likectl/pkg/internal/capped"
@@ -54,13 +53,6 @@ type origin struct {
 	// standby is true if the value came from a standby database. Such a value may lack changes that the journal has
 	// already reported.
 	standby bool
-}
-
-func (o origin) age(v *journal.View) time.Duration {
-	if o.standby {
-		return v.At - o.At
-	}
-	return v.Age(o.Stamp)
 }
 
 // itemKey holds an item's type and id. Unlike likes.Item, it has no struct padding, which makes it faster to hash.
@@ -127,6 +119,8 @@ type fact struct {
 	ties ties
 	// unread means that the shared cache lacks the ties, and the database has yet to be asked.
 	unread bool
+	// err is set in a [Fallback], if no source has answered.
+	err error
 }
 
 // factCache caches each item's row once for all viewers. It caches each viewer's blocks and follows once for all items.
@@ -182,8 +176,8 @@ func (c *factCache) read(ctx context.Context, subjects []subject, out []fact) er
 	return err
 }
 
-// keep assigns rows to their subjects in out, and caches them.
-func (c *factCache) keep(from origin, subjects []subject, items []Item, found []Tie, out []fact) {
+// assign distributes rows among their subjects in out.
+func assign(from origin, subjects []subject, items []Item, found []Tie, out []fact) {
 	of := make(map[subject]*fact, len(subjects))
 	for i, s := range subjects {
 		of[s] = &out[i]
@@ -203,6 +197,11 @@ func (c *factCache) keep(from origin, subjects []subject, items []Item, found []
 		slices.SortFunc(t.others, compareKeys)
 		t.origin, out[i].item.origin = from, from
 	}
+}
+
+// keep assigns rows to their subjects in out, and caches them.
+func (c *factCache) keep(from origin, subjects []subject, items []Item, found []Tie, out []fact) {
+	assign(from, subjects, items, found, out)
 	view := c.cfg.Journal.View()
 	for i, s := range subjects {
 		if s.user != 0 {

@@ -42,6 +42,9 @@ type Config struct {
 	// Journal reports changes to the database behind Rows, so that rows can stay cached until they
 	// change. It may be nil.
 	Journal *journal.Follower
+	// Home returns the number of the database that has an item's row, among those that Journal polls. Blocks and follows are
+	// then in database 0. If Home is nil, the outage of any database ages all rows.
+	Home func(likes.Item) int
 	// Sharing shares blocks and follows with other processes. It needs Journal, and may be nil.
 	Sharing *Sharing
 	// Pairs is ignored.
@@ -63,7 +66,8 @@ type Config struct {
 	Stale time.Duration
 	// Do, if not nil, wraps every query to Source, for example in a circuit breaker.
 	Do func(context.Context, func(context.Context) error) error
-	// Standby, if not nil, is queried through StandbyDo while Source is down. The guard accepts any replication lag.
+	// Standby, if not nil, is queried through StandbyDo while Source is down. Its decisions are stale.
+	// StandbyDo must refuse a standby that is too far behind.
 	Standby   Source
 	StandbyDo func(context.Context, func(context.Context) error) error
 }
@@ -80,6 +84,8 @@ type Config struct {
 type Guard struct {
 	// ask decides without the cache.
 	ask func(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Decision) error
+	// external means that ask calls an authorizer, which needs no stored keys.
+	external bool
 	// restricts reports whether any item is restricted. If it is nil, every item needs a decision.
 	restricts func(context.Context) (bool, error)
 	// audiences reads the data for [Guard.Audiences]. It is nil without Config.Relations.
@@ -153,10 +159,11 @@ func New(cfg Config) (*Guard, error) {
 	switch {
 	case cfg.Authorizer != nil:
 		g.ask = cfg.Authorizer.Decide
+		g.external = true
 	default:
 		g.stale = cfg.Stale - cfg.Cache
 		source := guarded{&cfg}
-		g.ask = sourceDecider(source, cfg.Registered)
+		g.ask = source.decide
 		if cfg.Rows != nil {
 			g.facts = newFactCache(cfg, cfg.MaxEntries-decisions)
 		}
@@ -165,26 +172,12 @@ func New(cfg Config) (*Guard, error) {
 		}
 		if !cfg.Registered {
 			g.restricts = source.Restricts
-			if lister, ok := cfg.Source.(Lister); ok && g.stale > 0 {
-				g.listing = &listing{from: lister, wake: make(chan struct{}, 1)}
-			}
+		}
+		if lister, ok := cfg.Source.(Lister); ok && g.stale > 0 {
+			g.listing = &listing{from: lister, wake: make(chan struct{}, 1), registered: cfg.Registered}
 		}
 	}
 	return g, nil
-}
-
-// sourceDecider returns a decision function that queries a source.
-func sourceDecider(source Source, registered bool) func(context.Context, likes.UserID, []likes.Item, []Decision) error {
-	return func(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Decision) error {
-		facts := make([]Facts, len(items))
-		if err := source.Facts(ctx, max(viewer, Anonymous), items, facts); err != nil {
-			return err
-		}
-		for i, f := range facts {
-			out[i] = Decide(f, viewer, registered)
-		}
-		return nil
-	}
 }
 
 func (g *Guard) now() int64 { return int64(g.journal.View().At) }

@@ -20,6 +20,10 @@ type Restricted struct {
 	// matters only if the viewer is in Users and the item is in Owned.
 	Users []likes.UserID
 	Owned []likes.Item
+	// Locked holds the locked ones of Items that are public and live, and show their counts.
+	Locked []likes.Item
+	// Barred holds the users who are blocked from single items. If it is nil, any user may be.
+	Barred []likes.UserID
 }
 
 // Lister is a [Source] that can list all restrictions. With that list, a [Guard] can allow access to unrestricted
@@ -42,6 +46,8 @@ type listing struct {
 	from Lister
 	wake chan struct{}
 	last atomic.Pointer[stampedList]
+	// registered means that an item which the list does not name may not exist.
+	registered bool
 }
 
 type stampedList struct {
@@ -75,16 +81,32 @@ func (l *listing) usable(v *journal.View, maxAge time.Duration) *stampedList {
 	return nil
 }
 
-// open reports whether the list of restrictions proves that k.viewer may see k.item and its counts.
-func (l *listing) open(v *journal.View, k key, maxAge time.Duration) bool {
-	list := l.usable(v, maxAge)
-	if list == nil || !k.unchanged(v, list.Stamp) {
-		return false
+// unblocked reports whether the list proves that no block keeps any of the users from an item. ownerBlocks says whether
+// the item's owner blocks, or is blocked by, anybody.
+func (list *stampedList) unblocked(v *journal.View, users []likes.UserID, item likes.Item, ownerBlocks bool) bool {
+	for _, user := range users {
+		if !v.Unchanged(list.Stamp, journal.OfUser(user)) {
+			return false
+		}
+		if ownerBlocks && hasUser(list.Users, user) {
+			return false
+		}
+		barred := list.Barred == nil || hasUser(list.Barred, user)
+		if barred && hasItem(list.Items, item) {
+			return false
+		}
 	}
-	_, restricted := slices.BinarySearchFunc(list.Items, k.item, compareItems)
-	_, owned := slices.BinarySearchFunc(list.Owned, k.item, compareItems)
-	_, blocks := slices.BinarySearch(list.Users, k.viewer)
-	return !restricted && (!owned || !blocks)
+	return true
+}
+
+func hasUser(sorted []likes.UserID, user likes.UserID) bool {
+	_, found := slices.BinarySearch(sorted, user)
+	return found
+}
+
+func hasItem(sorted []likes.Item, item likes.Item) bool {
+	_, found := slices.BinarySearchFunc(sorted, item, compareItems)
+	return found
 }
 
 func (l *listing) refresh(ctx context.Context, began journal.Stamp) {
@@ -95,7 +117,9 @@ func (l *listing) refresh(ctx context.Context, began journal.Stamp) {
 	if list != nil {
 		slices.SortFunc(list.Items, compareItems)
 		slices.SortFunc(list.Owned, compareItems)
+		slices.SortFunc(list.Locked, compareItems)
 		slices.Sort(list.Users)
+		slices.Sort(list.Barred)
 	}
 	l.last.Store(&stampedList{list, began})
 }
@@ -139,17 +163,4 @@ func (g *Guard) pauseListing(ctx context.Context, began journal.Stamp) error {
 func (g *Guard) Listed() bool {
 	v := g.journal.View()
 	return g.listing.usable(&v, g.keep+g.stale) != nil
-}
-
-// LastKnown is the fallback for when Look fails. It returns each item's last known decision. Items without such a
-// decision are denied, and the second result holds their indexes.
-func (g *Guard) LastKnown(viewer likes.UserID, items []likes.Item) (known Decisions, unknown []int) {
-	known = make(Decisions, len(items))
-	q := request{viewer: viewer, items: items, out: known}
-	for i := range items {
-		if g.stale == 0 || !g.lastKnown(&q, []int{i}) {
-			unknown = append(unknown, i)
-		}
-	}
-	return known, unknown
 }

@@ -92,3 +92,21 @@ func TestStale_TheListIsReloadedSoonAfterItemsHaveMoved(t *testing.T) {
 		require.True(t, g.Listed())
 	})
 }
+
+func TestStale_ALockDoesNotHideAnUncachedItem(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		const stranger, barred = 7, 8
+		_, s := newGuard(t)
+		makePrivate(t, s, secretItem)
+		list := visibility.Restricted{Items: []likes.Item{secretItem, openItem}, Locked: []likes.Item{openItem}, Barred: []likes.UserID{barred}}
+		g, _ := newGuard(t, staleFor5m, func(c *visibility.Config) { c.Source = lister{s, list} })
+		go g.Watch(t.Context())
+		time.Sleep(time.Minute + time.Millisecond)
+		s.fail(errors.New("down"))
+		d, err := g.One(t.Context(), stranger, openItem)
+		require.NoError(t, err)
+		require.Equal(t, visibility.Decision{Visible: true, CountsShown: true, Locked: true, Stale: true}, d)
+		unknown(t, g, stranger, secretItem)
+		unknown(t, g, barred, openItem)
+	})
+}

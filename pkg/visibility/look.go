@@ -1,13 +1,13 @@
 package visibility
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"likectl/pkg/internal/records"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 )
@@ -37,17 +37,17 @@ func (g *Guard) One(ctx context.Context, viewer likes.UserID, item likes.Item) (
 
 // Look returns the viewer's access to each item. Any error is ErrUnavailable.
 func (g *Guard) Look(ctx context.Context, viewer likes.UserID, items []likes.Item) (Decisions, error) {
-	return g.look(ctx, request{viewer: viewer, items: items})
+	return g.lookAtAll(ctx, request{viewer: Viewer{ID: viewer}, items: items})
 }
 
 // LookEach returns the access of viewers[i] to items[i], for each i. Any error is ErrUnavailable.
 func (g *Guard) LookEach(ctx context.Context, viewers []likes.UserID, items []likes.Item) (Decisions, error) {
-	return g.look(ctx, request{viewers: viewers, items: items})
+	return g.lookAtAll(ctx, request{viewers: viewers, items: items})
 }
 
 // request holds the items to check, with either a single viewer or one viewer per item.
 type request struct {
-	viewer  likes.UserID
+	viewer  Viewer
 	viewers []likes.UserID
 	items   []likes.Item
 	out     Decisions
@@ -57,10 +57,21 @@ func (q *request) pair(i int) key {
 	if q.viewers != nil {
 		return key{q.viewers[i], q.items[i]}
 	}
-	return key{q.viewer, q.items[i]}
+	return key{q.viewer.ID, q.items[i]}
 }
 
-func (g *Guard) look(ctx context.Context, q request) (Decisions, error) {
+// lookAtAll fails unless every item can be decided.
+func (g *Guard) lookAtAll(ctx context.Context, q request) (Decisions, error) {
+	check := g.Begin(nil)
+	decisions, errs := g.look(ctx, &check.rows, q)
+	if errs != nil {
+		return nil, cmp.Or(errs...)
+	}
+	return decisions, nil
+}
+
+// look decides each item from memory, else from the source, else from what was last known. See [Check.Decide].
+func (g *Guard) look(ctx context.Context, l *lookup, q request) (Decisions, []error) {
 	is, err := g.restricted(ctx)
 	if is != restricted {
 		return is.all(len(q.items)), nil
@@ -70,28 +81,50 @@ func (g *Guard) look(ctx context.Context, q request) (Decisions, error) {
 	for i := range q.items {
 		missing = append(missing, i)
 	}
-	l := lookup{factCache: g.facts, page: records.In(ctx), view: g.journal.View(), maxAge: g.keep}
-	switch missing = g.fromMemory(&l, &q, missing); {
-	case len(missing) == 0, (err != nil || g.backingOff()) && g.lastKnown(&q, missing):
-		return q.out, nil
-	case err != nil:
-		return nil, err
+	if q.viewer.Unresolved != nil && !g.external {
+		return q.out, g.lastKnown(*l, &q, missing, q.viewer.Unresolved)
 	}
-	for err == nil && len(missing) > 0 && len(l.wanted) > 0 {
-		if err = l.fetch(ctx); err == nil {
-			missing = g.fromMemory(&l, &q, missing)
+	missing = g.fromMemory(l, &q, missing)
+	if len(missing) == 0 {
+		return q.out, nil
+	}
+	if g.backingOff() {
+		errs := g.lastKnown(*l, &q, missing, likes.ErrUnavailable)
+		if errs == nil {
+			return q.out, nil
 		}
 	}
-	if err == nil && len(missing) > 0 {
-		err = g.askByViewer(ctx, q, missing)
+	if err == nil {
+		missing, err = g.fromSource(ctx, l, &q, missing)
+		if err != nil && ctx.Err() == nil { // a cancelled request does not mean that the database is down
+			g.failed()
+		}
 	}
-	if err != nil && ctx.Err() == nil { // a cancelled request does not mean that the database is down
-		g.failed()
+	return q.out, g.lastKnown(*l, &q, missing, err)
+}
+
+// fromSource is like fromMemory, but reads what is not cached. It does not ask again for rows whose read has just failed.
+func (g *Guard) fromSource(ctx context.Context, l *lookup, q *request, missing []int) ([]int, error) {
+	for len(missing) > 0 && len(l.wanted) > 0 {
+		if err := l.fetch(ctx); err != nil {
+			return missing, err
+		}
+		missing = g.fromMemory(l, q, missing)
 	}
-	if err != nil && !g.lastKnown(&q, missing) {
-		return nil, unavailable(err)
+	var failed, uncacheable []int
+	for _, i := range missing {
+		if l.fallback.failure(q.pair(i)) != nil {
+			failed = append(failed, i)
+		} else {
+			uncacheable = append(uncacheable, i)
+		}
 	}
-	return q.out, nil
+	if len(uncacheable) > 0 {
+		if err := g.askByViewer(ctx, *q, uncacheable); err != nil {
+			return missing, err
+		}
+	}
+	return failed, nil
 }
 
 // fromMemory decides the items of q at the given indexes, using only cached data. It returns the indexes that it
@@ -106,7 +139,8 @@ func (g *Guard) fromMemory(l *lookup, q *request, at []int) []int {
 		if g.facts != nil {
 			if v, ok := l.decide(k.viewer, k.item); ok {
 				// Cache the decision too. During an outage, access to a restricted item requires an earlier decision.
-				if q.out[i] = v.Decision; !v.public {
+				q.out[i] = v.Decision
+				if !v.public && !v.Stale {
 					stamp := l.view.Stamp
 					stamp.At -= v.age
 					g.cache.Add(k, entry{v.Decision, stamp})

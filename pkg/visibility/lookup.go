@@ -17,12 +17,13 @@ type lookup struct {
 	page   *records.Page // the records that the request has already looked up, or nil
 	view   journal.View
 	maxAge time.Duration
-	// outage permits rows that have reached journal.MaxAge, since they cannot be read again.
+	// outage permits rows that have reached their maximum age, since they cannot be read again.
 	outage bool
 	// wanted holds the cache misses that still have to be read. fetched holds the data already read for this request,
 	// which stays usable even if the cache evicts it.
-	wanted  map[subject]struct{}
-	fetched map[subject]fact
+	wanted   map[subject]struct{}
+	fetched  map[subject]fact
+	fallback Fallback
 
 	// The most recent viewer and that viewer's blocks. Keeping them saves lookups, since most requests have only one viewer.
 	viewer likes.UserID
@@ -40,7 +41,8 @@ type ruling struct {
 
 func (l *lookup) want(s subject) (fact, bool) {
 	f, ok := l.fetched[s]
-	if !ok {
+	failed := l.fallback.facts[s].err != nil
+	if !ok && !failed {
 		if l.wanted == nil {
 			l.wanted = map[subject]struct{}{}
 		}
@@ -49,15 +51,30 @@ func (l *lookup) want(s subject) (fact, bool) {
 	return f, ok
 }
 
-func (l *lookup) usable(o origin, b journal.Bucket) bool {
-	return l.view.Unchanged(o.Stamp, b) && l.young(o)
+// age returns the time since a row was last known to be current. The zero item stands for blocks and follows.
+func (l *lookup) age(o origin, item likes.Item) time.Duration {
+	switch {
+	case o.standby:
+		return l.view.At - o.At
+	case l.cfg.Home == nil:
+		return l.view.Age(o.Stamp)
+	case item == likes.Item{}:
+		return l.view.AgeIn(0, o.Stamp)
+	default:
+		return l.view.AgeIn(l.cfg.Home(item), o.Stamp)
+	}
 }
 
-func (l *lookup) young(o origin) bool {
-	return o.age(&l.view) < l.maxAge && (l.outage || !l.view.Expired(o.Stamp))
+func (l *lookup) usableTies(t ties, user likes.UserID) bool {
+	if !l.view.Unchanged(t.Stamp, journal.OfUser(user)) {
+		return false
+	}
+	expired := !l.outage && l.view.Expired(t.Stamp)
+	return !expired && l.age(t.origin, likes.Item{}) < l.maxAge
 }
 
-func (l *lookup) cachedItem(item likes.Item) (itemFacts, bool) {
+// unchangedItem returns an item's cached row, of any age, unless a change has been reported.
+func (l *lookup) unchangedItem(item likes.Item) (itemFacts, bool) {
 	var packed records.Facts
 	if e := l.page.Of(l.items, item); e != nil && l.fetched == nil {
 		packed = e.Facts
@@ -70,17 +87,49 @@ func (l *lookup) cachedItem(item likes.Item) (itemFacts, bool) {
 	}
 	f := unpack(&packed)
 	if f.Known { // a new item can only end an absence
-		return f, l.view.RowUnchanged(f.Stamp, item) && l.young(f.origin)
+		return f, l.view.RowUnchanged(f.Stamp, item)
 	}
-	return f, packed.Cached && l.usable(f.origin, journal.OfItem(item))
+	return f, packed.Cached && l.view.Unchanged(f.Stamp, journal.OfItem(item))
+}
+
+func (l *lookup) cachedItem(item likes.Item) (itemFacts, bool) {
+	f, ok := l.unchangedItem(item)
+	expired := !l.outage && l.view.At >= l.items.Expiry(f.At)
+	return f, ok && !expired && l.age(f.origin, item) < l.maxAge
 }
 
 func (l *lookup) cachedTies(s subject) (ties, bool) {
 	t, ok := l.ties.Get(s.tiesKey())
-	return t, ok && l.usable(t.origin, journal.OfUser(s.user))
+	return t, ok && l.usableTies(t, s.user)
+}
+
+func (l *lookup) public(f Facts) bool { return Decide(f, Anonymous, l.cfg.Registered).CountsShown }
+
+// replicatedItem returns a replica's row. The replica may lack the last commits, so it lifts no known restriction.
+func (l *lookup) replicatedItem(item likes.Item, row itemFacts) itemFacts {
+	last, known := l.unchangedItem(item)
+	if known && last.Known && !l.public(last.Facts) && l.public(row.Facts) {
+		row.Facts = last.Facts
+	}
+	return row
+}
+
+// replicatedTies is like replicatedItem, for a block that the replica may lack.
+func (l *lookup) replicatedTies(s subject, replicated ties) ties {
+	last, known := l.ties.Get(s.tiesKey())
+	known = known && l.view.Unchanged(last.Stamp, journal.OfUser(s.user))
+	if !known || s.follows || last.hashed {
+		return replicated
+	}
+	replicated.others = slices.Concat(replicated.others, last.others)
+	slices.SortFunc(replicated.others, compareKeys)
+	return replicated
 }
 
 func (l *lookup) item(item likes.Item) (itemFacts, bool) {
+	if f, ok := l.fallback.replicated(subject{item: item}); ok {
+		return l.replicatedItem(item, f.item), true
+	}
 	if f, ok := l.cachedItem(item); ok {
 		return f, true
 	}
@@ -89,6 +138,10 @@ func (l *lookup) item(item likes.Item) (itemFacts, bool) {
 }
 
 func (l *lookup) tiesOf(s subject) (ties, bool) {
+	if f, ok := l.fallback.replicated(s); ok {
+		t := l.replicatedTies(s, f.ties)
+		return t, !t.tooMany
+	}
 	if t, ok := l.cachedTies(s); ok {
 		return t, !t.tooMany
 	}
@@ -110,25 +163,37 @@ func (l *lookup) decide(viewer likes.UserID, item likes.Item) (ruling, bool) {
 	if !ok {
 		return ruling{}, false
 	}
-	owner, age := itemKey{0, int64(f.Owner)}, f.age(&l.view)
+	owner := itemKey{0, int64(f.Owner)}
+	var r ruling
+	l.uses(&r, f.origin, item)
 	if viewer > 0 {
 		of := subject{user: viewer}
-		f.Blocked, age = l.has(&l.blocks, of, owner) || l.has(&l.blocks, of, keyOf(item)), max(age, l.blocks.age(&l.view))
+		f.Blocked = l.has(&l.blocks, of, owner) || l.has(&l.blocks, of, keyOf(item))
+		l.uses(&r, l.blocks.origin, likes.Item{})
 	}
-	if d := Decide(f.Facts, Anonymous, l.cfg.Registered); !f.Blocked && d.CountsShown {
-		return ruling{d, true, age}, true
-	}
+	r.public = !f.Blocked && l.public(f.Facts)
+	d := Decide(f.Facts, viewer, l.cfg.Registered)
 	// Load the viewer's follows before every denial, even if they cannot matter. Otherwise the response time would
 	// reveal whether an item is followers-only or deleted.
-	if viewer > 0 && !Decide(f.Facts, viewer, l.cfg.Registered).Visible {
+	if viewer > 0 && !d.Visible {
 		of := subject{user: viewer, follows: true}
 		follows, found := l.tiesOf(of)
 		if !found {
 			return ruling{}, false
 		}
-		f.Follows, age = l.has(&follows, of, owner), max(age, follows.age(&l.view))
+		f.Follows = l.has(&follows, of, owner)
+		l.uses(&r, follows.origin, likes.Item{})
+		d = Decide(f.Facts, viewer, l.cfg.Registered)
 	}
-	return ruling{Decide(f.Facts, viewer, l.cfg.Registered), false, age}, true
+	d.Stale = r.Stale
+	r.Decision = d
+	return r, true
+}
+
+// uses notes that a ruling depends on a row.
+func (l *lookup) uses(r *ruling, o origin, item likes.Item) {
+	r.age = max(r.age, l.age(o, item))
+	r.Stale = r.Stale || o.standby
 }
 
 // fetch reads the data that was missing from the cache.

@@ -152,9 +152,9 @@ func (c *factCache) takeShared(ctx context.Context, subjects []subject, out []fa
 	if err != nil {
 		return err
 	}
-	l := lookup{view: c.cfg.Journal.View(), maxAge: c.cfg.Cache}
+	l := lookup{factCache: c, view: c.cfg.Journal.View(), maxAge: c.cfg.Cache}
 	for n, i := range users {
-		if t, ok := c.cfg.Sharing.decode(c.cfg.Journal, []byte(values[n])); ok && l.usable(t.origin, journal.OfUser(subjects[i].user)) {
+		if t, ok := c.cfg.Sharing.decode(c.cfg.Journal, []byte(values[n])); ok && l.usableTies(t, subjects[i].user) {
 			out[i].ties = t
 			c.mu.Lock()
 			c.ties.Put(subjects[i].tiesKey(), t)

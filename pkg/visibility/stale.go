@@ -1,12 +1,13 @@
 package visibility
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
 
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 )
@@ -80,18 +81,57 @@ func (g *Guard) Watch(ctx context.Context) {
 	}
 }
 
-// lastKnown stores the last known decisions for the given indexes in q.out. It returns false if any decision is missing.
-func (g *Guard) lastKnown(q *request, at []int) bool {
-	l := lookup{factCache: g.facts, view: g.journal.View(), maxAge: g.keep + g.stale, outage: true}
+// duringOutage returns a lookup that also accepts rows that are up to Config.Stale old.
+func (g *Guard) duringOutage(l lookup) lookup {
+	l.maxAge = g.keep + g.stale
+	l.outage = true
+	return l
+}
+
+// lastKnown stores the last known decisions for the given indexes in q.out. It returns errors as [Check.Decide] does.
+func (g *Guard) lastKnown(l lookup, q *request, at []int, cause error) (errs []error) {
+	l = g.duringOutage(l)
 	for _, i := range at {
-		d, ok := g.lastDecision(&l, q.pair(i))
-		if !ok {
-			return false
+		k := q.pair(i)
+		var d Decision
+		var known bool
+		if q.viewer.Unresolved != nil {
+			d, known = g.lastPublic(&l, q.viewer.PossibleKeys, k.item)
+		} else {
+			d, known = g.lastDecision(&l, k)
 		}
-		d.Stale = true
-		q.out[i] = d
+		if known {
+			d.Stale = true
+			q.out[i] = d
+			continue
+		}
+		if errs == nil {
+			errs = make([]error, len(q.items))
+		}
+		q.out[i] = Decision{}
+		errs[i] = unavailable(cmp.Or(l.fallback.failure(k), cause))
 	}
-	return true
+	return errs
+}
+
+// LastKnown is the fallback for when Look fails. It returns each item's last known decision. Items without such a
+// decision are denied, and the second result holds their indexes.
+func (g *Guard) LastKnown(viewer likes.UserID, items []likes.Item) (known Decisions, unknown []int) {
+	known = make(Decisions, len(items))
+	all := make([]int, len(items))
+	for i := range all {
+		all[i] = i
+	}
+	if g.stale == 0 {
+		return known, all
+	}
+	q := request{viewer: Viewer{ID: viewer}, items: items, out: known}
+	for i, err := range g.lastKnown(g.Begin(nil).rows, &q, all, likes.ErrUnavailable) {
+		if err != nil {
+			unknown = append(unknown, i)
+		}
+	}
+	return known, unknown
 }
 
 func (g *Guard) lastDecision(l *lookup, k key) (Decision, bool) {
@@ -100,39 +140,35 @@ func (g *Guard) lastDecision(l *lookup, k key) (Decision, bool) {
 	}
 	if g.facts != nil {
 		g.facts.mu.RLock()
-		defer g.facts.mu.RUnlock()
-		if v, ok := l.decide(k.viewer, k.item); ok {
-			return v.Decision, v.public
+		r, ok := l.decide(k.viewer, k.item)
+		g.facts.mu.RUnlock()
+		if ok {
+			return r.Decision, r.public
 		}
 	}
-	return open, g.listing.open(&l.view, k, l.maxAge)
+	return g.lastPublic(l, []likes.UserID{k.viewer}, k.item)
 }
 
-// withStandby runs a query on the primary and, if that is down, on the standby.
-func withStandby[S any](ctx context.Context, c *Config, primary, standby S, hasStandby bool, query func(ctx context.Context, s S, isStandby bool) error) error {
-	err := c.Do(ctx, func(ctx context.Context) error { return query(ctx, primary, false) })
-	if hasStandby && errors.Is(err, likes.ErrUnavailable) {
-		return c.StandbyDo(ctx, func(ctx context.Context) error { return query(ctx, standby, true) })
+// lastPublic decides for a viewer who has one of the given keys, and whose blocks are unknown. It reports false unless
+// the item is public, and the list of restrictions rules a block out.
+func (g *Guard) lastPublic(l *lookup, keys []likes.UserID, item likes.Item) (Decision, bool) {
+	list := g.listing.usable(&l.view, l.maxAge)
+	if list == nil || len(keys) == 0 {
+		return Decision{}, false
 	}
-	return err
+	if g.facts != nil {
+		if row, ok := l.item(item); ok {
+			d := Decide(row.Facts, Anonymous, l.cfg.Registered)
+			ownerBlocks := hasUser(list.Users, row.Owner)
+			return d, d.CountsShown && list.unblocked(&l.view, keys, item, ownerBlocks)
+		}
+	}
+	if g.listing.registered || !l.view.Unchanged(list.Stamp, journal.OfItem(item)) {
+		return Decision{}, false
+	}
+	d := open
+	d.Locked = hasItem(list.Locked, item)
+	public := d.Locked || !hasItem(list.Items, item)
+	ownerBlocks := hasItem(list.Owned, item)
+	return d, public && list.unblocked(&l.view, keys, item, ownerBlocks)
 }
-
-// guarded is a [Source] that queries Config.Source, and falls back to Config.Standby.
-type guarded struct{ *Config }
-
-func (g guarded) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Facts) error {
-	return withStandby(ctx, g.Config, g.Source, g.Standby, g.Standby != nil, func(ctx context.Context, s Source, _ bool) error {
-		return s.Facts(ctx, viewer, items, out)
-	})
-}
-
-func (g guarded) Restricts(ctx context.Context) (some bool, err error) {
-	err = withStandby(ctx, g.Config, g.Source, g.Standby, g.Standby != nil, func(ctx context.Context, s Source, _ bool) (err error) {
-		some, err = s.Restricts(ctx)
-		return err
-	})
-	return some, err
-}
-
-// callDirectly calls ask without a circuit breaker.
-func callDirectly(ctx context.Context, ask func(context.Context) error) error { return ask(ctx) }

@@ -3,11 +3,9 @@ package simtest
 import (
 	"context"
 	"fmt"
-	"reflect"
 	"slices"
 	"time"
 
-	"likectl/pkg/near"
 	"likectl/pkg/store"
 )
 
@@ -24,11 +22,6 @@ type Watched struct {
 	NoConfirm, NoGaps, NoWait bool
 	// NoFallback lets a full log drop the changes that have values. NoKeys hides them from an earlier release.
 	NoFallback, NoKeys bool
-}
-
-// Disable disables a rule of the counts in memory. The field is unexported so that no program can come to depend on it.
-func Disable(c *near.Counts, rule string) {
-	*(*string)(reflect.ValueOf(c).Elem().FieldByName("without").Addr().UnsafePointer()) = rule
 }
 
 // earlier reports whether the process is of a release that knows no values. The fault "old" has one such process in each role.

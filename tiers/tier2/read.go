@@ -21,11 +21,16 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 
 // PageCounts implements [likes.PageReader].
 func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, seen []likes.Version, out []likes.Count) {
+	s.CountsFrom(ctx, nil, counters, items, seen, out)
+}
+
+// CountsFrom is PageCounts for a request that has already looked its items' records up.
+func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters []likes.Counter, items []likes.Item, seen []likes.Version, out []likes.Count) {
 	if !likes.ValidCountsPage(counters, items, out) {
 		return
 	}
 	var from Reads
-	missing, places := s.counts.PageIn(ctx, s.generation(), counters, items, func(i int, k store.Key, v *count) bool {
+	missing, places := s.counts.Serve(copies, s.generation(), counters, items, func(i int, k store.Key, v *count) bool {
 		if !s.current(v.CellValue) || len(seen) > 0 && !floorOf(seen, k).satisfiedBy(v.CellValue) {
 			return false
 		}
@@ -213,7 +218,9 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []in
 	for n, i := range missing {
 		ask[n] = store.CellOf(keys[i])
 	}
-	cached, replicated := s.cache.Get(ctx, ask), s.replicaCounts(ctx, keys, missing)
+	cached := s.cache.Get(ctx, ask)
+	replicaAsOf := s.replicaTime()
+	replicated := s.replicaCounts(ctx, keys, missing)
 	for n, i := range missing {
 		best, ok := s.counts.Last(keys[i])
 		offer := func(v store.CellValue) {
@@ -227,6 +234,7 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []in
 		if replicated != nil {
 			r := replicated[n]
 			offer(store.CellValue{Epoch: r.Version.Epoch, Version: r.Version.N, N: r.N})
+			best.AsOf = max(best.AsOf, replicaAsOf)
 		}
 		if !ok {
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while the database is down: %w", keys[i].Item, cause)
@@ -242,6 +250,14 @@ func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []in
 // timed out.
 func (s *Service) fallbackContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
+}
+
+// replicaTime returns the time on the service's clock up to which the replica has all commits, in Unix microseconds, or 0.
+func (s *Service) replicaTime() int64 {
+	if s.replicaAsOf == nil {
+		return 0
+	}
+	return max(s.clock.Time().Add(-time.Since(s.replicaAsOf())).UnixMicro(), 0)
 }
 
 func (s *Service) replicaCounts(ctx context.Context, keys []store.Key, missing []int) []store.CountRow {

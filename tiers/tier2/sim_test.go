@@ -131,10 +131,6 @@ func (r *run) boot(t *testing.T, n int) {
 	timing.Busy = r.busy
 	s, err := tier2.StartTimed(d, tiers.Tier2(), cfg, tier2.Hooks{}, timing)
 	require.NoError(t, err)
-	if rule, ok := nearRules[r.broken]; ok {
-		counts, _ := s.Near()
-		simtest.Disable(counts, rule)
-	}
 	ctx, stop := context.WithCancel(t.Context())
 	r.nodes[n] = &instance{node: k, service: s, stop: stop}
 	r.follows.Go(func() { d.Clock.Follow(ctx, primary{k}.Now, 10*time.Second, func(error) {}) })

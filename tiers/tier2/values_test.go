@@ -21,22 +21,14 @@ import (
 // old: one instance is of a release that knows no values;
 // delete: a counter is deleted, so that its versions start again.
 //
-// Three checks of package near have no variant, and only its own tests need them. A new epoch also starts a new generation,
-// and a repair that keeps the version is also announced without a value. The maximum age limits changes that nobody announces.
+// The rules by which package near applies a value have no variant. Its TestCounts_FollowAnnouncedValues has a case for each.
 
 const (
-	unordered     variant = "an announced value is not compared with the record"
-	valuesMark    variant = "an announced value makes an invalid count valid"
-	unstamped     variant = "a value that is announced during a read goes unnoticed"
-	anyAge        variant = "a value from before a deletion is applied"
 	announceFirst variant = "counts are announced before their puts are confirmed"
 	deletionValue variant = "a deletion is announced with its value"
 	noKeys        variant = "an earlier release does not find the key of a value"
 	noFallback    variant = "a full log drops values with their keys"
 )
-
-// nearRules names the variants that package near implements.
-var nearRules = map[variant]string{unordered: "order", valuesMark: "mark", unstamped: "stamp", anyAge: "age"}
 
 // bursts lets all instances write and read one item at a time. A pause follows each burst, because a wrong count in
 // memory lasts only until the next write.

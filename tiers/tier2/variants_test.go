@@ -92,12 +92,8 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{Rule: unannounced, With: "cut", Seed: 3229},
 		{Rule: noGaps, With: "flush"},
 		{Rule: youngLog, With: "split", Seed: 1090},
-		{Rule: unordered, With: "bursts+slow", Seed: 4},
-		{Rule: valuesMark, With: "bursts+slow", Seed: 5},
-		{Rule: unstamped, With: "bursts+slow", Seed: 5},
 		{Rule: announceFirst, With: "bursts+full"},
 		{Rule: deletionValue, With: "bursts+delete"},
-		{Rule: anyAge, With: "bursts+delay+delete", Seed: 1},
 		{Rule: noKeys, With: "bursts+old"},
 		{Rule: noFallback, With: "bursts+full"},
 	})

@@ -113,7 +113,7 @@ func serveFeeds(t *testing.T, p *process) feeds {
 	api, err := httpapi.New(httpapi.Config{
 		Service: p.Service, Guard: guard, Catalog: all, IDs: ids.Codec{Text: text, Resolver: names}, Auth: authority, Versions: versions,
 		Types: likes.DefaultItemTypes(), Health: httpapi.NewHealth(quiet, nil), Limits: limits, Logger: quiet,
-		Preload: preload.New(preload.Config{Source: all, Up: func() bool { return true }, Text: text, Names: names, Guard: guard, Counts: counts}),
+		Preload: preload.New(preload.Config{Sources: p.Sources(), Home: all.HomeOf, Text: text, Names: names, Guard: guard, Counts: counts}),
 	})
 	require.NoError(t, err)
 	return feeds{p, t, api, authority, names}

@@ -1,7 +1,6 @@
 package records
 
 import (
-	"encoding/binary"
 	"time"
 
 	"likectl/pkg/journal"
@@ -9,6 +8,8 @@ import (
 )
 
 const (
+	// LongAge replaces [journal.MaxAge] for records while no change can bypass the journal unnoticed.
+	LongAge = time.Hour
 	// life is the age at which a record is read again as a whole. No part reaches its [journal.Expiry] sooner.
 	life = journal.MaxAge - time.Minute
 	// Sweep is the time in which the caller of [Table.Renewable] must visit all shards.
@@ -19,6 +20,17 @@ const (
 	wanted = 1 << 31
 )
 
+// SetMaxAge sets the longest life of a record, which is [journal.MaxAge] at first. The other ages move with it.
+func (t *Table) SetMaxAge(age time.Duration) { t.extended.Store(int64(age - journal.MaxAge)) }
+
+// MaxAge returns the longest life of a record.
+func (t *Table) MaxAge() time.Duration { return journal.MaxAge + t.extension() }
+
+func (t *Table) extension() time.Duration { return time.Duration(t.extended.Load()) }
+
+// Expiry is [journal.Expiry] for a part of a record.
+func (t *Table) Expiry(read time.Duration) time.Duration { return journal.Expiry(read) + t.extension() }
+
 func (t *Table) second(at time.Time) uint32 { return uint32(at.Sub(t.origin)/time.Second) + 1 } //nolint:gosec // 31 bits last 68 years
 
 func (t *Table) age(r *Record, now time.Time) time.Duration {
@@ -27,10 +39,10 @@ func (t *Table) age(r *Record, now time.Time) time.Duration {
 
 // Expired reports whether an entry's record was loaded too long ago.
 func (p *Page) Expired(e *Entry) bool {
-	return e.loaded != 0 && p.from.age(&e.Record, p.Copied) >= life
+	return e.Loaded() && p.from.age(&e.Record, p.Copied) >= life+p.from.extension()
 }
 
-// Loaded starts the life of an item's record, if there is one. That is no use of it.
+// Loaded starts the life of an item's record, if there is one. It does not count as a use.
 func (t *Table) Loaded(item likes.Item, at time.Time) {
 	p := t.Lock(item, 0)
 	defer p.Unlock()
@@ -43,17 +55,19 @@ func (t *Table) Loaded(item likes.Item, at time.Time) {
 func (r *Record) Loaded() bool { return r.loaded != 0 }
 
 // Renewable returns the records of one shard that were used in their life, and whose life is about to end.
-//
-//nolint:gosec // the conversions preserve all bits
 func (t *Table) Renewable(shard int) (due []Entry) {
-	in, now := &t.shards[shard], time.Now()
+	now := time.Now()
+	renewAt := RenewAt + t.extension()
+	in := &t.shards[shard]
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	for k, s := range in.All() {
-		if r := &s.Value; r.loaded&wanted != 0 && t.age(r, now) >= RenewAt {
-			item := likes.Item{ID: likes.ItemID(binary.LittleEndian.Uint64(k[:])), Type: likes.ItemType(binary.LittleEndian.Uint16(k[8:]))}
-			due, r.loaded = append(due, Entry{Item: item, Record: *r}), r.loaded&^wanted
+	for k, slot := range in.All() {
+		r := &slot.Value
+		if r.loaded&wanted == 0 || t.age(r, now) < renewAt {
+			continue
 		}
+		due = append(due, Entry{Item: k.item(), Record: *r})
+		r.loaded &^= wanted
 	}
 	return due
 }

@@ -1,7 +1,6 @@
 package records
 
 import (
-	"context"
 	"time"
 
 	"likectl/pkg/likes"
@@ -29,7 +28,7 @@ func (p *Page) Begin(from *Table, n int) {
 	if cap(p.Entries) < n {
 		p.Entries = make([]Entry, n)
 	}
-	p.Entries, p.Copied, p.from, p.next = p.Entries[:n], time.Now(), from, 0
+	*p = Page{Entries: p.Entries[:n], Copied: time.Now(), from: from}
 }
 
 // Copy looks an entry's item up. If counted is true, the lookup counts towards the item's popularity.
@@ -41,10 +40,13 @@ func (p *Page) Copy(e *Entry, counted bool) {
 		e.Record, e.Tag = Record{}, 0
 		return
 	}
-	if e.Record, e.Tag = s.Value, s.Tag; counted && s.Tag > 1 {
+	e.Record = s.Value
+	e.Tag = s.Tag
+	if counted && s.Tag > 1 {
 		s.Tag--
 	}
-	if s.Value.loaded&wanted == 0 && s.Value.loaded != 0 && p.from.second(p.Copied) > s.Value.loaded {
+	unused := s.Value.Loaded() && s.Value.loaded&wanted == 0
+	if unused && p.from.second(p.Copied) > s.Value.loaded {
 		s.Value.loaded |= wanted
 	}
 }
@@ -59,20 +61,10 @@ func (p *Page) Of(t *Table, item likes.Item) *Entry {
 			p.next = 0
 		}
 		e := &p.Entries[p.next]
-		if p.next++; e.Item == item {
+		p.next++
+		if e.Item == item {
 			return e
 		}
 	}
 	return nil
-}
-
-type pageKey struct{}
-
-// With returns a context that carries the page.
-func With(ctx context.Context, p *Page) context.Context { return context.WithValue(ctx, pageKey{}, p) }
-
-// In returns the context's page, or nil.
-func In(ctx context.Context) *Page {
-	p, _ := ctx.Value(pageKey{}).(*Page)
-	return p
 }

@@ -10,6 +10,7 @@ import (
 	"math/bits"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/internal/capped"
@@ -61,6 +62,14 @@ type Counts struct {
 // key holds an item's id and type, and which of the item's records is meant. Bytes need no padding.
 type key [11]byte
 
+//nolint:gosec // the conversions preserve all bits
+func (k key) item() likes.Item {
+	return likes.Item{
+		ID:   likes.ItemID(binary.LittleEndian.Uint64(k[:])),
+		Type: likes.ItemType(binary.LittleEndian.Uint16(k[8:])),
+	}
+}
+
 // Slot is a record in its table. Its Tag is the number of reads left until the item counts as popular, or 0.
 type Slot = capped.Slot[key, Record]
 
@@ -74,6 +83,8 @@ type Table struct {
 	shards [Shards]shard
 	seeds  [3]uint64
 	origin time.Time
+	// extended is the time by which records outlive journal.MaxAge.
+	extended atomic.Int64
 }
 
 // New returns a table for the given number of items. It grows as needed.
@@ -106,11 +117,13 @@ func Mix(x, y uint64) uint64 {
 func (t *Table) Lock(item likes.Item, part uint8) (p Place) {
 	binary.LittleEndian.PutUint64(p.key[:], uint64(item.ID))
 	binary.LittleEndian.PutUint16(p.key[8:], uint16(item.Type))
-	if p.key[10] = part; item.ID >= firstText {
+	p.key[10] = part
+	if item.ID >= firstText {
 		item.Type = 0 // a text id has no type, and must find the records of all types
 	}
 	hash := Mix(Mix(uint64(item.ID)^t.seeds[0], (uint64(item.Type)<<8|uint64(part))^t.seeds[1]), t.seeds[2])
-	p.Shard, p.Hash = int(hash%Shards), uint32(hash>>32)|1
+	p.Shard = int(hash % Shards)
+	p.Hash = uint32(hash>>32) | 1
 	p.in = &t.shards[p.Shard]
 	p.in.mu.Lock()
 	return p

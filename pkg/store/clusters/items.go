@@ -186,9 +186,14 @@ func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Res
 			if list == nil {
 				return nil
 			}
-			more, err := s.parts[c].RestrictedPart(ctx, list.Users, limit-len(list.Items)-len(list.Owned))
+			more, err := s.parts[c].RestrictedPart(ctx, list.Users, limit-len(list.Items)-len(list.Owned)-len(list.Barred))
 			if more != nil {
-				more.Items, more.Owned = append(list.Items, more.Items...), append(list.Owned, more.Owned...)
+				// A copy that a move has left behind must not make a private item look public.
+				more.Locked = slices.DeleteFunc(more.Locked, func(item likes.Item) bool { return l.Home.Cluster(item) != c })
+				more.Items = slices.Concat(list.Items, more.Items)
+				more.Owned = slices.Concat(list.Owned, more.Owned)
+				more.Locked = append(more.Locked, list.Locked...)
+				more.Barred = append(more.Barred, list.Barred...)
 			}
 			list = more
 			return err

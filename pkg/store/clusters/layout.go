@@ -75,6 +75,9 @@ func (s *Store) Layout(ctx context.Context) tables.Layout {
 // Divided reports whether items and text ids were spread over the databases when the layout was last read.
 func (s *Store) Divided() bool { return s.layout.Load().Divided() }
 
+// HomeOf returns the database that had an item's row when the layout was last read.
+func (s *Store) HomeOf(item likes.Item) int { return s.layout.Load().Home.Cluster(item) }
+
 // otherError is a failure of a database other than the first.
 type otherError struct{ error }
 
@@ -251,15 +254,18 @@ func (s *Store) FollowJournals() []journal.Reader {
 	all := make([]journal.Reader, len(s.dbs))
 	for c, db := range s.members {
 		read, seen := db.FollowJournal(), s.layout.Load()
-		all[c] = func(ctx context.Context) ([]journal.Bucket, error) {
-			was, l := seen, s.layout.Load()
-			if seen = l; hasCatalog(l, c) {
-				return read(ctx)
+		all[c] = func(ctx context.Context) (changed []journal.Bucket, err error) {
+			l := s.layout.Load()
+			if hasCatalog(l, c) {
+				if changed, err = read(ctx); err != nil {
+					return nil, err
+				}
 			}
-			if l != was { // the layout has changed, so this database may have served rows since the last poll
-				return []journal.Bucket{journal.All}, nil
+			if l != seen { // a cached row may have come from another database than the one that has it now
+				changed = []journal.Bucket{journal.All}
 			}
-			return nil, nil
+			seen = l
+			return changed, nil
 		}
 	}
 	return all

@@ -179,6 +179,9 @@ func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, set
 		if _, err := tx.Exec(ctx, eraseNameSQL, user, int64(ids.FirstItem)); err != nil {
 			return err
 		}
+		if _, err := tx.Exec(ctx, noteErasureSQL); err != nil {
+			return err
+		}
 		e, _, err = s.erasure(ctx, tx, user, "")
 		return err
 	})

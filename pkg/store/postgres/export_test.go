@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 )
 
@@ -66,3 +67,12 @@ func (s *Store) TrimJournalNow(ctx context.Context) {
 
 // CheckIndexesAgain makes the next call of IndexedByItem ask the database.
 func (s *Store) CheckIndexesAgain() { s.byItem.due.Store(0) }
+
+// FollowTriggers returns a reader of the journal that checks the triggers at every poll.
+func (s *Store) FollowTriggers() journal.Reader {
+	r := journalReader{s: s}
+	return func(ctx context.Context) ([]journal.Bucket, error) {
+		r.last.triggers.checked = time.Time{}
+		return r.read(ctx)
+	}
+}

@@ -268,12 +268,14 @@ func TestRestrictedListsAllThatIsNotOpen(t *testing.T) {
 		}
 		return items
 	}
-	list, err := r.Restricted(t.Context(), 9)
+	list, err := r.Restricted(t.Context(), 11)
 	require.NoError(t, err)
 	require.ElementsMatch(t, posts(2, 3, 4, 7, 9), list.Items)
 	require.ElementsMatch(t, posts(5, 6), list.Owned)
 	require.ElementsMatch(t, []likes.UserID{6, 7}, list.Users)
-	list, err = r.Restricted(t.Context(), 8)
+	require.ElementsMatch(t, posts(7), list.Locked)
+	require.ElementsMatch(t, []likes.UserID{5, 6}, list.Barred)
+	list, err = r.Restricted(t.Context(), 10)
 	require.NoError(t, err)
 	require.Nil(t, list, "a part of the list would open the rest")
 }

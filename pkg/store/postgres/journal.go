@@ -56,6 +56,7 @@ select count(*) from gone`
 type journalPosition struct {
 	snapshot *string
 	server   string
+	triggers triggers
 	at       time.Time // local time just before the snapshot was taken
 }
 
@@ -94,6 +95,11 @@ func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err
 			if err := r.s.recheckPolicies(ctx, on); err != nil {
 				return err
 			}
+			triggers, err := r.s.checkTriggers(ctx, on, r.last.triggers)
+			if err != nil {
+				return err
+			}
+			now.triggers = triggers
 			return on.poll(ctx, journalSQL, r.last.snapshot, maxChanges, int32(journal.Inserted(0))).Scan(&now.snapshot, &now.server, &buckets)
 		})
 	})
@@ -101,7 +107,8 @@ func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err
 		return nil, err
 	}
 	refusals := r.s.rowSecurity.refusals.Load() // a cache may have been filled while rows were hidden
-	if now.server != r.last.server || refusals != r.refusals || time.Since(r.last.at) > journalKept/2 || len(buckets) == maxChanges {
+	unreported := now.server != r.last.server || now.triggers.version != r.last.triggers.version || refusals != r.refusals
+	if unreported || time.Since(r.last.at) > journalKept/2 || len(buckets) == maxChanges {
 		buckets = []journal.Bucket{journal.All}
 	}
 	r.last, r.refusals = now, refusals

@@ -83,3 +83,27 @@ func TestJournal_ReportsEverythingAfterCrashRecovery(t *testing.T) {
 		return slices.Contains(changed, journal.All)
 	}, time.Minute, 50*time.Millisecond)
 }
+
+func TestJournal_ReportsEverythingIfATriggerWasBypassed(t *testing.T) {
+	r, ctx := newRaw(t, containers.SharedPostgres(t)), t.Context()
+	read := r.FollowTriggers()
+	for _, step := range []struct {
+		sql            string
+		all, journaled bool
+	}{
+		{"select", true, true},
+		{"vacuum freeze analyze items", false, true},
+		{"alter table items disable trigger likectl_journal_update", true, false},
+		{"alter table items enable trigger likectl_journal_update", true, true},
+		{"do $$ begin alter table items disable trigger likectl_journal_update; alter table items enable trigger likectl_journal_update; end $$", true, true},
+		{"alter table items enable trigger likectl_journal_row", true, false},
+		{"alter table items enable replica trigger likectl_journal_row", true, true},
+		{"create or replace function likectl_journal_change() returns trigger language plpgsql as 'begin return null; end'", true, false},
+	} {
+		require.NoError(t, r.Exec(ctx, step.sql))
+		changed, err := read(ctx)
+		require.NoError(t, err)
+		require.Equal(t, step.all, slices.Contains(changed, journal.All), step.sql)
+		require.Equal(t, step.journaled, r.Journaled(), step.sql)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/preload"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
 )
@@ -15,7 +16,7 @@ import (
 type Replica struct{ s *Store }
 
 // OpenReplica connects to a standby, which must have the current schema. It ignores Config.Writers and Config.Cached.
-// The caller must close the replica.
+// With Config.Late, it connects only when it is first used. The caller must close the replica.
 func OpenReplica(ctx context.Context, c Config) (*Replica, error) {
 	c.Writers, c.Cached = 0, false
 	s, err := open(ctx, c, true)
@@ -40,6 +41,29 @@ func (r *Replica) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 func (r *Replica) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
 	return r.s.Registers(ctx, c, user, items, out)
 }
+
+// MixedCounts implements [store.MixedReader].
+func (r *Replica) MixedCounts(ctx context.Context, keys []store.Key, out []store.CountRow) error {
+	return r.s.MixedCounts(ctx, keys, out)
+}
+
+// MixedRegisters implements [store.MixedReader].
+func (r *Replica) MixedRegisters(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+	return r.s.MixedRegisters(ctx, edges, out)
+}
+
+// Preload implements [preload.Source].
+func (r *Replica) Preload(ctx context.Context, q preload.Query) (preload.Rows, error) {
+	return r.s.Preload(ctx, q)
+}
+
+// SlotMap behaves like [Store.SlotMap].
+func (r *Replica) SlotMap(ctx context.Context) (store.SlotMap, likes.Epoch, error) {
+	return r.s.SlotMap(ctx)
+}
+
+// RequireLayout behaves like [Store.RequireLayout].
+func (r *Replica) RequireLayout() { r.s.RequireLayout() }
 
 // Likers behaves like [store.Edges.Likers].
 func (r *Replica) Likers(ctx context.Context, c likes.Counter, item likes.Item, after likes.UserID, limit int) ([]likes.Member, error) {
@@ -96,9 +120,12 @@ type Lag struct {
 }
 
 const (
+	// walPlaceSQL selects the [Place] up to which a server has written or replayed the WAL.
+	walPlaceSQL = timelineSQL + `,
+	coalesce(pg_wal_lsn_diff(case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end, '0/0'), 0)::bigint`
+
 	lagSQL = `
-select ` + timelineSQL + `,
-	coalesce(pg_wal_lsn_diff(case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end, '0/0'), 0)::bigint,
+select ` + walPlaceSQL + `,
 	case when pg_is_in_recovery() then coalesce(extract(epoch from clock_timestamp() - pg_last_xact_replay_timestamp()) * 1000000, 0) else 0 end::bigint,
 	not pg_is_in_recovery() or (exists(select from pg_stat_wal_receiver)
 		and coalesce(pg_last_wal_receive_lsn() <= pg_last_wal_replay_lsn(), false)),

@@ -14,8 +14,10 @@ var _ visibility.Lister = (*Store)(nil)
 // In this query, level 1 means public and state 1 means live.
 const restrictedSQL = `
 with users as materialized (select blocker_id as id from blocks union select blocked_id from blocks union select unnest($2::bigint[]))
-select 'item', item_type, item_id from items where (level <> 1 or state <> 1 or hide_counts or locked) and (select $3::bool or likectl_holds(null, null, false))
+select case when level = 1 and state = 1 and not hide_counts then 'locked' else 'item' end, item_type, item_id from items
+where (level <> 1 or state <> 1 or hide_counts or locked) and (select $3::bool or likectl_holds(null, null, false))
 union all select distinct 'item', item_type, item_id from item_blocks
+union all select distinct 'barred', 0::smallint, blocked_id from item_blocks
 union all select 'user', 0::smallint, id from users
 union all select 'owned', item_type, item_id from users join items on owner_id = id and owner_id > 0
 limit $1::bigint`
@@ -34,13 +36,18 @@ func (s *Store) RestrictedPart(ctx context.Context, users []likes.UserID, limit 
 func (s *Store) restricted(ctx context.Context, users []likes.UserID, part bool, limit int) (list *visibility.Restricted, err error) {
 	err = s.smallRead(ctx, "list what is restricted", func(ctx context.Context) error {
 		return s.pool.collect(ctx, func(rows pgx.Rows) error {
-			list = &visibility.Restricted{}
+			list = &visibility.Restricted{Barred: []likes.UserID{}}
 			var kind string
 			var item likes.Item
 			tag, err := pgx.ForEachRow(rows, []any{&kind, &item.Type, &item.ID}, func() error {
 				switch kind {
 				case "item":
 					list.Items = append(list.Items, item)
+				case "locked":
+					list.Items = append(list.Items, item)
+					list.Locked = append(list.Locked, item)
+				case "barred":
+					list.Barred = append(list.Barred, likes.UserID(item.ID))
 				case "owned":
 					list.Owned = append(list.Owned, item)
 				default:

@@ -37,6 +37,7 @@ type Store struct {
 	history      histories
 	hostRotation hostRotation
 	polls        journal.History
+	triggersOff  atomic.Bool // a change could bypass the journal, at the last check
 	byItem       indexCheck
 	rowSecurity  rowSecurity
 	reading      chan struct{} // semaphore for reads; excludes the connections reserved for writes
@@ -90,7 +91,11 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	s.params.New = func() any { return new(params) }
 	plain := config.ConnConfig.Copy()
 	s.runChecks = func(ctx context.Context) error { return s.inspect(ctx, c, plain.Copy()) }
-	checkErr := s.runChecks(ctx)
+	onFirstUse := replica && c.Late // no replica may delay or prevent a start
+	var checkErr error
+	if !onFirstUse {
+		checkErr = s.runChecks(ctx)
+	}
 	if checkErr != nil && (!c.Late || !errors.Is(checkErr, likes.ErrUnavailable)) {
 		return nil, fmt.Errorf("open %s: %w", s.place, checkErr)
 	}
@@ -124,6 +129,9 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	s.pool.driver, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", s.place, err)
+	}
+	if onFirstUse {
+		return s, nil
 	}
 	if checkErr != nil {
 		c.Logger.WarnContext(ctx, "the database is down; it will be opened when it is back", "database", s.place, "error", checkErr)

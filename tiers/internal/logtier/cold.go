@@ -28,6 +28,9 @@ func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
 	}
 	return func() {
 		for i, c := range q.Counted {
+			if c.Values == nil {
+				continue // its database is down
+			}
 			epoch := c.Values[0].Epoch
 			if s.slots.Behind(c.Database, epoch) || s.cluster(c.Item) != c.Database {
 				continue

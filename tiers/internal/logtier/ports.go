@@ -32,6 +32,8 @@ type Cluster struct {
 	Slots store.SlotMaps
 	// Sets reads users' edges. It is needed with [Backends.SetCache].
 	Sets store.SetSource
+	// Replica, if not nil, supplies counts while the database is down.
+	Replica Replica
 }
 
 // Backends holds the stores of instances and aggregators. The caller closes them.

@@ -25,12 +25,17 @@ func (s *Service) Counts(ctx context.Context, c likes.Counter, items []likes.Ite
 
 // PageCounts implements [likes.PageReader].
 func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, seen []likes.Version, out []likes.Count) {
+	s.CountsFrom(ctx, nil, counters, items, seen, out)
+}
+
+// CountsFrom is PageCounts for a request that has already looked its items' records up.
+func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters []likes.Counter, items []likes.Item, seen []likes.Version, out []likes.Count) {
 	if !likes.ValidCountsPage(counters, items, out) {
 		return
 	}
 	var from Reads
 	bound := s.bound()
-	missing, places := s.counts.PageIn(ctx, int64(s.setGeneration()), counters, items, func(i int, k store.Key, v *count) bool {
+	missing, places := s.counts.Serve(copies, int64(s.setGeneration()), counters, items, func(i int, k store.Key, v *count) bool {
 		if !s.current(s.cluster(k.Item), v.CellValue) || len(seen) > 0 && !s.past(s.tokensOf(seen, k), v.CellValue) {
 			return false
 		}
@@ -108,6 +113,7 @@ func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.
 		if of := byCluster[cluster]; len(of) > 0 {
 			if err := near.Fetch(ctx, s.fills[cluster].Read, keys, of, out); err != nil {
 				s.lastCounts(ctx, keys, of, err, out)
+				s.replicaCounts(ctx, cluster, keys, of, out)
 			}
 		}
 		return nil

@@ -1,0 +1,75 @@
+package near
+
+import (
+	"likectl/pkg/internal/records"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// Copies holds the records that a request has looked up. With nil, each record is looked up when it is needed.
+type Copies = records.Page
+
+// Serve calls accept for each count of the items that is fresh. It returns the keys that were missing, expired or not
+// accepted, and their indexes as in [likes.PageReader]. The generation is as in [Counts.Poll]. The first read after
+// [Counts.Load] has Stored set.
+func (c *Counts) Serve(
+	copies *Copies, generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
+) (missing []store.Key, at []int) {
+	w := c.watch.Load()
+	now := c.now()
+	watched := w.current(generation, now)
+	if copies != nil && copies.Copied.Sub(c.recent.origin) <= w.applied {
+		copies = nil // they may lack the changes of the last poll
+	}
+	positions, selections := c.selections(counters)
+	var values unpacked
+	var v Count
+	for _, s := range selections {
+		for i, item := range items {
+			record, readsLeft := c.use(copies, item, s.first, counters)
+			var unchanged uint16
+			if watched && w.covers(&record, now) {
+				unchanged = record.Unchanged
+				unpack(&record, &values)
+			}
+			for n, position := range positions {
+				bit := position - s.first
+				if bit >= recordCounters {
+					continue // another record has this counter
+				}
+				k := store.Key{Counter: counters[n], Item: item}
+				fresh := unchanged&(1<<bit) != 0
+				if fresh {
+					v = Count{CellValue: values[bit], AsOf: w.asOf}
+				} else {
+					v, fresh = c.recent.Fresh(k, c.recent.origin.Add(now))
+				}
+				v.Stored = readsLeft == popularReads
+				index := n*len(items) + i
+				served := fresh && accept(index, k, &v)
+				if !served {
+					missing = append(missing, k)
+					at = append(at, index)
+				}
+			}
+		}
+	}
+	return missing, at
+}
+
+// use returns one record of an item, and the number of reads that were left until the item is popular.
+func (c *Counts) use(copies *Copies, item likes.Item, first uint32, counters []likes.Counter) (records.Counts, uint8) {
+	e := copies.Of(c.records, item)
+	if e != nil && first == 0 && !c.becomesPopular(e.Tag) {
+		return e.Counts, e.Tag // copying it has counted as a read
+	}
+	p := c.lock(item, first)
+	defer p.Unlock()
+	slot := p.Use()
+	if slot == nil {
+		return records.Counts{}, 0
+	}
+	readsLeft := slot.Tag
+	c.noteRead(&slot.Tag, counters, item)
+	return slot.Value.Counts, readsLeft
+}

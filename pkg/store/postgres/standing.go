@@ -1,0 +1,47 @@
+package postgres
+
+import (
+	"context"
+
+	"likectl/pkg/store"
+)
+
+// Standing is what a replica must have in common with its primary to answer for it.
+type Standing struct {
+	Place Place
+	// Database is the same only in physical copies of one database.
+	Database string
+	// Epoch grows when the primary restarts, is restored, or gives up slots.
+	Epoch int64
+	// Erased is the time at which the last erasure finished, in Unix microseconds.
+	Erased int64
+}
+
+const (
+	// noteErasureSQL keeps the time of the last erasure where a poll finds it without a scan.
+	noteErasureSQL = `
+insert into likectl_turns as t (name, taken_at) values ('last erasure', clock_timestamp())
+on conflict (name) do update set taken_at = greatest(excluded.taken_at, t.taken_at + interval '1 microsecond')`
+
+	standingSQL = `
+select ` + walPlaceSQL + `, coalesce(server_id, ''), epoch,
+	coalesce((select (extract(epoch from taken_at) * 1000000)::bigint from likectl_turns where name = 'last erasure'), 0)
+from likectl_meta`
+)
+
+// Standing returns the database's standing. It skips the read queue.
+func (s *Store) Standing(ctx context.Context) (now Standing, err error) {
+	err = s.smallRead(store.Passing(ctx), "read the state of replication", func(ctx context.Context) error {
+		return s.pool.useCurrent(ctx, func(on session) error {
+			err := on.poll(ctx, standingSQL).Scan(&now.Place.Timeline, &now.Place.Bytes, &now.Database, &now.Epoch, &now.Erased)
+			if err == nil && s.replica && now.Epoch > metaEpoch(on.epoch) {
+				s.pool.driver.Reset() // a replica's connections outlive the primary's restart, and would label counts with the old epoch
+			}
+			return err
+		})
+	})
+	return now, err
+}
+
+// Standing behaves like [Store.Standing].
+func (r *Replica) Standing(ctx context.Context) (Standing, error) { return r.s.Standing(ctx) }
