@@ -60,7 +60,7 @@ shard_shuffle() { shuffled $(go list ./... | grep -vE '/(benchmarks|testcontaine
 shard_fuzz() { make -s fuzz FUZZ_INPUTS=50000 FUZZ_SECONDS=15; }
 shard_install() { testcontainers/install.sh; }
 shard_compose() { testcontainers/compose.sh; }
-shard_clients() { make -s build && testcontainers/browser.sh install && LIKECTL_TEST_LONG=1 testcontainers/browser.sh test clients frameworks inprocess nextjs; }
+shard_clients() { make -s build && testcontainers/browser.sh install && LIKECTL_TEST_LONG=1 testcontainers/browser.sh test clients frameworks inprocess nextjs runtimes swaps; }
 shard_helm() { make -s build && testcontainers/helm.sh; }
 shard_api() { make -s build && LIKECTL_TEST_LONG=1 testcontainers/schemathesis.sh; }
 

@@ -1,4 +1,4 @@
-import { type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type Reactions, type Token, type Top, type TopOptions, type Update, type Written } from "./protocol.js";
+import { type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type Reactions, type ReadOptions, type Token, type Top, type TopOptions, type Update, type Written } from "./protocol.js";
 /** A client of likectl's HTTP API. Its reads include its own earlier writes. */
 export declare class Client {
     #private;
@@ -11,7 +11,7 @@ export declare class Client {
     /** Counts a view, or an event of a configured tally. */
     view(item: Item, counter?: string): Promise<Written>;
     /** Returns the counts of up to 500 items, and the visitor's own reactions. */
-    reactions(items: Item[], counters?: string[]): Promise<Reactions>;
+    reactions(items: Item[], counters?: string[], options?: ReadOptions): Promise<Reactions>;
     /** Returns the most liked or the trending items of a type. */
     top(type: string, options?: TopOptions): Promise<Top>;
     /** Returns an item's count on each day up to today. */

@@ -1,14 +1,17 @@
-import { historyParameters, isPromise, itemOf, listOf, parametersOf, query, textOf, topParameters, wire, wrong, } from "./check.js";
-import { headersWith, keyOf, } from "./protocol.js";
+import { checkOptions, historyParameters, isPromise, itemOf, listOf, parametersOf, query, textOf, topParameters, wire, wrong, } from "./check.js";
+import { headersWith, keyOf, LikeError, preferLenient, } from "./protocol.js";
 import { request } from "./request.js";
 import { Stream } from "./stream.js";
 import { resolveToken } from "./token.js";
 const maxVersions = 16;
+/** How long reads go without the header Prefer, after one succeeded only without it. */
+const strictFor = 60_000;
 /** A client of likectl's HTTP API. Its reads include its own earlier writes. */
 export class Client {
     #url;
     #token;
     #versions = new Map();
+    #strictUntil = 0;
     constructor(url, token) {
         this.#url = url === "" ? url : textOf(url, "url");
         this.#token = token;
@@ -31,8 +34,23 @@ export class Client {
         return this.#call("POST", "view", { ...wire(item), counter: textOf(counter, "counter") }, []);
     }
     /** Returns the counts of up to 500 items, and the visitor's own reactions. */
-    async reactions(items, counters) {
-        return this.#call("POST", "reactions", query(items, counters), items);
+    async reactions(items, counters, options = {}) {
+        checkOptions("reactions", options, ["lenient"]);
+        const fields = query(items, counters);
+        const read = (headers = {}) => this.#call("POST", "reactions", fields, items, headers);
+        if (!options.lenient || Date.now() < this.#strictUntil)
+            return read();
+        try {
+            return await read(preferLenient);
+        }
+        catch (error) {
+            if (!(error instanceof LikeError && error.code === "network"))
+                throw error;
+        }
+        // A browser reports a header that CORS does not allow as a network error.
+        const answer = await read();
+        this.#strictUntil = Date.now() + strictFor;
+        return answer;
     }
     /** Returns the most liked or the trending items of a type. */
     async top(type, options = {}) {
@@ -73,8 +91,8 @@ export class Client {
         for (const old of [...this.#versions.keys()].slice(0, -maxVersions))
             this.#versions.delete(old);
     }
-    async #call(method, route, body, items) {
-        const headers = headersWith(await this.token());
+    async #call(method, route, body, items, more = {}) {
+        const headers = headersWith(await this.token(), more);
         for (const version of new Set(items.map((item) => this.version(item)))) {
             if (version)
                 headers.append("Like-Min-Version", version);

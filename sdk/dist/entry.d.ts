@@ -26,14 +26,17 @@ export declare class Entry {
     locked: boolean;
     constructor(item: Item, host: Host);
     get sending(): boolean;
-    isOn(counter: string): boolean;
+    /** Whether an outage hides some of the visitor's own reactions. */
+    get mineUnknown(): boolean;
+    /** Undefined while an outage hides the visitor's reaction. */
+    isOn(counter: string): boolean | undefined;
     /** The count or score with the clicks that are not confirmed yet; undefined if it is hidden or unknown. */
     count(counter: string): number | undefined;
     /** The counters that make up a score, with their weights. It is empty if the name is not that of a score. */
     weights(score: string): [string, number][];
     failure(counter: string): LikeError | undefined;
     /** Takes the result of a read. `mine` is undefined for a visitor who is signed out. */
-    loaded(counts: Counts, mine: string[] | undefined, locked?: boolean): void;
+    loaded(counts: Counts, mine: string[] | "unknown" | undefined, locked?: boolean): void;
     /** Takes live counts, or undefined when the stream is lost. */
     live(counts: Counts | undefined): void;
     unavailable(): void;

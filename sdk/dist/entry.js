@@ -1,3 +1,4 @@
+import { Mine } from "./mine.js";
 import { asError, backoff, LikeError } from "./protocol.js";
 /** How long live counts may lack a write: the longest lag that a tier allows. */
 const lag = 3000;
@@ -6,6 +7,8 @@ const attempts = 3;
 function merge(older, live) {
     return live && (live.hidden || older.hidden) ? { ...live } : { ...older, ...live };
 }
+/** What a click adds to a count. After an unknown state it adds nothing, since it may repeat an earlier like. */
+const step = (before, after) => before === undefined ? 0 : Number(after) - Number(before);
 /** One item, shared by its buttons: what the server has confirmed, and what the visitor has clicked since. */
 export class Entry {
     item;
@@ -17,7 +20,7 @@ export class Entry {
     /** A locked item only lets the visitor withdraw. */
     locked = false;
     #counts = {};
-    #mine = new Set();
+    #mine = new Mine();
     #wanted = new Map();
     /** The last live counts. They are held back while they may lack the visitor's own write. */
     #live;
@@ -32,8 +35,13 @@ export class Entry {
     get sending() {
         return this.#sending;
     }
+    /** Whether an outage hides some of the visitor's own reactions. */
+    get mineUnknown() {
+        return !this.#mine.complete;
+    }
+    /** Undefined while an outage hides the visitor's reaction. */
     isOn(counter) {
-        return this.#wanted.get(counter) ?? this.#mine.has(counter);
+        return this.#wanted.get(counter) ?? this.#mine.get(counter);
     }
     /** The count or score with the clicks that are not confirmed yet; undefined if it is hidden or unknown. */
     count(counter) {
@@ -43,7 +51,7 @@ export class Entry {
         const weights = this.weights(counter);
         if (weights.length > 0)
             return weights.reduce((sum, [part, weight]) => sum + weight * (this.count(part) ?? 0), 0);
-        return Math.max(0, n + Number(this.isOn(counter)) - Number(this.#mine.has(counter)));
+        return Math.max(0, n + step(this.#mine.get(counter), this.isOn(counter)));
     }
     /** The counters that make up a score, with their weights. It is empty if the name is not that of a score. */
     weights(score) {
@@ -56,10 +64,10 @@ export class Entry {
     loaded(counts, mine, locked = false) {
         this.locked = locked;
         this.#counts = merge(counts, this.#held ? undefined : this.#live);
-        this.#mine = new Set(mine);
+        this.#mine.read(mine ?? []);
         if (mine && this.#failure) {
             const { counter, on, error } = this.#failure;
-            if (this.#mine.has(counter) === on || error.status === 401 || error.status === 404)
+            if (this.#mine.get(counter) === on || error.status === 401 || error.status === 404)
                 this.#failure = undefined;
         }
         this.state = "ready";
@@ -110,7 +118,7 @@ export class Entry {
         this.writes++;
         let doubt = false;
         for (;;) {
-            const open = [...this.#wanted].filter(([counter, on]) => on !== this.#mine.has(counter));
+            const open = [...this.#wanted].filter(([counter, on]) => on !== this.#mine.get(counter));
             const next = open.find(([, on]) => on) ?? open[0]; // a like also removes its rivals
             if (!next)
                 break;
@@ -166,11 +174,8 @@ export class Entry {
     #confirm(counter, on) {
         const n = this.#counts[counter];
         if (typeof n === "number")
-            this.#counts[counter] = n + Number(on) - Number(this.#mine.has(counter));
-        if (on)
-            this.#mine.add(counter);
-        else
-            this.#mine.delete(counter);
+            this.#counts[counter] = n + step(this.#mine.get(counter), on);
+        this.#mine.confirm(counter, on);
     }
     #showLive() {
         this.#counts = merge(this.#counts, this.#live);

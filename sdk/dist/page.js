@@ -5,6 +5,8 @@ import { asError, backoff, fold, foldKeys, keyOf, LikeError, maxItems, } from ".
 import { Stream } from "./stream.js";
 /** How long buttons are gathered into one request. */
 const gather = 20;
+/** How often locked items are read again. The stream does not report locks. */
+const lockPoll = 4000;
 /** The items of a page: one request loads them all, and one stream keeps them up to date. */
 export class Page {
     client;
@@ -22,6 +24,9 @@ export class Page {
     /** Tells the visitor's other windows of a write. Each reads the item again with its own token. */
     #windows = new BroadcastChannel("likectl");
     #timer;
+    #lockTimer;
+    /** The entries whose read is repeated after a pause. */
+    #retries = new Set();
     #failures = 0;
     /** How often in a row the stream was lost. */
     #losses = 0;
@@ -125,9 +130,9 @@ export class Page {
         const writes = entries.map((entry) => entry.writes);
         let again = entries;
         try {
-            const answer = await this.orPublic((client) => client.reactions(items, counters));
+            const answer = await this.orPublic((client) => client.reactions(items, counters, { lenient: true }));
             [this.groups, this.weights] = [foldKeys(answer.groups), foldKeys(answer.weights ?? {})];
-            this.#setSignedIn(answer.mine !== undefined);
+            this.#setSignedIn(answer.mine !== undefined || answer.mine_unknown !== undefined);
             this.#setReadError(undefined);
             for (const counter of counters)
                 this.#accepted.add(counter);
@@ -135,6 +140,7 @@ export class Page {
             if (this.tokenError?.temporary)
                 again = entries;
             this.#watch();
+            this.#pollLocks();
         }
         catch (cause) {
             const error = asError(cause);
@@ -147,12 +153,35 @@ export class Page {
             this.#setReadError(error);
         }
         this.#failures = again.length > 0 ? this.#failures + 1 : 0;
-        if (again.length === 0)
+        this.#retry(again.filter((entry) => !this.#retries.has(entry)));
+    }
+    #retry(entries) {
+        if (entries.length === 0)
             return;
+        for (const entry of entries)
+            this.#retries.add(entry);
         setTimeout(() => {
-            for (const entry of again)
+            for (const entry of entries) {
+                this.#retries.delete(entry);
                 this.load(entry);
+            }
         }, backoff(this.#failures));
+    }
+    #locked() {
+        return [...this.#entries.values()].filter((entry) => entry.locked && entry.state === "ready");
+    }
+    #pollLocks() {
+        if (!this.signedIn || this.#locked().length === 0)
+            return;
+        this.#lockTimer ??= setTimeout(() => {
+            this.#lockTimer = undefined;
+            this.#pollLocks();
+            if (document.hidden)
+                return;
+            for (const entry of this.#locked())
+                if (!this.#retries.has(entry))
+                    this.load(entry);
+        }, lockPoll);
     }
     /** Keeps the first of a run of equal errors, so that it is reported once. */
     #setReadError(error) {
@@ -175,15 +204,18 @@ export class Page {
             this.#stream.renew();
     }
     /** Gives an entry its part of a response. Returns false if it must be read again. */
-    #take(entry, { counts, errors, mine, locked }) {
+    #take(entry, { counts, errors, mine, mine_unknown, locked }) {
         const key = keyOf(entry.item);
         const error = errors?.[key];
         if (error?.error === "not_found")
             entry.unavailable();
         else if (error?.error === "invalid")
             this.#refuse(new LikeError(400, error.error, error.detail), [entry.item], []);
-        else if (counts[key])
-            entry.loaded(foldKeys(counts[key]), mine && (mine[key] ?? []).map(fold), locked?.includes(key));
+        else if (counts[key]) {
+            const own = mine_unknown?.includes(key) ? "unknown" : mine && (mine[key] ?? []).map(fold);
+            entry.loaded(foldKeys(counts[key]), own, locked?.includes(key));
+            return !entry.mineUnknown;
+        }
         else
             return false;
         return true;

@@ -16,18 +16,26 @@ export interface Update {
 }
 export interface Reactions extends Update {
     mine?: Record<string, string[]>;
+    /** With `lenient`: the items that have counts but no entry in `mine`, because of an outage. Ask again. */
+    mine_unknown?: string[];
     /** The items that take no new reactions, as `type:id`. */
     locked?: string[];
     groups: Record<string, string>;
     /** What each counter adds to the score of its group. */
     weights?: Record<string, number>;
 }
+export interface ReadOptions {
+    /** Returns the counts during an outage even if none of the viewer's own reactions are known. */
+    lenient?: boolean;
+}
 /** One item in the result of the server entry's `reactions`. */
 export interface ItemReactions {
     item: Item;
-    /** Counts and scores. It is empty if they are hidden, and after an error. */
+    /** Counts and scores. It is empty if they are hidden, and after an error without `mineUnknown`. */
     counts: Record<string, number>;
     mine: string[];
+    /** Present if an outage hides the viewer's own reactions. `error` is then set, and `counts` is valid. */
+    mineUnknown?: true;
     hidden: boolean;
     /** Present if the item takes no new reactions. */
     locked?: true;
@@ -116,6 +124,11 @@ export declare class LikeError extends Error {
     /** Whether repeating the request may help. Repeating a like or an unlike is always safe. */
     get temporary(): boolean;
 }
+export declare const mineUnknownError: () => LikeError;
+/** Asks for an item's counts even if the viewer's own reactions are unknown. */
+export declare const preferLenient: {
+    Prefer: string;
+};
 export declare const keyOf: (item: Item) => string;
 /** Returns the spelling by which counters are compared: in lower case, and without an emoji's variation selector. */
 export declare const fold: (counter: string) => string;
@@ -126,4 +139,4 @@ export declare const maxItems = 500;
 export declare const backoff: (failures: number) => number;
 /** Turns whatever a request threw into a LikeError. Only the page's token function throws anything else. */
 export declare const asError: (cause: unknown) => LikeError;
-export declare function headersWith(token: string | undefined): Headers;
+export declare function headersWith(token: string | undefined, more?: Record<string, string>): Headers;

@@ -18,6 +18,9 @@ export class LikeError extends Error {
         return this.status === 0 || this.status >= 500;
     }
 }
+export const mineUnknownError = () => new LikeError(503, "unavailable", "the viewer's own reactions are unknown during an outage; ask again later");
+/** Asks for an item's counts even if the viewer's own reactions are unknown. */
+export const preferLenient = { Prefer: "handling=lenient" };
 export const keyOf = (item) => `${item.type}:${item.id}`;
 /** Returns the spelling by which counters are compared: in lower case, and without an emoji's variation selector. */
 export const fold = (counter) => counter.toLowerCase().replaceAll("\ufe0f", "");
@@ -28,8 +31,8 @@ export const maxItems = 500;
 export const backoff = (failures) => Math.min(250 * 2 ** failures, 30_000) * (0.5 + Math.random() / 2);
 /** Turns whatever a request threw into a LikeError. Only the page's token function throws anything else. */
 export const asError = (cause) => cause instanceof LikeError ? cause : new LikeError(0, "token", String(cause));
-export function headersWith(token) {
-    const headers = new Headers({ "Content-Type": "application/json" });
+export function headersWith(token, more = {}) {
+    const headers = new Headers({ "Content-Type": "application/json", ...more });
     if (token)
         headers.set("Authorization", `Bearer ${token}`);
     return headers;

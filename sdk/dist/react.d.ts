@@ -26,6 +26,11 @@ export interface ItemReactions<Counter extends string = string> {
     /** Counts and scores. One that is hidden or not loaded is undefined. */
     counts: Record<Counter, number | undefined>;
     mine: Record<Counter, boolean>;
+    /**
+     * True while an outage hides the visitor's own reactions. `mine` then lacks the unknown ones, `state` is `loading`
+     * and `error` is set. `counts` is valid, and `toggle` sets an unknown reaction.
+     */
+    mineUnknown?: boolean;
     /** True if the item takes no new reactions. `toggle` then only removes them. */
     locked: boolean;
     /** True once it is known that the visitor has no valid token. Ask them to sign in. */

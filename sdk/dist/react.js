@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from "react";
 import { checkOptions, itemOf, listOf, textOf, topParameters, wrong } from "./check.js";
 import { page as currentPage, pageListeners } from "./current.js";
 import { Entry } from "./entry.js";
-import { asError, fold, foldKeys, keyOf, LikeError, } from "./protocol.js";
+import { asError, fold, foldKeys, keyOf, LikeError, mineUnknownError, } from "./protocol.js";
 /** Returns the current page. It is undefined in the first render, so that hydration sees the server's markup. */
 function usePage() {
     const [page, setPage] = useState();
@@ -32,12 +32,19 @@ function attempt(check) {
 /** Gives an entry that has not loaded yet the result of server-side rendering. */
 function seed(entry, initial) {
     const known = entry.state === "loading" && initial.find(({ item }) => keyOf(itemOf(item)) === keyOf(entry.item));
-    if (known && !known.error)
-        entry.loaded(known.hidden ? { hidden: true } : foldKeys(known.counts), known.mine.map(fold), known.locked);
-    else if (known && known.error?.error === "not_found")
+    if (!known)
+        return entry;
+    const counts = known.hidden ? { hidden: true } : foldKeys(known.counts);
+    if (known.mineUnknown)
+        entry.loaded(counts, "unknown", known.locked);
+    else if (!known.error)
+        entry.loaded(counts, known.mine.map(fold), known.locked);
+    else if (known.error.error === "not_found")
         entry.unavailable();
     return entry;
 }
+/** One error for all renders, so that effects that depend on it run once. */
+const outage = mineUnknownError();
 /** The host of the entries that are rendered before there is a page. They are never clicked. */
 const noPage = { groups: {}, weights: {} };
 /** Returns the live reactions of items, in their order. All hooks and elements of a page share one request and stream. */
@@ -81,14 +88,18 @@ export function useReactions(type, ids, counters, options = {}) {
         const entry = refused ? undefined : (live ?? seed(new Entry(item, noPage), initial));
         const mistakes = names.map((name) => (refused ? item : page?.mistakes.of(item, name)));
         const waiting = mistakes.length > 0 && mistakes.every(Boolean) ? "unavailable" : page?.readError ? "unreachable" : "loading";
+        const state = entry && entry.state !== "loading" ? entry.state : waiting;
+        const mineUnknown = entry?.state === "ready" && entry.mineUnknown;
+        const errors = [...mistakes, ...names.map((name) => entry?.failure(name)), pageError];
         return {
             id: ids[i],
-            state: entry && entry.state !== "loading" ? entry.state : waiting,
+            state: mineUnknown ? "loading" : state,
             counts: each((counter) => entry?.count(counter)),
-            mine: each((counter) => entry?.isOn(counter) ?? false),
+            mine: each((counter) => (entry ? entry.isOn(counter) : false)),
+            mineUnknown,
             locked: entry?.locked ?? false,
             signedOut,
-            error: [...mistakes, ...names.map((name) => entry?.failure(name)), pageError].find(Boolean),
+            error: errors.find(Boolean) ?? (mineUnknown ? outage : undefined),
             toggle(counter) {
                 if (live?.state === "ready")
                     live.toggle(fold(textOf(counter, "counter")));

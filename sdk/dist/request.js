@@ -1,9 +1,13 @@
 import { LikeError } from "./protocol.js";
-export const requestTimeout = 15_000;
-const inBrowser = "document" in globalThis;
-/** Next.js caches a server's requests unless they opt out. In a browser, that would repeat each CORS preflight. */
-export const cache = inBrowser ? "default" : "no-store";
-const parameters = (values) => new URLSearchParams(Object.entries(values).flatMap(([name, value]) => [value ?? []].flat().map((one) => [name, String(one)])));
+import { fetchApi, inBrowser, withTimeout } from "./runtime.js";
+function parameters(values) {
+    const search = new URLSearchParams(); // that of React Native takes no list of pairs
+    for (const [name, value] of Object.entries(values)) {
+        for (const one of [value ?? []].flat())
+            search.append(name, String(one));
+    }
+    return search;
+}
 /** What to do about an error of the API, by a part of its message. The API cannot know the SDK's terms. */
 const advice = Object.entries({
     "in plain digits": "for other ids, set ids.users or ids.items to text in the server's configuration",
@@ -35,16 +39,18 @@ export async function request(method, url, fields, init) {
     let response;
     let text;
     try {
-        const signal = AbortSignal.timeout(requestTimeout);
-        response = await fetch(search ? `${url}?${search}` : url, { method, body, signal, cache, ...init });
-        text = await response.text();
+        [response, text] = await withTimeout(async (signal) => {
+            const received = await fetchApi(search ? `${url}?${search}` : url, { method, body, signal, ...init });
+            return [received, await received.text()];
+        });
     }
     catch (thrown) {
         const { digest, cause } = thrown;
         if (digest)
             throw thrown; // Next.js stops prerendering the page in this way
         const check = `check that likectl runs there${inBrowser ? ", and that http.cors.origins has this page's origin" : ""}`;
-        throw new LikeError(0, "network", `no response from ${url} (${cause?.code ?? thrown}); ${check}`);
+        const detail = `no response from ${url} (${cause?.code ?? thrown}); ${check}`;
+        throw new LikeError(0, "network", detail.replace(/\/\/[^\s/]+@/g, "//[redacted]@"));
     }
     const answer = parse(text);
     if (!response.ok || !answer)

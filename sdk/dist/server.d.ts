@@ -1,5 +1,5 @@
-import { type Change, type Changes, type History, type HistoryOptions, type Item, type ItemReactions, LikeError, type Token, type Top, type TopOptions, type Written } from "./protocol.js";
-export type { Change, Changes, History, HistoryOptions, Item, ItemReactions, Top, TopOptions, Written, } from "./protocol.js";
+import { type Change, type Changes, type History, type HistoryOptions, type Item, type ItemReactions, LikeError, type ReadOptions, type Token, type Top, type TopOptions, type Written } from "./protocol.js";
+export type { Change, Changes, History, HistoryOptions, Item, ItemReactions, ReadOptions, Top, TopOptions, Written, } from "./protocol.js";
 export { verifyWebhook } from "./signing.js";
 export { LikeError };
 export interface Options {
@@ -53,7 +53,7 @@ export declare class Likes {
     /** Counts a view. It is the only call that is not safe to repeat. */
     view(viewer: Viewer, item: Item): Promise<Written>;
     /** Returns the counts of up to 500 items and the viewer's own reactions, in the items' order. */
-    reactions(viewer: Viewer, items: Item[], counters?: string[]): Promise<ItemReactions[]>;
+    reactions(viewer: Viewer, items: Item[], counters?: string[], options?: ReadOptions): Promise<ItemReactions[]>;
     /** Lists the likers whom a signed-in viewer may see. It throws `hidden` if the list is closed to them. */
     likers(viewer: string, item: Item, options?: ListOptions): AsyncGenerator<Liker>;
     /** Lists an item's likers, also of a private item or a closed list. */

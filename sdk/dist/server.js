@@ -1,12 +1,16 @@
 // The entry point likectl/server: the client for your backend. It acts for any user, so never ship it to a browser.
 import { checkOptions, historyParameters, invalid, isPromise, itemOf, parametersOf, query, textOf, topParameters, userOf, wire, wrong, } from "./check.js";
-import { backoff, fold, headersWith, keyOf, LikeError, } from "./protocol.js";
+import { backoff, fold, headersWith, keyOf, LikeError, mineUnknownError, preferLenient, } from "./protocol.js";
 import { request } from "./request.js";
 import { secretOf, signJwt } from "./signing.js";
 import { resolveToken } from "./token.js";
 export { verifyWebhook } from "./signing.js";
 export { LikeError };
 const environment = () => globalThis.process?.env;
+function unknownMine() {
+    const { code, message } = mineUnknownError();
+    return { mineUnknown: true, error: { error: code, detail: message } };
+}
 /** Calls likectl for any user. Failed calls throw a LikeError, and are not retried. */
 export class Likes {
     #options;
@@ -52,13 +56,14 @@ export class Likes {
         return seen?.hidden ? { hidden: true } : written;
     }
     /** Returns the counts of up to 500 items and the viewer's own reactions, in the items' order. */
-    async reactions(viewer, items, counters) {
+    async reactions(viewer, items, counters, options = {}) {
+        checkOptions("reactions", options, ["lenient"]);
         const fields = query(items, counters);
         if (items.length === 0)
             return [];
         const answer = await this.#as(viewer, "POST", "reactions", fields);
         const spell = (name) => fields.counter_types?.find((asked) => fold(asked) === fold(name)) ?? name;
-        return items.map((item) => {
+        const page = items.map((item) => {
             const key = keyOf(itemOf(item));
             const { hidden, ...counts } = answer.counts[key] ?? {};
             return {
@@ -68,8 +73,14 @@ export class Likes {
                 hidden: hidden === true,
                 ...(answer.locked?.includes(key) && { locked: true }),
                 error: answer.errors?.[key],
+                ...(answer.mine_unknown?.includes(key) && unknownMine()),
             };
         });
+        // Callers rely on a call to fail if all its items do, and would take an empty `mine` for "not liked".
+        const allFailed = page.every(({ error }) => error) && page.some(({ mineUnknown }) => mineUnknown);
+        if (allFailed && !options.lenient)
+            throw mineUnknownError();
+        return page;
     }
     /** Lists the likers whom a signed-in viewer may see. It throws `hidden` if the list is closed to them. */
     async *likers(viewer, item, options = {}) {
@@ -209,7 +220,7 @@ export class Likes {
     }
     async #send(method, route, fields, token) {
         const [answer] = await request(method, `${this.#options.url}/v1/${route}`, fields, {
-            headers: headersWith(token),
+            headers: headersWith(token, route === "reactions" ? preferLenient : {}),
         });
         return answer;
     }

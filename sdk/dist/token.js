@@ -1,5 +1,5 @@
 import { wrong } from "./check.js";
-import { requestTimeout } from "./request.js";
+import { fetchUncached, withTimeout } from "./runtime.js";
 /** How long a token is reused. Its own expiry is not read, because the visitor's clock may be wrong. */
 const reuse = 60_000;
 export async function resolveToken(token) {
@@ -9,8 +9,8 @@ export async function resolveToken(token) {
     return text || undefined;
 }
 /** Returns undefined for a visitor who is signed out: the route refuses them, or redirects them to a login page. */
-async function fetchToken(url) {
-    const get = (redirect) => fetch(url, { cache: "no-store", redirect, signal: AbortSignal.timeout(requestTimeout) });
+async function fetchToken(url, signal) {
+    const get = (redirect) => fetchUncached(url, { redirect, signal });
     // A redirect may also lead to the token. Following one to a login page on another origin fails.
     const response = await get("follow").catch((cause) => cause instanceof TypeError ? get("manual") : Promise.reject(cause));
     if (response.type === "opaqueredirect" || response.status === 401 || response.status === 403)
@@ -24,13 +24,24 @@ async function fetchToken(url) {
         throw new Error(`tokenUrl ${url} must return the token alone, as text`);
     return text || undefined;
 }
-/** Returns a function that gets the visitor's token from a route of your backend, at most once a minute. */
+/** Any request of Turbo or htmx may have signed the visitor in or out. */
+const sessionEvents = ["turbo:before-fetch-response", "turbo:render", "htmx:beforeOnLoad", "htmx:after:request"];
+let session = 0;
+function nextSession() {
+    session++;
+}
+/** Returns a function that gets the visitor's token from a route of your backend, and reuses it for up to a minute. */
 export function tokenFrom(url) {
     let token;
     let fetched = 0;
+    let fetchedIn = session;
+    for (const name of sessionEvents)
+        globalThis.document?.addEventListener(name, nextSession, { capture: true });
     return () => {
-        if (Math.abs(Date.now() - fetched) >= reuse) {
-            [token, fetched] = [fetchToken(url), Date.now()];
+        if (fetchedIn !== session || Math.abs(Date.now() - fetched) >= reuse) {
+            token = withTimeout((signal) => fetchToken(url, signal));
+            fetched = Date.now();
+            fetchedIn = session;
             token.catch(() => {
                 fetched = 0;
             });

@@ -10,6 +10,11 @@ button[aria-pressed=true] { color: var(--like-color, light-dark(#c4154f, #ff7fa5
 button[aria-disabled=true] { opacity: .5; cursor: default }
 svg { width: 1.15em; height: 1.15em; fill: none; stroke: currentColor; stroke-width: 2 }
 [aria-pressed=true] svg { fill: currentColor }
+button[aria-pressed=mixed] { border-style: dashed; border-color: currentColor }
+[aria-pressed=mixed] svg { fill: currentColor; fill-opacity: .3; stroke-dasharray: 3 }
+@media (forced-colors: active) {
+  button[aria-pressed=true] { forced-color-adjust: none; color: HighlightText; background: Highlight; outline-color: CanvasText }
+}
 [part=status] { font-size: .85em }
 `);
 
@@ -47,7 +52,14 @@ export class LikeButton extends ItemElement {
     super(style());
     this.#button.type = "button";
     this.#button.append(this.#heart, document.createElement("slot"), this.number);
-    this.#button.addEventListener("click", () => this.#enabled && this.entry?.toggle(this.counterName));
+    this.#button.addEventListener("click", (event) => {
+      event.preventDefault(); // a link around the button is not followed
+      if (this.#enabled) this.entry?.toggle(this.counterName);
+    });
+    this.addEventListener("click", (event) => {
+      // htmx and some routers follow a link even after preventDefault.
+      if (event.defaultPrevented && this.closest("a[href]")) event.stopPropagation();
+    });
     this.#status.role = "status"; // counts are not announced: a busy page would never stop talking
     this.shadowRoot?.append(this.#button, this.#status);
     new MutationObserver(() => this.render()).observe(this, { childList: true, characterData: true, subtree: true });
@@ -55,8 +67,10 @@ export class LikeButton extends ItemElement {
 
   protected show(count: number | undefined, error: LikeError | undefined) {
     this.#heart.style.display = [...this.childNodes].some(isContent) ? "none" : "";
-    this.#button.ariaLabel = count === undefined ? this.label : `${this.label} ${count.toLocaleString()}`;
-    this.#button.ariaPressed = String(this.entry?.isOn(this.counterName) ?? false);
+    this.#button.ariaLabel = count === undefined ? this.#name : `${this.#name} ${count.toLocaleString()}`;
+    const pressed = this.entry ? this.entry.isOn(this.counterName) : false;
+    this.#button.ariaPressed = String(pressed ?? "mixed");
+    this.#button.part.toggle("unknown", pressed === undefined);
     this.#button.ariaDisabled = String(!this.#enabled);
     this.#button.title = this.#button.part.toggle("locked", this.entry?.locked ?? false) ? "Locked" : "";
     const message = error ? (messages[error.status] ?? "Not saved. Try again.") : "";
@@ -64,8 +78,16 @@ export class LikeButton extends ItemElement {
     this.#status.title = error?.status === 400 ? error.message : "";
   }
 
+  /** The name for screen readers. A symbol such as ▲ says less than the counter's name. */
+  get #name(): string {
+    if (this.hasAttribute("label")) return this.label;
+    const content = this.textContent.trim();
+    if (/\p{L}/u.test(content)) return content;
+    return this.counterName === "likes" ? this.label : this.counter;
+  }
+
   get #enabled(): boolean {
     const { entry } = this;
-    return entry?.state === "ready" && !this.mistake && (!entry.locked || entry.isOn(this.counterName));
+    return entry?.state === "ready" && !this.mistake && (!entry.locked || entry.isOn(this.counterName) === true);
   }
 }

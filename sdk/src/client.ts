@@ -1,4 +1,5 @@
 import {
+  checkOptions,
   historyParameters,
   isPromise,
   itemOf,
@@ -18,7 +19,10 @@ import {
   headersWith,
   type Item,
   keyOf,
+  LikeError,
+  preferLenient,
   type Reactions,
+  type ReadOptions,
   type Token,
   type Top,
   type TopOptions,
@@ -30,12 +34,15 @@ import { Stream } from "./stream.js";
 import { resolveToken } from "./token.js";
 
 const maxVersions = 16;
+/** How long reads go without the header Prefer, after one succeeded only without it. */
+const strictFor = 60_000;
 
 /** A client of likectl's HTTP API. Its reads include its own earlier writes. */
 export class Client {
   readonly #url: string;
   readonly #token: Token;
   readonly #versions = new Map<string, string>();
+  #strictUntil = 0;
 
   constructor(url: string, token?: Token) {
     this.#url = url === "" ? url : textOf(url, "url");
@@ -63,8 +70,20 @@ export class Client {
   }
 
   /** Returns the counts of up to 500 items, and the visitor's own reactions. */
-  async reactions(items: Item[], counters?: string[]): Promise<Reactions> {
-    return this.#call("POST", "reactions", query(items, counters), items);
+  async reactions(items: Item[], counters?: string[], options: ReadOptions = {}): Promise<Reactions> {
+    checkOptions("reactions", options, ["lenient"]);
+    const fields = query(items, counters);
+    const read = (headers = {}) => this.#call<Reactions>("POST", "reactions", fields, items, headers);
+    if (!options.lenient || Date.now() < this.#strictUntil) return read();
+    try {
+      return await read(preferLenient);
+    } catch (error) {
+      if (!(error instanceof LikeError && error.code === "network")) throw error;
+    }
+    // A browser reports a header that CORS does not allow as a network error.
+    const answer = await read();
+    this.#strictUntil = Date.now() + strictFor;
+    return answer;
   }
 
   /** Returns the most liked or the trending items of a type. */
@@ -112,8 +131,8 @@ export class Client {
     for (const old of [...this.#versions.keys()].slice(0, -maxVersions)) this.#versions.delete(old);
   }
 
-  async #call<T>(method: string, route: string, body: Record<string, unknown>, items: Item[]): Promise<T> {
-    const headers = headersWith(await this.token());
+  async #call<T>(method: string, route: string, body: Record<string, unknown>, items: Item[], more = {}): Promise<T> {
+    const headers = headersWith(await this.token(), more);
     for (const version of new Set(items.map((item) => this.version(item)))) {
       if (version) headers.append("Like-Min-Version", version);
     }

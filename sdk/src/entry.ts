@@ -1,4 +1,5 @@
 import type { Client } from "./client.js";
+import { Mine } from "./mine.js";
 import { asError, backoff, type Counts, type Item, LikeError } from "./protocol.js";
 
 /** How long live counts may lack a write: the longest lag that a tier allows. */
@@ -25,6 +26,10 @@ function merge(older: Counts, live: Counts | undefined): Counts {
   return live && (live.hidden || older.hidden) ? { ...live } : { ...older, ...live };
 }
 
+/** What a click adds to a count. After an unknown state it adds nothing, since it may repeat an earlier like. */
+const step = (before: boolean | undefined, after: boolean | undefined) =>
+  before === undefined ? 0 : Number(after) - Number(before);
+
 /** One item, shared by its buttons: what the server has confirmed, and what the visitor has clicked since. */
 export class Entry {
   readonly views = new Set<View>();
@@ -35,7 +40,7 @@ export class Entry {
   locked = false;
 
   #counts: Counts = {};
-  #mine = new Set<string>();
+  readonly #mine = new Mine();
   readonly #wanted = new Map<string, boolean>();
   /** The last live counts. They are held back while they may lack the visitor's own write. */
   #live: Counts | undefined;
@@ -53,8 +58,14 @@ export class Entry {
     return this.#sending;
   }
 
-  isOn(counter: string): boolean {
-    return this.#wanted.get(counter) ?? this.#mine.has(counter);
+  /** Whether an outage hides some of the visitor's own reactions. */
+  get mineUnknown(): boolean {
+    return !this.#mine.complete;
+  }
+
+  /** Undefined while an outage hides the visitor's reaction. */
+  isOn(counter: string): boolean | undefined {
+    return this.#wanted.get(counter) ?? this.#mine.get(counter);
   }
 
   /** The count or score with the clicks that are not confirmed yet; undefined if it is hidden or unknown. */
@@ -63,7 +74,7 @@ export class Entry {
     if (typeof n !== "number" || this.state !== "ready") return undefined;
     const weights = this.weights(counter);
     if (weights.length > 0) return weights.reduce((sum, [part, weight]) => sum + weight * (this.count(part) ?? 0), 0);
-    return Math.max(0, n + Number(this.isOn(counter)) - Number(this.#mine.has(counter)));
+    return Math.max(0, n + step(this.#mine.get(counter), this.isOn(counter)));
   }
 
   /** The counters that make up a score, with their weights. It is empty if the name is not that of a score. */
@@ -76,13 +87,13 @@ export class Entry {
   }
 
   /** Takes the result of a read. `mine` is undefined for a visitor who is signed out. */
-  loaded(counts: Counts, mine: string[] | undefined, locked = false) {
+  loaded(counts: Counts, mine: string[] | "unknown" | undefined, locked = false) {
     this.locked = locked;
     this.#counts = merge(counts, this.#held ? undefined : this.#live);
-    this.#mine = new Set(mine);
+    this.#mine.read(mine ?? []);
     if (mine && this.#failure) {
       const { counter, on, error } = this.#failure;
-      if (this.#mine.has(counter) === on || error.status === 401 || error.status === 404) this.#failure = undefined;
+      if (this.#mine.get(counter) === on || error.status === 401 || error.status === 404) this.#failure = undefined;
     }
     this.state = "ready";
     this.render();
@@ -131,7 +142,7 @@ export class Entry {
     this.writes++;
     let doubt = false;
     for (;;) {
-      const open = [...this.#wanted].filter(([counter, on]) => on !== this.#mine.has(counter));
+      const open = [...this.#wanted].filter(([counter, on]) => on !== this.#mine.get(counter));
       const next = open.find(([, on]) => on) ?? open[0]; // a like also removes its rivals
       if (!next) break;
       try {
@@ -179,9 +190,8 @@ export class Entry {
 
   #confirm(counter: string, on: boolean) {
     const n = this.#counts[counter];
-    if (typeof n === "number") this.#counts[counter] = n + Number(on) - Number(this.#mine.has(counter));
-    if (on) this.#mine.add(counter);
-    else this.#mine.delete(counter);
+    if (typeof n === "number") this.#counts[counter] = n + step(this.#mine.get(counter), on);
+    this.#mine.confirm(counter, on);
   }
 
   #showLive() {

@@ -17,6 +17,7 @@ export type {
   HistoryOptions,
   Item,
   Reactions,
+  ReadOptions,
   Token,
   Top,
   TopOptions,

@@ -17,6 +17,8 @@ import { Stream } from "./stream.js";
 
 /** How long buttons are gathered into one request. */
 const gather = 20;
+/** How often locked items are read again. The stream does not report locks. */
+const lockPoll = 4000;
 
 /** The items of a page: one request loads them all, and one stream keeps them up to date. */
 export class Page implements Host {
@@ -35,6 +37,9 @@ export class Page implements Host {
   /** Tells the visitor's other windows of a write. Each reads the item again with its own token. */
   readonly #windows = new BroadcastChannel("likectl");
   #timer: ReturnType<typeof setTimeout> | undefined;
+  #lockTimer: ReturnType<typeof setTimeout> | undefined;
+  /** The entries whose read is repeated after a pause. */
+  readonly #retries = new Set<Entry>();
   #failures = 0;
   /** How often in a row the stream was lost. */
   #losses = 0;
@@ -137,14 +142,15 @@ export class Page implements Host {
     const writes = entries.map((entry) => entry.writes);
     let again = entries;
     try {
-      const answer = await this.orPublic((client) => client.reactions(items, counters));
+      const answer = await this.orPublic((client) => client.reactions(items, counters, { lenient: true }));
       [this.groups, this.weights] = [foldKeys(answer.groups), foldKeys(answer.weights ?? {})];
-      this.#setSignedIn(answer.mine !== undefined);
+      this.#setSignedIn(answer.mine !== undefined || answer.mine_unknown !== undefined);
       this.#setReadError(undefined);
       for (const counter of counters) this.#accepted.add(counter);
       again = entries.filter((entry, i) => entry.sending || entry.writes !== writes[i] || !this.#take(entry, answer));
       if (this.tokenError?.temporary) again = entries;
       this.#watch();
+      this.#pollLocks();
     } catch (cause) {
       const error = asError(cause);
       if (error.status === 400 && error.code !== "unknown") {
@@ -155,10 +161,32 @@ export class Page implements Host {
       this.#setReadError(error);
     }
     this.#failures = again.length > 0 ? this.#failures + 1 : 0;
-    if (again.length === 0) return;
+    this.#retry(again.filter((entry) => !this.#retries.has(entry)));
+  }
+
+  #retry(entries: Entry[]) {
+    if (entries.length === 0) return;
+    for (const entry of entries) this.#retries.add(entry);
     setTimeout(() => {
-      for (const entry of again) this.load(entry);
+      for (const entry of entries) {
+        this.#retries.delete(entry);
+        this.load(entry);
+      }
     }, backoff(this.#failures));
+  }
+
+  #locked(): Entry[] {
+    return [...this.#entries.values()].filter((entry) => entry.locked && entry.state === "ready");
+  }
+
+  #pollLocks() {
+    if (!this.signedIn || this.#locked().length === 0) return;
+    this.#lockTimer ??= setTimeout(() => {
+      this.#lockTimer = undefined;
+      this.#pollLocks();
+      if (document.hidden) return;
+      for (const entry of this.#locked()) if (!this.#retries.has(entry)) this.load(entry);
+    }, lockPoll);
   }
 
   /** Keeps the first of a run of equal errors, so that it is reported once. */
@@ -178,14 +206,16 @@ export class Page implements Host {
   }
 
   /** Gives an entry its part of a response. Returns false if it must be read again. */
-  #take(entry: Entry, { counts, errors, mine, locked }: Reactions): boolean {
+  #take(entry: Entry, { counts, errors, mine, mine_unknown, locked }: Reactions): boolean {
     const key = keyOf(entry.item);
     const error = errors?.[key];
     if (error?.error === "not_found") entry.unavailable();
     else if (error?.error === "invalid") this.#refuse(new LikeError(400, error.error, error.detail), [entry.item], []);
-    else if (counts[key])
-      entry.loaded(foldKeys(counts[key]), mine && (mine[key] ?? []).map(fold), locked?.includes(key));
-    else return false;
+    else if (counts[key]) {
+      const own = mine_unknown?.includes(key) ? "unknown" : mine && (mine[key] ?? []).map(fold);
+      entry.loaded(foldKeys(counts[key]), own, locked?.includes(key));
+      return !entry.mineUnknown;
+    } else return false;
     return true;
   }
 

@@ -17,6 +17,8 @@ export interface Update {
 
 export interface Reactions extends Update {
   mine?: Record<string, string[]>;
+  /** With `lenient`: the items that have counts but no entry in `mine`, because of an outage. Ask again. */
+  mine_unknown?: string[];
   /** The items that take no new reactions, as `type:id`. */
   locked?: string[];
   groups: Record<string, string>;
@@ -24,12 +26,19 @@ export interface Reactions extends Update {
   weights?: Record<string, number>;
 }
 
+export interface ReadOptions {
+  /** Returns the counts during an outage even if none of the viewer's own reactions are known. */
+  lenient?: boolean;
+}
+
 /** One item in the result of the server entry's `reactions`. */
 export interface ItemReactions {
   item: Item;
-  /** Counts and scores. It is empty if they are hidden, and after an error. */
+  /** Counts and scores. It is empty if they are hidden, and after an error without `mineUnknown`. */
   counts: Record<string, number>;
   mine: string[];
+  /** Present if an outage hides the viewer's own reactions. `error` is then set, and `counts` is valid. */
+  mineUnknown?: true;
   hidden: boolean;
   /** Present if the item takes no new reactions. */
   locked?: true;
@@ -122,6 +131,12 @@ export class LikeError extends Error {
   }
 }
 
+export const mineUnknownError = () =>
+  new LikeError(503, "unavailable", "the viewer's own reactions are unknown during an outage; ask again later");
+
+/** Asks for an item's counts even if the viewer's own reactions are unknown. */
+export const preferLenient = { Prefer: "handling=lenient" };
+
 export const keyOf = (item: Item) => `${item.type}:${item.id}`;
 
 /** Returns the spelling by which counters are compared: in lower case, and without an emoji's variation selector. */
@@ -140,8 +155,8 @@ export const backoff = (failures: number) => Math.min(250 * 2 ** failures, 30_00
 export const asError = (cause: unknown) =>
   cause instanceof LikeError ? cause : new LikeError(0, "token", String(cause));
 
-export function headersWith(token: string | undefined): Headers {
-  const headers = new Headers({ "Content-Type": "application/json" });
+export function headersWith(token: string | undefined, more: Record<string, string> = {}): Headers {
+  const headers = new Headers({ "Content-Type": "application/json", ...more });
   if (token) headers.set("Authorization", `Bearer ${token}`);
   return headers;
 }

@@ -12,6 +12,7 @@ import {
   type Item,
   keyOf,
   LikeError,
+  mineUnknownError,
   type ItemReactions as Rendered,
   type Top,
   type TopOptions,
@@ -67,6 +68,11 @@ export interface ItemReactions<Counter extends string = string> {
   /** Counts and scores. One that is hidden or not loaded is undefined. */
   counts: Record<Counter, number | undefined>;
   mine: Record<Counter, boolean>;
+  /**
+   * True while an outage hides the visitor's own reactions. `mine` then lacks the unknown ones, `state` is `loading`
+   * and `error` is set. `counts` is valid, and `toggle` sets an unknown reaction.
+   */
+  mineUnknown?: boolean;
   /** True if the item takes no new reactions. `toggle` then only removes them. */
   locked: boolean;
   /** True once it is known that the visitor has no valid token. Ask them to sign in. */
@@ -85,11 +91,16 @@ export interface ReactionsOptions {
 /** Gives an entry that has not loaded yet the result of server-side rendering. */
 function seed(entry: Entry, initial: readonly Rendered[]): Entry {
   const known = entry.state === "loading" && initial.find(({ item }) => keyOf(itemOf(item)) === keyOf(entry.item));
-  if (known && !known.error)
-    entry.loaded(known.hidden ? { hidden: true } : foldKeys(known.counts), known.mine.map(fold), known.locked);
-  else if (known && known.error?.error === "not_found") entry.unavailable();
+  if (!known) return entry;
+  const counts = known.hidden ? { hidden: true as const } : foldKeys(known.counts);
+  if (known.mineUnknown) entry.loaded(counts, "unknown", known.locked);
+  else if (!known.error) entry.loaded(counts, known.mine.map(fold), known.locked);
+  else if (known.error.error === "not_found") entry.unavailable();
   return entry;
 }
+
+/** One error for all renders, so that effects that depend on it run once. */
+const outage = mineUnknownError();
 
 /** The host of the entries that are rendered before there is a page. They are never clicked. */
 const noPage = { groups: {}, weights: {} } as Host;
@@ -139,14 +150,18 @@ export function useReactions<const Counter extends string>(
     const mistakes = names.map((name) => (refused ? item : page?.mistakes.of(item, name)));
     const waiting =
       mistakes.length > 0 && mistakes.every(Boolean) ? "unavailable" : page?.readError ? "unreachable" : "loading";
+    const state = entry && entry.state !== "loading" ? entry.state : waiting;
+    const mineUnknown = entry?.state === "ready" && entry.mineUnknown;
+    const errors = [...mistakes, ...names.map((name) => entry?.failure(name)), pageError];
     return {
       id: ids[i] as string,
-      state: entry && entry.state !== "loading" ? entry.state : waiting,
+      state: mineUnknown ? "loading" : state,
       counts: each((counter) => entry?.count(counter)),
-      mine: each((counter) => entry?.isOn(counter) ?? false),
+      mine: each((counter) => (entry ? entry.isOn(counter) : false)) as Record<Counter, boolean>,
+      mineUnknown,
       locked: entry?.locked ?? false,
       signedOut,
-      error: [...mistakes, ...names.map((name) => entry?.failure(name)), pageError].find(Boolean),
+      error: errors.find(Boolean) ?? (mineUnknown ? outage : undefined),
       toggle(counter) {
         if (live?.state === "ready") live.toggle(fold(textOf(counter, "counter")));
       },

@@ -25,7 +25,10 @@ import {
   type ItemReactions,
   keyOf,
   LikeError,
+  mineUnknownError,
+  preferLenient,
   type Reactions,
+  type ReadOptions,
   type Token,
   type Top,
   type TopOptions,
@@ -42,6 +45,7 @@ export type {
   HistoryOptions,
   Item,
   ItemReactions,
+  ReadOptions,
   Top,
   TopOptions,
   Written,
@@ -97,6 +101,11 @@ type Viewer = string | null | undefined;
 
 const environment = () => (globalThis as { process?: { env?: Record<string, string | undefined> } }).process?.env;
 
+function unknownMine(): Pick<ItemReactions, "mineUnknown" | "error"> {
+  const { code, message } = mineUnknownError();
+  return { mineUnknown: true, error: { error: code, detail: message } };
+}
+
 /** Calls likectl for any user. Failed calls throw a LikeError, and are not retried. */
 export class Likes {
   readonly #options: Options & { secret?: Uint8Array };
@@ -144,12 +153,18 @@ export class Likes {
   }
 
   /** Returns the counts of up to 500 items and the viewer's own reactions, in the items' order. */
-  async reactions(viewer: Viewer, items: Item[], counters?: string[]): Promise<ItemReactions[]> {
+  async reactions(
+    viewer: Viewer,
+    items: Item[],
+    counters?: string[],
+    options: ReadOptions = {},
+  ): Promise<ItemReactions[]> {
+    checkOptions("reactions", options, ["lenient"]);
     const fields = query(items, counters);
     if (items.length === 0) return [];
     const answer = await this.#as<Reactions>(viewer, "POST", "reactions", fields);
     const spell = (name: string) => fields.counter_types?.find((asked) => fold(asked) === fold(name)) ?? name;
-    return items.map((item) => {
+    const page = items.map((item): ItemReactions => {
       const key = keyOf(itemOf(item));
       const { hidden, ...counts } = answer.counts[key] ?? {};
       return {
@@ -159,8 +174,13 @@ export class Likes {
         hidden: hidden === true,
         ...(answer.locked?.includes(key) && { locked: true }),
         error: answer.errors?.[key],
+        ...(answer.mine_unknown?.includes(key) && unknownMine()),
       };
     });
+    // Callers rely on a call to fail if all its items do, and would take an empty `mine` for "not liked".
+    const allFailed = page.every(({ error }) => error) && page.some(({ mineUnknown }) => mineUnknown);
+    if (allFailed && !options.lenient) throw mineUnknownError();
+    return page;
   }
 
   /** Lists the likers whom a signed-in viewer may see. It throws `hidden` if the list is closed to them. */
@@ -312,7 +332,7 @@ export class Likes {
 
   async #send<T>(method: string, route: string, fields: object, token?: string): Promise<T> {
     const [answer] = await request<T>(method, `${this.#options.url}/v1/${route}`, fields, {
-      headers: headersWith(token),
+      headers: headersWith(token, route === "reactions" ? preferLenient : {}),
     });
     return answer;
   }

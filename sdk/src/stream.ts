@@ -1,6 +1,6 @@
 import { query } from "./check.js";
 import { backoff, headersWith, type Item, type Update } from "./protocol.js";
-import { cache } from "./request.js";
+import { fetchApi } from "./runtime.js";
 
 /** Three of the server's heartbeats. */
 const silence = 45_000;
@@ -90,7 +90,7 @@ export class Stream {
     this.#after(this.#useEvents ? silence : handshake, () => this.#retry());
     try {
       const token = await this.#token();
-      signal.throwIfAborted();
+      if (signal.aborted) return;
       if (this.#refused) this.#awaitToken(signal);
       await (this.#useEvents ? this.#readEvents(token, signal) : this.#readSocket(token, signal));
     } catch {
@@ -141,8 +141,8 @@ export class Stream {
 
   /** Uses fetch, because EventSource can send neither a token nor a body. */
   async #readEvents(token: string | undefined, signal: AbortSignal) {
-    const request = { method: "POST", headers: headersWith(token), body: this.#request(), signal, cache } as const;
-    const response = await fetch(`${this.source.url}/v1/stream`, request);
+    const request = { method: "POST", headers: headersWith(token), body: this.#request(), signal };
+    const response = await fetchApi(`${this.source.url}/v1/stream`, request);
     if (response.status === 401) this.#refused = { token };
     if (!response.ok || !response.body) return;
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();

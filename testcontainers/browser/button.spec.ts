@@ -34,7 +34,6 @@ test("a locked item only lets a visitor withdraw", async ({ page, serve }) => {
   await expect(like(page, 0)).toBeDisabled();
 
   await likes.setItem(item, { locked: false });
-  await page.reload();
   await like(page, 0).click();
   await shows(page, 0, 1, true);
 });

@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
+import { request } from "node:http";
 import { expect, type Page } from "@playwright/test";
-import { test as base, likectl, site } from "./server";
+import { test as base, likectl, listen, site } from "./server";
 
 interface Api {
   script: string;
@@ -40,7 +41,7 @@ const test = base.extend<{ api: Api }>({
 const tag = (id: number | string, more = "") =>
   `<like-button ${more} item-type="post" item-id="${id}">\n</like-button>`;
 const last = (page: Page) => page.getByRole("button").last();
-const shows = (page: Page, count: number) => expect(last(page)).toHaveAccessibleName(`Like ${count}`);
+const shows = (page: Page, count: number, name = "Like") => expect(last(page)).toHaveAccessibleName(`${name} ${count}`);
 
 test("every way of loading the script works", async ({ page, api }) => {
   const token = await api.token();
@@ -58,7 +59,7 @@ test("every way of loading the script works", async ({ page, api }) => {
     const [response] = await Promise.all([page.waitForResponse("**/v1/like"), last(page).click()]);
     expect(response.request().postDataJSON()).toEqual({ item_type: "post", item_id: `${i + 1}`, counter: "saves" });
     expect(response.status()).toBe(200);
-    await shows(page, 1);
+    await shows(page, 1, "Saves");
   }
   await page.evaluate(`b.firstChild.data = "Save"`);
   await expect(page.locator("svg")).toBeHidden();
@@ -103,7 +104,7 @@ test("a mistake disables only its own button", async ({ page, api }) => {
 
 test("an unreachable server is reported once", async ({ page, api }) => {
   let reads = 0;
-  await page.route("**/v1/reactions", (route) => (++reads <= 2 ? route.abort() : route.continue()));
+  await page.route("**/v1/reactions", (route) => (++reads <= 4 ? route.abort() : route.continue()));
   await api.open(`${tag(1)}<script src="${api.script}"></script>`);
   await shows(page, 0);
   expect(await page.evaluate("errors")).toEqual(["network"]);
@@ -146,10 +147,44 @@ test("a view counts once, when its element comes on screen", async ({ page, api 
 test("both spellings of an emoji show its count and state", async ({ page, api }) => {
   await api.open(`<script src="${api.script}" data-token="${await api.token()}"></script>
     ${tag(1, `counter="\u2764"`)}${tag(1, `counter="\u2764\ufe0f"`)}`);
-  await shows(page, 0);
+  await shows(page, 0, "❤️");
   await Promise.all([page.waitForResponse("**/v1/like"), last(page).click()]);
   await page.reload();
-  await expect(page.getByRole("button", { name: "Like 1", pressed: true })).toHaveCount(2);
+  await expect(page.getByRole("button", { name: /^\u2764\ufe0f? 1$/, pressed: true })).toHaveCount(2);
+});
+
+test("without a label, the content or the counter names a button", async ({ page, api }) => {
+  const button = (more: string, content: string) => tag(1, more).replace("\n", content);
+  await api.open(`<script src="${api.script}"></script>${button(`counter="up"`, "▲")}${button(`counter="down"`, "▼")}
+    ${button(`counter="saves"`, "Keep")}${button("", "👍")}${button(`label="Applaud"`, "Clap")}`);
+  for (const [i, name] of ["up", "down", "Keep", "Like", "Applaud"].entries()) {
+    await expect(page.getByRole("button").nth(i)).toHaveAccessibleName(`${name} 0`);
+  }
+});
+
+test("a pressed vote stands out with forced colours", async ({ page, api }) => {
+  await page.emulateMedia({ forcedColors: "active" });
+  await api.open(`<script src="${api.script}" data-token="${await api.token()}"></script>${tag(1, `counter="up"`)}`);
+  const released = await last(page).evaluate((button) => getComputedStyle(button).backgroundColor);
+  await last(page).click();
+  await expect(last(page)).not.toHaveCSS("background-color", released);
+});
+
+test("a page works where CORS refuses the header Prefer", async ({ page, api }) => {
+  const gateway = await listen((incoming, response) => {
+    const { method, headers, url = "" } = incoming;
+    const forwarded = request(new URL(url, api.script), { method, headers }, (answer) => {
+      const allowed = { "access-control-allow-headers": "authorization,content-type,like-min-version" };
+      answer.pipe(response.writeHead(answer.statusCode ?? 502, { ...answer.headers, ...allowed }));
+    });
+    incoming.pipe(forwarded).on("error", () => response.destroy());
+  });
+  await api.like(1);
+  await api.open(
+    `${tag(1)}<script src="${api.script}" data-url="${gateway}" data-token="${await api.token()}"></script>`,
+  );
+  await shows(page, 1);
+  expect(await page.evaluate("errors")).toEqual([]);
 });
 
 test("a score can be negative, and includes a vote before the server responds", async ({ page, api }) => {

@@ -127,3 +127,24 @@ test("the hooks report a server that is unreachable, and ids that are none", asy
   const lines = ["unreachable network", "unavailable invalid", "unavailable invalid", "false network", "false invalid"];
   await expect(page.locator("p")).toHaveText(lines);
 });
+
+test("an unknown reaction has a count, is not shown as released, and is read again", async ({ page, app }) => {
+  const [heart, downvote] = [page.getByRole("button", { name: "❤️" }), page.getByRole("button", { name: "▼" })];
+  await app.likes.like("bob", post, "❤️");
+  await page.route("**/v1/reactions", async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({ response, json: { ...(await response.json()), mine: {}, mine_unknown: ["post:hello"] } });
+  });
+  const [read] = await Promise.all([page.waitForRequest("**/v1/reactions"), app.open()]);
+  await expect(heart).toHaveText("❤️ 2");
+  await expect(heart).not.toHaveAttribute("aria-pressed");
+  await expect(page.getByRole("status")).toContainText("unknown");
+  expect(read.headers().prefer).toBe("handling=lenient");
+
+  await Promise.all([page.waitForResponse("**/v1/like"), heart.click()]);
+  await expect(heart).toHaveAttribute("aria-pressed", "true");
+  await expect(heart).toHaveText("❤️ 2");
+  await page.unrouteAll({ behavior: "wait" });
+  await expect(downvote).toHaveAttribute("aria-pressed", "false");
+  await expect(page.getByRole("status")).toBeHidden();
+});

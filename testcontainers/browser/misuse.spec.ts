@@ -255,6 +255,7 @@ test("the secret comes from the environment, and errors say what to do", async (
   await expect(like({}, "ann")).rejects.toThrow("set ids.users or ids.items to text");
   await expect(like({}, "7", { type: "psot", id: "1" })).rejects.toThrow("post, reel, comment");
   await expect(new Client(url).set(item, true)).rejects.toThrow("needs the option token");
+  await expect(new Client(url.replace("//", "//me:hunter2@")).set(item, true)).rejects.toThrow(/^(?!.*hunter2)/);
 
   await expect(verifyWebhook("whsec_", {}, { data: {} } as Any)).rejects.toThrow("needs the raw body");
   await expect(verifyWebhook("whsec_", {}, Promise.resolve("") as Any)).rejects.toThrow("add await");

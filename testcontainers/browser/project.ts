@@ -5,7 +5,7 @@ import type { TestInfo } from "@playwright/test";
 import { buildSync } from "esbuild";
 import { binary, root } from "./server";
 
-const packages = `${root}testcontainers/browser/app/node_modules`;
+export const packages = `${root}testcontainers/browser/app/node_modules`;
 
 /** The folder of an application that uses likectl, with the manual's files. By default it has the packages of app/. */
 export class Project {

@@ -1,5 +1,7 @@
 // The entry point of /like-button.js, which pages load as a classic script or as a module.
-import { Client, configure, LikeError, type Token } from "../../../../sdk/src/index.js";
+import { Client, LikeError } from "../../../../sdk/src/index.js";
+import { followSwaps } from "./swaps.js";
+import { type Settings, Visitor } from "./visitor.js";
 
 // A module has no currentScript, and import.meta is a syntax error in a classic script. A stack trace works in both.
 const current = document.currentScript as HTMLScriptElement | null;
@@ -7,13 +9,11 @@ const source = current?.src || new Error().stack?.match(/https?:\/\/\S+(?=:\d+:\
 const script = current ?? [...document.scripts].find(({ src }) => src === source);
 const home = script?.dataset.url ?? new URL(".", source ?? location.href).href;
 
+// The first run follows all later tags, since they run only after a download, or not at all.
 if (!customElements.get("like-button")) {
-  const likectl = {
-    Client,
-    LikeError,
-    configure: ({ url = home, ...rest }: { token?: Token; tokenUrl?: string; url?: string }) =>
-      configure({ url, ...rest }),
-  };
-  Object.assign(globalThis, { likectl });
-  likectl.configure({ token: script?.dataset.token, tokenUrl: script?.dataset.tokenUrl });
+  const visitor = new Visitor(source ?? location.href, home);
+  const configure = (settings: Settings) => visitor.configure({ ...settings, url: settings.url ?? home });
+  Object.assign(globalThis, { likectl: { Client, LikeError, configure } });
+  visitor.start(script);
+  followSwaps(visitor);
 }

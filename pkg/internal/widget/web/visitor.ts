@@ -1,0 +1,119 @@
+import { type Client, configure, type Token } from "../../../../sdk/src/index.js";
+import { withTimeout } from "../../../../sdk/src/runtime.js";
+
+export interface Settings {
+  url?: string;
+  token?: Token;
+  tokenUrl?: string;
+}
+
+/** Marks a tag that was read. The snapshots behind the Back button keep it, so their old tokens are recognized. */
+export const readMark = "data-likectl-read";
+
+/** Turbo reloads the page when such a tag changes, so it is always current, and must be left as it is. */
+export const isTracked = (tag: Element) => tag.matches("head [data-turbo-track=reload]");
+
+const withoutQuery = (url: string) => url.replace(/[?#].*/, "");
+
+/** Decides who clicks, in a document that outlives a sign-in: the latest script tag, or a call of `configure`. */
+export class Visitor {
+  readonly #source: string;
+  /** Later tags cannot change it, or injected markup could have tokens sent elsewhere. */
+  #url: string;
+  #settings: Settings = {};
+  #origin: "tag" | "script" = "tag";
+  #client: Client | undefined;
+  readonly #read = new WeakSet<HTMLScriptElement>();
+
+  constructor(source: string, url: string) {
+    this.#source = withoutQuery(source);
+    this.#url = url;
+  }
+
+  /** Takes the tag that loaded the script, which a loader may have removed already. */
+  start(own: HTMLScriptElement | undefined) {
+    this.readNewTags();
+    if (this.#client) return;
+    this.#follow(own?.dataset ?? {});
+    if (own?.hasAttribute(readMark)) this.distrustToken();
+  }
+
+  /** Takes the settings of the page's own script. */
+  configure(settings: Settings & { url: string }): Client {
+    this.readNewTags(); // the tag before an inline script must not overrule it afterwards
+    const restored = this.tags().some((tag) => !this.#read.has(tag));
+    const replayed = restored && document.currentScript !== null && typeof settings.token === "string";
+    if (replayed && this.#client) return this.#client;
+    this.#url = settings.url;
+    this.#origin = "script";
+    return this.#apply(settings);
+  }
+
+  tags(page = document): HTMLScriptElement[] {
+    return [...page.scripts].filter((tag) => withoutQuery(tag.src) === this.#source);
+  }
+
+  /** The document's tags, without those that a snapshot has restored. */
+  currentTags(): HTMLScriptElement[] {
+    return this.tags().filter((tag) => this.#read.has(tag));
+  }
+
+  readNewTags() {
+    const isNew = (tag: HTMLScriptElement) => (isTracked(tag) ? !this.#read.has(tag) : !tag.hasAttribute(readMark));
+    for (const tag of this.tags().filter(isNew)) {
+      this.#read.add(tag);
+      if (!isTracked(tag)) tag.setAttribute(readMark, "");
+      this.#follow(tag.dataset);
+    }
+  }
+
+  /** Follows the tag in a response, and reports whether there is one. */
+  readResponse(html: string): boolean {
+    const tag = this.#lastTagIn(html);
+    if (tag) this.#follow(tag.dataset);
+    return tag !== undefined;
+  }
+
+  /** Drops a tag's token, whose user may have signed out. When a token is needed, the page is fetched for its tag. */
+  distrustToken() {
+    const pageIsGone = typeof this.#settings.token === "string" && this.tags().length === 0;
+    if (pageIsGone) this.#origin = "tag"; // a script's fixed token ends with the last page that has the tag
+    if (this.#origin !== "tag" || !this.#settings.token) return;
+    let pending: Promise<string | undefined> | undefined;
+    const token = () => {
+      pending ??= withTimeout((signal) => this.#fetchToken(signal));
+      pending.catch(() => {
+        pending = undefined;
+      });
+      return pending;
+    };
+    this.#apply({ token });
+  }
+
+  async #fetchToken(signal: AbortSignal): Promise<string | undefined> {
+    const headers = { Accept: "text/html" };
+    const response = await fetch(location.href, { cache: "no-store", redirect: "manual", headers, signal });
+    if (response.status >= 500) throw new Error(`${location.pathname} answered ${response.status}`);
+    return this.#lastTagIn(await response.text())?.dataset.token;
+  }
+
+  #lastTagIn(html: string): HTMLScriptElement | undefined {
+    if (!/<script/i.test(html)) return undefined;
+    return this.tags(new DOMParser().parseFromString(html, "text/html")).at(-1);
+  }
+
+  #follow({ token, tokenUrl }: DOMStringMap) {
+    const before = this.#settings;
+    const asksSession = this.#origin === "script" && (typeof before.token === "function" || Boolean(before.tokenUrl));
+    if (asksSession && !token && !tokenUrl) return;
+    this.#origin = "tag";
+    const unchanged = token === before.token && !tokenUrl && !before.tokenUrl;
+    if (!unchanged || !this.#client) this.#apply({ token, tokenUrl });
+  }
+
+  #apply(settings: Settings): Client {
+    this.#settings = settings;
+    this.#client = configure({ ...settings, url: this.#url });
+    return this.#client;
+  }
+}

@@ -1,0 +1,34 @@
+// The differences between browsers, servers, Cloudflare Workers and React Native.
+
+const requestTimeout = 15_000;
+
+export const inBrowser = "document" in globalThis;
+
+/** Its fetch turns the option `cache` into a query parameter, which the API refuses. */
+const inReactNative = globalThis.navigator?.product === "ReactNative";
+
+/** Runs a request with a time limit. React Native has no AbortSignal.timeout. */
+export async function withTimeout<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const controller = new AbortController();
+  const timer = setTimeout(() => controller.abort(new Error("the request timed out")), requestTimeout);
+  try {
+    return await run(controller.signal);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+export async function fetchUncached(url: string, init: RequestInit): Promise<Response> {
+  try {
+    return await fetch(url, { ...init, cache: "no-store" });
+  } catch (error) {
+    // Older Cloudflare Workers refuse the option before they send anything. No other failure is safe to repeat.
+    if (!/\bcache\b.* not (implemented|supported)|unsupported cache/i.test(String(error))) throw error;
+    return fetch(url, init);
+  }
+}
+
+/** Next.js caches a server's requests unless they opt out. In a browser, that would repeat each CORS preflight. */
+export function fetchApi(url: string, init: RequestInit): Promise<Response> {
+  return inBrowser || inReactNative ? fetch(url, init) : fetchUncached(url, init);
+}
