@@ -31,6 +31,8 @@ type request struct {
 	write bool
 	// public is set if the request is sent without a bearer token.
 	public bool
+	// lenient is set if the caller can handle a response with unknown parts.
+	lenient bool
 }
 
 func (q *request) String() string {
@@ -117,6 +119,9 @@ func (c *Client) newRequest(ctx context.Context, q *request) (*http.Request, err
 	}
 	if in != nil {
 		r.Header.Set("Content-Type", "application/json")
+	}
+	if q.lenient {
+		r.Header.Set("Prefer", "handling=lenient")
 	}
 	if len(q.tokens) > 0 {
 		r.Header.Set(q.header, strings.Join(q.tokens, ", "))

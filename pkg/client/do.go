@@ -12,3 +12,10 @@ func (c *Client) Do(ctx context.Context, method, path string, body, into any) er
 	_, err := c.call(ctx, request{method: method, path: path, body: body, write: !read}, into)
 	return err
 }
+
+// LenientReactions is like [Client.Do] for POST /v1/reactions. During an outage, the response keeps the counts of items
+// whose own reactions are unknown, and names them in mine_unknown.
+func (c *Client) LenientReactions(ctx context.Context, body, into any) error {
+	_, err := c.call(ctx, request{method: http.MethodPost, path: "/v1/reactions", body: body, lenient: true}, into)
+	return err
+}

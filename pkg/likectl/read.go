@@ -22,10 +22,15 @@ type Reactions struct {
 	Err error
 	// Locked is true if the item takes no new reactions.
 	Locked bool
+	// MineUnknown is true if an outage hides the viewer's own reactions. Err is then [ErrUnavailable], and Counts is valid.
+	MineUnknown bool
 }
 
 // Reactions reads up to 500 items in one request, and returns them in their order. It reads the given counters and
 // scores, or all if none is given.
+//
+// If an outage leaves no item whole, the error is [ErrUnavailable]. The page is still returned if it has counts; see
+// [Reactions.MineUnknown].
 func (c *Client) Reactions(ctx context.Context, viewer string, items []Item, counters ...string) ([]Reactions, error) {
 	if len(items) == 0 {
 		return nil, nil
@@ -35,10 +40,11 @@ func (c *Client) Reactions(ctx context.Context, viewer string, items []Item, cou
 		f["counter_types"] = counters
 	}
 	var response struct {
-		Counts map[string]map[string]json.RawMessage
-		Mine   map[string][]string
-		Errors map[string]itemError
-		Locked []string
+		Counts      map[string]map[string]json.RawMessage
+		Mine        map[string][]string
+		Errors      map[string]itemError
+		Locked      []string
+		MineUnknown []string `json:"mine_unknown"`
 	}
 	if err := c.read(ctx, viewer, http.MethodPost, "reactions", f, &response); err != nil {
 		return nil, err
@@ -51,6 +57,9 @@ func (c *Client) Reactions(ctx context.Context, viewer string, items []Item, cou
 			r.Err = e.of(item)
 		} else if response.Counts[key] == nil {
 			r.Err = itemError{"invalid", "the server spells this item differently"}.of(item)
+		} else if slices.Contains(response.MineUnknown, key) {
+			r.MineUnknown = true
+			r.Err = errMineUnknown
 		}
 		for name, value := range response.Counts[key] {
 			if n, err := json.Number(value).Int64(); err == nil { // skips "hidden"
@@ -62,8 +71,14 @@ func (c *Client) Reactions(ctx context.Context, viewer string, items []Item, cou
 		}
 		page[i] = r
 	}
+	anyWhole := slices.ContainsFunc(page, func(r Reactions) bool { return r.Err == nil })
+	if len(response.MineUnknown) > 0 && !anyWhole {
+		return page, errMineUnknown // a caller that checks only this error would take an empty Mine for "not liked"
+	}
 	return page, nil
 }
+
+var errMineUnknown = likes.Errorf(ErrUnavailable, "the viewer's own reactions are unknown during an outage; ask again later")
 
 // asRequested returns the caller's spelling of a counter, since an emoji has two that look the same.
 func asRequested(name string, requested []string) string {

@@ -43,6 +43,9 @@ func send(ctx context.Context, via *client.Client, method, route string, f field
 	if into == nil {
 		into = &struct{}{}
 	}
+	if route == "reactions" {
+		return classify(via.LenientReactions(ctx, f, into))
+	}
 	if method == http.MethodPost || method == http.MethodPut {
 		return classify(via.Do(ctx, method, "/v1/"+route, f, into))
 	}
