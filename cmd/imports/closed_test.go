@@ -53,6 +53,17 @@ func TestItemsAreNeitherExposedNorDeletedByMisreading(t *testing.T) {
 	}
 }
 
+func TestARowThatSumsUpTheOthersIsNamed(t *testing.T) {
+	file := write(t, "likectl.yaml", textIDs)
+	notes := func(rows string) string {
+		_, text := imported(t, t.TempDir(), "item_id,count\n"+rows, "-c", file, "--item-type", "post", "--counter", "views", "--dry-run")
+		return text
+	}
+	require.Contains(t, notes("a,5\nb,2\nGesamt,7\n"), `"Gesamt" in line 4 seems to be the sum`)
+	require.Contains(t, notes("Total,90\na,5\n"), `"Total" in line 2 seems to be the sum`)
+	require.NotContains(t, notes("a,5\nb,5\nc,0\n"), "the sum")
+}
+
 func TestAdviceSuitsTheInput(t *testing.T) {
 	text := " -c " + write(t, "likectl.yaml", textIDs)
 	for _, c := range []struct{ text, flags, want string }{
@@ -71,6 +82,11 @@ func TestAdviceSuitsTheInput(t *testing.T) {
 		{"const rows = [\n{\"id\": 1},\n]\n", "--kind follows" + text, "JavaScript around a JSON array"},
 		{"ann\nbob\n", "--kind blocks --no-header --columns blocked_id=1" + text, "--set blocker_id=ID"},
 		{"blocker_id,blocked_id\n1,2\n", "--kind blocks --set blocker_id=3", "both a column and --set"},
+		{"item_id,closed\n1,1700000000\n2,0\n", "--kind items --columns locked=closed --map locked:=false,*=true", "add --map 'locked:0=false'"},
+		{"item_id,locked\n1,0.0E+00\n", "--kind items --map locked:=false,*=true", "may mean that the column is not set"},
+		{"Page,Hits\n/a,3\n", "--counter views" + text, "add --columns item_id=COLUMN,count=COLUMN"},
+		{"7,3\n", "--counter views", "--columns item_id=1,count=2"},
+		{`{"pages":[{"path":"/a","n":3}],"staff":[]}`, "--counter views --columns item_id=path,count=n" + text, `one of the lists "pages", "staff"`},
 		{"a\n1\n", "--columns user_id=a,item_id=a", "given for two fields"},
 	} {
 		t.Run(c.want, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/ingest"
 	"likectl/pkg/store/bulk"
+	"likectl/pkg/usage"
 )
 
 // report is the command's output. Lines counts the applied rows, or in a dry run the valid ones.
@@ -164,6 +165,10 @@ func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 	if mangled := reader.Mangled(); mangled.N > 0 {
 		fmt.Fprintf(&b, "warning: %s may have been damaged by the export, such as %q; ids are taken as they are written, "+
 			"so export the column again as text, or leave out missing ids with --where COLUMN!=\n", cli.Count(mangled.N, "id"), mangled.First)
+	}
+	if found.SumItem != "" {
+		fmt.Fprintf(&b, "warning: %q in %s seems to be the sum of the other rows, but counts as an item; leave it out with --where %s; "+
+			"once it is imported, a count of 0 removes it\n", found.SumItem, reader.Place(found.SumLine), usage.Quoted("COLUMN!="+found.SumItem))
 	}
 	if found.Filtered > 0 && sum.Lines+sum.Skipped == 0 {
 		b.WriteString("warning: --where left out every row\n")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"likectl/pkg/likes"
@@ -41,11 +42,9 @@ func Catalog(ctx context.Context, pages CatalogPages, kind bulk.Table, out io.Wr
 		} else if len(e.topics.rows) > 0 {
 			e.columns = append(slices.Clip(e.columns), "topic")
 		}
-		locks := c.Format == JSONL // its lines omit empty fields
-		if !locks {
-			if locks, err = anyLocked(ctx, pages); err != nil {
-				return 0, err
-			}
+		locks, err := anyLocked(ctx, pages)
+		if err != nil {
+			return 0, err
 		}
 		if locks {
 			e.columns = append(slices.Clip(e.columns), "locked")
@@ -140,9 +139,9 @@ func (e *catalogEncoder) addRow(ctx context.Context, t *tables.Table, r tables.R
 			cells[c.Name] = visibility.State(n).String()
 		case c.Name == "hide_counts":
 			cells["counts"] = [...]string{"shown", "hidden"}[n&1]
-		case n == 0: // no owner, or not locked
-		case c.Name == "locked":
-			cells[c.Name] = "true"
+		case c.Name == "locked": // an empty cell would keep the lock where it is imported
+			cells[c.Name] = strconv.FormatBool(n != 0)
+		case n == 0: // no owner
 		case !e.isText(c):
 			cells[c.Name] = string(id(nil, n, ""))
 		case texts[n] != "":
@@ -169,7 +168,7 @@ func (e *catalogEncoder) addLine(cells map[string]string) {
 		case e.Format == CSV:
 			parts = append(parts, cells[name])
 		case name == "locked" && cells[name] != "":
-			parts = append(parts, `"locked":true`)
+			parts = append(parts, `"locked":`+cells[name])
 		case cells[name] != "":
 			parts = append(parts, `"`+name+`":"`+cells[name]+`"`)
 		}

@@ -91,6 +91,8 @@ type schema struct {
 	rules     Rules
 	// hasType is true if a default item type was given, so that rows may omit item_type.
 	hasType bool
+	// tally is true if the default counter is a tally, whose rows have a count and no user.
+	tally   bool
 	text    ids.Text
 	types   likes.ItemTypes
 	ignored []string
@@ -221,6 +223,8 @@ func (s *schema) required(have [numFields]bool) []field {
 		return []field{userID}
 	case have[count]:
 		return []field{itemID}
+	case s.tally && !have[counter] && !have[userID]:
+		return []field{itemID, count}
 	case s.table == bulk.Blocks && !have[itemID]:
 		return []field{blockerID, blockedID}
 	default:
@@ -255,7 +259,7 @@ func (s *schema) checkRequired(have [numFields]bool, names []string) error {
 		return nil
 	case !have[userID] && slices.Contains(names, "pseudonym"):
 		return errors.New("it has pseudonyms in place of user ids, because it was exported with --pseudonymise; use an export with ids")
-	case s.table == "" && !s.usersOnly && !have[userID] && tableOf(names) != "":
+	case s.table == "" && !s.usersOnly && !s.tally && !have[userID] && tableOf(names) != "":
 		return fmt.Errorf("there is no column user_id; the columns are %s; add --kind %s, or for likes add%s", listNames(names), tableOf(names), advice)
 	default:
 		return fmt.Errorf("there is no column %s; the columns are %s; add%s", strings.Join(missing, " or "), listNames(names), advice)

@@ -27,6 +27,8 @@ func (s *schema) example() (header, positions string) {
 		return "follower_id,followee_id", "follower_id=1,followee_id=2"
 	case s.usersOnly:
 		return "user_id", "user_id=1"
+	case s.tally:
+		return "item_type,item_id,count", "item_id=1,count=2"
 	default:
 		return "user_id,item_type,item_id,liked_at", "user_id=1,item_id=2"
 	}
@@ -236,7 +238,7 @@ func (d *delimited) hasCell(name string) bool {
 func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 	d.lines.unread(slices.Clone(line))
 	assumed := s.Columns == Columns{}
-	if assumed && s.table != "" {
+	if assumed && (s.table != "" || s.tally) {
 		_, positions := s.example()
 		return fmt.Errorf("with --no-header, give the position of each field, as in --columns %s", positions)
 	}
@@ -281,7 +283,7 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 			d.separator, d.fields, d.minCells, bestScore, problem = sep, fields, len(fields), score, err
 		}
 	}
-	if problem != nil && (s.table != "" || len(s.rules.conditions)+len(s.rules.mappings) > 0) {
+	if problem != nil && (s.table != "" || s.tally || len(s.rules.conditions)+len(s.rules.mappings) > 0) {
 		return d.at(problem)
 	}
 	if problem != nil || assumed && !s.usersOnly && slices.Contains(d.fields, noField) {

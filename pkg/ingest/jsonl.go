@@ -19,8 +19,9 @@ type objects struct {
 	keys   map[string]field
 	names  []string // the first maxNamed+1 member names, for error messages
 	// list is the name of a member of the last object that should have held a field's value, but held an array.
-	// ignoredList is the name of an array member that maps to no field. Both are used in error messages.
-	list, ignoredList string
+	// ignoredLists names the array members that map to no field. Both are used in error messages.
+	list         string
+	ignoredLists []string
 }
 
 func (o *objects) fieldOf(name []byte) field {
@@ -44,7 +45,7 @@ func (o *objects) fieldOf(name []byte) field {
 // parse decodes one JSON object into r. It first tries a fast path that handles only plain strings and integers. Any
 // other input, including invalid JSON, is passed to encoding/json.
 func (o *objects) parse(text []byte, r *record) error {
-	o.list, o.ignoredList = "", ""
+	o.list, o.ignoredLists = "", o.ignoredLists[:0]
 	if o.parsePlain(text, r) {
 		return nil
 	}
@@ -211,7 +212,7 @@ func (o *objects) member(d *json.Decoder, name string, t json.Token, r *record) 
 			return errJSON(err)
 		}
 		if value = []byte{}; f == noField {
-			o.ignoredList = name
+			o.ignoredLists = append(o.ignoredLists, name)
 		} else {
 			o.list = name
 		}

@@ -94,8 +94,12 @@ func (t *jsonTable) explainMissing(err error) error {
 			first[f] = path[len(path)-2]
 		}
 	}
-	if t.ignoredList != "" {
-		return fmt.Errorf("%w; if the rows are in the list %q, take them out first with jq -c '%s[]'", err, t.ignoredList, jqPath(t.ignoredList))
+	switch lists := t.ignoredLists; len(lists) {
+	case 0:
+		return err
+	case 1:
+		return fmt.Errorf("%w; if the rows are in the list %q, take them out first with jq -c '%s[]'", err, lists[0], jqPath(lists[0]))
+	default:
+		return fmt.Errorf("%w; if the rows are in one of the lists %s, take them out first with jq -c '.LIST[]'", err, listNames(lists))
 	}
-	return err
 }

@@ -65,6 +65,9 @@ type Findings struct {
 	Comments int64
 	// DoubtfulHeader is the line that was taken as the header although no column was chosen by its name, or "".
 	DoubtfulHeader string
+	// SumItem is the item whose starting total seems to be the sum of the others, or "". SumLine is its line.
+	SumItem string
+	SumLine int64
 }
 
 // Reader turns the rows of an input into replays: mutations that keep their original time. It is not safe for
@@ -83,6 +86,7 @@ type Reader struct {
 	row       catalogRow // the last row, if config.Table is set
 	total     int64
 	totals    map[store.Key]int64
+	sums      map[likes.Counter]sumRow
 	topics    map[likes.Item]seenTopic
 	found     Findings
 }
@@ -106,8 +110,9 @@ func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error
 	r = &Reader{
 		schema: &schema{Columns: c.Layout.Columns, hasType: c.ItemType != "", types: c.Types, text: c.Text, table: c.Table},
 		config: c, types: c.Types, typeNames: c.Types.Names(), totals: make(map[store.Key]int64),
-		times: newTimes(c.Zone, c.TimeFormat), start: time.Now(),
+		times: newTimes(c.Zone, c.TimeFormat), start: time.Now(), sums: make(map[likes.Counter]sumRow),
 	}
+	r.schema.tally = c.Table == "" && c.Counter.IsTally()
 	if c.Rules != nil {
 		r.schema.rules = Rules{slices.Clone(c.Rules.conditions), c.Rules.mappings, c.Rules.constants}
 	}
@@ -187,6 +192,11 @@ func (r *Reader) Total() int64 { return r.total }
 func (r *Reader) Findings() Findings {
 	f := r.found
 	f.Ignored, f.Zoneless = r.schema.ignored, r.times.zoneless
+	for _, row := range r.sums {
+		if row.found() && row.line > f.SumLine {
+			f.SumItem, f.SumLine = row.item, row.line
+		}
+	}
 	if d, ok := r.table.(*delimited); ok {
 		f.AboveHeader, f.Comments = d.above, d.comments
 		if r.config.Text.Any() && !slices.ContainsFunc(d.names, r.schema.knows) {

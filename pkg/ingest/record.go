@@ -181,6 +181,11 @@ func (r *Reader) readTotal(e likes.Edge) error {
 	if r.totals[key] = r.total; len(r.totals) > maxTotals {
 		return ambiguousError{fmt.Errorf("the input has more than %d totals; split it", maxTotals)}
 	}
+	if r.config.Text.Items { // a label is no integer id
+		row := r.sums[e.Counter]
+		row.observe(r.texts[itemID.kind()], r.total, r.Line())
+		r.sums[e.Counter] = row
+	}
 	return nil
 }
 

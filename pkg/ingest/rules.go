@@ -150,7 +150,7 @@ func (r *Rules) translate(row *record) error {
 				row[f] = mapping[""]
 			}
 		case mapping[anyValue] == nil:
-		case mayMeanUnset(mapping, value):
+		case mayMeanUnset(f, mapping, value):
 			return ambiguousError{fmt.Errorf("%v %q may mean that the column is not set, but --map would make it %s; "+
 				"add --map '%[1]v:%[2]s=%[4]s' if it does, or else --map '%[1]v:%[2]s=%[3]s'", f, value, mapping[anyValue], mapping[""])}
 		default:
@@ -160,11 +160,16 @@ func (r *Rules) translate(row *record) error {
 	return nil
 }
 
+var unsetValue = regexp.MustCompile(`^(0+(\.0+)?(e\+?0+)?|f|false|n|no|nil|none|-)$`)
+
 // mayMeanUnset reports whether a mapping that only tells missing values from others, such as "=live,*=deleted", would
-// delete or expose something for a value such as 0.
-func mayMeanUnset(mapping map[string][]byte, value string) bool {
-	return len(mapping) == 2 && mapping[""] != nil && slices.Contains([]string{"0", "f", "false", "n", "no", "nil", "none", "-"}, value) &&
-		slices.Contains([]string{"deleted", "public", "unblock", "unfollow"}, foldValue(mapping[anyValue]))
+// delete, lock or expose something for a value such as 0.
+func mayMeanUnset(f field, mapping map[string][]byte, value string) bool {
+	byPresence := len(mapping) == 2 && mapping[""] != nil
+	if !byPresence || !unsetValue.MatchString(value) {
+		return false
+	}
+	return f == itemLocked || slices.Contains([]string{"deleted", "public", "unblock", "unfollow"}, foldValue(mapping[anyValue]))
 }
 
 // usualWords translates common values whose meaning is certain, or errs on the side of privacy.
