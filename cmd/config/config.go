@@ -43,6 +43,9 @@ and no backend is contacted: likectl doctor checks those.`,
 						e.Problems = append(e.Problems, config.Problem{Key: "tier", Text: err.Error()})
 					}
 					e.Problems = append(e.Problems, e.Config.Preflight(cmd.Context())...)
+					if warning := e.Config.StoreWarning(); warning != "" && len(e.Problems) == 0 {
+						cmd.PrintErrln("warning:", warning)
+					}
 				}
 				return run(cmd.OutOrStdout(), output, e)
 			},

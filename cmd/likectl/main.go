@@ -12,6 +12,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/cmd/root"
+	"likectl/pkg/usage"
 )
 
 func main() {
@@ -24,7 +25,7 @@ func main() {
 	}
 	stop()
 	if err != nil && !cli.IsReported(err) {
-		fmt.Fprintln(os.Stderr, "likectl:", err)
+		fmt.Fprintln(os.Stderr, "likectl:", usage.RedactArguments(err.Error(), os.Args[1:]))
 	}
 	os.Exit(cli.CodeOf(err))
 }

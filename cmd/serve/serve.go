@@ -75,6 +75,9 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 	if err != nil {
 		return err
 	}
+	if warning := o.Config.StoreWarning(); warning != "" {
+		log.Warn(warning)
+	}
 	err = run(ctx, w, o, log)
 	for errors.Is(err, installation.ErrRulesChanged) && ctx.Err() == nil {
 		log.Info("reopening with the store's rules")

@@ -87,7 +87,7 @@ func Explain(file string, overrides map[string]any) (*Explained, error) {
 	}
 	docs := docsOf(reflect.TypeFor[Config](), "")
 	walk(reflect.ValueOf(cfg), "", func(key string, value reflect.Value) {
-		variable := envPrefix + "_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
+		variable := variableOf(key)
 		s := Setting{Key: key, Value: printable(key, value), Origin: "default", Doc: docs[key]}
 		_, overridden := overrides[key]
 		switch {
@@ -125,7 +125,7 @@ func printable(key string, v reflect.Value) any {
 		if strings.HasPrefix(key, "changes.webhooks[") && strings.HasSuffix(key, "url") {
 			return redactURL(value, "/?#")
 		}
-		if strings.HasSuffix(key, "url") || strings.HasSuffix(key, "_endpoint") {
+		if takesURL(key) {
 			return redactURL(value, "?#")
 		}
 		return value

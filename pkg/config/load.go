@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"os"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -77,6 +79,7 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 		*b.limits = nil
 	}
 	problems := append(textProblems(v, tree.root), decodeProblems(v.UnmarshalExact(&cfg, strictTypes))...)
+	problems = append(problems, cfg.removeMisplacedPasswords()...)
 	if len(cfg.Postgres.Clusters) > 0 && cfg.Postgres.DSN == "" {
 		cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN // the first database holds the shared data
 	}
@@ -102,11 +105,14 @@ func decodeProblems(err error) (problems []Problem) {
 		return nil
 	case *mapstructure.DecodeError:
 		_, unknown, found := strings.Cut(e.Error(), "has invalid keys: ")
+		key, _, _ := strings.Cut(e.Name(), "[")
 		switch {
+		case needsFile(key) && os.Getenv(variableOf(key)) != "":
+			return []Problem{{key, "remove " + variableOf(key) + ", because " + fileAdvice(key)}}
 		case !found:
 			return []Problem{{e.Name(), expectedForm(e.Name())}}
 		case strings.Contains(e.Name(), "["): // an entry of a list
-			return []Problem{{e.Name(), "there is no such key: " + unknown}}
+			return []Problem{{e.Name(), "there is no such key: " + redactKey(unknown)}}
 		default: // already reported by textProblems
 			return nil
 		}
@@ -114,7 +120,7 @@ func decodeProblems(err error) (problems []Problem) {
 		for _, inner := range e.Unwrap() {
 			problems = append(problems, decodeProblems(inner)...)
 		}
-		return problems
+		return slices.Compact(problems) // each part of a variable has the same problem
 	case interface{ Unwrap() error }:
 		return decodeProblems(e.Unwrap())
 	default:

@@ -35,7 +35,7 @@ func textProblems(v *viper.Viper, file map[string]any) (bad []Problem) {
 		if !slices.ContainsFunc(known, func(k string) bool {
 			return k == key || strings.HasPrefix(k, key+".") || (k == "items.types" || k == "counters") && strings.HasPrefix(key, k+".")
 		}) {
-			bad = append(bad, Problem{key, "there is no such key; the nearest is " + nearest(key, known)})
+			bad = append(bad, Problem{redactKey(key), "there is no such key; the nearest is " + nearest(key, known)})
 		}
 	}
 	return append(bad, strayVariables(os.Environ(), known)...)
@@ -50,7 +50,7 @@ var serviceLink = regexp.MustCompile(`^\w+_(SERVICE_HOST=|SERVICE_PORT(_\w+)?=|P
 func strayVariables(env, keys []string) (bad []Problem) {
 	known := make([]string, len(keys))
 	for i, key := range keys {
-		known[i] = envPrefix + "_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
+		known[i] = variableOf(key)
 	}
 	tests := []string{envPrefix + "_SEED", envPrefix + "_OPS", envPrefix + "_KILLS", envPrefix + "_DOCKER"}
 	for _, e := range env {
@@ -59,7 +59,7 @@ func strayVariables(env, keys []string) (bad []Problem) {
 		case value == "", name == secretenv.Name, !strings.HasPrefix(name, envPrefix+"_"), strings.HasPrefix(name, envPrefix+"_TEST_"),
 			slices.Contains(known, name), slices.Contains(tests, name), serviceLink.MatchString(e):
 		default:
-			bad = append(bad, Problem{name, "sets nothing, although it is in the environment; the nearest is " + nearest(name, known)})
+			bad = append(bad, Problem{name, "sets nothing, although it is in the environment; " + adviceForVariable(name, keys, known)})
 		}
 	}
 	return bad

@@ -51,7 +51,7 @@ func (t *fileTree) Decode(text []byte, into map[string]any) error {
 		return err
 	}
 	if err := decoder.Decode(text, into); err != nil {
-		return withHint(err, text)
+		return withHint(errors.New(redactParseError(err)), text)
 	}
 	if t.format == "yaml" && documents(text) > 1 {
 		return errors.New("it has settings after a --- line, which would be ignored: want one YAML document")

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"likectl/pkg/store"
+	"likectl/pkg/store/postgres/internal/connstring"
 )
 
 // Config holds the connection settings and limits. None of the limits can be disabled.
@@ -97,9 +98,9 @@ func poolConfig(c Config) (*pgxpool.Config, error) {
 	case c.StatementTimeout < time.Millisecond:
 		return nil, fmt.Errorf("postgres: a statement timeout of %v, want 1ms or more", c.StatementTimeout)
 	}
-	p, err := pgxpool.ParseConfig(c.DSN)
+	p, err := connstring.Parse(c.DSN, pgxpool.ParseConfig)
 	if err != nil {
-		return nil, fmt.Errorf("postgres: %w", err) // pgx omits the password from its error
+		return nil, fmt.Errorf("postgres: %w", err)
 	}
 	p.MaxConns = int32(min(c.MaxConns, 1<<15)) //nolint:gosec // min limits the value
 	p.MinConns = min(p.MinConns, p.MaxConns)

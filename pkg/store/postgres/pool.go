@@ -2,11 +2,13 @@ package postgres
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store/postgres/internal/connstring"
 )
 
 // pool wraps the driver's pool, to hide the methods that would bypass a session's settings.
@@ -76,9 +78,9 @@ func (p pool) transact(ctx context.Context, f func(pgx.Tx) error) error {
 
 // connectTo opens a connection outside any pool, for commands. It changes no session settings.
 func connectTo(ctx context.Context, dsn string) (session, error) {
-	c, err := pgx.ParseConfig(dsn)
+	c, err := connstring.Parse(dsn, pgx.ParseConfig)
 	if err != nil {
-		return session{}, err
+		return session{}, fmt.Errorf("postgres: %w", err)
 	}
 	dial(c)
 	requirePrimary(c)

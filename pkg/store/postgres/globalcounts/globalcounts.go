@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/global"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/postgres/internal/connstring"
 )
 
 const (
@@ -36,9 +37,9 @@ type Store struct{ pool *pgxpool.Pool }
 
 // Open returns the store. It connects when it is first used.
 func Open(ctx context.Context, dsn string) (*Store, error) {
-	c, err := pgxpool.ParseConfig(dsn)
-	if err != nil { // err is not returned, because its text may contain a password
-		return nil, likes.Errorf(likes.ErrInvalid, "global.dsn is not a connection string")
+	c, err := connstring.Parse(dsn, pgxpool.ParseConfig)
+	if err != nil {
+		return nil, likes.Errorf(likes.ErrInvalid, "global.dsn is not a connection string: %w", err)
 	}
 	c.MaxConns = 2
 	pool, err := pgxpool.NewWithConfig(context.WithoutCancel(ctx), c)

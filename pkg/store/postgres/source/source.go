@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store/postgres/internal/connstring"
 )
 
 const (
@@ -48,11 +49,9 @@ type Rows struct {
 // error never contains the password, and is ErrInvalid if the connection string or
 // the query is at fault.
 func Open(ctx context.Context, dsn, query string) (*Rows, error) {
-	config, err := pgconn.ParseConfig(dsn)
-	// A password with an unescaped / or @ is parsed into other fields, so the error quotes no part of the DSN.
-	if err != nil || strings.Contains(config.Host+config.Database, "@") {
-		return nil, likes.Errorf(likes.ErrInvalid, "the connection string is not valid; want postgres://user:password@host:port/database, "+
-			"with special characters in the password percent-encoded, or the password in PGPASSWORD; check also sslmode and the files that it names")
+	config, err := connstring.Parse(dsn, pgconn.ParseConfig)
+	if err != nil {
+		return nil, err
 	}
 	if config.RuntimeParams["application_name"] == "" {
 		config.RuntimeParams["application_name"] = "likectl import"

@@ -1,0 +1,96 @@
+package config
+
+import (
+	"os"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const dsnVariable = envPrefix + "_POSTGRES_DSN"
+
+// variableOf returns the environment variable that sets a key.
+func variableOf(key string) string {
+	return envPrefix + "_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
+}
+
+// usualGuesses match the names that other programs use, without the prefix. Their spelling is nearer to wrong variables.
+var usualGuesses = []struct {
+	names *regexp.Regexp
+	key   string
+}{
+	{regexp.MustCompile(`^(\w+_)?REPLICA(_UR[LI]|_DSN)?$`), "postgres.replica_dsn"},
+	{regexp.MustCompile(`^(DSN|CONNECTION_STRING|(DATABASE|DB|PG|POSTGRES|POSTGRESQL)(_?(UR[LI]|DSN|HOST|PORT|USER|PASSWORD|NAME|DB|CONNECTION_STRING))?)$`), "postgres.dsn"},
+	{regexp.MustCompile(`^(REDIS|VALKEY|CACHE)(_(UR[LI]|DSN|HOSTS?|PORT))?$`), "redis.addrs"},
+	{regexp.MustCompile(`^KAFKA(_(UR[LI]|HOSTS?|BROKERS?|BOOTSTRAP_SERVERS))?$`), "kafka.addrs"},
+	{regexp.MustCompile(`^CASSANDRA(_(UR[LI]|HOSTS?|CONTACT_POINTS))?$`), "cassandra.addrs"},
+	{regexp.MustCompile(`^(HTTP_)?(PORT|HOST|ADDR|ADDRESS|BIND)$`), "listen"},
+	{regexp.MustCompile(`^(CORS|(CORS_)?(ALLOWED_)?ORIGINS?)$`), "http.cors.origins"},
+	{regexp.MustCompile(`^((JWT|AUTH|TOKEN)_SECRET|SECRET_KEY)$`), "secret"},
+}
+
+// guessedVariable returns the variable for which a name is a usual guess, or "".
+func guessedVariable(name string) string {
+	for _, guess := range usualGuesses {
+		if guess.names.MatchString(strings.TrimPrefix(name, envPrefix+"_")) {
+			return variableOf(guess.key)
+		}
+	}
+	return ""
+}
+
+// needsFile reports whether a key holds names or sections, which no variable can express.
+func needsFile(key string) bool {
+	t := typeOfKey(key)
+	return t.Kind() == reflect.Map || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Struct
+}
+
+func fileAdvice(key string) string {
+	return key + " cannot be set by variables and needs a file given with -c; `likectl config init --short` prints one"
+}
+
+// adviceForVariable says what to use in place of a variable that sets nothing.
+func adviceForVariable(name string, keys, variables []string) string {
+	if meant := guessedVariable(name); meant != "" {
+		return "use " + meant
+	}
+	for i, key := range keys {
+		if strings.HasPrefix(name, variables[i]+"_") && needsFile(key) {
+			return fileAdvice(key)
+		}
+	}
+	return "the nearest is " + nearest(name, variables)
+}
+
+// StoreWarning returns a warning if likes go to SQLite although the environment suggests a database server, or else "".
+func (c Config) StoreWarning() string {
+	if c.Embedded || c.Postgres.DSN != "" {
+		return ""
+	}
+	var signs []string
+	for _, entry := range os.Environ() {
+		name, value, _ := strings.Cut(entry, "=")
+		switch {
+		case !suggestsDatabase(name, value):
+		case value == "":
+			signs = append(signs, name+" is set but empty")
+		default:
+			signs = append(signs, name+" is set")
+		}
+	}
+	if len(signs) == 0 {
+		return ""
+	}
+	slices.Sort(signs)
+	return strings.Join(signs, ", ") + ": no Postgres is configured, so likes go to SQLite and are lost with the data folder; " +
+		"put the connection string in " + dsnVariable + ", or choose SQLite with --embedded"
+}
+
+func suggestsDatabase(name, value string) bool {
+	if strings.HasPrefix(name, envPrefix+"_TEST_") {
+		return false
+	}
+	isURL := strings.Contains(value, "postgres://") || strings.Contains(value, "postgresql://")
+	return isURL || strings.HasPrefix(name, envPrefix+"_POSTGRES_") || guessedVariable(name) == dsnVariable
+}
