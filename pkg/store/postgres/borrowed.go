@@ -70,7 +70,7 @@ func (s *Store) borrower() func(context.Context, *pgx.Conn) error {
 	own := linkKey + rand.Text() // several stores may share a pool
 	return func(ctx context.Context, conn *pgx.Conn) error {
 		data := conn.PgConn().CustomData()
-		if l, ok := data[own].(*link); ok && epochRank(l.epoch) >= s.history.newest.Load() {
+		if l, ok := data[own].(*link); ok && s.hasNewestEpoch(ctx, session{conn, l}) {
 			data[linkKey] = l
 			return nil
 		}

@@ -67,6 +67,9 @@ type record struct {
 // copied reports whether the row was restored from a dump since it was stored.
 func (r record) copied() bool { return r.last.table != "" && r.last.table != r.table }
 
+// recorded reports whether the row was stored by this run of the server.
+func (r record) recorded() bool { return r.started == r.last.started && r.table == r.last.table }
+
 // epochFloor returns a value of likectl_meta.epoch above those of the past, even if a restore has lost them.
 func epochFloor() int64 { return int64(time.Since(likes.ClockEpoch()).Seconds()) }
 
@@ -91,10 +94,11 @@ func (r record) next(now serverRun) int64 {
 // after a primary has started, or after a restore, also stores the number, if write is true and the role has permission.
 //
 // That call also raises the epoch, which ends everything that was cached. A restored base backup or disk snapshot looks
-// exactly like a restart, so no restart can be trusted. It is safe only then, while no connection has the old epoch.
+// exactly like a restart, so no restart can be trusted. Connections that opened before that call, as on a read-only
+// server, still have the old epoch; see [link.provisional].
 func loadHistory(ctx context.Context, conn *pgconn.PgConn, scope string, write bool) (record, error) {
 	r, err := readRecord(ctx, conn, scope)
-	if err != nil || r.started == r.last.started && r.table == r.last.table {
+	if err != nil || r.recorded() {
 		return r, err
 	}
 	now, meta := r.last, r.meta

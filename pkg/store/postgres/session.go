@@ -51,6 +51,9 @@ type link struct {
 	path  searchPath
 	// policies is true if row-level security applies to the role; see rowsecurity.go.
 	policies bool
+	// provisional is true if the server's start could not be recorded. Any process may raise the epoch once that is
+	// possible, so the connection checks before each use.
+	provisional bool
 }
 
 // linkKey is the key under which a pooled connection's CustomData holds its [link].
@@ -120,6 +123,7 @@ func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
 		return errReadOnly
 	}
 	l := &link{epoch: likes.Epoch(r.meta<<timelineBits | r.history), path: s.path, policies: policies}
+	l.provisional = !r.recorded() && !s.replica && !s.passive
 	if raised, lost := s.history.lost(l.epoch); lost && !s.replica && !s.passive {
 		raise := fmt.Sprintf("update likectl_meta set epoch = greatest(epoch, %d)", raised)
 		if _, err := conn.Exec(ctx, s.path.scope()+raise).ReadAll(); err != nil {
@@ -147,8 +151,19 @@ func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
 
 // current reports whether a connection is usable. A connection becomes unusable once a newer epoch has been seen, for
 // example after a failover. The pool then closes it.
-func (s *Store) current(_ context.Context, conn *pgx.Conn) (bool, error) {
-	return epochRank(sessionOf(conn).epoch) >= s.history.newest.Load(), nil
+func (s *Store) current(ctx context.Context, conn *pgx.Conn) (bool, error) {
+	return s.hasNewestEpoch(ctx, sessionOf(conn)), nil
+}
+
+func (s *Store) hasNewestEpoch(ctx context.Context, on session) bool {
+	if epochRank(on.epoch) < s.history.newest.Load() {
+		return false
+	}
+	if !on.provisional {
+		return true
+	}
+	r, err := loadHistory(ctx, on.PgConn(), s.path.scope(), true)
+	return err == nil && !r.recorded()
 }
 
 // with calls f on a connection that has the newest known epoch. It fails if the store sees a newer epoch before f
