@@ -86,7 +86,19 @@ func send(ctx context.Context, calls ...*call) {
 		}
 		p.info, _ = info, pipe.BatchProcess(ctx, p.cmds...)
 	}
-	_, _ = pipe.Exec(ctx)
+	execPipeline(ctx, pipe)
+}
+
+// execPipeline runs a pipeline to one node, and leaves each failure in its command. The driver reports a refused login
+// only for the whole pipeline, whose commands then look successful.
+func execPipeline(ctx context.Context, pipe driver.Pipeliner) {
+	cmds, err := pipe.Exec(ctx)
+	if err == nil || slices.ContainsFunc(cmds, func(c driver.Cmder) bool { return c.Err() != nil }) {
+		return
+	}
+	for _, c := range cmds {
+		c.SetErr(err)
+	}
 }
 
 // exec sends the group's commands in one round trip.

@@ -111,7 +111,7 @@ func run(ctx context.Context, ops []op, groups []*group, send sendFunc) {
 func (s *Store) pipeline(ctx context.Context, _ []string, cmds []redis.Cmder) {
 	pipe := s.client.Pipeline()
 	_ = pipe.BatchProcess(ctx, cmds...)
-	_, _ = pipe.Exec(ctx)
+	_, _ = pipe.Exec(ctx) // a command that was not sent has no reply, which parse rejects
 }
 
 // answer stores the result of each request in the group. If Redis granted only some requests, the earliest are allowed.
