@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"likectl/internal/identity"
 	"likectl/migrate/copier"
 	derived "likectl/migrate/internal/copies"
 	"likectl/pkg/killpoint"
@@ -89,6 +90,9 @@ func (m *CrossStore) Prepare(ctx context.Context, j *Job) error {
 			return err
 		}
 		if err := target.SetNote(ctx, tables.Closed, standbyNote); err != nil {
+			return err
+		}
+		if err := identity.Copy(ctx, source, target); err != nil {
 			return err
 		}
 		return target.Adopt(ctx, key)

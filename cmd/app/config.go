@@ -51,8 +51,8 @@ func UseTarget(cmd *cobra.Command, at *Target) {
 // UseTargetConfig is [UseTarget] for a command that adds the flags itself.
 func UseTargetConfig(cmd *cobra.Command, at *Target) {
 	UseConfig(cmd, &at.Config, func(cmd *cobra.Command) error {
-		if create, _ := cmd.Flags().GetBool("create"); at.Admin == "" && cmd.Flag("admin") != nil {
-			at.preferServer(create)
+		if at.Admin == "" && cmd.Flag("admin") != nil {
+			at.preferServer()
 		}
 		return CheckStores(cmd, at.Config)
 	})

@@ -1,7 +1,6 @@
 package app
 
 import (
-	"os"
 	"path/filepath"
 
 	"likectl/pkg/config"
@@ -32,14 +31,13 @@ func (at *Target) FindServer() bool {
 }
 
 // preferServer calls [Target.FindServer], unless the command names a store that it can open beside that server and that
-// may be another one: a Postgres, or an SQLite file that nobody has locked. create says that it asks for a new such file.
-func (at *Target) preferServer(create bool) {
+// may be another one: a Postgres, or with --embedded an SQLite file that nobody has locked.
+func (at *Target) preferServer() {
 	cfg := at.Config
 	if cfg.Postgres.DSN != "" || len(cfg.Regions) > 0 && !cfg.Embedded {
 		return
 	}
-	_, err := os.Stat(datadir.DatabaseIn(cfg.Data))
-	if sqlite := err == nil || cfg.Embedded || create; !sqlite || datadir.Holder(cfg.Data) != 0 {
+	if !cfg.Embedded || datadir.Holder(cfg.Data) != 0 {
 		at.FindServer()
 	}
 }

@@ -23,6 +23,7 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
+	"likectl/internal/identity"
 	"likectl/migrate/host"
 	"likectl/migrate/installation"
 	"likectl/pkg/abuse"
@@ -72,10 +73,16 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 	if cfg.Embedded && cfg.Needs().Regions { // start as the first region, which then starts the other regions
 		cfg = cfg.In(cfg.Regions[0])
 	}
+	if !adopt && cfg.Postgres.DSN == "" {
+		if err := identity.CheckSecret(cfg.Data); err != nil {
+			return nil, err
+		}
+	}
 	s, err := openServer(ctx, cfg, log, adopt)
 	if err != nil {
 		return nil, err
 	}
+	s.tier().RecordFolder(ctx)
 	s.settleRules(ctx)
 	close(s.announced)
 	return s, nil
@@ -153,19 +160,6 @@ func (s *Server) openListeners(ctx context.Context) error {
 		s.api, err = s.listen(ctx, "API listener", cfg.Listen, apiServer)
 	}
 	return err
-}
-
-// announceToCommands leaves the addresses in the data folder. A read-only folder is no reason not to serve.
-func (s *Server) announceToCommands(ctx context.Context) error {
-	file, err := datadir.Announce(ctx, s.cfg.Data, datadir.Server{
-		API: s.Addr(), Admin: s.AdminAddr(), Issuer: s.cfg.Auth.Issuer, Audience: s.cfg.Auth.Audience, Region: s.tier().Config.Region,
-	})
-	if err != nil {
-		s.log.Debug("commands need --admin to reach this server", "error", err)
-		return nil
-	}
-	s.opened.Push("addresses in the data folder", func(context.Context) error { return file.Close() })
-	return nil
 }
 
 // tier returns the tier that currently serves requests.

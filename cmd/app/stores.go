@@ -136,6 +136,11 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 	report.Findings = append(report.Findings, installation.DiagnoseIDs(ctx, cfg)...)
 	report.CheckLikers(served)
 	report.CheckSignIn(cfg)
+	if err := installation.RedisConflict(ctx, cfg); err != nil {
+		report.Findings = append(report.Findings, doctor.Finding{
+			Check: "redis owner", State: doctor.Warn, Found: err.Error(), Means: "reads go to the database; nothing is lost", Do: "check redis.addrs",
+		})
+	}
 	if err := installation.Refusal(ctx, cfg); err != nil {
 		return append(report.Findings, doctor.Finding{
 			Check: "tier", State: doctor.Fail, Found: err.Error(), Means: "the service does not start",

@@ -74,7 +74,7 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 
 func run(ctx context.Context, out, errOut io.Writer, o options) error {
 	began := time.Now()
-	sum, err := save(ctx, out, errOut, o)
+	sum, from, err := save(ctx, out, errOut, o)
 	left := "no backup was written"
 	if o.path == "-" {
 		left, out, o.path = "standard output did not get a whole backup", errOut, "standard output"
@@ -89,16 +89,16 @@ func run(ctx context.Context, out, errOut io.Writer, o options) error {
 	case o.output == cli.JSON:
 		return json.NewEncoder(out).Encode(sum)
 	}
-	_, err = fmt.Fprintf(out, "backed up to %s in %.1f s: %v\n", o.path, time.Since(began).Seconds(), sum)
+	_, err = fmt.Fprintf(out, "backed up to %s from %s in %.1f s: %v\n", o.path, from, time.Since(began).Seconds(), sum)
 	return err
 }
 
-// save writes the backup to its destination, and verifies it while writing.
-func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Summary, err error) {
+// save writes the backup to its destination, and verifies it while writing. It also returns the store's name.
+func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Summary, from string, err error) {
 	if o.path != "-" {
 		file, createErr := export.Create(o.path)
 		if createErr != nil {
-			return sum, createErr
+			return sum, "", createErr
 		}
 		defer func() {
 			if err == nil {
@@ -112,6 +112,7 @@ func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Sum
 	var p backup.Progress
 	defer progress.Start(errOut, "rows", p.Sample).Stop()
 	err = o.With(ctx, installation.Options{AnyIDs: true}, func(in *app.Service) error {
+		from = in.Name
 		r, err := in.Backup(ctx, o.noWait)
 		if err != nil {
 			return err
@@ -120,5 +121,5 @@ func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Sum
 		sum, err = backup.Check(io.TeeReader(r, out), &p)
 		return err
 	})
-	return sum, err
+	return sum, from, err
 }

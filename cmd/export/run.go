@@ -44,15 +44,15 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 		return explain(ctx, o, sum, err)
 	}
 	if o.Kind != "" {
-		_, err = fmt.Fprintf(errOut, "exported %s of %s to %s in %.3f s\n", cli.Count(sum.Edges, "row"), o.Kind, o.name(), time.Since(began).Seconds())
+		_, err = fmt.Fprintf(errOut, "exported %s of %s to %s from %s in %.3f s\n", cli.Count(sum.Edges, "row"), o.Kind, o.name(), s.Name, time.Since(began).Seconds())
 		return err
 	}
 	more := ""
 	if n := sum.Edges - sum.ByCounter[likes.Likes] - sum.ByCounter[likes.Saves]; n > 0 {
 		more = " and " + cli.Count(n, "other reaction")
 	}
-	_, err = fmt.Fprintf(errOut, "exported %s and %s%s to %s in %.3f s\n%s",
-		cli.Count(sum.ByCounter[likes.Likes], "like"), cli.Count(sum.ByCounter[likes.Saves], "save"), more, o.name(), time.Since(began).Seconds(),
+	_, err = fmt.Fprintf(errOut, "exported %s and %s%s to %s from %s in %.3f s\n%s",
+		cli.Count(sum.ByCounter[likes.Likes], "like"), cli.Count(sum.ByCounter[likes.Saves], "save"), more, o.name(), s.Name, time.Since(began).Seconds(),
 		omitted(ctx, s))
 	return err
 }

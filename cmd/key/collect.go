@@ -41,6 +41,7 @@ If the command is interrupted, run it again.`,
 		if o.MaxViews < 0 {
 			return cli.Usagef("--max-views is %d, want 0 or more", o.MaxViews)
 		}
+		o.Opened = func(store string) { cli.NameStore(cmd.ErrOrStderr(), output, store) }
 		bar := progress.Start(cmd.ErrOrStderr(), "rows", func() progress.Sample { return progress.Sample{Done: read.Load()} })
 		sum, err := installation.CollectIDs(cmd.Context(), *cfg, o)
 		bar.Stop()

@@ -56,7 +56,11 @@ liked throughout. If the command is interrupted, run it again; nothing counts tw
 		if r.From == "" || r.Into == "" {
 			return cli.Usagef("--from and --into are both needed, such as --from post:41 --into post:42; nothing was changed")
 		}
-		if err := at.With(cmd.Context(), installation.Options{}, func(in *app.Service) error { return r.merge(cmd.Context(), in) }); err != nil {
+		err := at.With(cmd.Context(), installation.Options{}, func(in *app.Service) error {
+			cli.NameStore(cmd.ErrOrStderr(), output, in.Name)
+			return r.merge(cmd.Context(), in)
+		})
+		if err != nil {
 			return err
 		}
 		return r.print(cmd.OutOrStdout(), output)

@@ -122,6 +122,7 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()
 	alone := false
 	if waits {
+		cli.NameStore(notes, o.Output, service.Name)
 		if alone, err = service.StandIn(ctx); err != nil {
 			return err
 		}

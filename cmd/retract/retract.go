@@ -60,6 +60,7 @@ It cannot be undone, so check with --dry-run first. If it is interrupted, run it
 			return cli.Unchanged(err)
 		}
 		return o.With(cmd.Context(), installation.Options{}, func(in *app.Service) error {
+			cli.NameStore(cmd.ErrOrStderr(), o.output, in.Name)
 			return o.run(cmd.Context(), in, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		})
 	}

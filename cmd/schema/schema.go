@@ -61,7 +61,7 @@ func NewCmd() *cobra.Command {
 		"  likectl schema up -c configs/tier1.yaml\n  likectl schema up --data likectl-data", Up, true)
 	sub("status", "List the migrations and when each was applied",
 		"  likectl schema status -c configs/tier1.yaml --output json", Status, false)
-	cmd.AddCommand(&cobra.Command{
+	cmd.AddCommand(identityCmd(&cfg), &cobra.Command{
 		Use: "rename-type OLD NEW", Short: "Rename an item type in the store, keeping its likes", Args: cobra.ExactArgs(2),
 		Example: "  likectl schema rename-type post article -c configs/tier1.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -13,6 +13,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/internal/identity"
 	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
@@ -100,7 +101,7 @@ func (f *flags) options(ctx context.Context, given func(string) bool) (Options, 
 		return Options{}, cli.Usagef("--ttl: %v, want 1s to %v", &f.ttl, &most)
 	}
 	cfg := f.config
-	o := Options{Scope: scope, TTL: time.Duration(f.ttl), Data: cfg.Data, Create: f.create, Auth: cfg.Auth}
+	o := Options{Scope: scope, TTL: time.Duration(f.ttl), Data: cfg.Data, Create: f.create, Auth: serversAuth(cfg)}
 	user, err := likes.ParseID(f.user)
 	if o.User = likes.UserID(user); cfg.IDs.Text().Users || err != nil && installation.HasTextUsers(ctx, cfg) {
 		o.Name, err = f.user, ids.Check(f.user)
@@ -111,6 +112,22 @@ func (f *flags) options(ctx context.Context, given func(string) bool) (Options, 
 		return Options{}, cli.Usagef("--user: %w", err)
 	}
 	return o, nil
+}
+
+// serversAuth takes the issuer and audience from the data folder's server, unless a file or a variable decides them.
+func serversAuth(cfg config.Config) config.Auth {
+	own, defaults := cfg.Auth, config.Default().Auth
+	server, ok := datadir.LastAnnounced(cfg.Data)
+	if !ok || cfg.File() != "" {
+		return own
+	}
+	if own.Issuer == defaults.Issuer {
+		own.Issuer = server.Issuer
+	}
+	if own.Audience == defaults.Audience {
+		own.Audience = server.Audience
+	}
+	return own
 }
 
 // Run prints a token and a line break to w.
@@ -135,6 +152,9 @@ func Run(w io.Writer, o Options) error {
 }
 
 func loadSecret(o Options) ([]byte, error) {
+	if err := identity.CheckSecret(o.Data); err != nil {
+		return nil, err
+	}
 	if o.Create {
 		return datadir.Secret(o.Data)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"likectl/internal/identity"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
@@ -157,6 +158,9 @@ func (t Target) begin(ctx context.Context, s Summary, key userhash.Key) error {
 		if err := db.Adopt(ctx, key); err != nil {
 			return err
 		}
+	}
+	if err := t.Databases[0].SetNote(ctx, identity.Note, s.Header.Identity); err != nil {
+		return err
 	}
 	return t.ItemTypes.RegisterItemTypes(ctx, s.Header.ItemTypes)
 }

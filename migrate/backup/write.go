@@ -10,6 +10,7 @@ import (
 	"maps"
 	"time"
 
+	"likectl/internal/identity"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
@@ -98,6 +99,11 @@ func (s Source) header(ctx context.Context) (Header, error) {
 			}
 		}
 	}
+	renewed, err := s.Databases[0].Note(ctx, identity.Note)
+	if err != nil {
+		return h, err
+	}
+	h.Identity = renewed
 	key, err := s.Databases[0].HashKey(ctx)
 	h.HashKey = hex.EncodeToString(key[:])
 	return h, err

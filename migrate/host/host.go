@@ -127,6 +127,9 @@ func (h *Host) serve(ctx context.Context, to *Stack) error {
 	if err := h.swap(ctx, to); err != nil {
 		return err
 	}
+	if from != nil && from.Tier.Side.Embedded != to.Tier.Side.Embedded {
+		to.Tier.RecordFolder(ctx)
+	}
 	if from != nil {
 		from.Tier.SetRole(tiers.Standby)
 	}

@@ -20,6 +20,9 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		return sum, err
 	}
 	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
+	if o.Opened != nil {
+		o.Opened(t.StoreName())
+	}
 	switch err := t.CheckIDs(ctx, false); {
 	case err != nil:
 		return sum, err

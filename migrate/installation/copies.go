@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
-	"likectl/migrate"
 	"likectl/migrate/internal/copies"
 	"likectl/pkg/changes"
 	"likectl/pkg/config"
@@ -111,12 +109,7 @@ func (t *Tier) cachePrefixes() []string {
 	if !r.Active() && min(time.Since(r.Started), time.Since(r.Ended)) > max(c.CounterTTL, c.RecentTTL)*5/4 {
 		return prefixes
 	}
-	for _, generation := range append(tables.Map(r.Route, func(s migrate.Side) int { return s.Generation }), r.EarlierGenerations...) {
-		if prefix := c.Prefix + (migrate.Side{Generation: generation}).CachePrefix(); !slices.Contains(prefixes, prefix) {
-			prefixes = append(prefixes, prefix)
-		}
-	}
-	return prefixes
+	return addCachePrefixes(prefixes, c.Prefix, r)
 }
 
 // copiesIn returns the copies in a region's databases.
@@ -161,6 +154,10 @@ func (t *Tier) ownCopies(ctx context.Context) (*copies.Region, error) {
 		r.Cache, r.Prefixes = &t.derived, prefixes
 	case t.shared != nil && !t.options.Serve && served.Cache:
 		r.Cache = copies.OutOfReach{}
+		r.SweepRemote = func(context.Context, likes.UserID) error {
+			t.log.Warn("Redis was not searched, because this configuration does not name it; give the service's configuration with -c")
+			return nil
+		}
 	}
 	switch {
 	case r.Cache == nil || !served.Log || served.Registers: // from tier 4 on, the erasure itself waits for the log
@@ -220,6 +217,7 @@ func (t *Tier) peerCopies(ctx context.Context, p *tier5.Peer) (*copies.Region, e
 	}
 	r := t.copiesIn(there)
 	r.Cache = copies.OutOfReach{}
+	r.SweepRemote = func(ctx context.Context, user likes.UserID) error { return t.sweepPeer(ctx, there, user) }
 	return r, nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"io"
 	"strings"
 
+	"likectl/internal/identity"
 	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/changes"
@@ -78,6 +79,11 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 	if at.Admin != "" {
 		return at.connect(ctx)
 	}
+	if o.Erase && at.Config.Postgres.DSN == "" { // before opening the folder makes a secret
+		if err := identity.RequireSameSecret(at.Config.Data); err != nil {
+			return nil, err
+		}
+	}
 	t, err := OpenTier(ctx, at.Config, o)
 	if errors.As(err, new(*datadir.LockedError)) { // a server that is starting, or of an earlier release
 		return nil, fmt.Errorf("%w; if that is a server, name it with --admin URL", err)
@@ -104,7 +110,7 @@ func (at Target) connect(ctx context.Context) (*Installation, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := &Installation{Access: c, Walker: c, Registry: c, Name: "the server at " + at.Admin, Shards: c, Close: func(context.Context) error { c.Close(); return nil }}
+	in := &Installation{Access: c, Walker: c, Registry: c, Shards: c, Close: func(context.Context) error { c.Close(); return nil }}
 	in.CatalogPage, in.SelectChanges, in.Moderator = c.CatalogPage, c.SelectChanges, c
 	in.Migrate = func(ctx context.Context, q migrate.Request) (s migrate.Status, err error) {
 		err = c.Migrate(ctx, q, &s)
@@ -112,6 +118,9 @@ func (at Target) connect(ctx context.Context) (*Installation, error) {
 	}
 	if in.Types, err = c.ItemTypes(ctx); err == nil {
 		in.IDs, err = c.IDs(ctx)
+	}
+	if err == nil {
+		in.Name, err = c.Describe(ctx)
 	}
 	if err != nil {
 		c.Close()

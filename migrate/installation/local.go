@@ -23,7 +23,8 @@ type local struct {
 	registry *migrate.File
 	spool    atomic.Pointer[spool.Spool]
 	followed atomic.Pointer[migrate.Record]
-	feeds    atomic.Int64 // the number of tiers that run the change feed
+	identity atomic.Pointer[string] // a migration keeps it
+	feeds    atomic.Int64           // the number of tiers that run the change feed
 	// striped is the open tier that keeps its edges in Cassandra.
 	striped atomic.Pointer[Tier]
 	// topics maps the name of each open topic to its *Tier.

@@ -53,8 +53,13 @@ func (t *Tier) OrClose(ctx context.Context, err error) (*Tier, error) {
 
 // OpenTier opens the configured stores and their tier. On error, nothing is left open.
 func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) {
-	if err := RequireStore(cfg); err != nil && !o.Create && !o.Serve {
-		return nil, err
+	if missing := RequireStore(cfg); missing != nil {
+		if err := refuseLeftover(cfg); err != nil {
+			return nil, err
+		}
+		if !o.Create && !o.Serve {
+			return nil, missing
+		}
 	}
 	t, err := openRecorded(ctx, cfg, o)
 	if err == nil && (!o.Serve || t.isServer()) {
@@ -87,7 +92,8 @@ func openRecorded(ctx context.Context, own config.Config, o Options) (*Tier, err
 		t := newTier(next.cfg, o)
 		findSide := func(ctx context.Context) error { return t.findSide(ctx, own) }
 		followRules := func(ctx context.Context) error { return t.followRules(ctx, own) }
-		opened, err := t.OrClose(ctx, inOrder(ctx, t.openDatabases, findSide, when(!o.Serve && !o.Restore, t.followProfile), followRules, t.openRest))
+		checkLeftover := func(context.Context) error { return t.checkLeftover(own) }
+		opened, err := t.OrClose(ctx, inOrder(ctx, t.openDatabases, findSide, checkLeftover, when(!o.Serve && !o.Restore, t.followProfile), followRules, t.openIdentified))
 		if !errors.As(err, &next) || try == tries || o.Restore {
 			return opened, err
 		}
@@ -99,7 +105,7 @@ func (t *Tier) OpenSide(ctx context.Context, cfg config.Config, side migrate.Sid
 	next := newTier(cfg, o)
 	next.Side, next.Placed, next.Secret, next.local, next.log = side, true, t.Secret, t.local, t.log
 	next.ruleSource = t.ruleSource
-	return next.OrClose(ctx, inOrder(ctx, next.openDatabases, next.openRest))
+	return next.OrClose(ctx, inOrder(ctx, next.openDatabases, next.openIdentified))
 }
 
 // OpenStores opens stores of the configuration's region, without checks and without a tier over them.

@@ -31,6 +31,9 @@ func (t *Tier) openCache(ctx context.Context) error {
 	}
 	t.opened.Push("redis", func(context.Context) error { return cells.Close() })
 	t.Stores.Cache = cells
+	if len(t.Config.Redis.Addrs) > 0 {
+		t.watchCacheOwner(ctx)
+	}
 	return nil
 }
 

@@ -51,6 +51,19 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 // quickCallTimeout is the timeout for cheap calls, so that a hung server does not hang the command.
 const quickCallTimeout = 10 * time.Second
 
+// Describe names the server and, unless it is of an earlier release, its store.
+func (c *Client) Describe(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, quickCallTimeout)
+	defer cancel()
+	var answer typesAnswer
+	err := c.call(ctx, http.MethodGet, pathTypes, nil, &answer)
+	name := "the server at " + c.base
+	if answer.Store != "" {
+		name += " (" + answer.Store + ")"
+	}
+	return name, err
+}
+
 // ItemTypes returns the server's item types and counters.
 func (c *Client) ItemTypes(ctx context.Context) (likes.ItemTypes, error) {
 	ctx, cancel := context.WithTimeout(ctx, quickCallTimeout)

@@ -42,6 +42,8 @@ type Config struct {
 	Erasures erase.Registry
 	// Spool is nil if the server has no spool.
 	Spool Spool
+	// StoreName, if not nil, names the store for the output of commands.
+	StoreName func() string
 	// Types are the configured item types.
 	Types map[string]int
 	// Counters returns the service's counters. If it is nil, the default counters are used.
@@ -163,6 +165,9 @@ func loopback(host string) bool {
 
 func (h *Handler) types(w http.ResponseWriter, _ *http.Request) {
 	answer := typesAnswer{Types: h.config.Types, IDs: h.config.IDs.Text, Counters: map[string]likes.Counter{}}
+	if h.config.StoreName != nil {
+		answer.Store = h.config.StoreName()
+	}
 	names := h.config.Counters()
 	for _, c := range names.All() {
 		if c.IsConfigured() {

@@ -98,6 +98,7 @@ func (f *fault) err() error {
 }
 
 type typesAnswer struct {
+	Store    string                   `json:"store,omitempty"`
 	Types    map[string]int           `json:"item_types"`
 	IDs      ids.Text                 `json:"ids,omitzero"`
 	Counters map[string]likes.Counter `json:"counters,omitempty"`

@@ -46,6 +46,16 @@ func Announce(ctx context.Context, path string, s Server) (io.Closer, error) {
 	return f, nil
 }
 
+// LastAnnounced returns the server that runs on a data folder, or else the last one that ran there. The addresses of a
+// stopped server may be another program's by now.
+func LastAnnounced(path string) (s Server, ok bool) {
+	text, err := os.ReadFile(filepath.Join(path, serverName))
+	if err == nil {
+		err = json.Unmarshal(text, &s)
+	}
+	return s, err == nil
+}
+
 // Running returns the server that runs on a data folder, if there is one.
 func Running(path string) (s Server, ok bool) {
 	f, err := os.Open(filepath.Join(path, serverName))

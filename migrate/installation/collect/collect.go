@@ -39,6 +39,8 @@ type Summary struct {
 
 // Options configures a [Collector].
 type Options struct {
+	// Opened, if not nil, is given the store's name before the work begins.
+	Opened func(store string)
 	// MaxViews is the highest sum of views and configured tallies at which an item still counts as unused.
 	MaxViews int64
 	DryRun   bool

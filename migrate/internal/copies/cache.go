@@ -99,10 +99,21 @@ func (r *Region) evictUser(ctx context.Context, user likes.UserID) error {
 
 // sweepUser deletes the keys that have come back with an older state of Redis, or whose edges the database has lost.
 func (r *Region) sweepUser(ctx context.Context, user likes.UserID) error {
+	if r.SweepRemote != nil {
+		return r.SweepRemote(ctx, user)
+	}
 	if r.Cache == nil {
 		return nil
 	}
 	return r.Cache.SweepUser(ctx, r.Prefixes, user)
+}
+
+// Sweep deletes a user's set and edges in a cache that [Region.Erase] has not reached.
+func Sweep(ctx context.Context, c Cache, prefixes []string, user likes.UserID) error {
+	if err := c.Evict(ctx, prefixes, anyEdge(user)); err != nil {
+		return err
+	}
+	return c.SweepUser(ctx, prefixes, user)
 }
 
 // evictCounts keeps an item from getting its old counts back when its text id is used again.

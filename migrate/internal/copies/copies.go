@@ -51,6 +51,10 @@ var all = []derived{
 		name: "the cached counts", prefixes: []string{"c:", "i:", "changed", "beats"},
 		anonymous: "they have only items and times", collect: (*Region).evictCounts,
 	}, {
+		// Restores and migrations keep the identity.
+		name: "the marker of the cache's owner", prefixes: []string{"owner"},
+		anonymous: "it has only the store's identity",
+	}, {
 		name: "the filters, estimates and rate limits", prefixes: []string{"f:", "hll:", "l:"},
 		anonymous: "they have only hashes",
 	}, {

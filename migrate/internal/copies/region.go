@@ -47,6 +47,8 @@ type Region struct {
 	// Cache is nil if the region has none. Prefixes lists the prefixes under which it may have keys, the current one first.
 	Cache    Cache
 	Prefixes []string
+	// SweepRemote, if set, searches a cache that is [OutOfReach] for erasures.
+	SweepRemote func(context.Context, likes.UserID) error
 	// HasPeers means that other regions, which cannot reach the cache, sign receipts too.
 	HasPeers bool
 }

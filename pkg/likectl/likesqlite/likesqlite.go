@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 
+	"likectl/internal/identity"
 	"likectl/pkg/datadir"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likectl/inprocess"
@@ -16,6 +17,9 @@ import (
 // updates the schema. Only one process at a time can open a folder.
 func Folder(path string) inprocess.Database {
 	return func(ctx context.Context, opened *lifecycle.Stack, _ *slog.Logger) (b backend.Backend, err error) {
+		if err := identity.CheckSecret(path); err != nil {
+			return b, err
+		}
 		dir, err := datadir.Open(path)
 		if err != nil {
 			return b, err
@@ -26,6 +30,13 @@ func Folder(path string) inprocess.Database {
 			return b, err
 		}
 		opened.Push("sqlite", func(context.Context) error { return db.Close() })
+		id, err := identity.Of(ctx, db.Tables())
+		if err != nil {
+			return b, err
+		}
+		if err := identity.Embedded(path, id, dir.Secret()).Record(path); err != nil {
+			return b, err
+		}
 		return backend.Backend{Store: db, Engine: "sqlite", Secret: dir.Secret(), Folder: dir.Path()}, nil
 	}
 }

@@ -37,8 +37,20 @@ type group[T any] struct {
 type namer func(b []byte, i int) []byte
 
 // splitNamed groups keys by the node that owns them. For each key, it calls the set callback to prepare the commands, or
-// the fail callback if the node is unknown.
+// the fail callback if the node is unknown or the cache is another store's.
 func (b *batch[T]) splitNamed(ctx context.Context, s *Store, keys int, name namer, set func(c *T, i int, key string), fail func(i int, err error)) {
+	if err := s.gate.refusal(); err != nil {
+		b.used = 0
+		for i := range keys {
+			fail(i, err)
+		}
+		return
+	}
+	b.splitUnchecked(ctx, s, keys, name, set, fail)
+}
+
+// splitUnchecked is splitNamed for deletions, which are safe whoever owns the cache.
+func (b *batch[T]) splitUnchecked(ctx context.Context, s *Store, keys int, name namer, set func(c *T, i int, key string), fail func(i int, err error)) {
 	b.text, b.ends, b.used = b.text[:0], b.ends[:0], 0
 	for i := range keys {
 		b.text = name(b.text, i)

@@ -75,7 +75,9 @@ end
 return denied`, []string{s.blocksKey("any")}).StringSlice()
 }
 
-func (s *Store) blocksKey(name string) string { return s.cfg.Prefix + "f:{" + name + "}" }
+func (s *Store) blocksKey(name string) string {
+	return s.cfg.Prefix + "f:{" + name + "}" + s.gate.term()
+}
 
 // keyScript is one run of a script that takes one key and returns a string.
 type keyScript struct {
@@ -207,6 +209,9 @@ func (s *Store) scriptTrip(ctx context.Context, script *driver.Script, runs []ke
 
 // PutBlocks implements [store.BlockCache]. It uploads the filter in parts, so that Redis is never blocked for long.
 func (s *Store) PutBlocks(ctx context.Context, name string, header store.FilterBlock, blocks []store.FilterBlock) error {
+	if err := s.gate.refusal(); err != nil {
+		return writeErr("put", "cluster", err)
+	}
 	keys := []string{s.blocksKey(name) + rand.Text(), s.blocksKey(name)}
 	var part, was []byte
 	sent, size := store.BlockSize, (1+len(blocks))*store.BlockSize

@@ -21,7 +21,7 @@ import (
 // The log of changed counts is one hash. Readers create it, and poll it with a cursor of its id and the last number:
 //
 //	id           random, so that readers notice a log that was evicted, flushed or replaced
-//	servers      the replication id and the cluster's masters when it was created
+//	servers      the replication id, the cluster's masters and the owner's term when it was created
 //	created      the time of that, in milliseconds
 //	first, last  the range of announcements that it still has, and their total size in the field bytes
 //	NUMBER       an announcement: the counter, type and id of each count. Those with counter 0 hold the value of the count before them
@@ -139,6 +139,9 @@ func (s *Store) newLogDeletions() *coalesce.Reader[string, struct{}] {
 }
 
 func (s *Store) writeLog(ctx context.Context, write func(context.Context) error) error {
+	if err := s.gate.refusal(); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout)
 	defer cancel()
 	err := write(ctx)
@@ -162,6 +165,9 @@ func encodeChanges(keys []store.Key) []byte {
 //
 //nolint:gosec // the conversions preserve all bits
 func (s *Store) Changes(ctx context.Context, cursor string) (keys []store.Key, next string, complete bool, err error) {
+	if err := s.gate.refusal(); err != nil {
+		return nil, "", false, readErr("cluster", err)
+	}
 	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout)
 	defer cancel()
 	reply, err := s.readLog(ctx, cursor)
@@ -213,7 +219,7 @@ func (s *Store) readLog(ctx context.Context, cursor string) ([]string, error) {
 			p.Do(ctx, "asking")
 		}
 		script := p.Eval(ctx, changesScript, s.changesKey(), cursor, servers, rand.Text())
-		_, _ = p.Exec(ctx) // each command has its own error
+		execPipeline(ctx, p)
 		reply, err := script.StringSlice()
 		if to := s.askedNode(ctx, err); to != nil {
 			n, asking = to, true
@@ -229,7 +235,7 @@ func (s *Store) readLog(ctx context.Context, cursor string) ([]string, error) {
 		if id == "" {
 			return nil, errNoHistory
 		}
-		if servers = fmt.Sprint(id, s.masters.Load()); reply[0] == servers {
+		if servers = fmt.Sprint(id, s.masters.Load(), s.gate.term()); reply[0] == servers {
 			return reply, nil
 		}
 	}

@@ -35,8 +35,11 @@ func refused(err error) bool {
 	return errors.As(err, &answer)
 }
 
-// unsent reports whether nothing was sent because no connection was available.
+// unsent reports whether nothing was sent because no usable connection was available.
 func unsent(err error) bool {
+	if errors.Is(err, ErrOtherStore) || errors.Is(err, errOwnerUnknown) {
+		return true
+	}
 	var op *net.OpError
 	return errors.As(err, &op) && op.Op == "dial" || errors.Is(err, driver.ErrPoolTimeout) || errors.Is(err, errReplica)
 }

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"context"
 	"time"
 
 	"likectl/pkg/store"
@@ -25,6 +26,12 @@ func (s *Store) Settle() {
 			n.seen.Store(&history{label: h.label, since: h.since.Add(-unsettledFor)})
 		}
 	}
+}
+
+// OwnerCheck returns one check of [Store.WatchOwner].
+func (s *Store) OwnerCheck(ctx context.Context, t Tenant) func() {
+	w := s.newOwnerWatch(func() Tenant { return t })
+	return func() { w.check(ctx) }
 }
 
 // Mislabel makes the store believe in another history than its nodes are in.

@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -31,6 +33,8 @@ const (
 // history is a node's last known replication id.
 type history struct {
 	label string
+	// term is the owner's term, which is mixed into the label; see owner.go.
+	term string
 	// since is when this process first saw the label.
 	since time.Time
 }
@@ -42,6 +46,7 @@ func (h *history) young(now time.Time) bool { return now.Sub(h.since) < youngFor
 type node struct {
 	name, addr string
 	pipelines  pipelines
+	gate       *gate
 	timeout    time.Duration
 	seen       atomic.Pointer[history]
 	// needsRecheck is set after a connection failure, since a different server may answer next.
@@ -52,10 +57,11 @@ type node struct {
 
 // known returns the node's cached replication id, or nil if the id must be read from the node first.
 func (n *node) known() *history {
-	if n.needsRecheck.Load() {
+	h := n.seen.Load()
+	if h == nil || h.term != n.gate.term() || n.needsRecheck.Load() {
 		return nil
 	}
-	return n.seen.Load()
+	return h
 }
 
 // observe stores and returns the replication id from an INFO replication reply. It returns nil if the node is not a
@@ -66,10 +72,15 @@ func (n *node) observe(info string, now time.Time) *history {
 		n.seen.Store(nil)
 		return nil
 	}
+	term := n.gate.term()
+	if term != "" {
+		sum := sha256.Sum256([]byte(label + term))
+		label = hex.EncodeToString(sum[:labelLen/2])
+	}
 	n.needsRecheck.Store(false)
 	h := n.seen.Load()
 	if h == nil || h.label != label {
-		h = &history{label: label, since: now}
+		h = &history{label: label, term: term, since: now}
 		n.seen.Store(h)
 	}
 	return h

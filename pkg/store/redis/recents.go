@@ -118,6 +118,9 @@ func (s *Store) beatIn(ctx context.Context, key string, beats []store.Beat) erro
 		args = append(args, strconv.Itoa(b.Cluster)+":"+strconv.Itoa(b.Partition),
 			at+":"+strconv.FormatInt(int64(b.Epoch), 10), at+":"+strconv.FormatInt(applied, 10), at+":"+strconv.FormatInt(b.SetRun, 10))
 	}
+	if err := s.gate.refusal(); err != nil {
+		return writeErr("put", "cluster", err)
+	}
 	if err := beatScript.Run(ctx, s.client, []string{key}, args...).Err(); err != nil {
 		s.client.ReloadState(ctx)
 		return likes.Errorf(likes.ErrUncertain, "write %d heartbeats to %s: %w", len(beats), s, err)
@@ -128,6 +131,9 @@ func (s *Store) beatIn(ctx context.Context, key string, beats []store.Beat) erro
 // Beats implements [store.Beats]. It skips malformed heartbeats, which is safe
 // because readers then bypass the cache.
 func (s *Store) Beats(ctx context.Context) ([]store.Beat, error) {
+	if err := s.gate.refusal(); err != nil {
+		return nil, readErr("cluster", err)
+	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
 	fields, err := s.client.HGetAll(ctx, s.beatsKey()).Result()

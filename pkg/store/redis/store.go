@@ -49,6 +49,7 @@ type Store struct {
 	servers atomic.Pointer[history]
 	chosen  atomic.Pointer[layout]
 	large   largeSets
+	gate    gate
 
 	announced, polled byteRate
 	logDeletions      *coalesce.Reader[string, struct{}]
@@ -165,7 +166,7 @@ func (s *Store) String() string { return "redis " + strings.Join(s.cfg.Addrs, ",
 // start with Config.Prefix followed by "c:" or "e:", which the cache uses.
 func (s *Store) Client() driver.UniversalClient { return s.client }
 
-// Ping checks that every master responds and is still a master. The error names the ones that fail.
+// Ping checks that every master responds and is still a master, and that no other store owns the cache.
 func (s *Store) Ping(ctx context.Context) error {
 	err := s.each(ctx, func(ctx context.Context, n *driver.Client) error {
 		info, err := n.Info(ctx, "replication").Result()
@@ -178,6 +179,9 @@ func (s *Store) Ping(ctx context.Context) error {
 		s.dialer.drop(n.Options().Addr)
 		return errReplica
 	})
+	if err == nil {
+		err = s.gate.refusal()
+	}
 	if err != nil {
 		s.client.ReloadState(ctx)
 		return likes.Errorf(likes.ErrUnavailable, "ping %s: %w", s, err)
@@ -209,7 +213,7 @@ func (s *Store) node(c *driver.Client) *node {
 	defer s.mu.Unlock()
 	n := s.nodes[addr]
 	if n == nil {
-		n = &node{name: name(c), addr: addr, timeout: s.cfg.Timeout}
+		n = &node{name: name(c), addr: addr, timeout: s.cfg.Timeout, gate: &s.gate}
 		s.nodes[addr] = n
 	}
 	return n

@@ -33,6 +33,9 @@ func (s *Store) PutTies(ctx context.Context, names, values []string) {
 }
 
 func (s *Store) eachTies(ctx context.Context, names []string, add func(p driver.Pipeliner, i int, key string)) error {
+	if err := s.gate.refusal(); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
 	p := s.client.Pipeline()

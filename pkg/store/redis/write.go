@@ -121,6 +121,10 @@ func (s *Store) newDrop() *dropCell {
 
 // Drop implements [store.Cells].
 func (s *Store) Drop(ctx context.Context, keys []store.CellKey, out []error) {
+	if err := s.gate.refusal(); err != nil {
+		fill(out, writeErr("drop", "cluster", err))
+		return
+	}
 	s.layout().write(s.cfg.Prefix, keys, out, func(name namer, out []error) { s.unlink(ctx, len(out), name, out) })
 }
 
@@ -130,7 +134,7 @@ func (s *Store) unlink(ctx context.Context, keys int, name namer, out []error) {
 	defer cancel()
 	b := s.drops.Get().(*batch[dropCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.drops.Put(b)
-	b.splitNamed(ctx, s, keys, name,
+	b.splitUnchecked(ctx, s, keys, name,
 		func(c *dropCell, _ int, key string) { c.key = key },
 		func(i int, err error) { out[i] = writeErr("drop", "cluster", err) })
 	b.run(func(g *group[dropCell]) {

@@ -1,0 +1,39 @@
+package schema
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"likectl/migrate/installation"
+	"likectl/pkg/config"
+)
+
+func identityCmd(cfg *config.Config) *cobra.Command {
+	var renew bool
+	cmd := &cobra.Command{
+		Use:   "identity",
+		Short: "Show the store's identity, or give a clone its own",
+		Long: `Show the identity by which Redis and data folders recognize the store.
+
+A restored or copied store has the identity of its original. If both stay in use,
+give the copy its own with --new before its servers start. No data changes.`,
+		Example: "  likectl schema identity -c configs/tier2.yaml\n  likectl schema identity --new -c staging.yaml",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if renew {
+				if err := installation.RenewIdentity(cmd.Context(), *cfg); err != nil {
+					return err
+				}
+			}
+			name, err := installation.NameStore(cmd.Context(), *cfg)
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), name)
+			return err
+		},
+	}
+	cmd.Flags().BoolVar(&renew, "new", false, "replace the identity; no server may be running on the store")
+	return cmd
+}

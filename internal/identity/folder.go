@@ -1,0 +1,93 @@
+package identity
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"likectl/pkg/datadir"
+	"likectl/pkg/usage"
+)
+
+// Served describes the store that a data folder's last server has served.
+type Served struct {
+	ID string `json:"id"`
+	// Postgres names the databases, without credentials. It is empty for the folder's own SQLite file.
+	Postgres string `json:"postgres,omitempty"`
+	// Secret is the fingerprint of an embedded store's LIKECTL_SECRET. Postgres has its own record of the secret.
+	Secret string `json:"secret_fingerprint,omitempty"`
+}
+
+// RecordIn returns the path of a folder's record.
+func RecordIn(folder string) string { return filepath.Join(folder, "store.json") }
+
+// Embedded returns the record for a folder that serves its own SQLite file.
+func Embedded(folder, id string, secret []byte) Served {
+	if !secretInEnvironment(folder) {
+		return Served{ID: id}
+	}
+	return Served{ID: id, Secret: datadir.Fingerprint(secret)}
+}
+
+func secretInEnvironment(folder string) bool {
+	return datadir.SecretSource(folder) != datadir.SecretIn(folder)
+}
+
+// LastServed returns a folder's record, which is zero until a server has written it.
+func LastServed(folder string) (s Served, err error) {
+	if _, err := os.Stat(RecordIn(folder)); err != nil {
+		return s, nil //nolint:nilerr // whoever needs a folder that is out of reach reports that, with better advice
+	}
+	text, err := os.ReadFile(RecordIn(folder))
+	if err == nil {
+		err = json.Unmarshal(text, &s)
+	}
+	if err != nil {
+		return s, fmt.Errorf("read %s: %w; it holds no data, so delete it if it is damaged", RecordIn(folder), err)
+	}
+	return s, nil
+}
+
+// Record replaces a folder's record atomically.
+func (s Served) Record(folder string) error {
+	if last, err := LastServed(folder); err == nil && last == s {
+		return nil
+	}
+	f, err := os.CreateTemp(folder, "store.new-*")
+	if err != nil {
+		return err
+	}
+	err = errors.Join(json.NewEncoder(f).Encode(s), f.Sync(), f.Close())
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return os.Rename(f.Name(), RecordIn(folder))
+}
+
+// CheckSecret fails if a folder was served with LIKECTL_SECRET, and this process would fall back to another secret.
+func CheckSecret(folder string) error {
+	if secretInEnvironment(folder) {
+		return nil
+	}
+	return RequireSameSecret(folder)
+}
+
+// RequireSameSecret is like [CheckSecret], but also fails for a changed LIKECTL_SECRET.
+func RequireSameSecret(folder string) error {
+	last, err := LastServed(folder)
+	if err != nil || last.Secret == "" {
+		return err
+	}
+	secret, err := datadir.LoadSecret(folder)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if datadir.Fingerprint(secret) == last.Secret {
+		return nil
+	}
+	return usage.Errorf("the data folder %s was last served with LIKECTL_SECRET, which is now unset or different, so tokens and receipts would not match; "+
+		"nothing was changed; set it as before, or replace the secret with `likectl serve --adopt-secret`", folder)
+}

@@ -1,0 +1,43 @@
+// Package identity tells stores apart, and records in a data folder which store and secret it has served.
+//
+// A store's identity is derived from its key for hashing users. Every store has had such a key from its creation, and
+// restores, migrations and new regions take it over. The key can never change, so a clone's new identity is a note.
+package identity
+
+import (
+	"context"
+	"crypto/rand"
+
+	"likectl/pkg/datadir"
+	"likectl/pkg/store/tables"
+)
+
+// Note names the note with the identity that [Renew] has made. Whatever moves a store's key must move this note too.
+const Note = "identity"
+
+// Of returns the identity of the store whose first database is db.
+func Of(ctx context.Context, db tables.Store) (string, error) {
+	renewed, err := db.Note(ctx, Note)
+	if err != nil || renewed != "" {
+		return renewed, err
+	}
+	key, err := db.HashKey(ctx)
+	if err != nil {
+		return "", err
+	}
+	return datadir.Fingerprint(key[:]), nil
+}
+
+// Renew gives a store an identity that no copy of it has.
+func Renew(ctx context.Context, db tables.Store) error {
+	return db.SetNote(ctx, Note, datadir.Fingerprint([]byte(rand.Text())))
+}
+
+// Copy passes a renewed identity on to a store that has adopted the other's key.
+func Copy(ctx context.Context, from, to tables.Store) error {
+	renewed, err := from.Note(ctx, Note)
+	if err != nil {
+		return err
+	}
+	return to.SetNote(ctx, Note, renewed)
+}

@@ -1,0 +1,72 @@
+package installation
+
+import (
+	"context"
+	"fmt"
+
+	"likectl/internal/identity"
+	"likectl/pkg/config"
+	"likectl/pkg/usage"
+)
+
+// RecordFolder notes in the data folder that it serves this store. A read-only folder is no reason not to serve.
+func (t *Tier) RecordFolder(ctx context.Context) {
+	err := t.WhenAnswered(ctx, func(ctx context.Context) error {
+		if err := t.identify(ctx); err != nil { // the database may have responded only just now
+			return err
+		}
+		served := identity.Embedded(t.Config.Data, t.Identity(), t.Secret)
+		if t.shared != nil {
+			served = identity.Served{ID: t.Identity(), Postgres: fmt.Sprint(t.Stores.All)}
+		}
+		if err := served.Record(t.Config.Data); err != nil {
+			t.log.Info("the data folder cannot record its store; name the store in each command", "error", err)
+		}
+		return nil
+	})
+	if err != nil {
+		t.log.Warn("the store was not recorded in the data folder", "error", err)
+	}
+}
+
+// refuseLeftover fails if a configuration falls back to SQLite in a folder that has gone on to serve Postgres.
+func refuseLeftover(cfg config.Config) error {
+	if cfg.Embedded || cfg.Postgres.DSN != "" {
+		return nil
+	}
+	last, err := identity.LastServed(cfg.Data)
+	if err != nil || last.Postgres == "" {
+		return err
+	}
+	return usage.Errorf("the data folder %s last served %s, store %s, whose likes are not in the folder; nothing was changed; name that store with -c FILE, "+
+		"--dsn or LIKECTL_POSTGRES_DSN, or its server with --admin URL; add --embedded if you mean SQLite in this folder", cfg.Data, last.Postgres, last.ID)
+}
+
+// checkLeftover runs after [Tier.findSide], because a migrated SQLite file leads to the right store.
+func (t *Tier) checkLeftover(own config.Config) error {
+	if t.shared != nil || t.Record.Active() {
+		return nil
+	}
+	if err := refuseLeftover(own); err != nil {
+		return err
+	}
+	last, err := identity.LastServed(own.Data)
+	if last.Postgres != "" {
+		t.log.Warn("using the SQLite file of a data folder that last served another store", "other", last.Postgres)
+	}
+	return err
+}
+
+// checkSpoolOwner keeps the writes that were accepted for one store out of another.
+func checkSpoolOwner(ctx context.Context, data, id string) error {
+	last, err := identity.LastServed(data)
+	if err != nil || last.ID == "" || last.ID == id {
+		return err
+	}
+	waiting, err := leftInSpool(ctx, data)
+	if err != nil || waiting == 0 {
+		return err
+	}
+	return usage.Errorf("this is store %s, but the spool in %s has writes for store %s; they are kept; serve that store from this folder "+
+		"until the spool is empty, or use another folder with --data; to apply them here instead, delete %s", id, data, last.ID, identity.RecordIn(data))
+}

@@ -1,0 +1,81 @@
+package installation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"likectl/internal/identity"
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/usage"
+)
+
+// openIdentified is [Tier.openRest], but first identifies the store. If the first database is down, that follows when it responds.
+func (t *Tier) openIdentified(ctx context.Context) error {
+	if t.Stores.Answered() {
+		return inOrder(ctx, t.identify, t.openRest)
+	}
+	if err := t.openRest(ctx); err != nil {
+		return err
+	}
+	return t.WhenAnswered(ctx, t.identify)
+}
+
+// identify reads the store's identity, and checks a server's spool against it.
+func (t *Tier) identify(ctx context.Context) error {
+	if t.Identity() != "" {
+		return nil
+	}
+	id, err := identity.Of(ctx, t.Tables()[0])
+	if err == nil && t.options.Serve {
+		err = checkSpoolOwner(ctx, t.Config.Data, id)
+	}
+	if err == nil {
+		t.local.identity.Store(&id)
+	}
+	return err
+}
+
+// Identity returns the store's identity, or "" until the first database has responded.
+func (t *Tier) Identity() string {
+	if id := t.local.identity.Load(); id != nil {
+		return *id
+	}
+	return ""
+}
+
+// StoreName names the databases and the identity, for the output of commands.
+func (t *Tier) StoreName() string {
+	place := fmt.Sprint(t.Stores.All)
+	if t.shared == nil {
+		place = "embedded SQLite in " + t.local.dir.Path()
+	}
+	if t.Identity() == "" {
+		return place
+	}
+	return place + ", store " + t.Identity()
+}
+
+// NameStore returns the [Tier.StoreName] of the configured store.
+func NameStore(ctx context.Context, cfg config.Config) (string, error) {
+	t, err := OpenTier(ctx, cfg, Options{KeepBacklog: true, Migrate: true})
+	if err != nil {
+		return "", err
+	}
+	name := t.StoreName()
+	return name, t.Close(context.WithoutCancel(ctx))
+}
+
+// RenewIdentity gives the configured store a new identity. No server may be running on it.
+func RenewIdentity(ctx context.Context, cfg config.Config) (err error) {
+	t, err := OpenTier(ctx, cfg, Options{})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
+	if err := sides.RefuseRunning(ctx, t.Registry()); err != nil {
+		return usage.Mark(fmt.Errorf("%s: %w; nothing was changed", t.StoreName(), err))
+	}
+	return identity.Renew(ctx, t.Tables()[0])
+}
