@@ -168,7 +168,7 @@ func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsy
 		}
 		// A token that one region has issued must be valid in the other regions, so all regions need the same secret.
 		if err := a.reached[name].RequireSecret(ctx); err != nil {
-			return j, fmt.Errorf("all regions need the same secret; copy it from an instance in %s: %w", a.Home, err)
+			return j, fmt.Errorf("all regions need the same secret; copy it from an instance in %s, or set LIKECTL_SECRET: %w", a.Home, err)
 		}
 	}
 	return regionsync.Join(ctx, both[1], both[0], progress)

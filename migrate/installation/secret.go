@@ -26,18 +26,19 @@ func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
 	missing := errors.Is(err, fs.ErrNotExist)
 	if missing && !t.Stores.Answered() {
 		return likes.Errorf(likes.ErrUnavailable, "%s does not respond, and there is no secret in %s: a new one might differ from that of the other instances; nothing was "+
-			"served; copy the file from a running instance, or start this one when the database is back",
+			"served; set LIKECTL_SECRET to theirs, copy the file from a running instance, or start this one when the database is back",
 			t.Backend, datadir.SecretIn(t.Config.Data))
 	}
 	if t.Secret, err = datadir.Secret(t.Config.Data); err != nil {
 		return err
 	}
 	if missing {
-		t.log.Warn("made a new secret; instances on the same database need a copy of it", "file", datadir.SecretIn(t.Config.Data))
+		t.log.Warn("made a new secret; instances on the same database need a copy of it, or the same in LIKECTL_SECRET", "file", datadir.SecretIn(t.Config.Data))
 	}
 	return t.WhenAnswered(ctx, func(ctx context.Context) error {
-		return t.claimSecret(ctx, adopt, "each would refuse the other's tokens; nothing was changed; copy the file from a running instance; or, to "+
-			"replace the secret everywhere, start this one with --adopt-secret and give the others a copy")
+		return t.claimSecret(ctx, adopt, "each would refuse the other's tokens; nothing was changed; set LIKECTL_SECRET to their secret, or "+
+			"copy the file from a running instance; or, to replace the secret everywhere, start this one with --adopt-secret and give the others a copy; "+
+			"if the data folder does not outlast a restart, first set LIKECTL_SECRET to the output of `openssl rand -hex 32`")
 	})
 }
 
@@ -63,5 +64,5 @@ func (t *Tier) RequireSecret(ctx context.Context) error {
 		return err
 	}
 	t.Secret = secret
-	return t.claimSecret(ctx, false, "receipts would fail verification; set --data to the data folder of an instance")
+	return t.claimSecret(ctx, false, "receipts would fail verification; set --data to the data folder of an instance, or LIKECTL_SECRET to its secret")
 }

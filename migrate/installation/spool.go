@@ -19,7 +19,7 @@ func (t *Tier) openSpool(ctx context.Context) error {
 	})
 	if locked := (*datadir.LockedError)(nil); errors.As(err, &locked) {
 		return usage.Errorf("the spool in the data folder %s is another instance's: %w; from tier 2 on each instance needs a data folder "+
-			"of its own, with a copy of the secret: --data DIR", t.Config.Data, err)
+			"of its own, with a copy of the secret or LIKECTL_SECRET: --data DIR", t.Config.Data, err)
 	}
 	if err != nil {
 		return fmt.Errorf("open the spool: %w", err)

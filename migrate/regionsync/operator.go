@@ -29,7 +29,7 @@ func (m Manual) Start(ctx context.Context, region string) (string, error) {
 	if err != nil || slices.ContainsFunc(all, func(i migrate.Member) bool { return i.Alive() && i.Aggregates }) {
 		return "", err
 	}
-	return fmt.Sprintf("start the servers of %s, with a copy of the secret in their data folders: `likectl serve -c %s --region %[1]s`", region, m.File), nil
+	return fmt.Sprintf("start the servers of %s, with a copy of the secret in their data folders or in LIKECTL_SECRET: `likectl serve -c %s --region %[1]s`", region, m.File), nil
 }
 
 // Stop implements [Operator].

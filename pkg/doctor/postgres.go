@@ -140,7 +140,7 @@ func (r *Report) indexes(cfg config.Config, found *postgres.Inspection) {
 // sharedSecret checks that the secret in the data folder matches the one registered
 // in the database. All instances that share a database must use the same secret.
 func (r *Report) sharedSecret(cfg config.Config, found *postgres.Inspection) {
-	const check, do = "postgres secret", "copy the file `secret` from the data folder of a running instance, or name that folder with --data"
+	const check, do = "postgres secret", "copy the file `secret` from the data folder of a running instance, name that folder with --data, or set LIKECTL_SECRET"
 	switch secret, err := datadir.LoadSecret(cfg.Data); {
 	case found.Secret == "":
 	case errors.Is(err, fs.ErrNotExist):

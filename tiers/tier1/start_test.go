@@ -40,6 +40,7 @@ func TestInstancesThatDoNotFitAreRefused(t *testing.T) {
 	require.Contains(t, text, "made a new secret")
 	require.Contains(t, text, "the instances on this database have another secret")
 	require.Contains(t, text, "--adopt-secret")
+	require.Contains(t, text, "set LIKECTL_SECRET")
 
 	tiertest.StartServer(t, bin, env, "--tier", "1", "--data", others, "--adopt-secret")
 	require.Contains(t, refused(mine), "another secret")
