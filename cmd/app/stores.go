@@ -130,8 +130,10 @@ func OpenQuery(ctx context.Context, dsn, query string) (Query, error) {
 
 // Diagnose runs the checks of `doctor`.
 func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Finding {
-	report := doctor.Run(ctx, cfg, instances)
 	served, rules := installation.DiagnoseRules(ctx, cfg)
+	checked := cfg
+	checked.Items.Types = served.Items.Types
+	report := doctor.Run(ctx, checked, instances)
 	report.Findings = append(report.Findings, rules...)
 	report.Findings = append(report.Findings, installation.DiagnoseIDs(ctx, cfg)...)
 	report.CheckLikers(served)

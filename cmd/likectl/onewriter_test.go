@@ -122,7 +122,7 @@ func TestRules_DoctorNamesWhatAStartWouldLift(t *testing.T) {
 }
 
 func TestRules_AnUnchangedTargetKeepsThem(t *testing.T) {
-	s := startWith(t, scored+"likers: {service: [saves]}\nchanges: {enabled: true}\nitems: {types: {post: 1, song: 9}}")
+	s := startWith(t, scored+"likers: {service: [saves]}\nchanges: {enabled: true}\nitems: {types: {post: 1, song: 2}}")
 	s.migrateTo(bare, "run")
 	s.tier = 2
 	s.restartWith(bare + "redis: {timeout: 5s}")
@@ -131,7 +131,7 @@ func TestRules_AnUnchangedTargetKeepsThem(t *testing.T) {
 	s.answers("200 OK", "GET", "/v1/changes", "")
 	require.NotContains(t, s.direct("doctor"), "would lift")
 
-	s.restartWith(bare + "likers: {service: []}")
+	s.restartWith(bare + "likers: {service: []}\nitems: {types: {post: 1}}")
 	require.NotContains(t, s.request(t, "GET", savers, ""), `"hidden":true`)
 }
 

@@ -110,7 +110,7 @@ func restoreBeforeMorePartitions(t *testing.T, broker string) {
 	require.Contains(t, s.direct("reconcile", "--from-log", "--closed-topic", topic), "bound 1 database")
 	s.direct("reconcile", "--from-log", "--closed-topic", topic)
 	s.start()
-	s.until(`"likes":5,"views":1,`, "GET", "/v1/count?item_type=post&counter_types=likes,views&item_id=1", "")
+	s.until(`"likes":5,"views":1}`, "GET", "/v1/count?item_type=post&counter_types=likes,views&item_id=1", "")
 	require.Contains(t, s.direct("reconcile", "--from-log", "--dry-run"), "all of it is there")
 }
 
@@ -219,4 +219,18 @@ func blindStartKeepsRules(t *testing.T, broker string) {
 		s.until(`"mode":1,`, "GET", "/readyz", "")
 		s.answers(`"hidden":true`, "GET", savers, "")
 	}
+}
+
+func TestRules_FromSQLiteToPostgres(t *testing.T) {
+	t.Parallel()
+	s, target := onPostgres(t, "", containers.StartPostgres(t).Database(t), "items: {types: {song: 9}}")
+	s.restartWith("embedded: true\nids: {items: text}")
+	s.like("1", "a")
+	s.migrateTo(target, "start")
+	s.restartWith(private + "ids: {items: text}")
+	s.run("migrate", "run", "--execute")
+	require.Contains(t, s.run("erase", "--user", "2"), "the SQLite file that a migration has left")
+	s.restartWith(target)
+	s.answers(`"hidden":true`, "GET", savers, "")
+	s.awaitLikes("a", 1)
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -29,8 +30,9 @@ func (w *walk) useStrayFile() {
 		return
 	}
 	user, item := w.name("collector"), w.pick(w.items...)
+	row := strings.Join([]string{user, item, time.Now().Format(time.RFC3339)}, ",")
 	w.withFile(strings.NewReplacer("score: loved", "group: loved", "refuse_own: [likes]", "registered: true").Replace, func() {
-		w.importLines("likes", "user_id,item_id,counter", user+","+item+",likes", user+","+item+",saves")
+		w.importLines("likes", "user_id,item_id,liked_at,counter", row+",likes", row+",saves")
 		w.run("reconcile", "--all")
 		w.checkRecorded()
 		w.startWorker()

@@ -188,7 +188,11 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	h := sum.Header
 	counters := o.config.Counters.Recorded()
 	if len(h.Counters) > 0 { // an outdated file must not regroup the backup's reactions
-		counters = h.Counters.WithNew(counters, nil)
+		known := likes.CounterNames{}
+		for _, row := range sum.CounterTypes {
+			known[likes.Counter(row.N[0])] = row.Bytes
+		}
+		counters = h.Counters.WithNew(counters, known)
 	}
 	if err := tier.RecordRules(ctx, h.IDs, counters, h.Policy.Or(o.config.Policy())); err != nil {
 		return "", unchanged(ctx, err)

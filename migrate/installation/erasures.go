@@ -15,7 +15,7 @@ func (t *Tier) Receipts(cfg config.Config) (*erase.Local, error) {
 	return erase.NewLocal(t.Erasures, erase.ReceiptConfig{
 		Secret: t.Secret, Store: string(t.Stores.Engine), LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
 		Cassandra: cfg.Needs().Registers && !cfg.Embedded, Regional: t.Config.Needs().Regions || t.Migration().Regional, Copies: allCopies{t},
-		Log: (&logLifetime{t: t}).get,
+		Log: (&logLifetime{t: t}).get, Remains: t.migrationRemains,
 	})
 }
 

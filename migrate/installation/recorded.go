@@ -84,7 +84,7 @@ func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config
 		return cfg, usage.Errorf("an authorizer decides who sees this store's items, but %s does not name it; nothing was changed; "+
 			"copy visibility.authorizer and your other rules into that file", own.File())
 	}
-	rules := cfg.Rules().Or(rec.Rules())
+	rules := cfg.RulesOr(rec.Rules())
 	if pending && rec.HasPolicy() {
 		rules.Policy = rec.Policy
 	}

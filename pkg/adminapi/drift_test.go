@@ -1,6 +1,7 @@
 package adminapi_test
 
 import (
+	"context"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -61,4 +62,27 @@ func TestWalksTellHowOldDriftIs(t *testing.T) {
 	_, err := c.Reconcile(t.Context(), reconcile.Config{PerSecond: 1}, nil, nil)
 	require.Error(t, err)
 	require.ErrorIs(t, ends[6].err, likes.ErrFenced)
+}
+
+// busyAuditor has a counter that changes too fast to be compared.
+type busyAuditor struct{ store.Auditor }
+
+func (a busyAuditor) Audit(ctx context.Context, after store.Key, limit int) (store.Audit, error) {
+	audit, err := a.Auditor.Audit(ctx, after, limit)
+	audit.Busy = []store.Key{likeKey(1)}
+	return audit, err
+}
+
+func TestAWalkThatSkipsACounterIsNotClean(t *testing.T) {
+	var rightAt time.Time
+	server := httptest.NewServer(adminapi.New(adminapi.Config{
+		Auditor: busyAuditor{&auditor{counters: 10}}, Authorize: func(*http.Request) error { return nil }, Log: slog.New(slog.DiscardHandler),
+		Reconciled: func(c reconcile.Config, _ reconcile.Summary, _ error) { rightAt = c.RightAt },
+	}))
+	defer server.Close()
+	for range 2 {
+		_, err := client(t, server.URL).Reconcile(t.Context(), reconcile.Config{PerSecond: reconcile.MaxPerSecond}, func(int64, int64) {}, nil)
+		require.NoError(t, err)
+	}
+	require.Zero(t, rightAt)
 }

@@ -82,7 +82,7 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) run(ctx context.Context, walk *reconcile.Walk, c reconcile.Config) (reconcile.Summary, error) {
 	began := time.Now().UTC()
 	sum, err := walk.Run(ctx)
-	if err == nil && len(c.Keys) == 0 && sum.Drifted == sum.Repaired {
+	if err == nil && len(c.Keys) == 0 && sum.Drifted == sum.Repaired && sum.Busy == 0 {
 		h.rightAt = began
 	}
 	if h.config.Reconciled != nil {

@@ -20,6 +20,15 @@ func (c Config) Rules() profile.Rules {
 	return profile.Rules{IDs: c.IDs.Text(), Counters: c.Counters.Recorded(), Policy: c.Policy(), Features: &features}
 }
 
+// RulesOr returns the rules of c together with the recorded ones that c lacks.
+func (c Config) RulesOr(recorded profile.Rules) profile.Rules {
+	if f := recorded.Features; f != nil && len(f.ItemTypes) == 0 {
+		recorded.Features = new(*f)
+		recorded.Features.ItemTypes = Default().Items.Types
+	}
+	return c.Rules().Or(recorded)
+}
+
 // WithRules returns c with the given rules instead of its own. It keeps its features if r has none. It can remove an
 // authorizer but not add one, because rules have no URL.
 func (c Config) WithRules(r profile.Rules) Config {

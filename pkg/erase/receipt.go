@@ -143,6 +143,8 @@ type ReceiptConfig struct {
 	LogRetention, BackupRetention time.Duration
 	// Log, if set, returns how long Kafka keeps the service's records.
 	Log func(context.Context) LogLifetime
+	// Remains, if set, returns further text for [Receipt.Remains].
+	Remains func() string
 }
 
 // LogLifetime says how long Kafka keeps a record.
@@ -185,6 +187,9 @@ func (s *signer) receipt(e store.Erasure, log LogLifetime) Receipt {
 		r.Remains = "Cassandra tombstones with the user's numeric id and the items, until they are compacted"
 	}
 	r.Remains = strings.Trim(r.Remains+"; "+log.Remains, "; ")
+	if s.config.Remains != nil {
+		r.Remains = strings.Trim(r.Remains+"; "+s.config.Remains(), "; ")
+	}
 	r.Signature = s.sign(r)
 	return r
 }

@@ -551,3 +551,14 @@ func TestARewindCountsNoViewTwice(t *testing.T) {
 	_, all = s.rewinding(c)
 	require.Len(t, all, 1)
 }
+
+func TestRecordsThatExpiredUnapplied(t *testing.T) {
+	t.Parallel()
+	s := newStand(t)
+	s.append(time.Now(), like(1, 1))
+	s.apply()
+	s.append(time.Now(), like(2, 1), like(3, 1))
+	require.NoError(t, s.log.Expire(t.Context(), shard.Partition(edge(1, 1).Item, partitions), 3))
+	_, sum := s.dry()
+	require.EqualValues(t, 2, sum.Missed)
+}

@@ -83,6 +83,17 @@ func TestOpenKeepsTheRecordedRules(t *testing.T) {
 	again.ErrorIs(errOf(users(again.c.Likers(ctx, "bob", post, likectl.ListOptions{Counter: "downvote"}))), likectl.ErrHidden)
 }
 
+func TestAScoreReplacesARecordedGroup(t *testing.T) {
+	ctx, db := t.Context(), likesqlite.Folder(t.TempDir())
+	require.NoError(t, open(t, db, options).Close(ctx))
+	scored := map[string]inprocess.Counter{"upvote": {ID: 10, Score: "loved", Weight: 1}, "downvote": {ID: 11, Score: "loved", Weight: 2}}
+	require.NoError(t, open(t, db, inprocess.Options{Counters: scored}).Close(ctx))
+	s := suite{Assertions: require.New(t), c: open(t, db, inprocess.Options{}).Client, item: post}
+	s.count(s.c.React(ctx, "ann", post, "upvote"))
+	s.count(s.c.React(ctx, "ann", post, "downvote"))
+	s.EqualValues(3, s.seenBy(ctx, "").Counts["loved"])
+}
+
 func TestTheBinaryTakesOverAndMigrates(t *testing.T) {
 	ctx, pool, data := t.Context(), migratedPool(t), t.TempDir()
 	db := likepgx.Pool(pool, "likectl", secret)
