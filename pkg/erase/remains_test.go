@@ -14,7 +14,7 @@ import (
 func TestAReceiptSignsCassandrasTombstones(t *testing.T) {
 	s, err := newSigner(ReceiptConfig{Secret: make([]byte, secretSize), Store: "postgres", Cassandra: true, LogRetention: time.Hour, BackupRetention: time.Hour})
 	require.NoError(t, err)
-	text, err := json.Marshal(s.receipt(store.Erasure{Begun: time.Now(), Finished: time.Now()}))
+	text, err := json.Marshal(s.receipt(store.Erasure{Begun: time.Now(), Finished: time.Now()}, LogLifetime{}))
 	require.NoError(t, err)
 	r, err := ReadReceipt(bytes.NewReader(text))
 	require.NoError(t, err)
