@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"likectl/pkg/event"
+	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
@@ -30,6 +31,9 @@ func (l *lane) keepLikedAt(ctx context.Context, writes []store.Write) error {
 			return l.db.EdgesAt(ctx, l.topic, edges, tables.Map(edges, l.layout.Partition), out)
 		})
 	})
+	if ladder.Refused(err) { // reported as a failed write, it would keep the breaker open
+		return err
+	}
 	var corrected []likes.Mutation
 	for i := range writes {
 		w := &writes[i]

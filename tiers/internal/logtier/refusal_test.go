@@ -1,0 +1,27 @@
+package logtier
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/ladder"
+	"likectl/pkg/likes"
+)
+
+// A refusal that passed for a failed write would suspend the probes that close the breaker, again with every retry.
+func TestAWindowWithRepeatsReportsTheBreakersRefusal(t *testing.T) {
+	down := func(context.Context) error { return likes.ErrUnavailable }
+	breaker, err := ladder.NewBackend(ladder.BackendConfig{
+		Name: "postgres", Role: ladder.Primary, Means: "likes wait", Policy: ladder.CounterDBPolicy(), Probe: down,
+	})
+	require.NoError(t, err)
+	for breaker.Up() {
+		require.Error(t, breaker.Do(t.Context(), down))
+	}
+	l := &lane{applier: &applier{}}
+	l.guard = breaker
+	l.mayRepeat = []likes.Edge{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}}
+	require.True(t, ladder.Refused(l.keepLikedAt(t.Context(), nil)))
+}
