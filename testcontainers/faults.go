@@ -38,9 +38,7 @@ func (c *Container) Start(tb testing.TB) {
 	tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), startPatience)
 	defer cancel()
-	_, err := c.docker.ContainerStart(ctx, c.tc.GetContainerID(), client.ContainerStartOptions{})
-	require.NoError(tb, err, "start the server again")
-	require.NoError(tb, c.waitReady(ctx))
+	require.NoError(tb, c.StartAgain(ctx), "start the server again")
 }
 
 // Pause freezes all processes of the server: connections stay open and get no answer.

@@ -33,6 +33,7 @@ shard_outages1() { long -skip '^TestTier' ./tiers/balancetest; }
 shard_outages2() { long -run '^TestTier2' -skip UnderOverload ./tiers/balancetest; }
 shard_outages3() { long -run '^TestTier3' -skip UnderOverload ./tiers/balancetest; }
 shard_outages4() { long -run '^TestTier4' ./tiers/balancetest; }
+shard_drill() { long -run '^TestDrill$' ./tiers/drilltest; }
 shard_simulations() { LIKECTL_RUNS=150 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
 shard_tiers() { long_files "$simulations|$growth|ThreeSecuredNodes" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
@@ -56,7 +57,7 @@ shard_million() {
 }
 shard_timing() { long -run 'Overload|DoesNotSlow|DoNotSlow|Unseen|PlantedDelay' ./tiers/tier1 ./tiers/tiertest ./tiers/balancetest; }
 shard_benchmarks() { long ./benchmarks/...; }
-shard_shuffle() { shuffled $(go list ./... | grep -vE '/(benchmarks|testcontainers|balancetest|tiertest)(/|$)'); }
+shard_shuffle() { shuffled $(go list ./... | grep -vE '/(benchmarks|testcontainers|balancetest|drilltest|tiertest)(/|$)'); }
 shard_fuzz() { make -s fuzz FUZZ_INPUTS=50000 FUZZ_SECONDS=15; }
 shard_install() { testcontainers/install.sh; }
 shard_compose() { testcontainers/compose.sh; }
@@ -82,7 +83,7 @@ if [ $# = 1 ]; then
 fi
 
 # These judge response times or availability, or use every core, so they get the machine to themselves.
-alone='timing|outages.|growing|failover|million|fuzz'
+alone='timing|outages.|drill|growing|failover|million|fuzz'
 # Each shard is a run of its own, so that its servers end with it.
 run_shard() {
   local result=ok log=.cache/nightly/$1.log

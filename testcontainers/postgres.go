@@ -48,10 +48,11 @@ func SecondPostgres(tb testing.TB) *Postgres {
 }
 
 func sharedPostgres(name string) kind[*Postgres] {
-	return kind[*Postgres]{name, openSharedPostgres, adoptPostgres}
+	open := func(ctx context.Context) (*Postgres, error) { return openHostPostgres(ctx, nil) }
+	return kind[*Postgres]{name, open, adoptPostgres}
 }
 
-func openSharedPostgres(ctx context.Context) (*Postgres, error) {
+func openHostPostgres(ctx context.Context, settings []string) (*Postgres, error) {
 	ports, err := porttest.Free(ctx, 1)
 	if err != nil {
 		return nil, err
@@ -59,7 +60,7 @@ func openSharedPostgres(ctx context.Context) (*Postgres, error) {
 	c, err := run(ctx, spec{
 		image: postgresImage, hostPorts: ports, onHost: true, data: postgresData, ready: postgresReady(ports[0]),
 		options: []testcontainers.ContainerCustomizer{
-			testcontainers.WithCmd(postgresCommand([]string{"listen_addresses=127.0.0.1"})...),
+			testcontainers.WithCmd(postgresCommand(append([]string{"listen_addresses=127.0.0.1"}, settings...))...),
 			testcontainers.WithEnv(map[string]string{
 				"POSTGRES_PASSWORD": "likectl", "PGPORT": strconv.Itoa(ports[0]),
 				// Tests open thousands of connections, and SCRAM makes each login slow on purpose.

@@ -38,21 +38,44 @@ func StartPostgresPair(tb testing.TB, settings ...string) *PostgresPair {
 	})
 	p.Primary.exec(tb, "SELECT pg_reload_conf()")
 	p.Standby = start(tb, func(ctx context.Context) (*Postgres, error) { return openStandby(ctx, p.Primary, settings) })
+	p.makeSynchronous(tb)
+	return p
+}
+
+func (p *PostgresPair) makeSynchronous(tb testing.TB) {
+	tb.Helper()
 	p.Primary.exec(tb, "ALTER SYSTEM SET synchronous_standby_names = '*'")
 	p.Primary.exec(tb, "SELECT pg_reload_conf()")
+	p.awaitStandby(tb)
+}
+
+// StartPrimary starts a stopped primary again, and returns when it can commit.
+func (p *PostgresPair) StartPrimary(tb testing.TB) {
+	tb.Helper()
+	p.Primary.Start(tb)
+	p.awaitStandby(tb)
+}
+
+func (p *PostgresPair) awaitStandby(tb testing.TB) {
+	tb.Helper()
 	call(tb, "wait until the standby is synchronous", func(ctx context.Context) error {
-		return poll(ctx, func(ctx context.Context) error {
-			return onPostgres(ctx, p.Primary.DSN("postgres"), func(conn *pgx.Conn) error {
-				var n int
-				err := conn.QueryRow(ctx, "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync'").Scan(&n)
-				if err == nil && n != 1 {
-					err = errors.New("no synchronous standby")
-				}
-				return err
+		return onPostgres(ctx, p.Primary.DSN("postgres"), func(primary *pgx.Conn) error {
+			return onPostgres(ctx, p.Standby.DSN("postgres"), func(standby *pgx.Conn) error {
+				return poll(ctx, func(ctx context.Context) error { return checkSynchronous(ctx, primary, standby) })
 			})
 		})
 	})
-	return p
+}
+
+// checkSynchronous also wakes a standby that is not connected, which may otherwise sleep for 5 s.
+func checkSynchronous(ctx context.Context, primary, standby *pgx.Conn) error {
+	var n int
+	err := primary.QueryRow(ctx, "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync'").Scan(&n)
+	if err != nil || n == 1 {
+		return err
+	}
+	_, err = standby.Exec(ctx, "SELECT pg_reload_conf()")
+	return errors.Join(errors.New("no synchronous standby"), err)
 }
 
 func openStandby(ctx context.Context, primary *Postgres, settings []string) (*Postgres, error) {

@@ -77,6 +77,14 @@ func runOnHost(ctx context.Context, image string, ports []int, ready func(contex
 	return run(ctx, spec{image: image, hostPorts: ports, onHost: true, ready: ready, options: options})
 }
 
+// StartAgain is [Container.Start] for programs.
+func (c *Container) StartAgain(ctx context.Context) error {
+	if _, err := c.docker.ContainerStart(ctx, c.tc.GetContainerID(), client.ContainerStartOptions{}); err != nil {
+		return err
+	}
+	return c.waitReady(ctx)
+}
+
 // Freeze is [Container.Pause] for programs.
 func (c *Container) Freeze(ctx context.Context) error {
 	_, err := c.docker.ContainerPause(ctx, c.tc.GetContainerID(), client.ContainerPauseOptions{})

@@ -64,6 +64,7 @@ fi
 product() { if grep -qx product <<<"$affected"; then "$@"; else echo "the product is not affected"; fi; }
 tested=$(cut -d' ' -f1 <<<"$imports")
 fleets=$(pick '^likectl/tiers/balancetest$' "$tested")
+drills=$(pick '^likectl/tiers/drilltest$' "$tested")
 simulated=$(packages_with "${simulations//[$^]/}" | sed 's/^\./likectl/' | grep -xF "$tested")
 logged=$(pick '^likectl/tiers/(tier[345]|internal/logtier)$' "$tested")
 stores=$(pick '^likectl/(tiers/tier[12]|pkg/store/(postgres|redis|kafka))$' "$tested")
@@ -72,7 +73,7 @@ units=$(pick '^likectl/(pkg|tiers|migrate)(/|$)' "$(grep -vE '[[ ]likectl/testco
   grep -vE '/pkg/(config|export|deadletter)$')
 migrations=$(omit "$units" "$(pick '^likectl/migrate/' "$tested")")
 commands=$(pick '^likectl/cmd/' "$tested")
-others=$(omit "$(printf '%s\n' $logged $stores $units $migrations $commands $fleets)" "$tested")
+others=$(omit "$(printf '%s\n' $logged $stores $units $migrations $commands $fleets $drills)" "$tested")
 
 # Compiling beside the tests would take their processor time, so the first parts are compiled before they start, and the
 # spare lane compiles the later ones. A run of some parts compiles what they need as it goes.
@@ -83,7 +84,7 @@ compile() {
 }
 compile_later() { # the tests report what does not compile
   local killing=$LIKECTL_TEST_BIN/likectl-killpoints
-  ahead go list -export -deps -test $commands $others $migrations $fleets
+  ahead go list -export -deps -test $commands $others $migrations $fleets $drills
   ahead flock "$killing.lock" go build -tags killpoints -o "$killing" ./cmd/likectl # the lock is tiertest.Build's
 }
 # The race detector needs everything compiled again, so its tests come last.
@@ -110,7 +111,7 @@ suites() {
 # A lane for work that needs only the processor, and gets it while the others wait. Linux shares it out by session first,
 # so without a session of its own the lane would compete with the servers however nice it was.
 nice_lane() { # NICENESS FUNCTION
-  local known; known=$(declare -p work logs wanted race logged stores units migrations commands others fleets simulations simulated; declare -f)
+  local known; known=$(declare -p work logs wanted race logged stores units migrations commands others fleets drills simulations simulated; declare -f)
   setsid nice -n "$1" bash -uo pipefail -c "$known; { echo $1 >/proc/self/autogroup; } 2>/dev/null; $2" &
 }
 spare() {
@@ -138,6 +139,7 @@ lane suites; wait $first $!
 lane part fleets tests fleets -parallel 1 -run Tier $fleets
 lane part proxies tests proxies -parallel 1 -skip Tier $fleets # tier 1, which mostly waits
 wait $!
+part drills tests drills -parallel 2 $drills
 nice_lane 5 unit_tests
 wait
 [ $# = 0 ] || for name; do grep -q "^$name " "$work/parts" || { echo "there is no part $name" >&2; exit 2; }; done

@@ -1,0 +1,78 @@
+package drilltest_test
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"likectl/benchmarks/workload"
+	"likectl/pkg/longtest"
+)
+
+// So many visitors are online, and each stays for so many requests on average.
+const visitorsOnline, visitLength = 30, 20
+
+// crowd chooses the visitors and their items.
+type crowd struct {
+	data     *dataset
+	random   *rand.Rand
+	arrivals workload.Arrivals
+	online   [visitorsOnline]int64
+	clicked  map[int64][]edge // by user
+}
+
+func newCrowd(data *dataset) *crowd {
+	return &crowd{
+		data: data, random: rand.New(rand.NewPCG(longtest.Seed(), 1)),
+		arrivals: workload.Arrivals{After: data.items}, clicked: map[int64][]edge{},
+	}
+}
+
+func (c *crowd) nextVisitor() int64 {
+	seat := c.random.IntN(visitorsOnline)
+	if c.online[seat] == 0 || c.random.IntN(visitLength) == 0 {
+		c.online[seat] = 1 + c.random.Int64N(c.data.users)
+	}
+	return c.online[seat]
+}
+
+func (c *crowd) popularItem() int64 { return c.arrivals.Ranked(workload.Zipf(c.random, c.data.items)) }
+
+// personalItems lists items that look different to this user than to others. Popular items alone would seldom do so.
+func (c *crowd) personalItems(user int64) []int64 {
+	items := []int64{user}
+	if opponent := c.data.opponent(user); opponent != 0 {
+		items = append(items, opponent)
+	}
+	for _, e := range slices.Concat(c.data.reactions[user], c.clicked[user]) {
+		items = append(items, e.item)
+	}
+	return items
+}
+
+func (c *crowd) nextPage(user int64) []int64 {
+	personal := c.personalItems(user)
+	items := slices.Compact([]int64{oneOf(c.random, personal), oneOf(c.random, personal)})
+	for len(items) < workload.FeedSize {
+		item := c.popularItem()
+		if !slices.Contains(items, item) {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// nextClick returns a reaction to add, or an imported one to withdraw. None is returned twice, so the oracle needs no
+// order of writes.
+func (c *crowd) nextClick(user int64) edge {
+	for {
+		e := edge{count{c.popularItem(), oneOf(c.random, counters)}, user}
+		if c.random.IntN(3) == 0 {
+			e.item = oneOf(c.random, c.personalItems(user))
+		}
+		hiddenUnlike := c.data.has(e) && !c.data.sees(user, e.item) // its response says nothing by design
+		if !hiddenUnlike && !slices.Contains(c.clicked[user], e) {
+			c.clicked[user] = append(c.clicked[user], e)
+			return e
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package drilltest_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	containers "likectl/testcontainers"
+)
+
+// fault is one way for a primary to fail and come back.
+type fault struct {
+	name       string
+	begin, end func(testing.TB)
+	// length is the traffic that must be answered in between.
+	length time.Duration
+	// unnoticed is how long instances may go on sending commits to the failed server.
+	unnoticed time.Duration
+}
+
+func restarted(pair *containers.PostgresPair) fault {
+	shutdown := func(tb testing.TB) { require.NoError(tb, pair.Primary.Shutdown(tb.Context())) }
+	return fault{name: "restarted", begin: shutdown, end: pair.StartPrimary}
+}
+
+func stopped(primary *containers.Postgres, start func(testing.TB)) fault {
+	return fault{name: "stopped", begin: primary.Kill, end: start, length: 4 * time.Second}
+}
+
+func hung(primary *containers.Postgres) fault {
+	return fault{name: "hung", begin: primary.Pause, end: primary.Unpause, length: 5 * time.Second, unnoticed: 4 * time.Second}
+}
+
+func failedOver(pair *containers.PostgresPair) fault {
+	return fault{name: "failed over", begin: pair.Primary.Kill, end: pair.Promote, length: time.Second}
+}
+
+// outage is the record of a fault.
+type outage struct {
+	// During onset, the fault may cut a commit off. During down, the primary certainly does not answer.
+	onset, down span
+	recovered   time.Time
+	// unready has the responses of the instances that were not ready at the end of down.
+	unready []string
+	// These are the requests that overlap the time from the onset to the recovery.
+	feeds  []*feed
+	clicks []*click
+}
+
+// calm is the traffic before each fault. It fills the caches.
+const calm = 3 * time.Second
+
+// endure sends visits through a fault, and checks all responses.
+func (s *service) endure(t *testing.T, rate int, f fault, promised promise) {
+	t.Helper()
+	visits := s.startTraffic(t.Context(), rate)
+	defer visits.stop()
+	visits.await(calm)
+	s.awaitBackends(t)
+	during := s.inflict(t, f, visits)
+	visits.stop()
+
+	found := newFindings(during.onset.from)
+	affected := span{during.onset.from, during.recovered}
+	for _, c := range visits.clicks {
+		s.recordClick(c)
+		s.checkClick(c, found)
+		if c.overlaps(affected) {
+			during.clicks = append(during.clicks, c)
+		}
+	}
+	for _, page := range visits.feeds {
+		s.recordFeed(page)
+		s.checkFeed(page, found)
+		if page.overlaps(affected) {
+			during.feeds = append(during.feeds, page)
+		}
+	}
+	require.NotEmpty(t, during.feeds)
+	require.NotEmpty(t, s.served)
+	promised(s.oracle, during, found)
+	t.Logf("%-11s %s", f.name, during.summary())
+	found.report(t)
+}
+
+func (s *service) inflict(t *testing.T, f fault, visits *traffic) *outage {
+	t.Helper()
+	var o outage
+	o.onset.from = time.Now()
+	f.begin(t)
+	o.down.from = time.Now()
+	o.onset.to = o.down.from.Add(f.unnoticed)
+	visits.await(f.length)
+	for _, instance := range s.instances {
+		ready := send(t.Context(), http.MethodGet, instance.URL+"/readyz", "", "")
+		if ready.status != http.StatusOK {
+			o.unready = append(o.unready, ready.text)
+		}
+	}
+	o.down.to = time.Now()
+	f.end(t)
+	s.awaitHealth(t)
+	o.recovered = time.Now()
+	return &o
+}
+
+func (o *outage) summary() string {
+	feeds := countOutcomes(o.feeds)
+	clicks := countOutcomes(o.clicks)
+	return fmt.Sprintf("repair began at %.1f s, recovered at %.1f s; ", o.down.to.Sub(o.onset.from).Seconds(), o.recovered.Sub(o.onset.from).Seconds()) +
+		fmt.Sprintf("feeds: %d whole, %d counts only, %d partial, %d failed; ", feeds[whole], feeds[countsOnly], feeds[partial], feeds[failed]) +
+		fmt.Sprintf("clicks: %d answered, %d accepted, %d failed", clicks[whole], clicks[accepted], clicks[failed])
+}
+
+func countOutcomes[R interface{ outcome() string }](requests []R) map[string]int {
+	n := map[string]int{}
+	for _, r := range requests {
+		n[r.outcome()]++
+	}
+	return n
+}

@@ -1,0 +1,195 @@
+package drilltest_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/auth"
+	"likectl/pkg/datadir"
+	"likectl/pkg/retry"
+	containers "likectl/testcontainers"
+	"likectl/tiers/tiertest"
+)
+
+// patience is the limit for hangs.
+const patience = 2 * time.Minute
+
+// secret is the same for all services, so that one can start from a copy of another's database.
+var secret = bytes.Repeat([]byte("s"), datadir.SecretSize)
+
+// keys is a section of the configuration.
+type keys = map[string]any
+
+// service is one installation of likectl, with the record of all that its visitors did.
+type service struct {
+	*oracle
+
+	bin       string
+	config    keys
+	tokens    *auth.Authority
+	instances []*tiertest.Server
+	visitors  *crowd
+}
+
+// newService starts a tier's backends other than Postgres, and creates the schema.
+func newService(t *testing.T, tier int, data *dataset, postgres keys) *service {
+	t.Helper()
+	tokens, err := auth.New(auth.Default(secret))
+	require.NoError(t, err)
+	s := &service{oracle: newOracle(tier, data), bin: tiertest.Build(t), tokens: tokens, visitors: newCrowd(data)}
+	s.config = configuration(t, tier, postgres)
+	s.run(t, "schema", "up")
+	return s
+}
+
+func configuration(t *testing.T, tier int, postgres keys) keys {
+	t.Helper()
+	name := "likes_" + tiertest.NameOf(t)
+	neverReached := []keys{{"limit": 1_000_000, "window": "1m"}}
+	config := keys{
+		"tier": tier, "postgres": postgres, "stop_delay": "0s",
+		"ids":      keys{"users": "text", "items": "text"},
+		"counters": keys{"heart": keys{"id": 10, "kind": "set"}},
+		"limits":   keys{"ip": neverReached, "like": neverReached, "unlike": neverReached},
+	}
+	region := keys{"name": "home", "keyspace": name}
+	add := func(backend, address string, section keys) {
+		config[backend] = section
+		if tier == 5 {
+			region[backend] = []string{address}
+		} else {
+			section["addrs"] = []string{address}
+		}
+	}
+	if tier >= 2 {
+		// Redis never fails here, and a busy machine must not make it look down.
+		add("redis", containers.StartRedis(t).Addr(), keys{"timeout": "1s"})
+	}
+	if tier >= 3 {
+		add("kafka", containers.SharedKafka(t).Addr(), keys{
+			"topic": name, "dead_letter_topic": name + "_dead", "partitions": 8, "stripes": 4, "replication": 1, "min_isr": 1,
+		})
+	}
+	if tier >= 4 {
+		add("cassandra", containers.SharedCassandra(t).Addr(), keys{"keyspace": name, "replication": 1})
+	}
+	if tier == 5 {
+		delete(config, "postgres")
+		region["postgres"] = []any{postgres["dsn"]}
+		region["postgres_replicas"] = []any{postgres["replica_dsn"]}
+		config["regions"] = []keys{region}
+	}
+	return config
+}
+
+// withReplica is the section `postgres` that reads from a standby, and follows its promotion.
+func withReplica(tier int, pair *containers.PostgresPair) keys {
+	section := keys{"dsn": pair.DSN("postgres"), "replica_dsn": pair.Standby.DSN("postgres")}
+	if tier == 1 {
+		section["replica_reads"] = true
+	}
+	return section
+}
+
+// flags name the current configuration, with a new data folder.
+func (s *service) flags(t *testing.T) []string {
+	t.Helper()
+	data := filepath.Join(t.TempDir(), "data")
+	require.NoError(t, os.Mkdir(data, 0o700))
+	require.NoError(t, os.WriteFile(datadir.SecretIn(data), secret, 0o600))
+	s.config["data"] = data
+	text, err := json.Marshal(s.config)
+	require.NoError(t, err)
+	return []string{"-c", tempFile(t, "likectl.yaml", text)}
+}
+
+func (s *service) run(t *testing.T, args ...string) string {
+	t.Helper()
+	return tiertest.Likectl(t, s.bin, nil, append(args, s.flags(t)...)...)
+}
+
+func (s *service) importCatalog(t *testing.T) {
+	t.Helper()
+	s.importRows(t, "items", s.itemRows())
+	s.importRows(t, "blocks", s.blockRows())
+}
+
+func (s *service) importRows(t *testing.T, kind string, rows []byte) {
+	t.Helper()
+	began := time.Now()
+	s.run(t, "import", tempFile(t, kind+".csv", rows), "--kind", kind)
+	t.Logf("imported the %s in %.1f s", kind, time.Since(began).Seconds())
+}
+
+// start replaces the running instances with n new ones.
+func (s *service) start(t *testing.T, n int) {
+	t.Helper()
+	for _, old := range s.instances {
+		require.NoError(t, old.Stop())
+	}
+	s.instances = nil
+	for range n {
+		s.instances = append(s.instances, tiertest.StartServer(t, s.bin, []string{"LIKECTL_LIMITS_ENABLED=true"}, s.flags(t)...))
+	}
+	s.awaitHealth(t)
+}
+
+func (s *service) token(user int64, scope auth.Scope) string {
+	token, _ := s.tokens.MintText(userID(user), scope, time.Hour) // without one, the oracle reports a 401
+	return token
+}
+
+// awaitHealth waits until every instance has all its backends and an empty spool, and serves current feeds.
+func (s *service) awaitHealth(t *testing.T) {
+	t.Helper()
+	for _, instance := range s.instances {
+		eventually(t, func() error { return s.health(t.Context(), instance.URL) })
+	}
+}
+
+func (s *service) health(ctx context.Context, url string) error {
+	ready := send(ctx, http.MethodGet, url+"/readyz", "", "")
+	if ready.status != http.StatusOK || ready.Mode != 1 || ready.Spool.Operations > 0 {
+		return fmt.Errorf("%s has not recovered: %s", url, ready.text)
+	}
+	page := readFeed(ctx, url, s.token(1, auth.User), []int64{1, 2, 3, 4, 5, 6})
+	if page.stale || page.outcome() != whole {
+		return fmt.Errorf("%s still serves degraded feeds: %s", url, page.text)
+	}
+	return nil
+}
+
+// awaitBackends waits until every instance reports all its backends as usable, a replica included.
+func (s *service) awaitBackends(t *testing.T) {
+	t.Helper()
+	for _, instance := range s.instances {
+		eventually(t, func() error {
+			ready := send(t.Context(), http.MethodGet, instance.URL+"/readyz", "", "")
+			if strings.Contains(ready.text, `"ok":false`) {
+				return fmt.Errorf("%s lacks a backend: %s", instance.URL, ready.text)
+			}
+			return nil
+		})
+	}
+}
+
+func eventually(t *testing.T, try func() error) {
+	t.Helper()
+	limit := time.Now().Add(patience)
+	err := try()
+	for err != nil && time.Now().Before(limit) {
+		require.NoError(t, retry.Sleep(t.Context(), 100*time.Millisecond))
+		err = try()
+	}
+	require.NoError(t, err)
+}
