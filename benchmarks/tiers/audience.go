@@ -100,29 +100,31 @@ func (a *audience) likeScript(int) runner.Script { return a.likerOf(a.drawItem) 
 
 func (a *audience) likerOf(draw func(*rand.Rand) int64) runner.Script {
 	pick, r := newRand(), reaction{}
-	note := func(acknowledged bool) {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		a.sent[r] = acknowledged || a.sent[r]
-	}
 	var body []byte
 	return runner.Script{
 		Next: func(b []byte) ([]byte, int64) {
 			for r.item = 0; r.item == 0 || !a.sees(r.user, r.item); {
 				r = reaction{user: 1 + pick.Int64N(a.active), item: draw(pick)}
 			}
-			note(false)
+			a.note(r, false)
 			body = a.appendItem(body[:0], r.item, "")
 			return runner.Post(b, a.address, "/v1/like", "\r\nAuthorization: Bearer "+a.userTokens[r.user], body), 1
 		},
 		Good: func(status int, _ []byte) bool {
 			if status == http.StatusOK {
-				note(true)
+				a.note(r, true)
 				a.liked.Add(1)
 			}
 			return status == http.StatusOK
 		},
 	}
+}
+
+// note records a reaction for the recount.
+func (a *audience) note(r reaction, acknowledged bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.sent[r] = acknowledged || a.sent[r]
 }
 
 // appendItem appends a JSON object that names an item and has more members.

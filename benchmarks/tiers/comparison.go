@@ -62,6 +62,7 @@ func (l *lab) comparisons() (parts []part) {
 		}
 		const requests = "Closed loop; rates in requests. The CPU time of a yardstick's server is listed under likectl."
 		if name == large {
+			parts = append(parts, c.part(all, restart, restartPart), c.part(all, visits, visitsPart))
 			for _, load := range dayLoads {
 				add(load, someRounds, requests)
 			}
@@ -104,6 +105,8 @@ func (c *comparison) yardstick(kind string, d *dataset) *contender {
 	}
 	if kind == ownSQL {
 		cases[itemImport], cases[emptyRedis], cases[newInstance] = recorded(&y.imported), y.feeds, y.feeds
+		cases[restart] = y.throughRestart
+		cases[visits] = y.visits()
 	}
 	return &contender{comparison: c, name: compared(d.setup, kind), users: &y.audience, up: y.up, down: y.down, cases: cases}
 }
@@ -133,6 +136,8 @@ func (c *comparison) tier(tier int, d *dataset, program string) *contender {
 	cases[longRun] = writing(s.dayLong)
 	if tier <= 2 {
 		cases[twoInstances] = s.onTwoInstances
+		cases[restart] = s.throughRestart
+		cases[visits] = s.visits()
 	}
 	for _, load := range dayLoads {
 		cases[load] = writing(s.day(load))

@@ -47,6 +47,8 @@ type options struct {
 	scale float64
 	// quota is the fraction of a core that each database gets in the scale-out benchmark.
 	quota float64
+	// visitRate is the number of requests a second in the parts visits and restart.
+	visitRate float64
 }
 
 // scaled multiplies n by the value of the -scale flag.
@@ -62,6 +64,7 @@ func main() {
 	flag.StringVar(&o.profile, "profile", "", "store a CPU profile of each likectl process, and Redis's command statistics, for each closed-loop run in this `folder`")
 	flag.Float64Var(&o.scale, "scale", 1, "multiplies the sizes of imports, backlogs and large stores; use 0.05 to see that they work")
 	flag.Float64Var(&o.quota, "quota", 0.1, "`cores` of each database in the part scale-out, 0.1 or more")
+	flag.Float64Var(&o.visitRate, "visit-rate", 300, "`requests` a second in the parts visits and restart; use a quarter of sql's rate in mixed")
 	flag.StringVar(&o.binary, "likectl", "", "measure this `binary` instead of building one")
 	flag.StringVar(&o.before, "before", "", "measure this `binary` too, as \"tier N before\" beside the yardsticks")
 	flag.StringVar(&o.costs, "costs", "", "update the costs of the capacity model in this `file`, benchmarks/capacity/costs.json")
@@ -70,8 +73,8 @@ func main() {
 	flag.BoolVar(&o.redisCluster, "redis-cluster", false, "run each Redis as a cluster of one node")
 	flag.DurationVar(&o.javaWarmup, "java-warmup", time.Minute, "how long Kafka and Cassandra are warmed up before likes are measured")
 	flag.Parse()
-	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.scale < 0.01 || o.quota < 0.1 {
-		fmt.Fprintln(os.Stderr, "tiers: want flags only, with at least -length 1s, -rounds 1, -scale 0.01 and -quota 0.1")
+	if flag.NArg() > 0 || o.length < time.Second || o.rounds < 1 || o.scale < 0.01 || o.quota < 0.1 || o.visitRate < 10 {
+		fmt.Fprintln(os.Stderr, "tiers: want flags only, with at least -length 1s, -rounds 1, -scale 0.01, -quota 0.1 and -visit-rate 10")
 		os.Exit(2)
 	}
 	if o.out == "" && o.only.String() == "" {

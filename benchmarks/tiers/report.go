@@ -21,7 +21,7 @@ func command() string {
 			text += " -redis-cluster"
 		case "before":
 			text += " -before EARLIER_BINARY"
-		case "length", "rounds", "scale", "quota", "java-warmup":
+		case "length", "rounds", "scale", "quota", "java-warmup", "visit-rate":
 			text += fmt.Sprintf(" -%s %s", f.Name, f.Value)
 		}
 	})

@@ -47,6 +47,7 @@ func judge(cases []*runner.Case, o options) []runner.Target {
 	for _, tier := range siteTiers[2:] {
 		v.Ratio(atMost("distance", "median of a like over tier 2", 1.3), v.of(distant(tier), like), v.of(distant(2), like), runner.Extra(median))
 	}
+	v.visits()
 	v.sites()
 	v.loads()
 	v.log(o)
@@ -76,6 +77,17 @@ func (v *verdicts) day(tier int) {
 	const latency = "median latency over the SQL service"
 	over(atMost("quiet", latency, []float64{1.3, 1.3, 1.3, 1.8}[tier-1]), ownSQL, quietMixed, runner.Extra(median))
 	over(atMost("quiet", latency, []float64{1.5, 2.1, 2.8, 4}[tier-1]), ownSQL, quietLike, runner.Extra(median))
+}
+
+func (v *verdicts) visits() {
+	overSQL := func(t runner.Target, load runner.Traffic, of runner.Measure) {
+		v.Ratio(t, v.of(compared(large, tierName(2)), load), v.of(compared(large, ownSQL), load), of)
+	}
+	incomplete := func(s runner.Sample) float64 { return s.Extra[failedRequests] + s.Extra[partialFeeds] }
+	overSQL(atMost("restart", "failed requests over the SQL service", 0.99), restart, runner.Extra(failedRequests))
+	overSQL(atMost("restart", "failed and partial requests over the SQL service", 0.99), restart, incomplete)
+	overSQL(atMost("visits", "median feed over the SQL service", 0.9), visits, runner.Extra(median))
+	overSQL(atMost("visits", "Postgres CPU over the SQL service", 0.65), visits, runner.CPU(database))
 }
 
 // plan checks the capacity model against mixed. The model gets the rate and the latency of mixed, but only the CPU times of

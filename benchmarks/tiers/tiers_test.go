@@ -18,7 +18,7 @@ import (
 )
 
 func testOptions(only string) options {
-	return options{length: time.Second, rounds: 1, scale: 1, quota: 0.25, only: regexp.MustCompile(only)}
+	return options{length: time.Second, rounds: 1, scale: 1, quota: 0.25, visitRate: 100, only: regexp.MustCompile(only)}
 }
 
 func TestOptionalPartsRunOnlyByName(t *testing.T) {
@@ -41,7 +41,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 	}
 	require.Len(t, replace(nil, r.Cases, (*runner.Case).Name), len(r.Cases), "the report finds a case by its name")
 	r.Cases[0].Missing = []string{"round 1: no server"}
-	for _, p := range parts[:28] {
+	for _, p := range parts[:30] {
 		for _, c := range p.cases {
 			c.Samples = []runner.Sample{{Rate: 1000, CPU: map[string]float64{api: 10, database: 20}}}
 		}
@@ -54,6 +54,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 	require.Equal(t, map[string]int{
 		"mixed": 8, "plan": 8, "quiet": 8, "deleted": 12, "product": 12, "feed": 15, "like": 9, "cold": 9, "half load": 4, "memory": 7, "distance": 2,
 		"batches": 1, "pages": 4, "has_liked": 8, "cache": 2, "edge store": 1, "scale-out": 2, "import": 7, "latency": 10, "size": 6,
+		"restart": 2, "visits": 2,
 	}, lines)
 	text := r.markdown(o)
 	for _, want := range []string{"| met |", "**missed**", "**missing**", "round 1: no server", "| tier 3, hot | 1,000 | 10 | 20 | 30 |"} {
@@ -85,7 +86,7 @@ func TestTier4IsMeasuredAndChecked(t *testing.T) {
 
 func TestAProductIsImportedServedAndRecounted(t *testing.T) {
 	longtest.Only(t, "benchmarks")
-	o := testOptions("^large|tier 1 (product|deleted), feed")
+	o := testOptions("^large|restart|visits|tier 1 (product|deleted), feed")
 	o.scale = 0.01
 	l := newLab(o)
 	defer func() { require.NoError(t, l.Close()) }()

@@ -1,0 +1,154 @@
+package main
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"likectl/benchmarks/load"
+	"likectl/benchmarks/runner"
+	"likectl/benchmarks/workload"
+	"likectl/pkg/auth"
+)
+
+// So many visitors are online, and each stays for so many requests on average.
+const visitorsOnline, visitLength = 500, 20
+
+// The kinds of a visit's requests.
+const (
+	feedRequest load.Kind = iota
+	likeRequest
+	itemRequest
+	requestKinds = iota
+)
+
+// The ways in which a response falls short. They are also names in Sample.Extra.
+const (
+	failedRequests = "failed"
+	partialFeeds   = "partial"
+	countsOnly     = "counts_only"
+)
+
+// crowd is the visitors of one server. They come from one half of the users.
+type crowd struct {
+	*audience
+
+	firstUser int64
+	tokens    *auth.Authority
+
+	onlineMu sync.Mutex
+	online   [visitorsOnline]visitor
+}
+
+type visitor struct {
+	user    int64
+	headers string
+}
+
+func (l *lab) crowd(a *audience, firstUser int64) (*crowd, error) {
+	tokens, err := auth.New(auth.Default(l.secret))
+	return &crowd{audience: a, firstUser: firstUser, tokens: tokens}, err
+}
+
+// nextVisitor returns the sender of the next request. A new visitor has a new token.
+func (c *crowd) nextVisitor(pick *rand.Rand) visitor {
+	c.onlineMu.Lock()
+	defer c.onlineMu.Unlock()
+	v := &c.online[pick.IntN(visitorsOnline)]
+	if v.user == 0 || pick.IntN(visitLength) == 0 {
+		v.user = c.firstUser + pick.Int64N(c.Users/2)
+		token, _ := c.tokens.MintText(c.User(v.user), auth.User, time.Hour) // without one, the requests count as failed
+		v.headers = "\r\nPrefer: handling=lenient\r\nAuthorization: Bearer " + token
+	}
+	return *v
+}
+
+// visitSource sends a crowd's requests over one connection.
+type visitSource struct {
+	*crowd
+
+	pick     *rand.Rand
+	newItems runner.Script
+	lastLike reaction
+}
+
+func (c *crowd) source(int) load.Source {
+	return &visitSource{crowd: c, pick: newRand(), newItems: c.author()}
+}
+
+// Next implements [load.Source].
+func (s *visitSource) Next(b []byte) ([]byte, load.Kind) {
+	switch n := s.pick.IntN(workload.MixedFeeds + workload.MixedLikes + workload.MixedItems); {
+	case n < workload.MixedFeeds:
+		return s.appendFeed(b, s.nextVisitor(s.pick)), feedRequest
+	case n < workload.MixedFeeds+workload.MixedLikes:
+		return s.appendLike(b, s.nextVisitor(s.pick)), likeRequest
+	default:
+		b, _ = s.newItems.Next(b)
+		return b, itemRequest
+	}
+}
+
+func (s *visitSource) popularItem() int64 { return s.arrivals.Ranked(s.drawItem(s.pick)) }
+
+func (s *visitSource) appendFeed(b []byte, v visitor) []byte {
+	items := make([]int64, 0, workload.FeedSize)
+	for len(items) < workload.FeedSize {
+		item := s.popularItem()
+		if !slices.Contains(items, item) {
+			items = append(items, item)
+		}
+	}
+	b = s.appendPath(append(b, "GET "...), feed, items)
+	return append(b, " HTTP/1.1\r\nHost: "+s.address+v.headers+"\r\n\r\n"...)
+}
+
+func (s *visitSource) appendLike(b []byte, v visitor) []byte {
+	item := s.popularItem()
+	for !s.sees(v.user, item) {
+		item = s.popularItem()
+	}
+	s.lastLike = reaction{user: v.user, item: item}
+	s.note(s.lastLike, false)
+	return runner.Post(b, s.address, "/v1/like", v.headers, s.appendItem(nil, item, ""))
+}
+
+// Answered implements [load.Source].
+func (s *visitSource) Answered(kind load.Kind, status int, body []byte) string {
+	switch {
+	case status != http.StatusOK && status != http.StatusAccepted:
+		return failedRequests
+	case kind == likeRequest:
+		s.note(s.lastLike, true)
+	case kind == itemRequest:
+		s.newItems.Good(status, body)
+	case !workload.OnlyHidden(body):
+		return partialFeeds
+	case bytes.Contains(body, []byte(`"mine_unknown"`)):
+		return countsOnly
+	}
+	return ""
+}
+
+// addShortfalls adds the numbers of a run's incomplete responses to a sample.
+func addShortfalls(to *runner.Sample, run load.Result) {
+	for _, kind := range run.Kinds {
+		partial := kind.Errors["200 "+partialFeeds]
+		withoutOwn := kind.Errors["200 "+countsOnly]
+		failed := kind.Sent - kind.OK - partial - withoutOwn
+		for name, n := range map[string]int64{partialFeeds: partial, countsOnly: withoutOwn, failedRequests: failed} {
+			to.Set(name, to.Extra[name]+float64(n))
+		}
+	}
+}
+
+// at returns the crowd's load on one address. A rate of 0 is a closed loop.
+func (c *crowd) at(address string, rate float64, d time.Duration) load.Config {
+	return load.Config{
+		Network: "tcp", Address: address, Connections: batches, Rate: rate, Poisson: rate > 0, Duration: d,
+		Timeout: 30 * time.Second, Seed: rand.Uint64(), Kinds: requestKinds, Source: c.source,
+	}
+}
