@@ -13,7 +13,7 @@ import (
 // replicaReads is tier 1 with postgres.replica_reads.
 type replicaReads struct {
 	*tier1.Service
-	pages failover.Pages
+	pages failover.Pages // each call works on its own copy
 }
 
 // watchWithReplica replaces tier 1's health checks: the instance stays ready while its replica answers.
@@ -53,7 +53,7 @@ func (t *Tier) withReplica(service *tier1.Service) likes.Service {
 
 func (s replicaReads) Feed(user likes.UserID, items []likes.Item) likes.PageReader {
 	s.pages.Primary = s.Service.Feed(user, items)
-	return s.pages
+	return &s.pages
 }
 
 func (s replicaReads) PageCounts(ctx context.Context, counters []likes.Counter, items []likes.Item, seen []likes.Version, out []likes.Count) {

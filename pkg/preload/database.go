@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/store/tables"
 )
 
@@ -28,7 +30,7 @@ type Replica interface {
 // answer is the outcome of one statement.
 type answer struct {
 	rows Rows
-	// err is the primary's error. If replicated is true, the rows are the replica's.
+	// err is set unless the primary has answered. If replicated is true, the rows are the replica's.
 	err        error
 	replicated bool
 }
@@ -39,38 +41,62 @@ func (a *answer) outage() bool {
 	return down && !errors.Is(a.err, tables.ErrElsewhere)
 }
 
-func (d Database) hasReplica() bool { return d.Replica != nil && d.Replica.Usable() }
-
-// patience returns the share of a request's time that the primary gets. The better the next source, the smaller it is.
-func (d Database) patience(timeout time.Duration) time.Duration {
-	switch {
-	case d.hasReplica():
-		return timeout / 10
-	case d.Breaker != nil: // the tier has last known values
-		return timeout * 2 / 5
-	default:
+// limit returns the share of a request's time that a source gets. A tier with a breaker needs the rest for its last known values.
+func (d Database) limit(timeout time.Duration) time.Duration {
+	if d.Breaker == nil {
 		return timeout
 	}
+	return timeout * 2 / 5
 }
 
-// read asks the primary, and then the replica. The tier asks the replica for counts, since it must compare them with its caches.
+var errReplicated = likes.Errorf(likes.ErrUnavailable, "the database is down or slow, and its replica lacks the row")
+
+// read asks the primary, and also the replica if the primary fails or has used a tenth of the timeout. The tier asks the
+// replica for counts, since it must compare them with its caches.
 func (d Database) read(ctx context.Context, q Query, timeout time.Duration) answer {
-	a := d.readPrimary(ctx, q, timeout)
-	if !a.outage() || !d.hasReplica() {
-		return a
+	if d.Replica == nil || !d.Replica.Usable() {
+		return d.readPrimary(ctx, q, timeout)
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout*2/5)
-	defer cancel()
-	rows, err := d.Replica.Preload(ctx, Query{Names: q.Names, RowQuery: q.RowQuery})
-	a.rows = rows
-	a.replicated = err == nil
+	own := q.withOwnCounts() // the primary may answer after this call
+	primary := func(ctx context.Context) (answer, error) {
+		a := d.readPrimary(ctx, own, timeout)
+		if a.outage() {
+			return a, a.err
+		}
+		return a, nil
+	}
+	replica := func(ctx context.Context) (answer, error) {
+		ctx, cancel := context.WithTimeout(ctx, d.limit(timeout))
+		defer cancel()
+		rows, err := d.Replica.Preload(ctx, Query{Names: q.Names, RowQuery: q.RowQuery})
+		return answer{rows: rows, err: errReplicated, replicated: true}, err
+	}
+	a, err := retry.Hedge(ctx, timeout/10, primary, replica)
+	if err != nil {
+		return answer{err: err}
+	}
+	if !a.replicated {
+		for i, c := range q.Counted {
+			c.Values = own.Counted[i].Values
+		}
+	}
 	return a
 }
 
-// readPrimary reports a timeout to the breaker, so that only the first few pages wait for a hung server.
+// withOwnCounts returns a copy of q that receives its counts separately.
+func (q Query) withOwnCounts() Query {
+	q.Counted = slices.Clone(q.Counted)
+	for i, c := range q.Counted {
+		q.Counted[i] = new(*c)
+		q.Counted[i].Values = slices.Clone(c.Values)
+	}
+	return q
+}
+
+// readPrimary reports a timeout to the breaker, so that fewer pages wait for a hung server.
 func (d Database) readPrimary(ctx context.Context, q Query, timeout time.Duration) (a answer) {
 	err := ladder.OrTrusted(d.Breaker).Do(ctx, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, d.patience(timeout))
+		ctx, cancel := context.WithTimeout(ctx, d.limit(timeout))
 		defer cancel()
 		a.rows, a.err = d.Primary.Preload(ctx, q)
 		if a.outage() && ctx.Err() == nil { // one broken connection is no outage

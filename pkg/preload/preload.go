@@ -128,7 +128,7 @@ type Outage struct {
 // Replicated is the entry that a replica has at a name's likely key, which is zero if the key is unused.
 type Replicated struct {
 	Entry ids.Entry
-	// Err is the primary's error, and Answered says whether a replica has answered instead.
+	// Answered says whether a replica has answered. Err is the error for a name that stays unknown.
 	Err      error
 	Answered bool
 }

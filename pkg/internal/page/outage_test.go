@@ -58,6 +58,7 @@ func TestAHungPrimaryGetsAPartOfTheDeadline(t *testing.T) {
 			began := time.Now()
 			in.sees("whole stale", "", "public")
 			require.Equal(in.t, want, time.Since(began))
+			in.pass(requestTimeout) // the statement ends
 		})
 	}
 }
