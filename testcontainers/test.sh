@@ -136,10 +136,10 @@ store_in_memory
 nice_lane 19 spare
 lane suites; first=$!
 lane suites; wait $first $!
+part drills tests drills $drills # alone: no feed may time out
 lane part fleets tests fleets -parallel 1 -run Tier $fleets
 lane part proxies tests proxies -parallel 1 -skip Tier $fleets # tier 1, which mostly waits
 wait $!
-part drills tests drills -parallel 2 $drills
 nice_lane 5 unit_tests
 wait
 [ $# = 0 ] || for name; do grep -q "^$name " "$work/parts" || { echo "there is no part $name" >&2; exit 2; }; done

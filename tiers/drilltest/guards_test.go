@@ -9,14 +9,13 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// These tests are the drill in small, for `make test`: two instances, and one stop of a primary.
+// These tests are the drill in small, for `make test`: two instances, and one stop of a primary. They are not parallel,
+// because a server that starts beside them can make a replica too slow to answer.
 const guardItems, guardRate = 3000, 50
 
 func TestAReplicaKeepsFeedsWhole(t *testing.T) {
-	t.Parallel()
-	for _, tier := range []int{5, 3, 2, 1} { // the slowest first
+	for _, tier := range []int{1, 2, 5} { // tier 5 includes the engine of tiers 3 and 4
 		t.Run(fmt.Sprint("tier", tier), func(t *testing.T) {
-			t.Parallel()
 			pair := containers.StartHostPostgres(t).StartStandby(t)
 			s := smallService(t, tier, withReplica(tier, pair))
 			s.endureOne(t, stopped(pair.Primary, pair.StartPrimary), replicaAnswers)
@@ -25,10 +24,8 @@ func TestAReplicaKeepsFeedsWhole(t *testing.T) {
 }
 
 func TestWithoutAReplicaFeedsKeepCachedItems(t *testing.T) {
-	t.Parallel()
-	for _, tier := range []int{3, 2} {
+	for _, tier := range []int{2, 3} {
 		t.Run(fmt.Sprint("tier", tier), func(t *testing.T) {
-			t.Parallel()
 			primary := containers.StartHostPostgres(t)
 			s := smallService(t, tier, keys{"dsn": primary.DSN("postgres")})
 			s.endureOne(t, stopped(primary, primary.Start), cacheAnswers)
@@ -37,7 +34,6 @@ func TestWithoutAReplicaFeedsKeepCachedItems(t *testing.T) {
 }
 
 func TestAnOutageSparesTheItemsOfOtherDatabases(t *testing.T) {
-	t.Parallel()
 	first := containers.SharedPostgres(t).Database(t)
 	second := containers.StartHostPostgres(t)
 	s := smallService(t, 3, keys{"clusters": []keys{
