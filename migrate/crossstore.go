@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"likectl/internal/identity"
 	"likectl/migrate/copier"
 	derived "likectl/migrate/internal/copies"
+	"likectl/pkg/identity"
 	"likectl/pkg/killpoint"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"

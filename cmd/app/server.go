@@ -23,7 +23,6 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
-	"likectl/internal/identity"
 	"likectl/migrate/host"
 	"likectl/migrate/installation"
 	"likectl/pkg/abuse"
@@ -33,6 +32,7 @@ import (
 	"likectl/pkg/datadir"
 	"likectl/pkg/hot"
 	"likectl/pkg/httpapi"
+	"likectl/pkg/identity"
 	"likectl/pkg/ladder"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"

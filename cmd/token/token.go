@@ -13,11 +13,11 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
-	"likectl/internal/identity"
 	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
+	"likectl/pkg/identity"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )

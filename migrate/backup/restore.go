@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"likectl/internal/identity"
+	"likectl/pkg/identity"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"

@@ -10,7 +10,7 @@ import (
 	"maps"
 	"time"
 
-	"likectl/internal/identity"
+	"likectl/pkg/identity"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"

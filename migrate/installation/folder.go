@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"likectl/internal/identity"
 	"likectl/pkg/config"
+	"likectl/pkg/identity"
 	"likectl/pkg/usage"
 )
 

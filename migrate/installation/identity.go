@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"likectl/internal/identity"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
+	"likectl/pkg/identity"
 	"likectl/pkg/usage"
 )
 

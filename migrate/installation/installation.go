@@ -12,7 +12,6 @@ import (
 	"io"
 	"strings"
 
-	"likectl/internal/identity"
 	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/changes"
@@ -20,6 +19,7 @@ import (
 	"likectl/pkg/datadir"
 	"likectl/pkg/erase"
 	"likectl/pkg/hot"
+	"likectl/pkg/identity"
 	"likectl/pkg/ids"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"time"
 
-	"likectl/internal/identity"
 	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
+	"likectl/pkg/identity"
 	"likectl/pkg/store/redis"
 )
 

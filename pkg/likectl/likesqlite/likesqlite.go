@@ -5,8 +5,8 @@ import (
 	"context"
 	"log/slog"
 
-	"likectl/internal/identity"
 	"likectl/pkg/datadir"
+	"likectl/pkg/identity"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/internal/backend"
