@@ -71,6 +71,8 @@ type Tier struct {
 	// Standby, if not nil, serves visibility checks while the database is down. StandbyGuarded is its circuit breaker.
 	Standby        Visibility
 	StandbyGuarded func(context.Context, func(context.Context) error) error
+	// StandbyComplete returns the time up to which Standby has all commits.
+	StandbyComplete func() time.Time
 	// Spool stores operations during an outage. If Spool is nil, such operations are rejected.
 	Spool ladder.Spool
 

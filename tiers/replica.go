@@ -65,13 +65,15 @@ func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
 	}
 	t.sources[n].replica = r
 	if n == 0 {
-		t.Standby, t.StandbyGuarded = server, r.Do
+		t.Standby, t.StandbyGuarded, t.StandbyComplete = server, r.Do, r.Complete
 	}
 	return r, nil
 }
 
 // hasReplica reports whether the first database has a replica.
 func (t *Tier) hasReplica() bool { return len(t.sources) > 0 && t.sources[0].replica != nil }
+
+func (t *Tier) replicaAnswers() bool { return t.hasReplica() && t.sources[0].replica.Usable() }
 
 // counted returns a time up to which the primaries have counted all likes, or zero.
 func (t *Tier) counted() time.Time {

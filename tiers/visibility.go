@@ -20,8 +20,7 @@ func (t *Tier) UseGuard(g *visibility.Guard) { t.sight.Store(g) }
 // checks still work.
 func (t *Tier) visibilityOutage() string {
 	g := t.sight.Load()
-	replicated := t.hasReplica() && t.sources[0].replica.Usable()
-	if g == nil || g.Unrestricted() || replicated {
+	if g == nil || g.Unrestricted() || t.replicaAnswers() {
 		return ""
 	}
 	if g.Listed() {

@@ -56,7 +56,7 @@ func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
 		}{t.Catalog, lister}
 	}
 	v.Home = t.Stores.HomeOf
-	v.Standby, v.StandbyDo = t.Standby, t.StandbyGuarded
+	v.Standby, v.StandbyDo, v.StandbyComplete = t.Standby, t.StandbyGuarded, t.StandbyComplete
 	g, err := visibility.New(v)
 	if err == nil && t.Guarded != nil { // this tier keeps serving while its database is down
 		t.UseGuard(g)

@@ -70,6 +70,7 @@ promote and fold do it by hand. A count is exact either way.`,
 		counter := c.Flags().String("counter", likes.Likes.String(), "likes, saves or a set from counter_types")
 		c.RunE = func(c *cobra.Command, args []string) error {
 			return with(c.Context(), func(in *app.Service) (err error) {
+				cli.NameStore(c.ErrOrStderr(), output, in.Name)
 				var k store.Key
 				if k.Counter, err = in.Types.Counters.ParseSet(*counter); err != nil {
 					return cli.WithCode(cli.Usage, err)

@@ -154,7 +154,7 @@ func (r *Report) sharedSecret(cfg config.Config, found *postgres.Inspection) {
 func noDatabase(tier int) string {
 	switch tier {
 	case 1:
-		return "likes and reads fail; acknowledged likes are on the server's disk"
+		return "likes and reads fail, except for reads that a replica answers; acknowledged likes are on the server's disk"
 	case 2:
 		return "no server starts; running ones spool likes, return 202, and serve the last known counts"
 	default:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"likectl/pkg/config"
+	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store/postgres"
 )
@@ -28,6 +29,11 @@ func (r *Report) replica(ctx context.Context, cfg config.Config) {
 		return
 	}
 	replica, err := postgres.OpenReplica(ctx, cfg.Postgres.Store(dsn))
+	if err != nil && !errors.Is(err, likes.ErrUnavailable) {
+		r.bad(Warn, replicaCheck, "it cannot be opened as a copy of this database", withoutReplica,
+			"point "+key+" at a streaming standby of this database, with fsync and full_page_writes on")
+		return
+	}
 	if err != nil {
 		r.bad(Warn, replicaCheck, err.Error(), withoutReplica, "check "+key+", the network, and that the standby runs")
 		return

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strconv"
 
 	"likectl/pkg/ids"
@@ -79,8 +80,7 @@ type itemAdder interface {
 	AddItem(ctx context.Context, text string, change store.ItemChange) (key likes.ItemID, added bool, err error)
 }
 
-// storeItem resolves the ids of a change, and applies it. If added is true, the item's text id is new. It invalidates the
-// cache even after an error, since the write may have been applied.
+// storeItem resolves the ids of a change, and applies it. If added is true, the item's text id is new.
 func (a *API) storeItem(ctx context.Context, c *call, change store.ItemChange) (now visibility.Item, changed, added bool, err error) {
 	owner := cmp.Or(change.Owner, new(likes.UserID))
 	if adder, ok := a.cfg.Catalog.(itemAdder); ok && c.names.isHandle(ids.Items, int64(change.Item.ID)) {
@@ -93,7 +93,7 @@ func (a *API) storeItem(ctx context.Context, c *call, change store.ItemChange) (
 		*owner = owners[0]
 		text, tried := c.names.known[ids.Items][int64(change.Item.ID)], change
 		if tried.Item.ID, added, err = adder.AddItem(ctx, text, change); added || err != nil {
-			a.cfg.Guard.ForgetItem(tried.Item)
+			a.invalidate(bulk.Items, err, bulk.Row{Item: tried.Item})
 			c.names.remember(ids.Items, int64(tried.Item.ID), text)
 			return tried.Over(now), added, added, err
 		}
@@ -101,9 +101,18 @@ func (a *API) storeItem(ctx context.Context, c *call, change store.ItemChange) (
 	if err := c.resolveRelation(ctx, true, &change.Item, owner); err != nil {
 		return now, false, false, err
 	}
-	defer a.cfg.Guard.ForgetItem(change.Item)
 	now, changed, err = a.cfg.Catalog.PutItem(ctx, change)
+	a.invalidate(bulk.Items, err, bulk.Row{Item: change.Item, Level: change.Level, State: change.State, HideCounts: change.HideCounts})
 	return now, changed, false, err
+}
+
+// invalidate drops the cached rows that a write may have changed. A write that an outage has refused has changed nothing,
+// and must not cost visitors the last known rows.
+func (a *API) invalidate(table bulk.Table, outcome error, rows ...bulk.Row) {
+	refused := errors.Is(outcome, likes.ErrUnavailable) && !errors.Is(outcome, likes.ErrUncertain)
+	if !refused {
+		bulk.Batch{Table: table, Rows: rows}.Invalidate(a.cfg.Guard)
+	}
 }
 
 // changeTopic sets an item's topic unless it is nil, and returns the current one. An item that was just added has none.
@@ -155,11 +164,14 @@ func (a *API) relation(table bulk.Table, on bool) func(context.Context, *call) e
 		if err != nil {
 			return err
 		}
-		defer bulk.Batch{Table: table, Rows: []bulk.Row{row}}.Invalidate(a.cfg.Guard)
+		var changed bool
 		if table == bulk.Blocks {
-			return c.changed(a.cfg.Catalog.PutBlock(ctx, row.Block(), on))
+			changed, err = a.cfg.Catalog.PutBlock(ctx, row.Block(), on)
+		} else {
+			changed, err = a.cfg.Catalog.PutFollow(ctx, row.Follow(), on)
 		}
-		return c.changed(a.cfg.Catalog.PutFollow(ctx, row.Follow(), on))
+		a.invalidate(table, err, row)
+		return c.changed(changed, err)
 	}
 }
 

@@ -41,8 +41,8 @@ func (a *API) catalogBatch(table bulk.Table) func(context.Context, *call) error 
 				return err
 			}
 		}
-		defer b.Invalidate(a.cfg.Guard)
 		result, err := w.WriteCatalog(ctx, b)
+		a.invalidate(b.Table, err, b.Rows...)
 		if err != nil {
 			return err
 		}

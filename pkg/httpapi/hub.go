@@ -10,6 +10,7 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/ids"
+	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
 	"likectl/pkg/visibility"
 )
@@ -256,23 +257,16 @@ func (h *hub) begin() (*round, []string) {
 // between the two steps, and clients would get a count from after it was hidden.
 func (h *hub) read(ctx context.Context, r *round, viewers []string) {
 	cfg := &h.api.cfg
-	all, names := make([]*reading, 0, len(r.items)), make([]ids.Name, 0, len(r.items))
+	all := make([]*reading, 0, len(r.items))
 	byCounter := map[likes.Counter][]*reading{}
-	for t, one := range r.items {
-		all, names = append(all, one), append(names, ids.Name{Kind: ids.Items, Text: t.text})
+	for _, one := range r.items {
+		all = append(all, one)
 		for c := range one.counts {
 			byCounter[c] = append(byCounter[c], one)
 		}
 	}
 	if cfg.IDs.Items {
-		keys, err := cfg.IDs.Keys(ctx, names, ids.Cached)
-		for i, one := range all {
-			if keys[i] == 0 {
-				one.err = err
-			} else {
-				one.item.ID = likes.ItemID(keys[i])
-			}
-		}
+		h.findItems(ctx, r)
 	}
 	for c, readings := range byCounter {
 		for part := range slices.Chunk(readings, likes.MaxRead) {
@@ -293,6 +287,29 @@ func (h *hub) read(ctx context.Context, r *round, viewers []string) {
 	}
 	if personal && len(viewers) > 0 {
 		r.viewers, r.viewersErr = h.findViewers(ctx, viewers)
+	}
+}
+
+// requestFor returns a request for watched items.
+func requestFor(topics []topic) page.Request {
+	r := page.Request{Items: make([]likes.Item, len(topics)), Texts: &ids.Known{{}, {}}}
+	for i, t := range topics {
+		r.Items[i] = t.Item
+		r.Texts[ids.Items][int64(t.ID)] = t.text
+	}
+	return r
+}
+
+// findItems looks up the keys of the items' text ids.
+func (h *hub) findItems(ctx context.Context, r *round) {
+	var p page.Page
+	for topics := range slices.Chunk(slices.Collect(maps.Keys(r.items)), likes.MaxRead) {
+		h.api.loader.Resolve(ctx, &p, requestFor(topics))
+		for i, t := range topics {
+			id := &p.Items[i].ID
+			r.items[t].item.ID = likes.ItemID(id.Key())
+			r.items[t].err = id.Err
+		}
 	}
 }
 

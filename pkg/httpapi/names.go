@@ -67,14 +67,6 @@ func (n *names) parseInPage(text string) (int64, error) {
 	return n.parse(ids.Items, text)
 }
 
-// checkLength returns an error if a text id is too long. [names.parseInPage] leaves this check for later.
-func checkLength(text string) error {
-	if len(text) > ids.MaxLength {
-		return ids.Check(text)
-	}
-	return nil
-}
-
 func (n *names) handle(kind ids.Kind, text string) int64 {
 	handle := ids.Handle(text)
 	for n.known[kind][handle] != "" && n.known[kind][handle] != text {

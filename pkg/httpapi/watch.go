@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"strconv"
 	"time"
 
 	"likectl/pkg/ids"
+	"likectl/pkg/internal/page"
 	"likectl/pkg/likes"
 	"likectl/pkg/visibility"
 )
@@ -88,10 +90,11 @@ func (f *feed) message(ctx context.Context, r *round, due bool) []byte {
 		}
 		value, old, err := f.appendCounts(scratch[:0], one, decisions[i])
 		to := &counts
-		if err = cmp.Or(checkLength(t.text), one.err, failed[i], err); err != nil {
+		if err = cmp.Or(one.err, failed[i], err); err != nil {
 			value, to = appendEntryError(scratch[:0], err), &errs
 		}
-		if stale = stale || old; !bytes.Equal(value, f.sent[i]) {
+		stale = stale || old || errors.Is(err, likes.ErrUnavailable)
+		if !bytes.Equal(value, f.sent[i]) {
 			f.sent[i] = append(f.sent[i][:0], value...)
 			*to = append(append(f.appendKey(*to, t), ':'), value...)
 		}
@@ -134,47 +137,46 @@ func (f *feed) appendCounts(b []byte, one *reading, d visibility.Decision) (_ []
 }
 
 // decideVisibility decides whether the viewer may see each watched item. It uses the poll results in r where possible, and
-// otherwise asks the visibility guard. In an outage, only the items without a last known decision fail.
+// otherwise reads a page. In an outage, only the items without a last known decision fail.
 func (f *feed) decideVisibility(ctx context.Context, r *round) (decisions []visibility.Decision, failed []error) {
 	decisions, failed = make([]visibility.Decision, len(f.topics)), make([]error, len(f.topics))
 	viewer, found := r.viewers[f.viewerText]
 	if !found {
 		viewer = f.viewer
 	}
-	var items []likes.Item
+	unresolved := !found && f.viewerText != "" && r.viewersErr != nil
+	var topics []topic
 	var at []int
 	for i, t := range f.topics {
 		one := r.items[t]
 		if one == nil {
 			continue
 		}
-		if !found && f.viewerText != "" && one.audience.Personal() {
-			failed[i] = r.viewersErr
-		}
 		var decided bool
-		if decisions[i], decided = one.audience.Decide(viewer); !decided {
-			items, at = append(items, one.item), append(at, i)
+		decisions[i], decided = one.audience.Decide(viewer)
+		if !decided || (unresolved && one.audience.Personal()) {
+			topics = append(topics, t)
+			at = append(at, i)
 		}
 	}
-	if len(items) == 0 {
+	if len(topics) == 0 {
 		return decisions, failed
 	}
-	known := ids.Known{{int64(viewer): f.viewerText}, {}}
-	for j, i := range at {
-		known[ids.Items][int64(items[j].ID)] = f.topics[i].text
-	}
-	ctx, cancel := context.WithTimeout(f.api.cfg.IDs.WithKnown(ctx, &known), f.api.cfg.Limits.RequestTimeout)
+	request := requestFor(topics)
+	request.Viewer = f.viewer
+	request.Texts[ids.Users][int64(f.viewer)] = f.viewerText
+	ctx, cancel := context.WithTimeout(f.api.cfg.IDs.WithKnown(ctx, request.Texts), f.api.cfg.Limits.RequestTimeout)
 	defer cancel()
-	fetched, err := f.api.cfg.Guard.Look(ctx, viewer, items)
-	if err != nil {
-		var unknown []int
-		fetched, unknown = f.api.cfg.Guard.LastKnown(viewer, items)
-		for _, j := range unknown {
-			failed[at[j]] = cmp.Or(failed[at[j]], err)
+	var p page.Page
+	f.api.loader.Read(ctx, &p, request)
+	for n, i := range at {
+		item := &p.Items[n]
+		decisions[i] = item.Decision
+		failed[i] = cmp.Or(item.ID.Err, item.Undecided)
+		counted := r.items[topics[n]].item.ID
+		if counted != topics[n].ID && int64(counted) != item.ID.Key() {
+			failed[i] = likes.Errorf(likes.ErrUnavailable, "the item's text id was lost after its count was read")
 		}
-	}
-	for j, i := range at {
-		decisions[i] = fetched.At(j)
 	}
 	return decisions, failed
 }

@@ -140,6 +140,26 @@ func (v *View) RowUnchanged(s Stamp, item likes.Item) bool {
 	return v.Unchanged(s, inserts+OfItem(item))
 }
 
+// Reported reports whether a change of bucket b itself has become known after the given time. [All] does not count.
+func (f *Follower) Reported(b Bucket, after time.Time) bool {
+	return f.changed[b+1].Load() > uint64(max(after.Sub(f.start), 0))
+}
+
+// AnyReported is like Reported, for all items and users.
+func (f *Follower) AnyReported(after time.Time) bool {
+	for b := range Bucket(2 * perKind) {
+		if f.changed[b+1].Load() != 0 && f.Reported(b, after) {
+			return true
+		}
+	}
+	return false
+}
+
+// RowReported is like Reported for an item's row that exists.
+func (f *Follower) RowReported(item likes.Item, after time.Time) bool {
+	return f.Reported(inserts+OfItem(item), after)
+}
+
 // Age returns the time since a cached value was read, or was last confirmed by a poll. The caller must also check
 // Unchanged. The value must come from a database that the follower polls.
 func (v *View) Age(s Stamp) time.Duration { return v.At - max(s.At, v.polled.oldest) }

@@ -173,16 +173,16 @@ func (b *batch) outage() *Outage {
 	o := new(Outage)
 	for n := range b.statements {
 		if s := &b.statements[n]; s.outage() {
-			o.add(s)
+			o.add(s, b.cfg.Guard)
 		}
 	}
 	return o
 }
 
-func (o *Outage) add(s *statement) {
+func (o *Outage) add(s *statement, guard *visibility.Guard) {
 	entries := map[int64]ids.Entry{}
 	if s.replicated {
-		o.Catalog.AddReplicated(s.query.RowQuery, s.rows.Items, s.rows.Ties)
+		o.Catalog.AddReplicated(guard, s.complete, s.query.RowQuery, s.rows.Items, s.rows.Ties)
 		for _, e := range s.rows.Names {
 			entries[e.Key] = e
 		}

@@ -25,6 +25,8 @@ type Replica interface {
 	Source
 	// Usable reports whether the replica is up, and close enough to its primary.
 	Usable() bool
+	// Complete returns the time up to which it has all commits.
+	Complete() time.Time
 }
 
 // answer is the outcome of one statement.
@@ -33,6 +35,7 @@ type answer struct {
 	// err is set unless the primary has answered. If replicated is true, the rows are the replica's.
 	err        error
 	replicated bool
+	complete   time.Time // see [Replica]
 }
 
 // outage reports whether the primary has failed. One that no longer owns the rows is healthy.
@@ -68,8 +71,9 @@ func (d Database) read(ctx context.Context, q Query, timeout time.Duration) answ
 	replica := func(ctx context.Context) (answer, error) {
 		ctx, cancel := context.WithTimeout(ctx, d.limit(timeout))
 		defer cancel()
+		complete := d.Replica.Complete()
 		rows, err := d.Replica.Preload(ctx, Query{Names: q.Names, RowQuery: q.RowQuery})
-		return answer{rows: rows, err: errReplicated, replicated: true}, err
+		return answer{rows: rows, err: errReplicated, replicated: true, complete: complete}, err
 	}
 	a, err := retry.Hedge(ctx, timeout/10, primary, replica)
 	if err != nil {

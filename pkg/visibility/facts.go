@@ -119,7 +119,7 @@ type fact struct {
 	ties ties
 	// unread means that the shared cache lacks the ties, and the database has yet to be asked.
 	unread bool
-	// err is set in a [Fallback], if no source has answered.
+	// err is set if no source has a usable answer.
 	err error
 }
 
@@ -164,16 +164,24 @@ func (c *factCache) read(ctx context.Context, subjects []subject, out []fact) er
 	from := origin{Stamp: c.cfg.Journal.View().Stamp}
 	var items []Item
 	var found []Tie
+	complete := c.cfg.StandbyComplete()
 	standby, ok := c.cfg.Standby.(RowSource)
 	err := withStandby(ctx, &c.cfg, c.cfg.Rows, standby, ok, func(ctx context.Context, s RowSource, isStandby bool) (err error) {
 		from.standby = isStandby
 		items, found, err = s.CatalogRows(ctx, q)
 		return err
 	})
-	if err == nil {
-		c.keep(from, subjects, items, found, out)
+	if err != nil {
+		return err
 	}
-	return err
+	assign(from, subjects, items, found, out)
+	if from.standby {
+		for i, s := range subjects {
+			out[i].err = checkReplicated(c.cfg.Journal, complete, s, out[i].item.Known)
+		}
+	}
+	c.keep(from, subjects, out)
+	return nil
 }
 
 // assign distributes rows among their subjects in out.
@@ -199,11 +207,13 @@ func assign(from origin, subjects []subject, items []Item, found []Tie, out []fa
 	}
 }
 
-// keep assigns rows to their subjects in out, and caches them.
-func (c *factCache) keep(from origin, subjects []subject, items []Item, found []Tie, out []fact) {
-	assign(from, subjects, items, found, out)
+// keep caches the facts that assign has made.
+func (c *factCache) keep(from origin, subjects []subject, out []fact) {
 	view := c.cfg.Journal.View()
 	for i, s := range subjects {
+		if out[i].err != nil {
+			continue
+		}
 		if s.user != 0 {
 			c.mu.Lock()
 			c.ties.Put(s.tiesKey(), out[i].ties)

@@ -274,3 +274,21 @@ func TestFacts_MemoryIsBounded(t *testing.T) {
 	require.Less(t, heap()-before, 2*250*entries, "maps grow by doubling")
 	runtime.KeepAlive(g)
 }
+
+func TestFacts_AStandbyLiftsNoKnownRestriction(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		_, behind := followed(t)
+		behind.setLevel(t, openItem, visibility.Public)
+		complete := time.Now().Add(time.Second)
+		g, d := followed(t, func(c *visibility.Config) {
+			c.Standby, c.StandbyComplete = behind, func() time.Time { return complete }
+		})
+		time.Sleep(2 * time.Second)
+		g.ForgetRestricted(openItem)
+		g.ForgetUsers(8)
+		d.fail(likes.ErrUnavailable)
+		require.True(t, visible(t, g, 9, noItem))
+		unknown(t, g, 9, openItem)
+		unknown(t, g, 8, noItem)
+	})
+}

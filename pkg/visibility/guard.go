@@ -70,6 +70,8 @@ type Config struct {
 	// StandbyDo must refuse a standby that is too far behind.
 	Standby   Source
 	StandbyDo func(context.Context, func(context.Context) error) error
+	// StandbyComplete returns the time up to which Standby has all commits. If it is nil, Standby lacks none.
+	StandbyComplete func() time.Time
 }
 
 // Guard decides who may see an item, using cached data where possible. If it cannot get the data for a decision, it
@@ -151,6 +153,9 @@ func New(cfg Config) (*Guard, error) {
 	}
 	if cfg.StandbyDo == nil {
 		cfg.StandbyDo = callDirectly
+	}
+	if cfg.StandbyComplete == nil {
+		cfg.StandbyComplete = func() time.Time { return time.Now().Add(time.Hour) } // after any change during a read
 	}
 	if cfg.Journal == nil {
 		cfg.Journal = journal.New()
@@ -262,6 +267,15 @@ func (g *Guard) ForgetItem(item likes.Item) {
 		g.until.Store(0)
 	}
 	g.listing.changed()
+}
+
+// ForgetRestricted is ForgetItem for a change that may have restricted an existing item. The guard then also distrusts
+// the row of a replica that may lack the change.
+func (g *Guard) ForgetRestricted(item likes.Item) {
+	if g != nil {
+		g.journal.Touch(journal.OfItem(item))
+	}
+	g.ForgetItem(item)
 }
 
 // ForgetUsers invalidates the cache after the users' blocks or follows changed.

@@ -2,6 +2,10 @@ package visibility
 
 import (
 	"cmp"
+	"time"
+
+	"likectl/pkg/journal"
+	"likectl/pkg/likes"
 )
 
 // This file takes in the rows that another package has read, together with text ids and counts.
@@ -29,21 +33,43 @@ func (g *Guard) Expect(q *RowQuery) (keep func([]Item, []Tie)) {
 	from := origin{Stamp: g.journal.View().Stamp}
 	subjects := q.subjects()
 	return func(items []Item, found []Tie) {
-		g.facts.keep(from, subjects, items, found, make([]fact, len(subjects)))
+		facts := make([]fact, len(subjects))
+		assign(from, subjects, items, found, facts)
+		g.facts.keep(from, subjects, facts)
 	}
 }
 
 // Fallback holds the outcome of queries that a primary has not answered. Its rows are never cached, so they end with the outage.
 type Fallback struct{ facts map[subject]fact }
 
-// AddReplicated records a replica's answer to a query that [Guard.Expect] has completed.
-func (f *Fallback) AddReplicated(q RowQuery, items []Item, found []Tie) {
+// AddReplicated records a replica's answer to a query that g has completed. The replica had all commits up to the given time.
+func (f *Fallback) AddReplicated(g *Guard, complete time.Time, q RowQuery, items []Item, found []Tie) {
 	subjects := q.subjects()
 	facts := make([]fact, len(subjects))
 	assign(origin{standby: true}, subjects, items, found, facts)
 	for i, s := range subjects {
+		facts[i].err = checkReplicated(g.journal, complete, s, facts[i].item.Known)
 		f.add(s, facts[i])
 	}
+}
+
+var errNotReplicated = likes.Errorf(likes.ErrUnavailable, "the database is down, and its replica may lack the last change")
+
+// checkReplicated refuses a replica's rows if this process knows of a change that they may lack. It could be a restriction.
+func checkReplicated(changes *journal.Follower, complete time.Time, s subject, hasRow bool) error {
+	var changed bool
+	switch {
+	case s.user != 0:
+		changed = changes.Reported(journal.OfUser(s.user), complete)
+	case hasRow:
+		changed = changes.RowReported(s.item, complete)
+	default:
+		changed = changes.Reported(journal.OfItem(s.item), complete)
+	}
+	if changed {
+		return errNotReplicated
+	}
+	return nil
 }
 
 // AddFailed records that no source has answered a query.

@@ -48,7 +48,7 @@ func (l *lookup) want(s subject) (fact, bool) {
 		}
 		l.wanted[s] = struct{}{}
 	}
-	return f, ok
+	return f, ok && f.err == nil
 }
 
 // age returns the time since a row was last known to be current. The zero item stands for blocks and follows.
@@ -105,30 +105,9 @@ func (l *lookup) cachedTies(s subject) (ties, bool) {
 
 func (l *lookup) public(f Facts) bool { return Decide(f, Anonymous, l.cfg.Registered).CountsShown }
 
-// replicatedItem returns a replica's row. The replica may lack the last commits, so it lifts no known restriction.
-func (l *lookup) replicatedItem(item likes.Item, row itemFacts) itemFacts {
-	last, known := l.unchangedItem(item)
-	if known && last.Known && !l.public(last.Facts) && l.public(row.Facts) {
-		row.Facts = last.Facts
-	}
-	return row
-}
-
-// replicatedTies is like replicatedItem, for a block that the replica may lack.
-func (l *lookup) replicatedTies(s subject, replicated ties) ties {
-	last, known := l.ties.Get(s.tiesKey())
-	known = known && l.view.Unchanged(last.Stamp, journal.OfUser(s.user))
-	if !known || s.follows || last.hashed {
-		return replicated
-	}
-	replicated.others = slices.Concat(replicated.others, last.others)
-	slices.SortFunc(replicated.others, compareKeys)
-	return replicated
-}
-
 func (l *lookup) item(item likes.Item) (itemFacts, bool) {
 	if f, ok := l.fallback.replicated(subject{item: item}); ok {
-		return l.replicatedItem(item, f.item), true
+		return f.item, true
 	}
 	if f, ok := l.cachedItem(item); ok {
 		return f, true
@@ -139,8 +118,7 @@ func (l *lookup) item(item likes.Item) (itemFacts, bool) {
 
 func (l *lookup) tiesOf(s subject) (ties, bool) {
 	if f, ok := l.fallback.replicated(s); ok {
-		t := l.replicatedTies(s, f.ties)
-		return t, !t.tooMany
+		return f.ties, !f.ties.tooMany
 	}
 	if t, ok := l.cachedTies(s); ok {
 		return t, !t.tooMany

@@ -1,8 +1,10 @@
 package visibility
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"likectl/pkg/likes"
 )
@@ -26,8 +28,10 @@ func (g guarded) Facts(ctx context.Context, viewer likes.UserID, items []likes.I
 }
 
 func (g guarded) Restricts(ctx context.Context) (some bool, err error) {
-	err = withStandby(ctx, g.Config, g.Source, g.Standby, g.Standby != nil, func(ctx context.Context, s Source, _ bool) (err error) {
+	err = withStandby(ctx, g.Config, g.Source, g.Standby, g.Standby != nil, func(ctx context.Context, s Source, isStandby bool) (err error) {
+		lacksChange := isStandby && g.Journal.AnyReported(g.StandbyComplete()) // it may be the very first restriction
 		some, err = s.Restricts(ctx)
+		some = some || lacksChange
 		return err
 	})
 	return some, err
@@ -38,15 +42,32 @@ func callDirectly(ctx context.Context, ask func(context.Context) error) error { 
 
 // decide decides without the cache.
 func (g guarded) decide(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Decision) error {
-	return withStandby(ctx, g.Config, g.Source, g.Standby, g.Standby != nil, func(ctx context.Context, s Source, isStandby bool) error {
-		facts := make([]Facts, len(items))
-		if err := s.Facts(ctx, max(viewer, Anonymous), items, facts); err != nil {
-			return err
-		}
-		for i, f := range facts {
-			out[i] = Decide(f, viewer, g.Registered)
-			out[i].Stale = isStandby
-		}
-		return nil
+	complete := g.StandbyComplete()
+	facts := make([]Facts, len(items))
+	var replicated bool
+	err := withStandby(ctx, g.Config, g.Source, g.Standby, g.Standby != nil, func(ctx context.Context, s Source, isStandby bool) error {
+		replicated = isStandby
+		return s.Facts(ctx, max(viewer, Anonymous), items, facts)
 	})
+	if err == nil && replicated {
+		err = g.checkStandby(complete, viewer, items, facts)
+	}
+	if err != nil {
+		return err
+	}
+	for i, f := range facts {
+		out[i] = Decide(f, viewer, g.Registered)
+		out[i].Stale = replicated
+	}
+	return nil
+}
+
+func (g guarded) checkStandby(complete time.Time, viewer likes.UserID, items []likes.Item, facts []Facts) (err error) {
+	if viewer > 0 {
+		err = checkReplicated(g.Journal, complete, subject{user: viewer}, false)
+	}
+	for i, item := range items {
+		err = cmp.Or(err, checkReplicated(g.Journal, complete, subject{item: item}, facts[i].Known))
+	}
+	return err
 }

@@ -63,6 +63,13 @@ func (l *Loader) Read(ctx context.Context, p *Page, r Request) {
 	l.readOwn(ctx, p, service)
 }
 
+// Resolve takes only the steps of Read that settle the keys of text ids.
+func (l *Loader) Resolve(ctx context.Context, p *Page, r Request) {
+	l.begin(p, r)
+	outage := l.load(ctx, p, l.lookUp(p))
+	l.resolve(ctx, p, outage)
+}
+
 // load reads what the records lack, and copies them again.
 func (l *Loader) load(ctx context.Context, p *Page, wants []preload.Want) preload.Outage {
 	if len(wants) == 0 {

@@ -43,9 +43,14 @@ func TestAReplicaLiftsNoKnownRestriction(t *testing.T) {
 	onInstance(t, options{replica: true}, func(in *instance) {
 		in.replica.blocks = nil
 		in.put("public", "author", visibility.Private)
-		in.sees("404 locked 404 404 whole", "blocked", mixed...)
+		in.put("new", "author", visibility.Private)
+		in.guard.ForgetUsers(in.user("blocked"))
+		in.guard.ForgetRestricted(in.item("public"))
+		in.guard.ForgetItem(in.item("new"))
+		in.guard.ForgetItem(in.item("club")) // as for a new item, which the replica has
 		in.fail(&in.primary)
-		in.sees("404 locked 404 404 whole stale", "blocked", mixed...)
+		in.sees("503 503 whole stale", "visitor", "public", "new", "club")
+		in.sees("503 stale", "blocked", "grumpy's")
 	})
 }
 

@@ -37,10 +37,13 @@ type server struct {
 	// requested and renewed count the items that statements have read.
 	statements, requested, renewed int
 
+	copied     time.Time
 	down, hung atomic.Bool
 }
 
 type inRequest struct{}
+
+func (s *server) Complete() time.Time { return s.copied }
 
 func (s *server) Usable() bool { return !s.down.Load() }
 
@@ -143,6 +146,7 @@ func (s *server) journal(context.Context) ([]journal.Bucket, error) {
 
 // copyFrom gives s the rows that another server has now.
 func (s *server) copyFrom(other *server) {
+	s.copied = time.Now()
 	s.names = maps.Clone(other.names)
 	s.items = maps.Clone(other.items)
 	s.blocks = slices.Clone(other.blocks)

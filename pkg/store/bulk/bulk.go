@@ -51,6 +51,12 @@ type Row struct {
 	Locked *bool `json:"locked,omitzero"`
 }
 
+// restricts reports whether the change may hide an item or its counts.
+func (r Row) restricts() bool {
+	hides := r.HideCounts != nil && *r.HideCounts
+	return hides || r.Level > visibility.Public || r.State > visibility.Live
+}
+
 // ItemChange returns a row of [Items] as a single change.
 func (r Row) ItemChange() store.ItemChange {
 	c := store.ItemChange{Item: r.Item, Level: r.Level, State: r.State, HideCounts: r.HideCounts, Locked: r.Locked}
@@ -180,6 +186,8 @@ func (b Batch) Invalidate(g *visibility.Guard) {
 		case b.Table == Blocks && r.Item != likes.Item{}:
 			g.ForgetItem(r.Item)
 			g.ForgetUsers(r.Target)
+		case b.Table == Items && r.restricts():
+			g.ForgetRestricted(r.Item)
 		case r.Item != likes.Item{}:
 			g.ForgetItem(r.Item)
 		case b.Table == Blocks:
