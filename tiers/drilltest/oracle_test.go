@@ -13,8 +13,10 @@ type oracle struct {
 
 	tier   int
 	clicks map[count][]*click
-	// served has the time at which an instance first showed an item.
+	// served has the time at which an instance first showed an item, since Postgres last started.
 	served map[cacheEntry]time.Time
+	// catchUp is the earliest time at which the last failed primary was back.
+	catchUp time.Time
 }
 
 type cacheEntry struct {
@@ -149,7 +151,7 @@ func (o *oracle) checkCount(f *feed, of count, found *findings) {
 	}
 }
 
-// checkOwn wants the viewer's reaction to be right unless the feed calls it unknown. Being stale is no excuse.
+// checkOwn wants the viewer's reaction to be right unless the feed calls it unknown.
 func (o *oracle) checkOwn(f *feed, of count, found *findings) {
 	if !f.knowsOwn(of.item) {
 		return
@@ -179,6 +181,8 @@ func (o *oracle) mustShow(c *click, f *feed) bool {
 	case c.instance == f.instance:
 		return c.to.Before(f.from)
 	case c.status == http.StatusAccepted && o.tier == 2: // it is in another instance's spool
+		return false
+	case c.status == http.StatusAccepted && f.stale && f.to.After(o.catchUp): // the log or a spool is being applied
 		return false
 	default:
 		return c.to.Add(o.staleness()).Before(f.from)

@@ -19,6 +19,8 @@ type fault struct {
 	length time.Duration
 	// unnoticed is how long instances may go on sending commits to the failed server.
 	unnoticed time.Duration
+	// keepsCaches is false if the fault ends with a start or a promotion, after which instances discard their caches.
+	keepsCaches bool
 }
 
 func restarted(pair *containers.PostgresPair) fault {
@@ -31,7 +33,7 @@ func stopped(primary *containers.Postgres, start func(testing.TB)) fault {
 }
 
 func hung(primary *containers.Postgres) fault {
-	return fault{name: "hung", begin: primary.Pause, end: primary.Unpause, length: 5 * time.Second, unnoticed: 4 * time.Second}
+	return fault{name: "hung", begin: primary.Pause, end: primary.Unpause, length: 5 * time.Second, unnoticed: 4 * time.Second, keepsCaches: true}
 }
 
 func failedOver(pair *containers.PostgresPair) fault {
@@ -40,6 +42,8 @@ func failedOver(pair *containers.PostgresPair) fault {
 
 // outage is the record of a fault.
 type outage struct {
+	fault
+
 	// During onset, the fault may cut a commit off. During down, the primary certainly does not answer.
 	onset, down span
 	recovered   time.Time
@@ -63,6 +67,7 @@ func (s *service) endure(t *testing.T, rate int, f fault, promised promise) {
 	during := s.inflict(t, f, visits)
 	visits.stop()
 
+	s.catchUp = during.down.to
 	found := newFindings(during.onset.from)
 	affected := span{during.onset.from, during.recovered}
 	for _, c := range visits.clicks {
@@ -84,11 +89,14 @@ func (s *service) endure(t *testing.T, rate int, f fault, promised promise) {
 	promised(s.oracle, during, found)
 	t.Logf("%-11s %s", f.name, during.summary())
 	found.report(t)
+	if !f.keepsCaches {
+		clear(s.served)
+	}
 }
 
 func (s *service) inflict(t *testing.T, f fault, visits *traffic) *outage {
 	t.Helper()
-	var o outage
+	o := outage{fault: f}
 	o.onset.from = time.Now()
 	f.begin(t)
 	o.down.from = time.Now()

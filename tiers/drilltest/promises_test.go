@@ -35,7 +35,8 @@ func replicaAnswers(o *oracle, during *outage, found *findings) {
 func cacheAnswers(o *oracle, during *outage, found *findings) {
 	saysStale(o, during, found)
 	for _, f := range during.feeds {
-		if o.tier == 1 || o.blockMayApply(f.user) {
+		discarded := !during.keepsCaches && f.to.After(during.down.to)
+		if o.tier == 1 || discarded || o.blockMayApply(f.user) {
 			continue
 		}
 		for _, item := range f.items {
