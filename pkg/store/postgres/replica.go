@@ -16,7 +16,7 @@ import (
 type Replica struct{ s *Store }
 
 // OpenReplica connects to a standby, which must have the current schema. It ignores Config.Writers and Config.Cached.
-// With Config.Late, it connects only when it is first used. The caller must close the replica.
+// With Config.Late, it connects in the background, and keeps its pool full. The caller must close the replica.
 func OpenReplica(ctx context.Context, c Config) (*Replica, error) {
 	c.Writers, c.Cached = 0, false
 	s, err := open(ctx, c, true)

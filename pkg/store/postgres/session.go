@@ -43,9 +43,8 @@ type session struct {
 // link holds the metadata determined when a connection opens.
 type link struct {
 	epoch likes.Epoch // epoch of all reads and writes on this connection
-	// On a direct connection, local and texts are empty, because settings and prepared statements last for the whole
-	// session. Behind a pooler, local holds the SQL that applies the settings in each transaction, and texts maps
-	// statement names to SQL.
+	// On a direct connection, local is empty, because settings last for the whole session. Behind a pooler, it holds the
+	// SQL that applies the settings in each transaction. texts maps statement names to SQL.
 	local string
 	texts map[string]string
 	path  searchPath
@@ -140,10 +139,10 @@ func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
 	}
 	if behindPooler || s.pool.borrow != nil {
 		l.local = settingsSQL(s.timeout-grace, true) + s.path.column(true) + s.writerColumn(true) + l.rowSecurityColumn(true) + ", " + sameServerSQL(r.started)
-		l.texts = make(map[string]string)
-		for _, st := range statements(s.cached) {
-			l.texts[st.name] = st.sql
-		}
+	}
+	l.texts = make(map[string]string)
+	for _, st := range statements(s.cached) {
+		l.texts[st.name] = st.sql
 	}
 	conn.CustomData()[linkKey] = l
 	return nil

@@ -193,6 +193,7 @@ func (r *closingRows) Close() {
 type pipeline struct {
 	on    session
 	batch pgconn.Batch
+	named []string // the statements that must be prepared
 }
 
 func (c session) pipeline() *pipeline {
@@ -206,6 +207,7 @@ func (c session) pipeline() *pipeline {
 
 func (p *pipeline) add(statement string, values *params) {
 	if p.on.local == "" {
+		p.named = append(p.named, statement)
 		p.batch.ExecPrepared(statement, values.all(), binaryFormat(), binaryFormat())
 		return
 	}
@@ -215,6 +217,11 @@ func (p *pipeline) add(statement string, values *params) {
 // run sends the pipeline and calls row for each result row, with the index of the statement that returned it. A nil
 // error means that the transaction has committed.
 func (p *pipeline) run(ctx context.Context, row func(statement int, values [][]byte)) error {
+	for _, statement := range p.named {
+		if err := p.on.prepare(ctx, statement); err != nil {
+			return err
+		}
+	}
 	results := p.on.PgConn().ExecBatch(ctx, &p.batch)
 	n := 0
 	if p.on.local != "" {

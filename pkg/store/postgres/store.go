@@ -46,6 +46,7 @@ type Store struct {
 	erasing      sync.Map // the eraseCursor of each user whose erasure is under way
 
 	divided   atomic.Bool  // items and text ids must be assigned to this database; see RequireLayout
+	tested    atomic.Bool  // a connection has prepared every statement
 	probeRow  atomic.Bool  // WAL messages are forbidden, so ProbeWrite uses probeRowSQL
 	recording atomic.Bool  // the change feed is known to be on; see CommitCounts
 	hintsFrom atomic.Int64 // store.Write.First is ignored until this time, in Unix nanoseconds
@@ -91,9 +92,12 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	s.params.New = func() any { return new(params) }
 	plain := config.ConnConfig.Copy()
 	s.runChecks = func(ctx context.Context) error { return s.inspect(ctx, c, plain.Copy()) }
-	onFirstUse := replica && c.Late // no replica may delay or prevent a start
+	inBackground := replica && c.Late // no replica may delay or prevent a start
+	if inBackground {
+		config.MinConns = config.MaxConns // it gets all reads at once when its primary fails
+	}
 	var checkErr error
-	if !onFirstUse {
+	if !inBackground {
 		checkErr = s.runChecks(ctx)
 	}
 	if checkErr != nil && (!c.Late || !errors.Is(checkErr, likes.ErrUnavailable)) {
@@ -130,7 +134,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", s.place, err)
 	}
-	if onFirstUse {
+	if inBackground {
 		return s, nil
 	}
 	if checkErr != nil {
@@ -211,7 +215,8 @@ func (s *Store) Now(ctx context.Context) (time.Time, error) {
 	return now, err
 }
 
-// prepare gives a direct connection its settings and statements.
+// prepare gives a direct connection its settings. The first one also prepares all statements, which tests them. The others
+// prepare what they use, so that the pool fills quickly after an outage.
 func (s *Store) prepare(ctx context.Context, conn *pgx.Conn, setup string) error {
 	if sessionOf(conn).local != "" {
 		return nil
@@ -220,12 +225,16 @@ func (s *Store) prepare(ctx context.Context, conn *pgx.Conn, setup string) error
 	if err != nil {
 		return fmt.Errorf("set up the session: %w", err)
 	}
+	if s.replica || s.tested.Load() {
+		return nil
+	}
 	for _, st := range statements(s.cached) {
-		err := s.withSetupTimeout(ctx, func(ctx context.Context) error { _, err := conn.Prepare(ctx, st.name, st.sql); return err })
+		err := s.withSetupTimeout(ctx, func(ctx context.Context) error { return sessionOf(conn).prepare(ctx, st.name) })
 		if err != nil {
 			return fmt.Errorf("prepare %s: %w", st.name, err)
 		}
 	}
+	s.tested.Store(true)
 	return nil
 }
 

@@ -171,7 +171,7 @@ func elements(b []byte, f func(i int, element []byte)) {
 	}
 }
 
-// variant is a statement that a connection prepares when it first needs it. It need not use all its parameters.
+// variant is a statement with declared types, which need not use all its parameters.
 type variant struct {
 	sql   string
 	types []uint32
@@ -192,8 +192,7 @@ func (c session) run(ctx context.Context, statement string, p *params, row func(
 	if strings.HasPrefix(statement, variantPrefix) {
 		v = preloadVariants()[statement]
 	}
-	switch {
-	case c.local != "":
+	if c.local != "" {
 		pipe := c.pipeline()
 		if v.sql == "" {
 			pipe.add(statement, p)
@@ -201,11 +200,9 @@ func (c session) run(ctx context.Context, statement string, p *params, row func(
 			pipe.batch.ExecParams(v.sql, p.all(), v.types, binaryFormat(), binaryFormat())
 		}
 		return pipe.run(ctx, func(_ int, values [][]byte) { row(values) })
-	case v.sql != "" && c.PgConn().CustomData()[statement] == nil:
-		if _, err := c.PgConn().Prepare(ctx, statement, v.sql, v.types); err != nil {
-			return err
-		}
-		c.PgConn().CustomData()[statement] = true
+	}
+	if err := c.prepare(ctx, statement); err != nil {
+		return err
 	}
 	rows := c.PgConn().ExecPrepared(ctx, statement, p.all(), binaryFormat(), binaryFormat())
 	for rows.NextRow() {
@@ -213,4 +210,21 @@ func (c session) run(ctx context.Context, statement string, p *params, row func(
 	}
 	_, err := rows.Close()
 	return err
+}
+
+// prepare prepares a statement on a direct connection, unless that was done before.
+func (c session) prepare(ctx context.Context, statement string) error {
+	prepared := c.PgConn().CustomData()
+	if prepared[statement] != nil {
+		return nil
+	}
+	v := variant{sql: c.texts[statement]}
+	if v.sql == "" {
+		v = preloadVariants()[statement]
+	}
+	if _, err := c.PgConn().Prepare(ctx, statement, v.sql, v.types); err != nil {
+		return err
+	}
+	prepared[statement] = true
+	return nil
 }
