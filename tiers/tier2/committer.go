@@ -76,7 +76,7 @@ func (s *Service) keepWritten(writes []store.Write, out []store.Written, began t
 			b.Add(store.CellOf(store.KeyOf(e)), n)
 			s.counts.Truth(store.KeyOf(e), count{CellValue: n, AsOf: began.UnixMicro()}, began)
 		}
-		state := edge{CellValue: store.CellValue{Epoch: epoch, Version: int64(out[i].Clock), N: liked(writes[i].Liked)}}
+		state := edge{CellValue: store.CellValue{Epoch: epoch, Version: int64(out[i].Clock), N: liked(writes[i].Liked)}, own: true}
 		if writes[i].Liked && (!out[i].Was || writes[i].Restarted) {
 			state.since = writes[i].LikedAt.UnixMicro()
 		}

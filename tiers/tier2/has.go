@@ -290,7 +290,11 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []in
 		if set.Knows(keys[i].Item) {
 			offer(edgeFrom(set.Register(keys[i]), likes.Epoch(s.epoch.Load())))
 		}
-		if !ok {
+		// A note in the set shows a write that this instance's memory, or an entry that is being updated, may lack.
+		written := set != "" && !set.Knows(keys[i].Item)
+		updated := cached[n].Err == nil && cached[n].Present && !cached[n].Marked
+		outdated := written && !updated && !best.own && replicated == nil
+		if !ok || outdated {
 			out[i].Err = likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while the database is down: %w", keys[i].Item, cause)
 			continue
 		}

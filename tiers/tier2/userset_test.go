@@ -106,13 +106,37 @@ func TestHas_AnswersNewPagesFromTheUsersSet(t *testing.T) {
 	})
 }
 
+func noted(d *tier2.Deps, _ *batch.Config) {
+	p, _ := d.Primary.(countedPrimary)
+	d.SetSource, d.SetCache = p, simtest.NotedSets{Sets: simtest.Sets{Node: p.Node}}
+}
+
+func TestHas_ALikeJustBeforeAnOutageIsNotDenied(t *testing.T) {
+	t.Parallel()
+	onRig(t, true, func(t *testing.T, old *rig) {
+		reader, writer := startRig(t, old.world, 1, noted), startRig(t, old.world, 2, noted)
+		defer reader.close(t)
+		defer writer.close(t)
+		<-time.After(10 * time.Second)
+		e := likeOf(7, 3)
+		reader.page(t, 1)
+		require.False(t, reader.has(t, e).Liked)
+		writer.like(t, e)
+		for _, r := range []*rig{old, reader, writer} {
+			r.primary.set(true)
+		}
+		<-time.After(10 * time.Second)
+		old.world.Mu.Lock()
+		delete(old.world.Redis.Cells, e) // the writer had no time to fill it
+		old.world.Mu.Unlock()
+		require.ErrorIs(t, reader.Has(t.Context(), e.Counter, e.User, []likes.Item{e.Item}, nil)[0].Err, likes.ErrUnavailable)
+		require.True(t, writer.has(t, e).Liked)
+	})
+}
+
 func TestHas_ALikeKeepsALargeSet(t *testing.T) {
 	t.Parallel()
 	onRig(t, true, func(t *testing.T, old *rig) {
-		noted := func(d *tier2.Deps, _ *batch.Config) {
-			p, _ := d.Primary.(countedPrimary)
-			d.SetSource, d.SetCache = p, simtest.NotedSets{Sets: simtest.Sets{Node: p.Node}}
-		}
 		reader, writer := startRig(t, old.world, 1, noted), startRig(t, old.world, 2, noted)
 		defer reader.close(t)
 		defer writer.close(t)

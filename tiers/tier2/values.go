@@ -17,6 +17,7 @@ type edge struct {
 	store.CellValue
 	since int64 // when the like began, in microseconds since 1970; 0 if unknown
 	stale bool
+	own   bool // this instance has committed it
 }
 
 func olderEdge(a, b edge) bool { return a.YieldsTo(b.CellValue, true) }
