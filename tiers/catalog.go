@@ -9,7 +9,6 @@ import (
 	"likectl/pkg/journal"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
@@ -24,21 +23,36 @@ func (s *Stores) Journals() []journal.Reader {
 	return []journal.Reader{sqlstore.Of(s.Databases[0]).FollowJournal()}
 }
 
-// Journals is like [Stores.Journals]. The first poll after an outage empties the caches, so it waits briefly for the
-// database's circuit breaker to close. Until then, requests have nothing but those caches.
+// Journals is like [Stores.Journals], but lets the caches last until a database's circuit breaker has closed.
 func (t *Tier) Journals() []journal.Reader {
 	readers := t.stores.Journals()
 	for n, db := range t.sources {
-		read := readers[n]
-		readers[n] = func(ctx context.Context) ([]journal.Bucket, error) {
-			changed, err := read(ctx)
-			for !db.breaker.Up() && slices.Contains(changed, journal.All) && ctx.Err() == nil {
-				_ = retry.Sleep(ctx, 10*time.Millisecond) // the poll's timeout ends the wait
-			}
-			return changed, err
-		}
+		readers[n] = holdingBack(readers[n], db.breaker.Err)
 	}
 	return readers
+}
+
+// maxHold limits the hold for a database that answers, but stays down because it takes no writes.
+const maxHold = 10 * time.Second
+
+// holdingBack returns a reader that goes on failing while the database counts as down. The first poll after an outage
+// empties the caches, and requests would have no source at all.
+func holdingBack(read journal.Reader, down func() error) journal.Reader {
+	var heldSince time.Time
+	return func(ctx context.Context) ([]journal.Bucket, error) {
+		changed, err := read(ctx)
+		if heldSince.IsZero() && slices.Contains(changed, journal.All) {
+			heldSince = time.Now()
+		}
+		if err != nil || heldSince.IsZero() {
+			return changed, err
+		}
+		if err := down(); err != nil && time.Since(heldSince) < maxHold {
+			return nil, err
+		}
+		heldSince = time.Time{}
+		return []journal.Bucket{journal.All}, nil
+	}
 }
 
 // HomeOf returns the number of the database that has an item's row in the catalog.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/journal"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 )
@@ -28,4 +29,20 @@ func TestReadsOfSharedTiesReportToTheBreaker(t *testing.T) {
 	_, err = get(t.Context(), []string{"viewer"})
 	require.ErrorIs(t, err, likes.ErrUnavailable)
 	require.Equal(t, []error{likes.ErrUnavailable}, breaker.errs)
+}
+
+func TestTheCachesLastUntilTheBreakerCloses(t *testing.T) {
+	next, down := []journal.Bucket{journal.All}, likes.ErrUnavailable
+	read := holdingBack(func(context.Context) ([]journal.Bucket, error) { return next, nil }, func() error { return down })
+	for range 2 {
+		_, err := read(t.Context())
+		require.ErrorIs(t, err, likes.ErrUnavailable)
+		next = []journal.Bucket{7}
+	}
+	down = nil
+	for _, want := range []journal.Bucket{journal.All, 7} {
+		changed, err := read(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, []journal.Bucket{want}, changed)
+	}
 }

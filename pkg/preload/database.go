@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/ladder"
@@ -18,6 +19,8 @@ type Database struct {
 	Primary Source
 	Breaker ladder.Guard
 	Replica Replica
+
+	answered *atomic.Pointer[time.Time] // when the primary last answered
 }
 
 // Replica is the source that answers while its primary does not.
@@ -97,11 +100,23 @@ func (q Query) withOwnCounts() Query {
 	return q
 }
 
-// readPrimary reports a timeout to the breaker, so that fewer pages wait for a hung server.
+func (d Database) silentFor(period time.Duration) bool {
+	last := d.answered.Load()
+	return last == nil || time.Since(*last) >= period
+}
+
+// readPrimary gives up on a hung server at the limit. It goes on waiting for a busy one, which answers other pages.
 func (d Database) readPrimary(ctx context.Context, q Query, timeout time.Duration) (a answer) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	limit := d.limit(timeout)
+	hang := time.AfterFunc(limit, func() {
+		if d.silentFor(limit / 2) {
+			cancel()
+		}
+	})
+	defer hang.Stop()
 	err := ladder.OrTrusted(d.Breaker).Do(ctx, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, d.limit(timeout))
-		defer cancel()
 		a.rows, a.err = d.Primary.Preload(ctx, q)
 		if a.outage() && ctx.Err() == nil { // one broken connection is no outage
 			a.rows, a.err = d.Primary.Preload(ctx, q)
@@ -109,6 +124,7 @@ func (d Database) readPrimary(ctx context.Context, q Query, timeout time.Duratio
 		if a.outage() {
 			return a.err
 		}
+		d.answered.Store(new(time.Now()))
 		return nil
 	})
 	a.err = cmp.Or(err, a.err)

@@ -10,6 +10,8 @@ import (
 	"context"
 	"log/slog"
 	"runtime"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/coalesce"
@@ -140,6 +142,10 @@ func New(cfg Config) *Loader {
 	}
 	if len(cfg.Sources) == 0 {
 		cfg.Sources = []Database{{Primary: cfg.Source}}
+	}
+	cfg.Sources = slices.Clone(cfg.Sources)
+	for i := range cfg.Sources {
+		cfg.Sources[i].answered = new(atomic.Pointer[time.Time])
 	}
 	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
 	l := &Loader{cfg: cfg}

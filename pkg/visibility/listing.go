@@ -38,6 +38,8 @@ const (
 	maxListed = 1_000_000
 	// listPause is the pause after reloading the restrictions, as a multiple of the time that reloading took.
 	listPause = 100
+	// failedListPause replaces it after a failure, which may have left no usable list.
+	failedListPause = 5
 )
 
 // listing holds the latest list of restrictions. During an outage, the guard uses the list for items and
@@ -109,10 +111,10 @@ func hasItem(sorted []likes.Item, item likes.Item) bool {
 	return found
 }
 
-func (l *listing) refresh(ctx context.Context, began journal.Stamp) {
+func (l *listing) refresh(ctx context.Context, began journal.Stamp) error {
 	list, err := l.from.Restricted(ctx, maxListed)
 	if err != nil {
-		return
+		return err
 	}
 	if list != nil {
 		slices.SortFunc(list.Items, compareItems)
@@ -122,15 +124,20 @@ func (l *listing) refresh(ctx context.Context, began journal.Stamp) {
 		slices.Sort(list.Barred)
 	}
 	l.last.Store(&stampedList{list, began})
+	return nil
 }
 
 // keepListed refreshes the list of restrictions while anything is restricted. It refreshes after each change made by
 // this process, and otherwise at intervals of Config.Cache. A slow refresh delays the next one, to limit the load.
 func (g *Guard) keepListed(ctx context.Context) {
 	for {
-		if began := g.journal.View().Stamp; g.until.Load() <= 0 && !g.backingOff() {
-			g.listing.refresh(ctx, began)
-			if g.pauseListing(ctx, began) != nil {
+		if g.until.Load() <= 0 && !g.backingOff() {
+			began := g.journal.View().Stamp
+			factor := listPause
+			if err := g.listing.refresh(ctx, began); err != nil {
+				factor = failedListPause
+			}
+			if err := g.pauseListing(ctx, began, factor); err != nil {
 				return
 			}
 		}
@@ -143,13 +150,13 @@ func (g *Guard) keepListed(ctx context.Context) {
 	}
 }
 
-// pauseListing waits after a refresh. It ends early if the whole list becomes invalid, as it does when items move to
-// another database. An outage would otherwise find no list for minutes.
-func (g *Guard) pauseListing(ctx context.Context, began journal.Stamp) error {
-	const checks = 20
-	pause := min(listPause*(g.journal.View().At-began.At), g.stale/2)
-	for range checks {
-		if err := retry.Sleep(ctx, pause/checks); err != nil {
+// pauseListing waits for a multiple of the time that a refresh took. It ends early if the whole list becomes invalid, as it
+// does after a restart of the database. An outage would otherwise find no list for minutes.
+func (g *Guard) pauseListing(ctx context.Context, began journal.Stamp, factor int) error {
+	took := g.journal.View().At - began.At
+	pause := min(time.Duration(factor)*took, g.stale/2)
+	for ; pause > 0; pause -= took {
+		if err := retry.Sleep(ctx, min(took, pause)); err != nil {
 			return err
 		}
 		if v := g.journal.View(); !v.Unchanged(began, journal.All) {

@@ -110,3 +110,16 @@ func TestStale_ALockDoesNotHideAnUncachedItem(t *testing.T) {
 		unknown(t, g, barred, openItem)
 	})
 }
+
+func TestStale_AFailedListIsSoonTriedAgain(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		_, s := newGuard(t)
+		s.fail(errors.New("down"))
+		g, _ := newGuard(t, staleFor5m, registered, func(c *visibility.Config) { c.Source = slowLister{lister{source: s}} })
+		go g.Watch(t.Context())
+		time.Sleep(2 * time.Second)
+		s.fail(nil)
+		time.Sleep(10 * time.Second)
+		require.True(t, g.Listed())
+	})
+}

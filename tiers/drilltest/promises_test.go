@@ -35,8 +35,7 @@ func replicaAnswers(o *oracle, during *outage, found *findings) {
 func cacheAnswers(o *oracle, during *outage, found *findings) {
 	saysStale(o, during, found)
 	for _, f := range during.feeds {
-		discarded := !during.keepsCaches && f.to.After(during.down.to)
-		if o.tier == 1 || discarded || o.blockMayApply(f.user) {
+		if o.tier == 1 || o.blockMayApply(f.user) {
 			continue
 		}
 		for _, item := range f.items {

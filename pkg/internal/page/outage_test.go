@@ -119,3 +119,11 @@ func TestAnOutageAffectsOnlyItsOwnDatabase(t *testing.T) {
 		in.sees("whole stale", "visitor", "public")
 	})
 }
+
+func TestABusyPrimaryIsAwaited(t *testing.T) {
+	onInstance(t, options{}, func(in *instance) {
+		in.primary.delay.Store(int64(3 * time.Second))
+		time.AfterFunc(1500*time.Millisecond, func() { in.read("", "private") })
+		in.sees("whole", "", "public")
+	})
+}

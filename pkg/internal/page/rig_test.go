@@ -24,6 +24,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/preload"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
 )
@@ -39,6 +40,7 @@ type server struct {
 
 	copied     time.Time
 	down, hung atomic.Bool
+	delay      atomic.Int64 // of the next statement
 }
 
 type inRequest struct{}
@@ -48,6 +50,9 @@ func (s *server) Complete() time.Time { return s.copied }
 func (s *server) Usable() bool { return !s.down.Load() }
 
 func (s *server) Preload(ctx context.Context, q preload.Query) (rows preload.Rows, _ error) {
+	if err := retry.Sleep(ctx, time.Duration(s.delay.Swap(0))); err != nil {
+		return rows, likes.ErrUnavailable
+	}
 	if s.hung.Load() {
 		<-ctx.Done()
 	}
