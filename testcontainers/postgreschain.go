@@ -2,6 +2,7 @@ package containers
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"testing"
 
@@ -46,7 +47,7 @@ func (p *Postgres) startFollower(tb testing.TB, settings []string) *PostgresPair
 			"listen_addresses=127.0.0.1", "port=" + strconv.Itoa(ports[0]),
 			"wal_retrieve_retry_interval=100ms", // a restarted primary commits nothing until its standby is back
 		}
-		command := postgresCommand(append(own, settings...))
+		command := postgresCommand(slices.Concat(own, settings))
 		c, err := run(ctx, spec{
 			image: postgresImage, hostPorts: ports, onHost: true, data: postgresData, ready: postgresReady(ports[0]),
 			options: []testcontainers.ContainerCustomizer{

@@ -206,7 +206,7 @@ func TestPostgres(t *testing.T) {
 	require.Equal(t, map[string]State{
 		"data folder": OK, "secret": OK, "disk": OK, "open files": OK, "postgres": OK, "postgres schema": OK, "clock": OK,
 		"postgres fsync": OK, "postgres full_page_writes": OK, "postgres synchronous_commit": OK, "postgres server_version_num": OK,
-		"postgres synchronous_standby_names": OK, "table edges": OK, "table counters": OK, "table cache_dirty": OK,
+		"postgres synchronous_standby_names": OK, "table edges": OK, "table counters": OK, "table cache_dirty": OK, "postgres replica": OK,
 	}, all)
 
 	require.Equal(t, Fail, states(t, Run(t.Context(), cfg, 500))["postgres connections"])

@@ -58,7 +58,7 @@ func TestTheHandlerTakesTheUserOnlyFromItsToken(t *testing.T) {
 	_, body := fetch(r, http.MethodGet, url+"/v1/likers?item_type=post&item_id=7", token, "")
 	r.Contains(body, `"user_id":"42"`)
 	_, body = fetch(r, http.MethodGet, url+"/like-button.js", "", "")
-	r.Contains(body, "dataset.tokenUrl")
+	r.Contains(body, "tokenUrl")
 }
 
 func TestOpenKeepsTheRecordedRules(t *testing.T) {

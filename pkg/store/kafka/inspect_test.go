@@ -32,7 +32,7 @@ func TestInspectSaysWhatATopicIsSetTo(t *testing.T) {
 	open(t, c)
 	found, err := kafka.Inspect(t.Context(), c)
 	require.NoError(t, err)
-	want := &kafka.Inspection{Brokers: 1, Partitions: 8, Replicas: 1, InSync: 1, MinISR: 1, Retention: 7 * 24 * time.Hour, RetentionBytes: -1, MaxMessage: 1048588}
+	want := &kafka.Inspection{Brokers: 1, Partitions: 8, Replicas: 1, InSync: 1, MinISR: 1, Retention: 7 * 24 * time.Hour, RetentionBytes: -1, Segment: 24 * time.Hour, MaxMessage: 1048588}
 	require.Equal(t, want, found, "what Open makes")
 
 	transport := &driver.Transport{}

@@ -67,7 +67,8 @@ func reason(err error) string {
 
 // misread reports whether a URL or a password has ended up in another setting.
 func misread(c *pgconn.Config) bool {
-	hosts := []string{c.Host}
+	hosts := make([]string, 0, 1+len(c.Fallbacks))
+	hosts = append(hosts, c.Host)
 	for _, fallback := range c.Fallbacks {
 		hosts = append(hosts, fallback.Host)
 	}
