@@ -124,6 +124,18 @@ func (c *Counts) put(k store.Key, v Count, at time.Time, truth bool, popularAfte
 	return v
 }
 
+// Expire stops serving a count, but keeps it as the last known value.
+func (c *Counts) Expire(k store.Key) {
+	p, bit := c.lockCount(k)
+	defer p.Unlock()
+	c.recent.Drop(k)
+	if slot := p.Peek(); slot != nil {
+		slot.Value.Counts.Unchanged &^= 1 << bit
+	}
+	now := c.now()
+	*c.reports(&p) = reports{now, now}
+}
+
 // Drop forgets a count, and the others of its record.
 func (c *Counts) Drop(k store.Key) {
 	p, _ := c.lockCount(k)

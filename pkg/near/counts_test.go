@@ -74,6 +74,7 @@ func TestCounts_AreKeptUntil(t *testing.T) {
 		"a change": change, "a change during the read": during(change),
 		"a gap": gap, "a gap during the read": during(gap),
 		"a new generation": func(w *watched) { w.generation++ },
+		"a replay":         func(w *watched) { w.Expire(post) },
 		"late heartbeats":  func(w *watched) { w.generation = 0 },
 		"a failed poll":    func(w *watched) { w.err = likes.ErrUnavailable },
 		"the maximum age":  func(*watched) { time.Sleep(journal.MaxAge) },

@@ -123,7 +123,7 @@ func (s *Service) commitReplay(ctx context.Context, tx store.Commit, out []store
 	for i := range tx.Writes {
 		dirty.Keys[i] = tx.Writes[i].Edge
 		s.edges.Drop(tx.Writes[i].Edge)
-		s.counts.Drop(store.KeyOf(tx.Writes[i].Edge))
+		s.counts.Expire(store.KeyOf(tx.Writes[i].Edge))
 	}
 	if dirty.ID == 0 || !s.cache.Up() {
 		return nil
