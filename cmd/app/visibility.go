@@ -55,6 +55,9 @@ func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
 			visibility.Lister
 		}{t.Catalog, lister}
 	}
+	if len(t.Postgres) > 0 {
+		v.Blocking = t.Postgres[0].Blocking
+	}
 	v.Home = t.Stores.HomeOf
 	v.Standby, v.StandbyDo, v.StandbyComplete = t.Standby, t.StandbyGuarded, t.StandbyComplete
 	g, err := visibility.New(v)

@@ -45,6 +45,9 @@ type Config struct {
 	// Home returns the number of the database that has an item's row, among those that Journal polls. Blocks and follows are
 	// then in database 0. If Home is nil, the outage of any database ages all rows.
 	Home func(likes.Item) int
+	// Blocking, if not nil, is like [Lister.Restricted], but lists only Users, Barred and the items with blocked users. That
+	// is enough for cached items. Unlike the full list, it is soon there after a restart, and does not grow with the items.
+	Blocking func(ctx context.Context, limit int) (*Restricted, error)
 	// Sharing shares blocks and follows with other processes. It needs Journal, and may be nil.
 	Sharing *Sharing
 	// Pairs is ignored.
@@ -100,6 +103,7 @@ type Guard struct {
 	backoffUntil atomic.Int64
 
 	listing *listing // nil if Config.Source is not a Lister
+	blocks  *listing // nil without Config.Blocking
 
 	journal *journal.Follower // times in this struct are nanoseconds since the follower was created
 
@@ -179,7 +183,10 @@ func New(cfg Config) (*Guard, error) {
 			g.restricts = source.Restricts
 		}
 		if lister, ok := cfg.Source.(Lister); ok && g.stale > 0 {
-			g.listing = &listing{from: lister, wake: make(chan struct{}, 1), registered: cfg.Registered}
+			g.listing = &listing{from: lister.Restricted, wake: make(chan struct{}, 1), registered: cfg.Registered}
+		}
+		if cfg.Blocking != nil && g.stale > 0 {
+			g.blocks = &listing{from: cfg.Blocking, wake: make(chan struct{}, 1)}
 		}
 	}
 	return g, nil
@@ -286,6 +293,7 @@ func (g *Guard) ForgetUsers(users ...likes.UserID) {
 	for _, u := range users {
 		g.journal.Touch(journal.OfUser(u))
 	}
+	g.blocks.changed()
 	g.listing.changed()
 }
 

@@ -45,7 +45,7 @@ const (
 // listing holds the latest list of restrictions. During an outage, the guard uses the list for items and
 // users that are not cached.
 type listing struct {
-	from Lister
+	from func(ctx context.Context, limit int) (*Restricted, error)
 	wake chan struct{}
 	last atomic.Pointer[stampedList]
 	// registered means that an item which the list does not name may not exist.
@@ -112,7 +112,7 @@ func hasItem(sorted []likes.Item, item likes.Item) bool {
 }
 
 func (l *listing) refresh(ctx context.Context, began journal.Stamp) error {
-	list, err := l.from.Restricted(ctx, maxListed)
+	list, err := l.from(ctx, maxListed)
 	if err != nil {
 		return err
 	}
@@ -129,12 +129,12 @@ func (l *listing) refresh(ctx context.Context, began journal.Stamp) error {
 
 // keepListed refreshes the list of restrictions while anything is restricted. It refreshes after each change made by
 // this process, and otherwise at intervals of Config.Cache. A slow refresh delays the next one, to limit the load.
-func (g *Guard) keepListed(ctx context.Context) {
+func (g *Guard) keepListed(ctx context.Context, l *listing) {
 	for {
 		if g.until.Load() <= 0 && !g.backingOff() {
 			began := g.journal.View().Stamp
 			factor := listPause
-			if err := g.listing.refresh(ctx, began); err != nil {
+			if err := l.refresh(ctx, began); err != nil {
 				factor = failedListPause
 			}
 			if err := g.pauseListing(ctx, began, factor); err != nil {
@@ -144,7 +144,7 @@ func (g *Guard) keepListed(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-g.listing.wake:
+		case <-l.wake:
 		case <-time.After(g.keep):
 		}
 	}

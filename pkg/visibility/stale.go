@@ -65,10 +65,12 @@ const pollsPerStalePeriod = 30
 // Watch polls for restrictions until the context ends, so that an idle guard
 // has recent data when an outage begins.
 func (g *Guard) Watch(ctx context.Context) {
-	if g.listing != nil {
-		var lister sync.WaitGroup
-		lister.Go(func() { g.keepListed(ctx) })
-		defer lister.Wait()
+	var listers sync.WaitGroup
+	defer listers.Wait()
+	for _, l := range []*listing{g.listing, g.blocks} {
+		if l != nil {
+			listers.Go(func() { g.keepListed(ctx, l) })
+		}
 	}
 	for g.restricts != nil && g.stale > 0 {
 		pause := g.stale / pollsPerStalePeriod
@@ -153,17 +155,18 @@ func (g *Guard) lastDecision(l *lookup, k key) (Decision, bool) {
 // the item is public, and the list of restrictions rules a block out.
 func (g *Guard) lastPublic(l *lookup, keys []likes.UserID, item likes.Item) (Decision, bool) {
 	list := g.listing.usable(&l.view, l.maxAge)
-	if list == nil || len(keys) == 0 {
+	blocks := cmp.Or(g.blocks.usable(&l.view, l.maxAge), list)
+	if blocks == nil || len(keys) == 0 {
 		return Decision{}, false
 	}
 	if g.facts != nil {
 		if row, ok := l.item(item); ok {
 			d := Decide(row.Facts, Anonymous, l.cfg.Registered)
-			ownerBlocks := hasUser(list.Users, row.Owner)
-			return d, d.CountsShown && list.unblocked(&l.view, keys, item, ownerBlocks)
+			ownerBlocks := hasUser(blocks.Users, row.Owner)
+			return d, d.CountsShown && blocks.unblocked(&l.view, keys, item, ownerBlocks)
 		}
 	}
-	if g.listing.registered || !l.view.Unchanged(list.Stamp, journal.OfItem(item)) {
+	if list == nil || g.listing.registered || !l.view.Unchanged(list.Stamp, journal.OfItem(item)) {
 		return Decision{}, false
 	}
 	d := open

@@ -69,7 +69,7 @@ func TestAHungPrimaryGetsAPartOfTheDeadline(t *testing.T) {
 }
 
 func TestWithoutAReplicaTheCacheAnswers(t *testing.T) {
-	for _, o := range []options{{}, {registered: true}} {
+	for _, o := range []options{{}, {registered: true}, {onlyBlocks: true}} {
 		onInstance(t, o, func(in *instance) {
 			in.sees("whole locked whole whole whole", "author", mixed...)
 			in.fail(&in.primary)

@@ -203,7 +203,7 @@ func (*tier) PageHas(_ context.Context, _ []likes.Counter, _ likes.UserID, _ []l
 	clear(out)
 }
 
-type options struct{ replica, collide, registered, journaled bool }
+type options struct{ replica, collide, registered, journaled, onlyBlocks bool }
 
 // instance has the caches of a server. The second database has the items of type 2.
 type instance struct {
@@ -237,10 +237,15 @@ func onInstance(t *testing.T, o options, f func(*instance)) {
 		in.stock()
 
 		home := func(item likes.Item) int { return int(item.Type / 2) }
-		in.guard, err = visibility.New(visibility.Config{
+		sight := visibility.Config{
 			Source: &in.primary, Rows: &in.primary, Journal: in.follower, Home: home, Registered: o.registered,
 			Cache: time.Second, Stale: staleFor, MaxEntries: 1000, Records: table,
-		})
+		}
+		if o.onlyBlocks { // the full list is too long, or not there yet
+			sight.Source = struct{ visibility.Source }{&in.primary}
+			sight.Blocking = in.primary.Restricted
+		}
+		in.guard, err = visibility.New(sight)
 		require.NoError(t, err)
 		sources := []preload.Database{{Primary: &in.primary, Breaker: ladder.Trusted{}}, {Primary: &in.second}}
 		if o.replica {

@@ -278,4 +278,10 @@ func TestRestrictedListsAllThatIsNotOpen(t *testing.T) {
 	list, err = r.Restricted(t.Context(), 10)
 	require.NoError(t, err)
 	require.Nil(t, list, "a part of the list would open the rest")
+
+	list, err = r.Blocking(t.Context(), 5)
+	require.NoError(t, err)
+	require.Equal(t, posts(9), list.Items)
+	require.ElementsMatch(t, []likes.UserID{6, 7}, list.Users)
+	require.ElementsMatch(t, []likes.UserID{5, 6}, list.Barred)
 }

@@ -22,6 +22,17 @@ union all select 'user', 0::smallint, id from users
 union all select 'owned', item_type, item_id from users join items on owner_id = id and owner_id > 0
 limit $1::bigint`
 
+const blockingSQL = `
+select 'user', 0::smallint, id from (select blocker_id as id from blocks union select blocked_id from blocks) users
+union all select distinct 'item', item_type, item_id from item_blocks
+union all select distinct 'barred', 0::smallint, blocked_id from item_blocks
+limit $1::bigint`
+
+// Blocking lists what blocks restrict, without a scan of the items; see [visibility.Config].
+func (s *Store) Blocking(ctx context.Context, limit int) (*visibility.Restricted, error) {
+	return s.listRestricted(ctx, limit, blockingSQL, limit+1)
+}
+
 // Restricted implements [visibility.Lister] with one statement.
 func (s *Store) Restricted(ctx context.Context, limit int) (list *visibility.Restricted, err error) {
 	return s.restricted(ctx, nil, false, limit)
@@ -33,7 +44,12 @@ func (s *Store) RestrictedPart(ctx context.Context, users []likes.UserID, limit 
 	return s.restricted(ctx, users, true, limit)
 }
 
-func (s *Store) restricted(ctx context.Context, users []likes.UserID, part bool, limit int) (list *visibility.Restricted, err error) {
+func (s *Store) restricted(ctx context.Context, users []likes.UserID, part bool, limit int) (*visibility.Restricted, error) {
+	keys := columnOf(users, func(u likes.UserID) int64 { return int64(u) })
+	return s.listRestricted(ctx, limit, restrictedSQL, limit+1, keys, part)
+}
+
+func (s *Store) listRestricted(ctx context.Context, limit int, sql string, args ...any) (list *visibility.Restricted, err error) {
 	err = s.smallRead(ctx, "list what is restricted", func(ctx context.Context) error {
 		return s.pool.collect(ctx, func(rows pgx.Rows) error {
 			list = &visibility.Restricted{Barred: []likes.UserID{}}
@@ -59,7 +75,7 @@ func (s *Store) restricted(ctx context.Context, users []likes.UserID, part bool,
 				list = nil
 			}
 			return err
-		}, restrictedSQL, limit+1, columnOf(users, func(u likes.UserID) int64 { return int64(u) }), part)
+		}, sql, args...)
 	})
 	return list, err
 }
