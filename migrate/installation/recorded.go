@@ -150,7 +150,8 @@ func (t *Tier) lastRecorded(ctx context.Context) (rec recorded, _ error) {
 
 // RulesMayChange reports whether a server has to call [Tier.CheckRules].
 func (t *Tier) RulesMayChange() bool {
-	return t.rulesGuessed || t.shared != nil && !t.Config.Has(config.RoleAPI)
+	followsOthers := t.shared != nil && !t.Config.Has(config.RoleAPI)
+	return t.rulesGuessed || followsOthers
 }
 
 // CheckRules returns [ErrRulesChanged] if the server would now start with other rules than the tier has.
@@ -170,7 +171,8 @@ func (t *Tier) CheckRules(ctx context.Context) error {
 	have := t.Config
 	if r.Active() { // the instance follows the migration without reopening
 		added := sides.AddedPolicy(&r)
-		have, next = have.WithPolicy(have.Policy().Or(added)), next.WithPolicy(next.Policy().Or(added))
+		have = have.WithPolicy(have.Policy().Or(added))
+		next = next.WithPolicy(next.Policy().Or(added))
 	}
 	want := next.Rules()
 	want.Policy.Authorizer = have.Policy().Authorizer // forServer has checked it
@@ -182,7 +184,8 @@ func (t *Tier) CheckRules(ctx context.Context) error {
 
 // reportRules logs the rules in which the tier differs from the configuration that its process was given.
 func (t *Tier) reportRules() {
-	own, used := t.own.Rules(), t.Config.Rules()
+	own := t.own.Rules()
+	used := t.Config.Rules()
 	keys := own.Overridden(used)
 	if t.isServer() {
 		keys = slices.Concat(own.Differences(used), t.own.Lacks(t.Config))

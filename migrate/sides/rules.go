@@ -104,7 +104,8 @@ func (p planner) planRules(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	p.Rules.Added, p.Rules.Target = target.Policy(), FileOf(target)
+	p.Rules.Added = target.Policy()
+	p.Rules.Target = FileOf(target)
 	p.checkAdded(target, recorded.Policy)
 	p.checkLacking(target, recorded.Rules().Or(p.t.Config.Rules()))
 	return nil

@@ -52,20 +52,28 @@ func (f *Feed) checkEndFile(ctx context.Context) error {
 func (f *Feed) saveEnd() {
 	endFiles.Lock()
 	defer endFiles.Unlock()
-	path, end := cmp.Or(f.EndFile, f.WitnessFile), f.seen.Load()
+	path := cmp.Or(f.EndFile, f.WitnessFile)
+	end := f.seen.Load()
 	if path == "" || end == nil || *end == f.savedEnd {
 		return
 	}
-	next := path + ".new"
-	err := os.WriteFile(next, nil, 0o600)
-	if text, _ := json.Marshal(endFile{*end, createdAt(next)}); err == nil {
-		err = os.WriteFile(next, text, 0o600)
-	}
-	if err == nil {
-		err = os.Rename(next, path)
-	}
+	err := writeEndFile(path, *end)
 	if err != nil && !f.unsaved {
 		f.Log.Warn("the end of the change feed was not saved, so a restart and a restore of the database look alike", "error", err)
 	}
-	f.savedEnd, f.unsaved = *end, err != nil
+	f.savedEnd = *end
+	f.unsaved = err != nil
+}
+
+// writeEndFile is atomic. It creates the new file first, because the content includes its creation time.
+func writeEndFile(path string, end Cursor) error {
+	next := path + ".new"
+	if err := os.WriteFile(next, nil, 0o600); err != nil {
+		return err
+	}
+	text, _ := json.Marshal(endFile{end, createdAt(next)}) // plain data
+	if err := os.WriteFile(next, text, 0o600); err != nil {
+		return err
+	}
+	return os.Rename(next, path)
 }

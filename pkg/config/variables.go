@@ -43,7 +43,10 @@ func guessedVariable(name string) string {
 // needsFile reports whether a key holds names or sections, which no variable can express.
 func needsFile(key string) bool {
 	t := typeOfKey(key)
-	return t.Kind() == reflect.Map || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Struct
+	if t.Kind() == reflect.Slice {
+		return t.Elem().Kind() == reflect.Struct
+	}
+	return t.Kind() == reflect.Map
 }
 
 func fileAdvice(key string) string {

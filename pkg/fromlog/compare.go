@@ -213,12 +213,15 @@ func (p *pass) lostEvents(ctx context.Context, c int, ops []op, adds []store.Add
 		for i := range some {
 			a := some[i]
 			a.At = time.Time{}
-			switch of, e := firsts[a], p.events[i]; {
-			case e.Known || !p.Closed && of.offset >= e.Next:
-			case !of.at.After(since):
+			logged := firsts[a]
+			stored := p.events[i]
+			awaitsAggregator := !p.Closed && logged.offset >= stored.Next
+			switch {
+			case stored.Known, awaitsAggregator:
+			case !logged.at.After(since):
 				forgotten++
 			default:
-				lost = append(lost, lostEvent{some[i], of.offset})
+				lost = append(lost, lostEvent{some[i], logged.offset})
 			}
 		}
 		p.add(func(sum *Summary) { sum.Events += int64(len(some)); sum.Forgotten += int64(forgotten) })

@@ -80,7 +80,9 @@ func (d *Databases) RecordProfile(ctx context.Context) error {
 	}
 	return stored.Edit(ctx, d.Tables()[0], func(p *stored.Profile) {
 		if !p.HasRules() {
-			p.IDs, p.Counters, p.Policy = d.Config.IDs.Text(), d.Config.Counters.Recorded(), d.Config.Policy()
+			p.IDs = d.Config.IDs.Text()
+			p.Counters = d.Config.Counters.Recorded()
+			p.Policy = d.Config.Policy()
 		}
 		d.describeTier(p)
 	})

@@ -62,15 +62,19 @@ func (s *Store) Preload(ctx context.Context, q preload.Query) (all preload.Rows,
 	found := make([]preload.Rows, len(each))
 	err = cmp.Or(runConcurrently(len(each), func(c int) (err error) {
 		db, ok := s.dbs[c].(preload.Source)
-		if own := each[c]; !ok {
-			err = errors.ErrUnsupported
-		} else if len(own.Names)+len(own.Items)+len(own.Counted)+len(own.BlocksOf)+len(own.FollowsOf) > 0 {
+		if !ok {
+			return errors.ErrUnsupported
+		}
+		own := each[c]
+		if len(own.Names)+len(own.Items)+len(own.Counted)+len(own.BlocksOf)+len(own.FollowsOf) > 0 {
 			found[c], err = db.Preload(ctx, own)
 		}
 		return err
 	})...)
 	for _, rows := range found {
-		all.Names, all.Items, all.Ties = append(all.Names, rows.Names...), append(all.Items, rows.Items...), append(all.Ties, rows.Ties...)
+		all.Names = append(all.Names, rows.Names...)
+		all.Items = append(all.Items, rows.Items...)
+		all.Ties = append(all.Ties, rows.Ties...)
 	}
 	return all, err
 }

@@ -95,7 +95,8 @@ func (r Rules) Overridden(other Rules) []string {
 }
 
 func (p Policy) differences(other Policy) (keys []string) {
-	p, other = p.Or(Policy{}), other.Or(Policy{}) // sorts the lists
+	p = p.Or(Policy{}) // sorts the lists
+	other = other.Or(Policy{})
 	theirs := other.Rules()
 	for key, rule := range p.Rules() {
 		if !reflect.DeepEqual(rule.Interface(), theirs[key].Interface()) {
@@ -108,7 +109,8 @@ func (p Policy) differences(other Policy) (keys []string) {
 // WithNew is like [Counters.With], but adds no rule to a counter that may have data: a built-in one, or one of known. A new
 // counter keeps its rules only if they fit those of cs.
 func (cs Counters) WithNew(file Counters, known likes.CounterNames) Counters {
-	recorded, all := cs.namedAs(file), cs.With(file)
+	recorded := cs.namedAs(file)
+	all := cs.With(file)
 	fits := true
 	all.Validate(func(ok bool, _, _ string) { fits = fits && ok })
 	for name, c := range file {

@@ -235,7 +235,8 @@ func (s *Store) readLog(ctx context.Context, cursor string) ([]string, error) {
 		if id == "" {
 			return nil, errNoHistory
 		}
-		if servers = fmt.Sprint(id, s.masters.Load(), s.gate.term()); reply[0] == servers {
+		servers = fmt.Sprint(id, s.masters.Load(), s.gate.term())
+		if reply[0] == servers {
 			return reply, nil
 		}
 	}

@@ -213,7 +213,8 @@ func (w *ownerWatch) claim(ctx context.Context, t Tenant) (marker, error) {
 func (w *ownerWatch) due(t Tenant, found marker) bool {
 	switch {
 	case found.names(t):
-		return time.Since(found.renewed) > renewOwnerAfter || found.secret == "" && t.Secret != ""
+		addsSecret := found.secret == "" && t.Secret != ""
+		return addsSecret || time.Since(found.renewed) > renewOwnerAfter
 	case w.rival:
 		return w.vacant > headStart
 	default:

@@ -82,7 +82,8 @@ func misread(c *pgconn.Config) bool {
 
 func isNoHost(host string) bool {
 	isSocket := strings.HasPrefix(host, "/")
-	return hasPassword(host) || !isSocket && strings.Contains(host, "@")
+	hasUser := !isSocket && strings.Contains(host, "@")
+	return hasUser || hasPassword(host)
 }
 
 func hasPassword(value string) bool { return usage.Redact(value) != value }
