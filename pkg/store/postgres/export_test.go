@@ -57,6 +57,9 @@ func StatementSQL(name string) string {
 // Constructing returns how many sessions the pool waits for.
 func (s *Store) Constructing() int32 { return s.pool.driver.Stat().ConstructingConns() }
 
+// Opened returns how many connections the pool has tried to open.
+func (s *Store) Opened() int64 { return s.pool.driver.Stat().NewConnsCount() }
+
 // TrimJournalNow trims the journal without waiting for other readers.
 func (s *Store) TrimJournalNow(ctx context.Context) {
 	r := journalReader{s: s}

@@ -199,7 +199,7 @@ func (s *Store) atEach(ctx context.Context, what, statement string, encode func(
 	err := withRetries(ctx, func(err error) bool { return retryable(err) || sessionEnded(err) }, func() error {
 		return s.withServer(ctx, func(on session) error {
 			begin(on)
-			return on.run(ctx, statement, p, func(v [][]byte) { row(on, v) })
+			return s.runRead(ctx, on, statement, p, func(v [][]byte) { row(on, v) })
 		})
 	})
 	if err != nil {

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
@@ -19,12 +20,13 @@ type pool struct {
 
 // use runs f on a connection from the pool. It resets the pool if an external pooler, such as PgBouncer, has switched
 // to another server.
-func (p pool) use(ctx context.Context, f func(session) error) error {
+func (p pool) use(ctx context.Context, f func(session) error) (err error) {
+	p.slowStart(ctx)
 	conn, err := p.driver.Acquire(ctx)
 	if err != nil {
 		return &unsentError{err}
 	}
-	defer conn.Release()
+	defer func() { release(conn, err) }()
 	if p.borrow != nil {
 		if err := p.borrow(ctx, conn.Conn()); err != nil {
 			return &unsentError{err}
@@ -39,6 +41,19 @@ func (p pool) use(ctx context.Context, f func(session) error) error {
 		_ = conn.Conn().Close(context.WithoutCancel(ctx))
 	}
 	return err
+}
+
+// release returns a connection to its pool, once its last statement has ended.
+func release(conn *pgxpool.Conn, outcome error) {
+	running, ok := errors.AsType[*abandonedError](outcome)
+	if !ok {
+		conn.Release()
+		return
+	}
+	go func() {
+		<-running.done
+		conn.Release()
+	}()
 }
 
 // useCurrent is like use, but retries once if the server behind a pooler has changed.

@@ -33,7 +33,11 @@ func (s *Store) ProbeWrite(ctx context.Context) error {
 		statement = probeRowSQL
 	}
 	var wrote bool
-	err := s.pool.QueryRow(ctx, statement).Scan(&wrote)
+	err := s.pool.useCurrent(ctx, func(on session) error {
+		ctx, cancel := s.lasting(ctx, on)
+		defer cancel()
+		return on.QueryRow(ctx, statement).Scan(&wrote)
+	})
 	if forbidden(err) && !s.probeRow.Swap(true) {
 		return s.ProbeWrite(ctx)
 	}

@@ -65,7 +65,7 @@ func (s *Store) query(ctx context.Context, what, statement string, encode func(*
 	err := withRetries(ctx, func(err error) bool { return retryable(err) || sessionEnded(err) && !delivered }, func() error {
 		return with(ctx, func(on session) error {
 			begin(on.epoch)
-			return on.run(ctx, statement, p, func(values [][]byte) {
+			return s.runRead(ctx, on, statement, p, func(values [][]byte) {
 				delivered = true
 				row(values)
 			})

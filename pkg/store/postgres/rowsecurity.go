@@ -20,6 +20,9 @@ import (
 // errRowsHidden is the cause of a refusal by checkRowSecurity.
 var errRowsHidden = errors.New("row-level security hides rows")
 
+// anyRowSecuritySQL spares most connections policiesSQL, which is slow to plan in a new session.
+const anyRowSecuritySQL = "select (select oid from pg_class where relrowsecurity limit 1)"
+
 // policiesSQL returns a query, or "" if no table has row security for this role. That query evaluates the policies, and
 // selects the tables that may hide rows and the statements that open them. A condition on a column counts as false.
 func policiesSQL() string {
@@ -40,8 +43,12 @@ from pg_class c where oid = any(array(` + relationsSQL() + `)) and relrowsecurit
 
 // checkRowSecurity fails if policies may hide rows from the connection's role. It reports whether any policies apply.
 func checkRowSecurity(ctx context.Context, conn *pgconn.PgConn, path searchPath) (applies bool, err error) {
-	v, err := texts(ctx, conn, path.scope()+policiesSQL())
-	if applies = err == nil && v[0] != ""; applies {
+	v, err := texts(ctx, conn, path.scope()+anyRowSecuritySQL)
+	if err == nil && v[0] != "" {
+		v, err = texts(ctx, conn, path.scope()+policiesSQL())
+	}
+	applies = err == nil && v[0] != ""
+	if applies {
 		v, err = texts(ctx, conn, path.scope()+v[0])
 	}
 	switch {

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 // A history is a period in which a database's counter versions and edge timestamps only increase. A failover starts a
@@ -53,6 +52,7 @@ type link struct {
 	// provisional is true if the server's start could not be recorded. Any process may raise the epoch once that is
 	// possible, so the connection checks before each use.
 	provisional bool
+	sparedUntil time.Time // see reconnect.go
 }
 
 // linkKey is the key under which a pooled connection's CustomData holds its [link].
@@ -66,6 +66,8 @@ func sessionOf(conn *pgx.Conn) session {
 // timeline and metaEpoch extract the two parts of an epoch: the history number and the value of likectl_meta.epoch.
 func timeline(e likes.Epoch) int64  { return int64(e) & (1<<timelineBits - 1) }
 func metaEpoch(e likes.Epoch) int64 { return int64(e) >> timelineBits }
+
+func (r record) epoch() likes.Epoch { return likes.Epoch(r.meta<<timelineBits | r.history) }
 
 // epochRank returns a sort key that orders epochs by timeline, and then by likectl_meta.epoch. A newer epoch has a greater
 // key.
@@ -121,7 +123,7 @@ func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
 	case s.hosts > 1 && !s.replica && r.readOnly:
 		return errReadOnly
 	}
-	l := &link{epoch: likes.Epoch(r.meta<<timelineBits | r.history), path: s.path, policies: policies}
+	l := &link{epoch: r.epoch(), path: s.path, policies: policies}
 	l.provisional = !r.recorded() && !s.replica && !s.passive
 	if raised, lost := s.history.lost(l.epoch); lost && !s.replica && !s.passive {
 		raise := fmt.Sprintf("update likectl_meta set epoch = greatest(epoch, %d)", raised)
@@ -144,6 +146,7 @@ func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
 	for _, st := range statements(s.cached) {
 		l.texts[st.name] = st.sql
 	}
+	s.spare(l)
 	conn.CustomData()[linkKey] = l
 	return nil
 }
@@ -156,7 +159,7 @@ func (s *Store) current(ctx context.Context, conn *pgx.Conn) (bool, error) {
 
 func (s *Store) hasNewestEpoch(ctx context.Context, on session) bool {
 	if epochRank(on.epoch) < s.history.newest.Load() {
-		return false
+		return s.replica && s.relabel(ctx, on)
 	}
 	if !on.provisional {
 		return true
@@ -179,24 +182,10 @@ func (s *Store) withServer(ctx context.Context, f func(session) error) error {
 }
 
 func (s *Store) withEpochCheck(ctx context.Context, f func(session) error, still func(likes.Epoch) error) error {
-	s.slowStart(ctx)
 	return s.pool.use(ctx, func(c session) error {
 		if err := f(c); err != nil {
 			return err
 		}
 		return still(c.epoch)
 	})
-}
-
-// slowStart delays the caller while another connection is being opened, so that the pool grows by one connection at a
-// time. Otherwise every caller would open its own connection after an outage. Opening one costs the server as much as
-// dozens of statements. The delay is limited, because a connection attempt may hang.
-func (s *Store) slowStart(ctx context.Context) {
-	const look, looks = 2 * time.Millisecond, 100
-	for range looks {
-		pool := s.pool.driver.Stat()
-		if pool.ConstructingConns() == 0 || pool.IdleConns() > 0 || pool.AcquiredConns() == 0 || retry.Sleep(ctx, look) != nil {
-			return
-		}
-	}
 }

@@ -35,12 +35,23 @@ func (s *Store) Standing(ctx context.Context) (now Standing, err error) {
 		return s.pool.useCurrent(ctx, func(on session) error {
 			err := on.poll(ctx, standingSQL).Scan(&now.Place.Timeline, &now.Place.Bytes, &now.Database, &now.Epoch, &now.Erased)
 			if err == nil && s.replica && now.Epoch > metaEpoch(on.epoch) {
-				s.pool.driver.Reset() // a replica's connections outlive the primary's restart, and would label counts with the old epoch
+				s.relabel(ctx, on)
 			}
 			return err
 		})
 	})
 	return now, err
+}
+
+// relabel gives a replica's connection the epoch that the server has replayed, and reports whether that is the newest.
+// These connections outlive their primary's restart, and replacing them would stall the replica when it is most needed.
+func (s *Store) relabel(ctx context.Context, on session) bool {
+	r, err := loadHistory(ctx, on.PgConn(), s.path.scope(), false)
+	if err != nil {
+		return false
+	}
+	on.epoch = r.epoch()
+	return s.history.see(on.epoch) == nil
 }
 
 // Standing behaves like [Store.Standing].

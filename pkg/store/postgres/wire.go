@@ -3,9 +3,12 @@ package postgres
 import (
 	"context"
 	"encoding/binary"
+	"errors"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
@@ -26,6 +29,11 @@ type params struct {
 }
 
 func (p *params) reset() { p.buf, p.ends = p.buf[:0], p.ends[:0] }
+
+// clone returns a copy that shares no memory with p.
+func (p *params) clone() *params {
+	return &params{buf: slices.Clone(p.buf), ends: slices.Clone(p.ends)}
+}
 
 // mark returns the current number of parameters. Passing that number to [params.back] drops the parameters added since.
 func (p *params) mark() int { return len(p.ends) }
@@ -222,9 +230,10 @@ func (c session) prepare(ctx context.Context, statement string) error {
 	if v.sql == "" {
 		v = preloadVariants()[statement]
 	}
-	if _, err := c.PgConn().Prepare(ctx, statement, v.sql, v.types); err != nil {
-		return err
+	_, err := c.PgConn().Prepare(ctx, statement, v.sql, v.types)
+	late, failed := errors.AsType[*pgconn.PrepareError](err)
+	if err == nil || failed && late.ParseComplete { // the server keeps a parsed statement, and would refuse its name
+		prepared[statement] = true
 	}
-	prepared[statement] = true
-	return nil
+	return err
 }

@@ -1,0 +1,67 @@
+package postgres_test
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/postgres"
+	containers "likectl/testcontainers"
+)
+
+func readOneCount(ctx context.Context, s *postgres.Store) (int64, error) {
+	rows := make([]store.CountRow, 1)
+	err := s.Counts(ctx, likes.Likes, []likes.Item{{Type: 1, ID: 1}}, rows)
+	return rows[0].N, err
+}
+
+func TestImpatientReadersCostOneConnection(t *testing.T) {
+	r := newRaw(t, containers.SharedPostgres(t))
+	c := config(r.dsn)
+	c.MaxConns, c.Writers, c.StatementTimeout = 1, 0, time.Minute
+	s := openBy(t, c)
+	require.NoError(t, commit(t.Context(), s, like(1, 1)))
+	holder := connect(t, r.dsn)
+	for range 3 {
+		_, err := holder.Exec(t.Context(), "begin; lock table counters")
+		require.NoError(t, err)
+		ctx, giveUp := context.WithCancel(t.Context())
+		var reader sync.WaitGroup
+		reader.Go(func() { _, err = readOneCount(ctx, s) })
+		awaitLocks(t, r, 1)
+		giveUp()
+		reader.Wait()
+		require.ErrorIs(t, err, context.Canceled)
+
+		_, err = holder.Exec(t.Context(), "commit")
+		require.NoError(t, err)
+		n, err := readOneCount(t.Context(), s)
+		require.NoError(t, err)
+		require.EqualValues(t, 1, n)
+	}
+	require.EqualValues(t, 2, s.Opened())
+}
+
+func TestASlowServerGetsFewConnectionsAtATime(t *testing.T) {
+	t.Parallel()
+	server := containers.SharedPostgres(t)
+	proxy := containers.NewProxy(t, server.Addr())
+	s := openBy(t, config(strings.Replace(newRaw(t, server).dsn, server.Addr(), proxy.Addr(), 1)))
+	proxy.BlackHole(t)
+	postgres.CloseIdle(s)
+	for range 4 {
+		ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
+		_, err := readOneCount(ctx, s)
+		cancel()
+		require.ErrorIs(t, err, likes.ErrUnavailable)
+		require.LessOrEqual(t, s.Constructing(), int32(2))
+	}
+	proxy.Clear(t)
+	awaitCommit(t, s, like(1, 1))
+}
