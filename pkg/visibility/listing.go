@@ -40,6 +40,8 @@ const (
 	listPause = 100
 	// failedListPause replaces it after a failure, which may have left no usable list.
 	failedListPause = 5
+	// listTick is the shortest interval at which an idle listing wakes, however small Config.Cache is.
+	listTick = 250 * time.Millisecond
 )
 
 // listing holds the latest list of restrictions. During an outage, the guard uses the list for items and
@@ -145,7 +147,7 @@ func (g *Guard) keepListed(ctx context.Context, l *listing) {
 		case <-ctx.Done():
 			return
 		case <-l.wake:
-		case <-time.After(g.keep):
+		case <-time.After(max(g.keep, listTick)):
 		}
 	}
 }
@@ -155,8 +157,9 @@ func (g *Guard) keepListed(ctx context.Context, l *listing) {
 func (g *Guard) pauseListing(ctx context.Context, began journal.Stamp, factor int) error {
 	took := g.journal.View().At - began.At
 	pause := min(time.Duration(factor)*took, g.stale/2)
-	for ; pause > 0; pause -= took {
-		if err := retry.Sleep(ctx, min(took, pause)); err != nil {
+	step := max(took, listTick)
+	for ; pause > 0; pause -= step {
+		if err := retry.Sleep(ctx, min(step, pause)); err != nil {
 			return err
 		}
 		if v := g.journal.View(); !v.Unchanged(began, journal.All) {

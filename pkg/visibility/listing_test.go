@@ -123,3 +123,16 @@ func TestStale_AFailedListIsSoonTriedAgain(t *testing.T) {
 		require.True(t, g.Listed())
 	})
 }
+
+func TestStale_ATinyCacheTimeMakesNoBusyLoop(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		_, s := newGuard(t)
+		g, _ := newGuard(t, staleFor5m, registered, func(c *visibility.Config) {
+			c.Source = lister{source: s}
+			c.Cache = time.Millisecond
+		})
+		go g.Watch(t.Context())
+		time.Sleep(time.Second)
+		require.LessOrEqual(t, s.times(), 5)
+	})
+}
