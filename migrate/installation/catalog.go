@@ -97,17 +97,23 @@ func (c catalog) PutItem(ctx context.Context, change store.ItemChange) (now visi
 }
 
 func (c catalog) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []visibility.Facts) error {
-	return c.ask(ctx, func(ctx context.Context, s tiers.Visibility) error { return s.Facts(ctx, viewer, items, out) })
+	return c.ask(ctx, viewer, items, out, func(ctx context.Context, s tiers.Visibility) error { return s.Facts(ctx, viewer, items, out) })
 }
 
 func (c catalog) Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error {
-	return c.ask(ctx, func(ctx context.Context, s tiers.Visibility) error { return s.Blocked(ctx, viewer, users, out) })
+	return c.ask(ctx, viewer, nil, nil, func(ctx context.Context, s tiers.Visibility) error { return s.Blocked(ctx, viewer, users, out) })
 }
 
-func (c catalog) ask(ctx context.Context, question func(context.Context, tiers.Visibility) error) error {
+// ask puts a question about a viewer to the primary, and then to its replica. The question fills in the items' facts.
+func (c catalog) ask(ctx context.Context, viewer likes.UserID, items []likes.Item, facts []visibility.Facts, question func(context.Context, tiers.Visibility) error) error {
 	err := c.t.guarded(ctx, func(ctx context.Context) error { return question(ctx, c.Catalog) })
-	if c.t.Standby != nil && errors.Is(err, likes.ErrUnavailable) {
-		err = c.t.StandbyGuarded(ctx, func(ctx context.Context) error { return question(ctx, c.t.Standby) })
+	if c.t.Standby == nil || !errors.Is(err, likes.ErrUnavailable) {
+		return err
 	}
-	return err
+	complete := c.t.StandbyComplete()
+	err = c.t.StandbyGuarded(ctx, func(ctx context.Context) error { return question(ctx, c.t.Standby) })
+	if err != nil {
+		return err
+	}
+	return visibility.CheckStandby(c.t.Journal, complete, viewer, items, facts)
 }

@@ -50,7 +50,8 @@ func (a *API) unblocked(ctx context.Context, viewer likes.UserID, members []like
 	if a.cfg.Catalog == nil || viewer <= 0 || len(members) == 0 {
 		return members, nil
 	}
-	users, blocked := make([]likes.UserID, len(members)), make([]bool, len(members))
+	users := make([]likes.UserID, len(members))
+	blocked := make([]bool, len(members))
 	for i, m := range members {
 		users[i] = m.Edge.User
 	}

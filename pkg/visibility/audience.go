@@ -71,11 +71,11 @@ func (g *Guard) Audiences(ctx context.Context, items []likes.Item) []Audience {
 
 func (c Config) readAudiences(ctx context.Context, items []likes.Item, out []Audience) error {
 	facts := make([]Facts, len(items))
-	if err := (guarded{&c}).Facts(ctx, Anonymous, items, facts); err != nil {
-		return err
-	}
 	var relations []Relation
 	err := c.Do(ctx, func(ctx context.Context) (err error) {
+		if err := c.Source.Facts(ctx, Anonymous, items, facts); err != nil {
+			return err
+		}
 		relations, err = c.Relations.Relations(ctx, items, maxRelations)
 		return err
 	})

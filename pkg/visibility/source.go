@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 )
 
@@ -18,14 +19,8 @@ func withStandby[S any](ctx context.Context, c *Config, primary, standby S, hasS
 	return err
 }
 
-// guarded is a [Source] that queries Config.Source, and falls back to Config.Standby.
+// guarded queries Config.Source, and falls back to Config.Standby.
 type guarded struct{ *Config }
-
-func (g guarded) Facts(ctx context.Context, viewer likes.UserID, items []likes.Item, out []Facts) error {
-	return withStandby(ctx, g.Config, g.Source, g.Standby, g.Standby != nil, func(ctx context.Context, s Source, _ bool) error {
-		return s.Facts(ctx, viewer, items, out)
-	})
-}
 
 func (g guarded) Restricts(ctx context.Context) (some bool, err error) {
 	err = withStandby(ctx, g.Config, g.Source, g.Standby, g.Standby != nil, func(ctx context.Context, s Source, isStandby bool) (err error) {
@@ -50,7 +45,7 @@ func (g guarded) decide(ctx context.Context, viewer likes.UserID, items []likes.
 		return s.Facts(ctx, max(viewer, Anonymous), items, facts)
 	})
 	if err == nil && replicated {
-		err = g.checkStandby(complete, viewer, items, facts)
+		err = CheckStandby(g.Journal, complete, viewer, items, facts)
 	}
 	if err != nil {
 		return err
@@ -62,12 +57,14 @@ func (g guarded) decide(ctx context.Context, viewer likes.UserID, items []likes.
 	return nil
 }
 
-func (g guarded) checkStandby(complete time.Time, viewer likes.UserID, items []likes.Item, facts []Facts) (err error) {
+// CheckStandby returns ErrUnavailable if a standby's answer about the viewer and the items may lack a known change. The
+// standby had all commits up to the time complete.
+func CheckStandby(changes *journal.Follower, complete time.Time, viewer likes.UserID, items []likes.Item, facts []Facts) (err error) {
 	if viewer > 0 {
-		err = checkReplicated(g.Journal, complete, subject{user: viewer}, false)
+		err = checkReplicated(changes, complete, subject{user: viewer}, false)
 	}
 	for i, item := range items {
-		err = cmp.Or(err, checkReplicated(g.Journal, complete, subject{item: item}, facts[i].Known))
+		err = cmp.Or(err, checkReplicated(changes, complete, subject{item: item}, facts[i].Known))
 	}
 	return err
 }
