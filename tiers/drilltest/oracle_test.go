@@ -15,8 +15,6 @@ type oracle struct {
 	clicks map[count][]*click
 	// served has the time at which an instance first showed an item, since Postgres last started.
 	served map[cacheEntry]time.Time
-	// catchUp is the earliest time at which the last failed primary was back.
-	catchUp time.Time
 }
 
 type cacheEntry struct {
@@ -181,8 +179,6 @@ func (o *oracle) mustShow(c *click, f *feed) bool {
 	case c.instance == f.instance:
 		return c.to.Before(f.from)
 	case c.status == http.StatusAccepted && o.tier == 2: // it is in another instance's spool
-		return false
-	case c.status == http.StatusAccepted && f.stale && f.to.After(o.catchUp): // the log or a spool is being applied
 		return false
 	default:
 		return c.to.Add(o.staleness()).Before(f.from)

@@ -67,7 +67,6 @@ func (s *service) endure(t *testing.T, rate int, f fault, promised promise) {
 	during := s.inflict(t, f, visits)
 	visits.stop()
 
-	s.catchUp = during.down.to
 	found := newFindings(during.onset.from)
 	affected := span{during.onset.from, during.recovered}
 	for _, c := range visits.clicks {

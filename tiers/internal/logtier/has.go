@@ -152,6 +152,9 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 		out[i].Value = s.edges.Offer(keys[i], out[i].Value, began.Add(min(0, s.timing.blind-lags[i])))
 		v := &out[i].Value
 		v.stale = !v.erased && lags[i] > s.contract.EdgeStaleness && likes.Clock(v.Version).Time().UnixMicro() < s.bound()
+		if v.stale && cells[i].Err != nil {
+			out[i] = near.Answer[edge]{Err: errRecentsUnread(keys[i], cells[i].Err)}
+		}
 	}
 	_ = s.each(func(cluster int) error { // each key has its own error
 		if of := byCluster[cluster]; len(of) > 0 {
@@ -193,6 +196,10 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 		}
 		return nil
 	})
+}
+
+func errRecentsUnread(e likes.Edge, cause error) error {
+	return likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known, since its database is behind and the cache has failed: %w", e.Item, cause)
 }
 
 // doubt reads edges from the database again if the cache has an operation that the database should have applied by now.

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/tiers/internal/logtier"
 )
 
@@ -91,4 +92,24 @@ func TestHas_DoesNotTrustASlowWrite(t *testing.T) {
 		b.do(likes.Set, e)
 		require.False(t, b.has(e).Liked)
 	})
+}
+
+// unreadableRecents fails while the cache still counts as up.
+type unreadableRecents struct{ store.Recents }
+
+func (unreadableRecents) Get(_ context.Context, _ []store.CellKey, out []store.Cell) {
+	for i := range out {
+		out[i].Err = likes.ErrUnavailable
+	}
+}
+
+func TestHas_ALaggingDatabaseIsNoAnswerWithoutRecents(t *testing.T) {
+	t.Parallel()
+	onBench(t, false, func(t *testing.T, b *bench) {
+		<-time.After(time.Second)
+		require.Zero(t, b.has(edgeOf(1, 6)))
+		b.do(likes.Set, edgeOf(1, 8))
+		<-time.After(5 * time.Second)
+		require.ErrorIs(t, b.has(edgeOf(1, 7)).Err, likes.ErrUnavailable)
+	}, func(b *logtier.Backends, _ *logtier.Own) { b.Recents = unreadableRecents{b.Recents} })
 }
