@@ -9,12 +9,11 @@
 //   - Without one, from tier 2 on, a lenient feed has every public item that the instance has served before, unless a
 //     block may apply to the viewer. A restart or a promotion of Postgres empties that cache.
 //
-// A stale feed may lack its viewer's like that another instance accepted with 202: at tier 2 until the spool is replayed,
-// and above it from the primary's return until the log is applied.
+// A stale feed may lack its viewer's like while that is in another instance's spool.
 //
 // These variables change the nightly TestDrill:
 //
 //	LIKECTL_TEST_ITEMS   the number of items; a million by default
-//	LIKECTL_TEST_RATE    requests a second; 100 by default
+//	LIKECTL_TEST_RATE    requests a second; 50 by default, which two slow cores carry beside all servers
 //	LIKECTL_TEST_BIN     a folder with the binary `likectl`, which is then not built
 package drilltest

@@ -27,7 +27,7 @@ const buffers = "shared_buffers=512MB"
 func TestDrill(t *testing.T) {
 	longtest.Only(t, "drill")
 	data := newDataset(int64(setting(t, "LIKECTL_TEST_ITEMS", 1_000_000, 1000)))
-	rate := setting(t, "LIKECTL_TEST_RATE", 100, 10)
+	rate := setting(t, "LIKECTL_TEST_RATE", 50, 10)
 
 	// Items and blocks are stored alike at all tiers, so they are imported once.
 	catalog := containers.StartHostPostgres(t, buffers)

@@ -19,7 +19,11 @@ func TestAReplicaKeepsFeedsWhole(t *testing.T) {
 		t.Run(fmt.Sprint("tier", tier), func(t *testing.T) {
 			pair := containers.StartHostPostgres(t).StartStandby(t)
 			s := smallService(t, tier, withReplica(tier, pair))
-			s.endureOne(t, stopped(pair.Primary, pair.StartPrimary), replicaAnswers)
+			watchAndStart := func(tb testing.TB) {
+				s.requireStreamed(t)
+				pair.StartPrimary(tb)
+			}
+			s.endureOne(t, stopped(pair.Primary, watchAndStart), replicaAnswers)
 		})
 	}
 }
