@@ -9,4 +9,6 @@ type Migration struct {
 	Name string
 	// AppliedAt is zero while the step is pending.
 	AppliedAt time.Time
+	// OldestCompatible is the oldest schema version whose release can run after this step, or 0 if the step does not say.
+	OldestCompatible int64
 }

@@ -19,6 +19,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/internal/compat"
 )
 
 // The migration files and the version table have the format of the migration tool goose, but this package applies the
@@ -76,6 +77,7 @@ var steps = sync.OnceValue(func() (all []step) {
 		s := step{Migration: store.Migration{Name: path.Base(file)}, sql: string(text)}
 		version, _, _ := strings.Cut(s.Name, "_")
 		s.Version = number(version)
+		s.OldestCompatible = compat.Declared(s.sql)
 		for _, m := range creates.FindAllStringSubmatch(s.sql, -1) {
 			if m[1] == "table" {
 				s.tables = append(s.tables, m[2])
@@ -148,6 +150,9 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	if err != nil {
 		return store.Migration{}, err
 	}
+	if isNewer(applied) {
+		return store.Migration{}, nil // rebuilding a table would undo a later release's changes
+	}
 	pending := pendingSteps(applied)
 	if len(pending) == 0 {
 		divided, err := partition(ctx, on, partitions)
@@ -167,10 +172,14 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	if applied == nil {
 		sql = schemaTableSQL + ";\n" + sql
 	}
+	sql = withGrants(sql)
+	if next.OldestCompatible > 0 {
+		sql += ";" + createNotesSQL() + ";" + compat.RecordSQL(next.Migration)
+	}
 	if err := interruptAutovacuum(ctx, on, next.sql); err != nil {
 		return store.Migration{}, err
 	}
-	if _, err := on.Exec(ctx, withGrants(sql)); err != nil {
+	if _, err := on.Exec(ctx, sql); err != nil {
 		return store.Migration{}, fmt.Errorf("migration %s was rolled back: %w", next.Name, err)
 	}
 	return next.Migration, nil
@@ -221,7 +230,7 @@ func refuseClashes(ctx context.Context, on session, pending []step) error {
 }
 
 // appliedSteps returns when each migration was applied, or nil if the version table is missing. It fails if the schema
-// is newer than this program.
+// needs a newer program.
 func appliedSteps(ctx context.Context, on session) (map[int64]time.Time, error) {
 	var exists bool
 	if err := on.QueryRow(ctx, "select to_regclass('likectl_schema') is not null").Scan(&exists); err != nil || !exists {
@@ -237,17 +246,44 @@ func appliedSteps(ctx context.Context, on session) (map[int64]time.Time, error) 
 	if _, err := pgx.ForEachRow(rows, []any{&version, &at}, func() error { applied[version] = at; return nil }); err != nil {
 		return nil, err
 	}
-	if version > schemaVersion {
-		return nil, newerSchemaError(version)
+	later, err := laterSteps(ctx, on, applied)
+	if err != nil {
+		return nil, err
+	}
+	if oldest := compat.Oldest(later); oldest > schemaVersion {
+		return nil, newerSchemaError{version: version, oldest: oldest}
 	}
 	return applied, nil
+}
+
+// isNewer reports whether a later release has migrated the schema.
+func isNewer(applied map[int64]time.Time) bool {
+	for version := range applied {
+		if version > schemaVersion {
+			return true
+		}
+	}
+	return false
+}
+
+// laterSteps returns the applied migrations that this program does not know.
+func laterSteps(ctx context.Context, on session, applied map[int64]time.Time) ([]store.Migration, error) {
+	if !isNewer(applied) {
+		return nil, nil
+	}
+	rows, err := on.Query(ctx, compat.LaterSQL(schemaVersion))
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	return compat.Scan(rows)
 }
 
 func pendingSteps(applied map[int64]time.Time) []step {
 	return slices.DeleteFunc(slices.Clone(steps()), func(s step) bool { _, ok := applied[s.Version]; return ok })
 }
 
-// SchemaStatus lists all migrations that this version knows. It changes nothing.
+// SchemaStatus lists all migrations that this version knows, and those that a later one has applied. It changes nothing.
 func SchemaStatus(ctx context.Context, dsn string) (all []store.Migration, err error) {
 	err = withSchema(ctx, dsn, func(on session) error {
 		applied, err := appliedSteps(ctx, on)
@@ -258,7 +294,9 @@ func SchemaStatus(ctx context.Context, dsn string) (all []store.Migration, err e
 			s.AppliedAt = applied[s.Version]
 			all = append(all, s.Migration)
 		}
-		return nil
+		later, err := laterSteps(ctx, on, applied)
+		all = append(all, later...)
+		return err
 	})
 	return all, err
 }
@@ -276,12 +314,12 @@ func withSchema(ctx context.Context, dsn string, f func(session) error) error {
 	return nil
 }
 
-// newerSchemaError means that the database's schema is newer than this program supports. Its value is the schema version.
-type newerSchemaError int64
+// newerSchemaError means that the database's schema is newer than this program supports.
+type newerSchemaError struct{ version, oldest int64 }
 
 func (e newerSchemaError) Error() string {
 	return fmt.Sprintf("the schema is at version %d, made by a newer likectl than this one, which knows %d; nothing was changed; "+
-		"use that likectl, `likectl schema up` cannot go back", int64(e), schemaVersion)
+		"use a likectl that knows version %d or later, `likectl schema up` cannot go back", e.version, schemaVersion, e.oldest)
 }
 
 // closedSchemaSQL selects a schema that has likectl's tables and that this role may not use. The search path skips it.

@@ -86,6 +86,13 @@ func syncViews(ctx context.Context, tx transaction, text ids.Text, retype bool) 
 	if checksum == stored {
 		return text, nil
 	}
+	var newer bool
+	if err := tx.QueryRow(ctx, "select max(version_id) > $1 from likectl_schema", schemaVersion).Scan(&newer); err != nil {
+		return text, err
+	}
+	if newer && stored != "" && text == had {
+		return text, nil // a later release's views may have more columns
+	}
 	var unused bool // a filled table must be indexed concurrently
 	err := tx.QueryRow(ctx, "select pg_relation_size('text_ids') = 0").Scan(&unused)
 	if unused && text.Any() {

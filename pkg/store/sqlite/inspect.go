@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store/internal/compat"
 )
 
 // Inspection describes the health of a database file.
@@ -15,6 +16,8 @@ type Inspection struct {
 	Version string
 	// Schema is the file's schema version, and Known the newest that this program supports.
 	Schema, Known int64
+	// OldestCompatible is the version that a program must know to use the file. It is set only if Schema exceeds Known.
+	OldestCompatible int64
 	// Bytes is the database's size, and Unused the size of its free pages.
 	Bytes, Unused int64
 }
@@ -39,6 +42,10 @@ func Inspect(ctx context.Context, path string) (found Inspection, err error) {
 			found.Version, _ = v[0].(string)
 			found.Schema, found.Bytes, found.Unused = number(v[1]), number(v[2]), number(v[3])
 		})
+		if err == nil && found.Schema > found.Known {
+			oldest := statementf("SELECT max(oldest) FROM (%s)", compat.LaterSQL(found.Known))
+			err = c.query(ctx, oldest, 1, func(v []driver.Value) { found.OldestCompatible = number(v[0]) })
+		}
 		err = errors.Join(err, c.close())
 	}
 	if err != nil {

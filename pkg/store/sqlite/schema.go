@@ -16,6 +16,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/internal/compat"
 )
 
 //go:embed migrations/*.sql
@@ -31,35 +32,79 @@ func SchemaUp(ctx context.Context, file string) ([]store.Migration, error) {
 		return nil, likes.Errorf(likes.ErrUnavailable, "create database: %w", err)
 	}
 	var done []store.Migration
-	err := withSchema(ctx, file, func(p *goose.Provider) error {
-		applied, err := p.Up(ctx)
+	err := withSchema(ctx, file, func(s schema) error {
+		if err := s.recordPending(ctx); err != nil {
+			return err
+		}
+		applied, err := s.Up(ctx)
 		for _, m := range applied {
-			done = append(done, store.Migration{Version: m.Source.Version, Name: path.Base(m.Source.Path), AppliedAt: time.Now().UTC()})
+			done = append(done, migrationOf(m.Source, time.Now().UTC()))
 		}
 		return err
 	})
 	return done, err
 }
 
-// SchemaStatus lists all migrations that this program knows. It returns an error if the file is missing.
+// SchemaStatus lists all migrations that this program knows, and those that a later one has applied. It returns an
+// error if the file is missing.
 func SchemaStatus(ctx context.Context, file string) ([]store.Migration, error) {
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("schema of %s: there is no such database yet; likectl serve creates it", file)
 	}
 	var all []store.Migration
-	err := withSchema(ctx, file, func(p *goose.Provider) error {
-		status, err := p.Status(ctx)
+	err := withSchema(ctx, file, func(s schema) error {
+		status, err := s.Status(ctx)
 		for _, m := range status {
-			all = append(all, store.Migration{Version: m.Source.Version, Name: path.Base(m.Source.Path), AppliedAt: m.AppliedAt})
+			all = append(all, migrationOf(m.Source, m.AppliedAt))
 		}
+		all = append(all, s.later...)
 		return err
 	})
 	return all, err
 }
 
-// withSchema opens the file, refuses a schema newer than this version knows,
-// and runs fn.
-func withSchema(ctx context.Context, file string, fn func(*goose.Provider) error) (err error) {
+func migrationOf(source *goose.Source, applied time.Time) store.Migration {
+	name := path.Base(source.Path)
+	text, _ := migrations.ReadFile("migrations/" + name) // the file is embedded
+	return store.Migration{Version: source.Version, Name: name, AppliedAt: applied, OldestCompatible: compat.Declared(string(text))}
+}
+
+// schema is the schema of an open file.
+type schema struct {
+	*goose.Provider
+	db      *sql.DB
+	version int64
+	later   []store.Migration // applied, and unknown to this program
+}
+
+// recordPending records which releases the pending migrations allow. A record has no effect until its migration is applied.
+func (s schema) recordPending(ctx context.Context) error {
+	for _, source := range s.ListSources() {
+		if source.Version <= s.version {
+			continue
+		}
+		m := migrationOf(source, time.Time{})
+		if m.OldestCompatible == 0 {
+			continue
+		}
+		if _, err := s.db.ExecContext(ctx, string(createNotes)+";"+compat.RecordSQL(m)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func laterSteps(ctx context.Context, db *sql.DB, known int64) ([]store.Migration, error) {
+	rows, err := db.QueryContext(ctx, compat.LaterSQL(known)) //nolint:rowserrcheck // compat.Scan checks it
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = rows.Close() }()
+	return compat.Scan(rows)
+}
+
+// withSchema opens the file, refuses a schema that needs a newer program, and runs fn.
+func withSchema(ctx context.Context, file string, fn func(schema) error) (err error) {
 	connector, err := sqlite.NewConnector(dsn(file, commonPragmas+"&_txlock=immediate"))
 	if err != nil {
 		return fmt.Errorf("open database %s: %w", file, err)
@@ -76,13 +121,17 @@ func withSchema(ctx context.Context, file string, fn func(*goose.Provider) error
 		return fmt.Errorf("read the schema's steps: %w", err)
 	}
 	current, known, err := p.GetVersions(ctx)
+	var later []store.Migration
 	if err == nil && current > known {
+		later, err = laterSteps(ctx, db, known)
+	}
+	if oldest := compat.Oldest(later); oldest > known {
 		return likes.Errorf(likes.ErrUnavailable, "the database %s has schema %d and this likectl knows up to %d: "+
-			"a newer version has written it; nothing was changed and its data is safe; run that version or a later one",
-			file, current, known)
+			"a newer version has written it; nothing was changed and its data is safe; run a version that knows schema %d or later",
+			file, current, known, oldest)
 	}
 	if err == nil {
-		err = fn(p)
+		err = fn(schema{Provider: p, db: db, version: current, later: later})
 	}
 	if err != nil {
 		return likes.Errorf(likes.ErrUnavailable, "schema of %s: %w", file, explain(file, err))
