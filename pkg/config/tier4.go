@@ -60,9 +60,10 @@ func (c Config) CassandraStore() (cassandra.Config, error) {
 	}
 	if k.TLS {
 		var err error
-		if out.TLS, err = tlsfiles.Client(k.CAFile, k.CertFile, k.KeyFile); err != nil {
+		if out.RenewTLS, err = tlsfiles.Renewing(k.CAFile, k.CertFile, k.KeyFile); err != nil {
 			return out, fmt.Errorf("cassandra.%w", err)
 		}
+		out.TLS = out.RenewTLS()
 		out.TLS.ServerName = k.ServerName
 	}
 	return out, nil

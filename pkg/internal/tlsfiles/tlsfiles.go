@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"os"
+	"sync/atomic"
 
 	"likectl/pkg/likes"
 )
@@ -36,4 +37,21 @@ func Client(ca, cert, key string) (*tls.Config, error) {
 		c.Certificates = []tls.Certificate{pair}
 	}
 	return c, nil
+}
+
+// Renewing is like [Client], but returns a function that reads the files again, for each new connection. While they are
+// unusable, as in the middle of a renewal, it returns the last good configuration. The caller may change each result.
+func Renewing(ca, cert, key string) (func() *tls.Config, error) {
+	first, err := Client(ca, cert, key)
+	if err != nil {
+		return nil, err
+	}
+	var last atomic.Pointer[tls.Config]
+	last.Store(first)
+	return func() *tls.Config {
+		if renewed, err := Client(ca, cert, key); err == nil {
+			last.Store(renewed)
+		}
+		return last.Load().Clone()
+	}, nil
 }

@@ -29,6 +29,8 @@ type Config struct {
 	Username, Password string
 	// TLS is nil for plain connections. Its ServerName may be "*.DOMAIN", for any host in a domain.
 	TLS *tls.Config
+	// RenewTLS, if set, supplies the authorities and the client certificate of TLS for each new connection.
+	RenewTLS func() *tls.Config
 	// Timeout bounds one statement.
 	Timeout time.Duration
 	// AllowUnsafe accepts nodes that acknowledge a write before it is on their disk.

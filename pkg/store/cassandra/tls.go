@@ -17,6 +17,11 @@ import (
 type tlsDialer struct{ Config }
 
 func (d tlsDialer) DialHost(ctx context.Context, host *gocql.HostInfo) (*gocql.DialedHost, error) {
+	if d.RenewTLS != nil {
+		renewed := d.RenewTLS()
+		d.TLS = d.TLS.Clone() // d is this call's copy
+		d.TLS.RootCAs, d.TLS.Certificates = renewed.RootCAs, renewed.Certificates
+	}
 	config := d.TLS.Clone()
 	if config.ServerName == "" || strings.HasPrefix(config.ServerName, "*.") {
 		config.ServerName, _, _ = net.SplitHostPort(host.HostnameAndPort()) // for SNI

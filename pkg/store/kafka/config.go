@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -70,7 +71,7 @@ const (
 // Check validates the configuration without connecting.
 func (c *Config) Check() error {
 	_, login := loginOf(c)
-	_, files := c.tls()
+	_, files := c.dialer()
 	return cmp.Or(c.check(), login, files)
 }
 
@@ -125,13 +126,25 @@ func loginOf(c *Config) (sasl.Mechanism, error) {
 	return m, nil
 }
 
-func (c *Config) tls() (config *tls.Config, err error) {
-	if c.TLS {
-		if config, err = tlsfiles.Client(c.CAFile, c.CertFile, c.KeyFile); err != nil {
-			return nil, fmt.Errorf("kafka.%w", err)
-		}
+// dialer returns the function that connects to a broker by TLS, or nil for the driver's plain one. The driver's own TLS
+// would never read renewed files.
+func (c *Config) dialer() (func(ctx context.Context, network, addr string) (net.Conn, error), error) {
+	if !c.TLS {
+		return nil, nil
 	}
-	return config, nil
+	current, err := tlsfiles.Renewing(c.CAFile, c.CertFile, c.KeyFile)
+	if err != nil {
+		return nil, fmt.Errorf("kafka.%w", err)
+	}
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		config := current()
+		config.ServerName, _, _ = net.SplitHostPort(addr)
+		return tls.Client(conn, config), nil
+	}, nil
 }
 
 // String names the topic and the brokers, without user and password.

@@ -69,13 +69,13 @@ func newLog(ctx context.Context, c Config) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	secure, err := c.tls()
+	dial, err := c.dialer()
 	if err != nil {
 		return nil, err
 	}
 	l := &Log{cfg: c, transport: &driver.Transport{
 		DialTimeout: dialTimeout, MetadataTTL: refreshEvery, MetadataTopics: []string{c.Topic}, ClientID: clientID,
-		TLS: secure, SASL: login, Context: context.WithoutCancel(ctx),
+		Dial: dial, SASL: login, Context: context.WithoutCancel(ctx),
 	}}
 	l.client = &driver.Client{Addr: driver.TCP(c.Addrs...), Transport: l.transport}
 	l.polls = newPolls(ctx, l.fetch)

@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/postgres/internal/connstring"
 	"likectl/pkg/userhash"
 )
 
@@ -92,7 +93,12 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	}
 	s.params.New = func() any { return new(params) }
 	plain := config.ConnConfig.Copy()
-	s.runChecks = func(ctx context.Context) error { return s.inspect(ctx, c, plain.Copy()) }
+	renewCredentials := connstring.Renewing(c.DSN, &plain.Config)
+	s.runChecks = func(ctx context.Context) error {
+		own := plain.Copy()
+		renewCredentials(&own.Config)
+		return s.inspect(ctx, c, own)
+	}
 	inBackground := replica && c.Late // no replica may delay or prevent a start
 	if inBackground {
 		config.MinConns = config.MaxConns // it gets all reads at once when its primary fails
@@ -108,6 +114,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		if err := s.ready(ctx); err != nil {
 			return err
 		}
+		renewCredentials(&c.Config)
 		allowHangUp(ctx, c)
 		withholdCancels(ctx, c)
 		s.hostRotation.order(c)

@@ -13,7 +13,7 @@ import (
 // fail over by pointing the address at the new primary. Existing connections then stay on the old primary, which is now
 // a replica, so they must be reopened.
 type dialer struct {
-	tls     *tls.Config // may be nil
+	tls     func() *tls.Config // may be nil
 	timeout time.Duration
 
 	mu      sync.Mutex
@@ -52,7 +52,7 @@ func (d *dialer) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	if d.tls == nil {
 		return s, nil
 	}
-	config := d.tls.Clone()
+	config := d.tls()
 	config.ServerName, _, _ = net.SplitHostPort(addr)
 	secure := tls.Client(s, config)
 	if err := secure.HandshakeContext(ctx); err != nil {

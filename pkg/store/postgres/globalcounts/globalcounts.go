@@ -42,6 +42,11 @@ func Open(ctx context.Context, dsn string) (*Store, error) {
 		return nil, likes.Errorf(likes.ErrInvalid, "global.dsn is not a connection string: %w", err)
 	}
 	c.MaxConns = 2
+	renewCredentials := connstring.Renewing(dsn, &c.ConnConfig.Config)
+	c.BeforeConnect = func(_ context.Context, next *pgx.ConnConfig) error {
+		renewCredentials(&next.Config)
+		return nil
+	}
 	pool, err := pgxpool.NewWithConfig(context.WithoutCancel(ctx), c)
 	return &Store{pool}, err
 }
