@@ -27,6 +27,12 @@ stop_timeout: 20s
 roles: [api, aggregator, reconciler]
 # Serve a page of like buttons at /demo. Needs a loopback listen address.
 demo: false
+# Follow the variables PORT, DATABASE_URL and REDIS_URL of a hosting platform.
+platform_env: false
+
+metrics:
+  # Address that serves only /metrics, /healthz and /readyz, such as ":9464". Empty: none.
+  listen: ""
 
 # integer, or text of up to 512 bytes. Fixed once the store has data; see docs/ids.md.
 ids:
@@ -221,7 +227,7 @@ limits:
   trusted_proxies: []
   # Users or addresses tracked per limit, about 150 bytes each. The least recently used
   # is evicted and starts afresh.
-  max_keys: 65536
+  # max_keys: 65536   # less under a memory limit, unless set
   # Calls per window of whole seconds. The allowance refills evenly: with 100 a minute,
   # one call every 0.6s. burst is how many may come at once (default: limit), so a
   # single window can see limit + burst - 1 calls. All entries of a list apply together:
@@ -304,7 +310,7 @@ auth:
   # Tolerated clock difference in exp and nbf.
   leeway: 30s
   # Verified tokens remembered, so that a signature is checked once.
-  cache: 50000
+  # cache: 50000   # less under a memory limit, unless set
   # How often key files and JWKS URLs are read again, and so how long a removed key
   # still works. While a source cannot be read, its last good keys are used. A token
   # with an unknown key id triggers a fetch, at most every 10 seconds.
@@ -354,7 +360,7 @@ visibility:
   # At most 1m.
   cache: 1s
   # Cached items, viewers and decisions, about 250 bytes each.
-  max_entries: 262144
+  # max_entries: 262144   # less under a memory limit, unless set
   # From tier 2 on: how long the last known visibility is used while the database is
   # down. Items that were not restricted are served for this long; restricted ones, and
   # later all, get 503. At least cache, at most 24h.

@@ -25,6 +25,8 @@ postgres:
 redis:
   # A Redis, or some nodes of a Redis Cluster (not a default).
   addrs: [127.0.0.1:6379]
+  # Instead of addrs: redis://user:password@host:port, or rediss:// for TLS; prefer LIKECTL_REDIS_URL.
+  url: ""
   # ACL user and password; prefer LIKECTL_REDIS_PASSWORD. Empty: none.
   username: ""
   password: ""
@@ -56,9 +58,9 @@ redis:
 near:
   # Recently read or written counts kept, in at most half of max_bytes; the rest holds memberships.
   entries: 200000
-  max_bytes: 104857600
+  # max_bytes: 104857600   # less under a memory limit, unless set
   # Text ids, visibility and counts, kept until they change: 210 bytes an item.
-  item_bytes: 218103808
+  # item_bytes: 218103808   # less under a memory limit, unless set
   # How long an entry is served without asking Redis; at most 1s. With less, counts are not kept until they change.
   fresh: 1s
 

@@ -16,15 +16,17 @@ import (
 var flagKeys = map[string]string{
 	"data": "data", "embedded": "embedded", "dsn": "postgres.dsn", "region": "region",
 	"tier": "tier", "listen": "listen", "admin-listen": "admin_listen", "roles": "roles", "demo": "demo",
+	"metrics-listen": "metrics.listen", "platform-env": "platform_env",
 }
 
-// AddStoreFlags adds -c, --data, --embedded, --dsn and --region to a command and its subcommands.
+// AddStoreFlags adds -c, --data, --embedded, --dsn, --platform-env and --region to a command and its subcommands.
 func AddStoreFlags(cmd *cobra.Command) {
 	flags := cmd.PersistentFlags()
 	flags.StringP("config", "c", "", "configuration file, such as configs/tier1.yaml")
 	flags.String("data", config.Default().Data, "data folder: holds the secret, the spool and the embedded database")
 	flags.Bool("embedded", false, "store the likes in SQLite in the data folder, even with -c or --tier")
 	flags.String("dsn", "", "Postgres connection string; prefer LIKECTL_POSTGRES_DSN, flags are visible to other users")
+	flags.Bool("platform-env", false, "follow the variables PORT, DATABASE_URL and REDIS_URL of a hosting platform")
 	flags.String("region", "", "at tier 5: the region to work in")
 }
 
@@ -35,6 +37,7 @@ func AddServeFlags(cmd *cobra.Command) {
 	set.Int("tier", d.Tier, "architecture {1|2|3|4|5}")
 	set.String("listen", d.Listen, "address of the API")
 	set.String("admin-listen", d.AdminListen, "loopback address of metrics, profiles and the admin API")
+	set.String("metrics-listen", "", "address that serves only /metrics, /healthz and /readyz, such as :9464")
 	set.String("roles", strings.Join(d.Roles, ","), "roles of this instance, a list of api, aggregator (from tier 3 on) and reconciler")
 }
 

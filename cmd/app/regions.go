@@ -22,6 +22,7 @@ func (s *Server) ServeRegion(ctx context.Context, of config.Config, n int) (r in
 	cfg.Tier, cfg.Embedded, cfg.Data, cfg.Roles, cfg.Region, cfg.Regions = of.Tier, true, of.Data, of.Roles, of.Region, of.Regions
 	cfg.Postgres, cfg.Redis, cfg.Kafka, cfg.Cassandra = of.Postgres, of.Redis, of.Kafka, of.Cassandra
 	cfg.Listen, cfg.AdminListen, err = portAfter(cfg.Listen, n), portAfter(cfg.AdminListen, n), syscall.EADDRINUSE
+	cfg.Metrics.Listen = "" // the port belongs to s
 	var next *Server
 	// Do not try a port that s is configured to use: s may not be listening on it yet.
 	if cfg.Listen != s.cfg.AdminListen && cfg.AdminListen != s.cfg.Listen {

@@ -59,6 +59,8 @@ type Server struct {
 	tracer  trace.Tracer // nil if tracing is off
 	api     net.Listener
 	admin   net.Listener
+	// apiServer is nil without the api role.
+	apiServer *httpapi.Server
 
 	opened  lifecycle.Stack
 	failed  chan error // receives the error of a listener that fails, or of watchRules
@@ -67,7 +69,7 @@ type Server struct {
 	announced chan struct{}
 }
 
-// Open opens the tier and both listeners, and starts to serve requests. If adopt is true, Open registers the secret
+// Open opens the tier and the listeners, and starts to serve requests. If adopt is true, Open registers the secret
 // in the data folder as the one that all instances must use.
 func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
 	if cfg.Embedded && cfg.Needs().Regions { // start as the first region, which then starts the other regions
@@ -90,12 +92,12 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) 
 
 // openServer opens a server that holds its requests until the caller closes s.announced.
 func openServer(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
-	s := &Server{cfg: cfg, log: log, metrics: telemetry.New(), failed: make(chan error, 3), announced: make(chan struct{})}
+	s := &Server{cfg: cfg, log: log, metrics: telemetry.New(), failed: make(chan error, 4), announced: make(chan struct{})}
 	s.host = host.Host{Config: cfg, Log: log, RegionMetrics: sync.OnceValue(s.metrics.Regions), Server: s}
 	openTier := func(ctx context.Context) error { return s.openTier(ctx, adopt) }
 	// Open the stores only after the configuration is checked. A bad configuration exits with code 2, which
 	// promises that nothing changed.
-	for _, step := range []func(context.Context) error{s.readConfig, s.checkAuthorizer, s.openGuard, s.openHooks, s.trackRecent, s.openTraces, openTier, s.openListeners, s.announceToCommands} {
+	for _, step := range []func(context.Context) error{s.readConfig, s.checkAuthorizer, s.openGuard, s.openHooks, s.trackRecent, s.openTraces, openTier, s.openListeners, s.openMetricsListener, s.announceToCommands} {
 		if err := step(ctx); err != nil {
 			err = errors.Join(err, s.Close(context.WithoutCancel(ctx)))
 			close(s.announced)
@@ -155,9 +157,9 @@ func (s *Server) openListeners(ctx context.Context) error {
 	metrics.Gauge("likectl_waiting_requests", "Requests queued behind http.max_in_flight.", func() float64 { return float64(s.host.Serving().API.Waiting()) })
 	metrics.Gauge("likectl_live_streams", "Open streams of live counts.", func() float64 { n, _ := s.host.Serving().API.Watching(); return float64(n) })
 	metrics.Gauge("likectl_live_items", "Items that streams of live counts watch.", func() float64 { _, n := s.host.Serving().API.Watching(); return float64(n) })
-	apiServer, err := httpapi.NewServer(&s.host, s.httpLimits(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // requests must outlive the startup context; Shutdown ends them
+	s.apiServer, err = httpapi.NewServer(&s.host, s.httpLimits(cfg.HTTP.MaxConnections), log) //nolint:contextcheck // requests must outlive the startup context; Shutdown ends them
 	if err == nil {
-		s.api, err = s.listen(ctx, "API listener", cfg.Listen, apiServer)
+		s.api, err = s.listen(ctx, "API listener", cfg.Listen, s.apiServer)
 	}
 	return err
 }
@@ -230,7 +232,7 @@ func (s *Server) listen(ctx context.Context, name, address string, server httpSe
 	var lc net.ListenConfig
 	l, err := lc.Listen(ctx, "tcp", address)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w; is another likectl running? choose another address with --listen and --admin-listen", name, err)
+		return nil, fmt.Errorf("%s: %w; is another likectl running? choose another address with --listen and --admin-listen, or --metrics-listen", name, err)
 	}
 	go func() {
 		<-s.announced
@@ -281,9 +283,14 @@ func (s *Server) Serve(ctx context.Context) error {
 	return err
 }
 
-// announceStop makes /readyz fail and waits for the configured stop delay. This gives load balancers time to send requests
+// announceStop ends keep-alive, makes /readyz fail and waits for the configured stop delay. This gives load balancers time to send requests
 // elsewhere before the listeners close. If a listener fails during the wait, announceStop returns its error at once.
 func (s *Server) announceStop() error {
+	for _, region := range s.regions() {
+		if region.apiServer != nil {
+			region.apiServer.EndKeepAlive()
+		}
+	}
 	if s.cfg.StopDelay == 0 {
 		return nil
 	}

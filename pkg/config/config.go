@@ -24,6 +24,7 @@ type Config struct {
 	StopDelay   time.Duration `mapstructure:"stop_delay" is:"local" doc:"how long a stopping server keeps serving while /readyz returns 503; 0s: not at all"`
 	Stop        time.Duration `mapstructure:"stop_timeout" is:"local" doc:"how long a shutdown waits for requests in flight"`
 	Roles       []string      `mapstructure:"roles" is:"local" doc:"what this instance does: api, aggregator, reconciler"`
+	PlatformEnv bool          `mapstructure:"platform_env" is:"local" doc:"follow the variables PORT, DATABASE_URL and REDIS_URL of a hosting platform"`
 
 	Region  string   `mapstructure:"region" is:"backend" doc:"at tier 5: the region of this process, one of regions"`
 	Regions []Region `mapstructure:"regions" is:"backend" doc:"at tier 5: all regions and their backends; the first is the home region"`
@@ -60,6 +61,7 @@ type Config struct {
 	Log       Log       `mapstructure:"log" is:"local" doc:"logging to standard error"`
 
 	Reconcile  Reconcile  `mapstructure:"reconcile" is:"local" doc:"comparing counters with their edges on schedule"`
+	Metrics    Metrics    `mapstructure:"metrics" is:"local" doc:"a listener for Prometheus and health checks"`
 	Telemetry  Telemetry  `mapstructure:"telemetry" is:"local" doc:"traces of requests"`
 	Visibility Visibility `mapstructure:"visibility" doc:"who may see and like an item"`
 
@@ -209,6 +211,11 @@ type Log struct {
 	Format string `mapstructure:"format" doc:"text or json"`
 }
 
+// Metrics configures the listener that other machines may scrape.
+type Metrics struct {
+	Listen string `mapstructure:"listen" doc:"address that serves only /metrics, /healthz and /readyz, such as :9464; empty: none"`
+}
+
 // Telemetry configures request tracing.
 type Telemetry struct {
 	OTLPEndpoint string  `mapstructure:"otlp_endpoint" doc:"URL of a collector of traces (OTLP/HTTP), such as http://127.0.0.1:4318; empty: no traces, at no cost"`
@@ -235,7 +242,7 @@ func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 // Reveal returns the value.
 func (s Secret) Reveal() string { return string(s) }
 
-// Default returns the configuration that `likectl serve` uses if nothing is set.
+// Default returns the configuration that `likectl serve` uses if nothing is set. [Load] shrinks its caches to fit a memory limit.
 func Default() Config {
 	writes := defaults.Writes()
 	return Config{

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -35,13 +36,14 @@ func write(t *testing.T, yaml string) string {
 
 func TestEveryFieldHasDocDefaultAndAnEntryInTheExample(t *testing.T) {
 	v := viper.New()
-	v.SetConfigFile(example)
-	require.NoError(t, v.ReadInConfig())
-	examples, err := filepath.Glob("../../configs/tier[2-5].yaml")
+	v.SetConfigType("yaml")
+	followsMemory := regexp.MustCompile(`# (\w+: \d+) +# less under a memory limit`)
+	examples, err := filepath.Glob("../../configs/tier[1-5].yaml")
 	require.NoError(t, err)
 	for _, file := range examples {
-		v.SetConfigFile(file)
-		require.NoError(t, v.MergeInConfig())
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.NoError(t, v.MergeConfig(strings.NewReader(followsMemory.ReplaceAllString(string(text), "$1"))))
 	}
 	walk(reflect.ValueOf(Default()), "", func(key string, f reflect.Value) {
 		if strings.HasSuffix(key, ".burst") { // optional
@@ -50,7 +52,7 @@ func TestEveryFieldHasDocDefaultAndAnEntryInTheExample(t *testing.T) {
 		key = strings.NewReplacer("[", ".", "]", "").Replace(key) // limits.like[0].limit
 		require.True(t, v.IsSet(key), "%s is in none of the examples", key)
 		off := slices.Contains([]string{"stop_delay", "redis.applied_ttl", "postgres.dsn", "postgres.replica_dsn", "redis.username", "redis.password", "kafka.username", "kafka.password", "abuse.reputation.file", "abuse.scorer.url", "abuse.scorer.token_file", "telemetry.otlp_endpoint", "visibility.authorizer.url", "visibility.authorizer.token_file"}, key)
-		off = off || slices.Contains([]string{"cassandra.username", "cassandra.server_name", "cassandra.password", "cassandra.ca_file", "region", "global.dsn", "global.keyspace"}, key)
+		off = off || slices.Contains([]string{"cassandra.username", "cassandra.server_name", "cassandra.password", "cassandra.ca_file", "region", "global.dsn", "global.keyspace", "metrics.listen", "redis.url"}, key)
 		off = off || strings.HasSuffix(key, "_file") || strings.HasPrefix(key, "redis.sentinel.") || key == "http.base_path" || key == "postgres.schema"
 		if !off && f.Kind() != reflect.Bool {
 			require.False(t, f.IsZero(), "%s has no default", key)

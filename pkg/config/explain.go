@@ -93,6 +93,8 @@ func Explain(file string, overrides map[string]any) (*Explained, error) {
 		switch {
 		case overridden:
 			s.Origin = "flag"
+		case cfg.platformValue(key, overrides) != "":
+			s.Origin = "environment " + platformVariables[key]
 		case os.Getenv(variable) != "":
 			s.Origin = "environment " + variable
 		case file != "" && v.InConfig(key):

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"os"
 	"reflect"
 	"regexp"
 	"slices"
@@ -71,6 +70,7 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 		v.Set(key, value)
 	}
 	cfg := Default()
+	cfg.fitCaches(MemoryBudget())
 	cfg.file = file
 	types := cfg.Items.Types
 	cfg.Items.Types = nil // configured types replace the defaults instead of being merged with them
@@ -79,13 +79,17 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 		*b.limits = nil
 	}
 	problems := append(textProblems(v, tree.root), decodeProblems(v.UnmarshalExact(&cfg, strictTypes))...)
+	problems = append(problems, cfg.followPlatform(overrides)...)
+	problems = append(problems, cfg.Redis.applyURL()...)
 	problems = append(problems, cfg.removeMisplacedPasswords()...)
 	if len(cfg.Postgres.Clusters) > 0 && cfg.Postgres.DSN == "" {
 		cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN // the first database holds the shared data
 	}
 	cfg.Postgres.applySchema()
 	problems = append(problems, cfg.enterRegion()...)
-	tree.restoreCase(cfg.Items.Types)
+	if !hasVariable("items.types") {
+		tree.restoreCase(cfg.Items.Types)
+	}
 	if cfg.Items.Types == nil {
 		cfg.Items.Types = types
 	}
@@ -107,8 +111,8 @@ func decodeProblems(err error) (problems []Problem) {
 		_, unknown, found := strings.Cut(e.Error(), "has invalid keys: ")
 		key, _, _ := strings.Cut(e.Name(), "[")
 		switch {
-		case needsFile(key) && os.Getenv(variableOf(key)) != "":
-			return []Problem{{key, "remove " + variableOf(key) + ", because " + fileAdvice(key)}}
+		case !found && hasVariable(key) && isStructured(typeOfKey(key)) && !strings.Contains(e.Name(), "]."):
+			return []Problem{{key, structureAdvice(key)}}
 		case !found:
 			return []Problem{{e.Name(), expectedForm(e.Name())}}
 		case strings.Contains(e.Name(), "["): // an entry of a list
@@ -211,6 +215,10 @@ func (c Config) problems() (bad []Problem) {
 	check(isAddress(c.Listen), "listen", fmt.Sprintf("%q is not an address, want HOST:PORT, such as 127.0.0.1:8080", c.Listen))
 	check(isAddress(c.AdminListen) && isLoopback(c.AdminListen), "admin_listen", "want HOST:PORT on this machine only, such as 127.0.0.1:9090")
 	check(c.Listen != c.AdminListen || strings.HasSuffix(c.Listen, ":0"), "admin_listen", "is the same address as listen, want another port")
+	if at := c.Metrics.Listen; at != "" {
+		check(isAddress(at), "metrics.listen", "want HOST:PORT or :PORT, such as :9464")
+		check(!oneOf(at, c.Listen, c.AdminListen) || strings.HasSuffix(at, ":0"), "metrics.listen", "is the same address as listen or admin_listen, want another port")
+	}
 	check(!c.Embedded || c.Postgres.DSN == "", "embedded", "and postgres.dsn exclude each other: leave out one of them")
 	check(c.Data != "", "data", "want a folder")
 	check(c.Auth.Issuer != "", "auth.issuer", "must not be empty")

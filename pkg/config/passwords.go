@@ -51,6 +51,8 @@ func isWebURL(text string) bool {
 func placeForPassword(key string) string {
 	name := key[strings.LastIndex(key, ".")+1:]
 	switch {
+	case key == "redis.addrs":
+		return "want HOST:PORT; a URL belongs in redis.url or LIKECTL_REDIS_URL"
 	case oneOf(name, "addrs", "redis", "kafka", "cassandra"):
 		return "want HOST:PORT; username, password and tls are keys of their own"
 	case takesURL(key):

@@ -77,7 +77,7 @@ func lacksUnit(value any) (string, bool) {
 // strictTypes disables the decoder's implicit conversions, such as that of an empty string to false. Other strings
 // are still parsed as numbers and booleans, because environment variables are always strings.
 func strictTypes(c *mapstructure.DecoderConfig) {
-	c.DecodeHook = mapstructure.ComposeDecodeHookFunc(mapstructure.DecodeHookFuncKind(sameKind), durations, nameLists, c.DecodeHook)
+	c.DecodeHook = mapstructure.ComposeDecodeHookFunc(mapstructure.DecodeHookFuncKind(sameKind), durations, structures, nameLists, c.DecodeHook)
 }
 
 func sameKind(from, to reflect.Kind, value any) (any, error) {

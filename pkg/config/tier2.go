@@ -10,6 +10,7 @@ import (
 // Redis configures the shared cache of tiers 2 and up. Everything in that cache is also stored elsewhere.
 type Redis struct {
 	Addrs      []string      `mapstructure:"addrs" doc:"HOST:PORT of a Redis, or of nodes of a Redis Cluster, which is detected"`
+	URL        Secret        `mapstructure:"url" doc:"instead of addrs: redis://user:password@host:port, or rediss:// for TLS; prefer LIKECTL_REDIS_URL"`
 	Username   string        `mapstructure:"username" doc:"ACL user; empty: default"`
 	Password   Secret        `mapstructure:"password" doc:"password; prefer LIKECTL_REDIS_PASSWORD"`
 	TLS        bool          `mapstructure:"tls" doc:"connect by TLS"`

@@ -1,11 +1,15 @@
 package config
 
 import (
+	"encoding/json"
+	"errors"
 	"os"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
 )
 
 const dsnVariable = envPrefix + "_POSTGRES_DSN"
@@ -22,7 +26,8 @@ var usualGuesses = []struct {
 }{
 	{regexp.MustCompile(`^(\w+_)?REPLICA(_UR[LI]|_DSN)?$`), "postgres.replica_dsn"},
 	{regexp.MustCompile(`^(DSN|CONNECTION_STRING|(DATABASE|DB|PG|POSTGRES|POSTGRESQL)(_?(UR[LI]|DSN|HOST|PORT|USER|PASSWORD|NAME|DB|CONNECTION_STRING))?)$`), "postgres.dsn"},
-	{regexp.MustCompile(`^(REDIS|VALKEY|CACHE)(_(UR[LI]|DSN|HOSTS?|PORT))?$`), "redis.addrs"},
+	{regexp.MustCompile(`^(REDIS|VALKEY|CACHE)_(UR[LI]|DSN)$`), "redis.url"},
+	{regexp.MustCompile(`^(REDIS|VALKEY|CACHE)(_(HOSTS?|PORT))?$`), "redis.addrs"},
 	{regexp.MustCompile(`^KAFKA(_(UR[LI]|HOSTS?|BROKERS?|BOOTSTRAP_SERVERS))?$`), "kafka.addrs"},
 	{regexp.MustCompile(`^CASSANDRA(_(UR[LI]|HOSTS?|CONTACT_POINTS))?$`), "cassandra.addrs"},
 	{regexp.MustCompile(`^(HTTP_)?(PORT|HOST|ADDR|ADDRESS|BIND)$`), "listen"},
@@ -40,17 +45,31 @@ func guessedVariable(name string) string {
 	return ""
 }
 
-// needsFile reports whether a key holds names or sections, which no variable can express.
-func needsFile(key string) bool {
-	t := typeOfKey(key)
-	if t.Kind() == reflect.Slice {
-		return t.Elem().Kind() == reflect.Struct
-	}
-	return t.Kind() == reflect.Map
+// isStructured reports whether a type holds names or a list of sections.
+func isStructured(t reflect.Type) bool {
+	return t.Kind() == reflect.Map || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Struct
 }
 
-func fileAdvice(key string) string {
-	return key + " cannot be set by variables and needs a file given with -c; `likectl config init --short` prints one"
+// structures is a decoder hook that reads names and lists from the JSON or YAML in a variable.
+func structures(_, to reflect.Type, value any) (any, error) {
+	text, isText := value.(string)
+	if !isText || text == "" {
+		return value, nil
+	}
+	isJSONList := to.Kind() == reflect.Slice && text[0] == '[' && json.Valid([]byte(text)) // unlike [::1]:6379
+	if !isJSONList && !isStructured(to) {
+		return value, nil
+	}
+	var parsed any
+	err := yaml.Unmarshal([]byte(text), &parsed)
+	if err == nil && parsed == nil {
+		err = errors.New("no value")
+	}
+	return parsed, err
+}
+
+func structureAdvice(key string) string {
+	return "put all of " + key + " into " + variableOf(key) + ", as JSON or YAML in the form that `likectl config init` shows"
 }
 
 // adviceForVariable says what to use in place of a variable that sets nothing.
@@ -59,8 +78,8 @@ func adviceForVariable(name string, keys, variables []string) string {
 		return "use " + meant
 	}
 	for i, key := range keys {
-		if strings.HasPrefix(name, variables[i]+"_") && needsFile(key) {
-			return fileAdvice(key)
+		if strings.HasPrefix(name, variables[i]+"_") && isStructured(typeOfKey(key)) {
+			return structureAdvice(key)
 		}
 	}
 	return "the nearest is " + nearest(name, variables)
@@ -72,6 +91,9 @@ func (c Config) StoreWarning() string {
 		return ""
 	}
 	var signs []string
+	if c.PlatformEnv {
+		signs = append(signs, "platform_env is on without DATABASE_URL")
+	}
 	for _, entry := range os.Environ() {
 		name, value, _ := strings.Cut(entry, "=")
 		switch {
@@ -87,12 +109,15 @@ func (c Config) StoreWarning() string {
 	}
 	slices.Sort(signs)
 	return strings.Join(signs, ", ") + ": no Postgres is configured, so likes go to SQLite and are lost with the data folder; " +
-		"put the connection string in " + dsnVariable + ", or choose SQLite with --embedded"
+		"put the connection string in " + dsnVariable + ", follow DATABASE_URL with --platform-env, or choose SQLite with --embedded"
 }
 
 func suggestsDatabase(name, value string) bool {
 	if strings.HasPrefix(name, envPrefix+"_TEST_") {
 		return false
+	}
+	if oneOf(name, "PORT", "REDIS_URL") { // a hosting platform, whose disk is often temporary
+		return value != ""
 	}
 	isURL := strings.Contains(value, "postgres://") || strings.Contains(value, "postgresql://")
 	return isURL || strings.HasPrefix(name, envPrefix+"_POSTGRES_") || guessedVariable(name) == dsnVariable

@@ -8,9 +8,9 @@ import (
 
 func TestAWrongVariableLeadsToTheRightSetting(t *testing.T) {
 	for name, want := range map[string]string{
-		"DATABASE_URL": "LIKECTL_POSTGRES_DSN", "DSN": "LIKECTL_POSTGRES_DSN", "REDIS_URL": "LIKECTL_REDIS_ADDRS", "PORT": "LIKECTL_LISTEN",
-		"JWT_SECRET": "LIKECTL_SECRET", "COUNTERS": "needs a file", "COUNTERS_STAR_ID": "needs a file", "ITEMS_TYPES": "needs a file",
-		"AUTH_KEYS": "needs a file", "CHANGES_WEBHOOKS_0_URL": "needs a file",
+		"DATABASE_URL": "LIKECTL_POSTGRES_DSN", "DSN": "LIKECTL_POSTGRES_DSN", "REDIS_URI": "LIKECTL_REDIS_URL", "PORT": "LIKECTL_LISTEN",
+		"JWT_SECRET": "LIKECTL_SECRET", "COUNTERS_STAR_ID": "into LIKECTL_COUNTERS",
+		"CHANGES_WEBHOOKS_0_URL": "into LIKECTL_CHANGES_WEBHOOKS",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("LIKECTL_"+name, `{"star":{"id":20,"kind":"set"}}`)

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -87,6 +88,7 @@ type Server struct {
 	base      *http.Request
 	cut       context.CancelFunc // cancels the context of base
 	exchanges sync.Pool          // holds *exchange values
+	draining  atomic.Bool        // see EndKeepAlive
 
 	mu      sync.Mutex
 	conns   *listener
@@ -133,6 +135,10 @@ func (s *Server) Serve(l net.Listener) error {
 	return nil
 }
 
+// EndKeepAlive adds "Connection: close" to every further response. Clients then leave before [Server.Shutdown] closes a
+// connection on which they are about to send.
+func (s *Server) EndKeepAlive() { s.draining.Store(true) }
+
 // Shutdown stops listening and waits for requests in flight. If the context
 // ends first, it closes their connections and returns an error. Those clients
 // can safely retry.
@@ -172,6 +178,9 @@ func (s *Server) serve(fast *fasthttp.RequestCtx) {
 		s.answerRefusal(x, http.StatusBadRequest)
 	} else {
 		s.handler.ServeHTTP(x, &x.request)
+	}
+	if s.draining.Load() && !fast.Hijacked() {
+		fast.SetConnectionClose()
 	}
 	x.finish()
 }

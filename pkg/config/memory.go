@@ -1,0 +1,34 @@
+package config
+
+import (
+	"os"
+	"runtime/debug"
+
+	"likectl/pkg/internal/memlimit"
+)
+
+// MemoryBudget returns the bytes that Go may use: the lower of GOMEMLIMIT and four fifths of the container's limit. The
+// last fifth is for the program's code, sockets and SQLite. Without either limit, it returns math.MaxInt64.
+func MemoryBudget() int64 {
+	budget := debug.SetMemoryLimit(-1) // only reads it
+	if container := memlimit.OfCgroup(os.DirFS("/")); container != memlimit.None {
+		return min(budget, container/5*4)
+	}
+	return budget
+}
+
+// fitCaches shrinks the caches, so that they fill about half of a budget. The garbage collector needs the rest.
+func (c *Config) fitCaches(budget int64) {
+	const (
+		withoutCaches = 32 << 20
+		forFullSize   = 768 << 20
+		leastShare    = 1.0 / 64
+	)
+	share := max(float64(budget-withoutCaches)/forFullSize, leastShare)
+	if share >= 1 {
+		return
+	}
+	for _, size := range []*int{&c.Near.ItemBytes, &c.Near.MaxBytes, &c.Visibility.MaxEntries, &c.Limits.MaxKeys, &c.Auth.Cache} {
+		*size = int(float64(*size) * share)
+	}
+}
