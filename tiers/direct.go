@@ -19,7 +19,7 @@ import (
 func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error) {
 	db := t.Store
 	clk := t.followClock(ctx, clock.New(tier1.InstanceID()), db, tier1.ClockEvery)
-	if hooks.Flushed, err = t.watchStore(db, pinged(db), hooks.Flushed); err != nil {
+	if hooks.Flushed, err = t.watchStore(writeProbe(t.late.before(db.ProbeWrite)), t.late.before(pinged(db)), hooks.Flushed); err != nil {
 		return err
 	}
 	service, err := tier1.Start(db, clk, Contract(t.stores.Engine), t.writes(), hooks) //nolint:contextcheck // batches outlive ctx; Close stops them
@@ -31,25 +31,28 @@ func (t *Tier) startTier1(ctx context.Context, hooks writepath.Hooks) (err error
 	return nil
 }
 
-// startTier2 starts the tier 2 service. It succeeds even if Redis is down.
+// startTier2 starts the tier 2 service. It succeeds even if Redis or the database is down.
 func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	cfg, s := t.cfg, t.stores
-	clk := t.followClock(ctx, clock.New(tier1.InstanceID()), s.All, tier1.ClockEvery)
+	reference := &admittedClock{Edges: s.All, admit: t.late.finished}
+	clk := t.followClock(ctx, clock.New(tier1.InstanceID()), reference, tier1.ClockEvery)
+	unchecked := messageIf(t.late.pending.Load, "this instance has not used the database since it started, so likes and most reads get 503; its spool is kept")
 	full := messageIf(s.Spool.Full, "the spool or its disk is full (spool.max_entries, spool.max_bytes): further likes are refused with 503, "+
 		"those that were accepted are applied when it is back")
 	primary, done, err := t.guardDatabase(s.All, ladder.BackendConfig{
 		Name: string(s.Engine),
 		Means: "likes are spooled on this machine and answered 202 accepted, applied when it is back; reads return the last known values, marked stale, " +
 			"or 503 if none is cached; without a replica this lasts for visibility.stale, " + cfg.Visibility.Stale.String(),
-		Instead: func() string { return cmp.Or(full(), t.visibilityOutage()) },
+		Instead: func() string { return cmp.Or(unchecked(), full(), t.visibilityOutage()) },
 		// Detect a hung database before the running commits time out, so that the likes queued behind them
 		// reach the spool while their callers are still waiting.
-		Probe: pinged(s.All),
+		Probe: t.late.before(pinged(s.All)),
 	})
 	if err != nil {
 		return err
 	}
-	markHealthy(ctx, primary)
+	// As in markHealthy; but after a start during an outage, this opens the breaker until the probe has run the checks.
+	_ = primary.Do(ctx, t.late.finished)
 	cache, err := t.guardCache("counts and memberships are read from the database, exact and slower; nothing is lost",
 		messageIf(func() bool { return !primary.Up() }, "if the database is down too, only values cached in this process or held by a replica can be read; nothing is lost"))
 	if err != nil {

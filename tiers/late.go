@@ -12,15 +12,18 @@ import (
 	"likectl/pkg/store"
 )
 
-// From tier 3 on, an instance can start while a database is down. Startup steps that need the first database are
+// An instance can start while a database is down. Startup steps that need the first database are
 // deferred, and run before that database is marked as up.
 
 // errNotAnswered means that the first database was down at startup.
 var errNotAnswered = likes.Errorf(likes.ErrUnavailable, "the first database has not answered yet")
 
+var errUnchecked = likes.Errorf(likes.ErrUnavailable, "this instance started while the database was down, and has not checked it yet")
+
 // lateSteps holds the deferred startup steps.
 type lateSteps struct {
-	log *slog.Logger
+	log     *slog.Logger
+	pending atomic.Bool // steps is not empty
 
 	mu    sync.Mutex
 	steps []func(context.Context) error
@@ -31,6 +34,7 @@ func (l *lateSteps) add(step func(context.Context) error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.steps = append(l.steps, step)
+	l.pending.Store(true)
 }
 
 // do runs the remaining startup steps. It is part of the first database's health probe, so that database counts as down
@@ -48,10 +52,46 @@ func (l *lateSteps) do(ctx context.Context) error {
 		}
 		l.steps = l.steps[1:]
 	}
+	l.pending.Store(false)
 	return nil
 }
 
-// admittedClock withholds the reference clock until [Stores.Admit] has succeeded.
+// before returns a health probe that first runs the remaining steps.
+func (l *lateSteps) before(probe func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if err := l.do(ctx); err != nil {
+			return err
+		}
+		return probe(ctx)
+	}
+}
+
+// finished fails while steps remain.
+func (l *lateSteps) finished(context.Context) error {
+	if l.pending.Load() {
+		return errUnchecked
+	}
+	return nil
+}
+
+// CheckStarted fails while a request could reach a database that tier 1 or 2 has yet to compare with its configuration.
+func (t *Tier) CheckStarted(ctx context.Context) error {
+	switch {
+	case !t.late.pending.Load(), t.cfg.Needs().Log:
+		return nil
+	case t.cfg.Needs().Cache && !t.stores.Answered(): // the open circuit breaker leaves only Redis
+		return nil
+	default:
+		return t.late.finished(ctx)
+	}
+}
+
+// writeProbe is a function that implements [store.WriteProber].
+type writeProbe func(context.Context) error
+
+func (p writeProbe) ProbeWrite(ctx context.Context) error { return p(ctx) }
+
+// admittedClock withholds the reference clock until admit has succeeded.
 type admittedClock struct {
 	store.Edges
 	admit    func(context.Context) error

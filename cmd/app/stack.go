@@ -105,7 +105,7 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 			MaxInFlight: s.cfg.HTTP.MaxInFlight, MaxWait: s.cfg.HTTP.MaxWait,
 		},
 		IDs: s.Tier.Codec, Counters: installation.APICounters(s.cfg), ByTime: byTime, Live: httpapi.Live(s.cfg.Live), Demo: page,
-		MergeTargets: s.Tier.MergeTargets, CheckCatalog: s.CheckCatalog,
+		MergeTargets: s.Tier.MergeTargets, CheckCatalog: s.checkStore,
 		Deferrer: s.Tier.Deferrer, LateRegions: s.Tier.LateRegions, Preload: loader,
 		Rates: rates, Writer: s.Tier.Writer(), Likers: httpapi.AudiencesOf(policy), RefuseOwn: policy.RefuseOwn,
 		Abuse: s.guard, DeviceHeader: s.cfg.Abuse.DeviceHeader, OwnerOf: ownersFrom(asked),
@@ -116,6 +116,25 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 		Activity: s.activity(), PrivateOwners: policy.PrivateOwners,
 		Observer: s.metrics, Tracer: s.tracer, UserHash: s.Tier.UserHash, Logger: s.log,
 	})
+}
+
+// checkStore fails while no request may use the store.
+func (s *stack) checkStore(ctx context.Context) error {
+	if err := s.Tier.CheckStarted(ctx); err != nil {
+		return err
+	}
+	return s.CheckCatalog(ctx)
+}
+
+// onceStarted keeps commands away from a database that the server has yet to check.
+func (s *stack) onceStarted(next http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if err := s.Tier.CheckStarted(r.Context()); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		next.ServeHTTP(w, r)
+	}
 }
 
 // adminHandler returns the admin listener's routes that depend on the tier.
@@ -134,8 +153,9 @@ func (s *stack) adminHandler() http.Handler {
 	backup := func(ctx context.Context, w io.Writer, noWait bool) error {
 		return s.Tier.BackupSource(ctx, noWait).Write(ctx, w)
 	}
-	mux.Handle("/admin/v1/", adminapi.New(config).WithCatalog(s).WithCatalogPages(s.Tier.CatalogPage).WithBackup(backup).
-		WithSelectedChanges(s.Tier.SelectChanges).WithModeration(s.Tier.Moderator()))
+	routes := adminapi.New(config).WithCatalog(s).WithCatalogPages(s.Tier.CatalogPage).WithBackup(backup).
+		WithSelectedChanges(s.Tier.SelectChanges).WithModeration(s.Tier.Moderator())
+	mux.Handle("/admin/v1/", s.onceStarted(routes))
 	return mux
 }
 

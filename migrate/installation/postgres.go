@@ -7,6 +7,7 @@ import (
 
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
+	"likectl/pkg/identity"
 	"likectl/pkg/likes"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
@@ -39,8 +40,8 @@ func (t *Tier) openPostgres(ctx context.Context) (err error) {
 	}
 	if t.Config.Needs().Log {
 		err = t.followSlots(ctx, maps)
-	} else {
-		err = requireSingleDatabase(ctx, t.shared)
+	} else if t.shared.HashUser(1) != (store.UserHash{}) {
+		err = t.requireSingleDatabase(ctx) // otherwise when it answers
 	}
 	switch {
 	case err != nil:
@@ -93,15 +94,15 @@ func (t *Tier) followSlots(ctx context.Context, maps []store.SlotMaps) error {
 	return nil
 }
 
-// requireSingleDatabase fails if the service has other databases besides db. With a configuration that lists only db,
+// requireSingleDatabase fails if the service has other databases besides the configured one. With such a configuration,
 // an erasure would miss likes and still report success.
-func requireSingleDatabase(ctx context.Context, db *postgres.Store) error {
-	m, _, err := db.SlotMap(ctx)
+func (t *Tier) requireSingleDatabase(ctx context.Context) error {
+	m, _, err := t.shared.SlotMap(ctx)
 	if err != nil {
 		return err
 	}
 	if n := m.Home.Clusters(); m.Version > 0 && n > 1 {
-		return usage.Errorf("%v is one of %d databases of tier 3: give the service's configuration with -c; nothing was changed", db, n)
+		return usage.Errorf("%v is one of %d databases of tier 3: give the service's configuration with -c; nothing was changed", t.shared, n)
 	}
 	return nil
 }
@@ -120,11 +121,22 @@ func (t *Tier) openOne(ctx context.Context, dsn config.Secret) (*postgres.Store,
 		c.Topic = t.Config.Kafka.Topic
 	}
 	db, err := postgres.Open(ctx, c)
+	if !late && postgres.IsOutage(err) && t.restartsOn(c.Name()) {
+		c.Late = true
+		db, err = postgres.Open(ctx, c)
+	}
 	if err != nil {
 		return nil, Unreached(t.Config, err)
 	}
 	t.opened.Push("postgres", func(ctx context.Context) error { return closeWithin(ctx, db.Close) })
 	return db, nil
+}
+
+// restartsOn reports whether a server is starting on the database that its data folder has last served. Any other
+// database that does not answer is more likely a wrong address than an outage.
+func (t *Tier) restartsOn(database string) bool {
+	last, err := identity.LastServed(t.Config.Data)
+	return err == nil && last.Postgres == database && t.isServer() && !t.Placed
 }
 
 // schemaUp returns the command that makes the schema for a configuration.

@@ -117,6 +117,7 @@ func (t *Tier) openRest(ctx context.Context) error {
 		when(t.options.Serve || needs.Registers, t.openOthers), // below tier 4, a command needs only the databases
 		t.assemble, when(needs.Regions, t.followTopology), t.openIDs,
 		when(t.options.Serve && needs.Cache && t.shared == nil, t.watchDisk),
+		when(!answered && !needs.Log, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.requireSingleDatabase) }),
 		when(!answered && t.isServer() && !t.Placed, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.CheckRules) }),
 		when(!answered, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.check) }),
 		// Health checks report the first database as down for as long as writes are refused.

@@ -3,10 +3,32 @@ package postgres
 import (
 	"context"
 	"errors"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
+
+// IsOutage reports whether [Open] failed because the server is down, and not because it refused the login or lacks the database.
+func IsOutage(err error) bool {
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok {
+		if strings.HasPrefix(refusal.Code, "28") || refusal.Code == "3D000" || refusal.Code == "42501" {
+			return false
+		}
+	}
+	return errors.Is(err, likes.ErrUnavailable)
+}
+
+// Name returns the [Store.String] of the configured database without connecting, or "" if c is invalid.
+func (c Config) Name() string {
+	p, err := poolConfig(c)
+	if err != nil {
+		return ""
+	}
+	return place(p.ConnConfig)
+}
 
 // ready returns nil once the startup checks have passed. With [Config.Late], the first caller runs the checks while
 // other callers wait. Call ready before encoding parameters, because the checks load the key for hashing users.
