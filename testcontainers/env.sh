@@ -5,6 +5,7 @@ export PATH=$PATH:/usr/sbin:/sbin
 GOFLAGS="$(go env GOFLAGS) -trimpath"; export GOFLAGS
 # Each importer compiles thousands of generic methods again, which takes half as long without inlining and DWARF.
 GOFLAGS+=" '-gcflags=likectl/...=-l -dwarf=false -c=1' '-ldflags=-s -w'"
+unset KUBERNETES_SERVICE_HOST # likectl gives other advice in a pod, such as a CI runner
 export GORACE=atexit_sleep_ms=0
 work=$(mktemp -d) memory=
 export LIKECTL_TEST_POOL=$work/servers LIKECTL_TEST_BIN=$work/bin

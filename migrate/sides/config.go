@@ -160,6 +160,9 @@ func MovedConfig(own config.Config, r *migrate.Record, serve bool) (config.Confi
 // RestartAdvice says how to start the instances of a side.
 func RestartAdvice(side migrate.Side) string {
 	switch {
+	case side.File != "" && !side.Embedded && config.InPod():
+		return fmt.Sprintf("give the pods the keys of %s and `tier: %d` from now on: with the Helm chart, move them from migrationTarget into config, "+
+			"and run `helm upgrade`", side.File, side.Tier)
 	case side.File != "" && side.Region != "" && !side.Embedded:
 		return fmt.Sprintf("start likectl with `-c %s --region %s` from now on", side.File, side.Region)
 	case side.File != "" && side.Region != "":
@@ -231,6 +234,8 @@ func Command(name string, cfg config.Config) string {
 		return fmt.Sprintf("%s -c %s", name, cfg.File())
 	case os.Getenv("LIKECTL_POSTGRES_DSN") != "":
 		return name
+	case cfg.PlatformEnv:
+		return name + " --platform-env"
 	default:
 		return name + " --dsn DSN"
 	}

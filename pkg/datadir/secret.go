@@ -118,7 +118,8 @@ func readSecret(f *os.File) ([]byte, error) {
 		return nil, fmt.Errorf("it is not a regular file (%s); move it away and a new secret is made", mode)
 	} else if secretfile.Exposed(f.Name(), info) {
 		return nil, fmt.Errorf("its mode is %04o, so other users may have read it and can sign tokens; "+
-			"delete it to get a new one (existing tokens stop working, erasure receipts can no longer be verified), or chmod 600 it if nobody else has been on this machine",
+			"delete it to get a new one (existing tokens stop working, erasure receipts can no longer be verified), or chmod 600 it if nobody else has been on this machine; "+
+			"in a pod, mount the Secret with defaultMode 0440 and an fsGroup",
 			mode.Perm())
 	}
 	secret, err := io.ReadAll(io.LimitReader(f, SecretSize+1))

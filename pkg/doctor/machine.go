@@ -42,6 +42,8 @@ func (r *Report) folder(cfg config.Config) *datadir.Info {
 			"run likectl as the folder's owner, or name another folder with --data")
 	case !info.Exists:
 		r.ok(check, info.Path+" is not there yet", "likectl serve creates it")
+	case config.InPod():
+		r.ok(check, info.Path, "Kubernetes sets the mode of a volume; every container that mounts it may read it")
 	case info.Mode.Perm()&others != 0:
 		r.bad(Warn, check, fmt.Sprintf("%s has the mode %04o", info.Path, info.Mode.Perm()),
 			"other users of this machine may list it, or put files into it", "chmod 700 "+info.Path)
@@ -117,7 +119,7 @@ func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.In
 		r.ok(check, "no database yet", "likectl serve creates it in the data folder")
 		return
 	}
-	if mode := info.File.Mode().Perm(); mode&others != 0 {
+	if mode := info.File.Mode().Perm(); mode&others != 0 && !config.InPod() { // fsGroup would undo a chmod
 		r.bad(Warn, check+" file", fmt.Sprintf("%s has the mode %04o", info.Database, mode),
 			"other users may read who likes what, or change it", "chmod 600 "+info.Database+"*")
 	}
