@@ -52,8 +52,21 @@ type Status struct {
 	Phase     string   `json:"phase"`
 	Record    Record   `json:"migration,omitzero"`
 	Instances []Member `json:"instances"`
+	// UnknownSpools is the result of [UnknownSpools]. Only those that are also in Instances can hold up a migration.
+	UnknownSpools []Member `json:"unknown_spools,omitempty"`
 	// Plan is set if the request would start a migration.
 	Plan *Plan `json:"plan,omitempty"`
+}
+
+// Listed returns the instances, followed by those that are remembered only for their unknown spools.
+func (s *Status) Listed() []Member {
+	all := slices.Clone(s.Instances)
+	for _, m := range s.UnknownSpools {
+		if m.forgotten() {
+			all = append(all, m)
+		}
+	}
+	return all
 }
 
 // Arrived reports whether the migration has reached its goal and every live instance has confirmed the current step.
@@ -137,7 +150,9 @@ func (c Control) status(ctx context.Context) (s Status, err error) {
 		return s, err
 	}
 	s.Tier, s.Phase = c.serving(&s.Record).Tier, s.Record.Phase()
-	s.Instances, err = members(ctx, c.Registry)
+	all, err := everyMember(ctx, c.Registry)
+	s.UnknownSpools = unknownSpools(all)
+	s.Instances = slices.DeleteFunc(all, Member.forgotten)
 	return s, err
 }
 
@@ -274,12 +289,13 @@ func (r *Record) goalOf(q Request) (Goal, error) {
 
 // evict removes a dead instance from the registry.
 func (c Control) evict(ctx context.Context, s *Status, q Request) error {
-	i := slices.IndexFunc(s.Instances, func(m Member) bool { return m.Name == q.Instance })
+	listed := s.Listed()
+	i := slices.IndexFunc(listed, func(m Member) bool { return m.Name == q.Instance })
 	switch {
 	case i < 0:
 		return refuse("there is no instance %q; `likectl migrate status` lists them", q.Instance)
-	case s.Instances[i].Alive():
-		return refuse("instance %s reported %v ago; stop it, or wait until it has been silent for %v", q.Instance, s.Instances[i].Silent.Round(time.Second), silentAfter)
+	case listed[i].Alive():
+		return refuse("instance %s reported %v ago; stop it, or wait until it has been silent for %v", q.Instance, listed[i].Silent.Round(time.Second), silentAfter)
 	case !q.Execute:
 		return nil
 	default:

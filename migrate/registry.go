@@ -37,6 +37,8 @@ type Member struct {
 	Databases string `json:"databases,omitempty"`
 	// Spooled is the number of operations in the instance's spool.
 	Spooled int `json:"spooled,omitempty"`
+	// HasSpool is true if the instance spools writes during an outage, when it may be unable to report them.
+	HasSpool bool `json:"has_spool,omitempty"`
 	// Problem says why the instance cannot follow the migration record.
 	Problem string `json:"problem,omitempty"`
 	// Opening is true while the instance takes long to open or close a tier. It cannot drive or help meanwhile.
@@ -104,6 +106,14 @@ func update(ctx context.Context, reg Registry, change func(*Record) error) error
 
 // members lists the instances by name. An instance with spooled operations is listed until it returns or is evicted.
 func members(ctx context.Context, reg Registry) ([]Member, error) {
+	all, err := everyMember(ctx, reg)
+	return slices.DeleteFunc(all, Member.forgotten), err
+}
+
+func (m Member) forgotten() bool { return m.Silent >= forgetAfter && m.Spooled == 0 }
+
+// everyMember is like members, but includes the forgotten instances.
+func everyMember(ctx context.Context, reg Registry) ([]Member, error) {
 	const anyAge = 100 * 365 * 24 * time.Hour
 	peers, err := reg.Peers(ctx, anyAge)
 	all := make([]Member, len(peers))
@@ -111,5 +121,11 @@ func members(ctx context.Context, reg Registry) ([]Member, error) {
 		err = errors.Join(err, json.Unmarshal(p.State, &all[i]))
 		all[i].Name, all[i].Silent = p.Name, p.Silent
 	}
-	return slices.DeleteFunc(all, func(m Member) bool { return m.Silent >= forgetAfter && m.Spooled == 0 }), err
+	return all, err
+}
+
+// MayReturn lists all instances, except those that the registry keeps beyond its usual day only for their unknown spools.
+func MayReturn(ctx context.Context, reg Registry) ([]Member, error) {
+	all, err := everyMember(ctx, reg)
+	return slices.DeleteFunc(all, func(m Member) bool { return m.HasSpool && m.Spooled == 0 && m.Silent > 24*time.Hour }), err
 }

@@ -27,3 +27,28 @@ func Spooled(ctx context.Context, reg Registry, since time.Time, skip func(name 
 	}
 	return n, err
 }
+
+// SpoolUnknown reports whether the instance has gone silent without reporting an empty spool. One that stops with an
+// empty spool removes itself from the registry.
+func (m Member) SpoolUnknown() bool { return !m.Alive() && (m.HasSpool || m.Spooled > 0) }
+
+// SpoolAdvice says what to do about an unknown spool.
+func (m Member) SpoolAdvice() string {
+	return fmt.Sprintf("start it again on its data folder or volume; if that is gone for good, or another instance has "+
+		"taken it over, run `likectl migrate evict '%s' --execute`", m.Name)
+}
+
+// UnknownSpools lists the instances that may have left acknowledged operations on their disks, however long ago.
+func UnknownSpools(ctx context.Context, reg Registry) ([]Member, error) {
+	all, err := everyMember(ctx, reg)
+	return unknownSpools(all), err
+}
+
+func unknownSpools(all []Member) (unknown []Member) {
+	for _, m := range all {
+		if m.SpoolUnknown() {
+			unknown = append(unknown, m)
+		}
+	}
+	return unknown
+}

@@ -145,6 +145,7 @@ func (s *Server) openListeners(ctx context.Context) error {
 	cfg, log, metrics := s.cfg, s.log, s.metrics
 	gauges(metrics, s.tier) //nolint:contextcheck // a scrape reads them, long after this call
 	s.feedGauges()
+	s.watchSpools(ctx)
 	metrics.Ladder(func() ladder.Status { return s.host.Serving().Ladder.Status() })
 	metrics.Gauge("likectl_tier", "The tier that this instance serves.", func() float64 { return float64(s.tier().Config.Tier) })
 	adminServer, err := httpapi.NewAdminServer(s.adminListener(ctx), s.httpLimits(adminConnections), log)

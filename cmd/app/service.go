@@ -41,6 +41,7 @@ type Service struct {
 	SelectChanges func(ctx context.Context, cursor string, only changes.Selection) (changes.Page, error)
 	Item          func(ctx context.Context, mode ids.Mode, text string) (likes.Item, error)
 	Migrate       func(context.Context, migrate.Request) (migrate.Status, error)
+	UnknownSpools func(context.Context) ([]migrate.Member, error)
 	// StandIn is [host.StandIn].
 	StandIn func(context.Context) (alone bool, err error)
 	Close   func(context.Context) error
@@ -54,7 +55,7 @@ func (at Target) Open(ctx context.Context, o installation.Options) (*Service, er
 	}
 	return &Service{
 		Access: in.Access, Walker: in.Walker, Registry: in.Registry, Name: in.Name, Types: in.Types, IDs: in.IDs, Shards: in.Shards,
-		Moderator: in.Moderator, CatalogPage: in.CatalogPage, SelectChanges: in.SelectChanges, Item: in.Item,
+		Moderator: in.Moderator, CatalogPage: in.CatalogPage, SelectChanges: in.SelectChanges, Item: in.Item, UnknownSpools: in.UnknownSpools,
 		StandIn: func(ctx context.Context) (bool, error) { return host.StandIn(ctx, at.Config, in) },
 		// StandIn replaces these two.
 		Migrate: func(ctx context.Context, q migrate.Request) (migrate.Status, error) { return in.Migrate(ctx, q) },

@@ -14,6 +14,7 @@ import (
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
+	"likectl/migrate"
 	"likectl/migrate/backup"
 	"likectl/migrate/installation"
 	"likectl/pkg/export"
@@ -109,10 +110,13 @@ func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Sum
 		}()
 		out = file
 	}
+	var unknown []migrate.Member
+	defer func() { warnOfSpools(errOut, unknown) }() // after the progress line
 	var p backup.Progress
 	defer progress.Start(errOut, "rows", p.Sample).Stop()
 	err = o.With(ctx, installation.Options{AnyIDs: true}, func(in *app.Service) error {
 		from = in.Name
+		unknown, _ = in.UnknownSpools(ctx) // the backup reports a store that cannot be read
 		r, err := in.Backup(ctx, o.noWait)
 		if err != nil {
 			return err
@@ -122,4 +126,10 @@ func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Sum
 		return err
 	})
 	return sum, from, err
+}
+
+func warnOfSpools(w io.Writer, unknown []migrate.Member) {
+	for _, m := range unknown {
+		_, _ = fmt.Fprintf(w, "warning: instance %s has left an unknown spool, so a backup may lack likes that it accepted; %s\n", m.Name, m.SpoolAdvice())
+	}
 }

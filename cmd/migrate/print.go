@@ -132,7 +132,7 @@ func printStatus(w io.Writer, output cli.Output, s *migrate.Status) error {
 		}
 		fmt.Fprintf(&b, "Tier %d serves%s.%s\n%s", s.Tier, topic, advice(r), regionsAdvice(r))
 	}
-	if len(s.Instances) > 0 && (r.Active() || len(s.Instances) > 1) {
+	if len(s.UnknownSpools) > 0 || len(s.Instances) > 0 && (r.Active() || len(s.Instances) > 1) {
 		b.WriteString("\n")
 		_ = cli.PrintTable(&b, instanceRows(s)) // writing to memory cannot fail
 	}
@@ -175,7 +175,7 @@ func regionsAdvice(r *migrate.Record) (text string) {
 
 func instanceRows(s *migrate.Status) [][]string {
 	rows := append(make([][]string, 0, 1+len(s.Instances)), []string{"INSTANCE", "TIER", "SPOOLED", "STATE"})
-	for _, m := range s.Instances {
+	for _, m := range s.Listed() {
 		state := "up to date"
 		switch {
 		case !m.Alive():
@@ -185,7 +185,14 @@ func instanceRows(s *migrate.Status) [][]string {
 		case m.Confirmed != s.Record.Sequence:
 			state = "following"
 		}
-		rows = append(rows, []string{m.Name, strconv.Itoa(m.Tier), strconv.Itoa(m.Spooled), state})
+		rows = append(rows, []string{m.Name, strconv.Itoa(m.Tier), spooled(m), state})
 	}
 	return rows
+}
+
+func spooled(m migrate.Member) string {
+	if m.SpoolUnknown() && m.Spooled == 0 {
+		return "unknown"
+	}
+	return strconv.Itoa(m.Spooled)
 }

@@ -405,6 +405,18 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 105s
         exp_samples: []
+  - name: "LikectlSpoolUnknown: once for all instances, and not for a restart"
+    interval: 15s
+    input_series:
+      - {series: 'likectl_unknown_spools{job="likectl",instance="a"}', values: '1x80'}
+      - {series: 'likectl_unknown_spools{job="likectl",instance="b"}', values: '1x80'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="LikectlSpoolUnknown"}', value: 1}]
   - name: "LikectlSpoolStuck"
     interval: 15s
     input_series:

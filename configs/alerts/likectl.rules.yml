@@ -221,7 +221,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot spool likes during an outage: its spool or its disk is full"
           data: "Those likes were refused with 503 and are not stored. Those acknowledged with 202 are on this instance's disk: do not delete its data folder."
-          run: "df; likectl spool status --data DIR; make room on the disk, or bring the database back. Do not restart it to raise spool.max_bytes: at tier 2 an instance does not start while Postgres is down"
+          run: "df; likectl spool status --data DIR; make room on the disk, or bring the database back. Do not restart it to raise spool.max_bytes: an instance that starts while Postgres is down refuses likes"
+      - alert: LikectlSpoolUnknown
+        expr: max by (job) (likectl_unknown_spools) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} instances have left without reporting an empty spool"
+          data: "Likes that they accepted with 202 may be on their disks only, and missing from counts and backups. Do not delete their volumes."
+          run: "likectl doctor -c FILE names them; start each again, or if its disk is gone: likectl migrate evict NAME --execute"
       - alert: LikectlCacheUnread
         expr: |
           increase(likectl_cache_passes_total{result="failed"}[1m]) > 0

@@ -64,6 +64,7 @@ func (h *Host) Describe() migrate.Member {
 	}
 	if waiting := h.Serving().Tier.LocalSpool(); waiting != nil {
 		m.Spooled = waiting.Len()
+		m.HasSpool = h.Config.Has(config.RoleAPI) && h.Serving().Tier.Side.Needs().Cache
 	}
 	return m
 }

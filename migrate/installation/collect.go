@@ -3,7 +3,6 @@ package installation
 import (
 	"context"
 	"errors"
-	"time"
 
 	"likectl/migrate"
 	"likectl/migrate/installation/collect"
@@ -80,14 +79,17 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 // requireStopped fails if an instance is registered in any Postgres database. An embedded store is protected by
 // the data folder's lock instead.
 func requireStopped(ctx context.Context, all []collect.Database) error {
-	const anyAge = 100 * 365 * 24 * time.Hour // a silent instance may return, with keys in its memory or its spool
 	for _, db := range all {
-		if registry, shared := db.(migrate.Registry); shared {
-			if listed, err := registry.Peers(ctx, anyAge); err != nil {
-				return err
-			} else if len(listed) > 0 {
-				return usage.Errorf("instance %s may be using these ids; stop all instances, or if it is gone for good run `likectl migrate evict '%[1]s' --execute`", listed[0].Name)
-			}
+		registry, shared := db.(migrate.Registry)
+		if !shared {
+			continue
+		}
+		listed, err := migrate.MayReturn(ctx, registry) // with keys in its memory or its spool
+		if err != nil {
+			return err
+		}
+		if len(listed) > 0 {
+			return usage.Errorf("instance %s may be using these ids; stop all instances, or if it is gone for good run `likectl migrate evict '%[1]s' --execute`", listed[0].Name)
 		}
 	}
 	return nil

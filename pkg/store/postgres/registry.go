@@ -112,9 +112,9 @@ func (s *Store) Peers(ctx context.Context, forget time.Duration) (peers []regist
 
 const removePeerSQL = `
 delete from likectl_peers
-where name = $1::text or (heard < clock_timestamp() - interval '1 day' and state->>'spooled' is null)`
+where name = $1::text or (heard < clock_timestamp() - interval '1 day' and state->>'spooled' is null and state->>'has_spool' is null)`
 
-// RemovePeer implements [registry.Registry]. It also deletes the rows of instances that died long ago with an empty spool.
+// RemovePeer implements [registry.Registry]. It also deletes the rows of instances that died long ago without a spool.
 func (s *Store) RemovePeer(ctx context.Context, name string) error {
 	return s.registryCall(ctx, "remove an instance from the list", func(ctx context.Context) error {
 		return s.pool.transact(ctx, func(tx pgx.Tx) error {
