@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -53,7 +54,7 @@ func (t *Tier) readLogLifetime(ctx context.Context) (all erase.LogLifetime) {
 	for _, peer := range t.Stores.Regions.Peers() {
 		cfg, err := t.regionConfig(peer.Name)
 		if err != nil {
-			all.Remains = unknownLifetime
+			addRemains(&all, unknownLifetime)
 			continue
 		}
 		t.addLifetime(ctx, &all, cfg)
@@ -67,13 +68,22 @@ const unknownLifetime = "Kafka records with the user's numeric id, if a topic wh
 func (t *Tier) addLifetime(ctx context.Context, all *erase.LogLifetime, cfg config.Config) {
 	lifetime, err := kafka.Lifetime(ctx, cfg.Kafka.Store(), append(t.topicsIn(cfg), cfg.Kafka.DeadLetterTopic)...)
 	assumed := (&kafka.Inspection{Retention: cfg.Kafka.Retention}).Lifetime()
-	switch {
-	case lifetime == kafka.Forever:
-		lifetime, all.Remains = assumed, "Kafka records with the user's numeric id, in a topic that has no time limit"
-	case err != nil:
-		lifetime, all.Remains = max(lifetime, assumed), unknownLifetime
+	if lifetime == kafka.Forever {
+		lifetime = assumed
+		addRemains(all, "Kafka records with the user's numeric id, in a topic that has no time limit")
+	}
+	if err != nil {
+		lifetime = max(lifetime, assumed)
+		addRemains(all, unknownLifetime)
 	}
 	all.AtMost = max(all.AtMost, lifetime)
+}
+
+// addRemains names each kind of record once, however many regions have it.
+func addRemains(all *erase.LogLifetime, text string) {
+	if !strings.Contains(all.Remains, text) {
+		all.Remains = strings.TrimPrefix(all.Remains+"; "+text, "; ")
+	}
 }
 
 // topicsIn returns the topics that may have the service's likes, including those that migrations have closed.

@@ -1,0 +1,32 @@
+package kafka_test
+
+import (
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// TestBrokersThatRefuseTheSegmentSetting still get their topic. Some hosted services have such a policy.
+func TestBrokersThatRefuseTheSegmentSetting(t *testing.T) {
+	t.Parallel()
+	broker := inProcess(t, 1)
+	var refused atomic.Bool
+	broker.ControlKey(kmsg.CreateTopics.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		broker.KeepControl()
+		request, _ := r.(*kmsg.CreateTopicsRequest)
+		topic := request.Topics[0]
+		if !slices.ContainsFunc(topic.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == "segment.ms" }) {
+			return nil, nil, false
+		}
+		refused.Store(true)
+		refusal := kmsg.CreateTopicsResponseTopic{Topic: topic.Topic, ErrorCode: kerr.PolicyViolation.Code}
+		return &kmsg.CreateTopicsResponse{Version: request.Version, Topics: []kmsg.CreateTopicsResponseTopic{refusal}}, nil, true
+	})
+	c := config(t, broker.ListenAddrs()[0])
+	require.Equal(t, c.Partitions, open(t, c).Partitions())
+	require.True(t, refused.Load())
+}
