@@ -184,3 +184,12 @@ func TestRules_ATargetsAuthorizerApplies(t *testing.T) {
 	_, err := s.beginDirect("serve", "--listen", s.api, "--admin-listen", s.admin)()
 	require.ErrorContains(t, err, "copy visibility.authorizer")
 }
+
+func TestAPlanNamesTheSettingsThatATargetOmits(t *testing.T) {
+	const settings = "erase: {api: true}\nhttp: {cors: {origins: ['https://example.com']}}\n"
+	s := startWith(t, private+settings)
+	s.writeFile("target.yaml", bare)
+	require.Contains(t, s.run("migrate", "plan", "--target", "target.yaml"), "omits erase.api, http.cors.origins\n")
+	s.writeFile("target.yaml", bare+settings)
+	require.NotContains(t, s.run("migrate", "plan", "--target", "target.yaml"), "omits")
+}

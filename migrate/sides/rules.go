@@ -107,6 +107,7 @@ func (p planner) planRules(ctx context.Context, path string) error {
 	p.Rules.Added = target.Policy()
 	p.Rules.Target = FileOf(target)
 	p.checkAdded(target, recorded.Policy)
+	p.checkSettings(target)
 	p.checkLacking(target, recorded.Rules().Or(p.t.Config.Rules()))
 	return nil
 }
