@@ -90,6 +90,7 @@ func OpenPublished(ctx context.Context, cfg config.Config) (*Published, error) {
 
 // Regions has the methods of [allregions.Regions].
 type Regions interface {
+	Name() string
 	Whole(ctx context.Context, name string) (*tier5.Stores, error)
 	Join(ctx context.Context, progress func(rows int)) (regionsync.Joined, error)
 	Leave(ctx context.Context, name string) error
@@ -141,6 +142,11 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 	if err := installation.RedisConflict(ctx, cfg); err != nil {
 		report.Findings = append(report.Findings, doctor.Finding{
 			Check: "redis owner", State: doctor.Warn, Found: err.Error(), Means: "reads go to the database; nothing is lost", Do: "check redis.addrs",
+		})
+	}
+	if err := installation.FolderRefusal(cfg); err != nil {
+		report.Findings = append(report.Findings, doctor.Finding{
+			Check: "store", State: doctor.Fail, Found: err.Error(), Means: "the service does not start", Do: "give doctor the same flags and variables as serve",
 		})
 	}
 	if err := installation.Refusal(ctx, cfg); err != nil {

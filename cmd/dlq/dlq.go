@@ -125,6 +125,8 @@ dead-letter topic in LIKECTL_KAFKA_DEAD_LETTER_TOPIC.`,
 		if err := o.complete(chosen); err != nil {
 			return err
 		}
+		topic := o.Config.Kafka.Store()
+		cli.NameStore(cmd.ErrOrStderr(), o.Output, topic.String())
 		return replay(cmd.Context(), cmd.OutOrStdout(), open, o)
 	}
 	return cmd

@@ -53,6 +53,13 @@ func TestAFolderThatServesPostgres(t *testing.T) {
 		require.NoError(t, err, out)
 		require.Contains(t, out, "\n7,post,1,")
 	})
+	for _, command := range []string{"schema up", "schema status", "doctor"} {
+		t.Run(command+" does not vouch for it", func(t *testing.T) {
+			out, err := s.withFolderOnly(strings.Fields(command)...)
+			require.Error(t, err, out)
+			require.Contains(t, out, "last served postgres")
+		})
+	}
 }
 
 func TestTwoStoresOnOneRedis(t *testing.T) {
@@ -119,6 +126,7 @@ func TestACloneGetsANewIdentity(t *testing.T) {
 func (s *service) withFolderOnly(args ...string) (string, error) {
 	cmd := exec.CommandContext(s.t.Context(), "likectl", append(args, "--data", s.data)...)
 	cmd.Dir = s.dir
+	cmd.Env = append(os.Environ(), "LIKECTL_LISTEN="+s.api, "LIKECTL_ADMIN_LISTEN="+s.admin)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

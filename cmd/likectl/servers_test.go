@@ -72,12 +72,17 @@ func TestOnKafka(t *testing.T) {
 	}
 }
 
+// widen returns the topic in a configuration of [onPostgres], and a configuration with more partitions.
+func widen(narrow string) (topic, wide string) {
+	_, topic, _ = strings.Cut(narrow, " topic: ")
+	topic, _, _ = strings.Cut(topic, ",")
+	return topic, strings.NewReplacer("narrow", "wide", "partitions: 2", "partitions: 4").Replace(narrow)
+}
+
 func restoreBeforeMorePartitions(t *testing.T, broker string) {
 	pg := containers.StartPostgres(t)
 	s, narrow := onPostgres(t, broker, pg.DSN("postgres"), "")
-	_, topic, _ := strings.Cut(narrow, " topic: ")
-	topic, _, _ = strings.Cut(topic, ",")
-	wide := strings.NewReplacer("narrow", "wide", "partitions: 2", "partitions: 4").Replace(narrow)
+	topic, wide := widen(narrow)
 	s.start()
 	s.like("1", "1")
 	s.awaitLikes("1", 1)

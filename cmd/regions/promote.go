@@ -41,7 +41,7 @@ finished, those changes get 503. Likes go on.`,
 	lost := cmd.Flags().Bool("lost", false, "promote even if the old home is out of reach")
 	execute := cmd.Flags().Bool("execute", false, "carry the promotion out")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return app.WithRegions(cmd.Context(), *cfg, func(all app.Regions, known tier5.Topology) error {
+		return withRegions(cmd, *cfg, output, func(all app.Regions, known tier5.Topology) error {
 			p, err := all.Promote(cmd.Context(), args[0], *lost, *execute)
 			switch {
 			case err != nil && *execute && !errors.Is(err, likes.ErrInvalid):

@@ -70,6 +70,14 @@ func requireRealRegions(cfg *config.Config, do func(*cobra.Command, []string) er
 	}
 }
 
+// withRegions is [app.WithRegions], but first says which stores the command works on.
+func withRegions(cmd *cobra.Command, cfg config.Config, output cli.Output, do func(app.Regions, tier5.Topology) error) error {
+	return app.WithRegions(cmd.Context(), cfg, func(all app.Regions, known tier5.Topology) error {
+		cli.NameStore(cmd.ErrOrStderr(), output, all.Name())
+		return do(all, known)
+	})
+}
+
 // startProgress starts a progress display on w. Calling add advances the display, and calling stop ends it.
 func startProgress(w io.Writer, unit string) (add func(int), stop func()) {
 	var done atomic.Int64
@@ -94,10 +102,14 @@ other steps of adding a region.`,
 	}
 	cli.OutputFlag(cmd, &output)
 	cmd.RunE = requireRealRegions(cfg, func(cmd *cobra.Command, _ []string) error {
-		add, stop := startProgress(cmd.ErrOrStderr(), "rows")
 		var j regionsync.Joined
-		err := app.WithRegions(cmd.Context(), *cfg, func(all app.Regions, _ tier5.Topology) (err error) { j, err = all.Join(cmd.Context(), add); return err })
-		if stop(); err != nil {
+		err := withRegions(cmd, *cfg, output, func(all app.Regions, _ tier5.Topology) (err error) {
+			add, stop := startProgress(cmd.ErrOrStderr(), "rows")
+			defer stop()
+			j, err = all.Join(cmd.Context(), add)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 		if output == cli.JSON {
@@ -129,7 +141,7 @@ To remove a region that still runs, use likectl migrate, which first copies its 
 		if slices.Contains(cfg.RegionNames(), args[0]) {
 			return cli.Usagef("%s is still in regions; remove it from the configuration first; nothing was changed", args[0])
 		}
-		return app.WithRegions(cmd.Context(), *cfg, func(all app.Regions, known tier5.Topology) error {
+		return withRegions(cmd, *cfg, cli.Table, func(all app.Regions, known tier5.Topology) error {
 			err := all.Leave(cmd.Context(), args[0])
 			if err == nil {
 				_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s records no changes for %s\n", known.Home, args[0])
@@ -159,6 +171,7 @@ It changes no count, is not mirrored, and is safe under traffic.`,
 		if err != nil {
 			return err
 		}
+		cli.NameStore(cmd.ErrOrStderr(), cli.Table, fmt.Sprintf("%v, %v", own.Log, own.Databases[0]))
 		add, stop := startProgress(cmd.ErrOrStderr(), "edges")
 		var edges int64
 		err = regionsync.Seed(cmd.Context(), own.Stores, func(n int) { edges += int64(n); add(n) })

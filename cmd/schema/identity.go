@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 )
@@ -36,4 +37,10 @@ give the copy its own with --new before its servers start. No data changes.`,
 	}
 	cmd.Flags().BoolVar(&renew, "new", false, "replace the identity; no server may be running on the store")
 	return cmd
+}
+
+func nameStore(cmd *cobra.Command, output cli.Output, cfg config.Config) {
+	if name := installation.PeekName(cmd.Context(), cfg); name != "" {
+		cli.NameStore(cmd.ErrOrStderr(), output, name)
+	}
 }

@@ -41,6 +41,9 @@ func NewCmd() *cobra.Command {
 		c := &cobra.Command{
 			Use: use, Short: short, Example: example, Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error {
+				if err := installation.RefuseLeftover(cfg); err != nil {
+					return err
+				}
 				if !creates || !cmd.Flags().Changed("data") {
 					if err := installation.RequireStore(cfg); err != nil {
 						return err
@@ -49,6 +52,9 @@ func NewCmd() *cobra.Command {
 				migrations, err := run(cmd.Context(), cfg)
 				if err != nil && len(migrations) == 0 {
 					return err
+				}
+				if creates { // only a database with its schema can be opened
+					nameStore(cmd, output, cfg)
 				}
 				err = errors.Join(err, Print(cmd.OutOrStdout(), output, migrations))
 				return errors.Join(err, warnPartitions(cmd, cfg))
@@ -65,7 +71,8 @@ func NewCmd() *cobra.Command {
 		Use: "rename-type OLD NEW", Short: "Rename an item type in the store, keeping its likes", Args: cobra.ExactArgs(2),
 		Example: "  likectl schema rename-type post article -c configs/tier1.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := installation.RenameItemType(cmd.Context(), cfg, args[0], args[1])
+			opened := func(store string) { cli.NameStore(cmd.ErrOrStderr(), cli.Table, store) }
+			err := installation.RenameType(cmd.Context(), cfg, args[0], args[1], opened)
 			if err == nil {
 				_, err = fmt.Fprintf(cmd.OutOrStdout(), "renamed %s to %s; put the new name into items.types and restart the servers\n", args[0], args[1])
 			}

@@ -41,6 +41,17 @@ type Options struct {
 // of the databases, and a function that closes everything.
 type open func(ctx context.Context, cfg config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error)
 
+// naming makes open say which databases the command is about to change.
+func naming(cmd *cobra.Command, output cli.Output, open open) open {
+	return func(ctx context.Context, cfg config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error) {
+		m, names, closeAll, err := open(ctx, cfg, log)
+		if err == nil {
+			cli.NameStore(cmd.ErrOrStderr(), output, strings.Join(names, ", "))
+		}
+		return m, names, closeAll, err
+	}
+}
+
 // NewCmd returns the command with its subcommands.
 func NewCmd() *cobra.Command {
 	cmd := &cobra.Command{
@@ -127,7 +138,7 @@ The exit code is 4 if the copy differs from the original. The slots then stay wh
 				return cli.Usagef("--slots: %w", err)
 			}
 		}
-		return Move(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), open, o)
+		return Move(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), naming(cmd, o.Output, open), o)
 	}
 	return cmd
 }
@@ -144,7 +155,7 @@ have the new map yet.`,
 		Example: "  likectl slots clean -c configs/tier3.yaml --dry-run\n  likectl slots clean -c configs/tier3.yaml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			return Clean(cmd.Context(), cmd.OutOrStdout(), open, o)
+			return Clean(cmd.Context(), cmd.OutOrStdout(), naming(cmd, o.Output, open), o)
 		},
 	}
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show which slots would be cleaned, delete nothing")

@@ -1,6 +1,7 @@
 package spool
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,6 +20,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/spool"
+	"likectl/pkg/usage"
 )
 
 // discard holds the command's options.
@@ -51,6 +53,7 @@ lists, or all of them. Operations that still wait to be applied are never delete
 				}
 				d.ids = append(d.ids, id)
 			}
+			cli.NameStore(cmd.ErrOrStderr(), d.output, "the spool of "+cmp.Or(usage.Redact(d.admin), d.cfg.Data))
 			return d.run(cmd.Context(), cmd.OutOrStdout())
 		},
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"likectl/migrate"
@@ -48,6 +49,25 @@ func With(ctx context.Context, cfg config.Config, do func(*Regions) error) (err 
 		err = do(a)
 	}
 	return errors.Join(usage.Mark(err), a.opened.Close(context.WithoutCancel(ctx), installation.Quiet()))
+}
+
+// Name names the databases of each region.
+func (a *Regions) Name() string {
+	names := make([]string, len(a.Regions))
+	for i, region := range a.Regions {
+		names[i] = a.nameOf(region)
+	}
+	if joining := a.cfg.Region; joining != "" && !slices.Contains(a.Regions, joining) {
+		names = append(names, a.nameOf(joining))
+	}
+	return strings.Join(names, "; ")
+}
+
+func (a *Regions) nameOf(region string) string {
+	if t := a.reached[region]; t != nil {
+		return region + ": " + t.StoreName()
+	}
+	return region + ": out of reach"
 }
 
 // ErrNoRegions is returned for a service below tier 5.

@@ -1,11 +1,17 @@
 package installation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"os"
+	"strings"
 
+	"likectl/migrate"
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/identity"
+	"likectl/pkg/likes"
 	"likectl/pkg/usage"
 )
 
@@ -27,6 +33,25 @@ func (t *Tier) RecordFolder(ctx context.Context) {
 	if err != nil {
 		t.log.Warn("the store was not recorded in the data folder", "error", err)
 	}
+}
+
+// RefuseLeftover keeps a command that opens no tier from the SQLite file of a folder that has gone on to serve Postgres.
+// It admits a migrated file, which leads to the right store.
+func RefuseLeftover(cfg config.Config) error {
+	text, _ := os.ReadFile(sides.RecordIn(cfg.Data)) // it is missing before the first migration
+	record, _ := migrate.Parse(text)
+	if migrate.CrossesStores(record.Route) {
+		return nil
+	}
+	return refuseLeftover(cfg)
+}
+
+// FolderRefusal returns the error, if any, with which `likectl serve` would reject the data folder's SQLite file.
+func FolderRefusal(cfg config.Config) error {
+	if cfg.Postgres.DSN != "" {
+		return nil
+	}
+	return cmp.Or(RefuseLeftover(cfg), identity.CheckSecret(cfg.Data))
 }
 
 // refuseLeftover fails if a configuration falls back to SQLite in a folder that has gone on to serve Postgres.
@@ -69,4 +94,21 @@ func checkSpoolOwner(ctx context.Context, data, id string) error {
 	}
 	return usage.Errorf("this is store %s, but the spool in %s has writes for store %s; they are kept; serve that store from this folder "+
 		"until the spool is empty, or use another folder with --data; to apply them here instead, delete %s", id, data, last.ID, identity.RecordIn(data))
+}
+
+// checkSpoolByAddress stands in for checkSpoolOwner while the first database is down, since the spool goes to the log at once.
+func (t *Tier) checkSpoolByAddress(ctx context.Context) error {
+	last, err := identity.LastServed(t.Config.Data)
+	if err != nil || last.ID == "" || t.Identity() != "" {
+		return err
+	}
+	if strings.HasSuffix(last.Postgres, t.shared.String()) { // databases may have been added
+		return nil
+	}
+	waiting, err := leftInSpool(ctx, t.Config.Data)
+	if err != nil || waiting == 0 {
+		return err
+	}
+	return likes.Errorf(likes.ErrUnavailable, "%v does not respond, and the spool in %s has writes for store %s, which had another address; "+
+		"they are kept; start this server when the database is back, or use another folder with --data", t.shared, t.Config.Data, last.ID)
 }

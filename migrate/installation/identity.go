@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
+	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/identity"
@@ -16,7 +18,7 @@ func (t *Tier) openIdentified(ctx context.Context) error {
 	if t.Stores.Answered() {
 		return inOrder(ctx, t.identify, t.openRest)
 	}
-	if err := t.openRest(ctx); err != nil {
+	if err := inOrder(ctx, t.checkSpoolByAddress, t.openRest); err != nil {
 		return err
 	}
 	return t.WhenAnswered(ctx, t.identify)
@@ -65,6 +67,21 @@ func NameStore(ctx context.Context, cfg config.Config) (string, error) {
 	}
 	name := t.StoreName()
 	return name, t.Close(context.WithoutCancel(ctx))
+}
+
+// PeekName names the configured databases without following a migration. It returns "" if they cannot be opened.
+func PeekName(ctx context.Context, cfg config.Config) string {
+	if cfg.Postgres.DSN == "" {
+		return "embedded SQLite in " + cfg.Data
+	}
+	var names []string
+	_ = peek(ctx, cfg, func(_ migrate.Registry, all []peeked) error {
+		for _, db := range all {
+			names = append(names, fmt.Sprint(db))
+		}
+		return nil
+	})
+	return strings.Join(names, ", ")
 }
 
 // RenewIdentity gives the configured store a new identity. No server may be running on it.

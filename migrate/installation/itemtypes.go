@@ -13,8 +13,9 @@ import (
 	"likectl/pkg/usage"
 )
 
-// RenameItemType renames an item type in the store. The type keeps its number, and therefore its likes.
-func RenameItemType(ctx context.Context, cfg config.Config, from, to string) (err error) {
+// RenameType renames an item type in the store. The type keeps its number, and therefore its likes. It first
+// calls opened with the store's name.
+func RenameType(ctx context.Context, cfg config.Config, from, to string, opened func(store string)) (err error) {
 	if _, err := likes.NewItemTypes(map[string]likes.ItemType{to: 1}); err != nil {
 		return usage.Mark(err)
 	}
@@ -24,6 +25,7 @@ func RenameItemType(ctx context.Context, cfg config.Config, from, to string) (er
 		return err
 	}
 	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
+	opened(t.StoreName())
 	from, to = strings.ToLower(from), strings.ToLower(to) // stores keep names in lower case
 	switch stored, err := t.Stores.All.ItemTypes(ctx); {
 	case err != nil:
