@@ -34,11 +34,13 @@ const (
 select epoch, pg_is_in_recovery(), current_setting('transaction_read_only')::bool, ` + startedSQL + `,
 	history, server_started, server_id, server_timeline, ` + tableSQL + ` from likectl_meta`
 
-	// putRecordSQL stores the epoch and the server's identity, unless another connection has just done so. It does not wait
-	// for a synchronous standby: it runs while a connection is opened, so an outage of the standby would block even reads.
-	// A standby that is promoted without this update computes its history number from the older values.
+	// localCommitSQL keeps putRecordSQL from waiting for a synchronous standby. It runs while a connection is opened, so an
+	// outage of the standby would block even reads. A standby that is promoted without the update computes its history
+	// number from the older values.
+	localCommitSQL = "set local synchronous_commit = local;"
+
+	// putRecordSQL stores the epoch and the server's identity, unless another connection has just done so.
 	putRecordSQL = `
-set local synchronous_commit = local;
 update likectl_meta set epoch = greatest(epoch, %d), history = %d, server_started = %d, server_id = %s, server_timeline = nullif(%d, 0)
 where coalesce(server_started, 0) = %d and coalesce(server_id, '') = %s`
 )
@@ -101,6 +103,7 @@ func loadHistory(ctx context.Context, conn *pgconn.PgConn, scope string, write b
 	if err != nil || r.recorded() {
 		return r, err
 	}
+	stored := r
 	now, meta := r.last, r.meta
 	if r.started != r.last.started || r.copied() {
 		if now, err = identify(ctx, conn); err != nil {
@@ -116,7 +119,8 @@ func loadHistory(ctx context.Context, conn *pgconn.PgConn, scope string, write b
 	}
 	now.table = r.table
 	put := fmt.Sprintf(putRecordSQL, meta, r.history, r.started, literal(now.id()), now.timeline, r.last.started, literal(r.last.id()))
-	if _, err = conn.Exec(ctx, scope+put).ReadAll(); forbidden(err) {
+	epoch := record{meta: meta, history: r.history}.epoch()
+	if err = putRecord(ctx, conn, scope, put, stored, epoch); forbidden(err) {
 		return r, nil
 	} else if err != nil {
 		return r, fmt.Errorf("record the history: %w", err)

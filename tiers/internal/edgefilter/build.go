@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"math/bits"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -19,8 +18,6 @@ const (
 	// checkEvery is the pause between two maintenance steps. leaseEvery is how often a builder without partitions
 	// checks whether it has acquired any.
 	checkEvery, leaseEvery = time.Second, 100 * time.Millisecond
-	// logPage is the maximum number of log records that are added to a lagging filter at a time.
-	logPage = 2048
 	// maxLength is the maximum number of blocks in a filter. It amounts to half of Redis's size limit for a string.
 	maxLength = 256 << 20 / store.BlockSize
 )
@@ -31,6 +28,8 @@ type Database interface {
 	// Position returns the database's epoch and the applied offset of each partition. The epoch is 0 while filters
 	// cannot be used. If flush is set, Position also ensures that the edge store has every write below those offsets.
 	Position(ctx context.Context, flush bool) (likes.Epoch, []int64, error)
+	// Restarts returns the restarts and failovers that have led to an epoch.
+	Restarts(ctx context.Context, epoch likes.Epoch) (Restarts, error)
 }
 
 // Builder does one aggregator's part of maintaining the Bloom filters of all databases. The aggregator that leases
@@ -51,7 +50,11 @@ type Builder struct {
 	ShareFrom int64
 	Log       *slog.Logger
 
-	plan plan // the unfinished rebuild jobs, as last read from the cache
+	plan     plan      // the unfinished rebuild jobs, as last read from the cache
+	lineages []lineage // by database
+	// followed and confirmed are when the filters last followed the log, and had their last windows confirmed.
+	followed, confirmed time.Time
+	idle                time.Time // when no rebuild was last seen running
 }
 
 // Run maintains the filters of the partitions that this process holds, until the context ends.
@@ -133,38 +136,4 @@ func (b *Builder) longest() int64 {
 	blocks := b.MaxBytes / store.BlockSize / max(1, filters)
 	low := max(0, bits.Len64(uint64(blocks))-3)
 	return min(max(1, blocks>>low<<low-2), maxLength)
-}
-
-// followLog updates lagging filters from the log. A filter is marked as lost if the log no longer has the records that it needs.
-func (b *Builder) followLog(ctx context.Context, held []int) {
-	layout, home := b.config().Layout, b.Slots()
-	for n, db := range b.Databases {
-		f := db.Filter()
-		views := f.viewsOf(slices.DeleteFunc(slices.Clone(held), func(p int) bool { return !layout.Holds(home, n, p) }), nil)
-		if len(views) == 0 {
-			continue
-		}
-		epoch, next, err := db.Position(ctx, false)
-		if err != nil || epoch == 0 {
-			continue
-		}
-		f.read(ctx, views...)
-		for _, v := range views {
-			if v.epoch == epoch && errors.As(f.follow(ctx, v, next[v.partition]), new(*store.OutOfLogError)) {
-				lost := v.header
-				lost.epoch, lost.nonce = 0, rand.Int64()
-				f.cfg.Cache.WriteBlocks(ctx, []store.BlockWrite{{Name: f.name(v.partition), Old: v.encode(), Header: lost.encode()}})
-			}
-		}
-	}
-}
-
-// follow adds log records to a filter until the filter reaches the given offset or stops advancing. An idle partition
-// needs this, because a filter otherwise catches up only when a window is applied.
-func (f *Filter) follow(ctx context.Context, v *view, next int64) (err error) {
-	for epoch, before := v.epoch, int64(-1); err == nil && v.epoch == epoch && v.ahead < next && v.sure > before; {
-		before = v.sure
-		err = f.catchUp(ctx, v, min(next, v.sure+logPage))
-	}
-	return err
 }

@@ -16,7 +16,8 @@ import (
 // A draft is a Bloom filter under construction. Its blocks are followed by one checkpoint for each range of the edge store
 // that must be scanned. Blocks and checkpoints are stored in one cache value, so the cache cannot lose bits while keeping
 // the checkpoint that covers them. In a draft's header, the ahead field is the number of finished ranges, and the keys
-// field is the number of edges in those ranges.
+// field is the number of edges in those ranges and from the log. A draft follows the log, because a scan may outlast the
+// log's retention.
 
 func (b *Builder) filter(j job) array {
 	return array{b.config().Cache, b.Databases[j.database].Filter().name(int(j.partition))}
@@ -58,13 +59,17 @@ func (b *Builder) tend(ctx context.Context, j job) error {
 		if now, _, err := b.planArray().read(ctx); err != nil || now != b.plan.header {
 			return err
 		}
-		return draft.put(ctx, header{job: j.id, nonce: rand.Int64()}, make([]store.FilterBlock, j.length+j.ranges))
+		empty := header{job: j.id, epoch: j.epoch, sure: j.offset, nonce: rand.Int64()}
+		return draft.put(ctx, empty, make([]store.FilterBlock, j.length+j.ranges))
 	}
 	blocks, err := draft.slice(ctx, h, 0, j.length)
 	if err != nil {
 		return err
 	}
-	h.epoch, h.sure, h.ahead, h.length = j.epoch, j.offset, j.offset, j.length
+	if h.epoch == 0 { // an earlier release made the draft
+		h.epoch, h.sure = j.epoch, j.offset
+	}
+	h.ahead, h.length = h.sure, j.length
 	if err := b.filter(j).put(ctx, h, blocks); err != nil {
 		return err
 	}

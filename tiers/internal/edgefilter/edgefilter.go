@@ -6,8 +6,9 @@
 // database's own epoch and offset. A missing or outdated filter rules out no edges.
 //
 //   - A partition's aggregator adds a window's edges before it commits them (window.go).
-//   - A filter that has missed windows catches up from the log.
-//   - Filters that are lost, full, or from an earlier epoch are rebuilt. One aggregator makes a list of these filters
+//   - A filter that has missed windows catches up from the log (follow.go), also after a restart of its database
+//     (restart.go).
+//   - Filters that are lost, full, or outdated in another way are rebuilt. One aggregator makes a list of these filters
 //     (plan.go). All aggregators then scan the edge store and fill new filters, called drafts (scan.go). A complete draft
 //     replaces the old filter (draft.go).
 package edgefilter

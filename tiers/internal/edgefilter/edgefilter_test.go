@@ -18,14 +18,16 @@ import (
 // service is one database with one partition.
 type service struct {
 	store.Registers
-	t       *testing.T
-	builder Builder
-	filter  *Filter
-	log     *storetest.MemoryLog
-	epoch   likes.Epoch
-	next    int64
-	stored  []store.SlotEdge
-	scans   int
+	t        *testing.T
+	builder  Builder
+	filter   *Filter
+	log      *storetest.MemoryLog
+	epoch    likes.Epoch
+	next     int64
+	stored   []store.SlotEdge
+	scans    int
+	restarts map[likes.Epoch]Restarts
+	midScan  func()
 }
 
 func (s *service) Filter() *Filter { return s.filter }
@@ -39,7 +41,11 @@ func (s *service) Scan(_ context.Context, cursor []byte, _ int) ([]store.SlotEdg
 		s.scans++
 		return s.stored[:len(s.stored)/2], []byte{1}, nil
 	}
-	return s.stored[len(s.stored)/2:], nil, nil
+	rest := s.stored[len(s.stored)/2:]
+	if s.midScan != nil {
+		s.midScan()
+	}
+	return rest, nil, nil
 }
 
 // trusting is a cache that uses the length which a reader expects, as Redis does.
@@ -62,7 +68,7 @@ func edges(from, to int) (all []likes.Edge) {
 }
 
 func start(t *testing.T, stored int, minKeys, maxBytes int64) *service {
-	s := &service{t: t, log: storetest.NewMemoryLog(1), epoch: 1}
+	s := &service{t: t, log: storetest.NewMemoryLog(1), epoch: 1, restarts: map[likes.Epoch]Restarts{}}
 	s.filter = New(0, Config{Layout: shard.Layout{Partitions: 1, Stripes: 1}, Log: s.log, Cache: trusting{new(Memory)}})
 	s.builder = Builder{
 		Databases: []Database{s}, Slots: func() *shard.Map { return new(shard.Map) }, Registers: s, MinKeys: minKeys, MaxBytes: maxBytes,
@@ -149,7 +155,26 @@ func TestItIsRebuiltIfTheLogCannotHelp(t *testing.T) {
 	for name, fault := range map[string]func(*service){
 		"records expired": func(s *service) { s.window(nil, 0, 2); require.NoError(t, s.log.Expire(t.Context(), 0, 2)) },
 		"slots arrived":   func(s *service) { s.commit(edges(0, 2), 0); s.epoch++ },
-		"cache wiped":     func(s *service) { s.window(s.filter, 0, 2); s.filter.cfg.Cache = new(Memory) },
+		"records expired before a restart": func(s *service) {
+			s.window(nil, 0, 2)
+			require.NoError(t, s.log.Expire(t.Context(), 0, 2))
+			s.restart()
+		},
+		"slots arrived between restarts": func(s *service) {
+			s.restart()
+			s.commit(edges(0, 2), 0)
+			s.epoch++
+			s.restart()
+		},
+		"the database and the log were restored": func(s *service) {
+			s.window(s.filter, 20, 22)
+			s.window(s.filter, 22, 24)
+			s.next = 0
+			s.log.Lose(0, 0)
+			s.restart()
+			s.window(s.filter, 0, 2)
+		},
+		"cache wiped": func(s *service) { s.window(s.filter, 0, 2); s.filter.cfg.Cache = new(Memory) },
 	} {
 		s := start(t, 0, 1000, 1<<20)
 		fault(s)

@@ -1,6 +1,7 @@
 package edgefilter
 
 import (
+	"cmp"
 	"encoding/binary"
 
 	"likectl/pkg/likes"
@@ -49,9 +50,25 @@ func (h hash) in(b *store.FilterBlock) bool {
 	return !h.addTo(&scratch)
 }
 
+// addAll adds edges to a filter of the given length, given a copy of each edge's block. It returns the changed blocks by
+// index, and the number of edges that were new.
+func addAll(hashes []hash, blocks []store.FilterBlock, length int64) (changed map[uint32]*store.FilterBlock, added int64) {
+	changed = map[uint32]*store.FilterBlock{}
+	for n, h := range hashes {
+		at := h.block % uint32(length)
+		block := cmp.Or(changed[at], &blocks[n])
+		isNew := h.addTo(block)
+		if isNew {
+			changed[at] = block
+			added++
+		}
+	}
+	return changed, added
+}
+
 // header describes a Bloom filter and states how much of the log it covers. The header of a missing filter is zero.
 type header struct {
-	// epoch is the database's epoch. Offsets from different epochs are not comparable.
+	// epoch is the database's epoch. It is negated while the filter catches up after a restart; see restart.go.
 	epoch likes.Epoch
 	// sure and ahead are log offsets. The filter has every edge that was committed below h.sure. The records from h.sure
 	// to h.ahead were added before their window's commit, which may have failed. That range is not reliable, because the
@@ -67,6 +84,12 @@ type header struct {
 
 func (h *header) fields() []*int64 {
 	return []*int64{(*int64)(&h.epoch), &h.sure, &h.ahead, &h.nonce, &h.keys, &h.length, &h.job}
+}
+
+// samePosition reports whether two headers are of the same filter, and cover the same committed records.
+func (h *header) samePosition(o header) bool {
+	sameFilter := h.job == o.job && h.length == o.length
+	return sameFilter && h.epoch == o.epoch && h.sure == o.sure
 }
 
 func (h *header) encode() store.FilterBlock { return pack(h.fields()) }

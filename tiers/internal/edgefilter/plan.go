@@ -89,17 +89,24 @@ func (b *Builder) review(ctx context.Context) (kept []job, due [][]*view, unread
 	}
 	due, needed, longest := make([][]*view, len(b.Databases)), false, b.longest()
 	for n, db := range b.Databases {
-		epoch, _, err := db.Position(ctx, false)
-		for _, v := range b.headers(ctx, n) {
+		now, _, err := b.position(ctx, n)
+		views := b.headers(ctx, n)
+		later := func(v *view) bool { return max(v.epoch, -v.epoch) > now.epoch }
+		if err == nil && slices.ContainsFunc(views, later) { // the database may have just restarted
+			now, _, err = b.position(ctx, n)
+		}
+		for _, v := range views {
 			if v.err != nil {
 				unread = v.err
 			}
 			j, running := planned[[2]int{n, v.partition}]
-			unknown, lost := err != nil || v.err != nil || !db.Filter().usable(), v.epoch != epoch
+			unknown := err != nil || v.err != nil || !db.Filter().usable()
+			lost := !now.continues(v.partition, v.epoch, v.sure)
+			useful := j.id != v.job && now.continues(v.partition, j.epoch, j.offset)
 			switch {
-			case running && (unknown || j.epoch == epoch && j.id != v.job):
+			case running && (unknown || useful):
 				kept = append(kept, j)
-			case unknown || epoch == 0:
+			case unknown || now.epoch == 0:
 			case lost || v.length < longest && v.keys > v.capacity()*3/4:
 				due[n], needed = append(due[n], v), needed || lost || v.keys > v.capacity()
 			}

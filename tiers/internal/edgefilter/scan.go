@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
@@ -12,6 +13,9 @@ import (
 // scanPage is the number of edges that one query reads. flushPages is the number of pages that are buffered before they
 // are written to the new filters. That buffer takes 16 MB.
 const scanPage, flushPages = 5000, 200
+
+// followEvery is how long a scan runs before it lets filters and drafts follow the log.
+const followEvery = 5 * time.Second
 
 // divisible is an edge store that can be scanned in ranges.
 type divisible interface {
@@ -28,7 +32,7 @@ func (b *Builder) scanRanges(ctx context.Context, held func() []int) error {
 			}
 			writers, err := b.writersFor(ctx, n, ranges)
 			if err == nil && len(writers) > 0 {
-				err = b.scan(ctx, n, ranges, writers)
+				err = b.scan(ctx, n, ranges, writers, held)
 			}
 			if errors.Is(err, errChanged) {
 				return nil // the next call of Builder.step finds the remaining work
@@ -61,7 +65,7 @@ func (b *Builder) writersFor(ctx context.Context, n, ranges int) (writers []*dra
 
 // scan reads range n of the edge store, and passes each edge to the writers for its partition. If one writer fails, the
 // other writers continue.
-func (b *Builder) scan(ctx context.Context, n, ranges int, writers []*draftWriter) (failed error) {
+func (b *Builder) scan(ctx context.Context, n, ranges int, writers []*draftWriter, held func() []int) (failed error) {
 	edges, layout := b.Registers, b.config().Layout
 	if all, ok := edges.(divisible); ok && ranges > 1 {
 		edges = all.Part(n, ranges)
@@ -76,6 +80,9 @@ func (b *Builder) scan(ctx context.Context, n, ranges int, writers []*draftWrite
 		from := cursor
 		if err := retry.Do(ctx, func() (err error) { rows, cursor, err = edges.Scan(ctx, from, scanPage); return err }); err != nil {
 			return err
+		}
+		if time.Since(b.followed) >= followEvery {
+			b.followLog(ctx, held())
 		}
 		for _, r := range rows {
 			for _, w := range byPartition[layout.Partition(r.Edge)] {

@@ -98,6 +98,9 @@ type forgetful struct {
 }
 
 func (c *forgetful) WriteBlocks(ctx context.Context, writes []store.BlockWrite) {
+	if len(writes) == 0 {
+		return
+	}
 	name := writes[0].Name
 	c.states[name] = append(c.states[name], slices.Clone(c.arrays[name]))
 	states := c.states[name]

@@ -1,14 +1,12 @@
 package edgefilter
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"math/rand/v2"
 	"sync"
 	"time"
 
-	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -78,41 +76,23 @@ func (f *Filter) covered(v *view) int64 {
 
 // extend returns a cache write that adds the edges in v to their filter and advances the filter's log offsets.
 func (f *Filter) extend(v *view, sure, ahead int64) store.BlockWrite {
-	h, changed := v.header, map[uint32]*store.FilterBlock{}
-	h.sure, h.ahead, h.nonce = max(h.sure, sure), max(h.sure, ahead), rand.Int64()
-	for n, hash := range v.hashes {
-		at := hash.block % uint32(h.length)
-		if b := cmp.Or(changed[at], &v.blocks[n]); hash.addTo(b) {
-			changed[at] = b
-			h.keys++
-		}
-	}
+	changed, added := addAll(v.hashes, v.blocks, v.length)
+	h := v.header
+	h.sure, h.ahead = max(v.sure, sure), max(v.sure, ahead)
+	h.keys += added
+	h.nonce = rand.Int64()
 	return store.BlockWrite{Name: f.name(v.partition), Old: v.encode(), Header: h.encode(), Blocks: changed}
 }
 
 // catchUp adds log records to v's filter, up to the given committed offset. It then reloads v from the cache.
 func (f *Filter) catchUp(ctx context.Context, v *view, to int64) error {
-	reader, err := f.cfg.Log.Read(ctx, v.partition, v.sure)
+	hashes, err := loggedEdges(ctx, f.cfg.Log, v.partition, v.sure, to)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = reader.Close() }() // closing a reader cannot lose data
-	missed := &view{partition: v.partition}
-	for next := v.sure; next < to; {
-		records, _, err := reader.Next(ctx)
-		if err != nil || len(records) == 0 {
-			return err
-		}
-		for _, r := range records {
-			if next = r.Offset + 1; next > to {
-				break
-			}
-			if e, err := event.Parse(r.Value); err == nil && e.Op != likes.Add { // an unreadable record is never applied
-				missed.hashes = append(missed.hashes, hashOf(e.Edge))
-			}
-		}
-	}
-	if f.read(ctx, missed); missed.header == v.header {
+	missed := &view{partition: v.partition, hashes: hashes}
+	f.read(ctx, missed)
+	if missed.header == v.header {
 		f.cfg.Cache.WriteBlocks(ctx, []store.BlockWrite{f.extend(missed, to, to)})
 	}
 	f.read(ctx, v)

@@ -38,7 +38,7 @@ func TestSplitRulesAreNeeded(t *testing.T) {
 		{Rule: filterTorn, With: "failover"},
 		{Rule: noSetLease, With: "stall", Seed: 991},
 		{Rule: missedDrop, With: "cut", Seed: 5},
-		{Rule: oneSetRun, With: "lost+crash", Seed: 321},
+		{Rule: oneSetRun, With: "lost+crash", Seed: 345},
 		{Rule: noStatement, With: "clicks+failover"},
 		{Rule: lateRecents, With: "clicks+zombie"},
 		{Rule: lateLimit, With: "clicks"},

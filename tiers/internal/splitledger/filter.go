@@ -21,6 +21,20 @@ func (l *Ledger) Position(ctx context.Context, flush bool) (likes.Epoch, []int64
 	return l.filterEpoch(&snap), snap.Next, l.writeRedo(ctx, snap.Redo)
 }
 
+// restartRecorder is a database that can tell a restart from the other causes of a new epoch.
+type restartRecorder interface {
+	Restarts(ctx context.Context, topic string, epoch likes.Epoch) (edgefilter.Restarts, error)
+}
+
+// Restarts implements [edgefilter.Database].
+func (l *Ledger) Restarts(ctx context.Context, epoch likes.Epoch) (edgefilter.Restarts, error) {
+	db, ok := l.Database.(restartRecorder)
+	if !ok {
+		return edgefilter.Restarts{}, nil
+	}
+	return db.Restarts(ctx, l.cfg.Topic, epoch)
+}
+
 // filterEpoch returns the epoch that a Bloom filter must have to be valid for a snapshot. It returns 0 while another topic
 // is allowed to change edges (see turns.go), because the filters do not include that topic's windows.
 func (l *Ledger) filterEpoch(snap *store.CountSnapshot) likes.Epoch {

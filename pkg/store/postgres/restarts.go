@@ -1,0 +1,74 @@
+package postgres
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"likectl/pkg/likes"
+)
+
+// From tier 4 on, the statement that records a server's start also writes a note, which is named after the new epoch. It
+// tells a restart or failover from the other causes of a new epoch, such as a slot move. Earlier releases write no note.
+
+const restartNotePrefix = "restart "
+
+// noteRestartSQL wraps putRecordSQL. It keeps the notes of the 32 starts before.
+const noteRestartSQL = `
+with recorded as (%[1]s returning 1),
+pruned as (
+	delete from likectl_notes where exists (select from recorded) and name in (
+		select name from likectl_notes where starts_with(name, '` + restartNotePrefix + `') and name < %[2]s order by name desc offset 32)),
+topics as (
+	select topic, json_object_agg(partition, next) as offsets from likectl_log
+	where topic in (select topic from likectl_placements where keyspace <> '') group by topic)
+insert into likectl_notes
+select %[2]s, json_build_object('before', %[3]d, 'offsets', json_object_agg(topic, offsets))::text
+from topics, recorded where (select epoch from likectl_meta) = %[4]d having count(*) > 0
+on conflict (name) do update set text = excluded.text`
+
+// restartNote holds the epoch that a server's start ended, and the applied offsets that it found, by topic and partition.
+type restartNote struct {
+	Before  likes.Epoch              `json:"before"`
+	Offsets map[string]map[int]int64 `json:"offsets"`
+}
+
+func restartNoteName(epoch likes.Epoch) string {
+	return fmt.Sprintf("%s%019d", restartNotePrefix, epoch)
+}
+
+// putRecord runs put, the statement that takes likectl_meta from the stored record to the given epoch.
+func putRecord(ctx context.Context, conn *pgconn.PgConn, scope, put string, stored record, epoch likes.Epoch) error {
+	scope += localCommitSQL
+	restarted := stored.history != 0 && !stored.copied() && epoch != stored.epoch()
+	if restarted {
+		withNote := fmt.Sprintf(noteRestartSQL, put, literal(restartNoteName(epoch)), stored.epoch(), stored.meta)
+		_, err := conn.Exec(ctx, scope+withNote).ReadAll()
+		if !forbidden(err) {
+			return err
+		}
+	}
+	_, err := conn.Exec(ctx, scope+put).ReadAll()
+	return err
+}
+
+// Restarts returns the earlier epochs from which only restarts and failovers have led to the given one. For each, it has the
+// topic's applied offsets by partition, as the next server found them. A restored copy of the files counts as a restart.
+func (s *Store) Restarts(ctx context.Context, topic string, epoch likes.Epoch) (map[likes.Epoch]map[int]int64, error) {
+	earlier := map[likes.Epoch]map[int]int64{}
+	for {
+		text, err := s.Tables().Note(ctx, restartNoteName(epoch))
+		if err != nil {
+			return nil, err
+		}
+		var note restartNote
+		readable := json.Unmarshal([]byte(text), &note) == nil
+		if !readable || note.Before >= epoch {
+			return earlier, nil
+		}
+		earlier[note.Before] = note.Offsets[topic]
+		epoch = note.Before
+	}
+}
