@@ -56,7 +56,8 @@ shard_million() {
     LIKECTL_TEST_ERASE=1000000 long -run TestEraseAUser ./tiers/tier1
 }
 shard_timing() { long -run 'Overload|DoesNotSlow|DoNotSlow|Unseen|PlantedDelay' ./tiers/tier1 ./tiers/tiertest ./tiers/balancetest; }
-shard_benchmarks() { long ./benchmarks/...; }
+shard_benchmarks() { long -skip 256MiB ./benchmarks/...; }
+shard_memory() { long -run 256MiB ./benchmarks/tiers; }
 shard_shuffle() { shuffled $(go list ./... | grep -vE '/(benchmarks|testcontainers|balancetest|drilltest|tiertest)(/|$)'); }
 shard_fuzz() { make -s fuzz FUZZ_INPUTS=50000 FUZZ_SECONDS=15; }
 shard_install() { testcontainers/install.sh; }
@@ -83,7 +84,7 @@ if [ $# = 1 ]; then
 fi
 
 # These judge response times or availability, or use every core, so they get the machine to themselves.
-alone='timing|outages.|drill|growing|failover|million|fuzz'
+alone='timing|outages.|drill|growing|failover|million|memory|fuzz'
 # Each shard is a run of its own, so that its servers end with it.
 run_shard() {
   local result=ok log=.cache/nightly/$1.log
