@@ -15,6 +15,12 @@ type Layout = (tag: (attributes?: string) => string, token: string) => { head?: 
 
 const withToken = (token: string) => token && `data-token="${token}"`;
 const inBody: Layout = (tag, token) => ({ body: tag(withToken(token)) });
+const inScript: Layout = (tag, token) => ({
+  body: tag() + (token && `<script>likectl.configure({token: "${token}"})</script>`),
+});
+const inLatePart: Layout = () => ({
+  body: `<turbo-frame id="late" src="/late"></turbo-frame><div hx-get="/late" hx-trigger="load"></div>`,
+});
 const layouts: Record<string, Layout> = {
   "in the body": inBody,
   "in the head": (tag, token) => ({ head: tag(withToken(token)) }),
@@ -30,9 +36,7 @@ const nightlyLayouts: Record<string, Layout> = {
   "with a script's token route": (tag) => ({
     head: `${tag()}<script>likectl.configure({tokenUrl: "/token"})</script>`,
   }),
-  "with a script's token": (tag, token) => ({
-    body: tag() + (token && `<script>likectl.configure({token: "${token}"})</script>`),
-  }),
+  "with a script's token": inScript,
 };
 
 /** Opens a site as ann. Each page has an item of its own inside a link, and links and forms that change the user. */
@@ -51,15 +55,23 @@ async function open(page: Page, server: Server, library: string, layout: Layout)
       visits++;
       return response.writeHead(303, { Location: `/${visits}` }).end();
     }
+    response.setHeader("Content-Type", "text/html; charset=utf-8");
+    if (url === "/late") return response.end(`<turbo-frame id="late">${tag(withToken(token))}</turbo-frame>`);
+    if (url.startsWith("/part/")) {
+      user = url.replace("/part/", "");
+      return response.end(`<turbo-frame id="account">signed in: ${user}</turbo-frame>`);
+    }
     const { head = "", body = "" } = layout(tag, token);
     const controls = ["ann", "bob", "nobody"].map(
       (name) => `<a href="/become/${name}">link to ${name}</a>
-        <form method="post" action="/become/${name}"><button>form to ${name}</button></form>`,
+        <form method="post" action="/become/${name}"><button>form to ${name}</button></form>
+        <a href="/part/${name}" data-turbo-frame="account" hx-boost="false" hx-get="/part/${name}"
+          hx-target="#account" hx-swap="outerHTML">part to ${name}</a>`,
     );
-    response.writeHead(200, { "Content-Type": "text/html; charset=utf-8" });
     response.end(`<!doctype html><html><head><meta name="turbo-prefetch" content="false">
       <script src="/library.js"></script>${head}</head>
       <body hx-boost="true" hx-boost:inherited="true">${body}<h1>${url}</h1>${controls.join("")}
+      <turbo-frame id="account"></turbo-frame>
       <a href="/post">A post <like-button item-type="post" item-id="${crypto.randomUUID()}"></like-button></a></body></html>`);
   });
   await page.goto(`${origin}/0`);
@@ -73,6 +85,12 @@ async function open(page: Page, server: Server, library: string, layout: Layout)
       const next = visits + 1;
       await page.getByText(control).click();
       await shows(next);
+    },
+    /** Changes the user with a response that replaces only the name of the account. */
+    async swapPart(name: string) {
+      await expect(page.getByRole("button", { name: "Like 0" })).toBeVisible();
+      await page.getByText(`part to ${name}`).click();
+      await expect(page.locator("#account")).toHaveText(`signed in: ${name}`);
     },
     async back() {
       await page.evaluate("history.back()");
@@ -115,6 +133,19 @@ for (const [name, library] of Object.entries(libraries)) {
         await site.use("link to nobody");
         await site.back();
         await site.clickCountsFor();
+      });
+    }
+  });
+
+  test(`under ${name}, a partial swap never leaves the previous user`, async ({ page, serve }) => {
+    const server = await serve([], settings);
+    for (const layout of process.env.LIKECTL_TEST_LONG ? [inBody, inScript, inLatePart] : [inBody]) {
+      await test.step(layout.name, async () => {
+        const site = await open(page, server, library, layout);
+        await site.swapPart("nobody");
+        await site.clickCountsFor();
+        await site.swapPart("bob");
+        await site.clickCountsFor("bob");
       });
     }
   });

@@ -1,10 +1,19 @@
 import { isTracked, readMark, type Visitor } from "./visitor.js";
 
+/** Any response may have signed the visitor out, however little it replaces. Its tag, if it has one, is read later. */
+const responses = [
+  "turbo:before-fetch-response",
+  "turbo:before-stream-render",
+  "htmx:beforeOnLoad",
+  "htmx:after:request",
+];
+
 /** Tells the visitor of every script tag that arrives or leaves without a page load. */
 export function followSwaps(visitor: Visitor) {
   followDocument(visitor);
   followTurbo(visitor);
   followHtmx(visitor);
+  for (const name of responses) on(name, () => visitor.recheckToken());
 }
 
 function on<Detail>(name: string, listener: (detail: Detail) => void) {

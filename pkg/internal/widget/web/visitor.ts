@@ -1,5 +1,5 @@
 import { type Client, configure, type Token } from "../../../../sdk/src/index.js";
-import { withTimeout } from "../../../../sdk/src/runtime.js";
+import { fetchMarkup, locateInline, PageToken, parse } from "./pagetoken.js";
 
 export interface Settings {
   url?: string;
@@ -23,6 +23,8 @@ export class Visitor {
   #settings: Settings = {};
   #origin: "tag" | "script" = "tag";
   #client: Client | undefined;
+  /** Undefined unless the token has come with the page's markup. */
+  #pageToken: PageToken | undefined;
   readonly #read = new WeakSet<HTMLScriptElement>();
 
   constructor(source: string, url: string) {
@@ -78,28 +80,31 @@ export class Visitor {
   distrustToken() {
     const pageIsGone = typeof this.#settings.token === "string" && this.tags().length === 0;
     if (pageIsGone) this.#origin = "tag"; // a script's fixed token ends with the last page that has the tag
-    if (this.#origin !== "tag" || !this.#settings.token) return;
-    let pending: Promise<string | undefined> | undefined;
-    const token = () => {
-      pending ??= withTimeout((signal) => this.#fetchToken(signal));
-      pending.catch(() => {
-        pending = undefined;
-      });
-      return pending;
-    };
-    this.#apply({ token });
+    if (this.#origin === "tag" && this.#settings.token) this.#apply(this.#settings); // clears that user's reactions
+    this.recheckToken();
   }
 
-  async #fetchToken(signal: AbortSignal): Promise<string | undefined> {
-    const headers = { Accept: "text/html" };
-    const response = await fetch(location.href, { cache: "no-store", redirect: "manual", headers, signal });
-    if (response.status >= 500) throw new Error(`${location.pathname} answered ${response.status}`);
-    return this.#lastTagIn(await response.text())?.dataset.token;
+  /** Like `distrustToken`, but the buttons keep their state, since most responses leave the user as it is. */
+  recheckToken() {
+    this.#pageToken?.forget();
+  }
+
+  /** Returns undefined for a token that the page's script has got by itself, and must replace by itself. */
+  #inMarkup(token: Token): PageToken | undefined {
+    if (!token || typeof token !== "string") return undefined;
+    const findInline = locateInline(token);
+    if (this.#origin === "script" && !findInline) return undefined;
+    const pageToken = new PageToken(async (signal) => {
+      const page = await fetchMarkup(this.tags().at(-1), signal);
+      return findInline?.(page) ?? this.tags(page).at(-1)?.dataset.token;
+    });
+    pageToken.set(token);
+    return pageToken;
   }
 
   #lastTagIn(html: string): HTMLScriptElement | undefined {
     if (!/<script/i.test(html)) return undefined;
-    return this.tags(new DOMParser().parseFromString(html, "text/html")).at(-1);
+    return this.tags(parse(html)).at(-1);
   }
 
   #follow({ token, tokenUrl }: DOMStringMap) {
@@ -108,12 +113,15 @@ export class Visitor {
     if (asksSession && !token && !tokenUrl) return;
     this.#origin = "tag";
     const unchanged = token === before.token && !tokenUrl && !before.tokenUrl;
-    if (!unchanged || !this.#client) this.#apply({ token, tokenUrl });
+    if (unchanged && this.#client) this.#pageToken?.set(token);
+    else this.#apply({ token, tokenUrl });
   }
 
   #apply(settings: Settings): Client {
     this.#settings = settings;
-    this.#client = configure({ ...settings, url: this.#url });
+    this.#pageToken = this.#inMarkup(settings.token);
+    const token = this.#pageToken?.get ?? settings.token;
+    this.#client = configure({ ...settings, token, url: this.#url });
     return this.#client;
   }
 }
