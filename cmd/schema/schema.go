@@ -224,10 +224,11 @@ func Print(w io.Writer, output cli.Output, migrations []store.Migration) error {
 		Version   int64      `json:"version"`
 		Name      string     `json:"name"`
 		AppliedAt *time.Time `json:"applied_at"`
+		Oldest    int64      `json:"oldest_compatible,omitempty"`
 	}
 	rows := make([]row, len(migrations))
 	for i, m := range migrations {
-		rows[i] = row{Version: m.Version, Name: m.Name}
+		rows[i] = row{Version: m.Version, Name: m.Name, Oldest: m.OldestCompatible}
 		if !m.AppliedAt.IsZero() {
 			rows[i].AppliedAt = &migrations[i].AppliedAt
 		}
@@ -244,6 +245,9 @@ func Print(w io.Writer, output cli.Output, migrations []store.Migration) error {
 		applied := "pending"
 		if r.AppliedAt != nil {
 			applied = r.AppliedAt.UTC().Format(time.RFC3339)
+		}
+		if r.Oldest > 0 {
+			r.Name += fmt.Sprintf(" (oldest compatible: %d)", r.Oldest)
 		}
 		table = append(table, []string{strconv.FormatInt(r.Version, 10), r.Name, applied})
 	}

@@ -147,8 +147,10 @@ func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.In
 	defer r.ok(check, summary, "every commit is flushed to this disk before it is acknowledged; losing the disk loses everything since the last backup")
 	text := fmt.Sprintf("version %d, this program knows %d", found.Schema, found.Known)
 	switch {
-	case found.Schema > found.Known:
+	case found.OldestCompatible > found.Known:
 		r.bad(Fail, check+" schema", text, "a newer likectl has written it, and this one refuses to open it; the data is safe", "use that version or a later one")
+	case found.Schema > found.Known:
+		r.ok(check+" schema", text, "a newer likectl has written it, and this one can use it")
 	case found.Schema < found.Known:
 		r.ok(check+" schema", text, "likectl serve brings it up to date")
 	default:
