@@ -23,6 +23,8 @@ import (
 
 type options struct {
 	path   string
+	dir    string
+	keep   time.Duration
 	noWait bool
 	output cli.Output
 	app.Target
@@ -46,12 +48,16 @@ one with the same name. It is not encrypted. It does not include the data
 folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 		Example: `  likectl backup likes.backup --admin http://127.0.0.1:9090
   likectl backup likes.backup -c configs/tier3.yaml
+  likectl backup --dir backups --keep 7d --data likectl-data
   likectl backup - --data likectl-data | gpg --encrypt -r ops > likes.backup.gpg`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	app.UseTarget(cmd, &o.Target)
 	set := cmd.Flags()
 	set.StringVarP(&o.path, "out", "o", "", "write to this `FILE`; the same as giving it as the argument")
+	set.StringVar(&o.dir, "dir", "", "instead of FILE, write a file named after the time into this `FOLDER`")
+	set.Var((*cli.Days)(&o.keep), "keep", "with --dir: after a successful backup, delete those older than this, such as 7d")
+	set.Lookup("keep").DefValue = "" // "0d" would read as if nothing were kept
 	set.BoolVar(&o.noWait, "no-wait", false, "leave out acknowledged operations that still wait in the log or the spool")
 	set.Var(&o.output, "output", "form of the summary")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
@@ -61,6 +67,12 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 			o.path = args[0]
 		}
 		switch {
+		case o.dir != "" && o.path != "":
+			return cli.Usagef("both a file and --dir are given; name only one")
+		case set.Changed("keep") && (o.dir == "" || o.keep <= 0):
+			return cli.Usagef("--keep needs --dir and a positive time: likectl backup --dir backups --keep 7d")
+		case o.dir != "":
+			return runDated(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 		case o.path == "":
 			return cli.Usagef("name the file to write, or - for standard output: likectl backup likes.backup")
 		case strings.HasSuffix(o.path, ".gz"):
