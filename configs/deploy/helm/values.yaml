@@ -1,7 +1,8 @@
-# docs/deployment.md explains the chart. examples/ has values for each tier.
+# docs/kubernetes.md explains the chart. examples/ has values for each tier.
 
 # Build it from configs/deploy/Dockerfile, and push it to your registry. Required.
 image: ""
+imagePullPolicy: ""
 imagePullSecrets: []
 
 # likectl's configuration: every key of `likectl config init --tier N`. Name your backends here.
@@ -23,12 +24,14 @@ signingSecret: ""
 envSecret: ""
 
 # Below tier 3 the API pods have all roles, and the other two workloads do not exist.
+# The caches follow the memory limit. A memory request above the limit is lowered to it.
+# Each role also takes startupProbe, livenessProbe and readinessProbe, which replace the chart's.
 api:
   replicas: 3
-  # At tier 4, an aggregator takes up to filter.max_bytes while it rebuilds the Bloom filters.
-  resources: {requests: {cpu: "1", memory: 512Mi}, limits: {memory: 2Gi}}
+  resources: {requests: {cpu: "1", memory: 1Gi}, limits: {memory: 2Gi}}
 aggregator:
   replicas: 2
+  # At tier 4, an aggregator takes up to filter.max_bytes while it rebuilds the Bloom filters.
   resources: {requests: {cpu: 500m, memory: 256Mi}, limits: {memory: 1Gi}}
 reconciler:
   replicas: 1
@@ -42,17 +45,65 @@ volume:
 service:
   type: ClusterIP
   port: 8080
+  annotations: {}
+
+# List the controller's addresses in config.limits.trusted_proxies.
+ingress:
+  enabled: false
+  className: ""
+  annotations: {}
+  # Such as [likes.example.com]. The path is config.http.base_path, or /.
+  hosts: []
+  # Such as [{secretName: likes-tls, hosts: [likes.example.com]}].
+  tls: []
+
+# A port with only metrics and health checks, on every pod. The workers' startup and liveness probes need it.
+metrics:
+  enabled: false
+  port: 9464
+# These two need the Prometheus Operator. Give them the labels that your Prometheus selects.
+# The PodMonitor also opens the metrics port. Its job has the release's name.
+podMonitor:
+  enabled: false
+  interval: 15s
+  labels: {}
+prometheusRule:
+  enabled: false
+  labels: {}
+
+# A CronJob that writes dated backups.
+backup:
+  enabled: false
+  # A PersistentVolumeClaim of yours, so that the backups outlive the release. Required.
+  claim: ""
+  schedule: "17 3 * * *"
+  # Older files are deleted after each successful backup. Keep it below config.erase.backup_retention, which is 30 days.
+  retention: 14d
+  resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 512Mi}}
 
 # A job that runs `likectl schema up` before each install and upgrade.
 schemaJob: true
 # More than stop_delay and stop_timeout together.
 terminationGracePeriodSeconds: 35
 
-# Further containers in each server pod. Metrics are on 127.0.0.1:9090, so their scraper goes here.
+# For the servers' pods.
 sidecars: []
-# For files that config names, such as CA certificates and token keys.
+initContainers: []
+podAnnotations: {}
+affinity: {}
+# By default, the pods of a role prefer different nodes.
+topologySpreadConstraints: []
+
+# For all pods, also those of the jobs. Volumes are for files that config names, such as CA certificates and token keys.
 extraVolumes: []
 extraVolumeMounts: []
-podAnnotations: {}
+extraEnv: []
+podLabels: {}
 nodeSelector: {}
 tolerations: []
+priorityClassName: ""
+# A ServiceAccount of yours. likectl does not call the Kubernetes API, so no token is mounted.
+serviceAccountName: ""
+# These replace the chart's contexts, which meet the restricted pod security standard as user 65532.
+podSecurityContext: {}
+securityContext: {}

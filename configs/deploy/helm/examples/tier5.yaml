@@ -1,6 +1,7 @@
 image: registry.example.com/likectl:1
 signingSecret: likectl-signing
 envSecret: likectl-passwords
+metrics: {enabled: true}
 config:
   tier: 5
   # Install one release per region, the home region first. Only this key differs between them.

@@ -1,3 +1,5 @@
+{{/* `helm upgrade --reuse-values` omits the defaults of new values, so templates read those as (.Values.group).key. */}}
+
 {{/* Short enough for a role and a StatefulSet's revision hash to fit into a label. */}}
 {{- define "likectl.name" -}}
 {{ ternary .Release.Name (print .Release.Name "-likectl") (contains "likectl" .Release.Name) | trunc 40 | trimSuffix "-" }}
@@ -6,6 +8,34 @@
 {{- define "likectl.labels" -}}
 app.kubernetes.io/name: likectl
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* Arguments: the root, and the component. The selectors' labels cannot be replaced. */}}
+{{- define "likectl.podLabels" -}}
+{{- $own := include "likectl.labels" (first .) | fromYaml }}
+{{- merge (dict "app.kubernetes.io/component" (last .)) $own ((first .).Values.podLabels | default dict) | toJson }}
+{{- end }}
+
+{{/* Empty if the port is closed. */}}
+{{- define "likectl.metricsPort" -}}
+{{- if or (.Values.metrics).enabled (.Values.podMonitor).enabled }}{{ (.Values.metrics).port | default 9464 }}{{ end }}
+{{- end }}
+
+{{- define "likectl.bytes" -}}
+{{- $units := dict "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 }}
+{{- $unit := regexFind "[kKMGT]i?$" (toString .) }}
+{{- mulf (trimSuffix $unit (toString .)) (get $units $unit | default 1) }}
+{{- end }}
+
+{{/* Kubernetes would refuse values that set only a memory limit, if that is below the default request. */}}
+{{- define "likectl.resources" -}}
+{{- $resources := deepCopy (. | default dict) }}
+{{- $request := include "likectl.bytes" ($resources.requests).memory | float64 }}
+{{- $limit := include "likectl.bytes" ($resources.limits).memory | float64 }}
+{{- if and $limit (gt $request $limit) }}
+  {{- $_ := set $resources.requests "memory" $resources.limits.memory }}
+{{- end }}
+{{- toJson $resources }}
 {{- end }}
 
 {{/* Checks a configuration for what would otherwise fail only in a pod, and completes it. */}}
@@ -25,24 +55,38 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- toYaml (merge (dict "data" "/data" "listen" "0.0.0.0:8080" "admin_listen" "127.0.0.1:9090") .) }}
 {{- end }}
 
-{{/* What the pods of the servers and of the job share. Arguments: the root, and the Secret with the configuration. */}}
+{{/* What the pods of the servers and of the jobs share. Arguments: the root, and the Secret with the configuration. */}}
 {{- define "likectl.pod" -}}
 {{- $values := (first .).Values -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
+  {{- with $values.podSecurityContext }} {{ toJson . }}
+  {{- else }}
   runAsNonRoot: true
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
+  {{- end }}
+{{- with $values.serviceAccountName }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+{{- with $values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 imagePullSecrets: {{ toJson $values.imagePullSecrets }}
 nodeSelector: {{ toJson $values.nodeSelector }}
 tolerations: {{ toJson $values.tolerations }}
 volumes:
   - {name: likectl-tmp, emptyDir: {}}
   - name: config
-    secret: {secretName: {{ last . }}, defaultMode: 0440}
+    projected:
+      defaultMode: 0440
+      sources:
+        - secret: {name: {{ last . }}}
+        - secret: {name: {{ include "likectl.name" (first .) }}-target, optional: true}
   - name: secret
     secret:
       secretName: {{ required "signingSecret: name a Secret whose key `secret` has 32 random bytes" $values.signingSecret | quote }}
@@ -55,10 +99,19 @@ volumes:
 
 {{- define "likectl.container" -}}
 image: {{ required "image: name an image built from configs/deploy/Dockerfile" .Values.image | quote }}
+{{- with .Values.imagePullPolicy }}
+imagePullPolicy: {{ . }}
+{{- end }}
 securityContext:
+  {{- with .Values.securityContext }} {{ toJson . }}
+  {{- else }}
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
+  {{- end }}
+{{- with .Values.extraEnv }}
+env: {{ toJson . }}
+{{- end }}
 {{- with .Values.envSecret }}
 envFrom: [{secretRef: {name: {{ quote . }}}}]
 {{- end }}

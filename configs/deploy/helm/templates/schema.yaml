@@ -27,7 +27,7 @@ spec:
   backoffLimit: 3
   template:
     metadata:
-      labels: {{- include "likectl.labels" . | nindent 8 }}
+      labels: {{ include "likectl.podLabels" (list . "schema") }}
     spec:
       restartPolicy: Never
       {{- include "likectl.pod" (list . $name) | nindent 6 }}
@@ -36,13 +36,13 @@ spec:
         - name: schema
           args: [schema, up, -c, /etc/likectl/likectl.yaml]
           {{- include "likectl.container" . | nindent 10 }}
-          resources: {{ toJson .Values.reconciler.resources }}
+          resources: {{ include "likectl.resources" .Values.reconciler.resources }}
       {{- if $joins }}
       # It copies the home region's data once, and does nothing in a region that has joined.
       containers:
         - name: join
           args: [regions, join, -c, /etc/likectl/likectl.yaml]
           {{- include "likectl.container" . | nindent 10 }}
-          resources: {{ toJson .Values.aggregator.resources }}
+          resources: {{ include "likectl.resources" .Values.aggregator.resources }}
       {{- end }}
 {{- end }}

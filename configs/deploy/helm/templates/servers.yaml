@@ -1,4 +1,5 @@
 {{- $name := include "likectl.name" . }}
+{{- $metrics := include "likectl.metricsPort" . }}
 {{- $workloads := dict "api" "api,aggregator,reconciler" }}
 {{- if ge (int .Values.config.tier) 3 }}
 {{- $workloads = dict "api" "api" "aggregator" "aggregator" "reconciler" "reconciler" }}
@@ -21,7 +22,7 @@ spec:
     matchLabels: {{- $labels | nindent 6 }}
   template:
     metadata:
-      labels: {{- $labels | nindent 8 }}
+      labels: {{ include "likectl.podLabels" (list $ $workload) }}
       annotations:
         {{- toYaml (merge (dict "checksum/config" (toYaml $.Values.config | sha256sum)) $.Values.podAnnotations) | nindent 8 }}
     spec:
@@ -30,29 +31,41 @@ spec:
         - {name: data, emptyDir: {}}
         {{- end }}
       terminationGracePeriodSeconds: {{ $.Values.terminationGracePeriodSeconds }}
+      {{- with $.Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
       topologySpreadConstraints:
+        {{- with $.Values.topologySpreadConstraints }} {{ toJson . }}
+        {{- else }}
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- $labels | nindent 14 }}
+        {{- end }}
+      {{- with $.Values.initContainers }}
+      initContainers: {{ toJson . }}
+      {{- end }}
       containers:
         - name: likectl
-          args: [serve, -c, /etc/likectl/likectl.yaml, --roles, {{ quote $roles }}]
+          args: [serve, -c, /etc/likectl/likectl.yaml, --roles, {{ quote $roles }}{{ with $metrics }}, --metrics-listen, ":{{ . }}"{{ end }}]
           {{- include "likectl.container" $ | nindent 10 }}
-          resources: {{ toJson $own.resources }}
-          env:
-            - name: GOMEMLIMIT
-              valueFrom: {resourceFieldRef: {resource: limits.memory}}
-          {{- if eq $workload "api" }}
-          ports: [{name: http, containerPort: 8080}]
-          startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 150}
-          livenessProbe: {httpGet: {path: /healthz, port: http}, timeoutSeconds: 5, failureThreshold: 6}
-          # When writes fail they fail in every pod, and reads must go on.
-          readinessProbe: {httpGet: {path: "/readyz?exclude=writes&exclude=spool", port: http}, periodSeconds: 2, timeoutSeconds: 2}
-          {{- else }}
-          # Its only listener is on loopback, which an HTTP probe cannot reach.
-          readinessProbe: {exec: {command: [/likectl, ready]}, periodSeconds: 5, timeoutSeconds: 5}
+          resources: {{ include "likectl.resources" $own.resources }}
+          {{- $probed := "" }}
+          ports:
+            {{- if $metrics }}
+            {{- $probed = "metrics" }}
+            - {name: metrics, containerPort: {{ $metrics }}}
+            {{- end }}
+            {{- if eq $workload "api" }}
+            {{- $probed = "http" }}
+            - {name: http, containerPort: 8080}
+            {{- end }}
+          {{- $probes := include "likectl.probes" $probed | fromYaml }}
+          {{- range $kind := list "startupProbe" "livenessProbe" "readinessProbe" }}
+          {{- with get $own $kind | default (get $probes $kind) }}
+          {{ $kind }}: {{ toRawJson . }}
+          {{- end }}
           {{- end }}
         {{- range $.Values.sidecars }}
         - {{ toJson . }}
@@ -77,4 +90,17 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {{- $labels | nindent 6 }}
+{{- end }}
+
+{{- /* The default probes. Argument: the name of the port with the health checks, if there is one. */}}
+{{- define "likectl.probes" }}
+{{- if . }}
+startupProbe: {httpGet: {path: /healthz, port: {{ . }}}, periodSeconds: 2, failureThreshold: 150}
+livenessProbe: {httpGet: {path: /healthz, port: {{ . }}}, timeoutSeconds: 5, failureThreshold: 6}
+# When writes fail they fail in every pod, and reads must go on.
+readinessProbe: {httpGet: {path: "/readyz?exclude=writes&exclude=spool", port: {{ . }}}, periodSeconds: 2, timeoutSeconds: 2}
+{{- else }}
+# The only listener is on loopback, which an HTTP probe cannot reach.
+readinessProbe: {exec: {command: [/likectl, ready]}, periodSeconds: 5, timeoutSeconds: 5}
+{{- end }}
 {{- end }}

@@ -3,6 +3,9 @@ kind: Service
 metadata:
   name: {{ include "likectl.name" . }}
   labels: {{- include "likectl.labels" . | nindent 4 }}
+  {{- with .Values.service.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
   type: {{ .Values.service.type }}
   ports: [{name: http, port: {{ .Values.service.port }}, targetPort: http}]
