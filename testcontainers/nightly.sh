@@ -3,6 +3,7 @@
 #   nightly.sh [SHARD...]    default: all. Several shards run two at a time, and keep their logs in .cache/nightly
 #   nightly.sh --list
 # To add a shard, add a function shard_NAME. A test that only runs here calls longtest.Only(t, "NAME").
+# A shard that this machine cannot run says why, and exits with 77.
 set -uo pipefail
 source "$(dirname "$0")/env.sh"
 trap clean_up EXIT
@@ -64,6 +65,7 @@ shard_install() { testcontainers/install.sh; }
 shard_compose() { testcontainers/compose.sh; }
 shard_clients() { make -s build && testcontainers/browser.sh install && LIKECTL_TEST_LONG=1 testcontainers/browser.sh test clients frameworks inprocess nextjs runtimes swaps; }
 shard_helm() { make -s build && testcontainers/helm.sh; }
+shard_pods() { testcontainers/pods/run.sh; }
 shard_api() { make -s build && LIKECTL_TEST_LONG=1 testcontainers/schemathesis.sh; }
 
 shards=$(compgen -A function shard_ | sed 's/^shard_//')
@@ -77,20 +79,22 @@ export LIKECTL_SEED=${LIKECTL_SEED:-$SRANDOM} RAPID_CHECKS=${RAPID_CHECKS:-200}
 row() { printf '%-14s %8s  %s\n' "$@"; }
 if [ $# = 1 ]; then
   echo "=== $1, LIKECTL_SEED=$LIKECTL_SEED"
-  SECONDS=0 result=ok
-  "shard_$1" || result=FAILED
+  SECONDS=0
+  "shard_$1"
+  case $? in 0) result=ok ;; 77) result=skipped ;; *) result=FAILED ;; esac
   echo; row shard seconds result; row "$1" $SECONDS $result
-  [ $result = ok ]; exit
+  [ $result != FAILED ]; exit
 fi
 
 # These judge response times or availability, or use every core, so they get the machine to themselves.
-alone='timing|outages.|drill|growing|failover|million|memory|fuzz'
+alone='timing|outages.|drill|pods|growing|failover|million|memory|fuzz'
 # Each shard is a run of its own, so that its servers end with it.
 run_shard() {
   local result=ok log=.cache/nightly/$1.log
   testcontainers/nightly.sh "$1" >"$log" 2>&1 || result="FAILED, see $log"
+  [[ $(tail -n 1 "$log") != *skipped ]] || result="skipped, see $log"
   row "$1" $SECONDS "$result"
-  [ "$result" = ok ]
+  [[ $result != FAILED* ]]
 }
 run_shards() { xargs -r -n 1 -P "$1" bash -c "$(declare -f row run_shard)"'; run_shard "$0"'; } # LANES; reads the names
 mkdir -p .cache/nightly

@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 home=${LIKECTL_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/likectl-tools}
 declare -A version=([golangci-lint]=2.12.2 [apidiff]=v0.0.0-20261211212107-2c960c75c82f [schemathesis]=4.32.5 [promtool]=debian
-  [prometheus]=debian [openapi-python-client]=0.29.1 [kube-apiserver]=1.34.3 [docker-compose]=5.5.1)
+  [prometheus]=debian [openapi-python-client]=0.29.1 [kube-apiserver]=1.34.3 [kubelet]=1.34.3 [containerd]=debian [docker-compose]=5.5.1)
 
 python_packages() { # FOLDER PACKAGE...
   python3 -c 'import ensurepip, venv' 2>/dev/null || testcontainers/images/apt.sh python3 python3-venv
@@ -17,6 +17,14 @@ python_packages() { # FOLDER PACKAGE...
 conda_packages() { # FOLDER PACKAGE...
   command -v micromamba >/dev/null || { echo "install micromamba, to get ${*:2} from conda-forge" >&2; exit 1; }
   micromamba create -q -y -p "$1" -c conda-forge "${@:2}"
+}
+debian_files() { # FOLDER PACKAGES FILE...: takes programs out of the packages' /usr
+  local work file; work=$(mktemp -d)
+  chmod 755 "$work" # for apt's own user
+  (cd "$work" && apt-get update -qq && apt-get download -qq $2)
+  for file in "$work"/*.deb; do dpkg-deb -x "$file" "$work"; done
+  for file in "${@:3}"; do install -D -t "$1/bin" "$work/usr/$file"; done
+  rm -rf "$work"
 }
 
 fetch() { # TOOL FOLDER
@@ -29,18 +37,19 @@ fetch() { # TOOL FOLDER
     openapi-python-client) python_packages "$2" "$1==${version[$1]}" PyJWT==2.15.1 ;; # the manual signs tokens with PyJWT
     docker-compose) conda_packages "$2" "$1=${version[$1]}" ;;
     promtool | prometheus) # taken out of Debian's package, which would start a server if it were installed
-      local work; work=$(mktemp -d)
-      chmod 755 "$work" # for apt's own user
-      (cd "$work" && apt-get update -qq && apt-get download -qq prometheus && dpkg-deb -x prometheus_*.deb .)
-      install -D "$work/usr/bin/$1" "$2/bin/$1"
-      rm -rf "$work" ;;
+      debian_files "$2" prometheus "bin/$1" ;;
     kube-apiserver) # with etcd, kubectl and helm beside it
       conda_packages "$2" kubernetes-{server,client}="${version[$1]}" kubernetes-helm=4.2.0 etcd=3.4.16 ;;
+    kubelet) # with kube-proxy, and the backends of the pods
+      conda_packages "$2" kubernetes-node="${version[$1]}" postgresql=18.6 redis-server=8.8.0 ;;
+    containerd) # installing it could replace Docker's
+      debian_files "$2" 'containerd runc containernetworking-plugins' \
+        bin/{ctr,containerd-shim-runc-v2} sbin/runc lib/cni/{bridge,host-local,loopback} bin/containerd ;;
   esac
 }
 
 if [ "${1:-}" = --path ]; then echo "$home/$2-${version[$2]}/bin/$2"; exit; fi
-[ $# -gt 0 ] || set -- $(printf '%s\n' "${!version[@]}" | grep -vxE 'kube-apiserver|docker-compose')
+[ $# -gt 0 ] || set -- $(printf '%s\n' "${!version[@]}" | grep -vxE 'kube-apiserver|kubelet|containerd|docker-compose')
 mkdir -p "$home"
 exec 9>"$home/lock"
 for tool; do
