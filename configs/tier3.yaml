@@ -61,7 +61,7 @@ kafka:
   # Limit of one append; then the write is spooled on this machine and acknowledged with
   # 202.
   timeout: 3s
-  # Bytes of one read of a partition.
+  # Bytes of one read of a partition. In a backlog, all partitions share 32 times as much.
   max_fetch: 1048576
 
 aggregate:

@@ -29,5 +29,5 @@
 // idle aggregator polls twice a second.
 //
 // A lagging reader sends its own fetch, without waiting. Record batches are decoded one at a time, which limits a
-// reader's memory to a few times MaxFetch.
+// reader's memory to a few times its fetch. These fetches shrink when many readers lag; see budget.go.
 package kafka

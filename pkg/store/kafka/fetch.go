@@ -42,7 +42,11 @@ type fetched struct {
 // fetch reads several partitions from one broker. MaxFetch limits the whole response, so the result for a partition may
 // be empty even though it has unread records.
 func (l *Log) fetch(ctx context.Context, from []position) []fetched {
-	res, err := l.fetchWithinQuota(ctx, from)
+	return l.fetchUpTo(ctx, from, l.cfg.MaxFetch)
+}
+
+func (l *Log) fetchUpTo(ctx context.Context, from []position, size int) []fetched {
+	res, err := l.fetchWithinQuota(ctx, from, size)
 	out := make([]fetched, len(from))
 	for i, at := range from {
 		if out[i].err = err; err == nil {
@@ -53,9 +57,9 @@ func (l *Log) fetch(ctx context.Context, from []position) []fetched {
 }
 
 // fetchWithinQuota waits for as long as a throttling broker asks, and repeats the fetch if the response was empty.
-func (l *Log) fetchWithinQuota(ctx context.Context, from []position) (*fetchResponse, error) {
+func (l *Log) fetchWithinQuota(ctx context.Context, from []position, size int) (*fetchResponse, error) {
 	for {
-		res, err := l.fetchOnce(ctx, from)
+		res, err := l.fetchOnce(ctx, from, size)
 		var throttled throttledError
 		if !errors.As(err, &throttled) {
 			return res, err
@@ -78,10 +82,10 @@ func (e throttledError) Error() string {
 	return fmt.Sprintf("a quota on the broker delays fetches by %d ms", e.response.ThrottleTimeMs)
 }
 
-func (l *Log) fetchOnce(ctx context.Context, from []position) (*fetchResponse, error) {
+func (l *Log) fetchOnce(ctx context.Context, from []position, size int) (*fetchResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout+idle)
 	defer cancel()
-	most := int32(min(l.cfg.MaxFetch, math.MaxInt32)) //nolint:gosec // min keeps the value within 32 bits
+	most := int32(min(size, math.MaxInt32)) //nolint:gosec // min keeps the value within 32 bits
 	asked := make([]fetch.RequestPartition, len(from))
 	for i, at := range from {
 		asked[i] = fetch.RequestPartition{

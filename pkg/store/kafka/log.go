@@ -32,6 +32,7 @@ const (
 
 // Log implements [store.Log] on one Kafka topic.
 type Log struct {
+	budget    fetchBudget
 	cfg       Config
 	client    *driver.Client
 	transport *driver.Transport

@@ -25,6 +25,7 @@ type reader struct {
 	text      []byte       // keys and values of the records in rs, concatenated
 	ends      []int        // end offset of each key and value in text
 	rs        []store.Record
+	reserved  int // its share of the log's budget
 }
 
 // Read implements [store.Log].
@@ -51,14 +52,28 @@ func (r *reader) checkBounds(ctx context.Context) error {
 }
 
 // Close implements [store.LogReader].
-func (r *reader) Close() error { return nil }
+func (r *reader) Close() error {
+	r.release()
+	return nil
+}
+
+// release ends the life of the last records. It frees buffers that a backlog has made much larger than they need to be.
+func (r *reader) release() {
+	r.log.budget.release(r.reserved)
+	r.reserved = 0
+	if cap(r.text) > max(keptBuffer, 4*len(r.text)) {
+		r.rs, r.text, r.ends = nil, nil, nil
+		r.batch = bytes.Buffer{}
+	}
+	r.rs, r.text, r.ends = r.rs[:0], r.text[:0], r.ends[:0]
+}
 
 // Next implements [store.LogReader].
 func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 	if err := ctx.Err(); err != nil { // the driver may ignore a cancelled context
 		return nil, 0, r.log.readErr("read", err)
 	}
-	r.rs, r.text, r.ends = r.rs[:0], r.text[:0], r.ends[:0]
+	r.release()
 	var err error
 	if r.next >= r.high {
 		err = r.decodeFetched(r.log.poll(ctx, position{r.partition, r.next}))
@@ -68,7 +83,10 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 	// only transaction markers, because callers take an empty result to mean that the reader has caught up.
 	for from := int64(-1); err == nil && len(r.rs) == 0 && from < r.next && r.next < r.high; {
 		from = r.next
-		f := r.log.fetch(ctx, []position{{r.partition, from}})[0]
+		if r.reserved == 0 {
+			r.reserved = r.log.budget.take(r.log.cfg.MaxFetch)
+		}
+		f := r.log.fetchUpTo(ctx, []position{{r.partition, from}}, r.reserved)[0]
 		if err = r.decodeFetched(f); err == nil && r.next == from && len(f.batches) > 0 {
 			err = fmt.Errorf("the batch at offset %d of partition %d is damaged", from, r.partition)
 		} else if err == nil && r.next == from && from < r.high {
