@@ -19,9 +19,6 @@ import (
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
-
-	"likectl/pkg/shard"
 	"likectl/pkg/store/tables"
 )
 
@@ -44,77 +41,67 @@ func (c *Copier) Stop(ctx context.Context) error { return c.From.Unfollow(ctx, c
 
 // Drain copies all changes that were committed before the call, and returns how many it copied.
 func (c *Copier) Drain(ctx context.Context) (copied int, err error) {
+	if source, ok := c.From.(region); ok {
+		return c.drainRegion(ctx, source)
+	}
 	for n := tables.Page; n >= tables.Page && err == nil; copied += n {
-		n, err = c.copyChanges(ctx)
+		n, err = c.copyPage(ctx)
 	}
 	return copied, err
 }
 
-// divided is a source that consists of several databases.
-type divided interface {
-	// ChangePages returns the first page of changes of each database.
-	ChangePages(ctx context.Context, follower string) ([][]tables.Change, error)
-}
-
-func (c *Copier) changePages(ctx context.Context) ([][]tables.Change, error) {
-	if source, ok := c.From.(divided); ok {
-		return source.ChangePages(ctx, c.Name)
-	}
-	page, err := c.From.Changes(ctx, c.Name, 0, tables.Page)
-	return [][]tables.Change{page}, err
-}
-
-// copyChanges copies a page of changes from each of the source's databases, with one worker for each. The work is divided
-// by slot and not by database, because two databases may have changes of a row that has just moved.
-func (c *Copier) copyChanges(ctx context.Context) (int, error) {
+func (c *Copier) copyPage(ctx context.Context) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	pages, err := c.changePages(ctx)
-	if err != nil {
+	changes, err := c.From.Changes(ctx, c.Name, 0, tables.Page)
+	if err != nil || len(changes) == 0 {
 		return 0, err
 	}
-	changes, shares := slices.Concat(pages...), map[int][]tables.Change{}
-	for _, change := range changes {
-		worker := 0
-		if slices.Contains(tables.Spreadable(), change.Table) {
-			worker = shard.Slot(tables.SlotItem(change.Table, change.Key)) % len(pages)
-		}
-		shares[worker] = append(shares[worker], change)
-	}
-	var workers errgroup.Group
-	for _, share := range shares {
-		workers.Go(func() error { return c.copyRows(ctx, share) })
-	}
-	if err := workers.Wait(); err != nil {
+	if err := c.copyRows(ctx, changes); err != nil {
 		return 0, err
 	}
 	return len(changes), nil
 }
 
-// copyRows copies the changed rows with one write, and acknowledges the changes.
+// copyRows copies the changed rows, and acknowledges the changes. It reads each table once, but writes a page at a time,
+// which keeps the target's transactions short.
 func (c *Copier) copyRows(ctx context.Context, changes []tables.Change) error {
-	ids, keys := make([]int64, len(changes)), map[*tables.Table][]tables.Row{}
-	for i, change := range changes {
-		ids[i], keys[change.Table] = change.ID, append(keys[change.Table], change.Key)
-	}
-	batches := make([]tables.Batch, 0, len(keys))
-	for t, changed := range keys {
-		slices.SortFunc(changed, t.Compare)
-		changed = slices.Compact(changed)
-		rows, err := tables.ByKey(ctx, c.From, t, changed)
+	rows := map[*tables.Table]map[tables.Row]*tables.Row{}
+	for t, keys := range changedKeys(changes) {
+		found, err := tables.ByKey(ctx, c.From, t, keys)
 		if err != nil {
 			return err
 		}
-		b := tables.Batch{Table: t}
-		for _, key := range changed {
-			b.Repair(rows[key], &key)
+		rows[t] = found
+	}
+	for page := range slices.Chunk(changes, tables.Page) {
+		batches := make([]tables.Batch, 0, len(rows))
+		for t, keys := range changedKeys(page) {
+			b := tables.Batch{Table: t}
+			for _, key := range keys {
+				b.Repair(rows[t][key], &key)
+			}
+			batches = append(batches, b)
 		}
-		batches = append(batches, b)
+		if err := c.To.Write(ctx, batches...); err != nil {
+			return err
+		}
 	}
-	if err := c.To.Write(ctx, batches...); err != nil {
-		return err
-	}
+	ids := tables.Map(changes, func(change tables.Change) int64 { return change.ID })
 	return c.From.Acknowledge(ctx, c.Name, ids)
+}
+
+// changedKeys returns the distinct keys of each table, in order.
+func changedKeys(changes []tables.Change) map[*tables.Table][]tables.Row {
+	keys := map[*tables.Table][]tables.Row{}
+	for _, change := range changes {
+		keys[change.Table] = append(keys[change.Table], change.Key)
+	}
+	for t, all := range keys {
+		slices.SortFunc(all, t.Compare)
+		keys[t] = slices.Compact(all)
+	}
+	return keys
 }
 
 // Estimate returns about how many rows the source's tables have.

@@ -36,7 +36,9 @@ func onSQLite(t *testing.T, name string) *tier5.Stores {
 
 func onPostgres(t *testing.T, name string) *tier5.Stores {
 	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
-	db, err := postgres.Open(t.Context(), config.Default().Postgres.Store(config.Secret(dsn)))
+	c := config.Default().Postgres.Store(config.Secret(dsn))
+	c.StatementTimeout = time.Minute
+	db, err := postgres.Open(t.Context(), c)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, db.Close()) })
 	s := onSQLite(t, name)

@@ -3,6 +3,7 @@ package tier5
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -120,8 +121,25 @@ func (c catalogTables) pages(ctx context.Context, follower string, after int64, 
 }
 
 // ChangePages lets a copier work on all databases at once.
-func (c catalogTables) ChangePages(ctx context.Context, follower string) ([][]tables.Change, error) {
-	return c.pages(ctx, follower, 0, tables.Page)
+func (c catalogTables) ChangePages(ctx context.Context, follower string, limit int) ([][]tables.Change, error) {
+	return c.pages(ctx, follower, 0, limit)
+}
+
+// NewestChanges tells a copier where it may stop in each database. SQLite is never distant, and gives no bound.
+func (c catalogTables) NewestChanges(ctx context.Context, follower string) ([]int64, error) {
+	newest := make([]int64, len(c.region.Databases))
+	return newest, c.eachFeed(ctx, func(n int64, db tables.Feed) error {
+		bounded, ok := db.(interface {
+			NewestChange(ctx context.Context, follower string) (int64, error)
+		})
+		if !ok {
+			newest[n] = math.MaxInt64
+			return nil
+		}
+		id, err := bounded.NewestChange(ctx, follower)
+		newest[n] = id + n<<databaseShift
+		return err
+	})
 }
 
 func (c catalogTables) Changes(ctx context.Context, follower string, after int64, limit int) ([]tables.Change, error) {
