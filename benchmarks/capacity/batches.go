@@ -20,8 +20,9 @@ const (
 	coldItems = 2
 	// rowsPerItem counts an item's text id and the rest of its record, which are in different databases.
 	rowsPerItem = 2
-	// An instance keeps up to so many records. It renews those in use after renewalAge seconds, in batches; see package preload.
-	instanceRecords, renewalAge, renewalBatch = 1e6, 170, 250
+	// An instance keeps up to so many records. They live for an hour. It renews those in use after renewalAge seconds, in
+	// batches; see packages records and preload.
+	instanceRecords, renewalAge, renewalBatch = 1e6, 3600 - 130, 250
 	// windowLanes is the default of aggregate.lanes. A window reads once and commits once.
 	windowLanes, windowStatements = 2, 2
 )

@@ -3,7 +3,7 @@ package capacity
 const (
 	mirrorMaker = "mirrormaker"
 	// A round of the catalog copier takes a page of rows from each database of the home region, in so many round trips.
-	copierPage, copierTrips = 2000, 26
+	copierPage, copierTrips = 20_000, 26
 	// regionTrip is the assumed round trip between two regions, in seconds.
 	regionTrip = 0.08
 )
