@@ -381,12 +381,12 @@ visibility:
 # Periodic comparison of counters with their edges. Every difference is repaired.
 reconcile:
   # Counters compared in one pass, recently written ones first, and the interval between
-  # passes across all instances.
+  # passes across all instances. A pass recounts 100 likes for each counter of the sample.
   sample: 10000
   every: 5m
   # Share of a count above which a difference is an error in the log.
   tolerance: 0.01
-  # Active items with at least this many likes are compared more often.
+  # Active items with at least this many likes have their cached counts checked more often.
   big_from: 100000
   big_every: 30s
   big_tolerance: 0.05

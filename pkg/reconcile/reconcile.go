@@ -125,6 +125,8 @@ type Walk struct {
 	sum      Summary
 	checked  atomic.Int64
 	estimate atomic.Int64
+	// scheduled leaves busy counters alone, since a second recount would exceed the budget.
+	scheduled bool
 }
 
 // New returns a scan that is ready to run, or ErrInvalid. The scan invokes the callback for each wrong counter,
@@ -147,6 +149,9 @@ func (w *Walk) Run(ctx context.Context) (Summary, error) {
 	step := w.steps(ctx)
 	for {
 		audit, err := step()
+		if err == nil {
+			err = w.auditBusy(ctx, &audit)
+		}
 		if err != nil {
 			return w.sum, fmt.Errorf("compare counters: %w", err)
 		}

@@ -2,8 +2,10 @@ package reconcile
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,10 +18,12 @@ import (
 // only sets the log level: a relative difference above it is logged as an error.
 type ScheduleConfig struct {
 	// Sample is the number of counters per pass. Every is the interval between passes, across all instances.
+	// A pass recounts 100 edges for each counter of Sample, on average.
 	Sample    int
 	Every     time.Duration
 	Tolerance float64
-	// BigEvery and BigTolerance replace Every and Tolerance for the large counters that [Recent] tracks.
+	// BigEvery is how often the cache entries of the large counters that [Recent] tracks are checked. BigTolerance
+	// replaces Tolerance for counters of that size.
 	BigEvery     time.Duration
 	BigTolerance float64
 	// PerSecond is the maximum number of counters to compare per second.
@@ -44,6 +48,7 @@ type Deps struct {
 type Schedule struct {
 	config  ScheduleConfig
 	deps    Deps
+	budget  budget
 	stop    context.CancelFunc
 	running sync.WaitGroup
 }
@@ -60,12 +65,9 @@ func StartSchedule(c ScheduleConfig, d Deps) (*Schedule, error) {
 		return nil, likes.Errorf(likes.ErrInvalid, "%d counters every %v, big ones every %v: want 1 or more, and times above 0", c.Sample, c.Every, c.BigEvery)
 	}
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // background work, which Close cancels
-	s := &Schedule{config: c, deps: d, stop: stop}
-	s.running.Go(func() { s.every(ctx, c.Every, turnSample, c.Tolerance, s.sampled) })
-	// Each instance checks the large counters that it wrote itself, so this pass needs no job lock.
-	s.running.Go(func() {
-		s.every(ctx, c.BigEvery, "", c.BigTolerance, func(context.Context) ([]store.Key, error) { return d.Recent.takeBig(), nil })
-	})
+	s := &Schedule{config: c, deps: d, stop: stop, budget: budget{perPass: int64(c.Sample) * edgesPerCounter}}
+	s.running.Go(func() { s.every(ctx, c.Every, s.checkSample) })
+	s.running.Go(func() { s.every(ctx, c.BigEvery, s.checkBig) })
 	return s, nil
 }
 
@@ -76,9 +78,8 @@ func (s *Schedule) Close(context.Context) error {
 	return nil
 }
 
-// every runs one pass per interval. If turn is not empty, it names a job lock, and only the instance that gets the
-// lock runs the pass.
-func (s *Schedule) every(ctx context.Context, interval time.Duration, turn string, tolerance float64, pick func(context.Context) ([]store.Key, error)) {
+// every runs one pass per interval.
+func (s *Schedule) every(ctx context.Context, interval time.Duration, pass func(context.Context) error) {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for {
@@ -87,34 +88,52 @@ func (s *Schedule) every(ctx context.Context, interval time.Duration, turn strin
 			return
 		case <-ticker.C:
 		}
-		if err := s.pass(ctx, interval, turn, tolerance, pick); err != nil && ctx.Err() == nil {
+		if err := pass(ctx); err != nil && ctx.Err() == nil {
 			// The next pass retries.
 			s.deps.Log.Warn("scheduled reconcile did not finish; the next pass starts over", "error", err)
 		}
 	}
 }
 
-func (s *Schedule) pass(ctx context.Context, interval time.Duration, turn string, tolerance float64, pick func(context.Context) ([]store.Key, error)) error {
-	if turn != "" {
-		// Hold the lock for slightly less than the interval, so that an early timer does not skip a pass.
-		mine, err := s.deps.Turns.Turn(ctx, turn, interval*9/10)
-		if err != nil || !mine {
-			return err
-		}
+// checkSample recounts as much of a sample as the budget allows, and checks the cache entries of all of it.
+func (s *Schedule) checkSample(ctx context.Context) error {
+	// Hold the lock for slightly less than the interval, so that an early timer does not skip a pass.
+	mine, err := s.deps.Turns.Turn(ctx, turnSample, s.config.Every*9/10)
+	if err != nil || !mine {
+		return err
 	}
-	keys, err := pick(ctx)
+	keys, err := s.sampled(ctx)
 	if err != nil {
 		return err
 	}
-	for pacer := pace.New(s.config.PerSecond); len(keys) > 0; {
-		n := min(len(keys), chunk)
-		if err := s.compare(ctx, keys[:n], tolerance); err != nil {
+	costs, err := recountCosts(ctx, s.deps.Auditor, keys)
+	if err != nil {
+		return err
+	}
+	small, large, skipped := s.budget.spend(costs)
+	if err := s.inChunks(ctx, small, s.recount); err != nil {
+		return err
+	}
+	if err := s.inChunks(ctx, skipped, s.checkCache); err != nil {
+		return err
+	}
+	return s.inChunks(ctx, large, s.recount) // last, because it may time out
+}
+
+// checkBig checks the cache entries of the large counters that this instance wrote, so it needs no job lock.
+func (s *Schedule) checkBig(ctx context.Context) error {
+	return s.inChunks(ctx, s.deps.Recent.takeBig(), s.checkCache)
+}
+
+// inChunks checks counters at the configured rate.
+func (s *Schedule) inChunks(ctx context.Context, keys []store.Key, check func(context.Context, []store.Key) error) error {
+	pacer := pace.New(s.config.PerSecond)
+	for some := range slices.Chunk(keys, chunk) {
+		if err := check(ctx, some); err != nil {
 			return err
 		}
-		if keys = keys[n:]; len(keys) > 0 {
-			if err := pacer.Wait(ctx, n); err != nil {
-				return err
-			}
+		if err := pacer.Wait(ctx, len(some)); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -130,37 +149,57 @@ func (s *Schedule) sampled(ctx context.Context) ([]store.Key, error) {
 	return distinct(append(keys, more...)), err
 }
 
-// compare reconciles one chunk of counters and reports the results.
-func (s *Schedule) compare(ctx context.Context, keys []store.Key, tolerance float64) error {
+// recount reconciles one chunk of counters and reports the results.
+func (s *Schedule) recount(ctx context.Context, keys []store.Key) error {
 	config := Config{Keys: keys, Cache: s.deps.Cache, PerSecond: s.config.PerSecond}
-	walk, err := New(s.deps.Auditor, config, func(f Found) error { s.found(ctx, f, tolerance); return nil })
+	walk, err := New(s.deps.Auditor, config, func(f Found) error { s.found(ctx, f); return nil })
 	if err != nil {
 		return err
 	}
+	walk.scheduled = true
 	sum, err := walk.Run(ctx)
 	if s.deps.Reconciled != nil {
 		s.deps.Reconciled(config, sum, err)
 	}
-	if s.deps.Cache == nil || err != nil {
-		return err
+	if s.deps.Cache != nil && err == nil {
+		s.reportCache(sum.Cache)
 	}
-	present, wrong := sum.Cache.Present, len(sum.Cache.Wrong)
+	return err
+}
+
+// checkCache compares cache entries with their counters, and reads no edges.
+func (s *Schedule) checkCache(ctx context.Context, keys []store.Key) error {
+	if s.deps.Cache == nil {
+		return nil
+	}
+	result, err := s.deps.Cache.Compare(ctx, keys, false)
+	s.reportCache(result)
+	if errors.Is(err, likes.ErrUnavailable) { // outages are reported elsewhere
+		return nil
+	}
+	return err
+}
+
+func (s *Schedule) reportCache(c Cached) {
 	if s.deps.Cached != nil {
-		s.deps.Cached(present, wrong)
+		s.deps.Cached(c.Present, len(c.Wrong))
 	}
-	if wrong > 0 {
-		s.deps.Log.Error("the cache had wrong counts; they are replaced", "wrong", wrong, "compared", present)
+	if len(c.Wrong) > 0 {
+		s.deps.Log.Error("the cache had wrong counts; they are replaced", "wrong", len(c.Wrong), "compared", c.Present)
 	}
-	return nil
 }
 
 // found logs a wrong counter, as an error if the relative difference exceeds the tolerance. The relative difference
 // is the absolute difference divided by the number of edges, or by 1 if there are no edges.
-func (s *Schedule) found(ctx context.Context, f Found, tolerance float64) {
+func (s *Schedule) found(ctx context.Context, f Found) {
 	if s.deps.Drifted != nil {
 		s.deps.Drifted(f)
 	}
 	share := math.Abs(float64(f.Difference())) / math.Max(float64(f.Edges), 1)
+	tolerance := s.config.Tolerance
+	if f.Edges >= s.deps.Recent.bigFrom {
+		tolerance = s.config.BigTolerance
+	}
 	level := slog.LevelWarn
 	if share > tolerance {
 		level = slog.LevelError

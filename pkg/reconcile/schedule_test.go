@@ -96,21 +96,6 @@ func TestWhatWasWrittenLatelyComesFirst(t *testing.T) {
 	})
 }
 
-func TestBigItemsAreComparedMoreOften(t *testing.T) {
-	onEveryStore(t, func(t *testing.T, d db) {
-		d.fill(t, 2)
-		r := recent(t, 10, 3)
-		c := soon()
-		c.Every, c.BigEvery = time.Hour, 10*time.Millisecond
-		d.start(t, c, reconcile.Deps{Recent: r})
-		d.damage(t, "update counters set count = count + 1 where item_id = ?", 1)
-		writes := []store.Write{write(4, 1, true), write(4, 2, true)}
-		written := []store.Written{{Applied: true, Count: 5}, {Applied: true, Count: 2}}
-		r.Wrote(0, writes, written)
-		require.Eventually(t, func() bool { return d.counts(t, map[int64]int64{1: 3}) }, time.Minute, 5*time.Millisecond)
-	})
-}
-
 func TestBeyondTheToleranceIsAnError(t *testing.T) {
 	onEveryStore(t, func(t *testing.T, d db) {
 		d.fill(t, 2)

@@ -1,0 +1,89 @@
+package reconcile
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+const (
+	// edgesPerCounter, times the size of the sample, is the number of edges that a scheduled pass may recount.
+	edgesPerCounter = 100
+	// maxSavingPasses limits how long a large counter waits, since its count may be large only because it is wrong.
+	maxSavingPasses = 100
+	// impossibleCount is the value from which the API refuses to serve a count.
+	impossibleCount = 1 << 62
+)
+
+// countReader is the part of [store.Edges] that predicts the cost of a recount.
+type countReader interface {
+	Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error
+}
+
+// recountCosts returns about how many edges each counter has. Without a usable count, it assumes one.
+func recountCosts(ctx context.Context, a store.Auditor, keys []store.Key) (map[store.Key]int64, error) {
+	costs := make(map[store.Key]int64, len(keys))
+	items := map[likes.Counter][]likes.Item{}
+	for _, k := range keys {
+		costs[k] = 1
+		items[k.Counter] = append(items[k.Counter], k.Item)
+	}
+	db, ok := a.(countReader)
+	if !ok {
+		return costs, nil
+	}
+	for counter, all := range items {
+		for some := range slices.Chunk(all, chunk) {
+			rows := make([]store.CountRow, len(some))
+			if err := db.Counts(ctx, counter, some, rows); err != nil {
+				return nil, err
+			}
+			for i, row := range rows {
+				if row.N > 0 && row.N < impossibleCount {
+					costs[store.Key{Counter: counter, Item: some[i]}] = row.N
+				}
+			}
+		}
+	}
+	return costs, nil
+}
+
+// budget limits the edges that scheduled passes recount. The instances take turns, so the limit holds for the whole service.
+// A counter that needs over half of a pass is large. One such counter at a time gets half of each pass, until that covers it.
+type budget struct {
+	perPass int64
+	large   store.Key
+	lacking int64 // edges still to be saved for the large counter; 0 if none waits
+}
+
+// spend chooses at random the counters that a pass recounts. It returns the large counter apart, if that is due.
+func (b *budget) spend(costs map[store.Key]int64) (small, large, skipped []store.Key) {
+	keys := slices.Collect(maps.Keys(costs))
+	rand.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+	half, left := b.perPass/2, b.perPass
+	first := slices.IndexFunc(keys, func(k store.Key) bool { return costs[k] > half })
+	if b.lacking == 0 && first >= 0 {
+		b.large = keys[first]
+		b.lacking = min(costs[b.large], maxSavingPasses*half)
+	}
+	if b.lacking > 0 {
+		left -= half
+		b.lacking = max(0, b.lacking-half)
+		if b.lacking == 0 {
+			large = []store.Key{b.large}
+		}
+	}
+	for _, k := range keys {
+		if costs[k] > min(left, half) {
+			skipped = append(skipped, k)
+			continue
+		}
+		left -= costs[k]
+		small = append(small, k)
+	}
+	return distinct(small), large, distinct(skipped)
+}
