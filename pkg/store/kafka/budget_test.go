@@ -14,7 +14,7 @@ import (
 
 func TestReadersOfABacklogShareOneBudget(t *testing.T) {
 	t.Parallel()
-	const records, size = 64, 4000
+	const records, size = 48, 5000 // a record is larger than the smallest fetch
 	c := config(t, inProcess(t, 1).ListenAddrs()[0])
 	c.MaxFetch, c.Compression = 256<<10, "none"
 	c.Timeout = time.Minute
