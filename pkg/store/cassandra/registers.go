@@ -153,6 +153,7 @@ func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, lim
 	each := limit*5/4/len(stripes) + 8
 	rs, err = s.query(ctx, "read likers", registerColumns+"item_likes"+ofItem+" AND stripe IN ? AND user_id > ? PER PARTITION LIMIT ?",
 		itemArgs(k, stripes, int64(after), each)...)
+	err = listError(err)
 	slices.SortFunc(rs, func(a, b store.SlotEdge) int { return cmp.Compare(a.User, b.User) })
 	clear(stripes) // reuse the slice to count the rows of each stripe
 	for i, r := range rs {

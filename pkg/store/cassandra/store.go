@@ -159,3 +159,13 @@ func isRetryable(err error) bool {
 	}
 	return !errors.Is(err, gocql.ErrNoConnections) && !errors.Is(err, gocql.ErrSessionClosed)
 }
+
+// listError classifies a failed read of an item's likers. Replicas abort such a read if it meets too many tombstones. That
+// concerns only one item, so it must not count as an outage.
+func listError(err error) error {
+	if !errors.As(err, new(*gocql.RequestErrReadFailure)) {
+		return err
+	}
+	const advice = "Cassandra aborted the read; no data is lost; if its log names tombstones, run `nodetool compact` after gc_grace_seconds"
+	return likes.Errorf(likes.ErrOverloaded, "%s: %v", advice, err) // %v hides the cause's error kind
+}
