@@ -38,7 +38,7 @@ shard_drill() { long -run '^TestDrill$' ./tiers/drilltest; }
 shard_simulations() { LIKECTL_RUNS=150 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
 shard_tiers() { long_files "$simulations|$growth|ThreeSecuredNodes" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
-shard_cassandra() { long -run ThreeSecuredNodes ./tiers/tier4; }
+shard_cassandra() { long -run 'ThreeSecuredNodes|TestRecovery|Tombstones' ./tiers/tier4; }
 shard_regions() { long -skip 'Flink|Datacenters|Failover|Growing' ./tiers/tier5; }
 shard_datacenters() { long -run Datacenters ./tiers/tier5; }
 shard_failover() { long -run Failover ./tiers/tier5; }

@@ -165,6 +165,7 @@ type summaryLine struct {
 	ContinuedIn string `json:"continued_in,omitempty"`
 
 	Seconds float64 `json:"seconds"`
+	Busy    int64   `json:"busy,omitempty"`
 }
 
 // summary prints the totals after the list of differences. If the scan stopped early, complete is false.
@@ -176,7 +177,7 @@ func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete b
 		}
 		text, err := json.Marshal(summaryLine{
 			p.target, p.o.DryRun, complete, sum.Records, sum.Unreadable, sum.Edges, sum.Events, sum.Counters, sum.Differences, sum.Repaired,
-			sum.Ahead, sum.Lost, sum.Erased, sum.Forgotten, sum.Expired, sum.Gaps, sum.Missed, sum.LostIDs, sum.ContinuedIn, took.Seconds(),
+			sum.Ahead, sum.Lost, sum.Erased, sum.Forgotten, sum.Expired, sum.Gaps, sum.Missed, sum.LostIDs, sum.ContinuedIn, took.Seconds(), sum.Busy,
 		})
 		if err != nil {
 			return err
@@ -204,6 +205,7 @@ func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete b
 		one, what, s string
 	}{
 		{sum.Ahead, "record", "beyond what a database has applied", "nothing is expected of these yet"},
+		{sum.Busy, "counter", "that changed too fast to be compared", "run this again when they are quiet"},
 		{sum.Missed, "record", "gone from the log before a database applied them", "these are lost"},
 		{sum.LostIDs, "like", "without the text id of the user or the item", "reads do not find these"},
 		{sum.Erased, "edge", "of users who are erased", "these stay erased"},

@@ -255,7 +255,10 @@ func (p *pass) counters(ctx context.Context, c int, writes []store.Write) error 
 			return err
 		}
 		sum, err := walk.Run(ctx)
-		p.add(func(all *Summary) { all.Counters += sum.Checked })
+		p.add(func(all *Summary) {
+			all.Counters += sum.Checked
+			all.Busy += sum.Busy
+		})
 		if err != nil {
 			return err
 		}

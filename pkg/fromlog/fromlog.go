@@ -150,6 +150,8 @@ func (c Config) Check(partitions int) error {
 type Summary struct {
 	// Records is the number of log records read. Unreadable is the number of those that were invalid.
 	Records, Unreadable int64
+	// Busy is the number of counters that changed too fast to be compared.
+	Busy int64
 	// Edges, Events and Counters are how many of each were compared. An edge that
 	// appears in several chunks of the log is counted once per chunk.
 	Edges, Events, Counters int64

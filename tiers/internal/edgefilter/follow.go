@@ -26,7 +26,7 @@ const (
 	longRebuild = time.Minute
 )
 
-var errNoRecords = errors.New("the log did not deliver the records that a filter lacks")
+var errNoRecords = likes.Errorf(likes.ErrUnavailable, "the log did not deliver its records in time")
 
 // followLog updates the lagging filters and drafts of some partitions from the log. The next call repeats any that fail.
 func (b *Builder) followLog(ctx context.Context, held []int) {
@@ -135,7 +135,7 @@ func (f *follower) run(ctx context.Context) error {
 		if goal == f.at {
 			return nil
 		}
-		hashes, err := loggedEdges(ctx, f.log, f.partition, f.at.sure, readTo)
+		hashes, err := loggedHashes(ctx, f.log, f.partition, f.at.sure, readTo)
 		if errors.As(err, new(*store.OutOfLogError)) && !f.draft {
 			lost := f.at
 			lost.epoch = 0
@@ -192,33 +192,38 @@ func (f *follower) write(ctx context.Context, goal header, hashes []hash) error 
 	return err
 }
 
-// loggedEdges returns the edges of a partition's records in the range [from, to).
-func loggedEdges(ctx context.Context, log store.Log, partition int, from, to int64) (hashes []hash, _ error) {
+func loggedHashes(ctx context.Context, log store.Log, partition int, from, to int64) (hashes []hash, err error) {
+	err = LoggedEdges(ctx, log, partition, from, to, func(e likes.Edge) { hashes = append(hashes, hashOf(e)) })
+	return hashes, err
+}
+
+// LoggedEdges visits the edges of a partition's records in the range [from, to).
+func LoggedEdges(ctx context.Context, log store.Log, partition int, from, to int64, visit func(likes.Edge)) error {
 	if from >= to {
-		return nil, nil
+		return nil
 	}
 	reader, err := log.Read(ctx, partition, from)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { _ = reader.Close() }() // closing a reader cannot lose data
 	for from < to {
 		records, _, err := reader.Next(ctx)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if len(records) == 0 {
-			return nil, errNoRecords
+			return errNoRecords
 		}
 		for _, r := range records {
 			if r.Offset >= to {
 				break
 			}
 			if e, err := event.Parse(r.Value); err == nil && e.Op != likes.Add { // an unreadable record is never applied
-				hashes = append(hashes, hashOf(e.Edge))
+				visit(e.Edge)
 			}
 		}
 		from = records[len(records)-1].Offset + 1
 	}
-	return hashes, nil
+	return nil
 }

@@ -86,7 +86,7 @@ func (f *Filter) extend(v *view, sure, ahead int64) store.BlockWrite {
 
 // catchUp adds log records to v's filter, up to the given committed offset. It then reloads v from the cache.
 func (f *Filter) catchUp(ctx context.Context, v *view, to int64) error {
-	hashes, err := loggedEdges(ctx, f.cfg.Log, v.partition, v.sure, to)
+	hashes, err := loggedHashes(ctx, f.cfg.Log, v.partition, v.sure, to)
 	if err != nil {
 		return err
 	}

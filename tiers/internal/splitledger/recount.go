@@ -14,7 +14,7 @@ import (
 // A recount reads a counter's version and the redo records, counts the liked edges, and reads the version again. Every
 // added or removed like changes the version, so the result is valid only if both versions are equal. Otherwise the
 // recount is repeated while commits to the database are blocked. That is done only for counters that are small enough to
-// keep the pause brief.
+// keep the pause brief. For larger ones, see census.go.
 
 const (
 	// parallel is how many items are read from the edge store concurrently.
@@ -135,7 +135,7 @@ func (l *Ledger) audit(ctx context.Context, keys []store.Key, a *store.Audit) er
 
 // repair sets a counter to the number of its liked edges. It never stores a number if the counter changed while the edges
 // were being counted.
-func (l *Ledger) repair(ctx context.Context, k store.Key) (store.Drift, error) {
+func (l *Ledger) repair(ctx context.Context, log store.Log, k store.Key) (store.Drift, error) {
 	all, err := l.recount(ctx, []store.Key{k})
 	if err != nil {
 		return store.Drift{}, err
@@ -149,6 +149,9 @@ func (l *Ledger) repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	}
 	if err == nil && !c.stable {
 		c, err = l.recountPaused(ctx, c, true)
+	}
+	if err == nil && !c.stable {
+		c, err = l.recountBusy(ctx, log, k, true)
 	}
 	if err == nil && !c.stable {
 		err = likes.Errorf(likes.ErrUnavailable, "the %v of %v change faster than they can be recounted; nothing was changed; try again when the item is quiet", k.Counter, k.Item)

@@ -1,0 +1,128 @@
+package tier4_test
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"likectl/pkg/config"
+	"likectl/pkg/fromlog"
+	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
+	"likectl/pkg/reconcile"
+	"likectl/pkg/store"
+	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/postgres"
+	containers "likectl/testcontainers"
+	"likectl/tiers"
+)
+
+// recountedRegisters counts the rows that are read by item.
+type recountedRegisters struct {
+	store.Registers
+	rows *atomic.Int64
+}
+
+func (r recountedRegisters) ByItem(ctx context.Context, k store.Key, after likes.UserID, limit int) ([]store.SlotEdge, bool, error) {
+	rows, more, err := r.Registers.ByItem(ctx, k, after, limit)
+	r.rows.Add(int64(len(rows)))
+	return rows, more, err
+}
+
+func (p *process) reconcileSince(t *testing.T, cfg config.Config, since time.Time) fromlog.Summary {
+	c := cfg.Kafka.Store()
+	c.Create, c.Replication, c.MinISR = false, 1, 1
+	log, err := kafka.Open(t.Context(), c)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, log.Close()) }()
+	stores := p.Ledgers
+	stores.Log = log
+	options := fromlog.Config{Since: since, PerSecond: reconcile.MaxPerSecond, Remembered: cfg.Events.Retention}
+	walk, err := fromlog.New(t.Context(), stores, options, func(fromlog.Difference) error { return nil })
+	require.NoError(t, err)
+	sum, err := walk.Run(t.Context())
+	require.NoError(t, err)
+	return sum
+}
+
+// rowsToRecover restores Postgres from a base backup, and returns the edges that the repair of its counts reads.
+func rowsToRecover(t *testing.T, items int) int64 {
+	ctx, server := t.Context(), containers.StartPostgres(t)
+	cfg := configWith(t, 0)
+	cfg.Postgres.Clusters = []config.Cluster{{DSN: config.Secret(server.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp))}}
+	cfg.Filter.MinKeys = 100_000
+	p := start(t, cfg, tiers.Options{Serve: true})
+	var old []likes.Mutation
+	for n := range 3 * items {
+		old = append(old, op(likes.Set, 1+n%3, 1+n/3))
+	}
+	require.NoError(t, p.apply(ctx, old...))
+	require.NoError(t, settled(ctx, p))
+	backup := server.BackUp(t)
+	since := time.Now().Add(-50 * time.Millisecond)
+	later := []likes.Mutation{op(likes.Set, 4, 1), op(likes.Clear, 1, 2), op(likes.Set, 1, 9000)}
+	require.NoError(t, p.apply(ctx, later...))
+	want := []int64{4, 2, 3, 1}
+	require.Equal(t, want, p.counts(t, 1, 2, 3, 9000))
+	require.NoError(t, p.close(ctx))
+
+	backup.Restore(t)
+	var rows atomic.Int64
+	p = start(t, cfg, tiers.Options{Serve: true}, func(s *tiers.Stores) { s.Registers = recountedRegisters{s.Registers, &rows} })
+	require.NotEqual(t, want, p.counts(t, 1, 2, 3, 9000), "Cassandra has the edges, so the replay counts nothing")
+	awaitFilters(t, p, slices.Concat(old, later))
+	require.EqualValues(t, len(later), p.reconcileSince(t, cfg, since).Repaired)
+	read := rows.Load()
+	require.Equal(t, want, p.counts(t, 1, 2, 3, 9000))
+	require.Empty(t, p.reconcile(t))
+	return read
+}
+
+func TestRecoveryRecountsOnlyWhatTheLogNames(t *testing.T) {
+	longtest.Only(t, "cassandra")
+	var small, large int64
+	t.Run("small", func(t *testing.T) { small = rowsToRecover(t, 10) })
+	t.Run("large", func(t *testing.T) { large = rowsToRecover(t, 100) })
+	t.Logf("%d and %d rows", small, large)
+	require.LessOrEqual(t, large, small*3/2)
+}
+
+func TestRecoveryOfALargeItemUnderLikes(t *testing.T) {
+	longtest.Only(t, "cassandra")
+	const uncounted = 21_000
+	ctx := t.Context()
+	p := start(t, configWith(t, 1), tiers.Options{Serve: true})
+	edges := make([]store.SlotEdge, uncounted)
+	for i := range edges {
+		edges[i] = store.SlotEdge{Edge: op(likes.Set, 1+i, 1).Edge, Register: likes.Register{Liked: true, Clock: 1, LikedAt: time.Now()}}
+	}
+	for some := range slices.Chunk(edges, 1000) {
+		require.NoError(t, until(ctx, func() error { return p.stores.Registers.Put(ctx, some) }))
+	}
+	var repaired atomic.Bool
+	var traffic errgroup.Group
+	rounds := 0
+	traffic.Go(func() (err error) {
+		for err == nil && !repaired.Load() {
+			rounds++
+			fresh := uncounted + 2*rounds
+			err = p.apply(ctx, op(likes.Clear, min(rounds, uncounted), 1), op(likes.Set, fresh, 1), op(likes.Set, fresh+1, 1))
+		}
+		return err
+	})
+	var found store.Drift
+	err := until(ctx, func() (err error) {
+		found, err = p.Auditor.Repair(ctx, key(1))
+		return err
+	})
+	repaired.Store(true)
+	require.NoError(t, traffic.Wait())
+	require.NoError(t, err)
+	t.Logf("%+v, during %d rounds of likes", found, rounds)
+	require.Equal(t, []int64{int64(max(0, uncounted-rounds) + 2*rounds)}, p.counts(t, 1))
+}
