@@ -25,6 +25,7 @@ type options struct {
 	path   string
 	dir    string
 	keep   time.Duration
+	dryRun bool
 	noWait bool
 	output cli.Output
 	app.Target
@@ -58,6 +59,7 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 	set.StringVar(&o.dir, "dir", "", "instead of FILE, write a file named after the time into this `FOLDER`")
 	set.Var((*cli.Days)(&o.keep), "keep", "with --dir: after a successful backup, delete those older than this, such as 7d")
 	set.Lookup("keep").DefValue = "" // "0d" would read as if nothing were kept
+	set.BoolVar(&o.dryRun, "dry-run", false, "with --keep: only list the files that it would delete")
 	set.BoolVar(&o.noWait, "no-wait", false, "leave out acknowledged operations that still wait in the log or the spool")
 	set.Var(&o.output, "output", "form of the summary")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
@@ -71,6 +73,10 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 			return cli.Usagef("both a file and --dir are given; name only one")
 		case set.Changed("keep") && (o.dir == "" || o.keep <= 0):
 			return cli.Usagef("--keep needs --dir and a positive time: likectl backup --dir backups --keep 7d")
+		case o.dryRun && o.keep == 0:
+			return cli.Usagef("--dry-run needs --keep: likectl backup --dir backups --keep 7d --dry-run")
+		case o.dryRun:
+			return listExpired(cmd.OutOrStdout(), o)
 		case o.dir != "":
 			return runDated(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 		case o.path == "":

@@ -2,12 +2,15 @@ package backup
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"time"
 
+	"likectl/cmd/cli"
 	"likectl/migrate/backup"
 )
 
@@ -21,12 +24,31 @@ func runDated(ctx context.Context, out, errOut io.Writer, o options) error {
 	if err := run(ctx, out, errOut, o); err != nil || o.keep == 0 {
 		return err
 	}
-	deleted, err := backup.DeleteBefore(o.dir, began.Add(-o.keep))
-	for _, path := range deleted {
+	expired, err := backup.DatedBefore(o.dir, began.Add(-o.keep))
+	for _, path := range expired {
+		if failure := os.Remove(path); failure != nil {
+			err = errors.Join(err, failure)
+			continue
+		}
 		_, _ = fmt.Fprintln(errOut, "deleted", path)
 	}
 	if err != nil {
 		return fmt.Errorf("the backup is complete, but older ones remain; delete them yourself: %w", err)
 	}
 	return nil
+}
+
+func listExpired(out io.Writer, o options) error {
+	expired, err := backup.DatedBefore(o.dir, time.Now().Add(-o.keep))
+	if err != nil {
+		return err
+	}
+	if o.output == cli.JSON {
+		return json.NewEncoder(out).Encode(map[string][]string{"would_delete": append([]string{}, expired...)})
+	}
+	for _, path := range expired {
+		_, _ = fmt.Fprintln(out, "would delete", path)
+	}
+	_, err = fmt.Fprintln(out, "dry run: nothing was written or deleted")
+	return err
 }
