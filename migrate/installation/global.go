@@ -45,7 +45,8 @@ func (t *Tier) openGlobal(ctx context.Context) (err error) {
 // Publisher returns the publisher that updates the global counter store and the region's sketches, which estimate the
 // number of likers of hot items.
 func (t *Tier) Publisher() *tier5.Publisher {
-	p := &tier5.Publisher{Own: t.Region(), Sketches: sketches.New(t.Stores.Cache.Client(), t.Config.RegionNames()), Global: t.global}
+	estimates := sketches.New(t.Stores.Cache.Client(), t.Config.RegionNames()).In(t.Stores.Cache)
+	p := &tier5.Publisher{Own: t.Region(), Sketches: estimates, Global: t.global}
 	p.AuditOnly = t.Config.Global.Writer == config.WriterFlink
 	if t.Config.Global.Audit {
 		p.Audit = t.Config.Global.AuditRetention

@@ -124,6 +124,9 @@ func (g *gate) access() access {
 func (g *gate) term() string   { return g.access().term }
 func (g *gate) refusal() error { return g.access().refusal }
 
+// Refusal returns an error while this process must not use the cache, for callers of [Store.Client].
+func (s *Store) Refusal() error { return s.gate.refusal() }
+
 // ownerWatch keeps a store's gate current.
 type ownerWatch struct {
 	s      *Store

@@ -8,6 +8,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
+	"likectl/pkg/store/redis/sketches"
 )
 
 func TestTheCacheHasOneOwner(t *testing.T) {
@@ -36,6 +37,8 @@ func TestTheCacheHasOneOwner(t *testing.T) {
 		for _, err := range []error{second.Ping(ctx), second.get(key)[0].Err, beatsErr, changesErr, second.Announce(ctx, []store.Key{{Counter: likes.Likes}})} {
 			require.ErrorIs(t, err, redis.ErrOtherStore)
 		}
+		estimates := sketches.New(second.Client(), []string{"west"}).In(second)
+		require.ErrorIs(t, estimates.Add(ctx, store.Key{}, 0, []likes.UserID{7}), redis.ErrOtherStore)
 		require.NoError(t, second.Evict(ctx, []string{c.Prefix}, []store.CellKey{edge(1, 7)}), "an erasure deletes its keys of earlier times")
 
 		evictMarker()

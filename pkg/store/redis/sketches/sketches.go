@@ -22,11 +22,27 @@ const keep = 24 * time.Hour
 type Sketches struct {
 	client  any // with the driver's type here, every importer would compile its generic code again
 	regions []string
+	cache   Cache // nil if every call is allowed
 }
+
+// Cache says whether this process may use its Redis.
+type Cache interface{ Refusal() error }
 
 // New returns the sketches of these regions.
 func New(client driver.UniversalClient, regions []string) *Sketches {
-	return &Sketches{client, regions}
+	return &Sketches{client: client, regions: regions}
+}
+
+// In returns sketches whose calls fail while the cache belongs to another store.
+func (s *Sketches) In(cache Cache) *Sketches {
+	return &Sketches{client: s.client, regions: s.regions, cache: cache}
+}
+
+func (s *Sketches) refusal() error {
+	if s.cache == nil {
+		return nil
+	}
+	return s.cache.Refusal()
 }
 
 func clientOf(s *Sketches) driver.UniversalClient {
@@ -45,6 +61,9 @@ const seeded = "_seeded"
 
 // Add adds likers to a region's sketch. It is idempotent.
 func (s *Sketches) Add(ctx context.Context, k store.Key, region int, users []likes.UserID) error {
+	if err := s.refusal(); err != nil {
+		return err
+	}
 	// The index can be out of range if a region has been removed.
 	key, members := name(k, s.regions[min(region, len(s.regions)-1)]), make([]any, len(users))
 	for i, u := range users {
@@ -61,6 +80,9 @@ func (s *Sketches) Add(ctx context.Context, k store.Key, region int, users []lik
 // Seeded reports whether a counter's sketches include the users who liked the item before it became hot. It returns
 // true only if SetSeeded was called with the same generation.
 func (s *Sketches) Seeded(ctx context.Context, k store.Key, generation int64) (bool, error) {
+	if err := s.refusal(); err != nil {
+		return false, err
+	}
 	has, err := clientOf(s).Get(ctx, name(k, seeded)).Int64()
 	if errors.Is(err, driver.Nil) {
 		return false, nil
@@ -71,6 +93,9 @@ func (s *Sketches) Seeded(ctx context.Context, k store.Key, generation int64) (b
 // SetSeeded records that a counter's sketches include the users who liked the item before it became hot. It also renews
 // the TTL of the sketches.
 func (s *Sketches) SetSeeded(ctx context.Context, k store.Key, generation int64) error {
+	if err := s.refusal(); err != nil {
+		return err
+	}
 	_, err := clientOf(s).Pipelined(ctx, func(p driver.Pipeliner) error {
 		p.Set(ctx, name(k, seeded), generation, keep)
 		for _, r := range s.regions {
@@ -83,6 +108,9 @@ func (s *Sketches) SetSeeded(ctx context.Context, k store.Key, generation int64)
 
 // Estimate returns the estimated number of distinct likers in each region and across all regions.
 func (s *Sketches) Estimate(ctx context.Context, k store.Key) (byRegion map[string]int64, merged int64, err error) {
+	if err := s.refusal(); err != nil {
+		return nil, 0, err
+	}
 	byRegion, keys := map[string]int64{}, make([]string, len(s.regions))
 	for i, r := range s.regions {
 		keys[i] = name(k, r)
