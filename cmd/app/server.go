@@ -270,11 +270,10 @@ func (s *Server) Serve(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.Stop)
 	defer cancel()
 	err = errors.Join(err, s.Close(ctx))
-	waiting := 0
-	if s.tier().Spool != nil {
-		waiting = s.tier().Spool.Len()
-	}
+	waiting, unread := s.tier().Spooled(ctx)
 	switch {
+	case unread != nil:
+		s.log.Warn("stopped: the spool cannot be read, so keep the data folder", "data", s.cfg.Data, "error", unread)
 	case waiting > 0:
 		s.log.Warn("stopped: accepted writes still wait in the spool; keep the data folder and start an instance on it to apply them",
 			"operations", waiting, "data", s.cfg.Data)

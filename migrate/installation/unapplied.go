@@ -33,6 +33,14 @@ func (t *Tier) WarnUnapplied(ctx context.Context) {
 	}
 }
 
+// Spooled returns the number of operations in the data folder's spool, even if a higher tier has left them.
+func (t *Tier) Spooled(ctx context.Context) (int64, error) {
+	if t.Spool != nil {
+		return int64(t.Spool.Len()), nil
+	}
+	return leftInSpool(context.WithoutCancel(ctx), t.Config.Data) // a slow shutdown has used up its time
+}
+
 // serveAt returns the command that serves the same likes at another tier.
 func serveAt(tier int, cfg config.Config) string {
 	name := fmt.Sprintf("likectl serve --tier %d", tier)

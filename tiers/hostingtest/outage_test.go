@@ -90,7 +90,8 @@ func TestARefusedLoginIsNoOutage(t *testing.T) {
 func TestASpoolThatWasLeftBehindIsReported(t *testing.T) {
 	t.Parallel()
 	s, file := onPostgres(t, 2), filepath.Join(t.TempDir(), "likes.backup")
-	leaving := s.serve("--data", t.TempDir())
+	folder := t.TempDir()
+	leaving := s.serve("--data", folder)
 	s.like(leaving.URL, 1)
 	worker := s.serve("--data", t.TempDir(), "--roles", "reconciler")
 	require.NoError(t, worker.Kill())
@@ -111,6 +112,12 @@ func TestASpoolThatWasLeftBehindIsReported(t *testing.T) {
 	staying := s.serve("--metrics-listen", metrics)
 	s.until("likectl_unknown_spools [1-9]", "http://"+metrics+"/metrics", "")
 	require.Contains(t, s.run(0, "backup", file, "--admin", staying.AdminURL), "unknown spool")
+
+	lower := s.serve("--data", folder, "--tier", "1")
+	require.NoError(t, lower.Stop())
+	said, err := lower.Log()
+	require.NoError(t, err)
+	require.Contains(t, said, "stopped: accepted writes still wait in the spool")
 
 	require.NoError(t, leaving.Start(t.Context()))
 	s.awaitLikes(staying.URL, 2, 1)
