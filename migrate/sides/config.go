@@ -198,7 +198,7 @@ func CheckBackends(cfg config.Config, explicit bool) error {
 		return likes.Errorf(likes.ErrInvalid, "tier %d needs a Postgres: set postgres.dsn in a file given with -c, LIKECTL_POSTGRES_DSN or --dsn; "+
 			"or add --embedded (embedded: true in the file) to use SQLite in %s", cfg.Tier, cfg.Data)
 	case cfg.Needs().Cache && !cfg.Embedded && len(cfg.Redis.Addrs) == 0:
-		return likes.Errorf(likes.ErrInvalid, "tier %d needs a Redis: set redis.addrs in a file given with -c, or LIKECTL_REDIS_ADDRS; "+
+		return likes.Errorf(likes.ErrInvalid, "tier %d needs a Redis: set redis.addrs in a file given with -c, LIKECTL_REDIS_ADDRS, or REDIS_URL with --platform-env; "+
 			"or add --embedded (embedded: true in the file) to run all of it in this process", cfg.Tier)
 	default:
 		return nil

@@ -100,8 +100,14 @@ func TestAPlatformsVariablesNeedTheSwitch(t *testing.T) {
 	}
 }
 
+func TestAPlatformWithoutADatabaseIsRefused(t *testing.T) {
+	setVariables(t, "LIKECTL_PLATFORM_ENV=true DATABASE_URL=")
+	_, err := Load("", nil)
+	require.ErrorContains(t, err, "DATABASE_URL")
+}
+
 func TestSQLiteBesideAPlatformsVariableWarns(t *testing.T) {
-	for _, variable := range []string{"PORT=5000", "REDIS_URL=redis://cache", "DATABASE_URL=postgres://db/a", "LIKECTL_PLATFORM_ENV=true"} {
+	for _, variable := range []string{"PORT=5000", "REDIS_URL=redis://cache", "DATABASE_URL=postgres://db/a"} {
 		t.Run(variable, func(t *testing.T) {
 			setVariables(t, variable)
 			cfg, err := Load("", nil)

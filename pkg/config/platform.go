@@ -37,6 +37,10 @@ func (c *Config) followPlatform(flags map[string]any) (bad []Problem) {
 	if dsn := c.platformValue("postgres.dsn", flags); dsn != "" {
 		c.Postgres.DSN = Secret(dsn)
 	}
+	hasDatabase := c.Postgres.DSN != "" || len(c.Postgres.Clusters) > 0 || c.Needs().Regions
+	if c.PlatformEnv && !c.Embedded && !hasDatabase {
+		bad = append(bad, Problem{"DATABASE_URL", "is not set, so likes would be lost with the data folder: attach a Postgres, or choose SQLite with --embedded"})
+	}
 	if url := c.platformValue("redis.addrs", flags); url != "" {
 		c.Redis.URL = ""
 		err := c.Redis.setFromURL(url)

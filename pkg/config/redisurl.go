@@ -44,7 +44,8 @@ func (r *Redis) setFromURL(text string) error {
 	r.Addrs = []string{net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379"))}
 	r.TLS = r.TLS || oneOf(u.Scheme, "rediss", "valkeys")
 	if password, ok := u.User.Password(); ok {
-		r.Username, r.Password = u.User.Username(), Secret(password)
+		r.Username = u.User.Username()
+		r.Password = Secret(password)
 	} else if u.User != nil {
 		r.Password = Secret(u.User.Username()) // as redis-cli reads it
 	}

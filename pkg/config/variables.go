@@ -47,7 +47,10 @@ func guessedVariable(name string) string {
 
 // isStructured reports whether a type holds names or a list of sections.
 func isStructured(t reflect.Type) bool {
-	return t.Kind() == reflect.Map || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Struct
+	if t.Kind() == reflect.Slice {
+		return t.Elem().Kind() == reflect.Struct
+	}
+	return t.Kind() == reflect.Map
 }
 
 // structures is a decoder hook that reads names and lists from the JSON or YAML in a variable.
@@ -91,9 +94,6 @@ func (c Config) StoreWarning() string {
 		return ""
 	}
 	var signs []string
-	if c.PlatformEnv {
-		signs = append(signs, "platform_env is on without DATABASE_URL")
-	}
 	for _, entry := range os.Environ() {
 		name, value, _ := strings.Cut(entry, "=")
 		switch {
