@@ -86,7 +86,7 @@ check 1 1 --set migrationTarget.tier=2 --set 'migrationTarget.redis.addrs={redis
 validate target.yaml 2
 check 1 2
 check 3 3 --set-json 'extraVolumes=[{"name":"ca","secret":{"secretName":"ca"}}]' \
-  --set-json 'extraVolumeMounts=[{"name":"ca","mountPath":"/ca"}]' --set podAnnotations.team=likes
+  --set-json 'extraVolumeMounts=[{"name":"ca","mountPath":"/ca"}]' --set podAnnotations.team=likes,podLabels.shard=1
 has sts/likectl-aggregator "$container.livenessProbe.httpGet.port" metrics
 # As after --reuse-values on a release of the chart's first version.
 check 3 4 --set={metrics,podMonitor,prometheusRule,ingress,backup,podLabels,extraEnv,securityContext}=null
@@ -104,6 +104,7 @@ check 3 5 --set config.region=eu-west
 refused 'needs config.redis.addrs' --set config.tier=2
 refused 'want 1 to 5' --set config.tier=6
 refused 'name a Postgres' --set config.postgres.dsn= --set envSecret=
+refused metrics.port --set metrics.enabled=true,metrics.port=9090
 refused ingress.hosts --set ingress.enabled=true
 refused backup.claim --set backup.enabled=true
 refused backup.retention --set backup.enabled=true,backup.claim=backups,backup.retention=14

@@ -13,11 +13,14 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{/* Arguments: the root, and the component. The selectors' labels cannot be replaced. */}}
 {{- define "likectl.podLabels" -}}
 {{- $own := include "likectl.labels" (first .) | fromYaml }}
-{{- merge (dict "app.kubernetes.io/component" (last .)) $own ((first .).Values.podLabels | default dict) | toJson }}
+{{- $extra := dict }}
+{{- range $name, $value := (first .).Values.podLabels }}{{ $_ := set $extra $name (toString $value) }}{{ end }}
+{{- merge (dict "app.kubernetes.io/component" (last .)) $own $extra | toJson }}
 {{- end }}
 
 {{/* Empty if the port is closed. */}}
 {{- define "likectl.metricsPort" -}}
+{{- if has (int (.Values.metrics).port) (list 8080 9090) }}{{ fail "metrics.port: 8080 and 9090 are taken by the API and the admin listener" }}{{ end }}
 {{- if or (.Values.metrics).enabled (.Values.podMonitor).enabled }}{{ (.Values.metrics).port | default 9464 }}{{ end }}
 {{- end }}
 
