@@ -20,7 +20,7 @@ type replicaReads struct {
 func (t *Tier) watchWithReplica(ping, write func(context.Context) error) error {
 	primary, err := t.guard(ladder.BackendConfig{
 		Name: string(t.stores.Engine), Role: ladder.Primary, Policy: t.databasePolicy(), Probe: ping,
-		Means:   "counts and users' own reactions come from the replica, marked stale; writes and lists get 503; acknowledged writes are safe",
+		Means:   "counts and users' own reactions come from the replica if that is usable, marked stale; writes and lists get 503; acknowledged writes are safe",
 		Instead: messageIf(func() bool { return !t.replicaAnswers() }, withoutStore),
 	})
 	if err != nil {

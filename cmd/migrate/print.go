@@ -132,7 +132,8 @@ func printStatus(w io.Writer, output cli.Output, s *migrate.Status) error {
 		}
 		fmt.Fprintf(&b, "Tier %d serves%s.%s\n%s", s.Tier, topic, advice(r), regionsAdvice(r))
 	}
-	if len(s.UnknownSpools) > 0 || len(s.Instances) > 0 && (r.Active() || len(s.Instances) > 1) {
+	migrating := r.Active() && len(s.Instances) > 0
+	if migrating || len(s.Instances) > 1 || len(s.UnknownSpools) > 0 {
 		b.WriteString("\n")
 		_ = cli.PrintTable(&b, instanceRows(s)) // writing to memory cannot fail
 	}

@@ -16,7 +16,8 @@ func WithKnown(ctx context.Context, known *Known) context.Context {
 //
 // Deprecated: use [Dictionary.Recall].
 func (d *Dictionary) Peek(names []Name, found func(i int, key int64, cold bool)) {
-	secret, view := d.cfg.Secret(), d.cfg.Journal.View()
+	secret := d.cfg.Secret()
+	view := d.cfg.Journal.View()
 	if secret == [16]byte{} {
 		return
 	}

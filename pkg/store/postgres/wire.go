@@ -232,7 +232,8 @@ func (c session) prepare(ctx context.Context, statement string) error {
 	}
 	_, err := c.PgConn().Prepare(ctx, statement, v.sql, v.types)
 	late, failed := errors.AsType[*pgconn.PrepareError](err)
-	if err == nil || failed && late.ParseComplete { // the server keeps a parsed statement, and would refuse its name
+	kept := failed && late.ParseComplete // the server would refuse the name a second time
+	if err == nil || kept {
 		prepared[statement] = true
 	}
 	return err

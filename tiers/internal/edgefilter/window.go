@@ -78,7 +78,8 @@ func (f *Filter) covered(v *view) int64 {
 func (f *Filter) extend(v *view, sure, ahead int64) store.BlockWrite {
 	changed, added := addAll(v.hashes, v.blocks, v.length)
 	h := v.header
-	h.sure, h.ahead = max(v.sure, sure), max(v.sure, ahead)
+	h.sure = max(v.sure, sure)
+	h.ahead = max(v.sure, ahead)
 	h.keys += added
 	h.nonce = rand.Int64()
 	return store.BlockWrite{Name: f.name(v.partition), Old: v.encode(), Header: h.encode(), Blocks: changed}
