@@ -9,7 +9,7 @@ import (
 //
 // Deprecated: use [Inspector.Look].
 func (s *Store) CheckDurability(ctx context.Context) ([]Finding, error) {
-	found, err := durability(ctx, s.pool)
+	found, err := durability(ctx, &s.pool)
 	if err != nil {
 		return nil, s.readErr("check durability", err)
 	}

@@ -145,7 +145,7 @@ func (s *Store) erasure(ctx context.Context, db querier, user likes.UserID, lock
 // Erasure implements [store.People].
 func (s *Store) Erasure(ctx context.Context, user likes.UserID) (e store.Erasure, there bool, err error) {
 	err = s.smallRead(ctx, "read an erasure", func(ctx context.Context) (err error) {
-		e, there, err = s.erasure(ctx, s.pool, user, "")
+		e, there, err = s.erasure(ctx, &s.pool, user, "")
 		return err
 	})
 	return e, there, err

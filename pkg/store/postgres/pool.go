@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -16,13 +17,13 @@ import (
 type pool struct {
 	driver *pgxpool.Pool
 	borrow func(context.Context, *pgx.Conn) error // prepares a connection; nil if the pool is the store's own
+	failed atomic.Pointer[failedAttempt]
 }
 
 // use runs f on a connection from the pool. It resets the pool if an external pooler, such as PgBouncer, has switched
 // to another server.
-func (p pool) use(ctx context.Context, f func(session) error) (err error) {
-	p.slowStart(ctx)
-	conn, err := p.driver.Acquire(ctx)
+func (p *pool) use(ctx context.Context, f func(session) error) (err error) {
+	conn, err := p.acquire(ctx)
 	if err != nil {
 		return &unsentError{err}
 	}
@@ -57,7 +58,7 @@ func release(conn *pgxpool.Conn, outcome error) {
 }
 
 // useCurrent is like use, but retries once if the server behind a pooler has changed.
-func (p pool) useCurrent(ctx context.Context, f func(session) error) error {
+func (p *pool) useCurrent(ctx context.Context, f func(session) error) error {
 	err := p.use(ctx, f)
 	if serverChanged(err) {
 		return p.use(ctx, f)
@@ -66,14 +67,14 @@ func (p pool) useCurrent(ctx context.Context, f func(session) error) error {
 }
 
 // QueryRow returns a lazy row. The statement runs only when Scan is called.
-func (p pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+func (p *pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	return lazyRow(func(dest ...any) error {
 		return p.useCurrent(ctx, func(on session) error { return on.QueryRow(ctx, sql, args...).Scan(dest...) })
 	})
 }
 
 // collect runs a statement, passes its rows to f, and commits. The statement must be safe to retry.
-func (p pool) collect(ctx context.Context, f func(pgx.Rows) error, sql string, args ...any) error {
+func (p *pool) collect(ctx context.Context, f func(pgx.Rows) error, sql string, args ...any) error {
 	return p.useCurrent(ctx, func(on session) error {
 		return on.scoped(ctx, func() error {
 			rows, err := on.Conn.Query(ctx, sql, args...)
@@ -87,7 +88,7 @@ func (p pool) collect(ctx context.Context, f func(pgx.Rows) error, sql string, a
 }
 
 // transact runs f in a transaction.
-func (p pool) transact(ctx context.Context, f func(pgx.Tx) error) error {
+func (p *pool) transact(ctx context.Context, f func(pgx.Tx) error) error {
 	return p.useCurrent(ctx, func(on session) error { return pgx.BeginFunc(ctx, on, f) })
 }
 

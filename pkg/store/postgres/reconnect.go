@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"likectl/pkg/retry"
 )
@@ -90,21 +91,47 @@ func cloneRow(values [][]byte) [][]byte {
 	return own
 }
 
+// failedAttempt is a pool's last failure to connect.
+type failedAttempt struct {
+	began time.Time
+	err   error
+}
+
+func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
+	if err := p.slowStart(ctx); err != nil {
+		return nil, err
+	}
+	began := time.Now()
+	conn, err := p.driver.Acquire(ctx)
+	if err != nil && ctx.Err() == nil {
+		p.failed.Store(&failedAttempt{began, err})
+	}
+	return conn, err
+}
+
 // slowStart delays the caller while connections are being opened. Otherwise every caller would open its own after an
 // outage, and on a slow server all would time out. A second attempt may begin after a moment, because the first may hang.
-func (p pool) slowStart(ctx context.Context) {
+// While the server is down, those who wait share the error of the next attempt.
+func (p *pool) slowStart(ctx context.Context) error {
 	const pause, moment = 2 * time.Millisecond, 200 * time.Millisecond
-	for waited := time.Duration(0); ; waited += pause {
-		allowed := int32(1)
-		if waited >= moment {
-			allowed = 2
-		}
+	arrived := time.Now()
+	for allowed := int32(1); ; {
 		state := p.driver.Stat()
-		if state.IdleConns() > 0 || state.ConstructingConns() < allowed {
-			return
+		if state.IdleConns() > 0 {
+			return nil
+		}
+		last := p.failed.Load()
+		if last != nil && last.began.After(arrived) && state.AcquiredConns() == 0 {
+			return last.err
+		}
+		if state.ConstructingConns() < allowed {
+			return nil
 		}
 		if err := retry.Sleep(ctx, pause); err != nil {
-			return
+			return err
+		}
+		if time.Since(arrived) >= moment {
+			allowed = 2
 		}
 	}
 }

@@ -65,3 +65,27 @@ func TestASlowServerGetsFewConnectionsAtATime(t *testing.T) {
 	proxy.Clear(t)
 	awaitCommit(t, s, like(1, 1))
 }
+
+func TestWaitingCallersShareARefusal(t *testing.T) {
+	t.Parallel()
+	server := containers.SharedPostgres(t)
+	r := newRaw(t, server)
+	proxy := containers.NewProxy(t, server.Addr())
+	c := config(strings.Replace(r.dsn, server.Addr(), proxy.Addr(), 1))
+	c.MaxConns, c.Writers, c.StatementTimeout = 2, 0, time.Minute
+	s := openBy(t, c)
+	require.NoError(t, r.Exec(t.Context(), "alter table likectl_meta rename to unusable"))
+	proxy.Latency(t, 50*time.Millisecond)
+	postgres.CloseIdle(s)
+	before := s.Opened()
+	errs := make([]error, 100)
+	var callers sync.WaitGroup
+	for i := range errs {
+		callers.Go(func() { _, errs[i] = s.Now(t.Context()) })
+	}
+	callers.Wait()
+	for _, err := range errs {
+		require.ErrorIs(t, err, likes.ErrUnavailable)
+	}
+	require.Less(t, s.Opened()-before, int64(len(errs)))
+}
