@@ -6,6 +6,7 @@ import (
 	"os"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -58,7 +59,12 @@ func TestDrill(t *testing.T) {
 func (s *service) endureAll(t *testing.T, rate int, pair *containers.PostgresPair, promised promise) {
 	t.Helper()
 	s.start(t, 3)
-	for _, f := range []fault{restarted(pair), stopped(pair.Primary, pair.StartPrimary), hung(pair.Primary), failedOver(pair)} {
+	first := restarted(pair)
+	if s.tier >= 4 {
+		s.awaitFilters(t)
+		first.warmUp = 30 * time.Second // Cassandra's compiler takes most of a core during its first reads
+	}
+	for _, f := range []fault{first, stopped(pair.Primary, pair.StartPrimary), hung(pair.Primary), failedOver(pair)} {
 		s.endure(t, rate, f, promised)
 	}
 }

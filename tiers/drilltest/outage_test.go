@@ -15,6 +15,8 @@ import (
 type fault struct {
 	name       string
 	begin, end func(testing.TB)
+	// warmUp is further traffic before the fault.
+	warmUp time.Duration
 	// length is the traffic that must be answered in between.
 	length time.Duration
 	// unnoticed is how long instances may go on sending commits to the failed server.
@@ -62,6 +64,7 @@ func (s *service) endure(t *testing.T, rate int, f fault, promised promise) {
 	t.Helper()
 	visits := s.startTraffic(t.Context(), rate)
 	defer visits.stop()
+	visits.await(f.warmUp)
 	visits.await(calm)
 	s.awaitBackends(t)
 	during := s.inflict(t, f, visits)

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -181,6 +183,21 @@ func (s *service) awaitBackends(t *testing.T) {
 			return nil
 		})
 	}
+}
+
+// awaitFilters waits for the scan of all edges with which a new service of tier 4 begins.
+func (s *service) awaitFilters(t *testing.T) {
+	t.Helper()
+	built := regexp.MustCompile(`(?m)^likectl_filter_bytes [1-9]`)
+	eventually(t, func() error {
+		for _, instance := range s.instances {
+			metrics := send(t.Context(), http.MethodGet, instance.AdminURL+"/metrics", "", "")
+			if built.MatchString(metrics.text) {
+				return nil
+			}
+		}
+		return errors.New("the Bloom filters are not built")
+	})
 }
 
 func eventually(t *testing.T, try func() error) {
