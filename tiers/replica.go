@@ -45,12 +45,7 @@ func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
 	r.Replica = server.Standing
 	r.MaxLag = t.cfg.Visibility.Cache
 	r.Counted = t.counted
-	r.Primary = func(ctx context.Context) (postgres.Standing, error) {
-		if err := breaker.Err(); err != nil { // a primary that is starting must not disqualify the replica before it takes over
-			return postgres.Standing{}, err
-		}
-		return primary.Standing(ctx)
-	}
+	r.Primary = afterHandover(primary.Standing, breaker.Err)
 	name := "replica"
 	if len(t.stores.Databases) > 1 {
 		name = fmt.Sprint("replica-", n)
@@ -68,6 +63,26 @@ func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
 		t.Standby, t.StandbyGuarded, t.StandbyComplete = server, r.Do, r.Complete
 	}
 	return r, nil
+}
+
+// handover is the time for the requests that found a primary down to finish on its replica.
+const handover = time.Second
+
+// afterHandover returns a poll that fails until the primary has taken the reads back. The replica trails a primary that has
+// just returned, and refusing it any sooner would leave requests without a source.
+func afterHandover(poll failover.Poll, down func() error) failover.Poll {
+	var outage error
+	var lastDown time.Time
+	return func(ctx context.Context) (postgres.Standing, error) {
+		if err := down(); err != nil {
+			outage = err
+			lastDown = time.Now()
+		}
+		if time.Since(lastDown) < handover {
+			return postgres.Standing{}, outage
+		}
+		return poll(ctx)
+	}
 }
 
 // hasReplica reports whether the first database has a replica.
