@@ -53,9 +53,9 @@ func With(ctx context.Context, cfg config.Config, do func(*Regions) error) (err 
 
 // Name names the databases of each region.
 func (a *Regions) Name() string {
-	names := make([]string, len(a.Regions))
-	for i, region := range a.Regions {
-		names[i] = a.nameOf(region)
+	names := make([]string, 0, len(a.Regions)+1)
+	for _, region := range a.Regions {
+		names = append(names, a.nameOf(region))
 	}
 	if joining := a.cfg.Region; joining != "" && !slices.Contains(a.Regions, joining) {
 		names = append(names, a.nameOf(joining))
