@@ -125,7 +125,7 @@ func withSchema(ctx context.Context, file string, fn func(schema) error) (err er
 	if err == nil && current > known {
 		later, err = laterSteps(ctx, db, known)
 	}
-	if oldest := compat.Oldest(later); oldest > known {
+	if oldest := compat.Oldest(later); err == nil && oldest > known {
 		return likes.Errorf(likes.ErrUnavailable, "the database %s has schema %d and this likectl knows up to %d: "+
 			"a newer version has written it; nothing was changed and its data is safe; run a version that knows schema %d or later",
 			file, current, known, oldest)
