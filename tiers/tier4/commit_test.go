@@ -92,11 +92,13 @@ func TestAFairShareOfALargeTopicIsRenewedWithoutItsLock(t *testing.T) {
 	held := lease("first", 256)
 	lease("second", 256)
 
-	exec("update likectl_log set until = now(); select pg_advisory_lock(hashtextextended('likectl_lease a', 0))")
+	exec("update likectl_log set until = now(); update likectl_members set until = now() + interval '30 s'; select pg_advisory_lock(hashtextextended('likectl_lease a', 0))")
 	require.Equal(t, held, lease("first", 256))
-	require.EqualValues(t, 256, exec("select from likectl_log where until > now()"))
+	require.EqualValues(t, 1, exec("select from likectl_members where until > now() + interval '30 s'"), "renewed without the lock")
 
 	exec("select pg_advisory_unlock_all(); update likectl_log set member = 'second', until = now() + interval '1 minute' where partition = 0")
+	require.Equal(t, held[1:], lease("first", 255), "the heartbeats of the other member keep its partitions")
+	exec("update likectl_log set member = 'dead' where partition = 511")
 	require.Equal(t, 1, lease("first", 256)[0].Partition, "it replaces a lost partition with an expired one")
 	exec("update likectl_members set until = now() where member = 'second'")
 	lease("first", 511)

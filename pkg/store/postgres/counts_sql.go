@@ -74,7 +74,7 @@ cross join lateral (
 union all
 select 3::smallint, n, l.next, 0, (select redo from likectl_redo where $9::bool and topic = $1::text and partition = i.p)
 from unnest($8::smallint[]) with ordinality as i(p, n)
-cross join lateral (select next from likectl_log where topic = $1::text and partition = i.p offset 0) l`
+cross join lateral (select next from likectl_log where topic = $1::text and ` + partitionRowSQL + `) l`
 
 	// clearRedoSQL clears a partition's redo record if the lease and the offset are still the given ones. It locks
 	// the partition's row in likectl_log. If a window is being committed, it therefore waits and compares the new

@@ -49,7 +49,10 @@ type Inspection struct {
 	Autovacuum bool
 	// Longest is how long the oldest transaction in this database has been open.
 	Longest time.Duration
-	Tables  []TableHealth
+	// SnapshotAge is the number of transactions since the oldest snapshot. Unlike Longest, it includes replicas and
+	// the sessions of all roles.
+	SnapshotAge int64
+	Tables      []TableHealth
 	// UserHash is the hash of the nonexistent user 0. Comparing it shows whether two databases have the same hash key.
 	// Erased is the number of finished erasures. Both fields are set only if Schema is nil.
 	UserHash store.UserHash
@@ -173,6 +176,11 @@ func (i *Inspector) Look(ctx context.Context) (*Inspection, error) {
 		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
 	}
 	found.Longest = time.Duration(longest * float64(time.Second))
+	var oldest oldestSnapshot
+	if _, err := noRow(i.conn.QueryRow(ctx, oldestSnapshotSQL).Scan(oldest.columns()...)); err != nil {
+		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
+	}
+	found.SnapshotAge = oldest.transactions
 	if found.Durability, err = durability(ctx, i.conn); err != nil {
 		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
 	}

@@ -58,14 +58,17 @@ func parseKeys(b []byte) (keys []store.Key) {
 	return keys
 }
 
-// lease runs a statement that returns an aggregator's partition leases.
-func (s *Store) lease(ctx context.Context, statement string, ask store.LeaseAsk) (shares []store.Share, err error) {
+// lease runs a statement that returns an aggregator's partition leases. Only a renewal names the last ones.
+func (s *Store) lease(ctx context.Context, statement string, ask store.LeaseAsk, last []store.Share) (shares []store.Share, err error) {
 	err = s.write(ctx, "lease partitions of topic "+ask.Topic, func(p *params) {
 		p.text(ask.Topic)
 		p.int8(int64(ask.Partitions))
 		p.text(ask.Member)
 		p.int8(ask.Life.Microseconds())
 		p.bool(ask.Blind)
+		if len(last) > 0 {
+			p.int2s(len(last), func(i int) int16 { return int16(last[i].Partition) }) //nolint:gosec // partition numbers fit in 16 bits
+		}
 	}, func(ctx context.Context, p *params) error {
 		shares = shares[:0]
 		return s.runServer(ctx, statement, p, func(v [][]byte) { shares = append(shares, shareOf(v)) })
@@ -85,6 +88,7 @@ func shareOf(v [][]byte) store.Share {
 
 // Leave implements [store.Ledger].
 func (s *Store) Leave(ctx context.Context, topic, member string) error {
+	s.leased.Delete(leaseHolder{topic, member})
 	return s.write(ctx, "give back the partitions of topic "+topic, func(p *params) {
 		p.text(topic)
 		p.text(member)

@@ -37,6 +37,11 @@ func ledgerStatements() []statement {
 	}...)
 }
 
+// partitionRowSQL ends a query for the row of partition i.p in likectl_log. While a snapshot is open, such as a backup's,
+// each window leaves a version of that row, and a lookup by equality would read them all. This one scans the index
+// backwards and stops at the current version, which is nearly always in the last page.
+const partitionRowSQL = "partition between i.p and i.p order by partition desc limit 1"
+
 // A window costs as much per log record as a batch of replays, plus the cost of storing the new offsets. That takes
 // 100 µs for one partition, or 350 µs for 64. It writes 150 bytes of WAL per partition, and 12 bytes per counter in
 // store.Advance.Unpublished. This overhead is negligible for 512 records, but doubles the cost of 16 records over 64
@@ -83,7 +88,11 @@ select p, e, n, u from likectl_lease($1::text, $2::bigint::int, $3::text, $4::bi
 	rewindSQL = "select likectl_rewind($1::text, $2::smallint, $3::bigint)"
 
 	progressSQL = `
-select partition, epoch, next, unpublished, coalesce(member, ''), coalesce(until, 'epoch') from likectl_log where topic = $1::text order by partition`
+select l.partition, l.epoch, l.next, l.unpublished, coalesce(l.member, ''),
+	coalesce(greatest(l.until, (select until from likectl_members where topic = $1::text and member = l.member)), 'epoch')
+from generate_series(0, (select partition from likectl_log where topic = $1::text order by partition desc limit 1)) as i(p)
+cross join lateral (select * from likectl_log where topic = $1::text and ` + partitionRowSQL + `) l
+order by l.partition`
 
 	// edgesAtSQL reads edges with their counts and log offsets. It runs before every like. Most of its cost is the
 	// startup of the plan's nodes, so it makes only one pass over the input.
@@ -97,7 +106,7 @@ select partition, epoch, next, unpublished, coalesce(member, ''), coalesce(until
 	edgesAtSQL = `
 select n, (select epoch from likectl_meta where id), e.clock, e.liked, e.liked_at, g.erased,
 	case when wants > 0 or e.clock is not null then coalesce((select count from counters where counter = i.c and item_type = i.t and item_id = i.id), 0) end,
-	case when wants > 1 or e.clock is not null then (select next from likectl_log where topic = $1::text and partition = i.p) end
+	case when wants > 1 or e.clock is not null then (select next from likectl_log where topic = $1::text and ` + partitionRowSQL + `) end
 from (select unnest($2::smallint[]) as c, unnest($3::smallint[]) as t, unnest($4::bigint[]) as id, unnest($5::bigint[]) as u,
 	unnest($6::smallint[]) as p, unnest($7::smallint[]) as wants, generate_series(1::bigint, cardinality($5::bigint[])) as n) i
 left join lateral (
@@ -113,7 +122,7 @@ from unnest($2::smallint[], $3::smallint[], $4::bigint[], $5::smallint[]) with o
 left join lateral (
 	select count from counters where counter = i.c and item_type = i.t and item_id = i.id offset 0) k on true
 left join lateral (
-	select next from likectl_log where topic = $1::text and partition = i.p offset 0) l on true`
+	select next from likectl_log where topic = $1::text and ` + partitionRowSQL + `) l on true`
 
 	eventsAtSQL = `
 select n, v.known, l.next
@@ -121,5 +130,5 @@ from unnest($2::smallint[], $3::smallint[], $4::bigint[], $5::uuid[], $6::smalli
 left join lateral (
 	select true as known from tally_events where event_id = i.e and counter = i.c and item_type = i.t and item_id = i.id offset 0) v on true
 left join lateral (
-	select next from likectl_log where topic = $1::text and partition = i.p offset 0) l on true`
+	select next from likectl_log where topic = $1::text and ` + partitionRowSQL + `) l on true`
 )

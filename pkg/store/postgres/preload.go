@@ -61,8 +61,8 @@ func preloadSQL(with branches) string {
 cross join lateral (select counter, count, version from counters where ` + ofItem + `) k`,
 		`select n, counter, count, ` + noFacts + `, version, null::text, 3::smallint from ` + items + `
 cross join lateral (select counter, count, (generation::bigint << 40) + changes as version from edge_counts where ` + ofItem + `) k`,
-		`select next, partition, null::bigint, ` + noFacts + `, null::bigint, null::text, 4::smallint from likectl_log
-where topic = $11::text and partition = any($12::smallint[])`,
+		`select next, partition, null::bigint, ` + noFacts + `, null::bigint, null::text, 4::smallint from unnest($12::smallint[]) as i(p)
+cross join lateral (select next, partition from likectl_log where topic = $11::text and ` + partitionRowSQL + `) l`,
 		`select epoch, null::smallint, null::bigint, ` + noFacts + `, null::bigint, null::text, 5::smallint from likectl_meta where id`,
 	} {
 		if with&(1<<n) != 0 {
@@ -151,10 +151,22 @@ func (r *preloaded) encode(p *params) {
 	p.int2s(n, func(i int) int16 { return int16(r.Counted[i].Type) })
 	p.int8s(n, func(i int) int64 { return int64(r.Counted[i].ID) })
 	p.int2s(len(r.Counters), func(i int) int16 { return int16(r.Counters[i]) })
-	if p.text(r.Topic); !r.versionsAreOffsets() {
-		n = 0
+	p.text(r.Topic)
+	partitions := r.partitions()
+	p.int2s(len(partitions), func(i int) int16 { return int16(partitions[i]) }) //nolint:gosec // partition numbers fit in 16 bits
+}
+
+// partitions lists those whose offsets are needed, each once.
+func (r *preloaded) partitions() []int {
+	if !r.versionsAreOffsets() {
+		return nil
 	}
-	p.int2s(n, func(i int) int16 { return int16(r.Counted[i].Partition) }) //nolint:gosec // partition numbers fit in 16 bits
+	partitions := make([]int, len(r.Counted))
+	for i, c := range r.Counted {
+		partitions[i] = c.Partition
+	}
+	slices.Sort(partitions)
+	return slices.Compact(partitions)
 }
 
 // begin starts an attempt, and discards the rows of an earlier one.

@@ -11,9 +11,9 @@ import (
 // clearRedosSQL skips locked partitions, since waiting for several locks could deadlock with the commit of a window.
 const clearRedosSQL = `
 with held as materialized (
-	select partition, epoch, next from likectl_log
-	where topic = $1::text and (partition, epoch, next) in (select * from unnest($2::smallint[], $3::bigint[], $4::bigint[]))
-	for share skip locked)
+	select l.* from unnest($2::smallint[], $3::bigint[], $4::bigint[]) as i(p, e, n) cross join lateral (
+		select partition, epoch, next from likectl_log where topic = $1::text and ` + partitionRowSQL + ` for share skip locked) l
+	where l.epoch = i.e and l.next = i.n)
 update likectl_redo r set redo = '' from held h where r.topic = $1 and r.partition = h.partition
 returning h.partition, h.epoch, h.next`
 

@@ -45,6 +45,8 @@ type Store struct {
 	params       sync.Pool     // reusable *params
 	log          *slog.Logger
 	erasing      sync.Map // the eraseCursor of each user whose erasure is under way
+	leased       sync.Map // the last leases of each leaseHolder
+	snapshots    snapshotWatch
 
 	divided   atomic.Bool  // items and text ids must be assigned to this database; see RequireLayout
 	tested    atomic.Bool  // a connection has prepared every statement
