@@ -116,6 +116,8 @@ type Tier struct {
 	sight   atomic.Pointer[visibility.Guard] // the API's visibility check; nil if it needs no database that may be down
 	cache   *ladder.Backend                  // the circuit breaker of Redis; nil without one
 	sources []database                       // empty if the databases have no circuit breakers
+
+	oldestSnapshot atomic.Int64 // a time.Duration
 }
 
 // Open starts the configured tier over its stores. On failure, it stops everything that it had started.
@@ -151,6 +153,9 @@ func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, e
 	t.Erasures = t.Rules().UserMerges(t.Erasures)
 	t.followHome()
 	t.followReplicas(ctx)
+	if o.Serve {
+		t.watchSnapshots(ctx)
+	}
 	return t, nil
 }
 

@@ -94,6 +94,9 @@ func gauges(m *telemetry.Metrics, t func() *installation.Tier) {
 	m.Gauge("likectl_replica_lag_seconds", "Age of the last commit that the replica has replayed; it also grows while nothing is written.", func() float64 {
 		return t().ReplicaLag().Seconds()
 	})
+	m.Gauge("likectl_oldest_snapshot_seconds", "How long a transaction or a replica has kept Postgres from removing old row versions.", func() float64 {
+		return t().OldestSnapshot().Seconds()
+	})
 	m.Gauge("likectl_instance_lease_seconds", "Time left on the lease of this instance's id.", func() float64 {
 		t := t()
 		if t.Held == nil {

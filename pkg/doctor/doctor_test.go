@@ -269,6 +269,11 @@ func TestTables(t *testing.T) {
 	r := &Report{}
 	r.vacuum(&postgres.Inspection{Autovacuum: true, Longest: time.Hour})
 	require.Equal(t, map[string]State{"postgres transactions": Warn}, states(t, r))
+	for age, want := range map[int64]State{50_000: OK, 2_000_000: Warn} {
+		var hidden Report
+		hidden.vacuum(&postgres.Inspection{Autovacuum: true, SnapshotAge: age})
+		require.Equal(t, map[string]State{"postgres transactions": want}, states(t, &hidden))
+	}
 }
 
 func TestCopies(t *testing.T) {

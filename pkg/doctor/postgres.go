@@ -23,6 +23,8 @@ const (
 	// maxTransaction is how long a transaction may be open before doctor warns. A long transaction keeps vacuum from
 	// removing dead rows. None of likectl's own transactions lasts this long.
 	maxTransaction = 15 * time.Minute
+	// maxSnapshotAge is the same limit in transactions, for snapshots whose time Postgres does not show.
+	maxSnapshotAge = 1_000_000
 	// maxAge is how old a table's oldest unfrozen row may be, in transactions, before doctor warns. Autovacuum
 	// normally freezes rows at an age of 200 million. At about 2.1 billion, Postgres stops accepting writes to
 	// prevent transaction id wraparound.
@@ -267,13 +269,25 @@ func (r *Report) vacuum(found *postgres.Inspection) {
 	if !found.Autovacuum {
 		r.bad(Warn, "postgres autovacuum", "off", "tables grow without bound, and eventually the server stops accepting writes", "set autovacuum = on")
 	}
-	if found.Longest > maxTransaction {
-		r.bad(Warn, "postgres transactions", "the oldest is open for "+found.Longest.Round(time.Second).String(),
-			"no row that changed since can be cleaned up: counters get slower and tables grow",
-			"find it in pg_stat_activity (order by xact_start), and end it")
-	}
+	r.oldestSnapshot(found)
 	for _, t := range found.Tables {
 		r.table(t)
+	}
+}
+
+// oldestSnapshot reports a transaction or a replica that has held vacuum back for longer than a request takes.
+func (r *Report) oldestSnapshot(found *postgres.Inspection) {
+	const check = "postgres transactions"
+	text := fmt.Sprintf("the oldest snapshot is %d transactions old", found.SnapshotAge)
+	if found.Longest > time.Minute {
+		text = fmt.Sprintf("the oldest is open for %v; %s", found.Longest.Round(time.Second), text)
+	}
+	switch {
+	case found.Longest > maxTransaction || found.SnapshotAge > maxSnapshotAge:
+		r.bad(Warn, check, text, "no row that changed since can be cleaned up: counters get slower and tables grow",
+			"unless it is a backup, end it: see age(backend_xmin) in pg_stat_activity, and age(xmin) in pg_replication_slots")
+	case found.Longest > time.Minute || found.SnapshotAge > maxSnapshotAge/100:
+		r.ok(check, text, "old row versions stay until it ends")
 	}
 }
 
