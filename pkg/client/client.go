@@ -57,6 +57,8 @@ type Client struct {
 	// after holds the version tokens from [Client.After]. Each write sends them, so that the server
 	// orders it after those versions.
 	after []string
+	// including holds the version tokens from [Client.Including].
+	including []string
 }
 
 var _ likes.Service = (*Client)(nil)

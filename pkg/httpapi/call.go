@@ -40,7 +40,8 @@ type call struct {
 	in  []byte // the request body
 	out []byte // the response body
 
-	taken []limit.Decision // rate limit decisions, for the response headers
+	taken   []limit.Decision // rate limit decisions, for the response headers
+	cleared []likes.Version  // of the reactions that a vote has replaced
 
 	// detached is true if a stream has taken over the connection.
 	detached bool

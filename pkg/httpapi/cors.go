@@ -76,7 +76,8 @@ func corsHandler(c CORS, methods []string, next http.Handler) http.Handler {
 		AllowedMethods: methods,
 		AllowedHeaders: []string{"*"},
 		ExposedHeaders: []string{
-			"ETag", "Like-Late-Regions", "Like-Mode", "Like-Version", "RateLimit", "RateLimit-Policy", "Retry-After", "X-Request-Id", "X-Stale-Data",
+			"ETag", "Like-Cleared-Versions", "Like-Late-Regions", "Like-Mode", "Like-Version",
+			"RateLimit", "RateLimit-Policy", "Retry-After", "X-Request-Id", "X-Stale-Data",
 		},
 		MaxAge: int(c.MaxAge / time.Second),
 	}).Handler(next)

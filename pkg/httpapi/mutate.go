@@ -43,7 +43,8 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 			return nil
 		}
 		if !w.deferred { // a deferred write has no version that a read could wait for
-			c.version(r.Version)
+			c.like = c.tokenOf(r.Version)
+			c.addClearedVersions()
 		}
 		m.Edge.Counter = counter // the route decides whether the response says "liked" or "saved"
 		c.out = a.appendResult(c.out, m, r, !w.countsHidden)
@@ -58,16 +59,15 @@ func appendUnseen(b []byte, counter likes.Counter, o likes.Outcome) []byte {
 	return append(appendBool(append(b, ','), w.now, false), '}')
 }
 
-// version adds a version token to the response. If encoding fails it omits the
-// token, since the write itself has succeeded.
-func (c *call) version(v likes.Version) {
+// tokenOf returns a version's token. If encoding fails it returns "", since the write itself has succeeded.
+func (c *call) tokenOf(v likes.Version) string {
 	var buf [128]byte
 	token, err := c.api.cfg.Versions.Append(buf[:0], v)
 	if err != nil {
 		c.api.cfg.Logger.Error("version token left out", "request_id", c.id, "error", err)
-		return
+		return ""
 	}
-	c.like = string(token)
+	return string(token)
 }
 
 // batch handles POST /v1/likes:batch. A malformed entry fails the whole batch.

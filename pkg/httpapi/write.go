@@ -148,7 +148,7 @@ func (c *call) apply(ctx context.Context, ws []write) {
 	if len(ms) == 0 {
 		return
 	}
-	results := c.api.cfg.Writer.Apply(ctx, ms)
+	results := c.writerFor(ms).Apply(ctx, ms)
 	for _, w := range remaining(ws) {
 		if !w.deferred {
 			w.result, results = results[0], results[1:]

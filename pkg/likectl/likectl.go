@@ -6,6 +6,8 @@
 // A client acts for any user, so pass only user ids that your own sign-in has verified. A viewer is the user whose view a
 // read returns; "" stands for a visitor who is signed out.
 //
+// [Client.Reactions] and [Client.Likers] include the client's own likes and unlikes at every tier, so share one client.
+//
 // Calls are not retried. All but [Client.View] are safe to repeat after any error.
 package likectl
 
@@ -38,6 +40,7 @@ type Client struct {
 	service, public *client.Client
 	signer          *auth.Authority // nil without a secret
 	own             atomic.Pointer[ownToken]
+	versions        *versions
 }
 
 // Dial returns a client of the server at url, such as http://127.0.0.1:8080. It fails if the server does not respond.
@@ -47,7 +50,7 @@ func Dial(ctx context.Context, url string, o Options) (_ *Client, err error) {
 			return nil, cmp.Or(err, likes.Errorf(ErrInvalid, "likectl.Options needs the server's Secret or a service Token, unless LIKECTL_SECRET is set"))
 		}
 	}
-	c := &Client{}
+	c := &Client{versions: new(versions)}
 	if len(o.Secret) > 0 {
 		a := auth.Default(o.Secret)
 		a.Issuer, a.Audience, a.CacheSize = cmp.Or(o.Issuer, a.Issuer), cmp.Or(o.Audience, a.Audience), 1

@@ -3,11 +3,13 @@ package likectl
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"iter"
 	"net/http"
 	"slices"
 	"time"
 
+	"likectl/pkg/client"
 	"likectl/pkg/likes"
 )
 
@@ -35,7 +37,47 @@ func (c *Client) Reactions(ctx context.Context, viewer string, items []Item, cou
 	if len(items) == 0 {
 		return nil, nil
 	}
-	f := fields{"items": items}
+	var page []Reactions
+	included, err := readIncluding(ctx, c.via(viewer), c.versions.forRead(viewer, items...), func(ctx context.Context, via *client.Client) (err error) {
+		page, err = readReactions(ctx, via, viewer, items, counters)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if included {
+		c.readFailedAgain(ctx, viewer, page, counters)
+	}
+	anyUnknown := slices.ContainsFunc(page, func(r Reactions) bool { return r.MineUnknown })
+	anyWhole := slices.ContainsFunc(page, func(r Reactions) bool { return r.Err == nil })
+	if anyUnknown && !anyWhole {
+		return page, errMineUnknown // a caller that checks only this error would take an empty Mine for "not liked"
+	}
+	return page, nil
+}
+
+// readFailedAgain reads the unavailable items of a page without version tokens. That includes items that had no token,
+// because any token makes the server bypass its cache of unknown text ids.
+func (c *Client) readFailedAgain(ctx context.Context, viewer string, page []Reactions, counters []string) {
+	var failed []*Reactions
+	var items []Item
+	for i := range page {
+		if errors.Is(page[i].Err, ErrUnavailable) {
+			failed = append(failed, &page[i])
+			items = append(items, page[i].Item)
+		}
+	}
+	if len(failed) == 0 {
+		return
+	}
+	again, _ := readReactions(ctx, c.via(viewer), viewer, items, counters) // after an error, the items keep their own
+	for i, r := range again {
+		*failed[i] = r
+	}
+}
+
+func readReactions(ctx context.Context, via *client.Client, viewer string, items []Item, counters []string) ([]Reactions, error) {
+	f := fields{"items": items, "user_id": viewer}
 	if len(counters) > 0 {
 		f["counter_types"] = counters
 	}
@@ -46,7 +88,7 @@ func (c *Client) Reactions(ctx context.Context, viewer string, items []Item, cou
 		Locked      []string
 		MineUnknown []string `json:"mine_unknown"`
 	}
-	if err := c.read(ctx, viewer, http.MethodPost, "reactions", f, &response); err != nil {
+	if err := send(ctx, via, http.MethodPost, "reactions", f, &response); err != nil {
 		return nil, err
 	}
 	page := make([]Reactions, len(items))
@@ -70,10 +112,6 @@ func (c *Client) Reactions(ctx context.Context, viewer string, items []Item, cou
 			r.Mine[asRequested(name, counters)] = true
 		}
 		page[i] = r
-	}
-	anyWhole := slices.ContainsFunc(page, func(r Reactions) bool { return r.Err == nil })
-	if len(response.MineUnknown) > 0 && !anyWhole {
-		return page, errMineUnknown // a caller that checks only this error would take an empty Mine for "not liked"
 	}
 	return page, nil
 }
@@ -132,7 +170,9 @@ func (c *Client) likers(ctx context.Context, viewer string, item Item, o ListOpt
 				Hidden bool
 				Next   string `json:"next_cursor"`
 			}
-			err := c.call(ctx, http.MethodGet, "likers", f, &page)
+			_, err := readIncluding(ctx, c.service, c.versions.forRead(viewer, item), func(ctx context.Context, via *client.Client) error {
+				return send(ctx, via, http.MethodGet, "likers", f, &page)
+			})
 			if page.Hidden {
 				err = likes.Errorf(ErrHidden, "the likers of %s %q are hidden", item.Type, item.ID)
 			}

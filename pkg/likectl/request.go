@@ -25,33 +25,48 @@ func (c *Client) call(ctx context.Context, method, route string, f fields, into 
 	return send(ctx, c.service, method, route, f, into)
 }
 
-// read sends a request for a viewer. For a signed-out visitor it sends no token, because a service sees private items.
+// read sends a request for a viewer.
 func (c *Client) read(ctx context.Context, viewer, method, route string, f fields, into any) error {
-	if f["user_id"] = viewer; viewer == "" {
-		return send(ctx, c.public, method, route, f, into)
+	f["user_id"] = viewer
+	return send(ctx, c.via(viewer), method, route, f, into)
+}
+
+// via returns the client for a viewer. For a signed-out visitor it sends no token, because a service sees private items.
+func (c *Client) via(viewer string) *client.Client {
+	if viewer == "" {
+		return c.public
 	}
-	return c.call(ctx, method, route, f, into)
+	return c.service
 }
 
 func send(ctx context.Context, via *client.Client, method, route string, f fields, into any) error {
-	maps.DeleteFunc(f, func(_ string, value any) bool { return value == "" || value == 0 })
-	for name, value := range f {
-		if text, _ := value.(string); !utf8.ValidString(text) { // in JSON, different ids would become the same one
-			return likes.Errorf(ErrInvalid, "%s is not valid UTF-8; nothing was sent", name)
-		}
+	path, body, err := f.encode(method, route)
+	if err != nil {
+		return err
 	}
 	if into == nil {
 		into = &struct{}{}
 	}
 	if route == "reactions" {
-		return classify(via.LenientReactions(ctx, f, into))
+		return classify(via.LenientReactions(ctx, body, into))
+	}
+	return classify(via.Do(ctx, method, path, body, into))
+}
+
+// encode returns the path and the body of a request.
+func (f fields) encode(method, route string) (path string, body any, err error) {
+	maps.DeleteFunc(f, func(_ string, value any) bool { return value == "" || value == 0 })
+	for name, value := range f {
+		if text, _ := value.(string); !utf8.ValidString(text) { // in JSON, different ids would become the same one
+			return "", nil, likes.Errorf(ErrInvalid, "%s is not valid UTF-8; nothing was sent", name)
+		}
 	}
 	if method == http.MethodPost || method == http.MethodPut {
-		return classify(via.Do(ctx, method, "/v1/"+route, f, into))
+		return "/v1/" + route, f, nil
 	}
 	query := url.Values{} // some gateways drop the body of DELETE
 	for name, value := range f {
 		query.Set(name, fmt.Sprint(value))
 	}
-	return classify(via.Do(ctx, method, "/v1/"+route+"?"+query.Encode(), nil, into))
+	return "/v1/" + route + "?" + query.Encode(), nil, nil
 }

@@ -26,12 +26,12 @@ func (c *Client) Unlike(ctx context.Context, user string, item Item) (Result, er
 
 // React is [Client.Like] for another counter, such as "saves". It removes the user's other reactions of the same group.
 func (c *Client) React(ctx context.Context, user string, item Item, counter string) (Result, error) {
-	return c.write(ctx, http.MethodPost, fields{"user_id": user, "counter": counter}.with(item))
+	return c.write(ctx, http.MethodPost, user, item, counter)
 }
 
 // Unreact is [Client.Unlike] for another counter.
 func (c *Client) Unreact(ctx context.Context, user string, item Item, counter string) (Result, error) {
-	return c.write(ctx, http.MethodDelete, fields{"user_id": user, "counter": counter}.with(item))
+	return c.write(ctx, http.MethodDelete, user, item, counter)
 }
 
 // View counts a view of an item that the viewer may see. Each call counts again.
@@ -52,10 +52,26 @@ func (c *Client) View(ctx context.Context, viewer string, item Item) error {
 	return c.call(ctx, http.MethodPost, "view", fields{}.with(item), nil)
 }
 
-func (c *Client) write(ctx context.Context, method string, f fields) (Result, error) {
-	var response struct{ Count *int64 }
-	if err := c.call(ctx, method, "like", f, &response); err != nil || response.Count == nil {
+func (c *Client) write(ctx context.Context, method, user string, item Item, counter string) (Result, error) {
+	path, body, err := fields{"user_id": user, "counter": counter}.with(item).encode(method, "like")
+	if err != nil {
 		return Result{}, err
 	}
-	return Result{Count: *response.Count, HasCount: true}, nil
+	var response written
+	tokens, err := c.service.DoVersioned(ctx, method, path, body, &response)
+	if err != nil {
+		return Result{}, classify(err)
+	}
+	c.versions.add(user, item, tokens)
+	return response.result(), nil
+}
+
+// written is the response to a write.
+type written struct{ Count *int64 }
+
+func (w written) result() Result {
+	if w.Count == nil {
+		return Result{}
+	}
+	return Result{Count: *w.Count, HasCount: true}
 }

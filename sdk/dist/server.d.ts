@@ -42,7 +42,10 @@ export interface ChangesOptions {
 }
 /** The user whose view a read returns, or undefined for a visitor who is signed out. */
 type Viewer = string | null | undefined;
-/** Calls likectl for any user. Failed calls throw a LikeError, and are not retried. */
+/**
+ * Calls likectl for any user. Failed calls throw a LikeError, and are not retried. `reactions` and `likers` include this
+ * object's own likes and unlikes at every tier, so share one.
+ */
 export declare class Likes {
     #private;
     constructor(options: Options);

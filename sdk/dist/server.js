@@ -1,9 +1,10 @@
 // The entry point likectl/server: the client for your backend. It acts for any user, so never ship it to a browser.
-import { checkOptions, historyParameters, invalid, isPromise, itemOf, parametersOf, query, textOf, topParameters, userOf, wire, wrong, } from "./check.js";
+import { checkOptions, historyParameters, invalid, isPromise, itemOf, listOf, parametersOf, query, textOf, topParameters, userOf, wire, wrong, } from "./check.js";
 import { backoff, fold, headersWith, keyOf, LikeError, mineUnknownError, preferLenient, } from "./protocol.js";
 import { request } from "./request.js";
 import { secretOf, signJwt } from "./signing.js";
 import { resolveToken } from "./token.js";
+import { minVersion, reactionsIncluding, readIncluding, tokensIn, Versions } from "./versions.js";
 export { verifyWebhook } from "./signing.js";
 export { LikeError };
 const environment = () => globalThis.process?.env;
@@ -11,9 +12,13 @@ function unknownMine() {
     const { code, message } = mineUnknownError();
     return { mineUnknown: true, error: { error: code, detail: message } };
 }
-/** Calls likectl for any user. Failed calls throw a LikeError, and are not retried. */
+/**
+ * Calls likectl for any user. Failed calls throw a LikeError, and are not retried. `reactions` and `likers` include this
+ * object's own likes and unlikes at every tier, so share one.
+ */
 export class Likes {
     #options;
+    #versions = new Versions();
     constructor(options) {
         const url = /^https?:\/\//i.test(String(options?.url).trim()) && new URL(options.url).href.replace(/\/$/, "");
         if (!url)
@@ -61,7 +66,12 @@ export class Likes {
         const fields = query(items, counters);
         if (items.length === 0)
             return [];
-        const answer = await this.#as(viewer, "POST", "reactions", fields);
+        const all = listOf(items, "items", itemOf);
+        const recent = this.#versions.forRead(viewer ? userOf(viewer, "viewer") : undefined, all);
+        const answer = await reactionsIncluding(recent, all, (some, tokens) => this.#as(viewer, "POST", "reactions", query(some, counters), {
+            ...preferLenient,
+            ...minVersion(tokens),
+        }));
         const spell = (name) => fields.counter_types?.find((asked) => fold(asked) === fold(name)) ?? name;
         const page = items.map((item) => {
             const key = keyOf(itemOf(item));
@@ -179,14 +189,19 @@ export class Likes {
         }
     }
     async #set(method, user, item, counter) {
-        return this.#call(method, "like", { user_id: userOf(user), ...wire(item), counter: textOf(counter, "counter") });
+        const liker = userOf(user);
+        const liked = itemOf(item);
+        const fields = { user_id: liker, ...wire(liked), counter: textOf(counter, "counter") };
+        const [written, headers] = await this.#sendAsService(method, "like", fields);
+        this.#versions.add(liker, liked, tokensIn(headers));
+        return written;
     }
     async *#likers(item, options, viewer) {
         const known = parametersOf("likers", options, ["counter", "order", "limit", "user_id"]);
         const fields = { ...known, ...wire(item), user_id: viewer ?? known.user_id };
         let cursor;
         do {
-            const page = await this.#call("GET", "likers", { ...fields, cursor });
+            const page = await readIncluding(this.#versions.forRead(fields.user_id, [itemOf(item)]), (tokens) => this.#call("GET", "likers", { ...fields, cursor }, minVersion(tokens)));
             if (page.hidden)
                 throw new LikeError(403, "hidden", "the likers of this item are hidden");
             yield* page.likers;
@@ -200,15 +215,20 @@ export class Likes {
         return signJwt(secret, { iss: issuer, aud: audience, sub, scope, exp: Math.floor(Date.now() / 1000 + seconds) });
     }
     /** Requests for a signed-out visitor carry no token, because a service sees private items. */
-    #as(viewer, method, route, fields) {
-        return viewer
-            ? this.#call(method, route, { ...fields, user_id: userOf(viewer, "viewer") })
-            : this.#send(method, route, fields);
+    async #as(viewer, method, route, fields, more = {}) {
+        if (viewer)
+            return this.#call(method, route, { ...fields, user_id: userOf(viewer, "viewer") }, more);
+        const [answer] = await this.#send(method, route, fields, headersWith(undefined, more));
+        return answer;
     }
-    async #call(method, route, fields) {
+    async #call(method, route, fields, more = {}) {
+        const [answer] = await this.#sendAsService(method, route, fields, more);
+        return answer;
+    }
+    async #sendAsService(method, route, fields, more = {}) {
         const token = this.#options.token || (() => this.#sign("1", "service", 900));
         try {
-            return await this.#send(method, route, fields, await resolveToken(token));
+            return await this.#send(method, route, fields, headersWith(await resolveToken(token), more));
         }
         catch (error) {
             if (error instanceof LikeError && error.code.startsWith("token_")) {
@@ -218,10 +238,7 @@ export class Likes {
             throw error;
         }
     }
-    async #send(method, route, fields, token) {
-        const [answer] = await request(method, `${this.#options.url}/v1/${route}`, fields, {
-            headers: headersWith(token, route === "reactions" ? preferLenient : {}),
-        });
-        return answer;
+    #send(method, route, fields, headers) {
+        return request(method, `${this.#options.url}/v1/${route}`, fields, { headers });
     }
 }

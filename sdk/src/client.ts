@@ -18,7 +18,6 @@ import {
   type HistoryOptions,
   headersWith,
   type Item,
-  keyOf,
   LikeError,
   preferLenient,
   type Reactions,
@@ -32,8 +31,10 @@ import {
 import { request } from "./request.js";
 import { Stream } from "./stream.js";
 import { resolveToken } from "./token.js";
+import { minVersion, reactionsIncluding, tokensIn, Versions } from "./versions.js";
 
-const maxVersions = 16;
+/** Stands for the token's user, whose id the client does not know. */
+const visitor = "visitor";
 /** How long reads go without the header Prefer, after one succeeded only without it. */
 const strictFor = 60_000;
 
@@ -41,7 +42,8 @@ const strictFor = 60_000;
 export class Client {
   readonly #url: string;
   readonly #token: Token;
-  readonly #versions = new Map<string, string>();
+  /** They do not expire, since they also order a click after the one before, in any region. */
+  readonly #versions = new Versions(Number.POSITIVE_INFINITY);
   #strictUntil = 0;
 
   constructor(url: string, token?: Token) {
@@ -61,19 +63,27 @@ export class Client {
   /** Likes or unlikes an item. */
   async set(item: Item, on: boolean, counter = "likes"): Promise<Written> {
     if (isPromise(on)) throw wrong("on", "true or false", on);
-    return this.#call(on ? "POST" : "DELETE", "like", { ...wire(item), counter: textOf(counter, "counter") }, [item]);
+    const liked = itemOf(item);
+    const fields = { ...wire(liked), counter: textOf(counter, "counter") };
+    const after = minVersion(this.#versions.forRead(visitor, [liked]));
+    const [written, headers] = await this.#send<Written>(on ? "POST" : "DELETE", "like", fields, after);
+    this.#versions.add(visitor, liked, tokensIn(headers));
+    return written;
   }
 
   /** Counts a view, or an event of a configured tally. */
   async view(item: Item, counter = "views"): Promise<Written> {
-    return this.#call("POST", "view", { ...wire(item), counter: textOf(counter, "counter") }, []);
+    return this.#call("POST", "view", { ...wire(item), counter: textOf(counter, "counter") });
   }
 
   /** Returns the counts of up to 500 items, and the visitor's own reactions. */
   async reactions(items: Item[], counters?: string[], options: ReadOptions = {}): Promise<Reactions> {
     checkOptions("reactions", options, ["lenient"]);
-    const fields = query(items, counters);
-    const read = (headers = {}) => this.#call<Reactions>("POST", "reactions", fields, items, headers);
+    const all = listOf(items, "items", itemOf);
+    const read = (headers = {}) =>
+      reactionsIncluding(this.#versions.forRead(visitor, all), all, (some, tokens) =>
+        this.#call("POST", "reactions", query(some, counters), { ...headers, ...minVersion(tokens) }),
+      );
     if (!options.lenient || Date.now() < this.#strictUntil) return read();
     try {
       return await read(preferLenient);
@@ -88,24 +98,24 @@ export class Client {
 
   /** Returns the most liked or the trending items of a type. */
   async top(type: string, options: TopOptions = {}): Promise<Top> {
-    return this.#call("GET", "top", topParameters(type, options), []);
+    return this.#call("GET", "top", topParameters(type, options));
   }
 
   /** Returns an item's count on each day up to today. */
   async history(item: Item, options: HistoryOptions = {}): Promise<History> {
-    return this.#call("GET", "history", historyParameters(item, options), []);
+    return this.#call("GET", "history", historyParameters(item, options));
   }
 
   /** Returns, for each of up to 50 items, up to three likers whom the visitor follows. */
   async followedLikers(type: string, ids: string[], counter = "likes"): Promise<FollowedLikers> {
     const items = { item_type: textOf(type, "type"), item_ids: listOf(ids, "ids", textOf) };
-    return this.#call("GET", "followed_likers", { ...items, counter: textOf(counter, "counter") }, []);
+    return this.#call("GET", "followed_likers", { ...items, counter: textOf(counter, "counter") });
   }
 
   /** Returns the next changes, waiting up to `wait` seconds for one. It needs a service token, so call it on a server. */
   async changes(options: { cursor?: string; limit?: number; wait?: number } = {}): Promise<Changes> {
     const fields = parametersOf("changes", options, ["cursor", "limit", "wait", "counter", "cause"]);
-    return this.#call("GET", "changes", { ...fields, wait: Math.min(options.wait ?? 0, 10) }, []);
+    return this.#call("GET", "changes", { ...fields, wait: Math.min(options.wait ?? 0, 10) });
   }
 
   /**
@@ -120,26 +130,22 @@ export class Client {
 
   /** The version of this client's last write to an item. */
   version(item: Item): string | undefined {
-    return this.#versions.get(keyOf(itemOf(item)));
+    return this.#versions.forRead(visitor, [itemOf(item)])[0];
   }
 
   /** Makes later requests for an item include a write, which may be another client's. */
   remember(item: Item, version: string) {
-    const key = keyOf(itemOf(item));
-    this.#versions.delete(key);
-    this.#versions.set(key, version);
-    for (const old of [...this.#versions.keys()].slice(0, -maxVersions)) this.#versions.delete(old);
+    this.#versions.add(visitor, itemOf(item), [version]);
   }
 
-  async #call<T>(method: string, route: string, body: Record<string, unknown>, items: Item[], more = {}): Promise<T> {
-    const headers = headersWith(await this.token(), more);
-    for (const version of new Set(items.map((item) => this.version(item)))) {
-      if (version) headers.append("Like-Min-Version", version);
-    }
-    const keepalive = method !== "GET" && route !== "reactions"; // a click survives leaving the page
-    const [answer, received] = await request<T>(method, `${this.url}/v1/${route}`, body, { headers, keepalive });
-    const version = received.get("Like-Version");
-    if (version && items[0]) this.remember(items[0], version);
+  async #call<T>(method: string, route: string, fields: object, more = {}): Promise<T> {
+    const [answer] = await this.#send<T>(method, route, fields, more);
     return answer;
+  }
+
+  async #send<T>(method: string, route: string, fields: object, more: Record<string, string>): Promise<[T, Headers]> {
+    const headers = headersWith(await this.token(), more);
+    const keepalive = method !== "GET" && route !== "reactions"; // a click survives leaving the page
+    return request<T>(method, `${this.url}/v1/${route}`, fields, { headers, keepalive });
   }
 }

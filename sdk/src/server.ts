@@ -5,6 +5,7 @@ import {
   invalid,
   isPromise,
   itemOf,
+  listOf,
   parametersOf,
   query,
   textOf,
@@ -37,6 +38,7 @@ import {
 import { request } from "./request.js";
 import { secretOf, signJwt } from "./signing.js";
 import { resolveToken } from "./token.js";
+import { minVersion, reactionsIncluding, readIncluding, tokensIn, Versions } from "./versions.js";
 
 export type {
   Change,
@@ -106,9 +108,13 @@ function unknownMine(): Pick<ItemReactions, "mineUnknown" | "error"> {
   return { mineUnknown: true, error: { error: code, detail: message } };
 }
 
-/** Calls likectl for any user. Failed calls throw a LikeError, and are not retried. */
+/**
+ * Calls likectl for any user. Failed calls throw a LikeError, and are not retried. `reactions` and `likers` include this
+ * object's own likes and unlikes at every tier, so share one.
+ */
 export class Likes {
   readonly #options: Options & { secret?: Uint8Array };
+  readonly #versions = new Versions();
 
   constructor(options: Options) {
     const url = /^https?:\/\//i.test(String(options?.url).trim()) && new URL(options.url).href.replace(/\/$/, "");
@@ -162,7 +168,14 @@ export class Likes {
     checkOptions("reactions", options, ["lenient"]);
     const fields = query(items, counters);
     if (items.length === 0) return [];
-    const answer = await this.#as<Reactions>(viewer, "POST", "reactions", fields);
+    const all = listOf(items, "items", itemOf);
+    const recent = this.#versions.forRead(viewer ? userOf(viewer, "viewer") : undefined, all);
+    const answer = await reactionsIncluding(recent, all, (some, tokens) =>
+      this.#as<Reactions>(viewer, "POST", "reactions", query(some, counters), {
+        ...preferLenient,
+        ...minVersion(tokens),
+      }),
+    );
     const spell = (name: string) => fields.counter_types?.find((asked) => fold(asked) === fold(name)) ?? name;
     const page = items.map((item): ItemReactions => {
       const key = keyOf(itemOf(item));
@@ -288,7 +301,12 @@ export class Likes {
   }
 
   async #set(method: string, user: string, item: Item, counter: string): Promise<Written> {
-    return this.#call(method, "like", { user_id: userOf(user), ...wire(item), counter: textOf(counter, "counter") });
+    const liker = userOf(user);
+    const liked = itemOf(item);
+    const fields = { user_id: liker, ...wire(liked), counter: textOf(counter, "counter") };
+    const [written, headers] = await this.#sendAsService<Written>(method, "like", fields);
+    this.#versions.add(liker, liked, tokensIn(headers));
+    return written;
   }
 
   async *#likers(item: Item, options: ListOptions, viewer?: string): AsyncGenerator<Liker> {
@@ -297,7 +315,9 @@ export class Likes {
     type Page = { likers: Liker[]; next_cursor: string; hidden?: true };
     let cursor: string | undefined;
     do {
-      const page: Page = await this.#call("GET", "likers", { ...fields, cursor });
+      const page: Page = await readIncluding(this.#versions.forRead(fields.user_id, [itemOf(item)]), (tokens) =>
+        this.#call<Page>("GET", "likers", { ...fields, cursor }, minVersion(tokens)),
+      );
       if (page.hidden) throw new LikeError(403, "hidden", "the likers of this item are hidden");
       yield* page.likers;
       cursor = page.next_cursor;
@@ -311,16 +331,21 @@ export class Likes {
   }
 
   /** Requests for a signed-out visitor carry no token, because a service sees private items. */
-  #as<T>(viewer: Viewer, method: string, route: string, fields: object): Promise<T> {
-    return viewer
-      ? this.#call(method, route, { ...fields, user_id: userOf(viewer, "viewer") })
-      : this.#send(method, route, fields);
+  async #as<T>(viewer: Viewer, method: string, route: string, fields: object, more = {}): Promise<T> {
+    if (viewer) return this.#call(method, route, { ...fields, user_id: userOf(viewer, "viewer") }, more);
+    const [answer] = await this.#send<T>(method, route, fields, headersWith(undefined, more));
+    return answer;
   }
 
-  async #call<T>(method: string, route: string, fields: object): Promise<T> {
+  async #call<T>(method: string, route: string, fields: object, more = {}): Promise<T> {
+    const [answer] = await this.#sendAsService<T>(method, route, fields, more);
+    return answer;
+  }
+
+  async #sendAsService<T>(method: string, route: string, fields: object, more = {}): Promise<[T, Headers]> {
     const token = this.#options.token || (() => this.#sign("1", "service", 900));
     try {
-      return await this.#send(method, route, fields, await resolveToken(token));
+      return await this.#send<T>(method, route, fields, headersWith(await resolveToken(token), more));
     } catch (error) {
       if (error instanceof LikeError && error.code.startsWith("token_")) {
         const own = this.#options.token ? "the option token must be a service token" : "the secret must be that";
@@ -330,10 +355,7 @@ export class Likes {
     }
   }
 
-  async #send<T>(method: string, route: string, fields: object, token?: string): Promise<T> {
-    const [answer] = await request<T>(method, `${this.#options.url}/v1/${route}`, fields, {
-      headers: headersWith(token, route === "reactions" ? preferLenient : {}),
-    });
-    return answer;
+  #send<T>(method: string, route: string, fields: object, headers: Headers): Promise<[T, Headers]> {
+    return request<T>(method, `${this.#options.url}/v1/${route}`, fields, { headers });
   }
 }
