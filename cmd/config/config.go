@@ -25,7 +25,6 @@ environment and file. The first that sets a key wins: flag, environment
 (LIKECTL_POSTGRES_DSN for postgres.dsn), file, default. Nothing is changed,
 and no backend is contacted: likectl doctor checks those.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	app.AddStoreFlags(cmd)
 	app.AddServeFlags(cmd)

@@ -54,7 +54,6 @@ unchanged and with the reason, until that topic's retention expires.
 A replay appends those that are readable now to the log. Replaying twice is harmless: a like
 keeps its timestamp, and a view or share counts once within events.retention.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.PersistentFlags().StringP("config", "c", "", "configuration file, for the topics and their brokers")
 	cmd.AddCommand(newListCmd(open, list), newReplayCmd(open, replay))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"likectl/cmd/app"
 	"likectl/cmd/audit"
 	"likectl/cmd/backup"
 	"likectl/cmd/bench"
@@ -66,13 +67,13 @@ Start with likectl serve. It needs no setup and prints a curl command to try.`,
 			cmd.AddCommand(c)
 		}
 	}
-	group("First steps", serve.NewCmd(), token.NewCmd(), config.NewCmd(), schema.NewCmd())
+	group("First steps", serve.NewCmd(), token.NewCmd(), onlyGroups(config.NewCmd()), onlyGroups(schema.NewCmd()))
 	group("Move data in and out", imports.NewCmd(), export.NewCmd(), changes.NewCmd(), backup.NewCmd(), restore.NewCmd())
 	group("Users and items", lookup.NewItemCmd(), lookup.NewUserCmd(), retract.NewCmd(), erase.NewCmd(), purge.NewCmd(), erase.NewMergeCmd(), mergeitems.NewCmd(), key.NewCmd())
 	group("Check a service", doctor.NewCmd(), ready.NewCmd(), top.NewCmd(), reconcile.NewCmd())
-	group("Choose and change the tier", tiers.NewCmd(), bench.NewCmd(), migrate.NewCmd())
-	group("From tier 2 (Redis)", spool.NewCmd())
-	group("From tier 3 (Kafka)", dlq.NewCmd(), slots.NewCmd())
+	group("Choose and change the tier", tiers.NewCmd(), onlyGroups(bench.NewCmd()), onlyGroups(migrate.NewCmd()))
+	group("From tier 2 (Redis)", onlyGroups(spool.NewCmd()))
+	group("From tier 3 (Kafka)", onlyGroups(dlq.NewCmd()), onlyGroups(slots.NewCmd()))
 	group("From tier 4 (Cassandra)", hot.NewCmd())
 	group("Tier 5 (regions)", regions.NewCmd(), audit.NewCmd())
 	cmd.AddCommand(
@@ -87,6 +88,20 @@ Start with likectl serve. It needs no setup and prints a curl command to try.`,
 		},
 	)
 	asUsageErrors(cmd)
+	return cmd
+}
+
+// onlyGroups completes a command whose work is all in its subcommands. Alone, it prints its help. With flags it fails,
+// because a script would take the exit code 0 for work done. The error suggests the first subcommand.
+func onlyGroups(cmd *cobra.Command) *cobra.Command {
+	cmd.Annotations = map[string]string{app.OnlyHelp: "true"}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if cmd.Flags().NFlag() == 0 {
+			return cmd.Help()
+		}
+		return cli.Usagef("missing subcommand, such as `%s`; see %s --help",
+			cmd.Commands()[0].CommandPath(), cmd.CommandPath())
+	}
 	return cmd
 }
 

@@ -30,9 +30,6 @@ func NewCmd() *cobra.Command {
 		Use:   "schema",
 		Short: "Create or show the tables of the configured store",
 		Args:  cobra.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-
-		Annotations: map[string]string{app.OnlyHelp: "true"},
 	}
 	var cfg config.Config
 	app.UseStores(cmd, &cfg)

@@ -42,9 +42,6 @@ them, oldest first, when the backend is back. These commands are safe while it r
 An operation that can never be applied, such as a like of an unregistered item, is
 marked as rejected. It takes space in the spool until likectl spool discard deletes it.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-
-		Annotations: map[string]string{app.OnlyHelp: "true"},
 	}
 	var cfg config.Config
 	app.UseConfig(cmd, &cfg, nil)
