@@ -17,15 +17,23 @@ import (
 // edges differ briefly. A difference is reported only if it remains after both tiers have applied their pending writes.
 func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 	serving := j.Record.Serving()
-	total, err := m.Ends[serving].Estimate(ctx)
+	total, err := m.estimate(ctx, serving)
 	if err != nil {
 		return err
 	}
-	j.Begin(ctx, "comparing edges", 0, 2*total)
+	var copied ranges.Totals
+	if err := j.Load(ctx, backfillCheckpoint, &copied); err != nil {
+		return err
+	}
+	// Both tiers hold the same rows, so each pass has counted them for the next.
+	total = max(total, copied.Rows)
 	for _, e := range []End{serving, serving.Other()} {
+		before := v.Checked
+		j.Begin(ctx, workComparingEdges, 0, total)
 		if err := j.Compare(ctx, v, m.comparing(j, e, v.Repair)); err != nil {
 			return err
 		}
+		total = v.Checked - before
 	}
 	for _, end := range m.Ends {
 		if err := VerifyCounts(ctx, j, end.Counts(), v); err != nil {

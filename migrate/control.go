@@ -56,6 +56,8 @@ type Status struct {
 	UnknownSpools []Member `json:"unknown_spools,omitempty"`
 	// Plan is set if the request would start a migration.
 	Plan *Plan `json:"plan,omitempty"`
+	// URLs maps each region that runs inside the responding server to the address of its API.
+	URLs map[string]string `json:"urls,omitempty"`
 }
 
 // Listed returns the instances, followed by those that are remembered only for their unknown spools.
@@ -222,7 +224,8 @@ func (r *Record) applyRequest(q Request) error {
 		return refuse("a migration from %v to %v is under way (%s); see `likectl migrate status`, and finish it or roll it back first", r.Route[0], last, r.Phase())
 	}
 	if q.MaxRate > 0 && q.MaxRate != r.MaxRate {
-		r.MaxRate, r.Progress.Waiting, r.Progress.Rate = q.MaxRate, "", 0
+		r.MaxRate = q.MaxRate
+		r.Progress.Waiting, r.Progress.Rate, r.Progress.Left = "", 0, 0
 		r.Orders++
 	}
 	if r.Paused = q.Action == ActionPause; r.Paused || q.Action == ActionResume {

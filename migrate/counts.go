@@ -31,7 +31,9 @@ func VerifyCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification)
 	if err != nil {
 		return err
 	}
-	j.Begin(ctx, "comparing counts with their edges", 0, total)
+	j.Begin(ctx, workComparingCounts, 0, max(total, v.Counts)) // the other tier may have been recounted already
+	before := v.Checked
+	defer func() { v.Counts += v.Checked - before }()
 	v.audits++
 	split, isSplit := a.(splitAuditor)
 	err = j.Compare(ctx, v, auditing(fmt.Sprint("counts ", v.audits), a, v.Repair, func(ctx context.Context, k ranges.Keys, done int64) (store.Audit, error) {
@@ -52,6 +54,7 @@ func VerifyCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification)
 	if err != nil || !isSplit {
 		return err
 	}
+	j.Begin(ctx, workComparingCounts, 0, 0)
 	w := auditing(fmt.Sprint("uncounted items ", v.audits), a, v.Repair, func(ctx context.Context, k ranges.Keys, _ int64) (store.Audit, error) {
 		return split.AuditUncounted(ctx, ranges.PartOf(split.EdgeRegisters(), k.Range), keyOf(k.After), auditPage)
 	})

@@ -86,6 +86,7 @@ func (d *driver) step(ctx context.Context) error {
 	if err := d.job.Await(ctx, func() (string, error) { return d.blocker(ctx) }); err != nil {
 		return err
 	}
+	d.job.restartPasses()
 	if r.Asked != nil && (r.Step == Prepared || r.Step == Switched) {
 		return d.verify(ctx, r.Asked.Repair, false)
 	}

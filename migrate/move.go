@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"likectl/migrate/internal/ranges"
@@ -71,11 +72,15 @@ type Job struct {
 	log    *slog.Logger
 	helps  bool // true if another instance drives the step and reports the progress
 
+	// read mirrors progress.Done for the feed, which must not wait for mu while the work is paused. applied is how many
+	// of those rows the target has applied, if they reach it through a log.
+	read, applied atomic.Int64
+
 	mu        sync.Mutex
 	pacer     *pace.Pacer
 	progress  Progress
-	since     time.Time // start of the current rate measurement
-	from      int64
+	passes    int
+	meter     meter
 	reported  time.Time
 	lag       int64
 	lagSaved  time.Time
@@ -124,13 +129,30 @@ func (j *Job) Load(ctx context.Context, name string, value any) error {
 	return err
 }
 
-// Begin starts a named phase of work, whose progress [Job.Runner] then counts. A total of 0 means unknown.
+// Begin starts a named pass over the data, whose progress [Job.Runner] then counts. A total of 0 means unknown.
 func (j *Job) Begin(ctx context.Context, work string, done, total int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.progress, j.since, j.from = Progress{Work: work, Done: done, Total: total}, time.Now(), done
+	j.passes++
+	j.progress = Progress{Work: work, Done: done, Total: total, Pass: j.passes}
+	j.read.Store(done)
+	j.meter.reset()
 	j.pacer = pace.New(j.Record.MaxRate)
-	j.report(ctx, "")
+	j.save(ctx, "") // at once, or the last estimate of the pass before would remain until the first page is done
+}
+
+// restartPasses makes the next pass the first. A step that is retried begins all its passes again.
+func (j *Job) restartPasses() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.passes = 0
+}
+
+// setTotal replaces the estimated total of the current pass.
+func (j *Job) setTotal(total int64) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.progress.Total = total
 }
 
 // pace adds finished rows to the progress. It blocks while the rate limit requires it, or the migration is paused.
@@ -138,6 +160,7 @@ func (j *Job) pace(ctx context.Context, done, charged int) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.progress.Done += int64(done)
+	j.read.Store(j.progress.Done)
 	began := time.Now()
 	if err := j.pacer.Wait(ctx, charged); err != nil {
 		return err
@@ -150,7 +173,7 @@ func (j *Job) pace(ctx context.Context, done, charged int) error {
 				return err
 			}
 		}
-		j.since, j.from = time.Now(), j.progress.Done
+		j.meter.reset()
 	}
 	why := ""
 	if j.throttled {
@@ -210,9 +233,12 @@ func (j *Job) report(ctx context.Context, waiting string) {
 
 func (j *Job) save(ctx context.Context, waiting string) {
 	p := j.progress
-	if p.Waiting = waiting; p.Done > j.from {
-		p.Rate = float64(p.Done-j.from) / max(time.Since(j.since).Seconds(), 0.001)
+	p.Waiting = waiting
+	if p.Work == workCopyingEdges {
+		p.Done = j.applied.Load()
 	}
+	p.Rate = j.meter.rate(time.Now(), p.Done)
+	p.Left = timeLeft(p, j.meter.span())
 	j.reported, j.throttled = time.Now(), false
 	if !j.helps && p != j.latest().Progress {
 		_ = j.change(ctx, func(r *Record) { r.Progress = p }) // a failed save affects only the status output
@@ -225,7 +251,11 @@ func (j *Job) Runner(prefix string) ranges.Runner {
 	return ranges.Runner{Checkpoints: j, Prefix: prefix, Team: j.team, Helps: j.helps, Log: j.log, Pace: j.pace, Resumed: func(rows int64) {
 		j.mu.Lock()
 		defer j.mu.Unlock()
-		j.progress.Done, j.from = j.progress.Done+rows, j.from+rows
+		j.progress.Done += rows
+		j.read.Store(j.progress.Done)
+		if rows > 0 {
+			j.meter.reset()
+		}
 	}}
 }
 

@@ -54,6 +54,8 @@ type PlanStep struct {
 	Undo    string `json:"undo"`
 	// Estimate comes from a short measurement. It leaves out the time that the operator takes.
 	Estimate time.Duration `json:"estimate_ns"`
+	// Deletes names the data that the command deletes, if any.
+	Deletes string `json:"deletes,omitempty"`
 }
 
 // Feasible reports whether no check has failed.
@@ -118,9 +120,11 @@ func (p *Plan) Explain() {
 	for i := range len(p.Route) - 1 {
 		from, to := p.Route[i], p.Route[i+1]
 		move := fmt.Sprintf("%v to %v", from, to)
-		start := PlanStep{move, ActionStart, "", "rollback", time.Second}
-		cutover := PlanStep{move, ActionCutover, "", "rollback; it keeps what was written since", 2 * time.Second}
-		finish := PlanStep{move, ActionFinish, fmt.Sprintf("close %v and refuse its writes", from), "migrate back", time.Second}
+		start := PlanStep{Move: move, Command: ActionStart, Undo: "rollback", Estimate: time.Second}
+		cutover := PlanStep{Move: move, Command: ActionCutover, Undo: "rollback; it keeps what was written since", Estimate: 2 * time.Second}
+		finish := PlanStep{Move: move, Command: ActionFinish, Undo: "migrate back", Estimate: time.Second}
+		finish.Does = fmt.Sprintf("close %v and refuse its writes", from)
+		finish.Deletes = from.DeletedFor(to)
 		switch {
 		case changesRegions(from, to):
 			p.explainRegions(from, to, &start, &cutover, &finish)
@@ -130,6 +134,23 @@ func (p *Plan) Explain() {
 			p.explainTiers(from, to, &start, &cutover)
 		}
 		p.Steps = append(p.Steps, start, cutover, finish)
+	}
+}
+
+// DeletedFor names the data that is deleted when a move closes s and keeps the other side. It returns "" if there is none.
+func (s Side) DeletedFor(kept Side) string {
+	leaving := s.RegionsBeyond(kept)
+	switch {
+	case s.Embedded != kept.Embedded:
+		return ""
+	case copies(s, kept) && s.edgeStore() == "Cassandra":
+		return fmt.Sprintf("tier %d's edges in Cassandra, and its counts in Postgres", s.Tier)
+	case copies(s, kept):
+		return fmt.Sprintf("tier %d's edges and counts in %s", s.Tier, s.edgeStore())
+	case s.Embedded && len(leaving) > 0:
+		return "the data folders of " + strings.Join(leaving, ", ")
+	default:
+		return ""
 	}
 }
 

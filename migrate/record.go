@@ -155,8 +155,12 @@ type Progress struct {
 	Work  string `json:"work,omitempty"`
 	Done  int64  `json:"done,omitempty"`
 	Total int64  `json:"total,omitempty"`
-	// Rate is in rows per second.
+	// Rate is in rows per second, over the last 30 seconds.
 	Rate float64 `json:"rate,omitempty"`
+	// Pass counts the passes over the data that the copy or the verification has begun.
+	Pass int `json:"pass,omitempty"`
+	// Left is the estimated time until the pass ends, or 0 if there is no reliable estimate.
+	Left time.Duration `json:"left_ns,omitempty"`
 	// Waiting is the reason why the work is slowed or stalled. Problem is the error that is being retried.
 	Waiting string `json:"waiting,omitempty"`
 	Problem string `json:"problem,omitempty"`
@@ -168,6 +172,8 @@ type Verification struct {
 	Checked     int64 `json:"checked"`
 	Differences int64 `json:"differences"`
 	Repaired    int64 `json:"repaired"`
+	// Counts is how many of the checked rows are counts that were compared with their edges.
+	Counts int64 `json:"counts,omitempty"`
 	// Examples describe the first differences.
 	Examples []string  `json:"examples,omitempty"`
 	Began    time.Time `json:"began,omitzero"`

@@ -105,20 +105,46 @@ func (m *Relayed) Copy(ctx context.Context, j *Job) (err error) {
 
 // Help implements [Shared]. It appends all registers of the source to the target's log.
 func (m *Relayed) Help(ctx context.Context, j *Job) error {
-	total, err := m.Ends[Source].Estimate(ctx)
+	total, err := m.estimate(ctx, Source)
 	if err != nil {
 		return err
 	}
-	j.Begin(ctx, "copying edges", 0, total)
+	j.Begin(ctx, workCopyingEdges, 0, total)
 	unchecked := 0
-	_, err = j.Runner("").Run(ctx, m.scanning(j, backfillCheckpoint, Source, func(ctx context.Context, rs []store.SlotEdge) error {
+	sent, err := j.Runner("").Run(ctx, m.scanning(j, backfillCheckpoint, Source, func(ctx context.Context, rs []store.SlotEdge) error {
 		err := m.send(ctx, Target, tables.Map(rs, tables.Replay))
 		if unchecked += len(rs); err == nil && unchecked >= maxBacklog/4 {
 			err, unchecked = j.Await(ctx, func() (string, error) { return m.backlog(ctx, j) }), 0
 		}
 		return err
 	}))
+	if err == nil {
+		j.setTotal(sent.Rows)
+	}
 	return err
+}
+
+// estimate returns about how many rows a scan of tier e reads. [Logged.Estimate] leaves out the unliked edges, which the
+// statistics of an SQL table include.
+func (m *Relayed) estimate(ctx context.Context, e End) (int64, error) {
+	liked, err := m.Ends[e].Estimate(ctx)
+	end, ok := m.Ends[e].(Divisible)
+	if err != nil || !ok {
+		return liked, err
+	}
+	registers, databases := end.EdgeStores()
+	if registers != nil {
+		return liked, nil
+	}
+	var rows int64
+	for _, db := range databases.Stores {
+		n, err := db.Estimate(ctx, tables.Edges)
+		if err != nil {
+			return 0, err
+		}
+		rows += n
+	}
+	return max(liked, rows), nil
 }
 
 // Divisible is a [Logged] whose edges can be scanned in ranges.
@@ -326,15 +352,18 @@ func (m *Relayed) checkpoint(ctx context.Context, j *Job, team ranges.Team) erro
 	return ctx.Err()
 }
 
+// showLag measures how far the standby is behind. During the backfill, that also tells how many of its rows are applied.
 func (m *Relayed) showLag(ctx context.Context, j *Job) error {
 	for retry.Sleep(ctx, checkpointEvery) == nil {
 		serving := j.Record.Serving()
+		sent := j.read.Load() // before the log's end is read, so that the end covers these rows
 		own, err1 := m.Ends[serving].Ends(ctx)
 		other, err2 := m.Ends[serving.Other()].Ends(ctx)
 		if errors.Join(err1, err2) != nil {
 			continue // Relayed.read reports log errors
 		}
 		if left, err := m.Ends[serving.Other()].Left(ctx, other); err == nil {
+			j.applied.Store(max(j.applied.Load(), sent-left))
 			j.Lag(ctx, left+m.unrelayed(serving, own))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"likectl/migrate"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 )
@@ -54,6 +55,18 @@ func (s *Server) regions() []*Server {
 		}
 	}
 	return all
+}
+
+// migrate carries out a request of `likectl migrate`, and adds the addresses of the embedded regions to the status.
+func (s *Server) migrate(ctx context.Context, q migrate.Request) (migrate.Status, error) {
+	status, err := s.host.Migrate(ctx, q)
+	status.URLs = map[string]string{}
+	for _, r := range s.tier().EmbeddedRegions() {
+		if server, ok := r.Server.(*Server); ok && server.Addr() != "" {
+			status.URLs[r.Config.Region] = "http://" + server.Addr()
+		}
+	}
+	return status, err
 }
 
 // portAfter returns address with n added to its port. Port 0 stays 0.

@@ -177,7 +177,7 @@ func (s *Server) adminListener(ctx context.Context) http.Handler {
 	}
 	mux.HandleFunc("GET /{$}", adminIndex)
 	admins := adminapi.Config{Authorize: adminapi.AdminOnly(s.tokens), Log: s.log}
-	mux.Handle(adminapi.PathMigrate, adminapi.Migrate(admins, s.host.Migrate))
+	mux.Handle(adminapi.PathMigrate, adminapi.Migrate(admins, s.migrate))
 	mux.Handle(adminapi.PathBarrier, adminapi.Barrier(admins, func(ctx context.Context) error { return s.tier().Barrier(ctx) }))
 	mux.Handle("GET /metrics", s.metrics.Handler())
 	s.startDashboard(ctx).Register(mux)

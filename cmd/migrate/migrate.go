@@ -15,6 +15,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate"
 	"likectl/migrate/installation"
+	"likectl/pkg/progress"
 	"likectl/pkg/retry"
 	"likectl/pkg/usage"
 )
@@ -48,20 +49,18 @@ run still finishes, and cannot be rolled back after that. To stop, use pause or
 rollback. Nothing is changed without --execute.
 
 -c names the configuration that the service runs with now, and --target the new
-one. Every instance must have that file at the same path. An embedded service
-needs no --target.`,
+one, which likectl config init --from writes. Every instance must have that file
+at the same path. An embedded service needs no --target.`,
 		Example: `  # the server that likectl serve has started, up to tier 3
   likectl migrate run --to 3 --admin http://127.0.0.1:9090 --execute
 
   # on real servers, step by step
+  likectl config init --from tier1.yaml --tier 2 > tier2.yaml
   likectl migrate plan    -c tier1.yaml --target tier2.yaml
   likectl migrate start   -c tier1.yaml --target tier2.yaml --execute
   likectl migrate cutover -c tier1.yaml --execute
   likectl migrate finish  -c tier1.yaml --execute`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-
-		Annotations: map[string]string{app.OnlyHelp: "true"},
 	}
 	var o Options
 	app.UseTarget(cmd, &o.Target)
@@ -90,6 +89,7 @@ needs no --target.`,
 		cmd.AddCommand(c)
 		return c
 	}
+	sub(migrate.ActionRun, "Start, cut over and finish", "--to 2 --admin http://127.0.0.1:9090 --execute")
 	sub(migrate.ActionPlan, "Check the target as doctor does, and list each step with its undo and an estimate", "-c tier1.yaml --target tier2.yaml")
 	sub(migrate.ActionStart, "Open the target on every instance and copy what it lacks; the old tier keeps serving", "-c tier1.yaml --target tier2.yaml --execute")
 	sub(migrate.ActionStatus, "Show the phase, the progress and the instances", "-c tier1.yaml --watch").
@@ -101,7 +101,6 @@ needs no --target.`,
 	sub(migrate.ActionCutover, "Verify, then switch the instances to the target", "-c tier1.yaml --execute")
 	sub(migrate.ActionRollback, "Return to the old tier with all that was written since, and end the migration", "-c tier1.yaml --execute")
 	sub(migrate.ActionFinish, "Close the old tier for good", "-c tier1.yaml --execute")
-	sub(migrate.ActionRun, "Start, cut over and finish", "--to 2 --admin http://127.0.0.1:9090 --execute")
 	evict := sub(migrate.ActionEvict, "Stop waiting for an instance that is gone for good", "NAME -c tier1.yaml --execute")
 	evict.Use, evict.Args = "evict NAME", cobra.ExactArgs(1)
 	return cmd
@@ -145,7 +144,7 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 			return err
 		}
 	}
-	if err := printStatus(w, o.Output, &s); err != nil || q.Action == migrate.ActionStatus {
+	if err := printStatus(w, o, &s); err != nil || q.Action == migrate.ActionStatus {
 		return err
 	}
 	if !q.Execute {
@@ -157,24 +156,16 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 
 const (
 	pollEvery = 100 * time.Millisecond
-	// noteEvery is the time between two lines of progress within one step.
-	noteEvery = 2 * time.Second
 	// statusRetryFor is how long to keep retrying when the status cannot be read, for example while an instance restarts.
 	statusRetryFor = 30 * time.Second
 )
 
 // wait prints the progress until the migration reaches its goal.
 func wait(ctx context.Context, notes io.Writer, service *app.Service, s migrate.Status) (migrate.Status, error) {
-	var said, phase string
-	var saidAt time.Time
+	watcher := watcher{out: notes, terminal: progress.IsTerminal(notes)}
+	defer watcher.erase()
 	for read := time.Now(); !s.Arrived(); {
-		if now := headline(&s); now != phase || time.Since(saidAt) >= noteEvery && now+details(&s) != said {
-			if said = now; now == phase { // a new step gets no details: they would only say that it waits for the instances
-				said += details(&s)
-			}
-			phase, saidAt = now, time.Now()
-			_, _ = fmt.Fprintln(notes, said) // progress output is best effort
-		}
+		watcher.show(&s, time.Now())
 		if retry.Sleep(ctx, pollEvery) != nil {
 			return s, cli.WithCode(cli.Interrupted, errors.New("interrupted; running instances continue the migration, and after `run` or `finish` go past the point of rollback: "+
 				"run the command again to wait for it, or `likectl migrate pause --execute` to suspend it"))

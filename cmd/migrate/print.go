@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate"
-	"likectl/migrate/sides"
 	"likectl/pkg/doctor"
 )
 
@@ -40,100 +40,97 @@ func planText(p *migrate.Plan) string {
 	case len(p.Findings) > 0:
 		fmt.Fprintf(&b, "The target can be used: none of %s failed.\n\n", cli.Count(int64(len(p.Findings)), "check"))
 	}
-	move := ""
+	move := 0
 	for _, step := range p.Steps {
-		if step.Move != move {
-			move = step.Move
-			fmt.Fprintf(&b, "From %s:\n", move)
+		if step.Command == migrate.ActionStart {
+			fmt.Fprintf(&b, "%s\n", title(p.Route[move], p.Route[move+1]))
+			move++
 		}
-		fmt.Fprintf(&b, "  %-8s %s\n           about %v; undo: %s\n", step.Command, step.Does, step.Estimate, step.Undo)
+		b.WriteString(wrap(fmt.Sprintf("  %-8s ", step.Command), stepIndent, step.Does))
+		if step.Command == migrate.ActionFinish {
+			b.WriteString(wrap(stepIndent, stepIndent, "deletes "+cmp.Or(step.Deletes, "nothing")))
+		}
+		fmt.Fprintf(&b, "%sabout %v; undo: %s\n", stepIndent, step.Estimate, step.Undo)
 	}
-	fmt.Fprintf(&b, "\nEstimated for about %s and %s from a short measurement, at up to %d rows/s.\nNothing was changed. `likectl migrate start` or `run` with --execute begins.\n",
-		cli.Count(p.Edges, "edge"), cli.Count(p.Counts, "count"), p.MaxRate)
+	fmt.Fprintf(&b, "\nEstimated for about %s and %s, at up to %d rows/s.\n", cli.Count(p.Edges, "edge"), cli.Count(p.Counts, "count"), p.MaxRate)
+	b.WriteString("Nothing was changed. `likectl migrate start` or `run` with --execute begins.\n")
 	return b.String()
 }
+
+const stepIndent = "           "
 
 // printWarnings prints the plan's warnings and failed checks in the format of `likectl doctor`.
 func printWarnings(w io.Writer, p *migrate.Plan) {
 	for _, f := range p.Findings {
 		if f.State != doctor.OK {
-			_, _ = fmt.Fprintf(w, "%-4s  %s: %s\n      %s\n      -> %s\n", f.State, f.Check, strings.Join(strings.Fields(f.Found), " "), f.Means, f.Do)
+			found := strings.Join(strings.Fields(f.Found), " ") // on one line, so that it can be searched for
+			_, _ = fmt.Fprintf(w, "%-4s  %s: %s\n%s%s", f.State, f.Check, found, wrap("      ", "      ", f.Means), wrap("      -> ", "         ", f.Do))
 		}
 	}
 }
 
-// headline returns a line with the current source tier, target tier and phase of the migration.
-func headline(s *migrate.Status) string {
-	r := &s.Record
-	line := fmt.Sprintf("tier %d -> %d: %s", r.Side(migrate.Source).Tier, r.Side(migrate.Target).Tier, s.Phase)
-	switch last := r.Route[len(r.Route)-1]; {
+// title names what a move changes.
+func title(from, to migrate.Side) string {
+	switch {
+	case from.Tier != to.Tier:
+		return fmt.Sprintf("tier %d -> %d", from.Tier, to.Tier)
+	case from.Embedded != to.Embedded:
+		return fmt.Sprintf("tier %d, %s -> %s", to.Tier, database(from), database(to))
+	case from.Regions != to.Regions:
+		return fmt.Sprintf("tier %d, regions %s -> %s", to.Tier, from.Regions, to.Regions)
+	default:
+		return fmt.Sprintf("tier %d, topic %s -> %s", to.Tier, from.Topic, to.Topic)
+	}
+}
+
+func database(s migrate.Side) string {
+	if s.Embedded {
+		return "SQLite"
+	}
+	return "Postgres"
+}
+
+// heading names the present move, and where the migration leads if that is elsewhere.
+func heading(r *migrate.Record) string {
+	text := title(r.Side(migrate.Source), r.Side(migrate.Target))
+	last := r.Route[len(r.Route)-1]
+	switch {
 	case !r.Active():
+		return text
 	case r.Returning:
-		line += fmt.Sprintf(" (rolling back to %v)", last)
+		return text + fmt.Sprintf(" (rolling back to %v)", last)
+	case r.Goal == migrate.RolledBack && r.Rung > 0:
+		return text + fmt.Sprintf(" (rolling back to %v)", r.Route[0])
 	case r.Goal == migrate.RolledBack:
-		line += fmt.Sprintf(" (rolling back to %v)", r.Route[0])
+		return text + " (rolling back)"
 	case r.Rung+2 < len(r.Route):
-		line += fmt.Sprintf(" (on the way to %v)", last)
+		return text + fmt.Sprintf(" (on the way to %v)", last)
+	default:
+		return text
 	}
-	return line
 }
 
-// details returns the text that follows a headline: the progress, the lag, and any reason why the migration is waiting.
-func details(s *migrate.Status) string {
-	var b strings.Builder
-	p := s.Record.Progress
-	if p.Work != "" {
-		fmt.Fprintf(&b, "; %s: %d", p.Work, p.Done)
-		if p.Total > p.Done {
-			fmt.Fprintf(&b, " of about %d (%d%%)", p.Total, 100*p.Done/p.Total)
-		}
-	}
-	if p.Rate > 0 && !s.Record.Paused {
-		if fmt.Fprintf(&b, ", %.0f/s", p.Rate); p.Total > p.Done {
-			fmt.Fprintf(&b, ", ETA %v", time.Duration(float64(p.Total-p.Done)/p.Rate+1)*time.Second)
-		}
-	}
-	if s.Record.Active() && s.Record.Copies() {
-		fmt.Fprintf(&b, "; lag %s", cli.Count(s.Record.Lag, "change"))
-	}
-	if why := s.Waiting(); why != "" {
-		b.WriteString("; " + why)
-	}
-	if p.Problem != "" {
-		b.WriteString("; retrying after: " + p.Problem)
-	}
-	return b.String()
-}
-
-func printStatus(w io.Writer, output cli.Output, s *migrate.Status) error {
-	if output == cli.JSON {
+func printStatus(w io.Writer, o Options, s *migrate.Status) error {
+	r := &s.Record
+	if o.Output == cli.JSON {
 		return json.NewEncoder(w).Encode(struct {
 			*migrate.Status
-			Waiting string `json:"waiting,omitempty"`
-		}{s, s.Waiting()})
+			Waiting string       `json:"waiting,omitempty"`
+			Task    migrate.Task `json:"task,omitzero"`
+		}{s, s.Waiting(), r.Task()})
 	}
 	var b strings.Builder
-	r := &s.Record
-	if !r.Exists() {
+	switch {
+	case !r.Exists():
 		fmt.Fprintf(&b, "Tier %d serves. It has never been migrated.\n", s.Tier)
-	} else {
-		fmt.Fprintf(&b, "%s%s\n", headline(s), details(s))
-	}
-	if v := r.Verified; v != nil && r.Active() && (v.Checked > 0 || !r.Repartitions()) { // a change of the topic skips it
-		fmt.Fprintf(&b, "Verified %s at %s: %s, %d repaired.\n", cli.Count(v.Checked, "row"), v.Ended.UTC().Format(time.RFC3339), cli.Count(v.Differences, "difference"), v.Repaired)
-		for _, e := range v.Examples {
-			fmt.Fprintf(&b, "  %s\n", e)
-		}
-	}
-	if r.Exists() {
-		topic := ""
-		if r.Repartitions() {
-			topic = " with topic " + r.Side(r.Serving()).Topic
-		}
-		fmt.Fprintf(&b, "Tier %d serves%s.%s\n%s", s.Tier, topic, advice(r), regionsAdvice(r))
+	case r.Active():
+		b.WriteString(underWay(s))
+	default:
+		b.WriteString(summary(s, o))
 	}
 	migrating := r.Active() && len(s.Instances) > 0
-	if migrating || len(s.Instances) > 1 || len(s.UnknownSpools) > 0 {
+	several := len(s.Instances) > 1 && o.Request.Action == migrate.ActionStatus
+	if migrating || several || len(s.UnknownSpools) > 0 {
 		b.WriteString("\n")
 		_ = cli.PrintTable(&b, instanceRows(s)) // writing to memory cannot fail
 	}
@@ -141,15 +138,39 @@ func printStatus(w io.Writer, output cli.Output, s *migrate.Status) error {
 	return err
 }
 
-// advice says what the operator can do next.
-func advice(r *migrate.Record) string {
+// underWay describes a migration that has not ended.
+func underWay(s *migrate.Status) string {
+	var b strings.Builder
+	r := &s.Record
+	fmt.Fprintf(&b, "%s: %s", heading(r), s.Phase)
+	if r.Copies() {
+		fmt.Fprintf(&b, "; lag %s", cli.Count(r.Lag, "change"))
+	}
+	b.WriteString("\n")
+	if !r.Arrived() {
+		b.WriteString(taskLine(s) + "\n")
+	}
+	if why := reason(s); why != "" {
+		b.WriteString("  " + why + "\n")
+	}
+	b.WriteString(paragraph(verified(r)))
+	if r.Verified != nil {
+		for _, e := range r.Verified.Examples {
+			fmt.Fprintf(&b, "  %s\n", e)
+		}
+	}
+	b.WriteString(paragraph(serves(s) + nextCommand(r)))
+	b.WriteString(newRegions(s))
+	return b.String()
+}
+
+// nextCommand says what the operator can do during a migration.
+func nextCommand(r *migrate.Record) string {
 	switch {
 	case !r.Arrived() && r.Goal == migrate.Finished && !r.Returning:
 		return " The migration goes on until it has finished; `cutover` makes it stop while it can be rolled back."
-	case !r.Arrived() || r.Step == migrate.RolledBack || r.Returning:
+	case !r.Arrived() || r.Returning:
 		return ""
-	case r.Step == migrate.Finished:
-		return " No restart is needed; " + sides.RestartAdvice(r.Side(migrate.Target)) + "."
 	case r.Verified != nil && r.Verified.Left() > 0:
 		return " Next: `likectl migrate verify --repair --execute`, or `rollback`."
 	case r.Step == migrate.Prepared:
@@ -157,21 +178,6 @@ func advice(r *migrate.Record) string {
 	default:
 		return " Next: `likectl migrate finish --execute`, or `rollback`."
 	}
-}
-
-// regionsAdvice tells the operator what to do about regions that the migration adds or removes.
-func regionsAdvice(r *migrate.Record) (text string) {
-	kept, other := r.Side(r.Serving()), r.Side(r.Serving().Other())
-	joined, left := strings.Join(kept.RegionsBeyond(other), ", "), strings.Join(other.RegionsBeyond(kept), ", ")
-	if joined != "" && r.Arrived() && r.Serving() == migrate.Target {
-		if text = "New regions, ready for traffic: " + joined + ".\n"; kept.Embedded {
-			text += "They listen on the ports after the home region's, if free; the server's log names them.\n"
-		}
-	}
-	if left != "" && !r.Active() && !kept.Embedded {
-		text += "Removed regions: " + left + ". Stop their MirrorMakers and delete their data, which erasures no longer reach.\n"
-	}
-	return text
 }
 
 func instanceRows(s *migrate.Status) [][]string {

@@ -167,6 +167,8 @@ func RestartAdvice(side migrate.Side) string {
 		return fmt.Sprintf("start likectl with `-c %s --region %s` from now on", side.File, side.Region)
 	case side.File != "" && side.Region != "":
 		return fmt.Sprintf("start likectl with `-c %s --embedded` from now on", side.File)
+	case side.File != "" && fileDescribes(side):
+		return fmt.Sprintf("start likectl with `-c %s` from now on", side.File)
 	case side.File != "":
 		if side.Embedded {
 			return fmt.Sprintf("start likectl with `-c %s --tier %d --embedded` from now on", side.File, side.Tier)
@@ -181,6 +183,15 @@ func RestartAdvice(side migrate.Side) string {
 	default:
 		return fmt.Sprintf("set `tier: %d` and its backends in the configuration", side.Tier)
 	}
+}
+
+// fileDescribes reports whether a side's file selects the side without further flags.
+func fileDescribes(side migrate.Side) bool {
+	cfg, err := loadFile(side.File)
+	if err != nil || cfg.Tier != side.Tier || cfg.Embedded != side.Embedded {
+		return false
+	}
+	return side.Embedded || Of(cfg).Topic == side.Topic
 }
 
 // CheckBackends fails if cfg lacks a backend that its tier needs. Pass true if the user chose a configuration file or a

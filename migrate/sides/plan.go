@@ -181,7 +181,8 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 		return invalid("%v", err)
 	}
 	if CheckBackends(cfg, true) != nil {
-		return invalid("the configuration does not name the backends of tier %d; give one that does with --target FILE (configs/tier%[1]d.yaml is an example)", side.Tier)
+		return invalid("the configuration does not name the backends of tier %d; give one that does with --target FILE; "+
+			"`likectl config init --from FILE --tier %[1]d` writes it", side.Tier)
 	}
 	// Validate again, because the settings of tier 4 are not checked at lower tiers.
 	if err := cfg.Validate(); err != nil && side.Needs().Registers {

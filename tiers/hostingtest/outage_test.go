@@ -139,6 +139,6 @@ func TestAdviceWorksInAPod(t *testing.T) {
 	target := filepath.Join(t.TempDir(), "target.yaml")
 	require.NoError(t, os.WriteFile(target, fmt.Appendf(nil, "tier: 2\nredis: {addrs: [%q], timeout: 5s}", containers.StartRedis(t).Addr()), 0o600))
 	advice := s.run(0, "migrate", "run", "--to", "2", "--target", target, "--execute")
-	require.Contains(t, advice, "from migrationTarget into config")
+	require.Regexp(t, `from\smigrationTarget\sinto\sconfig`, advice)
 	require.NotContains(t, advice, "start likectl with")
 }

@@ -1,0 +1,155 @@
+package migrate
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"likectl/migrate"
+)
+
+const (
+	// In a log, the time between two lines of one step starts at firstGap and doubles up to longestGap.
+	firstGap, longestGap = 5 * time.Second, 5 * time.Minute
+	// reasonAfter is how long a reason for waiting must last to be printed. Most end within a moment.
+	reasonAfter = 2 * time.Second
+	// clearLine moves the cursor to the start of the line and erases the line.
+	clearLine = "\r\x1b[K"
+)
+
+// watcher prints the progress of a migration: a line for each move, step and lasting reason for waiting. A terminal also
+// gets one line that is redrawn, and a log gets a line now and then.
+type watcher struct {
+	out      io.Writer
+	terminal bool
+
+	heading string
+	task    migrate.Task
+	drawn   string // the line that is redrawn
+	printed string // the last line of progress in a log
+	due     time.Time
+	gap     time.Duration
+
+	reason      string // without its numbers
+	reasonSince time.Time
+	reasons     []string // those printed in this step
+}
+
+// amounts matches the numbers that change while a reason stays the same.
+var amounts = regexp.MustCompile(`[ :]\d+\b`)
+
+func (w *watcher) show(s *migrate.Status, now time.Time) {
+	if text := heading(&s.Record); text != w.heading {
+		w.heading, w.task = text, migrate.Task{}
+		w.println(text)
+	}
+	if task := s.Record.Task(); task != w.task && task.Name != "" {
+		w.task, w.reasons = task, nil
+		w.due, w.gap = now.Add(firstGap), firstGap
+		w.println(taskName(task))
+	}
+	w.showReason(s, now)
+	w.showFigures(figures(s), now)
+}
+
+func (w *watcher) showReason(s *migrate.Status, now time.Time) {
+	why := reason(s)
+	kind := amounts.ReplaceAllString(why, "")
+	if kind != w.reason {
+		w.reason, w.reasonSince = kind, now
+	}
+	// Each retry clears the problem from the status, so a problem never seems to last.
+	matters := s.Record.Progress.Problem != "" || now.Sub(w.reasonSince) >= reasonAfter
+	if kind != "" && matters && !slices.Contains(w.reasons, kind) {
+		w.reasons = append(w.reasons, kind)
+		w.println("  " + why)
+	}
+}
+
+func (w *watcher) showFigures(text string, now time.Time) {
+	switch {
+	case text == "":
+		w.erase()
+	case w.terminal && text != w.drawn:
+		w.drawn = text
+		w.write(clearLine + "  " + text)
+	case !w.terminal && text != w.printed && !now.Before(w.due):
+		w.printed = text
+		w.gap = min(2*w.gap, longestGap)
+		w.due = now.Add(w.gap)
+		w.println("  " + text)
+	}
+}
+
+// erase removes the line that is redrawn.
+func (w *watcher) erase() {
+	if w.drawn != "" {
+		w.drawn = ""
+		w.write(clearLine)
+	}
+}
+
+func (w *watcher) println(line string) {
+	w.erase()
+	w.write(line + "\n")
+}
+
+func (w *watcher) write(text string) {
+	_, _ = io.WriteString(w.out, text) // the migration does not depend on it
+}
+
+func taskName(t migrate.Task) string {
+	if t.Number == 0 {
+		return t.Name
+	}
+	return fmt.Sprintf("step %d of %d: %s", t.Number, t.Of, t.Name)
+}
+
+// taskLine describes the present step, and how far it has come.
+func taskLine(s *migrate.Status) string {
+	name := taskName(s.Record.Task())
+	if text := figures(s); text != "" {
+		return name + "\n  " + text
+	}
+	return name
+}
+
+// figures says how far the present step has come, or returns "" if it counts nothing.
+func figures(s *migrate.Status) string {
+	p := s.Record.Progress
+	if p.Work == "" || p.Done == 0 && p.Total == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("%d rows", p.Done)
+	if p.Total > p.Done {
+		text = fmt.Sprintf("%d%% of about %d rows", 100*p.Done/p.Total, p.Total)
+	}
+	if stalled(s) {
+		return text
+	}
+	if p.Rate > 0 {
+		text += fmt.Sprintf(", %.0f/s", p.Rate)
+	}
+	if p.Left > 0 {
+		text += fmt.Sprintf(", about %v left", p.Left)
+	}
+	return text
+}
+
+// stalled reports whether the recorded rate and estimate may be outdated, because the work has stopped.
+func stalled(s *migrate.Status) bool {
+	r := &s.Record
+	return r.Paused || r.Progress.Problem != "" || s.Waiting() != r.Progress.Waiting
+}
+
+// reason says why the migration is slowed or stalled, or returns "".
+func reason(s *migrate.Status) string {
+	parts := []string{s.Waiting()}
+	if problem := s.Record.Progress.Problem; problem != "" {
+		parts = append(parts, "retrying after: "+problem)
+	}
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "; ")
+}
