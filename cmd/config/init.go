@@ -1,9 +1,11 @@
 package config
 
 import (
-	_ "embed" // for short.yaml
+	"embed"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,45 +13,116 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/configs"
+	"likectl/pkg/config"
+	"likectl/pkg/usage"
 	"likectl/tiers"
 )
 
-//go:embed short.yaml
-var shortExample string
+//go:embed short
+var short embed.FS
 
 func newInitCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Print a commented configuration for a tier, to be edited",
-		Long: `Print a commented configuration for the tier given with --tier. Its backends have example
-addresses: put in yours. The other flags do not apply.
+		Short: "Print a configuration for a tier: an example, or the target of a migration",
+		Long: `Print a configuration for the tier given with --tier.
 
-Tier 1 lists the keys that all tiers have. A higher tier lists only what it adds.
---short prints only the keys that an app needs, for tier 1 on SQLite. It runs as it is.`,
-		Example: "  likectl config init --short > likectl.yaml\n  likectl config init --tier 2 > likectl.yaml",
-		Args:    cobra.NoArgs,
+--short prints only the keys that an app needs. At tier 1 it uses SQLite, and runs as it is.
+
+--from prints the target for likectl migrate: the settings of that file, with its database, item
+types and rules, and with the backends that the tier adds or without those that it lacks. It copies
+no comments, and nothing from the environment. --set changes a key, such as a backend's address.
+
+Without either, it prints every key with a comment. Tier 1 lists the keys that all tiers have,
+and a higher tier what it adds.
+
+Backends that you have not named get example addresses: put in yours.`,
+		Example: `  likectl config init --short > tier1.yaml
+  likectl config init --from tier1.yaml --tier 2 --set redis.addrs=redis:6379 > tier2.yaml
+  likectl config init --tier 3`,
+		Args: cobra.NoArgs,
 	}
-	short := cmd.Flags().Bool("short", false, "print only the keys that an app needs")
+	flags := cmd.Flags()
+	brief := flags.Bool("short", false, "print only the keys that an app needs")
+	from := flags.String("from", "", "keep the settings of the configuration in this `FILE`")
+	set := flags.StringArray("set", nil, "with --from: `KEY=VALUE` to put into the result; repeatable")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		tier, err := cmd.Flags().GetInt("tier")
-		cmd.Flags().Visit(func(f *pflag.Flag) {
-			if f.Name != "tier" && f.Name != "short" {
-				err = cli.Usagef("config init takes only --tier or --short, not --%s; edit the file that it prints", f.Name)
-			}
-		})
-		switch {
-		case err != nil:
-		case !*short:
-			err = printExample(cmd.OutOrStdout(), tier)
-		case tier != 1:
-			err = cli.Usagef("--short is for tier 1; leave it out to see the keys that tier %d adds", tier)
-		default:
-			_, err = io.WriteString(cmd.OutOrStdout(), shortExample)
+		if err != nil {
+			return err
 		}
-		return err
+		if err := checkInitFlags(cmd.Flags(), tier); err != nil {
+			return err
+		}
+		switch {
+		case cmd.Flags().Changed("from"):
+			return printTarget(cmd, *from, tier, *set)
+		case *brief:
+			return printShort(cmd.OutOrStdout(), tier)
+		default:
+			return printExample(cmd.OutOrStdout(), tier)
+		}
 	}
 	return cmd
 }
+
+func checkInitFlags(flags *pflag.FlagSet, tier int) error {
+	other := ""
+	flags.Visit(func(f *pflag.Flag) {
+		if !slices.Contains([]string{"tier", "short", "from", "set"}, f.Name) {
+			other = f.Name
+		}
+	})
+	switch from := flags.Changed("from"); {
+	case other != "":
+		return cli.Usagef("config init takes only --tier, --short, --from and --set, not --%s", other)
+	case tier < 1 || tier > tiers.Built:
+		return cli.Usagef("--tier is %d, want 1 to %d", tier, tiers.Built)
+	case from && flags.Changed("short"):
+		return cli.Usagef("--from and --short exclude each other: --from adds only the keys that the tier needs")
+	case from && !flags.Changed("tier"):
+		return cli.Usagef("--from needs the tier to write a configuration for, such as --tier 2")
+	case !from && flags.Changed("set"):
+		return cli.Usagef("--set needs --from FILE")
+	default:
+		return nil
+	}
+}
+
+// printTarget prints a file's configuration for another tier, and says what is left to do.
+func printTarget(cmd *cobra.Command, from string, tier int, set []string) error {
+	target, err := config.ForTier(from, tier, set)
+	if err != nil {
+		return usage.Mark(err)
+	}
+	if _, err := cmd.OutOrStdout().Write(target.YAML); err != nil {
+		return err
+	}
+	if len(target.Examples) > 0 {
+		cmd.PrintErrln("Put in your own values, or use --set:", strings.Join(target.Examples, ", "))
+	}
+	if target.HasPassword {
+		cmd.PrintErrln("The result contains a password: protect its file.")
+	}
+	return nil
+}
+
+// printShort prints the backends of a tier, followed by the keys that an app needs.
+func printShort(w io.Writer, tier int) error {
+	backends, err := short.ReadFile(fmt.Sprintf("short/tier%d.yaml", tier))
+	if err != nil {
+		return err
+	}
+	app, err := short.ReadFile("short/app.yaml")
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(w, "%s\n%s", backends, app)
+	return err
+}
+
+// ignoredKeys matches the keys of the examples that only earlier releases need, each with its comment.
+var ignoredKeys = regexp.MustCompile(`(?m)^  # (Ignored|Not needed): .*\n.*\n`)
 
 // printExample prints a tier's example file from configs/. The examples refer to files in the repository, which the
 // user may not have, so printExample rewrites those references.
@@ -57,8 +130,9 @@ func printExample(w io.Writer, tier int) error {
 	name := fmt.Sprintf("tier%d.yaml", tier)
 	text, err := configs.Tiers.ReadFile(name)
 	if err != nil {
-		return cli.Usagef("--tier is %d, want 1 to %d", tier, tiers.Built)
+		return err
 	}
+	text = ignoredKeys.ReplaceAll(text, nil)
 	// The example for tier 5 leaves the region key empty. Fill it in, so that the printed file is valid.
 	pairs := []string{"configs/" + name, "likectl.yaml", "\nregion: \"\"", "\nregion: us-west"}
 	for other := 1; other <= tiers.Built; other++ {

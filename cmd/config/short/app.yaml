@@ -1,6 +1,3 @@
-# Start with `likectl serve -c FILE`. `likectl config init` prints every key.
-embedded: true # SQLite. For Postgres, write postgres: {dsn: "postgres://..."} instead
-
 ids: {users: text, items: text} # or integer; fixed once there is data
 items:
   types: {post: 1, reel: 2, comment: 3} # never renumber
