@@ -28,10 +28,11 @@ func (r *Record) Task() Task {
 	if r.Goal == RolledBack {
 		return Task{Name: "returning to the old " + r.subject() + " (" + r.Phase() + ")"}
 	}
-	preparing, verifying := r.preparingTasks(), r.verifyingTasks()
+	preparing := r.preparingTasks()
+	verifying := r.verifyingTasks()
 	all := slices.Concat(preparing, verifying, []string{"switching (" + r.Phase() + ")", "closing the old " + r.subject()})
 	pass := max(r.Progress.Pass, 1)
-	verifies := r.Asked != nil || r.Step == Prepared && !r.Verified.recent()
+	verifies := r.Asked != nil || (r.Step == Prepared && !r.Verified.recent())
 	number := len(all)
 	switch {
 	case r.Step == Starting || r.Step == Copying:
@@ -62,7 +63,8 @@ func (r *Record) subject() string {
 
 // preparingTasks names the passes of [Move.Copy].
 func (r *Record) preparingTasks() []string {
-	source, target := r.Side(Source), r.Side(Target)
+	source := r.Side(Source)
+	target := r.Side(Target)
 	switch {
 	case r.ChangesRegions():
 		joining := target.RegionsBeyond(source)
@@ -82,7 +84,8 @@ func (r *Record) preparingTasks() []string {
 
 // verifyingTasks names the passes of [Move.Verify] at a cutover.
 func (r *Record) verifyingTasks() []string {
-	source, target := r.Side(Source), r.Side(Target)
+	source := r.Side(Source)
+	target := r.Side(Target)
 	switch {
 	case r.ChangesRegions():
 		pairs := len(target.RegionsBeyond(source)) + len(source.RegionsBeyond(target))*max(1, len(target.RegionNames()))
@@ -92,7 +95,8 @@ func (r *Record) verifyingTasks() []string {
 	case r.Exclusive():
 		return []string{"comparing rows"}
 	case r.Copies():
-		serving, standby := r.Side(r.Serving()).Tier, r.Side(r.Serving().Other()).Tier
+		serving := r.Side(r.Serving()).Tier
+		standby := r.Side(r.Serving().Other()).Tier
 		names := []string{
 			fmt.Sprintf("comparing tier %d's edges with tier %d", serving, standby),
 			fmt.Sprintf("comparing tier %d's edges with tier %d", standby, serving),

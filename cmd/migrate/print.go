@@ -150,7 +150,7 @@ func underWay(s *migrate.Status) string {
 	if !r.Arrived() {
 		b.WriteString(taskLine(s) + "\n")
 	}
-	if why := reason(s); why != "" {
+	for _, why := range reasons(s) {
 		b.WriteString("  " + why + "\n")
 	}
 	b.WriteString(paragraph(verified(r)))

@@ -76,7 +76,8 @@ func TestStalledWorkHasNoEstimate(t *testing.T) {
 	s.Record.Progress = migrate.Progress{Work: "copying edges", Done: 50, Total: 100, Rate: 25, Left: 2 * time.Second}
 	require.Contains(t, textOf(t, s), "step 1 of 8: copying edges to tier 4\n  50% of about 100 rows, 25/s, about 2s left\n")
 	s.Instances[0].Down = "cassandra"
-	require.Contains(t, textOf(t, s), "  50% of about 100 rows\n  instance a cannot reach cassandra\n")
+	s.Record.Progress.Waiting = "slowed"
+	require.Contains(t, textOf(t, s), "  50% of about 100 rows\n  instance a cannot reach cassandra\n  slowed\n")
 }
 
 func TestTheSummaryHasOnlyWhatApplies(t *testing.T) {

@@ -60,7 +60,7 @@ func serves(s *migrate.Status) string {
 // verified gives the result of the present move's last verification, or "" if there was none.
 func verified(r *migrate.Record) string {
 	v := r.Verified
-	if v == nil || v.Checked == 0 && r.Repartitions() { // a change of the topic skips it
+	if v == nil || (v.Checked == 0 && r.Repartitions()) { // a change of the topic skips it
 		return ""
 	}
 	rows := cli.Count(v.Checked, "row")

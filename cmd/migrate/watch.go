@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -33,9 +34,9 @@ type watcher struct {
 	due     time.Time
 	gap     time.Duration
 
-	reason      string // without its numbers
-	reasonSince time.Time
-	reasons     []string // those printed in this step
+	// Reasons are remembered without their numbers.
+	since map[string]time.Time // when each present reason began
+	said  []string             // those printed in this step
 }
 
 // amounts matches the numbers that change while a reason stays the same.
@@ -47,26 +48,27 @@ func (w *watcher) show(s *migrate.Status, now time.Time) {
 		w.println(text)
 	}
 	if task := s.Record.Task(); task != w.task && task.Name != "" {
-		w.task, w.reasons = task, nil
+		w.task, w.said = task, nil
 		w.due, w.gap = now.Add(firstGap), firstGap
 		w.println(taskName(task))
 	}
-	w.showReason(s, now)
+	w.showReasons(s, now)
 	w.showFigures(figures(s), now)
 }
 
-func (w *watcher) showReason(s *migrate.Status, now time.Time) {
-	why := reason(s)
-	kind := amounts.ReplaceAllString(why, "")
-	if kind != w.reason {
-		w.reason, w.reasonSince = kind, now
+func (w *watcher) showReasons(s *migrate.Status, now time.Time) {
+	since := map[string]time.Time{}
+	for _, why := range reasons(s) {
+		kind := amounts.ReplaceAllString(why, "")
+		since[kind] = cmp.Or(w.since[kind], now)
+		// Each retry clears the problem from the status, so a problem never seems to last.
+		matters := s.Record.Progress.Problem != "" || now.Sub(since[kind]) >= reasonAfter
+		if matters && !slices.Contains(w.said, kind) {
+			w.said = append(w.said, kind)
+			w.println("  " + why)
+		}
 	}
-	// Each retry clears the problem from the status, so a problem never seems to last.
-	matters := s.Record.Progress.Problem != "" || now.Sub(w.reasonSince) >= reasonAfter
-	if kind != "" && matters && !slices.Contains(w.reasons, kind) {
-		w.reasons = append(w.reasons, kind)
-		w.println("  " + why)
-	}
+	w.since = since
 }
 
 func (w *watcher) showFigures(text string, now time.Time) {
@@ -120,7 +122,7 @@ func taskLine(s *migrate.Status) string {
 // figures says how far the present step has come, or returns "" if it counts nothing.
 func figures(s *migrate.Status) string {
 	p := s.Record.Progress
-	if p.Work == "" || p.Done == 0 && p.Total == 0 {
+	if p.Work == "" || (p.Done == 0 && p.Total == 0) {
 		return ""
 	}
 	text := fmt.Sprintf("%d rows", p.Done)
@@ -145,11 +147,15 @@ func stalled(s *migrate.Status) bool {
 	return r.Paused || r.Progress.Problem != "" || s.Waiting() != r.Progress.Waiting
 }
 
-// reason says why the migration is slowed or stalled, or returns "".
-func reason(s *migrate.Status) string {
-	parts := []string{s.Waiting()}
-	if problem := s.Record.Progress.Problem; problem != "" {
-		parts = append(parts, "retrying after: "+problem)
+// reasons says why the migration is slowed or stalled.
+func reasons(s *migrate.Status) []string {
+	p := s.Record.Progress
+	all := []string{s.Waiting()}
+	if instance, found := strings.CutSuffix(s.Waiting(), "; "+p.Waiting); found {
+		all = []string{instance, p.Waiting}
 	}
-	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "; ")
+	if p.Problem != "" {
+		all = append(all, "retrying after: "+p.Problem)
+	}
+	return slices.DeleteFunc(all, func(why string) bool { return why == "" })
 }

@@ -103,7 +103,7 @@ func TestTier3ChangesALaggingTopic(t *testing.T) {
 	appendLike(t, "likes3-"+f.name, likes.ItemID(l.base+1))
 	const epoch = "select epoch from likectl_meta"
 	before := f.number(epoch)
-	require.Contains(t, f.migrate(0, "finish", "--execute"), "with topic wider-")
+	require.Regexp(t, `(?s)tier 3, topic likes3-\S+ -> wider-.*with topic wider-`, f.migrate(0, "finish", "--execute"))
 	require.Greater(t, f.number(epoch), before, "cached counts are outdated")
 	eventually(t, func() error {
 		if liked, _ := l.counts(0, 1, ""); liked != 1 {

@@ -65,7 +65,7 @@ func hasPassword(value any) bool {
 
 // readSource returns the configuration that a server would have with a file, and the settings in the file itself.
 func readSource(file string) (Config, written, error) {
-	if info, err := os.Stat(file); file == "" || err == nil && !info.Mode().IsRegular() {
+	if info, err := os.Stat(file); file == "" || (err == nil && !info.Mode().IsRegular()) {
 		return Config{}, nil, likes.Errorf(likes.ErrInvalid, "--from %q is not a regular file", file)
 	}
 	source, err := loadAnywhere(file, nil)

@@ -37,7 +37,8 @@ func readWritten(file string) (written, error) {
 	if err := v.ReadConfig(bytes.NewReader(text)); err != nil {
 		return nil, err
 	}
-	all, w := v.AllSettings(), written{}
+	all := v.AllSettings()
+	w := written{}
 	for _, key := range allKeys() {
 		if value := lookUp(all, key); value != nil && value != "" {
 			w[key] = value
