@@ -3,16 +3,18 @@
 #   readme.sh [PAGE...]      default: README.md and docs/*.md
 # The blocks of a page run in order in one shell, at the root of the clone with bin/ first in PATH. The first command that
 # fails ends the page, and its output is shown. Background jobs end with the shell.
+# MARK selects the blocks after another comment. PAGE_SECONDS limits a page (600), and PAGE_LOG keeps its output.
 set -euo pipefail
 shopt -s nullglob
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- README.md docs/*.md
 export PATH=$PWD/bin:$PATH
-log=$(mktemp); trap 'rm -f "$log"' EXIT
+log=${PAGE_LOG:-}
+[ -n "$log" ] || { log=$(mktemp); trap 'rm -f "$log"' EXIT; }
 pages=0 code=0
 for page; do
-  script=$(awk '
-    /^<!-- tested -->$/ { tested = 1; next }
+  script=$(awk -v mark="<!-- ${MARK:-tested} -->" '
+    $0 == mark          { tested = 1; next }
     tested && /^```sh$/ { inside = 1; tested = 0; next }
     inside && /^```$/   { inside = 0; next }
     inside              { print }
@@ -20,7 +22,7 @@ for page; do
   [ -n "$script" ] || continue
   pages=$((pages + 1)) begun=$SECONDS
   # A server that does not come up would be waited for without end.
-  if timeout 600 bash -euxo pipefail -c 'trap "kill \$(jobs -p) 2>/dev/null || true; wait" EXIT
+  if timeout "${PAGE_SECONDS:-600}" bash -euxo pipefail -c 'trap "kill \$(jobs -p) 2>/dev/null || true; wait" EXIT
 '"$script" >"$log" 2>&1; then
     printf 'ok   %4d s  %s\n' $((SECONDS - begun)) "$page"
   else
