@@ -1,5 +1,5 @@
-// Package bench runs a workload against a server: it preloads data, warms up, measures, and then compares every count
-// with its edges. A run is invalid if counts are wrong or the load generator was the bottleneck.
+// Package bench runs a workload against a server: it preloads data, warms up, measures, and then checks the counts
+// that it changed.
 package bench
 
 import (
@@ -22,6 +22,7 @@ import (
 // Admin is the part of the admin API that a run uses.
 type Admin interface {
 	Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
+	Barrier(ctx context.Context) error
 	Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error)
 }
 
@@ -44,8 +45,10 @@ type Config struct {
 	// blocks and follows. Each user's requests then carry that user's token from UserTokens.
 	Product    bool
 	UserTokens []string
-	// cataloged is true if an earlier run has already stored the items, blocks and follows that Product needs.
-	cataloged bool
+	// loaded is true if an earlier run has already stored the data that Product and Preload ask for.
+	loaded bool
+	// written records the items that the run writes to.
+	written *workload.Written
 
 	Mix        workload.Mix
 	Population workload.Population
@@ -63,6 +66,8 @@ type Config struct {
 	Watch map[string]int
 	// Log, if not nil, returns the database's WAL bytes and flush count.
 	Log func(context.Context) (bytes, flushes int64, err error)
+	// Limits are the bounds that the run must meet.
+	Limits []result.Limit
 	// Unchecked leaves out the comparison of counts with edges.
 	Unchecked bool
 
@@ -71,16 +76,12 @@ type Config struct {
 	// Progress is called as data is loaded or checked. Tick is called once a second during the measurement.
 	Progress func(done, total int64)
 	Tick     func(load.Interval)
+	// Measured is called with the result, before the counts are checked.
+	Measured func(*result.Run)
 }
 
-// Thresholds for a valid run.
-const (
-	// minAchieved is the fraction of the target rate that a valid run must reach.
-	minAchieved = 0.99
-	// maxLate limits the load generator's own delay in sending requests, at the 99th percentile. A longer delay would
-	// distort the measured latencies.
-	maxLate = time.Millisecond
-)
+// minAchieved is the fraction of the target rate that a valid run must reach.
+const minAchieved = 0.99
 
 // Validate returns an error that names what is wrong.
 func (c *Config) Validate() error {
@@ -109,7 +110,7 @@ func (c *Config) Load() load.Config {
 	if c.URL.Port() == "" {
 		address = net.JoinHostPort(c.URL.Hostname(), "80")
 	}
-	target := workload.Target{Host: c.URL.Host, Token: c.Token, ItemType: c.ItemType, Naming: c.Naming(), UserTokens: c.UserTokens}
+	target := workload.Target{Host: c.URL.Host, Token: c.Token, ItemType: c.ItemType, Naming: c.Naming(), UserTokens: c.UserTokens, Written: c.written}
 	target.Arrivals = &workload.Arrivals{After: time.Now().UnixMilli() * 100} // so that no run adds the items of an earlier one
 	return load.Config{
 		Network: "tcp", Address: address, Connections: c.Connections, Rate: c.Rate, Poisson: c.Poisson, Burst: c.Mix.Burst,
@@ -118,14 +119,15 @@ func (c *Config) Load() load.Config {
 	}
 }
 
-// Run runs one benchmark. If it returns an error, the result is incomplete.
+// Run runs one benchmark. With an error it returns what was measured until then, which is nothing if the result has no
+// [result.Run.Kinds].
 func Run(ctx context.Context, c Config) (r result.Run, err error) {
 	if err := c.Validate(); err != nil {
 		return r, err
 	}
 	r = result.Run{
-		Started: time.Now().UTC(), Machine: result.ThisMachine(), Target: result.Target{URL: c.URL.String(), Version: c.Version},
-		Wanted: c.Rate, Invalid: []string{},
+		Started: time.Now().UTC(), Machine: result.ThisMachine(), Target: result.Target{URL: c.URL.Redacted(), Version: c.Version},
+		Format: result.Format, Wanted: c.Rate, Invalid: []string{},
 		Workload: result.Workload{
 			Name: c.Mix.Name, Seed: c.Seed, Users: c.Population.Users, Items: c.Population.Items, Preloaded: c.Preload,
 			Connections: c.Connections, Poisson: c.Poisson, Warmup: c.Warmup.Seconds(), Duration: c.Duration.Seconds(),
@@ -134,26 +136,31 @@ func Run(ctx context.Context, c Config) (r result.Run, err error) {
 	if c.Product {
 		r.Workload.Name += " (product)"
 	}
-	if c.Product && !c.cataloged {
+	c.written = workload.NewWritten()
+	if c.Product && !c.loaded {
 		c.phase("catalog")
 		if err := c.loadCatalog(ctx); err != nil {
 			return r, err
 		}
 	}
-	if c.Preload > 0 {
+	if c.Preload > 0 && !c.loaded {
 		c.phase("preload")
 		if err := c.preload(ctx); err != nil {
 			return r, fmt.Errorf("preload: %w", err)
 		}
 	}
 	c.phase("measure")
-	if err := c.measure(ctx, &r); err != nil {
+	err = c.measure(ctx, &r)
+	if c.Measured != nil && (err == nil || len(r.Kinds) > 0) {
+		c.Measured(&r)
+	}
+	if err != nil {
 		return r, err
 	}
 	if !c.Unchecked {
 		c.phase("check")
 		if err := c.check(ctx, &r); err != nil {
-			return r, fmt.Errorf("compare counts with their edges: %w", err)
+			return r, fmt.Errorf("the counts were not checked: %w", err)
 		}
 	}
 	return r, nil
@@ -171,7 +178,7 @@ func (c *Config) progress(done, total int64) {
 	}
 }
 
-// measure generates the load and records the results.
+// measure generates the load and records the results. If it is interrupted, it records those so far.
 func (c *Config) measure(ctx context.Context, r *result.Run) error {
 	l := c.Load()
 	watch, wal := newWatch(c.Watch), newLogWatch(ctx, c.Log)
@@ -189,7 +196,8 @@ func (c *Config) measure(ctx context.Context, r *result.Run) error {
 		}
 	}
 	got, err := load.Run(ctx, l)
-	if err != nil {
+	r.Interrupted = errors.Is(err, context.Canceled) && got.Took > 0
+	if err != nil && !r.Interrupted {
 		return fmt.Errorf("load: %w", err)
 	}
 	r.Seconds = got.Took.Seconds()
@@ -215,15 +223,24 @@ func (c *Config) measure(ctx context.Context, r *result.Run) error {
 		return err
 	}
 	r.Processes = append(watch.stop(ok), result.Process{Name: "bench", CPU: got.CPU.Seconds(), PerRequest: perRequest(got.CPU, ok)})
-	c.readServer(ctx, r, <-before)
+	r.Busy = watch.busy()
+	c.readServer(context.WithoutCancel(ctx), r, <-before)
 	r.Server.Log, r.Server.Flushes = wal.stop()
 	judge(r, got, sent, ok)
+	r.Judge(c.Limits)
+	if r.Interrupted {
+		return ctx.Err()
+	}
 	return nil
 }
 
-// judge finds the reasons why a run is invalid, if any.
+// judge finds the reasons why a run is invalid whatever its limits are.
 func judge(r *result.Run, got load.Result, sent, ok int64) {
 	add := func(format string, args ...any) { r.Invalid = append(r.Invalid, fmt.Sprintf(format, args...)) }
+	if r.Interrupted {
+		add("interrupted after %.1f of %g s", r.Seconds, r.Workload.Duration)
+		return
+	}
 	if sent == 0 {
 		add("nothing was sent")
 		return
@@ -240,26 +257,8 @@ func judge(r *result.Run, got load.Result, sent, ok int64) {
 		add("%d of %d scheduled requests succeeded, less than %.0f %%", ok, got.Due, 100*minAchieved)
 	}
 	if r.Wanted > 0 && r.Seconds > 1.05*r.Workload.Duration+0.1 {
-		add("the answers took %.1f s, for requests due within %.1f s: the server is slower than the wanted rate", r.Seconds, r.Workload.Duration)
+		add("the server is slower than the wanted rate: %g s of requests took %.1f s", r.Workload.Duration, r.Seconds)
 	}
-	if late := time.Duration(r.Late.P99 * float64(time.Millisecond)); r.Wanted > 0 && late > maxLate {
-		r.Limited = true
-		add("the generator itself was late by %v at the 99th percentile, more than %v: it, or the machine, is the limit", late, maxLate)
-	}
-}
-
-// check compares every counter with its edges.
-func (c *Config) check(ctx context.Context, r *result.Run) error {
-	sum, err := c.Admin.Reconcile(ctx, reconcile.Config{DryRun: true, PerSecond: reconcile.MaxPerSecond}, c.progress,
-		func(reconcile.Found) error { return nil })
-	if err != nil {
-		return err
-	}
-	r.Check = &result.Check{Counters: sum.Checked, Different: sum.Drifted}
-	if sum.Drifted > 0 {
-		r.Invalid = append(r.Invalid, fmt.Sprintf("%d of %d counts differ from their edges", sum.Drifted, sum.Checked))
-	}
-	return nil
 }
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

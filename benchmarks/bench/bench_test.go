@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/exec"
@@ -20,20 +21,22 @@ func TestFindStopsAtTheKnee(t *testing.T) {
 		tried := 0
 		found, err := Find(t.Context(), Config{Preload: 10}, Search{
 			From: 100, To: 50_000, Precision: 0.05,
-			Within: func(r *result.Run) string {
-				if r.Wanted > knee {
-					return "slow"
-				}
-				return ""
-			},
-			Tried: func(*result.Run, string) { tried++ },
+			Tried: func(*result.Run) { tried++ },
 			run: func(_ context.Context, c Config) (result.Run, error) {
-				require.Equal(t, tried == 0, c.Preload == 10, "the preload is made once")
-				return result.Run{Wanted: c.Rate}, nil
+				require.Equal(t, tried > 0, c.loaded, "the preload is made once")
+				require.EqualValues(t, tried, c.Seed, "no run repeats the likes of another")
+				r := result.Run{Wanted: c.Rate}
+				if c.Rate > knee {
+					r.Invalid = []string{"slow"}
+				}
+				return r, nil
 			},
 		})
 		require.NoError(t, err)
 		require.Len(t, found.Runs, tried)
+		held, missed := result.Search{Runs: found.Runs}.Knee()
+		require.InDelta(t, found.Knee, cmp.Or(held, &result.Run{}).Wanted, 0, "a report finds the same knee")
+		require.InDelta(t, found.Missed, cmp.Or(missed, &result.Run{}).Wanted, 0)
 		switch {
 		case knee < 2:
 			require.Zero(t, found.Knee)
@@ -53,9 +56,9 @@ func TestFindStopsAtTheKnee(t *testing.T) {
 func TestFindEndsWhereTheGeneratorIsTheLimit(t *testing.T) {
 	_, err := Find(t.Context(), Config{}, Search{
 		From: 100, To: 1000, Precision: 0.1,
-		Within: func(*result.Run) string { return "late" }, Tried: func(*result.Run, string) {},
+		Tried: func(*result.Run) {},
 		run: func(_ context.Context, c Config) (result.Run, error) {
-			return result.Run{Wanted: c.Rate, Limited: true}, nil
+			return result.Run{Wanted: c.Rate, Limited: true, Invalid: []string{"late"}}, nil
 		},
 	})
 	require.ErrorIs(t, err, ErrLimited)
@@ -63,20 +66,17 @@ func TestFindEndsWhereTheGeneratorIsTheLimit(t *testing.T) {
 }
 
 func TestJudge(t *testing.T) {
-	late := func(ms float64) result.Run {
-		return result.Run{Wanted: 100, Seconds: 10, Workload: result.Workload{Duration: 10}, Late: result.Latency{P99: ms}}
-	}
+	onTime := result.Run{Wanted: 100, Seconds: 10, Workload: result.Workload{Duration: 10}}
 	for want, c := range map[string]struct {
 		run      result.Run
 		got      load.Result
 		sent, ok int64
 	}{
-		"":                     {late(0.1), load.Result{Due: 1000}, 1000, 995},
-		"nothing was sent":     {late(0.1), load.Result{Due: 1000}, 0, 0},
-		"less than 99 %":       {late(0.1), load.Result{Due: 1000}, 1000, 989},
-		"the backlog was full": {late(0.1), load.Result{Due: 1000, Unsent: 1}, 1000, 1000},
-		"the generator itself": {late(1.5), load.Result{Due: 1000}, 1000, 1000},
-		"99 of 99 requests of the kind write failed": {late(0.1), load.Result{Due: 10000, Kinds: []load.Stats{{Sent: 99}, {Sent: 9901, OK: 9901}}}, 10000, 9901},
+		"":                     {onTime, load.Result{Due: 1000}, 1000, 995},
+		"nothing was sent":     {onTime, load.Result{Due: 1000}, 0, 0},
+		"less than 99 %":       {onTime, load.Result{Due: 1000}, 1000, 989},
+		"the backlog was full": {onTime, load.Result{Due: 1000, Unsent: 1}, 1000, 1000},
+		"99 of 99 requests of the kind write failed": {onTime, load.Result{Due: 10000, Kinds: []load.Stats{{Sent: 99}, {Sent: 9901, OK: 9901}}}, 10000, 9901},
 		"1 of 1 requests of the kind write failed":   {result.Run{}, load.Result{Kinds: []load.Stats{{Sent: 1}}}, 1, 0},
 		"slower than the wanted":                     {result.Run{Wanted: 100, Seconds: 11, Workload: result.Workload{Duration: 10}}, load.Result{Due: 1000}, 1000, 1000},
 	} {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"likectl/benchmarks/result"
 )
@@ -26,10 +27,8 @@ type Search struct {
 	From, To float64
 	// Precision is the relative error at which the search stops.
 	Precision float64
-	// Within returns "" if a run stayed within all limits. Otherwise it describes the limit that was exceeded.
-	Within func(*result.Run) string
 	// Tried is called after every run.
-	Tried func(r *result.Run, missed string)
+	Tried func(*result.Run)
 	// run performs one run. Tests replace it.
 	run func(context.Context, Config) (result.Run, error)
 }
@@ -37,9 +36,6 @@ type Search struct {
 const (
 	// growth is the factor by which the rate rises after each successful run.
 	growth = 1.6
-	// finalRateFraction is the rate of the final run, as a fraction of the highest sustainable rate. Latencies are reported
-	// from that run.
-	finalRateFraction = 0.7
 	// tries is how many runs must fail before a rate is considered too high. On a shared machine, one run may fail by
 	// chance.
 	tries = 2
@@ -48,9 +44,10 @@ const (
 // ErrLimited means that a search stopped because the load generator or the machine was the bottleneck.
 var ErrLimited = errors.New("the generator or the machine was the limit, not the server")
 
-// Find searches for the highest sustainable rate. It raises the rate until a run exceeds a limit, and then bisects.
+// Find searches for the highest sustainable rate. It raises the rate until a run exceeds one of c.Limits, and then bisects.
+// With an error, it returns the runs that it has completed.
 //
-// Find returns ErrLimited if the load generator falls behind before any run has succeeded. In that case the results
+// Find returns ErrLimited if the load generator's delay fails the first rate. In that case the results
 // show the capacity of the generator and not that of the server.
 func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 	if s.From <= 0 || s.To < s.From || s.Precision <= 0 || s.Precision >= 1 {
@@ -59,8 +56,8 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 	if s.run == nil {
 		s.run = Run
 	}
+	began := time.Now().UTC()
 	try := func(rate float64) (string, error) {
-		c := c
 		c.Rate = rate
 		var missed string
 		limited := 0
@@ -69,10 +66,12 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 			if err != nil {
 				return "", err
 			}
-			c.Preload, c.cataloged = 0, true // only the first run needs to load data
-			missed = s.Within(&r)
+			c.loaded = true
+			c.Seed++ // the same seed would repeat the likes of this run, which is cheaper than adding them
+			r.Search = began
+			missed = r.Why()
 			out.Runs = append(out.Runs, r)
-			s.Tried(&r, missed)
+			s.Tried(&r)
 			if missed == "" {
 				return "", nil
 			}
@@ -83,7 +82,7 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 		// Blame the load generator only if no run has succeeded yet. If it falls behind only at higher rates, the
 		// likely cause is an overloaded server that leaves it too little CPU time.
 		if limited == tries && out.Knee == 0 {
-			return "", fmt.Errorf("%w: %s", ErrLimited, missed)
+			return "", fmt.Errorf("%w:\n%s", ErrLimited, missed)
 		}
 		return missed, nil
 	}
@@ -92,7 +91,6 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 		if err != nil {
 			return out, fmt.Errorf("at %.0f a second: %w", rate, err)
 		}
-		c.Preload, c.cataloged = 0, true
 		if missed == "" {
 			out.Knee = rate
 		} else {
@@ -108,7 +106,7 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 		case out.Knee == 0:
 			rate /= 2
 		case (out.Missed-out.Knee)/out.Knee <= s.Precision:
-			_, err := try(finalRateFraction * out.Knee)
+			_, err := try(result.OperatingLoad * out.Knee)
 			return out, err
 		default:
 			rate = (out.Knee + out.Missed) / 2

@@ -45,6 +45,7 @@ func (c *Config) preloadBatch(ctx context.Context, first, n int64) error {
 	ms := make([]likes.Mutation, n)
 	for i := range ms {
 		ms[i] = likes.Mutation{Op: likes.Set, Edge: c.edge(first + int64(i)), Fixed: likes.Clock(1+first+int64(i)) << 12}
+		c.written.Like(int64(ms[i].Edge.Item.ID))
 	}
 	if err := c.resolve(ctx, ms); err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"slices"
 	"time"
 
@@ -22,7 +23,9 @@ type watch struct {
 	from   map[string]time.Duration // CPU time of each process at the start of the measurement
 	last   map[string]time.Duration // CPU time of each process at the latest call of step
 	lastAt time.Time
-	ready  chan struct{}
+	// machine is the CPU time of the whole machine at the start of the measurement.
+	machine procfs.CPUStat
+	ready   chan struct{}
 }
 
 func newWatch(pids map[string]int) *watch {
@@ -41,6 +44,7 @@ func (w *watch) start(ctx context.Context, after time.Duration) {
 		_ = retry.Sleep(ctx, after) // cancellation also stops the run
 		w.from, w.lastAt = w.read(), time.Now()
 		w.last = w.from
+		w.machine = machineTimes()
 	}()
 }
 
@@ -69,6 +73,29 @@ func (w *watch) stop(requests int64) []result.Process {
 		out = append(out, result.Process{Name: name, CPU: used.Seconds(), PerRequest: perRequest(used, requests)})
 	}
 	return out
+}
+
+// busy returns the share of its CPU time that the machine has not been idle, or 0 if that is unknown.
+func (w *watch) busy() float64 {
+	<-w.ready
+	used := func(s procfs.CPUStat) float64 { return s.User + s.Nice + s.System + s.IRQ + s.SoftIRQ + s.Steal }
+	idle := func(s procfs.CPUStat) float64 { return s.Idle + s.Iowait }
+	now := machineTimes()
+	busy := used(now) - used(w.machine)
+	if busy <= 0 {
+		return 0
+	}
+	return busy / (busy + max(0, idle(now)-idle(w.machine)))
+}
+
+// machineTimes returns the CPU times of all cores together. They are 0 on a system without /proc.
+func machineTimes() procfs.CPUStat {
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return procfs.CPUStat{}
+	}
+	stat, _ := proc.Stat()
+	return stat.CPUTotal
 }
 
 func (w *watch) read() map[string]time.Duration {
@@ -154,7 +181,7 @@ func (c *Config) readMetrics(ctx context.Context, after time.Duration) <-chan *s
 	return out
 }
 
-// readServer records the change in the server's metrics since an earlier reading.
+// readServer records the server's tier, and the change in the server's metrics since an earlier reading.
 func (c *Config) readServer(ctx context.Context, r *result.Run, before *scrape.Reading) {
 	if before == nil {
 		return
@@ -163,6 +190,8 @@ func (c *Config) readServer(ctx context.Context, r *result.Run, before *scrape.R
 	if err != nil {
 		return // the metrics are optional
 	}
-	v := scrape.Between(before, now)
-	r.Server = result.Server{Commits: v.Commits * v.Seconds, Operations: v.Likes * v.Seconds}
+	v := scrape.SignalsBetween(before, now)
+	r.Target.Tier = v.Tier
+	r.Target.Embedded = v.Embedded
+	r.Server = result.Server{Commits: math.Round(v.Commits * v.Seconds), Operations: math.Round(v.Likes * v.Seconds), Lag: v.LagSeconds}
 }

@@ -207,6 +207,9 @@ func (r *run) connection(ctx context.Context, i int) {
 		}
 		status, body, err := c.do(ctx, request)
 		got := time.Since(r.start)
+		if err != nil && ctx.Err() != nil {
+			return // the interrupt may have caused the error
+		}
 		fault := "connection"
 		if err == nil {
 			if fault = source.Answered(kind, status, body); fault != "" {

@@ -1,9 +1,7 @@
 package report
 
 import (
-	_ "embed"
 	"fmt"
-	"html/template"
 	"io"
 	"strings"
 
@@ -13,47 +11,52 @@ import (
 // Formats returns the names of the formats that Write accepts.
 func Formats() []string { return []string{"text", "markdown", "html", "go"} }
 
-// Write writes a report of the runs in a format.
-func Write(out io.Writer, format string, runs []result.Run) error {
+// Write writes a report of one or more entries in a format.
+func Write(out io.Writer, format string, entries []Entry) error {
 	switch format {
 	case "text":
-		return text(out, runs)
+		return text(out, entries)
 	case "markdown":
-		return markdown(out, runs)
+		return markdown(out, entries)
 	case "html":
-		return htmlPage(out, runs)
+		return htmlPage(out, entries)
 	case "go":
-		return goLines(out, runs)
+		return goLines(out, allRuns(entries))
 	default:
 		return fmt.Errorf("format %q is unknown, want one of %s", format, strings.Join(Formats(), ", "))
 	}
 }
 
-func text(out io.Writer, runs []result.Run) error {
-	for i := range runs {
-		if i > 0 {
-			if _, err := fmt.Fprintln(out); err != nil {
-				return err
-			}
-		}
-		if err := runs[i].Text(out); err != nil {
-			return err
-		}
+func text(out io.Writer, entries []Entry) error {
+	texts := make([]string, len(entries))
+	for i, e := range entries {
+		texts[i] = e.text()
 	}
-	return nil
+	_, err := io.WriteString(out, strings.Join(texts, "\n"))
+	return err
 }
 
-func markdown(out io.Writer, runs []result.Run) error {
+// plainText keeps a name from being read as Markdown or HTML.
+var plainText = strings.NewReplacer(`\`, `\\`, "<", `\<`, "*", `\*`, "[", `\[`, "`", "\\`", "|", `\|`)
+
+func markdown(out io.Writer, entries []Entry) error {
 	var b strings.Builder
-	m := runs[0].Machine
-	fmt.Fprintf(&b, "%d cores (%s), %.0f GiB, Linux %s, %s; likectl %s\n\n", m.CPUs, m.CPU, float64(m.Memory)/(1<<30), m.Kernel, m.Go, runs[0].Target.Version)
+	for _, e := range entries {
+		fmt.Fprintf(&b, "**%s**\n\n", plainText.Replace(e.headline()))
+		for _, f := range e.verdict() {
+			fmt.Fprintf(&b, "- %s: %s\n", f.Label, plainText.Replace(f.Text))
+		}
+		b.WriteByte('\n')
+	}
+	runs := allRuns(entries)
+	fmt.Fprintf(&b, "%s, %s; likectl %s\n\n", runs[0].Machine, runs[0].Machine.Go, runs[0].Target.Version)
 	fmt.Fprintln(&b, "| workload | wanted/s | achieved/s | kind | p50 ms | p99 ms | p99.9 ms | max ms | failed | counts | |")
 	fmt.Fprintln(&b, "|---|--:|--:|---|--:|--:|--:|--:|--:|---|---|")
 	for i := range runs {
 		r := &runs[i]
-		verdict, counts := "valid", "not compared"
-		if !r.Valid() {
-			verdict = "**invalid**: " + strings.Join(r.Invalid, "; ")
+		verdict, counts := r.Outcome(), "not compared"
+		if !r.Held() {
+			verdict = "**" + verdict + "**: " + plainText.Replace(r.Why())
 		}
 		if r.Check != nil {
 			counts = fmt.Sprintf("%d of %d differ", r.Check.Different, r.Check.Counters)
@@ -72,13 +75,21 @@ func markdown(out io.Writer, runs []result.Run) error {
 	fmt.Fprintln(&b, "\n| workload | wanted/s | log bytes a like | likes a flush | likes a transaction |\n|---|--:|--:|--:|--:|")
 	for i := range runs {
 		s := runs[i].Server
-		if s.Commits > 0 {
-			fmt.Fprintf(&b, "| %s | %.0f | %.0f | %.1f | %.1f |\n", runs[i].Workload.Name, runs[i].Wanted,
-				float64(s.Log)/max(s.Operations, 1), s.Operations/max(float64(s.Flushes), 1), s.Operations/s.Commits)
+		if s.Commits > 0 && s.Operations > 0 {
+			fmt.Fprintf(&b, "| %s | %.0f | %s | %s | %s |\n", runs[i].Workload.Name, runs[i].Wanted,
+				ratio(float64(s.Log), s.Operations), ratio(s.Operations, float64(s.Flushes)), ratio(s.Operations, s.Commits))
 		}
 	}
 	_, err := io.WriteString(out, b.String())
 	return err
+}
+
+// ratio formats a/b, or returns "" if one of them was not measured.
+func ratio(a, b float64) string {
+	if a <= 0 || b <= 0 {
+		return ""
+	}
+	return result.Number(a / b)
 }
 
 // goLines writes the runs in the Go benchmark format, which benchstat reads (golang.org/design/14313-benchmark-format).
@@ -97,50 +108,4 @@ func goLines(out io.Writer, runs []result.Run) error {
 	}
 	_, err := io.WriteString(out, b.String())
 	return err
-}
-
-//go:embed report.html
-var page string
-
-// htmlPage writes a self-contained page.
-func htmlPage(out io.Writer, runs []result.Run) error {
-	type run struct {
-		Text   string
-		Valid  bool
-		Charts []template.HTML
-	}
-	var data struct {
-		Title   string
-		Machine result.Machine
-		All     []template.HTML
-		Runs    []run
-	}
-	draw := func(into *[]template.HTML, c chart) {
-		*into = append(*into, template.HTML(c.svg())) //nolint:gosec // svg escapes its text
-	}
-	data.Title, data.Machine = "likectl bench: "+runs[0].Workload.Name, runs[0].Machine
-	all, err := distribution(runs)
-	if err != nil {
-		return err
-	}
-	draw(&data.All, all)
-	if c, several := knee(runs); several {
-		draw(&data.All, c)
-	}
-	for i := range runs {
-		var b strings.Builder
-		if err := runs[i].Text(&b); err != nil {
-			return err
-		}
-		r := run{Text: b.String(), Valid: runs[i].Valid()}
-		for _, c := range overTime(&runs[i]) {
-			draw(&r.Charts, c)
-		}
-		data.Runs = append(data.Runs, r)
-	}
-	t, err := template.New("report").Parse(page)
-	if err != nil {
-		return err
-	}
-	return t.Execute(out, data)
 }

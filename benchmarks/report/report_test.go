@@ -132,6 +132,9 @@ func TestCompareRefusesWhatCannotBeCompared(t *testing.T) {
 	other[0].Wanted = 7
 	_, err = Compare(good, other)
 	require.ErrorContains(t, err, "differ in what was asked for")
+	other[0].Late.P99 = 3
+	_, err = Compare(other, other)
+	require.ErrorContains(t, err, "the generator was 3.00 ms late")
 	_, err = Compare(nil, good)
 	require.Error(t, err)
 }
@@ -140,52 +143,44 @@ func TestFormats(t *testing.T) {
 	run, err := measure(t.Context(), time.Millisecond, 50, 2*time.Second)
 	require.NoError(t, err)
 	runs := append([]result.Run{run}, few(3, 10, 1)...)
-	for i := range runs {
-		runs[i].Wanted = float64(100 * (i + 1))
-	}
 	runs[3].Invalid = []string{"the backlog was <full>"}
 	path := filepath.Join(t.TempDir(), "r.json")
 	require.NoError(t, result.Write(path, runs...))
 	read, err := result.Read(path)
 	require.NoError(t, err)
 	require.Equal(t, runs, read)
+	entries, err := Read([]string{path})
+	require.NoError(t, err)
 	want := map[string][]string{
-		"text":     {"INVALID: the backlog was <full>", "VALID\n", "p99.9"},
-		"markdown": {"| write | 100 |", "**invalid**"},
-		"html":     {"Latency by quantile", "Rate and latency", "&lt;full&gt;", "<svg"},
-		"go":       {"BenchmarkLoad/workload=write/kind=write/rate=100/conns=32 ", " ns/op"},
+		"text":     {"INVALID: the backlog was <full>", "VALID\n", "P99.9"},
+		"markdown": {"| write | 50 |", `the backlog was \<full>`},
+		"html":     {"Latency by percentile", ">P90<", "no. 4", "&lt;full&gt;", "<svg"},
+		"go":       {"BenchmarkLoad/workload=write/kind=write/rate=50/conns=32 ", " ns/op"},
 	}
 	for _, format := range Formats() {
 		var b strings.Builder
-		require.NoError(t, Write(&b, format, read))
+		require.NoError(t, Write(&b, format, entries))
 		for _, w := range want[format] {
 			require.Contains(t, b.String(), w, format)
 		}
 		if format == "html" {
-			require.NotContains(t, b.String(), "http://www.w3.org/1999/xhtml")
 			wellFormed(t, b.String())
 		}
 	}
-	require.Error(t, Write(io.Discard, "pdf", read))
+	require.Error(t, Write(io.Discard, "pdf", entries))
 }
 
-// wellFormed checks that every drawing is valid XML without external references.
+// wellFormed checks that the page's body is valid XML, and that it loads and runs nothing.
 func wellFormed(t *testing.T, page string) {
 	t.Helper()
-	n := 0
-	for _, part := range strings.Split(page, "<svg")[1:] {
-		svg, _, ok := strings.Cut("<svg"+part, "</svg>")
-		require.True(t, ok)
-		d := xml.NewDecoder(strings.NewReader(svg + "</svg>"))
-		for {
-			_, err := d.Token()
-			if errors.Is(err, io.EOF) {
-				break
-			}
-			require.NoError(t, err)
+	_, body, _ := strings.Cut(page, "</head>")
+	d := xml.NewDecoder(strings.NewReader("<html>" + body))
+	for {
+		_, err := d.Token()
+		if errors.Is(err, io.EOF) {
+			break
 		}
-		n++
+		require.NoError(t, err)
 	}
-	require.GreaterOrEqual(t, n, 4)
-	require.NotContains(t, page, "src=")
+	require.NotRegexp(t, `src=|href=|url\(|<script|ZgotmplZ|NaN`, page)
 }

@@ -34,6 +34,11 @@ func NewLatency(h *hdrhistogram.Histogram) (Latency, error) {
 	return l, nil
 }
 
+// at returns the latency for a [Limit.Measure], or 0 if that is no measure of latency.
+func (l Latency) at(measure string) float64 {
+	return map[string]float64{"p50": l.P50, "p90": l.P90, "p99": l.P99, "p999": l.P999, "max": l.Max}[measure]
+}
+
 // Histogram returns the whole distribution, in microseconds.
 func (l Latency) Histogram() (*hdrhistogram.Histogram, error) {
 	if l.HDR == "" {

@@ -1,4 +1,4 @@
-// Package result defines benchmark results and their file format.
+// Package result defines benchmark results and their file format, judges them, and puts them into words.
 package result
 
 import (
@@ -29,8 +29,14 @@ type Run struct {
 	Seconds float64 `json:"seconds"`
 	// Invalid lists the reasons why the run is invalid, if any.
 	Invalid []string `json:"invalid"`
-	// Limited means that the generator or the machine was the bottleneck, so the server's limit is unknown.
+	// Limited means that the generator was late enough to make the run invalid; see [Run.Judge].
 	Limited bool `json:"generator_limited,omitempty"`
+	// Interrupted means that the measurement ended early.
+	Interrupted bool `json:"interrupted,omitempty"`
+	// Limits are the bounds that the run had to meet.
+	Limits []Limit `json:"limits,omitempty"`
+	// Search is the start of the search to which the run belongs, if any.
+	Search time.Time `json:"search,omitzero"`
 
 	Kinds  []Kind  `json:"kinds"`
 	Series []Point `json:"series"`
@@ -38,6 +44,8 @@ type Run struct {
 	Late      Latency   `json:"late"`
 	Processes []Process `json:"processes"`
 	Server    Server    `json:"server"`
+	// Busy is the share of its CPU time that the generator's machine was not idle, or 0 if unknown.
+	Busy float64 `json:"machine_busy,omitempty"`
 	// Check is nil if counts were not compared with their edges.
 	Check *Check `json:"check"`
 }
@@ -46,6 +54,9 @@ type Run struct {
 type Target struct {
 	URL     string `json:"url"`
 	Version string `json:"version"`
+	// Tier is 0 if the server did not report it. Embedded means that its database is SQLite.
+	Tier     int  `json:"tier,omitempty"`
+	Embedded bool `json:"embedded,omitempty"`
 }
 
 // Workload describes the traffic.
@@ -105,9 +116,11 @@ type Server struct {
 	// does not report it.
 	Log     int64 `json:"log_bytes"`
 	Flushes int64 `json:"log_flushes"`
+	// Lag is the age of the oldest record in the log that was not counted by the end of the run, in seconds.
+	Lag float64 `json:"lag_s,omitempty"`
 }
 
-// Check is the comparison of every count with its edges after the run.
+// Check is the comparison of the counts that a run changed with their edges.
 type Check struct {
 	Counters  int64 `json:"counters"`
 	Different int64 `json:"different"`

@@ -2,80 +2,112 @@ package result
 
 import (
 	"fmt"
-	"io"
-	"maps"
-	"slices"
+	"math"
 	"strings"
-	"text/tabwriter"
+	"unicode/utf8"
 )
 
-// Text prints a run as text.
-func (r *Run) Text(out io.Writer) error {
+const (
+	// columns is the width of text output, and labelWidth is the part of it for the label of a [Fact].
+	columns, labelWidth = 100, 11
+	// missing stands in a table for a figure that was not measured.
+	missing = "-"
+)
+
+// Measurements returns the text of a run that is known before its counts are checked.
+func (r *Run) Measurements(name string) string {
+	return r.Headline(name) + "\n\n" + tableLines(r.Table()) + "\n" + factLines(r.Facts())
+}
+
+// Conclusion returns the text that follows [Run.Measurements].
+func (r *Run) Conclusion() string { return factLines(r.Verdict()) }
+
+// factLines puts each fact on a line, and wraps long ones.
+func factLines(facts []Fact) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s on %s (likectl %s), %s\n", r.Workload.Name, r.Target.URL, r.Target.Version, r.Started.Format("2006-01-02 15:04:05 MST"))
-	fmt.Fprintf(&b, "%d connections, %s users, %s items, %s likes preloaded; warm-up %gs, measured %.1fs\n",
-		r.Workload.Connections, group(r.Workload.Users), group(r.Workload.Items), group(r.Workload.Preloaded), r.Workload.Warmup, r.Seconds)
-	wanted := "as fast as possible"
-	if r.Wanted > 0 {
-		wanted = group(int64(r.Wanted)) + "/s"
-	}
-	fmt.Fprintf(&b, "wanted %s, achieved %s/s\n\n", wanted, group(int64(r.Achieved)))
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)
-	row := func(format string, args ...any) { _, _ = fmt.Fprintf(t, format, args...) } // Flush reports write errors
-	row("requests\tper s\tok\tfailed\tp50 ms\tp90 ms\tp99 ms\tp99.9 ms\tmax ms\t\n")
-	for _, k := range r.Kinds {
-		l := k.Latency
-		row("%s\t%s\t%s\t%s\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t\n",
-			k.Name, group(int64(k.Rate)), group(k.OK), group(k.Failed()), l.P50, l.P90, l.P99, l.P999, l.Max)
-	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	b.WriteByte('\n')
-	for _, k := range r.Kinds {
-		for _, fault := range slices.Sorted(maps.Keys(k.Errors)) {
-			fmt.Fprintf(&b, "failed: %s of %s: %s\n", group(k.Errors[fault]), k.Name, fault)
+	for _, f := range facts {
+		label := f.Label
+		for _, line := range wrap(f.Text, columns-labelWidth) {
+			fmt.Fprintf(&b, "%-*s%s\n", labelWidth, label, line)
+			label = ""
 		}
 	}
-	for _, p := range r.Processes {
-		fmt.Fprintf(&b, "cpu of %s: %.2f cores, %.1f us a request\n", p.Name, p.CPU/max(r.Seconds, 1e-9), p.PerRequest)
-	}
-	if r.Server.Commits > 0 {
-		fmt.Fprintf(&b, "durable transactions: %s, with %.1f likes each\n", group(int64(r.Server.Commits)), r.Server.Operations/r.Server.Commits)
-	}
-	if r.Server.Log > 0 && r.Server.Operations > 0 {
-		fmt.Fprintf(&b, "the database's log: %.0f bytes a like", float64(r.Server.Log)/r.Server.Operations)
-		if r.Server.Flushes > 0 {
-			fmt.Fprintf(&b, ", %s flushes, %.1f likes each", group(r.Server.Flushes), r.Server.Operations/float64(r.Server.Flushes))
+	return b.String()
+}
+
+func wrap(text string, width int) (lines []string) {
+	for word := range strings.FieldsSeq(text) {
+		last := len(lines) - 1
+		if last >= 0 && utf8.RuneCountInString(lines[last]+word) < width {
+			lines[last] += " " + word
+		} else {
+			lines = append(lines, word)
 		}
-		b.WriteByte('\n')
 	}
-	if r.Late.Count > 0 {
-		fmt.Fprintf(&b, "the generator was late by %.3f ms at the 99th percentile\n", r.Late.P99)
+	return lines
+}
+
+// tableLines aligns rows to the right. The first row is the header.
+func tableLines(rows [][]string) string {
+	widths := make([]int, len(rows[0]))
+	for _, row := range rows {
+		for i, cell := range row {
+			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
+		}
 	}
+	lines := make([]string, len(rows))
+	for n, row := range rows {
+		cells := make([]string, len(row))
+		for i, cell := range row {
+			cells[i] = fmt.Sprintf("%*s", widths[i], cell)
+		}
+		lines[n] = strings.Join(cells, "  ") + "\n"
+	}
+	lines[0] = strings.ToUpper(lines[0])
+	return strings.Join(lines, "")
+}
+
+// Number formats a measurement with about three digits, and whole from 100 on.
+func Number(v float64) string {
 	switch {
-	case r.Check == nil:
-		fmt.Fprintln(&b, "counts were not compared with their edges")
-	case r.Check.Different == 0:
-		fmt.Fprintf(&b, "all of %s counts equal their edges\n", group(r.Check.Counters))
+	case v >= 99.95:
+		return group(int64(math.Round(v)))
+	case v >= 9.995:
+		return fmt.Sprintf("%.1f", v)
+	default:
+		return fmt.Sprintf("%.2f", v)
 	}
-	if r.Valid() {
-		fmt.Fprintln(&b, "VALID")
+}
+
+// Rate formats a rate. Only a low one has a fraction.
+func Rate(v float64) string {
+	if v < 10 {
+		return fmt.Sprintf("%.2g", v)
 	}
-	for _, reason := range r.Invalid {
-		fmt.Fprintf(&b, "INVALID: %s\n", reason)
+	return group(int64(math.Round(v)))
+}
+
+// counted formats a number with its noun.
+func counted(n int64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
 	}
-	_, err := io.WriteString(out, b.String())
-	return err
+	return group(n) + " " + noun + "s"
+}
+
+// list joins words as in "a, b and c".
+func list(words []string) string {
+	last := len(words) - 1
+	if last < 1 {
+		return strings.Join(words, "")
+	}
+	return strings.Join(words[:last], ", ") + " and " + words[last]
 }
 
 // group writes a number with commas between thousands.
 func group(n int64) string {
-	if n < 0 {
-		return "-" + group(-n)
-	}
 	s := fmt.Sprint(n)
-	for i := len(s) - 3; i > 0; i -= 3 {
+	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
 		s = s[:i] + "," + s[i:]
 	}
 	return s

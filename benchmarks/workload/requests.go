@@ -20,6 +20,8 @@ type Target struct {
 	UserTokens []string
 	// Arrivals must be set for a workload that adds items.
 	Arrivals *Arrivals
+	// Written, if not nil, records the items that requests write to.
+	Written *Written
 }
 
 // source makes the requests of one connection.
@@ -119,6 +121,9 @@ func (s *source) edge() (e edge, liked bool) {
 	}
 	e = s.allowed(edge{s.pick.user(), s.pick.liked()})
 	s.recent.add(e)
+	if s.target.Written != nil {
+		s.target.Written.Like(e.item)
+	}
 	return e, true
 }
 

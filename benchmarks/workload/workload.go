@@ -32,6 +32,18 @@ func KindName(k load.Kind) string {
 	return [...]string{Write: "write", Batch: "batch", Count: "count", Counts: "counts", Has: "has", Feed: "feed", Item: "item"}[k]
 }
 
+// Noun returns the plural noun for the requests of the named kind.
+func Noun(name string) string {
+	nouns := [...]string{
+		Write: "likes", Batch: "batches of likes", Count: "single counts", Counts: "pages of counts", Has: "has_liked requests",
+		Feed: "feeds", Item: "new items",
+	}
+	if k := slices.Index(KindNames(), name); k >= 0 {
+		return nouns[k]
+	}
+	return name
+}
+
 // KindNames returns the names of all kinds, in order.
 func KindNames() []string {
 	names := make([]string, Kinds)
@@ -95,7 +107,7 @@ func mixes() []Mix {
 		with("counts", "counts of pages of 50", only(Counts)),
 		with("has", "has_liked for pages of 50", only(Has)),
 		with("feed", "/v1/reactions for pages of 20, as the like button sends them", only(Feed)),
-		with("mixed", "a like for every 5 feeds, an item for every 50 likes; the newest are popular. Needs --product", func(m *Mix) {
+		with("mixed", "a like for every 5 feeds, and a new item for every 50 likes; needs --product", func(m *Mix) {
 			m.Weights, m.Unlike, m.Repeat = [kinds]float64{Feed: MixedFeeds, Write: MixedLikes, Item: MixedItems}, 0, 0
 		}),
 	}

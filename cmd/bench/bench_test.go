@@ -67,7 +67,7 @@ func TestARunEndToEnd(t *testing.T) {
 	require.NoError(t, err, out)
 	require.Zero(t, code)
 	require.Contains(t, out, "VALID")
-	require.Contains(t, out, "counts equal their edges")
+	require.Contains(t, out, "exact for 1,000 items")
 	runs, err := result.Read(file)
 	require.NoError(t, err)
 	require.True(t, runs[0].Valid())
@@ -95,21 +95,62 @@ func TestARunEndToEnd(t *testing.T) {
 // A count that is wrong makes a run invalid, however fast it was.
 func TestAWrongCountMakesARunInvalid(t *testing.T) {
 	r := result.Run{Invalid: []string{"1 of 5 counts differ from their edges"}}
-	err := verdict(&r, nil)
+	err := verdict(&r)
 	require.Equal(t, cli.Threshold, cli.CodeOf(err))
 	require.ErrorContains(t, err, "1 of 5 counts differ")
 }
 
-// The generator's delay only adds to the latency, so a limit that is met despite it is really met.
-func TestALateGeneratorDoesNotMissALimitThatIsKept(t *testing.T) {
-	limit, err := parseExpectation("limit", "write.p99<=50ms")
+func TestASearchEndToEnd(t *testing.T) {
+	api, admin, data := serve(t)
+	file := filepath.Join(t.TempDir(), "search.json")
+	args := append(strings.Fields("capacity --workload cold --items 20 --from 50 --to 80 --poisson=false --duration 100ms --warmup 0s --limit write.p99<=1m"),
+		"--url", api, "--admin", admin, "--data", data, "--out", file)
+	out, _, err := execute(t, args...)
+	runs, readErr := result.Read(file)
+	require.NoError(t, readErr)
+	held, _ := result.Search{Runs: runs}.Knee()
+	require.Equal(t, held == nil, err != nil, "a stalled machine may hold no rate: %v", err)
+	require.Regexp(t, `^Tier 1 \(SQLite\) h.*\n\nLimit +a P99 of 60000 ms for likes\nGave way `, out)
+	again, _, err := execute(t, "report", file)
 	require.NoError(t, err)
-	run := func(p99 float64, invalid ...string) *result.Run {
-		return &result.Run{Invalid: invalid, Limited: true, Kinds: []result.Kind{{Name: "write", Latency: result.Latency{P99: p99}}}}
+	require.Equal(t, out, again, "the file has all that the verdict needs")
+}
+
+// interrupter cancels a command once it has printed something.
+type interrupter struct {
+	bytes.Buffer
+	cancel func()
+}
+
+func (w *interrupter) WriteString(text string) (int, error) {
+	w.cancel()
+	return w.Buffer.WriteString(text)
+}
+
+func TestAnInterruptKeepsTheResult(t *testing.T) {
+	api, admin, data := serve(t)
+	for _, command := range []string{"run --rate 50", "capacity --from 50"} {
+		file := filepath.Join(t.TempDir(), "r.json")
+		ctx, cancel := context.WithCancel(t.Context())
+		out := &interrupter{cancel: cancel}
+		cmd := NewCmd()
+		cmd.SetArgs(append(strings.Fields(command+" --workload cold --items 20 --poisson=false --duration 100ms --warmup 0s"),
+			"--url", api, "--admin", admin, "--data", data, "--out", file))
+		cmd.SetOut(out)
+		cmd.SetErr(io.Discard)
+		if strings.HasPrefix(command, "capacity") {
+			cmd.SetErr(&interrupter{cancel: cancel}) // the line for its first run
+		}
+		cmd.SilenceUsage = true
+		err := cmd.ExecuteContext(ctx)
+		cancel()
+		require.Equal(t, cli.Interrupted, cli.CodeOf(err), err)
+		require.Regexp(t, `^Tier 1 \(SQLite\) `, out.String())
+		runs, err := result.Read(file)
+		require.NoError(t, err)
+		require.Len(t, runs, 1)
+		require.Positive(t, runs[0].Achieved)
 	}
-	require.Empty(t, missedLimits(run(8, "the generator was late"), []expectation{limit}))
-	require.Equal(t, "write.p99<=50ms: it was 80ms; the generator was late", missedLimits(run(80, "the generator was late"), []expectation{limit}))
-	require.NotEmpty(t, missedLimits(run(8, "the generator was late", "2 counts differ"), []expectation{limit}))
 }
 
 func TestUsageErrors(t *testing.T) {
@@ -124,6 +165,7 @@ func TestUsageErrors(t *testing.T) {
 		{"want KIND.MEASURE<=VALUE", []string{"run", "--expect", "write.p98<=1s"}},
 		{"want KIND.MEASURE<=VALUE", []string{"run", "--expect", "likes.p99<=1s"}},
 		{"want KIND.MEASURE<=VALUE", []string{"capacity", "--limit", "write.p99<=fast"}},
+		{"sends no requests of the kind feed", []string{"capacity", "--limit", "feed.p99<=1s"}},
 		{"want NAME=PID", []string{"run", "--watch", "x"}},
 		{"there is no process", []string{"run", "--watch", "x=999999999"}},
 		{"have no more than 4", []string{"run", "--users", "2", "--items", "2", "--preload", "5"}},
@@ -156,11 +198,14 @@ func TestPreloadMakesEdgesOnce(t *testing.T) {
 	for range 2 {
 		out, _, err := execute(t, args...)
 		require.NoError(t, err, out)
-		require.Contains(t, out, "all of 70 counts equal their edges")
+		require.Contains(t, out, "exact for 70 items")
 	}
 	out, _, err := execute(t, append(args, "--output", "json")...)
 	require.NoError(t, err)
 	require.Contains(t, out, `"counters":70,"different":0`)
+	out, _, err = execute(t, append(args, "--workload", "hot", "--preload", "0", "--duration", "100ms")...)
+	require.NoError(t, err)
+	require.Contains(t, out, "exact for 1 item\n", "of the 70 in the store")
 }
 
 func TestTheLogOfPostgresIsMeasured(t *testing.T) {
@@ -184,7 +229,7 @@ func TestTheLogOfPostgresIsMeasured(t *testing.T) {
 	require.Positive(t, runs[0].Series[0].Log)
 	out, _, err = execute(t, "report", "--format", "html", file)
 	require.NoError(t, err)
-	require.Contains(t, out, "The database&#39;s log")
+	require.Contains(t, out, "WAL per second")
 }
 
 func TestAReportHasTheFormatOfItsFile(t *testing.T) {

@@ -1,23 +1,23 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"likectl/benchmarks/bench"
+	"likectl/benchmarks/load"
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
 	"likectl/cmd/cli"
 )
 
-// CapacityOptions holds the options of `likectl bench capacity`. Options.Expect sets the limits.
+// CapacityOptions holds the options of `likectl bench capacity`.
 type CapacityOptions struct {
 	Options
 	From, To, Precision float64
@@ -26,10 +26,12 @@ type CapacityOptions struct {
 func newCapacityCmd(run func(context.Context, io.Writer, io.Writer, CapacityOptions) error) *cobra.Command {
 	var f flags
 	var o CapacityOptions
+	var limits []string
 	cmd := &cobra.Command{
 		Use:   "capacity",
 		Short: "Find the highest rate that meets a latency limit",
-		Long: `Find the highest rate at which a running server meets its latency limits: the knee.
+		Long: `Find the highest rate at which a running server meets its latency limits (the knee),
+and what gives way above it.
 
 The rate grows until two runs miss a limit. A binary search then narrows the knee to
 --precision. The last run is at 70 % of the knee, a sensible operating load. A rate also
@@ -37,7 +39,8 @@ fails if fewer than 99 % of its requests succeed, or if a count differs from its
 
 Each run lasts --warmup plus --duration and sends the same workload as likectl bench run.`,
 		Example: `  likectl bench capacity --workload write
-  likectl bench capacity --workload default --limit 'write.p99<=50ms' --limit 'counts.p99<=20ms' --out capacity.json`,
+  likectl bench capacity --product --workload mixed --out tier1.json
+  likectl bench capacity --limit 'write.p99<=100ms' --limit 'counts.p99<=10ms'`,
 		Args: cobra.NoArgs,
 	}
 	f.add(cmd)
@@ -45,7 +48,7 @@ Each run lasts --warmup plus --duration and sends the same workload as likectl b
 	set.Float64Var(&o.From, "from", 500, "starting rate, in requests per second")
 	set.Float64Var(&o.To, "to", 200_000, "highest rate to try")
 	set.Float64Var(&o.Precision, "precision", 0.1, "precision of the result, as a fraction of the knee")
-	set.StringArrayVar(&o.Expect, "limit", nil, "latency `BOUND` to meet; default: a P99 of 50ms for writes and 20ms for reads")
+	set.StringArrayVar(&limits, "limit", nil, "`BOUND` to meet (default: a P99 of 50ms for writes, 20ms for reads)")
 	set.StringVar(&o.Out, "out", "", "store all runs in this `FILE`, for bench report")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -58,9 +61,11 @@ Each run lasts --warmup plus --duration and sends the same workload as likectl b
 		if err := checkOutPath(o.Out); err != nil {
 			return cli.Usagef("%w", err)
 		}
-		if err := f.server(&o.Options); err != nil {
+		o.Bench.Limits, err = searchLimits(limits, o.Bench.Mix)
+		if err != nil {
 			return err
 		}
+		f.server(&o.Options)
 		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
 	return cmd
@@ -70,115 +75,62 @@ Each run lasts --warmup plus --duration and sends the same workload as likectl b
 // rate and ten to bisect, plus retries.
 const maxRuns = 64
 
-// RunCapacity searches for the highest rate that meets the latency limits, and prints the result.
+// RunCapacity searches for the highest rate that meets the latency limits, and prints the result. An interrupt keeps
+// the runs that are complete.
 func RunCapacity(ctx context.Context, out, errOut io.Writer, o CapacityOptions) error {
-	limits, err := o.limits()
-	if err != nil {
-		return err
-	}
 	c, end, err := connect(ctx, errOut, o.Options, maxRuns)
 	if err != nil {
 		return err
 	}
 	defer end()
-	c.Tick = nil
-	found, err := bench.Find(ctx, c, bench.Search{
-		From: o.From, To: o.To, Precision: o.Precision,
-		Within: func(r *result.Run) string { return missedLimits(r, limits) },
-		Tried: func(r *result.Run, missed string) {
-			if missed == "" {
-				missed = "kept"
-			}
-			// Progress output is best effort.
-			_, _ = fmt.Fprintf(errOut, "%8.0f/s  achieved %8.0f/s  %s\n", r.Wanted, r.Achieved, missed)
-		},
-	})
-	if o.Out != "" && len(found.Runs) > 0 {
-		err = errors.Join(err, result.Write(o.Out, found.Runs...))
+	display := newDisplay(errOut)
+	c.Phase = display.phase
+	c.Progress = display.progress
+	found, err := bench.Find(ctx, c, bench.Search{From: o.From, To: o.To, Precision: o.Precision, Tried: display.tried})
+	display.clear()
+	if len(found.Runs) == 0 {
+		return interrupted(err, "without a result")
+	}
+	keepErr := storeRuns(o.Out, found.Runs...)
+	cancelled := errors.Is(err, context.Canceled)
+	if err == nil || cancelled {
+		keepErr = errors.Join(keepErr, printCapacity(out, o.Output, found, cancelled))
 	}
 	switch {
-	case errors.Is(err, context.Canceled):
-		return cli.WithCode(cli.Interrupted, errors.New("interrupted before the knee was found; the likes already sent remain"))
-	case err != nil:
-		return err
+	case err != nil || keepErr != nil:
+		return errors.Join(interrupted(err, "before the search was complete"), keepErr)
+	case found.Knee == 0:
+		none := fmt.Errorf("the server met its limits at no rate down to %s/s:\n%s", result.Rate(found.Missed), found.Why)
+		return shown(out, o.Output, cli.WithCode(cli.Threshold, none))
+	default:
+		return nil
 	}
-	return printCapacity(out, o, found)
 }
 
-// limits parses the values of --limit. If there are none, it returns the default latency limit for each kind of
-// request in the workload.
-func (o *CapacityOptions) limits() ([]expectation, error) {
-	texts := o.Expect
+// searchLimits parses the values of --limit. If there are none, it returns the default limits for the workload.
+func searchLimits(texts []string, mix workload.Mix) ([]result.Limit, error) {
 	if len(texts) == 0 {
-		for k, w := range o.Bench.Mix.Weights {
-			if w > 0 && k != int(workload.Item) { // a short step may add no item
-				texts = append(texts, defaultLimit(k))
-			}
+		return result.DefaultLimits(func(k load.Kind) bool { return mix.Weights[k] > 0 }), nil
+	}
+	limits, err := parseLimits("limit", texts)
+	for _, l := range limits {
+		if mix.Weights[slices.Index(workload.KindNames(), l.Kind)] == 0 {
+			return nil, cli.Usagef("--limit %s: the workload %s sends no requests of the kind %s", l.Text, mix.Name, l.Kind)
 		}
 	}
-	limits := make([]expectation, len(texts))
-	for i, text := range texts {
-		var err error
-		if limits[i], err = parseExpectation("limit", text); err != nil {
-			return nil, err
-		}
-	}
-	return limits, nil
+	return limits, err
 }
 
-// missedLimits describes the limits that a run missed, or returns "" if it met them all. A run is marked invalid if the
-// load generator sent requests late (r.Limited). That alone does not count as a miss, because the measured latency
-// already includes the delay.
-func missedLimits(r *result.Run, limits []expectation) string {
-	missed := append([]string{}, r.Invalid...)
-	if r.Limited && len(missed) == 1 {
-		missed = nil
-	}
-	for _, e := range limits {
-		if m := e.missed(r); m != "" {
-			missed = append(missed, m)
-		}
-	}
-	if r.Limited && len(missed) > 0 && len(r.Invalid) == 1 {
-		missed = append(missed, r.Invalid...)
-	}
-	return strings.Join(missed, "; ")
-}
-
-func printCapacity(out io.Writer, o CapacityOptions, found bench.Capacity) error {
-	var none error
-	if found.Knee == 0 {
-		none = cli.WithCode(cli.Threshold, fmt.Errorf("the server met its limits at no rate down to %.0f/s: %s", found.Missed, found.Why))
-	}
-	if o.Output == cli.JSON {
-		err := json.NewEncoder(out).Encode(struct {
-			Knee   float64      `json:"knee"`
-			Missed float64      `json:"missed"`
-			Why    string       `json:"why"`
-			Runs   []result.Run `json:"runs"`
-		}{found.Knee, found.Missed, found.Why, found.Runs})
-		return cmp.Or(err, none)
-	}
-	rows := [][]string{{"WANTED/S", "ACHIEVED/S", "KIND", "P50 MS", "P99 MS", "FAILED"}}
-	for i := range found.Runs {
-		r := &found.Runs[i]
-		for _, k := range r.Kinds {
-			rows = append(rows, []string{
-				fmt.Sprintf("%.0f", r.Wanted), fmt.Sprintf("%.0f", k.Rate), k.Name, fmt.Sprintf("%.2f", k.Latency.P50), fmt.Sprintf("%.2f", k.Latency.P99),
-				fmt.Sprint(k.Failed()),
-			})
-		}
-	}
-	if err := cli.PrintTable(out, rows); err != nil {
+func printCapacity(out io.Writer, output cli.Output, found bench.Capacity, cancelled bool) error {
+	if output != cli.JSON {
+		_, err := io.WriteString(out, result.Search{Runs: found.Runs}.Text(found.Runs[0].Target.Name()))
 		return err
 	}
-	verdict := fmt.Sprintf("the knee is at %.0f/s; at %.0f/s: %s", found.Knee, found.Missed, found.Why)
-	switch {
-	case none != nil:
-		return none
-	case found.Missed == 0:
-		verdict = fmt.Sprintf("the server sustained %.0f/s, the highest rate to try (--to)", found.Knee)
-	}
-	_, err := fmt.Fprintln(out, verdict)
-	return err
+	return json.NewEncoder(out).Encode(struct {
+		Knee        float64      `json:"knee"`
+		Missed      float64      `json:"missed"`
+		Why         string       `json:"why"`
+		Interrupted bool         `json:"interrupted,omitempty"`
+		Runs        []result.Run `json:"runs"`
+	}{found.Knee, found.Missed, found.Why, cancelled, found.Runs})
 }

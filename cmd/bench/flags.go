@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"likectl/benchmarks/bench"
+	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
@@ -41,12 +42,12 @@ func (f *flags) add(cmd *cobra.Command) {
 	set.Int64Var(&f.users, "users", 100_000, "number of users")
 	set.Int64Var(&f.items, "items", 100_000, "number of items")
 	set.StringVar(&f.itemType, "item-type", "post", "the type of all items")
-	set.Int64Var(&f.preload, "preload", 0, "number of likes that must exist before the run; missing ones are created")
+	set.Int64Var(&f.preload, "preload", 0, "number of likes to store before the run, unless they exist")
 	set.Uint64Var(&f.seed, "seed", 1, "seed of the random generator")
 	set.BoolVar(&f.poisson, "poisson", true, "send at random (Poisson) intervals; false: at even intervals")
 	set.BoolVar(&f.product, "product", false, "use signed-in users, owners, private items, blocks and follows")
-	set.BoolVar(&f.unchecked, "no-check", false, "skip the final comparison of counts with likes")
-	set.StringArrayVar(&f.watch, "watch", nil, "`NAME=PID` of a process whose CPU time is recorded, children included; repeatable")
+	set.BoolVar(&f.unchecked, "no-check", false, "skip the check of the counts after a run")
+	set.StringArrayVar(&f.watch, "watch", nil, "record the CPU time of `NAME=PID` and its children; repeatable")
 	app.AddStoreFlags(cmd)
 	f.given = set.Changed
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("workload", cobra.FixedCompletions(workload.Names(), cobra.ShellCompDirectiveNoFileComp)))
@@ -91,16 +92,22 @@ func parseWatch(texts []string) (map[string]int, error) {
 	return pids, nil
 }
 
-// server checks the syntax of o.Expect, and stores the server's addresses and configuration in o.
-func (f *flags) server(o *Options) (err error) {
-	for _, text := range o.Expect {
-		if _, err := parseExpectation("expect", text); err != nil {
-			return err
+// parseLimits parses the values of --expect or --limit.
+func parseLimits(flag string, texts []string) (limits []result.Limit, err error) {
+	for _, text := range texts {
+		l, err := result.ParseLimit(text)
+		if err != nil {
+			return nil, cli.Usagef("--%s %s: %w", flag, text, err)
 		}
+		limits = append(limits, l)
 	}
+	return limits, nil
+}
+
+// server stores the server's addresses and configuration in o.
+func (f *flags) server(o *Options) {
 	o.Target = f.target
 	if !f.given("url") {
 		o.Bench.URL.Host = o.Config.Listen
 	}
-	return nil
 }

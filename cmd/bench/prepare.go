@@ -34,7 +34,8 @@ func prepare(ctx context.Context, errOut io.Writer, c *bench.Config, cfg config.
 	}
 	page, err := admin.WalkEdges(ctx, likes.Edge{}, likes.MaxPage)
 	if err == nil && len(page.Members) > 0 {
-		_, err = fmt.Fprintf(errOut, "the store at %s already has likes; they stay, and this run adds test likes by users of its own, from %s on\n",
+		_, err = fmt.Fprintf(errOut, "the store at %s already has likes; they stay\n"+
+			"this run adds test likes by users of its own, from %s on\n",
 			c.URL.Host, c.Naming().User(1))
 	}
 	return err

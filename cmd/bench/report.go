@@ -1,7 +1,7 @@
 package bench
 
 import (
-	"bufio"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,10 +23,10 @@ func newReportCmd() *cobra.Command {
 		Short: "Render stored runs as text, Markdown, HTML or benchstat input",
 		Long: `Render stored runs as text, Markdown, HTML with plots, or benchstat input.
 
-The HTML page is self-contained. It plots latency by quantile, latency against rate if
-there are several rates, and latency, responses, failures and CPU over time.`,
+The HTML page is one self-contained file: the verdict, a plot with the limit, a table,
+and each run's details. Several files, such as one for each tier, are shown side by side.`,
 		Example: `  likectl bench report run.json
-  likectl bench report --out report.html capacity.json
+  likectl bench report --out report.html tier1.json tier2.json
   likectl bench report --format go old.json > old.txt`,
 		Args: cobra.MinimumNArgs(1),
 	}
@@ -44,19 +44,18 @@ there are several rates, and latency, responses, failures and CPU over time.`,
 		if !known {
 			return cli.Usagef("--format %s: want one of %s", format, strings.Join(report.Formats(), ", "))
 		}
-		runs, err := readAll(args)
+		entries, err := report.Read(args)
 		if err != nil {
-			return err
+			return fmt.Errorf("no report was made: %w", err)
 		}
 		if file == "" {
-			return report.Write(cmd.OutOrStdout(), format, runs)
+			return report.Write(cmd.OutOrStdout(), format, entries)
 		}
-		f, err := os.Create(file)
-		if err != nil {
-			return err
+		var page bytes.Buffer
+		if err := report.Write(&page, format, entries); err != nil {
+			return fmt.Errorf("no report was made: %w", err)
 		}
-		w := bufio.NewWriter(f)
-		return errors.Join(report.Write(w, format, runs), w.Flush(), f.Close())
+		return os.WriteFile(file, page.Bytes(), 0o666)
 	}
 	return cmd
 }
@@ -120,15 +119,4 @@ func differs(c *report.Comparison) error {
 		return nil
 	}
 	return cli.WithCode(cli.Threshold, errors.New("the runs differ"))
-}
-
-func readAll(paths []string) (runs []result.Run, err error) {
-	for _, path := range paths {
-		some, err := result.Read(path)
-		if err != nil {
-			return nil, fmt.Errorf("no report was made: %w", err)
-		}
-		runs = append(runs, some...)
-	}
-	return runs, nil
 }

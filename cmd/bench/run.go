@@ -7,13 +7,11 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"likectl/benchmarks/bench"
-	"likectl/benchmarks/load"
 	"likectl/benchmarks/result"
 	"likectl/benchmarks/workload"
 	"likectl/cmd/app"
@@ -31,7 +29,6 @@ type Options struct {
 	// Bench configures the run, except for settings read from the server.
 	Bench bench.Config
 	app.Target
-	Expect []string
 	// Out is the file that the result is stored in, or "".
 	Out    string
 	Output cli.Output
@@ -40,6 +37,7 @@ type Options struct {
 func newRunCmd(run func(context.Context, io.Writer, io.Writer, Options) error) *cobra.Command {
 	var f flags
 	var o Options
+	var expect []string
 	cmd := &cobra.Command{
 		Use:   "run",
 		Short: "Send a workload to a running server and report the results",
@@ -49,9 +47,9 @@ The load is open-loop: requests are scheduled at --rate whatever the server does
 latency is measured from the scheduled time. --rate 0 instead sends as fast as the
 connections allow.
 
-At the end every count is compared with its likes. A run is INVALID, with exit code 3,
-if counts differ, if fewer than 99 % of the scheduled requests succeeded, or if the
-generator itself was the bottleneck. A missed --expect bound also exits with 3.
+The result is printed first, also after an interrupt. Then the counts that the run changed
+are checked. The exit code is 3 if the run misses an --expect bound, or is INVALID: a count
+is wrong, or fewer than 99 % of the scheduled requests succeeded.
 
 With the -c file of a server on Postgres, or LIKECTL_POSTGRES_DSN, the result includes
 WAL bytes and flushes.
@@ -67,14 +65,14 @@ Workloads:
 ` + workload.Describe(),
 		Example: `  likectl bench run --product --workload mixed --users 20000 --items 30000 --preload 60000
   likectl bench run --workload write --rate 5000 --duration 30s
-  likectl bench run --preload 1000000 --rate 2000 --expect 'write.p99<=50ms' --expect 'counts.p99<=20ms'
+  likectl bench run --rate 2000 --expect 'write.p99<=50ms' --expect 'counts.p99<=20ms'
   likectl bench run --workload hot --rate 0 --connections 256 --out hot.json`,
 		Args: cobra.NoArgs,
 	}
 	f.add(cmd)
 	set := cmd.Flags()
 	set.Float64Var(&o.Bench.Rate, "rate", 1000, "requests per second; 0: as fast as the connections allow")
-	set.StringArrayVar(&o.Expect, "expect", nil, "`BOUND` that the run must meet, such as write.p99<=50ms; repeatable")
+	set.StringArrayVar(&expect, "expect", nil, "`BOUND` that the run must meet, such as write.p99<=50ms; repeatable")
 	set.StringVar(&o.Out, "out", "", "store the result in this `FILE` too, for bench report and compare")
 	cli.OutputFlag(cmd, &o.Output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -86,37 +84,74 @@ Workloads:
 		if err := errors.Join(o.Bench.Validate(), checkOutPath(o.Out)); err != nil {
 			return cli.Usagef("%w", err)
 		}
-		if err := f.server(&o); err != nil {
+		o.Bench.Limits, err = parseLimits("expect", expect)
+		if err != nil {
 			return err
 		}
+		f.server(&o)
 		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
 	return cmd
 }
 
-// Run runs the benchmark and prints its result.
+// Run runs the benchmark and prints its result. An interrupt or a failed check keeps what was measured.
 func Run(ctx context.Context, out, errOut io.Writer, o Options) error {
-	r, err := measure(ctx, errOut, o)
-	switch {
-	case errors.Is(err, context.Canceled):
-		return cli.WithCode(cli.Interrupted, errors.New("interrupted without a result; the likes already sent remain"))
-	case err != nil:
-		return err
-	}
-	if o.Out != "" {
-		if err = result.Write(o.Out, r); err != nil {
-			err = fmt.Errorf("the run is over, but its result is not stored: %w", err)
+	var printErr error
+	display := newDisplay(errOut)
+	o.Bench.Phase = display.phase
+	o.Bench.Progress = display.progress
+	o.Bench.Tick = display.tick
+	o.Bench.Measured = func(r *result.Run) {
+		display.clear()
+		if o.Output != cli.JSON {
+			_, printErr = io.WriteString(out, r.Measurements(r.Target.Name()))
 		}
 	}
-	if o.Output == cli.JSON {
-		err = errors.Join(err, json.NewEncoder(out).Encode(&r))
-	} else {
-		err = errors.Join(err, r.Text(out))
+	r, err := measure(ctx, errOut, o)
+	display.clear()
+	if err != nil && len(r.Kinds) == 0 {
+		return interrupted(err, "without a result")
 	}
-	if err != nil {
+	keepErr := errors.Join(printErr, storeRuns(o.Out, r), printConclusion(out, o.Output, &r))
+	if err != nil || keepErr != nil {
+		return errors.Join(interrupted(err, "before the counts were checked"), keepErr)
+	}
+	return shown(out, o.Output, verdict(&r))
+}
+
+// interrupted replaces a cancellation by an error that says when it came. It returns other errors unchanged.
+func interrupted(err error, when string) error {
+	if !errors.Is(err, context.Canceled) {
 		return err
 	}
-	return verdict(&r, o.Expect)
+	return cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted %s; the likes already sent remain", when))
+}
+
+// storeRuns writes runs to the file that --out names, if any.
+func storeRuns(path string, runs ...result.Run) error {
+	if path == "" {
+		return nil
+	}
+	if err := result.Write(path, runs...); err != nil {
+		return fmt.Errorf("the result is not stored: %w", err)
+	}
+	return nil
+}
+
+func printConclusion(out io.Writer, output cli.Output, r *result.Run) error {
+	if output == cli.JSON {
+		return json.NewEncoder(out).Encode(r)
+	}
+	_, err := io.WriteString(out, r.Conclusion())
+	return err
+}
+
+// shown keeps a bad verdict from appearing twice on a terminal.
+func shown(out io.Writer, output cli.Output, verdict error) error {
+	if verdict == nil || output == cli.JSON || !progress.IsTerminal(out) {
+		return verdict
+	}
+	return cli.Reported(verdict)
 }
 
 // checkOutPath returns an error if the path given with --out is not writable.
@@ -127,25 +162,16 @@ func checkOutPath(path string) error {
 	return nil
 }
 
-// verdict returns an error with the exit code [cli.Threshold] if the run is invalid or missed an expectation.
-func verdict(r *result.Run, expect []string) error {
-	var missed []string
-	if !r.Valid() {
-		missed = append(missed, "the run is invalid: "+strings.Join(r.Invalid, "; "))
-	}
-	for _, text := range expect {
-		e, err := parseExpectation("expect", text)
-		if err != nil {
-			return err
-		}
-		if m := e.missed(r); m != "" {
-			missed = append(missed, m)
-		}
-	}
-	if len(missed) == 0 {
+// verdict returns an error with the exit code [cli.Threshold] if the run is invalid or missed a limit.
+func verdict(r *result.Run) error {
+	if r.Held() {
 		return nil
 	}
-	return cli.WithCode(cli.Threshold, errors.New(strings.Join(missed, "; ")))
+	reasons := r.Misses()
+	for _, reason := range r.Invalid {
+		reasons = append(reasons, "the run is invalid: "+reason)
+	}
+	return cli.WithCode(cli.Threshold, errors.New(strings.Join(reasons, "\n")))
 }
 
 func measure(ctx context.Context, errOut io.Writer, o Options) (result.Run, error) {
@@ -202,10 +228,7 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 		c.Log = wal.Read
 		closeLog = func() { _ = wal.Close(context.WithoutCancel(ctx)) } // read-only, so a close error loses nothing
 	}
-	p := &phases{out: errOut}
-	c.Phase, c.Progress, c.Tick = p.begin, p.at, p.tick
 	return c, func() {
-		p.stop()
 		closeLog()
 		c.Metrics.Close()
 		_ = admin.Close(ctx)
@@ -216,47 +239,4 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 // runs.
 func tokenTTL(c bench.Config, runs int) time.Duration {
 	return min(auth.MaxTTL, time.Hour+time.Duration(runs)*(c.Warmup+c.Duration)+time.Duration(c.Preload)*time.Millisecond)
-}
-
-// phases shows a run's progress.
-type phases struct {
-	out         io.Writer
-	bar         *progress.Reporter
-	done, total atomic.Int64
-}
-
-func (p *phases) begin(name string) {
-	p.stop()
-	p.done.Store(0)
-	p.total.Store(0)
-	switch name {
-	case "catalog":
-		p.bar = p.start("rows")
-	case "preload":
-		p.bar = p.start("likes")
-	case "check":
-		p.bar = p.start("counters")
-	}
-}
-
-func (p *phases) start(unit string) *progress.Reporter {
-	return progress.Start(p.out, unit, func() progress.Sample { return progress.Sample{Done: p.done.Load(), Total: p.total.Load()} })
-}
-
-func (p *phases) stop() {
-	if p.bar != nil {
-		p.bar.Stop()
-		p.bar = nil
-	}
-}
-
-func (p *phases) at(done, total int64) {
-	p.done.Store(done)
-	p.total.Store(total)
-}
-
-// tick prints one line per second of the measurement.
-func (p *phases) tick(in load.Interval) {
-	fmt.Fprintf(p.out, "%4.0fs  %8d ok/s  %6d failed/s  p50 %8.2fms  p99 %8.2fms\n", //nolint:errcheck // progress output is best effort
-		in.At.Seconds(), in.OK, in.Failed, in.P50.Seconds()*1000, in.P99.Seconds()*1000)
 }

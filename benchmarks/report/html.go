@@ -1,0 +1,216 @@
+package report
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"html/template"
+	"io"
+	"slices"
+
+	"likectl/benchmarks/result"
+)
+
+//go:embed report.html
+var pageTemplate string
+
+// page is what report.html shows, from the top.
+type page struct {
+	Headline, Level string
+	About           string
+	Verdict         []result.Fact
+	// Tiles set several entries side by side.
+	Tiles      []tile
+	Plot       drawing
+	TableTitle string
+	Table      table
+	Sections   []section
+}
+
+type tile struct{ Name, Level, Prefix, Rate string }
+
+type table struct {
+	Header []string
+	Rows   []row
+}
+
+type row struct {
+	Cells []string
+	// Level colors the last cell, and Marked highlights the row.
+	Level  string
+	Marked bool
+}
+
+// section holds the details of one entry.
+type section struct {
+	Name  string
+	Facts []result.Fact
+	Runs  []runDetails
+}
+
+type runDetails struct {
+	Title, Outcome, Level string
+	Table                 table
+	Facts                 []result.Fact
+	Plots                 []drawing
+}
+
+// htmlPage writes a self-contained page.
+func htmlPage(out io.Writer, entries []Entry) error {
+	p := overview(entries)
+	first := &entries[0].Runs[0]
+	p.About = first.Started.Format("2 Jan 2006") + " · workload " + first.Workload.Name
+	if slices.ContainsFunc(entries, func(e Entry) bool { return e.Runs[0].Workload.Name != first.Workload.Name }) {
+		p.About += " and others"
+	}
+	plot, err := mainChart(entries)
+	if err != nil {
+		return err
+	}
+	p.Plot = plot.draw()
+	for _, e := range entries {
+		p.Sections = append(p.Sections, details(e, len(entries) > 1))
+	}
+	t, err := template.New("report").Parse(pageTemplate)
+	if err != nil {
+		return err
+	}
+	return t.Execute(out, p)
+}
+
+// overview returns a page's verdict and table.
+func overview(entries []Entry) page {
+	if len(entries) > 1 {
+		return sideBySide(entries)
+	}
+	e := entries[0]
+	p := page{Headline: e.headline(), Level: e.level(), Verdict: e.verdict()}
+	if e.Single {
+		p.TableTitle = "Requests"
+		p.Table = newTable(e.Runs[0].Table())
+		return p
+	}
+	p.TableTitle = "Rates tried"
+	p.Table = newTable(e.Table())
+	held, _ := e.Knee()
+	for i, r := range e.Steps() {
+		p.Table.Rows[i].Level = runLevel(r)
+		p.Table.Rows[i].Marked = r == held
+	}
+	return p
+}
+
+func newTable(cells [][]string) table {
+	t := table{Header: cells[0]}
+	for _, c := range cells[1:] {
+		t.Rows = append(t.Rows, row{Cells: c})
+	}
+	return t
+}
+
+func runLevel(r *result.Run) string {
+	if r.Held() {
+		return levelOK
+	}
+	return levelUrgent
+}
+
+// sideBySide returns the overview of several entries.
+func sideBySide(entries []Entry) page {
+	p := page{Level: levelOK, TableTitle: "Side by side"}
+	p.Table.Header = []string{"Server", "Requests/s", "Result"}
+	for _, e := range entries {
+		t, outcome := summarize(e)
+		p.Tiles = append(p.Tiles, t)
+		p.Table.Rows = append(p.Table.Rows, row{Cells: []string{e.Name, t.Prefix + t.Rate, outcome}})
+		if t.Level != levelOK {
+			p.Level = levelWarning
+		}
+	}
+	if !alike(entries) {
+		p.Headline = fmt.Sprintf("%d results", len(entries))
+		p.Verdict = []result.Fact{{Label: "No ranking", Text: "only searches with the same workload and limit are ranked"}}
+		return p
+	}
+	best := slices.MaxFunc(entries, func(a, b Entry) int { return cmp.Compare(knee(a), knee(b)) })
+	p.Headline = best.headline() + ", and no other held more"
+	if knee(best) == 0 {
+		p.Headline = "No server held the limit at any rate"
+	}
+	p.Verdict = []result.Fact{{Label: "Limit", Text: best.Limit()}}
+	p.Table.Header = []string{"Server", "Holds/s", "What gave way"}
+	return p
+}
+
+// summarize returns an entry's tile, and its outcome in a sentence.
+func summarize(e Entry) (t tile, outcome string) {
+	t = tile{Name: e.Name, Level: e.level(), Rate: result.Rate(knee(e))}
+	if e.Single {
+		r := &e.Runs[0]
+		t.Rate = result.Rate(r.Achieved)
+		return t, r.Judgment()
+	}
+	if e.Open() {
+		t.Prefix = "≥ "
+	}
+	outcome = e.GaveWay()
+	for _, warning := range e.Warnings() {
+		outcome += ". Warning: " + warning
+	}
+	return t, outcome
+}
+
+// knee returns the highest rate that held in a search, or 0.
+func knee(e Entry) float64 {
+	held, _ := e.Knee()
+	if held == nil {
+		return 0
+	}
+	return held.Wanted
+}
+
+// alike reports whether all entries are searches with the same workload and limits.
+func alike(entries []Entry) bool {
+	question := func(e Entry) string {
+		w := e.Runs[0].Workload
+		return fmt.Sprint(w.Name, w.Users, w.Items, e.Limit())
+	}
+	return !slices.ContainsFunc(entries, func(e Entry) bool { return e.Single || question(e) != question(entries[0]) })
+}
+
+// details returns an entry's set-up and runs. An entry among others also has its verdict there.
+func details(e Entry, amongOthers bool) section {
+	s := section{Name: e.Name}
+	if amongOthers {
+		s.Facts = e.verdict()
+	}
+	first := &e.Runs[0]
+	if e.Single {
+		s.Facts = append(s.Facts, first.Facts()...)
+	} else {
+		s.Facts = append(s.Facts, e.Facts()...)
+	}
+	s.Facts = append(s.Facts,
+		result.Fact{Label: "Server", Text: first.Target.URL},
+		result.Fact{Label: "Sent from", Text: fmt.Sprintf("%s; likectl %s", first.Machine, first.Target.Version)},
+		result.Fact{Label: "Started", Text: first.Started.Format("2 Jan 2006, 15:04 MST")},
+	)
+	for i := range e.Runs {
+		s.Runs = append(s.Runs, detailsOfRun(&e.Runs[i], i+1))
+	}
+	return s
+}
+
+func detailsOfRun(r *result.Run, number int) runDetails {
+	d := runDetails{
+		Title:   fmt.Sprintf("Run %d at %s/s", number, result.Rate(cmp.Or(r.Wanted, r.Achieved))),
+		Outcome: r.Outcome(),
+		Level:   runLevel(r),
+		Table:   newTable(r.Table()),
+		Facts:   append(r.Facts(), r.Verdict()...),
+	}
+	for _, c := range overTime(r) {
+		d.Plots = append(d.Plots, c.draw())
+	}
+	return d
+}

@@ -1,0 +1,85 @@
+package report
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/benchmarks/load"
+	"likectl/benchmarks/result"
+	"likectl/benchmarks/workload"
+)
+
+// search returns the runs of a tier whose P99 is 50 ms at the knee, and grows with the rate.
+func search(tier int, knee float64) (runs []result.Run) {
+	for _, rate := range []float64{knee / 2, knee, 2 * knee} {
+		r := result.Run{
+			Search: time.Unix(int64(knee), 0), Target: result.Target{Tier: tier}, Workload: result.Workload{Name: "write"},
+			Wanted: rate, Achieved: rate,
+			Kinds: []result.Kind{{Name: "write", Sent: 1, OK: 1, Latency: result.Latency{P99: 50 * rate / knee}}},
+		}
+		r.Judge(result.DefaultLimits(func(k load.Kind) bool { return k == workload.Write }))
+		runs = append(runs, r)
+	}
+	return runs
+}
+
+func stored(t *testing.T, name string, runs []result.Run) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	require.NoError(t, result.Write(path, runs...))
+	return path
+}
+
+// unfolded returns the part of the page that precedes its first folded run.
+func unfolded(t *testing.T, paths ...string) string {
+	t.Helper()
+	entries, err := Read(paths)
+	require.NoError(t, err)
+	var b strings.Builder
+	require.NoError(t, Write(&b, "html", entries))
+	wellFormed(t, b.String())
+	require.NotContains(t, b.String(), "<details open")
+	top, _, _ := strings.Cut(b.String(), "<details")
+	require.Equal(t, 1, strings.Count(top, "<figure"))
+	require.Equal(t, 1, strings.Count(top, "<table"))
+	return top
+}
+
+func TestAPageHasTheVerdictThePlotAndTheTable(t *testing.T) {
+	page := unfolded(t, stored(t, "a.json", search(2, 4000)))
+	require.Regexp(t, `(?s)<h2>Tier 2 holds 4,000 requests/s</h2>.*at 8,000/s, the P99 of likes was 100 ms.*`+
+		`holds 4,000/s.*limit 50 ms.*<tr class="marked" data-level="ok"><td>4,000<`, page)
+}
+
+func TestTiersStandSideBySide(t *testing.T) {
+	both := stored(t, "both.json", append(search(1, 1000), search(2, 4000)...))
+	page := unfolded(t, both, stored(t, "<b>&.json", search(1, 2000)))
+	require.Contains(t, page, "<h2>Tier 2 holds 4,000 requests/s, and no other held more</h2>")
+	require.Contains(t, page, "<td>Tier 1, both.json</td><td>1,000</td>")
+	require.Contains(t, page, "<td>Tier 1, &lt;b&gt;&amp;.json</td><td>2,000</td>")
+	require.Equal(t, 3, strings.Count(page, "<polyline"))
+
+	other := search(3, 9000)
+	for i := range other {
+		other[i].Limits[0].Bound = 500
+	}
+	page = unfolded(t, both, stored(t, "other.json", other))
+	require.Contains(t, page, "<h2>3 results</h2>", "a wider limit wins nothing")
+	require.Contains(t, page, "limit 100 %")
+}
+
+// The file was stored by release 2581a5bf. It has no limits and no tier, and calls runs invalid for a late generator.
+func TestASearchOfAnEarlierReleaseGetsOneVerdict(t *testing.T) {
+	const path = "testdata/2581a5bf.json"
+	runs, err := result.Read(path)
+	require.NoError(t, err)
+	require.False(t, runs[0].Valid())
+	page := unfolded(t, path)
+	require.Contains(t, page, "<h2>The server holds at least 122 requests/s</h2>")
+	require.Contains(t, page, "the default; the file records no limit")
+	require.Equal(t, 6, strings.Count(page, "<td>held</td>"))
+}
