@@ -175,30 +175,50 @@ type standing struct {
 // Take charges one call to each of the key's limits. If any limit is exhausted, it charges none of them. A call
 // that a per-minute limit rejects thus does not count against a daily limit.
 func (l *Limiter) Take(ctx context.Context, key string) (Decision, error) {
-	if l.shared != nil {
-		if d, ok := l.ask(ctx, key, false); ok {
-			if d.Allowed {
-				// Charge the local limiter too, so that its usage is up to date if the store goes down. Its
-				// decision is ignored.
-				_, err := l.take(ctx, key)
-				return d, err
-			}
-			return d, nil
-		}
-	}
-	return l.take(ctx, key)
+	_, d, err := l.TakeUpTo(ctx, key, 1)
+	return d, err
 }
 
-// ask queries the shared store. It returns false if the store is unavailable.
-func (l *Limiter) ask(ctx context.Context, key string, look bool) (Decision, bool) {
+// TakeUpTo is like n calls of Take, but asks a shared store only once. It returns how many were granted. The decision
+// is Allowed if all were.
+func (l *Limiter) TakeUpTo(ctx context.Context, key string, n int) (granted int, d Decision, err error) {
+	if n < 1 {
+		return 0, d, likes.Errorf(likes.ErrInvalid, "%s: %d calls, want at least 1", l.name, n)
+	}
+	if l.shared != nil {
+		if granted, d, ok := l.ask(ctx, Request{Key: key, More: n - 1}); ok {
+			// Charge the local limiter too, so that its usage is up to date if the store goes down. Its
+			// decision is ignored.
+			_, _, err := l.takeUpTo(ctx, key, granted)
+			return granted, d, err
+		}
+	}
+	return l.takeUpTo(ctx, key, n)
+}
+
+// takeUpTo is like TakeUpTo, but uses only this instance's usage.
+func (l *Limiter) takeUpTo(ctx context.Context, key string, n int) (granted int, d Decision, err error) {
+	for ; granted < n; granted++ {
+		d, err = l.take(ctx, key)
+		if err != nil || !d.Allowed {
+			break
+		}
+	}
+	return granted, d, err
+}
+
+// ask completes a request and sends it to the shared store. It returns false if the store is unavailable.
+func (l *Limiter) ask(ctx context.Context, r Request) (granted int, d Decision, ok bool) {
 	l.mu.Lock()
 	windows, limits, policy := l.windows, l.limits, l.policy
 	l.mu.Unlock()
-	u, ok := l.shared.ask(ctx, Request{Bucket: l.name, Key: key, Limits: limits, Look: look})
+	r.Bucket = l.name
+	r.Limits = limits
+	u, ok := l.shared.ask(ctx, r)
 	if !ok {
-		return Decision{}, false
+		return 0, d, false
 	}
-	d := Decision{Allowed: u.Allowed, policy: policy, n: len(windows)}
+	d = Decision{Allowed: u.Allowed, policy: policy, n: len(windows)}
 	for i, w := range windows {
 		s := u.Windows[i]
 		d.windows[i] = standing{name: w.name, remaining: s.Remaining, reset: s.Reset}
@@ -207,7 +227,10 @@ func (l *Limiter) ask(ctx context.Context, key string, look bool) (Decision, boo
 			d.windows[i].reset = s.Wait
 		}
 	}
-	return d, true
+	if u.Allowed {
+		return 1 + r.More, d, true
+	}
+	return u.Granted, d, true
 }
 
 // take is like Take, but uses only this instance's usage.
@@ -226,7 +249,7 @@ func (l *Limiter) take(ctx context.Context, key string) (Decision, error) {
 // check several limiters before charging any.
 func (l *Limiter) Look(ctx context.Context, key string) (Decision, error) {
 	if l.shared != nil {
-		if d, ok := l.ask(ctx, key, true); ok {
+		if _, d, ok := l.ask(ctx, Request{Key: key, Look: true}); ok {
 			return d, nil
 		}
 	}

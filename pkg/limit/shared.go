@@ -14,7 +14,7 @@ import (
 
 // Store holds rate-limit usage that all instances share.
 type Store interface {
-	// Take atomically charges one call to all of the key's limits, or to none if
+	// Take atomically charges each call to all of the key's limits, or to none if
 	// any is exhausted.
 	Take(ctx context.Context, r Request) (Usage, error)
 }
@@ -27,13 +27,18 @@ type Request struct {
 	Limits []Limit
 	// Look is set to check the limits without charging a call.
 	Look bool
+	// More is the number of further calls to charge, as far as they fit.
+	More int
 }
 
 // Usage is a key's remaining quota after a Request.
 type Usage struct {
+	// Allowed means that all calls were granted.
 	Allowed bool
 	// Windows holds the remaining quota under each of the request's limits, in the same order.
 	Windows [MaxWindows]Standing
+	// Granted is the number of calls that were charged although not all fit.
+	Granted int
 }
 
 // Standing is a key's remaining quota under one limit.

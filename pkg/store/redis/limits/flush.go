@@ -14,8 +14,9 @@ import (
 // group holds identical rate-limit requests from one batch. A single script call decides them all, in order. Many
 // requests from one address therefore cost Redis no more than one request.
 type group struct {
-	ops []int // indices into the batch
-	cmd *redis.Cmd
+	ops   []int // indices into the batch
+	calls int   // that they want in all
+	cmd   *redis.Cmd
 	// claimed is the usage if cmd is a claim of an idle key, and succeeds.
 	claimed *limit.Usage
 }
@@ -39,6 +40,7 @@ func grouped(ops []op) []*group {
 			known[q], groups = g, append(groups, g)
 		}
 		g.ops = append(g.ops, i)
+		g.calls += ops[i].calls()
 	}
 	return groups
 }
@@ -48,7 +50,7 @@ func grouped(ops []op) []*group {
 func (s *Store) flush(ctx context.Context, _ int, ops []op, out []answer) error {
 	groups, asked := grouped(ops), time.Now()
 	for _, g := range groups {
-		if len(g.ops) == 1 {
+		if g.calls == 1 {
 			if cmd, usage := s.idle.claim(ctx, &ops[g.ops[0]], asked); cmd != nil {
 				g.cmd, g.claimed = cmd, &usage
 				continue
@@ -86,7 +88,7 @@ func again(ctx context.Context, ops []op, groups []*group, failed func(error) bo
 // call prepares a call of the script.
 func (g *group) call(ctx context.Context, ops []op, command, script string) {
 	first := &ops[g.ops[0]]
-	calls, look := len(g.ops), 0
+	calls, look := g.calls, 0
 	if first.Look {
 		calls, look = 1, 1
 	}
@@ -114,7 +116,7 @@ func (s *Store) pipeline(ctx context.Context, _ []string, cmds []redis.Cmder) {
 	_, _ = pipe.Exec(ctx) // a command that was not sent has no reply, which parse rejects
 }
 
-// answer stores the result of each request in the group. If Redis granted only some requests, the earliest are allowed.
+// answer stores the result of each request in the group. If Redis granted only some calls, the earliest are allowed.
 func (s *Store) answer(ctx context.Context, g *group, ops []op, asked time.Time, out []answer) {
 	first := &ops[g.ops[0]]
 	if g.claimed != nil && g.cmd.Err() == nil {
@@ -127,9 +129,20 @@ func (s *Store) answer(ctx context.Context, g *group, ops []op, asked time.Time,
 		s.idle.used(first, &usage, asked)
 		s.idle.clocks.Store(s.idle.node(ctx, first.key), &reading{now, asked})
 	}
-	for place, i := range g.ops {
+	for _, i := range g.ops {
+		wanted := int64(ops[i].calls())
 		out[i] = answer{usage, err}
-		out[i].usage.Allowed = err == nil && (int64(place) < granted || granted > 0 && ops[i].Look)
+		switch {
+		case err != nil:
+		case ops[i].Look:
+			out[i].usage.Allowed = granted > 0
+		case granted >= wanted:
+			out[i].usage.Allowed = true
+			granted -= wanted
+		default:
+			out[i].usage.Granted = int(granted)
+			granted = 0
+		}
 	}
 }
 

@@ -74,6 +74,8 @@ type op struct {
 	hash uint64
 }
 
+func (o *op) calls() int { return 1 + o.More }
+
 type answer struct {
 	usage limit.Usage
 	err   error
@@ -108,7 +110,7 @@ func Start(client redis.UniversalClient, cfg Config) (*Store, error) {
 // Close finishes running and queued requests, unless the context ends first.
 func (s *Store) Close(ctx context.Context) error { return s.batcher.Close(ctx) }
 
-// Take decides whether to allow one call. It fails with a Redis error, the context's error, or likes.ErrOverloaded.
+// Take decides whether to allow the calls of a request. It fails with a Redis error, the context's error, or likes.ErrOverloaded.
 func (s *Store) Take(ctx context.Context, r limit.Request) (limit.Usage, error) {
 	key, hash := s.name(r.Bucket, r.Key)
 	lane := int(hash % s.lanes) //nolint:gosec // the remainder is less than the number of lanes
