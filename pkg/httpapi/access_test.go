@@ -74,6 +74,8 @@ func TestAccess(t *testing.T) {
 		{"DELETE", "/v1/save", "", "{" + item + "}", own, nil, map[string]string{"A": "not_saved", "B": "not_saved"}},
 		{"DELETE", "/v1/save", "", "{" + item + asA + "}", named, nil, map[string]string{"service": "not_saved", "admin": "not_saved"}},
 		{"POST", "/v1/view", "", "{" + item + "}", seen, nil, map[string]string{"A": "counted", "service": "counted", "none": "counted"}},
+		{"POST", "/v1/views", "", `{"items":[{` + item + `}]}`, all(200), nil, map[string]string{"A": "counted", "none": "counted", "blocked": "not_found"}},
+		{"POST", "/v1/views", "", `{"items":[{` + item + `}]` + as7 + "}", who{"A": 400, "B": 400, "service": 200, "admin": 200, "none": 400}, nil, nil},
 		{"POST", "/v1/share", "", "{" + item + "}", seen4, nil, map[string]string{"A": "counted", "service": "counted"}},
 		{"POST", "/v1/share", "", "{" + item + as7 + "}", named, nil, map[string]string{"service": "counted", "admin": "counted"}},
 		{"GET", "/v1/me/likes", "", "", own, nil, map[string]string{"A": `"item_id":"1"`, "B": `"item_id":"1"`}},

@@ -217,6 +217,7 @@ func New(cfg Config) (*API, error) {
 		{"POST", "/v1/save", caller, jsonBody, a.mutate(likes.Saves, likes.Set)},
 		{"DELETE", "/v1/save", caller, bodyOrQuery, a.mutate(likes.Saves, likes.Clear)},
 		{"POST", "/v1/view", anyone, beacon, a.tally(likes.Views)},
+		{"POST", "/v1/views", anyone, beacon, a.views},
 		{"POST", "/v1/share", caller, jsonBody, a.tally(likes.Shares)},
 		{"GET", "/v1/count", anyone, noBody, a.count},
 		{"GET", "/v1/counts", anyone, noBody, a.counts(false)},

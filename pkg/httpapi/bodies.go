@@ -152,13 +152,7 @@ func (d *decoder) counts() (body countsBody, err error) {
 		}
 		switch f {
 		case fItems:
-			const shortest = len(`{"item_id":1,"item_type":"a"},`)
-			body.items = make([]likes.Item, 0, min(len(d.b)/shortest, likes.MaxRead))
-			err = d.each(likes.MaxRead, func() error {
-				e, err := d.entry(fItemID|fItemType, fItemID|fItemType)
-				body.items = append(body.items, e.item)
-				return err
-			})
+			body.items, err = d.items(likes.MaxRead)
 		case fCounterTypes:
 			err = d.each(maxCounterTypes, func() error {
 				name, err := d.anyText("a counter in quotes")
@@ -182,6 +176,18 @@ func (d *decoder) counts() (body countsBody, err error) {
 			return body, err
 		}
 	}
+}
+
+// items reads a list of up to limit items.
+func (d *decoder) items(limit int) ([]likes.Item, error) {
+	const shortest = len(`{"item_id":1,"item_type":"a"},`)
+	items := make([]likes.Item, 0, min(len(d.b)/shortest, limit))
+	err := d.each(limit, func() error {
+		e, err := d.entry(fItemID|fItemType, fItemID|fItemType)
+		items = append(items, e.item)
+		return err
+	})
+	return items, err
 }
 
 // maxCounterTypes is the maximum number of names in the counter_types parameter.

@@ -87,8 +87,8 @@ func (cs counters) parseSet(name []byte) (likes.Counter, error) {
 	return cs.names().ParseSet(clip(name))
 }
 
-// parseView parses the counter name in a request to /v1/view. It accepts views and the configured tallies. It rejects
-// shares, because they require a token and this route does not.
+// parseView parses the counter name in a request to /v1/view or /v1/views. It accepts views and the configured tallies.
+// It rejects shares, because they require a token and these routes do not.
 func (cs counters) parseView(name []byte) (likes.Counter, error) {
 	c, err := cs.parse(name)
 	if err == nil && (!c.IsTally() || c == likes.Shares) {

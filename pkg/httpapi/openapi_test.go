@@ -316,6 +316,7 @@ func TestOpenAPI_HasTheLimitsOfTheAPI(t *testing.T) {
 		"POST items":         {likes.MaxRead, property("CountsQuery", "items").MaxItems},
 		"POST counter_types": {maxCounterTypes, property("CountsQuery", "counter_types").MaxItems},
 		"POST item_ids":      {likes.MaxRead, property("HasLikedQuery", "item_ids").MaxItems},
+		"views":              {maxViews, property("Views", "items").MaxItems},
 		"ops":                {likes.MaxApply, property("Batch", "ops").MaxItems},
 		"results":            {likes.MaxApply, property("BatchResult", "results").MaxItems},
 		"likers":             {likes.MaxPage, property("LikersResult", "likers").MaxItems},
@@ -401,7 +402,7 @@ func TestOpenAPI_EveryExampleWorks(t *testing.T) {
 			n++
 		}
 	}
-	require.Equal(t, 35+5, n, "an example for each operation but the streams, and five for service tokens")
+	require.Equal(t, 36+5, n, "an example for each operation but the streams, and five for service tokens")
 }
 
 var errNoBearer = errors.New("no bearer token")

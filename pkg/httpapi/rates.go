@@ -54,49 +54,49 @@ func (r *Rates) of(counter likes.Counter, op likes.Op) *limit.Limiter {
 }
 
 // takeRequest applies the rate limit that all routes share, per service token or per client address.
-func (c *call) takeRequest(ctx context.Context) error {
+func (c *call) takeRequest(ctx context.Context) (err error) {
 	rates := &c.api.cfg.Rates
 	switch {
 	case c.caller.Scope >= auth.Service:
-		return c.take(ctx, rates.Service, "subject", userKey(c.caller.User))
+		_, err = c.take(ctx, rates.Service, "subject", userKey(c.caller.User), 1)
 	case rates.IP != nil:
-		return c.take(ctx, rates.IP, "address", addrKey(c.client()))
+		_, err = c.take(ctx, rates.IP, "address", addrKey(c.client()), 1)
 	}
-	return nil
+	return err
 }
 
-// takeCaller counts a write against the user's rate limit. Without a token, it uses the client's address instead.
+// takeCaller counts up to n writes against the user's rate limit. Without a token, it uses the client's address instead.
 // Service tokens are exempt.
-func (c *call) takeCaller(ctx context.Context, l *limit.Limiter) error {
+func (c *call) takeCaller(ctx context.Context, l *limit.Limiter, n int) (granted int, err error) {
 	switch {
 	case l == nil, c.caller.Scope >= auth.Service:
-		return nil
+		return n, nil
 	case c.caller == auth.Identity{}:
-		return c.take(ctx, l, "address", addrKey(c.client()))
+		return c.take(ctx, l, "address", addrKey(c.client()), n)
 	default:
-		return c.take(ctx, l, "user", userKey(c.caller.User))
+		return c.take(ctx, l, "user", userKey(c.caller.User), n)
 	}
 }
 
-// take charges one request to key, and records the remaining quota for the
-// response headers.
-func (c *call) take(ctx context.Context, l *limit.Limiter, whose, key string) error {
+// take charges up to n calls to key, and records the remaining quota for the response headers. It returns an error
+// unless all were granted.
+func (c *call) take(ctx context.Context, l *limit.Limiter, whose, key string, n int) (granted int, err error) {
 	if l == nil {
-		return nil
+		return n, nil
 	}
-	d, err := l.Take(ctx, key)
+	granted, d, err := l.TakeUpTo(ctx, key, n)
 	if err != nil {
-		return fmt.Errorf("limit %s: %w", l.Name(), err)
+		return 0, fmt.Errorf("limit %s: %w", l.Name(), err)
 	}
 	c.taken = append(c.taken, d)
 	if d.Allowed {
-		return nil
+		return granted, nil
 	}
 	if refused := c.api.cfg.Rates.Refused; refused != nil {
 		refused(l.Name())
 	}
 	wait := limit.Seconds(d.RetryAfter)
-	return &problemError{kind: errRate, retry: wait, detail: fmt.Sprintf(
+	return granted, &problemError{kind: errRate, retry: wait, detail: fmt.Sprintf(
 		"the limit %s of this %s is used up; nothing was applied; try again in %d s", l.Name(), whose, wait)}
 }
 

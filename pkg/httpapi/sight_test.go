@@ -32,6 +32,7 @@ func seeing(item string) []struct{ method, path, body string } {
 		{"POST", "/v1/save", body},
 		{"DELETE", "/v1/save", body},
 		{"POST", "/v1/view", body},
+		{"POST", "/v1/views", `{"items":[` + body + `]}`},
 		{"POST", "/v1/share", body},
 		{"GET", "/v1/count" + one, ""},
 		{"GET", "/v1/counts" + many, ""},

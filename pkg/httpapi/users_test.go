@@ -81,6 +81,7 @@ func TestLog_NamesUsersByTheirHashOnly(t *testing.T) {
 			{"POST /v1/save", "", "{" + item, named},
 			{"DELETE /v1/save", "", "{" + item, named},
 			{"POST /v1/view", "", "{" + item, named},
+			{"POST /v1/views", "", `{"items":[{` + item + `}]`, named},
 			{"POST /v1/share", "", "{" + item, named},
 			{"GET /v1/count", query, "", ""},
 			{"GET /v1/counts", "?item_ids=1&item_type=post", "", ""},

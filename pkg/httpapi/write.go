@@ -28,8 +28,8 @@ type write struct {
 func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch bool) {
 	ctx = c.limitRate(ctx, ws)
 	// Check access before abuse. Otherwise an abuse error would reveal that a private item exists.
-	if len(ws) == 1 {
-		c.checkAccess(ctx, &ws[0])
+	if len(ws) == 1 || ws[0].Op == likes.Add { // events have one viewer
+		c.checkAccess(ctx, ws)
 	} else {
 		c.checkAccessOfBatch(ctx, ws)
 	}
@@ -108,11 +108,7 @@ func (c *call) checkAbuse(ctx context.Context, ws []write, device abuse.Device, 
 // limitNewItems rate-limits the views and shares that would store a new text id. Views need no token, so anyone could
 // otherwise fill the store with invented ids.
 func (c *call) limitNewItems(ctx context.Context, ws []write) {
-	for _, w := range remaining(ws) {
-		if c.limitsNewItem(w) {
-			w.result.Err = c.takeCaller(ctx, c.api.cfg.Rates.NewItem)
-		}
-	}
+	c.takeEach(ctx, c.api.cfg.Rates.NewItem, ws, c.limitsNewItem)
 }
 
 func (c *call) limitsNewItem(w *write) bool {

@@ -24,15 +24,28 @@ func (c *call) needsKeys(w *write) bool {
 // storesUser reports whether the write depends on its user's key. A view does not.
 func (w *write) storesUser() bool { return w.Op != likes.Add || w.Edge.Counter == likes.Shares }
 
-// checkAccess resolves a write's existing text ids, and refuses it unless its user may react to the item.
-func (c *call) checkAccess(ctx context.Context, w *write) {
-	guard := c.api.cfg.Guard
-	unchecked := guard.Open() && !c.needsKeys(w)
-	if unchecked || w.result.Err != nil {
+// checkAccess resolves the existing text ids of one user's writes, and refuses each unless the user may react to its item.
+// It reads all items as one page.
+func (c *call) checkAccess(ctx context.Context, ws []write) {
+	if c.api.cfg.Guard.Open() && !c.needsKeys(&ws[0]) {
 		return
 	}
-	p := c.read(ctx, page.Request{Viewer: w.viewer, Items: []likes.Item{w.Edge.Item}})
-	item := &p.Items[0]
+	items := make([]likes.Item, 0, len(ws))
+	for _, w := range remaining(ws) {
+		items = append(items, w.Edge.Item)
+	}
+	if len(items) == 0 {
+		return
+	}
+	p := c.read(ctx, page.Request{Viewer: ws[0].viewer, Items: items})
+	for i, w := range remaining(ws) {
+		c.checkByPage(ctx, w, p, i)
+	}
+}
+
+// checkByPage checks a write by its item's place on a page.
+func (c *call) checkByPage(ctx context.Context, w *write, p *page.Page, at int) {
+	item := &p.Items[at]
 	w.viewer = likes.UserID(p.Viewer.Key())
 	w.Edge.Item.ID = likes.ItemID(item.ID.Key())
 	unresolved := item.ID.Err
@@ -50,7 +63,7 @@ func (c *call) checkAccess(ctx context.Context, w *write) {
 		w.result.Err = item.Undecided
 	default:
 		c.enforce(w, item.Decision)
-		c.refuseOwn(w, func() (likes.UserID, error) { return p.Owner(ctx, 0) })
+		c.refuseOwn(w, func() (likes.UserID, error) { return p.Owner(ctx, at) })
 	}
 }
 

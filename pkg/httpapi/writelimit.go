@@ -8,6 +8,7 @@ import (
 	"likectl/pkg/admission"
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
+	"likectl/pkg/limit"
 )
 
 // checkingService is a service whose Apply begins with reads, and calls [admission.Check] while it waits for them.
@@ -25,14 +26,41 @@ func (c *call) limitRate(ctx context.Context, ws []write) context.Context {
 		c.caller.Scope < auth.Service && cfg.Abuse == nil && time.Now().UnixNano() > c.refusedUntil().Load() {
 		return admission.WithCheck(ctx, func() error { return c.takeWrite(ctx, &ws[0]) })
 	}
+	if ws[0].Op == likes.Add { // events have one counter
+		c.takeEach(ctx, cfg.Rates.of(ws[0].Edge.Counter, likes.Add), ws, func(*write) bool { return true })
+		return ctx
+	}
 	for _, w := range remaining(ws) {
 		w.result.Err = c.takeWrite(ctx, w)
 	}
 	return ctx
 }
 
+// takeEach charges the selected writes to the caller's limit in one call, and refuses those beyond its quota.
+func (c *call) takeEach(ctx context.Context, l *limit.Limiter, ws []write, selected func(*write) bool) {
+	wanted := 0
+	for _, w := range remaining(ws) {
+		if selected(w) {
+			wanted++
+		}
+	}
+	if wanted == 0 {
+		return
+	}
+	granted, err := c.takeCaller(ctx, l, wanted)
+	for _, w := range remaining(ws) {
+		switch {
+		case !selected(w):
+		case granted > 0:
+			granted--
+		default:
+			w.result.Err = err
+		}
+	}
+}
+
 func (c *call) takeWrite(ctx context.Context, w *write) error {
-	err := c.takeCaller(ctx, c.api.cfg.Rates.of(w.Edge.Counter, w.Op))
+	_, err := c.takeCaller(ctx, c.api.cfg.Rates.of(w.Edge.Counter, w.Op), 1)
 	if err != nil && len(c.taken) > 0 {
 		c.refusedUntil().Store(time.Now().Add(c.taken[len(c.taken)-1].RetryAfter).UnixNano())
 	}

@@ -46,6 +46,8 @@ func TestWhatIsRepeated(t *testing.T) {
 				{http.MethodPost, "/v1/save", like, true},
 				{http.MethodPost, "/v1/view", like, false},
 				{http.MethodPost, "/v1/view", view, true},
+				{http.MethodPost, "/v1/views", like, false},
+				{http.MethodPost, "/v1/views", view, true},
 				{http.MethodPost, "/v1/share", like, false},
 				{http.MethodPost, "/v1/share", view, true},
 				{http.MethodPost, "/v1/likes:batch", many, true},

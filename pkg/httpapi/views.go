@@ -1,0 +1,124 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"likectl/pkg/abuse"
+	"likectl/pkg/ids"
+	"likectl/pkg/likes"
+	"likectl/pkg/visibility"
+)
+
+// maxViews is the maximum number of items in POST /v1/views.
+const maxViews = 100
+
+// viewsBody is the body of POST /v1/views.
+type viewsBody struct {
+	items   []likes.Item
+	user    likes.UserID
+	counter likes.Counter
+	event   likes.EventID
+}
+
+// views answers POST /v1/views. Each item gets the mutation of a single view, so the two routes deduplicate each other's
+// events.
+func (a *API) views(ctx context.Context, c *call) error {
+	d := c.decoder()
+	body, err := d.views()
+	if err != nil {
+		return err
+	}
+	viewer, err := c.viewer(body.user)
+	if err != nil {
+		return err
+	}
+	minted := body.event == likes.EventID{}
+	if minted {
+		body.event = likes.NewEventID(time.Now())
+	}
+	items := unique(slices.Clone(body.items))
+	ws := make([]write, len(items))
+	for i, item := range items {
+		edge := likes.Edge{Counter: cmp.Or(body.counter, likes.Views), Item: item, User: max(viewer, visibility.Anonymous)}
+		ws[i] = write{Mutation: likes.Mutation{Op: likes.Add, Edge: edge, Event: body.event}, viewer: viewer}
+		if c.isNewItem(item) { // the decoder lets an id pass that is too long
+			ws[i].result.Err = ids.Check(c.names.known[ids.Items][int64(item.ID)])
+		}
+	}
+	c.write(ctx, ws, abuse.Device{}, false)
+
+	var failed failures
+	for i := range ws {
+		r := &ws[i].result
+		if r.Err != nil && minted {
+			r.Err = withEventID(r.Err, body.event)
+		}
+		failed.add(r.Err)
+	}
+	if allRateLimited(ws) {
+		return failed.first
+	}
+	c.out = a.appendViews(c.out, body.items, items, ws)
+	return failed.of(ctx, c, len(ws))
+}
+
+func allRateLimited(ws []write) bool {
+	for i := range ws {
+		if !errors.Is(ws[i].result.Err, errRate) {
+			return false
+		}
+	}
+	return true
+}
+
+// appendViews appends a result for each of the named items. ws has the writes of the distinct ones, in their order.
+func (a *API) appendViews(b []byte, named, distinct []likes.Item, ws []write) []byte {
+	b = append(b, `{"results":[`...)
+	for _, item := range named {
+		w := &ws[slices.Index(distinct, item)]
+		if w.result.Err != nil {
+			b = appendEntryError(separate(b), w.result.Err)
+			continue
+		}
+		b = a.appendAdded(separate(b), w.result, !w.countsHidden)
+		if w.result.Outcome == likes.Changed {
+			w.result.Outcome = likes.Unchanged // for an item that is named again
+		}
+	}
+	return append(b, "]}"...)
+}
+
+func (d *decoder) views() (body viewsBody, err error) {
+	if err := d.open(); err != nil {
+		return body, err
+	}
+	var seen fields
+	for {
+		f, err := d.next(&seen, fItems|fUserID|fCounter|fEventID)
+		if err != nil {
+			return body, err
+		}
+		switch f {
+		case fItems:
+			body.items, err = d.items(maxViews)
+		case fUserID:
+			err = d.user(&body.user)
+		case fCounter:
+			body.counter, err = d.counter(counters.parseView)
+		case fEventID:
+			body.event, err = d.event()
+		case 0:
+			if err := d.require(seen, fItems); err != nil {
+				return body, err
+			}
+			return body, d.end()
+		}
+		if err != nil {
+			return body, err
+		}
+	}
+}
