@@ -3,6 +3,7 @@ package likectl
 import (
 	"errors"
 	"net/http"
+	"time"
 
 	"likectl/pkg/client"
 	"likectl/pkg/likes"
@@ -47,17 +48,35 @@ func classify(err error) error {
 
 // itemError is the error of one item of a page.
 type itemError struct {
-	Code   string `json:"error"`
-	Detail string `json:"detail"`
+	Code       string `json:"error"`
+	Detail     string `json:"detail"`
+	RetryAfter int    `json:"retry_after"`
+}
+
+func (e itemError) kind() error {
+	switch e.Code {
+	case "not_found":
+		return ErrNotFound
+	case "invalid":
+		return ErrInvalid
+	default:
+		return ErrUnavailable
+	}
 }
 
 func (e itemError) of(item Item) error {
-	kind := ErrUnavailable
+	return likes.Errorf(e.kind(), "%s %q: %s", item.Type, item.ID, e.Detail)
+}
+
+// ofView returns the error of one of several views, or nil. Like that of a single view, it wraps an [Error].
+func (e itemError) ofView(item Item) error {
+	kind := e.kind()
 	switch e.Code {
-	case "not_found":
-		kind = ErrNotFound
-	case "invalid":
-		kind = ErrInvalid
+	case "":
+		return nil
+	case "uncertain", "timeout", "internal":
+		kind = ErrUncertain
 	}
-	return likes.Errorf(kind, "%s %q: %s", item.Type, item.ID, e.Detail)
+	cause := &Error{Code: e.Code, Detail: e.Detail, RetryAfter: time.Duration(e.RetryAfter) * time.Second}
+	return likes.Errorf(kind, "%s %q%w", item.Type, item.ID, cause) // its text begins with a colon
 }

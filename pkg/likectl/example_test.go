@@ -45,6 +45,20 @@ func sees(likes *inprocess.Service, viewer string) bool {
 	return must(likes.Reactions(ctx, viewer, []likectl.Item{post}))[0].Err == nil
 }
 
+func ExampleClient_Views() {
+	likes, stop := start()
+	defer stop()
+	feed := []likectl.Item{post, {Type: "reel", ID: "cats"}}
+	once := likectl.ViewOptions{EventID: likectl.NewEventID()}
+	for range 2 { // a retry counts nothing twice
+		viewed := must(likes.Views(ctx, "ann", feed, once))
+		fmt.Println(viewed[0].Count, viewed[1].Count)
+	}
+	// Output:
+	// 1 1
+	// 1 1
+}
+
 func ExampleDial() {
 	service, stop := start()
 	defer stop()

@@ -8,7 +8,7 @@
 //
 // [Client.Reactions] and [Client.Likers] include the client's own likes and unlikes at every tier, so share one client.
 //
-// Calls are not retried. All but [Client.View] are safe to repeat after any error.
+// Calls are not retried. All are safe to repeat after any error, except views without an event id.
 package likectl
 
 import (

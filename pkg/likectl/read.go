@@ -98,7 +98,7 @@ func readReactions(ctx context.Context, via *client.Client, viewer string, items
 		if e, failed := response.Errors[key]; failed {
 			r.Err = e.of(item)
 		} else if response.Counts[key] == nil {
-			r.Err = itemError{"invalid", "the server spells this item differently"}.of(item)
+			r.Err = itemError{Code: "invalid", Detail: "the server spells this item differently"}.of(item)
 		} else if slices.Contains(response.MineUnknown, key) {
 			r.MineUnknown = true
 			r.Err = errMineUnknown

@@ -2,7 +2,6 @@ package likectl
 
 import (
 	"context"
-	"errors"
 	"net/http"
 )
 
@@ -34,22 +33,15 @@ func (c *Client) Unreact(ctx context.Context, user string, item Item, counter st
 	return c.write(ctx, http.MethodDelete, user, item, counter)
 }
 
-// View counts a view of an item that the viewer may see. Each call counts again.
+// View counts a view of an item that the viewer may see. Each call counts again. For a page of items, use [Client.Views].
 func (c *Client) View(ctx context.Context, viewer string, item Item) error {
 	err := c.read(ctx, viewer, http.MethodPost, "view", fields{}.with(item), nil)
-	if e, ok := errors.AsType[*Error](err); viewer != "" || !ok || e.Code != "rate_limited" {
+	if viewer != "" || !isRateLimited(err) {
 		return err
 	}
-	// Views without a token are limited by address, and all visitors share this program's. So the service counts the
-	// view, once a read without a token has shown that a visitor may see the item.
-	page, err := c.Reactions(ctx, "", []Item{item}, "views")
-	if err != nil {
-		return err
-	}
-	if page[0].Err != nil {
-		return page[0].Err
-	}
-	return c.call(ctx, http.MethodPost, "view", fields{}.with(item), nil)
+	viewed := []Viewed{{Item: item, Err: err}}
+	c.countBeyondLimit(ctx, viewed, ViewOptions{Counter: "views", EventID: NewEventID()})
+	return viewed[0].Err
 }
 
 func (c *Client) write(ctx context.Context, method, user string, item Item, counter string) (Result, error) {

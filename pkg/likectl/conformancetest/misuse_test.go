@@ -46,6 +46,13 @@ func everyCall(ctx context.Context, c *likectl.Client) map[string]call {
 		"React":   {"uit", func(u string, i item) error { return errOf(c.React(ctx, u, i, "saves")) }},
 		"Unreact": {"uit", func(u string, i item) error { return errOf(c.Unreact(ctx, u, i, "saves")) }},
 		"View":    {"vit", func(u string, i item) error { return c.View(ctx, u, i) }},
+		"Views": {"vit", func(u string, i item) error {
+			viewed, err := c.Views(ctx, u, []item{i}, likectl.ViewOptions{})
+			if err != nil {
+				return err
+			}
+			return viewed[0].Err
+		}},
 		"Reactions": {"vit", func(u string, i item) error {
 			page, err := c.Reactions(ctx, u, []item{i})
 			if err != nil {
@@ -107,7 +114,7 @@ func (s suite) signedOut(ctx context.Context) {
 	s.NoError(s.c.SetItem(ctx, s.item, likectl.ItemSettings{Owner: "ann", Visibility: "private"}))
 	calls := everyCall(ctx, s.c)
 	s.ErrorIs(calls["Likers"].do("", s.item), likectl.ErrHidden)
-	for _, name := range []string{"View", "Reactions", "History"} {
+	for _, name := range []string{"View", "Views", "Reactions", "History"} {
 		s.ErrorIs(calls[name].do("", s.item), likectl.ErrNotFound, name)
 	}
 	s.Zero(s.seenBy(ctx, "ann").Counts["views"])

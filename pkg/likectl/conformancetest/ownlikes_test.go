@@ -29,13 +29,18 @@ redis: {timeout: 5s}
 kafka: {partitions: 2, stripes: 2, timeout: 30s}
 `
 
-// serveTier starts the binary at an embedded tier.
-func serveTier(t *testing.T, tier int, env []string, args ...string) *tiertest.Server {
+func tierFile(t *testing.T) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "likectl.yaml")
 	require.NoError(t, os.WriteFile(file, []byte(tierConfig), 0o600))
+	return file
+}
+
+// serveTier starts the binary at a tier, which is embedded unless env says otherwise.
+func serveTier(t *testing.T, tier int, env []string, args ...string) *tiertest.Server {
+	t.Helper()
 	env = append(env, "LIKECTL_SECRET="+hex.EncodeToString(secret))
-	args = append(args, "-c", file, "--data", t.TempDir(), "--tier", strconv.Itoa(tier))
+	args = append(args, "-c", tierFile(t), "--data", t.TempDir(), "--tier", strconv.Itoa(tier))
 	return tiertest.StartServer(t, tiertest.Build(t), env, args...)
 }
 
