@@ -35,6 +35,7 @@ func (s *Server) AddHandlers(ctx context.Context, to *host.Stack) error {
 	if err != nil {
 		return err
 	}
+	to.Health.Tier = to.Tier.Config.Tier
 	st := &stack{s, to, erase.NewWorker(receipts)}
 	if waiting := to.Tier.Stores.Spool; waiting != nil {
 		st.erasures.Registry = spool.Erasures{Registry: receipts, Spool: waiting}

@@ -51,9 +51,9 @@ func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command 
 	cmd := &cobra.Command{
 		Use:   "ready",
 		Short: "Check whether a running server is ready, and which backends are down",
-		Long: `Query a running server's /readyz. The output shows whether it can serve, its mode, which
-backends are down and what that means for the data. Use it as a container health check,
-or to wait for a server in a script.
+		Long: `Query a running server's /readyz. The output shows whether it can serve, its mode (1 is
+normal), its tier, which backends are down and what that means for the data. Use it as a
+container health check, or to wait for a server in a script.
 
 A degraded server is still ready. The exit code is 0 if the server is ready, and 1 if it
 is not ready or does not respond.`,
@@ -131,6 +131,7 @@ type status struct {
 	Spool        *spool                `json:"spool"`
 
 	ready bool
+	tier  string // empty if the server is of an earlier release
 	text  []byte // the raw response
 }
 
@@ -164,6 +165,7 @@ func fetchStatus(ctx context.Context, client *http.Client, base string) (s statu
 		return s, fmt.Errorf("%s/readyz returned %s; this is not a likectl server", base, response.Status)
 	}
 	s.ready = response.StatusCode == http.StatusOK
+	s.tier = response.Header.Get("Like-Tier")
 	return s, nil
 }
 
@@ -174,7 +176,11 @@ func (s *status) print(w io.Writer, output cli.Output) error {
 		return err
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s, mode %d\n", strings.ReplaceAll(s.Status, "_", " "), s.Mode)
+	fmt.Fprintf(&b, "%s, mode %d", strings.ReplaceAll(s.Status, "_", " "), s.Mode)
+	if s.tier != "" {
+		b.WriteString(", tier " + s.tier)
+	}
+	b.WriteString("\n")
 	for _, name := range slices.Sorted(maps.Keys(s.Dependencies)) {
 		if d := s.Dependencies[name]; !d.OK {
 			fmt.Fprintf(&b, "%s is down since %s: %s\n", name, d.Since.UTC().Format(time.RFC3339), d.Means)

@@ -77,11 +77,13 @@ func TestWhatIsNoServer(t *testing.T) {
 
 // TestTheRealAnswerIsUnderstood holds the two ends together.
 func TestTheRealAnswerIsUnderstood(t *testing.T) {
-	s := httptest.NewServer(httpapi.NewAdmin(httpapi.NewHealth(slog.New(slog.DiscardHandler), nil)))
+	health := httpapi.NewHealth(slog.New(slog.DiscardHandler), nil)
+	health.Tier = 3
+	s := httptest.NewServer(httpapi.NewAdmin(health))
 	defer s.Close()
 	var out bytes.Buffer
 	require.NoError(t, Run(t.Context(), &out, Options{URL: s.URL, Output: cli.Table}))
-	require.Equal(t, "ready, mode 1\n", out.String())
+	require.Equal(t, "ready, mode 1, tier 3\n", out.String())
 }
 
 func TestUsage(t *testing.T) {

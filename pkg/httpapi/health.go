@@ -11,6 +11,9 @@ import (
 
 // Health answers /healthz and /readyz.
 type Health struct {
+	// Tier is sent with /readyz as the header Like-Tier, unless it is 0. Set it before the first request.
+	Tier int
+
 	log      *slog.Logger
 	ladder   *ladder.Ladder
 	stopping atomic.Bool
@@ -55,6 +58,9 @@ func (h *Health) Warming(is bool) { h.warming.Store(is) }
 // is stopping or warming up, or if it needs the spool and the spool is full. As in Kubernetes,
 // ?exclude=NAME makes the check ignore a backend.
 func (h *Health) readyz(w http.ResponseWriter, r *http.Request) {
+	if h.Tier != 0 {
+		w.Header().Set("Like-Tier", strconv.Itoa(h.Tier))
+	}
 	s := h.ladder.Status()
 	status, b := http.StatusOK, []byte(`{"status":"ready"`)
 	if h.stopping.Load() || h.warming.Load() || !s.Ready(r.URL.Query()["exclude"]...) {

@@ -104,7 +104,7 @@ func TestTheComposeFileOfTier3(t *testing.T) {
 		require.Equal(t, "/likectl", c.Likectl.Healthcheck.Test[1])
 		check := slices.Concat(c.Likectl.Healthcheck.Test[2:], []string{"--admin", s.AdminURL, "--wait", "30s"})
 		require.Eventually(t, func() bool { // backends may time out at first on a busy machine
-			return tiertest.Likectl(t, bin, env, check...) == "ready, mode 1"
+			return tiertest.Likectl(t, bin, env, check...) == "ready, mode 1, tier 3"
 		}, time.Minute, 100*time.Millisecond, service)
 		if strings.HasPrefix(service, "likectl-") {
 			api = append(api, s)
