@@ -36,6 +36,9 @@ type Options struct {
 	Auth   config.Auth
 }
 
+// defaultSubject is the sub claim of a service or admin token without --user. It is a valid integer id and text id.
+const defaultSubject = "1"
+
 // flags holds the unparsed options.
 type flags struct {
 	user, scope string
@@ -50,7 +53,7 @@ func NewCmd() *cobra.Command { return newCmd(Run) }
 func newCmd(run func(io.Writer, Options) error) *cobra.Command {
 	var f flags
 	cmd := &cobra.Command{
-		Use:   "token --user ID",
+		Use:   "token {--user ID | --scope service|admin}",
 		Short: "Print an API token",
 		Long: `Print an API token.
 
@@ -61,10 +64,11 @@ until it expires. The only way to revoke it is to replace the secret.`,
   likectl token --user 42
 
   # a backend that names the user in each call
-  likectl token --user 1 --scope service --ttl 30d
+  likectl token --scope service --ttl 30d
 
   # in a shell
-  curl -H "Authorization: Bearer $(likectl token --user 42)" 'localhost:8080/v1/has_liked?item_ids=1&item_type=post'`,
+  curl -H "Authorization: Bearer $(likectl token --user 42)" \
+    'localhost:8080/v1/has_liked?item_ids=1&item_type=post'`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o, err := f.options(cmd.Context(), cmd.Flags().Changed)
@@ -75,7 +79,7 @@ until it expires. The only way to revoke it is to replace the secret.`,
 		},
 	}
 	set := cmd.Flags()
-	set.StringVar(&f.user, "user", "", "`ID` of the user that the token acts for")
+	set.StringVar(&f.user, "user", "", "`ID` of the token's user; optional for the scopes service and admin")
 	set.StringVar(&f.scope, "scope", auth.User.String(), "scope of the token {user|service|admin}")
 	f.ttl = cli.Days(24 * time.Hour)
 	set.Var(&f.ttl, "ttl", "how long it is valid, such as 30d or 12h, at least 1s")
@@ -90,12 +94,15 @@ until it expires. The only way to revoke it is to replace the secret.`,
 
 // options parses the flags.
 func (f *flags) options(ctx context.Context, given func(string) bool) (Options, error) {
-	if !given("user") {
-		return Options{}, cli.Usagef("--user is missing: give the id of the token's user")
-	}
 	scope, err := auth.ParseScope(f.scope)
 	if err != nil {
 		return Options{}, cli.Usagef("--scope: %w", err)
+	}
+	if !given("user") {
+		if scope == auth.User {
+			return Options{}, cli.Usagef("--user is missing: give the id of the token's user")
+		}
+		f.user = defaultSubject
 	}
 	if most := cli.Days(auth.MaxTTL); f.ttl < cli.Days(time.Second) || f.ttl > most {
 		return Options{}, cli.Usagef("--ttl: %v, want 1s to %v", &f.ttl, &most)

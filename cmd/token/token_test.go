@@ -50,6 +50,21 @@ func TestToken_PrintsOneThatTheServerAccepts(t *testing.T) {
 	require.Equal(t, auth.Identity{User: 42, Scope: auth.Service}, id)
 }
 
+func TestToken_AServiceOrAdminNeedsNoUser(t *testing.T) {
+	dir := t.TempDir()
+	secret, err := datadir.Secret(dir)
+	require.NoError(t, err)
+	server, err := auth.New(auth.Default(secret))
+	require.NoError(t, err)
+	for _, scope := range []auth.Scope{auth.Service, auth.Admin} {
+		out, err := run("--scope", scope.String(), "--data", dir)
+		require.NoError(t, err)
+		id, err := server.Verify(strings.TrimSpace(out))
+		require.NoError(t, err)
+		require.Equal(t, auth.Identity{User: 1, Scope: scope}, id)
+	}
+}
+
 func TestToken_WhileAServerHoldsTheFolder(t *testing.T) {
 	dir := t.TempDir()
 	held, err := datadir.Open(dir)
@@ -87,6 +102,8 @@ func TestToken_BadValuesAreUsageErrorsThatNameTheFlag(t *testing.T) {
 		args []string
 	}{
 		{"--user", nil},
+		{"--user", []string{"--scope", "user"}},
+		{"--user", []string{"--scope", "admin", "--user", ""}},
 		{"--user", []string{"--user", ""}},
 		{"--user", []string{"--user", "0"}},
 		{"--user", []string{"--user", "01"}},
