@@ -4,6 +4,8 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
+	"time"
 
 	"likectl/migrate"
 	"likectl/migrate/installation"
@@ -21,7 +23,7 @@ func (s *Server) startDashboard(ctx context.Context) *dashboard.Dashboard {
 		cfg := serving.Tier.Config
 		in := dashboard.Instance{
 			Host: host, Version: version, Architecture: serving.Tier.Service.Contract().Name, Tier: cfg.Tier, Roles: s.cfg.Roles,
-			Region: cfg.Region, Regions: serving.Tier.RegionNames(), Migration: migrationOf(s.host.Node.Record()), Status: serving.Ladder.Status(),
+			Region: cfg.Region, Regions: serving.Tier.RegionNames(), Migration: s.migration(context.WithoutCancel(ctx)), Status: serving.Ladder.Status(),
 			Admin: "http://" + s.cfg.AdminListen, Data: shellPath(s.cfg.Data), Changes: installation.RecordsChanges(s.cfg),
 		}
 		in.Store = "--data " + in.Data
@@ -45,12 +47,33 @@ func shellPath(path string) string {
 	return usage.Quoted(path)
 }
 
-func migrationOf(r *migrate.Record) *dashboard.Migration {
+// statusTimeout keeps the page responsive while the database with the instances' reports hangs.
+const statusTimeout = time.Second
+
+// migration describes the migration in progress, or returns nil.
+func (s *Server) migration(ctx context.Context) *dashboard.Migration {
+	r := s.host.Node.Record()
 	if !r.Active() {
 		return nil
 	}
-	return &dashboard.Migration{
+	m := &dashboard.Migration{
 		From: r.Side(migrate.Source).Tier, To: r.Side(migrate.Target).Tier, Phase: r.Phase(),
-		Work: r.Progress.Work, Done: r.Progress.Done, Total: r.Progress.Total, Stalled: r.Paused || r.Progress.Problem != "",
+		Work: r.Progress.Work, Done: r.Progress.Done, Total: r.Progress.Total,
+		Stalled: r.Paused || r.Progress.Problem != "", // the problem's text may name an item, and the page needs no token
 	}
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	status, err := s.host.Migrate(ctx, migrate.Request{Action: migrate.ActionStatus})
+	if err != nil {
+		m.Waiting = "its status cannot be read from the database"
+		return m
+	}
+	m.Waiting = status.Waiting()
+	if m.Waiting != "" && slices.ContainsFunc(status.Instances, failing) {
+		m.Stalled = true
+	}
+	return m
 }
+
+// failing reports whether an instance is unable to do its part of a migration.
+func failing(m migrate.Member) bool { return m.Alive() && (m.Down != "" || m.Problem != "") }

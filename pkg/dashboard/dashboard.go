@@ -61,8 +61,10 @@ type Migration struct {
 	Work  string `json:"work"`
 	Done  int64  `json:"done"`
 	Total int64  `json:"total"`
-	// Stalled is true if the migration is paused or is retrying after an error.
+	// Stalled is true if the migration is paused, is retrying after an error, or lacks an instance or a backend.
 	Stalled bool `json:"stalled"`
+	// Waiting is the reason why the migration is stalled or slowed, if one is known.
+	Waiting string `json:"waiting"`
 }
 
 // Dashboard samples an instance's metrics and serves the page. It is safe for concurrent use.
@@ -124,6 +126,7 @@ type state struct {
 	Backends []backend   `json:"backends"`
 	Peers    []peer      `json:"peers"`
 	Findings []finding   `json:"findings"`
+	Notes    []note      `json:"notes"`
 	// Interval is the time between two samples. Judged is the recent period that was checked to produce
 	// Findings. Both are in seconds.
 	Interval float64 `json:"interval_s"`
@@ -152,7 +155,7 @@ func (d *Dashboard) state() state {
 	d.mu.Unlock()
 	in, recent := d.instance(), scrape.SignalsBetween(readings[0], readings[len(readings)-1])
 	s := state{
-		Instance: in, Mode: in.Status.Mode, Findings: findProblems(&in, &recent), Panels: plots(&in, samples),
+		Instance: in, Mode: in.Status.Mode, Findings: findProblems(&in, &recent), Notes: notes(&in, &recent), Panels: plots(&in, samples),
 		Backends: []backend{}, Peers: []peer{}, Times: make([]float64, len(samples)),
 		Interval: interval.Seconds(), Judged: findingsPeriod.Seconds(),
 	}

@@ -60,13 +60,14 @@ func TestEachFaultGivesOneFinding(t *testing.T) {
 		"2 % of counters were wrong in the last reconciliation": {
 			func(_ *Instance, s *scrape.Signals) { s.Drift = 0.02 }, true, "likectl reconcile --all --admin http://admin --data data",
 		},
-		"The migration is paused or retrying": {
+		"The migration is not advancing": {
 			func(in *Instance, _ *scrape.Signals) { in.Migration.Stalled = true }, false, "likectl migrate status --admin http://admin --data data",
 		},
 	} {
 		in, s := healthy()
 		require.Empty(t, findProblems(&in, &s))
 		c.fault(&in, &s)
+		require.Empty(t, notes(&in, &s), what)
 		found := findProblems(&in, &s)
 		require.Len(t, found, 1, what)
 		require.Equal(t, finding{c.urgent, what, found[0].Means, c.run, found[0].Panel}, found[0])
@@ -93,6 +94,31 @@ func TestUrgentFindingsComeFirstAndFewRequestsAreNotJudged(t *testing.T) {
 	found := findProblems(&in, &s)
 	require.Len(t, found, 2)
 	require.Equal(t, "Kafka lag", found[0].Panel)
+}
+
+func TestLightTrafficBeyondAThresholdIsNoted(t *testing.T) {
+	in, s := healthy()
+	s.Writes, s.Reads, s.CacheReads, s.CacheHits, s.LikesOnly, s.Repeats, s.RateLimited, s.Errors = 0.4, 0.1, 1, 1, 0.4, 0, 0, 0
+	require.Empty(t, notes(&in, &s), "few requests that are all fast")
+
+	*s.WriteLatency.P99 = 2485
+	require.Empty(t, findProblems(&in, &s))
+	require.Equal(t, []note{{"Too little traffic to judge write latency", "P99 is 2485 ms, in a sample of only 12. A verdict needs 100."}}, notes(&in, &s))
+
+	*s.ReadLatency.P99, s.CacheHits, s.Repeats, s.RateLimited = 51, 0, 0.4, 0.4
+	require.Empty(t, findProblems(&in, &s))
+	require.Len(t, notes(&in, &s), 5)
+}
+
+func TestAMigrationSaysWhatItWaitsFor(t *testing.T) {
+	in, s := healthy()
+	in.Migration.Waiting = "limited to 10 rows/s by --max-rate"
+	require.Empty(t, findProblems(&in, &s))
+	require.Equal(t, []note{{"The migration is waiting", in.Migration.Waiting}}, notes(&in, &s))
+
+	in.Migration = &Migration{Stalled: true, Waiting: "instance a cannot reach cassandra"}
+	require.Empty(t, notes(&in, &s))
+	require.Contains(t, findProblems(&in, &s)[0].Means, "instance a cannot reach cassandra")
 }
 
 func TestHistoryIsBoundedAndFindingsExpire(t *testing.T) {

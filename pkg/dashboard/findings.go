@@ -23,6 +23,9 @@ type finding struct {
 // minEvents is the minimum number of events for a meaningful ratio or quantile.
 const minEvents = 100
 
+// tooFew reports whether a rate per second amounts to too few events for a ratio or a quantile.
+func tooFew(s *scrape.Signals, rate float64) bool { return rate*s.Seconds < minEvents }
+
 // findProblems checks the instance's status and recent metrics for problems. It returns the urgent findings first.
 func findProblems(in *Instance, s *scrape.Signals) []finding {
 	online := fmt.Sprintf("--admin %s --data %s", in.Admin, in.Data)
@@ -52,7 +55,7 @@ func findProblems(in *Instance, s *scrape.Signals) []finding {
 
 	// sampled returns *v, or 0 if it is based on too few events.
 	sampled := func(v *float64, rate float64) float64 {
-		if v == nil || rate*s.Seconds < minEvents {
+		if v == nil || tooFew(s, rate) {
 			return 0
 		}
 		return *v
@@ -76,7 +79,7 @@ func findProblems(in *Instance, s *scrape.Signals) []finding {
 	symptom(read > maxReadP99, finding{
 		false, fmt.Sprintf("Reads are slow: P99 is %.0f ms", read), "No data is at risk. The instance or a backend is overloaded.", top, "Read latency",
 	})
-	missed := sampled(percent(s.CacheReads-s.CacheHits, s.CacheReads), s.CacheReads)
+	missed := sampled(missPercent(s), s.CacheReads)
 	symptom(missed > 100-minHitPercent && !redisDown(s), finding{
 		false, fmt.Sprintf("Only %.0f %% of counts come from the cache", 100-missed),
 		"The database serves the rest. Redis has restarted or is too small.", doctor, "Cache hit rate",
@@ -113,9 +116,10 @@ func findProblems(in *Instance, s *scrape.Signals) []finding {
 			false, "Counts differ from those of " + name, "No like is lost while one region has it.", "likectl regions verify " + in.Store, "",
 		})
 	}
-	add(in.Migration != nil && in.Migration.Stalled, finding{
-		false, "The migration is paused or retrying", "Requests are served as before.", "likectl migrate status " + online, "",
-	})
+	if m := in.Migration; m != nil && m.Stalled {
+		reason := cmp.Or(m.Waiting, "a step has failed and is being retried")
+		found = append(found, finding{false, "The migration is not advancing", reason + ". Requests are served as before.", "likectl migrate status " + online, ""})
+	}
 	slices.SortStableFunc(found, func(a, b finding) int { return a.rank() - b.rank() })
 	return found
 }

@@ -78,6 +78,7 @@ var panels = []panel{
 
 func errorPercent(s *scrape.Signals) *float64  { return percent(s.Errors, s.Writes+s.Reads) }
 func hitPercent(s *scrape.Signals) *float64    { return percent(s.CacheHits, s.CacheReads) }
+func missPercent(s *scrape.Signals) *float64   { return percent(s.CacheReads-s.CacheHits, s.CacheReads) }
 func repeatPercent(s *scrape.Signals) *float64 { return percent(s.Repeats, s.LikesOnly) }
 
 func percent(part, whole float64) *float64 {

@@ -55,7 +55,7 @@ test.use({ viewport: { width: 1440, height: 820 } });
 
 const online = (server: Server) => ["--admin", server.admin, "--data", server.data];
 const card = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
-const adminToken = (server: Server) => likectl("token", "--user", "1", "--scope", "admin", "--data", server.data);
+const adminToken = (server: Server) => likectl("token", "--scope", "admin", "--data", server.data);
 
 /** Runs `likectl bench` and returns how many requests it sent. A busy machine may make the run invalid. */
 async function bench(server: Server, workload: string, rate: number): Promise<number> {
@@ -207,6 +207,31 @@ test("a migration is shown, and adds the new tier's tiles", async ({ page, serve
   await likectl("migrate", "cutover", "--execute", ...online(server));
   for (const tile of ["Cache hit rate", "Spooled writes"]) await expect(card(page, tile)).toBeVisible();
   await expect(card(page, "Kafka lag")).toBeHidden();
+});
+
+test("the banner names a figure that it cannot judge, and what a migration waits for", async ({
+  page,
+  serve,
+}, info) => {
+  const server = await serve(["--tier", "3", "--embedded"]);
+  const headers = {
+    Authorization: `Bearer ${await likectl("token", "--user", "7", "--data", server.data)}`,
+    "Content-Type": "application/json",
+  };
+  const body = JSON.stringify({ item_type: "post", item_id: "1" });
+  await page.goto(`${server.admin}/dashboard`);
+  await expect(async () => {
+    await fetch(`${server.url}/v1/like`, { method: "POST", headers, body });
+    expect(await page.getByRole("status").innerText()).toContain("Too little traffic to judge repeated likes");
+  }).toPass({ intervals: [1000] });
+  await expect(page.getByRole("status")).not.toContainText("All is well");
+  await page.screenshot({ path: info.outputPath("light-traffic.png") });
+
+  await likectl("migrate", "start", "--to", "4", "--execute", ...online(server));
+  await likectl("migrate", "pause", "--execute", ...online(server));
+  await expect(page.getByRole("status")).toContainText(/The migration is not advancing.*migrate resume/);
+  await expect(card(page, "Migration")).toContainText("Paused");
+  await page.screenshot({ path: info.outputPath("paused.png") });
 });
 
 test("tier 5 shows regions and shards, and answers Grafana's queries", async ({ page, serve, prometheus }, info) => {

@@ -66,7 +66,7 @@ async function list(tier: number, headers: HeadersInit): Promise<HTMLElement> {
 export async function showHotItems(state: State): Promise<void> {
   const token = sessionStorage.getItem("token");
   const ask = (why: string) => {
-    fill(byId("hot"), el("p.muted", why), el("code", `likectl token --user 1 --scope admin --data ${state.data}`));
+    fill(byId("hot"), el("p.muted", why), el("code", `likectl token --scope admin --data ${state.data}`));
     input.hidden = false;
   };
   if (!token) return ask("Item ids are shown only to administrators.");

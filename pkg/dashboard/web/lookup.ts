@@ -117,7 +117,7 @@ function askForToken(): HTMLElement[] {
     if (/^[\w-]+\.[\w-]+\.[\w-]+$/.test(input.value.trim())) lookUp();
   });
   const refused = sessionStorage.getItem("token") ? " The token has expired, or is not an admin token." : "";
-  const command = el("code", "likectl token --user 1 --scope admin");
+  const command = el("code", "likectl token --scope admin");
   return [el("p", `Only administrators can look up ids.${refused} Paste the output of:`), command, input];
 }
 

@@ -2,21 +2,31 @@ import { showHotItems } from "./hot";
 import { startLookup } from "./lookup";
 import { byId, clock, el, fill, format, get, table } from "./page";
 import { Plot } from "./plot";
-import type { Finding, State } from "./state";
+import type { Finding, Note, State } from "./state";
 
 const modes = ["", "normal", "writes delayed", "edges unavailable", "no database", "no database, no cache"];
 const plots = new Map<string, Plot>();
 
-function showVerdict(findings: Omit<Finding, "panel">[]): void {
-  const [first] = findings;
-  byId("verdict").dataset.level = !first ? "ok" : first.urgent ? "urgent" : "warning";
-  document.title = `${first?.what ?? "All is well"} · likectl`;
-  if (!first) {
-    fill(byId("verdict"), el("h2", "All is well"), el("p", "Every backend is up, and no alert threshold is crossed."));
-    return;
-  }
-  const sentence = (text: string) => text.replace(/^./, (c) => c.toUpperCase()).replace(/[^.]$/, "$&.");
-  fill(byId("verdict"), ...findings.flatMap((f) => [el("h2", f.what), el("p", sentence(f.means)), el("code", f.run)]));
+const allIsWell: Note = { what: "All is well", means: "Every backend is up, and no alert threshold is crossed." };
+
+const sentence = (text: string) => text.replace(/^./, (c) => c.toUpperCase()).replace(/[^.]$/, "$&.");
+const describe = ({ what, means }: Note) => [el("h2", what), el("p", sentence(means))];
+
+function showFindings(findings: Omit<Finding, "panel">[]): void {
+  const parts = findings.flatMap((f) => [...describe(f), el("code", f.run)]);
+  showBanner(findings[0]?.urgent ? "urgent" : "warning", parts);
+}
+
+function showBanner(level: "ok" | "unknown" | "warning" | "urgent", parts: HTMLElement[]): void {
+  byId("verdict").dataset.level = level;
+  document.title = `${parts[0]?.textContent} · likectl`;
+  fill(byId("verdict"), ...parts);
+}
+
+function showVerdict({ findings, notes }: State): void {
+  if (findings.length > 0) showFindings(findings);
+  else if (notes.length > 0) showBanner("unknown", notes.flatMap(describe));
+  else showBanner("ok", describe(allIsWell));
 }
 
 function showBackends({ mode, backends }: State): void {
@@ -38,6 +48,7 @@ function showMigration({ migration: m }: State): void {
   const parts = [el("h3", "Migration", el("span", m.phase)), el("p.figure", el("b", `Tier ${m.from} → ${m.to}`))];
   if (m.work) parts.push(el("p.muted", `${m.work}: ${format(m.done)}${m.total ? ` of about ${format(m.total)}` : ""}`));
   if (m.total) parts.push(Object.assign(document.createElement("progress"), { max: m.total, value: m.done }));
+  if (m.waiting) parts.push(el("p.muted", sentence(m.waiting)));
   fill(byId("migration"), ...parts);
 }
 
@@ -60,7 +71,7 @@ function showWindows({ times: [first], interval_s, judged_s }: State): void {
 function show(state: State): void {
   const about = [`Tier ${state.tier}: ${state.architecture}`, state.host, state.roles.join(", "), state.version];
   byId("instance").textContent = about.join("  ·  ");
-  showVerdict(state.findings);
+  showVerdict(state);
   showWindows(state);
   showBackends(state);
   showMigration(state);
@@ -86,7 +97,7 @@ async function refresh(): Promise<void> {
   }
   const means = `The figures are from ${clock(seen)}. If you use a tunnel, check that too.`;
   const run = `likectl ready --admin ${location.origin}`;
-  showVerdict([{ urgent: true, what: "The server does not respond", means, run }]);
+  showFindings([{ urgent: true, what: "The server does not respond", means, run }]);
 }
 
 function repeat(work: () => Promise<void> | undefined): void {

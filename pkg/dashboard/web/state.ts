@@ -8,20 +8,34 @@ export interface State {
   region: string;
   data: string;
   mode: number;
-  migration: { from: number; to: number; phase: string; work: string; done: number; total: number } | null;
+  migration: Migration | null;
   backends: { name: string; up: boolean; since: string }[];
   peers: { name: string; lag: number | null; diverged: number | null }[];
   findings: Finding[];
+  notes: Note[];
   interval_s: number;
   judged_s: number;
   times: number[];
   panels: Panel[];
 }
 
-export interface Finding {
-  urgent: boolean;
+interface Migration {
+  from: number;
+  to: number;
+  phase: string;
+  work: string;
+  done: number;
+  total: number;
+  waiting: string;
+}
+
+export interface Note {
   what: string;
   means: string;
+}
+
+export interface Finding extends Note {
+  urgent: boolean;
   run: string;
   panel: string;
 }
