@@ -167,10 +167,12 @@ func applied(o Options, sum ingest.Summary, through string) string {
 	if sum.Applied() == 0 && !sum.Uncertain {
 		return "nothing was imported; run the import again"
 	}
-	some := ""
-	if sum.Applied() < sum.Lines {
-		some = ", some after it may have been"
+	done := fmt.Sprintf("everything up to %s has been imported", through)
+	if sum.Applied() < sum.Lines { // rows are applied out of order, so the line alone would understate the progress
+		done = fmt.Sprintf("at least %d of the %s read have been imported, not in the input's order", sum.Applied(), cli.Count(sum.Lines, "row"))
+		if sum.Through > 1 {
+			done += ", including everything up to " + through
+		}
 	}
-	return fmt.Sprintf("everything up to %s has been imported%s; run the import again to complete it: "+
-		"that is safe, what has been imported does not change", through, some)
+	return done + "; run the import again to complete it: that is safe, what has been imported does not change"
 }

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 )
 
 // Bounds of the exponential backoff between attempts.
@@ -16,63 +18,64 @@ const (
 	maxPause = 2 * time.Second
 )
 
-// applyAll applies a batch. It retries mutations that failed or have an unknown outcome, which is safe because
-// replays are idempotent. Cancellation stops the retries but lets the current call finish, so that its outcome is
-// known.
+// applyAll applies a batch, and leaves the rows that it could not apply in it. It retries mutations that failed or have
+// an unknown outcome, which is safe because replays are idempotent. Cancellation stops the retries but lets the current
+// call finish, so that its outcome is known.
 func (i *Import) applyAll(ctx context.Context, b *batch) error {
 	if err := i.resolve(ctx, b); err != nil {
 		return err
 	}
-	rest := b.replays
+	whole := len(b.replays)
 	pause, since := minPause, time.Now()
 	for {
-		before := len(rest)
-		var err error
-		if rest, err = i.applyOnce(ctx, rest); err == nil {
-			return nil
-		}
-		if !temporary(err) {
-			return err
-		}
-		if len(rest) < before {
+		before := len(b.replays)
+		err := i.replaysSize.try(whole, func(rows int) error { return i.applyOnce(ctx, b, min(rows, before)) })
+		if len(b.replays) < before {
 			pause, since = minPause, time.Now()
 		}
-		if time.Since(since) > i.config.RetryFor {
-			return fmt.Errorf("gave up after %v: %w", i.config.RetryFor, err)
-		}
-		if len(rest) == before {
-			why := err.Error()
-			i.stalled.Store(&why)
-		}
-		select {
-		case <-ctx.Done():
+		switch {
+		case len(b.replays) == 0:
+			return nil
+		case err == nil && ctx.Err() != nil:
+			return ctx.Err()
+		case err == nil:
+			continue
+		case !retry.Temporary(err):
 			return err
-		case <-time.After(pause/2 + rand.N(pause/2)):
+		case time.Since(since) > i.config.RetryFor:
+			return fmt.Errorf("gave up after %v: %w", i.config.RetryFor, err)
+		case len(b.replays) == before:
+			i.stalled.Store(new(err.Error()))
+		}
+		if retry.Sleep(ctx, pause/2+rand.N(pause/2)) != nil {
+			return err
 		}
 		pause = min(2*pause, maxPause)
 	}
 }
 
-// applyOnce makes one attempt to apply replays. It returns the replays that failed, reusing the slice, and one of
-// their errors. It prefers a permanent error to a temporary one.
-func (i *Import) applyOnce(ctx context.Context, replays []likes.Mutation) ([]likes.Mutation, error) {
+// applyOnce makes one attempt to apply the first rows of a batch, and removes those that succeed. It returns one of the
+// errors of the others, and prefers a permanent error to a temporary one.
+func (i *Import) applyOnce(ctx context.Context, b *batch, rows int) error {
 	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), i.config.CallTimeout)
 	defer cancel()
+	replays := b.replays[:rows]
 	results := i.apply(call, replays)
-	if len(results) != len(replays) {
-		return replays, fmt.Errorf("%d answers to %d replays", len(results), len(replays))
+	if len(results) != rows {
+		return fmt.Errorf("%d answers to %d replays", len(results), rows)
 	}
 	var err error
 	var sum Summary
 	uncertain := false
-	rest := replays[:0]
+	failed := 0
 	for n, r := range results {
 		if r.Err != nil {
-			if err == nil || temporary(err) && !temporary(r.Err) {
+			if err == nil || retry.Temporary(err) && !retry.Temporary(r.Err) {
 				err = fmt.Errorf("%s: %w", i.name(replays[n].Edge), r.Err)
 			}
 			uncertain = uncertain || errors.Is(r.Err, likes.ErrUncertain)
-			rest = append(rest, replays[n])
+			b.replays[failed], b.lines[failed] = b.replays[n], b.lines[n]
+			failed++
 			continue
 		}
 		sum.count(r.Outcome)
@@ -80,6 +83,8 @@ func (i *Import) applyOnce(ctx context.Context, replays []likes.Mutation) ([]lik
 			i.undatedSuperseded.Add(1)
 		}
 	}
+	b.replays = slices.Delete(b.replays, failed, rows)
+	b.lines = slices.Delete(b.lines, failed, rows)
 	i.done.Add(sum.Applied())
 	if sum.Applied() > 0 {
 		i.stalled.Store(nil)
@@ -91,7 +96,7 @@ func (i *Import) applyOnce(ctx context.Context, replays []likes.Mutation) ([]lik
 	i.sum.Superseded += sum.Superseded
 	i.sum.Accepted += sum.Accepted
 	i.sum.Uncertain = i.sum.Uncertain || uncertain
-	return rest, err
+	return err
 }
 
 // name describes an edge for an error message.
@@ -110,9 +115,4 @@ func (s *Summary) count(o likes.Outcome) {
 	case likes.Unchanged:
 		s.Unchanged++
 	}
-}
-
-// temporary reports whether a retry may succeed.
-func temporary(err error) bool {
-	return errors.Is(err, likes.ErrOverloaded) || errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)
 }

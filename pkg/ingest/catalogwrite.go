@@ -16,6 +16,7 @@ import (
 // next ones are read, and their text ids are resolved.
 type catalogBatch struct {
 	writer  bulk.Writer
+	size    partSize
 	rows    []catalogRow
 	line    int64           // line number of the first row
 	pending []*catalogWrite // the unfinished batches, oldest first
@@ -91,12 +92,9 @@ func (i *Import) writeCatalog(ctx context.Context, w *catalogWrite, earlier []*c
 	for _, e := range earlier {
 		err = cmp.Or(e.precede(b), err)
 	}
-	var result bulk.Result
+	var result Summary
 	if err == nil {
-		err = i.call(ctx, func(ctx context.Context) (err error) {
-			result, err = i.catalog.writer.WriteCatalog(ctx, b)
-			return err
-		})
+		result, err = i.storeCatalog(ctx, b)
 	}
 	// Batches end in input order, so the summary covers no line after a failure.
 	if len(earlier) > 0 {
@@ -105,19 +103,34 @@ func (i *Import) writeCatalog(ctx context.Context, w *catalogWrite, earlier []*c
 		}
 	}
 	if err != nil {
-		i.recordFailure(&batch{line: line}, err)
+		i.recordFailure(line, fromLine(line, err))
 		i.sum.Uncertain = !errors.Is(err, likes.ErrInvalid)
 		return err
 	}
 	i.done.Add(int64(len(rows)))
-	i.sum.Changed += int64(result.Changed)
-	i.sum.Merged += int64(len(result.Merged))
-	i.sum.Erased += int64(len(result.Erased))
+	i.sum.Changed += result.Changed
+	i.sum.Merged += result.Merged
+	i.sum.Erased += result.Erased
 	if i.reader.config.Table != bulk.Items { // an item is still stored if its owner is erased, only without the owner
 		i.sum.Superseded = i.sum.Erased
 	}
 	i.sum.Unchanged = i.Done() - i.sum.Changed - i.sum.Superseded
 	return nil
+}
+
+func (i *Import) storeCatalog(ctx context.Context, b bulk.Batch) (Summary, error) {
+	var sum Summary
+	err := inParts(ctx, &i.catalog.size, i.config.CallTimeout, b.Rows, func(ctx context.Context, part []bulk.Row) error {
+		result, err := i.catalog.writer.WriteCatalog(ctx, bulk.Batch{Table: b.Table, Rows: part})
+		if err != nil {
+			return err
+		}
+		sum.Changed += int64(result.Changed)
+		sum.Merged += int64(len(result.Merged))
+		sum.Erased += int64(len(result.Erased))
+		return nil
+	})
+	return sum, err
 }
 
 func (i *Import) resolveCatalog(ctx context.Context, rows []catalogRow) (bulk.Batch, error) {

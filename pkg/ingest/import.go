@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,7 +20,8 @@ type ApplyFunc func(context.Context, []likes.Mutation) []likes.Result
 
 // Config says how an import runs.
 type Config struct {
-	// Batch is the number of rows in one call to the [ApplyFunc], from 1 to likes.MaxApply.
+	// Batch is the number of rows in one call to the [ApplyFunc], from 1 to likes.MaxApply. Calls are smaller for a while
+	// after one has failed.
 	Batch int
 	// Lanes is the number of batches that are applied concurrently, from 1 to 64. Each lane has its own queue of
 	// batches. Unless the rows are sorted (see the Run field), all rows for one item go to the same lane.
@@ -97,6 +99,8 @@ type Import struct {
 	run               run
 	totals            totals
 	catalog           catalogBatch
+	replaysSize       partSize
+	keysSize          partSize
 	lines, done       atomic.Int64
 	undatedSuperseded atomic.Int64
 	// stalled is the reason for the current retries, or nil while there is progress.
@@ -105,7 +109,7 @@ type Import struct {
 	mu     sync.Mutex // guards the fields below
 	sum    Summary
 	failed error
-	lost   int64 // lowest line number of the batches that failed, or 0
+	lost   int64 // lowest line number of the rows that were not applied, or 0
 }
 
 // lane is a queue of batches that are applied one after the other.
@@ -118,7 +122,7 @@ type lane struct {
 type batch struct {
 	replays []likes.Mutation
 	names   []ids.Name
-	line    int64 // line number of the first row; for sorted rows, the lowest line number in the sort buffer
+	lines   []int64 // the line number of each replay
 }
 
 // NewImport returns an import that is ready to run, or ErrInvalid for a bad configuration. If apply is nil, the
@@ -235,9 +239,10 @@ func (i *Import) read(ctx context.Context) error {
 		}
 		l := &i.lanes[shard.Lane(m.Edge.Item, len(i.lanes))]
 		if l.next == nil {
-			l.next = l.empty(i.config.Batch, i.reader.Line())
+			l.next = l.empty(i.config.Batch)
 		}
 		l.next.replays, l.next.names = append(l.next.replays, m), i.reader.names(l.next.names, &m)
+		l.next.lines = append(l.next.lines, i.reader.Line())
 		if len(l.next.replays) == i.config.Batch {
 			l.queue <- l.next
 			l.next = nil
@@ -254,13 +259,13 @@ func (i *Import) skip(bad *LineError) {
 }
 
 // empty returns an empty batch, reusing one if possible.
-func (l *lane) empty(size int, line int64) *batch {
+func (l *lane) empty(size int) *batch {
 	select {
 	case b := <-l.free:
-		b.replays, b.names, b.line = b.replays[:0], b.names[:0], line
+		b.replays, b.names, b.lines = b.replays[:0], b.names[:0], b.lines[:0]
 		return b
 	default:
-		return &batch{replays: make([]likes.Mutation, 0, size), line: line}
+		return &batch{replays: make([]likes.Mutation, 0, size), lines: make([]int64, 0, size)}
 	}
 }
 
@@ -268,8 +273,9 @@ func (l *lane) empty(size int, line int64) *batch {
 // input and the retries in all lanes.
 func (i *Import) work(ctx context.Context, cancel context.CancelFunc, l *lane) {
 	for b := range l.queue {
-		if err := i.applyAll(ctx, b); err != nil {
-			i.recordFailure(b, err)
+		rest := *b
+		if err := i.applyAll(ctx, &rest); err != nil {
+			i.recordFailure(slices.Min(rest.lines), err)
 			cancel()
 		}
 		select {
@@ -279,13 +285,19 @@ func (i *Import) work(ctx context.Context, cancel context.CancelFunc, l *lane) {
 	}
 }
 
-func (i *Import) recordFailure(b *batch, err error) {
+// recordFailure notes the lowest line that an error has kept from being applied.
+func (i *Import) recordFailure(line int64, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.lost == 0 || b.line < i.lost {
-		i.lost = b.line
+	if i.lost == 0 || line < i.lost {
+		i.lost = line
 	}
 	if i.failed == nil {
-		i.failed = fmt.Errorf("apply the lines from %d on: %w", b.line, err)
+		i.failed = err
 	}
+}
+
+// fromLine adds the place of a batch of consecutive rows to its error.
+func fromLine(line int64, err error) error {
+	return fmt.Errorf("apply the lines from %d on: %w", line, err)
 }

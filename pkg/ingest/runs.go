@@ -10,13 +10,13 @@ import (
 	"likectl/pkg/likes"
 )
 
-// MaxRun is the maximum of [Config.Run]. Sorting that many rows takes 56 MiB.
+// MaxRun is the maximum of [Config.Run]. Sorting that many rows takes 64 MiB.
 const MaxRun = 1 << 20
 
 // run holds consecutive rows of the input, which are sorted before they are applied.
 type run struct {
-	rows []row
-	line int64 // line number of the first row read
+	rows  []row
+	lines []int64 // the line number of each row, by its place
 }
 
 // row is a compact form of a mutation. It has no pointers, so the garbage collector need not scan the sort buffer.
@@ -33,10 +33,9 @@ func (i *Import) collect(ctx context.Context, m *likes.Mutation) {
 	r := &i.run
 	if r.rows == nil {
 		r.rows = make([]row, 0, i.config.Run) // the operating system allocates the pages only as they are used
+		r.lines = make([]int64, 0, i.config.Run)
 	}
-	if len(r.rows) == 0 {
-		r.line = i.reader.Line()
-	}
+	r.lines = append(r.lines, i.reader.Line())
 	r.rows = append(r.rows, row{m.Edge, m.Fixed, m.LikedAt.UnixMicro(), int32(len(r.rows)), m.Op})
 	if len(r.rows) == i.config.Run {
 		i.flushRun(ctx)
@@ -44,7 +43,7 @@ func (i *Import) collect(ctx context.Context, m *likes.Mutation) {
 }
 
 // flushRun sorts the buffered rows and distributes them to the lanes in batches, round-robin. If ctx ends, it drops
-// the remaining rows, and Summary.Through then excludes all rows of this buffer.
+// the remaining rows.
 //
 // Sorting reduces the number of index pages that each transaction writes. Stores index edges both by item and by
 // user. If the rows were sorted by one of these keys alone, each row would touch a different page of the other
@@ -58,24 +57,28 @@ func (i *Import) flushRun(ctx context.Context) {
 	if len(rows) == 0 {
 		return
 	}
-	i.run.rows = rows[:0]
+	lines := i.run.lines
+	i.run = run{rows[:0], lines[:0]}
 	slices.SortFunc(rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.edge.User, b.edge.User), int(a.place-b.place)) })
 	stripes := max(1, int(math.Sqrt(float64(len(rows)/(size*len(i.lanes)))))/2)
-	turn := 0
+	turn, sent := 0, 0
 	for stripe := range slices.Chunk(rows, (len(rows)+stripes-1)/stripes) {
 		slices.SortFunc(stripe, func(a, b row) int { return cmp.Or(a.edge.Compare(b.edge), int(a.place-b.place)) })
 		for part := range slices.Chunk(stripe, size) {
-			l := &i.lanes[turn%len(i.lanes)]
-			b := l.empty(size, i.run.line)
 			if err := ctx.Err(); err != nil {
-				i.recordFailure(b, err)
+				first := slices.MinFunc(rows[sent:], func(a, b row) int { return int(a.place - b.place) })
+				i.recordFailure(lines[first.place], err)
 				return
 			}
+			l := &i.lanes[turn%len(i.lanes)]
+			b := l.empty(size)
 			for _, r := range part {
 				b.replays = append(b.replays, likes.Mutation{Op: r.op, Edge: r.edge, Fixed: r.clock, LikedAt: time.UnixMicro(r.likedAt).UTC()})
+				b.lines = append(b.lines, lines[r.place])
 			}
 			l.queue <- b
 			turn++
+			sent += len(part)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func TestTheRunBeforeABadLineIsApplied(t *testing.T) {
 	require.EqualValues(t, 250, total(t, s))
 }
 
-func TestAnUnfinishedRunCountsAsNotApplied(t *testing.T) {
+func TestAnUnfinishedRunEndsAtItsFirstMissingLine(t *testing.T) {
 	for name, c := range map[string]struct {
 		lines int
 		want  error
@@ -101,7 +101,7 @@ func TestAnUnfinishedRunCountsAsNotApplied(t *testing.T) {
 			}
 			sum, err := importText(ctx, t, file(c.lines), apply, func(c *Config) { c.Run, c.Lanes = 200, 1 })
 			require.ErrorIs(t, err, c.want)
-			require.EqualValues(t, 201, sum.Through)
+			require.Equal(t, firstMissingLine(t, s)-1, sum.Through)
 			require.Less(t, sum.Applied(), int64(300), "the rest of the run is dropped")
 			require.Equal(t, sum.Applied(), total(t, s))
 

@@ -9,7 +9,6 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 // The Reader represents each text id by a handle: a temporary number that does not depend on the store. The Import
@@ -121,25 +120,17 @@ func (r *Reader) names(names []ids.Name, m *likes.Mutation) []ids.Name {
 	return names
 }
 
-func (i *Import) keys(ctx context.Context, names []ids.Name) (keys []int64, err error) {
-	if len(names) == 0 {
-		return nil, nil
-	}
-	err = i.call(ctx, func(ctx context.Context) (err error) {
-		keys, err = i.resolver.Keys(ctx, names, ids.Create)
+// keys returns the stored keys of text ids, and creates the missing ones.
+func (i *Import) keys(ctx context.Context, names []ids.Name) ([]int64, error) {
+	keys := make([]int64, 0, len(names))
+	err := inParts(ctx, &i.keysSize, i.config.CallTimeout, names, func(ctx context.Context, part []ids.Name) error {
+		found, err := i.resolver.Keys(ctx, part, ids.Create)
+		if err == nil {
+			keys = append(keys, found...)
+		}
 		return err
 	})
 	return keys, err
-}
-
-// call runs do with a timeout and retries temporary failures, so do must be idempotent. Cancelling ctx stops the
-// retries, but lets the current attempt finish.
-func (i *Import) call(ctx context.Context, do func(context.Context) error) error {
-	return retry.Do(ctx, func() error {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), i.config.CallTimeout)
-		defer cancel()
-		return do(ctx)
-	})
 }
 
 // resolve replaces a batch's temporary handles with stored keys.

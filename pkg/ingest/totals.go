@@ -19,6 +19,7 @@ type totals struct {
 	set   TotalsFunc
 	batch []store.StartingTotal
 	names []ids.Name
+	size  partSize
 	line  int64 // line of the first total
 }
 
@@ -50,16 +51,19 @@ func (i *Import) flushTotals(ctx context.Context) error {
 		for n, key := range keys {
 			t.batch[n].Item.ID = likes.ItemID(key)
 		}
-		err = i.call(ctx, func(ctx context.Context) (err error) {
+		err = inParts(ctx, &t.size, i.config.CallTimeout, t.batch, func(ctx context.Context, part []store.StartingTotal) error {
 			if t.set == nil {
 				return errors.New("this import takes no starting totals")
 			}
-			changed, err = t.set(ctx, t.batch)
+			stored, err := t.set(ctx, part)
+			if err == nil {
+				changed = append(changed, stored...)
+			}
 			return err
 		})
 	}
 	if err != nil {
-		i.recordFailure(&batch{line: t.line}, err)
+		i.recordFailure(t.line, fromLine(t.line, err))
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
