@@ -41,20 +41,19 @@ command to try. With a configuration file it uses the backends named there.`,
   # the same, with a page of like buttons at http://127.0.0.1:8080/demo
   likectl serve --demo
 
-  # tier 1 on Postgres
+  # other tiers in this process, to try them out; each service needs its own data folder
+  likectl serve --tier 3 --embedded --data tier3-data
+  likectl serve --tier 5 --embedded --data tier5-data
+
+  # tier 1 on the Postgres that the file names
   likectl schema up -c configs/tier1.yaml
-  likectl serve --tier 1 -c configs/tier1.yaml
+  likectl serve -c configs/tier1.yaml --data tier1-data
 
-  # tier 3 in this process, to try it out
-  likectl serve --tier 3 --embedded
-
-  # the three regions of tier 5 in this process
-  likectl serve --tier 5 --embedded
-
-  # tier 3 on Kafka, Redis and Postgres: instances that answer, others that apply the log
+  # tier 3 on Kafka, Redis and Postgres: one instance serves the API, another applies the log
+  export LIKECTL_SECRET=$(openssl rand -hex 32)
   likectl schema up -c configs/tier3.yaml
-  likectl serve -c configs/tier3.yaml --roles api
-  likectl serve -c configs/tier3.yaml --roles aggregator`,
+  likectl serve -c configs/tier3.yaml --roles api --data api-data &
+  likectl serve -c configs/tier3.yaml --roles aggregator --data log-data --admin-listen localhost:0`,
 		Args: cobra.NoArgs,
 	}
 	var o Options
