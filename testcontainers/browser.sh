@@ -9,6 +9,8 @@ cd "$(dirname "$0")/.."
 export PATH=$PWD/node_modules/.bin:$PATH
 
 bundle() { esbuild --bundle --minify --target=es2022 --legal-comments=eof --log-level=warning "$1"; }
+# Only likectl/testing may use Node.js, so the other entries are compiled without its types.
+compile_sdk() { tsc -p sdk/tsconfig.testing.json --outDir "$1" && tsc -p sdk --outDir "$1"; }
 packages() { [ node_modules/.package-lock.json -nt package-lock.json ] || npm ci --no-audit --no-fund --ignore-scripts >&2; }
 entries=$(find pkg -path '*/web/main.ts')
 
@@ -22,13 +24,13 @@ case ${1:-} in
     (cd testcontainers/browser/app && packages) ;;
   pack) mkdir -p "${2:?name a folder}" && npm pack --silent --pack-destination "$2" ;; # earlier manuals named this
   build)
-    rm -rf sdk/dist && tsc -p sdk
+    rm -rf sdk/dist && compile_sdk sdk/dist
     for entry in $entries; do bundle "$entry" >"${entry%.ts}.js"; done ;;
   check)
     biome check --error-on-warnings
     tsc
     work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
-    tsc -p sdk --outDir "$work"
+    compile_sdk "$work"
     diff -rq "$work" sdk/dist >&2 || { echo "sdk/dist is out of date: run $0 build" >&2; exit 1; }
     for entry in $entries; do
       bundle "$entry" | cmp -s - "${entry%.ts}.js" || { echo "${entry%.ts}.js is out of date: run $0 build" >&2; exit 1; }
