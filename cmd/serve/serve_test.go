@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/longtest"
 	"likectl/pkg/porttest"
 	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
@@ -30,18 +31,36 @@ start() {
 try() { start "$@"; kill -INT $!; wait $!; }
 `
 
-func TestTheExamplesOfServeRunInOrder(t *testing.T) {
-	dir, pg, unique := t.TempDir(), containers.SharedPostgres(t), time.Now().UnixNano()
-	require.NoError(t, os.Mkdir(filepath.Join(dir, "configs"), 0o700))
+// writeConfigs replaces the example files by ones that name real servers.
+func writeConfigs(t *testing.T, dir string) {
+	t.Helper()
+	pg := containers.SharedPostgres(t)
+	require.NoError(t, os.Mkdir(dir, 0o700))
 	for name, text := range map[string]string{
 		"tier1.yaml": fmt.Sprintf("postgres: {dsn: %q}", pg.Database(t)),
 		"tier3.yaml": fmt.Sprintf("tier: 3\npostgres: {dsn: %q}\nredis: {addrs: [%q]}\n"+
 			"kafka: {addrs: [%q], topic: likes-%d, dead_letter_topic: dead-%[4]d, partitions: 2, replication: 1, min_isr: 1, timeout: 30s}",
-			pg.Database(t), containers.SharedRedis(t).Addr(), containers.SharedKafka(t).Addr(), unique),
+			pg.Database(t), containers.SharedRedis(t).Addr(), containers.SharedKafka(t).Addr(), time.Now().UnixNano()),
 	} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "configs", name), []byte(text), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
-	examples := NewCmd().Example
+}
+
+func TestTheExamplesRunInOrder(t *testing.T) {
+	all := NewCmd().Example
+	embedded, _, found := strings.Cut(all, "likectl schema up")
+	require.True(t, found)
+	t.Run("embedded", func(t *testing.T) { runExamples(t, t.TempDir(), embedded) })
+	t.Run("all", func(t *testing.T) {
+		longtest.Only(t, "commands")
+		dir := t.TempDir()
+		writeConfigs(t, filepath.Join(dir, "configs"))
+		runExamples(t, dir, all)
+	})
+}
+
+func runExamples(t *testing.T, dir, examples string) {
+	t.Helper()
 	script := typist
 	for line := range strings.SplitSeq(examples, "\n") {
 		line, inBackground := strings.CutSuffix(line, "&")

@@ -65,7 +65,7 @@ closes. docs/test-your-app.md shows how to start it from Go and Node.js.`,
 		signal.Ignore(syscall.SIGPIPE)
 		ctx, stop := context.WithCancel(cmd.Context())
 		defer stop()
-		go stopWithPipe(os.Stdin, stop)
+		go stopWithPipe(os.Stdin, cmd.ErrOrStderr(), stop)
 		return run(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
 	return cmd
@@ -73,12 +73,13 @@ closes. docs/test-your-app.md shows how to start it from Go and Node.js.`,
 
 // stopWithPipe calls stop at the end of the input, which also comes if the parent process is killed. It ignores a
 // terminal, and the /dev/null of a container or a background job.
-func stopWithPipe(in *os.File, stop func()) {
+func stopWithPipe(in *os.File, log io.Writer, stop func()) {
 	info, err := in.Stat()
 	if err != nil || info.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) == 0 { // Node.js uses sockets as pipes
 		return
 	}
 	_, _ = io.Copy(io.Discard, in) // an error ends the input too
+	_, _ = io.WriteString(log, "likectl: stopping, because the standard input has closed\n")
 	stop()
 }
 

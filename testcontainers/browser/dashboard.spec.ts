@@ -209,11 +209,8 @@ test("a migration is shown, and adds the new tier's tiles", async ({ page, serve
   await expect(card(page, "Kafka lag")).toBeHidden();
 });
 
-test("the banner names a figure that it cannot judge, and what a migration waits for", async ({
-  page,
-  serve,
-}, info) => {
-  const server = await serve(["--tier", "3", "--embedded"]);
+test("the banner names what it cannot judge, and what a migration waits for", async ({ page, serve, redis }, info) => {
+  const server = await serve();
   const headers = {
     Authorization: `Bearer ${await likectl("token", "--user", "7", "--data", server.data)}`,
     "Content-Type": "application/json",
@@ -227,11 +224,13 @@ test("the banner names a figure that it cannot judge, and what a migration waits
   await expect(page.getByRole("status")).not.toContainText("All is well");
   await page.screenshot({ path: info.outputPath("light-traffic.png") });
 
-  await likectl("migrate", "start", "--to", "4", "--execute", ...online(server));
-  await likectl("migrate", "pause", "--execute", ...online(server));
-  await expect(page.getByRole("status")).toContainText(/The migration is not advancing.*migrate resume/);
-  await expect(card(page, "Migration")).toContainText("Paused");
-  await page.screenshot({ path: info.outputPath("paused.png") });
+  const target = info.outputPath("target.yaml");
+  writeFileSync(target, `tier: 2\nembedded: true\nredis: {addrs: ["${redis.address}"]}`);
+  await likectl("migrate", "start", "--to", "2", "-c", target, "--execute", ...online(server));
+  redis.kill();
+  await expect(page.getByRole("status")).toContainText(/The migration is not advancing.*cannot reach redis/);
+  await expect(card(page, "Migration")).toContainText("cannot reach redis");
+  await page.screenshot({ path: info.outputPath("stalled.png") });
 });
 
 test("tier 5 shows regions and shards, and answers Grafana's queries", async ({ page, serve, prometheus }, info) => {
