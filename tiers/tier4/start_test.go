@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gocql/gocql"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
@@ -66,11 +65,7 @@ func storedLike(n int) likes.Mutation {
 // fillByUser stores likes only in user_likes, which scans and has_liked read. One statement for each
 // user costs a small fraction of real likes.
 func fillByUser(t *testing.T, cfg config.Config, edges int) {
-	cluster := gocql.NewCluster(cfg.Cassandra.Addrs...)
-	cluster.Keyspace, cluster.Timeout, cluster.DisableInitialHostLookup = cfg.Cassandra.Keyspace, patience, true
-	session, err := cluster.CreateSession()
-	require.NoError(t, err)
-	defer session.Close()
+	session := openSession(t, cfg)
 	var writers errgroup.Group
 	writers.SetLimit(4)
 	for from, each := 0, longtest.Pick(20, 500); from < edges; from += each {

@@ -3,39 +3,102 @@ package tier4_test
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/gocql/gocql"
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/config"
 	"likectl/pkg/likes"
+	"likectl/pkg/listing"
 	"likectl/pkg/longtest"
 	"likectl/pkg/store"
+	"likectl/pkg/store/cassandra"
+	"likectl/tiers"
 )
 
-func TestAnAbortedReadOfTombstonesIsNoOutage(t *testing.T) {
-	longtest.Only(t, "cassandra")
-	cfg, p := configWith(t, 1), &process{}
-	p.openStores(t, cfg)
-	defer func() { require.NoError(t, p.close(t.Context())) }()
+// openSession connects to the keyspace, as an operator would.
+func openSession(t *testing.T, cfg config.Config) *gocql.Session {
 	cluster := gocql.NewCluster(cfg.Cassandra.Addrs...)
 	cluster.Keyspace, cluster.Timeout, cluster.DisableInitialHostLookup = cfg.Cassandra.Keyspace, patience, true
 	session, err := cluster.CreateSession()
 	require.NoError(t, err)
-	defer session.Close()
-	const erase = "DELETE FROM item_likes WHERE counter = 1 AND item_type = 1 AND item_id = 1 AND stripe = 0 AND user_id IN ?"
+	t.Cleanup(session.Close)
+	return session
+}
+
+// deleteUsers runs a statement for the thousands [from, to) of user ids.
+func deleteUsers(t *testing.T, session *gocql.Session, statement string, from, to int) {
 	users := make([]int, 1000)
-	for page := range 101 { // Cassandra aborts a read at 100,000
+	for page := from; page < to; page++ {
 		for i := range users {
 			users[i] = 1 + page*len(users) + i
 		}
-		require.NoError(t, until(t.Context(), session.Query(erase, users).Exec))
+		require.NoError(t, until(t.Context(), session.Query(statement, users).Exec))
 	}
+}
+
+// finalError repeats a read that a busy machine may time out.
+func finalError(t *testing.T, read func() error) (err error) {
 	require.NoError(t, until(t.Context(), func() error {
-		_, _, err = p.stores.Registers.ByItem(t.Context(), store.Key{Counter: likes.Likes, Item: post(1)}, 0, 20)
-		if errors.Is(err, likes.ErrUnavailable) { // a busy machine may time out first
+		err = read()
+		if errors.Is(err, likes.ErrUnavailable) {
 			return err
 		}
 		return nil
 	}))
-	require.ErrorIs(t, err, likes.ErrOverloaded)
+	return err
+}
+
+// Cassandra aborts a read at 100,000 tombstones in a partition.
+func TestAnAbortedReadOfTombstonesIsNoOutage(t *testing.T) {
+	longtest.Only(t, "cassandra")
+	ctx, cfg := t.Context(), configWith(t, 1)
+	p := start(t, cfg, tiers.Options{Serve: true})
+	deleteUsers(t, openSession(t, cfg), "DELETE FROM item_likes WHERE counter = 1 AND item_type = 1 AND item_id = 1 AND stripe = 0 AND user_id IN ?", 0, 101)
+	list := func(item int) error {
+		_, _, err := p.Service.Likers(ctx, likes.Likes, post(item), "", 20)
+		return err
+	}
+	require.ErrorIs(t, finalError(t, func() error { return list(1) }), likes.ErrOverloaded)
+	for range 5 { // three failures in a row would open the breaker
+		require.ErrorContains(t, list(1), "nodetool compact")
+	}
+	require.NoError(t, list(2))
+}
+
+func TestTheLatestLikersBehindTombstones(t *testing.T) {
+	longtest.Only(t, "cassandra")
+	ctx, cfg := t.Context(), configWith(t, 0)
+	c, err := cfg.CassandraStore()
+	require.NoError(t, err)
+	_, err = cassandra.IndexByTime(ctx, c)
+	require.NoError(t, err)
+	edges, err := cassandra.Open(ctx, c)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, edges.Close()) }()
+	first := store.SlotEdge{Edge: op(likes.Set, 1_000_000, 1).Edge, Register: likes.Register{Liked: true, Clock: 1, LikedAt: time.Unix(1, 0)}}
+	require.NoError(t, edges.Put(ctx, []store.SlotEdge{first}))
+	var page []likes.Member
+	read := func() (err error) {
+		page, err = edges.LatestLikers(ctx, likes.Likes, post(1), listing.Start(), 20)
+		return err
+	}
+	session := openSession(t, cfg)
+	unlike := func(stripe string, from, to int) { // an unlike deletes its like's row
+		const ofItem = "DELETE FROM item_latest WHERE counter = 1 AND item_type = 1 AND item_id = 1 AND liked_at = 2000000"
+		deleteUsers(t, session, ofItem+" AND stripe = "+stripe+" AND user_id IN ?", from, to)
+	}
+	unlike("0", 0, 60)
+	unlike("1", 0, 60)
+	require.NoError(t, finalError(t, read), "the limit is for each stripe")
+	require.Len(t, page, 1)
+
+	unlike("0", 60, 101)
+	require.ErrorIs(t, finalError(t, read), likes.ErrOverloaded)
+	require.NoError(t, session.Query("TRUNCATE item_latest").Exec())
+	_, err = cassandra.IndexByTime(ctx, c)
+	require.NoError(t, err)
+	require.NoError(t, finalError(t, read), "a refill leaves no tombstones")
+	require.Len(t, page, 1)
 }

@@ -76,7 +76,7 @@ func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, item likes.It
 	for i := range stripes {
 		stripes[i] = i
 	}
-	err = s.do(ctx, "read the latest likers", likes.ErrUnavailable, 1, func(ctx context.Context, on *gocql.Session, _ int) error {
+	err = s.readLikers(ctx, "read the latest likers", func(ctx context.Context, on *gocql.Session) error {
 		rows := on.Query("SELECT liked_at, user_id FROM item_latest"+ofItem+" AND stripe IN ? AND (liked_at, user_id) < (?, ?) PER PARTITION LIMIT ?",
 			itemArgs(store.Key{Counter: c, Item: item}, stripes, after.LikedAt.UnixMicro(), int64(after.Edge.User), limit)...).WithContext(ctx).Iter()
 		page = nil

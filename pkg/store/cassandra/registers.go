@@ -151,9 +151,11 @@ func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, lim
 		stripes[i] = i
 	}
 	each := limit*5/4/len(stripes) + 8
-	rs, err = s.query(ctx, "read likers", registerColumns+"item_likes"+ofItem+" AND stripe IN ? AND user_id > ? PER PARTITION LIMIT ?",
-		itemArgs(k, stripes, int64(after), each)...)
-	err = listError(err)
+	err = s.readLikers(ctx, "read likers", func(ctx context.Context, on *gocql.Session) (err error) {
+		const cql = registerColumns + "item_likes" + ofItem + " AND stripe IN ? AND user_id > ? PER PARTITION LIMIT ?"
+		rs, err = collect(on.Query(cql, itemArgs(k, stripes, int64(after), each)...).WithContext(ctx).Iter())
+		return err
+	})
 	slices.SortFunc(rs, func(a, b store.SlotEdge) int { return cmp.Compare(a.User, b.User) })
 	clear(stripes) // reuse the slice to count the rows of each stripe
 	for i, r := range rs {

@@ -160,12 +160,19 @@ func isRetryable(err error) bool {
 	return !errors.Is(err, gocql.ErrNoConnections) && !errors.Is(err, gocql.ErrSessionClosed)
 }
 
-// listError classifies a failed read of an item's likers. Replicas abort such a read if it meets too many tombstones. That
-// concerns only one item, so it must not count as an outage.
-func listError(err error) error {
-	if !errors.As(err, new(*gocql.RequestErrReadFailure)) {
+// readLikers runs a read of an item's likers. Replicas abort it if it meets too many tombstones. That concerns only one
+// item, so it must not count as an outage. It is not retried, since each attempt would read them all again.
+func (s *Store) readLikers(ctx context.Context, what string, statement func(context.Context, *gocql.Session) error) error {
+	var aborted *gocql.RequestErrReadFailure
+	err := s.do(ctx, what, likes.ErrUnavailable, 1, func(ctx context.Context, on *gocql.Session, _ int) error {
+		if err := statement(ctx, on); !errors.As(err, &aborted) {
+			return err
+		}
+		return nil
+	})
+	if aborted == nil {
 		return err
 	}
 	const advice = "Cassandra aborted the read; no data is lost; if its log names tombstones, run `nodetool compact` after gc_grace_seconds"
-	return likes.Errorf(likes.ErrOverloaded, "%s: %v", advice, err) // %v hides the cause's error kind
+	return likes.Errorf(likes.ErrOverloaded, "%s in %v: %s: %w", what, s, advice, aborted)
 }
