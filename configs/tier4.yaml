@@ -20,6 +20,10 @@ postgres:
 redis:
   # Not a default.
   addrs: [127.0.0.1:6379]
+  # A Redis or cluster for the Bloom filters alone, with persistence. Empty: they are in addrs.
+  # It shares the user, TLS and timeout with addrs, and the password unless this one is set.
+  filter_addrs: []
+  filter_password: ""
 
 kafka:
   # Not defaults. Tiers 3 and 4 never share a topic.

@@ -28,6 +28,8 @@ regions:
     # Their standbys, in the same order, which answer reads during an outage.
     postgres_replicas: []
     redis: ["redis.us-west.example.com:6379"]
+    # A Redis for its Bloom filters alone. Empty: they are in the one above.
+    filter_redis: []
     kafka: ["kafka.us-west.example.com:9092"]
     cassandra: ["cassandra.us-west.example.com:9042"]
     # Each region has its own keyspace, with replicas in its own data centre only.

@@ -65,6 +65,8 @@ type Stores struct {
 
 	Cache *redis.Store
 	Spool *spool.Spool
+	// Filters has the Bloom filters. If it is nil, Cache has them.
+	Filters *redis.Store
 
 	// Registers has the edges from tier 4 on. RegistersFound reports whether that store responded when it
 	// was opened.

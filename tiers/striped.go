@@ -45,7 +45,11 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	if c.Guard, err = t.guardRegisters(ctx); err != nil {
 		return err
 	}
-	s := t.split(&b, c, o.Hooks)
+	filters, err := t.filterConfig(&b)
+	if err != nil {
+		return err
+	}
+	s := t.split(&b, c, filters, o.Hooks)
 	if t.cfg.Filter.Enabled {
 		t.buildFilters(ctx, s)
 	}
@@ -70,7 +74,7 @@ func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
 	if err := t.spread(ctx, &b); err != nil {
 		return err
 	}
-	t.split(&b, splitledger.Config{}, hooks)
+	t.split(&b, splitledger.Config{}, edgefilter.Config{}, hooks)
 	leases, err := db.Progress(ctx, b.Topic)
 	if err != nil {
 		return err
@@ -102,6 +106,25 @@ func (t *Tier) guardRegisters(ctx context.Context) (*ladder.Backend, error) {
 	return guard, err
 }
 
+// filterConfig says where the Bloom filters are. It adds a circuit breaker if they have their own Redis.
+func (t *Tier) filterConfig(b *logtier.Backends) (c edgefilter.Config, err error) {
+	c = edgefilter.Config{Topic: b.Topic, Layout: t.cfg.Layout(), Log: b.Log, Cache: t.stores.Cache, Guard: b.CacheGuard}
+	switch own := t.stores.Filters; {
+	case t.stores.Engine == SQLite:
+		c.Cache = new(edgefilter.Memory)
+	case own != nil:
+		policy := ladder.RedisPolicy()
+		policy.Timeout = t.cfg.Redis.Timeout
+		policy.ProbeTimeout = t.cfg.Redis.Timeout
+		c.Cache = own
+		c.Guard, err = t.guard(ladder.BackendConfig{
+			Name: "redis-filters", Role: ladder.Filters, Policy: policy, Probe: own.Ping,
+			Means: "every like and uncached has_liked reads Cassandra; nothing is lost",
+		})
+	}
+	return c, err
+}
+
 // buildFilters lets an aggregator do its share of maintaining the Bloom filters.
 func (t *Tier) buildFilters(ctx context.Context, s *striped) {
 	b := &edgefilter.Builder{
@@ -119,15 +142,11 @@ func (t *Tier) buildFilters(ctx context.Context, s *striped) {
 }
 
 // split combines each database with the edge store, and replaces the databases with the resulting ledgers.
-func (t *Tier) split(b *logtier.Backends, c splitledger.Config, hooks Hooks) *striped {
+func (t *Tier) split(b *logtier.Backends, c splitledger.Config, filters edgefilter.Config, hooks Hooks) *striped {
 	h := t.cfg.Hot
 	c.Topic, c.Layout, c.Registers = b.Topic, t.cfg.Layout(), t.stores.Registers
 	b.ReadTimeout = t.cfg.Cassandra.Timeout
 	s := &striped{stripes: c.Layout.Stripes}
-	filters := edgefilter.Config{Topic: b.Topic, Layout: c.Layout, Log: b.Log, Cache: t.stores.Cache, Guard: b.CacheGuard}
-	if t.stores.Engine == SQLite {
-		filters.Cache = new(edgefilter.Memory)
-	}
 	for i, db := range t.stores.Databases {
 		if t.cfg.Filter.Enabled && c.Guard != nil { // CLI commands have no breaker, so a hung Redis would block them
 			c.Filter = edgefilter.New(i, filters)

@@ -32,8 +32,26 @@ func (t *Tier) openCache(ctx context.Context) error {
 	t.opened.Push("redis", func(context.Context) error { return cells.Close() })
 	t.Stores.Cache = cells
 	if len(t.Config.Redis.Addrs) > 0 {
-		t.watchCacheOwner(ctx)
+		t.watchOwner(ctx, cells)
 	}
+	return t.openFilters(ctx)
+}
+
+// openFilters opens the Bloom filters' own Redis, if they have one. Commands use no filters.
+func (t *Tier) openFilters(ctx context.Context) error {
+	c, separate := t.Config.FilterRedis()
+	if !separate || !t.options.Serve {
+		return nil
+	}
+	c.Logger = t.log
+	c.Prefix += t.Side.CachePrefix()
+	filters, err := redis.Open(ctx, c)
+	if err != nil {
+		return fmt.Errorf("%w; check redis.filter_addrs and redis.filter_password: `%s`", err, sides.Command("likectl doctor", t.Config))
+	}
+	t.opened.Push("redis of the filters", func(context.Context) error { return filters.Close() })
+	t.Stores.Filters = filters
+	t.watchOwner(ctx, filters)
 	return nil
 }
 

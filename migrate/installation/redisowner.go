@@ -3,6 +3,7 @@ package installation
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"likectl/migrate"
@@ -13,12 +14,12 @@ import (
 	"likectl/pkg/store/redis"
 )
 
-// watchCacheOwner makes the tier bypass a Redis while another store uses it.
-func (t *Tier) watchCacheOwner(ctx context.Context) {
+// watchOwner makes the tier bypass a Redis while another store uses it.
+func (t *Tier) watchOwner(ctx context.Context, cache *redis.Store) {
 	data := t.Config.Data
 	last, _ := identity.LastServed(data) // it stands in while the first database is down
 	tenant := redis.Tenant{Store: last.ID, Alone: t.options.Serve && t.runsAlone(ctx)}
-	t.opened.Go(ctx, "owner of redis", t.Stores.Cache.WatchOwner(ctx, func() redis.Tenant {
+	t.opened.Go(ctx, "owner of redis", cache.WatchOwner(ctx, func() redis.Tenant {
 		if id := t.Identity(); id != "" {
 			tenant.Store = id
 			tenant.Claims = t.options.Serve
@@ -50,7 +51,7 @@ func (t *Tier) runsAlone(ctx context.Context) bool {
 	return err == nil && unlisted == 0
 }
 
-// RedisConflict returns an error if another store uses the configured Redis. It changes nothing, and returns nil if a
+// RedisConflict returns an error if another store uses a configured Redis. It changes nothing, and returns nil if a
 // backend cannot be read.
 func RedisConflict(ctx context.Context, cfg config.Config) error {
 	if !cfg.Needs().Cache || len(cfg.Redis.Addrs) == 0 {
@@ -67,11 +68,21 @@ func RedisConflict(ctx context.Context, cfg config.Config) error {
 		if err != nil {
 			return err
 		}
-		c := cfg.Redis.Store()
-		if record.Exists() {
-			c.Prefix += record.Open()[0].CachePrefix()
+		check := func(c redis.Config) error {
+			if record.Exists() {
+				c.Prefix += record.Open()[0].CachePrefix()
+			}
+			return withRedis(ctx, c, func(cache *redis.Store) error { return cache.CheckOwner(ctx, id) })
 		}
-		return withRedis(ctx, c, func(cache *redis.Store) error { return cache.CheckOwner(ctx, id) })
+		err = check(cfg.Redis.Store())
+		filters, separate := cfg.FilterRedis()
+		if !separate || errors.Is(err, redis.ErrOtherStore) {
+			return err
+		}
+		if err := check(filters); err != nil {
+			return fmt.Errorf("redis.filter_addrs: %w", err)
+		}
+		return nil
 	})
 	if errors.Is(err, redis.ErrOtherStore) {
 		return err

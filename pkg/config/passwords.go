@@ -53,7 +53,7 @@ func placeForPassword(key string) string {
 	switch {
 	case key == "redis.addrs":
 		return "want HOST:PORT; a URL belongs in redis.url or LIKECTL_REDIS_URL"
-	case oneOf(name, "addrs", "redis", "kafka", "cassandra"):
+	case oneOf(name, "addrs", "filter_addrs", "redis", "filter_redis", "kafka", "cassandra"):
 		return "want HOST:PORT; username, password and tls are keys of their own"
 	case takesURL(key):
 		return "want http:// or https://, without quotes, and with special characters percent-encoded"

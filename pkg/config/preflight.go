@@ -68,6 +68,9 @@ func (c Config) Preflight(ctx context.Context) (bad []Problem) {
 		}
 		check("redis", cache.Check())
 	}
+	if filters, separate := c.FilterRedis(); separate {
+		check("redis.filter_addrs", filters.Check())
+	}
 	if log := c.Kafka.Store(); needs.Log {
 		if log.Create = true; len(log.Addrs) == 0 {
 			log.Addrs = []string{inProcess}

@@ -24,6 +24,9 @@ type Redis struct {
 	AppliedTTL time.Duration `mapstructure:"applied_ttl" doc:"from tier 3 on, how long that state is still kept once the edge is stored; 0s: all of recent_ttl"`
 	KeyPerItem bool          `mapstructure:"key_per_item" doc:"not needed: an item gets one key anyway; leave it as it is while instances of an earlier release run"`
 	Sentinel   Sentinel      `mapstructure:"sentinel" doc:"finding the master through Redis Sentinel"`
+
+	FilterAddrs    []string `mapstructure:"filter_addrs" doc:"from tier 4 on, HOST:PORT of a Redis or cluster for the Bloom filters alone; empty: they are in addrs"`
+	FilterPassword Secret   `mapstructure:"filter_password" doc:"its password, if that differs; prefer LIKECTL_REDIS_FILTER_PASSWORD"`
 }
 
 // Sentinel configures how to find the Redis master through Redis Sentinel.
@@ -81,7 +84,7 @@ func (c Config) Has(role string) bool { return slices.Contains(c.Roles, role) }
 
 func defaultRedis() Redis {
 	return Redis{
-		Addrs: []string{}, MaxConns: 32, Timeout: 50 * time.Millisecond,
+		Addrs: []string{}, FilterAddrs: []string{}, MaxConns: 32, Timeout: 50 * time.Millisecond,
 		CounterTTL: time.Hour, RecentTTL: 24 * time.Hour,
 	}
 }

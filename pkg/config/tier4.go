@@ -1,12 +1,15 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"likectl/pkg/internal/tlsfiles"
 	"likectl/pkg/shard"
 	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/redis"
 )
 
 // Cassandra configures the store that holds the edges from tier 4 on.
@@ -69,6 +72,16 @@ func (c Config) CassandraStore() (cassandra.Config, error) {
 	return out, nil
 }
 
+// FilterRedis returns the configuration of the Bloom filters' own Redis, and whether they have one.
+func (c Config) FilterRedis() (_ redis.Config, separate bool) {
+	r := c.Redis
+	r.Addrs = r.FilterAddrs
+	r.Password = cmp.Or(r.FilterPassword, r.Password)
+	r.Sentinel = Sentinel{}
+	hasFilters := c.Needs().Registers && c.Filter.Enabled && !c.Embedded
+	return r.Store(), hasFilters && len(r.Addrs) > 0
+}
+
 func (c Config) checkTier4(report func(ok bool, key, want string)) {
 	check := func(key string, err error) {
 		if err != nil {
@@ -77,6 +90,10 @@ func (c Config) checkTier4(report func(ok bool, key, want string)) {
 	}
 	for i, a := range c.Cassandra.Addrs {
 		report(isAddress(a), "cassandra.addrs", notAnAddress(i, a, "9042"))
+	}
+	for i, a := range c.Redis.FilterAddrs {
+		report(isAddress(a), "redis.filter_addrs", notAnAddress(i, a, "6379"))
+		report(!slices.Contains(c.Redis.Addrs, a), "redis.filter_addrs", "names the Redis of redis.addrs: leave it empty, or name another one")
 	}
 	check("cassandra", cassandra.CheckNames(c.Cassandra.Keyspace, c.Cassandra.Datacenter))
 	report(c.Cassandra.CAFile == "" || c.Cassandra.TLS, "cassandra.ca_file", "has no effect without cassandra.tls")

@@ -23,6 +23,7 @@ type Region struct {
 	Datacenter string   `mapstructure:"datacenter" doc:"its cassandra.datacenter; empty: that key's value"`
 
 	PostgresReplicas []Secret `mapstructure:"postgres_replicas" doc:"connection strings of the standbys of its databases, in the same order; an empty one: none"`
+	FilterRedis      []string `mapstructure:"filter_redis" doc:"its redis.filter_addrs"`
 }
 
 // Global configures the optional store that collects the counts of all regions.
@@ -99,6 +100,7 @@ func (c Config) In(r Region) Config {
 	}
 	c.Postgres.applySchema()
 	c.Redis.Addrs, c.Kafka.Addrs, c.Cassandra.Addrs = r.Redis, r.Kafka, r.Cassandra
+	c.Redis.FilterAddrs = r.FilterRedis
 	c.Cassandra.Keyspace, c.Cassandra.Datacenter = cmp.Or(r.Keyspace, c.Cassandra.Keyspace), cmp.Or(r.Datacenter, c.Cassandra.Datacenter)
 	return c
 }
@@ -131,6 +133,7 @@ func (c *Config) enterRegion() (bad []Problem) {
 	}{
 		{"postgres.dsn", c.Postgres.DSN != ""},
 		{"redis.addrs", len(c.Redis.Addrs) > 0},
+		{"redis.filter_addrs", len(c.Redis.FilterAddrs) > 0},
 		{"kafka.addrs", len(c.Kafka.Addrs) > 0},
 		{"cassandra.addrs", len(c.Cassandra.Addrs) > 0},
 	} {
@@ -173,12 +176,13 @@ func (c Config) checkTier5(report func(ok bool, key, want string)) {
 	owners := map[[2]string]int{}
 	for i, r := range c.Regions {
 		key := func(name string) string { return fmt.Sprintf("regions[%d].%s", i, name) }
-		own := func(name, value string) {
-			if other, taken := owners[[2]string{name, value}]; taken {
+		ownAs := func(name, kind, value string) {
+			if other, taken := owners[[2]string{kind, value}]; taken {
 				report(false, key(name), fmt.Sprintf("is also in regions[%d]; each region needs its own", other))
 			}
-			owners[[2]string{name, value}] = i
+			owners[[2]string{kind, value}] = i
 		}
+		own := func(name, value string) { ownAs(name, name, value) }
 		report(regionName.MatchString(r.Name), key("name"), "want up to 30 of a-z, 0-9 and -, such as us-west")
 		own("name", r.Name)
 		if c.Embedded {
@@ -200,6 +204,10 @@ func (c Config) checkTier5(report func(ok bool, key, want string)) {
 					own(list.name, a)
 				}
 			}
+		}
+		for n, a := range r.FilterRedis { // regions share an identity and a topic's name, so they would share filters
+			report(isAddress(a), key("filter_redis"), notAnAddress(n, a, "6379"))
+			ownAs("filter_redis", "redis", a)
 		}
 		if err := cassandra.CheckNames(r.Keyspace, cmp.Or(r.Datacenter, c.Cassandra.Datacenter)); err != nil {
 			report(false, key("keyspace"), err.Error())

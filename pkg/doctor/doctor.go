@@ -73,6 +73,9 @@ func Run(ctx context.Context, cfg config.Config, instances int) *Report {
 	if cfg.Needs().Cache && len(cfg.Redis.Addrs) > 0 {
 		r.redis(ctx, cfg)
 	}
+	if filters, separate := cfg.FilterRedis(); separate {
+		r.filterRedis(ctx, filters, int64(cfg.Filter.MaxBytes))
+	}
 	if len(cfg.Regions) > 1 && !cfg.Embedded {
 		r.regions(ctx, cfg)
 	}

@@ -46,11 +46,8 @@ func (r *Report) redis(ctx context.Context, cfg config.Config) {
 		r.bad(Warn, check, err.Error(), noRedis(cfg.Tier), "check redis.addrs, the network, the user's ACL, and that every node runs")
 		return
 	}
-	if cfg.Needs().Registers && cfg.Filter.Enabled {
-		if denied, _ := s.DeniedBlockCommands(ctx); len(denied) > 0 { // some hosted services cannot tell
-			r.bad(Warn, "redis filters", "the user may not run "+strings.Join(denied, ", "),
-				"there are no Bloom filters, so every first like reads Cassandra; nothing is lost", "add +"+strings.Join(denied, " +")+" to the user's ACL")
-		}
+	if _, separate := cfg.FilterRedis(); cfg.Needs().Registers && cfg.Filter.Enabled && !separate {
+		r.filterCommands(ctx, s)
 	}
 	r.cluster(cfg.Tier, found)
 	for _, n := range found.Nodes {

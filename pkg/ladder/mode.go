@@ -44,12 +44,14 @@ const (
 	Log
 	// Edges stores edges separately from the counts (Cassandra).
 	Edges
+	// Filters only spares reads of the edges (a Redis for the Bloom filters). It never affects the mode.
+	Filters
 )
 
 // String returns the role's name. The names of several roles are joined with "+".
 func (r Role) String() string {
 	text := ""
-	for i, name := range []string{"cache", "primary", "replica", "log", "edges"} {
+	for i, name := range []string{"cache", "primary", "replica", "log", "edges", "filters"} {
 		if r&(1<<i) != 0 {
 			if text != "" {
 				text += "+"

@@ -55,7 +55,11 @@ var all = []derived{
 		name: "the marker of the cache's owner", prefixes: []string{"owner"},
 		anonymous: "it has only the store's identity",
 	}, {
-		name: "the filters, estimates and rate limits", prefixes: []string{"f:", "hll:", "l:"},
+		// They may be in a Redis of their own. A restore or a migration outdates them by raising the epoch.
+		name: "the Bloom filters", prefixes: []string{"f:"},
+		anonymous: "they have only bits of hashes",
+	}, {
+		name: "the estimates and rate limits", prefixes: []string{"hll:", "l:"},
 		anonymous: "they have only hashes",
 	}, {
 		// After a restore or a migration, no instance accepts an earlier entry.

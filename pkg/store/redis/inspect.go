@@ -13,8 +13,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// Inspection describes the health of a Redis or Redis Cluster. It omits persistence settings, since all data can be
-// reloaded from the database.
+// Inspection describes the health of a Redis or Redis Cluster.
 type Inspection struct {
 	// Cluster is true for a Redis Cluster. Covered means that every slot is served by a master.
 	Cluster, Covered bool
@@ -39,6 +38,8 @@ type NodeHealth struct {
 	// StaleReads is cluster-allow-reads-when-down. If it is set, a master that is cut off from the cluster keeps
 	// serving reads after it has been replaced. Those reads can be staler than the contract allows.
 	StaleReads bool
+	// Volatile is true if the server is known to write neither an append-only file nor snapshots.
+	Volatile bool
 	// Offset is how far the server's clock is ahead of the local clock. It is accurate to within OffsetError.
 	Offset, OffsetError time.Duration
 }
@@ -77,6 +78,11 @@ func inspect(ctx context.Context, n *driver.Client) (h NodeHealth, cluster, cove
 	h.Replicas = int(infoInt(info, "connected_slaves"))
 	h.Memory, h.MaxMemory = infoInt(info, "used_memory"), infoInt(info, "maxmemory")
 	h.Policy, h.Evicted = infoField(info, "maxmemory_policy"), infoInt(info, "evicted_keys")
+	if infoField(info, "aof_enabled") == "0" {
+		settings, _ := n.ConfigGet(ctx, "save").Result() // this fails for users without the CONFIG permission
+		schedule, known := settings["save"]
+		h.Volatile = known && schedule == ""
+	}
 	before := time.Now()
 	now, err := n.Time(ctx).Result()
 	if err != nil {
