@@ -45,6 +45,9 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err erro
 	if err != nil {
 		return usage.Mark(err)
 	}
+	if walk.MayLack(o.Config.Kafka.Retention) {
+		_, _ = fmt.Fprintln(errOut, "warning: records after --since may have left the log; only `likectl reconcile --all` checks their items")
+	}
 	if o.Log.Rewind {
 		return rewind(ctx, p, errOut, o, walk)
 	}

@@ -408,7 +408,7 @@ func TestFromLogNeedsALog(t *testing.T) {
 	_, code, err := execute(t, "--from-log", "--data", data)
 	require.ErrorContains(t, err, "tier 1 has no log")
 	require.Equal(t, cli.Usage, code)
-	for _, flag := range []string{"--since=1h", "--until=1h", "--partitions=1", "--rewind", "--no-wait"} {
+	for _, flag := range []string{"--until=1h", "--partitions=1", "--rewind", "--no-wait"} {
 		_, code, err := execute(t, "--dry-run", "--data", data, flag)
 		require.ErrorContains(t, err, "goes with --from-log", flag)
 		require.Equal(t, cli.Usage, code)

@@ -33,7 +33,7 @@ func logFlags(cmd *cobra.Command, o *Options) *given {
 	g := &given{cmd: cmd}
 	set := cmd.Flags()
 	set.BoolVar(&o.FromLog, "from-log", false, "compare the databases with the log, and apply missing records again")
-	set.StringVar(&g.since, "since", "", "with --from-log: records since this `TIME` only: 2026-01-31T12:00:00Z, or an age such as 6h")
+	set.StringVar(&g.since, "since", "", "--from-log for the records since this `TIME`: 2026-01-31T12:00:00Z, or an age such as 6h")
 	set.StringVar(&g.until, "until", "", "with --from-log: records before this `TIME` only; by default, up to the current end")
 	set.StringVar(&g.partitions, "partitions", "", "with --from-log: these partitions of the log only, such as `0-7,63`")
 	set.BoolVar(&o.Log.Rewind, "rewind", false, "with --from-log: have running aggregators apply the records again, and compare nothing")
@@ -45,7 +45,7 @@ func logFlags(cmd *cobra.Command, o *Options) *given {
 // complete parses the flags into o.Log. It rejects flags that would have no effect or that contradict each other.
 func (g *given) complete(o *Options, now time.Time) (err error) {
 	set := g.cmd.Flags()
-	for _, name := range []string{"since", "until", "partitions", "rewind", "no-wait", "closed-topic"} {
+	for _, name := range []string{"until", "partitions", "rewind", "no-wait", "closed-topic"} {
 		if set.Changed(name) && !o.FromLog {
 			return cli.Usagef("--%s goes with --from-log", name)
 		}

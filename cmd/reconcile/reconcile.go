@@ -22,7 +22,9 @@ type Options struct {
 	DryRun  bool
 	// PerSecond bounds how many counters are compared in a second.
 	PerSecond int
-	Output    cli.Output
+	// Start says whether --all goes on where an earlier run stopped.
+	Start  reconcile.Start
+	Output cli.Output
 	app.Target
 	// FromLog compares edges, events and counters with the log, using the options in Log.
 	FromLog bool
@@ -34,9 +36,9 @@ func NewCmd() *cobra.Command { return newCmd(run) }
 
 func newCmd(run func(ctx context.Context, out, errOut io.Writer, o Options) error) *cobra.Command {
 	var o Options
-	var all bool
+	var all, resume, restart bool
 	cmd := &cobra.Command{
-		Use:   "reconcile {--dry-run | --all | --item TYPE:ID | --from-log}",
+		Use:   "reconcile {--dry-run | --all | --item TYPE:ID | --since TIME | --from-log}",
 		Short: "Check counters against their likes or the log, and repair differences",
 		Long: `Recount likes, saves and reactions, list the counters that differ, and repair them. This is safe
 under traffic: a repair adds the difference seen in one snapshot, so concurrent likes
@@ -45,6 +47,10 @@ are neither lost nor counted twice.
   --dry-run       check all counters, repair nothing
   --all           check all counters, repair those that differ
   --item TYPE:ID  only this item; repeatable
+  --since TIME    from tier 3 on, only what the log names since then; see --from-log
+
+--all saves its position in the store. Run it again within a day to resume; --restart
+starts over. After a database has restarted or was restored, it resumes only with --resume.
 
 CAUSE is missing (the counter has no row), excess (it is too high) or deficit (it is
 too low). A difference means that something else wrote to the tables, or that a database
@@ -79,7 +85,7 @@ lost their text ids.`,
   likectl reconcile --all -c configs/tier1.yaml
   likectl reconcile --item post:42 --item reel:7 --admin http://127.0.0.1:9090
   likectl reconcile --item post:42 --counter saves --dry-run --output json
-  likectl reconcile --from-log --dry-run --since 6h -c configs/tier3.yaml
+  likectl reconcile --dry-run --since 6h -c configs/tier3.yaml
   likectl reconcile --from-log --partitions 0-7,63 -c configs/tier3.yaml
   likectl reconcile --from-log --rewind --since 2026-01-31T12:00:00Z -c configs/tier3.yaml`,
 		Args: cobra.NoArgs,
@@ -88,6 +94,8 @@ lost their text ids.`,
 	set := cmd.Flags()
 	set.BoolVar(&o.DryRun, "dry-run", false, "list differences, repair nothing")
 	set.BoolVar(&all, "all", false, "compare and repair all counters")
+	set.BoolVar(&resume, "resume", false, "with --all: go on from the saved position, also after a day or a database's restart")
+	set.BoolVar(&restart, "restart", false, "with --all: ignore the saved position of an unfinished run")
 	set.StringArrayVar(&o.Items, "item", nil, "compare and repair the counters of this `TYPE:ID` only, such as post:42")
 	set.StringVar(&o.Counter, "counter", "", "only this counter of the items: likes, saves or a configured set")
 	set.IntVar(&o.PerSecond, "max-rate", reconcile.DefaultPerSecond, "maximum counters checked or log records read per second, 1 to 10000000")
@@ -96,10 +104,15 @@ lost their text ids.`,
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("counter",
 		cobra.FixedCompletions([]string{likes.Likes.String(), likes.Saves.String()}, cobra.ShellCompDirectiveNoFileComp)))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
+		o.FromLog = o.FromLog || set.Changed("since")
 		if o.FromLog && !cmd.Flags().Changed("admin") {
 			o.Admin = "" // no server does this
 		}
 		if err := check(o, all, set.Changed("counter")); err != nil {
+			return err
+		}
+		o.Start, err = startOf(resume, restart, all && !o.DryRun)
+		if err != nil {
 			return err
 		}
 		if err := fromLog.complete(&o, time.Now()); err != nil {
@@ -110,13 +123,28 @@ lost their text ids.`,
 	return cmd
 }
 
+func startOf(resume, restart, savesPosition bool) (reconcile.Start, error) {
+	switch {
+	case !resume && !restart:
+		return "", nil
+	case resume && restart:
+		return "", cli.Usagef("--resume and --restart exclude each other: leave out one of them")
+	case !savesPosition:
+		return "", cli.Usagef("--resume and --restart go with --all and without --dry-run: no other run saves its position")
+	case resume:
+		return reconcile.Resume, nil
+	default:
+		return reconcile.Restart, nil
+	}
+}
+
 // check validates the flags. In particular, the user must choose explicitly between a dry run and a repair.
 func check(o Options, all, counter bool) error {
 	switch {
 	case o.FromLog && (all || len(o.Items) > 0 || counter):
-		return cli.Usagef("--from-log goes through the log, and not by --all, --item or --counter: leave these out")
+		return cli.Usagef("--from-log and --since go through the log, and not by --all, --item or --counter: leave these out")
 	case o.FromLog && o.Admin != "":
-		return cli.Usagef("--from-log and --admin exclude each other: it opens the log and the databases itself, beside the servers")
+		return cli.Usagef("--from-log and --admin exclude each other, and --since implies --from-log: it opens the log and the databases itself, beside the servers")
 	case all && len(o.Items) > 0:
 		return cli.Usagef("--all and --item exclude each other: leave out one of them")
 	case !all && !o.DryRun && !o.FromLog && len(o.Items) == 0:

@@ -218,6 +218,10 @@ func TestUsageErrors(t *testing.T) {
 	}{
 		{"say what to do: --dry-run lists", nil},
 		{"--all and --item exclude each other", []string{"--all", "--item", "post:1"}},
+		{"--resume and --restart exclude each other", []string{"--all", "--resume", "--restart"}},
+		{"go with --all and without --dry-run", []string{"--all", "--dry-run", "--resume"}},
+		{"--since go through the log", []string{"--all", "--since", "1h"}},
+		{"tier 1 has no log", []string{"--since", "1h", "--data", data}},
 		{"--counter goes with --item", []string{"--all", "--counter", "saves"}},
 		{"--counter: views is not a set counter but a tally", []string{"--item", "post:1", "--counter", "views", "--data", data}},
 		{"--counter: counter \"stars\" is unknown", []string{"--item", "post:1", "--counter", "stars", "--data", data}},

@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"likectl/cmd/app"
@@ -15,7 +14,6 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
-	"likectl/pkg/progress"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 )
@@ -50,7 +48,8 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *app.
 		}
 		counters = []likes.Counter{counter}
 	}
-	config := reconcile.Config{DryRun: o.DryRun, PerSecond: o.PerSecond}
+	shown := &display{out: errOut}
+	config := reconcile.Config{DryRun: o.DryRun, PerSecond: o.PerSecond, Start: o.Start, Report: shown.show, Notify: shown.notify}
 	for _, text := range o.Items {
 		k, err := cli.ParseKey(t.Types, likes.Likes.String(), text)
 		if isID(text) {
@@ -63,15 +62,13 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *app.
 			config.Keys = append(config.Keys, store.Key{Counter: counter, Item: k.Item})
 		}
 	}
-	var done, total atomic.Int64
 	began := time.Now()
-	bar := progress.Start(errOut, "counters", func() progress.Sample { return progress.Sample{Done: done.Load(), Total: total.Load()} })
 	p := newPrinter(out, o, t)
 	if err := p.begin(); err != nil {
 		return err
 	}
-	sum, err := reconcileInParts(ctx, t, config, len(counters), func(checked, estimate int64) { done.Store(checked); total.Store(estimate) }, p.found)
-	bar.Stop()
+	sum, err := reconcileInParts(ctx, t, config, len(counters), p.found)
+	shown.stop()
 	if perr := p.summary(sum, time.Since(began), err == nil); perr != nil && err == nil {
 		err = perr
 	}
@@ -79,16 +76,14 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *app.
 }
 
 // reconcileInParts divides a list of counters that is too long for one scan. An item's counters stay together.
-func reconcileInParts(
-	ctx context.Context, t *app.Service, c reconcile.Config, perItem int, at func(checked, estimate int64), found func(reconcile.Found) error,
-) (reconcile.Summary, error) {
+func reconcileInParts(ctx context.Context, t *app.Service, c reconcile.Config, perItem int, found func(reconcile.Found) error) (reconcile.Summary, error) {
 	rest, n := c, min(len(c.Keys), reconcile.MaxKeys/perItem*perItem)
 	c.Keys, rest.Keys = c.Keys[:n], c.Keys[n:]
-	a, err := t.Reconcile(ctx, c, at, found)
+	a, err := t.Reconcile(ctx, c, func(int64, int64) {}, found) // c.Report has the progress
 	if err != nil || len(rest.Keys) == 0 {
 		return a, err
 	}
-	b, err := reconcileInParts(ctx, t, rest, perItem, at, found)
+	b, err := reconcileInParts(ctx, t, rest, perItem, found)
 	return reconcile.Summary{
 		Checked: a.Checked + b.Checked, Drifted: a.Drifted + b.Drifted, Repaired: a.Repaired + b.Repaired, Busy: a.Busy + b.Busy,
 		ExtraVotes: a.ExtraVotes + b.ExtraVotes, Magnitude: a.Magnitude + b.Magnitude,

@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/doctor"
 	"likectl/pkg/ids"
 	"likectl/pkg/reconcile"
+	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore"
 )
 
@@ -26,12 +27,9 @@ func (t *Tier) lostIDs(ctx context.Context) (reconcile.LostIDs, error) {
 }
 
 // ScanIDs implements [reconcile.IDScan].
-func (t *Tier) ScanIDs(ctx context.Context, checked func(context.Context, int) error) (int64, error) {
+func (t *Tier) ScanIDs(ctx context.Context) (reconcile.LostIDs, store.Walker, error) {
 	lost, err := t.lostIDs(ctx)
-	if err != nil {
-		return 0, err
-	}
-	return lost.Scan(ctx, t.Walker, checked)
+	return lost, t.Walker, err
 }
 
 // idSample is how many likes doctor checks in each database. Keys are hashes, so the first ones are of any age.

@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/reconcile"
 	"likectl/pkg/retry"
 	"likectl/pkg/rules"
+	"likectl/pkg/store"
 )
 
 // Writer returns the write path for requests and imports.
@@ -36,9 +37,27 @@ func (t *Tier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	return t.Writer().Apply(ctx, ms)
 }
 
+// Checkpoints returns the place where a full reconciliation saves its position.
+func (t *Tier) Checkpoints() *reconcile.Checkpoints {
+	return &reconcile.Checkpoints{Notes: t.Tables()[0], Tier: t.Config.Tier, Epochs: t.databaseEpochs}
+}
+
+func (t *Tier) databaseEpochs(ctx context.Context) ([]likes.Epoch, error) {
+	epochs := make([]likes.Epoch, len(t.Stores.Databases))
+	for i, db := range t.Stores.Databases {
+		snap, err := db.ReadCounts(ctx, store.CountQuery{Topic: t.Config.Kafka.Topic})
+		if err != nil {
+			return nil, err
+		}
+		epochs[i] = snap.Epoch
+	}
+	return epochs, nil
+}
+
 // Reconcile compares counters with their edges. It skips the cache, which only a running server can check.
 func (t *Tier) Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error) {
 	c.Votes, c.IDs = t.Conflicts(), t.ScanIDs
+	c.Checkpoints = t.Checkpoints()
 	walk, err := reconcile.New(t.Auditor, c, found)
 	if err != nil {
 		return reconcile.Summary{}, err

@@ -113,7 +113,7 @@ func (c *Client) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 // Reconcile makes the server compare counters with their edges; see [reconcile.Walk]. The first callback receives the
 // progress about once a second. The second receives each difference.
 func (c *Client) Reconcile(ctx context.Context, config reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error) {
-	request := reconcileRequest{All: len(config.Keys) == 0, DryRun: config.DryRun, PerSecond: config.PerSecond}
+	request := reconcileRequest{All: len(config.Keys) == 0, DryRun: config.DryRun, PerSecond: config.PerSecond, Start: config.Start}
 	for _, k := range config.Keys {
 		request.Keys = append(request.Keys, newKey(k))
 	}
@@ -145,6 +145,11 @@ func (c *Client) Reconcile(ctx context.Context, config reconcile.Config, at func
 		case e.Progress != nil:
 			sum.Checked = e.Progress.Checked
 			at(e.Progress.Checked, e.Progress.Estimate)
+			if config.Report != nil {
+				config.Report(e.Progress.status())
+			}
+		case e.Notice != "" && config.Notify != nil:
+			config.Notify(e.Notice)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 		h.refuse(w, http.StatusBadRequest, "want either all or keys")
 		return
 	}
-	c := reconcile.Config{DryRun: request.DryRun, PerSecond: request.PerSecond, Keys: make([]store.Key, len(request.Keys))}
+	c := reconcile.Config{DryRun: request.DryRun, PerSecond: request.PerSecond, Start: request.Start, Keys: make([]store.Key, len(request.Keys))}
 	for i, k := range request.Keys {
 		c.Keys[i] = k.store()
 	}
@@ -43,19 +43,24 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 	}
 	c.RightAt, c.Cache, c.Votes = h.rightAt, h.config.Cache, h.config.Votes
 	c.IDs = h.config.ScanIDs
+	c.Checkpoints = h.config.Checkpoints
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	events := make(chan event)
-	walk, err := reconcile.New(h.config.Auditor, c, func(f reconcile.Found) error {
-		if h.config.Drifted != nil {
-			h.config.Drifted(f)
-		}
+	send := func(e event) error {
 		select {
-		case events <- event{Found: newFound(f)}:
+		case events <- e:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+	}
+	c.Notify = func(text string) { _ = send(event{Notice: text}) } // the scan sees an ended context itself
+	walk, err := reconcile.New(h.config.Auditor, c, func(f reconcile.Found) error {
+		if h.config.Drifted != nil {
+			h.config.Drifted(f)
+		}
+		return send(event{Found: newFound(f)})
 	})
 	if err != nil { // cannot happen after the validation above
 		<-h.reconciling
@@ -66,10 +71,7 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 		defer close(events)
 		sum, err := h.run(ctx, walk, c)
 		<-h.reconciling // release the semaphore first: the client may start another scan right after the summary
-		select {
-		case events <- event{Summary: &sum, Error: newFault(err)}:
-		case <-ctx.Done():
-		}
+		_ = send(event{Summary: &sum, Error: newFault(err)})
 	}()
 	h.stream(w, walk, events)
 	cancel()
@@ -80,10 +82,9 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 
 // run performs the scan and returns its summary. If a full scan leaves all counters correct, run saves its start time.
 func (h *Handler) run(ctx context.Context, walk *reconcile.Walk, c reconcile.Config) (reconcile.Summary, error) {
-	began := time.Now().UTC()
 	sum, err := walk.Run(ctx)
 	if err == nil && len(c.Keys) == 0 && sum.Drifted == sum.Repaired && sum.Busy == 0 {
-		h.rightAt = began
+		h.rightAt = walk.Began()
 	}
 	if h.config.Reconciled != nil {
 		h.config.Reconciled(c, sum, err)
@@ -111,7 +112,7 @@ func (h *Handler) stream(w http.ResponseWriter, walk *reconcile.Walk, events <-c
 			e = next
 		case <-tick.C:
 			checked, estimate := walk.Progress()
-			e.Progress = &progress{checked, estimate}
+			e.Progress = &progress{checked, estimate, new(walk.Status())}
 		}
 		_ = rc.SetWriteDeadline(time.Now().Add(sendTimeout))
 		if err := enc.Encode(e); err != nil {

@@ -38,6 +38,8 @@ type Config struct {
 	Votes reconcile.Votes
 	// ScanIDs, if not nil, runs during a full reconciliation.
 	ScanIDs reconcile.IDScan
+	// Checkpoints, if not nil, lets a full reconciliation resume.
+	Checkpoints *reconcile.Checkpoints
 	// Erasures is the store's erasure registry.
 	Erasures erase.Registry
 	// Spool is nil if the server has no spool.

@@ -194,12 +194,15 @@ type reconcileRequest struct {
 	Keys      []key `json:"keys,omitempty"`
 	DryRun    bool  `json:"dry_run"`
 	PerSecond int   `json:"per_second"`
+
+	Start reconcile.Start `json:"start,omitempty"`
 }
 
-// event is one line of the streamed response to a reconcile request. Each line has either Progress or Found, except for
+// event is one line of the streamed response to a reconcile request. Each line has Progress, Notice or Found, except for
 // the last line, which has Summary. The last line also has Error if the scan failed.
 type event struct {
 	Progress *progress          `json:"progress,omitempty"`
+	Notice   string             `json:"notice,omitempty"`
 	Found    *found             `json:"found,omitempty"`
 	Summary  *reconcile.Summary `json:"summary,omitempty"`
 	Error    *fault             `json:"error,omitempty"`
@@ -208,6 +211,15 @@ type event struct {
 type progress struct {
 	Checked  int64 `json:"checked"`
 	Estimate int64 `json:"estimate"`
+	// Step is nil in the responses of earlier releases.
+	Step *reconcile.Status `json:"step,omitempty"`
+}
+
+func (p *progress) status() reconcile.Status {
+	if p.Step == nil {
+		return reconcile.Status{Unit: "counters", Done: p.Checked, Total: p.Estimate}
+	}
+	return *p.Step
 }
 
 type found struct {

@@ -17,6 +17,8 @@
 // restores data of an erased user. If a counter still included a lost edge, restoring the edge counts it twice.
 // Package [reconcile] therefore checks the affected counters afterwards. Repairs are idempotent.
 //
+// From tier 4 on, the scan also repairs the rows that a restored snapshot of the edge store gets wrong; see leftovers.go.
+//
 // Alternatively, [Walk.Rewind] makes the aggregators apply the records again.
 // That restores edges without a comparison, but repairs no counters.
 //
@@ -193,6 +195,8 @@ type Walk struct {
 	skew  time.Duration // the first database's clock minus the local clock
 	total int64         // number of offsets to scan
 	done  atomic.Int64
+	// cutOff is set if a partition has lost records to its retention, and has none left from before Config.Since.
+	cutOff bool
 
 	mu       sync.Mutex // guards the sum and compared fields, and serializes calls to found
 	sum      Summary
@@ -252,6 +256,7 @@ func (w *Walk) plan(ctx context.Context) error {
 		end, least := bounds[p].End, bounds[p].End
 		if since != nil {
 			s.from = max(s.from, since[p])
+			w.cutOff = w.cutOff || s.from == bounds[p].First && s.from > 0
 		}
 		if until != nil {
 			end = min(end, until[p])
@@ -277,6 +282,11 @@ func (w *Walk) plan(ctx context.Context) error {
 		w.spans = append(w.spans, s)
 	}
 	return nil
+}
+
+// MayLack reports whether records after Config.Since may have expired, given the log's retention.
+func (w *Walk) MayLack(retention time.Duration) bool {
+	return w.cutOff && time.Since(w.config.Since) > retention
 }
 
 // Left returns how many records below the given end offsets are still

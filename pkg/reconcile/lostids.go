@@ -61,27 +61,37 @@ func (l LostIDs) Among(ctx context.Context, edges []likes.Edge) (lost int64, err
 // Scan returns how many of a store's likes lack a text id, or after an error how many it has found so far. It calls
 // checked with the size of each page.
 func (l LostIDs) Scan(ctx context.Context, walker store.Walker, checked func(context.Context, int) error) (lost int64, _ error) {
-	var page store.EdgePage
-	for more := l.Text.Any(); more; more = page.Next != (likes.Edge{}) {
-		after := page.Next
-		if err := retry.Do(ctx, func() (err error) { page, err = walker.WalkEdges(ctx, after, likes.MaxPage); return err }); err != nil {
-			return lost, err
-		}
-		edges := make([]likes.Edge, len(page.Members))
-		for i, m := range page.Members {
-			edges[i] = m.Edge
-		}
-		n, err := l.Among(ctx, edges)
+	var after likes.Edge
+	for more := l.Text.Any(); more; more = after != (likes.Edge{}) {
+		page, n, err := l.checkPage(ctx, walker, after)
 		if err != nil {
 			return lost, err
 		}
 		lost += n
-		if err := checked(ctx, len(edges)); err != nil {
+		after = page.Next
+		if err := checked(ctx, len(page.Members)); err != nil {
 			return lost, err
 		}
 	}
 	return lost, nil
 }
 
-// IDScan is [LostIDs.Scan] for one store.
-type IDScan func(ctx context.Context, checked func(context.Context, int) error) (lost int64, err error)
+// checkPage reads the likes that follow an edge, and counts those without a text id.
+func (l LostIDs) checkPage(ctx context.Context, walker store.Walker, after likes.Edge) (page store.EdgePage, lost int64, err error) {
+	err = retry.Do(ctx, func() (err error) {
+		page, err = walker.WalkEdges(ctx, after, likes.MaxPage)
+		return err
+	})
+	if err != nil {
+		return page, 0, err
+	}
+	edges := make([]likes.Edge, len(page.Members))
+	for i, m := range page.Members {
+		edges[i] = m.Edge
+	}
+	lost, err = l.Among(ctx, edges)
+	return page, lost, err
+}
+
+// IDScan returns a store's check of text ids, and the likes to check.
+type IDScan func(context.Context) (LostIDs, store.Walker, error)

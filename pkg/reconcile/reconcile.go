@@ -66,12 +66,21 @@ type Config struct {
 	PerSecond int
 	// RightAt is the start of the last full scan that left all counters correct, or zero if unknown.
 	RightAt time.Time
+	// Checkpoints, if not nil, lets a full scan that repairs go on where an earlier one stopped. Start overrides that choice.
+	Checkpoints *Checkpoints
+	Start       Start
+	// Report, if not nil, receives the progress. Notify, if not nil, receives messages for the user.
+	Report func(Status)
+	Notify func(string)
 }
 
 // Validate returns ErrInvalid if a setting is out of range. The message names the setting.
 func (c Config) Validate() error {
 	if c.PerSecond < 1 || c.PerSecond > MaxPerSecond {
 		return likes.Errorf(likes.ErrInvalid, "%d counters per second, want 1 to %d", c.PerSecond, MaxPerSecond)
+	}
+	if !slices.Contains([]Start{"", Resume, Restart}, c.Start) {
+		return likes.Errorf(likes.ErrInvalid, "start %.20q, want %s or %s", c.Start, Resume, Restart)
 	}
 	if len(c.Keys) > MaxKeys {
 		return likes.Errorf(likes.ErrInvalid, "%d counters, want at most %d", len(c.Keys), MaxKeys)
@@ -125,6 +134,9 @@ type Walk struct {
 	sum      Summary
 	checked  atomic.Int64
 	estimate atomic.Int64
+	status   atomic.Pointer[Status]
+	at       checkpoint
+	saver    saver
 	// scheduled leaves busy counters alone, since a second recount would exceed the budget.
 	scheduled bool
 }
@@ -135,64 +147,84 @@ func New(a store.Auditor, c Config, found func(Found) error) (*Walk, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	return &Walk{auditor: a, config: c, found: found}, nil
+	w := &Walk{auditor: a, config: c, found: found}
+	w.status.Store(&Status{Unit: stepUnits[stepCounters]})
+	return w, nil
 }
 
 // Progress returns the number of counters compared so far, and an estimate of the total. The estimate is 0 if
 // unknown. Progress may be called during Run.
 func (w *Walk) Progress() (checked, estimate int64) { return w.checked.Load(), w.estimate.Load() }
 
-// Run scans until it finishes, fails or the context ends. It always returns a summary. Completed repairs are not
-// undone.
-func (w *Walk) Run(ctx context.Context) (Summary, error) {
-	pacer := pace.New(w.config.PerSecond)
-	step := w.steps(ctx)
-	for {
-		audit, err := step()
-		if err == nil {
-			err = w.auditBusy(ctx, &audit)
-		}
-		if err != nil {
-			return w.sum, fmt.Errorf("compare counters: %w", err)
-		}
-		w.sum.Checked += int64(audit.Checked)
-		w.sum.Busy += int64(len(audit.Busy))
-		w.checked.Store(w.sum.Checked)
-		for _, d := range audit.Drifts {
-			if err := w.handle(ctx, d); err != nil {
-				return w.sum, err
-			}
-		}
-		if audit.Next == (store.Key{}) {
-			if err = w.compareCache(ctx); err == nil {
-				err = w.checkVotes(ctx, pacer)
-			}
-			if err == nil {
-				err = w.checkIDs(ctx, pacer)
-			}
-			return w.sum, err
-		}
-		if err := pacer.Wait(ctx, audit.Checked); err != nil {
-			return w.sum, err
-		}
+// Status returns the progress of the current step. It may be called during Run.
+func (w *Walk) Status() Status { return *w.status.Load() }
+
+// Began returns, after Run, when the first counter was compared. For a resumed scan, an earlier one did that.
+func (w *Walk) Began() time.Time { return w.at.Began }
+
+func (w *Walk) report(s Status) {
+	w.status.Store(&s)
+	if w.config.Report != nil {
+		w.config.Report(s)
 	}
 }
 
-// likesPerCounter is how many likes count as one counter against [Config.PerSecond] while their ids are checked.
-const likesPerCounter = 10
-
-func (w *Walk) checkIDs(ctx context.Context, pacer *pace.Pacer) (err error) {
-	if w.config.IDs == nil || len(w.config.Keys) > 0 {
-		return nil
+func (w *Walk) notify(format string, args ...any) {
+	if w.config.Notify != nil {
+		w.config.Notify(fmt.Sprintf(format, args...))
 	}
-	w.sum.LostIDs, err = w.config.IDs(ctx, func(ctx context.Context, n int) error { return pacer.Wait(ctx, n/likesPerCounter) })
+}
+
+// Run scans until it finishes, fails or the context ends. It always returns a summary. Completed repairs are not
+// undone.
+func (w *Walk) Run(ctx context.Context) (Summary, error) {
+	w.at.Began = time.Now().UTC()
+	run := w.runKeys
+	if len(w.config.Keys) == 0 {
+		run = w.runFull
+	}
+	err := run(ctx)
+	return w.sum, err
+}
+
+func (w *Walk) runKeys(ctx context.Context) error {
+	keys := w.config.Keys
+	w.estimate.Store(int64(len(keys)))
+	w.report(Status{Unit: stepUnits[stepCounters], Total: int64(len(keys))})
+	var audit store.Audit
+	err := retry.Do(ctx, func() (err error) {
+		audit, err = w.auditor.AuditItem(ctx, keys)
+		return err
+	})
 	if err != nil {
-		return fmt.Errorf("check text ids: %w", err)
+		return fmt.Errorf("compare counters: %w", err)
+	}
+	if err := w.handleAudit(ctx, &audit); err != nil {
+		return err
+	}
+	if err := w.compareCache(ctx); err != nil {
+		return err
+	}
+	return w.checkVotes(ctx, pace.New(w.config.PerSecond).Wait)
+}
+
+// handleAudit adds a page of compared counters to the summary, and repairs the wrong ones.
+func (w *Walk) handleAudit(ctx context.Context, audit *store.Audit) error {
+	if err := w.auditBusy(ctx, audit); err != nil {
+		return fmt.Errorf("compare counters: %w", err)
+	}
+	w.sum.Checked += int64(audit.Checked)
+	w.sum.Busy += int64(len(audit.Busy))
+	w.checked.Store(w.sum.Checked)
+	for _, d := range audit.Drifts {
+		if err := w.handle(ctx, d); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-func (w *Walk) checkVotes(ctx context.Context, pacer *pace.Pacer) (err error) {
+func (w *Walk) checkVotes(ctx context.Context, pageRead func(context.Context, int) error) (err error) {
 	if w.config.Votes == nil {
 		return nil
 	}
@@ -202,7 +234,8 @@ func (w *Walk) checkVotes(ctx context.Context, pacer *pace.Pacer) (err error) {
 			items = append(items, k.Item)
 		}
 	}
-	if w.sum.ExtraVotes, err = w.config.Votes.Resolve(ctx, items, w.config.DryRun, pacer.Wait); err != nil {
+	w.sum.ExtraVotes, err = w.config.Votes.Resolve(ctx, items, w.config.DryRun, pageRead)
+	if err != nil {
 		return fmt.Errorf("check exclusive groups: %w", err)
 	}
 	return nil
@@ -210,47 +243,14 @@ func (w *Walk) checkVotes(ctx context.Context, pacer *pace.Pacer) (err error) {
 
 // compareCache checks the cache. An outage is not an error; the summary counts the skipped entries.
 func (w *Walk) compareCache(ctx context.Context) (err error) {
-	switch c := w.config; {
-	case c.Cache == nil:
-	case len(c.Keys) == 0:
-		w.sum.Cache.Skipped = int(w.sum.Checked)
-	default:
-		w.sum.Cache, err = c.Cache.Compare(ctx, distinct(slices.Clone(c.Keys)), c.DryRun)
+	if w.config.Cache == nil {
+		return nil
 	}
+	w.sum.Cache, err = w.config.Cache.Compare(ctx, distinct(slices.Clone(w.config.Keys)), w.config.DryRun)
 	if err != nil && !errors.Is(err, likes.ErrUnavailable) {
 		return fmt.Errorf("compare the cache: %w", err)
 	}
 	return nil
-}
-
-// steps returns a function that compares the next chunk of counters on each call.
-func (w *Walk) steps(ctx context.Context) func() (store.Audit, error) {
-	if keys := w.config.Keys; len(keys) > 0 {
-		w.estimate.Store(int64(len(keys)))
-		return func() (audit store.Audit, err error) {
-			err = retry.Do(ctx, func() error { audit, err = w.auditor.AuditItem(ctx, keys); return err })
-			audit.Next = store.Key{}
-			return audit, err
-		}
-	}
-	// The estimate only serves the progress display, so ignore errors.
-	if n, err := w.auditor.Estimate(ctx); err == nil {
-		w.estimate.Store(n)
-	}
-	var at store.Key
-	size := chunk
-	return func() (audit store.Audit, err error) {
-		err = retry.Do(ctx, func() error {
-			if audit, err = w.auditor.Audit(ctx, at, size); err != nil {
-				// Retry with fewer counters. The items may have too many edges to count within the timeout.
-				size = max(1, size/4)
-			}
-			return err
-		})
-		size = min(chunk, 2*size)
-		at = audit.Next
-		return audit, err
-	}
 }
 
 // handle repairs a wrong counter and reports it. In a dry run, it only reports it.

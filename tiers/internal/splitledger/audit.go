@@ -2,6 +2,7 @@ package splitledger
 
 import (
 	"context"
+	"math"
 	"math/rand/v2"
 	"slices"
 
@@ -43,7 +44,7 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (a store.
 	if limit < 1 {
 		return a, likes.Errorf(likes.ErrInvalid, "an audit of %d counters, want 1 or more", limit)
 	}
-	if _, stripe := after.Whole(); after == registersFirst || stripe >= 0 {
+	if s.InSecondPass(after) {
 		return s.AuditUncounted(ctx, s.cfg.Registers, after, limit)
 	}
 	keys, err := s.keysAfter(ctx, after, limit)
@@ -55,6 +56,12 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (a store.
 		a.Next = keys[limit-1]
 	}
 	return a, err
+}
+
+// InSecondPass reports whether a cursor of [Store.Audit] belongs to its scan of the edge store.
+func (s *Store) InSecondPass(cursor store.Key) bool {
+	_, stripe := cursor.Whole()
+	return cursor == registersFirst || stripe >= 0
 }
 
 // EdgeRegisters returns the edge store.
@@ -127,10 +134,8 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 		return store.Drift{}, err
 	}
 	l := s.Of(k.Item)
-	if db, ok := l.Database.(generations); ok {
-		if err := db.OutdateEdges(ctx); err != nil {
-			return store.Drift{}, err
-		}
+	if err := l.outdateEdges(ctx); err != nil {
+		return store.Drift{}, err
 	}
 	d, err := l.repair(ctx, s.log, k)
 	if db, ok := l.Database.(outbox.Store); ok && err == nil {
@@ -171,17 +176,31 @@ func (s *Store) Estimate(ctx context.Context) (int64, error) {
 
 // EstimateEdges implements [store.Walker].
 func (s *Store) EstimateEdges(ctx context.Context, c likes.Counter) (int64, error) {
+	return s.extrapolate(ctx, func(k store.Key, count int64) float64 { return float64(count * one(c == 0 || c == k.Counter)) })
+}
+
+// EstimateSecondPass returns about how many stripes have edges.
+func (s *Store) EstimateSecondPass(ctx context.Context) (int64, error) {
+	stripes := float64(max(1, s.cfg.Layout.Stripes))
+	return s.extrapolate(ctx, func(_ store.Key, count int64) float64 {
+		shareEmpty := math.Pow(1-1/stripes, float64(max(1, count)))
+		return stripes * (1 - shareEmpty)
+	})
+}
+
+// extrapolate estimates the sum of a value over all counters, from a sample.
+func (s *Store) extrapolate(ctx context.Context, value func(k store.Key, count int64) float64) (int64, error) {
 	keys, total, err := s.sample(ctx, estimateFrom)
 	if err != nil || len(keys) == 0 {
 		return 0, err
 	}
-	var sum int64
+	var sum float64
 	err = s.each(len(keys), func(i int) likes.Item { return keys[i].Item }, func(l *Ledger, at []int) error {
 		snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: s.cfg.Topic, Keys: pick(keys, at)})
 		for _, row := range snap.Counts {
-			sum += row.N * one(c == 0 || c == row.Counter)
+			sum += value(row.Key, row.N)
 		}
 		return err
 	})
-	return int64(float64(sum) * float64(total) / float64(len(keys))), err
+	return int64(sum * float64(total) / float64(len(keys))), err
 }

@@ -38,6 +38,14 @@ type generations interface {
 	OutdateEdges(ctx context.Context) error
 }
 
+// outdateEdges ends the cached copies of users' edges.
+func (l *Ledger) outdateEdges(ctx context.Context) error {
+	if db, ok := l.Database.(generations); ok {
+		return db.OutdateEdges(ctx)
+	}
+	return nil
+}
+
 // SetGeneration implements [store.SetSource].
 func (l *Ledger) SetGeneration(ctx context.Context) (int64, error) {
 	if db, ok := l.Database.(generations); ok {
