@@ -69,6 +69,9 @@ func (p *pass) database(ctx context.Context, c int, ops []op) error {
 	if err == nil {
 		err = p.repairEdges(ctx, c, lost)
 	}
+	if err == nil {
+		err = p.leftovers(ctx, c, ops, writes, lost)
+	}
 	if err != nil {
 		return err
 	}

@@ -126,3 +126,46 @@ func TestRecoveryOfALargeItemUnderLikes(t *testing.T) {
 	t.Logf("%+v, during %d rounds of likes", found, rounds)
 	require.Equal(t, []int64{int64(max(0, uncounted-rounds) + 2*rounds)}, p.counts(t, 1))
 }
+
+// withoutUserRows hides the table by user's rows until they are written again.
+type withoutUserRows struct {
+	store.Registers
+	lost *atomic.Bool
+}
+
+func (r withoutUserRows) GetOfUser(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
+	if user == 7 && r.lost.Load() {
+		clear(out)
+		return nil
+	}
+	return r.Registers.GetOfUser(ctx, c, user, items, out)
+}
+
+func (r withoutUserRows) Put(ctx context.Context, rows []store.SlotEdge) error {
+	if slices.ContainsFunc(rows, func(e store.SlotEdge) bool { return e.User == 7 }) {
+		r.lost.Store(false)
+	}
+	return r.Registers.Put(ctx, rows)
+}
+
+// The nightly TestRecoveryFromSnapshots gets this state from real snapshots.
+func TestReconcileRepairsTheTableByUser(t *testing.T) {
+	t.Parallel()
+	ctx, cfg := t.Context(), configWith(t, 1)
+	var lost atomic.Bool
+	p := start(t, cfg, tiers.Options{Serve: true}, func(s *tiers.Stores) { s.Registers = withoutUserRows{s.Registers, &lost} })
+	require.NoError(t, p.apply(ctx, op(likes.Set, 7, 1)))
+	require.NoError(t, settled(ctx, p))
+	var others []likes.Mutation // they replace the redo record, which would cover the loss
+	for user := range 40 {
+		others = append(others, op(likes.Set, 100+user, 1))
+	}
+	require.NoError(t, p.apply(ctx, others...))
+	require.Equal(t, []int64{41}, p.counts(t, 1))
+
+	lost.Store(true)
+	require.EqualValues(t, 1, p.reconcileSince(t, cfg, time.Time{}).Repaired)
+	require.False(t, lost.Load())
+	require.Zero(t, p.reconcileSince(t, cfg, time.Time{}).Differences)
+	require.Equal(t, []int64{41}, p.counts(t, 1))
+}

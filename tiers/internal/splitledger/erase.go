@@ -79,7 +79,7 @@ func (s *Store) eraseEdges(ctx context.Context, user, into likes.UserID, limit i
 	}
 	if e.ends == nil {
 		// The process that began the erasure may have crashed before recording it in every database.
-		if err := s.BeginErase(ctx, []likes.UserID{user}, into); err != nil {
+		if err := s.DB.BeginErase(ctx, []likes.UserID{user}, into); err != nil {
 			return false, 0, err
 		}
 		if e.counters, err = s.setCounters(ctx); err != nil {

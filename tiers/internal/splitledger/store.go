@@ -141,8 +141,16 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 		}
 		return err
 	})
-	if err != nil || len(ms) == 0 {
+	if err != nil {
 		return err
+	}
+	return s.applyThroughLog(ctx, ms)
+}
+
+// applyThroughLog appends replays, and waits until they are applied.
+func (s *Store) applyThroughLog(ctx context.Context, ms []likes.Mutation) error {
+	if len(ms) == 0 {
+		return nil
 	}
 	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, ms, nil); err != nil {
 		return likes.Errorf(likes.ErrUncertain, "some of %d operations may be in the log; repeating them is safe: %v", len(ms), err) // %v hides the cause's error kind
