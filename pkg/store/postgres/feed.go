@@ -114,12 +114,6 @@ func (ts tableStore) Note(ctx context.Context, name string) (text string, err er
 // with writers.
 func (ts tableStore) Follow(ctx context.Context, follower string, followed []*tables.Table) error {
 	for _, t := range followed {
-		slots := tables.Join(t.KeyColumns(), ", ", func(i int, c tables.Column) string {
-			if c.Kind == tables.UUID {
-				return "k0"
-			}
-			return fmt.Sprint("k", i+1)
-		})
 		create, catalog := createTriggerSQL, t.Regions == tables.Followed
 		if catalog {
 			create += replicatedSQL
@@ -139,7 +133,7 @@ func (ts tableStore) Follow(ctx context.Context, follower string, followed []*ta
 			if err := interruptAutovacuum(ctx, tx, t.Name); err != nil {
 				return err
 			}
-			_, err = tx.Exec(ctx, fmt.Sprintf(create, t.Name, slots, tables.Names("r.", t.KeyColumns())))
+			_, err = tx.Exec(ctx, fmt.Sprintf(create, t.Name, keySlots(t), tables.Names("r.", t.KeyColumns())))
 			return err
 		})
 		if err != nil {
@@ -147,6 +141,16 @@ func (ts tableStore) Follow(ctx context.Context, follower string, followed []*ta
 		}
 	}
 	return nil
+}
+
+// keySlots returns the columns of likectl_changes that hold a table's key.
+func keySlots(t *tables.Table) string {
+	return tables.Join(t.KeyColumns(), ", ", func(i int, c tables.Column) string {
+		if c.Kind == tables.UUID {
+			return "k0"
+		}
+		return fmt.Sprint("k", i+1)
+	})
 }
 
 func (ts tableStore) Unfollow(ctx context.Context, follower string) error {
