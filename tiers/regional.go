@@ -136,7 +136,7 @@ func (r regionalIDs) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (
 func (s Stores) Region(cfg config.Config) *tier5.Stores {
 	r := &tier5.Stores{
 		Region: cfg.Region, Topic: cfg.Kafka.Topic, Layout: cfg.Layout(), Slots: s.Ledgers("").Slots, Follow: s.Follow,
-		All: s.All, Registers: s.Registers, Log: s.Log,
+		All: s.All, Registers: s.Registers, Log: s.Log, Retention: cfg.Kafka.Retention,
 	}
 	for _, db := range s.Databases {
 		r.Databases = append(r.Databases, sqlstore.Of(db))
@@ -151,6 +151,11 @@ func (s Stores) Region(cfg config.Config) *tier5.Stores {
 			err = errors.Join(err, l.Close(ctx))
 		}
 		return applied, err
+	}
+	if s.Log != nil && s.Dead != nil && s.Registers != nil {
+		r.StartCounting = func(ctx context.Context, c tier5.Counting) (func(context.Context) error, error) {
+			return s.startCounting(ctx, cfg, c)
+		}
 	}
 	return r
 }

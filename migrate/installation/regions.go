@@ -49,7 +49,10 @@ func (t *Tier) openOther(ctx context.Context, cfg config.Config, stores sides.Re
 		return nil, nil, err
 	}
 	release := func() { _ = r.Close(context.WithoutCancel(ctx)) } // all writes are committed, so a close error loses nothing
-	if stores == sides.WithLog && t.Secret != nil && !cfg.Embedded {
+	if stores == sides.WithLog {
+		err = r.AddDeadLetters(ctx)
+	}
+	if err == nil && stores == sides.WithLog && t.Secret != nil && !cfg.Embedded {
 		err = r.shared.ClaimSecret(ctx, datadir.Fingerprint(t.Secret), false)
 	}
 	if err != nil {
@@ -57,6 +60,14 @@ func (t *Tier) openOther(ctx context.Context, cfg config.Config, stores sides.Re
 		return nil, nil, fmt.Errorf("region %s: %w", cfg.Region, err)
 	}
 	return r.Region(), release, nil
+}
+
+// AddDeadLetters opens the dead-letter topic, which a joining region needs to apply its log. The log must be open.
+func (t *Tier) AddDeadLetters(ctx context.Context) error {
+	if t.Stores.Dead != nil {
+		return nil
+	}
+	return t.openDeadLetters(ctx)
 }
 
 // openProbes opens the topic of heartbeats, after openLog.

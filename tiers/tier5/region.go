@@ -28,6 +28,7 @@ type Stores struct {
 	Region    string
 	Topic     string
 	Layout    shard.Layout
+	Retention time.Duration // of the log; 0 if unknown
 	Databases []Database
 	// Slots is the slot map at the time when the Stores were made. Follow, if not nil, tracks the current map.
 	Slots  shard.Map
@@ -40,6 +41,9 @@ type Stores struct {
 	Registers store.Registers
 	Log       store.Log
 	Flush     func(context.Context) ([]int64, error)
+	// StartCounting starts an aggregator in a region that has not joined yet. It is nil unless the log, the dead-letter
+	// topic and the edge store are open.
+	StartCounting func(context.Context, Counting) (stop func(context.Context) error, err error)
 }
 
 // Tables returns the tables of the region's first database. They hold metadata such as the topology. See also

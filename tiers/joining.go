@@ -1,0 +1,106 @@
+package tiers
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
+	"time"
+
+	"likectl/pkg/clock"
+	"likectl/pkg/config"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/store"
+	"likectl/tiers/internal/logtier"
+	"likectl/tiers/internal/splitledger"
+	"likectl/tiers/tier5"
+)
+
+// startCounting implements [tier5.Stores.StartCounting]. A region that has never served has nothing in its cache, so the
+// aggregator needs none. The servers build the Bloom filters later.
+func (s Stores) startCounting(ctx context.Context, cfg config.Config, c tier5.Counting) (stop func(context.Context) error, err error) {
+	unopened := &Tier{cfg: cfg, stores: s}
+	if err := unopened.checkPlacement(ctx, false); err != nil {
+		return nil, err
+	}
+	clk := clock.NewUnheld()
+	if err := clk.Measure(ctx, s.Databases[0].Now); err != nil {
+		return nil, err
+	}
+	b := logtier.Backends{
+		Slots: s.Ledgers("").Slots, Topic: cfg.Kafka.Topic, Stripes: cfg.Layout().Stripes, Log: c.Log, Clock: clk,
+		Cells: noCache{}, Recents: noCache{}, Beats: noCache{},
+	}
+	var opened lifecycle.Stack
+	stop = func(ctx context.Context) error { return opened.Close(ctx, slog.New(slog.DiscardHandler)) }
+	for _, db := range s.Databases {
+		ledger := splitledger.New(db, splitledger.Config{Topic: b.Topic, Layout: cfg.Layout(), Registers: s.Registers})
+		opened.Push("ledger", ledger.Close)
+		b.Clusters = append(b.Clusters, logtier.Cluster{Database: joiningLedger{ledger, c.Allowed}})
+	}
+	limits := logtier.AggregatorConfig{
+		Member: "join-" + rand.Text(), Life: cfg.Aggregate.Life, Lanes: cfg.Aggregate.Lanes, MaxEvents: cfg.Aggregate.MaxEvents, Remembered: cfg.Events.Retention,
+	}
+	aggregator, err := logtier.StartAggregator(b, s.Dead, limits, reportingTo(c.Failed)) //nolint:contextcheck // the aggregator runs until stop
+	if err != nil {
+		return nil, errors.Join(err, stop(ctx))
+	}
+	opened.Push("aggregator", aggregator.Close)
+	return stop, nil
+}
+
+// reportingTo returns hooks that pass an aggregator's errors to failed.
+func reportingTo(failed func(error)) logtier.AggregatorHooks {
+	report := func(err error) {
+		if err != nil {
+			failed(err)
+		}
+	}
+	return logtier.AggregatorHooks{
+		Leased:     func(_, _ int, err error) { report(err) },
+		Window:     func(_ int, _ logtier.WindowStats, _ time.Duration, err error) { report(err) },
+		ReadFailed: func(_, _ int, err error) { report(err) },
+	}
+}
+
+// joiningLedger grants leases only while [tier5.Counting.Allowed] says so.
+type joiningLedger struct {
+	*splitledger.Ledger
+	allowed func(context.Context) (bool, error)
+}
+
+// Lease asks again afterwards, so that whoever withdraws the permission can wait until no lease is left.
+func (l joiningLedger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, error) {
+	allowed, err := l.allowed(ctx)
+	var shares []store.Share
+	if err == nil && allowed {
+		shares, err = l.Ledger.Lease(ctx, ask)
+	}
+	if err == nil && allowed {
+		allowed, err = l.allowed(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !allowed {
+		return nil, l.Leave(ctx, ask.Topic, ask.Member)
+	}
+	return shares, nil
+}
+
+// noCache is a cache that stays empty.
+type noCache struct{}
+
+func (noCache) Get(_ context.Context, _ []store.CellKey, out []store.Cell)             { clear(out) }
+func (noCache) Mark(_ context.Context, _ store.MarkID, _ []store.CellKey, out []error) { clear(out) }
+func (noCache) Drop(_ context.Context, _ []store.CellKey, out []error)                 { clear(out) }
+func (noCache) Beat(context.Context, []store.Beat) error                               { return nil }
+func (noCache) Beats(context.Context) ([]store.Beat, error)                            { return nil, nil }
+
+func (noCache) Put(_ context.Context, _ store.MarkID, _ []store.CellKey, _ []store.CellValue, out []error) {
+	clear(out)
+}
+
+func (noCache) Note(_ context.Context, _ []store.CellKey, _ []store.CellValue, out []error) {
+	clear(out)
+}
