@@ -92,6 +92,7 @@ func joinCmd(cfg *config.Config) *cobra.Command {
 		Short: "Fill a new or lost region from the home region, which keeps serving",
 		Long: `Fill an empty region with the home region's likes, views, shares, items, blocks, follows and
 erasures, and create its topics. Every region but the first must join before it can serve.
+Start its servers and MirrorMakers within kafka.retention after the command ends.
 
 It needs the region's schema (likectl schema up), and the secret of the other regions in the
 data folder. If it is interrupted, run it again to resume. likectl migrate does this and the

@@ -181,9 +181,8 @@ func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsy
 	if r, err := migrate.Load(ctx, a.reached[a.Home].Registry()); err != nil || r.Regional && !r.Open()[0].Needs().Regions {
 		return j, cmp.Or(err, usage.Errorf("the service has been migrated away from tier 5; add regions with `likectl migrate`; nothing was changed"))
 	}
-	var both [2]*tier5.Stores
-	for i, name := range []string{a.Home, name} {
-		if both[i], err = a.Whole(ctx, name); err != nil {
+	for _, name := range []string{a.Home, name} {
+		if _, err := a.Whole(ctx, name); err != nil {
 			return j, err
 		}
 		// A token that one region has issued must be valid in the other regions, so all regions need the same secret.
@@ -191,7 +190,11 @@ func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsy
 			return j, fmt.Errorf("all regions need the same secret; copy it from an instance in %s, or set LIKECTL_SECRET: %w", a.Home, err)
 		}
 	}
-	return regionsync.Join(ctx, both[1], both[0], progress)
+	joining := a.reached[name]
+	if err := joining.AddDeadLetters(ctx); err != nil {
+		return j, err
+	}
+	return regionsync.Join(ctx, joining.Region(), a.reached[a.Home].Region(), progress)
 }
 
 // Leave removes a region without copying anything from it.
@@ -208,7 +211,7 @@ func (a *Regions) Leave(ctx context.Context, name string) error {
 
 // Promote makes the named region the home region; see [regionsync.Promotion].
 func (a *Regions) Promote(ctx context.Context, name string, lost, execute bool) (out regionsync.Promoted, err error) {
-	p := regionsync.Promotion{Topology: a.Topology, Lost: lost, Execute: execute}
+	p := regionsync.Promotion{Topology: a.Topology, Lost: lost, Execute: execute, Log: installation.Quiet()}
 	if !a.Has(name) {
 		return out, usage.Errorf("%q is not one of the regions %v; nothing was changed", name, a.Regions)
 	}

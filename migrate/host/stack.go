@@ -56,6 +56,7 @@ func (h *Host) newStack(ctx context.Context, t *installation.Tier) (s *Stack, er
 			err = t.StartEmbedded(ctx, h.Server)
 		}
 		if err == nil && h.Config.Has(config.RoleAPI) {
+			s.awaitJoin(ctx)
 			s.warmUp(ctx)
 		}
 	}
@@ -74,37 +75,19 @@ func (h *Host) newStack(ctx context.Context, t *installation.Tier) (s *Stack, er
 // Draining reports whether the stack is about to be replaced, or has been.
 func (s *Stack) Draining() bool { return s.host.held.Load() != nil || s.host.Serving() != s }
 
-// warmUp keeps an instance unready until its newly joined region has caught up and the Bloom filter is built.
+// warmUp keeps an instance unready until its region has the catalog of a new home region.
 func (s *Stack) warmUp(ctx context.Context) {
-	t := s.Tier
-	uncounted := func(ctx context.Context) (int64, error) {
-		ctx, cancel := context.WithTimeout(ctx, warmUp)
-		defer cancel()
-		return regionsync.Uncounted(ctx, t.Region())
-	}
-	left, _ := uncounted(ctx) // an outage is reported through the degradation mode
-	outdated := s.awaitCatalog(ctx)
-	if left == 0 && !outdated {
+	if !s.awaitCatalog(ctx) {
 		return
 	}
 	s.addWarmUps(1)
-	if outdated {
-		s.host.Log.Info("not ready until this region has the items, blocks and follows of the new home region")
-	} else {
-		s.host.Log.Info("not ready until this region's aggregators have counted what it was given on joining", "records", left)
-	}
+	s.host.Log.Info("not ready until this region has the items, blocks and follows of the new home region")
 	s.Opened.Go(ctx, "warming up", func(ctx context.Context) {
 		for retry.Sleep(ctx, 200*time.Millisecond) == nil {
-			if left, err := uncounted(ctx); left > 0 || err != nil || s.awaitCatalog(ctx) {
-				continue
+			if !s.awaitCatalog(ctx) {
+				s.addWarmUps(-1)
+				return
 			}
-			if left > 0 && t.FilterSize != nil {
-				if _, bytes := t.FilterSize(); bytes == 0 {
-					continue
-				}
-			}
-			s.addWarmUps(-1)
-			return
 		}
 	})
 }

@@ -94,7 +94,7 @@ func (p pair) catalog(t *tables.Table) ranges.Work {
 		target, err2 := tables.ByKey(ctx, p.to.CatalogTables(), t, keys)
 		b := tables.Batch{Table: t}
 		for _, key := range slices.SortedFunc(slices.Values(tables.Map(keys, t.Key)), t.Compare) {
-			if want, has := source[key], target[key]; want != has && (want == nil || has == nil || *want != *has) {
+			if want, has := source[key], target[key]; !sameRow(want, has) {
 				b.Repair(want, has)
 			}
 		}

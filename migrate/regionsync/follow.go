@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
@@ -21,6 +22,8 @@ const (
 	compareEvery = time.Hour
 	// compareFor is how long each call of [follower.step] spends on a comparison.
 	compareFor = 200 * time.Millisecond
+	// compareRecentFor is longer, since a region may be unready until it has compared the recent keys.
+	compareRecentFor = 10 * time.Second
 	// idlePositionEvery is how often a [follower] saves its [position] while the catalog does not change.
 	idlePositionEvery = 5 * time.Second
 )
@@ -39,11 +42,24 @@ func catalogCopier(own, home *tier5.Stores, under tier5.Topology) *copier.Copier
 type position struct {
 	Epoch int64
 	At    time.Time
+	// Home names the home region. Earlier releases leave it out.
+	Home string `json:",omitempty"`
 }
 
 const positionNote = "followed"
 
-func (p position) in(t tier5.Topology) bool { return p.Epoch == t.Epoch && !p.At.IsZero() }
+func (p position) in(t tier5.Topology) bool { return p.follows(t.Epoch, t.Home) }
+
+// follows reports whether p is a position in an epoch. The two sides of a cut can each promote a region in the same epoch.
+func (p position) follows(epoch int64, home string) bool {
+	sameHome := p.Home == home || p.Home == "" || home == ""
+	return p.Epoch == epoch && sameHome && !p.At.IsZero()
+}
+
+// clockOf reads the clock of a region's first database, which is synchronized with those of the other regions.
+func clockOf(ctx context.Context, s *tier5.Stores) (time.Time, error) {
+	return sqlstore.Of(s.Databases[0]).Now(ctx)
+}
 
 // follower keeps a region's catalog and erasures equal to the home region's.
 type follower struct {
@@ -54,6 +70,7 @@ type follower struct {
 	catalog  *copier.Copier // nil until the home region has responded
 	topology tier5.Topology
 	copied   position
+	recent   *recentPass // after a promotion, the rows that may differ from the new home's
 	at       copier.Position
 	due      time.Time // time of the next comparison
 }
@@ -80,22 +97,45 @@ func (f *follower) step(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := f.compareRecent(ctx); err != nil {
+		return err
+	}
 	if err := f.drain(ctx); err != nil {
 		return err
 	}
 	return errors.Join(f.begin(ctx, home, users), f.compare(ctx))
 }
 
-// drain copies the pending catalog changes from the home region. It then saves the [position], but only if the whole
-// catalog has been compared with the current home region at least once.
+// compareRecent continues to copy the rows in which the region may differ from a new home region.
+func (f *follower) compareRecent(ctx context.Context) error {
+	write := func(b tables.Batch) error { return f.catalog.To.Write(ctx, b) }
+	for began := time.Now(); f.recent != nil && !f.recent.done() && time.Since(began) < compareRecentFor; {
+		if err := f.recent.step(ctx, (*tables.Batch).Repair, write); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// drain copies the pending catalog changes from the home region. It then saves the [position], but only once the catalog
+// has been compared with that of the current home region, wholly or by the recent keys.
 func (f *follower) drain(ctx context.Context) error {
-	now, compared := position{f.topology.Epoch, time.Now()}, f.copied.in(f.topology)
-	n, err := f.catalog.Drain(ctx)
-	if err != nil || !compared && f.due.IsZero() || compared && n == 0 && now.At.Sub(f.copied.At) < idlePositionEvery {
+	began, err := clockOf(ctx, f.own)
+	if err != nil {
 		return err
 	}
-	f.copied = now
-	return writeNote(ctx, f.own, positionNote, now)
+	n, err := f.catalog.Drain(ctx)
+	if err != nil {
+		return err
+	}
+	saved := f.copied.in(f.topology)
+	compared := saved || !f.due.IsZero() || f.recent != nil && f.recent.done()
+	idle := saved && n == 0 && began.Sub(f.copied.At) < idlePositionEvery
+	if !compared || idle {
+		return nil
+	}
+	f.copied = position{Epoch: f.topology.Epoch, Home: f.topology.Home, At: began}
+	return writeNote(ctx, f.own, positionNote, f.copied)
 }
 
 // start begins to follow the home region. It refuses a database of another service, such as an empty
@@ -105,6 +145,7 @@ func (f *follower) start(ctx context.Context, home *tier5.Stores) (err error) {
 	theirs, err2 := home.Tables().HashKey(ctx)
 	ours, err3 := f.own.Tables().HashKey(ctx)
 	f.topology, err = f.own.Topology(ctx)
+	f.copied = position{}
 	switch err := errors.Join(err, err1, err2, err3, readNote(ctx, f.own, positionNote, &f.copied)); {
 	case err != nil:
 		return err
@@ -125,7 +166,14 @@ func (f *follower) start(ctx context.Context, home *tier5.Stores) (err error) {
 		}
 	}
 	c := catalogCopier(f.own, home, f.topology)
-	if err = errors.Join(err, c.Start(ctx)); err == nil {
+	if err := errors.Join(err, c.Start(ctx)); err != nil {
+		return err
+	}
+	f.recent = nil
+	if !f.copied.in(f.topology) {
+		f.recent, err = newRecentPass(ctx, home, f.own)
+	}
+	if err == nil {
 		f.catalog = c
 	}
 	return err

@@ -66,6 +66,10 @@ func recordDropped(ctx context.Context, own, home *tier5.Stores, epoch int64) er
 	if err != nil {
 		return err
 	}
+	// A long transaction commits well after the time of its recent keys, which could then pass for copied.
+	if err := renewKeys(ctx, own, changed); err != nil {
+		return err
+	}
 	d := Dropped{Region: own.Region, Epoch: epoch, Rows: map[string]int{}, Items: []string{}}
 	delete(changed, tables.TextIDs) // these are kept
 	for t, all := range changed {
@@ -80,6 +84,21 @@ func recordDropped(ctx context.Context, own, home *tier5.Stores, epoch int64) er
 	}
 	slices.Sort(d.Items)
 	return writeNote(ctx, own, droppedNote, d)
+}
+
+func renewKeys(ctx context.Context, s *tier5.Stores, keys map[*tables.Table]map[tables.Row]bool) error {
+	db, ok := s.Tables().(tables.Recent)
+	if !ok {
+		return nil
+	}
+	for t, all := range keys {
+		for some := range slices.Chunk(slices.Collect(maps.Keys(all)), tables.Page) {
+			if err := db.AddKeys(ctx, t, some); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // uncopiedKeys returns the keys of the changed rows that a region has not copied from s.

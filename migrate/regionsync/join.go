@@ -29,9 +29,9 @@ type Joined struct {
 // Join copies the home region's data to a region that has never served. The home region keeps serving. A
 // repeated call resumes an interrupted join. The callback receives the number of rows as they are copied.
 //
-// The edges are appended to the new region's log, so that its aggregators compute the counts. Later operations arrive
-// through the mirror, which copies the other regions' logs from the beginning. An operation that arrives both ways is
-// counted only once.
+// The edges are appended to the new region's log, from which the counts are computed. Operations during the copy are
+// forwarded from the home region's log. Later ones arrive through the mirror, which copies the other regions' logs from
+// the beginning. An operation that arrives in several ways is counted only once.
 func Join(ctx context.Context, own, home *tier5.Stores, progress func(rows int)) (j Joined, err error) {
 	err = resumable(ctx, []*tier5.Stores{own, home}, "joining", progress, func(r ranges.Runner) (err error) {
 		j, err = join(ctx, own, home, r)
@@ -66,34 +66,56 @@ func join(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Join
 		}
 	})
 	if err == nil {
-		j, err = fill(ctx, own, home, r)
+		j, err = fill(ctx, own, home, topology.Epoch, r)
 	}
 	if err != nil {
 		return j, err
 	}
-	ends, err1 := own.Log.Bounds(ctx)
-	_, err2 := own.Adopt(ctx, topology)
-	if err := errors.Join(err1, err2, writeNote(ctx, own, joinedNote, ends)); err != nil {
+	if _, err := own.Adopt(ctx, topology); err != nil {
 		return j, err
 	}
-	return j, tier5.SetMember(ctx, own.Databases[0], own.Region)
+	if err := tier5.SetMember(ctx, own.Databases[0], own.Region); err != nil {
+		return j, err
+	}
+	return j, own.Tables().SetNote(ctx, backfillNote, "")
 }
 
-func fill(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Joined, err error) {
+func fill(ctx context.Context, own, home *tier5.Stores, epoch int64, r ranges.Runner) (j Joined, err error) {
 	catalog := catalogCopier(own, home, tier5.Topology{})
-	// Wait until the home region has applied its log. That log may have records from a region that is lost. No mirror
-	// forwards those records, so they must be part of the data that is copied below.
-	if err := errors.Join(catalog.Start(ctx), startFeed(ctx, own, home), awaitApplied(ctx, home)); err != nil {
+	if err := errors.Join(catalog.Start(ctx), startFeed(ctx, own, home)); err != nil {
 		return j, err
 	}
-	if j, err = copyRanges(ctx, own, home, r); err == nil {
-		_, err = catalog.Drain(ctx)
+	j.Erasures, j.Catalog, err = copyCatalog(ctx, own, home, r)
+	if err != nil {
+		return j, err
 	}
-	return j, err
+	// After a long copy this takes long too, so it comes before the logs begin to matter.
+	if _, err := catalog.Drain(ctx); err != nil {
+		return j, err
+	}
+	b, err := loadBackfill(ctx, own, home, r)
+	if err != nil {
+		return j, err
+	}
+	j.Tallies, j.Edges, err = b.lead(ctx)
+	if err != nil {
+		return j, err
+	}
+	now, err := clockOf(ctx, own)
+	if err != nil {
+		return j, err
+	}
+	if _, err := catalog.Drain(ctx); err != nil {
+		return j, err
+	}
+	if err := writeNote(ctx, own, positionNote, position{Epoch: epoch, Home: home.Region, At: now}); err != nil {
+		return j, err
+	}
+	return j, markJoined(ctx, own, b.Needed)
 }
 
-// startFeed makes the joining region record its changes if the home region does. Its first aggregator begins to count
-// the copy before that server starts the feed.
+// startFeed makes the joining region record its changes if the home region does. The copy is counted before
+// a server can start the feed.
 func startFeed(ctx context.Context, own, home *tier5.Stores) error {
 	on, err := sqlstore.Of(home.Databases[0]).Recording(ctx)
 	for _, db := range own.Databases {
@@ -104,28 +126,44 @@ func startFeed(ctx context.Context, own, home *tier5.Stores) error {
 	return err
 }
 
-// copyRanges is the part of a join that instances share.
-func copyRanges(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Joined, err error) {
-	run := func(name string, w ranges.Work) int64 {
-		var t ranges.Totals
-		if w.Name = name; err == nil {
-			if t, err = r.Run(ctx, w); err != nil {
-				err = fmt.Errorf("copy %s: %w", name, err)
-			}
-		}
-		return t.Rows
+// helpJoin does an instance's share of a join that another one leads.
+func helpJoin(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) error {
+	if _, _, err := copyCatalog(ctx, own, home, r); err != nil {
+		return err
 	}
-	j.Erasures = run("erasures", seeding(own, home))
+	b, err := loadBackfill(ctx, own, home, r)
+	if err != nil {
+		return err
+	}
+	return b.help(ctx)
+}
+
+// copyCatalog copies the erasures and the followed tables, and returns the numbers of their rows.
+func copyCatalog(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (erasures, rows int64, err error) {
+	erasures, err = copyAs(ctx, r, "erasures", seeding(own, home))
+	if err != nil {
+		return 0, 0, err
+	}
 	for _, t := range followedTables() { // copy one table at a time, so that a large table is split among all instances
 		catalog := catalogCopier(own, home, tier5.Topology{})
 		catalog.Tables = []*tables.Table{t}
-		j.Catalog += run(t.Name, catalog.Copying())
+		n, err := copyAs(ctx, r, t.Name, catalog.Copying())
+		if err != nil {
+			return 0, 0, err
+		}
+		rows += n
 	}
-	j.Tallies = run("views and shares", seedingSlots(own, home))
-	j.Edges = run("edges", ranges.Edges("", home.Registers, scanPage, func(ctx context.Context, rs []store.SlotEdge) error {
-		return replay(ctx, own, home.Region, rs)
-	}))
-	return j, err
+	return erasures, rows, nil
+}
+
+// copyAs runs a work under the given name, and returns the number of its rows.
+func copyAs(ctx context.Context, r ranges.Runner, name string, w ranges.Work) (int64, error) {
+	w.Name = name
+	totals, err := r.Run(ctx, w)
+	if err != nil {
+		return 0, fmt.Errorf("copy %s: %w", name, err)
+	}
+	return totals.Rows, nil
 }
 
 // editTopology changes the home region's topology, which the other regions then copy.
@@ -144,26 +182,6 @@ func editTopology(ctx context.Context, home *tier5.Stores, edit func(*tier5.Topo
 	return home.Adopt(ctx, t)
 }
 
-// joinedNote is the name under which a region's database stores the end offsets that its log had when the region joined.
-const joinedNote = "joined"
-
-// Uncounted returns how many of the log records that [Join] appended have not been applied yet. If the region was still
-// catching up at the last check and its progress cannot be read now, Uncounted returns at least 1 along with the error.
-func Uncounted(ctx context.Context, own *tier5.Stores) (int64, error) {
-	var ends []store.LogBounds
-	if err := readNote(ctx, own, joinedNote, &ends); err != nil || ends == nil {
-		return 0, err
-	}
-	left, err := unapplied(ctx, own, ends)
-	if err != nil {
-		return max(left, 1), err
-	}
-	if left == 0 { // clear the note, so that later starts skip this check
-		err = own.Databases[0].Tables().SetNote(ctx, joinedNote, "")
-	}
-	return left, err
-}
-
 // Seed appends all edges of a region to the region's own log. It is for a consumer that starts after the
 // original records have expired. The new records change no count and are not mirrored.
 func Seed(ctx context.Context, own *tier5.Stores, progress func(edges int)) error {
@@ -176,17 +194,29 @@ func Seed(ctx context.Context, own *tier5.Stores, progress func(edges int)) erro
 // Leave removes a region from the service. The home region stops recording changes for it, and erasures no
 // longer wait for it.
 func Leave(ctx context.Context, home *tier5.Stores, region string) error {
-	_, err := editTopology(ctx, home, func(t *tier5.Topology) {
+	left, err := editTopology(ctx, home, func(t *tier5.Topology) {
 		t.Regions = slices.DeleteFunc(t.Regions, func(name string) bool { return name == region && name != t.Home })
 	})
 	if err != nil {
 		return err
 	}
-	return home.CatalogTables().Unfollow(ctx, tier5.FollowerName(region))
+	if err := home.CatalogTables().Unfollow(ctx, tier5.FollowerName(region)); err != nil || len(left.Regions) != 1 {
+		return err
+	}
+	return stopKeepingKeys(ctx, home)
 }
 
 // CheckEmpty refuses a region that has data, except from an interrupted join.
 func CheckEmpty(ctx context.Context, own, home *tier5.Stores) error {
+	var interrupted backfillState
+	topology, err := home.Topology(ctx)
+	if err := errors.Join(err, readNote(ctx, own, backfillNote, &interrupted)); err != nil {
+		return err
+	}
+	// The edges of a region that was removed meanwhile may belong to users who have been erased since.
+	if interrupted.Round > 0 && own.SameService(home) && topology.CheckRemoved(own.Region) == nil {
+		return nil
+	}
 	for _, db := range own.Databases {
 		used, err1 := tables.FirstUsed(ctx, db.Tables())
 		counts, err2 := db.CountKeys(ctx, store.Key{}, 1)
@@ -208,15 +238,22 @@ func CheckEmpty(ctx context.Context, own, home *tier5.Stores) error {
 // adoptKey copies the key for hashing erased users from the home region to the joining region, which must be empty.
 func adoptKey(ctx context.Context, own, home *tier5.Stores) error {
 	key, err := home.Tables().HashKey(ctx)
-	if err == nil {
-		err = CheckEmpty(ctx, own, home)
+	if err != nil {
+		return err
+	}
+	if err := CheckEmpty(ctx, own, home); err != nil {
+		return err
 	}
 	for _, db := range own.Databases {
-		if err == nil {
+		has, err := db.Tables().HashKey(ctx)
+		if err == nil && has != key { // adopting raises the epoch, which would disturb the other processes of a resumed join
 			err = db.Tables().Adopt(ctx, key)
 		}
+		if err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func databasesOf(s *tier5.Stores) tables.Databases {

@@ -141,7 +141,7 @@ func (m Move) Help(ctx context.Context, j *migrate.Job) error {
 	due := slices.DeleteFunc(regionsOnlyIn(j, migrate.Target), func(name string) bool { return !j.HasRanges(joinPrefix(name)) })
 	return m.withRegions(ctx, due, func(all ...*tier5.Stores) (err error) {
 		for i := 0; err == nil && i < len(all); i++ {
-			_, err = copyRanges(ctx, all[i], m.Home, j.Runner(joinPrefix(due[i])))
+			err = helpJoin(ctx, all[i], m.Home, j.Runner(joinPrefix(due[i])))
 		}
 		return err
 	})

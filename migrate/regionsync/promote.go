@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
-	"likectl/migrate/copier"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
 )
 
@@ -25,6 +26,8 @@ type Promotion struct {
 	Home *tier5.Stores
 	// Lost allows the promotion while the old home region is unreachable. If Execute is false, the promotion is a dry run.
 	Lost, Execute bool
+	// Log, if not nil, is warned before a long comparison.
+	Log *slog.Logger
 }
 
 // Promoted is the result of a promotion or its dry run.
@@ -121,7 +124,7 @@ func (p Promotion) complete(ctx context.Context, old *tier5.Stores, next tier5.T
 		if out.Lost {
 			err = p.salvage(ctx, s, out)
 		} else if s == old && p.Execute {
-			out.Rows, err = catchUp(ctx, catalogCopier(p.Home, old, next), own.in(p.Topology))
+			out.Rows, err = p.catchUp(ctx, old, next, own.in(p.Topology))
 		}
 		if err == nil {
 			err = p.adoptErasures(ctx, s, out)
@@ -136,18 +139,31 @@ func (p Promotion) complete(ctx context.Context, old *tier5.Stores, next tier5.T
 	return nil
 }
 
-// catchUp copies the last changes from the old home region. If the two catalogs have never been compared, it
-// copies everything.
-func catchUp(ctx context.Context, c *copier.Copier, compared bool) (rows int, err error) {
-	if compared {
-		return c.Drain(ctx)
+// catchUp copies the last changes from the old home region. It first compares the two catalogs, unless the new home is
+// known to follow the old one.
+func (p Promotion) catchUp(ctx context.Context, old *tier5.Stores, next tier5.Topology, follows bool) (rows int, err error) {
+	c := catalogCopier(p.Home, old, next)
+	if !follows {
+		if err := c.Start(ctx); err != nil {
+			return 0, err
+		}
+		err := p.compare(ctx, old, (*tables.Batch).Repair, func(b tables.Batch) error {
+			if len(b.Put)+len(b.Delete) == 0 {
+				return nil
+			}
+			rows += len(b.Put) + len(b.Delete)
+			return c.To.Write(ctx, b)
+		})
+		if err != nil {
+			return rows, err
+		}
 	}
-	err = c.Copy(ctx, copier.Position{}, func(p copier.Page) error { rows += len(p.Differences); return nil })
-	return rows, err
+	drained, err := c.Drain(ctx)
+	return rows + drained, err
 }
 
 func (p Promotion) adoptErasures(ctx context.Context, from *tier5.Stores, out *Promoted) error {
-	missed, err := missedErasures(ctx, from, p.Home)
+	missed, err := unsharedErasures(ctx, from, p.Home, likes.MaxClock.Time())
 	if out.Erasures += len(missed); err != nil || !p.Execute {
 		return err
 	}

@@ -35,7 +35,14 @@ func onSQLite(t *testing.T, name string) *tier5.Stores {
 }
 
 func onPostgres(t *testing.T, name string) *tier5.Stores {
-	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	return onDatabase(t, name, newDatabase(t))
+}
+
+func newDatabase(t *testing.T) (dsn string) {
+	return containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+}
+
+func onDatabase(t *testing.T, name, dsn string) *tier5.Stores {
 	c := config.Default().Postgres.Store(config.Secret(dsn))
 	c.StatementTimeout = time.Minute
 	db, err := postgres.Open(t.Context(), c)

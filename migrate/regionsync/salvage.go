@@ -3,6 +3,7 @@ package regionsync
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"likectl/pkg/store/tables"
 	"likectl/tiers/tier5"
@@ -18,24 +19,66 @@ func (p Promotion) salvage(ctx context.Context, from *tier5.Stores, out *Promote
 	if fresher {
 		out.LostAfter = theirs.At
 	}
-	for _, t := range followedTables() {
-		merge := func(b *tables.Batch, other, own *tables.Row) {
-			if keep := survivor(t, own, other, fresher); keep != own && (keep == nil || own == nil || *keep != *own) {
-				b.Repair(keep, own)
-			}
+	seen := map[*tables.Table]map[tables.Row]bool{} // a row can have several recent keys
+	merge := func(b *tables.Batch, other, own *tables.Row) {
+		t := b.Table
+		keep, key := survivor(t, own, other, fresher), t.Key(*cmp.Or(own, other))
+		if sameRow(keep, own) || seen[t][key] {
+			return
 		}
-		_, err := tables.Sync(ctx, t.Pages(from.CatalogTables(), nil, tables.Page), t.Pages(p.Home.CatalogTables(), nil, tables.Page), t, merge, func(b tables.Batch) (err error) {
-			b.Put, err = withoutErased(ctx, p.Home, t, b.Put)
-			changed := len(b.Put) + len(b.Delete)
-			if out.Rows += changed; err != nil || !p.Execute || changed == 0 {
-				return err
-			}
-			return replicaOf(p.Home, p.Home, tier5.Topology{}).Write(ctx, b)
-		})
-		if err != nil {
+		if seen[t] == nil {
+			seen[t] = map[tables.Row]bool{}
+		}
+		seen[t][key] = true
+		b.Repair(keep, own)
+	}
+	return p.compare(ctx, from, merge, func(b tables.Batch) (err error) {
+		b.Put, err = withoutErased(ctx, p.Home, b.Table, b.Put)
+		changed := len(b.Put) + len(b.Delete)
+		out.Rows += changed
+		if err != nil || !p.Execute || changed == 0 {
+			return err
+		}
+		return replicaOf(p.Home, p.Home, tier5.Topology{}).Write(ctx, b)
+	})
+}
+
+// compare is [tables.Sync] from another region's catalog to the new home's. It reads only the recently written rows, if
+// their keys can be trusted.
+func (p Promotion) compare(ctx context.Context, from *tier5.Stores, differ differFunc, write func(tables.Batch) error) error {
+	recent, err := newRecentPass(ctx, from, p.Home)
+	if err != nil {
+		return err
+	}
+	if recent != nil {
+		return recent.run(ctx, differ, write)
+	}
+	if err := p.announceFullPass(ctx, from); err != nil {
+		return err
+	}
+	for _, t := range followedTables() {
+		if _, err := tables.Sync(ctx, t.Pages(from.CatalogTables(), nil, tables.Page), t.Pages(p.Home.CatalogTables(), nil, tables.Page), t, differ, write); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// announceFullPass warns of a comparison of all rows, unless that is short. It estimates the time from one page.
+func (p Promotion) announceFullPass(ctx context.Context, from *tier5.Stores) error {
+	const fewPages = 10
+	rows, err := catalogCopier(p.Home, from, tier5.Topology{}).Estimate(ctx)
+	if err != nil || p.Log == nil || rows < fewPages*tables.Page {
+		return err
+	}
+	began := time.Now()
+	for _, s := range []*tier5.Stores{from, p.Home} {
+		if _, err := s.CatalogTables().Scan(ctx, tables.Items, nil, tables.Page); err != nil {
+			return err
+		}
+	}
+	takes := time.Since(began) * time.Duration(rows/tables.Page)
+	p.Log.Warn("the keys of recent changes are incomplete, so all rows are compared", "region", from.Region, "rows", rows, "takes", takes.Round(time.Second))
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/migrate/copier"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
@@ -87,7 +88,7 @@ func TestRegionsCopyItemsWhileTheySpread(t *testing.T) {
 	outdated.Databases, outdated.All = home.Databases[:1], sqlstore.Of(home.Databases[0])
 	items := catalogCopier(own, &outdated, topology)
 	items.Tables = []*tables.Table{tables.Items}
-	_, err = catchUp(ctx, items, false)
+	err = items.Copy(ctx, copier.Position{}, func(copier.Page) error { return nil })
 	require.ErrorIs(t, err, tables.ErrElsewhere, "a configuration without the second database")
 	requireRows(added)
 

@@ -63,8 +63,19 @@ func (v Verification) Run(ctx context.Context) (all []Comparison, err error) {
 			return nil, err
 		}
 	}
+	prefix := fmt.Sprintf("repair=%t ", v.Repair)
+	var gaps []*tier5.Stores
+	if v.Repair {
+		gaps, err = withGaps(ctx, v.Regions)
+		if err != nil {
+			return nil, err
+		}
+	}
+	for _, s := range gaps { // what was compared before a gap says nothing about it
+		prefix += "gap=" + s.Region + " "
+	}
 	err = resumable(ctx, v.Regions, note, v.Progress, func(r ranges.Runner) error {
-		all, r.Prefix = nil, fmt.Sprintf("repair=%t ", v.Repair)
+		all, r.Prefix = nil, prefix
 		for _, p := range v.pairs() {
 			c, err := p.compare(ctx, r.Run)
 			if all = append(all, c); err != nil {
@@ -73,6 +84,11 @@ func (v Verification) Run(ctx context.Context) (all []Comparison, err error) {
 		}
 		return nil
 	})
+	for _, s := range gaps {
+		if err == nil {
+			err = clearMarks(ctx, s)
+		}
+	}
 	return all, err
 }
 

@@ -154,6 +154,13 @@ func (w *Workers) lead(ctx context.Context) {
 		return mirror.Beat(ctx, w.Own.Region, w.Probes)
 	})
 	repeat(stepEvery, "erasures are unfinished; they are tried again", w.erase)
+	repeat(divergePause, "this region is not known to have all that it was given on joining", func(ctx context.Context) error {
+		_, _, err := advanceMarks(ctx, w.Own)
+		return err
+	})
+	repeat(divergePause, "the keys of recent changes are not kept or not dropped; a promotion may take longer", func(ctx context.Context) error {
+		return tendKeys(ctx, w.Own, w.Peers)
+	})
 	for _, p := range w.Peers {
 		repeat(divergeEvery, "counts not compared with region "+p.Name, func(ctx context.Context) error { return w.diverge(ctx, p) })
 		if w.Home == nil || w.Home == p {
