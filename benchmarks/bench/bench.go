@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/url"
 	"time"
@@ -49,6 +50,8 @@ type Config struct {
 	loaded bool
 	// written records the items that the run writes to.
 	written *workload.Written
+	// viewsBefore holds the view counts before the run.
+	viewsBefore map[int64]int64
 
 	Mix        workload.Mix
 	Population workload.Population
@@ -111,6 +114,7 @@ func (c *Config) Load() load.Config {
 		address = net.JoinHostPort(c.URL.Hostname(), "80")
 	}
 	target := workload.Target{Host: c.URL.Host, Token: c.Token, ItemType: c.ItemType, Naming: c.Naming(), UserTokens: c.UserTokens, Written: c.written}
+	target.Nonce = rand.Uint64()                                              //nolint:gosec // it must only differ between runs
 	target.Arrivals = &workload.Arrivals{After: time.Now().UnixMilli() * 100} // so that no run adds the items of an earlier one
 	return load.Config{
 		Network: "tcp", Address: address, Connections: c.Connections, Rate: c.Rate, Poisson: c.Poisson, Burst: c.Mix.Burst,
@@ -147,6 +151,11 @@ func Run(ctx context.Context, c Config) (r result.Run, err error) {
 		c.phase("preload")
 		if err := c.preload(ctx); err != nil {
 			return r, fmt.Errorf("preload: %w", err)
+		}
+	}
+	if c.Mix.HasViews() && !c.Unchecked {
+		if err := c.noteViews(ctx); err != nil {
+			return r, fmt.Errorf("no view was sent: %w", err)
 		}
 	}
 	c.phase("measure")

@@ -11,14 +11,29 @@ import (
 	"likectl/pkg/store"
 )
 
-// check compares the counts that the run changed with their edges. It reads no other item.
+// check checks the counts that the run changed. It reads no other item.
 func (c *Config) check(ctx context.Context, r *result.Run) error {
+	var check result.Check
+	if err := c.checkLikes(ctx, &check); err != nil {
+		return err
+	}
+	if err := c.checkViews(ctx, &check); err != nil {
+		return err
+	}
+	r.Check = &check
+	if check.Different > 0 {
+		r.Invalid = append(r.Invalid, r.Counts())
+	}
+	return nil
+}
+
+// checkLikes compares like counts with their edges.
+func (c *Config) checkLikes(ctx context.Context, check *result.Check) error {
 	items := c.written.Liked()
 	if len(items) > 0 {
 		// Without the wait, the comparison is still right, but it misses the likes that are not counted yet.
 		_ = c.Admin.Barrier(ctx)
 	}
-	var check result.Check
 	done := 0
 	for some := range slices.Chunk(items, reconcile.MaxKeys) {
 		sum, err := c.recount(ctx, some)
@@ -29,10 +44,6 @@ func (c *Config) check(ctx context.Context, r *result.Run) error {
 		check.Different += sum.Drifted
 		done += len(some)
 		c.progress(int64(done), int64(len(items)))
-	}
-	r.Check = &check
-	if check.Different > 0 {
-		r.Invalid = append(r.Invalid, r.Counts())
 	}
 	return nil
 }

@@ -17,9 +17,9 @@ const maxSignedIn = 1_000_000
 
 // Naming returns the scheme for the run's user and item ids. The user ids do not collide with real ids, so that a run
 // does not change the likes of real users. With c.Product the same holds for item ids, because the run then sets
-// their visibility.
+// their visibility. It also holds with views, whose check would be upset by those of real users.
 func (c *Config) Naming() workload.Naming {
-	return workload.Naming{Text: c.IDs.Text, OwnUsers: true, OwnItems: c.Product}
+	return workload.Naming{Text: c.IDs.Text, OwnUsers: true, OwnItems: c.Product || c.Mix.HasViews()}
 }
 
 // Writes reports whether the run adds likes.
@@ -50,11 +50,22 @@ func (c *Config) loadCatalog(ctx context.Context) error {
 }
 
 func (c *Config) postBatch(ctx context.Context, kind string, ops []map[string]string) error {
-	body, err := json.Marshal(map[string]any{"ops": ops})
-	if err != nil || len(ops) == 0 {
+	if len(ops) == 0 {
+		return nil
+	}
+	if err := c.post(ctx, kind+":batch", map[string]any{"ops": ops}, &struct{}{}); err != nil {
+		return fmt.Errorf("store %s: %w", kind, err)
+	}
+	return nil
+}
+
+// post calls a route below /v1 with the service token.
+func (c *Config) post(ctx context.Context, route string, request, response any) error {
+	body, err := json.Marshal(request)
+	if err != nil {
 		return err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URL.JoinPath("v1", kind+":batch").String(), bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URL.JoinPath("v1", route).String(), bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
@@ -64,8 +75,9 @@ func (c *Config) postBatch(ctx context.Context, kind string, ops []map[string]st
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	if text, _ := io.ReadAll(io.LimitReader(resp.Body, 1000)); resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("store %s: %s: %s", kind, resp.Status, text)
+	if resp.StatusCode != http.StatusOK {
+		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1000))
+		return fmt.Errorf("%s: %s", resp.Status, text)
 	}
-	return nil
+	return json.NewDecoder(resp.Body).Decode(response)
 }

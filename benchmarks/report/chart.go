@@ -116,9 +116,20 @@ func tickLabel(v float64) string {
 	return fmt.Sprintf("%.4g", v)
 }
 
+func (c chart) yLabel(v float64) string {
+	switch {
+	case c.unit == "":
+		return tickLabel(v)
+	case c.unit == "ms" && v >= 1000:
+		return fmt.Sprintf("%.4g s", v/1000)
+	default:
+		return fmt.Sprintf("%.6g %s", v, c.unit)
+	}
+}
+
 // drawable returns the points of l, except those that a logarithmic axis cannot show.
 func (c chart) drawable(l line) []point {
-	return slices.DeleteFunc(slices.Clone(l.points), func(p point) bool { return c.logX && p.x <= 0 || c.logY && p.y <= 0 })
+	return slices.DeleteFunc(slices.Clone(l.points), func(p point) bool { return (c.logX && p.x <= 0) || (c.logY && p.y <= 0) })
 }
 
 func (c chart) axes() (x, y axis) {
@@ -135,7 +146,6 @@ func (c chart) axes() (x, y axis) {
 
 func (c chart) draw() drawing {
 	x, y := c.axes()
-	withUnit := func(number string) string { return strings.TrimSpace(number + " " + c.unit) }
 	xLabel := tickLabel
 	if c.xLabel != nil {
 		xLabel = c.xLabel
@@ -145,10 +155,10 @@ func (c chart) draw() drawing {
 		d.XTicks = append(d.XTicks, mark{x.percent(tick), xLabel(tick)})
 	}
 	for _, tick := range y.ticks {
-		d.YTicks = append(d.YTicks, mark{100 - y.percent(tick), withUnit(tickLabel(tick))})
+		d.YTicks = append(d.YTicks, mark{100 - y.percent(tick), c.yLabel(tick)})
 	}
 	for _, limit := range c.limits {
-		d.Limits = append(d.Limits, mark{100 - y.percent(limit), "limit " + withUnit(tickLabel(limit))})
+		d.Limits = append(d.Limits, mark{100 - y.percent(limit), "limit " + c.yLabel(limit)})
 	}
 	if c.held > 0 {
 		d.Held = &mark{min(100, x.percent(c.held)), "holds " + result.Rate(c.held) + "/s"}
@@ -159,7 +169,7 @@ func (c chart) draw() drawing {
 		path := make([]string, len(points))
 		for n, p := range points {
 			at := dot{X: x.percent(p.x), Y: 100 - y.percent(p.y), Hollow: p.hollow}
-			at.Label = fmt.Sprintf("%s: %s at %s/s", l.name, withUnit(result.Number(p.y)), result.Rate(p.x))
+			at.Label = fmt.Sprintf("%s: %s %s at %s/s", l.name, result.Number(p.y), c.unit, result.Rate(p.x))
 			path[n] = fmt.Sprintf("%.1f,%.1f", at.X, at.Y)
 			if l.dots {
 				drawn.Dots = append(drawn.Dots, at)

@@ -12,6 +12,7 @@ func TestChartPlacesPointsOnItsAxes(t *testing.T) {
 	d := chart{logY: true, unit: "ms", limits: []float64{10}, held: 1000, lines: []line{{points: points}}}.draw()
 	require.Equal(t, "0.0,100.0 50.0,50.0 100.0,0.0", d.Curves[0].Points, "corner, centre, corner; 0 has no logarithm")
 	require.Equal(t, mark{100, "4K"}, d.XTicks[len(d.XTicks)-1])
+	require.Equal(t, "1.5 s", chart{unit: "ms"}.yLabel(1500))
 	require.Equal(t, []mark{{50, "limit 10 ms"}}, d.Limits)
 	require.Equal(t, &mark{25, "holds 1,000/s"}, d.Held)
 }

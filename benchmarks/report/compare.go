@@ -140,7 +140,7 @@ func comparable(old, now []result.Run) error {
 		case !r.Valid():
 			return fmt.Errorf("the run of %s is invalid (%s): it says nothing about a server", r.Started.Format("15:04:05"), strings.Join(r.Invalid, "; "))
 		case r.RanLate(): // the delay would be compared with the latencies
-			return fmt.Errorf("in the run of %s, the generator was %s ms late, which would distort the comparison", r.Started.Format("15:04:05"), result.Number(r.Late.P99))
+			return fmt.Errorf("the run of %s cannot be compared: the generator was %s ms late", r.Started.Format("15:04:05"), result.Number(r.Late.P99))
 		case w.Name != first.Workload.Name || r.Wanted != first.Wanted || w.Connections != first.Workload.Connections ||
 			w.Items != first.Workload.Items || w.Users != first.Workload.Users:
 			return fmt.Errorf("the runs differ in what was asked for: %s at %g/s over %d connections, %d items and %d users, against %s at %g/s over %d, %d and %d",

@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"io"
 	"slices"
+	"strings"
 
 	"likectl/benchmarks/result"
 )
@@ -86,12 +87,19 @@ func overview(entries []Entry) page {
 	e := entries[0]
 	p := page{Headline: e.headline(), Level: e.level(), Verdict: e.verdict()}
 	if e.Single {
+		if r := &e.Runs[0]; !r.Held() {
+			p.Headline = fmt.Sprintf("%s did not hold %s requests/s: %s", e.Name, result.Rate(cmp.Or(r.Wanted, r.Achieved)), r.Outcome())
+		}
 		p.TableTitle = "Requests"
 		p.Table = newTable(e.Runs[0].Table())
 		return p
 	}
 	p.TableTitle = "Rates tried"
 	p.Table = newTable(e.Table())
+	const rates = 2 // the columns before the latencies
+	for i, l := range e.Runs[0].Latencies() {
+		p.Table.Header[rates+i] = l.Subject()
+	}
 	held, _ := e.Knee()
 	for i, r := range e.Steps() {
 		p.Table.Rows[i].Level = runLevel(r)
@@ -133,11 +141,14 @@ func sideBySide(entries []Entry) page {
 		return p
 	}
 	best := slices.MaxFunc(entries, func(a, b Entry) int { return cmp.Compare(knee(a), knee(b)) })
-	p.Headline = best.headline() + ", and no other held more"
+	p.Headline = fmt.Sprintf("%s, the most of %d", best.headline(), len(entries))
 	if knee(best) == 0 {
 		p.Headline = "No server held the limit at any rate"
 	}
 	p.Verdict = []result.Fact{{Label: "Limit", Text: best.Limit()}}
+	if p.Level != levelOK {
+		p.Verdict = append(p.Verdict, result.Fact{Label: "Warning", Text: "not every result is sound; see the table"})
+	}
 	p.Table.Header = []string{"Server", "Holds/s", "What gave way"}
 	return p
 }
@@ -178,13 +189,13 @@ func alike(entries []Entry) bool {
 	return !slices.ContainsFunc(entries, func(e Entry) bool { return e.Single || question(e) != question(entries[0]) })
 }
 
-// details returns an entry's set-up and runs. An entry among others also has its verdict there.
+// details returns an entry's set-up and runs. Among others, it also has its limit there.
 func details(e Entry, amongOthers bool) section {
 	s := section{Name: e.Name}
-	if amongOthers {
-		s.Facts = e.verdict()
-	}
 	first := &e.Runs[0]
+	if amongOthers && len(first.Limits) > 0 {
+		s.Facts = []result.Fact{{Label: "Limit", Text: e.Limit()}}
+	}
 	if e.Single {
 		s.Facts = append(s.Facts, first.Facts()...)
 	} else {
@@ -192,7 +203,7 @@ func details(e Entry, amongOthers bool) section {
 	}
 	s.Facts = append(s.Facts,
 		result.Fact{Label: "Server", Text: first.Target.URL},
-		result.Fact{Label: "Sent from", Text: fmt.Sprintf("%s; likectl %s", first.Machine, first.Target.Version)},
+		result.Fact{Label: "Sent from", Text: fmt.Sprintf("%s; likectl %s", first.Machine, strings.TrimSuffix(first.Target.Version, " unknown"))},
 		result.Fact{Label: "Started", Text: first.Started.Format("2 Jan 2006, 15:04 MST")},
 	)
 	for i := range e.Runs {

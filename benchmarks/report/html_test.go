@@ -58,7 +58,7 @@ func TestAPageHasTheVerdictThePlotAndTheTable(t *testing.T) {
 func TestTiersStandSideBySide(t *testing.T) {
 	both := stored(t, "both.json", append(search(1, 1000), search(2, 4000)...))
 	page := unfolded(t, both, stored(t, "<b>&.json", search(1, 2000)))
-	require.Contains(t, page, "<h2>Tier 2 holds 4,000 requests/s, and no other held more</h2>")
+	require.Contains(t, page, "<h2>Tier 2 holds 4,000 requests/s, the most of 3</h2>")
 	require.Contains(t, page, "<td>Tier 1, both.json</td><td>1,000</td>")
 	require.Contains(t, page, "<td>Tier 1, &lt;b&gt;&amp;.json</td><td>2,000</td>")
 	require.Equal(t, 3, strings.Count(page, "<polyline"))

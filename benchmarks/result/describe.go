@@ -133,7 +133,7 @@ func (r *Run) Counts() string {
 	case c.Counters == 0:
 		return "none to check, because none was changed"
 	default:
-		return "exact for " + counted(c.Counters, "item")
+		return counted(c.Counters, "count") + " checked, all exact"
 	}
 }
 

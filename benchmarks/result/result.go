@@ -120,7 +120,7 @@ type Server struct {
 	Lag float64 `json:"lag_s,omitempty"`
 }
 
-// Check is the comparison of the counts that a run changed with their edges.
+// Check is the comparison of the counts that a run changed with their edges, or with the views that it sent.
 type Check struct {
 	Counters  int64 `json:"counters"`
 	Different int64 `json:"different"`

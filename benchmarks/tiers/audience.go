@@ -21,6 +21,8 @@ import (
 const (
 	feed runner.Traffic = "feed"
 	like runner.Traffic = "like"
+	// feedWithViews is a feed that also shows view counts.
+	feedWithViews runner.Traffic = "feed with views"
 )
 
 // Among reads, one request in 200 is a like. With the dataset "product", one in 2000 adds an item.
@@ -34,8 +36,9 @@ type audience struct {
 	// serviceToken is empty for a yardstick.
 	serviceToken string
 	arrivals     *workload.Arrivals
-	// liked is the number of acknowledged likes.
-	liked atomic.Int64
+	// written is the number of acknowledged likes and views.
+	written atomic.Int64
+	views   *workload.Written
 
 	mu sync.Mutex
 	// sent holds every reaction sent. The value is true if it was acknowledged, and false if its outcome is unknown.
@@ -43,17 +46,24 @@ type audience struct {
 }
 
 func newAudience(d *dataset) audience {
-	return audience{dataset: d, arrivals: &workload.Arrivals{After: d.Items}}
+	return audience{dataset: d, arrivals: &workload.Arrivals{After: d.Items}, views: workload.NewWritten()}
 }
 
 func newRand() *rand.Rand { return rand.New(rand.NewPCG(rand.Uint64(), 0)) }
 
-var feedPath = "/v1/reactions?counter_types=" + strings.Join(reactions[:], ",") + "&"
+var (
+	feedPath          = "/v1/reactions?counter_types=" + strings.Join(reactions[:], ",") + "&"
+	feedWithViewsPath = "/v1/reactions?counter_types=" + strings.Join(reactions[:], ",") + ",views&"
+)
 
 func (a *audience) appendPath(b []byte, load runner.Traffic, items []int64) []byte {
 	path := "/v1/counts?"
-	if load == feed {
+	switch load {
+	case feed:
 		path = feedPath
+	case feedWithViews:
+		path = feedWithViewsPath
+	default: // a page
 	}
 	b = append(append(b, path...), "item_type=post&item_ids="...)
 	for _, item := range items {
@@ -113,7 +123,7 @@ func (a *audience) likerOf(draw func(*rand.Rand) int64) runner.Script {
 		Good: func(status int, _ []byte) bool {
 			if status == http.StatusOK {
 				a.note(r, true)
-				a.liked.Add(1)
+				a.written.Add(1)
 			}
 			return status == http.StatusOK
 		},
@@ -184,11 +194,17 @@ func (a *audience) readScript(load runner.Traffic) runner.Script {
 func (a *audience) readerOf(load runner.Traffic, draw func(*rand.Rand) int64) runner.Script {
 	pick, items := newRand(), make([]int64, 0, map[runner.Traffic]int{page: pageSize, feed: workload.FeedSize}[load])
 	return runner.Script{Good: goodRead, Next: func(b []byte) ([]byte, int64) {
-		for items = items[:0]; len(items) < cap(items); {
-			if item := draw(pick); !slices.Contains(items, item) {
-				items = append(items, item)
-			}
-		}
+		items = drawDifferent(items[:0], pick, draw)
 		return a.appendRead(b, load, 1+pick.Int64N(a.active), items), 1
 	}}
+}
+
+// drawDifferent fills items up to its capacity.
+func drawDifferent(items []int64, pick *rand.Rand, draw func(*rand.Rand) int64) []int64 {
+	for len(items) < cap(items) {
+		if item := draw(pick); !slices.Contains(items, item) {
+			items = append(items, item)
+		}
+	}
+	return items
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"likectl/benchmarks/runner"
+	"likectl/benchmarks/workload"
 )
 
 // The cases of a comparison besides feed and like.
@@ -58,11 +59,11 @@ func (l *lab) comparisons() (parts []part) {
 			}
 		}
 		add := func(load runner.Traffic, rounds int, about string) {
-			parts = append(parts, c.part(all, load, part{name: compared(name, string(load)), rounds: rounds, about: about}))
+			parts = append(parts, c.part(all, part{name: compared(name, string(load)), rounds: rounds, about: about}, load))
 		}
 		const requests = "Closed loop; rates in requests. The CPU time of a yardstick's server is listed under likectl."
 		if name == large {
-			parts = append(parts, c.part(all, restart, restartPart), c.part(all, visits, visitsPart))
+			parts = append(parts, c.part(all, restartPart, restart), c.part(all, visitsPart, visits))
 			for _, load := range dayLoads {
 				add(load, someRounds, requests)
 			}
@@ -77,21 +78,24 @@ func (l *lab) comparisons() (parts []part) {
 			add(newInstance, 1, "Feeds from the moment at which a new process is ready. *sql* is warm.")
 			add(longRun, 1, "*mixed* in 15 runs of 20 times -length. The CPU times are those of the last.")
 			parts[len(parts)-1].optional = true
+			parts = append(parts, c.part(all, viewsPart, singleViews, batchedViews, onlyViews))
 		}
 	}
 	return parts
 }
 
-// part adds the contenders' cases for one load to p.
-func (c *comparison) part(all []*contender, load runner.Traffic, p part) part {
+// part adds the contenders' cases for some loads to p.
+func (c *comparison) part(all []*contender, p part, loads ...runner.Traffic) part {
 	p.comparison, p.timeout = c, 30*time.Minute
 	for _, one := range all {
-		if one.cases[load] == nil {
-			continue
-		}
-		p.add(one.name, load, one, one.cases[load])
-		if c.only.MatchString(p.cases[len(p.cases)-1].Name()) && !slices.Contains(c.chosen, one) {
-			c.chosen = append(c.chosen, one)
+		for _, load := range loads {
+			if one.cases[load] == nil {
+				continue
+			}
+			p.add(one.name, load, one, one.cases[load])
+			if c.only.MatchString(p.cases[len(p.cases)-1].Name()) && !slices.Contains(c.chosen, one) {
+				c.chosen = append(c.chosen, one)
+			}
 		}
 	}
 	return p
@@ -134,6 +138,9 @@ func (c *comparison) tier(tier int, d *dataset, program string) *contender {
 		itemImport: recorded(&s.imported), footprint: s.footprint, emptyRedis: s.afterFlush, newInstance: s.afterRestart,
 	}
 	cases[longRun] = writing(s.dayLong)
+	cases[singleViews] = writing(s.amongFeeds(singleViews, 1))
+	cases[batchedViews] = writing(s.amongFeeds(batchedViews, workload.ViewsPerFeed))
+	cases[onlyViews] = writing(s.viewsAlone)
 	if tier <= 2 {
 		cases[twoInstances] = s.onTwoInstances
 		cases[restart] = s.throughRestart

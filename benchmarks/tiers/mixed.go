@@ -36,9 +36,13 @@ func (a *audience) dayLoad(load runner.Traffic, d time.Duration) runner.Load {
 }
 
 // mixedScript sends feeds, likes and new items. The newer an item is, the more popular.
-func (a *audience) mixedScript(int) runner.Script {
-	draw := func(r *rand.Rand) int64 { return a.arrivals.Ranked(a.drawItem(r)) }
-	pick, reader, liker, author := newRand(), a.readerOf(feed, draw), a.likerOf(draw), a.author()
+func (a *audience) mixedScript(int) runner.Script { return a.mixedWith(a.readerOf(feed, a.drawNewest)) }
+
+func (a *audience) drawNewest(r *rand.Rand) int64 { return a.arrivals.Ranked(a.drawItem(r)) }
+
+// mixedWith returns the script of mixed, with the given script for its feeds.
+func (a *audience) mixedWith(reader runner.Script) runner.Script {
+	pick, liker, author := newRand(), a.likerOf(a.drawNewest), a.author()
 	return oneOf(func() runner.Script {
 		switch n := pick.IntN(workload.MixedFeeds + workload.MixedLikes + workload.MixedItems); {
 		case n < workload.MixedFeeds:
@@ -51,31 +55,37 @@ func (a *audience) mixedScript(int) runner.Script {
 	})
 }
 
-// day measures a load of [audience.dayLoad], until its likes are counted.
+// day measures a load of [audience.dayLoad].
 func (s *site) day(load runner.Traffic) measure {
-	return func(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
-		run := func(d time.Duration) (err error) {
-			l, before := s.dayLoad(load, d), s.liked.Load()
-			if s.unchecked = true; s.aggregator != nil {
-				l.Drain = func(ctx context.Context, _ int64) error {
-					s.aggregator.due += s.liked.Load() - before
-					return s.drain(ctx)
-				}
-			}
-			got, err = s.read(ctx, l)
-			got.Set(median, got.P50)
-			return err
-		}
-		if err = s.warm(ctx); err == nil {
-			err = run(warmup)
-		}
-		if err == nil {
-			err = s.profiled(ctx, load, d, func() error {
-				return s.countingRedis(ctx, load, &got, func() error { return run(d) })
-			})
-		}
-		return got, err
+	return func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+		return s.untilCounted(ctx, load, d, func(d time.Duration) runner.Load { return s.dayLoad(load, d) })
 	}
+}
+
+// untilCounted warms a site up with a load, and then measures the load until its likes and views are counted.
+func (s *site) untilCounted(ctx context.Context, name runner.Traffic, d time.Duration, load func(time.Duration) runner.Load) (got runner.Sample, err error) {
+	run := func(d time.Duration) (err error) {
+		l, before := load(d), s.written.Load()
+		s.unchecked = true
+		if s.aggregator != nil {
+			l.Drain = func(ctx context.Context, _ int64) error {
+				s.aggregator.due += s.written.Load() - before
+				return s.drain(ctx)
+			}
+		}
+		got, err = s.read(ctx, l)
+		got.Set(median, got.P50)
+		return err
+	}
+	if err = s.warm(ctx); err == nil {
+		err = run(warmup)
+	}
+	if err == nil {
+		err = s.profiled(ctx, name, d, func() error {
+			return s.countingRedis(ctx, name, &got, func() error { return run(d) })
+		})
+	}
+	return got, err
 }
 
 // dayLong measures mixed for 15 minutes, to show whether the cost of a request or the memory grows.

@@ -27,7 +27,7 @@ func (l *lab) site(tier int, d *dataset) *site {
 	s.more = "counters: {heart: {id: 10, kind: set}, up: {id: 11, kind: set}, down: {id: 12, kind: set}}\n"
 	if d.hasCatalog() {
 		s.more += "ids: {users: text, items: text}\n"
-		s.limits = "ip: [{limit: 100000000, window: 1m}], like: [{limit: 10000, window: 1m}]"
+		s.limits = "ip: [{limit: 100000000, window: 1m}], like: [{limit: 10000, window: 1m}], view: [{limit: 1000000, window: 1m}]"
 	}
 	s.entered, s.script = s.load, s.likeScript
 	s.audit = func(ctx context.Context) error { return s.recount(ctx, s.Items) }

@@ -29,7 +29,7 @@ func (a *audience) call(ctx context.Context, method, path, token, body string, a
 	return json.Unmarshal(text, answer)
 }
 
-// recount checks the server's responses against the reactions that were sent. It reads the feeds of 100 users, and the
+// recount checks the server's responses against the reactions and views that were sent. It reads the feeds of 100 users, and the
 // counts of the items up to last and of those that were added. After a mismatch it waits and checks once more, because
 // cached counts may be stale.
 func (a *audience) recount(ctx context.Context, last int64) error {
@@ -72,6 +72,7 @@ func (a *audience) compare(ctx context.Context, last int64) error {
 	}
 	checks, ctx := errgroup.WithContext(ctx)
 	checks.SetLimit(http.DefaultMaxIdleConnsPerHost)
+	checks.Go(func() error { return a.compareViews(ctx, last) })
 	for items := range slices.Chunk(all, pageSize) {
 		checks.Go(func() error { return a.compareFeed(ctx, 0, items, want) })
 	}

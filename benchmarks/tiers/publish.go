@@ -65,7 +65,7 @@ func replace[T any](list, newer []T, key func(T) string) []T {
 	return list
 }
 
-// updateCosts writes the CPU times of the large dataset's likes and feeds into the capacity model's file. It keeps
+// updateCosts writes the CPU times of the large dataset's likes, views and feeds into the capacity model's file. It keeps
 // the costs that were not measured.
 func updateCosts(path string, cases []*runner.Case) error {
 	var costs capacity.Table
@@ -94,11 +94,15 @@ func addCosts(costs capacity.Table, cases []*runner.Case) {
 				cpu[strings.ToLower(name)] = math.Ceil(micros)
 			}
 		}
+		if costs[kind] == nil {
+			costs[kind] = map[int]map[string]float64{}
+		}
 		costs[kind][tier] = cpu
 	}
 	for _, tier := range siteTiers {
 		update("write", like, tier, processes...)
 		update(capacity.LoneWrite, quietLike, tier, processes...)
+		update("views", onlyViews, tier, processes...)
 		update("feed", feed, tier, api, database, cache) // the other processes only idle, or count the few likes
 	}
 }

@@ -80,7 +80,7 @@ type instance struct {
 
 	started time.Time
 	admin   string // base URL of the admin listener
-	due     int64  // number of likes acknowledged since this process started
+	due     int64  // number of likes and views acknowledged since this process started
 }
 
 func (l *lab) system(name string, tier int, preload iter.Seq[likes.Edge]) *system {

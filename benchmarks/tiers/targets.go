@@ -38,6 +38,7 @@ func judge(cases []*runner.Case, o options) []runner.Target {
 	for _, tier := range siteTiers {
 		v.day(tier)
 		v.plan(tier)
+		v.views(tier)
 	}
 	for _, dataset := range comparedDatasets {
 		for _, tier := range siteTiers {
@@ -77,6 +78,11 @@ func (v *verdicts) day(tier int) {
 	const latency = "median latency over the SQL service"
 	over(atMost("quiet", latency, []float64{1.3, 1.3, 1.3, 1.8}[tier-1]), ownSQL, quietMixed, runner.Extra(median))
 	over(atMost("quiet", latency, []float64{1.5, 2.1, 2.8, 4}[tier-1]), ownSQL, quietLike, runner.Extra(median))
+}
+
+func (v *verdicts) views(tier int) {
+	name := compared(large, tierName(tier))
+	v.Ratio(atMost("views", "all CPU with batches of 10 over single views", 0.4), v.of(name, batchedViews), v.of(name, singleViews), servers)
 }
 
 func (v *verdicts) visits() {

@@ -8,12 +8,14 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"likectl/benchmarks/runner"
+	"likectl/benchmarks/workload"
 	"likectl/pkg/longtest"
 )
 
@@ -41,7 +43,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 	}
 	require.Len(t, replace(nil, r.Cases, (*runner.Case).Name), len(r.Cases), "the report finds a case by its name")
 	r.Cases[0].Missing = []string{"round 1: no server"}
-	for _, p := range parts[:30] {
+	for _, p := range parts[:31] {
 		for _, c := range p.cases {
 			c.Samples = []runner.Sample{{Rate: 1000, CPU: map[string]float64{api: 10, database: 20}}}
 		}
@@ -54,7 +56,7 @@ func TestEveryTargetIsReported(t *testing.T) {
 	require.Equal(t, map[string]int{
 		"mixed": 8, "plan": 8, "quiet": 8, "deleted": 12, "product": 12, "feed": 15, "like": 9, "cold": 9, "half load": 4, "memory": 7, "distance": 2,
 		"batches": 1, "pages": 4, "has_liked": 8, "cache": 2, "edge store": 1, "scale-out": 2, "import": 7, "latency": 10, "size": 6,
-		"restart": 2, "visits": 2,
+		"restart": 2, "visits": 2, "views": 4,
 	}, lines)
 	text := r.markdown(o)
 	for _, want := range []string{"| met |", "**missed**", "**missing**", "round 1: no server", "| tier 3, hot | 1,000 | 10 | 20 | 30 |"} {
@@ -86,7 +88,7 @@ func TestTier4IsMeasuredAndChecked(t *testing.T) {
 
 func TestAProductIsImportedServedAndRecounted(t *testing.T) {
 	longtest.Only(t, "benchmarks")
-	o := testOptions("^large|restart|visits|tier 1 (product|deleted), feed")
+	o := testOptions("^large|restart|visits|views|tier 1 (product|deleted), feed")
 	o.scale = 0.01
 	l := newLab(o)
 	defer func() { require.NoError(t, l.Close()) }()
@@ -99,6 +101,14 @@ func TestAProductIsImportedServedAndRecounted(t *testing.T) {
 	s := l.site(1, l.dataset(history))
 	require.NoError(t, s.Enter(t.Context()))
 	require.NoError(t, s.check(t.Context()))
+	_, err = s.viewsAlone(t.Context(), time.Second)
+	require.NoError(t, err)
+	require.NoError(t, s.check(t.Context()))
+	lost := []int64{s.Items}
+	s.views.View(lost)
+	s.views.Acknowledge(lost)
+	require.ErrorIs(t, s.compareViews(t.Context(), s.Items), runner.ErrWrong)
+	s.views = workload.NewWritten()
 	s.sent[reaction{user: s.Users + 1, item: s.Items}] = true
 	require.ErrorIs(t, s.Leave(t.Context()), runner.ErrWrong)
 }
@@ -124,6 +134,31 @@ func TestMixedHasItsProportionsAndPrefersNewItems(t *testing.T) {
 		}
 	}
 	require.Greater(t, onNew, len(a.sent)/4, "a hundredth of the items")
+}
+
+func TestEachFeedHasTenViews(t *testing.T) {
+	o := testOptions("")
+	o.scale = 0.01
+	for path, perRequest := range map[string]int{"/v1/view": 1, "/v1/views": 10} {
+		a := newAudience(o.dataset(large))
+		a.userTokens, a.sent = make([]string, 1+a.active), map[reaction]bool{}
+		traffic := &scrolling{audience: &a, perRequest: perRequest}
+		script := traffic.script(0)
+		var requests, withViews, views int64
+		for ; traffic.feeds < 1000 || len(traffic.pending) > 0; requests++ {
+			request, _ := script.Next(nil)
+			require.True(t, script.Good(http.StatusOK, nil))
+			if strings.HasPrefix(string(request), "POST "+path+" ") {
+				withViews++
+			}
+		}
+		for _, v := range a.views.Views() {
+			views += v.Acknowledged
+		}
+		require.EqualValues(t, 10_000, views)
+		require.EqualValues(t, 10_000/perRequest, withViews)
+		require.InEpsilon(t, requests, traffic.rate(float64(requests-withViews)), 0.1)
+	}
 }
 
 func TestDatasetsHaveTheirShapes(t *testing.T) {

@@ -22,6 +22,8 @@ type Target struct {
 	Arrivals *Arrivals
 	// Written, if not nil, records the items that requests write to.
 	Written *Written
+	// Nonce keeps the event ids of a run apart from those of other runs with the same seed.
+	Nonce uint64
 }
 
 // source makes the requests of one connection.
@@ -32,9 +34,10 @@ type source struct {
 	pick   picker
 	recent recent
 	body   []byte
-	user   int64 // the user who sends the current request, or 0 if it uses the service token
-	liked  bool  // whether the write in flight is a like rather than an unlike
-	added  int64 // the new item in flight
+	user   int64   // the user who sends the current request, or 0 if it uses the service token
+	liked  bool    // whether the write in flight is a like rather than an unlike
+	added  int64   // the new item in flight
+	viewed []int64 // the items of the views in flight
 }
 
 var _ load.Source = (*source)(nil)
@@ -42,6 +45,9 @@ var _ load.Source = (*source)(nil)
 // NewSource returns the request generator for one connection. The same seed and connection number always produce the
 // same requests, unless the workload adds items.
 func NewSource(t Target, mix Mix, of Population, seed uint64, connection int) load.Source {
+	if t.Written == nil {
+		t.Written = NewWritten()
+	}
 	s := &source{target: t, mix: mix}
 	s.pick = newPicker(mix, of, t.Arrivals, rand.New(rand.NewPCG(seed, uint64(connection)+1))) //nolint:gosec // must be reproducible
 	for _, w := range mix.Weights {
@@ -63,6 +69,10 @@ func (s *source) Next(b []byte) ([]byte, load.Kind) {
 		return s.head(s.appendUserID(b, "&user_id=", ""), nil), kind
 	case Write:
 		return s.write(b), kind
+	case View:
+		return s.view(b), kind
+	case Views:
+		return s.views(b), kind
 	case Batch:
 		s.user = 0
 		return s.batch(b), kind
@@ -121,9 +131,7 @@ func (s *source) edge() (e edge, liked bool) {
 	}
 	e = s.allowed(edge{s.pick.user(), s.pick.liked()})
 	s.recent.add(e)
-	if s.target.Written != nil {
-		s.target.Written.Like(e.item)
-	}
+	s.target.Written.Like(e.item)
 	return e, true
 }
 
@@ -203,12 +211,13 @@ func (s *source) head(b, body []byte) []byte {
 
 var (
 	entryErrors = []byte(`"error`)
+	duplicate   = []byte(`"duplicate"`)
 	userLiked   = [...][]byte{[]byte(`"user_liked":false`), []byte(`"user_liked":true`)}
 )
 
 // Answered implements [load.Source]. A correct response has status 200 and reports no error for any item. As an
 // exception, a read may report not_found, because some items are hidden from the user. The response to a write must
-// also have the expected value of user_liked.
+// also have the expected value of user_liked, and no view may be a duplicate.
 func (s *source) Answered(k load.Kind, status int, body []byte) string {
 	switch {
 	case status != 200:
@@ -217,6 +226,10 @@ func (s *source) Answered(k load.Kind, status int, body []byte) string {
 		return "entry"
 	case k == Write && !bytes.Contains(body, userLiked[number(s.liked)]):
 		return "answer"
+	case (k == View || k == Views) && bytes.Contains(body, duplicate):
+		return "answer"
+	case k == View || k == Views:
+		s.target.Written.Acknowledge(s.viewed)
 	case k == Item:
 		s.target.Arrivals.Add(s.added)
 	}

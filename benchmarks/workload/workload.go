@@ -21,6 +21,8 @@ const (
 	Has                     // which items of a page the user likes
 	Feed                    // all counts of a page, with the user's own reactions
 	Item                    // a new item
+	View                    // one view
+	Views                   // a batch of views
 	kinds
 )
 
@@ -29,14 +31,16 @@ const Kinds = int(kinds)
 
 // KindName returns a kind's name in results and in --expect.
 func KindName(k load.Kind) string {
-	return [...]string{Write: "write", Batch: "batch", Count: "count", Counts: "counts", Has: "has", Feed: "feed", Item: "item"}[k]
+	return [...]string{
+		Write: "write", Batch: "batch", Count: "count", Counts: "counts", Has: "has", Feed: "feed", Item: "item", View: "view", Views: "views",
+	}[k]
 }
 
 // Noun returns the plural noun for the requests of the named kind.
 func Noun(name string) string {
 	nouns := [...]string{
 		Write: "likes", Batch: "batches of likes", Count: "single counts", Counts: "pages of counts", Has: "has_liked requests",
-		Feed: "feeds", Item: "new items",
+		Feed: "feeds", Item: "new items", View: "single views", Views: "batches of views",
 	}
 	if k := slices.Index(KindNames(), name); k >= 0 {
 		return nouns[k]
@@ -72,11 +76,17 @@ type Mix struct {
 // AddsItems reports whether items arrive under load. They are then chosen by Zipf's law, the newest first.
 func (m *Mix) AddsItems() bool { return m.Weights[Item] > 0 }
 
+// HasViews reports whether the workload sends views.
+func (m *Mix) HasViews() bool { return m.Weights[View]+m.Weights[Views] > 0 }
+
 // page is the number of items in a page of reads and in a batch of writes.
 const page = 50
 
 // FeedSize is the number of items in a feed.
 const FeedSize = 20
+
+// ViewsPerFeed is how many items of a feed are viewed, and so the size of a batch of views.
+const ViewsPerFeed = 10
 
 // mixes lists the built-in workloads.
 func mixes() []Mix {
@@ -107,6 +117,8 @@ func mixes() []Mix {
 		with("counts", "counts of pages of 50", only(Counts)),
 		with("has", "has_liked for pages of 50", only(Has)),
 		with("feed", "/v1/reactions for pages of 20, as the like button sends them", only(Feed)),
+		with("view", "single views, half of them of a thousandth of the items", only(View)),
+		with("views", "/v1/views requests of 10 views each, as a page sends them", only(Views)),
 		with("mixed", "a like for every 5 feeds, and a new item for every 50 likes; needs --product", func(m *Mix) {
 			m.Weights, m.Unlike, m.Repeat = [kinds]float64{Feed: MixedFeeds, Write: MixedLikes, Item: MixedItems}, 0, 0
 		}),

@@ -11,7 +11,6 @@ func NewCmd() *cobra.Command {
 		Use:   "bench",
 		Short: "Measure the throughput and latency of a running server",
 		Args:  cobra.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newRunCmd(Run), newCapacityCmd(RunCapacity), newReportCmd(), newCompareCmd(), newPlanCmd())
 	return cmd

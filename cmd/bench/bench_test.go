@@ -5,8 +5,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	neturl "net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -67,7 +72,7 @@ func TestARunEndToEnd(t *testing.T) {
 	require.NoError(t, err, out)
 	require.Zero(t, code)
 	require.Contains(t, out, "VALID")
-	require.Contains(t, out, "exact for 1,000 items")
+	require.Contains(t, out, "1,000 counts checked, all exact")
 	runs, err := result.Read(file)
 	require.NoError(t, err)
 	require.True(t, runs[0].Valid())
@@ -153,6 +158,53 @@ func TestAnInterruptKeepsTheResult(t *testing.T) {
 	}
 }
 
+func TestViewsAreSentAndChecked(t *testing.T) {
+	for _, kind := range []string{"integer", "text"} {
+		cfg, err := config.Load("", map[string]any{"ids.users": kind, "ids.items": kind, "limits.enabled": false})
+		require.NoError(t, err)
+		api, admin, data := serveWith(t, cfg)
+		run := func(api, workload string) (string, error) {
+			args := strings.Fields("run --rate 0 --duration 200ms --warmup 0s --connections 2 --users 40 --items 60 --workload " + workload)
+			out, _, err := execute(t, append(args, "--url", api, "--admin", admin, "--data", data)...)
+			return out, err
+		}
+		for _, workload := range []string{"view", "views", "views", "views --product", "view --product"} {
+			out, err := run(api, workload)
+			require.NoError(t, err, out)
+			require.Regexp(t, `counts? checked, all exact`, out)
+		}
+		for _, copies := range []int{0, 2} {
+			_, err = run(miscounting(t, api, copies), "views")
+			require.Equal(t, cli.Threshold, cli.CodeOf(err), err)
+			require.ErrorContains(t, err, "differed from the likes or views")
+		}
+	}
+}
+
+// miscounting returns a proxy that acknowledges each batch of views, and has the server count it a number of times.
+func miscounting(t *testing.T, api string, copies int) string {
+	t.Helper()
+	target, err := neturl.Parse(api)
+	require.NoError(t, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/views" {
+			proxy.ServeHTTP(w, r)
+			return
+		}
+		body, _ := io.ReadAll(r.Body)
+		withoutID := regexp.MustCompile(`,"event_id":"[^"]*"`).ReplaceAll(body, nil)
+		for range copies {
+			again := httptest.NewRequest(r.Method, r.URL.Path, bytes.NewReader(withoutID))
+			again.Header = r.Header
+			proxy.ServeHTTP(httptest.NewRecorder(), again)
+		}
+		_, _ = io.WriteString(w, "{}")
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
 func TestUsageErrors(t *testing.T) {
 	for _, c := range []struct {
 		want string
@@ -198,14 +250,14 @@ func TestPreloadMakesEdgesOnce(t *testing.T) {
 	for range 2 {
 		out, _, err := execute(t, args...)
 		require.NoError(t, err, out)
-		require.Contains(t, out, "exact for 70 items")
+		require.Contains(t, out, "70 counts checked, all exact")
 	}
 	out, _, err := execute(t, append(args, "--output", "json")...)
 	require.NoError(t, err)
 	require.Contains(t, out, `"counters":70,"different":0`)
 	out, _, err = execute(t, append(args, "--workload", "hot", "--preload", "0", "--duration", "100ms")...)
 	require.NoError(t, err)
-	require.Contains(t, out, "exact for 1 item\n", "of the 70 in the store")
+	require.Contains(t, out, " 1 count checked", "of the 70 in the store")
 }
 
 func TestTheLogOfPostgresIsMeasured(t *testing.T) {
