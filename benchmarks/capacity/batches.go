@@ -55,13 +55,14 @@ func (p *Plan) statements(f fleet) (s statements) {
 	likes, reads := p.requests()
 	s.likes = Batches(likes, f.instances*f.databases, p.roundTrip()) - p.likeBatches(f)
 	// A batch of items costs a statement in each database that has one of its rows.
-	reached := func(items float64) float64 { return f.databases * (1 - math.Pow(1-1/f.databases, items*rowsPerItem)) }
+	databases := func(items float64) float64 { return f.databases * reached(f.databases, items*rowsPerItem) }
+	cold := p.wholeFeeds() * coldItems
 	if batches := Batches(reads, f.instances*p.feedLanes(f), p.roundTrip()); batches > 0 {
-		s.lookups = max(0, batches*reached(reads*coldItems/batches)-reads/measuredFeeds)
+		s.lookups = max(0, batches*databases(cold/batches)-reads/measuredFeeds)
 	}
 	// A renewal saves a later feed the same rows, so only its statements count.
-	s.lookups += min(reads*coldItems, f.instances*instanceRecords/renewalAge) / renewalBatch * reached(renewalBatch)
-	s.windows = windowStatements * (Batches(p.Load.Likes, p.aggregatorLanes(f), windowTrip) - Batches(p.Load.Likes, windowLanes, windowTrip))
+	s.lookups += min(cold, f.instances*instanceRecords/renewalAge) / renewalBatch * databases(renewalBatch)
+	s.windows = windowStatements * (Batches(p.Load.records(), p.aggregatorLanes(f), windowTrip) - Batches(p.Load.records(), windowLanes, windowTrip))
 	return s
 }
 

@@ -23,20 +23,20 @@ func redisCommand() float64 { return shippedCosts()["count"][2][redis] }
 // announcements returns the writes to the log of changed counts, per second.
 func (p *Plan) announcements(f fleet) float64 {
 	if p.Tier < 3 {
-		return min(p.Load.Likes, logRate*f.instances)
+		return min(p.Load.records(), logRate*f.instances)
 	}
-	return min(p.Load.Likes, logRate*p.aggregatorLanes(f))
+	return min(p.Load.records(), logRate*p.aggregatorLanes(f))
 }
 
 // logOverflows reports whether more counts change between two polls than the log keeps. Instances then keep a count for
 // only a second.
 func (p *Plan) logOverflows(f fleet) bool {
-	return (p.Load.Likes-p.Load.Hot)/logRate > loggedCounts || p.announcements(f)/logRate > loggedAnnouncements
+	return (p.Load.records()-p.Load.Hot)/logRate > loggedCounts || p.announcements(f)/logRate > loggedAnnouncements
 }
 
 // changeLogCores returns the load of the one Redis node that has the log.
 func (p *Plan) changeLogCores(f fleet) float64 {
-	changed := p.Load.Likes - p.Load.Hot
+	changed := p.Load.records() - p.Load.Hot
 	if p.Tier >= 3 && changed/f.aggregators > logRate*loggedCounts {
 		return (min(p.announcements(f), deletionRate*f.aggregators)*floodAnnouncement.server + logRate*f.instances*floodPoll.server) / 1e6
 	}
@@ -50,12 +50,12 @@ func (p *Plan) changeLogCores(f fleet) float64 {
 
 // cacheCommands returns the small commands per second that Redis gets beyond those in the costs of requests.
 func (p *Plan) cacheCommands(f fleet) (commands float64) {
-	_, reads := p.requests()
-	switch changed := p.Load.Likes - p.Load.Hot; {
+	expired := p.wholeFeeds() * expiredItems
+	switch changed := p.Load.records() - p.Load.Hot; {
 	case p.logOverflows(f):
-		commands = reads * expiredItems
+		commands = expired
 	case valueEntries*changed > valueRate: // each instance may read a changed count again
-		commands = min(reads*expiredItems, changed*f.instances)
+		commands = min(expired, changed*f.instances)
 	}
 	if p.sharesBlocks(f) {
 		commands += p.viewerLookups(f) + p.visits()
@@ -70,17 +70,42 @@ func (p *Plan) cache(f fleet) (_ Part, shortened bool) {
 	if p.sharesBlocks(f) { // an entry is taken to be as large as a count's
 		memory += p.visits() * journal.MaxAge.Seconds() * counterBytes
 	}
-	if p.Tier >= 4 {
-		memory += 2 * p.filterSize() // the old and new Bloom filters coexist during a rebuild
+	extra := p.overhead(redis, f)
+	if p.filtersApart {
+		extra -= p.filterCPU()
+	} else if p.Tier >= 4 {
+		memory += p.filterMemory()
 	}
 	size := func(commands, recents float64) Part {
-		part := p.part(redis, p.overhead(redis, f)+commands*redisCommand(), memory+min(recents, l.Edges)*recentBytes, 0)
-		part.Partitions = max(part.Machines, ceil(part.Cores)) // a Redis master uses only one core
-		return part
+		return withMasters(p.part(redis, extra+commands*redisCommand(), memory+min(recents, l.Edges)*recentBytes, 0))
 	}
 	long, short := size(0, l.Likes/peakToAverage*day), size(l.Likes, l.Likes*appliedTTL)
 	if p.Tier >= 3 && short.Machines < long.Machines {
 		return short, true
 	}
 	return long, false
+}
+
+func withMasters(cluster Part) Part {
+	cluster.Partitions = max(cluster.Machines, ceil(cluster.Cores)) // a Redis master uses only one core
+	return cluster
+}
+
+// filterShare returns the share of a like's CPU time in Redis that goes to the Bloom filters.
+func filterShare() float64 {
+	split := shippedCosts()[SplitWrite][4]
+	return split[FilterRedis] / (split[FilterRedis] + split[redis])
+}
+
+// filterCPU returns the CPU time that Redis needs for the Bloom filters, in microseconds per second.
+func (p *Plan) filterCPU() float64 {
+	return p.Load.Likes * p.Costs[0].CPU[redis] / writeKnee * filterShare()
+}
+
+// filterMemory has room for the old and the new Bloom filters, which coexist during a rebuild.
+func (p *Plan) filterMemory() float64 { return 2 * p.filterSize() }
+
+// filterCache sizes a Redis that has only the Bloom filters, and keeps them on disk too.
+func (p *Plan) filterCache() Part {
+	return withMasters(p.part(FilterRedis, p.filterCPU(), p.filterMemory(), p.filterMemory()))
 }

@@ -28,7 +28,7 @@ func TestLowestTier(t *testing.T) {
 		"one item":             {Load{Likes: 1e5, Hot: 1e5, Edges: 1e9, Regions: 1}, 4, 1, "busiest item"},
 		"ten million likes":    {Load{Likes: 1e7, Reads: 5e7, Hot: 1e5, Edges: 5e11, Regions: 1}, 4, several, "Postgres machines"},
 		"regions":              {Load{Likes: 1000, Edges: 1e6, Regions: 3}, 5, 1, "3 regions"},
-		"beyond one service":   {Load{Likes: 1e8, Hot: 1e6, Edges: 1e13, Regions: 1}, 4, several, "can have 256"},
+		"beyond one service":   {Load{Likes: 2e7, Hot: 2e5, Edges: 1e13, Regions: 1}, 4, several, "can have 256"},
 		"an item beyond reach": {Load{Likes: 5e6, Hot: 5e6, Edges: 1e9, Regions: 1}, 4, 0, "tier 3"},
 	} {
 		p := Lowest(c.load, machine, nil)
@@ -172,4 +172,19 @@ func TestTriggers(t *testing.T) {
 	}
 	spike := Observation{Instances: 1, Now: signals{Tier: 2, View: scrape.View{Queued: 9000}}}
 	require.False(t, Advise(&spike, "").Reached, "the queue was empty when the window began")
+}
+
+func TestFiltersGetTheirOwnRedisIfOneClusterIsTooSmall(t *testing.T) {
+	smaller := Size(4, designLoad(5e6, 1), large, nil)
+	require.Zero(t, smaller.of(FilterRedis))
+
+	apart := Size(4, designLoad(1.2e7, 1), large, nil)
+	require.Contains(t, strings.Join(apart.Notes, " "), "Set redis.filter_addrs")
+	together := apart
+	together.filtersApart = false
+	together.addParts()
+	cache, filters := apart.of(redis), apart.of(FilterRedis)
+	require.Positive(t, filters.Cores)
+	require.InDelta(t, together.of(redis).Cores, cache.Cores+filters.Cores, 0.3, "work moves, and none vanishes")
+	require.InEpsilon(t, together.of(redis).Memory, cache.Memory+filters.Memory, 0.001)
 }

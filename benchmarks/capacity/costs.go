@@ -39,13 +39,13 @@ type Cost struct {
 	batch map[string]float64
 }
 
-// Costs holds one Cost for each kind of request. Index 0 is a like, and the other entries are reads.
+// Costs holds one Cost for each kind of request. Index 0 is a like, the last is a batch of views, and the others are reads.
 type Costs [len(kinds)]Cost
 
-var kinds = [...]string{"write", "count", "counts", "has", "feed"}
+var kinds = [...]string{"write", "count", "counts", "has", "feed", Views}
 
-// feed is the index of feed requests in Costs.
-const feed = 4
+// These are indexes in Costs.
+const feed, views = 4, 5
 
 // P99 latency starts to exceed its goal before a machine reaches its maximum request rate. These constants give that
 // point, called the knee, as a fraction of the maximum rate. See benchmarks/results/knees.md.
@@ -60,9 +60,20 @@ type Table map[string]map[int]map[string]float64
 // LoneWrite is the kind of request in a [Table] that is a like without others in its batch.
 const LoneWrite = "lone write"
 
+// SplitWrite is the kind in a [Table] that is a like whose Bloom filter is in a Redis of its own, the part [FilterRedis]. Only
+// the ratio of the two Redis parts is used.
+const SplitWrite = "split write"
+
+// FilterRedis is the name of the Redis that has only the Bloom filters.
+const FilterRedis = "filter-redis"
+
+// Views is the kind of request that counts ViewsPerRequest views.
+const Views, ViewsPerRequest = "views", 10
+
 // costs.json is the Table of the machine described in docs/performance.md. The flag -costs of benchmarks/tiers updates
 // "write", "lone write" and "feed". "counts" comes from benchmarks/results/tiers.md.
 // "count" and "has" come from knees.md in the same folder, and were measured without signed-in users.
+// BenchmarkCosts in benchmarks/features updates the other kinds. Both update "views".
 //
 //go:embed costs.json
 var costsFile []byte
@@ -119,6 +130,9 @@ func FromRuns(runs []result.Run) (*Measured, error) {
 		}
 		if _, mixed := r.Kind(workload.KindName(workload.Item)); mixed {
 			continue // its average is the cost of neither a feed nor a like
+		}
+		if _, hasViews := r.Kind(Views); hasViews && len(r.Kinds) > 1 {
+			continue // nor is this one's
 		}
 		cpu, tier, err := watched(r)
 		if err != nil {

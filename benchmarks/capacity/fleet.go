@@ -67,7 +67,7 @@ func (p *Plan) addPolls(databases *Part, f fleet) {
 // visits returns how many users begin a visit each second.
 func (p *Plan) visits() float64 {
 	likes, reads := p.requests()
-	return (likes + reads) / requestsPerVisit
+	return (likes + reads) / p.visitRequests()
 }
 
 // sharesBlocks reports whether instances share viewers' blocks in Redis. They do once items are spread over several databases.
@@ -96,7 +96,7 @@ func (p *Plan) viewerLookups(f fleet) float64 {
 	if p.Load.Sticky {
 		return visits
 	}
-	return visits * f.instances * (1 - math.Pow(1-1/f.instances, requestsPerVisit))
+	return visits * f.instances * reached(f.instances, p.visitRequests())
 }
 
 func (p *Plan) itemsDisk() float64 { return p.Load.Edges / edgesPerItem * itemBytes }

@@ -14,6 +14,9 @@ type Load struct {
 	// Reads is the rate of read requests. Each request asks for the counts of 20 items and the user's reactions to them.
 	Reads float64 `json:"reads_per_s"`
 	Edges float64 `json:"edges"`
+	// Views is the rate of viewed items. EventRetention is how many seconds their event ids are kept.
+	Views          float64 `json:"views_per_s"`
+	EventRetention float64 `json:"event_retention_s"`
 	// Hot is the rate of likes on the busiest item.
 	Hot     float64 `json:"hot_likes_per_s"`
 	Regions int     `json:"regions"`
@@ -50,6 +53,8 @@ type Plan struct {
 	// Services is the number of separate likectl deployments that the load needs, if the items are divided among
 	// them. It is 0 if dividing the items cannot help, for example because a single item is too busy.
 	Services int `json:"services"`
+	// Each is the plan of each of those services, if there are several.
+	Each *Plan `json:"each_service,omitempty"`
 	// Share is the largest share of the likes, reads and edges that one service carries. If it is between 0 and 1,
 	// FirstLimit names the limit that a larger share exceeds.
 	Share      float64 `json:"share"`
@@ -59,13 +64,18 @@ type Plan struct {
 	// Ceilings lists the limits that more machines do not raise. The limit that the load reaches first is listed first.
 	Ceilings []Ceiling `json:"ceilings"`
 	Notes    []string  `json:"notes"`
-	Parts    []Part    `json:"parts"`
+	// Headlines is the number of notes, from the first on, that belong to the answer. The others are about settings.
+	Headlines int    `json:"-"`
+	Parts     []Part `json:"parts"`
+	Jobs      []Job  `json:"jobs"`
 	// Knee is the highest request rate at which a single machine meets the latency goals, for this ratio of writes to
 	// reads. It assumes that the machine runs likectl, all backends and the load generator.
 	Knee  float64 `json:"one_machine_knee"`
 	Costs Costs   `json:"costs"`
 
-	trip time.Duration // replaces statementTrip, if set
+	trip          time.Duration // replaces statementTrip, if set
+	otherServices int           // how many services have the other items
+	filtersApart  bool          // whether the Bloom filters have a Redis of their own
 }
 
 // Measured sizes and rates; docs/performance.md and benchmarks/results/knees.md have their sources.
@@ -115,6 +125,7 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("A statement costs Postgres %.0f µs before its first row. A write to the log of changed counts costs Redis %.0f µs, and a poll %.0f µs.",
 			statement.server, announcement.server, changesPoll.server),
 		fmt.Sprintf("A like costs the job of the change feed %.1f µs, and that of the top lists %.1f µs, with their statements.", feedJob.total(), topJob.total()),
+		fmt.Sprintf("The Bloom filters take %.0f %% of a like's time in Redis.", 100*filterShare()),
 		fmt.Sprintf("A like costs the global store %.0f µs. A row for another region costs Postgres %.0f µs.", globalCount.server, copiedRow.server),
 	}
 	extrapolated = []string{
@@ -127,12 +138,16 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("A feed has %d items that its instance has not cached. While the log of changed counts has no room for values, it also reads up to %d items from Redis.",
 			coldItems, expiredItems),
 		fmt.Sprintf("A Redis Cluster has up to %d masters. A record costs MirrorMaker as much as a broker, and regions are %.0f ms apart.", maxMasters, 1000*regionTrip),
+		"The Bloom filters get a Redis of their own if one cluster is too small. Its persistence is free, and feeds do not read it.",
 		"Likes and reads cost the same through a pooler; only polls, leases and lookups were measured with one.",
 		fmt.Sprintf("A user sends %d requests in a visit. Each instance that gets one of them reads the user's blocks once. With several databases, all but the first read them from Redis.", requestsPerVisit),
 		"Blocks and follows change too rarely to evict a user's entry during a visit.",
-		"Standbys, load balancers, views, registering items, and the memory for users' sets of reactions are not counted.",
+		"Standbys, load balancers, registering items, and the memory for users' sets of reactions are not counted.",
+		"Several services divide the items at random, and each is sized for the busiest item. A feed is a request to each service that has one of its items, at the CPU time of a whole feed.",
 	}
-	return measured, extrapolated
+	jobsMeasured, jobsAssumed := jobBasis()
+	viewsMeasured, viewsAssumed := viewBasis()
+	return append(append(measured, jobsMeasured...), viewsMeasured), append(append(extrapolated, jobsAssumed...), viewsAssumed)
 }
 
 // Lowest returns a plan for the lowest tier that can handle the load. If no tier can, it returns a plan for tier 4,
@@ -152,58 +167,57 @@ func Lowest(l Load, m Machine, own *Measured) Plan {
 // maxCores is the largest machine that [Fit] proposes.
 const maxCores = 64
 
-// Fit is like [Lowest], but proposes machines with more cores than m if the load then fits one service. Larger
-// machines help because fewer processes poll each database.
+// Fit is like [Lowest], but proposes machines with more cores than m if the load then fits fewer services.
+// Larger machines help because fewer processes poll each database.
 func Fit(l Load, m Machine, own *Measured) Plan {
 	first := Lowest(l, m, own)
-	for m.Cores *= 2; len(first.Exceeds) > 0 && m.Cores <= maxCores; m.Cores *= 2 {
-		if p := Lowest(l, m, own); len(p.Exceeds) == 0 {
-			why := fmt.Sprintf("This needs machines with %.0f cores. With %.0f, %s.", m.Cores, first.Machine.Cores, first.Exceeds[0])
-			p.Notes = append([]string{why}, p.Notes...)
-			return p
+	best := first
+	for m.Cores *= 2; best.Services != 1 && m.Cores <= maxCores; m.Cores *= 2 {
+		p := Lowest(l, m, own)
+		if p.Services > 0 && (p.Services < best.Services || best.Services == 0) {
+			best = p
 		}
 	}
-	return first
+	if best.Machine != first.Machine {
+		why := fmt.Sprintf("This needs machines with %.0f cores. With %.0f, %s.", best.Machine.Cores, first.Machine.Cores, first.Exceeds[0])
+		if best.Services > 1 && first.Services > 1 {
+			why = fmt.Sprintf("With machines of %.0f cores, it would be %d services.", first.Machine.Cores, first.Services)
+		}
+		best.addHeadline(why)
+		if best.Each != nil {
+			best.Each.addHeadline(why)
+		}
+	}
+	return best
 }
 
 // Size returns a plan for handling the load on the given tier. If the measurements are nil, it uses the built-in costs.
 func Size(tier int, l Load, m Machine, own *Measured) Plan {
-	p := Plan{Load: l, Machine: m, Tier: tier, Costs: own.costs(tier), Exceeds: []string{}, Lower: []string{}, Notes: []string{}, Services: 1}
-	var cores float64
-	for _, part := range Parts {
-		cores += p.Costs.cores(part, l.Likes, l.Reads)
+	whole := Plan{Machine: m, Tier: tier, Costs: own.costs(tier)}
+	p := whole.sized(l, 1)
+	p.describe()
+	if len(p.Exceeds) == 0 {
+		return *p
 	}
-	p.Knee = math.Round((l.Likes + l.Reads) * m.Cores / cores)
-	p.addParts()
-	p.checkLimits()
-	p.findShare()
-	p.addNotes()
-	return p
+	p.Share = 0
+	if p.Services > 0 {
+		p.findShare()
+		p.divide()
+	}
+	return *p
 }
 
-// findShare sets Share, FirstLimit and Services by bisection, since the costs of a fleet grow faster than its load.
-func (p *Plan) findShare() {
-	if len(p.Exceeds) == 0 {
-		p.Share = 1
+// describe adds the knee, the notes and the jobs to a plan whose parts are sized.
+func (p *Plan) describe() {
+	l, batches := p.Load, p.Load.Views/ViewsPerRequest
+	var cores float64
+	for _, part := range Parts {
+		cores += p.Costs.cores(part, l.Likes, l.Reads) + p.Costs.viewCores(part, batches)
 	}
-	if len(p.Exceeds) == 0 || p.Services == 0 {
-		return
-	}
-	p.FirstLimit = p.Ceilings[0].Name
-	for tooMuch := 1.0; tooMuch > 1.001*p.Share && tooMuch > 1e-9; {
-		share, l := (p.Share+tooMuch)/2, p.Load
-		l.Likes, l.Reads, l.Edges, l.Hot = share*l.Likes, share*l.Reads, share*l.Edges, share*l.Hot
-		part := Plan{Load: l, Machine: p.Machine, Tier: p.Tier, Costs: p.Costs}
-		part.addParts()
-		if part.checkLimits(); len(part.Exceeds) == 0 {
-			p.Share = share
-		} else {
-			tooMuch, p.FirstLimit = share, part.Ceilings[0].Name
-		}
-	}
-	if p.Services = 0; p.Share > 0 {
-		p.Services = ceil(1 / p.Share)
-	}
+	p.Knee = math.Round((l.Likes + l.Reads + batches) * p.Machine.Cores / cores)
+	p.addHeadlines()
+	p.addNotes()
+	p.addJobs()
 }
 
 // part computes how many machines a component needs. The extra CPU time, in microseconds per second, is for work that
@@ -213,11 +227,11 @@ func (p *Plan) part(name string, extra, memory, disk float64) Part {
 	if name != api {
 		likes = p.Load.Likes
 	}
-	least := 1
+	least, forViews := 1, p.viewCores(name)
 	if name == kafka || name == cassandra {
-		likes, disk, least = likes*copies, disk*copies, copies
+		likes, forViews, disk, least = likes*copies, forViews*copies, disk*copies, copies
 	}
-	cores, memory, disk := (p.Costs.cores(name, likes, reads)+extra/1e6)/headroom, memory/headroom, disk/headroom
+	cores, memory, disk := (p.Costs.cores(name, likes, reads)+forViews+extra/1e6)/headroom, memory/headroom, disk/headroom
 	machines := ceil(max(cores/p.Machine.Cores, memory/p.Machine.Memory, disk/p.Machine.Disk))
 	return Part{Name: name, Cores: math.Ceil(10*cores) / 10, Machines: max(least, machines), Memory: math.Round(memory), Disk: math.Round(disk)}
 }
@@ -245,7 +259,7 @@ func (p *Plan) addParts() {
 
 func (p *Plan) sizeFor(f fleet) {
 	l := p.Load
-	daily, disk := l.Likes/peakToAverage*day, l.Edges/edgesPerItem*edgeBytes
+	daily, disk := l.Likes/peakToAverage*day, l.Edges/edgesPerItem*edgeBytes+l.events()*eventBytes
 	if p.Tier < 4 {
 		disk += l.Edges * edgeBytes
 	}
@@ -263,8 +277,12 @@ func (p *Plan) sizeFor(f fleet) {
 		cache, _ := p.cache(f)
 		p.Parts = append(p.Parts, cache)
 	}
+	if p.filtersApart {
+		p.Parts = append(p.Parts, p.filterCache())
+	}
 	if p.Tier >= 3 {
-		aggregators, log := p.process(aggregator, p.overhead(aggregator, f)), p.store(kafka, copies*p.overhead(kafka, f), 0, daily*logDays*recordBytes)
+		logged := l.records() / peakToAverage * day * logDays
+		aggregators, log := p.process(aggregator, p.overhead(aggregator, f)), p.store(kafka, copies*p.overhead(kafka, f), 0, logged*recordBytes)
 		aggregators.Partitions, log.Partitions = p.stripes(), p.partitions(f)
 		p.Parts = append(p.Parts, log, aggregators)
 	}
@@ -284,7 +302,7 @@ func (p *Plan) stripes() int {
 }
 
 func (p *Plan) partitions(f fleet) int {
-	n := max(defaultPartitions, partitionsFor(p.Load.Likes))
+	n := max(defaultPartitions, partitionsFor(p.Load.records()))
 	if p.Tier < 4 {
 		return n
 	}

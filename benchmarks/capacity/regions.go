@@ -32,5 +32,6 @@ func (p *Plan) databasesForCopier() float64 {
 
 // mirrors sizes the MirrorMakers of one region. Each flow reads the whole log, and drops the records of other regions.
 func (p *Plan) mirrors() Part {
-	return p.process(mirrorMaker, p.peers()*p.Load.Likes*p.Costs[0].CPU[kafka])
+	flow := p.Load.Likes*p.Costs[0].CPU[kafka] + p.Load.Views/ViewsPerRequest*p.Costs[views].CPU[kafka]
+	return p.process(mirrorMaker, p.peers()*flow)
 }

@@ -42,38 +42,53 @@ func (p *Plan) of(name string) Part {
 
 func (p *Plan) processes() float64 { return float64(p.of(api).Machines + p.of(aggregator).Machines) }
 
-// addNotes adds remarks that the table of parts cannot show.
-func (p *Plan) addNotes() {
+// addHeadlines adds the first notes, which are part of the answer.
+func (p *Plan) addHeadlines() {
 	l := p.Load
-	note := func(applies bool, format string, args ...any) {
-		if applies {
-			p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
-		}
-	}
 	var sum Part
 	for _, part := range p.Parts {
 		sum.Cores, sum.Memory, sum.Disk = sum.Cores+part.Cores, sum.Memory+part.Memory, sum.Disk+part.Disk
 	}
-	small := p.Tier < 3 && len(p.Exceeds) == 0 && sum.Cores <= p.Machine.Cores && sum.Memory <= p.Machine.Memory && sum.Disk <= p.Machine.Disk
-	note(small, "One machine can run all of it.")
-	note(small && p.Tier == 1 && l.Likes+l.Reads <= sqliteRate && l.Edges <= sqliteEdges,
+	fitsOneMachine := sum.Cores <= p.Machine.Cores && sum.Memory <= p.Machine.Memory && sum.Disk <= p.Machine.Disk
+	small := p.Tier < 3 && len(p.Exceeds) == 0 && fitsOneMachine
+	p.note(small, "One machine can run all of it.")
+	p.note(small && p.Tier == 1 && l.records()+l.Reads <= sqliteRate && l.Edges+l.events() <= sqliteEdges,
 		"SQLite is enough if you need no second instance: `likectl serve` needs nothing else installed.")
-	note(p.processes()*poolSize > maxConnections, "Each database gets up to %.0f connections, and needs a pooler.", p.processes()*poolSize)
-	note(p.Tier >= 3 && 2*float64(p.of(api).Machines) > p.instanceIDs(), "A migration needs two ids for each instance, so it needs fewer, larger machines.")
-	note(p.Tier >= 3 && p.of(postgres).Machines > 1, "Run `likectl slots spread`, so that items and text ids are divided among the databases.")
+	p.noteEventIDs()
+	p.Headlines = len(p.Notes)
+}
+
+func (p *Plan) addHeadline(text string) {
+	p.Notes = slices.Insert(p.Notes, 0, text)
+	p.Headlines++
+}
+
+func (p *Plan) note(applies bool, format string, args ...any) {
+	if applies {
+		p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
+	}
+}
+
+// addNotes adds remarks that the table of parts cannot show.
+func (p *Plan) addNotes() {
+	l := p.Load
+	p.note(p.processes()*poolSize > maxConnections, "Each database gets up to %.0f connections, and needs a pooler.", p.processes()*poolSize)
+	p.note(p.Tier >= 3 && 2*float64(p.of(api).Machines) > p.instanceIDs(), "A migration needs two ids for each instance, so it needs fewer, larger machines.")
+	p.note(p.Tier >= 3 && p.of(postgres).Machines > 1, "Run `likectl slots spread`, so that items and text ids are divided among the databases.")
 	f := p.fleet()
 	_, shortened := p.cache(f)
-	note(shortened, "Set redis.applied_ttl to %ds. Otherwise Redis keeps a day's likes.", appliedTTL)
-	note(p.Tier >= 2 && l.Reads > 0 && p.logOverflows(f), "The log of changed counts overflows, so instances read each count from Redis again after a second. That is included.")
+	p.note(shortened, "Set redis.applied_ttl to %ds. Otherwise Redis keeps a day's likes.", appliedTTL)
+	p.note(p.filtersApart, "Set redis.filter_addrs, or at tier 5 each region's filter_redis. One Redis Cluster cannot carry both the cache and the Bloom filters.")
+	p.note(p.Tier >= 2 && l.Reads > 0 && p.logOverflows(f), "The log of changed counts overflows, so instances read each count from Redis again after a second. That is included.")
 	// One job at a time writes the feed, and one the lists.
 	most := func(job step) float64 { return math.Floor(headroom*1e3/job.total()) * 1e3 }
-	note(l.Likes > most(feedJob), "One change feed cannot carry this load: its limit is about %.0f likes a second. Leave changes.enabled off.", most(feedJob))
-	note(l.Likes > most(topJob), "The top lists cannot follow this load: their limit is about %.0f likes a second. Leave top.enabled off.", most(topJob))
-	note(p.Tier == topTier, "The optional global store is not included. On Postgres it needs up to %.0f cores.", math.Ceil((1+p.peers())*l.Likes*globalCount.server/1e6/headroom))
-	note(p.Tier >= 4 && p.filterSize() > defaultFilterBytes,
+	p.note(l.Likes > most(feedJob), "One change feed cannot carry this load: its limit is about %.0f likes a second. Leave changes.enabled off.", most(feedJob))
+	p.note(l.Likes > most(topJob), "The top lists cannot follow this load: their limit is about %.0f likes a second. Leave top.enabled off.", most(topJob))
+	p.note(p.Tier == topTier, "The optional global store is not included. On Postgres it needs up to %.0f cores.", math.Ceil((1+p.peers())*l.Likes*globalCount.server/1e6/headroom))
+	p.note(p.Tier >= 4 && p.filterSize() > defaultFilterBytes,
 		"Set filter.max_bytes to %.0f. The aggregators need at least %.1f hours to rebuild the filters after a loss, a slot move or a migration, and their likes read Cassandra meanwhile.",
 		p.filterSize(), l.Edges/scanRate/float64(p.of(aggregator).Machines)/3600)
-	note(p.Tier == topTier, "Regions add no write capacity: each applies every like.")
+	p.note(p.Tier == topTier, "Regions add no write capacity: each applies every like.")
 }
 
 func (p *Plan) instanceIDs() float64 {
@@ -100,8 +115,11 @@ func (p *Plan) checkLimits() {
 		p.ceiling("masters of one Redis Cluster", float64(p.of(redis).Partitions), maxMasters)
 		p.ceiling("% of a Redis core for the log of changed counts", 100*p.changeLogCores(p.fleet()), 100*headroom)
 	}
+	if p.filtersApart {
+		p.ceiling("masters of the filters' Redis Cluster", float64(p.of(FilterRedis).Partitions), maxMasters)
+	}
 	if p.Tier >= 3 {
-		p.ceiling("Kafka partitions", p.Load.Likes/partitionRate/headroom, partitions)
+		p.ceiling("Kafka partitions", p.Load.records()/partitionRate/headroom, partitions)
 		p.ceiling("instances", float64(p.of(api).Machines), p.instanceIDs())
 		p.checkShared()
 	}
