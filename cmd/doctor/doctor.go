@@ -101,9 +101,10 @@ func printReport(w io.Writer, output cli.Output, r findings) error {
 		}{r.count(doctor.Fail) == 0, r})
 	}
 	for _, f := range r {
-		text := fmt.Sprintf("%-4s  %s: %s\n      %s\n", f.State, f.Check, strings.Join(strings.Fields(f.Found), " "), f.Means)
+		found := f.Check + ": " + strings.Join(strings.Fields(f.Found), " ")
+		text := cli.Paragraph(fmt.Sprintf("%-6s", f.State), found) + cli.Paragraph("      ", f.Means)
 		if f.Do != "" {
-			text += "      -> " + f.Do + "\n"
+			text += cli.Paragraph("      -> ", f.Do)
 		}
 		if _, err := io.WriteString(w, text); err != nil {
 			return err

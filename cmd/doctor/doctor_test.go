@@ -7,7 +7,20 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"likectl/cmd/cli"
+	"likectl/pkg/doctor"
 )
+
+func TestTheReportFitsTheScreen(t *testing.T) {
+	long := strings.Repeat("some words ", 30)
+	var out strings.Builder
+	require.NoError(t, printReport(&out, cli.Table, findings{{State: doctor.Warn, Check: "disk", Found: long, Means: long, Do: long}}))
+	require.Equal(t, 3*30, strings.Count(out.String(), "words"))
+	for line := range strings.SplitSeq(out.String(), "\n") {
+		require.LessOrEqual(t, len(line), cli.Columns, line)
+	}
+}
 
 func TestExamplesParse(t *testing.T) {
 	t.Setenv("LIKECTL_POSTGRES_DSN", "")

@@ -41,7 +41,8 @@ func printReceipt(w io.Writer, output cli.Output, r erase.Receipt) error {
 	if r.Edges+r.Tombstones+r.Relations == 0 {
 		rows = append(rows, []string{"note", "there was nothing of this user: check the id; all writes for it are refused from now on"})
 	}
-	return cli.PrintTable(w, rows)
+	_, err := io.WriteString(w, cli.WrapTable(rows))
+	return err
 }
 
 func stamp(t time.Time) string {
@@ -139,7 +140,8 @@ func printFindings(w io.Writer, o Options, target string, found []erase.Finding)
 	for _, f := range found {
 		rows = append(rows, []string{f.What, f.Text})
 	}
-	return cli.PrintTable(w, rows)
+	_, err := io.WriteString(w, cli.WrapTable(rows))
+	return err
 }
 
 // unfinished is one row in the output of `likectl erase status`.
@@ -180,7 +182,8 @@ func printStatus(w io.Writer, output cli.Output, target string, list []unfinishe
 	if len(list) == store.MaxErase {
 		more = ", perhaps more"
 	}
-	_, err := fmt.Fprintf(w, "%s unfinished%s in %s; writes for these users are refused. If no process is working on them, run `likectl erase resume`\n", cli.Count(int64(len(list)), "erasure"), more, target)
+	_, err := fmt.Fprintf(w, "%s unfinished%s in %s\n"+
+		"writes for these users are refused. If no process is working on them, run `likectl erase resume`\n", cli.Count(int64(len(list)), "erasure"), more, target)
 	return err
 }
 

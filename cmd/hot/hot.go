@@ -62,7 +62,7 @@ promote and fold do it by hand. A count is exact either way.`,
 		sharded    bool
 		mode       ids.Mode
 	}{
-		{"promote TYPE:ID", "Shard a counter now, ahead of expected traffic; it is folded when idle for hot.fold_after", true, ids.Create},
+		{"promote TYPE:ID", "Shard a counter ahead of expected traffic; it is folded when idle for hot.fold_after", true, ids.Create},
 		{"fold TYPE:ID", "Join a counter's shards now; it is promoted again if it is still hot", false, ids.Fresh},
 	} {
 		c := &cobra.Command{Use: sub.use, Short: sub.short, Args: cobra.ExactArgs(1)}

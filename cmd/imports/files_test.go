@@ -3,6 +3,7 @@ package imports
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +19,8 @@ func imported(t *testing.T, data, text string, flags ...string) (report, string)
 	t.Helper()
 	out, errOut, _, err := execute(t.Context(), nil, append(flags, write(t, "input", text), "--data", data, "--create", "--output", "json")...)
 	require.NoError(t, err)
-	return decode(t, out), errOut
+	require.NotRegexp(t, `.{101}`, errOut)
+	return decode(t, out), regexp.MustCompile(`\n +`).ReplaceAllString(errOut, " ")
 }
 
 // likersOf returns the likes of post 1.
@@ -61,7 +63,7 @@ func TestUndatedFilesDoNotDependOnLineNumbers(t *testing.T) {
 
 	out, _, _, err := execute(t.Context(), strings.NewReader(liked), "-", "--data", data)
 	require.NoError(t, err)
-	require.Regexp(t, "3 rows without a liked_at changed nothing.*--default-time now", out)
+	require.Regexp(t, `(?s)3 rows without a liked_at changed nothing.*--default-time\snow`, out)
 	imported(t, data, liked, "--default-time", "now")
 	require.Len(t, likersOf(t, data), 3)
 }

@@ -93,9 +93,10 @@ func (r report) print(w io.Writer, output cli.Output) error {
 		}
 	}
 	if r.UndatedSuperseded > 0 {
-		_, err := fmt.Fprintf(w, "%s without a liked_at changed nothing, which is normal when a file is imported again or names erased users. "+
-			"Such rows have no order among files: if this file is newer than what the store has, add --default-time now.\n",
+		text := fmt.Sprintf("%s without a liked_at changed nothing, which is normal when a file is imported again or names erased users. "+
+			"Such rows have no order among files: if this file is newer than what the store has, add --default-time now.",
 			cli.Count(r.UndatedSuperseded, "row"))
+		_, err := io.WriteString(w, cli.Paragraph("", text))
 		return err
 	}
 	if r.DryRun {
@@ -188,6 +189,16 @@ func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 	if found.Future > 0 {
 		fmt.Fprintf(&b, "warning: liked_at is in the future in %s; such a row wins over every imported row with an earlier time, "+
 			"but not over a user's own like or unlike\n", cli.Count(found.Future, "row"))
+	}
+	return b.String()
+}
+
+// wrapNotices fits lines that begin with "note: " or "warning: " to the screen.
+func wrapNotices(lines string) string {
+	var b strings.Builder
+	for line := range strings.Lines(lines) {
+		kind, text, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		b.WriteString(cli.Paragraph(kind+" ", text))
 	}
 	return b.String()
 }

@@ -115,7 +115,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	// Skip the text report if the import failed before it processed any row.
 	if err == nil || o.Output == cli.JSON || o.DryRun || sum.Applied()+sum.Skipped > 0 {
 		found := reader.Findings()
-		_, nerr := io.WriteString(s.err, notices(o, sum, reader))
+		_, nerr := io.WriteString(s.err, wrapNotices(notices(o, sum, reader)))
 		r := newReport(o, to.Name, sum, found, time.Since(began))
 		r.UndatedSuperseded = work.UndatedSuperseded()
 		err = cmp.Or(err, r.print(s.out, o.Output), nerr)

@@ -47,7 +47,7 @@ func TestAFolderThatServesPostgres(t *testing.T) {
 		for _, command := range []string{"erase --user 7", "backup leftover", "import leftover.csv --create", "serve --listen " + s.api + " --admin-listen " + s.admin} {
 			out, err := s.withFolderOnly(strings.Fields(command)...)
 			require.EqualError(t, err, "exit status 2", out)
-			require.Contains(t, out, "last served postgres")
+			require.Regexp(t, `last\s+served\s+postgres`, out)
 		}
 		out, err := s.withFolderOnly("export", "--embedded")
 		require.NoError(t, err, out)
@@ -57,7 +57,7 @@ func TestAFolderThatServesPostgres(t *testing.T) {
 		t.Run(command+" does not vouch for it", func(t *testing.T) {
 			out, err := s.withFolderOnly(strings.Fields(command)...)
 			require.Error(t, err, out)
-			require.Contains(t, out, "last served postgres")
+			require.Regexp(t, `last\s+served\s+postgres`, out)
 		})
 	}
 }
@@ -92,7 +92,7 @@ func TestTwoStoresOnOneRedis(t *testing.T) {
 	requireNoLike()
 	second.stop(os.Interrupt)
 	out, err := second.begin("doctor")()
-	require.Contains(t, fmt.Sprint(out, err), "another store")
+	require.Regexp(t, `another\s+store`, fmt.Sprint(out, err))
 
 	// The marker is evicted while the first store is stopped, and its entries stay.
 	first.stop(os.Interrupt)

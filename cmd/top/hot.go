@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"likectl/cmd/app"
+	"likectl/cmd/cli"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/scrape"
 )
@@ -33,7 +34,7 @@ func (v *view) addHot(ctx context.Context, at app.Target) {
 // hotText lists the hot items as text.
 func hotText(v view) string {
 	if v.HotError != "" {
-		return "\n  hot items: not shown: " + v.HotError + "\n"
+		return "\n" + cli.Paragraph("  hot items: ", "not shown: "+v.HotError)
 	}
 	if len(v.Hot) == 0 {
 		return "\n  hot items: none, nothing was written in the last minute\n"

@@ -205,7 +205,7 @@ func screen(admin string, v scrape.View) string {
 		fmt.Sprintf("  %-8s %10s     operations per commit\n", "batch", optional(v.Batch)) +
 		fmt.Sprintf("  %-8s %10s     operations waiting\n", "queued", whole(v.Queued)) +
 		fmt.Sprintf("  %-8s %10s     operations accepted for later, on this server's disk\n", "spooled", whole(v.Spooled)) +
-		fmt.Sprintf("  %-8s %10s     unapplied log records, the oldest %s s old; last aggregator heartbeat %s s ago\n", "lag",
+		fmt.Sprintf("  %-8s %10s     unapplied log records, the oldest %s s old; last heartbeat %s s ago\n", "lag",
 			whole(v.Lag), rate(v.LagSeconds), rate(v.Told)) +
 		fmt.Sprintf("  %-8s %10d     away: %s\n", "mode", v.Mode, downBackends(v)) +
 		fmt.Sprintf("  %-8s %10s/s   refused %s/s, failed commits %s/s\n", "errors", rate(v.Errors), rate(v.Refused), rate(v.FailedCommits))
