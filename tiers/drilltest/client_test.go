@@ -17,6 +17,8 @@ var client = &http.Client{Timeout: patience, Transport: &http.Transport{
 // span is a period of time.
 type span struct{ from, to time.Time }
 
+func (s span) length() time.Duration { return s.to.Sub(s.from) }
+
 func (s span) overlaps(other span) bool { return s.from.Before(other.to) && other.from.Before(s.to) }
 
 // response has the members of all responses that the drill reads.

@@ -11,9 +11,13 @@
 //
 // A stale feed may lack its viewer's like while that is in another instance's spool.
 //
-// These variables change the nightly TestDrill:
+// Other events must not disturb visitors at all: an item with millions of likes, a long snapshot, and the work that follows
+// a restart. Their tests check counted work, and log response times.
 //
-//	LIKECTL_TEST_ITEMS   the number of items; a million by default
-//	LIKECTL_TEST_RATE    requests a second; 50 by default, which two slow cores carry beside all servers
-//	LIKECTL_TEST_BIN     a folder with the binary `likectl`, which is then not built
+// These variables change the nightly tests:
+//
+//	LIKECTL_TEST_ITEMS     the number of items; a million by default
+//	LIKECTL_TEST_RATE      requests a second; by default 50 in TestDrill, which has three instances at every tier, and else 300
+//	LIKECTL_TEST_SNAPSHOT  how many minutes the snapshot is open; 12 by default
+//	LIKECTL_TEST_BIN       a folder with the binary `likectl`, which is then not built
 package drilltest

@@ -27,7 +27,7 @@ const buffers = "shared_buffers=512MB"
 // TestDrill takes each tier through every fault, first without a replica and then with one.
 func TestDrill(t *testing.T) {
 	longtest.Only(t, "drill")
-	data := newDataset(int64(setting(t, "LIKECTL_TEST_ITEMS", 1_000_000, 1000)))
+	data := fullDataset(t)
 	rate := setting(t, "LIKECTL_TEST_RATE", 50, 10)
 
 	// Items and blocks are stored alike at all tiers, so they are imported once.
@@ -67,6 +67,11 @@ func (s *service) endureAll(t *testing.T, rate int, pair *containers.PostgresPai
 	for _, f := range []fault{first, stopped(pair.Primary, pair.StartPrimary), hung(pair.Primary), failedOver(pair)} {
 		s.endure(t, rate, f, promised)
 	}
+}
+
+func fullDataset(t *testing.T) *dataset {
+	t.Helper()
+	return newDataset(int64(setting(t, "LIKECTL_TEST_ITEMS", 1_000_000, 1000)))
 }
 
 // setting reads a number from the environment.

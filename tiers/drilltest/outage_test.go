@@ -3,6 +3,7 @@ package drilltest_test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// fault is one way for a primary to fail and come back.
+// fault is one way for a primary to fail and come back, or another event that visitors should not notice.
 type fault struct {
 	name       string
 	begin, end func(testing.TB)
@@ -19,6 +20,8 @@ type fault struct {
 	warmUp time.Duration
 	// length is the traffic that must be answered in between.
 	length time.Duration
+	// aftermath is further traffic once the service has recovered.
+	aftermath time.Duration
 	// unnoticed is how long instances may go on sending commits to the failed server.
 	unnoticed time.Duration
 	// keepsCaches is false if the fault ends with a start or a promotion, after which instances discard their caches.
@@ -54,13 +57,15 @@ type outage struct {
 	// These are the requests that overlap the time from the onset to the recovery.
 	feeds  []*feed
 	clicks []*click
+	// allFeeds also has those before and after.
+	allFeeds []*feed
 }
 
 // calm is the traffic before each fault. It fills the caches.
 const calm = 3 * time.Second
 
 // endure sends visits through a fault, and checks all responses.
-func (s *service) endure(t *testing.T, rate int, f fault, promised promise) {
+func (s *service) endure(t *testing.T, rate int, f fault, promised promise) *outage {
 	t.Helper()
 	visits := s.startTraffic(t.Context(), rate)
 	defer visits.stop()
@@ -68,7 +73,9 @@ func (s *service) endure(t *testing.T, rate int, f fault, promised promise) {
 	visits.await(calm)
 	s.awaitBackends(t)
 	during := s.inflict(t, f, visits)
+	visits.await(f.aftermath)
 	visits.stop()
+	during.allFeeds = visits.feeds
 
 	found := newFindings(during.onset.from)
 	affected := span{during.onset.from, during.recovered}
@@ -94,6 +101,7 @@ func (s *service) endure(t *testing.T, rate int, f fault, promised promise) {
 	if !f.keepsCaches {
 		clear(s.served)
 	}
+	return during
 }
 
 func (s *service) inflict(t *testing.T, f fault, visits *traffic) *outage {
@@ -123,6 +131,20 @@ func (o *outage) summary() string {
 	return fmt.Sprintf("repair began at %.1f s, recovered at %.1f s; ", o.down.to.Sub(o.onset.from).Seconds(), o.recovered.Sub(o.onset.from).Seconds()) +
 		fmt.Sprintf("feeds: %d whole, %d counts only, %d partial, %d failed; ", feeds[whole], feeds[countsOnly], feeds[partial], feeds[failed]) +
 		fmt.Sprintf("clicks: %d answered, %d accepted, %d failed", clicks[whole], clicks[accepted], clicks[failed])
+}
+
+// p99 returns the 99th percentile of the response times of the feeds that were sent in a period.
+func (o *outage) p99(t *testing.T, period span) time.Duration {
+	t.Helper()
+	var times []time.Duration
+	for _, f := range o.allFeeds {
+		if f.from.After(period.from) && f.from.Before(period.to) {
+			times = append(times, f.to.Sub(f.from))
+		}
+	}
+	require.NotEmpty(t, times)
+	slices.Sort(times)
+	return times[len(times)*99/100].Round(100 * time.Microsecond)
 }
 
 func countOutcomes[R interface{ outcome() string }](requests []R) map[string]int {

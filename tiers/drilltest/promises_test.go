@@ -5,6 +5,20 @@ import "net/http"
 // promise checks that the responses during an outage are complete enough. The oracle checks that they are right.
 type promise func(*oracle, *outage, *findings)
 
+// undisturbed is the promise while all backends are up.
+func undisturbed(_ *oracle, during *outage, found *findings) {
+	for _, f := range during.feeds {
+		if f.outcome() != whole {
+			found.addFeed("a feed is not whole", f, f.items[0], "")
+		}
+	}
+	for _, c := range during.clicks {
+		if c.outcome() == failed {
+			found.addClick("a click fails", c)
+		}
+	}
+}
+
 // replicaAnswers is the promise with a replica.
 func replicaAnswers(o *oracle, during *outage, found *findings) {
 	saysStale(o, during, found)

@@ -46,11 +46,17 @@ type service struct {
 // newService starts a tier's backends other than Postgres, and creates the schema.
 func newService(t *testing.T, tier int, data *dataset, postgres keys) *service {
 	t.Helper()
+	s := configuredService(t, tier, data, postgres)
+	s.run(t, "schema", "up")
+	return s
+}
+
+func configuredService(t *testing.T, tier int, data *dataset, postgres keys) *service {
+	t.Helper()
 	tokens, err := auth.New(auth.Default(secret))
 	require.NoError(t, err)
 	s := &service{oracle: newOracle(tier, data), bin: tiertest.Build(t), tokens: tokens, visitors: newCrowd(data)}
 	s.config = configuration(t, tier, postgres)
-	s.run(t, "schema", "up")
 	return s
 }
 
