@@ -54,7 +54,7 @@ and no backend is contacted: likectl doctor checks those.`,
 	}
 	sub("print", "Print every key with its value and its origin; secrets are redacted",
 		"  likectl config print -c configs/tier1.yaml\n  LIKECTL_WRITE_LANES=4 likectl config print --output json", Print)
-	sub("validate", "List everything that serve would refuse in the configuration and its files (exit code 2)",
+	sub("validate", "List all that serve would refuse in the configuration and its files (exit code 2)",
 		"  likectl config validate -c configs/tier1.yaml", Validate)
 	cmd.AddCommand(newInitCmd())
 	return cmd

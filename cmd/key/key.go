@@ -27,7 +27,8 @@ func NewCmd() *cobra.Command {
 		Use:   "key --user ID | --item ID | --number KEY",
 		Short: "Translate between a text id and its stored number",
 		Long: `Print the number under which a text id is stored, or the text id of a number. Commands
-that look at the stores, such as reconcile and spool, show these numbers; reconcile --item takes either form.`,
+that look at the stores, such as reconcile and spool, show these numbers;
+reconcile --item takes either form.`,
 		Example: `  likectl key --item https://example.com/a --admin http://127.0.0.1:9090
   likectl key --number 3120754219856331977 -c likectl.yaml`,
 		Args: cobra.NoArgs,

@@ -28,7 +28,7 @@ func NewCmd() *cobra.Command {
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "regions",
-		Short: "Show lag and divergence between regions; add, remove, promote and repair regions (tier 5)",
+		Short: "Show lag and divergence; add, remove, promote and repair regions (tier 5)",
 		Long: `Show, for each pair of regions, how long a probe takes through the mirror, and how many
 counters of a sample differ although no like for them is arriving.
 

@@ -35,6 +35,7 @@ import (
 	"likectl/cmd/serve"
 	"likectl/cmd/slots"
 	"likectl/cmd/spool"
+	"likectl/cmd/testserver"
 	"likectl/cmd/tiers"
 	"likectl/cmd/token"
 	"likectl/cmd/top"
@@ -67,7 +68,7 @@ Start with likectl serve. It needs no setup and prints a curl command to try.`,
 			cmd.AddCommand(c)
 		}
 	}
-	group("First steps", serve.NewCmd(), token.NewCmd(), onlyGroups(config.NewCmd()), onlyGroups(schema.NewCmd()))
+	group("First steps", serve.NewCmd(), token.NewCmd(), onlyGroups(config.NewCmd()), onlyGroups(schema.NewCmd()), testserver.NewCmd())
 	group("Move data in and out", imports.NewCmd(), export.NewCmd(), changes.NewCmd(), backup.NewCmd(), restore.NewCmd())
 	group("Users and items", lookup.NewItemCmd(), lookup.NewUserCmd(), retract.NewCmd(), erase.NewCmd(), purge.NewCmd(), erase.NewMergeCmd(), mergeitems.NewCmd(), key.NewCmd())
 	group("Check a service", doctor.NewCmd(), ready.NewCmd(), top.NewCmd(), reconcile.NewCmd())
@@ -87,6 +88,7 @@ Start with likectl serve. It needs no setup and prints a curl command to try.`,
 			},
 		},
 	)
+	wrapFlags(cmd)
 	asUsageErrors(cmd)
 	return cmd
 }
