@@ -79,6 +79,9 @@ var all = []derived{
 		name: "the rows for other regions and stores", tables: []string{"likectl_changes"},
 		erase: (*Region).awaitFollowers,
 	}, {
+		name: "the keys of recent changes", tables: []string{"likectl_recent_keys"},
+		erase: (*Region).eraseRecentKeys,
+	}, {
 		// It is last, so that most instances have read the exact buckets by then.
 		name: "the journal", tables: []string{"likectl_journal"},
 		erase: (*Region).eraseInJournal,

@@ -63,6 +63,7 @@ func Local() []string {
 		"likectl_slots", "likectl_move", "likectl_migration", "likectl_followers", "likectl_changes", // slot moves and migrations
 		"registers", "edge_counts", "likectl_redo", // tier 4 rebuilds these from replayed edges
 		"cache_dirty", "likectl_journal", "deleted_edges", // pending updates of caches and of the change feed
+		"likectl_recent_keys", // what a promotion compares
 	}
 }
 
