@@ -142,7 +142,8 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 	report.CheckSignIn(cfg)
 	if err := installation.RedisConflict(ctx, cfg); err != nil {
 		report.Findings = append(report.Findings, doctor.Finding{
-			Check: "redis owner", State: doctor.Warn, Found: err.Error(), Means: "reads go to the database; nothing is lost", Do: "check redis.addrs",
+			Check: "redis owner", State: doctor.Warn, Found: err.Error(), Means: "reads go to the database; nothing is lost",
+			Do: "check redis.addrs and redis.filter_addrs",
 		})
 	}
 	if err := installation.FolderRefusal(cfg); err != nil {
