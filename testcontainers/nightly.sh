@@ -29,8 +29,8 @@ contend() { # PACKAGE PATTERN COUNT; the variables TESTS and ROUNDS replace the 
 }
 
 shard_contention() { contend ./cmd/app 'Features|Region|Eras|Merge' 5; }
-shard_crashes() { LIKECTL_KILLS=200 long -run '^TestCrash' ./tiers/tiertest; }
-shard_outages1() { long -skip '^TestTier' ./tiers/balancetest; }
+shard_crashes() { LIKECTL_KILLS=200 long -run '^TestCrash|CountsOnceOnRealServers' ./tiers/tiertest ./pkg/likectl/conformancetest; }
+shard_outages1() { long -skip '^TestTier|^TestRecovery' ./tiers/balancetest; }
 shard_outages2() { long -run '^TestTier2' -skip UnderOverload ./tiers/balancetest; }
 shard_outages3() { long -run '^TestTier3' -skip UnderOverload ./tiers/balancetest; }
 shard_outages4() { long -run '^TestTier4' ./tiers/balancetest; }
@@ -40,8 +40,8 @@ shard_snapshot() { long -run '^TestEventALongSnapshot$' ./tiers/drilltest; }
 shard_simulations() { LIKECTL_RUNS=150 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
 shard_tiers() { long_files "$simulations|$growth|ThreeSecuredNodes" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
-shard_cassandra() { long -run 'ThreeSecuredNodes|TestRecovery|Tombstones' ./tiers/tier4; }
-shard_regions() { long -skip 'Flink|Datacenters|Failover|Growing' ./tiers/tier5; }
+shard_cassandra() { long -run 'ThreeSecuredNodes|TestRecovery|Tombstones' ./tiers/tier4 ./tiers/balancetest; }
+shard_regions() { long -skip 'Flink|Datacenters|Failover|Growing' ./tiers/tier5 ./migrate/regionsync; }
 shard_datacenters() { long -run Datacenters ./tiers/tier5; }
 shard_failover() { long -run Failover ./tiers/tier5; }
 shard_growing() { long -run Growing ./tiers/tier5; }
@@ -65,7 +65,9 @@ shard_shuffle() { shuffled $(go list ./... | grep -vE '/(benchmarks|testcontaine
 shard_fuzz() { make -s fuzz FUZZ_INPUTS=50000 FUZZ_SECONDS=15; }
 shard_install() { testcontainers/install.sh; }
 shard_compose() { testcontainers/compose.sh; }
+shard_climb() { testcontainers/climb.sh; }
 shard_clients() { make -s build && testcontainers/browser.sh install && LIKECTL_TEST_LONG=1 testcontainers/browser.sh test clients frameworks inprocess nextjs runtimes swaps; }
+shard_apps() { testcontainers/compose.sh build && long ./tiers/apptest; }
 shard_helm() { make -s build && testcontainers/helm.sh; }
 shard_pods() { testcontainers/pods/run.sh; }
 shard_api() { make -s build && LIKECTL_TEST_LONG=1 testcontainers/schemathesis.sh; }
@@ -89,7 +91,7 @@ if [ $# = 1 ]; then
 fi
 
 # These judge response times or availability, or use every core, so they get the machine to themselves.
-alone='timing|outages.|drill|events|snapshot|pods|growing|failover|million|memory|fuzz'
+alone='timing|outages.|drill|events|snapshot|climb|pods|growing|failover|million|memory|fuzz'
 # Each shard is a run of its own, so that its servers end with it.
 run_shard() {
   local result=ok log=.cache/nightly/$1.log
