@@ -115,7 +115,7 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Service)
 	case sum.Already > 0 && o.Into != 0:
 		text = fmt.Sprintf("user %s was merged before; nothing was changed, also not for user %s", cli.Word(o.Name), cli.Word(o.IntoName))
 	case sum.Already > 0:
-		text = fmt.Sprintf("user %s was erased before; nothing of the user remains", cli.Word(o.Name))
+		text = fmt.Sprintf("user %s was erased before; any restored rows are deleted", cli.Word(o.Name))
 	case o.Into != 0:
 		text = fmt.Sprintf("moved %s of user %s to user %s in %s, in %.3f s", cli.Count(sum.Rows(), "row"), cli.Word(o.Name), cli.Word(o.IntoName), e.Name, took)
 	}
