@@ -109,6 +109,8 @@ func TestAFirstLikeTakesThreeRoundTrips(t *testing.T) {
 			require.Eventually(t, func() bool { return like(user, "news", "429 {")["postgres"] == 0 }, time.Minute, time.Millisecond, "a refusal is remembered")
 			require.Zero(t, backend.s.tier().Stores.Spool.Len())
 
+			requireFewTripsForViews(t, backend, network)
+
 			recent := fmt.Sprintf("r:e:1:1:%d:%d", backend.key(ids.Items, "news"), backend.key(ids.Users, user.user))
 			require.Eventually(t, func() bool {
 				ttl := backend.s.tier().Stores.Cache.Client().TTL(t.Context(), recent).Val()
@@ -117,4 +119,22 @@ func TestAFirstLikeTakesThreeRoundTrips(t *testing.T) {
 			}, time.Minute, 300*time.Millisecond, "redis.applied_ttl")
 		})
 	}
+}
+
+// requireFewTripsForViews requires that ten views in one request take no more round trips than a like.
+func requireFewTripsForViews(t *testing.T, backend caller, network *containers.Network) {
+	items := make([]string, 10)
+	for i := range items {
+		items[i] = post(fmt.Sprint("story", i))
+	}
+	batch := `{"items":[` + strings.Join(items, ",") + `]}`
+	var got map[string]int
+	few := func() bool { return got[containers.AllBackends] <= 3 && got["postgres"] == 1 && got["cassandra"] == 0 }
+	for n, deadline := 0, time.Now().Add(time.Minute); !few(); n++ {
+		require.True(t, time.Now().Before(deadline), "round trips of ten views: %v", got)
+		reader := backend.as(fmt.Sprint("reader", n))
+		reader.write("POST", "/v1/views", batch) // stores the ids, and caches the visibility
+		got = network.Trips(func() { require.NotContains(t, reader.call("POST", "/v1/views", batch), "error") })
+	}
+	t.Log("round trips of ten views:", got)
 }
