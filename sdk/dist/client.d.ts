@@ -1,4 +1,4 @@
-import { type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type Reactions, type ReadOptions, type Token, type Top, type TopOptions, type Update, type Written } from "./protocol.js";
+import { type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type Reactions, type ReadOptions, type Token, type Top, type TopOptions, type Update, type Viewed, type ViewOptions, type Written } from "./protocol.js";
 /** A client of likectl's HTTP API. Its reads include its own earlier writes. */
 export declare class Client {
     #private;
@@ -10,6 +10,8 @@ export declare class Client {
     set(item: Item, on: boolean, counter?: string): Promise<Written>;
     /** Counts a view, or an event of a configured tally. */
     view(item: Item, counter?: string): Promise<Written>;
+    /** Counts a view of each of up to 100 items in one request, and returns their outcomes in order. */
+    views(items: Item[], options?: ViewOptions): Promise<Viewed[]>;
     /** Returns the counts of up to 500 items, and the visitor's own reactions. */
     reactions(items: Item[], counters?: string[], options?: ReadOptions): Promise<Reactions>;
     /** Returns the most liked or the trending items of a type. */

@@ -4,6 +4,7 @@ import { request } from "./request.js";
 import { Stream } from "./stream.js";
 import { resolveToken } from "./token.js";
 import { minVersion, reactionsIncluding, tokensIn, Versions } from "./versions.js";
+import { sendViews, viewsQuery } from "./viewbatch.js";
 /** Stands for the token's user, whose id the client does not know. */
 const visitor = "visitor";
 /** How long reads go without the header Prefer, after one succeeded only without it. */
@@ -40,6 +41,12 @@ export class Client {
     /** Counts a view, or an event of a configured tally. */
     async view(item, counter = "views") {
         return this.#call("POST", "view", { ...wire(item), counter: textOf(counter, "counter") });
+    }
+    /** Counts a view of each of up to 100 items in one request, and returns their outcomes in order. */
+    async views(items, options = {}) {
+        const fields = viewsQuery(items, options);
+        const outcomes = await sendViews(this.url, fields, (route, body) => this.#call("POST", route, body));
+        return items.map((item, i) => ({ item, ...outcomes[i] }));
     }
     /** Returns the counts of up to 500 items, and the visitor's own reactions. */
     async reactions(items, counters, options = {}) {

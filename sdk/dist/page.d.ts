@@ -22,5 +22,5 @@ export declare class Page implements Host {
     wrote({ item }: Entry): void;
     close(): void;
     /** Makes a request as the visitor, or without a token if theirs is refused or cannot be had. */
-    orPublic<T>(request: (client: Client) => Promise<T>): Promise<T>;
+    orPublic<T>(request: (client: Client) => Promise<T>, visitor?: Client): Promise<T>;
 }

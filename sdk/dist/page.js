@@ -86,9 +86,9 @@ export class Page {
         this.#windows.onmessage = null; // it stays open for a write in flight
     }
     /** Makes a request as the visitor, or without a token if theirs is refused or cannot be had. */
-    async orPublic(request) {
+    async orPublic(request, visitor = this.client) {
         try {
-            const answer = await request(this.client);
+            const answer = await request(visitor);
             this.tokenError = undefined;
             return answer;
         }

@@ -49,6 +49,21 @@ export interface Written {
     count?: number;
     hidden?: true;
 }
+export interface ViewOptions {
+    /** `views`, or a configured tally. */
+    counter?: string;
+    /** A UUID. Each item counts it once, so the call is then safe to repeat. */
+    eventId?: string;
+}
+/** One item in the result of `views`. */
+export interface Viewed extends Written {
+    item: Item;
+    /** Set if this item failed: `not_found` if the viewer may not see it. */
+    error?: {
+        error: string;
+        detail: string;
+    };
+}
 export interface TopOptions {
     /** A counter, or a group with a score. */
     counter?: string;
@@ -135,6 +150,8 @@ export declare const fold: (counter: string) => string;
 export declare const foldKeys: <T>(byCounter: Record<string, T>) => Record<string, T>;
 /** The most items in one request or stream. */
 export declare const maxItems = 500;
+/** The most views in one request. */
+export declare const maxViews = 100;
 /** Returns a random pause that doubles with each failure, up to 30 seconds. */
 export declare const backoff: (failures: number) => number;
 /** Turns whatever a request threw into a LikeError. Only the page's token function throws anything else. */

@@ -27,6 +27,8 @@ export const fold = (counter) => counter.toLowerCase().replaceAll("\ufe0f", "");
 export const foldKeys = (byCounter) => Object.fromEntries(Object.entries(byCounter).map(([counter, value]) => [fold(counter), value]));
 /** The most items in one request or stream. */
 export const maxItems = 500;
+/** The most views in one request. */
+export const maxViews = 100;
 /** Returns a random pause that doubles with each failure, up to 30 seconds. */
 export const backoff = (failures) => Math.min(250 * 2 ** failures, 30_000) * (0.5 + Math.random() / 2);
 /** Turns whatever a request threw into a LikeError. Only the page's token function throws anything else. */

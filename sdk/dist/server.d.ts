@@ -1,5 +1,5 @@
-import { type Change, type Changes, type History, type HistoryOptions, type Item, type ItemReactions, LikeError, type ReadOptions, type Token, type Top, type TopOptions, type Written } from "./protocol.js";
-export type { Change, Changes, History, HistoryOptions, Item, ItemReactions, ReadOptions, Top, TopOptions, Written, } from "./protocol.js";
+import { type Change, type Changes, type History, type HistoryOptions, type Item, type ItemReactions, LikeError, type ReadOptions, type Token, type Top, type TopOptions, type Viewed, type ViewOptions, type Written } from "./protocol.js";
+export type { Change, Changes, History, HistoryOptions, Item, ItemReactions, ReadOptions, Top, TopOptions, Viewed, ViewOptions, Written, } from "./protocol.js";
 export { verifyWebhook } from "./signing.js";
 export { LikeError };
 export interface Options {
@@ -53,8 +53,13 @@ export declare class Likes {
     signToken(user: string, seconds?: number): Promise<string>;
     like(user: string, item: Item, counter?: string): Promise<Written>;
     unlike(user: string, item: Item, counter?: string): Promise<Written>;
-    /** Counts a view. It is the only call that is not safe to repeat. */
+    /** Counts a view. It is not safe to repeat. */
     view(viewer: Viewer, item: Item): Promise<Written>;
+    /**
+     * Counts a view of each of up to 100 items in one request, and returns their outcomes in order. With `eventId` it is
+     * safe to repeat.
+     */
+    views(viewer: Viewer, items: Item[], options?: ViewOptions): Promise<Viewed[]>;
     /** Returns the counts of up to 500 items and the viewer's own reactions, in the items' order. */
     reactions(viewer: Viewer, items: Item[], counters?: string[], options?: ReadOptions): Promise<ItemReactions[]>;
     /** Lists the likers whom a signed-in viewer may see. It throws `hidden` if the list is closed to them. */

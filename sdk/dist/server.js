@@ -1,10 +1,11 @@
 // The entry point likectl/server: the client for your backend. It acts for any user, so never ship it to a browser.
 import { checkOptions, historyParameters, invalid, isPromise, itemOf, listOf, parametersOf, query, textOf, topParameters, userOf, wire, wrong, } from "./check.js";
-import { backoff, fold, headersWith, keyOf, LikeError, mineUnknownError, preferLenient, } from "./protocol.js";
+import { asError, backoff, fold, headersWith, keyOf, LikeError, mineUnknownError, preferLenient, } from "./protocol.js";
 import { request } from "./request.js";
 import { secretOf, signJwt } from "./signing.js";
 import { resolveToken } from "./token.js";
 import { minVersion, reactionsIncluding, readIncluding, tokensIn, Versions } from "./versions.js";
+import { failedWith, sendViews, viewsQuery } from "./viewbatch.js";
 export { verifyWebhook } from "./signing.js";
 export { LikeError };
 const environment = () => globalThis.process?.env;
@@ -43,7 +44,7 @@ export class Likes {
     unlike(user, item, counter = "likes") {
         return this.#set("DELETE", user, item, counter);
     }
-    /** Counts a view. It is the only call that is not safe to repeat. */
+    /** Counts a view. It is not safe to repeat. */
     async view(viewer, item) {
         try {
             return await this.#as(viewer, "POST", "view", wire(item));
@@ -59,6 +60,41 @@ export class Likes {
             throw new LikeError(seen.error.error === "not_found" ? 404 : 503, seen.error.error, seen.error.detail);
         const written = await this.#call("POST", "view", wire(item));
         return seen?.hidden ? { hidden: true } : written;
+    }
+    /**
+     * Counts a view of each of up to 100 items in one request, and returns their outcomes in order. With `eventId` it is
+     * safe to repeat.
+     */
+    async views(viewer, items, options = {}) {
+        const fields = viewsQuery(items, options);
+        const post = (route, body) => this.#as(viewer, "POST", route, body);
+        const outcomes = await sendViews(this.#options.url, fields, post).catch((error) => {
+            if (viewer || !(error instanceof LikeError && error.status === 429))
+                throw error;
+            return items.map(() => failedWith(error));
+        });
+        const viewed = items.map((item, i) => ({ item, ...outcomes[i] }));
+        const limited = viewed.filter(({ error }) => error?.error === "rate_limited");
+        if (!viewer && limited.length > 0)
+            await this.#countBeyondLimit(limited, fields);
+        return viewed;
+    }
+    /** Does for a batch what `view` does beyond the address's limit, and updates the outcomes. */
+    async #countBeyondLimit(limited, fields) {
+        const items = limited.map(({ item }) => item);
+        const page = await this.reactions(undefined, items, [fields.counter]).catch(() => []);
+        const visible = page.filter(({ error }) => !error);
+        const query = { ...fields, items: visible.map(({ item }) => wire(item)) };
+        const post = (route, body) => this.#call("POST", route, body);
+        const counted = await sendViews(this.#options.url, query, post).catch((error) => visible.map(() => failedWith(asError(error))));
+        for (const [i, viewed] of limited.entries()) {
+            const seen = page[i];
+            if (!seen)
+                return; // the items keep their refusal
+            const outcome = seen.error ? { error: seen.error } : counted[visible.indexOf(seen)];
+            delete viewed.error;
+            Object.assign(viewed, seen.hidden && !outcome?.error ? { hidden: true } : outcome);
+        }
     }
     /** Returns the counts of up to 500 items and the viewer's own reactions, in the items' order. */
     async reactions(viewer, items, counters, options = {}) {

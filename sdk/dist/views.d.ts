@@ -6,5 +6,7 @@ export declare class LikeViews extends ItemElement {
     /** Shows the count without adding to it. */
     readonly: boolean;
     constructor();
+    connectedCallback(): void;
+    disconnectedCallback(): void;
     protected show(): void;
 }

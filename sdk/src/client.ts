@@ -26,12 +26,15 @@ import {
   type Top,
   type TopOptions,
   type Update,
+  type Viewed,
+  type ViewOptions,
   type Written,
 } from "./protocol.js";
 import { request } from "./request.js";
 import { Stream } from "./stream.js";
 import { resolveToken } from "./token.js";
 import { minVersion, reactionsIncluding, tokensIn, Versions } from "./versions.js";
+import { sendViews, viewsQuery } from "./viewbatch.js";
 
 /** Stands for the token's user, whose id the client does not know. */
 const visitor = "visitor";
@@ -74,6 +77,13 @@ export class Client {
   /** Counts a view, or an event of a configured tally. */
   async view(item: Item, counter = "views"): Promise<Written> {
     return this.#call("POST", "view", { ...wire(item), counter: textOf(counter, "counter") });
+  }
+
+  /** Counts a view of each of up to 100 items in one request, and returns their outcomes in order. */
+  async views(items: Item[], options: ViewOptions = {}): Promise<Viewed[]> {
+    const fields = viewsQuery(items, options);
+    const outcomes = await sendViews(this.url, fields, (route, body) => this.#call("POST", route, body));
+    return items.map((item, i) => ({ item, ...outcomes[i] }));
   }
 
   /** Returns the counts of up to 500 items, and the visitor's own reactions. */

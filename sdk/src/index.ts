@@ -22,6 +22,8 @@ export type {
   Top,
   TopOptions,
   Update,
+  Viewed,
+  ViewOptions,
   Written,
 } from "./protocol.js";
 export { Client, type LikeButton, LikeError, type LikeViews };

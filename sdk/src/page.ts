@@ -99,9 +99,9 @@ export class Page implements Host {
   }
 
   /** Makes a request as the visitor, or without a token if theirs is refused or cannot be had. */
-  async orPublic<T>(request: (client: Client) => Promise<T>): Promise<T> {
+  async orPublic<T>(request: (client: Client) => Promise<T>, visitor = this.client): Promise<T> {
     try {
-      const answer = await request(this.client);
+      const answer = await request(visitor);
       this.tokenError = undefined;
       return answer;
     } catch (cause) {

@@ -51,6 +51,20 @@ export interface Written {
   hidden?: true;
 }
 
+export interface ViewOptions {
+  /** `views`, or a configured tally. */
+  counter?: string;
+  /** A UUID. Each item counts it once, so the call is then safe to repeat. */
+  eventId?: string;
+}
+
+/** One item in the result of `views`. */
+export interface Viewed extends Written {
+  item: Item;
+  /** Set if this item failed: `not_found` if the viewer may not see it. */
+  error?: { error: string; detail: string };
+}
+
 export interface TopOptions {
   /** A counter, or a group with a score. */
   counter?: string;
@@ -147,6 +161,9 @@ export const foldKeys = <T>(byCounter: Record<string, T>): Record<string, T> =>
 
 /** The most items in one request or stream. */
 export const maxItems = 500;
+
+/** The most views in one request. */
+export const maxViews = 100;
 
 /** Returns a random pause that doubles with each failure, up to 30 seconds. */
 export const backoff = (failures: number) => Math.min(250 * 2 ** failures, 30_000) * (0.5 + Math.random() / 2);

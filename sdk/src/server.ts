@@ -15,6 +15,7 @@ import {
   wrong,
 } from "./check.js";
 import {
+  asError,
   backoff,
   type Change,
   type Changes,
@@ -33,12 +34,15 @@ import {
   type Token,
   type Top,
   type TopOptions,
+  type Viewed,
+  type ViewOptions,
   type Written,
 } from "./protocol.js";
 import { request } from "./request.js";
 import { secretOf, signJwt } from "./signing.js";
 import { resolveToken } from "./token.js";
 import { minVersion, reactionsIncluding, readIncluding, tokensIn, Versions } from "./versions.js";
+import { failedWith, sendViews, viewsQuery } from "./viewbatch.js";
 
 export type {
   Change,
@@ -50,6 +54,8 @@ export type {
   ReadOptions,
   Top,
   TopOptions,
+  Viewed,
+  ViewOptions,
   Written,
 } from "./protocol.js";
 export { verifyWebhook } from "./signing.js";
@@ -142,7 +148,7 @@ export class Likes {
     return this.#set("DELETE", user, item, counter);
   }
 
-  /** Counts a view. It is the only call that is not safe to repeat. */
+  /** Counts a view. It is not safe to repeat. */
   async view(viewer: Viewer, item: Item): Promise<Written> {
     try {
       return await this.#as(viewer, "POST", "view", wire(item));
@@ -156,6 +162,42 @@ export class Likes {
       throw new LikeError(seen.error.error === "not_found" ? 404 : 503, seen.error.error, seen.error.detail);
     const written = await this.#call<Written>("POST", "view", wire(item));
     return seen?.hidden ? { hidden: true } : written;
+  }
+
+  /**
+   * Counts a view of each of up to 100 items in one request, and returns their outcomes in order. With `eventId` it is
+   * safe to repeat.
+   */
+  async views(viewer: Viewer, items: Item[], options: ViewOptions = {}): Promise<Viewed[]> {
+    const fields = viewsQuery(items, options);
+    const post = <T>(route: string, body: object) => this.#as<T>(viewer, "POST", route, body);
+    const outcomes = await sendViews(this.#options.url, fields, post).catch((error) => {
+      if (viewer || !(error instanceof LikeError && error.status === 429)) throw error;
+      return items.map(() => failedWith(error));
+    });
+    const viewed: Viewed[] = items.map((item, i) => ({ item, ...outcomes[i] }));
+    const limited = viewed.filter(({ error }) => error?.error === "rate_limited");
+    if (!viewer && limited.length > 0) await this.#countBeyondLimit(limited, fields);
+    return viewed;
+  }
+
+  /** Does for a batch what `view` does beyond the address's limit, and updates the outcomes. */
+  async #countBeyondLimit(limited: Viewed[], fields: ReturnType<typeof viewsQuery>) {
+    const items = limited.map(({ item }) => item);
+    const page = await this.reactions(undefined, items, [fields.counter]).catch(() => []);
+    const visible = page.filter(({ error }) => !error);
+    const query = { ...fields, items: visible.map(({ item }) => wire(item)) };
+    const post = <T>(route: string, body: object) => this.#call<T>("POST", route, body);
+    const counted = await sendViews(this.#options.url, query, post).catch((error) =>
+      visible.map(() => failedWith(asError(error))),
+    );
+    for (const [i, viewed] of limited.entries()) {
+      const seen = page[i];
+      if (!seen) return; // the items keep their refusal
+      const outcome = seen.error ? { error: seen.error } : counted[visible.indexOf(seen)];
+      delete viewed.error;
+      Object.assign(viewed, seen.hidden && !outcome?.error ? { hidden: true } : outcome);
+    }
   }
 
   /** Returns the counts of up to 500 items and the viewer's own reactions, in the items' order. */

@@ -1,10 +1,16 @@
 import { page } from "./current.js";
 import { ItemElement, reflect, sheet } from "./element.js";
-import { asError, keyOf } from "./protocol.js";
+import { gather, sendGathered, type View } from "./gather.js";
+import { keyOf } from "./protocol.js";
 
 const style = sheet("");
 /** The views counted since the page was loaded. Frameworks and virtual lists create an element many times. */
 const counted = new Set<string>();
+const connected = new Set<LikeViews>();
+
+function sendIfHidden() {
+  if (document.hidden) sendGathered();
+}
 
 /** `<like-views item-type="post" item-id="42">` shows an item's views, and counts one when it comes on screen. */
 export class LikeViews extends ItemElement {
@@ -19,20 +25,43 @@ export class LikeViews extends ItemElement {
     this.shadowRoot?.append(this.number, document.createElement("slot"));
     new IntersectionObserver((changes) => {
       this.#onScreen = changes.at(-1)?.isIntersecting ?? false;
-      this.#count();
+      this.#countIfLoaded();
     }).observe(this);
   }
 
-  protected show() {
-    queueMicrotask(() => this.#count()); // after a framework has set all attributes
+  override connectedCallback() {
+    super.connectedCallback();
+    connected.add(this);
+    document.addEventListener("visibilitychange", sendIfHidden); // a listener is added only once
+    addEventListener("pagehide", LikeViews.#leave);
   }
 
-  #count() {
-    if (!this.#onScreen || this.readonly || this.mistake || this.entry?.state !== "ready") return;
+  override disconnectedCallback() {
+    super.disconnectedCallback();
+    connected.delete(this);
+  }
+
+  protected show() {
+    queueMicrotask(() => this.#countIfLoaded()); // after a framework has set all attributes
+  }
+
+  /** Sends all views. Those of items that are still loading go separately, since an invalid one fails its request. */
+  static #leave() {
+    sendGathered();
+    for (const element of connected) if (element.entry?.state === "loading") element.#count();
+    sendGathered();
+  }
+
+  #countIfLoaded() {
+    if (this.entry?.state === "ready") this.#count((error) => this.report(error));
+  }
+
+  #count(failed?: View["failed"]) {
+    if (!page || !this.entry || !this.#onScreen || this.readonly || this.mistake) return;
     const [item, counter] = [this.entry.item, this.counterName];
     const key = `${counter} ${keyOf(item)}`;
     if (counted.has(key) || this.entry.weights(counter).length > 0) return;
     counted.add(key);
-    page?.orPublic((client) => client.view(item, counter)).catch((cause) => this.report(asError(cause)));
+    gather(page, { item, counter, failed });
   }
 }

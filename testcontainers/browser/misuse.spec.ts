@@ -58,6 +58,7 @@ const calls = (x: unknown) => {
     like: [...userAndItem, ["ann", post, x]],
     unlike: [...userAndItem, ["ann", post, x]],
     view: [...userAndItem, ...withItem([undefined])],
+    views: [[x, [post]], ...items.map((item) => ["ann", [post, item]]), ["ann", [post], { counter: x }]],
     likers: userAndItem,
     history: userAndItem,
     allLikers: withItem([]),
@@ -74,6 +75,7 @@ const calls = (x: unknown) => {
   const browser = {
     set: [...withItem([], true), [post, true, x]],
     view: [...withItem([]), [post, x]],
+    views: [...items.map((item) => [[post, item]]), [[post], { counter: x }], [[post], { eventId: x }]],
     reactions: lists,
     watch: lists,
     top: tops,

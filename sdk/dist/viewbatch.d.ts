@@ -1,0 +1,19 @@
+import { LikeError, type Viewed, type ViewOptions } from "./protocol.js";
+/** Returns a version 7 UUID, whose order keeps the server's index compact. Pages on plain HTTP lack randomUUID. */
+export declare function newEventId(): string;
+/** Checks the arguments of `views`, and returns the API's fields. */
+export declare function viewsQuery(items: unknown, options: ViewOptions): {
+    items: {
+        item_type: string;
+        item_id: string;
+    }[];
+    counter: string;
+    event_id: string;
+};
+type Query = ReturnType<typeof viewsQuery>;
+type Post = <T>(route: string, fields: object) => Promise<T>;
+export type Outcome = Omit<Viewed, "item">;
+export declare const failedWith: ({ code, message }: LikeError) => Outcome;
+/** Returns an outcome for each item. A server without the route gets single views with the same event id. */
+export declare function sendViews(url: string, query: Query, post: Post): Promise<Outcome[]>;
+export {};

@@ -1,0 +1,77 @@
+// Gathers the views of a page's elements into few requests.
+import { Client } from "./client.js";
+import type { Page } from "./page.js";
+import { asError, backoff, type Item, LikeError, maxViews, type Viewed } from "./protocol.js";
+import { newEventId } from "./viewbatch.js";
+
+/** The first views go soon, so that a server without batches is known before the visitor leaves. */
+const firstPause = 50;
+const laterPause = 1000;
+const attempts = 3;
+const statuses: Record<string, number> = { invalid: 400, not_found: 404, rate_limited: 429, unauthorized: 401 };
+
+export interface View {
+  item: Item;
+  counter: string;
+  failed?(error: LikeError): void;
+}
+
+interface Batch {
+  page: Page;
+  /** It has the token from when the batch began. There is no time to fetch one while the visitor leaves. */
+  client: Client;
+  views: View[];
+  timer: ReturnType<typeof setTimeout>;
+}
+
+let batch: Batch | undefined;
+let pause = firstPause;
+
+/** Counts a view in a moment, together with others. */
+export function gather(page: Page, view: View) {
+  if (batch?.page !== page) sendGathered();
+  batch ??= begin(page);
+  batch.views.push(view);
+}
+
+function begin(page: Page): Batch {
+  const token = page.client.token();
+  token.catch(() => {}); // the request handles it
+  const timer = setTimeout(sendGathered, pause);
+  pause = laterPause;
+  return { page, client: new Client(page.client.url, () => token), views: [], timer };
+}
+
+export function sendGathered() {
+  const due = batch;
+  if (!due) return;
+  batch = undefined;
+  clearTimeout(due.timer);
+  for (const counter of new Set(due.views.map((view) => view.counter))) {
+    const views = due.views.filter((view) => view.counter === counter);
+    for (let i = 0; i < views.length; i += maxViews) void deliver(due, counter, views.slice(i, i + maxViews));
+  }
+}
+
+/** Sends views, and repeats those that failed for the moment. The event id makes that safe. */
+async function deliver({ page, client }: Batch, counter: string, views: View[]) {
+  const options = { counter, eventId: newEventId() };
+  let open = views;
+  for (let attempt = 1; open.length > 0; attempt++) {
+    if (attempt > 1) await new Promise((resolve) => setTimeout(resolve, backoff(attempt)));
+    const items = open.map((view) => view.item);
+    const errors = await page
+      .orPublic((sender) => sender.views(items, options), client)
+      .then((viewed) => viewed.map(errorOf))
+      .catch((cause) => items.map(() => asError(cause)));
+    const again: View[] = [];
+    for (const [i, view] of open.entries()) {
+      const error = errors[i];
+      if (error?.temporary && attempt < attempts) again.push(view);
+      else if (error) view.failed?.(error);
+    }
+    open = again;
+  }
+}
+
+const errorOf = ({ error }: Viewed) => error && new LikeError(statuses[error.error] ?? 503, error.error, error.detail);
