@@ -33,6 +33,7 @@ const test = base.extend<{ api: Api }>({
     const faults: Api["faults"] = {};
     const url = await listen(async (incoming, response) => {
       const { method, headers, url: path = "" } = incoming;
+      if (path.startsWith("/v1/ws")) return void response.writeHead(400).end(); // so the page uses events at once
       const body = Buffer.concat(await incoming.toArray());
       const isView = method === "POST" && path.startsWith("/v1/view");
       if (isView) sent.push({ path, event: JSON.parse(String(body)).event_id });
