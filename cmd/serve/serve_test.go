@@ -21,7 +21,7 @@ func TestMain(m *testing.M) { containers.Main(m) }
 
 // typist makes a shell run a server until it is ready, as a user would before pressing Ctrl-C.
 const typist = `set -e
-trap 'kill $(jobs -p) 2>/dev/null; wait' EXIT
+trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
 start() {
 	local data=likectl-data
 	[[ $* =~ --data\ ([^ ]+) ]] && data=${BASH_REMATCH[1]}

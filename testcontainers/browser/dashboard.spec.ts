@@ -226,7 +226,7 @@ test("the banner names what it cannot judge, and what a migration waits for", as
 
   const target = info.outputPath("target.yaml");
   writeFileSync(target, `tier: 2\nembedded: true\nredis: {addrs: ["${redis.address}"]}`);
-  await likectl("migrate", "start", "--to", "2", "-c", target, "--execute", ...online(server));
+  await likectl("migrate", "start", "--target", target, "--execute", ...online(server));
   redis.kill();
   await expect(page.getByRole("status")).toContainText(/The migration is not advancing.*cannot reach redis/);
   await expect(card(page, "Migration")).toContainText("cannot reach redis");
