@@ -219,7 +219,7 @@ var doing = map[slots.Phase]string{
 	slots.Copy:     "copy",
 	slots.Follow:   "apply the log to the copy",
 	slots.Compare:  "compare",
-	slots.Freeze:   "stop counting, copy the rest, verify, and switch",
+	slots.Freeze:   "stop counting, copy and verify the rest, and switch",
 	slots.Switch:   "finish the switch",
 }
 
@@ -275,6 +275,7 @@ type moved struct {
 	Rewritten int64  `json:"rewritten"`
 	Counters  int64  `json:"verified_counters"`
 	Registers int64  `json:"verified_edges"`
+	Rechecked int64  `json:"verified_while_frozen"`
 	Frozen    string `json:"frozen"`
 }
 
@@ -283,7 +284,8 @@ func printDone(w io.Writer, o Options, done []slots.Report, failed error) error 
 	for i, r := range done {
 		rows[i] = moved{
 			Slots: r.Slots, Source: r.Source, Target: r.Target, Version: r.Version, Edges: r.Edges, Events: r.Events, Records: r.Records,
-			Rewritten: r.Rewritten, Counters: r.Counters, Registers: r.Registers, Frozen: r.Frozen.Round(time.Millisecond).String(),
+			Rewritten: r.Rewritten, Counters: r.Counters, Registers: r.Registers, Rechecked: r.Rechecked,
+			Frozen: r.Frozen.Round(time.Millisecond).String(),
 		}
 	}
 	if o.Output == cli.JSON {

@@ -33,7 +33,7 @@ type Options struct {
 	DryRun, Abort bool
 	// Undo moves items and text ids back to the first database.
 	Undo bool
-	// MaxFrozen is the largest number of edges for which a move verifies all edges again while counting is paused.
+	// MaxFrozen is the largest number of edges for which a move verifies the edges like the counters.
 	MaxFrozen int64
 }
 
@@ -41,12 +41,13 @@ type Options struct {
 // of the databases, and a function that closes everything.
 type open func(ctx context.Context, cfg config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error)
 
-// naming makes open say which databases the command is about to change.
+// naming makes open say which databases the command is about to change, and makes the mover print its warnings.
 func naming(cmd *cobra.Command, output cli.Output, open open) open {
 	return func(ctx context.Context, cfg config.Config, log bool) (*slots.Mover, []string, func(context.Context) error, error) {
 		m, names, closeAll, err := open(ctx, cfg, log)
 		if err == nil {
 			cli.NameStore(cmd.ErrOrStderr(), output, strings.Join(names, ", "))
+			m.Warn = func(err error) { cmd.PrintErrln("warning:", err) }
 		}
 		return m, names, closeAll, err
 	}
@@ -119,7 +120,7 @@ The exit code is 4 if the copy differs from the original. The slots then stay wh
 	flags.StringVar(&o.To, "to", "", "target database: its number, or HOST:PORT/NAME as listed")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would be moved and its size, change nothing")
 	flags.BoolVar(&o.Abort, "abort", false, "cancel the move in progress; its slots stay where they are")
-	flags.Int64Var(&o.MaxFrozen, "max-frozen", 1_000_000, "verify all edges again while counts are paused, unless the two databases have more edges than this")
+	flags.Int64Var(&o.MaxFrozen, "max-frozen", 1_000_000, "verify the edges like the counters, unless the two databases have more edges than this")
 	cli.OutputFlag(cmd, &o.Output)
 	app.UseConfig(cmd, &o.Config, nil)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {

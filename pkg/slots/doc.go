@@ -18,12 +18,12 @@
 //   - copy: Note the log offsets, then copy registers (including unlikes) and
 //     events.
 //   - follow: Apply the log to the target until it catches up with the source.
-//   - compare: Check every register, and rewrite any that differ.
+//   - compare: Check every register, and rewrite any that differ. Then compare
+//     the counters, and the registers too if there are few enough. Tallies are
+//     copied from the source, because their old events have expired.
 //   - freeze: Stop applying the log at the source, and note its offsets.
 //   - drain: Apply the log to the target up to exactly those offsets.
-//   - verify: Compare the counters, and the registers too if there are few
-//     enough. Tallies are copied from the source, because their old events have
-//     expired.
+//   - verify: Compare the rows that differed or have changed since: see watch.go.
 //   - switch: The target takes over the log and the reads.
 //
 // Copying a register or event is idempotent, so every phase can be repeated and

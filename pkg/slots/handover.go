@@ -10,7 +10,6 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
-	"likectl/pkg/store/tables"
 )
 
 // handover transfers the moving slots to the target database. It freezes the slots, completes and verifies the copied
@@ -23,7 +22,6 @@ func (m *Mover) handover(ctx context.Context, r *Record) (Report, error) {
 	if r.switched(&newest) {
 		return m.end(ctx, r, newest)
 	}
-	r.Phase = Freeze // a move that crashed just before its switch must freeze again too
 	began := time.Now()
 	h := hold{Mover: m, r: r}
 	report, err := h.complete(ctx)
@@ -101,6 +99,9 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	if err := h.freeze(ctx); err != nil {
 		return Report{}, err
 	}
+	if r.watch != nil && h.version != r.watch.version+1 { // the slots may have been settled, and so not watched
+		return Report{}, errOvertaken
+	}
 	// Check after freezing: an erasure that begins later sees the freeze, and waits until it ends.
 	users, err := m.Databases[0].Unfinished(ctx, 1)
 	if err != nil {
@@ -164,7 +165,7 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	}
 	killpoint.Here("slots switched")
 	ended, err := m.end(ctx, r, moved)
-	ended.Counters, ended.Registers = report.Counters, report.Registers
+	ended.Counters, ended.Registers, ended.Rechecked = report.Counters, report.Registers, report.Rechecked
 	return ended, err
 }
 
@@ -217,43 +218,26 @@ func (m *Mover) thaw(ctx context.Context, r *Record) error {
 	})
 }
 
-// verify compares the moving slots in the frozen source database and in the target database. It also copies the
-// tallies, which cannot be rebuilt because old events have expired.
+// verify compares the moving slots in the frozen source database and in the target database.
 func (h *hold) verify(ctx context.Context) (report Report, err error) {
-	from, to, found := h.Databases[h.r.Source], h.Databases[h.r.Target], &DifferenceError{}
-	counters := func(db Database) tables.Pager { // a count of 0 may have no row in the other database
-		return pages(db.SlotCounters, &h.r.set, tables.CountRow, store.CellOf, store.KeyOf).Where(func(r tables.Row) bool { return tables.CountOf(r).N != 0 || isTally(&r) })
+	found := &DifferenceError{}
+	c := comparison{Mover: h.Mover, r: h.r, differ: found.add, tick: h.freeze}
+	if h.r.watch != nil {
+		report, err = h.r.watch.finish(ctx, c, found)
+	} else {
+		report, err = c.all(ctx)
+		report.Rechecked = report.Counters + report.Registers
 	}
-	report.Counters, err = tables.Sync(ctx, counters(from), counters(to), tables.Counters, func(b *tables.Batch, source, target *tables.Row) {
-		if isTally(source) {
-			b.Repair(source, target)
-		} else {
-			found.add(b, source, target)
-		}
-	}, func(b tables.Batch) error {
-		if err := h.freeze(ctx); err != nil {
-			return err
-		}
-		return try(ctx, func() error { return to.PutTallies(ctx, tables.Map(b.Put, tables.CountOf)) })
-	})
-	if err == nil && h.r.striped() {
-		var n int64
-		if n, err = h.copyCounts(ctx, h.r, h.freeze); err == nil {
-			report.Counters, err = report.Counters+n, h.awaitRedo(ctx)
+	if err != nil {
+		return report, err
+	}
+	if h.r.striped() {
+		if err := h.awaitRedo(ctx); err != nil {
+			return report, err
 		}
 	}
-	if err == nil && h.r.Rows <= h.MaxFrozen {
-		same := func(e likes.Edge) likes.Edge { return e }
-		edges := func(db Database) tables.Pager { return pages(db.SlotEdges, &h.r.set, tables.EdgeRow, same, same) }
-		report.Registers, err = tables.Sync(ctx, edges(from), edges(to), tables.Edges, found.add, func(tables.Batch) error { return h.freeze(ctx) })
-	}
-	if err == nil && len(found.Differences) > 0 {
-		err = found
-	}
-	return report, err
+	return report, found.orNil()
 }
-
-func isTally(r *tables.Row) bool { return r != nil && tables.CountOf(*r).Counter.IsTally() }
 
 // Cleaned is the result of [Mover.Clean].
 type Cleaned struct {
@@ -295,6 +279,9 @@ func (m *Mover) Clean(ctx context.Context, dry bool) (all []Cleaned, err error) 
 		}
 	}
 	for c, db := range m.Databases {
+		if !dry {
+			m.unwatch(ctx, c)
+		}
 		others := newest.Home.Of(c)
 		for s := range others {
 			others[s] = !others[s]

@@ -99,6 +99,7 @@ func (a *logBatch) take(r *Record, rec *store.Record) {
 		a.adds = append(a.adds, e.Mutation)
 	case e.Fixed != 0 && !r.striped():
 		a.ops = append(a.ops, e.Mutation)
+		r.watch.noteLogged(e.Edge)
 	}
 }
 

@@ -65,8 +65,8 @@ type Mover struct {
 	// Stripes is the number of stripes in the log ([shard.Layout]). If it is positive, each database must also implement
 	// [store.CountLedger] and have a Tables method.
 	Stripes int
-	// MaxFrozen limits the work that is done while counting is paused for the moving slots. Their edges are compared
-	// during that pause only if the source and target databases together have at most MaxFrozen edges, in all slots.
+	// MaxFrozen limits the number of edges that may have to be compared while counting is paused. Edges are verified
+	// like counters only if the source and target databases together have at most MaxFrozen edges, in all slots.
 	// Comparing a million edges takes about 5 s.
 	MaxFrozen int64
 	// Settle is the wait after a move is announced. Zero selects a default that lets every [Follower] see the announcement.
@@ -75,6 +75,8 @@ type Mover struct {
 	Say func(phase Phase, r *Record)
 	// CopiedItems, if not nil, receives the number of items and text ids copied from a database so far.
 	CopiedItems func(source int, rows int64)
+	// Warn, if not nil, receives problems that do not stop the move.
+	Warn func(error)
 }
 
 // Want describes a requested move.
@@ -90,9 +92,11 @@ type Report struct {
 	Slots          string
 	Source, Target int
 	Version        int64
-	// Counters and Registers are the numbers of counters and edges that were verified. Registers is 0 if the edges
-	// were not compared during the freeze.
+	// Counters and Registers are the numbers of counters and edges that were verified. Registers is 0 if there were
+	// more edges than [Mover.MaxFrozen].
 	Counters, Registers int64
+	// Rechecked is the number of counters and edges that were compared during the freeze.
+	Rechecked int64
 	// Frozen is how long counting was paused for the slots.
 	Frozen time.Duration
 }
@@ -125,6 +129,14 @@ func (e *DifferenceError) add(b *tables.Batch, source, target *tables.Row) {
 	if target != nil {
 		e.Differences[i].TargetRows++
 	}
+}
+
+// orNil returns e if it has a difference.
+func (e *DifferenceError) orNil() error {
+	if len(e.Differences) == 0 {
+		return nil
+	}
+	return e
 }
 
 func (e *DifferenceError) Error() string {
@@ -251,6 +263,7 @@ func (m *Mover) Abort(ctx context.Context) (*Record, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer m.unwatch(ctx, r.databases()...)
 	if r.switched(&newest) {
 		_, err := m.end(ctx, r, newest)
 		return r, err
@@ -363,6 +376,10 @@ func (m *Mover) publishMap(ctx context.Context, newest store.SlotMap, fence map[
 
 // run continues a move until it is complete.
 func (m *Mover) run(ctx context.Context, r *Record) (Report, error) {
+	defer m.unwatch(ctx, r.databases()...)
+	if err := m.stepBack(ctx, r); err != nil {
+		return Report{}, err
+	}
 	for {
 		if m.Say != nil {
 			m.Say(r.Phase, r)
@@ -392,6 +409,19 @@ func (m *Mover) run(ctx context.Context, r *Record) (Report, error) {
 			return Report{}, err
 		}
 	}
+}
+
+// stepBack ends the freeze of a move that was interrupted before its switch. The rows have to be compared again, and
+// counting must not wait for that.
+func (m *Mover) stepBack(ctx context.Context, r *Record) error {
+	if r.Phase != Freeze && r.Phase != Switch {
+		return nil
+	}
+	newest, _, err := Newest(ctx, m.maps())
+	if err != nil || r.switched(&newest) {
+		return err
+	}
+	return m.undoFreeze(ctx, r)
 }
 
 func (m *Mover) announce(ctx context.Context, r *Record) error {
@@ -539,7 +569,7 @@ func (m *Mover) follow(ctx context.Context, r *Record) error {
 }
 
 // compare reads every edge of the moving slots from the source database. It copies each edge that is missing or older
-// in the target database.
+// in the target database, and then begins the verification.
 func (m *Mover) compare(ctx context.Context, r *Record) error {
 	from, to := m.Databases[r.Source], m.Databases[r.Target]
 	err := walk(ctx, from.SlotEdges, &r.set, &r.Edge, m.checkpoint(r), func(rows []store.SlotEdge) error {
@@ -551,11 +581,11 @@ func (m *Mover) compare(ctx context.Context, r *Record) error {
 		}
 		return put(ctx, to, newer)
 	})
-	if err == nil && r.striped() { // copy the counts now, so that only later changes are left for the freeze
-		_, err = m.copyCounts(ctx, r, m.checkpoint(r))
-	}
 	if err != nil {
 		return err
 	}
-	return m.follow(ctx, r)
+	if err := m.follow(ctx, r); err != nil {
+		return err
+	}
+	return m.compareAhead(ctx, r)
 }

@@ -46,7 +46,8 @@ type Record struct {
 	Rows   int64  `json:"rows"`
 	Copied Copied `json:"copied"`
 
-	set shard.Set
+	set   shard.Set
+	watch *watch // nil unless this process has compared the rows ahead of the freeze
 }
 
 // Copied is how much a move has copied.
@@ -71,6 +72,8 @@ func parseRecord(text []byte) (*Record, error) {
 func (r *Record) layout() shard.Layout {
 	return shard.Layout{Partitions: r.Partitions, Stripes: r.Stripes}
 }
+
+func (r *Record) databases() []int { return []int{r.Source, r.Target} }
 
 // touches reports whether a partition has a slot of the move.
 func (r *Record) touches(partition int) bool {

@@ -17,7 +17,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Moves are tested in tiers/internal/logtier, with real databases and aggregators.
+// Moves under real aggregators are tested in tiers/internal/logtier and tiers/tier4.
 
 // copyOf is a database's copy of the map, in memory.
 type copyOf struct {

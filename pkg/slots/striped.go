@@ -49,8 +49,7 @@ func (m *Mover) countsOf(database int) countDatabase {
 	return m.Databases[database].(countDatabase) //nolint:forcetypeassert // required if Mover.Stripes is positive
 }
 
-// countPages reads the set counters of the moving slots from db. It returns a sharded counter as one row with
-// the sum of its shards. A version never falls, because the audit trail of tier 5 is ordered by it.
+// countPages reads the set counters of the moving slots from db.
 func countPages(db countDatabase, r *Record) tables.Pager {
 	read := func(ctx context.Context, of *shard.Set, after store.Key, limit int) (page store.SlotPage[store.Counted, store.Key], err error) {
 		keys, err := db.CountKeys(ctx, after, limit)
@@ -62,25 +61,30 @@ func countPages(db countDatabase, r *Record) tables.Pager {
 		page.Rows = snap.Counts
 		return page, err
 	}
-	return pages(read, &r.set, func(c store.Counted) tables.Row {
-		if store.Sharded(c.Version) {
-			c.Version = store.FirstVersion(store.Generation(c.Version)+1) + 1
-		}
-		generation := store.Generation(c.Version)
-		return tables.Row{N: [9]int64{int64(c.Counter), int64(c.Item.Type), int64(c.Item.ID), 0, c.N, c.Version - store.FirstVersion(generation), generation}}
-	}, store.CellOf, store.KeyOf)
+	return pages(read, &r.set, countRow, store.CellOf, store.KeyOf)
 }
 
-// copyCounts copies each count of the moving slots to the target database, unless it is already equal there. It
-// returns the number of counts compared.
-func (m *Mover) copyCounts(ctx context.Context, r *Record, tick func(context.Context) error) (int64, error) {
-	to := m.countsOf(r.Target)
-	return tables.Sync(ctx, countPages(m.countsOf(r.Source), r), countPages(to, r), edgeCounts, (*tables.Batch).Repair, func(b tables.Batch) error {
-		if err := tick(ctx); err != nil {
+// someCounts reads the set counters with the given sorted keys from db, as one page.
+func someCounts(db countDatabase, r *Record, keys []store.Key) tables.Pager {
+	return func(ctx context.Context, _ *tables.Row) ([]tables.Row, *tables.Row, error) {
+		var snap store.CountSnapshot
+		err := try(ctx, func() (err error) {
+			snap, err = db.ReadCounts(ctx, store.CountQuery{Topic: r.Topic, Keys: keys})
 			return err
-		}
-		return try(ctx, func() error { return to.Tables().Write(ctx, b) })
-	})
+		})
+		stored := slices.DeleteFunc(snap.Counts, func(c store.Counted) bool { return c.N == 0 && c.Version == 0 })
+		return tables.Map(stored, countRow), nil, err
+	}
+}
+
+// countRow converts a count to a row of edgeCounts. A sharded counter becomes one row with the sum of its shards. A
+// version never falls, because the audit trail of tier 5 is ordered by it.
+func countRow(c store.Counted) tables.Row {
+	if store.Sharded(c.Version) {
+		c.Version = store.FirstVersion(store.Generation(c.Version)+1) + 1
+	}
+	generation := store.Generation(c.Version)
+	return tables.Row{N: [9]int64{int64(c.Counter), int64(c.Item.Type), int64(c.Item.ID), 0, c.N, c.Version - store.FirstVersion(generation), generation}}
 }
 
 // awaitRedo waits until the source database has no redo records left for the frozen partitions. Aggregators delete

@@ -190,3 +190,28 @@ type SlotMover interface {
 	// PutMove durably replaces the record. A nil record deletes it.
 	PutMove(ctx context.Context, record []byte) error
 }
+
+// CounterChange says that a row of a counter was written while its slot was moving.
+type CounterChange struct {
+	Key
+	// Shard tells the rows of one counter apart, and Stamp the writes of one row.
+	Shard int16
+	Stamp int64
+}
+
+// CounterWatcher lists the counters of moving slots that have changed, whoever changed them. The list has one entry for
+// each row, and stops growing when the database's map shows the slots as settled.
+type CounterWatcher interface {
+	// WatchCounters begins an empty list. It returns [errors.ErrUnsupported] if the role may not do so.
+	WatchCounters(ctx context.Context) error
+	// CounterWatch returns a text that stays the same as long as the list has missed no change.
+	CounterWatch(ctx context.Context) (string, error)
+	// ChangedCounters returns up to limit entries that follow the given one, in key order.
+	ChangedCounters(ctx context.Context, after CounterChange, limit int) ([]CounterChange, error)
+	// MarkCounters lists distinct counters as if they had changed.
+	MarkCounters(ctx context.Context, keys []Key) error
+	// SettleCounters removes entries, except those whose rows have been written or marked again since they were read.
+	SettleCounters(ctx context.Context, changes []CounterChange) error
+	// UnwatchCounters removes the list, if there is one.
+	UnwatchCounters(ctx context.Context) error
+}

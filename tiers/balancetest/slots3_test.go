@@ -57,7 +57,8 @@ func TestTier3WhileSlotsMove(t *testing.T) {
 		}
 	}
 	marks := []string{
-		"slots clear", "slots copy", "slots follow", "slots compare", "slots freeze", "slots frozen", "slots verified", "slots switched", "slots told",
+		"slots clear", "slots copy", "slots follow", "slots compare", "slots compared",
+		"slots freeze", "slots frozen", "slots verified", "slots switched", "slots told",
 	}
 	tiertest.Outages(t, f.fleet,
 		tiertest.Outage{Fails: true, May: []int{2}, Name: "slots moved to a new database", For: 5 * time.Second, Start: meanwhile(func(ctx context.Context) error {

@@ -103,6 +103,10 @@ func (s *Store) PutTallies(ctx context.Context, counts []store.Counted) error {
 
 func (s *Store) putRows(ctx context.Context, t *tables.Table, rows []tables.Row, onConflict string) error {
 	return s.transact(ctx, "copy rows of "+t.Name, func(tx pgx.Tx) error {
+		// A copied row is no change that the move has to compare again.
+		if _, err := tx.Exec(ctx, "set local "+copierSetting+" = 'on'"); err != nil {
+			return err
+		}
 		_, err := insertRows(ctx, tx, t, rows, onConflict)
 		return err
 	})

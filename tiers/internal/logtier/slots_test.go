@@ -64,7 +64,7 @@ func (m *movers) mover() *slots.Mover {
 
 // mortal wraps a database to simulate a mover that is killed just before or after one of its calls.
 type mortal struct {
-	slots.Database
+	*postgres.Store
 	budget *budget
 }
 
@@ -86,35 +86,47 @@ func (l *budget) call(do func() error) error {
 }
 
 func (d mortal) SlotMap(ctx context.Context) (m store.SlotMap, e likes.Epoch, err error) {
-	err = d.budget.call(func() (err error) { m, e, err = d.Database.SlotMap(ctx); return err })
+	err = d.budget.call(func() (err error) { m, e, err = d.Store.SlotMap(ctx); return err })
 	return m, e, err
 }
 
 func (d mortal) PlaceSlots(ctx context.Context, p store.Placing) (placed store.Placed, err error) {
-	err = d.budget.call(func() (err error) { placed, err = d.Database.PlaceSlots(ctx, p); return err })
+	err = d.budget.call(func() (err error) { placed, err = d.Store.PlaceSlots(ctx, p); return err })
 	return placed, err
 }
 
 func (d mortal) SlotEdges(ctx context.Context, of *shard.Set, after likes.Edge, limit int) (page store.SlotPage[store.SlotEdge, likes.Edge], err error) {
-	err = d.budget.call(func() (err error) { page, err = d.Database.SlotEdges(ctx, of, after, min(limit, 50)); return err })
+	err = d.budget.call(func() (err error) { page, err = d.Store.SlotEdges(ctx, of, after, min(limit, 50)); return err })
 	return page, err
 }
 
 func (d mortal) Commit(ctx context.Context, c store.Commit, out []store.Written) error {
-	return d.budget.call(func() error { return d.Database.Commit(ctx, c, out) })
+	return d.budget.call(func() error { return d.Store.Commit(ctx, c, out) })
 }
 
 func (d mortal) PutEvents(ctx context.Context, adds []store.Add) error {
-	return d.budget.call(func() error { return d.Database.PutEvents(ctx, adds) })
+	return d.budget.call(func() error { return d.Store.PutEvents(ctx, adds) })
 }
 
 func (d mortal) PutTallies(ctx context.Context, cs []store.Counted) error {
-	return d.budget.call(func() error { return d.Database.PutTallies(ctx, cs) })
+	return d.budget.call(func() error { return d.Store.PutTallies(ctx, cs) })
 }
 
 func (d mortal) DropSlots(ctx context.Context, of *shard.Set, after store.SlotCursor, limit int) (at store.SlotCursor, n int, err error) {
-	err = d.budget.call(func() (err error) { at, n, err = d.Database.DropSlots(ctx, of, after, limit); return err })
+	err = d.budget.call(func() (err error) { at, n, err = d.Store.DropSlots(ctx, of, after, limit); return err })
 	return at, n, err
+}
+
+func (d mortal) WatchCounters(ctx context.Context) error {
+	return d.budget.call(func() error { return d.Store.WatchCounters(ctx) })
+}
+
+func (d mortal) SettleCounters(ctx context.Context, changes []store.CounterChange) error {
+	return d.budget.call(func() error { return d.Store.SettleCounters(ctx, changes) })
+}
+
+func (d mortal) UnwatchCounters(ctx context.Context) error {
+	return d.budget.call(func() error { return d.Store.UnwatchCounters(ctx) })
 }
 
 // mortalFirst is the same for the record.
@@ -467,7 +479,7 @@ func TestSlotsMoveAlthoughTheMoverDies(t *testing.T) {
 			m := ms.mover()
 			m.Databases = slices.Clone(m.Databases)
 			for i, db := range m.Databases {
-				m.Databases[i] = mortal{db, l}
+				m.Databases[i] = mortal{db.(*postgres.Store), l} //nolint:forcetypeassert // as opened
 			}
 			m.First = mortalFirst{ms.first, l}
 			_, err := m.Move(t.Context(), slots.Want{Slots: set, Target: to})
