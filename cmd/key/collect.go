@@ -17,9 +17,9 @@ import (
 )
 
 func newCollectCmd(cfg *config.Config) *cobra.Command {
-	var read atomic.Int64
+	var read, total atomic.Int64
 	var output cli.Output
-	o := collect.Options{Read: func(rows int) { read.Add(int64(rows)) }}
+	o := collect.Options{Read: func(rows int) { read.Add(int64(rows)) }, Expect: total.Store}
 	cmd := &cobra.Command{
 		Use:   "collect",
 		Short: "Delete the text ids of unused items",
@@ -42,7 +42,7 @@ If the command is interrupted, run it again.`,
 			return cli.Usagef("--max-views is %d, want 0 or more", o.MaxViews)
 		}
 		o.Opened = func(store string) { cli.NameStore(cmd.ErrOrStderr(), output, store) }
-		bar := progress.Start(cmd.ErrOrStderr(), "rows", func() progress.Sample { return progress.Sample{Done: read.Load()} })
+		bar := progress.Start(cmd.ErrOrStderr(), "rows", func() progress.Sample { return progress.Sample{Done: read.Load(), Total: total.Load()} })
 		sum, err := installation.CollectIDs(cmd.Context(), *cfg, o)
 		bar.Stop()
 		verb := "deleted"

@@ -22,6 +22,7 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store"
 	"likectl/pkg/store/profile"
 	"likectl/pkg/store/tables"
@@ -94,6 +95,7 @@ type encoder struct {
 	zip  *zstd.Encoder
 	sum  hash.Hash
 	text []byte
+	scan forecast.Scan
 }
 
 func newEncoder(w io.Writer) (*encoder, error) {
@@ -126,7 +128,7 @@ func (e *encoder) section(ctx context.Context, t *tables.Table, walk func(contex
 		if form == unlockedItems && slices.ContainsFunc(rows, tables.IsLocked) {
 			form = t
 		}
-		return cmp.Or(begin(), e.rows(form, rows))
+		return cmp.Or(begin(), e.rows(form, rows), e.scan.Add(len(rows)))
 	})
 	if err != nil || optional(t) {
 		return err

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"likectl/pkg/event"
@@ -27,6 +28,9 @@ type Votes struct {
 	// Flush returns an offset for each partition. All records below that offset have reached the edge store.
 	Flush func(context.Context) ([]int64, error)
 }
+
+var errVotesExpired = errors.New("the log no longer has the votes that were cast during the backup; " +
+	"back up with the databases' own tools instead (docs/backup.md), or raise the log's retention")
 
 // writeRegisters writes the edges from the edge store, and then the votes that were logged while the edges were read.
 func (s Source) writeRegisters(ctx context.Context, e *encoder) (err error) {
@@ -58,7 +62,10 @@ func (s Source) walkVotes(ctx context.Context, from []int64, f func([]tables.Row
 		return f(tables.Map(votes, tables.EdgeRow))
 	}
 	for p, bounds := range ends {
-		err := mirror.Scan(ctx, s.Votes.Log, p, max(from[p], bounds.First), bounds.End, func(r store.Record) error {
+		if from[p] < bounds.First {
+			return errVotesExpired
+		}
+		err := mirror.Scan(ctx, s.Votes.Log, p, from[p], bounds.End, func(r store.Record) error {
 			if page = s.Votes.appendEdges(page, r); len(page) < tables.Page {
 				return nil
 			}

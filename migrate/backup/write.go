@@ -13,6 +13,7 @@ import (
 	"likectl/pkg/identity"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/progress/forecast"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/profile"
@@ -36,6 +37,8 @@ type Source struct {
 	// Counters and Policy are those of the store's profile.
 	Counters profile.Counters
 	Policy   profile.Policy
+	// Limit is the time within which the backup must finish.
+	Limit forecast.Limit
 }
 
 // Write writes a backup from one snapshot of each database. If it fails, the output ends with the
@@ -63,6 +66,8 @@ func (s Source) write(ctx context.Context, e *encoder) error {
 		return err
 	}
 	h.ItemTypes = before.itemTypes
+	e.scan.Limit = s.Limit
+	e.scan.Expect(h.Estimate)
 	if err := e.line(h); err != nil {
 		return err
 	}
@@ -90,6 +95,7 @@ func (s Source) header(ctx context.Context) (Header, error) {
 	if err := s.CatchUp(ctx); err != nil {
 		return h, err
 	}
+	h.Estimate = tables.EstimateScan(ctx, s.Registers)
 	for _, db := range s.Databases {
 		// Leave counters out of the estimate: only the tallies among them are backed up, and they are few.
 		for _, t := range tables.Where(func(t *tables.Table) bool { return t != tables.Counters }) {

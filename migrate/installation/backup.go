@@ -16,9 +16,14 @@ import (
 
 // Backup returns the stream of a backup, which the caller must check and close.
 func (t *Tier) Backup(ctx context.Context, noWait bool) (io.ReadCloser, error) {
+	return t.stream(ctx, func() backup.Source { return t.BackupSource(ctx, noWait) }), nil
+}
+
+// stream writes a backup in the background.
+func (t *Tier) stream(ctx context.Context, source func() backup.Source) io.ReadCloser {
 	r, w := io.Pipe()
-	t.offline.Go(ctx, "backup", func(context.Context) { _ = w.CloseWithError(t.BackupSource(ctx, noWait).Write(ctx, w)) })
-	return r, nil
+	t.offline.Go(ctx, "backup", func(context.Context) { _ = w.CloseWithError(source().Write(ctx, w)) })
+	return r
 }
 
 // BackupSource returns the stores to back up. Unless noWait is set, the backup begins by calling [Tier.Barrier].
@@ -37,7 +42,7 @@ func (t *Tier) BackupSource(ctx context.Context, noWait bool) backup.Source {
 	p, profileErr := profile.Read(ctx, t.Tables()[0])
 	return backup.Source{
 		Tier: t.Config.Tier, Databases: t.Tables(), Registers: t.Stores.Registers, Slots: t.settledSlots,
-		IDs: p.IDs, Counters: p.Counters, Policy: p.Policy,
+		IDs: p.IDs, Counters: p.Counters, Policy: p.Policy, Limit: t.backupLimit(ctx),
 		Votes: backup.Votes{Groups: t.Rules().Groups, Log: t.Stores.Log, Flush: t.Flush},
 		// profileErr is reported in the backup stream.
 		CatchUp: func(ctx context.Context) error { return cmp.Or(profileErr, catchUp(ctx)) },

@@ -48,6 +48,9 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		}
 		defer release()
 	}
+	if t.shared == nil { // SQLite has no statistics
+		o.Expect = nil
+	}
 	c := collect.Collector{Options: o, Names: t.Stores.SpreadRows(), Dictionary: ids.Config{Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide}}
 	c.Copies = allCopies{t}
 	add := func(_ config.Config, region *tier5.Stores) (int64, error) {

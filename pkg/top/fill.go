@@ -96,11 +96,22 @@ func (w *worker) beginFill(ctx context.Context) (start changes.Cursor, _ error) 
 
 // stage scans all likes and events, and copies those of the last year to temporary rows; see [staged].
 func (w *worker) stage(ctx context.Context) error {
-	hash, id, rows, logged := w.Feed.Hasher(), int64(0), 0, time.Now()
-	return w.scan(ctx, func(entries []outbox.Entry) error {
-		if rows += len(entries); time.Since(logged) > 10*time.Second {
+	s, err := w.Stores(ctx)
+	if err != nil {
+		return err
+	}
+	scan, err := w.forecastScan(ctx, s)
+	if err != nil {
+		return err
+	}
+	hash, id, logged := w.Feed.Hasher(), int64(0), time.Now()
+	return w.scan(ctx, s, func(entries []outbox.Entry) error {
+		if err := scan.Add(len(entries)); err != nil {
+			return err
+		}
+		if time.Since(logged) > 10*time.Second {
 			logged = time.Now()
-			w.Feed.Log.Info("filling the top lists", "rows_read", rows)
+			w.logProgress(scan)
 		}
 		var data []byte
 		for _, e := range entries {
@@ -176,11 +187,7 @@ func (w *worker) saveFound(ctx context.Context, found map[bucket]int64, tallies 
 }
 
 // scan visits all edges and events.
-func (w *worker) scan(ctx context.Context, visit func([]outbox.Entry) error) error {
-	s, err := w.Stores(ctx)
-	if err != nil {
-		return err
-	}
+func (w *worker) scan(ctx context.Context, s Stores, visit func([]outbox.Entry) error) (err error) {
 	edges := func(rs []store.SlotEdge, _ []byte) error {
 		return visit(tables.Map(rs, func(r store.SlotEdge) outbox.Entry {
 			return outbox.Entry{Edge: r.Edge, After: outbox.StateOf(r.Register)}

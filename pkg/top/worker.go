@@ -10,6 +10,7 @@ import (
 
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
+	"likectl/pkg/progress/forecast"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
@@ -56,6 +57,9 @@ func (l *Lists) Run(ctx context.Context) {
 				j.Behind(time.Now())
 				err = retry.Sleep(ctx, min(max(time.Second, 50*w.ranking), 15*time.Second))
 			}
+		}
+		if errors.Is(err, forecast.ErrTooSlow) {
+			return w.giveUpFill(ctx, err)
 		}
 		if errors.Is(err, changes.ErrExpired) { // clear the cursor, so that the next run rebuilds the lists
 			j.State.Cursor = changes.Cursor{}

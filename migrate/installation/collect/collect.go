@@ -16,6 +16,9 @@ import (
 // perPass is the number of ids examined in one pass, which bounds memory use. Each pass reads all tables.
 const perPass = 1 << 21
 
+// cleaned lists the tables from which rows are deleted, in order.
+var cleaned = []*tables.Table{tables.TopDays, tables.Counters, tables.TextIDs}
+
 // Database is a SQL database of any region.
 type Database interface {
 	Tables() tables.Store
@@ -46,6 +49,8 @@ type Options struct {
 	DryRun   bool
 	// Read is called with the number of rows in each page.
 	Read func(rows int)
+	// Expect, if not nil, is told about how many rows will be read, before the first of them.
+	Expect func(rows int64)
 }
 
 // Collector finds and deletes unused text ids.
@@ -76,6 +81,11 @@ func (c Collector) Run(ctx context.Context) (sum Summary, err error) {
 				unused[after.N[0]] = 0
 			}
 		}
+		if sum.IDs == 0 && c.Expect != nil {
+			if err := c.estimate(ctx, passes(after.N[0], more)); err != nil {
+				return sum, err
+			}
+		}
 		sum.IDs += int64(len(unused))
 		for _, db := range c.Databases {
 			if err := c.dropUsed(ctx, db, unused); err != nil {
@@ -89,7 +99,7 @@ func (c Collector) Run(ctx context.Context) (sum Summary, err error) {
 			sum.Unused, sum.Views = sum.Unused+1, sum.Views+views
 		}
 		// Delete the rows in c.Names last, because a rerun after an interruption finds its candidates there.
-		for _, t := range []*tables.Table{tables.TopDays, tables.Counters, tables.TextIDs} {
+		for _, t := range cleaned {
 			for _, db := range slices.Backward(c.Databases) {
 				if err := c.delete(ctx, db.Tables(), t, unused); err != nil {
 					return sum, err
@@ -132,11 +142,8 @@ func (c Collector) collectCopies(ctx context.Context, unused candidates) error {
 // dropUsed removes the candidates that are still in use in db.
 func (c Collector) dropUsed(ctx context.Context, db Database, unused candidates) error {
 	views := candidates{}
-	for _, t := range tables.All() {
+	for _, t := range tables.Where(showsUse) {
 		item := t.Index("item_id")
-		if item < 0 && t != tables.TextIDs || t == tables.TopDays {
-			continue
-		}
 		err := tables.Walk(ctx, db.Tables(), t, func(rows []tables.Row) error {
 			for _, r := range rows {
 				if t == tables.Counters && needsNoToken(tables.CountOf(r).Counter) {
@@ -163,6 +170,11 @@ func (c Collector) dropUsed(ctx context.Context, db Database, unused candidates)
 		}
 	}
 	return dropCounted(ctx, db, unused)
+}
+
+// showsUse reports whether a row of t can keep an item's text id in use.
+func showsUse(t *tables.Table) bool {
+	return t == tables.TextIDs || t != tables.TopDays && t.Index("item_id") >= 0
 }
 
 func needsNoToken(c likes.Counter) bool { return c.IsTally() && c != likes.Shares }

@@ -11,6 +11,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
+	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store"
 )
 
@@ -92,6 +93,11 @@ func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, item likes.It
 // IndexByTime creates and fills the table that LatestLikers needs, and reports whether the table was missing or
 // incomplete. A Store that was opened before the table existed does not update it, and must not write during this call.
 func IndexByTime(ctx context.Context, c Config) (made bool, err error) {
+	return IndexByTimeWithin(ctx, c, new(forecast.Scan))
+}
+
+// IndexByTimeWithin is like [IndexByTime], but reports to scan and stops if that refuses the fill.
+func IndexByTimeWithin(ctx context.Context, c Config, scan *forecast.Scan) (made bool, err error) {
 	c.Timeout = max(c.Timeout, schemaTimeout)
 	on, err := connect(c, c.Keyspace)
 	if err != nil {
@@ -105,9 +111,12 @@ func IndexByTime(ctx context.Context, c Config) (made bool, err error) {
 	if made = errors.Is(err, gocql.ErrNotFound); made {
 		s := &Store{cfg: c}
 		s.session.Store(on)
-		if err = s.fillByTime(ctx); err == nil {
+		if err = s.fillByTime(ctx, scan); err == nil {
 			err = on.Query(insertLatest, append(slices.Clone(filledRow), time.Now().UnixMicro())...).WithContext(ctx).Exec()
 		}
+	}
+	if errors.Is(err, forecast.ErrTooSlow) {
+		return false, fmt.Errorf("index the likers of %v by time: %w", c, err)
 	}
 	if err != nil {
 		return false, likes.Errorf(likes.ErrUncertain, "index the likers of %v by time; it is safe to run the command again: %w", c, err)
@@ -115,11 +124,16 @@ func IndexByTime(ctx context.Context, c Config) (made bool, err error) {
 	return made, nil
 }
 
-func (s *Store) fillByTime(ctx context.Context) (err error) {
+func (s *Store) fillByTime(ctx context.Context, scan *forecast.Scan) error {
+	total, err := s.EstimateRows(ctx)
+	scan.Expect(total)
 	for cursor, more := []byte(nil), true; more && err == nil; more = len(cursor) > 0 {
 		var rs []store.SlotEdge
 		if rs, cursor, err = s.Scan(ctx, cursor, likes.MaxPage); err != nil {
 			break
+		}
+		if err := scan.Add(len(rs)); err != nil {
+			return err
 		}
 		rs = slices.DeleteFunc(rs, func(r store.SlotEdge) bool { return !r.Liked })
 		err = s.do(ctx, "index edges", likes.ErrUncertain, len(rs), func(ctx context.Context, on *gocql.Session, i int) error {
