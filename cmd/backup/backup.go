@@ -22,12 +22,13 @@ import (
 )
 
 type options struct {
-	path   string
-	dir    string
-	keep   time.Duration
-	dryRun bool
-	noWait bool
-	output cli.Output
+	path    string
+	dir     string
+	keep    time.Duration
+	dryRun  bool
+	noWait  bool
+	replica bool
+	output  cli.Output
 	app.Target
 }
 
@@ -49,6 +50,7 @@ one with the same name. It is not encrypted. It does not include the data
 folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 		Example: `  likectl backup likes.backup --admin http://127.0.0.1:9090
   likectl backup likes.backup -c configs/tier3.yaml
+  likectl backup likes.backup -c configs/tier2.yaml --replica
   likectl backup --dir backups --keep 7d --data likectl-data
   likectl backup - --data likectl-data | gpg --encrypt -r ops > likes.backup.gpg`,
 		Args: cobra.MaximumNArgs(1),
@@ -61,6 +63,7 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 	set.Lookup("keep").DefValue = "" // "0d" would read as if nothing were kept
 	set.BoolVar(&o.dryRun, "dry-run", false, "with --keep: only list the files that it would delete")
 	set.BoolVar(&o.noWait, "no-wait", false, "leave out acknowledged operations that still wait in the log or the spool")
+	set.BoolVar(&o.replica, "replica", false, "read Postgres from each database's replica_dsn, once it has caught up")
 	set.Var(&o.output, "output", "form of the summary")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if len(args) == 1 && o.path != "" {
@@ -106,10 +109,23 @@ func run(ctx context.Context, out, errOut io.Writer, o options) error {
 	case err != nil:
 		return fmt.Errorf("%s: %w", left, err)
 	case o.output == cli.JSON:
-		return json.NewEncoder(out).Encode(sum)
+		return json.NewEncoder(out).Encode(o.result(sum, from))
 	}
 	_, err = fmt.Fprintf(out, "backed up to %s from %s in %.1f s: %v\n", o.path, from, time.Since(began).Seconds(), sum)
 	return err
+}
+
+// result is the summary in JSON. Replica names the source if --replica is given.
+type result struct {
+	backup.Summary
+	Replica string `json:"replica,omitempty"`
+}
+
+func (o options) result(sum backup.Summary, from string) result {
+	if !o.replica {
+		return result{Summary: sum}
+	}
+	return result{Summary: sum, Replica: from}
 }
 
 // save writes the backup to its destination, and verifies it while writing. It also returns the store's name.
@@ -132,7 +148,7 @@ func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Sum
 	defer func() { warnOfSpools(errOut, unknown) }() // after the progress line
 	var p backup.Progress
 	defer progress.Start(errOut, "rows", p.Sample).Stop()
-	err = o.With(ctx, installation.Options{AnyIDs: true}, func(in *app.Service) error {
+	err = o.With(ctx, installation.Options{AnyIDs: true, Replica: o.replica}, func(in *app.Service) error {
 		from = in.Name
 		unknown, _ = in.UnknownSpools(ctx) // the backup reports a store that cannot be read
 		r, err := in.Backup(ctx, o.noWait)

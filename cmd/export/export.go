@@ -32,6 +32,8 @@ type Options struct {
 	Pseudonymise Pseudonymise
 	// NoWait leaves out acknowledged operations that still wait in the log or the spool.
 	NoWait bool
+	// Replica reads the edges from the databases' replicas.
+	Replica bool
 	app.Target
 }
 
@@ -78,6 +80,7 @@ see whether the export is complete.
 	set.StringVar(&o.Counter, "counter", "", "only this counter's edges: likes, saves or a configured set; default: all")
 	set.StringVar(&o.User, "user", "", "only the edges of the user with this `ID`")
 	set.BoolVar(&o.NoWait, "no-wait", false, "do not wait for acknowledged likes that are still in the log or the spool")
+	set.BoolVar(&o.Replica, "replica", false, "read the likes from each database's replica_dsn, once it has caught up")
 	for flag, values := range map[string][]string{
 		"format": export.Formats(), "counter": {likes.Likes.String(), likes.Saves.String()}, "kind": {"likes", "items", "blocks", "follows"},
 	} {
@@ -104,6 +107,9 @@ see whether the export is complete.
 		}
 		if o.Kind != "" && (o.Counter+o.User+o.Pseudonymise.SaltFile != "" || o.Format == export.Parquet) {
 			return cli.Usagef("--kind %s writes all rows as csv or jsonl, and takes none of --counter, --user and --pseudonymise", kind)
+		}
+		if o.Replica && (o.Kind != "" || o.User != "") {
+			return cli.Usagef("--replica is for an export of all users' likes, and takes neither --kind nor --user")
 		}
 		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}

@@ -148,6 +148,8 @@ func TestUsageErrors(t *testing.T) {
 		{"leave out .gz", []string{"-o", "likes.parquet.gz"}},
 		{`--user: "01" is not an id`, []string{"--user", "01"}},
 		{`--user: "" is not an id`, []string{"--user", ""}},
+		{"takes neither --kind nor --user", []string{"--replica", "--user", "2"}},
+		{"--replica reads the databases directly", []string{"--replica", "--admin", "http://127.0.0.1:1", "--data", withSecret(t)}},
 		{"--out is empty", []string{"-o", ""}},
 		{"--admin:", []string{"--admin", "nowhere", "--data", withSecret(t)}},
 	} {

@@ -19,7 +19,7 @@ import (
 
 // run exports the edges and prints their number.
 func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
-	s, err := o.Open(ctx, installation.Options{})
+	s, err := o.Open(ctx, installation.Options{Replica: o.Replica})
 	if err != nil {
 		return fmt.Errorf("nothing was exported: %w", err)
 	}

@@ -76,6 +76,9 @@ type Access interface {
 
 // Open connects to the admin listener if at.Admin is set. Otherwise it opens the stores.
 func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
+	if at.Admin != "" && o.Replica {
+		return nil, usage.Errorf("--replica reads the databases directly, not through a server; give the service's configuration with -c, and no --admin")
+	}
 	if at.Admin != "" {
 		return at.connect(ctx)
 	}
@@ -97,6 +100,9 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 		in.Migrate = sides.ThroughServer(at.Config, sides.Control(at.Config, t.Registry(), t.AsSide())).Do
 	}
 	err = inOrder(ctx, when(o.Erase, t.RequireSecret), when(!o.AnyIDs, func(ctx context.Context) error { return t.CheckIDs(ctx, false) }))
+	if err == nil && o.Replica {
+		err = t.readReplicas(ctx, in)
+	}
 	if err == nil && o.Erase {
 		t.offline.Push("erased users in the change feed", t.NewFeed().Settle)
 		in.Registry, err = t.Receipts(t.Config)

@@ -32,6 +32,8 @@ type Options struct {
 	Migrate, Restore bool
 	// ClosedTopic is a topic that [Tier.WithLog] opens instead of the configured one, which the databases need not know.
 	ClosedTopic string
+	// Replica makes [Target.Open] take backups and scan the edges on the databases' replicas. It excludes [Target.Admin].
+	Replica bool
 	// Serve opens everything that the configured roles need.
 	Serve bool
 	Hooks tiers.Hooks
