@@ -145,7 +145,7 @@ func TestEachFeedHasTenViews(t *testing.T) {
 		traffic := &scrolling{audience: &a, perRequest: perRequest}
 		script := traffic.script(0)
 		var requests, withViews, views int64
-		for ; traffic.feeds < 1000 || len(traffic.pending) > 0; requests++ {
+		for ; traffic.feeds <= 1000+viewDelay; requests++ {
 			request, _ := script.Next(nil)
 			require.True(t, script.Good(http.StatusOK, nil))
 			if strings.HasPrefix(string(request), "POST "+path+" ") {

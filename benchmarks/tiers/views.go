@@ -79,7 +79,11 @@ func (a *audience) scroll(pick *rand.Rand) (items []int64, seen impression) {
 	return items, seen
 }
 
-// scrolling is mixed with views. The views of a feed go out with the requests that follow its response.
+// viewDelay is the number of feeds that are sent between a feed and its views. It is fixed, so that a run has ten views for
+// each feed however slow the responses are.
+const viewDelay = 20
+
+// scrolling is mixed with views.
 type scrolling struct {
 	*audience
 
@@ -103,7 +107,7 @@ func (s *scrolling) script(int) runner.Script {
 	return oneOf(func() runner.Script {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if len(s.pending) == 0 {
+		if len(s.pending)*s.perRequest <= viewDelay*workload.ViewsPerFeed {
 			return others
 		}
 		due = s.pending[0]
@@ -115,31 +119,24 @@ func (s *scrolling) script(int) runner.Script {
 // reader returns a script of feeds that also show view counts, and that queues their views.
 func (s *scrolling) reader() runner.Script {
 	pick := newRand()
-	var items []int64
-	var seen impression
-	return runner.Script{
-		Next: func(b []byte) ([]byte, int64) {
-			items, seen = s.scroll(pick)
-			return s.appendRead(b, feedWithViews, seen.user, items), 1
-		},
-		Good: func(status int, body []byte) bool {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.feeds++
-			for some := range slices.Chunk(seen.items, s.perRequest) {
-				s.pending = append(s.pending, impression{seen.user, some})
-			}
-			return goodRead(status, body)
-		},
-	}
+	return runner.Script{Good: goodRead, Next: func(b []byte) ([]byte, int64) {
+		items, seen := s.scroll(pick)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.feeds++
+		for some := range slices.Chunk(seen.items, s.perRequest) {
+			s.pending = append(s.pending, impression{seen.user, some})
+		}
+		return s.appendRead(b, feedWithViews, seen.user, items), 1
+	}}
 }
 
 // amongFeeds measures mixed with views, of which a request has the given number. Its figures are for one feed.
 func (s *site) amongFeeds(load runner.Traffic, perRequest int) measure {
 	return func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		var traffic *scrolling
+		traffic := &scrolling{audience: &s.audience, perRequest: perRequest}
 		got, err := s.untilCounted(ctx, load, d, func(d time.Duration) runner.Load {
-			traffic = &scrolling{audience: &s.audience, perRequest: perRequest}
+			traffic.feeds = 0 // those of the warm-up do not count
 			return runner.Load{Connections: batches, Duration: d, Rate: traffic.rate(s.visitRate), Script: traffic.script}
 		})
 		if err != nil {

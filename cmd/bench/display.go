@@ -34,7 +34,11 @@ func (d *display) phase(name string) {
 		return
 	}
 	d.bar = progress.Start(d.out, unit, func() progress.Sample {
-		return progress.Sample{Done: d.done.Load(), Total: d.total.Load()}
+		sample := progress.Sample{Done: d.done.Load(), Total: d.total.Load()}
+		if name == "check" && sample.Total == 0 {
+			sample.Waits = "the server's counts to settle"
+		}
+		return sample
 	})
 }
 
