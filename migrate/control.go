@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -180,7 +181,7 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 	}
 	plan, err := c.Plan(ctx, from, q)
 	if err == nil {
-		err = requireRepartitions(plan.Route, s.Instances)
+		err = cmp.Or(requireRepartitions(plan.Route, s.Instances), requireUpgraded(plan.Route, s.Instances))
 	}
 	if err != nil {
 		return s, err

@@ -82,3 +82,13 @@ func TestAnOlderInstanceStopsATopicChangeOnlyAtTier3(t *testing.T) {
 	require.NoError(t, plan(3, gone))
 	require.NoError(t, plan(4, older))
 }
+
+func TestAnInstanceThatRefusesTheSchemaStopsAMigration(t *testing.T) {
+	older, gone := Member{Name: "older"}, Member{Silent: time.Hour}
+	plan := func(embedded bool, m Member) error {
+		return requireUpgraded([]Side{{Tier: 1, Embedded: embedded}, {Tier: 2}}, []Member{{OpensLaterSchemas: true}, m})
+	}
+	require.ErrorContains(t, plan(false, older), "instance older runs an older likectl")
+	require.NoError(t, plan(false, gone))
+	require.NoError(t, plan(true, older))
+}

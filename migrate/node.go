@@ -218,6 +218,7 @@ func (n *Node) followWithHeartbeats(ctx context.Context, r Record) error {
 func (n *Node) heartbeat(ctx context.Context) error {
 	m := n.host.Describe()
 	m.Name, m.Confirmed, m.Problem, m.Grows, m.Repartitions = n.name, n.self.Confirmed, n.self.Problem, true, true
+	m.OpensLaterSchemas = true
 	every := idleHeartbeat
 	if n.Record().Active() {
 		every = activeHeartbeat

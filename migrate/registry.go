@@ -32,6 +32,8 @@ type Member struct {
 	Grows bool `json:"grows,omitempty"`
 	// Repartitions is true if it also supports topic changes at tier 3.
 	Repartitions bool `json:"repartitions,omitempty"`
+	// OpensLaterSchemas is true if it can open a database whose schema a later release has changed compatibly.
+	OpensLaterSchemas bool `json:"opens_later_schemas,omitempty"`
 	// Databases lists how many databases the instance knows in each region, as in "us-west:2 eu-west:1". It is empty
 	// below tier 5, and in versions whose regions cannot grow.
 	Databases string `json:"databases,omitempty"`

@@ -27,6 +27,16 @@ func requireRepartitions(route []Side, all []Member) error {
 	return nil
 }
 
+// requireUpgraded returns ErrInvalid if a running instance is of a release that refuses this one's Postgres schema. It can
+// go on serving, but cannot open the target.
+func requireUpgraded(route []Side, all []Member) error {
+	i := slices.IndexFunc(all, func(m Member) bool { return m.Alive() && !m.OpensLaterSchemas })
+	if i >= 0 && len(route) > 1 && !route[0].Embedded {
+		return refuse("instance %s runs an older likectl, which cannot open the target; upgrade it first", all[i].Name)
+	}
+	return nil
+}
+
 // RequireGrowth returns ErrInvalid if a running instance is of a release that cannot move slots or change topics at tier
 // 4. See [Member.Grows].
 func RequireGrowth(ctx context.Context, reg Registry) error {

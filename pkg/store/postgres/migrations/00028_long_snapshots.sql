@@ -1,5 +1,5 @@
 -- +goose Up
--- oldest compatible schema: 27
+-- oldest compatible schema: 28
 
 -- While a snapshot is open, such as a backup's, Postgres keeps every version of the rows of
 -- likectl_log, and an ordinary lookup reads them all. These functions write fewer versions, and
