@@ -108,13 +108,13 @@ func (r *Reporter) text(s Sample) string {
 	}
 	rate := float64(s.Done) / time.Since(r.began).Seconds()
 	text := fmt.Sprintf("%d %s, %.0f/s", s.Done, r.unit, rate)
-	if s.Total <= 0 {
+	if s.Total <= 0 || s.Done > s.Total { // an estimate that was too low says nothing about the rest
 		return text
 	}
-	share := min(1, float64(s.Done)/float64(s.Total))
+	share := float64(s.Done) / float64(s.Total)
 	text += fmt.Sprintf(", %.0f%%", 100*share)
 	if rate > 0 {
-		left := time.Duration(float64(max(0, s.Total-s.Done)) / rate * float64(time.Second))
+		left := time.Duration(float64(s.Total-s.Done) / rate * float64(time.Second))
 		text += fmt.Sprintf(", about %v left", left.Round(time.Second))
 	}
 	if r.terminal {

@@ -64,10 +64,11 @@ func TestLinesWithoutATotal(t *testing.T) {
 }
 
 func TestTheBarIsDrawnOnOneLineAndTakenOff(t *testing.T) {
-	for want, total := range map[string]int64{
-		"[====                    ] 200 lines, 100/s, 17%, about 10s left": 1200,
-		"200 lines, 100/s": 0,
-		"[========================] 200 lines, 100/s, 100%, about 0s left": 100,
+	for total, want := range map[int64]string{
+		1200: "[====                    ] 200 lines, 100/s, 17%, about 10s left",
+		200:  "[========================] 200 lines, 100/s, 100%, about 0s left",
+		100:  "200 lines, 100/s",
+		0:    "200 lines, 100/s",
 	} {
 		t.Run(want, func(t *testing.T) {
 			bubbletest.Run(t, func(t *testing.T) {
