@@ -51,7 +51,8 @@ func (p *Plan) addHeadlines() {
 	}
 	fitsOneMachine := sum.Cores <= p.Machine.Cores && sum.Memory <= p.Machine.Memory && sum.Disk <= p.Machine.Disk
 	small := p.Tier < 3 && len(p.Exceeds) == 0 && fitsOneMachine
-	p.note(small, "One machine can run all of it.")
+	p.note(small && p.otherServices == 0, "One machine can run all of it.")
+	p.note(small && p.otherServices > 0, "One machine can run each service.")
 	p.note(small && p.Tier == 1 && l.records()+l.Reads <= sqliteRate && l.Edges+l.events() <= sqliteEdges,
 		"SQLite is enough if you need no second instance: `likectl serve` needs nothing else installed.")
 	p.noteEventIDs()

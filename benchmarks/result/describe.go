@@ -205,6 +205,8 @@ func describeFault(fault string) string {
 		return status
 	case problem == "entry":
 		return "an error for an item"
+	case problem == "hidden":
+		return "not_found for an item; after a run with --product, keep that flag"
 	case problem == "answer":
 		return "a wrong response"
 	default:

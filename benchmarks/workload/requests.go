@@ -222,6 +222,8 @@ func (s *source) Answered(k load.Kind, status int, body []byte) string {
 	switch {
 	case status != 200:
 		return "status"
+	case k == Views && bytes.Contains(body, []byte(`"not_found"`)):
+		return "hidden"
 	case bytes.Contains(body, entryErrors) && (s.target.UserTokens == nil || !Reads(k) || !OnlyHidden(body)):
 		return "entry"
 	case k == Write && !bytes.Contains(body, userLiked[number(s.liked)]):

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -37,12 +38,11 @@ and each run's details. Several files, such as one for each tier, are shown side
 		if format == "" {
 			format = formatOf(file)
 		}
-		known := false
-		for _, f := range report.Formats() {
-			known = known || f == format
-		}
-		if !known {
+		if !slices.Contains(report.Formats(), format) {
 			return cli.Usagef("--format %s: want one of %s", format, strings.Join(report.Formats(), ", "))
+		}
+		if isOneOf(file, args) {
+			return cli.Usagef("--out %s would replace the runs that it reports; name another file; nothing was written", file)
 		}
 		entries, err := report.Read(args)
 		if err != nil {
@@ -58,6 +58,15 @@ and each run's details. Several files, such as one for each tier, are shown side
 		return os.WriteFile(file, page.Bytes(), 0o666)
 	}
 	return cmd
+}
+
+// isOneOf reports whether a file exists, and is among the others under any name.
+func isOneOf(file string, others []string) bool {
+	info, err := os.Stat(file)
+	return err == nil && slices.ContainsFunc(others, func(name string) bool {
+		other, err := os.Stat(name)
+		return err == nil && os.SameFile(info, other)
+	})
 }
 
 // formatOf returns the report format for a file's extension.
