@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strconv"
 	"time"
 
@@ -19,7 +20,6 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/store"
-	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 )
@@ -126,11 +126,7 @@ func indexByTime(ctx context.Context, cfg config.Config) ([]store.Migration, err
 	if !cfg.Needs().Registers {
 		return eachDatabase(cfg, func(dsn string) ([]store.Migration, error) { return listed(postgres.IndexByTime(ctx, dsn)) })
 	}
-	c, err := cfg.CassandraStore()
-	if err != nil {
-		return nil, err
-	}
-	return listed(cassandra.IndexByTime(ctx, c))
+	return listed(installation.IndexByTime(ctx, cfg, os.Stderr))
 }
 
 // Status returns all schema migrations. A pending migration has a zero AppliedAt.
