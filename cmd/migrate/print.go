@@ -46,9 +46,9 @@ func planText(p *migrate.Plan) string {
 			fmt.Fprintf(&b, "%s\n", title(p.Route[move], p.Route[move+1]))
 			move++
 		}
-		b.WriteString(wrap(fmt.Sprintf("  %-8s ", step.Command), stepIndent, step.Does))
+		b.WriteString(cli.Paragraph(fmt.Sprintf("  %-8s ", step.Command), step.Does))
 		if step.Command == migrate.ActionFinish {
-			b.WriteString(wrap(stepIndent, stepIndent, "deletes "+cmp.Or(step.Deletes, "nothing")))
+			b.WriteString(cli.Paragraph(stepIndent, "deletes "+cmp.Or(step.Deletes, "nothing")))
 		}
 		fmt.Fprintf(&b, "%sabout %v; undo: %s\n", stepIndent, step.Estimate, step.Undo)
 	}
@@ -64,7 +64,7 @@ func printWarnings(w io.Writer, p *migrate.Plan) {
 	for _, f := range p.Findings {
 		if f.State != doctor.OK {
 			found := strings.Join(strings.Fields(f.Found), " ") // on one line, so that it can be searched for
-			_, _ = fmt.Fprintf(w, "%-4s  %s: %s\n%s%s", f.State, f.Check, found, wrap("      ", "      ", f.Means), wrap("      -> ", "         ", f.Do))
+			_, _ = fmt.Fprintf(w, "%-4s  %s: %s\n%s%s", f.State, f.Check, found, cli.Paragraph("      ", f.Means), cli.Paragraph("      -> ", f.Do))
 		}
 	}
 }
@@ -151,7 +151,7 @@ func underWay(s *migrate.Status) string {
 		b.WriteString(taskLine(s) + "\n")
 	}
 	for _, why := range reasons(s) {
-		b.WriteString("  " + why + "\n")
+		b.WriteString(cli.Paragraph("  ", why))
 	}
 	b.WriteString(paragraph(verified(r)))
 	if r.Verified != nil {
@@ -187,6 +187,8 @@ func instanceRows(s *migrate.Status) [][]string {
 		switch {
 		case !m.Alive():
 			state = "silent for " + m.Silent.Round(time.Second).String()
+		case m.Problem != "" && strings.Contains(s.Waiting(), m.Problem) && s.Record.Active():
+			state = "cannot follow; see above"
 		case m.Problem != "":
 			state = m.Problem
 		case m.Confirmed != s.Record.Sequence:
@@ -202,4 +204,12 @@ func spooled(m migrate.Member) string {
 		return "unknown"
 	}
 	return strconv.Itoa(m.Spooled)
+}
+
+// paragraph wraps a text. It returns "" for an empty one.
+func paragraph(text string) string {
+	if text == "" {
+		return ""
+	}
+	return cli.Paragraph("", text)
 }

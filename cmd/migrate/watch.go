@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"likectl/cmd/cli"
 	"likectl/migrate"
 )
 
@@ -65,7 +66,8 @@ func (w *watcher) showReasons(s *migrate.Status, now time.Time) {
 		matters := s.Record.Progress.Problem != "" || now.Sub(since[kind]) >= reasonAfter
 		if matters && !slices.Contains(w.said, kind) {
 			w.said = append(w.said, kind)
-			w.println("  " + why)
+			w.erase()
+			w.write(cli.Paragraph("  ", why))
 		}
 	}
 	w.since = since

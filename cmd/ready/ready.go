@@ -183,7 +183,7 @@ func (s *status) print(w io.Writer, output cli.Output) error {
 	b.WriteString("\n")
 	for _, name := range slices.Sorted(maps.Keys(s.Dependencies)) {
 		if d := s.Dependencies[name]; !d.OK {
-			fmt.Fprintf(&b, "%s is down since %s: %s\n", name, d.Since.UTC().Format(time.RFC3339), d.Means)
+			b.WriteString(cli.Paragraph("", fmt.Sprintf("%s is down since %s: %s", name, d.Since.UTC().Format(time.RFC3339), d.Means)))
 		}
 	}
 	if s.Spool != nil {
