@@ -105,7 +105,7 @@ func largePlans() string {
 	t.row("Redis masters", func(p *Plan) any { return masters(p.of(redis)) })
 	t.row("Masters of a [Redis for the filters](tier-4.md#a-redis-for-the-filters)", func(p *Plan) any { return masters(p.of(FilterRedis)) })
 	t.jobs()
-	t.row("The design's rule of thumb, which counts no reads", func(p *Plan) any {
+	t.row("A common rule of thumb, which counts no reads", func(p *Plan) any {
 		r := References[p.Tier-1]
 		return r.Servers + " servers; " + r.Backends
 	})

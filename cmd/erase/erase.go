@@ -50,8 +50,8 @@ accordingly, and the user's items lose their owner. This cannot be undone.
 likectl first records the erasure. From then on, writes for the user get 403
 erased, and imports skip the user's lines. It then deletes the rows in small steps
 while the service runs. If it is interrupted, run it again or run likectl erase
-resume; a server also resumes it at startup. Erasing a user again changes nothing
-and prints the same receipt.
+resume; a server also resumes it at startup. Erasing a user again deletes rows that
+a restore has brought back, and prints the same receipt.
 
 The receipt is signed with the secret in the data folder. It identifies the user by
 a keyed hash, and gives the dates when the last logs and backups expire, from

@@ -13,7 +13,7 @@ func Contract(embedded bool) likes.Contract {
 		CountEqualsEdges: true,
 		Losses: []likes.Loss{{
 			Backend: "Postgres",
-			Away:    "no reads and no writes: 503, nothing is accepted",
+			Away:    "writes get 503, and nothing is accepted; so do reads, unless a replica answers them (postgres.replica_reads)",
 			Lost:    "everything since the last backup; with a synchronous replica nothing",
 		}},
 	}
