@@ -68,7 +68,10 @@ const SplitWrite = "split write"
 const FilterRedis = "filter-redis"
 
 // Views is the kind of request that counts ViewsPerRequest views.
-const Views, ViewsPerRequest = "views", 10
+const Views = "views"
+
+// ViewsPerRequest is the size of a batch of views in a plan.
+const ViewsPerRequest = 10
 
 // costs.json is the Table of the machine described in docs/performance.md. The flag -costs of benchmarks/tiers updates
 // "write", "lone write" and "feed". "counts" comes from benchmarks/results/tiers.md.

@@ -5,6 +5,7 @@ package capacity
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 )
 
@@ -147,7 +148,9 @@ func Basis() (measured, extrapolated []string) {
 	}
 	jobsMeasured, jobsAssumed := jobBasis()
 	viewsMeasured, viewsAssumed := viewBasis()
-	return append(append(measured, jobsMeasured...), viewsMeasured), append(append(extrapolated, jobsAssumed...), viewsAssumed)
+	measured = slices.Concat(measured, jobsMeasured, []string{viewsMeasured})
+	extrapolated = slices.Concat(extrapolated, jobsAssumed, []string{viewsAssumed})
+	return measured, extrapolated
 }
 
 // Lowest returns a plan for the lowest tier that can handle the load. If no tier can, it returns a plan for tier 4,

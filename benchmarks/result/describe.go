@@ -65,7 +65,8 @@ func (r *Run) Headline(name string) string {
 
 // Table returns a header, and a row for each kind of request.
 func (r *Run) Table() [][]string {
-	rows := [][]string{{"Request", "Per s", "OK", "Failed", "P50 ms", "P90 ms", "P99 ms", "P99.9 ms", "Max ms"}}
+	rows := make([][]string, 0, 1+len(r.Kinds))
+	rows = append(rows, []string{"Request", "Per s", "OK", "Failed", "P50 ms", "P90 ms", "P99 ms", "P99.9 ms", "Max ms"})
 	for _, k := range r.Kinds {
 		row := []string{k.Name, Rate(k.Rate), group(k.OK), group(k.Failed())}
 		for _, ms := range []float64{k.Latency.P50, k.Latency.P90, k.Latency.P99, k.Latency.P999, k.Latency.Max} {

@@ -135,8 +135,10 @@ func (s Search) Warnings() (warnings []string) {
 
 // Verdict returns the facts that belong to the headline.
 func (s Search) Verdict() []Fact {
-	facts := []Fact{{"Limit", s.Limit()}, {"Gave way", s.GaveWay()}}
-	for _, warning := range s.Warnings() {
+	warnings := s.Warnings()
+	facts := make([]Fact, 0, 2+len(warnings))
+	facts = append(facts, Fact{"Limit", s.Limit()}, Fact{"Gave way", s.GaveWay()})
+	for _, warning := range warnings {
 		facts = append(facts, Fact{"Warning", warning})
 	}
 	return facts
@@ -165,17 +167,19 @@ func (s Search) counts() string {
 // Table returns a header, and a row for each of [Search.Steps].
 func (s Search) Table() [][]string {
 	latencies := s.Runs[0].Latencies()
-	header := []string{"Rate/s", "Served/s"}
-	for _, l := range latencies {
-		header = append(header, l.Kind+" "+latencyNames[l.Measure])
+	names := make([]string, len(latencies))
+	for i, l := range latencies {
+		names[i] = l.Kind + " " + latencyNames[l.Measure]
 	}
-	rows := [][]string{append(header, "Failed", "Result")}
-	for _, r := range s.Steps() {
-		row := []string{Rate(r.Wanted), Rate(r.Achieved)}
-		for _, l := range latencies {
-			row = append(row, l.Shown(r))
+	steps := s.Steps()
+	rows := make([][]string, 0, 1+len(steps))
+	rows = append(rows, slices.Concat([]string{"Rate/s", "Served/s"}, names, []string{"Failed", "Result"}))
+	for _, r := range steps {
+		shown := make([]string, len(latencies))
+		for i, l := range latencies {
+			shown[i] = l.Shown(r)
 		}
-		rows = append(rows, append(row, group(r.Failed()), r.Outcome()))
+		rows = append(rows, slices.Concat([]string{Rate(r.Wanted), Rate(r.Achieved)}, shown, []string{group(r.Failed()), r.Outcome()}))
 	}
 	return rows
 }

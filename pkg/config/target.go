@@ -253,11 +253,12 @@ func (d *derivation) enterRegions() {
 	if len(clusters) == 0 {
 		clusters = []any{map[string]any{"dsn": d.keys["postgres.dsn"]}}
 	}
-	var databases, replicas []any
-	for _, entry := range clusters {
+	databases := make([]any, len(clusters))
+	replicas := make([]any, len(clusters))
+	for i, entry := range clusters {
 		cluster, _ := entry.(map[string]any)
-		databases = append(databases, cmp.Or[any](cluster["dsn"], ""))
-		replicas = append(replicas, cmp.Or[any](cluster["replica_dsn"], ""))
+		databases[i] = cmp.Or[any](cluster["dsn"], "")
+		replicas[i] = cmp.Or[any](cluster["replica_dsn"], "")
 	}
 	if replicas[0] == "" {
 		replicas[0] = cmp.Or[any](d.keys["postgres.replica_dsn"], "")

@@ -159,7 +159,7 @@ func TestViewsFailByItemAlsoOnAnEarlierServer(t *testing.T) {
 			}
 		}
 		check(c, likectl.ViewOptions{}, 2)
-		require.ErrorIs(t, errOf(c.Views(ctx, "ann", append(crowd, items[0]), likectl.ViewOptions{})), likectl.ErrInvalid)
+		require.ErrorIs(t, errOf(c.Views(ctx, "ann", slices.Concat(crowd, items[:1]), likectl.ViewOptions{})), likectl.ErrInvalid)
 		require.ErrorIs(t, errOf(c.Views(ctx, "ann", items, likectl.ViewOptions{Counter: "shares"})), likectl.ErrInvalid)
 	}
 }
