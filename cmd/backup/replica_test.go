@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -137,6 +138,19 @@ func (s *replicated) catchUp(primary, standby *pgx.Conn) {
 	s.await(standby, "pg_last_wal_replay_lsn() >= '"+end+"'")
 }
 
+// awaitPolling returns when a command has ended, or has made more transactions on the standby than its work needs.
+func (s *replicated) awaitPolling(standby *pgx.Conn, ended *atomic.Bool) {
+	const lastCommit = "select max(query_start)::text from pg_stat_activity where datname = current_database() and query = 'commit'"
+	seen := map[string]bool{}
+	require.Eventually(s.t, func() bool {
+		var at string
+		if standby.QueryRow(s.t.Context(), lastCommit).Scan(&at) == nil {
+			seen[at] = true
+		}
+		return ended.Load() || len(seen) >= 20
+	}, time.Minute, 10*time.Millisecond)
+}
+
 func unzip(t *testing.T, file []byte) string {
 	zip, err := zstd.NewReader(nil)
 	require.NoError(t, err)
@@ -196,11 +210,13 @@ func (s *replicated) check() {
 		var running errgroup.Group
 		var out bytes.Buffer
 		var errOut string
+		var ended atomic.Bool
 		running.Go(func() (err error) {
+			defer ended.Store(true)
 			errOut, err = s.run(&out, cmd, append(args, "--replica")...)
 			return err
 		})
-		s.await(standby, "count(*) > 0 from pg_stat_activity where datname = current_database() and query = 'commit'")
+		s.awaitPolling(standby, &ended)
 		s.exec(standby, "select pg_wal_replay_resume()")
 		require.NoError(t, running.Wait())
 		require.Contains(t, errOut, "from the replica ")
