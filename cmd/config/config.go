@@ -73,7 +73,8 @@ func Print(w io.Writer, output cli.Output, e *config.Explained) error {
 		}
 		rows = append(rows, []string{s.Key, value, s.Origin})
 	}
-	return errors.Join(cli.PrintTable(w, rows), usage.Mark(e.Err()))
+	_, err := io.WriteString(w, cli.WrapTable(rows))
+	return errors.Join(err, usage.Mark(e.Err()))
 }
 
 // verdict is the JSON output of `likectl config validate`.
