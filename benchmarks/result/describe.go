@@ -68,7 +68,8 @@ func (r *Run) Table() [][]string {
 	rows := make([][]string, 0, 1+len(r.Kinds))
 	rows = append(rows, []string{"Request", "Per s", "OK", "Failed", "P50 ms", "P90 ms", "P99 ms", "P99.9 ms", "Max ms"})
 	for _, k := range r.Kinds {
-		row := []string{k.Name, Rate(k.Rate), group(k.OK), group(k.Failed())}
+		row := make([]string, 0, len(rows[0]))
+		row = append(row, k.Name, Rate(k.Rate), group(k.OK), group(k.Failed()))
 		for _, ms := range []float64{k.Latency.P50, k.Latency.P90, k.Latency.P99, k.Latency.P999, k.Latency.Max} {
 			cell := missing
 			if k.OK > 0 {

@@ -96,7 +96,8 @@ func (s *scene) number(database int, sql string) (n int) {
 }
 
 // like logs a user's like and a view of each of the first items, and counts them in the source database.
-func (s *scene) like(user likes.UserID, items int) {
+func (s *scene) like(items int) {
+	const user = 2
 	ctx, now := s.t.Context(), time.Now().Truncate(time.Millisecond)
 	var records []store.Record
 	var writes []store.Write
@@ -179,7 +180,7 @@ func TestThePauseReadsOnlyChangedRows(t *testing.T) {
 				s := newScene(t, stripes, items)
 				var before int
 				report, err := s.move(func() {
-					s.like(2, changed)
+					s.like(changed)
 					before = s.rowsRead()
 				})
 				require.NoError(t, err)
@@ -229,7 +230,7 @@ func TestADifferenceIsFoundWheneverItAppears(t *testing.T) {
 	requireDifference("registers", func() {})
 	s.exec(target, "delete from edges where user_id = 99")
 	requireDifference("registers", func() { // the source's aggregator stores another state than the log has
-		s.like(2, 10)
+		s.like(10)
 		s.exec(source, "update edges set clock = clock + 1 where item_id = 7 and user_id = 2")
 	})
 
@@ -281,7 +282,7 @@ func TestTheListStopsGrowingWhenTheMoveEnds(t *testing.T) {
 	require.NoError(t, err)
 	const entries = "select count(*) from likectl_moving"
 	before := s.number(source, entries)
-	s.like(2, 10)
+	s.like(10)
 	require.Equal(t, before, s.number(source, entries))
 
 	s.Databases[source] = s.stores[source]
@@ -309,7 +310,7 @@ func TestARoleThatOwnsNoTables(t *testing.T) {
 	s.open(source, strings.Replace(s.dsns[source], "postgres:likectl", "slot_writer:likectl", 1))
 	var warnings []error
 	s.Warn = func(err error) { warnings = append(warnings, err) }
-	report, err := s.move(func() { s.like(2, 10) })
+	report, err := s.move(func() { s.like(10) })
 	require.NoError(t, err)
 	require.Len(t, warnings, 1)
 	require.ErrorIs(t, warnings[0], errors.ErrUnsupported)

@@ -12,9 +12,9 @@ import (
 
 const page = 2000
 
-// run reads up to the given number of pages at 20,000 rows a second, and returns the first refusal.
-func run(s *forecast.Scan, pages int) error {
-	for range pages {
+// run reads up to 1,000 pages at 20,000 rows a second, and returns the first refusal.
+func run(s *forecast.Scan) error {
+	for range 1000 {
 		time.Sleep(100 * time.Millisecond)
 		if err := s.Add(page); err != nil {
 			return err
@@ -32,7 +32,7 @@ func weekFor(rows int64) *forecast.Scan {
 func TestAScanThatWouldOutlastItsLimitIsRefusedAtItsStart(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		began := time.Now()
-		err := run(weekFor(13e9), 1000)
+		err := run(weekFor(13e9))
 		require.ErrorIs(t, err, forecast.ErrTooSlow)
 		require.EqualError(t, err, "it cannot finish in time: about 13000000000 rows would take about 7.5 days, and the retention is 7.0 days; raise it")
 		require.Less(t, time.Since(began), 11*time.Second)
@@ -43,13 +43,13 @@ func TestAScanThatFitsGoesOn(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		s := weekFor(12e9)
 		require.NoError(t, s.Add(0))
-		require.NoError(t, run(s, 1000))
+		require.NoError(t, run(s))
 		require.Equal(t, "6.9 days", forecast.Text(s.Left()))
 
-		require.NoError(t, run(weekFor(0), 1000), "its size is unknown")
+		require.NoError(t, run(weekFor(0)), "its size is unknown")
 		unlimited := new(forecast.Scan)
 		unlimited.Expect(1 << 62)
-		require.NoError(t, run(unlimited, 1000))
+		require.NoError(t, run(unlimited))
 		require.Positive(t, unlimited.Left())
 	})
 }
