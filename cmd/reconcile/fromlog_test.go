@@ -351,8 +351,8 @@ func (s *service) badInput() {
 	s.exec("delete from edges where user_id = 1")
 	broken, offsets := s.tables(), s.int("select sum(next)::bigint from likectl_log")
 	for _, c := range []struct{ want, args string }{
-		{"--from-log goes through the log", "--all"},
-		{"--from-log goes through the log", "--item post:1"},
+		{"--from-log and --since go through the log", "--all"},
+		{"--from-log and --since go through the log", "--item post:1"},
 		{"--from-log and --admin exclude each other", "--admin http://127.0.0.1:1"},
 		{"--since yesterday: want a time such as", "--since yesterday"},
 		{"--since 2999-01-01T00:00:00Z is in the future", "--since 2999-01-01T00:00:00Z"},

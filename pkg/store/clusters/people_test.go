@@ -14,13 +14,18 @@ import (
 	"likectl/pkg/store/clusters"
 )
 
-// lastCheck runs a function in place of a move's check for erasures, and then interrupts the move.
+// lastCheck runs a function in place of a move's second check for erasures, which follows the freeze. It then interrupts the move.
 type lastCheck struct {
 	slots.Database
-	run func()
+	run    func()
+	checks int
 }
 
-func (c lastCheck) Unfinished(context.Context, int) ([]likes.UserID, error) {
+func (c *lastCheck) Unfinished(context.Context, int) ([]likes.UserID, error) {
+	c.checks++
+	if c.checks == 1 {
+		return nil, nil
+	}
 	c.run()
 	return nil, context.Canceled
 }
@@ -33,13 +38,12 @@ func TestAnErasureWaitsForASlotSwitch(t *testing.T) {
 	ctx, pg := t.Context(), newSpreading(t).pg
 	s, err := clusters.Following(slots.New([]store.SlotMaps{pg[0], pg[1], pg[2]}, store.SlotMap{Home: spread(3)}), []clusters.DB{pg[0], pg[1], pg[2]})
 	require.NoError(t, err)
-	first := lastCheck{pg[0], func() {
+	first := &lastCheck{Database: pg[0], run: func() {
 		require.NoError(t, s.BeginErase(ctx, []likes.UserID{1}, 0))
 		_, err := s.StepErase(ctx, 1, 10)
 		require.ErrorIs(t, err, likes.ErrUnavailable)
 	}}
-	require.NoError(t, pg[0].PutMove(ctx, []byte(`{"slots":"0","source":0,"target":1,"topic":"likes","partitions":1,"phase":"freeze"}`)))
-	m := slots.Mover{Databases: []slots.Database{first, pg[1], pg[2]}, First: pg[0], Log: onePartition{}, Topic: "likes"}
+	m := slots.Mover{Databases: []slots.Database{first, pg[1], pg[2]}, First: pg[0], Log: onePartition{}, Topic: "likes", Settle: time.Millisecond}
 	_, err = m.Move(ctx, slots.Want{Slots: shard.Set{true}, Target: 1})
 	require.ErrorIs(t, err, context.Canceled)
 
