@@ -94,7 +94,7 @@ func TestTier4WithARedisForItsFilters(t *testing.T) {
 	o.round(3)
 	mode, err := sample(ctx, s.AdminURL, "likectl_mode")
 	require.NoError(t, err)
-	require.EqualValues(t, 1, mode)
+	require.InDelta(t, 1, mode, 0)
 	server.Start(t) // without the likes of two rounds
 	awaitState(1)
 	o.repeatAndCompare()
