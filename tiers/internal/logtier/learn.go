@@ -129,7 +129,8 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 	clear(m.at)
 	cluster, screen := lane/s.readLanes%len(s.Clusters), lane >= len(s.Clusters)*s.readLanes
 	var recents sync.WaitGroup
-	if s.CacheGuard.Up() {
+	anyEdge := slices.ContainsFunc(edges, func(e likes.Edge) bool { return e.User != 0 }) // views have no recent state
+	if anyEdge && s.CacheGuard.Up() {
 		recents.Go(func() { s.recent(ctx, edges, m.cells) })
 	}
 	for i := range edges {
