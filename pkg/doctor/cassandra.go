@@ -61,4 +61,15 @@ func (r *Report) keyspace(c cassandra.Config, found cassandra.Found) {
 	default:
 		r.ok(commitLog, "commitlog_sync is "+found.CommitLog+" on the node that answered", "an acknowledged write is on disk")
 	}
+	r.groupCommit(found)
+}
+
+// groupCommit warns of too few writing threads. With group commit, each of them waits for the window to end.
+func (r *Report) groupCommit(found cassandra.Found) {
+	const standard = 32
+	fewThreads := found.ConcurrentWrites > 0 && found.ConcurrentWrites <= standard
+	if found.CommitLog == "group" && fewThreads {
+		r.bad(Warn, "cassandra writes", fmt.Sprintf("concurrent_writes is %d, with group commit", found.ConcurrentWrites),
+			"it limits the likes that a node can store in a second; none is at risk", "set concurrent_writes: 256 on every node")
+	}
 }

@@ -42,6 +42,8 @@ type Found struct {
 	Missing     []string
 	// CommitLog is the commitlog_sync setting of the node that responded, or "" if the node does not expose it.
 	CommitLog string
+	// ConcurrentWrites is that node's concurrent_writes, or 0 if it does not expose it.
+	ConcurrentWrites int
 	// RestrictsTimestamps means that the node is a ScyllaDB that refuses timestamps far from its clock.
 	RestrictsTimestamps bool
 
@@ -143,6 +145,7 @@ func inspect(ctx context.Context, s *gocql.Session, c Config) (f Found, err erro
 		return strings.Trim(value, `"`)
 	}
 	f.CommitLog, f.RestrictsTimestamps = setting("commitlog_sync"), setting("restrict_future_timestamp") == "true"
+	f.ConcurrentWrites, _ = strconv.Atoi(setting("concurrent_writes"))
 	return f, nil
 }
 
