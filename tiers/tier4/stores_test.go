@@ -129,11 +129,9 @@ func TestAKeyspaceThatCannotBeUsedIsRefused(t *testing.T) {
 
 	c, err := good.CassandraStore()
 	require.NoError(t, err)
-	node, err := cassandra.Inspect(t.Context(), c)
-	require.NoError(t, err)
-	require.Equal(t, 64, node.ConcurrentWrites)
 	periodic, err := cassandra.Inspect(t.Context(), c)
 	require.NoError(t, err)
+	require.Equal(t, 64, periodic.ConcurrentWrites)
 	periodic.CommitLog = "periodic"
 	require.ErrorContains(t, periodic.Refusal(c), "cassandra.allow_unsafe")
 	c.Keyspace, c.Replication = "too_many", 3
