@@ -21,6 +21,7 @@ import (
 	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
 	"likectl/pkg/porttest"
+	"likectl/pkg/retry"
 	containers "likectl/testcontainers"
 )
 
@@ -156,8 +157,9 @@ func (s *service) serve(roles string) {
 }
 
 func (s *service) await(what string, holds func() bool) {
-	for began := time.Now(); !holds(); time.Sleep(200 * time.Millisecond) {
+	for began := time.Now(); !holds(); {
 		require.Less(s.b, time.Since(began), 3*time.Minute, "wait until %s", what)
+		require.NoError(s.b, retry.Sleep(s.b.Context(), 200*time.Millisecond))
 	}
 }
 
