@@ -39,8 +39,9 @@ func ledgerStatements() []statement {
 
 // partitionRowSQL ends a query for the row of partition i.p in likectl_log. While a snapshot is open, such as a backup's,
 // each window leaves a version of that row, and a lookup by equality would read them all. This one scans the index
-// backwards and stops at the current version, which is nearly always in the last page.
-const partitionRowSQL = "partition between i.p and i.p order by partition desc limit 1"
+// backwards and stops at the current version, which is nearly always in the last page. The row comparison makes the
+// planner expect several rows, or it would choose a bitmap scan.
+const partitionRowSQL = "partition <= i.p and (partition, 0) >= (i.p, 0) order by partition desc limit 1"
 
 // A window costs as much per log record as a batch of replays, plus the cost of storing the new offsets. That takes
 // 100 µs for one partition, or 350 µs for 64. It writes 150 bytes of WAL per partition, and 12 bytes per counter in

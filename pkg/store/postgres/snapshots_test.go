@@ -37,11 +37,11 @@ func pagesOf(t *testing.T, conn *pgx.Conn, name, args string) int {
 func TestOldVersionsOfOffsetsAreNotRead(t *testing.T) {
 	t.Parallel()
 	r := newCached(t, containers.SharedPostgres(t))
-	lease(t, r, 8)
+	lease(t, r, 64)
 	openSnapshot(t, r.dsn)
 	execute(t, r.conn, postgres.SessionSQL(time.Minute)+"; set likectl.announces = on")
 	statements := map[string]string{
-		"likectl_lease":       "'likes', 8, 'a', 60000000, false",
+		"likectl_lease":       "'likes', 64, 'a', 60000000, false",
 		"likectl_renew":       "'likes', 8, 'a', 60000000, false, '{0,1,2,3,4,5,6,7}'",
 		"likectl_advance":     "'likes', '{1,2}', '{1,1}', '{0,0}', '{0,0}', array[''::bytea, ''], 60000000, ''",
 		"likectl_progress":    "'likes'",
@@ -57,14 +57,15 @@ func TestOldVersionsOfOffsetsAreNotRead(t *testing.T) {
 	// The least of a few runs leaves out planning, and the rare update that must begin a new page.
 	pagesAfter := func(windows int) map[string]int {
 		execute(t, r.conn, fmt.Sprintf("do $$ begin for i in 1..%d loop update likectl_log set until = until; end loop; end $$", windows))
+		execute(t, r.conn, "analyze likectl_log") // the planner then sees few rows in many pages
 		pages := map[string]int{}
 		for name, args := range statements {
 			pages[name] = min(pagesOf(t, r.conn, name, args), pagesOf(t, r.conn, name, args), pagesOf(t, r.conn, name, args))
 		}
 		return pages
 	}
-	few := pagesAfter(100)
-	many := pagesAfter(900)
+	few := pagesAfter(50)
+	many := pagesAfter(450)
 	for name := range statements {
 		require.Positive(t, few[name], name)
 		require.LessOrEqual(t, many[name], 2*few[name], "%s, with ten times the versions and an index that is one level deeper", name)

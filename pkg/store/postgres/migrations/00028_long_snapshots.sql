@@ -3,8 +3,12 @@
 
 -- While a snapshot is open, such as a backup's, Postgres keeps every version of the rows of
 -- likectl_log, and an ordinary lookup reads them all. These functions write fewer versions, and
--- find a partition's row with "between … order by partition desc limit 1". That scans the index
--- backwards, from the version in the last page, which is nearly always the current one.
+-- find a partition's row by a backward scan of the index. That starts with the version in the last
+-- page, which is nearly always the current one. The row comparison makes the planner expect several
+-- rows, or it would choose a bitmap scan.
+
+-- Merged index entries would be read oldest first.
+alter index likectl_log_pkey set (deduplicate_items = off);
 
 -- +goose StatementBegin
 -- likectl_lease is store.Ledger.Lease. Members take turns, so that each counts all that live.
@@ -46,7 +50,7 @@ begin
         array_agg(i) filter (where i < parts and l.partition is null)
     into mine, free, missing
     from generate_series(0, greatest(parts - 1, highest)) i left join lateral (
-        select partition, member, until from likectl_log where topic = t and partition between i and i order by partition desc limit 1) l on true;
+        select partition, member, until from likectl_log where topic = t and partition <= i and (partition, 0) >= (i, 0) order by partition desc limit 1) l on true;
     if missing is not null then
         insert into likectl_log (topic, partition) select t, unnest(missing) on conflict do nothing;
     end if;
@@ -73,7 +77,7 @@ begin
     end if;
 
     return query select l.partition, l.epoch, l.next, l.unpublished from unnest(mine) i cross join lateral (
-        select * from likectl_log where topic = t and partition between i and i order by partition desc limit 1) l
+        select * from likectl_log where topic = t and partition <= i and (partition, 0) >= (i, 0) order by partition desc limit 1) l
     where l.member = m order by l.partition;
 end
 $$;
@@ -94,7 +98,7 @@ declare
 begin
     perform pg_advisory_xact_lock_shared(hashtextextended('likectl_epoch', 0));
     select array_agg(l.ctid) into locked from unnest(parts) i cross join lateral (
-        select ctid from likectl_log where topic = t and partition between i and i order by partition desc limit 1 for update) l;
+        select ctid from likectl_log where topic = t and partition <= i and (partition, 0) >= (i, 0) order by partition desc limit 1 for update) l;
     with up as (
         update likectl_log
         set next = tos[array_position(parts, partition)], unpublished = unpub[array_position(parts, partition)], until = clock_timestamp() + life
