@@ -49,7 +49,7 @@ func TestAMissingImageIsNotPulled(t *testing.T) {
 }
 
 func TestTheImageRunsAtEveryTier(t *testing.T) {
-	longtest.Only(t, "clients")
+	longtest.Only(t, "apps")
 	useDocker(t)
 	for tier := 1; tier <= 5; tier++ {
 		t.Run(fmt.Sprint("tier ", tier), func(t *testing.T) {
@@ -72,7 +72,7 @@ func TestTheImageRunsAtEveryTier(t *testing.T) {
 }
 
 func TestTheContainerExamplePasses(t *testing.T) {
-	longtest.Only(t, "clients")
+	longtest.Only(t, "apps")
 	useDocker(t)
 	text := strings.Replace(example(t, "container_test.go"), `"likectl",`, fmt.Sprintf("%q,", image), 1)
 	p := newModule(t, map[string]string{"container_test.go": text})

@@ -88,7 +88,7 @@ func example(t *testing.T, name string) string {
 }
 
 func TestTheGoExamplePassesAtEveryTier(t *testing.T) {
-	longtest.Only(t, "clients")
+	longtest.Only(t, "apps")
 	p := newModule(t, map[string]string{"likes_test.go": example(t, "likes_test.go")})
 	out := p.run("go", "test", "-vet=off", "-v", "-count=5")
 	require.Equal(t, 5*4, strings.Count(out, "--- PASS: TestAUserCountsOnce/tier_"), out)
