@@ -129,7 +129,7 @@ func (f *follower) drain(ctx context.Context) error {
 		return err
 	}
 	saved := f.copied.in(f.topology)
-	compared := saved || !f.due.IsZero() || f.recent != nil && f.recent.done()
+	compared := saved || !f.due.IsZero() || (f.recent != nil && f.recent.done())
 	idle := saved && n == 0 && began.Sub(f.copied.At) < idlePositionEvery
 	if !compared || idle {
 		return nil

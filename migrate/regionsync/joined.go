@@ -85,7 +85,7 @@ func advanceMarks(ctx context.Context, own *tier5.Stores) (left int64, marked bo
 	for p := range min(len(marks), len(applied), len(log)) {
 		m := &marks[p]
 		firstStart := !m.StartBy.IsZero()
-		if log[p].First > m.Counted || firstStart && time.Now().After(m.StartBy) {
+		if log[p].First > m.Counted || (firstStart && time.Now().After(m.StartBy)) {
 			return 0, true, fmt.Errorf("region %s may lack likes: %w; keep its servers running, and run `likectl regions verify --repair`", own.Region, ErrGap)
 		}
 		if applied[p] > m.Counted || firstStart {

@@ -183,4 +183,4 @@ func syncKeys(ctx context.Context, from, to *tier5.Stores, t *tables.Table, keys
 	return nil
 }
 
-func sameRow(a, b *tables.Row) bool { return a == b || a != nil && b != nil && *a == *b }
+func sameRow(a, b *tables.Row) bool { return a == b || (a != nil && b != nil && *a == *b) }

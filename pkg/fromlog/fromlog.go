@@ -256,7 +256,7 @@ func (w *Walk) plan(ctx context.Context) error {
 		end, least := bounds[p].End, bounds[p].End
 		if since != nil {
 			s.from = max(s.from, since[p])
-			w.cutOff = w.cutOff || s.from == bounds[p].First && s.from > 0
+			w.cutOff = w.cutOff || (s.from == bounds[p].First && s.from > 0)
 		}
 		if until != nil {
 			end = min(end, until[p])

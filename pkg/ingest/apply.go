@@ -70,7 +70,7 @@ func (i *Import) applyOnce(ctx context.Context, b *batch, rows int) error {
 	failed := 0
 	for n, r := range results {
 		if r.Err != nil {
-			if err == nil || retry.Temporary(err) && !retry.Temporary(r.Err) {
+			if err == nil || (retry.Temporary(err) && !retry.Temporary(r.Err)) {
 				err = fmt.Errorf("%s: %w", i.name(replays[n].Edge), r.Err)
 			}
 			uncertain = uncertain || errors.Is(r.Err, likes.ErrUncertain)

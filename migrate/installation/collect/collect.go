@@ -174,7 +174,7 @@ func (c Collector) dropUsed(ctx context.Context, db Database, unused candidates)
 
 // showsUse reports whether a row of t can keep an item's text id in use.
 func showsUse(t *tables.Table) bool {
-	return t == tables.TextIDs || t != tables.TopDays && t.Index("item_id") >= 0
+	return t == tables.TextIDs || (t != tables.TopDays && t.Index("item_id") >= 0)
 }
 
 func needsNoToken(c likes.Counter) bool { return c.IsTally() && c != likes.Shares }

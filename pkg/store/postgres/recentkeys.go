@@ -60,7 +60,7 @@ alter table %[1]s enable always trigger likectl_recent`
 func recentColumns(t *tables.Table) (columns, values string) {
 	var users []string
 	for i, c := range t.Columns {
-		if c.User && i < t.Keys || t == tables.Erasures && c.Name == "user_id" {
+		if (c.User && i < t.Keys) || (t == tables.Erasures && c.Name == "user_id") {
 			users = append(users, "r."+c.Name)
 		}
 	}

@@ -78,7 +78,7 @@ func (r *Replica) Snapshot(ctx context.Context, m Moment, f func(tables.Reader) 
 // explainConflict replaces the error of a read that the standby has cancelled in order to replay the WAL.
 func (r *Replica) explainConflict(err error) error {
 	var pgErr *pgconn.PgError
-	if !errors.As(err, &pgErr) || pgErr.Code != "40001" && pgErr.Code != "40P01" { // serialization_failure, deadlock_detected
+	if !errors.As(err, &pgErr) || (pgErr.Code != "40001" && pgErr.Code != "40P01") { // serialization_failure, deadlock_detected
 		return err
 	}
 	return likes.Errorf(likes.ErrUnavailable, "the replica %v cancelled the read because of a conflict with recovery; %s: %w", r, conflictAdvice, pgErr)
