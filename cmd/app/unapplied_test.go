@@ -54,24 +54,19 @@ func drainSpool(t *testing.T, cfg config.Config, want int64) {
 	}, time.Minute, 20*time.Millisecond)
 }
 
-func TestLowerTiersWarnOfALogThatIsNotApplied(t *testing.T) {
-	data := t.TempDir()
-	require.NotContains(t, saidAt(t, 1, data), "acknowledged operations")
-	require.NoDirExists(t, filepath.Join(data, "kafka"), "looking makes no log")
-
-	whole := embeddedAt(3, data)
-	whole.Kafka.Partitions = 4 // not passed to the lower tiers
-	api := whole
-	api.Roles = []string{config.RoleAPI} // without an aggregator, the log stays unapplied as after a crash
-	spoolLike(t, data)
-	drainSpool(t, api, 0)
+func TestLowerTiersApplyTheLogOfTier3(t *testing.T) {
 	for tier := 1; tier <= 2; tier++ {
-		require.Regexp(t, "WARN.*acknowledged operations.*likectl serve --tier 3 --embedded --data '.*records=[1-9]", saidAt(t, tier, data))
-	}
-
-	drainSpool(t, whole, 1)
-	for tier := 1; tier <= 2; tier++ {
+		data := t.TempDir()
 		require.NotContains(t, saidAt(t, tier, data), "acknowledged operations")
+		require.NoDirExists(t, filepath.Join(data, "kafka"), "looking makes no log")
+
+		api := embeddedAt(3, data)
+		api.Kafka.Partitions = 4             // not passed to the lower tiers
+		api.Roles = []string{config.RoleAPI} // without an aggregator, the log stays unapplied as after a crash
+		spoolLike(t, data)
+		drainSpool(t, api, 0)
+		require.NotContains(t, saidAt(t, tier, data), "acknowledged operations")
+		drainSpool(t, embeddedAt(tier, data), 1)
 	}
 }
 

@@ -96,11 +96,13 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	if err := h.commitRules(ctx, &r, serving.Tier); err != nil {
 		return err
 	}
-	if len(wanted) > 1 {
+	switch {
+	case len(wanted) > 1:
 		_, err = h.open(ctx, &r, wanted[1])
-	} else if serving.Tier.Placed && h.Server != nil {
-		// Only a server records the profile. A command's configuration may lack the settings for ids and counters.
+	case serving.Tier.Placed && h.Server != nil:
 		err = serving.Tier.RecordProfile(ctx)
+	case serving.Tier.Placed:
+		err = serving.Tier.RecordTier(ctx)
 	}
 	return err
 }

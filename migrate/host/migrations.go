@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"likectl/migrate"
@@ -63,16 +64,30 @@ func StandIn(ctx context.Context, cfg config.Config, in *installation.Installati
 	if err := in.Close(ctx); err != nil {
 		return false, err
 	}
-	// Use the recorded rules. The regions, too, may have come from the data folder.
-	if cfg = in.Tier.Config.WithBackends(cfg); in.Tier.Config.Needs().Regions {
-		cfg = in.Tier.Config
+	if in.Tier.Side.Embedded && !status.Record.Active() { // a migration under way drains its tiers itself
+		if err := installation.ApplyBacklog(ctx, in.Tier.Config); err != nil {
+			return false, fmt.Errorf("the data folder's backlog cannot be applied; it is kept, and no migration was started: %w", err)
+		}
 	}
-	cfg.Roles = []string{config.RoleAggregator}
-	t, err := installation.OpenTier(ctx, cfg, installation.Options{Serve: true})
+	// Use the recorded rules. The tier and the regions, too, may have come from the data folder.
+	serving := in.Tier.Config
+	if !in.Tier.Side.Embedded && !serving.Needs().Regions {
+		serving = serving.WithBackends(cfg)
+	}
+	serving.Roles = []string{config.RoleAggregator}
+	t, err := installation.OpenTier(ctx, serving, installation.Options{Serve: true})
 	if err != nil {
 		return false, err
 	}
-	h, opened := &Host{Config: cfg, Log: installation.Quiet(), RegionMetrics: sync.OnceValue(telemetry.New().Regions)}, new(lifecycle.Stack)
-	in.Migrate, in.Close = h.Migrate, func(ctx context.Context) error { return opened.Close(ctx, h.Log) }
+	h := &Host{Config: serving, Log: installation.Quiet(), RegionMetrics: sync.OnceValue(telemetry.New().Regions)}
+	if t.Side.Embedded {
+		h.Config = t.MigrationConfig(cfg)
+	}
+	if waiting := t.Stores.Spool; waiting != nil {
+		waiting.ResolveWith(t.Codec.Resolver)
+	}
+	opened := new(lifecycle.Stack)
+	in.Migrate = h.Migrate
+	in.Close = func(ctx context.Context) error { return opened.Close(ctx, h.Log) }
 	return true, h.Start(ctx, t, opened)
 }

@@ -88,7 +88,7 @@ func (t *Tier) logEnds(ctx context.Context) (topic string, ends []store.LogBound
 	p, err1 := t.Profile(ctx)
 	r, err2 := migrate.Load(ctx, t.Registry())
 	if r.Exists() {
-		p.Tier, p.Topic = t.Side.Tier, t.Side.Topic
+		p.Tier = t.Side.Tier
 	}
 	logged := config.NeedsOf(p.Tier).Log
 	// A migration to a tier without a log has already drained the old log.
@@ -102,12 +102,25 @@ func (t *Tier) logEnds(ctx context.Context) (topic string, ends []store.LogBound
 			err = nil
 		}
 	case t.shared == nil:
-		topic = cmp.Or(p.Topic, topic)
-		ends, err = t.local.logEnds(ctx, topic)
+		return t.folderLogEnds(ctx)
 	case logged:
 		err = usage.Errorf("the service runs at tier %d, and this configuration does not name its log; nothing was changed; "+
 			"give the service's configuration with -c, or a running server with --admin URL", p.Tier)
 	}
+	return topic, ends, err
+}
+
+// folderLogEnds is [Tier.logEnds] for the log in the data folder.
+func (t *Tier) folderLogEnds(ctx context.Context) (topic string, ends []store.LogBounds, err error) {
+	if !hasLog(t.Config.Data) {
+		return t.Config.Kafka.Topic, nil, nil
+	}
+	f, err := t.folder(ctx)
+	if err != nil {
+		return "", nil, err
+	}
+	topic = cmp.Or(f.topic, t.Config.Kafka.Topic)
+	ends, err = t.local.logEnds(ctx, topic)
 	return topic, ends, err
 }
 

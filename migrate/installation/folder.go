@@ -3,13 +3,16 @@ package installation
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
+	"likectl/pkg/datadir"
 	"likectl/pkg/identity"
 	"likectl/pkg/likes"
 	"likectl/pkg/usage"
@@ -44,6 +47,21 @@ func RefuseLeftover(cfg config.Config) error {
 		return nil
 	}
 	return refuseLeftover(cfg)
+}
+
+// ServedPostgres reports whether a data folder has traces of a service on Postgres.
+func ServedPostgres(data string) bool {
+	last, err := identity.LastServed(data)
+	if err != nil || last.Postgres != "" || exists(HintIn(data)) {
+		return true
+	}
+	// Earlier releases left only the secret, and so does an operator who prepares another instance.
+	return exists(datadir.SecretIn(data)) && !exists(datadir.DatabaseIn(data))
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // FolderRefusal returns the error, if any, with which `likectl serve` would reject the data folder's SQLite file.

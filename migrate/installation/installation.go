@@ -87,6 +87,7 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 			return nil, err
 		}
 	}
+	o.foldersTier = o.Migrate
 	t, err := OpenTier(ctx, at.Config, o)
 	if errors.As(err, new(*datadir.LockedError)) { // a server that is starting, or of an earlier release
 		return nil, fmt.Errorf("%w; if that is a server, name it with --admin URL", err)
@@ -97,7 +98,11 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 	in := &Installation{Access: t, Walker: t.Walker, Name: t.Backend, Types: t.Types(), IDs: t.Codec, Shards: t.Shards, Close: t.Close, Tier: t}
 	in.CatalogPage, in.SelectChanges, in.Moderator = t.CatalogPage, t.settleAndSelect, t.Moderator()
 	if o.Migrate {
-		in.Migrate = sides.ThroughServer(at.Config, sides.Control(at.Config, t.Registry(), t.AsSide())).Do
+		if t.shared == nil { // a migration starts its own substitutes, on other ports
+			in.Name = t.StoreName()
+		}
+		control := sides.Control(t.MigrationConfig(at.Config), t.Registry(), t.AsSide())
+		in.Migrate = sides.ThroughServer(at.Config, control).Do
 	}
 	err = inOrder(ctx, when(o.Erase, t.RequireSecret), when(!o.AnyIDs, func(ctx context.Context) error { return t.CheckIDs(ctx, false) }))
 	if err == nil && o.Replica {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -121,12 +119,9 @@ func (t *Tier) openLate(ctx context.Context, c kafka.Config) (tiers.Log, error) 
 	return log, nil
 }
 
-// logEnds returns the end offsets of the log in the data folder, or nil if the folder has no log.
+// logEnds returns the end offsets of the log in the data folder.
 func (l *local) logEnds(ctx context.Context, topic string) ([]store.LogBounds, error) {
 	dir := filepath.Join(l.dir.Path(), logFolder)
-	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
 	l.logMu.Lock()
 	defer l.logMu.Unlock()
 	c := config.Default().Kafka.Store() // use the defaults, because the in-process Kafka takes no credentials

@@ -2,8 +2,6 @@ package installation
 
 import (
 	"context"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -38,7 +36,7 @@ func (l *logLifetime) get(ctx context.Context) erase.LogLifetime {
 }
 
 func (t *Tier) readLogLifetime(ctx context.Context) (all erase.LogLifetime) {
-	if _, err := os.Stat(filepath.Join(t.Config.Data, logFolder)); err == nil && t.shared == nil {
+	if t.shared == nil && hasLog(t.Config.Data) {
 		all.Remains = "records with the user's numeric id in the data folder's log, until newer ones have filled their file"
 	}
 	if t.shared == nil && len(t.Config.Kafka.Addrs) == 0 {

@@ -3,8 +3,10 @@ package installation
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 
+	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/telemetry"
 	"likectl/pkg/usage"
@@ -12,6 +14,60 @@ import (
 
 // When no server runs on a data folder, nothing applies its spool and its log, or copies changes between its
 // regions. A command therefore does that work itself.
+
+// ApplyBacklog applies the operations that wait in the spool and the log of a stopped, embedded service. It fails if any remain.
+func ApplyBacklog(ctx context.Context, cfg config.Config) error {
+	t, err := OpenTier(ctx, cfg, Options{foldersTier: true, Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	err = t.Barrier(ctx)
+	return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
+}
+
+// applyStranded runs before an embedded server starts, and applies a backlog that the server's tier would not read.
+func applyStranded(ctx context.Context, cfg config.Config, log *slog.Logger) error {
+	if cfg.Postgres.DSN != "" {
+		return nil
+	}
+	spooled, _ := leftInSpool(ctx, cfg.Data) // Tier.WarnUnapplied reports the error
+	if spooled == 0 && !hasLog(cfg.Data) {
+		return nil
+	}
+	f := ReadFolder(ctx, cfg)
+	if f.placement != nil || f.record.Active() || f.movedAway() {
+		return nil
+	}
+	ownsSpool := config.NeedsOf(f.Tier).Cache // otherwise a service on Postgres may have left it
+	strandsSpool := spooled > 0 && ownsSpool && !cfg.Needs().Cache
+	if !strandsSpool && !f.strandsLog(cfg) {
+		return nil
+	}
+	if f.profile.HasRules() { // the operations were accepted under these
+		cfg = cfg.WithRules(f.profile.Rules())
+	}
+	err := ApplyBacklog(ctx, cfg)
+	if err == nil || cfg.Needs().Registers { // tier 4 would take the records of tier 3 for invalid ones
+		return err
+	}
+	// A lower tier is useful as a fallback. Tier.WarnUnapplied says what it lacks.
+	cmp.Or(log, Quiet()).Debug("the data folder's backlog was not applied", "error", err)
+	return nil
+}
+
+// strandsLog reports whether a server with cfg would not read the topic that tier 3 has written.
+func (f *Folder) strandsLog(cfg config.Config) bool {
+	switch {
+	case !hasLog(cfg.Data):
+		return false
+	case f.record.Exists(): // the server follows it, but may have another topic
+		return cfg.Tier == logTier && sides.Matches(cfg, &f.record, f.side()) && cfg.Kafka.Topic != f.topic
+	case f.topic == "":
+		return !cfg.Needs().Log
+	default:
+		return cfg.Tier != logTier || cfg.Kafka.Topic != f.topic
+	}
+}
 
 // applyBacklog applies the operations that wait in a data folder's spool and log. It may close t, so the caller must use
 // the returned tier. If some operations cannot be applied, applyBacklog only logs a warning. A command that needs those
@@ -24,7 +80,7 @@ func (t *Tier) applyBacklog(ctx context.Context) (*Tier, error) {
 	served.Tier, served.Embedded = max(served.Tier, 2), true
 	// An error from logEnds is reported by Barrier below.
 	if topic, ends, _ := t.logEnds(ctx); len(ends) > 0 && !served.Needs().Registers {
-		served.Tier, served.Kafka.Topic, served.Kafka.Partitions = 3, topic, len(ends)
+		served.Tier, served.Kafka.Topic, served.Kafka.Partitions = logTier, topic, len(ends)
 	}
 	if err := t.Close(ctx); err != nil {
 		return nil, err

@@ -39,6 +39,9 @@ type Options struct {
 	Hooks tiers.Hooks
 	// Log defaults to [Quiet].
 	Log *slog.Logger
+
+	// foldersTier opens an embedded store at its own tier, even if the configured one could read it.
+	foldersTier bool
 }
 
 func newTier(cfg config.Config, o Options) *Tier {
@@ -61,6 +64,11 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 		}
 		if !o.Create && !o.Serve {
 			return nil, missing
+		}
+	}
+	if o.Serve && o.Register {
+		if err := applyStranded(ctx, cfg, o.Log); err != nil {
+			return nil, err
 		}
 	}
 	t, err := openRecorded(ctx, cfg, o)
@@ -95,7 +103,7 @@ func openRecorded(ctx context.Context, own config.Config, o Options) (*Tier, err
 		findSide := func(ctx context.Context) error { return t.findSide(ctx, own) }
 		followRules := func(ctx context.Context) error { return t.followRules(ctx, own) }
 		checkLeftover := func(context.Context) error { return t.checkLeftover(own) }
-		opened, err := t.OrClose(ctx, inOrder(ctx, t.openDatabases, findSide, checkLeftover, when(!o.Serve && !o.Restore, t.followProfile), followRules, t.openIdentified))
+		opened, err := t.OrClose(ctx, inOrder(ctx, t.openDatabases, findSide, checkLeftover, when(!o.Serve && !o.Restore, t.followFolder), followRules, t.openIdentified))
 		if !errors.As(err, &next) || try == tries || o.Restore {
 			return opened, err
 		}

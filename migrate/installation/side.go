@@ -81,6 +81,9 @@ func (t *Tier) confirmSide(ctx context.Context) error {
 
 // WarnMoved logs how to update a configuration that a migration has made outdated.
 func (t *Tier) WarnMoved(own config.Config) {
+	if t.Side.Embedded && t.Side.File == "" && own.Postgres.DSN == "" { // the data folder has all that a start needs
+		return
+	}
 	if was := sides.Of(own); !t.Record.Active() && (was.Tier != t.Side.Tier || was.Embedded != t.Side.Embedded || was.Topic != t.Side.Topic && !was.Embedded) {
 		t.log.Warn(fmt.Sprintf("this service has been migrated and is served as %v, but the configuration does not match; %s", t.Side, sides.RestartAdvice(t.Side)))
 	}
@@ -93,40 +96,6 @@ func (t *Tier) AsSide() *sides.Tier {
 		s.Embedded = e
 	}
 	return s
-}
-
-// followProfile gives a command the tier and the regions that an embedded store has recorded. If the tier changes, it
-// returns the configuration in a [reopenError].
-func (t *Tier) followProfile(ctx context.Context) error {
-	if t.shared != nil {
-		return nil
-	}
-	p, err := t.Profile(ctx)
-	if err != nil {
-		return err
-	}
-	cfg := t.Config
-	placements, err := t.local.db.Placements(ctx)
-	if err != nil {
-		return err
-	}
-	for _, at := range placements {
-		if !t.Record.Exists() || at.Topic == t.Side.Topic {
-			cfg.Tier, cfg.Embedded, cfg.Cassandra.Keyspace = max(cfg.Tier, sides.RegionTier), true, at.Keyspace
-			cfg.Kafka.Topic, cfg.Kafka.Partitions, cfg.Kafka.Stripes = at.Topic, at.Partitions, at.Stripes
-		}
-	}
-	if len(p.Regions) > 0 && !cfg.Needs().Regions && !t.Record.Regional {
-		for _, name := range p.Regions {
-			cfg.Regions = append(cfg.Regions, config.Region{Name: name})
-		}
-		cfg.Tier, cfg.Embedded = p.Tier, true
-		cfg.Region, err = t.Member(ctx)
-	}
-	if err == nil && sides.Fingerprint(cfg) != sides.Fingerprint(t.Config) {
-		return &reopenError{cfg}
-	}
-	return err
 }
 
 // forwardRecord copies the migration record to the store that should now serve, in case a crash interrupted the handover.

@@ -179,8 +179,7 @@ func (t *Tier) openEmbedded(ctx context.Context) error {
 		return err
 	}
 	dir, db := t.local.dir, t.local.db
-	// The zero value of Slots assigns all slots to this database.
-	t.Stores = tiers.Stores{Engine: tiers.SQLite, All: db, Databases: []tiers.Database{db}}
+	t.Stores = embeddedStores(db)
 	if t.Config.Needs().Registers {
 		t.Stores.Registers, t.Stores.RegistersFound = db.EdgeRegisters(), true
 	}

@@ -10,7 +10,7 @@ import (
 	"likectl/pkg/usage"
 )
 
-// WarnUnapplied warns if a higher tier has left unapplied operations in the data folder. The server still
+// WarnUnapplied warns if a higher tier has left operations in the data folder that the start could not apply. The server still
 // starts, because a lower tier is useful as a fallback and the operations can be applied later.
 func (t *Tier) WarnUnapplied(ctx context.Context) {
 	if !t.Config.Needs().Log && t.Config.Postgres.DSN == "" {

@@ -129,6 +129,13 @@ func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, err
 // nameTopics assigns a topic to each tier of the route that has a log. Tiers 3 and 4 cannot share a topic. If the topic names
 // collide, the tier without a configuration of its own gets its tier number appended to the name.
 func (p planner) nameTopics(q migrate.Request) error {
+	// A folder at tier 1 or 2 may have tier 3's records under the configured name, so tier 4 must not get that name.
+	for i := 1; i+1 < len(p.Route); i++ {
+		side := &p.Route[i]
+		if side.Embedded && !side.Needs().Registers && p.Route[i+1].Needs().Registers {
+			side.Topic = p.own.Kafka.Topic
+		}
+	}
 	for i := len(p.Route) - 1; i > 0; i-- {
 		side := &p.Route[i]
 		if !side.Needs().Log {

@@ -64,6 +64,11 @@ func (e *Explained) Err() error {
 	return nil
 }
 
+// Sets reports whether a flag, a variable or the file sets a key.
+func (e *Explained) Sets(key string) bool {
+	return slices.ContainsFunc(e.Settings, func(s Setting) bool { return s.Key == key && s.Origin != "default" })
+}
+
 func in(file string) string {
 	if file == "" {
 		return ""

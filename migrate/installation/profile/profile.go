@@ -88,6 +88,16 @@ func (d *Databases) RecordProfile(ctx context.Context) error {
 	})
 }
 
+// RecordTier is [Databases.RecordProfile] for a command, whose configuration may lack the rules. A store without rules keeps
+// no tier either, so that an import can still give it some.
+func (d *Databases) RecordTier(ctx context.Context) error {
+	return stored.Edit(ctx, d.Tables()[0], func(p *stored.Profile) {
+		if p.HasRules() {
+			d.describeTier(p)
+		}
+	})
+}
+
 // ReplaceRules is [Databases.RecordProfile] for an API server that has started, which alone replaces the rules. It returns
 // the keys of the restrictions that it has lifted.
 func (d *Databases) ReplaceRules(ctx context.Context, rules stored.Rules) (lifted []string, err error) {
