@@ -34,6 +34,9 @@ func (m *Relayed) Verify(ctx context.Context, j *Job, v *Verification) error {
 			return err
 		}
 		total = v.Checked - before
+		if e == serving {
+			v.Edges = total
+		}
 	}
 	for _, end := range m.Ends {
 		if err := VerifyCounts(ctx, j, end.Counts(), v); err != nil {

@@ -174,6 +174,8 @@ type Verification struct {
 	Repaired    int64 `json:"repaired"`
 	// Counts is how many of the checked rows are counts that were compared with their edges.
 	Counts int64 `json:"counts,omitempty"`
+	// Edges is how many edges the serving tier had in a move between tiers 3 and 4. Checked has those of both tiers.
+	Edges int64 `json:"edges,omitempty"`
 	// Examples describe the first differences.
 	Examples []string  `json:"examples,omitempty"`
 	Began    time.Time `json:"began,omitzero"`

@@ -30,7 +30,8 @@ func (r *Record) Task() Task {
 	}
 	preparing := r.preparingTasks()
 	verifying := r.verifyingTasks()
-	all := slices.Concat(preparing, verifying, []string{"switching (" + r.Phase() + ")", "closing the old " + r.subject()})
+	all := r.Tasks()
+	all[len(all)-2] += " (" + r.Phase() + ")"
 	pass := max(r.Progress.Pass, 1)
 	verifies := r.Asked != nil || (r.Step == Prepared && !r.Verified.recent())
 	number := len(all)
@@ -45,6 +46,15 @@ func (r *Record) Task() Task {
 		number = len(all) - 1
 	}
 	return Task{Number: number, Of: len(all), Name: all[number-1]}
+}
+
+// Tasks names the numbered tasks of the present move.
+func (r *Record) Tasks() []string {
+	verified := *r
+	if r.Asked == nil { // a cutover verifies while the source serves
+		verified.Step = Prepared
+	}
+	return slices.Concat(r.preparingTasks(), verified.verifyingTasks(), []string{"switching", "closing the old " + r.subject()})
 }
 
 // subject names what the move replaces.

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"likectl/cmd/imports"
+	"likectl/cmd/migrate"
 	"likectl/cmd/schema"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
@@ -93,6 +94,20 @@ func TestImportEqualsRecountAtTier4(t *testing.T) {
 		return
 	}
 	importTwice(t, "5000", "csv")
+}
+
+// The events leave more than 100,000 likes.
+func TestRecountAfterMigratingToTier5AndBack(t *testing.T) {
+	longtest.Only(t, "benchmarks")
+	data, path := importOnce(t, "160000", "csv")
+	for _, tier := range []string{"5", "1"} {
+		cmd := migrate.NewCmd()
+		cmd.SetOut(t.Output())
+		cmd.SetErr(t.Output())
+		cmd.SetArgs([]string{"--to", tier, "--execute", "--data", data})
+		require.NoError(t, cmd.ExecuteContext(t.Context()))
+		compare(t, data, path)
+	}
 }
 
 func importOnce(t *testing.T, events, format string) (data, path string) {

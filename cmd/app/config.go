@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"likectl/cmd/cli"
+	"likectl/migrate/installation"
 	"likectl/migrate/sides"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/config"
@@ -24,7 +25,7 @@ func AddStoreFlags(cmd *cobra.Command) {
 	flags := cmd.PersistentFlags()
 	flags.StringP("config", "c", "", "configuration file, such as configs/tier1.yaml")
 	flags.String("data", config.Default().Data, "data folder: holds the secret, the spool and the embedded database")
-	flags.Bool("embedded", false, "store the likes in SQLite in the data folder, even with -c or --tier")
+	flags.Bool("embedded", false, "store the likes in SQLite in the data folder, even with -c or in a deployment")
 	flags.String("dsn", "", "Postgres connection string; prefer LIKECTL_POSTGRES_DSN, flags are visible to other users")
 	flags.Bool("platform-env", false, "follow the variables PORT, DATABASE_URL and REDIS_URL of a hosting platform")
 	flags.String("region", "", "at tier 5: the region to work in")
@@ -53,9 +54,13 @@ func UseTarget(cmd *cobra.Command, at *Target) {
 
 // UseTargetConfig is [UseTarget] for a command that adds the flags itself.
 func UseTargetConfig(cmd *cobra.Command, at *Target) {
-	UseConfig(cmd, &at.Config, func(cmd *cobra.Command) error {
+	useExplained(cmd, &at.Config, func(cmd *cobra.Command, e *config.Explained) error {
 		if at.Admin == "" && cmd.Flag("admin") != nil {
 			at.preferServer()
+		}
+		if at.Admin == "" {
+			hintAtFile(cmd, at.Config)
+			at.Config = installation.ReadFolder(cmd.Context(), at.Config).ForCommand(e)
 		}
 		return CheckStores(cmd, at.Config)
 	})
@@ -84,23 +89,38 @@ func UseServer(cmd *cobra.Command, at *Target) {
 	})
 }
 
-// OnlyHelp is the annotation for a command that only prints its help. [UseConfig] loads no configuration for such a
-// command, so the help is available even if the configuration is invalid.
+// OnlyHelp is the annotation for a command that only prints its help if it has no flags. [UseConfig] then loads no
+// configuration, so the help is available even if the configuration is invalid.
 const OnlyHelp = "only-help"
 
 // UseConfig loads cfg before the command or a subcommand runs, and then calls check unless it is nil.
 func UseConfig(cmd *cobra.Command, cfg *config.Config, check func(*cobra.Command) error) {
-	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) (err error) {
-		if cmd.Annotations[OnlyHelp] != "" {
+	useExplained(cmd, cfg, func(cmd *cobra.Command, _ *config.Explained) error {
+		if check == nil {
 			return nil
 		}
-		if *cfg, err = config.Load(Sources(cmd)); err == nil && check != nil {
-			err = check(cmd)
+		return check(cmd)
+	})
+}
+
+func useExplained(cmd *cobra.Command, cfg *config.Config, complete func(*cobra.Command, *config.Explained) error) {
+	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		if cmd.Annotations[OnlyHelp] != "" && cmd.Flags().NFlag() == 0 {
+			return nil
 		}
-		if err == nil {
-			cfg.Counters.Declare()
+		e, err := config.Explain(Sources(cmd))
+		if err != nil {
+			return usage.Mark(err)
 		}
-		return usage.Mark(err)
+		if err := e.Err(); err != nil {
+			return usage.Mark(err)
+		}
+		*cfg = e.Config
+		if err := complete(cmd, e); err != nil {
+			return usage.Mark(err)
+		}
+		cfg.Counters.Declare()
+		return nil
 	}
 }
 

@@ -9,27 +9,22 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"net"
 	"net/http"
 	"net/http/pprof"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
 
+	"likectl/migrate"
 	"likectl/migrate/host"
 	"likectl/migrate/installation"
 	"likectl/pkg/abuse"
 	"likectl/pkg/adminapi"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/hot"
 	"likectl/pkg/httpapi"
 	"likectl/pkg/identity"
@@ -37,7 +32,6 @@ import (
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
-	"likectl/pkg/store/tables"
 	"likectl/pkg/telemetry"
 	"likectl/pkg/usage"
 )
@@ -305,81 +299,5 @@ func (s *Server) announceStop() error {
 	}
 }
 
-// bannerTTL is the lifetime of the example token that [Server.Banner] prints.
-const bannerTTL = time.Hour
-
-// Banner describes the running server and gives an example request.
-//
-// On a terminal the example includes a token. Other output may end up in a log, so there the example shows the
-// command that creates a token.
-func (s *Server) Banner(w io.Writer, terminal bool) error {
-	c := s.tier().Service.Contract()
-	token, err := s.exampleToken(terminal)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(w, `likectl tier %d: %s
-  data      %s
-  promise   %s
-  secret    %s signs the tokens: likectl token --user ID --data %s
-  API       http://%s
-  admin     http://%s (/dashboard, /metrics, profiles)
-
-  try it, as user 1 for an hour:
-
-  curl -X POST http://%s/v1/like -H 'Content-Type: application/json' -H "Authorization: Bearer %s" -d '{"item_id":"1","item_type":"%s"}'
-
-`, c.Tier, c.Name, s.tier().Backend, describeContract(c), datadir.SecretSource(s.cfg.Data), s.cfg.Data, s.Addr(), s.admin.Addr(), s.Addr(), token, s.itemType())
-	if err == nil && s.cfg.Demo {
-		_, err = fmt.Fprintf(w, "  or open http://%s/demo in two windows\n\n", s.Addr())
-	}
-	if err == nil && s.tier().EmbeddedRegions() != nil {
-		lines := tables.Map(s.regions(), func(r *Server) string {
-			home := map[bool]string{true: " (home)"}[r.tier().Stores.Regions.IsHome()]
-			return fmt.Sprintf("  %-9s http://%s, admin http://%s%s\n", r.tier().Config.Region, r.Addr(), r.AdminAddr(), home)
-		})
-		_, err = fmt.Fprintf(w, "  then read the count in another region; all accept the same tokens:\n\n%s\n", strings.Join(lines, ""))
-	}
-	return err
-}
-
-// exampleToken returns a token of user 1, or the command that makes one.
-func (s *Server) exampleToken(terminal bool) (string, error) {
-	if terminal {
-		return s.tokens.Mint(1, auth.User, bannerTTL)
-	}
-	program, err := os.Executable()
-	if err != nil {
-		return "", err
-	}
-	data, err := filepath.Abs(s.cfg.Data)
-	if err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("$(%s token --user 1 --ttl %v --data %s)", usage.Quoted(program), bannerTTL, usage.Quoted(data)), nil
-}
-
-// Announce logs the addresses, tier, roles and backend of the server and of each embedded region.
-func (s *Server) Announce() {
-	for _, r := range s.regions() {
-		r.log.Info("listening", "api", r.Addr(), "admin", r.AdminAddr(), "tier", r.tier().Service.Contract().Tier, "roles", r.cfg.Roles, "backend", r.tier().Backend)
-	}
-}
-
-// itemType returns the name of the item type with the lowest number. The banner and the demo page use it.
-func (s *Server) itemType() string {
-	types := s.cfg.Items.Types
-	return slices.MinFunc(slices.Collect(maps.Keys(types)), func(a, b string) int { return types[a] - types[b] })
-}
-
-// describeContract describes a tier's guarantees in one sentence.
-func describeContract(c likes.Contract) string {
-	text := "an acknowledged like is " + c.Ack.String() + " to disk"
-	if c.Ack == likes.AckLogged {
-		text = "an acknowledged like is in the log, on all in-sync replicas"
-	}
-	if c.CountEqualsEdges {
-		return text + ", counts equal the likes at every instant"
-	}
-	return fmt.Sprintf("%s, counts lag at most %v", text, c.CountStaleness)
-}
+// Side returns the tier that serves, which a migration may have changed.
+func (s *Server) Side() migrate.Side { return s.tier().Side }

@@ -94,7 +94,8 @@ func (at Target) Hot(ctx context.Context, n int) ([]adminapi.HotItem, error) {
 // Running has the methods of a [Server] that `serve` needs.
 type Running interface {
 	Announce()
-	Banner(w io.Writer, terminal bool) error
+	Banner(w io.Writer, terminal bool, notes ...string) error
+	Side() migrate.Side
 	Serve(ctx context.Context) error
 }
 

@@ -33,9 +33,9 @@ and no backend is contacted: likectl doctor checks those.`,
 		c := &cobra.Command{
 			Use: use, Short: short, Example: example, Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error {
-				e, err := config.Explain(app.Sources(cmd))
+				e, err := app.ReadStartup(cmd)
 				if err != nil {
-					return usage.Mark(err)
+					return err
 				}
 				if use == "validate" && len(e.Problems) == 0 { // also run the startup checks that need no backend
 					if err := app.CheckStores(cmd, e.Config); err != nil {
@@ -46,7 +46,7 @@ and no backend is contacted: likectl doctor checks those.`,
 						cmd.PrintErrln("warning:", warning)
 					}
 				}
-				return run(cmd.OutOrStdout(), output, e)
+				return run(cmd.OutOrStdout(), output, e.Explained)
 			},
 		}
 		cli.OutputFlag(c, &output)

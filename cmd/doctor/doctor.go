@@ -54,7 +54,7 @@ The exit code is 1 if anything failed, else 0.`,
   likectl doctor --data /var/lib/likectl --output json`,
 		Args: cobra.NoArgs,
 	}
-	app.UseStores(cmd, &o.Config)
+	app.UseStartup(cmd, func(s *app.Startup) { o.Config = s.Config })
 	cmd.Flags().Int("tier", config.Default().Tier, "architecture {1|2|3|4|5}")
 	cmd.Flags().IntVar(&o.Instances, "instances", 1, "servers that share the backends, 1 to 4096")
 	cli.OutputFlag(cmd, &o.Output)

@@ -27,6 +27,11 @@ type Options struct {
 	// Watch keeps printing the status until the migration waits for the operator or ends.
 	Watch  bool
 	Output cli.Output
+
+	// executing is the command line that carries out a dry run.
+	executing string
+	// alone is set if no server runs, and the command has done the work.
+	alone bool
 }
 
 // NewCmd returns the command with its subcommands.
@@ -41,7 +46,7 @@ keeps answering requests.
   start     open the target on every instance, and copy what it lacks
   cutover   verify, then switch the instances to the target
   finish    close the old tier; until then, rollback returns to it
-  run       all of these in one go
+  run       all of these in one go; likectl migrate --to N is short for it
 
 The running instances do the work and need no restart. These commands set the
 goal and wait for it. Interrupting one does not stop the instances: an interrupted
@@ -50,9 +55,10 @@ rollback. Nothing is changed without --execute.
 
 -c names the configuration that the service runs with now, and --target the new
 one, which likectl config init --from writes. Every instance must have that file
-at the same path. An embedded service needs no --target.`,
-		Example: `  # the server that likectl serve has started, up to tier 3
-  likectl migrate run --to 3 --admin http://127.0.0.1:9090 --execute
+at the same path. An embedded service needs neither, and may be stopped.`,
+		Example: `  # the service that likectl serve has started: see the plan, then move it to tier 3
+  likectl migrate --to 3
+  likectl migrate --to 3 --execute
 
   # on real servers, step by step
   likectl config init --from tier1.yaml --tier 2 > tier2.yaml
@@ -69,27 +75,26 @@ at the same path. An embedded service needs no --target.`,
 	flags.StringVar(&o.Request.Target, "target", "", "configuration file of the tier to move to")
 	flags.BoolVar(&o.Request.Execute, "execute", false, "carry the command out; without it, it is only checked")
 	flags.IntVar(&o.Request.MaxRate, "max-rate", 0, fmt.Sprintf("rows a second that are copied or compared (default %d)", migrate.DefaultMaxRate))
+	cli.OutputFlag(cmd, &o.Output)
+	cmd.Annotations = map[string]string{app.OnlyHelp: "true"}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		switch given := cmd.Flags(); {
+		case given.NFlag() == 0:
+			return cmd.Help()
+		case given.Changed("to") || given.Changed("target"):
+			return runAction(cmd, migrate.ActionRun, nil, o)
+		default:
+			return cli.Usagef("name the tier to move to, as in `likectl migrate --to 2`, or a subcommand; see likectl migrate --help")
+		}
+	}
 	sub := func(action migrate.Action, short, example string) *cobra.Command {
 		c := &cobra.Command{Use: string(action), Short: short, Example: "  likectl migrate " + string(action) + " " + example, Args: cobra.NoArgs}
-		c.RunE = func(cmd *cobra.Command, args []string) (err error) {
-			if o.Request.Action = action; len(args) > 0 {
-				o.Request.Instance = args[0]
-			}
-			if cmd.Flags().Changed("max-rate") && o.Request.MaxRate < 1 {
-				return cli.Usagef("--max-rate is %d, want 1 or more", o.Request.MaxRate)
-			}
-			if o.Request.Target != "" {
-				if o.Request.Target, err = filepath.Abs(o.Request.Target); err != nil {
-					return err
-				}
-			}
-			return Run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
-		}
+		c.RunE = func(cmd *cobra.Command, args []string) error { return runAction(cmd, action, args, o) }
 		cli.OutputFlag(c, &o.Output)
 		cmd.AddCommand(c)
 		return c
 	}
-	sub(migrate.ActionRun, "Start, cut over and finish", "--to 2 --admin http://127.0.0.1:9090 --execute")
+	sub(migrate.ActionRun, "Start, cut over and finish", "--to 2 --execute")
 	sub(migrate.ActionPlan, "Check the target as doctor does, and list each step with its undo and an estimate", "-c tier1.yaml --target tier2.yaml")
 	sub(migrate.ActionStart, "Open the target on every instance and copy what it lacks; the old tier keeps serving", "-c tier1.yaml --target tier2.yaml --execute")
 	sub(migrate.ActionStatus, "Show the phase, the progress and the instances", "-c tier1.yaml --watch").
@@ -106,6 +111,33 @@ at the same path. An embedded service needs no --target.`,
 	return cmd
 }
 
+// runAction completes the options from the command line, and calls [Run].
+func runAction(cmd *cobra.Command, action migrate.Action, args []string, o Options) (err error) {
+	o.executing = executingCommand(cmd)
+	o.Request.Action = action
+	if len(args) > 0 {
+		o.Request.Instance = args[0]
+	}
+	if cmd.Flags().Changed("max-rate") && o.Request.MaxRate < 1 {
+		return cli.Usagef("--max-rate is %d, want 1 or more", o.Request.MaxRate)
+	}
+	if o.Request.Target != "" {
+		if o.Request.Target, err = filepath.Abs(o.Request.Target); err != nil {
+			return err
+		}
+	}
+	return Run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
+}
+
+// executingCommand returns the command line that carries out a plan. Someone who asks for the plan goes step by step.
+func executingCommand(cmd *cobra.Command) string {
+	words := "migrate"
+	if action := migrate.Action(cmd.Name()); action == migrate.ActionPlan || action == migrate.ActionStart {
+		words = "migrate start"
+	}
+	return cli.CommandLine(words, append(cli.FlagsExcept(cmd, "execute"), "--execute"))
+}
+
 // Run executes o.Request. It writes the result to w, and progress messages to the notes writer.
 func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 	q := o.Request
@@ -119,10 +151,9 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()
-	alone := false
 	if waits {
 		cli.NameStore(notes, o.Output, service.Name)
-		if alone, err = service.StandIn(ctx); err != nil {
+		if o.alone, err = service.StandIn(ctx); err != nil {
 			return err
 		}
 	}
@@ -139,8 +170,8 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 	}
 	// After `migrate resume`, wait only if no server is running and this process does the work itself. Otherwise,
 	// the command that started the migration is already waiting, and the copy may take hours.
-	if o.Watch || waits && (q.Action != migrate.ActionResume || alone) {
-		if s, err = wait(ctx, notes, service, s); err != nil {
+	if o.Watch || waits && (q.Action != migrate.ActionResume || o.alone) {
+		if s, err = wait(ctx, notes, service, s, o.alone); err != nil {
 			return err
 		}
 	}
@@ -161,14 +192,13 @@ const (
 )
 
 // wait prints the progress until the migration reaches its goal.
-func wait(ctx context.Context, notes io.Writer, service *app.Service, s migrate.Status) (migrate.Status, error) {
+func wait(ctx context.Context, notes io.Writer, service *app.Service, s migrate.Status, alone bool) (migrate.Status, error) {
 	watcher := watcher{out: notes, terminal: progress.IsTerminal(notes)}
 	defer watcher.erase()
 	for read := time.Now(); !s.Arrived(); {
 		watcher.show(&s, time.Now())
 		if retry.Sleep(ctx, pollEvery) != nil {
-			return s, cli.WithCode(cli.Interrupted, errors.New("interrupted; running instances continue the migration, and after `run` or `finish` go past the point of rollback: "+
-				"run the command again to wait for it, or `likectl migrate pause --execute` to suspend it"))
+			return s, cli.WithCode(cli.Interrupted, interruption(alone))
 		}
 		next, err := service.Migrate(ctx, migrate.Request{Action: migrate.ActionStatus})
 		switch {
@@ -178,7 +208,16 @@ func wait(ctx context.Context, notes io.Writer, service *app.Service, s migrate.
 			return s, fmt.Errorf("the status cannot be read; nothing is lost, and running the command again resumes: %w", err)
 		}
 	}
+	watcher.catchUp(&s.Record)
 	return s, nil
+}
+
+func interruption(alone bool) error {
+	if alone {
+		return errors.New("interrupted; nothing is lost, and the migration continues when you run the command again or start a server")
+	}
+	return errors.New("interrupted; running instances continue the migration, and after `run` or `finish` go past the point of rollback: " +
+		"run the command again to wait for it, or `likectl migrate pause --execute` to suspend it")
 }
 
 // outcome returns an error if verification found differences, or if the migration was rolled back while the command

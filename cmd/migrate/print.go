@@ -21,7 +21,7 @@ func printPlan(w io.Writer, o Options, s *migrate.Status) (err error) {
 	if o.Output == cli.JSON {
 		err = json.NewEncoder(w).Encode(s)
 	} else {
-		_, err = io.WriteString(w, planText(p))
+		_, err = io.WriteString(w, planText(p, o.executing))
 	}
 	if err == nil && !p.Feasible() {
 		err = errors.New("the target cannot be used; nothing was changed")
@@ -29,7 +29,7 @@ func printPlan(w io.Writer, o Options, s *migrate.Status) (err error) {
 	return err
 }
 
-func planText(p *migrate.Plan) string {
+func planText(p *migrate.Plan, executing string) string {
 	var b strings.Builder
 	printWarnings(&b, p)
 	switch {
@@ -53,7 +53,7 @@ func planText(p *migrate.Plan) string {
 		fmt.Fprintf(&b, "%sabout %v; undo: %s\n", stepIndent, step.Estimate, step.Undo)
 	}
 	fmt.Fprintf(&b, "\nEstimated for about %s and %s, at up to %d rows/s.\n", cli.Count(p.Edges, "edge"), cli.Count(p.Counts, "count"), p.MaxRate)
-	b.WriteString("Nothing was changed. `likectl migrate start` or `run` with --execute begins.\n")
+	fmt.Fprintf(&b, "Nothing was changed. To begin:\n  %s\n", executing)
 	return b.String()
 }
 

@@ -71,6 +71,21 @@ func TestATerminalKeepsOnlyTheSteps(t *testing.T) {
 	require.True(t, strings.HasSuffix(out.String(), clearLine))
 }
 
+func TestStepsBetweenTwoPollsArePrinted(t *testing.T) {
+	var out strings.Builder
+	w, s := watcher{out: &out}, statusAt(migrate.Starting, migrate.Side{Tier: 1}, migrate.Side{Tier: 2}, three)
+	s.Record.Rung = 0
+	w.show(s, time.Now())
+	s.Record.Rung = 1
+	for _, s.Record.Step = range []migrate.Step{migrate.MixedOld, migrate.MixedNew} {
+		w.show(s, time.Now())
+	}
+	s.Record.Step = migrate.Finished
+	w.catchUp(&s.Record)
+	const steps = "step 1 of 4: preparing the new tier\nstep 2 of 4: recounting tier %d\nstep 3 of 4: switching\nstep 4 of 4: closing the old tier\n"
+	require.Equal(t, fmt.Sprintf("tier 1 -> 2 (on the way to tier 3)\n"+steps+"tier 2 -> 3\n"+steps, 1, 2), out.String())
+}
+
 func TestStalledWorkHasNoEstimate(t *testing.T) {
 	s := statusAt(migrate.Copying, three, four)
 	s.Record.Progress = migrate.Progress{Work: "copying edges", Done: 50, Total: 100, Rate: 25, Left: 2 * time.Second}
@@ -82,11 +97,11 @@ func TestStalledWorkHasNoEstimate(t *testing.T) {
 
 func TestTheSummaryHasOnlyWhatApplies(t *testing.T) {
 	s := statusAt(migrate.Finished, three, four)
-	s.Record.Verified = &migrate.Verification{Checked: 2200, Counts: 200}
+	s.Record.Verified = &migrate.Verification{Checked: 2200, Counts: 200, Edges: 1000}
 	s.Record.Rules = &migrate.Rules{Target: migrate.TargetFile{Path: four.File}}
 	require.Equal(t, `tier 3 -> 4: finished after 4m12s.
 Tier 4 serves.
-Verified 2000 edges and 200 counts of both tiers: 0 differences.
+Verified 1000 edges and their counts in both tiers: 0 differences.
 Deleted tier 3's edges and counts in Postgres.
 No restart is needed; start likectl with `+"`-c /missing/tier4.yaml --tier 4`"+` from now on (kafka.topic
 is likes-4).
@@ -111,7 +126,7 @@ is likes-4).
 func TestThePlanNamesWhatFinishDeletes(t *testing.T) {
 	p := &migrate.Plan{Route: migrate.Route(migrate.Side{Tier: 2}, four), MaxRate: migrate.DefaultMaxRate}
 	p.Explain()
-	text := planText(p)
+	text := planText(p, "likectl migrate --to 4 --execute")
 	require.Regexp(t, `close tier 2 .*\n +deletes nothing\n`, text)
 	require.Regexp(t, `close tier 3 .*\n +deletes tier 3's edges and counts in Postgres\n`, text)
 	require.NotRegexp(t, `.{101}`, text)

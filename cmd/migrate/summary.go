@@ -17,7 +17,12 @@ func summary(s *migrate.Status, o Options) string {
 	finished := r.Step == migrate.Finished && !r.Returning
 	var b strings.Builder
 	b.WriteString(paragraph(ending(s)))
-	b.WriteString(paragraph(serves(s)))
+	running := !o.alone && len(s.Instances) > 0
+	if running {
+		b.WriteString(paragraph(serves(s)))
+	} else {
+		fmt.Fprintf(&b, "The service is stopped, at tier %d.\n", s.Tier)
+	}
 	if finished {
 		b.WriteString(paragraph(verified(r)))
 	}
@@ -28,12 +33,24 @@ func summary(s *migrate.Status, o Options) string {
 	// Someone who asks for the status with the new configuration knows where it is.
 	switched := o.Request.Action == migrate.ActionStatus && sides.Matches(o.Config, r, r.Side(migrate.Target))
 	if finished && !switched {
-		b.WriteString(paragraph("No restart is needed; " + sides.RestartAdvice(r.Side(migrate.Target)) + "."))
+		b.WriteString(paragraph(nextStart(r.Side(migrate.Target), running)))
 	}
 	if finished && r.Rules != nil && slices.Contains(r.Rules.Partial, r.Rules.Target) {
 		b.WriteString(paragraph("The target lacks some of the service's rules, which stay in force. Copy them into it before you change a rule there."))
 	}
 	return b.String()
+}
+
+// nextStart says how to start the service after a migration.
+func nextStart(side migrate.Side, running bool) string {
+	advice := sides.RestartAdvice(side)
+	if side.Embedded && side.File == "" {
+		advice = "start likectl without --tier from now on: the data folder has the tier"
+	}
+	if running {
+		return "No restart is needed; " + advice + "."
+	}
+	return "To serve it, " + advice + "."
 }
 
 // ending says how the whole migration ended, and when.
@@ -65,8 +82,9 @@ func verified(r *migrate.Record) string {
 	}
 	rows := cli.Count(v.Checked, "row")
 	switch {
-	case r.Copies() && !r.Exclusive() && v.Counts > 0:
-		rows = fmt.Sprintf("%s and %s of both tiers", cli.Count(v.Checked-v.Counts, "edge"), cli.Count(v.Counts, "count"))
+	case v.Edges > 0:
+		rows = cli.Count(v.Edges, "edge") + " and their counts in both tiers"
+	case r.Copies():
 	case v.Counts > 0:
 		rows = cli.Count(v.Counts, "count") + " against the edges"
 	}

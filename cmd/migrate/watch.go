@@ -30,8 +30,9 @@ type watcher struct {
 
 	heading string
 	task    migrate.Task
-	drawn   string // the line that is redrawn
-	printed string // the last line of progress in a log
+	tasks   []string // of the move that task belongs to
+	drawn   string   // the line that is redrawn
+	printed string   // the last line of progress in a log
 	due     time.Time
 	gap     time.Duration
 
@@ -44,17 +45,49 @@ type watcher struct {
 var amounts = regexp.MustCompile(`[ :]\d+\b`)
 
 func (w *watcher) show(s *migrate.Status, now time.Time) {
+	w.catchUp(&s.Record)
 	if text := heading(&s.Record); text != w.heading {
 		w.heading, w.task = text, migrate.Task{}
 		w.println(text)
 	}
-	if task := s.Record.Task(); task != w.task && task.Name != "" {
+	w.tasks = s.Record.Tasks()
+	task := s.Record.Task()
+	if task.Number > 0 {
+		task.Name = w.tasks[task.Number-1] // without the phase, which would repeat the line
+	}
+	if task != w.task && task.Name != "" {
 		w.task, w.said = task, nil
 		w.due, w.gap = now.Add(firstGap), firstGap
 		w.println(taskName(task))
 	}
 	w.showReasons(s, now)
 	w.showFigures(figures(s), now)
+}
+
+// catchUp prints the steps that began and ended between two polls.
+func (w *watcher) catchUp(r *migrate.Record) {
+	if w.task.Number == 0 || r.Goal == migrate.RolledBack || r.Returning {
+		return
+	}
+	if w.heading != heading(r) {
+		w.printThrough(len(w.tasks))
+		w.heading, w.task = heading(r), migrate.Task{}
+		w.tasks = r.Tasks()
+		w.println(w.heading)
+	}
+	switch {
+	case !r.Active():
+		w.printThrough(len(w.tasks))
+	case !r.Arrived():
+		w.printThrough(r.Task().Number - 1)
+	}
+}
+
+func (w *watcher) printThrough(last int) {
+	for number := w.task.Number + 1; number <= last; number++ {
+		w.task = migrate.Task{Number: number, Of: len(w.tasks), Name: w.tasks[number-1]}
+		w.println(taskName(w.task))
+	}
 }
 
 func (w *watcher) showReasons(s *migrate.Status, now time.Time) {

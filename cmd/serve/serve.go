@@ -4,14 +4,17 @@ package serve
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/cmd/internal/demo"
+	"likectl/migrate"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/progress"
@@ -19,7 +22,7 @@ import (
 
 // Options holds the options of `likectl serve`.
 type Options struct {
-	Config config.Config
+	*app.Startup
 	// AdoptSecret registers this data folder's secret as the one that all instances must use.
 	AdoptSecret bool
 }
@@ -34,7 +37,8 @@ func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command 
 		Long: `Run the like service until SIGINT or SIGTERM.
 
 Without flags it needs no setup: it keeps its data in ./likectl-data and prints a curl
-command to try. With a configuration file it uses the backends named there.`,
+command to try. With --tier alone, it runs that tier in this process, on substitutes for
+its servers. With a configuration file it uses the backends named there.`,
 		Example: `  # a like service on this machine, nothing else installed
   likectl serve
 
@@ -42,8 +46,8 @@ command to try. With a configuration file it uses the backends named there.`,
   likectl serve --demo
 
   # other tiers in this process, to try them out; each service needs its own data folder
-  likectl serve --tier 3 --embedded --data tier3-data
-  likectl serve --tier 5 --embedded --data tier5-data
+  likectl serve --tier 3 --data tier3-data
+  likectl serve --tier 5 --data tier5-data
 
   # tier 1 on the Postgres that the file names
   likectl schema up -c configs/tier1.yaml
@@ -57,7 +61,7 @@ command to try. With a configuration file it uses the backends named there.`,
 		Args: cobra.NoArgs,
 	}
 	var o Options
-	app.UseStores(cmd, &o.Config)
+	app.UseStartup(cmd, func(s *app.Startup) { o.Startup = s })
 	app.AddServeFlags(cmd)
 	cmd.Flags().Bool("demo", false, "serve a page of like buttons at /demo, on a loopback address only")
 	cmd.Flags().BoolVar(&o.AdoptSecret, "adopt-secret", false, "register this data folder's secret as the one that all instances must use")
@@ -77,6 +81,9 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 	if warning := o.Config.StoreWarning(); warning != "" {
 		log.Warn(warning)
 	}
+	if o.Implied {
+		log.Warn(embeddedNote(o.Config.Tier))
+	}
 	err = run(ctx, w, o, log)
 	for errors.Is(err, installation.ErrRulesChanged) && ctx.Err() == nil {
 		log.Info("reopening with the store's rules")
@@ -92,13 +99,40 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 func run(ctx context.Context, w io.Writer, o Options, log *slog.Logger) error {
 	server, err := app.Start(ctx, demo.Configure(o.Config), log, o.AdoptSecret)
 	if err != nil {
-		return err
+		return o.ExplainRefusal(err)
 	}
+	notes := folderNotes(o, server.Side())
 	// The banner is for interactive use, not for production logs.
-	if !o.Config.Has(config.RoleAPI) || o.Config.Log.Format == "json" || o.Config.Postgres.DSN != "" && !progress.IsTerminal(w) {
+	inProduction := o.Config.Log.Format == "json" || (o.Config.Postgres.DSN != "" && !progress.IsTerminal(w))
+	if inProduction || !o.Config.Has(config.RoleAPI) {
+		for _, note := range notes {
+			log.Warn(note)
+		}
 		server.Announce()
-	} else if err := server.Banner(w, progress.IsTerminal(w)); err != nil {
+		return server.Serve(ctx)
+	}
+	if o.Implied {
+		notes = append(notes, embeddedNote(server.Side().Tier))
+	}
+	if err := server.Banner(w, progress.IsTerminal(w), notes...); err != nil {
 		log.Warn("banner not printed", "error", err)
 	}
 	return server.Serve(ctx)
+}
+
+func embeddedNote(tier int) string {
+	return fmt.Sprintf("no backend is named, so the service runs embedded in this process; `likectl config init --tier %d` prints a file for real servers", tier)
+}
+
+// folderNotes explains how an embedded store has changed what the user asked for.
+func folderNotes(o Options, served migrate.Side) (notes []string) {
+	if len(o.FromFolder) > 0 {
+		notes = append(notes, fmt.Sprintf("the data folder has supplied the %s and the rules, which this configuration leaves out",
+			strings.Join(o.FromFolder, ", the ")))
+	}
+	if served.Embedded && o.Sets("tier") && served.Tier != o.Config.Tier {
+		notes = append(notes, fmt.Sprintf("tier %d serves instead of tier %d, because a migrated service changes its tier only by another migration: `%s`",
+			served.Tier, o.Config.Tier, o.MigrateCommand()))
+	}
+	return notes
 }

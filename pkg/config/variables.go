@@ -112,6 +112,25 @@ func (c Config) StoreWarning() string {
 		"put the connection string in " + dsnVariable + ", follow DATABASE_URL with --platform-env, or choose SQLite with --embedded"
 }
 
+// deploymentVariable matches the variables that name a backend or its login, or that choose the store or the roles.
+var deploymentVariable = regexp.MustCompile(`^(REDIS_URL|` + envPrefix +
+	`_((REDIS|KAFKA|CASSANDRA)_\w*(ADDRS|URL|MASTER|USERNAME|PASSWORD|FILE)|REGIONS?|GLOBAL_\w+|EMBEDDED|PLATFORM_ENV|ROLES))$`)
+
+// SignOfDeployment returns a reason to think that the configuration is not a trial on one machine, or "". An empty variable
+// counts, because a deployment may have failed to fill it.
+func (c Config) SignOfDeployment() string {
+	for _, entry := range os.Environ() {
+		name, value, _ := strings.Cut(entry, "=")
+		if suggestsDatabase(name, value) || deploymentVariable.MatchString(name) {
+			return name + " is set"
+		}
+	}
+	if !isLoopback(c.Listen) {
+		return "other machines can reach " + c.Listen
+	}
+	return ""
+}
+
 func suggestsDatabase(name, value string) bool {
 	if strings.HasPrefix(name, envPrefix+"_TEST_") {
 		return false

@@ -1,0 +1,140 @@
+package app
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"likectl/cmd/cli"
+	"likectl/migrate/installation"
+	"likectl/pkg/config"
+	"likectl/pkg/usage"
+)
+
+// Startup is the configuration that a server gets from a command line and its data folder. `doctor` and `config` use it too,
+// so that they agree with `serve`.
+type Startup struct {
+	*config.Explained
+	// Implied is set if the tier runs embedded although the user did not ask for that.
+	Implied bool
+	// FromFolder names the settings that [Startup.Complete] has taken from the data folder.
+	FromFolder []string
+
+	cmd *cobra.Command
+	// deployment is the reason why --tier does not imply --embedded.
+	deployment string
+}
+
+// ReadStartup reads the configuration, which may be invalid. --tier implies --embedded unless something suggests a deployment.
+func ReadStartup(cmd *cobra.Command) (*Startup, error) {
+	file, overrides := Sources(cmd)
+	e, err := config.Explain(file, overrides)
+	if err != nil {
+		return nil, usage.Mark(err)
+	}
+	hintAtFile(cmd, e.Config)
+	s := &Startup{Explained: e, cmd: cmd}
+	if cmd.Flags().Changed("config") || !cmd.Flags().Changed("tier") || e.Config.Embedded {
+		return s, nil
+	}
+	s.deployment = signOfDeployment(cmd, e.Config)
+	if s.deployment != "" {
+		return s, nil
+	}
+	overrides["embedded"] = true
+	s.Implied = true
+	s.Explained, err = config.Explain(file, overrides)
+	return s, usage.Mark(err)
+}
+
+// signOfDeployment returns a reason to think that a missing database is a mistake, or "".
+func signOfDeployment(cmd *cobra.Command, cfg config.Config) string {
+	for _, name := range []string{"roles", "dsn", "embedded", "platform-env", "region"} {
+		if cmd.Flags().Changed(name) {
+			return "--" + name + " is given"
+		}
+	}
+	if installation.ServedPostgres(cfg.Data) {
+		return "the data folder has traces of a service on Postgres"
+	}
+	return cfg.SignOfDeployment()
+}
+
+// Complete checks that the configuration is valid and names a store. It then adds what an embedded store requires.
+func (s *Startup) Complete() (err error) {
+	if err := s.Err(); err != nil {
+		return usage.Mark(err)
+	}
+	if err := CheckStores(s.cmd, s.Config); err != nil {
+		return usage.Mark(s.withEmbeddedCommand(err))
+	}
+	if s.Config.StoreWarning() == "" { // otherwise the folder's store is probably not the intended one
+		folder := installation.ReadFolder(s.cmd.Context(), s.Config)
+		s.Config, s.FromFolder, err = folder.ForServer(s.Explained)
+	}
+	return err
+}
+
+// withEmbeddedCommand adds to the error for a missing database why the tier was not embedded, and how to embed it.
+func (s *Startup) withEmbeddedCommand(err error) error {
+	if s.deployment == "" || s.Config.Postgres.DSN != "" {
+		return err
+	}
+	words := strings.TrimPrefix(s.cmd.CommandPath(), "likectl ")
+	embedded := cli.CommandLine(words+" --embedded", cli.FlagsExcept(s.cmd, "embedded"))
+	return fmt.Errorf("%w\nThis looks like a deployment, because %s. To run it embedded anyway:\n  %s", err, s.deployment, embedded)
+}
+
+// UseStartup is [UseStores] for a server's configuration.
+func UseStartup(cmd *cobra.Command, loaded func(*Startup)) {
+	AddStoreFlags(cmd)
+	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		s, err := ReadStartup(cmd)
+		if err != nil {
+			return err
+		}
+		if err := s.Complete(); err != nil {
+			return err
+		}
+		s.Config.Counters.Declare()
+		loaded(s)
+		return nil
+	}
+}
+
+// MigrateCommand returns the command that moves this service to the configured tier.
+func (s *Startup) MigrateCommand() string {
+	words := fmt.Sprintf("migrate --to %d --execute", s.Config.Tier)
+	return cli.CommandLine(words, cli.FlagsAmong(s.cmd, "config", "data", "embedded"))
+}
+
+// ExplainRefusal replaces the error of a start at a tier that the data folder excludes. It returns other errors unchanged.
+func (s *Startup) ExplainRefusal(err error) error {
+	if cli.CodeOf(err) != cli.Usage {
+		return err
+	}
+	folder := installation.ReadFolder(s.cmd.Context(), s.Config)
+	if !folder.Excludes(s.Config.Tier) {
+		return err
+	}
+	tier := cmp.Or(folder.Tier, 1)
+	serve := cli.CommandLine(fmt.Sprintf("serve --tier %d --embedded", tier), cli.FlagsExcept(s.cmd, "tier", "embedded"))
+	return cli.Usagef("the likes in %s are kept at tier %d, where tier %d would not see them; nothing was changed.\n"+
+		"To serve them as they are:\n  %s\nTo move them to tier %[3]d:\n  %[5]s", s.Config.Data, tier, s.Config.Tier, serve, s.MigrateCommand())
+}
+
+// usualFile is the name that the manual gives to a configuration.
+const usualFile = "likectl.yaml"
+
+// hintAtFile tells a user who gets the default store that likectl reads no file by itself.
+func hintAtFile(cmd *cobra.Command, cfg config.Config) {
+	if cfg.File() != "" || cfg.Postgres.DSN != "" || cfg.Log.Format == "json" {
+		return
+	}
+	if info, err := os.Stat(usualFile); err == nil && info.Size() > 0 {
+		cmd.PrintErrf("note: ./%s is not used; to use it, add -c %[1]s\n", usualFile)
+	}
+}
