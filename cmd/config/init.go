@@ -32,20 +32,22 @@ func newInitCmd() *cobra.Command {
 --from prints the target for likectl migrate: the settings of that file, with its database, item
 types and rules, and with the backends that the tier adds or without those that it lacks. It copies
 no comments, and nothing from the environment. --set changes a key, such as a backend's address.
+For a service that runs without a file, give --set alone.
 
-Without either, it prints every key with a comment. Tier 1 lists the keys that all tiers have,
+Without these, it prints every key with a comment. Tier 1 lists the keys that all tiers have,
 and a higher tier what it adds.
 
 Backends that you have not named get example addresses: put in yours.`,
 		Example: `  likectl config init --short > tier1.yaml
   likectl config init --from tier1.yaml --tier 2 --set redis.addrs=redis:6379 > tier2.yaml
+  likectl config init --set postgres.dsn=postgres://likectl@db/likectl > postgres.yaml
   likectl config init --tier 3`,
 		Args: cobra.NoArgs,
 	}
 	flags := cmd.Flags()
 	brief := flags.Bool("short", false, "print only the keys that an app needs")
 	from := flags.String("from", "", "keep the settings of the configuration in this `FILE`")
-	set := flags.StringArray("set", nil, "with --from: `KEY=VALUE` to put into the result; repeatable")
+	set := flags.StringArray("set", nil, "`KEY=VALUE` to put into the result; repeatable")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		tier, err := cmd.Flags().GetInt("tier")
 		if err != nil {
@@ -55,7 +57,7 @@ Backends that you have not named get example addresses: put in yours.`,
 			return err
 		}
 		switch {
-		case cmd.Flags().Changed("from"):
+		case cmd.Flags().Changed("from") || cmd.Flags().Changed("set"):
 			return printTarget(cmd, *from, tier, *set)
 		case *brief:
 			return printShort(cmd.OutOrStdout(), tier)
@@ -82,8 +84,10 @@ func checkInitFlags(flags *pflag.FlagSet, tier int) error {
 		return cli.Usagef("--from and --short exclude each other: --from adds only the keys that the tier needs")
 	case from && !flags.Changed("tier"):
 		return cli.Usagef("--from needs the tier to write a configuration for, such as --tier 2")
-	case !from && flags.Changed("set"):
-		return cli.Usagef("--set needs --from FILE")
+	case from && flags.Lookup("from").Value.String() == "":
+		return cli.Usagef("--from is empty, want a file; leave it out for a service that runs without one")
+	case flags.Changed("set") && flags.Changed("short"):
+		return cli.Usagef("--set and --short exclude each other: save the short file, and give it with --from")
 	default:
 		return nil
 	}

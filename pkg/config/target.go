@@ -22,7 +22,7 @@ type Target struct {
 }
 
 // ForTier returns a file's settings as the target of a migration to a tier. Each element of set, KEY=VALUE, changes a key.
-// Errors are likes.ErrInvalid if the file or the result is invalid.
+// Without a file, it starts from the defaults. Errors are likes.ErrInvalid if the file or the result is invalid.
 func ForTier(file string, tier int, set []string) (Target, error) {
 	source, keys, err := readSource(file)
 	if err != nil {
@@ -65,12 +65,19 @@ func hasPassword(value any) bool {
 
 // readSource returns the configuration that a server would have with a file, and the settings in the file itself.
 func readSource(file string) (Config, written, error) {
-	if info, err := os.Stat(file); file == "" || (err == nil && !info.Mode().IsRegular()) {
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
 		return Config{}, nil, likes.Errorf(likes.ErrInvalid, "--from %q is not a regular file", file)
 	}
 	source, err := loadAnywhere(file, nil)
 	if err != nil {
 		return Config{}, nil, err
+	}
+	if file == "" {
+		keys := written{}
+		if source.Postgres.DSN == "" && !source.PlatformEnv {
+			keys["embedded"] = true
+		}
+		return source, keys, nil
 	}
 	keys, err := readWritten(file)
 	if err == nil && len(keys) == 0 {
