@@ -31,7 +31,7 @@ func TestWalk(t *testing.T) {
 	for _, tier := range longtest.Pick([]int{3, 1, 5}, []int{1, 2, 3, 4, 5}) { // 3 takes as long as the two others
 		t.Run(fmt.Sprint("from tier ", tier), func(t *testing.T) {
 			t.Parallel()
-			steps := append(commonSteps(), (*walk).backUpAndRestore, (*walk).restoreFolder, (*walk).migrate)
+			steps := append(commonSteps(), (*walk).backUpAndRestore, (*walk).restoreFolder, (*walk).migrate, (*walk).migrateStopped)
 			if tier == 5 { // each start opens all regions
 				steps = longtest.Pick([]step{(*walk).importAhead, (*walk).mergeItems, (*walk).mergeUsers, (*walk).purge, (*walk).rankForum}, commonSteps())
 				steps = append(steps, (*walk).backUpAndRestore)
@@ -385,12 +385,25 @@ func (w *walk) importToLose() (again func()) {
 	return again
 }
 
+// nextTier returns a neighbour of the present tier, below tier 5.
+func (w *walk) nextTier() int {
+	if w.tier == 4 || (w.tier > 1 && w.random.IntN(2) == 0) {
+		return w.tier - 1
+	}
+	return w.tier + 1
+}
+
+// migrateStopped gives the command only the folder, with whatever backlog it has.
+func (w *walk) migrateStopped() {
+	w.stop(os.Kill)
+	to := w.nextTier()
+	w.bare("migrate", "--to", fmt.Sprint(to), "--execute")
+	w.tier = to
+}
+
 func (w *walk) migrate() {
 	w.start()
-	to := w.tier + 1
-	if w.tier == 4 || w.tier > 1 && w.random.IntN(2) == 0 {
-		to = w.tier - 1
-	}
+	to := w.nextTier()
 	flag, target := "--target", w.bareTarget(to)
 	if w.random.IntN(3) == 0 {
 		flag, target = "--to", fmt.Sprint(to)

@@ -83,7 +83,7 @@ func keepsItsBounds(t *testing.T, prepare func(t *testing.T, bin string) *quietF
 }
 
 const (
-	lastRelease = "2581a5bf"
+	lastRelease = "caeb57c0"
 	// logKey is the log of changed counts.
 	logKey = "changed"
 	// Items 1 to likedItems get likes. The next one becomes private, and the owner of the last blocks the viewer.
