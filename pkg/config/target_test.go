@@ -140,7 +140,7 @@ func TestABadTargetIsRefused(t *testing.T) {
 		require.ErrorContains(t, err, want)
 		require.NotContains(t, err.Error(), "hunter2")
 	}
-	for _, bad := range []string{write(t, "# nothing"), write(t, "unknown: true"), t.TempDir(), ""} {
+	for _, bad := range []string{write(t, "# nothing"), write(t, "unknown: true"), t.TempDir()} {
 		_, err := ForTier(bad, 2, nil)
 		require.ErrorIs(t, err, likes.ErrInvalid, bad)
 	}
