@@ -57,6 +57,7 @@ func TestAFolderMigratesWhole(t *testing.T) {
 			s.fillFolder(move.state)
 			report := s.bare("migrate", "--to", fmt.Sprint(move.to), "--execute")
 			require.Contains(t, report, fmt.Sprintf("tier %d -> %d: finished", move.from, move.to))
+			require.NotContains(t, report, "is not running")
 			if move.from+move.to == 3+4 {
 				require.Contains(t, report, fmt.Sprintf("Verified %d edges", fans+2), "a vote also writes its opposite's edge")
 			}

@@ -84,7 +84,9 @@ func verified(r *migrate.Record) string {
 	switch {
 	case v.Edges > 0:
 		rows = cli.Count(v.Edges, "edge") + " and their counts in both tiers"
-	case r.Copies():
+	case r.ChangesRegions():
+		rows += " over all pairs of regions"
+	case r.Copies(): // the rows are of several kinds
 	case v.Counts > 0:
 		rows = cli.Count(v.Counts, "count") + " against the edges"
 	}

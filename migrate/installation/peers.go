@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"likectl/migrate/regionsync"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/lifecycle"
@@ -41,7 +42,7 @@ func (t *Tier) embeddedPeer(ctx context.Context, name string) (*tier5.Stores, er
 			return other.Region(), nil
 		}
 		if !t.options.Serve || !starting || retry.Sleep(ctx, 20*time.Millisecond) != nil {
-			return nil, likes.Errorf(likes.ErrUnavailable, "the embedded region %s is not running", name)
+			return nil, likes.Errorf(likes.ErrUnavailable, "the embedded region %s %w", name, regionsync.ErrNotRunning)
 		}
 	}
 }

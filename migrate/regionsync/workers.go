@@ -5,6 +5,7 @@ package regionsync
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -17,6 +18,9 @@ import (
 	"likectl/pkg/store"
 	"likectl/tiers/tier5"
 )
+
+// ErrNotRunning is the error for an embedded region that is joining or leaving, which is no reason for a warning.
+var ErrNotRunning = errors.New("is not running")
 
 const (
 	// stepEvery is the pause between two heartbeats or checks of leadership. Changes are copied twice as often.
@@ -131,6 +135,9 @@ func (w *Workers) repeat(ctx context.Context, pause time.Duration, failure strin
 	failing := false
 	every(ctx, pause, func() {
 		err := step(ctx)
+		if errors.Is(err, ErrNotRunning) {
+			return
+		}
 		if err != nil && !failing && ctx.Err() == nil {
 			w.Log.Warn(failure, "error", err)
 		}
