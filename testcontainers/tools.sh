@@ -1,7 +1,7 @@
 #!/bin/bash
 # Installs the pinned tools where they are missing, and prints their paths. They are kept outside the clone, so that a fresh
 # clone finds them again; LIKECTL_TOOLS moves them.
-#   tools.sh [TOOL...]       default: all that `make test` needs
+#   tools.sh [TOOL...]       default: all that `make test-all` needs
 #   tools.sh --path TOOL     only prints where it would be
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -17,6 +17,10 @@ python_packages() { # FOLDER PACKAGE...
 conda_packages() { # FOLDER PACKAGE...
   command -v micromamba >/dev/null || { echo "install micromamba, to get ${*:2} from conda-forge" >&2; exit 1; }
   micromamba create -q -y -p "$1" -c conda-forge "${@:2}"
+}
+first_package() { # PACKAGE OTHER: the first, if Debian has it
+  apt-get update -qq >&2
+  if apt-get download --print-uris "$1" >/dev/null 2>&1; then echo "$1"; else echo "$2"; fi
 }
 debian_files() { # FOLDER PACKAGES FILE...: takes programs out of the packages' /usr
   local work file; work=$(mktemp -d)
@@ -37,7 +41,7 @@ fetch() { # TOOL FOLDER
     openapi-python-client) python_packages "$2" "$1==${version[$1]}" PyJWT==2.15.1 ;; # the manual signs tokens with PyJWT
     docker-compose) conda_packages "$2" "$1=${version[$1]}" ;;
     promtool | prometheus) # taken out of Debian's package, which would start a server if it were installed
-      debian_files "$2" prometheus "bin/$1" ;;
+      debian_files "$2" "$(first_package "$1" prometheus)" "bin/$1" ;; # before Debian 13, promtool had no package of its own
     kube-apiserver) # with etcd, kubectl and helm beside it
       conda_packages "$2" kubernetes-{server,client}="${version[$1]}" kubernetes-helm=4.2.0 etcd=3.4.16 ;;
     kubelet) # with kube-proxy, and the backends of the pods

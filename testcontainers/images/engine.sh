@@ -11,10 +11,11 @@ alive() { [ -n "${1:-}" ] && [ -r "/proc/$1/status" ] && ! grep -q '^State:[[:sp
 
 missing=()
 command -v dockerd >/dev/null || answers || missing+=(docker.io)
-command -v iptables >/dev/null || missing+=(iptables) # dockerd needs it, and so does Cut in the tests
+command -v iptables >/dev/null || [ $EUID != 0 ] || missing+=(iptables) # dockerd needs it, and so does Cut in the tests
 if [ ${#missing[@]} -gt 0 ]; then
   "$(dirname "$0")/apt.sh" "${missing[@]}"
 fi
+command -v docker >/dev/null || "$(dirname "$0")/apt.sh" docker-cli # a package of its own from Debian 13 on
 answers && exit 0
 
 mkdir -p "$W/exec/containerd"
@@ -33,7 +34,7 @@ rm -f "$W/dockerd.pid" "$W"/exec/containerd/{containerd.pid,containerd.sock,cont
 setsid dockerd --data-root "$W/data" --exec-root "$W/exec" --pidfile "$W/dockerd.pid" \
   -H unix:///var/run/docker.sock --ip 127.0.0.1 >"$W/dockerd.log" 2>&1 </dev/null &
 end=$((SECONDS + 120))
-while [ $SECONDS -lt $end ]; do answers && exit 0; sleep 0.2; done
-echo "dockerd did not answer within 2 minutes; the end of $W/dockerd.log:" >&2
+while [ $SECONDS -lt $end ] && alive $!; do answers && exit 0; sleep 0.2; done
+echo "dockerd has ended, or did not answer within 2 minutes; the end of $W/dockerd.log:" >&2
 tail -20 "$W/dockerd.log" >&2
 exit 1

@@ -1,12 +1,13 @@
 #!/bin/bash
 # From a fresh Debian machine (root) to a running Docker engine that has the images the tests use:
-#   setup.sh [IMAGE...]        default: those of `make test`; nightly shards name others
+#   setup.sh [IMAGE...]        default: those of `make test-all`; nightly shards name others
 # A missing image is pulled. Where no registry answers, a substitute with the real server binaries is built from Debian
 # packages and Maven Central. It is named likectl/IMAGE, so that other projects never get it for the official one.
 # Idempotent; about 2 minutes from nothing, well under a second when all is there.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 W=${LIKECTL_DOCKER:-/var/tmp/likectl-docker}
+[ $EUID = 0 ] || W=${LIKECTL_DOCKER:-$W-$EUID} # root may own the usual one
 mkdir -p "$W"
 export PATH=$PATH:/usr/sbin:/sbin
 known=(postgres:15 redis:7 haproxy:2.6 nginx:1.22 likectl/pgbouncer:1 apache/kafka:4.1.2 cassandra:5.0)
@@ -121,7 +122,7 @@ if [ ${#to_build[@]} -gt 0 ]; then
     case $image in apache/kafka:*|cassandra:*|likectl/flink:*) java_dirs+=("$(dir_of "$image")") ;; esac
   done
   if [ ${#java_dirs[@]} -gt 0 ]; then
-    command -v mvn >/dev/null || { "$here/apt.sh" maven openjdk-17-jdk-headless; say "maven installed"; }
+    command -v mvn >/dev/null || { "$here/apt.sh" maven default-jdk-headless; say "maven installed"; }
     # The downloads wait on the network, the base image on the processor: side by side.
     (for dir in "${java_dirs[@]}"; do jars "$dir"; done) 9>&- & jars_pid=$!
   fi
