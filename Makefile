@@ -4,7 +4,8 @@ SHELL := /bin/bash
 
 # Without -trimpath every clone would compile the project anew.
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
-LINT := $(shell testcontainers/tools.sh --path golangci-lint)
+# Expanded only where it is used: tools.sh needs bash 4, which macOS lacks.
+LINT = $(shell testcontainers/tools.sh --path golangci-lint)
 # A count, not a duration: at a deadline the fuzzing coordinator can report its own
 # "context deadline exceeded" as a failure without an input (golang/go#75804).
 # Inputs are made smaller by count too: else one that is merely new can take a minute.
@@ -63,14 +64,18 @@ run: build ## build and start the service
 	bin/likectl serve
 
 .PHONY: quick
-quick: format-check ## checks for every commit, without root or Docker
+quick: format-check ## formatting, vet and the short tests of all packages, without root or Docker
 	go vet ./...
 	go test -short -vet=off -p 4 $$(go list ./... | grep -v /migrate/e2etest)
 	@if [ "$$(go env CGO_ENABLED)" = 1 ]; then go test -short -vet=off -race $(CORE); else echo "race detector not run: it needs a C compiler"; fi
 	@if [ -x $(LINT) ]; then testcontainers/lint.sh; else echo "lint not run: make tools installs it"; fi
 
 .PHONY: test
-test: ## every check, on real servers; installs what it needs (Debian, root, Go). PARTS="race lint" runs only those, SINCE=main what a change affects
+test: ## the quick tests, all tiers embedded and, with Docker, on real servers. PARTS="race lint" and SINCE=main choose from test-all
+	SINCE='$(SINCE)' testcontainers/test.sh $(if $(PARTS)$(SINCE),$(PARTS),--first)
+
+.PHONY: test-all
+test-all: ## every check; installs what it needs (Debian, root, Go). PARTS="race lint" runs only those, SINCE=main what a change affects
 	SINCE='$(SINCE)' testcontainers/test.sh $(PARTS)
 
 .PHONY: nightly

@@ -13,6 +13,6 @@
 // [Proxy] stands between client and server for latency, resets and black holes. A fault that a test leaves behind is
 // undone when the test ends.
 //
-// The images are made available by images/setup.sh. A server that cannot start fails its test; only -short skips.
+// The images are made available by images/setup.sh. A server that cannot start fails its test. See [NeedsDocker] for skips.
 // Production code never imports this package.
 package containers

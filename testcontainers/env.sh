@@ -2,9 +2,10 @@
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export PATH=$PATH:/usr/sbin:/sbin
 # Without -trimpath every clone would compile the project anew.
-GOFLAGS="$(go env GOFLAGS) -trimpath"; export GOFLAGS
+GOFLAGS="$(go env GOFLAGS) -trimpath '-ldflags=-s -w'"; export GOFLAGS
 # Each importer compiles thousands of generic methods again, which takes half as long without inlining and DWARF.
-GOFLAGS+=" '-gcflags=likectl/...=-l -dwarf=false -c=1' '-ldflags=-s -w'"
+without_inlining='-gcflags=likectl/...=-l -dwarf=false -c=1'
+compile_faster() { GOFLAGS+=" '$without_inlining'"; }
 unset KUBERNETES_SERVICE_HOST # likectl gives other advice in a pod, such as a CI runner
 export GORACE=atexit_sleep_ms=0
 work=$(mktemp -d) memory=
@@ -26,6 +27,8 @@ store_in_memory() {
   export TMPDIR=$memory LIKECTL_TEST_MEMORY=$memory
 }
 
+can_install() { [ $EUID = 0 ] && command -v apt-get >/dev/null; }
+
 # The race detector needs a C compiler, durability is shown by a trace of system calls, the manual uses curl,
 # the released API is packed with xz.
 system_packages() {
@@ -38,7 +41,7 @@ system_packages() {
 }
 
 # SQLite's translated C is left out: its memory is not Go's, so the detector sees nothing there and makes it ten times slower.
-race=(-race -gcflags=modernc.org/{sqlite/lib,libc,memory}='-race=false -d=checkptr=0')
+race=(-race "$without_inlining" -gcflags=modernc.org/{sqlite/lib,libc,memory}='-race=false -d=checkptr=0')
 
 # Simulations run in virtual time, and take six times as long under the race detector.
 simulations='^(TestSimulation|TestEveryRuleIsNeeded|TestSplitSimulation|TestSplitRulesAreNeeded)$'

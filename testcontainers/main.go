@@ -118,7 +118,7 @@ func (c *Container) base() *Container { return c }
 // start opens a server for this test alone.
 func start[T server](tb testing.TB, open func(context.Context) (T, error)) T {
 	tb.Helper()
-	skipWhenShort(tb)
+	NeedsDocker(tb)
 	s, err := open(tb.Context())
 	require.NoError(tb, err)
 	tb.Cleanup(func() { require.NoError(tb, s.base().remove()) })
@@ -129,7 +129,7 @@ func start[T server](tb testing.TB, open func(context.Context) (T, error)) T {
 // run's pool, or starts it.
 func share[T server](tb testing.TB, k kind[T]) T {
 	tb.Helper()
-	skipWhenShort(tb)
+	NeedsDocker(tb)
 	sharing.mu.Lock()
 	defer sharing.mu.Unlock()
 	require.True(tb, sharing.main, "a shared server needs TestMain to call containers.Main, which removes it")
@@ -150,12 +150,4 @@ func share[T server](tb testing.TB, k kind[T]) T {
 	}
 	sharing.servers[k.name] = s
 	return s
-}
-
-// skipWhenShort keeps `go test -short` free of Docker; `make test` never passes -short.
-func skipWhenShort(tb testing.TB) {
-	tb.Helper()
-	if testing.Short() {
-		tb.Skip("needs a real server in a container; run without -short")
-	}
 }

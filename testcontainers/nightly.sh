@@ -6,11 +6,12 @@
 # A shard that this machine cannot run says why, and exits with 77.
 set -uo pipefail
 source "$(dirname "$0")/env.sh"
+compile_faster
 trap clean_up EXIT
 
 # One package and one test at a time: these load the machine, and some measure it.
 long() { LIKECTL_TEST_LONG=1 go test -count=1 -vet=off -timeout 30m -p 1 -parallel 1 -v "$@"; }
-# Only the files whose tests differ at night, in size or seed: the others would repeat `make test`.
+# Only the files whose tests differ at night, in size or seed: the others would repeat `make test-all`.
 differing='longtest\.|rapid\.|storetest\.Run|tiertest\.(Run|Seed|HTTP|Metamorphic|Concurrent|Outages|Storm)'
 long_files() { # PATTERN-TO-SKIP PACKAGE...
   local folder names code=0

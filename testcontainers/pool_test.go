@@ -8,7 +8,7 @@ import (
 )
 
 func TestAServerOfThePoolIsOnePackagesAtATimeAndHandedOnEmpty(t *testing.T) {
-	skipWhenShort(t)
+	NeedsDocker(t)
 	pool, k := t.TempDir(), sharedPostgres("postgres")
 	first, err := k.lease(t.Context(), pool)
 	require.NoError(t, err)

@@ -1,6 +1,8 @@
 #!/bin/bash
-# Runs every check on a fresh Debian machine (root, Go installed); `make test` calls it.
-#   test.sh [PART...]        default: all parts. With SINCE=COMMIT, only the tests that the changes since then can affect
+# Runs the checks. On Debian, as root, it installs what they need.
+#   test.sh [PART...]        default: all parts, for `make test-all`. With SINCE=COMMIT, only what the changes since then can affect
+#   test.sh --first          the parts of `make test`. Unless CI is set, it skips what needs root or Docker where they are missing
+#   test.sh --rest           all other parts
 # After everything is installed, two lanes run side by side. Fleets come after them: they judge modes and
 # timeouts, so only light or low-priority work runs beside them. More at once is no faster on two cores, and makes
 # backends look down.
@@ -10,7 +12,16 @@ set -uo pipefail
 source "$(dirname "$0")/env.sh"
 export RAPID_SEED=${RAPID_SEED:-1} RAPID_CHECKS=${RAPID_CHECKS:-40}
 export GOGC=${GOGC:-400} # the compiler, the linker and the tests have small heaps, and would collect them all the time
-logs=.cache/test; rm -rf "$logs"; mkdir -p "$logs"; : >"$work/parts"
+stage=all
+case ${1:-} in --first | --rest) stage=${1#--}; shift ;; esac
+first_parts=" units embedded conformance migration "
+if [ $stage != first ]; then # `make test` compiles little besides what `make build` has compiled
+  compile_faster
+  export CI=true
+fi
+logs=.cache/test
+[ $stage = rest ] || rm -rf "$logs"
+mkdir -p "$logs"; : >"$work/parts"
 wanted=" $* "
 
 finish() {
@@ -24,6 +35,8 @@ finish() {
   printf '\n%-14s %8s  %s\n' part seconds result
   cat "$work/parts"
   printf '%-14s %8d  %s\n' total $SECONDS "$([ $code = 0 ] && echo ok || echo FAILED)"
+  ! grep -q skipped "$work/parts" || printf '\nSkipped, because no Docker engine answers this user: tiers 1 to 4 and a migration on real servers.\n'
+  [ $stage != first ] || echo '`make test-all` adds outages, crashes, the race detector, the browser, the manual and the linters.'
   clean_up
 }
 trap finish EXIT
@@ -38,7 +51,14 @@ step() { # NAME COMMAND...: its output is shown when it ends, so that lanes do n
   flock "$work/parts" cat "$work/$name.out"
   [ $result = ok ]
 }
-wants() { [[ $wanted == "  " || $wanted == *" $1 "* ]]; }
+wants() {
+  case $stage in
+    first) [[ $first_parts == *" $1 "* ]] ;;
+    rest) [[ $first_parts != *" $1 "* ]] ;;
+    all) [[ $wanted == "  " || $wanted == *" $1 "* ]] ;;
+  esac
+}
+skip() { mkdir "$work/$1.taken"; printf '%-14s %8s  %s\n' "$1" - skipped >>"$work/parts"; }
 part() { ! { wants "$1" && mkdir "$work/$1.taken" 2>/dev/null; } || step "$@"; } # runs in the first lane that reaches it
 lane() { set -m; "$@" & set +m; } # a process group of its own, which finish can end
 failed() { grep -q FAILED "$work/parts"; }
@@ -75,12 +95,17 @@ migrations=$(omit "$units" "$(pick '^likectl/migrate/' "$tested")")
 commands=$(pick '^likectl/cmd/' "$tested")
 others=$(omit "$(printf '%s\n' $logged $stores $units $migrations $commands $fleets $drills)" "$tested")
 
+# The tests of `make test` that are in the packages of other parts, which skip them.
+conformance='^Test(Postgres)?Conformance$' conforming=$(pick '^likectl/tiers/(tier[124]|internal/logtier)$' "$tested")
+embedded='^Test(EmbeddedConformance|Scripts|AFolderMigratesWhole)$' embedding=$(pick '^likectl/(tiers/tier1|cmd/likectl)$' "$tested")
+migration='^TestSQLiteToPostgresAndBack$' migrating=$(pick '^likectl/migrate/e2etest$' "$tested")
+
 # Compiling beside the tests would take their processor time, so the first parts are compiled before they start, and the
 # spare lane compiles the later ones. A run of some parts compiles what they need as it goes.
 ahead() { [ "$wanted${SINCE:-}" != "  " ] || "$@" >/dev/null; }
-compile() {
+compile() { # PACKAGE...
   go build -o "$work/report" ./testcontainers/report && make -s build && cp bin/likectl "$LIKECTL_TEST_BIN" &&
-    ahead go list -export -deps -test $logged $stores
+    ahead go list -export -deps -test "$@"
 }
 compile_later() { # the tests report what does not compile
   local killing=$LIKECTL_TEST_BIN/likectl-killpoints
@@ -95,14 +120,20 @@ install() { # one after the other: all use apt
   step chromium testcontainers/browser.sh install
 }
 
-# Both lanes work through this list, so they end together. The long parts come first.
+# Both lanes work through these lists, so they end together. The long parts come first.
+first_suites() {
+  part conformance tests conformance -run "$conformance" $conforming
+  part embedded tests embedded -run "$embedded" $embedding
+  part migration tests migration -run "$migration" $migrating
+}
 suites() {
-  part logged tests logged -skip "$simulations|$contending" $logged
-  part stores tests stores -skip "$simulations|$contending" $stores
-  part commands tests commands $commands
+  part logged tests logged -skip "$simulations|$contending|$conformance" $logged
+  part stores tests stores -skip "$simulations|$contending|$conformance|$embedded" $stores
+  part commands tests commands -skip "$embedded" $commands
+  first_suites
   part others tests others $others
   part browser product testcontainers/browser.sh test
-  part migrations tests migrations $migrations
+  part migrations tests migrations -skip "$migration" $migrations
   compile_raced
   part race tests race "${race[@]}" -run "$contending" $logged $stores
   part manual product testcontainers/readme.sh
@@ -111,7 +142,7 @@ suites() {
 # A lane for work that needs only the processor, and gets it while the others wait. Linux shares it out by session first,
 # so without a session of its own the lane would compete with the servers however nice it was.
 nice_lane() { # NICENESS FUNCTION
-  local known; known=$(declare -p work logs wanted race logged stores units migrations commands others fleets drills simulations simulated; declare -f)
+  local known; known=$(declare -p stage first_parts work logs wanted race logged stores units migrations commands others fleets drills simulations simulated; declare -f)
   setsid nice -n "$1" bash -uo pipefail -c "$known; { echo $1 >/proc/self/autogroup; } 2>/dev/null; $2" &
 }
 spare() {
@@ -127,20 +158,47 @@ spare() {
 # They have no servers, so two packages run at a time. Some use real time, and must not starve as the spare lane may.
 unit_tests() { part units tests units "${race[@]}" -exec env -skip "$simulations" $units; }
 
-step packages system_packages || exit
-lane install
-step compile compile
-wait
-! failed || exit
-store_in_memory
-nice_lane 19 spare
-lane suites; first=$!
-lane suites; wait $first $!
-part drills tests drills $drills # alone: no feed may time out
-lane part fleets tests fleets -parallel 1 -run Tier $fleets
-lane part proxies tests proxies -parallel 1 -skip Tier $fleets # tier 1, which mostly waits
-wait $!
-nice_lane 5 unit_tests
-wait
+has_docker() { timeout 20 docker version >/dev/null 2>&1 || { can_install && testcontainers/images/engine.sh; }; }
+
+run_first() {
+  [ -n "${CI:-}" ] || race=() # the detector would compile everything again
+  ! can_install || step packages system_packages || exit
+  if [ -n "${CI:-}" ] || has_docker; then
+    lane step images testcontainers/images/setup.sh postgres:15 redis:7 apache/kafka:4.1.2 cassandra:5.0
+  else
+    skip conformance
+    skip migration
+    conforming= migrating=
+  fi
+  step compile compile $embedding $conforming $migrating
+  wait
+  ! failed || exit
+  store_in_memory
+  lane first_suites
+  lane first_suites
+  wait -n
+  lane unit_tests
+  wait
+}
+
+run_all() {
+  step packages system_packages || exit
+  lane install
+  step compile compile $logged $stores
+  wait
+  ! failed || exit
+  store_in_memory
+  nice_lane 19 spare
+  lane suites; local first=$!
+  lane suites; wait $first $!
+  part drills tests drills $drills # alone: no feed may time out
+  lane part fleets tests fleets -parallel 1 -run Tier $fleets
+  lane part proxies tests proxies -parallel 1 -skip Tier $fleets # tier 1, which mostly waits
+  wait $!
+  nice_lane 5 unit_tests
+  wait
+}
+
+if [ $stage = first ]; then run_first; else run_all; fi
 [ $# = 0 ] || for name; do grep -q "^$name " "$work/parts" || { echo "there is no part $name" >&2; exit 2; }; done
 ! failed

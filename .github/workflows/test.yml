@@ -34,7 +34,7 @@ jobs:
           echo "shards=$shards" >>"$GITHUB_OUTPUT"
 
   run:
-    name: ${{ matrix.shard || 'make test' }}
+    name: ${{ matrix.shard || 'make test-all' }}
     needs: plan
     runs-on: ubuntu-24.04
     timeout-minutes: 75
@@ -46,6 +46,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          fetch-depth: 0 # some tests build the last release
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
@@ -54,11 +55,11 @@ jobs:
       # The tests install packages and drop packets, so they run as root.
       - name: Test
         env:
-          TARGET: ${{ matrix.shard && 'nightly' || 'test' }}
+          TARGET: ${{ matrix.shard && 'nightly' || 'test-all' }}
           SHARD: ${{ matrix.shard }}
         run: |
           sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" make "$TARGET" SHARD="$SHARD"
+          sudo env "PATH=$PATH" CI=true make "$TARGET" SHARD="$SHARD"
       - if: failure() && !matrix.shard
         uses: actions/upload-artifact@v4
         with:

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/longtest"
 )
 
 // asChild, in the environment, is the role of a child.
@@ -53,8 +55,7 @@ func Traced(t *testing.T, trace string, options []string, role string, args ...s
 	if testing.Short() {
 		t.Skip("needs strace, which make test installs; run without -short")
 	}
-	strace, err := exec.LookPath("strace")
-	require.NoError(t, err, "install the package strace")
+	strace := longtest.Program(t, "strace")
 	cmd := Command(t, role, args...)
 	cmd.Args[0] = cmd.Path
 	cmd.Path = strace
@@ -136,8 +137,8 @@ func SmallDisk(dir string) (lift func() error, err error) {
 // FullDisk runs a child that may mount file systems, and returns what it prints.
 func FullDisk(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
-	if testing.Short() && os.Getuid() != 0 { // Ubuntu, for one, grants the namespace and then refuses the mount
-		t.Skip("mounts a file system, which may need root; run without -short")
+	if longtest.MayLack() && os.Getuid() != 0 { // Ubuntu, for one, grants the namespace and then refuses the mount
+		t.Skip("needs root")
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNS,

@@ -1,4 +1,4 @@
-// Package longtest separates the quick, repeatable tests of `make test` from the long and
+// Package longtest separates the quick, repeatable tests of `make test-all` from the long and
 // random runs of `make nightly`, which sets LIKECTL_TEST_LONG and a fresh LIKECTL_SEED.
 package longtest
 

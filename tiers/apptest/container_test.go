@@ -15,20 +15,11 @@ import (
 
 	"likectl/pkg/likectl/containertest"
 	"likectl/pkg/longtest"
+	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
 )
 
 var image = cmp.Or(os.Getenv("LIKECTL_TEST_IMAGE"), "likectl/test")
-
-// useDocker turns off the reaper, whose image may be out of reach.
-func useDocker(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("needs Docker")
-	}
-	t.Setenv("TESTCONTAINERS_RYUK_DISABLED", "true")
-	t.Setenv("TESTCONTAINERS_HOST_OVERRIDE", cmp.Or(os.Getenv("TESTCONTAINERS_HOST_OVERRIDE"), "127.0.0.1"))
-}
 
 func runContainer(t *testing.T, opts ...testcontainers.ContainerCustomizer) (*containertest.Container, error) {
 	t.Helper()
@@ -41,7 +32,7 @@ func runContainer(t *testing.T, opts ...testcontainers.ContainerCustomizer) (*co
 }
 
 func TestAMissingImageIsNotPulled(t *testing.T) {
-	useDocker(t)
+	containers.NeedsDocker(t)
 	// The last option of Run refuses. Should it ever not, this invalid platform fails before a pull.
 	c, err := containertest.Run(t.Context(), "likectl/missing", testcontainers.WithImagePlatform("no platform"))
 	require.Nil(t, c)
@@ -50,7 +41,7 @@ func TestAMissingImageIsNotPulled(t *testing.T) {
 
 func TestTheImageRunsAtEveryTier(t *testing.T) {
 	longtest.Only(t, "apps")
-	useDocker(t)
+	containers.NeedsDocker(t)
 	for tier := 1; tier <= 5; tier++ {
 		t.Run(fmt.Sprint("tier ", tier), func(t *testing.T) {
 			c, err := runContainer(t, containertest.WithTier(tier))
@@ -73,7 +64,7 @@ func TestTheImageRunsAtEveryTier(t *testing.T) {
 
 func TestTheContainerExamplePasses(t *testing.T) {
 	longtest.Only(t, "apps")
-	useDocker(t)
+	containers.NeedsDocker(t)
 	text := strings.Replace(example(t, "container_test.go"), `"likectl",`, fmt.Sprintf("%q,", image), 1)
 	p := newModule(t, map[string]string{"container_test.go": text})
 	require.Contains(t, p.run("go", "test", "-vet=off", "-v"), "--- PASS: TestInAContainer")

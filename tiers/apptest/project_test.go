@@ -46,6 +46,7 @@ func newModule(t *testing.T, files map[string]string) *project {
 // newNPMProject installs the package from its tarball, as docs/install.md says.
 func newNPMProject(t *testing.T) *project {
 	t.Helper()
+	longtest.Program(t, "npm")
 	p := newProject(t)
 	p.write("package.json", "{}")
 	tarball := strings.TrimSpace(p.run("npm", "pack", "--silent", tiertest.Root(t)))

@@ -98,7 +98,7 @@ func buildLastRelease(t *testing.T) string {
 	}
 	source := t.TempDir()
 	if out, err := exec.Command("git", "-C", tiertest.Root(t), "archive", "-o", filepath.Join(source, "source.tar"), lastRelease).CombinedOutput(); err != nil {
-		t.Skipf("needs the commit %s, or its binary in LIKECTL_TEST_RELEASE: %s", lastRelease, out)
+		longtest.Lacks(t, fmt.Sprintf("the commit %s, or its binary in LIKECTL_TEST_RELEASE: %s", lastRelease, out))
 	}
 	build := exec.Command("sh", "-c", "tar xf source.tar && go build -buildvcs=false -o likectl ./cmd/likectl")
 	build.Dir = source

@@ -53,7 +53,7 @@ func TestTier4WhileCassandraAndAggregatorsDie(t *testing.T) {
 		// Writes time out, and arrive when it goes on.
 		down("Cassandra paused", 4*time.Second, cassandra.Pause, cassandra.Unpause),
 	}
-	// In make test, TestTier4Kills and the simulations cover crashes of aggregators.
+	// In make test-all, TestTier4Kills and the simulations cover crashes of aggregators.
 	nightly := []tiertest.Outage{
 		// Under this load, its restart takes two minutes.
 		down("Cassandra killed (SIGKILL)", 20*time.Second, cassandra.Kill, cassandra.Start),

@@ -10,7 +10,7 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// These tests are the drill in small, for `make test`: two instances, and one stop of a primary. They are not parallel,
+// These tests are the drill in small, for `make test-all`: two instances, and one stop of a primary. They are not parallel,
 // because a server that starts beside them can make a replica too slow to answer.
 const guardItems, guardRate = 3000, 50
 

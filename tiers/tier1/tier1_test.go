@@ -47,7 +47,7 @@ func TestEmbeddedConcurrent(t *testing.T)  { tiertest.Concurrent(t, onSQLite()) 
 
 func TestPostgresConformanceUnderFaults(t *testing.T) { tiertest.RunFaults(t, onPostgres(true)) }
 
-// The same through the API and its client. In make test, tiertest does that over the oracle.
+// The same through the API and its client. In make test-all, tiertest does that over the oracle.
 
 func TestRemoteConformance(t *testing.T) {
 	longtest.Only(t, "suites")

@@ -15,6 +15,7 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
 	"likectl/tiers/tiertest"
 )
@@ -77,9 +78,12 @@ type flush struct{ begun, ended time.Time }
 // text.
 func attach(t *testing.T, pid int) func(path string) []flush {
 	t.Helper()
+	if os.Getuid() != 0 { // most systems let others trace only their own children
+		longtest.Lacks(t, "root")
+	}
 	file := filepath.Join(t.TempDir(), "trace")
 	processes := tree(t, pid)
-	cmd := exec.Command("strace", "-f", "-y", "-ttt", "-T", "-e", "trace=fsync,fdatasync", "-o", file, "-p", processes)
+	cmd := exec.Command(longtest.Program(t, "strace"), "-f", "-y", "-ttt", "-T", "-e", "trace=fsync,fdatasync", "-o", file, "-p", processes)
 	stderr, err := cmd.StderrPipe()
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start(), "install the package strace")

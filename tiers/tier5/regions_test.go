@@ -108,7 +108,7 @@ func story(t *testing.T, f *fleet) {
 	harness := tiertest.Harness{Open: func(testing.TB, int) *tiertest.Cluster { return suites }}
 	// Before the mirror starts, since record by record it triples the cost. It copies all of this later.
 	step("conformance in a region", func(t *testing.T) {
-		if longtest.Only(t, "regions"); len(f.regions) > 2 { // `make test` runs it on tier 4, which a region is
+		if longtest.Only(t, "regions"); len(f.regions) > 2 { // `make test-all` runs it on tier 4, which a region is
 			t.Skip("TestRegions has it")
 		}
 		second := other.instance(t)

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"likectl/pkg/longtest"
 )
 
 //go:embed testdata/cases.tsv
@@ -42,7 +44,7 @@ func Rows() ([]Row, error) {
 }
 
 // Case says that a test shows a row of the table to hold. A test that names a
-// number that is not in the table fails, and so does one that is skipped without -short:
+// number that is not in the table fails, and so does one that is skipped in CI:
 // the table counts on it.
 func Case(t testing.TB, number int) {
 	t.Helper()
@@ -54,7 +56,7 @@ func Case(t testing.TB, number int) {
 		if r.Number == number {
 			t.Logf("case %d: %s; so: %s", number, r.Try, r.Outcome)
 			t.Cleanup(func() {
-				if t.Skipped() && !testing.Short() {
+				if t.Skipped() && !testing.Short() && !longtest.MayLack() {
 					t.Errorf("case %d is skipped", number)
 				}
 			})
