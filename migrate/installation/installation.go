@@ -160,7 +160,7 @@ func (at Target) Describe(ctx context.Context) (types likes.ItemTypes, text ids.
 
 // CheckUser checks the form of a user's id before any store is opened.
 func (at Target) CheckUser(text string) error {
-	if _, err := likes.ParseID(text); at.Admin == "" && !at.Config.IDs.Text().Users {
+	if _, err := ids.ParseInteger(ids.Users, text); at.Admin == "" && !at.Config.IDs.Text().Users {
 		return err
 	}
 	return ids.Check(text)

@@ -111,7 +111,7 @@ func (p *policy) userOf(name string) (Identity, error) {
 	if p.textUsers {
 		return Identity{User: likes.UserID(ids.Handle(name)), Name: name}, ids.Check(name)
 	}
-	user, err := likes.ParseID(name)
+	user, err := ids.ParseInteger(ids.Users, name)
 	return Identity{User: likes.UserID(user)}, err
 }
 

@@ -126,7 +126,7 @@ func (c Codec) Parse(ctx context.Context, kind Kind, mode Mode, texts ...string)
 		if c.Of(kind) {
 			names[i], err = Name{kind, text}, Check(text)
 		} else {
-			keys[i], err = likes.ParseID(text)
+			keys[i], err = ParseInteger(kind, text)
 		}
 		if err != nil {
 			return nil, err
