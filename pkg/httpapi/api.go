@@ -300,7 +300,23 @@ func refuse(err error) *route {
 }
 
 func (a *API) notFound(w http.ResponseWriter, r *http.Request) {
-	a.serve(w, r, "other", refuse(errRoute))
+	err := errRoute
+	if r.URL.Path == "/" || r.URL.Path == a.cfg.BasePath {
+		err = &problemError{kind: errRoute, detail: a.directions()}
+	}
+	a.serve(w, r, "other", refuse(err))
+}
+
+// directions tells someone who opens the API in a browser where the pages are. Anyone can read it, so it does not reveal
+// the configured admin address.
+func (a *API) directions() string {
+	demo := "`likectl serve --demo` adds a page of like buttons at "
+	if a.cfg.Demo != nil {
+		demo = "the page of --demo is at "
+	}
+	return "this is likectl's API, and GET " + a.cfg.BasePath + "/openapi.json lists its routes; " +
+		"the dashboard is on the admin listener, by default at http://127.0.0.1:9090/dashboard; " +
+		demo + a.cfg.BasePath + "/demo"
 }
 
 // Refuse implements [Refuser].

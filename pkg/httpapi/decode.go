@@ -112,13 +112,13 @@ func (d *decoder) id(kind ids.Kind) (int64, error) {
 	if d.names.isText(kind) {
 		return d.textID(kind)
 	}
-	return d.integer()
+	return d.integer(kind)
 }
 
 // textID reads a text id. It accepts a JSON string, or an integer, whose digits become the text.
 func (d *decoder) textID(kind ids.Kind) (int64, error) {
 	if d.peek() != '"' {
-		n, err := d.integer()
+		n, err := d.integer(kind)
 		if err != nil {
 			return 0, err
 		}
@@ -159,13 +159,13 @@ func (d *decoder) anyText(name string) ([]byte, error) {
 	return []byte(text), nil
 }
 
-func (d *decoder) integer() (int64, error) {
+func (d *decoder) integer(kind ids.Kind) (int64, error) {
 	if c := d.peek(); c < '0' || c > '9' {
 		text, err := d.text("an id in quotes or plain digits")
 		if err != nil {
 			return 0, err
 		}
-		return d.parsed(likes.ParseID(text))
+		return d.parsed(ids.ParseInteger(kind, text))
 	}
 	start := d.i
 	for d.i < len(d.b) && d.b[d.i] >= '0' && d.b[d.i] <= '9' {

@@ -45,7 +45,7 @@ func (n *names) isText(kind ids.Kind) bool { return n != nil && n.text.Of(kind) 
 // parse returns an integer id, or the handle of a text id.
 func (n *names) parse(kind ids.Kind, text string) (int64, error) {
 	if !n.isText(kind) {
-		return likes.ParseID(text)
+		return ids.ParseInteger(kind, text)
 	}
 	if err := ids.Check(text); err != nil {
 		return 0, err
