@@ -10,7 +10,6 @@ function parameters(values) {
 }
 /** What to do about an error of the API, by a part of its message. The API cannot know the SDK's terms. */
 const advice = Object.entries({
-    "in plain digits": "for other ids, set ids.users or ids.items to text in the server's configuration",
     "nothing at this path": "url must be likectl's address, without /v1",
     "Authorization: Bearer": "this call needs the option token, or tokenUrl in a browser",
 });

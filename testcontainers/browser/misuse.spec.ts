@@ -254,7 +254,7 @@ test("the secret comes from the environment, and errors say what to do", async (
   await expect(like({ secret })).rejects.toThrow("the secret must be that of the server");
   await expect(like({ url: `${url}/v1` })).rejects.toThrow("without /v1");
   await expect(like({ url: `http://${await freeAddress()}` })).rejects.toThrow(/ECONNREFUSED.*check that likectl runs/);
-  await expect(like({}, "ann")).rejects.toThrow("set ids.users or ids.items to text");
+  await expect(like({}, "ann")).rejects.toThrow("set ids.users to text");
   await expect(like({}, "7", { type: "psot", id: "1" })).rejects.toThrow("post, reel, comment");
   await expect(new Client(url).set(item, true)).rejects.toThrow("needs the option token");
   await expect(new Client(url.replace("//", "//me:hunter2@")).set(item, true)).rejects.toThrow(/^(?!.*hunter2)/);
