@@ -3,6 +3,7 @@ package testserver
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +22,19 @@ erase: {api: true}
 // redisTimeout replaces a default of milliseconds, after which a busy test machine would get stale counts.
 const redisTimeout = 2 * time.Second
 
+// backendVariable matches the entries of the environment that name or tune a real backend.
+var backendVariable = regexp.MustCompile(`(?s)^LIKECTL_((POSTGRES|REDIS|KAFKA|CASSANDRA|GLOBAL)_|REGION=|REGIONS=.*postgres)`)
+
+// unsetBackendVariables keeps the backends of the developer's own service from failing the validation of an embedded one.
+func unsetBackendVariables() {
+	for _, entry := range os.Environ() {
+		if backendVariable.MatchString(entry) {
+			name, _, _ := strings.Cut(entry, "=")
+			_ = os.Unsetenv(name) // it cannot fail on Unix
+		}
+	}
+}
+
 // configure returns the configuration of a service that keeps all its data in a folder.
 func configure(o options, folder string) (config.Config, error) {
 	if o.file == "" {
@@ -37,11 +51,12 @@ func configure(o options, folder string) (config.Config, error) {
 	if o.tier != nil {
 		overrides["tier"] = strconv.Itoa(*o.tier)
 	}
+	unsetBackendVariables()
 	cfg, err := config.Load(o.file, overrides)
 	if err != nil {
 		return cfg, err
 	}
-	// The key embedded alone would keep a Redis that the environment names, or a file without a Postgres.
+	// The key embedded alone would keep the backends of a file without a Postgres.
 	embedded := defaults
 	embedded.Tier = cfg.Tier
 	embedded.Embedded = true

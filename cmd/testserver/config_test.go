@@ -42,3 +42,27 @@ cassandra: {addrs: [127.0.0.1:2]}
 		}
 	}
 }
+
+func TestItIgnoresBackendVariables(t *testing.T) {
+	const dsn = "postgres://likectl@127.0.0.1:1/likes"
+	for name, value := range map[string]string{
+		"LIKECTL_POSTGRES_DSN":         dsn,
+		"LIKECTL_POSTGRES_REPLICA_DSN": dsn,
+		"LIKECTL_POSTGRES_CLUSTERS":    `[{"dsn":"` + dsn + `"}]`,
+		"LIKECTL_REDIS_URL":            "redis://127.0.0.1:1",
+		"LIKECTL_REGION":               "mars",
+		"LIKECTL_REGIONS":              `[{"name":"mars","postgres":{"dsn":"` + dsn + `"}}]`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("LIKECTL_LIMITS_ENABLED", "false")
+			for _, tier := range []int{1, 5} {
+				t.Setenv(name, value)
+				cfg, err := configure(options{tier: &tier, listen: anyPort}, t.TempDir())
+				require.NoError(t, err)
+				require.Empty(t, cfg.Postgres.DSN)
+				require.Empty(t, cfg.Redis.Addrs)
+				require.False(t, cfg.Limits.Enabled, "other variables apply")
+			}
+		})
+	}
+}
