@@ -10,6 +10,8 @@ import (
 	"embed"
 	"encoding/json"
 	"net/http"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -38,6 +40,8 @@ type Instance struct {
 	Architecture string   `json:"architecture"`
 	Tier         int      `json:"tier"`
 	Roles        []string `json:"roles"`
+	// Substitutes names the backends for which this process runs a substitute.
+	Substitutes []string `json:"-"`
 	// Region is this instance's region. Regions has the names of all regions, starting with the home region.
 	Region  string   `json:"region"`
 	Regions []string `json:"-"`
@@ -137,9 +141,10 @@ type state struct {
 }
 
 type backend struct {
-	Name  string    `json:"name"`
-	Up    bool      `json:"up"`
-	Since time.Time `json:"since"`
+	Name       string    `json:"name"`
+	Up         bool      `json:"up"`
+	Since      time.Time `json:"since"`
+	Substitute bool      `json:"substitute"`
 }
 
 // peer is the replication status of a region. Lag and Diverged are nil if this instance does not measure them.
@@ -163,7 +168,8 @@ func (d *Dashboard) state() state {
 		s.Times[i] = float64(samples[i].At.UnixMilli()) / 1000
 	}
 	for _, b := range in.Status.Backends {
-		s.Backends = append(s.Backends, backend{b.Name, b.Up, b.Since})
+		substitute := slices.ContainsFunc(in.Substitutes, func(name string) bool { return strings.EqualFold(name, b.Name) })
+		s.Backends = append(s.Backends, backend{b.Name, b.Up, b.Since, substitute})
 	}
 	for _, name := range in.Regions {
 		s.Peers = append(s.Peers, peer{name, lookup(recent.MirrorLag, name), lookup(recent.Diverged, name)})

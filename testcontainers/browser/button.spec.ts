@@ -18,6 +18,25 @@ async function visit(browser: Browser, server: Server, visitor: number): Promise
   return page;
 }
 
+test("the demo and the dashboard name an embedded tier's substitutes", async ({ page, serve }, info) => {
+  const server = await serve(["--demo", "--tier", "5", "--embedded"]);
+  const tier = "Tier 5: embedded SQLite, with substitutes for Redis, Kafka, Cassandra and MirrorMaker";
+  await page.goto(`${server.url}/demo?visitor=70`);
+  expect(await page.locator("main").innerText()).toContain(tier);
+  await expect(page.getByText("You are visitor 70.")).toBeVisible();
+  await expect(page.locator(".empty:visible")).toHaveCount(3);
+  await page.waitForResponse(/changes=./);
+  await like(page, 0).click();
+  await expect(page.locator("#changes")).toHaveText("visitor 70 liked “Counts are live”");
+  await expect(page.locator("#changes + .empty")).toBeHidden();
+  await page.screenshot({ path: info.outputPath("demo.png"), fullPage: true });
+
+  await page.goto(`${server.admin}/dashboard`);
+  await expect(page.locator("#instance")).toContainText(tier);
+  await expect(page.getByRole("row", { name: /(redis|kafka|cassandra) substitute/ })).toHaveCount(3);
+  await page.screenshot({ path: info.outputPath("dashboard.png") });
+});
+
 test("a locked item only lets a visitor withdraw", async ({ page, serve }) => {
   const { url, data } = await serve([], { LIKECTL_HTTP_CORS_ORIGINS: "*" });
   const [likes, item] = [new Likes({ url, secret: readFileSync(`${data}/secret`) }), { type: "post", id: "1" }];
@@ -61,9 +80,9 @@ test("a click shows in another window, and ids stay text", async ({ browser, ser
   await expect(two.getByText("post:<img src=x onerror=alert(1)>")).toBeVisible();
   await expect(two.locator("img")).toHaveCount(0);
   expect(dialogs).toEqual([]);
-  await expect(two.locator("article small").first()).toHaveText("Liked by user demo-visitor-1");
+  await expect(two.locator("article small").first()).toHaveText("Liked by visitor 1");
   await expect(two.locator("#top")).toContainText("Counts are live (1)");
-  await expect(two.locator("#changes")).toContainText("user demo-visitor-1 liked “Counts are live”");
+  await expect(two.locator("#changes")).toContainText("visitor 1 liked “Counts are live”");
   const reads = requests.filter((path) => !/demo|top|followed|view/.test(path));
   expect(reads).toEqual(["/like-button.js", "/v1/reactions"]);
   await one.screenshot({ path: info.outputPath("one.png") });
@@ -86,7 +105,7 @@ test("the demo has emoji, votes, views and the best by score", async ({ browser,
   const button = (page: Page, name: string, n: number) => page.getByRole("button", { name }).nth(n);
   await button(one, "Love", 0).click();
   await expect(button(two, "Love", 0)).toHaveAccessibleName("Love 1");
-  await expect(two.locator("#changes")).toContainText("user demo-visitor-1 gave 😍 to “Counts are live”");
+  await expect(two.locator("#changes")).toContainText("visitor 1 gave 😍 to “Counts are live”");
   await button(one, "Upvote", 1).click();
   for (const page of [one, two]) await button(page, "Upvote", 0).click();
   await expect(two.locator("#best li")).toHaveText(["Counts are live (2)", "Click as fast as you can (1)"]);
@@ -104,7 +123,7 @@ test("rapid clicks and errors end right", async ({ browser, serve }) => {
   const [one, two] = [await visit(browser, server, 1), await visit(browser, server, 2)];
   await like(two, 1).click();
   await shows(one, 1, 1, false);
-  const shownId = await two.getByText("You are user").locator("b").innerText();
+  const shownId = await two.locator("#user").innerText();
   const found = await likectl("user", shownId, "--admin", server.admin, "--data", server.data, "--output", "json");
   expect(JSON.parse(found).recent).toMatchObject([{ counter: "likes" }]);
 

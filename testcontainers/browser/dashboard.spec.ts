@@ -92,6 +92,7 @@ test("the figures are those of the bench, also with Redis killed", async ({ page
   await page.goto(`${server.admin}/dashboard`);
   await expect(page.getByRole("status")).toContainText("All is well");
   await expect(page.locator("canvas")).toHaveCount(12);
+  await expect(page.locator("body")).not.toContainText("substitute"); // this Redis is real
 
   const [likes, reads] = await Promise.all([bench(server, "write", 300), bench(server, "counts", 100)]);
   await expect(card(page, "Top 10 items")).toContainText("only to administrators");

@@ -22,17 +22,19 @@ var page = template.Must(template.New("demo").Parse(source))
 
 const (
 	visitors = 1_000_000
-	// firstID is the base of the demo's integer ids. It is very large, to avoid collisions with real ids.
+	// firstID is the base of the demo's integer ids. It is very large, to avoid collisions with real ids. demo.html knows it too.
 	firstID = 9_100_000_000_000_000_000
 )
 
 // Page serves a web page of posts with like buttons. It issues API tokens without a login, but only for demo users.
 type Page struct {
-	Text     ids.Text
-	ItemType string
-	Counters config.Counters
-	Tokens   *auth.Authority
-	Activity *Activity
+	Tier         int
+	Architecture string
+	Text         ids.Text
+	ItemType     string
+	Counters     config.Counters
+	Tokens       *auth.Authority
+	Activity     *Activity
 }
 
 type post struct{ ID, Title, Text string }
@@ -71,7 +73,10 @@ func (p Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	data := map[string]any{"Token": token, "User": user, "Type": p.ItemType, "Posts": p.posts()}
+	data := map[string]any{
+		"Tier": p.Tier, "Architecture": p.Architecture, "Token": token, "Visitor": visitor, "User": user,
+		"Type": p.ItemType, "Posts": p.posts(),
+	}
 	data["Buttons"], data["Score"] = buttons(p.Counters)
 	_ = page.Execute(w, data) // the client may be gone
 }

@@ -31,7 +31,7 @@ function showVerdict({ findings, notes }: State): void {
 
 function showBackends({ mode, backends }: State): void {
   const rows = backends.map((b) => [
-    b.name,
+    b.substitute ? el("span", b.name, " ", el("small.muted", "substitute")) : b.name,
     b.up ? el("span.up", "up") : el("span.down", "down"),
     new Date(b.since).toLocaleString("en-GB", { month: "short", day: "numeric", hour: "2-digit", minute: "2-digit" }),
   ]);

@@ -9,7 +9,7 @@ export interface State {
   data: string;
   mode: number;
   migration: Migration | null;
-  backends: { name: string; up: boolean; since: string }[];
+  backends: { name: string; up: boolean; since: string; substitute: boolean }[];
   peers: { name: string; lag: number | null; diverged: number | null }[];
   findings: Finding[];
   notes: Note[];
