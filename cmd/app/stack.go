@@ -90,7 +90,10 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 	}
 	var page http.Handler
 	if s.cfg.Demo {
-		page = adminapi.LocalOnly(demo.Page{Text: s.cfg.IDs.Text(), ItemType: s.itemType(), Counters: s.cfg.Counters, Tokens: s.tokens, Activity: &demo.Activity{Feed: s.Feed, Catalog: s}})
+		page = adminapi.LocalOnly(demo.Page{
+			Tier: s.Tier.Config.Tier, Architecture: architecture(s.Tier),
+			Text: s.cfg.IDs.Text(), ItemType: s.itemType(), Counters: s.cfg.Counters, Tokens: s.tokens, Activity: &demo.Activity{Feed: s.Feed, Catalog: s},
+		})
 	}
 	var eraseUser httpapi.EraseFunc
 	if s.cfg.Erase.API {
