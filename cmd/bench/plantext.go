@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"likectl/benchmarks/capacity"
 	"likectl/cmd/cli"
@@ -68,11 +69,21 @@ func (t *planText) answer(p *capacity.Plan) {
 		p = p.Each
 		t.say("Each is sized below, for %s.", describeLoad(p.Load))
 	}
+	t.warnOfSlowRecovery(p)
 	for _, note := range p.Notes[:p.Headlines] {
 		t.say("%s", note)
 	}
 	t.parts(p)
 	t.say("\n%s", describeJobs(p))
+}
+
+// warnOfSlowRecovery keeps a plan from looking sound if its backups are of little use.
+func (t *planText) warnOfSlowRecovery(p *capacity.Plan) {
+	const bearable = 24 * time.Hour
+	slow := func(job capacity.Job) bool { return job.Name == "recovery" && job.Seconds > bearable.Seconds() }
+	if slices.ContainsFunc(p.Jobs, slow) {
+		t.say("Warning: a recovery from a backup takes %s. Use synchronous replicas; see docs/capacity.md.", p.Takes("recovery"))
+	}
 }
 
 func (t *planText) parts(p *capacity.Plan) {
