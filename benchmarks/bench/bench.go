@@ -55,6 +55,8 @@ type Config struct {
 
 	Mix        workload.Mix
 	Population workload.Population
+	// ItemIDs, if not empty, replaces the test items. It has an id for each item of the Population.
+	ItemIDs []string
 	// Preload is the number of likes to store before the measurement starts.
 	Preload int64
 
@@ -95,8 +97,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("%d users and %d items, want 1 or more", c.Population.Users, c.Population.Items)
 	case c.Product && c.Population.Users > maxSignedIn:
 		return fmt.Errorf("%d users, want at most %d in the product set-up, where each has a token", c.Population.Users, maxSignedIn)
-	case c.Mix.AddsItems() && !c.Product:
-		return fmt.Errorf("the workload %s adds items with owners; add --product", c.Mix.Name)
+	case c.Product && len(c.ItemIDs) > 0:
+		return errors.New("--item-id excludes --product and the workload mixed, which replace the items' owners")
 	case c.Preload < 0:
 		return fmt.Errorf("a preload of %d edges, want 0 or more", c.Preload)
 	case c.Preload > c.Population.Users*c.Population.Items:

@@ -15,11 +15,10 @@ import (
 // maxSignedIn limits the number of signed-in users. That many tokens take about 300 MB.
 const maxSignedIn = 1_000_000
 
-// Naming returns the scheme for the run's user and item ids. The user ids do not collide with real ids, so that a run
-// does not change the likes of real users. With c.Product the same holds for item ids, because the run then sets
-// their visibility. It also holds with views, whose check would be upset by those of real users.
+// Naming returns the scheme for the run's user and item ids. They do not collide with real ids, so a run changes no
+// real user's likes, and no real item's counts unless c.ItemIDs names it.
 func (c *Config) Naming() workload.Naming {
-	return workload.Naming{Text: c.IDs.Text, OwnUsers: true, OwnItems: c.Product || c.Mix.HasViews()}
+	return workload.Naming{Text: c.IDs.Text, OwnUsers: true, OwnItems: true, Ownerless: !c.Product, Items: c.ItemIDs}
 }
 
 // Writes reports whether the run adds likes.

@@ -10,7 +10,7 @@ LIKECTL_LIMITS_ENABLED=false "$likectl" serve --embedded --data "$work/data" \
 server=$!
 trap 'kill $server; wait; rm -rf "$work"' EXIT
 "$likectl" ready --admin http://127.0.0.1:29190 --wait 1m
-"$likectl" bench capacity --data "$work/data" --product --workload mixed --users 5000 --items 10000 --preload 15000 \
+"$likectl" bench capacity --data "$work/data" --workload mixed --users 5000 --items 10000 --preload 15000 \
   --warmup 1s --duration 5s --out "$work/runs.json" "${@:2}"
 "$likectl" bench report --out "$work/report.html" "$work/runs.json"
 "${LIKECTL_CHROMIUM:-chromium}" --headless --no-sandbox --hide-scrollbars --user-data-dir="$work/chromium" \

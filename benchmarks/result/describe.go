@@ -202,13 +202,13 @@ func describeFault(fault string) string {
 	case fault == "connection":
 		return "no response"
 	case status == "429":
-		return "429, from the server's rate limits"
+		return "429, from the server's rate limits (LIKECTL_LIMITS_ENABLED=false turns them off)"
+	case status == "404", problem == "hidden":
+		return "not_found for an item (with items.registered, add --product)"
 	case problem == "status":
 		return status
 	case problem == "entry":
 		return "an error for an item"
-	case problem == "hidden":
-		return "not_found for an item; after a run with --product, keep that flag"
 	case problem == "answer":
 		return "a wrong response"
 	default:

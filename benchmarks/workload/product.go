@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"iter"
 	"strconv"
+	"strings"
 
 	"likectl/pkg/ids"
 )
@@ -12,16 +13,41 @@ import (
 // ownIDs is the start of the benchmark's own range of integer ids, far above the ids of a real application.
 const ownIDs = 9_000_000_000_000_000_000
 
+// ownerlessItems is added to the numbers of [Naming.Ownerless] items. It is above those of all [Arrivals].
+const ownerlessItems = 10_000_000_000_000_000
+
 // Naming converts the benchmark's user and item numbers to API ids. Text ids are UUIDs.
 type Naming struct {
 	Text ids.Text
 	// OwnUsers and OwnItems move integer ids to a very high range, so that they do not collide with ids already in the
 	// store.
 	OwnUsers, OwnItems bool
+	// Ownerless selects a second set of items. Some items of [Population.Catalog] are private, and would refuse the likes of a
+	// run without signed-in users.
+	Ownerless bool
+	// Items, if not empty, holds the ids of the items from number 1 on.
+	Items []string
+}
+
+// jsonEscapes suffices for ids, which have no control characters.
+var jsonEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+
+// appendEscapedItem appends an item's id for a query or a JSON string. Generated ids need no escaping.
+func (n Naming) appendEscapedItem(b []byte, number int64, escape func(string) string) []byte {
+	if len(n.Items) > 0 {
+		return append(b, escape(n.Items[number-1])...)
+	}
+	return n.Append(b, ids.Items, number)
 }
 
 // Append appends the id of a user or an item.
 func (n Naming) Append(b []byte, kind ids.Kind, number int64) []byte {
+	if kind == ids.Items && len(n.Items) > 0 {
+		return append(b, n.Items[number-1]...)
+	}
+	if kind == ids.Items && n.Ownerless {
+		number += ownerlessItems
+	}
 	if !n.Text.Of(kind) {
 		if kind == ids.Users && n.OwnUsers || kind == ids.Items && n.OwnItems {
 			number += ownIDs

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"net/url"
 	"strconv"
 
 	"likectl/benchmarks/load"
@@ -64,7 +65,7 @@ func (s *source) Next(b []byte) ([]byte, load.Kind) {
 	case Feed:
 		b = append(append(append(b, "GET /v1/reactions?item_type="...), s.target.ItemType...), "&item_ids="...)
 		for i := range FeedSize {
-			b = s.target.Append(comma(b, i), ids.Items, s.pick.item())
+			b = s.target.appendEscapedItem(comma(b, i), s.pick.item(), url.QueryEscape)
 		}
 		return s.head(s.appendUserID(b, "&user_id=", ""), nil), kind
 	case Write:
@@ -85,7 +86,7 @@ func (s *source) Next(b []byte) ([]byte, load.Kind) {
 		b = append(append(b, s.target.ItemType...), "&item_id="...)
 		e := s.allowed(edge{s.user, s.pick.item()})
 		s.user = e.user
-		return s.head(s.target.Append(b, ids.Items, e.item), nil), kind
+		return s.head(s.target.appendEscapedItem(b, e.item, url.QueryEscape), nil), kind
 	case Counts:
 		s.body = append(s.body[:0], `{"items":[`...)
 		for i := range page {
@@ -99,7 +100,7 @@ func (s *source) Next(b []byte) ([]byte, load.Kind) {
 		s.body = append(append(s.body, s.target.ItemType...), `","item_ids":[`...)
 		for i := range page {
 			s.body = append(comma(s.body, i), '"')
-			s.body = append(s.target.Append(s.body, ids.Items, s.pick.item()), '"')
+			s.body = append(s.target.appendEscapedItem(s.body, s.pick.item(), jsonEscapes.Replace), '"')
 		}
 		s.body = append(s.body, `]}`...)
 		return s.head(append(b, "POST /v1/has_liked"...), s.body), Has
@@ -183,7 +184,7 @@ func (s *source) appendUserID(b []byte, before, after string) []byte {
 // item appends a JSON object with an item's id and type, without the closing brace.
 func (s *source) item(b []byte, id int64) []byte {
 	b = append(b, `{"item_id":"`...)
-	b = append(s.target.Append(b, ids.Items, id), `","item_type":"`...)
+	b = append(s.target.appendEscapedItem(b, id, jsonEscapes.Replace), `","item_type":"`...)
 	return append(append(b, s.target.ItemType...), '"')
 }
 

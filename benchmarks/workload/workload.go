@@ -119,7 +119,7 @@ func mixes() []Mix {
 		with("feed", "/v1/reactions for pages of 20, as the like button sends them", only(Feed)),
 		with("view", "single views, half of them of a thousandth of the items", only(View)),
 		with("views", "/v1/views requests of 10 views each, as a page sends them", only(Views)),
-		with("mixed", "a like for every 5 feeds, and a new item for every 50 likes; needs --product", func(m *Mix) {
+		with("mixed", "a like for every 5 feeds, and a new item for every 50 likes; implies --product", func(m *Mix) {
 			m.Weights, m.Unlike, m.Repeat = [kinds]float64{Feed: MixedFeeds, Write: MixedLikes, Item: MixedItems}, 0, 0
 		}),
 	}

@@ -222,6 +222,8 @@ func TestUsageErrors(t *testing.T) {
 		{"there is no process", []string{"run", "--watch", "x=999999999"}},
 		{"have no more than 4", []string{"run", "--users", "2", "--items", "2", "--preload", "5"}},
 		{"--from, --to and --precision", []string{"capacity", "--from", "0"}},
+		{"replace the items' owners", []string{"run", "--item-id", "1", "--workload", "mixed"}},
+		{"exclude each other", []string{"run", "--item-id", "1", "--items", "5"}},
 		{"--format pdf", []string{"report", "--format", "pdf", "x"}},
 	} {
 		_, code, err := execute(t, c.args...)
@@ -230,7 +232,7 @@ func TestUsageErrors(t *testing.T) {
 	}
 	_, code, err := execute(t, "run", "--admin", "http://127.0.0.1:1", "--data", t.TempDir())
 	require.Equal(t, cli.Failure, code)
-	require.ErrorContains(t, err, "nothing was sent")
+	require.ErrorContains(t, err, "nothing was sent: no server runs at http://127.0.0.1:1")
 }
 
 // A run whose API is not there ends at once instead of failing for its whole time.
@@ -239,6 +241,8 @@ func TestWithoutAnAPINoRequestIsSent(t *testing.T) {
 	_, code, err := execute(t, "run", "--url", "http://127.0.0.1:1", "--admin", admin, "--data", data, "--duration", "1h")
 	require.Equal(t, cli.Failure, code)
 	require.ErrorContains(t, err, "no request was sent: no API responds at http://127.0.0.1:1, set its address with --url")
+	_, _, err = execute(t, "run", "--admin", admin, "--data", t.TempDir())
+	require.ErrorContains(t, err, "no secret in", "a server runs, but on another folder")
 }
 
 func TestPreloadMakesEdgesOnce(t *testing.T) {

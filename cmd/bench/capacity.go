@@ -39,7 +39,7 @@ fails if fewer than 99 % of its requests succeed, or if a count differs from its
 
 Each run lasts --warmup plus --duration and sends the same workload as likectl bench run.`,
 		Example: `  likectl bench capacity --workload write
-  likectl bench capacity --product --workload mixed --out tier1.json
+  likectl bench capacity --workload mixed --out tier1.json
   likectl bench capacity --limit 'write.p99<=100ms' --limit 'counts.p99<=10ms'`,
 		Args: cobra.NoArgs,
 	}

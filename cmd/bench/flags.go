@@ -2,6 +2,7 @@ package bench
 
 import (
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,7 +25,7 @@ type flags struct {
 	users, items, preload       int64
 	seed                        uint64
 	poisson, unchecked, product bool
-	watch                       []string
+	watch, itemIDs              []string
 	target                      app.Target
 	given                       func(flag string) bool
 }
@@ -40,7 +41,8 @@ func (f *flags) add(cmd *cobra.Command) {
 	set.DurationVar(&f.warmup, "warmup", 2*time.Second, "how long to send before measuring")
 	set.DurationVar(&f.timeout, "timeout", 10*time.Second, "timeout of one request")
 	set.Int64Var(&f.users, "users", 100_000, "number of users")
-	set.Int64Var(&f.items, "items", 100_000, "number of items")
+	set.Int64Var(&f.items, "items", 100_000, "number of test items")
+	set.StringArrayVar(&f.itemIDs, "item-id", nil, "use the item with this `ID` instead of test items, and change its counts; repeatable")
 	set.StringVar(&f.itemType, "item-type", "post", "the type of all items")
 	set.Int64Var(&f.preload, "preload", 0, "number of likes to store before the run, unless they exist")
 	set.Uint64Var(&f.seed, "seed", 1, "seed of the random generator")
@@ -65,7 +67,11 @@ func (f *flags) config() (c bench.Config, err error) {
 	c.Population = workload.Population{Users: f.users, Items: f.items}
 	c.Preload, c.ItemType, c.Connections, c.Seed = f.preload, f.itemType, f.connections, f.seed
 	c.Duration, c.Warmup, c.Timeout = f.duration, f.warmup, f.timeout
-	c.Poisson, c.Unchecked, c.Product = f.poisson, f.unchecked, f.product
+	c.Poisson, c.Unchecked = f.poisson, f.unchecked
+	c.Product = f.product || c.Mix.AddsItems()
+	if err := f.useNamedItems(&c); err != nil {
+		return c, err
+	}
 	if c.Watch, err = parseWatch(f.watch); err != nil {
 		return c, err
 	}
@@ -73,6 +79,24 @@ func (f *flags) config() (c bench.Config, err error) {
 		return c, cli.Usagef("%w", err)
 	}
 	return c, nil
+}
+
+// useNamedItems replaces the test items with those of --item-id, if there are any.
+func (f *flags) useNamedItems(c *bench.Config) error {
+	if len(f.itemIDs) == 0 {
+		return nil
+	}
+	if f.given("items") {
+		return cli.Usagef("--item-id and --items exclude each other")
+	}
+	for _, id := range f.itemIDs {
+		if !slices.Contains(c.ItemIDs, id) {
+			c.ItemIDs = append(c.ItemIDs, id)
+		}
+	}
+	c.Population.Items = int64(len(c.ItemIDs))
+	c.Mix.Liked = 1
+	return nil
 }
 
 // parseWatch parses the NAME=PID values of --watch.

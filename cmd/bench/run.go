@@ -54,16 +54,17 @@ is wrong, or fewer than 99 % of the scheduled requests succeeded.
 With the -c file of a server on Postgres, or LIKECTL_POSTGRES_DSN, the result includes
 WAL bytes and flushes.
 
-The run adds likes by test users and leaves other users' likes alone. Counts include
-the test likes, so do not use a server with production data. Tokens are signed with
-the secret in the data folder. Text ids are UUIDs.
+Test users like test items, so your own items keep their counts unless --item-id names
+them. The test likes stay in the store, and reach its top lists and change feed, so do not
+use a server with production data. Tokens are signed with the secret in the data folder.
+Text ids are UUIDs.
 
 --product first stores test items with owners, some private or for followers, and blocks
 and follows. Each request then carries its user's token, so raise the server's limits.ip.
 
 Workloads:
 ` + workload.Describe(),
-		Example: `  likectl bench run --product --workload mixed --users 20000 --items 30000 --preload 60000
+		Example: `  likectl bench run --workload mixed --users 20000 --items 30000 --preload 60000
   likectl bench run --workload write --rate 5000 --duration 30s
   likectl bench run --rate 2000 --expect 'write.p99<=50ms' --expect 'counts.p99<=20ms'
   likectl bench run --workload hot --rate 0 --connections 256 --out hot.json`,
@@ -198,7 +199,7 @@ func checkAPI(ctx context.Context, url string) error {
 func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c bench.Config, end func(), err error) {
 	admin, err := o.Open(ctx, installation.Options{})
 	if err != nil {
-		return c, nil, fmt.Errorf("nothing was sent: %w", err)
+		return c, nil, fmt.Errorf("nothing was sent: %w", explainNoServer(ctx, o.Target, err))
 	}
 	defer func() {
 		if err != nil {
