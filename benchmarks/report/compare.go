@@ -128,21 +128,34 @@ func minPValue(n1, n2 int) float64 {
 	return p
 }
 
+// CheckRuns returns an error for the first run that is unfit for any comparison.
+func CheckRuns(runs []result.Run) error {
+	for i, r := range runs {
+		switch {
+		case !r.Valid():
+			return fmt.Errorf("run %d is invalid (%s): it says nothing about a server", i+1, strings.Join(r.Invalid, "; "))
+		case r.RanLate():
+			return fmt.Errorf("in run %d, the generator was %s ms late at P99, and a comparison allows %g ms, "+
+				"because the latencies include the delay; repeat the run at a lower --rate, or with --rate 0",
+				i+1, result.Number(r.Late.P99), result.Punctual)
+		}
+	}
+	return nil
+}
+
 // comparable returns an error that says why two sets cannot be compared.
 func comparable(old, now []result.Run) error {
 	if len(old) == 0 || len(now) == 0 {
 		return errors.New("there are no runs to compare")
 	}
+	if err := errors.Join(CheckRuns(old), CheckRuns(now)); err != nil {
+		return err
+	}
 	first := old[0]
 	for _, r := range slices.Concat(old, now) {
 		w := r.Workload
-		switch {
-		case !r.Valid():
-			return fmt.Errorf("the run of %s is invalid (%s): it says nothing about a server", r.Started.Format("15:04:05"), strings.Join(r.Invalid, "; "))
-		case r.RanLate(): // the delay would be compared with the latencies
-			return fmt.Errorf("the run of %s cannot be compared: the generator was %s ms late", r.Started.Format("15:04:05"), result.Number(r.Late.P99))
-		case w.Name != first.Workload.Name || r.Wanted != first.Wanted || w.Connections != first.Workload.Connections ||
-			w.Items != first.Workload.Items || w.Users != first.Workload.Users:
+		if w.Name != first.Workload.Name || r.Wanted != first.Wanted || w.Connections != first.Workload.Connections ||
+			w.Items != first.Workload.Items || w.Users != first.Workload.Users {
 			return fmt.Errorf("the runs differ in what was asked for: %s at %g/s over %d connections, %d items and %d users, against %s at %g/s over %d, %d and %d",
 				first.Workload.Name, first.Wanted, first.Workload.Connections, first.Workload.Items, first.Workload.Users,
 				w.Name, r.Wanted, w.Connections, w.Items, w.Users)

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// punctual is the generator's delay, in milliseconds, up to which it counts as on time.
-const punctual = 1.0
+// Punctual is the generator's delay, in milliseconds, up to which it counts as on time.
+const Punctual = 1.0
 
 // lateReason begins the entry of [Run.Invalid] for a late generator, also in the files of earlier releases.
 const lateReason = "the generator itself was late"
 
 // RanLate reports whether the generator's own delay shows in the latencies.
-func (r *Run) RanLate() bool { return r.Wanted > 0 && r.Late.P99 > punctual }
+func (r *Run) RanLate() bool { return r.Wanted > 0 && r.Late.P99 > Punctual }
 
 // Judge sets the run's limits, and makes the run invalid if the generator's delay decided whether it met them. The delay
 // only adds to a latency, so a limit that is met despite it is met. One that is missed by more than the delay is missed.
@@ -32,7 +32,7 @@ func (r *Run) Judge(limits []Limit) {
 func (r *Run) missedByServer(l Limit) bool {
 	value, measured := l.Value(r)
 	delay := r.Late.at(l.Measure)
-	return !measured || delay <= punctual || !l.allows(value-delay)
+	return !measured || delay <= Punctual || !l.allows(value-delay)
 }
 
 func (r *Run) missedLimits() []Limit {

@@ -51,13 +51,17 @@ and each run's details. Several files, such as one for each tier, are shown side
 		if file == "" {
 			return report.Write(cmd.OutOrStdout(), format, entries)
 		}
-		var page bytes.Buffer
-		if err := report.Write(&page, format, entries); err != nil {
-			return fmt.Errorf("no report was made: %w", err)
-		}
-		return os.WriteFile(file, page.Bytes(), 0o666)
+		return writeReport(file, format, entries)
 	}
 	return cmd
+}
+
+func writeReport(file, format string, entries []report.Entry) error {
+	var page bytes.Buffer
+	if err := report.Write(&page, format, entries); err != nil {
+		return fmt.Errorf("no report was made: %w", err)
+	}
+	return os.WriteFile(file, page.Bytes(), 0o666)
 }
 
 // isOneOf reports whether a file exists, and is among the others under any name.
@@ -101,17 +105,9 @@ The exit code is 0 if nothing differs, 3 otherwise.`,
 	}
 	cli.OutputFlag(cmd, &output)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		old, err := result.Read(args[0])
+		c, err := compareFiles(args)
 		if err != nil {
 			return err
-		}
-		now, err := result.Read(args[1])
-		if err != nil {
-			return err
-		}
-		c, err := report.Compare(old, now)
-		if err != nil {
-			return cli.Usagef("%w", err)
 		}
 		if output == cli.JSON {
 			err = json.NewEncoder(cmd.OutOrStdout()).Encode(&c)
@@ -121,6 +117,41 @@ The exit code is 0 if nothing differs, 3 otherwise.`,
 		return errors.Join(err, differs(&c))
 	}
 	return cmd
+}
+
+// compareFiles compares the runs of two files.
+func compareFiles(files []string) (c report.Comparison, err error) {
+	sets := make([][]result.Run, len(files))
+	for i, file := range files {
+		sets[i], err = result.Read(file)
+		if err != nil {
+			return c, err
+		}
+	}
+	for i, file := range files {
+		if err := report.CheckRuns(sets[i]); err != nil {
+			return c, refuseComparison(files, file, err)
+		}
+	}
+	c, err = report.Compare(sets[0], sets[1])
+	if err != nil {
+		return c, refuseComparison(files, strings.Join(files, " and "), err)
+	}
+	return c, nil
+}
+
+// refuseComparison names the files at fault, and the command that accepts any runs.
+func refuseComparison(files []string, atFault string, cause error) error {
+	refusal := atFault + " cannot be compared:\n" + cli.Paragraph("  ", cause.Error())
+	if slices.ContainsFunc(files, isPipe) { // its name would not work in another command
+		return cli.Usagef("%sto see the runs side by side, give their files to likectl bench report", refusal)
+	}
+	return cli.Usagef("%sto see the runs side by side:\n  likectl bench report %s %s", refusal, cli.Word(files[0]), cli.Word(files[1]))
+}
+
+func isPipe(file string) bool {
+	info, err := os.Stat(file)
+	return err == nil && !info.Mode().IsRegular()
 }
 
 func differs(c *report.Comparison) error {

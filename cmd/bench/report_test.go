@@ -4,9 +4,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"likectl/benchmarks/result"
+	"likectl/cmd/cli"
 )
 
 func TestAReportDoesNotReplaceItsRuns(t *testing.T) {
@@ -18,4 +22,17 @@ func TestAReportDoesNotReplaceItsRuns(t *testing.T) {
 	cmd.SetErr(io.Discard)
 	cmd.SetArgs([]string{"--out", dir + "/./runs.json", runs})
 	require.ErrorContains(t, cmd.Execute(), "would replace the runs")
+}
+
+func TestARefusedComparisonNamesTheFileTheLimitAndTheReport(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, result.Write("old.json", result.Run{Wanted: 100}))
+	require.NoError(t, result.Write("new.json", result.Run{Wanted: 100, Late: result.Latency{P99: 3}}))
+	_, code, err := execute(t, "compare", "old.json", "new.json")
+	require.Equal(t, cli.Usage, code)
+	require.Regexp(t, `^new.json cannot be compared:\n.*3.00 ms late.*allows 1 ms`, err.Error())
+	_, advised, _ := strings.Cut(err.Error(), "likectl bench ")
+	out, _, err := execute(t, strings.Fields(advised)...)
+	require.NoError(t, err)
+	require.Contains(t, out, "old.json")
 }
