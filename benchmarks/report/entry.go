@@ -90,6 +90,7 @@ func (e Entry) text() string {
 
 // The levels of a verdict, as the page's style sheet names them.
 const (
+	levelNeutral = "neutral"
 	levelOK      = "ok"
 	levelWarning = "warning"
 	levelUrgent  = "urgent"
@@ -97,9 +98,8 @@ const (
 
 func (e Entry) level() string {
 	held, _ := e.Knee()
-	wrong := slices.ContainsFunc(e.Runs, func(r result.Run) bool { return r.WrongCounts() > 0 })
 	switch {
-	case held == nil || wrong:
+	case held == nil || e.Miscounted():
 		return levelUrgent
 	case len(e.Warnings()) > 0 && !e.Single:
 		return levelWarning

@@ -28,7 +28,7 @@ type page struct {
 	Sections   []section
 }
 
-type tile struct{ Name, Level, Prefix, Rate string }
+type tile struct{ Name, Level, Figure, Unit string }
 
 type table struct {
 	Header []string
@@ -59,6 +59,7 @@ type runDetails struct {
 // htmlPage writes a self-contained page.
 func htmlPage(out io.Writer, entries []Entry) error {
 	p := overview(entries)
+	p.Verdict = append(p.Verdict, substitutesNote(entries)...)
 	first := &entries[0].Runs[0]
 	p.About = first.Started.Format("2 Jan 2006") + " · workload " + first.Workload.Name
 	if slices.ContainsFunc(entries, func(e Entry) bool { return e.Runs[0].Workload.Name != first.Workload.Name }) {
@@ -123,54 +124,6 @@ func runLevel(r *result.Run) string {
 	return levelUrgent
 }
 
-// sideBySide returns the overview of several entries.
-func sideBySide(entries []Entry) page {
-	p := page{Level: levelOK, TableTitle: "Side by side"}
-	p.Table.Header = []string{"Server", "Requests/s", "Result"}
-	for _, e := range entries {
-		t, outcome := summarize(e)
-		p.Tiles = append(p.Tiles, t)
-		p.Table.Rows = append(p.Table.Rows, row{Cells: []string{e.Name, t.Prefix + t.Rate, outcome}})
-		if t.Level != levelOK {
-			p.Level = levelWarning
-		}
-	}
-	if !alike(entries) {
-		p.Headline = fmt.Sprintf("%d results", len(entries))
-		p.Verdict = []result.Fact{{Label: "No ranking", Text: "only searches with the same workload and limit are ranked"}}
-		return p
-	}
-	best := slices.MaxFunc(entries, func(a, b Entry) int { return cmp.Compare(knee(a), knee(b)) })
-	p.Headline = fmt.Sprintf("%s, the most of %d", best.headline(), len(entries))
-	if knee(best) == 0 {
-		p.Headline = "No server held the limit at any rate"
-	}
-	p.Verdict = []result.Fact{{Label: "Limit", Text: best.Limit()}}
-	if p.Level != levelOK {
-		p.Verdict = append(p.Verdict, result.Fact{Label: "Warning", Text: "not every result is sound; see the table"})
-	}
-	p.Table.Header = []string{"Server", "Holds/s", "What gave way"}
-	return p
-}
-
-// summarize returns an entry's tile, and its outcome in a sentence.
-func summarize(e Entry) (t tile, outcome string) {
-	t = tile{Name: e.Name, Level: e.level(), Rate: result.Rate(knee(e))}
-	if e.Single {
-		r := &e.Runs[0]
-		t.Rate = result.Rate(r.Achieved)
-		return t, r.Judgment()
-	}
-	if e.Open() {
-		t.Prefix = "≥ "
-	}
-	outcome = e.GaveWay()
-	for _, warning := range e.Warnings() {
-		outcome += ". Warning: " + warning
-	}
-	return t, outcome
-}
-
 // knee returns the highest rate that held in a search, or 0.
 func knee(e Entry) float64 {
 	held, _ := e.Knee()
@@ -178,15 +131,6 @@ func knee(e Entry) float64 {
 		return 0
 	}
 	return held.Wanted
-}
-
-// alike reports whether all entries are searches with the same workload and limits.
-func alike(entries []Entry) bool {
-	question := func(e Entry) string {
-		w := e.Runs[0].Workload
-		return fmt.Sprint(w.Name, w.Users, w.Items, e.Limit())
-	}
-	return !slices.ContainsFunc(entries, func(e Entry) bool { return e.Single || question(e) != question(entries[0]) })
 }
 
 // details returns an entry's set-up and runs. Among others, it also has its limit there.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/stretchr/testify/require"
 
 	"likectl/benchmarks/load"
@@ -82,4 +83,45 @@ func TestASearchOfAnEarlierReleaseGetsOneVerdict(t *testing.T) {
 	require.Contains(t, page, "<h2>The server holds at least 122 requests/s</h2>")
 	require.Contains(t, page, "the default; the file records no limit")
 	require.Equal(t, 6, strings.Count(page, "<td>held</td>"))
+}
+
+func TestAReportOfRunsLeadsWithTheirDifference(t *testing.T) {
+	var runs []result.Run
+	for i, micros := range []int64{500, 80, 1920, 700, 900} {
+		h := hdrhistogram.New(1, 60_000_000, 3)
+		require.NoError(t, h.RecordValue(micros))
+		latency, err := result.NewLatency(h)
+		require.NoError(t, err)
+		runs = append(runs, result.Run{
+			Target: result.Target{Tier: i + 1}, Wanted: 1000, Achieved: float64(1000 + 10*i),
+			Kinds: []result.Kind{{Name: "write", Sent: 1, OK: 1, Latency: latency}},
+		})
+	}
+	file := stored(t, "runs.json", runs)
+	page := unfolded(t, file)
+	require.Contains(t, page, "<h2>The P99 of 5 runs differs 24-fold</h2>")
+	require.Contains(t, page, "<h3>Tier 3</h3><p><b>1.92</b>")
+	require.Contains(t, page, "<td>Tier 3</td><td>1,020</td><td>1.92</td><td>1.92</td>")
+	entries, err := Read([]string{file})
+	require.NoError(t, err)
+	for _, format := range []string{"text", "markdown"} {
+		var b strings.Builder
+		require.NoError(t, Write(&b, format, entries))
+		require.Contains(t, b.String()[:50], "differs 24-fold")
+	}
+
+	for i := range runs {
+		runs[i].Wanted = 0
+	}
+	require.Contains(t, unfolded(t, stored(t, "runs.json", runs)), "<h2>The rate of 5 runs differs by 4 %</h2>")
+}
+
+func TestSubstitutesHaveNoWinner(t *testing.T) {
+	runs := append(search(1, 4000), search(4, 1000)...)
+	for i := range runs {
+		runs[i].Target.Embedded = true
+	}
+	page := unfolded(t, stored(t, "tiers.json", runs))
+	require.Contains(t, page, "<h2>2 services hold from 1,000 to 4,000 requests/s</h2>")
+	require.Contains(t, page, "substitutes show no tier")
 }

@@ -44,6 +44,8 @@ func byRate(e Entry) chart {
 // unit is the percentage of the limit.
 func byRateOfEach(searches []Entry) chart {
 	c := chart{title: "Highest limited latency by rate", x: rateAxis, unit: "ms", logY: true, limits: bounds(allRuns(searches))}
+	_, _, spread := rateMetric.extremes(searches)
+	c.logX = spread > 10 // a linear axis would squeeze the slower servers into its edge
 	unlimited := slices.ContainsFunc(searches, func(e Entry) bool { return len(bounds(e.Runs)) == 0 })
 	relative := len(c.limits) > 1 && !unlimited
 	if relative {

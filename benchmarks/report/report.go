@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"likectl/benchmarks/result"
@@ -32,6 +33,9 @@ func text(out io.Writer, entries []Entry) error {
 	for i, e := range entries {
 		texts[i] = e.text()
 	}
+	if len(entries) > 1 {
+		texts = slices.Insert(texts, 0, overviewText(entries))
+	}
 	_, err := io.WriteString(out, strings.Join(texts, "\n"))
 	return err
 }
@@ -41,6 +45,9 @@ var plainText = strings.NewReplacer(`\`, `\\`, "<", `\<`, "*", `\*`, "[", `\[`, 
 
 func markdown(out io.Writer, entries []Entry) error {
 	var b strings.Builder
+	if len(entries) > 1 {
+		fmt.Fprintf(&b, "```text\n%s```\n\n", overviewText(entries))
+	}
 	for _, e := range entries {
 		fmt.Fprintf(&b, "**%s**\n\n", plainText.Replace(e.headline()))
 		for _, f := range e.verdict() {

@@ -49,7 +49,18 @@ func (s Search) Steps() []*Run {
 	for i := range s.Runs {
 		last[s.Runs[i].Wanted] = &s.Runs[i]
 	}
+	if len(last) > 1 {
+		delete(last, 0) // a first run at no set rate is no step
+	}
 	return slices.SortedFunc(maps.Values(last), func(a, b *Run) int { return cmp.Compare(a.Wanted, b.Wanted) })
+}
+
+// Peak returns the highest rate that was served, at any latency. It is 0 unless the search began with a run at no set rate.
+func (s Search) Peak() float64 {
+	if s.Runs[0].Wanted > 0 {
+		return 0
+	}
+	return slices.MaxFunc(s.Runs, func(a, b Run) int { return cmp.Compare(a.Achieved, b.Achieved) }).Achieved
 }
 
 // Knee returns the run at the highest rate that held, and the one at the next rate. Each is nil if there is none.
@@ -114,7 +125,7 @@ func (s Search) GaveWay() string {
 func (s Search) Warnings() (warnings []string) {
 	if i := slices.IndexFunc(s.Runs, func(r Run) bool { return r.WrongCounts() > 0 }); i >= 0 {
 		r := &s.Runs[i]
-		warnings = append(warnings, fmt.Sprintf("after the run at %s/s, %s", Rate(r.Wanted), r.Counts()))
+		warnings = append(warnings, fmt.Sprintf("after the run at %s/s, %s", Rate(cmp.Or(r.Wanted, r.Achieved)), r.Counts()))
 	}
 	held, _ := s.Knee()
 	if held == nil {
@@ -150,12 +161,18 @@ func (s Search) Facts() (facts []Fact) {
 		facts = append(facts, Fact{"Plan for", fmt.Sprintf("%s/s, which is %.0f %% of the highest rate", Rate(r.Wanted), 100*OperatingLoad)})
 	}
 	first := &s.Runs[0]
-	return append(facts, Fact{"Counts", s.counts()}, Fact{"Workload", fmt.Sprintf("%s, %g s a run", first.Workload, first.Workload.Duration)})
+	return append(facts, Fact{"Counts", s.Counts()}, Fact{"Workload", fmt.Sprintf("%s, %g s a run", first.Workload, first.Workload.Duration)})
 }
 
-func (s Search) counts() string {
+// Miscounted reports whether a count was wrong after any run.
+func (s Search) Miscounted() bool {
+	return slices.ContainsFunc(s.Runs, func(r Run) bool { return r.WrongCounts() > 0 })
+}
+
+// Counts states the result of all count checks.
+func (s Search) Counts() string {
 	switch {
-	case slices.ContainsFunc(s.Runs, func(r Run) bool { return r.WrongCounts() > 0 }):
+	case s.Miscounted():
 		return "WRONG"
 	case slices.ContainsFunc(s.Runs, func(r Run) bool { return r.Check != nil && r.Check.Counters > 0 }):
 		return "exact after every run"

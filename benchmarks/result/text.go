@@ -16,7 +16,12 @@ const (
 
 // Measurements returns the text of a run that is known before its counts are checked.
 func (r *Run) Measurements(name string) string {
-	return r.Headline(name) + "\n\n" + tableLines(r.Table()) + "\n" + factLines(r.Facts())
+	return Summary(r.Headline(name), r.Table(), r.Facts())
+}
+
+// Summary lays out a headline, a table with its header, and facts.
+func Summary(headline string, table [][]string, facts []Fact) string {
+	return headline + "\n\n" + tableLines(table) + "\n" + factLines(facts)
 }
 
 // Conclusion returns the text that follows [Run.Measurements].
