@@ -12,13 +12,14 @@ import (
 // Capacity is the result of a search for the highest sustainable rate.
 type Capacity struct {
 	// Runs holds all runs in chronological order. If the search found both a rate that passed and a rate that failed,
-	// it ends with an extra run at 70% of the highest passing rate.
-	Runs []result.Run
+	// it ends with an extra run at 70% of the highest passing rate, except in [FindQuickly].
+	Runs []result.Run `json:"runs"`
 	// Knee is the highest rate that stayed within the limits, and Missed is the lowest rate that exceeded them. Each
 	// is 0 if the search found no such rate.
-	Knee, Missed float64
+	Knee   float64 `json:"knee"`
+	Missed float64 `json:"missed"`
 	// Why describes the limit that was exceeded at the rate in Missed.
-	Why string
+	Why string `json:"why"`
 }
 
 // Search configures the search for the highest sustainable rate.
@@ -29,6 +30,8 @@ type Search struct {
 	Precision float64
 	// Tried is called after every run.
 	Tried func(*result.Run)
+	// deadline is set by [FindQuickly].
+	deadline time.Time
 	// run performs one run. Tests replace it.
 	run func(context.Context, Config) (result.Run, error)
 }
@@ -72,16 +75,16 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 			missed = r.Why()
 			out.Runs = append(out.Runs, r)
 			s.Tried(&r)
-			if missed == "" {
-				return "", nil
+			if missed == "" || s.overdue() {
+				return missed, nil
 			}
 			if r.Limited {
 				limited++
 			}
 		}
 		// Blame the load generator only if no run has succeeded yet. If it falls behind only at higher rates, the
-		// likely cause is an overloaded server that leaves it too little CPU time.
-		if limited == tries && out.Knee == 0 {
+		// likely cause is an overloaded server that leaves it too little CPU time. A quick search begins at a high rate.
+		if limited == tries && out.Knee == 0 && !s.quick() {
 			return "", fmt.Errorf("%w:\n%s", ErrLimited, missed)
 		}
 		return missed, nil
@@ -97,7 +100,7 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 			out.Missed, out.Why = rate, missed
 		}
 		switch {
-		case out.Missed == 0 && rate >= s.To:
+		case s.overdue(), out.Missed == 0 && rate >= s.To:
 			return out, nil
 		case out.Missed == 0:
 			rate = min(rate*growth, s.To)
@@ -106,7 +109,9 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 		case out.Knee == 0:
 			rate /= 2
 		case (out.Missed-out.Knee)/out.Knee <= s.Precision:
-			_, err := try(result.OperatingLoad * out.Knee)
+			if !s.quick() { // a quick search is too rough to plan by
+				_, err = try(result.OperatingLoad * out.Knee)
+			}
 			return out, err
 		default:
 			rate = (out.Knee + out.Missed) / 2

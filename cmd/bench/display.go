@@ -18,6 +18,7 @@ const eraseLine = "\r\x1b[K"
 type display struct {
 	out         io.Writer
 	terminal    bool
+	prefix      string // begins each line
 	bar         *progress.Reporter
 	done, total atomic.Int64
 }
@@ -56,10 +57,15 @@ func (d *display) tick(in load.Interval) {
 // tried shows a finished run of a search.
 func (d *display) tried(r *result.Run) {
 	d.stopBar()
+	if r.Wanted == 0 {
+		d.line(fmt.Sprintf("peak of %s/s", result.Rate(r.Achieved)))
+		return
+	}
 	d.line(fmt.Sprintf("tried %s/s: %s", result.Rate(r.Wanted), r.Outcome()))
 }
 
 func (d *display) line(text string) {
+	text = d.prefix + text
 	if d.terminal {
 		text = eraseLine + text
 	} else {
@@ -76,6 +82,7 @@ func (d *display) stopBar() {
 }
 
 func (d *display) clear() {
+	d.prefix = ""
 	d.stopBar()
 	if d.terminal {
 		d.line("")
