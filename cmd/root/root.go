@@ -72,7 +72,7 @@ Start with likectl serve. It needs no setup and prints a curl command to try.`,
 	group("Move data in and out", imports.NewCmd(), export.NewCmd(), changes.NewCmd(), backup.NewCmd(), restore.NewCmd())
 	group("Users and items", lookup.NewItemCmd(), lookup.NewUserCmd(), retract.NewCmd(), erase.NewCmd(), purge.NewCmd(), erase.NewMergeCmd(), mergeitems.NewCmd(), key.NewCmd())
 	group("Check a service", doctor.NewCmd(), ready.NewCmd(), top.NewCmd(), reconcile.NewCmd())
-	group("Choose and change the tier", tiers.NewCmd(), onlyGroups(bench.NewCmd()), migrate.NewCmd())
+	group("Choose and change the tier", tiers.NewCmd(), bench.NewCmd(), migrate.NewCmd())
 	group("From tier 2 (Redis)", onlyGroups(spool.NewCmd()))
 	group("From tier 3 (Kafka)", onlyGroups(dlq.NewCmd()), onlyGroups(slots.NewCmd()))
 	group("From tier 4 (Cassandra)", hot.NewCmd())
