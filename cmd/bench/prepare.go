@@ -86,5 +86,5 @@ func explainNoServer(ctx context.Context, at app.Target, cause error) error {
 	}
 	return fmt.Errorf("no server runs at %s\n"+
 		"name a running one with --data, -c or --admin, or measure a throwaway one:\n"+
-		"  likectl bench --tier 1", at.Admin)
+		"  %s", at.Admin, cli.CommandLine("bench --tier 1", nil))
 }

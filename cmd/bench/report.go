@@ -146,7 +146,8 @@ func refuseComparison(files []string, atFault string, cause error) error {
 	if slices.ContainsFunc(files, isPipe) { // its name would not work in another command
 		return cli.Usagef("%sto see the runs side by side, give their files to likectl bench report", refusal)
 	}
-	return cli.Usagef("%sto see the runs side by side:\n  likectl bench report %s %s", refusal, cli.Word(files[0]), cli.Word(files[1]))
+	sideBySide := cli.CommandLine("bench report", []string{cli.Word(files[0]), cli.Word(files[1])})
+	return cli.Usagef("%sto see the runs side by side:\n  %s", refusal, sideBySide)
 }
 
 func isPipe(file string) bool {

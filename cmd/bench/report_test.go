@@ -31,7 +31,7 @@ func TestARefusedComparisonNamesTheFileTheLimitAndTheReport(t *testing.T) {
 	_, code, err := execute(t, "compare", "old.json", "new.json")
 	require.Equal(t, cli.Usage, code)
 	require.Regexp(t, `^new.json cannot be compared:\n.*3.00 ms late.*allows 1 ms`, err.Error())
-	_, advised, _ := strings.Cut(err.Error(), "likectl bench ")
+	_, advised, _ := strings.Cut(err.Error(), os.Args[0]+" bench ")
 	out, _, err := execute(t, strings.Fields(advised)...)
 	require.NoError(t, err)
 	require.Contains(t, out, "old.json")

@@ -53,7 +53,11 @@ func NewCmd() *cobra.Command {
 		Short: "An exact like counter, from one process to a fleet",
 		Long: `likectl counts likes: "user U likes item X, once" and "X has N likes".
 
-Start with likectl serve. It needs no setup and prints a curl command to try.`,
+These commands need no setup:
+
+  likectl serve --tier 1               start a service, and print a curl command to try
+  likectl migrate --to 3 --execute     move it to another tier while it runs
+  likectl bench --tier 1,2,3           measure tiers on this machine`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,
