@@ -3,14 +3,15 @@
 #   readme.sh [PAGE...]      default: README.md and docs/*.md
 # The blocks of a page run in order in one shell, at the root of the clone with bin/ first in PATH. The first command that
 # fails ends the page, and its output is shown. Background jobs end with the shell.
+# The README uses the default folder and ports, which may hold the reader's own service. It runs in a fresh copy, on other ports.
 # MARK selects the blocks after another comment. PAGE_SECONDS limits a page (600), and PAGE_LOG keeps its output.
 set -euo pipefail
 shopt -s nullglob
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- README.md docs/*.md
 export PATH=$PWD/bin:$PATH
-log=${PAGE_LOG:-}
-[ -n "$log" ] || { log=$(mktemp); trap 'rm -f "$log"' EXIT; }
+work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
+log=${PAGE_LOG:-$work/log}
 pages=0 code=0
 for page; do
   script=$(awk -v mark="<!-- ${MARK:-tested} -->" '
@@ -20,6 +21,11 @@ for page; do
     inside              { print }
     /[^[:space:]]/      { tested = 0 }' "$page" | testcontainers/images/substitute.sh)
   [ -n "$script" ] || continue
+  if [ "$page" = README.md ]; then
+    git ls-files -z -co --exclude-standard | tar -c --null -T - --ignore-failed-read | tar -x -C "$work"
+    script="cd '$work'; export LIKECTL_LISTEN=127.0.0.1:8079 LIKECTL_ADMIN_LISTEN=127.0.0.1:9079
+${script//:8080/:8079}"
+  fi
   pages=$((pages + 1)) begun=$SECONDS
   # A server that does not come up would be waited for without end.
   if timeout "${PAGE_SECONDS:-600}" bash -euxo pipefail -c 'trap "kill \$(jobs -p) 2>/dev/null || true; wait" EXIT
