@@ -14,7 +14,7 @@ export RAPID_SEED=${RAPID_SEED:-1} RAPID_CHECKS=${RAPID_CHECKS:-40}
 export GOGC=${GOGC:-400} # the compiler, the linker and the tests have small heaps, and would collect them all the time
 stage=all
 case ${1:-} in --first | --rest) stage=${1#--}; shift ;; esac
-first_parts=" units embedded conformance migration "
+first_parts=" units allocations embedded conformance migration "
 if [ $stage != first ]; then # `make test` compiles little besides what `make build` has compiled
   compile_faster
   export CI=true
@@ -98,6 +98,7 @@ others=$(omit "$(printf '%s\n' $logged $stores $units $migrations $commands $fle
 # The tests of `make test` that are in the packages of other parts, which skip them.
 conformance='^Test(Postgres)?Conformance$' conforming=$(pick '^likectl/tiers/(tier[124]|internal/logtier)$' "$tested")
 embedded='^Test(EmbeddedConformance|Scripts|AFolderMigratesWhole)$' embedding=$(pick '^likectl/(tiers/tier1|cmd/likectl)$' "$tested")
+allocations='_Allocates(Little|Nothing)$' allocating=$(pick '^likectl/pkg/(httpapi|version)$' "$tested")
 migration='^TestSQLiteToPostgresAndBack$' migrating=$(pick '^likectl/migrate/e2etest$' "$tested")
 
 # Compiling beside the tests would take their processor time, so the first parts are compiled before they start, and the
@@ -125,6 +126,7 @@ first_suites() {
   part conformance tests conformance -run "$conformance" $conforming
   part embedded tests embedded -run "$embedded" $embedding
   part migration tests migration -run "$migration" $migrating
+  part allocations tests allocations -gcflags=likectl/...= -run "$allocations" $allocating # they need inlining, and no race detector
 }
 suites() {
   part logged tests logged -skip "$simulations|$contending|$conformance" $logged
@@ -142,7 +144,7 @@ suites() {
 # A lane for work that needs only the processor, and gets it while the others wait. Linux shares it out by session first,
 # so without a session of its own the lane would compete with the servers however nice it was.
 nice_lane() { # NICENESS FUNCTION
-  local known; known=$(declare -p stage first_parts work logs wanted race logged stores units migrations commands others fleets drills simulations simulated; declare -f)
+  local known; known=$(declare -p stage first_parts work logs wanted race logged stores units migrations commands others fleets drills simulations simulated allocations; declare -f)
   setsid nice -n "$1" bash -uo pipefail -c "$known; { echo $1 >/proc/self/autogroup; } 2>/dev/null; $2" &
 }
 spare() {
@@ -156,7 +158,7 @@ spare() {
   part simulations tests simulations -run "$simulations" $simulated
 }
 # They have no servers, so two packages run at a time. Some use real time, and must not starve as the spare lane may.
-unit_tests() { part units tests units "${race[@]}" -exec env -skip "$simulations" $units; }
+unit_tests() { part units tests units "${race[@]}" -exec env -skip "$simulations|$allocations" $units; }
 
 has_docker() { timeout 20 docker version >/dev/null 2>&1 || { can_install && testcontainers/images/engine.sh; }; }
 
