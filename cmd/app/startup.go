@@ -2,6 +2,7 @@ package app
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -71,11 +72,26 @@ func (s *Startup) Complete() (err error) {
 	if err := CheckStores(s.cmd, s.Config); err != nil {
 		return usage.Mark(s.withEmbeddedCommand(err))
 	}
-	if s.Config.StoreWarning() == "" { // otherwise the folder's store is probably not the intended one
-		folder := installation.ReadFolder(s.cmd.Context(), s.Config)
-		s.Config, s.FromFolder, err = folder.ForServer(s.Explained)
+	if s.Config.StoreWarning() != "" { // the folder's store is probably not the intended one
+		return nil
+	}
+	folder := installation.ReadFolder(s.cmd.Context(), s.Config)
+	s.Config, s.FromFolder = folder.ForServer(s.Explained)
+	if len(s.FromFolder) == 0 && !s.Implied {
+		return nil
+	}
+	own := s.Config
+	s.Config, err = folder.KeepRules(own)
+	if len(own.Lacks(s.Config)) > 0 {
+		s.FromFolder = append(s.FromFolder, "rules")
 	}
 	return err
+}
+
+// FolderHasRules reports whether the embedded store has rules that the configuration lacks.
+func FolderHasRules(ctx context.Context, cfg config.Config) bool {
+	kept, err := installation.ReadFolder(ctx, cfg).KeepRules(cfg)
+	return err != nil || len(cfg.Lacks(kept)) > 0
 }
 
 // withEmbeddedCommand adds to the error for a missing database why the tier was not embedded, and how to embed it.
@@ -84,6 +100,10 @@ func (s *Startup) withEmbeddedCommand(err error) error {
 		return err
 	}
 	words := strings.TrimPrefix(s.cmd.CommandPath(), "likectl ")
+	if installation.ReadFolder(s.cmd.Context(), s.Config).MovedToPostgres() {
+		return cli.Usagef("the service in %s has been migrated to Postgres; nothing was changed; give its target file with -c, or leave out --tier:\n  %s",
+			s.Config.Data, cli.CommandLine(words, cli.FlagsExcept(s.cmd, "tier")))
+	}
 	embedded := cli.CommandLine(words+" --embedded", cli.FlagsExcept(s.cmd, "embedded"))
 	return fmt.Errorf("%w\nThis looks like a deployment, because %s. To run it embedded anyway:\n  %s", err, s.deployment, embedded)
 }

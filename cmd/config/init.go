@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/configs"
 	"likectl/pkg/config"
@@ -105,6 +106,9 @@ func printTarget(cmd *cobra.Command, from string, tier int, set []string) error 
 	if len(target.Examples) > 0 {
 		cmd.PrintErrln("Put in your own values, or use --set:", strings.Join(target.Examples, ", "))
 	}
+	if own, err := config.Load("", nil); err == nil && from == "" && app.FolderHasRules(cmd.Context(), own) {
+		cmd.PrintErrf("The result lacks the rules of the service in %s. If that has a file, add --from FILE.\n", own.Data)
+	}
 	if target.HasPassword {
 		cmd.PrintErrln("The result contains a password: protect its file.")
 	}
@@ -117,11 +121,11 @@ func printShort(w io.Writer, tier int) error {
 	if err != nil {
 		return err
 	}
-	app, err := short.ReadFile("short/app.yaml")
+	appKeys, err := short.ReadFile("short/app.yaml")
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(w, "%s\n%s", backends, app)
+	_, err = fmt.Fprintf(w, "%s\n%s", backends, appKeys)
 	return err
 }
 

@@ -21,6 +21,7 @@ import (
 	"likectl/pkg/longtest"
 	"likectl/pkg/spool"
 	"likectl/pkg/store/kafka/standin"
+	containers "likectl/testcontainers"
 )
 
 // folderMove is a migration of a data folder that is in a state.
@@ -92,8 +93,26 @@ func TestAPlainStartKeepsTheFoldersRules(t *testing.T) {
 	s.server.Stderr = banner
 	require.NoError(t, s.server.Start())
 	s.requireWhole()
-	s.awaitLog(banner, "supplied the tier, the kinds of ids and the rules")
+	s.awaitLog(banner, "from the data folder: tier, kinds of ids, rules")
 	require.NotContains(t, banner.String(), "lifts restrictions")
+}
+
+func TestAServiceWithoutAFileLeavesSQLite(t *testing.T) {
+	t.Parallel()
+	dsn := containers.StartPostgres(t).Database(t)
+	s := newService(t, 1)
+	s.writeFile("likes.csv", "user_id,item_type,item_id\n1,post,5\n")
+	s.bare("import", "likes.csv", "--create")
+	target, err := exec.CommandContext(t.Context(), "likectl", "config", "init", "--set", "postgres.dsn="+dsn).Output()
+	require.NoError(t, err)
+	s.writeFile("walk.yaml", string(target))
+	s.run("schema", "up")
+	s.bare("migrate", "--target", "walk.yaml", "--execute")
+	refusal, err := s.bareCommand("serve", "--tier", "1").CombinedOutput()
+	require.EqualError(t, err, "exit status 2")
+	require.Contains(t, string(refusal), "leave out --tier:\n  likectl serve --data data")
+	s.start()
+	s.awaitLikes("5", 1)
 }
 
 // bareCommand has no configuration file. Small logs keep the test fast.

@@ -119,10 +119,13 @@ func printStatus(w io.Writer, o Options, s *migrate.Status) error {
 			Task    migrate.Task `json:"task,omitzero"`
 		}{s, s.Waiting(), r.Task()})
 	}
+	if o.alone { // the only instance is this command
+		s.Instances = nil
+	}
 	var b strings.Builder
 	switch {
 	case !r.Exists():
-		fmt.Fprintf(&b, "Tier %d serves. It has never been migrated.\n", s.Tier)
+		b.WriteString(serves(s) + " It has never been migrated.\n")
 	case r.Active():
 		b.WriteString(underWay(s))
 	default:

@@ -17,12 +17,7 @@ func summary(s *migrate.Status, o Options) string {
 	finished := r.Step == migrate.Finished && !r.Returning
 	var b strings.Builder
 	b.WriteString(paragraph(ending(s)))
-	running := !o.alone && len(s.Instances) > 0
-	if running {
-		b.WriteString(paragraph(serves(s)))
-	} else {
-		fmt.Fprintf(&b, "The service is stopped, at tier %d.\n", s.Tier)
-	}
+	b.WriteString(paragraph(serves(s)))
 	if finished {
 		b.WriteString(paragraph(verified(r)))
 	}
@@ -33,7 +28,7 @@ func summary(s *migrate.Status, o Options) string {
 	// Someone who asks for the status with the new configuration knows where it is.
 	switched := o.Request.Action == migrate.ActionStatus && sides.Matches(o.Config, r, r.Side(migrate.Target))
 	if finished && !switched {
-		b.WriteString(paragraph(nextStart(r.Side(migrate.Target), running)))
+		b.WriteString(paragraph(nextStart(r.Side(migrate.Target), len(s.Instances) > 0)))
 	}
 	if finished && r.Rules != nil && slices.Contains(r.Rules.Partial, r.Rules.Target) {
 		b.WriteString(paragraph("The target lacks some of the service's rules, which stay in force. Copy them into it before you change a rule there."))
@@ -45,7 +40,7 @@ func summary(s *migrate.Status, o Options) string {
 func nextStart(side migrate.Side, running bool) string {
 	advice := sides.RestartAdvice(side)
 	if side.Embedded && side.File == "" {
-		advice = "start likectl without --tier from now on: the data folder has the tier"
+		advice = "start likectl with the same file and variables as before, and without --tier"
 	}
 	if running {
 		return "No restart is needed; " + advice + "."
@@ -68,7 +63,10 @@ func ending(s *migrate.Status) string {
 }
 
 func serves(s *migrate.Status) string {
-	if r := &s.Record; r.Repartitions() {
+	if len(s.Instances) == 0 {
+		return fmt.Sprintf("The service is stopped, at tier %d.", s.Tier)
+	}
+	if r := &s.Record; r.Exists() && r.Repartitions() {
 		return fmt.Sprintf("Tier %d serves with topic %s.", s.Tier, r.Side(r.Serving()).Topic)
 	}
 	return fmt.Sprintf("Tier %d serves.", s.Tier)

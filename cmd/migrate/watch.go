@@ -184,6 +184,9 @@ func stalled(s *migrate.Status) bool {
 
 // reasons says why the migration is slowed or stalled.
 func reasons(s *migrate.Status) []string {
+	if len(s.Instances) == 0 && s.Record.Arrived() { // the next command needs no instance
+		return nil
+	}
 	p := s.Record.Progress
 	all := []string{s.Waiting()}
 	if instance, found := strings.CutSuffix(s.Waiting(), "; "+p.Waiting); found {

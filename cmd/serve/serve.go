@@ -127,8 +127,7 @@ func embeddedNote(tier int) string {
 // folderNotes explains how an embedded store has changed what the user asked for.
 func folderNotes(o Options, served migrate.Side) (notes []string) {
 	if len(o.FromFolder) > 0 {
-		notes = append(notes, fmt.Sprintf("the data folder has supplied the %s and the rules, which this configuration leaves out",
-			strings.Join(o.FromFolder, ", the ")))
+		notes = append(notes, "not configured, and so taken from the data folder: "+strings.Join(o.FromFolder, ", "))
 	}
 	if served.Embedded && o.Sets("tier") && served.Tier != o.Config.Tier {
 		notes = append(notes, fmt.Sprintf("tier %d serves instead of tier %d, because a migrated service changes its tier only by another migration: `%s`",

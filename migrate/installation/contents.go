@@ -36,6 +36,7 @@ type Folder struct {
 	regions []string
 	// named says which kinds of text ids are stored.
 	named ids.Text
+	types map[string]likes.ItemType
 	// usedBelowTier4 is set if tier 1, 2 or 3 has written edges or offsets.
 	usedBelowTier4 bool
 }
@@ -43,7 +44,7 @@ type Folder struct {
 // ReadFolder describes the embedded store that cfg selects, without locking or changing it. It finds nothing if cfg or the
 // folder leads to Postgres, or if the store cannot be read. Opening the store reports why.
 func ReadFolder(ctx context.Context, cfg config.Config) (f *Folder) {
-	if cfg.Postgres.DSN != "" || refuseLeftover(cfg) != nil {
+	if cfg.Postgres.DSN != "" {
 		return &Folder{}
 	}
 	registry, err := migrate.OpenFile(sides.RecordIn(cfg.Data))
@@ -52,7 +53,7 @@ func ReadFolder(ctx context.Context, cfg config.Config) (f *Folder) {
 	}
 	record, err := migrate.Load(ctx, registry)
 	unread := &Folder{record: record}
-	if err != nil || unread.movedAway() {
+	if err != nil || unread.MovedToPostgres() || refuseLeftover(cfg) != nil {
 		return unread
 	}
 	err = sqlite.View(ctx, datadir.DatabaseIn(cfg.Data), func(db *sqlite.Store) (err error) {
@@ -107,7 +108,8 @@ func embeddedStores(db *sqlite.Store) tiers.Stores {
 // side returns the serving side of the migration record, which must exist.
 func (f *Folder) side() migrate.Side { return f.record.Open()[0] }
 
-func (f *Folder) movedAway() bool { return f.record.Exists() && !f.side().Embedded }
+// MovedToPostgres reports whether a migration has taken the likes out of the folder.
+func (f *Folder) MovedToPostgres() bool { return f.record.Exists() && !f.side().Embedded }
 
 func (f *Folder) findTier(served profile.Profile, placements []store.Placement) {
 	f.Tier = min(served.Tier, logTier)
@@ -133,12 +135,15 @@ func (f *Folder) findTier(served profile.Profile, placements []store.Placement) 
 	}
 }
 
-// readUse looks for the data that fixes the tier and the kinds of ids.
+// readUse looks for the data that fixes the tier, the kinds of ids and the item types.
 func (f *Folder) readUse(ctx context.Context, db *sqlite.Store) (err error) {
 	if f.named.Users, err = stored.HasNames(ctx, db.Tables(), ids.Users); err != nil {
 		return err
 	}
 	if f.named.Items, err = stored.HasNames(ctx, db.Tables(), ids.Items); err != nil {
+		return err
+	}
+	if f.types, err = db.ItemTypes(ctx); err != nil {
 		return err
 	}
 	if f.placement != nil {

@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"likectl/migrate"
+	"likectl/migrate/installation/profile"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
+	"likectl/pkg/store"
 	"likectl/pkg/usage"
 )
 
@@ -21,15 +24,15 @@ func (f *Folder) ForCommand(e *config.Explained) config.Config {
 	if leavesOut(e, f.textIDs()) {
 		cfg.IDs = f.completeIDs(e)
 	}
-	if features := f.profile.Features; features != nil && len(features.ItemTypes) > 0 && !e.Sets("items.types") {
-		cfg.Items.Types = features.ItemTypes
+	if f.refusesDefaultTypes(e) {
+		cfg.Items.Types = f.itemTypes()
 	}
 	return cfg
 }
 
 // ForServer completes a configuration that the folder would refuse only for what it leaves out, and names what it has
-// added. Such a configuration is not the service's own, so it also keeps the recorded rules instead of lifting them.
-func (f *Folder) ForServer(e *config.Explained) (cfg config.Config, added []string, err error) {
+// added. Such a configuration is not the service's own, so the caller must also call [Folder.KeepRules].
+func (f *Folder) ForServer(e *config.Explained) (cfg config.Config, added []string) {
 	cfg = f.completeTier(e)
 	switch {
 	case cfg.Tier != e.Config.Tier:
@@ -41,16 +44,45 @@ func (f *Folder) ForServer(e *config.Explained) (cfg config.Config, added []stri
 		cfg.IDs = f.completeIDs(e)
 		added = append(added, "kinds of ids")
 	}
-	if len(added) == 0 {
-		return e.Config, nil, nil
+	if f.refusesDefaultTypes(e) {
+		cfg.Items.Types = f.itemTypes()
+		added = append(added, "item types")
 	}
+	if len(added) == 0 {
+		return e.Config, nil
+	}
+	return cfg, added
+}
+
+// KeepRules adds the recorded rules to a server's configuration, which would otherwise lift them.
+func (f *Folder) KeepRules(cfg config.Config) (config.Config, error) {
 	if f.profile.Policy.Authorizer && !cfg.Policy().Authorizer {
-		return cfg, nil, usage.Errorf("an authorizer decides who sees the items in %s, but this configuration names none; nothing was changed; "+
+		return cfg, usage.Errorf("an authorizer decides who sees the items in %s, but this configuration names none; nothing was changed; "+
 			"give the service's configuration with -c FILE", cfg.Data)
 	}
 	rules := cfg.RulesOr(f.profile.Rules())
 	rules.IDs = cfg.IDs.Text()
-	return cfg.WithRules(rules), added, nil
+	return cfg.WithRules(rules), nil
+}
+
+func (f *Folder) refusesDefaultTypes(e *config.Explained) bool {
+	_, conflict := store.NewItemTypes(f.types, profile.ItemTypes(e.Config))
+	return conflict != nil && !e.Sets("items.types")
+}
+
+// itemTypes returns the stored item types, spelled as the last server spelled them.
+func (f *Folder) itemTypes() map[string]int {
+	spellings := map[string]string{}
+	if f.profile.Features != nil {
+		for name := range f.profile.Features.ItemTypes {
+			spellings[strings.ToLower(name)] = name
+		}
+	}
+	types := map[string]int{}
+	for name, number := range f.types {
+		types[cmp.Or(spellings[name], name)] = int(number)
+	}
+	return types
 }
 
 // textIDs returns the folder's settings for ids. The first releases stored text ids without a profile.

@@ -35,7 +35,7 @@ func applyStranded(ctx context.Context, cfg config.Config, log *slog.Logger) err
 		return nil
 	}
 	f := ReadFolder(ctx, cfg)
-	if f.placement != nil || f.record.Active() || f.movedAway() {
+	if f.placement != nil || f.record.Active() || f.MovedToPostgres() {
 		return nil
 	}
 	ownsSpool := config.NeedsOf(f.Tier).Cache // otherwise a service on Postgres may have left it

@@ -60,7 +60,7 @@ func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 	}
 	if !serve && t.Record.Active() && (t.Record.Copies() || t.Record.Repartitions()) && !t.options.Migrate {
 		return usage.Errorf("a migration to %v is under way, and would miss what a command writes to the store directly; "+
-			"go through a running server with --admin URL, or wait until it has finished; nothing was changed", t.Record.Side(migrate.Target))
+			"go through a running server with --admin URL, or end it first: see `likectl migrate status`; nothing was changed", t.Record.Side(migrate.Target))
 	}
 	t.Side = side
 	return nil

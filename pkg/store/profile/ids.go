@@ -51,7 +51,8 @@ func (c IDCheck) Run(ctx context.Context, db tables.Store) error {
 		case err != nil:
 			return err
 		case !text && (named || p.IDs.Of(kind) && !c.Starting):
-			return usage.Errorf("the store has text ids for %v, but ids.%[1]v is integer; nothing was changed; set it to text in the file given with -c, or set LIKECTL_IDS_%s=text",
+			return usage.Errorf("the store has text ids for %v, but ids.%[1]v is integer; nothing was changed; "+
+				"give a file with -c that has it and all of the service's other rules, or set LIKECTL_IDS_%s=text",
 				kind, strings.ToUpper(kind.String()))
 		case used && !named:
 			return usage.Errorf("the store has integer ids for %v, but ids.%[1]v is text; nothing was changed; start on a new folder with --data DIR, "+
