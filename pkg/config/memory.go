@@ -1,21 +1,10 @@
 package config
 
-import (
-	"os"
-	"runtime/debug"
-
-	"likectl/pkg/internal/memlimit"
-)
+import "likectl/pkg/internal/memlimit"
 
 // MemoryBudget returns the bytes that Go may use: the lower of GOMEMLIMIT and four fifths of the container's limit. The
 // last fifth is for the program's code, sockets and SQLite. Without either limit, it returns math.MaxInt64.
-func MemoryBudget() int64 {
-	budget := debug.SetMemoryLimit(-1) // only reads it
-	if container := memlimit.OfCgroup(os.DirFS("/")); container != memlimit.None {
-		return min(budget, container/5*4)
-	}
-	return budget
-}
+func MemoryBudget() int64 { return memlimit.Budget() }
 
 // fitCaches shrinks the caches, so that they fill about half of a budget. The garbage collector needs the rest.
 func (c *Config) fitCaches(budget int64) {

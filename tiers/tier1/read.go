@@ -24,7 +24,8 @@ func (s *Service) PageCounts(ctx context.Context, counters []likes.Counter, item
 	if !likes.ValidCountsPage(counters, items, out) {
 		return
 	}
-	if len(counters) > 1 && s.indexedByItem(ctx) {
+	wholeItems := len(counters) > 1 || s.inMemory
+	if wholeItems && s.indexedByItem(ctx) {
 		s.countsByItem(ctx, counters, pages.Query{CountsOf: items}, out)
 		return
 	}

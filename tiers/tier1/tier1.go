@@ -24,6 +24,8 @@ type Service struct {
 	counts    *coalesce.Reader[itemKey, []store.CountRow]
 	registers *coalesce.Reader[*[]likes.Edge, []likes.Register]
 	pages     *coalesce.Reader[*pages.Query, pages.Result]
+	// inMemory means that the store answers most pages without a statement.
+	inMemory bool
 }
 
 var _ likes.Service = (*Service)(nil)
@@ -37,6 +39,9 @@ func Start(db Store, clk *clock.Clock, contract likes.Contract, cfg writepath.Co
 	s := &Service{Path: path, store: db, clock: clk, contract: contract, counts: sharedCounts(db), registers: sharedRegisters(db)}
 	if byItem, ok := db.(pages.Reader); ok {
 		s.pages = coalesce.New(concurrentReads(), maxSharedPages, byItem.ReadPages)
+	}
+	if cached, ok := db.(interface{ PagesInMemory() bool }); ok {
+		s.inMemory = cached.PagesInMemory()
 	}
 	return s, nil
 }

@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/store"
+	"likectl/pkg/store/pages"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/storetest"
@@ -150,6 +151,11 @@ func onPostgres(breaking bool) tiertest.Harness {
 
 const driftSQL = `update counters set count = count + $1 where counter = $2 and item_type = $3 and item_id = $4`
 
+type pagesInMemory interface {
+	pages.Reader
+	PagesInMemory() bool
+}
+
 // onSQLite opens instances over one open file: the embedded store belongs to one
 // process, which may still run several services.
 func onSQLite() tiertest.Harness {
@@ -161,7 +167,8 @@ func onSQLite() tiertest.Harness {
 		live := struct {
 			*storetest.Yielding
 			store.Tallies
-		}{&storetest.Yielding{Edges: db}, db}
+			pagesInMemory
+		}{&storetest.Yielding{Edges: db}, db, db}
 		c := &tiertest.Cluster{Auditor: db}
 		for i := range instances {
 			s := start(tb, live, tiers.SQLite, i, limits)
@@ -179,7 +186,10 @@ func onSQLite() tiertest.Harness {
 		tb.Cleanup(func() { require.NoError(tb, beside.Close()) })
 		c.Drift = func(ctx context.Context, k store.Key, n int64) (err error) {
 			live.Between(func() { _, err = beside.ExecContext(ctx, driftSQL, n, k.Counter, k.Item.Type, k.Item.ID) })
-			return err
+			if err != nil {
+				return err
+			}
+			return db.ProbeWrite(ctx) // any write notices the edit at once
 		}
 		return c
 	}}

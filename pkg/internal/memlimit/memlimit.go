@@ -4,7 +4,9 @@ package memlimit
 import (
 	"io/fs"
 	"math"
+	"os"
 	"path"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +14,15 @@ import (
 
 // None is the result if there is no limit.
 const None = math.MaxInt64
+
+// Budget returns the bytes that Go may use: the lower of GOMEMLIMIT and four fifths of the cgroup's limit, or [None].
+func Budget() int64 {
+	budget := debug.SetMemoryLimit(-1) // only reads it
+	if container := OfCgroup(os.DirFS("/")); container != None {
+		return min(budget, container/5*4)
+	}
+	return budget
+}
 
 // OfCgroup returns the lowest limit of this process's cgroup and its parents, in bytes. root is the root file system.
 func OfCgroup(root fs.FS) int64 {

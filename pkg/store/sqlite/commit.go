@@ -170,6 +170,7 @@ func (c *conn) storeEdges(ctx context.Context, rows []edgeRow) error {
 			if !r.absent {
 				write = upsertEdges
 			}
+			c.written.users = append(c.written.users, r.edge.User)
 			c.bindKey(store.KeyOf(r.edge))
 			c.bind(int64(r.edge.User), int64(r.Clock), r.LikedAt.UnixMicro(), number01(r.Liked))
 		}
@@ -186,6 +187,7 @@ func (c *conn) storeCounters(ctx context.Context, keys []store.Key, rows []store
 	for len(keys) > 0 {
 		n := chunk(len(keys))
 		for i, k := range keys[:n] {
+			c.written.items = append(c.written.items, k.Item)
 			c.bindKey(k)
 			c.bind(rows[i].N, rows[i].Version.N)
 		}

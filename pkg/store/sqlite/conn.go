@@ -20,8 +20,6 @@ const maxRows = 1024
 
 // Connection settings:
 //
-//   - A 64 MB cache holds the upper B-tree levels for tens of millions of
-//     edges.
 //   - Checkpointing at 32 MB of WAL, instead of 4 MB, writes hot pages less
 //     often and adds under a second to recovery.
 //   - temp_store keeps statement journals in memory, which makes batches 50%
@@ -35,9 +33,9 @@ const (
 	busyMillis    = "5000"
 	commonPragmas = "?_pragma=busy_timeout(" + busyMillis + ")&_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)"
 	writerPragmas = commonPragmas +
-		"&_pragma=temp_store(MEMORY)&_pragma=cache_size(-65536)&_pragma=wal_autocheckpoint(8192)&_pragma=journal_size_limit(67108864)" +
+		"&_pragma=temp_store(MEMORY)&_pragma=wal_autocheckpoint(8192)&_pragma=journal_size_limit(67108864)" +
 		"&_pragma=secure_delete(1)"
-	readerPragmas = commonPragmas + "&_pragma=cache_size(-8192)&_pragma=query_only(1)"
+	readerPragmas = commonPragmas + "&_pragma=query_only(1)"
 )
 
 // statement is an SQL template. The part in braces is repeated for each row,
@@ -78,6 +76,7 @@ type conn struct {
 	args     []driver.NamedValue
 	row      []driver.Value
 	recorder recorder
+	written  writeSet
 }
 
 type preparedKey struct {
@@ -223,6 +222,10 @@ func (c *conn) query(ctx context.Context, s statement, n int, fn func([]driver.V
 		fn(c.row)
 	}
 }
+
+// uninterrupted returns the context for statements that only look up some keys. For a context that can end, the driver
+// starts a goroutine with each statement, which costs more than the lookups.
+func uninterrupted(ctx context.Context) context.Context { return context.WithoutCancel(ctx) }
 
 func (c *conn) unbind() { c.args = c.args[:0] }
 

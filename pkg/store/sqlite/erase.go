@@ -51,6 +51,7 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 			return nil
 		}
 		s.wal.erased = true
+		w.written.users = append(w.written.users, user) // even an entry without edges names the user
 		done, err := s.batch.erase(ctx, w, &s.dirty, user, e.Into, limit)
 		if err != nil {
 			return err

@@ -19,6 +19,7 @@ func Statements(n int) []string {
 	var all []string
 	for _, s := range []statement{
 		selectRegisters, selectCounts, selectLikers, selectLikedSameType, selectLikedNextTypes, selectUserSet,
+		selectCountsOf, selectEdgesTo, selectEdgeBeyond,
 		selectCounterPage, selectEdgePage, selectDrift, upsertEdges, upsertCounters, selectWalk,
 		selectItem, upsertItem, insertBlock, deleteBlock, insertItemBlock, deleteItemBlock, insertFollow, deleteFollow,
 		selectFacts, selectBlocked, selectGiven, selectReceived,

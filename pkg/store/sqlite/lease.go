@@ -172,6 +172,7 @@ func (s *Store) Rewind(ctx context.Context, topic string, partition int, to int6
 		if err != nil || back == 0 {
 			return err
 		}
+		w.written.all = true
 		return w.exec(ctx, raiseEpoch, 1)
 	})
 }

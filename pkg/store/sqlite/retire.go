@@ -68,6 +68,7 @@ func (s *Store) drain(ctx context.Context, st statement, arg int64) (err error) 
 	for more := true; more && err == nil; {
 		more = false
 		err = s.write(ctx, "delete the rows of the old tier", func(ctx context.Context, c *conn) error {
+			c.written.all = true
 			c.bind(arg)
 			return c.query(ctx, st, 1, func([]driver.Value) { more = true })
 		})

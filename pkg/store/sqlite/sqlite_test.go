@@ -63,6 +63,9 @@ func newRawBy(tb testing.TB, by func(context.Context, string) (*sqlite.Store, er
 	s, err := by(tb.Context(), path)
 	require.NoError(tb, err)
 	tb.Cleanup(func() { require.NoError(tb, s.Close()) })
+	if t, ok := tb.(*testing.T); ok {
+		s.WatchWrites(t)
+	}
 	return raw{Store: s, db: openSQL(tb, path), path: path}
 }
 

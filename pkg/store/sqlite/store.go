@@ -13,7 +13,8 @@
 //
 //	strace -f -e trace=fsync,fdatasync,pwrite64 -P DIR/likes.db-wal likectl serve --data DIR
 //
-// Only one process may write the file: see package datadir.
+// Only one process may write the file: see package datadir. [Store.ReadPages] can therefore answer from memory and
+// still be exact. All other reads use the file.
 package sqlite
 
 import (
@@ -27,6 +28,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/internal/memlimit"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
@@ -57,6 +59,9 @@ type Store struct {
 	// dirty collects the changed cache keys. Only the holder of the write connection may use it.
 	dirty dirtyLog
 	wal   wal
+
+	memory  *memory
+	foreign foreignCommits
 }
 
 var (
@@ -90,22 +95,24 @@ func open(ctx context.Context, path string, cached bool) (*Store, error) {
 		return nil, err
 	}
 	readers := max(minReaders, runtime.GOMAXPROCS(0))
+	sizes := sizesFor(memlimit.Budget(), readers)
 	s := &Store{
 		path:    path,
 		writer:  make(pool, 1),
 		readers: make(pool, readers),
 		closed:  make(chan struct{}),
 		dirty:   dirtyLog{cached: cached},
+		memory:  newMemory(sizes),
 	}
-	if err := s.connect(ctx, readers); err != nil {
+	if err := s.connect(ctx, sizes); err != nil {
 		return nil, errors.Join(likes.Errorf(likes.ErrUnavailable, "open database: %w", explain(path, err)), s.drop())
 	}
 	return s, nil
 }
 
 // connect opens the write connection and the read connections.
-func (s *Store) connect(ctx context.Context, readers int) error {
-	w, err := dial(ctx, s.path, writerPragmas)
+func (s *Store) connect(ctx context.Context, sizes cacheSizes) error {
+	w, err := dial(ctx, s.path, writerPragmas+pageCache(sizes.writerPages))
 	if err != nil {
 		return err
 	}
@@ -113,8 +120,8 @@ func (s *Store) connect(ctx context.Context, readers int) error {
 	if err := s.loadErasedFilter(ctx, w); err != nil {
 		return err
 	}
-	for range readers {
-		r, err := dial(ctx, s.path, readerPragmas)
+	for range cap(s.readers) {
+		r, err := dial(ctx, s.path, readerPragmas+pageCache(sizes.readerPages))
 		if err != nil {
 			return err
 		}
@@ -185,17 +192,25 @@ func (s *Store) Now(ctx context.Context) (time.Time, error) {
 // pool holds idle connections.
 type pool chan *conn
 
+// usable returns ErrUnavailable if the context has ended or the store is closed.
+func (s *Store) usable(ctx context.Context, op string) error {
+	if err := ctx.Err(); err != nil {
+		return likes.Errorf(likes.ErrUnavailable, "%s: %w", op, err)
+	}
+	select {
+	case <-s.closed:
+		return likes.Errorf(likes.ErrUnavailable, "%s: the database is closed", op)
+	default:
+		return nil
+	}
+}
+
 // take waits for an idle connection. Its errors are ErrUnavailable: nothing has
 // been sent to the database.
 func (s *Store) take(ctx context.Context, p pool, op string) (*conn, error) {
 	// Check first, because select chooses randomly among ready cases.
-	if err := ctx.Err(); err != nil {
-		return nil, likes.Errorf(likes.ErrUnavailable, "%s: %w", op, err)
-	}
-	select {
-	case <-s.closed:
-		return nil, likes.Errorf(likes.ErrUnavailable, "%s: the database is closed", op)
-	default:
+	if err := s.usable(ctx, op); err != nil {
+		return nil, err
 	}
 	select {
 	case <-ctx.Done():
@@ -225,13 +240,19 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 			c.rollback(ctx)
 			c.recorder.on = recording
 		}
+		c.written.reset()
+		s.memory.advance()
 	}()
+	if err := s.checkForeignCommits(ctx, c); err != nil {
+		return s.refused(op, err)
+	}
 	if err := c.recordWith(ctx, fn); err != nil {
 		return s.refused(op, err)
 	}
 	if err := c.record(ctx, outbox.SQL, c.recorder.entries); err != nil {
 		return s.refused(op, err)
 	}
+	s.memory.evict(c.written)
 	if err := c.exec(ctx, commit, 1); err != nil {
 		return s.failedCommit(op, err)
 	}
@@ -255,7 +276,7 @@ func (s *Store) read(ctx context.Context, op string, fn func(*conn) error) error
 // snapshot runs fn on a read connection. All queries in fn see the same snapshot.
 func (s *Store) snapshot(ctx context.Context, op string, fn func(*conn) error) error {
 	return s.read(ctx, op, func(c *conn) error {
-		if err := c.exec(ctx, beginRead, 1); err != nil {
+		if err := c.exec(uninterrupted(ctx), beginRead, 1); err != nil {
 			return err
 		}
 		// A read transaction has nothing to commit, so always roll it back.

@@ -163,6 +163,9 @@ func (ts tableStore) WriteIf(ctx context.Context, note, text string, batches ...
 
 func (ts tableStore) write(ctx context.Context, w *conn, b tables.Batch) error {
 	t := b.Table
+	if t.Name == tables.Edges.Name || t.Name == tables.Counters.Name {
+		w.written.all = true
+	}
 	remove := statementf("DELETE FROM %s WHERE (%s) = (%s)", t.Name, tables.Names("", t.KeyColumns()), placeholders(t.KeyColumns()))
 	for i := range b.Delete {
 		w.bindRow(t.KeyColumns(), &b.Delete[i])
@@ -198,6 +201,7 @@ func (ts tableStore) Adopt(ctx context.Context, key userhash.Key) error {
 		if err := w.exec(ctx, "UPDATE user_hash_key SET key = ?", 1); err != nil {
 			return err
 		}
+		w.written.all = true
 		w.bind(int64(time.Since(likes.ClockEpoch()).Seconds()))
 		return w.exec(ctx, "UPDATE likectl_meta SET epoch = max(epoch + 1, ?)", 1)
 	})

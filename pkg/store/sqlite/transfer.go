@@ -75,6 +75,7 @@ func (c *conn) setStartingTotal(ctx context.Context, t store.StartingTotal, even
 		return false, err
 	}
 	c.recorder.add(outbox.Counted(store.Add{Key: t.Key, Event: event, At: t.At()}))
+	c.written.items = append(c.written.items, t.Item)
 	c.bindKey(t.Key)
 	c.bind(t.N - old)
 	return true, c.exec(ctx, addToCounter, 1)
