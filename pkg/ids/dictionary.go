@@ -134,6 +134,12 @@ func (d *Dictionary) Keys(ctx context.Context, names []Name, mode Mode) ([]int64
 		return keys, likes.Errorf(likes.ErrUnavailable, "text ids need the first database, which has not answered yet")
 	}
 	sums := appendDigests(make([]digest, 0, 64), secret, names) // large enough to keep a typical request on the stack
+	if mode == Likely {
+		for i, sum := range sums {
+			keys[i] = d.candidate(names[i], sum, 0).Key
+		}
+		return keys, nil
+	}
 	var open []search
 	d.mu.RLock()
 	for i, sum := range sums {

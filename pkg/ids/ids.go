@@ -101,6 +101,9 @@ const (
 	Fresh
 	// Create gives a key to each id that has none.
 	Create
+	// Likely returns the key that each id will probably get, without reading the store. It serves only to order ids. An
+	// earlier release treats it as Fresh.
+	Likely
 )
 
 // Resolver translates between text ids and keys.

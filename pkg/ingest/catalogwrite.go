@@ -18,7 +18,7 @@ type catalogBatch struct {
 	writer  bulk.Writer
 	size    partSize
 	rows    []catalogRow
-	line    int64           // line number of the first row
+	line    int64           // the lowest line of these rows and all later ones
 	pending []*catalogWrite // the unfinished batches, oldest first
 }
 
@@ -51,6 +51,9 @@ func (w *catalogWrite) precede(later bulk.Batch) error {
 func (i *Import) SetCatalogWith(w bulk.Writer) { i.catalog.writer = w }
 
 func (i *Import) addCatalogRow(ctx context.Context) error {
+	if i.sortsItem() {
+		return i.collectItem(ctx)
+	}
 	c := &i.catalog
 	if len(c.rows) == 0 {
 		c.line = i.reader.Line()
@@ -96,7 +99,7 @@ func (i *Import) writeCatalog(ctx context.Context, w *catalogWrite, earlier []*c
 	if err == nil {
 		result, err = i.storeCatalog(ctx, b)
 	}
-	// Batches end in input order, so the summary covers no line after a failure.
+	// Batches end in order, so the summary covers no line after a failure.
 	if len(earlier) > 0 {
 		if err := earlier[len(earlier)-1].wait(); err != nil {
 			return err
@@ -151,7 +154,7 @@ func (i *Import) resolveCatalog(ctx context.Context, rows []catalogRow) (bulk.Ba
 		add(ids.Users, row.user, (*int64)(&b.Rows[n].User))
 		add(ids.Users, row.target, (*int64)(&b.Rows[n].Target))
 	}
-	keys, err := i.keys(ctx, names)
+	keys, err := i.keys(ctx, names, ids.Create)
 	for n, key := range keys {
 		*handles[n] = key
 	}

@@ -28,9 +28,8 @@ type Config struct {
 	Lanes int
 	// ConcurrentItems lets batches of different items be written concurrently. The catalog's writer must allow that.
 	ConcurrentItems bool
-	// Run is the number of rows to buffer and sort before applying them, up to MaxRun. Zero disables sorting. Rows
-	// with text ids are never sorted, because the numeric keys to sort by are looked up only when a batch is
-	// applied.
+	// Run is the number of rows to buffer and sort before applying them, up to MaxRun. Zero disables sorting. It
+	// applies to likes, and to items with text ids. A run with text ids ends sooner if it fills its share of the memory.
 	Run int
 	// Skip makes the import skip bad lines instead of stopping at the first.
 	Skip bool
@@ -97,6 +96,9 @@ type Import struct {
 	config            Config
 	lanes             []lane
 	run               run
+	itemRun           itemRun
+	runNames          runNames
+	runBytes          int
 	totals            totals
 	catalog           catalogBatch
 	replaysSize       partSize
@@ -131,7 +133,7 @@ func NewImport(r *Reader, apply ApplyFunc, c Config) (*Import, error) {
 	if err := c.validate(); err != nil {
 		return nil, err
 	}
-	return &Import{reader: r, apply: apply, config: c, lanes: make([]lane, c.Lanes)}, nil
+	return &Import{reader: r, apply: apply, config: c, lanes: make([]lane, c.Lanes), runBytes: maxRunBytes()}, nil
 }
 
 // Lines returns how many lines have been read. It may be called while the import runs.
@@ -170,8 +172,9 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 	}
 	err := i.read(stop)
 	_ = i.flushTotals(stop) // a failure is kept in i.failed
+	_ = i.flushItemRun(stop)
 	_ = i.flushCatalog(stop, 0)
-	i.flushRun(stop)
+	_ = i.flushRun(stop)
 	for n := range i.lanes {
 		if l := &i.lanes[n]; l.next != nil {
 			l.queue <- l.next
@@ -233,8 +236,10 @@ func (i *Import) read(ctx context.Context) error {
 			}
 			continue
 		}
-		if i.config.Run > 0 && !i.reader.config.Text.Any() {
-			i.collect(ctx, &m)
+		if i.config.Run > 0 {
+			if err := i.collect(ctx, &m); err != nil {
+				return err
+			}
 			continue
 		}
 		l := &i.lanes[shard.Lane(m.Edge.Item, len(i.lanes))]

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -28,18 +29,34 @@ type row struct {
 	op      likes.Op
 }
 
+// rowBytes is the memory of a row and its line number.
+const rowBytes = 64
+
 // collect adds m to the sort buffer, and flushes the buffer if it is full.
-func (i *Import) collect(ctx context.Context, m *likes.Mutation) {
+func (i *Import) collect(ctx context.Context, m *likes.Mutation) error {
+	if i.reader.config.Text.Users {
+		m.Edge.User = likes.UserID(i.runNames.add(ids.Users, i.reader.texts[ids.Users]))
+	}
+	if i.reader.config.Text.Items {
+		m.Edge.Item.ID = likes.ItemID(i.runNames.add(ids.Items, i.reader.texts[ids.Items]))
+	}
 	r := &i.run
-	if r.rows == nil {
+	if r.rows == nil && !i.reader.config.Text.Any() {
 		r.rows = make([]row, 0, i.config.Run) // the operating system allocates the pages only as they are used
 		r.lines = make([]int64, 0, i.config.Run)
 	}
 	r.lines = append(r.lines, i.reader.Line())
 	r.rows = append(r.rows, row{m.Edge, m.Fixed, m.LikedAt.UnixMicro(), int32(len(r.rows)), m.Op})
-	if len(r.rows) == i.config.Run {
-		i.flushRun(ctx)
+	if i.runIsFull(len(r.rows), len(r.rows)*rowBytes) {
+		return i.flushRun(ctx)
 	}
+	return nil
+}
+
+// runIsFull reports whether a run must end, given the number and the memory of its rows.
+func (i *Import) runIsFull(rows, bytes int) bool {
+	tooLarge := i.reader.config.Text.Any() && bytes+i.runNames.bytes >= i.runBytes
+	return tooLarge || rows == i.config.Run
 }
 
 // flushRun sorts the buffered rows and distributes them to the lanes in batches, round-robin. If ctx ends, it drops
@@ -52,13 +69,21 @@ func (i *Import) collect(ctx context.Context, m *likes.Mutation) {
 //
 // Let n be the number of buffered rows divided by the number of rows in flight. With √n stripes, both ranges would
 // be equally narrow. flushRun uses half as many, because an item's counter is written again for every stripe.
-func (i *Import) flushRun(ctx context.Context) {
+func (i *Import) flushRun(ctx context.Context) error {
 	rows, size := i.run.rows, i.config.Batch
 	if len(rows) == 0 {
-		return
+		return nil
 	}
 	lines := i.run.lines
 	i.run = run{rows[:0], lines[:0]}
+	keys, err := i.storeRunNames(ctx)
+	if err != nil {
+		i.recordFailure(lines[0], err)
+		return err
+	}
+	for n := range rows {
+		i.setKeys(&rows[n].edge.User, &rows[n].edge.Item.ID, keys)
+	}
 	slices.SortFunc(rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.edge.User, b.edge.User), int(a.place-b.place)) })
 	stripes := max(1, int(math.Sqrt(float64(len(rows)/(size*len(i.lanes)))))/2)
 	turn, sent := 0, 0
@@ -68,7 +93,7 @@ func (i *Import) flushRun(ctx context.Context) {
 			if err := ctx.Err(); err != nil {
 				first := slices.MinFunc(rows[sent:], func(a, b row) int { return int(a.place - b.place) })
 				i.recordFailure(lines[first.place], err)
-				return
+				return err
 			}
 			l := &i.lanes[turn%len(i.lanes)]
 			b := l.empty(size)
@@ -81,4 +106,5 @@ func (i *Import) flushRun(ctx context.Context) {
 			sent += len(part)
 		}
 	}
+	return nil
 }

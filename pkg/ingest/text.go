@@ -12,7 +12,7 @@ import (
 )
 
 // The Reader represents each text id by a handle: a temporary number that does not depend on the store. The Import
-// replaces the handles with stored keys, one batch at a time.
+// replaces the handles with stored keys, one batch or one run at a time.
 
 var (
 	// objectID matches an id as mongoexport writes it in CSV.
@@ -120,11 +120,11 @@ func (r *Reader) names(names []ids.Name, m *likes.Mutation) []ids.Name {
 	return names
 }
 
-// keys returns the stored keys of text ids, and creates the missing ones.
-func (i *Import) keys(ctx context.Context, names []ids.Name) ([]int64, error) {
+// keys returns the keys of text ids.
+func (i *Import) keys(ctx context.Context, names []ids.Name, mode ids.Mode) ([]int64, error) {
 	keys := make([]int64, 0, len(names))
 	err := inParts(ctx, &i.keysSize, i.config.CallTimeout, names, func(ctx context.Context, part []ids.Name) error {
-		found, err := i.resolver.Keys(ctx, part, ids.Create)
+		found, err := i.resolver.Keys(ctx, part, mode)
 		if err == nil {
 			keys = append(keys, found...)
 		}
@@ -135,7 +135,7 @@ func (i *Import) keys(ctx context.Context, names []ids.Name) ([]int64, error) {
 
 // resolve replaces a batch's temporary handles with stored keys.
 func (i *Import) resolve(ctx context.Context, b *batch) error {
-	keys, err := i.keys(ctx, b.names)
+	keys, err := i.keys(ctx, b.names, ids.Create)
 	for n, text := 0, i.reader.config.Text; err == nil && len(keys) > 0; n++ {
 		if text.Users {
 			b.replays[n].Edge.User, keys = likes.UserID(keys[0]), keys[1:]

@@ -46,7 +46,7 @@ func (i *Import) flushTotals(ctx context.Context) error {
 	}
 	defer func() { t.batch, t.names = t.batch[:0], t.names[:0] }()
 	var changed []bool
-	keys, err := i.keys(ctx, t.names)
+	keys, err := i.keys(ctx, t.names, ids.Create)
 	if err == nil {
 		for n, key := range keys {
 			t.batch[n].Item.ID = likes.ItemID(key)
