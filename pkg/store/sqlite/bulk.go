@@ -8,24 +8,16 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/tables"
 )
 
-// The rows of a batch are passed as one JSON parameter, so that the same statement works for any number of rows.
+// Blocks, follows and topics are passed as one JSON parameter, so that the same statement works for any number of rows.
 const (
 	bulkRows = `WITH w AS MATERIALIZED (
-		SELECT value->>0 AS type, value->>1 AS item, value->>2 AS usr, value->>3 AS target, value->>4 AS lvl,
-			value->>5 AS st, value->>6 AS hide, value->>7 AS remove, value->>8 AS erased, value->>9 AS topic, value->>10 AS locks FROM json_each(?)) `
-
-	bulkItems statement = bulkRows + `INSERT INTO items (item_type, item_id, owner_id, level, state, hide_counts, locked)
-		SELECT type, item, iif(erased, 0, coalesce(nullif(usr, 0), i.owner_id, 0)), coalesce(nullif(lvl, 0), i.level, 1),
-			coalesce(nullif(st, 0), i.state, 1), coalesce(hide, i.hide_counts, 0), coalesce(locks, i.locked, 0)
-		FROM w LEFT JOIN items AS i ON i.item_type = type AND i.item_id = item WHERE true
-		ON CONFLICT DO UPDATE SET owner_id = excluded.owner_id, level = excluded.level, state = excluded.state,
-			hide_counts = excluded.hide_counts, locked = excluded.locked
-		WHERE (owner_id, level, state, hide_counts, locked) <> (excluded.owner_id, excluded.level, excluded.state, excluded.hide_counts, excluded.locked)
-		RETURNING item_type, item_id`
+		SELECT value->>0 AS type, value->>1 AS item, value->>2 AS usr, value->>3 AS target,
+			value->>4 AS remove, value->>5 AS erased, value->>6 AS topic FROM json_each(?)) `
 
 	bulkSetTopics statement = bulkRows + `INSERT INTO item_topics (item_type, item_id, topic) SELECT type, item, topic FROM w WHERE topic <> ''
 		ON CONFLICT DO UPDATE SET topic = excluded.topic WHERE topic <> excluded.topic RETURNING item_type, item_id`
@@ -43,7 +35,6 @@ func bulkPairs(table, columns, values, condition string) []statement {
 }
 
 var bulkStatements = map[bulk.Table][]statement{
-	bulk.Items: {bulkItems},
 	bulk.Blocks: slices.Concat(bulkPairs("blocks", "blocker_id, blocked_id", "usr, target", "usr > 0"),
 		bulkPairs("item_blocks", "item_type, item_id, blocked_id", "type, item, target", "usr = 0")),
 	bulk.Follows: bulkPairs("follows", "follower_id, followee_id", "usr, target", "true"),
@@ -60,31 +51,64 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Res
 		if err != nil {
 			return err
 		}
-		values := make([][]any, len(rows))
-		for i, r := range rows {
-			if b.Table == bulk.Items && r.Stores(merged) {
-				r.User = 0 // keep the stored owner
+		changed := map[tables.Row]bool{}
+		if b.Table == bulk.Items {
+			items, err := w.changeItems(ctx, itemChanges(rows, erased, merged))
+			if err != nil {
+				return err
 			}
-			values[i] = []any{r.Item.Type, int64(r.Item.ID), int64(r.User), int64(r.Target), r.Level, r.State, r.HideCounts, r.Remove, r.Stores(erased), r.Topic, r.Locked}
+			for _, row := range items {
+				changed[tables.Row{N: [9]int64{int64(row.Item.Type), int64(row.Item.ID)}}] = true
+			}
 		}
-		text, err := json.Marshal(values)
-		if err != nil {
-			return err
-		}
-		statements, changed := bulkStatements[b.Table], map[tables.Row]bool{}
+		statements := bulkStatements[b.Table]
 		if b.HasTopics() {
 			statements = append(slices.Clip(statements), bulkSetTopics, bulkRemoveTopics)
 		}
-		for _, stmt := range statements {
-			w.bindText(string(text))
-			if err := w.query(ctx, stmt, 1, func(key []driver.Value) { changed[rowOf(key)] = true }); err != nil {
-				return err
-			}
+		if err := w.runBulk(ctx, statements, rows, erased, changed); err != nil {
+			return err
 		}
 		result = b.Result(len(changed), erased)
 		return nil
 	})
 	return result, err
+}
+
+// itemChanges returns the changes of a batch of items; see [bulk.Result] for owners who are erased or merged.
+func itemChanges(rows []bulk.Row, erased, merged []likes.UserID) []store.ItemChange {
+	changes := make([]store.ItemChange, len(rows))
+	for i, r := range rows {
+		changes[i] = r.ItemChange()
+		switch {
+		case r.Stores(merged):
+			changes[i].Owner = nil
+		case r.Stores(erased):
+			changes[i].Owner = new(likes.UserID)
+		}
+	}
+	return changes
+}
+
+// runBulk runs statements that begin with bulkRows, and adds the keys that they return to changed.
+func (c *conn) runBulk(ctx context.Context, statements []statement, rows []bulk.Row, erased []likes.UserID, changed map[tables.Row]bool) error {
+	if len(statements) == 0 {
+		return nil
+	}
+	values := make([][]any, len(rows))
+	for i, r := range rows {
+		values[i] = []any{r.Item.Type, int64(r.Item.ID), int64(r.User), int64(r.Target), r.Remove, r.Stores(erased), r.Topic}
+	}
+	text, err := json.Marshal(values)
+	if err != nil {
+		return err
+	}
+	for _, stmt := range statements {
+		c.bindText(string(text))
+		if err := c.query(ctx, stmt, 1, func(key []driver.Value) { changed[rowOf(key)] = true }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // erasedAmong returns the given users who have been erased, and those of them who were merged.

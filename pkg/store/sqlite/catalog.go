@@ -13,10 +13,6 @@ import (
 const (
 	selectItem statement = `SELECT owner_id, level, state, hide_counts, locked FROM items WHERE item_type = ? AND item_id = ?`
 
-	upsertItem statement = `INSERT INTO items (item_type, item_id, owner_id, level, state, hide_counts, locked) VALUES (?,?,?,?,?,?,?)
-		ON CONFLICT DO UPDATE SET owner_id = excluded.owner_id, level = excluded.level, state = excluded.state,
-			hide_counts = excluded.hide_counts, locked = excluded.locked`
-
 	insertBlock     statement = "INSERT INTO blocks (blocker_id, blocked_id) VALUES (?,?) ON CONFLICT DO NOTHING RETURNING 1"
 	deleteBlock     statement = "DELETE FROM blocks WHERE blocker_id = ? AND blocked_id = ? RETURNING 1"
 	insertItemBlock statement = `INSERT INTO item_blocks (item_type, item_id, blocked_id) VALUES (?,?,?)
@@ -73,9 +69,7 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 		if err != nil || !changed {
 			return err
 		}
-		w.bindItem(now.Item)
-		w.bind(int64(now.Owner), int64(now.Level), int64(now.State), number01(now.HideCounts), number01(now.Locked))
-		return w.exec(ctx, upsertItem, 1)
+		return w.storeItems(ctx, upsertItems, []visibility.Item{now})
 	})
 	if err != nil {
 		return visibility.Item{}, false, err

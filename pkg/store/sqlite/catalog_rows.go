@@ -18,10 +18,8 @@ const (
 // CatalogRows implements [visibility.RowSource].
 func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items []visibility.Item, ties []visibility.Tie, err error) {
 	err = s.snapshot(ctx, "read items, blocks and follows", func(r *conn) (err error) {
-		for i := 0; err == nil && i < len(q.Items); i++ {
-			r.bindItem(q.Items[i])
-			err = r.query(ctx, selectItem, 1, func(v []driver.Value) { items = append(items, decodeItem(q.Items[i], v)) })
-		}
+		ctx := uninterrupted(ctx)
+		err = r.eachItem(ctx, q.Items, func(_ int, row visibility.Item) { items = append(items, row) })
 		for query, users := range map[statement][]likes.UserID{selectBlocksOf: q.BlocksOf, selectFollowsOf: q.FollowsOf} {
 			for i := 0; err == nil && i < len(users); i++ {
 				r.bind(int64(users[i]), int64(q.Limit))

@@ -21,7 +21,7 @@ func Statements(n int) []string {
 		selectRegisters, selectCounts, selectLikers, selectLikedSameType, selectLikedNextTypes, selectUserSet,
 		selectCountsOf, selectEdgesTo, selectEdgeBeyond,
 		selectCounterPage, selectEdgePage, selectDrift, upsertEdges, upsertCounters, selectWalk,
-		selectItem, upsertItem, insertBlock, deleteBlock, insertItemBlock, deleteItemBlock, insertFollow, deleteFollow,
+		selectItem, selectItems, upsertItems, insertBlock, deleteBlock, insertItemBlock, deleteItemBlock, insertFollow, deleteFollow,
 		selectFacts, selectBlocked, selectGiven, selectReceived,
 		deleteEvents, selectErased, selectErasure, selectEdgesOf, deleteEdges,
 		selectRemains(), finishErasure, addToErasure,

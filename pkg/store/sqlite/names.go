@@ -23,7 +23,7 @@ const (
 // Names implements [ids.Store].
 func (s *Store) Names(ctx context.Context, keys []int64) (entries []ids.Entry, err error) {
 	err = s.read(ctx, "read text ids", func(r *conn) error {
-		entries, err = r.names(ctx, keys)
+		entries, err = r.names(uninterrupted(ctx), keys)
 		return err
 	})
 	return entries, err

@@ -12,13 +12,13 @@ type cacheSizes struct {
 
 // sizesFor fits the caches to the bytes that Go may use. At full size, the memory holds a million items, and the writer's
 // cache the upper B-tree levels of tens of millions of edges. Page caches shrink first, since they are outside Go's heap,
-// where little room is left.
+// where little room is left. A reader's cache is small, because SQLite empties it after every commit.
 func sizesFor(budget int64, readers int) cacheSizes {
 	return cacheSizes{
 		counts:      min(64<<20, budget/16),
 		users:       min(32<<20, budget/32),
 		writerPages: min(64<<20, budget/32),
-		readerPages: min(8<<20, budget/64/int64(readers)),
+		readerPages: min(2<<20, budget/64/int64(readers)),
 	}
 }
 

@@ -1,0 +1,68 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql/driver"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/visibility"
+)
+
+const (
+	selectItems statement = `SELECT k.column1, i.owner_id, i.level, i.state, i.hide_counts, i.locked
+		FROM (VALUES {(#,?,?)}) AS k CROSS JOIN items AS i ON i.item_type = k.column2 AND i.item_id = k.column3`
+
+	// See insertEdges for OR FAIL.
+	insertItems statement = "INSERT OR FAIL INTO items (item_type, item_id, owner_id, level, state, hide_counts, locked) VALUES {(?,?,?,?,?,?,?)}"
+
+	upsertItems statement = `INSERT INTO items (item_type, item_id, owner_id, level, state, hide_counts, locked) VALUES {(?,?,?,?,?,?,?)}
+		ON CONFLICT DO UPDATE SET owner_id = excluded.owner_id, level = excluded.level, state = excluded.state,
+			hide_counts = excluded.hide_counts, locked = excluded.locked`
+)
+
+// eachItem calls fn for each of the items that has a row.
+func (c *conn) eachItem(ctx context.Context, items []likes.Item, fn func(at int, row visibility.Item)) error {
+	return c.queryItems(ctx, selectItems, nil, items, func(at int, v []driver.Value) { fn(at, decodeItem(items[at], v)) })
+}
+
+// changeItems applies changes to distinct items, and returns the rows that differ from before.
+func (c *conn) changeItems(ctx context.Context, changes []store.ItemChange) ([]visibility.Item, error) {
+	items := make([]likes.Item, len(changes))
+	for i, change := range changes {
+		items[i] = change.Item
+	}
+	stored := make([]visibility.Item, len(changes))
+	if err := c.eachItem(ctx, items, func(at int, row visibility.Item) { stored[at] = row }); err != nil {
+		return nil, err
+	}
+	var added, updated []visibility.Item
+	for i, was := range stored {
+		now := changes[i].Over(was)
+		switch {
+		case was == visibility.Item{}:
+			added = append(added, now)
+		case was != now:
+			updated = append(updated, now)
+		}
+	}
+	if err := c.storeItems(ctx, insertItems, added); err != nil {
+		return nil, err
+	}
+	return append(added, updated...), c.storeItems(ctx, upsertItems, updated)
+}
+
+func (c *conn) storeItems(ctx context.Context, write statement, rows []visibility.Item) error {
+	for len(rows) > 0 {
+		n := chunk(len(rows))
+		for _, r := range rows[:n] {
+			c.bindItem(r.Item)
+			c.bind(int64(r.Owner), int64(r.Level), int64(r.State), number01(r.HideCounts), number01(r.Locked))
+		}
+		if err := c.exec(ctx, write, n); err != nil {
+			return err
+		}
+		rows = rows[n:]
+	}
+	return nil
+}
