@@ -128,3 +128,10 @@ func TestCheck(t *testing.T) {
 		require.ErrorIs(t, ids.Check(text), likes.ErrInvalid, "%q", text)
 	}
 }
+
+func TestLikelyKeysStoreNothing(t *testing.T) {
+	d, ann := start(t, open(t)), users("ann")
+	likely := keys(t, d, ids.Likely, ann)
+	require.Equal(t, []int64{0}, keys(t, d, ids.Fresh, ann))
+	require.Equal(t, likely, keys(t, d, ids.Create, ann))
+}

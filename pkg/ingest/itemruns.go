@@ -3,7 +3,6 @@ package ingest
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 
 	"likectl/pkg/ids"
@@ -108,7 +107,7 @@ func inStripes(rows []itemRow, batch int) []*itemRow {
 		owners[n] = rows[n].User
 	}
 	slices.Sort(owners)
-	stripes := make([][]*itemRow, max(1, int(math.Sqrt(float64(len(rows)/batch)))))
+	stripes := make([][]*itemRow, stripesFor(len(rows), batch))
 	stripe := 0
 	for n := range rows {
 		if n == 0 || rows[n].Item != rows[n-1].Item {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -47,10 +48,14 @@ func (n *runNames) add(kind ids.Kind, text string) int64 {
 	return int64(len(n.list))
 }
 
-// storeRunNames creates the keys of the run's text ids, returns them by index, and forgets the ids. Keys are hashes, so
-// in the order of the input each id would be written to another page. They are stored in the order of their keys instead.
+// storeRunNames creates the keys of the run's text ids, returns them by index, and forgets the ids. Stores index an id
+// by its text and by its key, which is a hash, so in input order each id would touch another page. The ids are therefore
+// split into stripes of keys, and each stripe is sorted by text; see [Import.flushRun].
 func (i *Import) storeRunNames(ctx context.Context) ([]int64, error) {
 	names := i.runNames.list
+	if len(names) == 0 {
+		return []int64{0}, nil
+	}
 	i.runNames = runNames{}
 	order := make([]int, len(names))
 	for n := range order {
@@ -62,8 +67,15 @@ func (i *Import) storeRunNames(ctx context.Context) ([]int64, error) {
 		return nil, err
 	}
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(keys[a], keys[b]) })
+	stripes := stripesFor(len(order), i.namesPerCall())
+	for stripe := range slices.Chunk(order, (len(order)+stripes-1)/stripes) {
+		slices.SortFunc(stripe, func(a, b int) int { return strings.Compare(names[a].Text, names[b].Text) })
+	}
 	return byIndex, i.keysInOrder(ctx, names, order, ids.Create, keys)
 }
+
+// namesPerCall is the number of text ids in a batch of likes.
+func (i *Import) namesPerCall() int { return 2 * i.config.Batch }
 
 // setKeys replaces the indexes of a row's text ids with their keys.
 func (i *Import) setKeys(user *likes.UserID, item *likes.ItemID, keys []int64) {
@@ -79,7 +91,7 @@ func (i *Import) setKeys(user *likes.UserID, item *likes.ItemID, keys []int64) {
 func (i *Import) keysInOrder(ctx context.Context, names []ids.Name, order []int, mode ids.Mode, keys []int64) error {
 	calls, ctx := errgroup.WithContext(ctx)
 	calls.SetLimit(min(keyCalls, i.config.Lanes))
-	for part := range slices.Chunk(order, 2*i.config.Batch) { // as many as a batch of likes has
+	for part := range slices.Chunk(order, i.namesPerCall()) {
 		calls.Go(func() error {
 			if err := ctx.Err(); err != nil {
 				return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -25,6 +26,7 @@ type textStore struct {
 
 	mu      sync.Mutex
 	created []int64
+	texts   map[int64]string
 	batches [][]bulk.Row
 	edges   []likes.Edge
 }
@@ -54,7 +56,12 @@ func (s *textStore) Keys(_ context.Context, names []ids.Name, mode ids.Mode) ([]
 	if mode == ids.Likely {
 		return keys, nil
 	}
-	return keys, s.write(func() { s.created = append(s.created, keys...) })
+	return keys, s.write(func() {
+		s.created = append(s.created, keys...)
+		for n, key := range keys {
+			s.texts[key] = names[n].Text
+		}
+	})
 }
 
 func (s *textStore) WriteCatalog(_ context.Context, b bulk.Batch) (bulk.Result, error) {
@@ -84,7 +91,11 @@ func (s *textStore) written() (all []pair) {
 	return all
 }
 
-const textBatch = 16
+const (
+	textBatch = 16
+	// pageShift divides the keys into 32 pages.
+	pageShift = 54
+)
 
 // newImport returns an import of random likes or items, and their keys in input order.
 func (s *textStore) newImport(t *testing.T, table bulk.Table, rows, items, lanes int) (*Import, []pair) {
@@ -107,18 +118,34 @@ func (s *textStore) newImport(t *testing.T, table bulk.Table, rows, items, lanes
 	c.Batch, c.Lanes, c.Run, c.ConcurrentItems = textBatch, lanes, MaxRun, true
 	work, err := NewImport(r, s.apply, c)
 	require.NoError(t, err)
+	s.texts = map[int64]string{}
 	work.SetCatalogWith(s)
 	work.SetKeysWith(s)
 	return work, want
 }
 
-func TestARunStoresEachTextIDOnceInKeyOrder(t *testing.T) {
+func TestARunStoresEachTextIDOnceAndNearItsNeighbors(t *testing.T) {
 	s := &textStore{}
-	work, want := s.newImport(t, "", 300, 100, 1)
+	work, want := s.newImport(t, "", 2000, 2000, 1)
 	_, err := work.Run(t.Context())
 	require.NoError(t, err)
-	require.IsIncreasing(t, s.created)
-	require.ElementsMatch(t, want, s.written())
+	require.Equal(t, usersByItem(want), usersByItem(s.written()))
+	require.Len(t, s.created, len(s.texts))
+
+	// In input order, a call would touch 20 of the 32 pages by key.
+	byText := slices.Sorted(maps.Values(s.texts))
+	calls, touched := 0, 0
+	for call := range slices.Chunk(s.created, work.namesPerCall()) {
+		keyPages, textPages := map[int64]bool{}, map[int]bool{}
+		for _, key := range call {
+			rank, _ := slices.BinarySearch(byText, s.texts[key])
+			keyPages[key>>pageShift] = true
+			textPages[32*rank/len(byText)] = true
+		}
+		calls++
+		touched += len(keyPages) + len(textPages)
+	}
+	require.Less(t, touched, 12*calls)
 }
 
 func TestABatchOfItemsCoversFewOwnersAndFewItems(t *testing.T) {
@@ -127,8 +154,7 @@ func TestABatchOfItemsCoversFewOwnersAndFewItems(t *testing.T) {
 	work, _ := s.newImport(t, bulk.Items, rows, rows, 1)
 	_, err := work.Run(t.Context())
 	require.NoError(t, err)
-	// Each index has 32 pages here. In input order, a batch would touch 13 of each.
-	const pageShift = 54
+	// In input order, a batch would touch 13 pages of each index.
 	touched := 0
 	for _, batch := range s.batches {
 		pages := map[pair]bool{}
@@ -141,20 +167,21 @@ func TestABatchOfItemsCoversFewOwnersAndFewItems(t *testing.T) {
 	require.Less(t, touched, 10*len(s.batches))
 }
 
-func TestRunsKeepTheOrderOfAnItemsRows(t *testing.T) {
-	byItem := func(rows []pair) map[int64][]int64 {
-		owners := map[int64][]int64{}
-		for _, r := range rows {
-			owners[r.item] = append(owners[r.item], r.user)
-		}
-		return owners
+func usersByItem(rows []pair) map[int64][]int64 {
+	owners := map[int64][]int64{}
+	for _, r := range rows {
+		owners[r.item] = append(owners[r.item], r.user)
 	}
+	return owners
+}
+
+func TestRunsKeepTheOrderOfAnItemsRows(t *testing.T) {
 	s := &textStore{}
 	work, want := s.newImport(t, bulk.Items, 1000, 30, 4)
 	work.runBytes = 60_000
 	_, err := work.Run(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, byItem(want), byItem(s.written()))
+	require.Equal(t, usersByItem(want), usersByItem(s.written()))
 	others := slices.DeleteFunc(slices.Clone(s.created), func(key int64) bool { return key == want[0].item })
 	require.Greater(t, len(s.created)-len(others), 2, "the limit of memory makes several runs")
 }

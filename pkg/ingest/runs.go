@@ -59,6 +59,9 @@ func (i *Import) runIsFull(rows, bytes int) bool {
 	return tooLarge || rows == i.config.Run
 }
 
+// stripesFor returns the number of stripes with which a batch covers equally narrow ranges of two keys.
+func stripesFor(rows, batch int) int { return max(1, int(math.Sqrt(float64(rows/batch)))) }
+
 // flushRun sorts the buffered rows and distributes them to the lanes in batches, round-robin. If ctx ends, it drops
 // the remaining rows.
 //
@@ -85,7 +88,7 @@ func (i *Import) flushRun(ctx context.Context) error {
 		i.setKeys(&rows[n].edge.User, &rows[n].edge.Item.ID, keys)
 	}
 	slices.SortFunc(rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.edge.User, b.edge.User), int(a.place-b.place)) })
-	stripes := max(1, int(math.Sqrt(float64(len(rows)/(size*len(i.lanes)))))/2)
+	stripes := max(1, stripesFor(len(rows), size*len(i.lanes))/2)
 	turn, sent := 0, 0
 	for stripe := range slices.Chunk(rows, (len(rows)+stripes-1)/stripes) {
 		slices.SortFunc(stripe, func(a, b row) int { return cmp.Or(a.edge.Compare(b.edge), int(a.place-b.place)) })
