@@ -54,7 +54,7 @@ const (
 	readKnee  = 0.73
 )
 
-// Table holds CPU times in microseconds, by kind of request, tier and part.
+// Table holds CPU times in microseconds, by kind of request, tier or [SQLite], and part.
 type Table map[string]map[int]map[string]float64
 
 // LoneWrite is the kind of request in a [Table] that is a like without others in its batch.
@@ -74,7 +74,7 @@ const Views = "views"
 const ViewsPerRequest = 10
 
 // costs.json is the Table of the machine described in docs/performance.md. The flag -costs of benchmarks/tiers updates
-// "write", "lone write" and "feed". "counts" comes from benchmarks/results/tiers.md.
+// "write", "lone write" and "feed", also for [SQLite]. "counts" comes from benchmarks/results/tiers.md.
 // "count" and "has" come from knees.md in the same folder, and were measured without signed-in users.
 // BenchmarkCosts in benchmarks/features updates the other kinds. Both update "views".
 //

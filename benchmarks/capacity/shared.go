@@ -18,8 +18,6 @@ const (
 	// poolSize is the default of postgres.max_conns. maxConnections is the practical limit of Postgres without a
 	// pooler.
 	poolSize, maxConnections = 8, 1000
-	// A plan suggests SQLite up to this request rate and this number of edges.
-	sqliteRate, sqliteEdges = 1000, 1e8
 )
 
 // ceiling adds a limit to p.Ceilings, with the fraction of it that the load needs. It reports whether the load
@@ -44,7 +42,6 @@ func (p *Plan) processes() float64 { return float64(p.of(api).Machines + p.of(ag
 
 // addHeadlines adds the first notes, which are part of the answer.
 func (p *Plan) addHeadlines() {
-	l := p.Load
 	var sum Part
 	for _, part := range p.Parts {
 		sum.Cores, sum.Memory, sum.Disk = sum.Cores+part.Cores, sum.Memory+part.Memory, sum.Disk+part.Disk
@@ -53,7 +50,7 @@ func (p *Plan) addHeadlines() {
 	small := p.Tier < 3 && len(p.Exceeds) == 0 && fitsOneMachine
 	p.note(small && p.otherServices == 0, "One machine can run all of it.")
 	p.note(small && p.otherServices > 0, "One machine can run each service.")
-	p.note(small && p.Tier == 1 && l.records()+l.Reads <= sqliteRate && l.Edges+l.events() <= sqliteEdges,
+	p.note(small && p.Tier == 1 && p.fitsSQLite(),
 		"SQLite is enough if you need no second instance: `likectl serve` needs nothing else installed.")
 	p.noteEventIDs()
 	p.Headlines = len(p.Notes)
