@@ -52,10 +52,13 @@ func compared(dataset, system string) string { return dataset + ", " + system }
 func (l *lab) comparisons() (parts []part) {
 	for _, name := range comparedDatasets {
 		c, d := &comparison{lab: l}, l.dataset(name)
-		all := append(make([]*contender, 0, 2+len(siteTiers)), c.yardstick(inMemory, d), c.yardstick(ownSQL, d))
+		all := append(make([]*contender, 0, 3+len(siteTiers)), c.yardstick(inMemory, d), c.yardstick(ownSQL, d))
+		for _, program := range l.programs() {
+			all = append(all, c.tier(l.embeddedSite(d), program))
+		}
 		for _, tier := range siteTiers {
-			if all = append(all, c.tier(tier, d, "")); l.before != "" {
-				all = append(all, c.tier(tier, d, l.before))
+			for _, program := range l.programs() {
+				all = append(all, c.tier(l.site(tier, d), program))
 			}
 		}
 		add := func(load runner.Traffic, rounds int, about string) {
@@ -82,6 +85,14 @@ func (l *lab) comparisons() (parts []part) {
 		}
 	}
 	return parts
+}
+
+// programs returns the binaries to measure. The empty name stands for the lab's.
+func (l *lab) programs() []string {
+	if l.before == "" {
+		return []string{""}
+	}
+	return []string{"", l.before}
 }
 
 // part adds the contenders' cases for some loads to p.
@@ -115,9 +126,9 @@ func (c *comparison) yardstick(kind string, d *dataset) *contender {
 	return &contender{comparison: c, name: compared(d.setup, kind), users: &y.audience, up: y.up, down: y.down, cases: cases}
 }
 
-// tier returns a tier's contender. If program is set, it runs that binary instead of the lab's.
-func (c *comparison) tier(tier int, d *dataset, program string) *contender {
-	s, name := c.site(tier, d), tierName(tier)
+// tier returns a site's contender. If program is set, it runs that binary instead of the lab's.
+func (c *comparison) tier(s *site, program string) *contender {
+	name := s.systemName()
 	if s.coldJava, s.program = true, program; program != "" {
 		s.name, name = s.name+"before", name+" before"
 	}
@@ -127,7 +138,7 @@ func (c *comparison) tier(tier int, d *dataset, program string) *contender {
 	}
 	writing := func(run measure) measure {
 		return func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-			if err := s.warmJava(ctx, tier); err != nil {
+			if err := s.warmJava(ctx, s.tier); err != nil {
 				return runner.Sample{}, err
 			}
 			return run(ctx, d)
@@ -141,7 +152,9 @@ func (c *comparison) tier(tier int, d *dataset, program string) *contender {
 	cases[singleViews] = writing(s.amongFeeds(singleViews, 1))
 	cases[batchedViews] = writing(s.amongFeeds(batchedViews, workload.ViewsPerFeed))
 	cases[onlyViews] = writing(s.viewsAlone)
-	if tier <= 2 {
+	if s.embedded {
+		delete(cases, emptyRedis)
+	} else if s.tier <= 2 {
 		cases[twoInstances] = s.onTwoInstances
 		cases[restart] = s.throughRestart
 		cases[visits] = s.visits()
@@ -149,7 +162,7 @@ func (c *comparison) tier(tier int, d *dataset, program string) *contender {
 	for _, load := range dayLoads {
 		cases[load] = writing(s.day(load))
 	}
-	return &contender{comparison: c, name: compared(d.setup, name), users: &s.audience, up: up, down: s.end, cases: cases}
+	return &contender{comparison: c, name: compared(s.setup, name), users: &s.audience, up: up, down: s.end, cases: cases}
 }
 
 // recorded reports a measurement that was taken while the dataset was loaded.

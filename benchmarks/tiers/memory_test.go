@@ -60,3 +60,24 @@ func TestTier2ServesAMillionItemsIn256MiB(t *testing.T) {
 	require.Zero(t, total.Extra[failedRequests]+total.Extra[partialFeeds])
 	require.Less(t, heap[minutes], 1.1*heap[minutes-3], "the heap levels off")
 }
+
+func TestSQLiteServesAMillionItemsIn256MiB(t *testing.T) {
+	longtest.Only(t, "memory")
+	ctx, o := t.Context(), testOptions("")
+	o.binary = tiertest.Build(t)
+	l := newLab(o)
+	defer func() { require.NoError(t, l.Close()) }()
+	require.NoError(t, l.open(ctx))
+	s := l.embeddedSite(l.dataset(large))
+	s.program = inContainer(t, l, "256m")
+	require.NoError(t, s.Enter(ctx))
+
+	got, err := s.day(mixed)(ctx, 40*time.Second)
+	require.NoError(t, err, s.api.Tail())
+	heap, err := s.liveHeap(ctx)
+	require.NoError(t, err, s.api.Tail())
+	m, err := s.api.metrics(ctx)
+	require.NoError(t, err)
+	t.Logf("%d requests, %.0f a second: live heap %.0f MB, resident %.0f MB", got.Done, got.Rate, heap, m.sum("process_resident_memory_bytes")/1e6)
+	require.NoError(t, s.Leave(ctx), "the recount")
+}

@@ -34,7 +34,25 @@ func (l *lab) site(tier int, d *dataset) *site {
 	return s
 }
 
-func (s *site) title() string { return siteName(s.tier, s.setup) }
+// onSQLite is the name of tier 1 on the embedded store.
+const onSQLite = "SQLite"
+
+func (l *lab) embeddedSite(d *dataset) *site {
+	s := l.site(1, d)
+	s.name = d.setup + "sqlite"
+	s.embedded = true
+	return s
+}
+
+// systemName returns the site's name in a comparison.
+func (s *site) systemName() string {
+	if s.embedded {
+		return onSQLite
+	}
+	return tierName(s.tier)
+}
+
+func (s *site) title() string { return s.systemName() + " " + s.setup }
 
 func siteName(tier int, setup string) string { return tierName(tier) + " " + setup }
 
@@ -66,6 +84,9 @@ func (s *site) load(ctx context.Context) error {
 		return err
 	}
 	s.sent, s.unchecked = maps.Clone(s.first), true
+	if s.embedded {
+		return nil
+	}
 	return s.pg[0].Do(ctx, s.name, "vacuum analyze")
 }
 

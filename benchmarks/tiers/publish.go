@@ -84,7 +84,11 @@ func updateCosts(path string, cases []*runner.Case) error {
 func addCosts(costs capacity.Table, cases []*runner.Case) {
 	j := runner.Judge{Cases: cases}
 	update := func(kind string, load runner.Traffic, tier int, of ...string) {
-		c := j.Find(compared(large, tierName(tier)), load, 0)
+		system := tierName(tier)
+		if tier == capacity.SQLite {
+			system = onSQLite
+		}
+		c := j.Find(compared(large, system), load, 0)
 		if c == nil || len(c.Samples) == 0 {
 			return
 		}
@@ -99,7 +103,7 @@ func addCosts(costs capacity.Table, cases []*runner.Case) {
 		}
 		costs[kind][tier] = cpu
 	}
-	for _, tier := range siteTiers {
+	for _, tier := range append([]int{capacity.SQLite}, siteTiers...) {
 		update("write", like, tier, processes...)
 		update(capacity.LoneWrite, quietLike, tier, processes...)
 		update("views", onlyViews, tier, processes...)

@@ -29,6 +29,8 @@ type system struct {
 	*contents
 
 	tier int
+	// embedded means tier 1 on SQLite, without any backend.
+	embedded bool
 	// config is the path of the configuration file. It is empty until the schema has been created.
 	config string
 	// These fields hold extra YAML for the top level and the limits section of the configuration.
@@ -199,6 +201,9 @@ func (s *system) prepare(ctx context.Context, tier int) (err error) {
 
 func (s *system) startBackends(ctx context.Context, tier int) (err error) {
 	s.pids = map[string]int{}
+	if s.embedded {
+		return nil
+	}
 	watch := func(name string, of server) {
 		if err == nil {
 			s.pids[name], err = of.ProcessID(ctx)
@@ -243,6 +248,8 @@ func (s *system) configure(ctx context.Context, tier int, topic string) (path st
 	}
 	kafka := fmt.Sprintf("topic: %s, dead_letter_topic: dead, replication: 1, min_isr: 1", topic)
 	switch {
+	case s.embedded:
+		text += "embedded: true\n"
 	case tier == 5:
 		text += fmt.Sprintf("regions: [{name: home, postgres: [%q], redis: [%q], kafka: [%q], cassandra: [%q], keyspace: %s}]\nkafka: {%s}\ncassandra: {replication: 1}\n",
 			s.pg[0].DSN(s.name), s.redis.Addr(), s.kafka.Addr(), s.cassandra.Addr(), s.name, kafka)
@@ -266,6 +273,9 @@ func (s *system) configure(ctx context.Context, tier int, topic string) (path st
 	path = filepath.Join(s.Dir, fmt.Sprint(topic, "-", tier, ".yaml"))
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		return "", err
+	}
+	if s.embedded {
+		return path, nil // the server creates its schema
 	}
 	if _, err := s.likectl().Command(ctx, nil, "schema", "up", "-c", path, "--data", s.Data); err != nil {
 		return "", err

@@ -35,6 +35,7 @@ func (v *verdicts) of(system string, load runner.Traffic) *runner.Case {
 // judge compares the measurements with their goals.
 func judge(cases []*runner.Case, o options) []runner.Target {
 	v := &verdicts{runner.Judge{Cases: cases}}
+	v.sqlite()
 	for _, tier := range siteTiers {
 		v.day(tier)
 		v.plan(tier)
@@ -78,6 +79,16 @@ func (v *verdicts) day(tier int) {
 	const latency = "median latency over the SQL service"
 	over(atMost("quiet", latency, []float64{1.3, 1.3, 1.3, 1.8}[tier-1]), ownSQL, quietMixed, runner.Extra(median))
 	over(atMost("quiet", latency, []float64{1.5, 2.1, 2.8, 4}[tier-1]), ownSQL, quietLike, runner.Extra(median))
+}
+
+func (v *verdicts) sqlite() {
+	over := func(t runner.Target, base string, load runner.Traffic, of runner.Measure) {
+		v.Ratio(t, v.of(compared(large, onSQLite), load), v.of(compared(large, base), load), of)
+	}
+	over(atLeast("mixed", "rate over the SQL service", 2), ownSQL, mixed, runner.Rate)
+	over(atMost("quiet", "median latency over the SQL service", 1), ownSQL, quietMixed, runner.Extra(median))
+	over(atMost("import", "time for the items over Postgres", 2), tierName(1), itemImport, runner.Extra(seconds))
+	over(atLeast("like", "rate over the earlier binary", 0.9), onSQLite+" before", like, runner.Rate)
 }
 
 func (v *verdicts) views(tier int) {

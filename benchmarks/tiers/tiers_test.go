@@ -54,8 +54,8 @@ func TestEveryTargetIsReported(t *testing.T) {
 		lines[target.ID]++
 	}
 	require.Equal(t, map[string]int{
-		"mixed": 8, "plan": 8, "quiet": 8, "deleted": 12, "product": 12, "feed": 15, "like": 9, "cold": 9, "half load": 4, "memory": 7, "distance": 2,
-		"batches": 1, "pages": 4, "has_liked": 8, "cache": 2, "edge store": 1, "scale-out": 2, "import": 7, "latency": 10, "size": 6,
+		"mixed": 9, "plan": 8, "quiet": 9, "deleted": 12, "product": 12, "feed": 15, "like": 9, "cold": 9, "half load": 4, "memory": 7, "distance": 2,
+		"batches": 1, "pages": 4, "has_liked": 8, "cache": 2, "edge store": 1, "scale-out": 2, "import": 8, "latency": 10, "size": 6,
 		"restart": 2, "visits": 2, "views": 4,
 	}, lines)
 	text := r.markdown(o)
