@@ -11,6 +11,8 @@
 //	Apply → validate → lane by item → batch → fold → one transaction → results
 //	Counts, Has, Likers, LikedBy → one query
 //
+// On SQLite, Counts and Has are answered from the store's memory, which is exact.
+//
 // Each batch locks edges and then counters, in key order.
 //
 // Each view or share is stored as a row, keyed by counter, item and event id. The counter grows by the number of rows
