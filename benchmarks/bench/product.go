@@ -18,7 +18,7 @@ const maxSignedIn = 1_000_000
 // Naming returns the scheme for the run's user and item ids. They do not collide with real ids, so a run changes no
 // real user's likes, and no real item's counts unless c.ItemIDs names it.
 func (c *Config) Naming() workload.Naming {
-	return workload.Naming{Text: c.IDs.Text, OwnUsers: true, OwnItems: true, Ownerless: !c.Product, Items: c.ItemIDs}
+	return workload.Naming{Text: c.IDs.Text, OwnUsers: true, OwnItems: true, Ownerless: !c.Product, ItemIDs: c.ItemIDs}
 }
 
 // Writes reports whether the run adds likes.

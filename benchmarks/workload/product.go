@@ -25,8 +25,8 @@ type Naming struct {
 	// Ownerless selects a second set of items. Some items of [Population.Catalog] are private, and would refuse the likes of a
 	// run without signed-in users.
 	Ownerless bool
-	// Items, if not empty, holds the ids of the items from number 1 on.
-	Items []string
+	// ItemIDs, if not empty, holds the ids of the items from number 1 on.
+	ItemIDs []string
 }
 
 // jsonEscapes suffices for ids, which have no control characters.
@@ -34,16 +34,16 @@ var jsonEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // appendEscapedItem appends an item's id for a query or a JSON string. Generated ids need no escaping.
 func (n Naming) appendEscapedItem(b []byte, number int64, escape func(string) string) []byte {
-	if len(n.Items) > 0 {
-		return append(b, escape(n.Items[number-1])...)
+	if len(n.ItemIDs) > 0 {
+		return append(b, escape(n.ItemIDs[number-1])...)
 	}
 	return n.Append(b, ids.Items, number)
 }
 
 // Append appends the id of a user or an item.
 func (n Naming) Append(b []byte, kind ids.Kind, number int64) []byte {
-	if kind == ids.Items && len(n.Items) > 0 {
-		return append(b, n.Items[number-1]...)
+	if kind == ids.Items && len(n.ItemIDs) > 0 {
+		return append(b, n.ItemIDs[number-1]...)
 	}
 	if kind == ids.Items && n.Ownerless {
 		number += ownerlessItems
