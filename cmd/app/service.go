@@ -33,6 +33,7 @@ type Service struct {
 	store.Walker
 	erase.Registry
 	Name          string
+	OnSQLite      bool
 	Types         likes.ItemTypes
 	IDs           ids.Codec
 	Shards        hot.Shards
@@ -56,7 +57,8 @@ func (at Target) Open(ctx context.Context, o installation.Options) (*Service, er
 	return &Service{
 		Access: in.Access, Walker: in.Walker, Registry: in.Registry, Name: in.Name, Types: in.Types, IDs: in.IDs, Shards: in.Shards,
 		Moderator: in.Moderator, CatalogPage: in.CatalogPage, SelectChanges: in.SelectChanges, Item: in.Item, UnknownSpools: in.UnknownSpools,
-		StandIn: func(ctx context.Context) (bool, error) { return host.StandIn(ctx, at.Config, in) },
+		OnSQLite: in.OnSQLite(),
+		StandIn:  func(ctx context.Context) (bool, error) { return host.StandIn(ctx, at.Config, in) },
 		// StandIn replaces these two.
 		Migrate: func(ctx context.Context, q migrate.Request) (migrate.Status, error) { return in.Migrate(ctx, q) },
 		Close:   func(ctx context.Context) error { return in.Close(ctx) },

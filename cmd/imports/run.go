@@ -92,7 +92,10 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	}
 	c := ingest.DefaultConfig()
 	c.Batch, c.Skip, c.Lanes, c.ConcurrentItems = o.Batch, o.Skip, cmp.Or(t.lanes, c.Lanes), true
-	if in.file != nil || in.rows != nil { // sort unless the input is a pipe: if it paused, rows would wait in the sort buffer
+	isPipe := in.file == nil && in.rows == nil // if it paused, rows would wait in the sort buffer
+	// A run stores its text ids before its rows. Postgres is faster if it gets both at once.
+	gainsBySorting := !t.text.Any() || to.OnSQLite
+	if gainsBySorting && !isPipe {
 		c.Run = ingest.MaxRun
 	}
 	work, err := ingest.NewImport(reader, apply, c)

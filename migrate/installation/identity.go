@@ -47,11 +47,17 @@ func (t *Tier) Identity() string {
 	return ""
 }
 
+// sqliteIn begins the name of an embedded store.
+const sqliteIn = "embedded SQLite in "
+
+// OnSQLite reports whether the store is embedded. A server reveals that only in its store's name.
+func (in *Installation) OnSQLite() bool { return strings.Contains(in.Name, sqliteIn) }
+
 // StoreName names the databases and the identity, for the output of commands.
 func (t *Tier) StoreName() string {
 	place := fmt.Sprint(t.Stores.All)
 	if t.shared == nil {
-		place = "embedded SQLite in " + t.local.dir.Path()
+		place = sqliteIn + t.local.dir.Path()
 	}
 	if t.Identity() == "" {
 		return place
@@ -72,7 +78,7 @@ func NameStore(ctx context.Context, cfg config.Config) (string, error) {
 // PeekName names the configured databases without following a migration. It returns "" if they cannot be opened.
 func PeekName(ctx context.Context, cfg config.Config) string {
 	if cfg.Postgres.DSN == "" {
-		return "embedded SQLite in " + cfg.Data
+		return sqliteIn + cfg.Data
 	}
 	var names []string
 	_ = peek(ctx, cfg, func(_ migrate.Registry, all []peeked) error {
