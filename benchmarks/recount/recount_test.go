@@ -99,7 +99,7 @@ func TestImportEqualsRecountAtTier4(t *testing.T) {
 // The events leave more than 100,000 likes.
 func TestRecountAfterMigratingToTier5AndBack(t *testing.T) {
 	longtest.Only(t, "benchmarks")
-	data, path := importOnce(t, "160000", "csv")
+	data, path := importOnce(t, "200000", "csv")
 	for _, tier := range []string{"5", "1"} {
 		cmd := migrate.NewCmd()
 		cmd.SetOut(t.Output())
