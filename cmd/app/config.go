@@ -89,8 +89,8 @@ func UseServer(cmd *cobra.Command, at *Target) {
 	})
 }
 
-// OnlyHelp is the annotation for a command that only prints its help if it has no flags. [UseConfig] then loads no
-// configuration, so the help is available even if the configuration is invalid.
+// OnlyHelp is the annotation for a command that only prints its help. [UseConfig] loads no configuration for such a
+// command, so the help is available even if the configuration is invalid.
 const OnlyHelp = "only-help"
 
 // UseConfig loads cfg before the command or a subcommand runs, and then calls check unless it is nil.
@@ -105,7 +105,7 @@ func UseConfig(cmd *cobra.Command, cfg *config.Config, check func(*cobra.Command
 
 func useExplained(cmd *cobra.Command, cfg *config.Config, complete func(*cobra.Command, *config.Explained) error) {
 	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		if cmd.Annotations[OnlyHelp] != "" && cmd.Flags().NFlag() == 0 {
+		if cmd.Annotations[OnlyHelp] != "" {
 			return nil
 		}
 		e, err := config.Explain(Sources(cmd))

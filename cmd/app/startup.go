@@ -132,16 +132,20 @@ func (s *Startup) MigrateCommand() string {
 }
 
 // ExplainRefusal replaces the error of a start at a tier that the data folder excludes. It returns other errors unchanged.
-func (s *Startup) ExplainRefusal(err error) error {
+func (s *Startup) ExplainRefusal(ctx context.Context, err error) error {
 	if cli.CodeOf(err) != cli.Usage {
 		return err
 	}
-	folder := installation.ReadFolder(s.cmd.Context(), s.Config)
+	folder := installation.ReadFolder(ctx, s.Config)
 	if !folder.Excludes(s.Config.Tier) {
 		return err
 	}
 	tier := cmp.Or(folder.Tier, 1)
-	serve := cli.CommandLine(fmt.Sprintf("serve --tier %d --embedded", tier), cli.FlagsExcept(s.cmd, "tier", "embedded"))
+	words := fmt.Sprintf("serve --tier %d", tier)
+	if !s.Implied { // --tier alone keeps the folder's rules
+		words += " --embedded"
+	}
+	serve := cli.CommandLine(words, cli.FlagsExcept(s.cmd, "tier", "embedded"))
 	return cli.Usagef("the likes in %s are kept at tier %d, where tier %d would not see them; nothing was changed.\n"+
 		"To serve them as they are:\n  %s\nTo move them to tier %[3]d:\n  %[5]s", s.Config.Data, tier, s.Config.Tier, serve, s.MigrateCommand())
 }

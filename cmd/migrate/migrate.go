@@ -76,17 +76,7 @@ at the same path. An embedded service needs neither, and may be stopped.`,
 	flags.BoolVar(&o.Request.Execute, "execute", false, "carry the command out; without it, it is only checked")
 	flags.IntVar(&o.Request.MaxRate, "max-rate", 0, fmt.Sprintf("rows a second that are copied or compared (default %d)", migrate.DefaultMaxRate))
 	cli.OutputFlag(cmd, &o.Output)
-	cmd.Annotations = map[string]string{app.OnlyHelp: "true"}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		switch given := cmd.Flags(); {
-		case given.NFlag() == 0:
-			return cmd.Help()
-		case given.Changed("to") || given.Changed("target"):
-			return runAction(cmd, migrate.ActionRun, nil, o)
-		default:
-			return cli.Usagef("name the tier to move to, as in `likectl migrate --to 2`, or a subcommand; see likectl migrate --help")
-		}
-	}
+	runWithoutSubcommand(cmd, &o)
 	sub := func(action migrate.Action, short, example string) *cobra.Command {
 		c := &cobra.Command{Use: string(action), Short: short, Example: "  likectl migrate " + string(action) + " " + example, Args: cobra.NoArgs}
 		c.RunE = func(cmd *cobra.Command, args []string) error { return runAction(cmd, action, args, o) }
@@ -109,6 +99,30 @@ at the same path. An embedded service needs neither, and may be stopped.`,
 	evict := sub(migrate.ActionEvict, "Stop waiting for an instance that is gone for good", "NAME -c tier1.yaml --execute")
 	evict.Use, evict.Args = "evict NAME", cobra.ExactArgs(1)
 	return cmd
+}
+
+// runWithoutSubcommand makes `migrate --to N` short for `migrate run --to N`. Without a target, the command needs no
+// valid configuration, since it only prints help.
+func runWithoutSubcommand(cmd *cobra.Command, o *Options) {
+	flags := cmd.Flags()
+	hasTarget := func() bool { return flags.Changed("to") || flags.Changed("target") }
+	load := cmd.PersistentPreRunE
+	cmd.PersistentPreRunE = func(called *cobra.Command, args []string) error {
+		if called == cmd && !hasTarget() {
+			return nil
+		}
+		return load(called, args)
+	}
+	cmd.RunE = func(*cobra.Command, []string) error {
+		switch {
+		case hasTarget():
+			return runAction(cmd, migrate.ActionRun, nil, *o)
+		case flags.NFlag() == 0:
+			return cmd.Help()
+		default:
+			return cli.Usagef("name the tier to move to or a subcommand, such as `likectl migrate --to 2`; see likectl migrate --help")
+		}
+	}
 }
 
 // runAction completes the options from the command line, and calls [Run].

@@ -49,6 +49,10 @@ func TestNoCommandAcceptsFlagsAndDoesNothing(t *testing.T) {
 		refuses := func(f *pflag.Flag) {
 			flag := "--" + f.Name + "=" + cmp.Or(f.DefValue, "x")
 			out, err := run(t, append(path, flag)...)
+			if cmd.Name() == "migrate" && (f.Name == "to" || f.Name == "target") { // short for `migrate run`
+				require.ErrorContains(t, err, "there are no likes in the data folder")
+				return
+			}
 			require.Equal(t, cli.Usage, cli.CodeOf(err), "%s %s", path, flag)
 			require.ErrorContains(t, err, "such as `"+cmd.CommandPath()+" ", flag)
 			require.Empty(t, out)

@@ -99,7 +99,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 func run(ctx context.Context, w io.Writer, o Options, log *slog.Logger) error {
 	server, err := app.Start(ctx, demo.Configure(o.Config), log, o.AdoptSecret)
 	if err != nil {
-		return o.ExplainRefusal(err)
+		return o.ExplainRefusal(ctx, err)
 	}
 	notes := folderNotes(o, server.Side())
 	// The banner is for interactive use, not for production logs.
