@@ -184,7 +184,7 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 	}
 	// After `migrate resume`, wait only if no server is running and this process does the work itself. Otherwise,
 	// the command that started the migration is already waiting, and the copy may take hours.
-	if o.Watch || waits && (q.Action != migrate.ActionResume || o.alone) {
+	if o.Watch || (waits && (q.Action != migrate.ActionResume || o.alone)) {
 		if s, err = wait(ctx, notes, service, s, o.alone); err != nil {
 			return err
 		}

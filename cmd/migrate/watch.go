@@ -71,7 +71,8 @@ func (w *watcher) catchUp(r *migrate.Record) {
 	}
 	if w.heading != heading(r) {
 		w.printThrough(len(w.tasks))
-		w.heading, w.task = heading(r), migrate.Task{}
+		w.heading = heading(r)
+		w.task = migrate.Task{}
 		w.tasks = r.Tasks()
 		w.println(w.heading)
 	}

@@ -183,7 +183,8 @@ func (t *Tier) openEmbedded(ctx context.Context) error {
 	if t.Config.Needs().Registers {
 		t.Stores.Registers, t.Stores.RegistersFound = db.EdgeRegisters(), true
 	}
-	t.Secret, t.Backend = dir.Secret(), sqliteIn+dir.Path()
+	t.Secret = dir.Secret()
+	t.Backend = sqliteIn + dir.Path()
 	return nil
 }
 
