@@ -105,3 +105,9 @@ func TestLinesThatOnlyLookLikeRowsOrHeaders(t *testing.T) {
 	_, notes = imported(t, data, "ann,bob\nann,eve\n", "-c", file, "--kind", "blocks", "--columns", "blocker_id=1,blocked_id=2")
 	require.Contains(t, notes, `took "ann,bob" as the header`)
 }
+
+func TestIDsThatMayBeListsAreReported(t *testing.T) {
+	const rows = "user_id,item_id\n\"ann,bob\",a\nann;bob,a\nann|bob|cy,a\n[],a\nann,['a']\nauth0|7,\"/a?b=1,2\"\n[deleted],a\n"
+	_, notes := imported(t, t.TempDir(), rows, "-c", write(t, "likectl.yaml", textIDs), "--item-type", "post")
+	require.Contains(t, notes, `5 cells may hold a list of ids, such as "ann,bob"`)
+}

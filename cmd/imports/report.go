@@ -167,6 +167,10 @@ func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 		fmt.Fprintf(&b, "warning: %s may have been damaged by the export, such as %q; ids are taken as they are written, "+
 			"so export the column again as text, or leave out missing ids with --where COLUMN!=\n", cli.Count(mangled.N, "id"), mangled.First)
 	}
+	if found.Lists.N > 0 {
+		fmt.Fprintf(&b, "warning: %s may hold a list of ids, such as %q; a cell is taken as one id, "+
+			"so export one row for each entry\n", cli.Count(found.Lists.N, "cell"), found.Lists.First)
+	}
 	if found.SumItem != "" {
 		fmt.Fprintf(&b, "warning: %q in %s seems to be the sum of the other rows, but counts as an item; leave it out with --where %s; "+
 			"once it is imported, a count of 0 removes it\n", found.SumItem, reader.Place(found.SumLine), usage.Quoted("COLUMN!="+found.SumItem))

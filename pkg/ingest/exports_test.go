@@ -105,7 +105,7 @@ func TestExportsAreRefusedWithAdviceBeforeAnyRow(t *testing.T) {
 		`jq -c '.data.rows[]'`:                              {text: `{"data":{"rows":[{"user_id":"u1"}]}}`},
 		"--columns 'user_id=by.login'":                      {text: `{"by":{"login":"u1","roles":[]},"item_id":"/x"}`, columns: "user_id=by"},
 		"a list, and no user is named":                      {text: `{"orderedItems":["/x"]}`, columns: "item_id=orderedItems"},
-		"jq -c '.fans = .fans[]'":                           {text: `{"fans":["u1"],"item_id":"/x"}`, columns: "user_id=fans"},
+		"jq -c '.fans = (.fans // [])[]'":                   {text: `{"fans":["u1"],"item_id":"/x"}`, columns: "user_id=fans"},
 	} {
 		rows, _, err := e.read(t)
 		require.ErrorContains(t, err, want)

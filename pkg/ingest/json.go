@@ -3,7 +3,6 @@ package ingest
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 
 	"likectl/pkg/likes"
@@ -14,6 +13,7 @@ import (
 type jsonTable struct {
 	objects
 	lines *lines
+	text  []byte // the current row, for error messages
 
 	stream *json.Decoder // nil for JSON Lines
 	window *window
@@ -43,6 +43,7 @@ func (t *jsonTable) at(err error) *LineError {
 
 func (t *jsonTable) next(r *record) error {
 	text, err := t.nextText()
+	t.text = text
 	if errors.Is(err, io.EOF) && len(t.names) > 0 {
 		// A member that --columns, --map or --where names must appear in at least one object.
 		if err := t.schema.checkGiven(t.seen, t.names); err != nil {
@@ -73,7 +74,7 @@ func (t *jsonTable) nextText() ([]byte, error) {
 		line, err := t.lines.next()
 		if errors.Is(err, ErrLineTooLong) {
 			if t.lines.n == 1 {
-				err = fmt.Errorf("%w; %s", err, wrappedAdvice)
+				err = t.explainTooLong(err)
 			}
 			return nil, t.at(err)
 		}
@@ -86,7 +87,7 @@ func (t *jsonTable) nextText() ([]byte, error) {
 	var syntax *json.SyntaxError
 	switch {
 	case errors.Is(err, ErrLineTooLong):
-		return nil, refuse(t.at(fmt.Errorf("%w; %s", err, wrappedAdvice)))
+		return nil, refuse(t.at(t.explainTooLong(err)))
 	case errors.As(err, &syntax), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF) && t.opened:
 		return nil, refuse(t.at(errJSON(err)))
 	default:

@@ -3,8 +3,6 @@ package ingest
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
-	"strconv"
 	"strings"
 
 	"likectl/pkg/store/bulk"
@@ -52,29 +50,32 @@ func unwrap(d *json.Decoder, f field, path string) ([]byte, error) {
 	return value, nil
 }
 
-var jqName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
-
-// jqPath converts a column name such as "data.liked-by" to a path in jq's syntax.
-func jqPath(column string) string {
-	names := strings.Split(column, ".")
-	for i, name := range names {
-		if name != "" && !jqName.MatchString(name) {
-			names[i] = strconv.Quote(name)
-		}
+// explainTooLong adds advice for an object that could not be read, and whose form is therefore unknown.
+func (t *jsonTable) explainTooLong(err error) error {
+	switch {
+	case !t.schema.hasLikes():
+		return fmt.Errorf("%w; %s", err, wrappedAdvice)
+	case t.array:
+		return fmt.Errorf("%w; if it lists an item's likers, make one row of each with %s", err, t.jq(rowPerEntry(t.schema.column(userID))))
+	default:
+		return fmt.Errorf("%w; %s; if it has a list of likers under each item's id, use %s", err, wrappedAdvice, t.jq(t.schema.rowPerLiker()))
 	}
-	return "." + strings.Join(names, ".")
 }
+
+// hasLikes reports whether each row has a user and an item.
+func (s *schema) hasLikes() bool { return s.table == "" && !s.usersOnly && !s.tally }
 
 // errList returns the error for a row that has an array where a single value is expected.
 func (t *jsonTable) errList() error {
 	if f := t.schema.fieldOf(t.list, 0); t.schema.table == bulk.Items && f != itemID && f < firstFilter {
-		return fmt.Errorf("%s is a list, but an item has one %v; keep the first with jq -c '%[3]s = %[3]s[0]'", t.list, f, jqPath(t.list))
+		keepFirst := fmt.Sprintf("%s = %[1]s[0]", jqPath(t.list))
+		return fmt.Errorf("%s is a list, but an item has one %v; keep the first with %s", t.list, f, t.jq(keepFirst))
 	}
-	problem, filter := "is not a string or a number but a list", jqPath(t.list)+" = "+jqPath(t.list)+"[]"
+	problem, filter := "is not a string or a number but a list", rowPerEntry(t.list)
 	if t.schema.table == "" && !t.seen[userID] {
 		problem, filter = problem+", and no user is named", filter+` | .user_id = "USER"`
 	}
-	return fmt.Errorf("%s %s; make one row of each entry with jq -c '%s'", t.list, problem, filter)
+	return fmt.Errorf("%s %s; make one row of each entry with %s", t.list, problem, t.jq(filter))
 }
 
 // explainMissing adds advice to an error about missing fields, if the rows seem to be nested inside the current
@@ -83,13 +84,17 @@ func (t *jsonTable) explainMissing(err error) error {
 	if t.seen[userID] || t.seen[itemID] {
 		return err
 	}
+	if prefix, found := findListsOfIDs(t.text); found && t.schema.hasLikes() {
+		return fmt.Errorf("it has a list of ids under each key; if the keys are items, make one row of each liker with %s; "+
+			"if they are users, swap the two names in that command", t.jq(prefix+t.schema.rowPerLiker()))
+	}
 	first := map[field]string{} // for each id field, the key of the first inner object that has it
 	for _, name := range t.names {
 		path := strings.Split(name, ".")
 		if f := t.schema.fieldOf(path[len(path)-1], 0); len(path) > 1 && f.isID() {
 			if first[f] != "" {
-				return fmt.Errorf("the rows are the values of an object, with keys such as %q; take them out with jq -c '%s[]'",
-					first[f], jqPath(strings.Join(path[:len(path)-2], ".")))
+				return fmt.Errorf("the rows are the values of an object, with keys such as %q; take them out with %s",
+					first[f], t.jq(jqPath(strings.Join(path[:len(path)-2], "."))+"[]"))
 			}
 			first[f] = path[len(path)-2]
 		}
@@ -98,8 +103,8 @@ func (t *jsonTable) explainMissing(err error) error {
 	case 0:
 		return err
 	case 1:
-		return fmt.Errorf("%w; if the rows are in the list %q, take them out first with jq -c '%s[]'", err, lists[0], jqPath(lists[0]))
+		return fmt.Errorf("%w; if the rows are in the list %q, take them out first with %s", err, lists[0], t.jq(jqPath(lists[0])+"[]"))
 	default:
-		return fmt.Errorf("%w; if the rows are in one of the lists %s, take them out first with jq -c '.LIST[]'", err, listNames(lists))
+		return fmt.Errorf("%w; if the rows are in one of the lists %s, take them out first with %s", err, listNames(lists), t.jq(".LIST[]"))
 	}
 }

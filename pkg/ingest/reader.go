@@ -61,6 +61,8 @@ type Findings struct {
 	// MangledTopics counts the topics that look damaged. SeveralTopics is the number of items that get more than one.
 	MangledTopics Mangled
 	SeveralTopics int64
+	// Lists counts the text ids that look like lists of ids.
+	Lists Mangled
 	// Comments is the number of lines below the header that were skipped because they begin with #.
 	Comments int64
 	// DoubtfulHeader is the line that was taken as the header although no column was chosen by its name, or "".

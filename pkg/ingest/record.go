@@ -43,6 +43,8 @@ func parseID(text []byte) (int64, error) {
 		return id, nil
 	case wholeErr == nil && float, exponent.Match(text):
 		return 0, fmt.Errorf("%w; it was saved as a floating-point number and may have lost digits, so export the column again as text", err)
+	case isList(text):
+		return 0, errListInCell(text)
 	case grouped.Match(text):
 		return 0, fmt.Errorf("%w; save the column without thousands separators or decimals", err)
 	case bytes.ContainsFunc(text, unicode.IsLetter):

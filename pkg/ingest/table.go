@@ -119,6 +119,9 @@ func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error)
 	if buf = decode(buf); s.table == bulk.Items {
 		buf = bufio.NewReaderSize(buf, maxItemRow)
 	}
+	if err := checkNotSQL(buf); err != nil {
+		return nil, err
+	}
 	if shape := detectJSON(buf); format == JSON || format == JSONL || format == Auto && shape != notJSON {
 		return openJSON(&lines{buf: buf}, shape, s), nil
 	}

@@ -61,6 +61,9 @@ func (r *Reader) id(f field) (int64, error) {
 	if !r.config.Text.Of(kind) {
 		return parseID(r.fields[f])
 	}
+	if err := r.checkNotList(f); err != nil {
+		return 0, err
+	}
 	r.texts[kind] = r.config.Text.Normalize(string(r.fields[f]))
 	r.schema.mangled.observe(r.fields[f])
 	return parseText(r.texts[kind])
