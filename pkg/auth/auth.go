@@ -167,9 +167,12 @@ func (a *Authority) verify(s *state, token string) (issuer string, id Identity, 
 	return c.iss, id, nil
 }
 
-// reason converts a verification error into an error for the client. Claims are validated only
+// reason converts a verification error into an error for the client. The values of claims are validated only
 // after the signature, so the sender of a forged token does not learn which claim is invalid.
 func reason(err error) error {
+	if malformed, ok := errors.AsType[malformedClaimError](err); ok {
+		return fmt.Errorf("%w: its %w", ErrToken, malformed)
+	}
 	switch {
 	case errors.Is(err, jwt.ErrTokenExpired):
 		return ErrExpired
@@ -186,7 +189,8 @@ func reason(err error) error {
 	case errors.Is(err, errNoKey):
 		return fmt.Errorf("%w: %w", ErrToken, errNoKey)
 	case errors.Is(err, jwt.ErrTokenSignatureInvalid):
-		return fmt.Errorf("%w: it is not signed with the secret or a key of this server", ErrToken)
+		return fmt.Errorf("%w: it is not signed with the secret or a key of this server; "+
+			"to sign with the secret, use HS256 and its 32 decoded bytes, not its hex or base64 text", ErrToken)
 	case errors.Is(err, ErrToken):
 		return err
 	default:

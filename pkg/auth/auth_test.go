@@ -123,7 +123,22 @@ func TestVerify_NamesTheSignatureOfAForeignToken(t *testing.T) {
 	require.NoError(t, err)
 	_, err = a.Verify(token)
 	require.ErrorIs(t, err, ErrToken)
-	require.EqualError(t, err, "token is not valid: it is not signed with the secret or a key of this server")
+	require.ErrorContains(t, err, "token is not valid: it is not signed with the secret or a key of this server")
+}
+
+func TestVerify_NamesTheUsualMistakesOfSigning(t *testing.T) {
+	a, _ := authority(t)
+	for want, token := range map[string]string{
+		"32 decoded bytes":                  signed(t, jwt.SigningMethodHS256, []byte(strings.Repeat("07", SecretSize)), good(), nil),
+		"use HS256":                         signed(t, jwt.SigningMethodHS512, testSecret, good(), nil),
+		"exp is not a time in Unix seconds": hs256(t, with(jwt.MapClaims{"exp": start.UnixMilli()})),
+		"iat is not a time in Unix seconds": hs256(t, with(jwt.MapClaims{"iat": start})),
+		"aud is not a string":               hs256(t, with(jwt.MapClaims{"aud": 7})),
+	} {
+		_, err := a.Verify(token)
+		require.ErrorIs(t, err, ErrToken)
+		require.ErrorContains(t, err, want)
+	}
 }
 
 func TestVerify_RefusesHostileTokens(t *testing.T) {

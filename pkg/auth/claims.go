@@ -28,6 +28,16 @@ func (c *claims) UnmarshalJSON(b []byte) (err error) {
 	if c.members, err = object(b); err != nil {
 		return err
 	}
+	if err := c.readRegistered(); err != nil {
+		return malformedClaimError{err}
+	}
+	return nil
+}
+
+// malformedClaimError names a claim of the wrong form. It depends on the token alone, so any client may see it.
+type malformedClaimError struct{ error }
+
+func (c *claims) readRegistered() (err error) {
 	if c.iss, err = text(c.members, "iss"); err != nil {
 		return err
 	}
@@ -53,7 +63,7 @@ func date(members map[string]json.RawMessage, name string) (*jwt.NumericDate, er
 	}
 	seconds, err := strconv.ParseFloat(string(raw), 64)
 	if err != nil || math.Abs(seconds) > maxDate {
-		return nil, fmt.Errorf("%s is not a time", name)
+		return nil, fmt.Errorf("%s is not a time in Unix seconds", name)
 	}
 	whole, part := math.Modf(seconds)
 	return jwt.NewNumericDate(time.Unix(int64(whole), int64(part*1e9))), nil
