@@ -14,6 +14,9 @@ import (
 // defaultPage is the default page size.
 const defaultPage = 100
 
+// maxRefills limits the further reads that replace the invisible items of a page. They cover at least 1,500 likes.
+const maxRefills = 4
+
 // maxCursor limits a cursor's length.
 const maxCursor = 1024
 
@@ -168,23 +171,8 @@ func (a *API) likedBy(ctx context.Context, c *call) error {
 	if user, err = c.findUser(ctx, user); err != nil {
 		return err
 	}
-	var page []likes.Member
-	var next likes.Cursor
-	err = c.page(ctx, &l, func(ctx context.Context) (err error) {
-		if l.latest {
-			page, next, err = a.latestLikes(ctx, &l, user)(l.from, l.limit)
-		} else {
-			page, next, err = a.cfg.Service.LikedBy(ctx, l.counter, user, l.from, l.limit)
-		}
-		return err
-	})
-	if err == nil {
-		page, err = c.loadTextIDs(ctx, ids.Items, page)
-	}
+	page, next, err := a.shownLikes(ctx, c, l, user)
 	if err != nil {
-		return err
-	}
-	if page, err = a.filterVisible(ctx, c, user, page); err != nil {
 		return err
 	}
 	c.appendPage(`{"likes":[`, page, next, func(b []byte, m likes.Member) []byte {
@@ -193,6 +181,54 @@ func (a *API) likedBy(ctx context.Context, c *call) error {
 		return append(b, '"')
 	})
 	return nil
+}
+
+// shownLikes returns the next page of a user's likes. It reads more likes to replace those of invisible items.
+func (a *API) shownLikes(ctx context.Context, c *call, l listing, user likes.UserID) ([]likes.Member, likes.Cursor, error) {
+	shown, next, err := a.visibleLikes(ctx, c, l, user)
+	if err != nil {
+		return nil, "", err
+	}
+	for i := 0; i < maxRefills && len(shown) < l.limit && next != ""; i++ {
+		refill := l
+		refill.from = next
+		refill.limit = max(l.limit, defaultPage<<i)
+		more, after, err := a.visibleLikes(ctx, c, refill, user)
+		if err != nil {
+			break // the page is valid so far, and the next one reports the failure
+		}
+		shown = append(shown, more...)
+		next = after
+	}
+	if len(shown) <= l.limit {
+		return shown, next, nil
+	}
+	shown = shown[:l.limit]
+	last := shown[l.limit-1]
+	if l.latest {
+		return shown, cursor.Latest(likes.Edge{Counter: l.counter, User: user}, last), nil
+	}
+	return shown, cursor.LikedBy(l.counter, user, last.Edge.Item), nil
+}
+
+// visibleLikes reads one page of a user's likes, and drops the items that the user may not see.
+func (a *API) visibleLikes(ctx context.Context, c *call, l listing, user likes.UserID) (page []likes.Member, next likes.Cursor, err error) {
+	err = c.page(ctx, &l, func(ctx context.Context) (err error) {
+		if l.latest {
+			page, next, err = a.latestLikes(ctx, &l, user)(l.from, l.limit)
+		} else {
+			page, next, err = a.cfg.Service.LikedBy(ctx, l.counter, user, l.from, l.limit)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, "", err
+	}
+	if page, err = c.loadTextIDs(ctx, ids.Items, page); err != nil {
+		return nil, "", err
+	}
+	page, err = a.filterVisible(ctx, c, user, page)
+	return page, next, err
 }
 
 // appendPage appends a page to the response. For each member, the callback appends the id fields, and

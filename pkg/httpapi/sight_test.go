@@ -322,7 +322,7 @@ func TestSight_MeLikesIsLeftOutOfAndPagesGoOn(t *testing.T) {
 			got = append(got, as[string](t, as[map[string]any](t, l)["item_id"]))
 		}
 		if a.body["next_cursor"] == "" {
-			require.Equal(t, 4, pages)
+			require.Equal(t, 2, pages)
 			break
 		}
 		cursor = "&cursor=" + as[string](t, a.body["next_cursor"])
