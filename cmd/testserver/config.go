@@ -17,6 +17,7 @@ ids: {users: text, items: text}
 changes: {enabled: true}
 top: {enabled: true}
 erase: {api: true}
+http: {cors: {origins: ["http://localhost", "http://127.0.0.1", "http://localhost:*", "http://127.0.0.1:*", "http://[::1]:*"]}}
 `
 
 // redisTimeout replaces a default of milliseconds, after which a busy test machine would get stale counts.
@@ -25,10 +26,13 @@ const redisTimeout = 2 * time.Second
 // backendVariable matches the entries of the environment that name or tune a real backend.
 var backendVariable = regexp.MustCompile(`(?s)^LIKECTL_((POSTGRES|REDIS|KAFKA|CASSANDRA|GLOBAL)_|REGION=|REGIONS=.*postgres)`)
 
-// unsetBackendVariables keeps the backends of the developer's own service from failing the validation of an embedded one.
-func unsetBackendVariables() {
+// clientVariable matches the entries with which an application finds its service. Other unknown names may be typos, and are refused.
+var clientVariable = regexp.MustCompile(`^LIKECTL_((API|BASE|PUBLIC|INTERNAL|SERVER|SERVICE|ADMIN|TOKEN)_)?(URL|ENDPOINT|HOST|PORT|TOKEN)=`)
+
+// unsetForeignVariables keeps the settings for the developer's own service from failing the validation of an embedded one.
+func unsetForeignVariables() {
 	for _, entry := range os.Environ() {
-		if backendVariable.MatchString(entry) {
+		if backendVariable.MatchString(entry) || clientVariable.MatchString(entry) {
 			name, _, _ := strings.Cut(entry, "=")
 			_ = os.Unsetenv(name) // it cannot fail on Unix
 		}
@@ -51,7 +55,7 @@ func configure(o options, folder string) (config.Config, error) {
 	if o.tier != nil {
 		overrides["tier"] = strconv.Itoa(*o.tier)
 	}
-	unsetBackendVariables()
+	unsetForeignVariables()
 	cfg, err := config.Load(o.file, overrides)
 	if err != nil {
 		return cfg, err

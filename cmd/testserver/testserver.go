@@ -44,11 +44,12 @@ func NewCmd() *cobra.Command {
 		Short: "Run a throwaway service for an application's tests",
 		Long: `Run an empty service of any tier in this process, on free ports and in a temporary folder.
 It takes the item types, counters and rules of a configuration file, but never its backends.
-It also ignores variables that name a backend, such as LIKECTL_POSTGRES_DSN.
-Without a file it has text ids, the change feed, top lists and erasure through the API.
+It also ignores variables that name a backend or a service, such as LIKECTL_POSTGRES_DSN and LIKECTL_URL.
+Without a file it has text ids, the change feed, top lists and erasure through the API,
+and allows pages on localhost.
 
 When the service is ready, the command prints one line of JSON with its url and secret.
-It stops and deletes the data on SIGINT or SIGTERM, or when a pipe on its standard input
+It stops and deletes the data on SIGINT, SIGTERM or SIGHUP, or when a pipe on its standard input
 closes. docs/test-your-app.md shows how to start it from Go and Node.js.`,
 		Example: `  likectl test-server
   likectl test-server --tier 3 -c likectl.yaml`,
@@ -64,12 +65,20 @@ closes. docs/test-your-app.md shows how to start it from Go and Node.js.`,
 		}
 		// If the test is killed, the log has no reader. SIGPIPE would then end this process before it has deleted its data.
 		signal.Ignore(syscall.SIGPIPE)
-		ctx, stop := context.WithCancel(cmd.Context())
+		ctx, stop := untilHangup(cmd.Context())
 		defer stop()
 		go stopWithPipe(os.Stdin, cmd.ErrOrStderr(), stop)
 		return run(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
 	return cmd
+}
+
+// untilHangup returns a context that ends when the terminal closes, except under nohup.
+func untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
+	if signal.Ignored(syscall.SIGHUP) {
+		return context.WithCancel(ctx)
+	}
+	return signal.NotifyContext(ctx, syscall.SIGHUP)
 }
 
 // stopWithPipe calls stop at the end of the input, which also comes if the parent process is killed. It ignores a

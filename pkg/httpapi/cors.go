@@ -30,7 +30,7 @@ func (c CORS) Check() error {
 		switch {
 		case o == "*" && len(c.Origins) > 1:
 			return likes.Errorf(likes.ErrInvalid, `origins[%d]: "*" allows every origin and stands alone`, i)
-		case o != "*" && !isOrigin(o) && !isPattern(o):
+		case o != "*" && !isOrigin(o) && !isPattern(o) && !isAnyLocalPort(o):
 			return likes.Errorf(likes.ErrInvalid, "origins[%d]: %q: want an origin as browsers send it, such as https://app.example.com, a pattern such as https://*.example.com, or \"*\" alone", i, o)
 		}
 	}
@@ -62,6 +62,11 @@ func isPattern(text string) bool {
 	head, domain, ok := strings.Cut(text, "*.")
 	owned := strings.Contains(domain, ".") || strings.HasPrefix(domain, "localhost")
 	return ok && owned && strings.Contains(head, "://") && !strings.Contains(head, ".") && isOrigin(head+"x."+domain)
+}
+
+// isAnyLocalPort reports whether text stands for every port of the browser's own machine, as http://localhost:* does.
+func isAnyLocalPort(text string) bool {
+	return text == "http://localhost:*" || text == "http://127.0.0.1:*" || text == "http://[::1]:*"
 }
 
 // corsHandler adds CORS to a handler. It answers preflights itself, without
