@@ -44,16 +44,23 @@ type writer struct {
 }
 
 type version struct {
-	writer
+	lists  []writer // its keys in byWriter
 	token  string
 	number int64 // in the order of arrival
 	at     time.Time
 }
 
-func (v *version) lists() [2]writer { return [2]writer{v.writer, {item: v.item}} }
-
 // add keeps the tokens of a user's write.
 func (vs *versions) add(user string, item Item, tokens []string) {
+	vs.keep(tokens, writer{user, item}, writer{item: item})
+}
+
+// addAccepted keeps the tokens of a 202 for its user alone. Other viewers' reads would wait in vain while the outage lasts.
+func (vs *versions) addAccepted(user string, item Item, tokens []string) {
+	vs.keep(tokens, writer{user, item})
+}
+
+func (vs *versions) keep(tokens []string, lists ...writer) {
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
 	if vs.byWriter == nil {
@@ -62,9 +69,9 @@ func (vs *versions) add(user string, item Item, tokens []string) {
 	now := time.Now()
 	for _, token := range tokens {
 		vs.added++
-		v := &version{writer{user, item}, token, vs.added, now}
+		v := &version{lists, token, vs.added, now}
 		vs.all = append(vs.all, v)
-		for _, key := range v.lists() {
+		for _, key := range lists {
 			vs.byWriter[key] = append(vs.byWriter[key], v)
 		}
 	}
@@ -78,7 +85,7 @@ func (vs *versions) forgetOld(now time.Time) {
 			return
 		}
 		vs.all = vs.all[1:]
-		for _, key := range oldest.lists() {
+		for _, key := range oldest.lists {
 			vs.byWriter[key] = vs.byWriter[key][1:]
 			if len(vs.byWriter[key]) == 0 {
 				delete(vs.byWriter, key)

@@ -49,12 +49,19 @@ func (c *Client) write(ctx context.Context, method, user string, item Item, coun
 	if err != nil {
 		return Result{}, err
 	}
-	var response written
+	var response struct {
+		written
+		Status string
+	}
 	tokens, err := c.service.DoVersioned(ctx, method, path, body, &response)
 	if err != nil {
 		return Result{}, classify(err)
 	}
-	c.versions.add(user, item, tokens)
+	if response.Status == "accepted" {
+		c.versions.addAccepted(user, item, tokens)
+	} else {
+		c.versions.add(user, item, tokens)
+	}
 	return response.result(), nil
 }
 

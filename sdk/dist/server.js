@@ -229,7 +229,10 @@ export class Likes {
         const liked = itemOf(item);
         const fields = { user_id: liker, ...wire(liked), counter: textOf(counter, "counter") };
         const [written, headers] = await this.#sendAsService(method, "like", fields);
-        this.#versions.add(liker, liked, tokensIn(headers));
+        if (written.status === "accepted")
+            this.#versions.addAccepted(liker, liked, tokensIn(headers));
+        else
+            this.#versions.add(liker, liked, tokensIn(headers));
         return written;
     }
     async *#likers(item, options, viewer) {
@@ -267,12 +270,20 @@ export class Likes {
             return await this.#send(method, route, fields, headersWith(await resolveToken(token), more));
         }
         catch (error) {
-            if (error instanceof LikeError && error.code.startsWith("token_")) {
-                const own = this.#options.token ? "the option token must be a service token" : "the secret must be that";
-                error.message += `; ${own} of the server at ${this.#options.url}`;
-            }
+            if (error instanceof LikeError && error.code.startsWith("token_"))
+                error.message = this.#explainRefusal(error);
             throw error;
         }
+    }
+    #explainRefusal({ code, message }) {
+        const server = `the server at ${this.#options.url}`;
+        if (this.#options.token)
+            return `${message}; the option token must be a service token of ${server}`;
+        const wrongTime = code === "token_expired" || /\bexp\b/.test(message);
+        if (!wrongTime)
+            return `${message}; the secret must be that of ${server}`;
+        const now = new Date(Date.now()).toISOString();
+        return `${server} refuses a new token, because its clock differs from this process's, which says ${now}; correct the clock, or in a test use the real time for this call`;
     }
     #send(method, route, fields, headers) {
         return request(method, `${this.#options.url}/v1/${route}`, fields, { headers });

@@ -6,6 +6,8 @@ export declare class Versions {
     /** The default is enough for counts, which are at most 3 s old without a token. */
     constructor(keepFor?: number);
     add(user: string, item: Item, tokens: string[]): void;
+    /** Keeps the tokens of a 202 for its user alone. Other viewers' reads would wait in vain while the outage lasts. */
+    addAccepted(user: string, item: Item, tokens: string[]): void;
     /** Returns the tokens for a request about some items: the viewer's own first, and then the newest of other users. */
     forRead(viewer: string | undefined, items: Item[]): string[];
 }

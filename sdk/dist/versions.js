@@ -25,7 +25,13 @@ export class Versions {
         this.keepFor = keepFor;
     }
     add(user, item, tokens) {
-        const lists = [listOf(user, item), listOf(undefined, item)];
+        this.#keep(tokens, [listOf(user, item), listOf(undefined, item)]);
+    }
+    /** Keeps the tokens of a 202 for its user alone. Other viewers' reads would wait in vain while the outage lasts. */
+    addAccepted(user, item, tokens) {
+        this.#keep(tokens, [listOf(user, item)]);
+    }
+    #keep(tokens, lists) {
         for (const token of tokens) {
             this.#added++;
             const version = { token, number: this.#added, at: Date.now(), lists };

@@ -346,8 +346,9 @@ export class Likes {
     const liker = userOf(user);
     const liked = itemOf(item);
     const fields = { user_id: liker, ...wire(liked), counter: textOf(counter, "counter") };
-    const [written, headers] = await this.#sendAsService<Written>(method, "like", fields);
-    this.#versions.add(liker, liked, tokensIn(headers));
+    const [written, headers] = await this.#sendAsService<Written & { status: string }>(method, "like", fields);
+    if (written.status === "accepted") this.#versions.addAccepted(liker, liked, tokensIn(headers));
+    else this.#versions.add(liker, liked, tokensIn(headers));
     return written;
   }
 
@@ -389,12 +390,18 @@ export class Likes {
     try {
       return await this.#send<T>(method, route, fields, headersWith(await resolveToken(token), more));
     } catch (error) {
-      if (error instanceof LikeError && error.code.startsWith("token_")) {
-        const own = this.#options.token ? "the option token must be a service token" : "the secret must be that";
-        error.message += `; ${own} of the server at ${this.#options.url}`;
-      }
+      if (error instanceof LikeError && error.code.startsWith("token_")) error.message = this.#explainRefusal(error);
       throw error;
     }
+  }
+
+  #explainRefusal({ code, message }: LikeError): string {
+    const server = `the server at ${this.#options.url}`;
+    if (this.#options.token) return `${message}; the option token must be a service token of ${server}`;
+    const wrongTime = code === "token_expired" || /\bexp\b/.test(message);
+    if (!wrongTime) return `${message}; the secret must be that of ${server}`;
+    const now = new Date(Date.now()).toISOString();
+    return `${server} refuses a new token, because its clock differs from this process's, which says ${now}; correct the clock, or in a test use the real time for this call`;
   }
 
   #send<T>(method: string, route: string, fields: object, headers: Headers): Promise<[T, Headers]> {

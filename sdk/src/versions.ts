@@ -36,7 +36,15 @@ export class Versions {
   constructor(readonly keepFor = period) {}
 
   add(user: string, item: Item, tokens: string[]) {
-    const lists = [listOf(user, item), listOf(undefined, item)];
+    this.#keep(tokens, [listOf(user, item), listOf(undefined, item)]);
+  }
+
+  /** Keeps the tokens of a 202 for its user alone. Other viewers' reads would wait in vain while the outage lasts. */
+  addAccepted(user: string, item: Item, tokens: string[]) {
+    this.#keep(tokens, [listOf(user, item)]);
+  }
+
+  #keep(tokens: string[], lists: string[]) {
     for (const token of tokens) {
       this.#added++;
       const version = { token, number: this.#added, at: Date.now(), lists };

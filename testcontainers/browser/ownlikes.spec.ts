@@ -87,3 +87,16 @@ test("a read sends up to 16 tokens, and what fails with them is read again witho
     { counts: { likes: 0 }, mine: ["likes"], error: undefined },
   ]);
 });
+
+test("the token of an accepted write goes only with its user's reads", async () => {
+  const sent: unknown[] = [];
+  const url = await listen(({ url: path, headers }, response) => {
+    if (path === "/v1/like") return response.writeHead(202, { "Like-Version": "late" }).end(`{"status":"accepted"}`);
+    sent.push(headers["like-min-version"]);
+    response.end(`{"counts":{}}`);
+  });
+  const likes = new Likes({ url, secret: new Uint8Array(32) });
+  await likes.like("ann", post(1));
+  for (const viewer of ["ann", "bob", undefined]) await likes.reactions(viewer, [post(1)]);
+  expect(sent).toEqual(["late", undefined, undefined]);
+});
