@@ -1,4 +1,7 @@
 import { type Changes, type FollowedLikers, type History, type HistoryOptions, type Item, type Reactions, type ReadOptions, type Token, type Top, type TopOptions, type Update, type Viewed, type ViewOptions, type Written } from "./protocol.js";
+/** The keys of the members that only the package itself uses. */
+export declare const lastToken: unique symbol;
+export declare const setWith: unique symbol;
 /** A client of likectl's HTTP API. Its reads include its own earlier writes. */
 export declare class Client {
     #private;
@@ -6,8 +9,15 @@ export declare class Client {
     /** The API's absolute address. It is resolved late, because server-side rendering has no location. */
     get url(): string;
     token(): Promise<string | undefined>;
+    /** The token for a request that cannot wait for a new one. Undefined if the visitor may have changed. */
+    get [lastToken](): string | undefined;
     /** Likes or unlikes an item. */
     set(item: Item, on: boolean, counter?: string): Promise<Written>;
+    /**
+     * Is like `set`, but starts its request at once. With a signal, the request ends with the page, because
+     * Chromium cannot abort one that outlives it.
+     */
+    [setWith](item: Item, on: boolean, counter: string, token?: string, signal?: AbortSignal): Promise<Written>;
     /** Counts a view, or an event of a configured tally. */
     view(item: Item, counter?: string): Promise<Written>;
     /** Counts a view of each of up to 100 items in one request, and returns their outcomes in order. */

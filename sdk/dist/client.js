@@ -1,4 +1,5 @@
 import { checkOptions, historyParameters, isPromise, itemOf, listOf, parametersOf, query, textOf, topParameters, wire, wrong, } from "./check.js";
+import { session } from "./lifecycle.js";
 import { headersWith, LikeError, preferLenient, } from "./protocol.js";
 import { request } from "./request.js";
 import { Stream } from "./stream.js";
@@ -9,6 +10,9 @@ import { sendViews, viewsQuery } from "./viewbatch.js";
 const visitor = "visitor";
 /** How long reads go without the header Prefer, after one succeeded only without it. */
 const strictFor = 60_000;
+/** The keys of the members that only the package itself uses. */
+export const lastToken = Symbol();
+export const setWith = Symbol();
 /** A client of likectl's HTTP API. Its reads include its own earlier writes. */
 export class Client {
     #url;
@@ -16,6 +20,7 @@ export class Client {
     /** They do not expire, since they also order a click after the one before, in any region. */
     #versions = new Versions(Number.POSITIVE_INFINITY);
     #strictUntil = 0;
+    #last;
     constructor(url, token) {
         this.#url = url === "" ? url : textOf(url, "url");
         this.#token = token;
@@ -24,18 +29,35 @@ export class Client {
     get url() {
         return new URL(this.#url, globalThis.location?.href).href.replace(/\/$/, "");
     }
-    token() {
-        return resolveToken(this.#token);
+    async token() {
+        const askedIn = session;
+        const token = await resolveToken(this.#token);
+        if (askedIn === session)
+            this.#last = { token, session };
+        return token;
+    }
+    /** The token for a request that cannot wait for a new one. Undefined if the visitor may have changed. */
+    get [lastToken]() {
+        if (typeof this.#token === "string")
+            return this.#token;
+        return this.#last?.session === session ? this.#last.token : undefined;
     }
     /** Likes or unlikes an item. */
     async set(item, on, counter = "likes") {
         if (isPromise(on))
             throw wrong("on", "true or false", on);
-        const liked = itemOf(item);
-        const fields = { ...wire(liked), counter: textOf(counter, "counter") };
-        const after = minVersion(this.#versions.forRead(visitor, [liked]));
-        const [written, headers] = await this.#send(on ? "POST" : "DELETE", "like", fields, after);
-        this.#versions.add(visitor, liked, tokensIn(headers));
+        return this[setWith](itemOf(item), on, textOf(counter, "counter"), await this.token());
+    }
+    /**
+     * Is like `set`, but starts its request at once. With a signal, the request ends with the page, because
+     * Chromium cannot abort one that outlives it.
+     */
+    async [setWith](item, on, counter, token, signal) {
+        const fields = { ...wire(item), counter };
+        const after = minVersion(this.#versions.forRead(visitor, [item]));
+        const init = { headers: headersWith(token, after), keepalive: !signal, signal };
+        const [written, headers] = await request(on ? "POST" : "DELETE", `${this.url}/v1/like`, fields, init);
+        this.#versions.add(visitor, item, tokensIn(headers));
         return written;
     }
     /** Counts a view, or an event of a configured tally. */
@@ -103,12 +125,9 @@ export class Client {
         this.#versions.add(visitor, itemOf(item), [version]);
     }
     async #call(method, route, fields, more = {}) {
-        const [answer] = await this.#send(method, route, fields, more);
-        return answer;
-    }
-    async #send(method, route, fields, more) {
         const headers = headersWith(await this.token(), more);
-        const keepalive = method !== "GET" && route !== "reactions"; // a click survives leaving the page
-        return request(method, `${this.url}/v1/${route}`, fields, { headers, keepalive });
+        const keepalive = method !== "GET" && route !== "reactions"; // a view survives leaving the page
+        const [answer] = await request(method, `${this.url}/v1/${route}`, fields, { headers, keepalive });
+        return answer;
     }
 }

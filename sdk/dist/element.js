@@ -15,14 +15,14 @@ export function sheet(css) {
     return () => {
         if (!built) {
             built = new CSSStyleSheet();
-            built.replaceSync(commonStyle + css);
+            built.replaceSync?.(commonStyle + css); // jsdom lacks it
         }
         return built;
     };
 }
 export function part(tag, name) {
     const element = document.createElement(tag);
-    element.part.add(name);
+    element.setAttribute("part", name); // test DOMs lack the property
     return element;
 }
 /**

@@ -1,4 +1,4 @@
-import type { Client } from "./client.js";
+import { type Client } from "./client.js";
 import { type Counts, type Item, LikeError } from "./protocol.js";
 export interface View {
     readonly counterName: string;

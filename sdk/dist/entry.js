@@ -1,3 +1,5 @@
+import { lastToken, setWith } from "./client.js";
+import { leaveListeners } from "./lifecycle.js";
 import { Mine } from "./mine.js";
 import { asError, backoff, LikeError } from "./protocol.js";
 /** How long live counts may lack a write: the longest lag that a tier allows. */
@@ -26,6 +28,12 @@ export class Entry {
     #live;
     #held;
     #sending = false;
+    #current;
+    /** The counters that an unconfirmed request may have changed. */
+    #unsure = new Set();
+    /** The requests of the last flush, and their token until the next click. */
+    #flushed;
+    #flushToken;
     /** The last click, if it failed and its message is still true. */
     #failure;
     constructor(item, host) {
@@ -94,6 +102,7 @@ export class Entry {
             for (const rival of this.#rivals(counter))
                 this.#wanted.set(rival, false);
         this.#wanted.set(counter, on);
+        this.#flushToken = undefined;
         this.#failure = undefined;
         this.render();
         if (!this.#sending)
@@ -112,27 +121,38 @@ export class Entry {
         const { groups } = this.host;
         return Object.keys(groups).filter((other) => other !== counter && groups[other] === groups[counter]);
     }
+    /** The clicks that the server may lack, with the likes first. A like also removes its rivals. */
+    #open() {
+        const clicks = [...this.#wanted].map(([counter, on]) => ({ counter, on }));
+        const open = clicks.filter(({ counter, on }) => on !== this.#mine.get(counter) || this.#unsure.has(counter));
+        const likes = open.filter(({ on }) => on);
+        const removed = likes.flatMap(({ counter }) => this.#rivals(counter));
+        return [...likes, ...open.filter(({ counter, on }) => !on && !removed.includes(counter))];
+    }
     /** Sends one request at a time, until the server has what was clicked last. */
     async #send() {
         this.#sending = true;
         this.writes++;
+        leaveListeners.add(this.#leave);
         let doubt = false;
         for (;;) {
-            const open = [...this.#wanted].filter(([counter, on]) => on !== this.#mine.get(counter));
-            const next = open.find(([, on]) => on) ?? open[0]; // a like also removes its rivals
+            const [next] = this.#open();
             if (!next)
                 break;
+            this.#current = { ...next, stop: new AbortController() };
             try {
-                await this.#write(...next);
+                await this.#write(this.#current);
             }
             catch (cause) {
-                this.#fail(...next, asError(cause));
+                this.#fail(next, asError(cause));
                 doubt = true;
                 break;
             }
             this.render();
         }
+        leaveListeners.delete(this.#leave);
         this.#wanted.clear();
+        this.#unsure.clear();
         this.#sending = false;
         this.writes++;
         this.hold();
@@ -140,7 +160,7 @@ export class Entry {
         if (doubt)
             this.host.load(this); // it may have been applied all the same
     }
-    #fail(counter, on, error) {
+    #fail({ counter, on }, error) {
         this.#failure = { counter, on, error };
         if (error.status !== 429 || !error.retryAfter)
             return;
@@ -150,32 +170,77 @@ export class Entry {
             this.render();
         }, error.retryAfter * 1000);
     }
-    async #write(counter, on, attempt = 1) {
+    async #write(write, attempt = 1) {
+        const { counter, on, stop } = write;
+        const dropped = () => stop.signal.aborted || !this.#wanted.has(counter);
         try {
-            if (!this.host.signedIn && !(await this.host.client.token())) {
+            await this.#flushed;
+            const token = this.#flushToken ?? (await this.host.client.token());
+            if (dropped())
+                return;
+            if (!token && !this.host.signedIn)
                 throw new LikeError(401, "unauthorized", "Sign in first.");
-            }
-            const { count } = await this.host.client.set(this.item, on, counter);
+            write.sentWith = token;
+            // An unlike has its own URL, and so waits for its own CORS preflight. It must not arrive after a later like.
+            const { count } = await this.#request(write, token, on ? undefined : stop.signal);
+            if (dropped())
+                return;
             if (on)
                 for (const rival of this.#rivals(counter))
                     this.#confirm(rival, false);
             this.#confirm(counter, on);
             if (count !== undefined)
                 this.#counts[counter] = count;
-            this.host.wrote(this);
         }
         catch (error) {
+            write.sentWith = undefined;
+            if (dropped())
+                return;
             if (!(error instanceof LikeError && error.temporary) || attempt === attempts)
                 throw error;
             await new Promise((resolve) => setTimeout(resolve, backoff(attempt)));
-            return this.#write(counter, on, attempt + 1);
+            return this.#write(write, attempt + 1);
         }
+    }
+    async #request({ counter, on }, token, signal) {
+        const replaced = on ? this.#rivals(counter).filter((rival) => this.#mine.get(rival)) : [];
+        for (const changed of [counter, ...replaced])
+            this.#unsure.add(changed);
+        const written = await this.host.client[setWith](this.item, on, counter, token, signal);
+        this.host.wrote(this);
+        return written;
+    }
+    #leave = (how) => {
+        this.#flush();
+        if (how === "left")
+            this.#wanted.clear(); // the page may be restored much later, and for another user
+    };
+    /** Sends all open clicks at once. They may overtake the write in flight, so a page that lives on sends them again. */
+    #flush() {
+        const write = this.#current;
+        const token = this.host.client[lastToken];
+        if (!write || this.#flushToken)
+            return;
+        const stillWanted = Boolean(write.sentWith) && this.#wanted.get(write.counter) === write.on;
+        if (!token) {
+            // Only the write in flight has a known user.
+            if (stillWanted && !write.on)
+                this.#flushed = Promise.allSettled([this.#request(write, write.sentWith)]);
+            return;
+        }
+        const keep = stillWanted && write.on; // a like outlives the page
+        if (!keep)
+            write.stop.abort();
+        const due = this.#open().filter(({ counter }) => !keep || counter !== write.counter);
+        this.#flushed = Promise.allSettled(due.map((click) => this.#request(click, token)));
+        this.#flushToken = token;
     }
     #confirm(counter, on) {
         const n = this.#counts[counter];
         if (typeof n === "number")
             this.#counts[counter] = n + step(this.#mine.get(counter), on);
         this.#mine.confirm(counter, on);
+        this.#unsure.delete(counter);
     }
     #showLive() {
         this.#counts = merge(this.#counts, this.#live);

@@ -2,6 +2,7 @@ import { Client } from "./client.js";
 import { Entry } from "./entry.js";
 import { Mistakes } from "./mistakes.js";
 import { asError, backoff, fold, foldKeys, keyOf, LikeError, maxItems, } from "./protocol.js";
+import { openChannel } from "./runtime.js";
 import { Stream } from "./stream.js";
 /** How long buttons are gathered into one request. */
 const gather = 20;
@@ -22,7 +23,7 @@ export class Page {
     #entries = new Map();
     #due = new Set();
     /** Tells the visitor's other windows of a write. Each reads the item again with its own token. */
-    #windows = new BroadcastChannel("likectl");
+    #windows = openChannel("likectl");
     #timer;
     #lockTimer;
     /** The entries whose read is repeated after a pause. */
@@ -51,15 +52,16 @@ export class Page {
                     this.#loadAll();
             },
         });
-        this.#windows.onmessage = ({ data }) => {
-            const entry = this.#entries.get(keyOf(data.item));
-            if (!entry)
-                return;
-            if (data.version)
-                client.remember(entry.item, data.version);
-            this.load(entry);
-        };
+        this.#windows?.addEventListener("message", this.#wroteElsewhere);
     }
+    #wroteElsewhere = ({ data }) => {
+        const entry = this.#entries.get(keyOf(data.item));
+        if (!entry)
+            return;
+        if (data.version)
+            this.client.remember(entry.item, data.version);
+        this.load(entry);
+    };
     add(item, view) {
         const entry = this.#entries.get(keyOf(item)) ?? new Entry(item, this);
         this.#entries.set(keyOf(item), entry);
@@ -76,14 +78,14 @@ export class Page {
         this.#schedule(gather);
     }
     wrote({ item }) {
-        this.#windows.postMessage({ item, version: this.client.version(item) });
+        this.#windows?.postMessage({ item, version: this.client.version(item) });
         if (!this.signedIn)
             this.#loadAll(); // the token function has a valid token by now
     }
     close() {
         this.#entries.clear();
         this.#stream.close();
-        this.#windows.onmessage = null; // it stays open for a write in flight
+        this.#windows?.removeEventListener("message", this.#wroteElsewhere); // it stays open for a write in flight
     }
     /** Makes a request as the visitor, or without a token if theirs is refused or cannot be had. */
     async orPublic(request, visitor = this.client) {

@@ -39,9 +39,9 @@ export async function request(method, url, fields, init) {
     let text;
     try {
         [response, text] = await withTimeout(async (signal) => {
-            const received = await fetchApi(search ? `${url}?${search}` : url, { method, body, signal, ...init });
+            const received = await fetchApi(search ? `${url}?${search}` : url, { ...init, method, body, signal });
             return [received, await received.text()];
-        });
+        }, init.signal);
     }
     catch (thrown) {
         const { digest, cause } = thrown;

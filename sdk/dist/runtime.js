@@ -4,8 +4,9 @@ export const inBrowser = "document" in globalThis;
 /** Its fetch turns the option `cache` into a query parameter, which the API refuses. */
 const inReactNative = globalThis.navigator?.product === "ReactNative";
 /** Runs a request with a time limit. React Native has no AbortSignal.timeout. */
-export async function withTimeout(run) {
+export async function withTimeout(run, stop) {
     const controller = new AbortController();
+    stop?.addEventListener("abort", () => controller.abort());
     const timer = setTimeout(() => controller.abort(new Error("the request timed out")), requestTimeout);
     try {
         return await run(controller.signal);
@@ -28,4 +29,9 @@ export async function fetchUncached(url, init) {
 /** Next.js caches a server's requests unless they opt out. In a browser, that would repeat each CORS preflight. */
 export function fetchApi(url, init) {
     return inBrowser || inReactNative ? fetch(url, init) : fetchUncached(url, init);
+}
+/** A test DOM has no channels, or those of Node.js, which would keep the test's process alive. */
+export function openChannel(name) {
+    const ofBrowser = globalThis.BroadcastChannel && !("unref" in BroadcastChannel.prototype);
+    return ofBrowser ? new BroadcastChannel(name) : undefined;
 }

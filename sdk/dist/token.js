@@ -1,4 +1,5 @@
 import { wrong } from "./check.js";
+import { session } from "./lifecycle.js";
 import { fetchUncached, withTimeout } from "./runtime.js";
 /** How long a token is reused. Its own expiry is not read, because the visitor's clock may be wrong. */
 const reuse = 60_000;
@@ -24,19 +25,11 @@ async function fetchToken(url, signal) {
         throw new Error(`tokenUrl ${url} must return the token alone, as text`);
     return text || undefined;
 }
-/** Any request of Turbo or htmx may have signed the visitor in or out. */
-const sessionEvents = ["turbo:before-fetch-response", "turbo:render", "htmx:beforeOnLoad", "htmx:after:request"];
-let session = 0;
-function nextSession() {
-    session++;
-}
 /** Returns a function that gets the visitor's token from a route of your backend, and reuses it for up to a minute. */
 export function tokenFrom(url) {
     let token;
     let fetched = 0;
     let fetchedIn = session;
-    for (const name of sessionEvents)
-        globalThis.document?.addEventListener(name, nextSession, { capture: true });
     return () => {
         if (fetchedIn !== session || Math.abs(Date.now() - fetched) >= reuse) {
             token = withTimeout((signal) => fetchToken(url, signal));

@@ -1,15 +1,12 @@
 import { page } from "./current.js";
 import { ItemElement, reflect, sheet } from "./element.js";
 import { gather, sendGathered } from "./gather.js";
+import { leaveListeners } from "./lifecycle.js";
 import { keyOf } from "./protocol.js";
 const style = sheet("");
 /** The views counted since the page was loaded. Frameworks and virtual lists create an element many times. */
 const counted = new Set();
 const connected = new Set();
-function sendIfHidden() {
-    if (document.hidden)
-        sendGathered();
-}
 /** `<like-views item-type="post" item-id="42">` shows an item's views, and counts one when it comes on screen. */
 export class LikeViews extends ItemElement {
     static observedAttributes = reflect(this, { counter: "views", readonly: false });
@@ -17,6 +14,8 @@ export class LikeViews extends ItemElement {
     constructor() {
         super(style());
         this.shadowRoot?.append(this.number, document.createElement("slot"));
+        if (!globalThis.IntersectionObserver)
+            return; // jsdom has no screen
         new IntersectionObserver((changes) => {
             this.#onScreen = changes.at(-1)?.isIntersecting ?? false;
             this.#countIfLoaded();
@@ -25,8 +24,7 @@ export class LikeViews extends ItemElement {
     connectedCallback() {
         super.connectedCallback();
         connected.add(this);
-        document.addEventListener("visibilitychange", sendIfHidden); // a listener is added only once
-        addEventListener("pagehide", LikeViews.#leave);
+        leaveListeners.add(LikeViews.#leave);
     }
     disconnectedCallback() {
         super.disconnectedCallback();
@@ -36,8 +34,10 @@ export class LikeViews extends ItemElement {
         queueMicrotask(() => this.#countIfLoaded()); // after a framework has set all attributes
     }
     /** Sends all views. Those of items that are still loading go separately, since an invalid one fails its request. */
-    static #leave() {
+    static #leave(how) {
         sendGathered();
+        if (how === "hidden")
+            return;
         for (const element of connected)
             if (element.entry?.state === "loading")
                 element.#count();

@@ -60,19 +60,23 @@ export class LikeButton extends ItemElement {
       // htmx and some routers follow a link even after preventDefault.
       if (event.defaultPrevented && this.closest("a[href]")) event.stopPropagation();
     });
-    this.#status.role = "status"; // counts are not announced: a busy page would never stop talking
+    this.#status.setAttribute("role", "status"); // counts are not announced: a busy page would never stop talking
     this.shadowRoot?.append(this.#button, this.#status);
     new MutationObserver(() => this.render()).observe(this, { childList: true, characterData: true, subtree: true });
   }
 
   protected show(count: number | undefined, error: LikeError | undefined) {
     this.#heart.style.display = [...this.childNodes].some(isContent) ? "none" : "";
-    this.#button.ariaLabel = count === undefined ? this.#name : `${this.#name} ${count.toLocaleString()}`;
     const pressed = this.entry ? this.entry.isOn(this.counterName) : false;
-    this.#button.ariaPressed = String(pressed ?? "mixed");
-    this.#button.part.toggle("unknown", pressed === undefined);
-    this.#button.ariaDisabled = String(!this.#enabled);
-    this.#button.title = this.#button.part.toggle("locked", this.entry?.locked ?? false) ? "Locked" : "";
+    const locked = this.entry?.locked;
+    const attributes = {
+      "aria-label": count === undefined ? this.#name : `${this.#name} ${count.toLocaleString()}`,
+      "aria-pressed": String(pressed ?? "mixed"),
+      "aria-disabled": String(!this.#enabled),
+      part: ["button", pressed === undefined && "unknown", locked && "locked"].filter(Boolean).join(" "),
+      title: locked ? "Locked" : "",
+    };
+    for (const [name, value] of Object.entries(attributes)) this.#button.setAttribute(name, value);
     const message = error ? (messages[error.status] ?? "Not saved. Try again.") : "";
     if (this.#status.textContent !== message) this.#status.textContent = message; // or it is announced again
     this.#status.title = error?.status === 400 ? error.message : "";

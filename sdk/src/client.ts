@@ -11,6 +11,7 @@ import {
   wire,
   wrong,
 } from "./check.js";
+import { session } from "./lifecycle.js";
 import {
   type Changes,
   type FollowedLikers,
@@ -41,6 +42,10 @@ const visitor = "visitor";
 /** How long reads go without the header Prefer, after one succeeded only without it. */
 const strictFor = 60_000;
 
+/** The keys of the members that only the package itself uses. */
+export const lastToken = Symbol();
+export const setWith = Symbol();
+
 /** A client of likectl's HTTP API. Its reads include its own earlier writes. */
 export class Client {
   readonly #url: string;
@@ -48,6 +53,7 @@ export class Client {
   /** They do not expire, since they also order a click after the one before, in any region. */
   readonly #versions = new Versions(Number.POSITIVE_INFINITY);
   #strictUntil = 0;
+  #last: { token: string | undefined; session: number } | undefined;
 
   constructor(url: string, token?: Token) {
     this.#url = url === "" ? url : textOf(url, "url");
@@ -59,18 +65,35 @@ export class Client {
     return new URL(this.#url, globalThis.location?.href).href.replace(/\/$/, "");
   }
 
-  token(): Promise<string | undefined> {
-    return resolveToken(this.#token);
+  async token(): Promise<string | undefined> {
+    const askedIn = session;
+    const token = await resolveToken(this.#token);
+    if (askedIn === session) this.#last = { token, session };
+    return token;
+  }
+
+  /** The token for a request that cannot wait for a new one. Undefined if the visitor may have changed. */
+  get [lastToken](): string | undefined {
+    if (typeof this.#token === "string") return this.#token;
+    return this.#last?.session === session ? this.#last.token : undefined;
   }
 
   /** Likes or unlikes an item. */
   async set(item: Item, on: boolean, counter = "likes"): Promise<Written> {
     if (isPromise(on)) throw wrong("on", "true or false", on);
-    const liked = itemOf(item);
-    const fields = { ...wire(liked), counter: textOf(counter, "counter") };
-    const after = minVersion(this.#versions.forRead(visitor, [liked]));
-    const [written, headers] = await this.#send<Written>(on ? "POST" : "DELETE", "like", fields, after);
-    this.#versions.add(visitor, liked, tokensIn(headers));
+    return this[setWith](itemOf(item), on, textOf(counter, "counter"), await this.token());
+  }
+
+  /**
+   * Is like `set`, but starts its request at once. With a signal, the request ends with the page, because
+   * Chromium cannot abort one that outlives it.
+   */
+  async [setWith](item: Item, on: boolean, counter: string, token?: string, signal?: AbortSignal): Promise<Written> {
+    const fields = { ...wire(item), counter };
+    const after = minVersion(this.#versions.forRead(visitor, [item]));
+    const init = { headers: headersWith(token, after), keepalive: !signal, signal };
+    const [written, headers] = await request<Written>(on ? "POST" : "DELETE", `${this.url}/v1/like`, fields, init);
+    this.#versions.add(visitor, item, tokensIn(headers));
     return written;
   }
 
@@ -149,13 +172,9 @@ export class Client {
   }
 
   async #call<T>(method: string, route: string, fields: object, more = {}): Promise<T> {
-    const [answer] = await this.#send<T>(method, route, fields, more);
-    return answer;
-  }
-
-  async #send<T>(method: string, route: string, fields: object, more: Record<string, string>): Promise<[T, Headers]> {
     const headers = headersWith(await this.token(), more);
-    const keepalive = method !== "GET" && route !== "reactions"; // a click survives leaving the page
-    return request<T>(method, `${this.url}/v1/${route}`, fields, { headers, keepalive });
+    const keepalive = method !== "GET" && route !== "reactions"; // a view survives leaving the page
+    const [answer] = await request<T>(method, `${this.url}/v1/${route}`, fields, { headers, keepalive });
+    return answer;
   }
 }

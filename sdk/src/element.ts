@@ -19,7 +19,7 @@ export function sheet(css: string): () => CSSStyleSheet {
   return () => {
     if (!built) {
       built = new CSSStyleSheet();
-      built.replaceSync(commonStyle + css);
+      built.replaceSync?.(commonStyle + css); // jsdom lacks it
     }
     return built;
   };
@@ -27,7 +27,7 @@ export function sheet(css: string): () => CSSStyleSheet {
 
 export function part<K extends keyof HTMLElementTagNameMap>(tag: K, name: string): HTMLElementTagNameMap[K] {
   const element = document.createElement(tag);
-  element.part.add(name);
+  element.setAttribute("part", name); // test DOMs lack the property
   return element;
 }
 

@@ -1,6 +1,7 @@
-import type { Client } from "./client.js";
+import { type Client, lastToken, setWith } from "./client.js";
+import { leaveListeners } from "./lifecycle.js";
 import { Mine } from "./mine.js";
-import { asError, backoff, type Counts, type Item, LikeError } from "./protocol.js";
+import { asError, backoff, type Counts, type Item, LikeError, type Written } from "./protocol.js";
 
 /** How long live counts may lack a write: the longest lag that a tier allows. */
 const lag = 3000;
@@ -19,6 +20,18 @@ export interface Host {
   readonly signedIn: boolean | undefined;
   load(entry: Entry): void;
   wrote(entry: Entry): void;
+}
+
+interface Click {
+  counter: string;
+  on: boolean;
+}
+
+/** The click that is being sent. */
+interface Write extends Click {
+  /** The token of its request in flight. Undefined while it waits for a token, or for another attempt. */
+  sentWith?: string;
+  stop: AbortController;
 }
 
 /** Lays live counts over older ones. They may lack a counter that was only just added to the page. */
@@ -46,6 +59,12 @@ export class Entry {
   #live: Counts | undefined;
   #held: ReturnType<typeof setTimeout> | undefined;
   #sending = false;
+  #current: Write | undefined;
+  /** The counters that an unconfirmed request may have changed. */
+  readonly #unsure = new Set<string>();
+  /** The requests of the last flush, and their token until the next click. */
+  #flushed: Promise<unknown> | undefined;
+  #flushToken: string | undefined;
   /** The last click, if it failed and its message is still true. */
   #failure: { counter: string; on: boolean; error: LikeError } | undefined;
 
@@ -117,6 +136,7 @@ export class Entry {
     if (on && this.locked) return;
     if (on) for (const rival of this.#rivals(counter)) this.#wanted.set(rival, false);
     this.#wanted.set(counter, on);
+    this.#flushToken = undefined;
     this.#failure = undefined;
     this.render();
     if (!this.#sending) void this.#send();
@@ -136,25 +156,37 @@ export class Entry {
     return Object.keys(groups).filter((other) => other !== counter && groups[other] === groups[counter]);
   }
 
+  /** The clicks that the server may lack, with the likes first. A like also removes its rivals. */
+  #open(): Click[] {
+    const clicks = [...this.#wanted].map(([counter, on]) => ({ counter, on }));
+    const open = clicks.filter(({ counter, on }) => on !== this.#mine.get(counter) || this.#unsure.has(counter));
+    const likes = open.filter(({ on }) => on);
+    const removed = likes.flatMap(({ counter }) => this.#rivals(counter));
+    return [...likes, ...open.filter(({ counter, on }) => !on && !removed.includes(counter))];
+  }
+
   /** Sends one request at a time, until the server has what was clicked last. */
   async #send() {
     this.#sending = true;
     this.writes++;
+    leaveListeners.add(this.#leave);
     let doubt = false;
     for (;;) {
-      const open = [...this.#wanted].filter(([counter, on]) => on !== this.#mine.get(counter));
-      const next = open.find(([, on]) => on) ?? open[0]; // a like also removes its rivals
+      const [next] = this.#open();
       if (!next) break;
+      this.#current = { ...next, stop: new AbortController() };
       try {
-        await this.#write(...next);
+        await this.#write(this.#current);
       } catch (cause) {
-        this.#fail(...next, asError(cause));
+        this.#fail(next, asError(cause));
         doubt = true;
         break;
       }
       this.render();
     }
+    leaveListeners.delete(this.#leave);
     this.#wanted.clear();
+    this.#unsure.clear();
     this.#sending = false;
     this.writes++;
     this.hold();
@@ -162,7 +194,7 @@ export class Entry {
     if (doubt) this.host.load(this); // it may have been applied all the same
   }
 
-  #fail(counter: string, on: boolean, error: LikeError) {
+  #fail({ counter, on }: Click, error: LikeError) {
     this.#failure = { counter, on, error };
     if (error.status !== 429 || !error.retryAfter) return;
     setTimeout(() => {
@@ -171,27 +203,66 @@ export class Entry {
     }, error.retryAfter * 1000);
   }
 
-  async #write(counter: string, on: boolean, attempt = 1): Promise<void> {
+  async #write(write: Write, attempt = 1): Promise<void> {
+    const { counter, on, stop } = write;
+    const dropped = () => stop.signal.aborted || !this.#wanted.has(counter);
     try {
-      if (!this.host.signedIn && !(await this.host.client.token())) {
-        throw new LikeError(401, "unauthorized", "Sign in first.");
-      }
-      const { count } = await this.host.client.set(this.item, on, counter);
+      await this.#flushed;
+      const token = this.#flushToken ?? (await this.host.client.token());
+      if (dropped()) return;
+      if (!token && !this.host.signedIn) throw new LikeError(401, "unauthorized", "Sign in first.");
+      write.sentWith = token;
+      // An unlike has its own URL, and so waits for its own CORS preflight. It must not arrive after a later like.
+      const { count } = await this.#request(write, token, on ? undefined : stop.signal);
+      if (dropped()) return;
       if (on) for (const rival of this.#rivals(counter)) this.#confirm(rival, false);
       this.#confirm(counter, on);
       if (count !== undefined) this.#counts[counter] = count;
-      this.host.wrote(this);
     } catch (error) {
+      write.sentWith = undefined;
+      if (dropped()) return;
       if (!(error instanceof LikeError && error.temporary) || attempt === attempts) throw error;
       await new Promise((resolve) => setTimeout(resolve, backoff(attempt)));
-      return this.#write(counter, on, attempt + 1);
+      return this.#write(write, attempt + 1);
     }
+  }
+
+  async #request({ counter, on }: Click, token: string | undefined, signal?: AbortSignal): Promise<Written> {
+    const replaced = on ? this.#rivals(counter).filter((rival) => this.#mine.get(rival)) : [];
+    for (const changed of [counter, ...replaced]) this.#unsure.add(changed);
+    const written = await this.host.client[setWith](this.item, on, counter, token, signal);
+    this.host.wrote(this);
+    return written;
+  }
+
+  readonly #leave = (how: "hidden" | "left") => {
+    this.#flush();
+    if (how === "left") this.#wanted.clear(); // the page may be restored much later, and for another user
+  };
+
+  /** Sends all open clicks at once. They may overtake the write in flight, so a page that lives on sends them again. */
+  #flush() {
+    const write = this.#current;
+    const token = this.host.client[lastToken];
+    if (!write || this.#flushToken) return;
+    const stillWanted = Boolean(write.sentWith) && this.#wanted.get(write.counter) === write.on;
+    if (!token) {
+      // Only the write in flight has a known user.
+      if (stillWanted && !write.on) this.#flushed = Promise.allSettled([this.#request(write, write.sentWith)]);
+      return;
+    }
+    const keep = stillWanted && write.on; // a like outlives the page
+    if (!keep) write.stop.abort();
+    const due = this.#open().filter(({ counter }) => !keep || counter !== write.counter);
+    this.#flushed = Promise.allSettled(due.map((click) => this.#request(click, token)));
+    this.#flushToken = token;
   }
 
   #confirm(counter: string, on: boolean) {
     const n = this.#counts[counter];
     if (typeof n === "number") this.#counts[counter] = n + step(this.#mine.get(counter), on);
     this.#mine.confirm(counter, on);
+    this.#unsure.delete(counter);
   }
 
   #showLive() {

@@ -1,5 +1,6 @@
 // Gathers the views of a page's elements into few requests.
-import { Client } from "./client.js";
+import { Client, lastToken } from "./client.js";
+import { leaveListeners, pauseUnlessLeaving } from "./lifecycle.js";
 import type { Page } from "./page.js";
 import { asError, backoff, type Item, LikeError, maxViews, type Viewed } from "./protocol.js";
 import { newEventId } from "./viewbatch.js";
@@ -35,11 +36,23 @@ export function gather(page: Page, view: View) {
 }
 
 function begin(page: Page): Batch {
-  const token = page.client.token();
+  const token = tokenBeforeLeaving(page.client);
   token.catch(() => {}); // the request handles it
   const timer = setTimeout(sendGathered, pause);
   pause = laterPause;
   return { page, client: new Client(page.client.url, () => token), views: [], timer };
+}
+
+/** Asks for a token, but takes the last one if the visitor leaves first. Views of public items count even without one. */
+function tokenBeforeLeaving(client: Client): Promise<string | undefined> {
+  return new Promise((resolve, reject) => {
+    const stopWaiting = (how: "hidden" | "left") => {
+      if (client[lastToken] || how === "left") resolve(client[lastToken]);
+    };
+    leaveListeners.add(stopWaiting);
+    const asked = client.token().finally(() => leaveListeners.delete(stopWaiting));
+    asked.then(resolve, reject);
+  });
 }
 
 export function sendGathered() {
@@ -58,7 +71,7 @@ async function deliver({ page, client }: Batch, counter: string, views: View[]) 
   const options = { counter, eventId: newEventId() };
   let open = views;
   for (let attempt = 1; open.length > 0; attempt++) {
-    if (attempt > 1) await new Promise((resolve) => setTimeout(resolve, backoff(attempt)));
+    if (attempt > 1) await pauseUnlessLeaving(backoff(attempt));
     const items = open.map((view) => view.item);
     const errors = await page
       .orPublic((sender) => sender.views(items, options), client)

@@ -2,7 +2,8 @@
 import { LikeButton } from "./button.js";
 import { checkOptions } from "./check.js";
 import { Client } from "./client.js";
-import { replacePage } from "./current.js";
+import { page, replacePage } from "./current.js";
+import { followLifecycle, returnListeners } from "./lifecycle.js";
 import { Page } from "./page.js";
 import { LikeError, type Token } from "./protocol.js";
 import { tokenFrom } from "./token.js";
@@ -46,10 +47,19 @@ declare global {
 export function configure(options: { url: string; token?: Token; tokenUrl?: string }): Client {
   checkOptions("configure", options, ["url", "token", "tokenUrl"]);
   const client = new Client(options.url, options.tokenUrl ? tokenFrom(options.tokenUrl) : options.token);
+  followLifecycle();
   if (!globalThis.customElements) return client;
+  returnListeners.add(recheckVisitor);
   replacePage(new Page(client));
   for (const [name, element] of Object.entries({ "like-button": LikeButton, "like-views": LikeViews })) {
     if (!customElements.get(name)) customElements.define(name, element);
   }
   return client;
+}
+
+/** A restored page drops the previous visitor's state. A page that is shown again gets a token ready for the next click. */
+function recheckVisitor(how: "shown" | "restored") {
+  if (!page) return;
+  if (how === "restored") replacePage(new Page(page.client));
+  else page.client.token().catch(() => {}); // the next request reports it
 }

@@ -13,6 +13,7 @@ import {
   type Reactions,
   type Update,
 } from "./protocol.js";
+import { openChannel } from "./runtime.js";
 import { Stream } from "./stream.js";
 
 /** How long buttons are gathered into one request. */
@@ -35,7 +36,7 @@ export class Page implements Host {
   readonly #entries = new Map<string, Entry>();
   readonly #due = new Set<Entry>();
   /** Tells the visitor's other windows of a write. Each reads the item again with its own token. */
-  readonly #windows = new BroadcastChannel("likectl");
+  readonly #windows = openChannel("likectl");
   #timer: ReturnType<typeof setTimeout> | undefined;
   #lockTimer: ReturnType<typeof setTimeout> | undefined;
   /** The entries whose read is repeated after a pause. */
@@ -61,13 +62,15 @@ export class Page implements Host {
         if (this.#stream.tokenRefused !== Boolean(this.tokenError)) this.#loadAll();
       },
     });
-    this.#windows.onmessage = ({ data }: MessageEvent<{ item: Item; version?: string }>) => {
-      const entry = this.#entries.get(keyOf(data.item));
-      if (!entry) return;
-      if (data.version) client.remember(entry.item, data.version);
-      this.load(entry);
-    };
+    this.#windows?.addEventListener("message", this.#wroteElsewhere);
   }
+
+  readonly #wroteElsewhere = ({ data }: MessageEvent<{ item: Item; version?: string }>) => {
+    const entry = this.#entries.get(keyOf(data.item));
+    if (!entry) return;
+    if (data.version) this.client.remember(entry.item, data.version);
+    this.load(entry);
+  };
 
   add(item: Item, view: View): Entry {
     const entry = this.#entries.get(keyOf(item)) ?? new Entry(item, this);
@@ -88,14 +91,14 @@ export class Page implements Host {
   }
 
   wrote({ item }: Entry) {
-    this.#windows.postMessage({ item, version: this.client.version(item) });
+    this.#windows?.postMessage({ item, version: this.client.version(item) });
     if (!this.signedIn) this.#loadAll(); // the token function has a valid token by now
   }
 
   close() {
     this.#entries.clear();
     this.#stream.close();
-    this.#windows.onmessage = null; // it stays open for a write in flight
+    this.#windows?.removeEventListener("message", this.#wroteElsewhere); // it stays open for a write in flight
   }
 
   /** Makes a request as the visitor, or without a token if theirs is refused or cannot be had. */

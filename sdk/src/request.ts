@@ -53,9 +53,9 @@ export async function request<T>(
   let text: string;
   try {
     [response, text] = await withTimeout(async (signal) => {
-      const received = await fetchApi(search ? `${url}?${search}` : url, { method, body, signal, ...init });
+      const received = await fetchApi(search ? `${url}?${search}` : url, { ...init, method, body, signal });
       return [received, await received.text()] as const;
-    });
+    }, init.signal);
   } catch (thrown) {
     const { digest, cause } = thrown as { digest?: string; cause?: { code?: string } };
     if (digest) throw thrown; // Next.js stops prerendering the page in this way

@@ -8,8 +8,9 @@ export const inBrowser = "document" in globalThis;
 const inReactNative = globalThis.navigator?.product === "ReactNative";
 
 /** Runs a request with a time limit. React Native has no AbortSignal.timeout. */
-export async function withTimeout<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export async function withTimeout<T>(run: (signal: AbortSignal) => Promise<T>, stop?: AbortSignal | null): Promise<T> {
   const controller = new AbortController();
+  stop?.addEventListener("abort", () => controller.abort());
   const timer = setTimeout(() => controller.abort(new Error("the request timed out")), requestTimeout);
   try {
     return await run(controller.signal);
@@ -31,4 +32,10 @@ export async function fetchUncached(url: string, init: RequestInit): Promise<Res
 /** Next.js caches a server's requests unless they opt out. In a browser, that would repeat each CORS preflight. */
 export function fetchApi(url: string, init: RequestInit): Promise<Response> {
   return inBrowser || inReactNative ? fetch(url, init) : fetchUncached(url, init);
+}
+
+/** A test DOM has no channels, or those of Node.js, which would keep the test's process alive. */
+export function openChannel(name: string): BroadcastChannel | undefined {
+  const ofBrowser = globalThis.BroadcastChannel && !("unref" in BroadcastChannel.prototype);
+  return ofBrowser ? new BroadcastChannel(name) : undefined;
 }

@@ -1,4 +1,5 @@
 import { wrong } from "./check.js";
+import { session } from "./lifecycle.js";
 import type { Token } from "./protocol.js";
 import { fetchUncached, withTimeout } from "./runtime.js";
 
@@ -26,20 +27,11 @@ async function fetchToken(url: string, signal: AbortSignal): Promise<string | un
   return text || undefined;
 }
 
-/** Any request of Turbo or htmx may have signed the visitor in or out. */
-const sessionEvents = ["turbo:before-fetch-response", "turbo:render", "htmx:beforeOnLoad", "htmx:after:request"];
-let session = 0;
-
-function nextSession() {
-  session++;
-}
-
 /** Returns a function that gets the visitor's token from a route of your backend, and reuses it for up to a minute. */
 export function tokenFrom(url: string): () => Promise<string | undefined> {
   let token: Promise<string | undefined>;
   let fetched = 0;
   let fetchedIn = session;
-  for (const name of sessionEvents) globalThis.document?.addEventListener(name, nextSession, { capture: true });
   return () => {
     if (fetchedIn !== session || Math.abs(Date.now() - fetched) >= reuse) {
       token = withTimeout((signal) => fetchToken(url, signal));

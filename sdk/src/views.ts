@@ -1,16 +1,13 @@
 import { page } from "./current.js";
 import { ItemElement, reflect, sheet } from "./element.js";
 import { gather, sendGathered, type View } from "./gather.js";
+import { leaveListeners } from "./lifecycle.js";
 import { keyOf } from "./protocol.js";
 
 const style = sheet("");
 /** The views counted since the page was loaded. Frameworks and virtual lists create an element many times. */
 const counted = new Set<string>();
 const connected = new Set<LikeViews>();
-
-function sendIfHidden() {
-  if (document.hidden) sendGathered();
-}
 
 /** `<like-views item-type="post" item-id="42">` shows an item's views, and counts one when it comes on screen. */
 export class LikeViews extends ItemElement {
@@ -23,6 +20,7 @@ export class LikeViews extends ItemElement {
   constructor() {
     super(style());
     this.shadowRoot?.append(this.number, document.createElement("slot"));
+    if (!globalThis.IntersectionObserver) return; // jsdom has no screen
     new IntersectionObserver((changes) => {
       this.#onScreen = changes.at(-1)?.isIntersecting ?? false;
       this.#countIfLoaded();
@@ -32,8 +30,7 @@ export class LikeViews extends ItemElement {
   override connectedCallback() {
     super.connectedCallback();
     connected.add(this);
-    document.addEventListener("visibilitychange", sendIfHidden); // a listener is added only once
-    addEventListener("pagehide", LikeViews.#leave);
+    leaveListeners.add(LikeViews.#leave);
   }
 
   override disconnectedCallback() {
@@ -46,8 +43,9 @@ export class LikeViews extends ItemElement {
   }
 
   /** Sends all views. Those of items that are still loading go separately, since an invalid one fails its request. */
-  static #leave() {
+  static #leave(how: "hidden" | "left") {
     sendGathered();
+    if (how === "hidden") return;
     for (const element of connected) if (element.entry?.state === "loading") element.#count();
     sendGathered();
   }

@@ -64,3 +64,13 @@ test("the server entry works in Cloudflare Workers without the option cache", as
     workerd.kill("SIGKILL");
   }
 });
+
+// The nightly shard apps runs the real jsdom and happy-dom.
+test("the elements work without the features that test DOMs lack", async ({ page, serve }) => {
+  const { url } = await serve([], settings);
+  const html = `<script>delete CSSStyleSheet.prototype.replaceSync; delete Element.prototype.part;
+    delete IntersectionObserver; delete BroadcastChannel</script><script src="${url}/like-button.js"></script>
+    <like-button item-type="post" item-id="1"></like-button><like-views item-type="post" item-id="1"></like-views>`;
+  await page.goto(await site(() => html));
+  await expect(page.locator("[part=count]")).toHaveText(["0", "0"]);
+});

@@ -14,6 +14,9 @@ export function followSwaps(visitor: Visitor) {
   followTurbo(visitor);
   followHtmx(visitor);
   for (const name of responses) on(name, () => visitor.recheckToken());
+  addEventListener("pageshow", ({ persisted }) => {
+    if (persisted) visitor.distrustToken();
+  });
 }
 
 function on<Detail>(name: string, listener: (detail: Detail) => void) {
