@@ -58,6 +58,13 @@ func (p *project) write(name, text string) {
 	require.NoError(p.t, os.WriteFile(filepath.Join(p.dir, name), []byte(text), 0o600))
 }
 
+// add copies a file of testdata into the project.
+func (p *project) add(name string) {
+	text, err := os.ReadFile(filepath.Join("testdata", name))
+	require.NoError(p.t, err)
+	p.write(name, string(text))
+}
+
 func (p *project) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(p.t.Context(), program, args...)
 	cmd.Dir = p.dir
@@ -81,9 +88,13 @@ func (p *project) services() []string {
 // example returns a named file of the manual.
 func example(t *testing.T, name string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/test-your-app.md")
-	require.NoError(t, err)
-	found := regexp.MustCompile(`(?s)\n// ` + regexp.QuoteMeta(name) + "\n(.*?)```").FindSubmatch(page)
+	var manual []byte
+	for _, page := range []string{"test-your-app.md", "frameworks.md"} {
+		text, err := os.ReadFile("../../docs/" + page)
+		require.NoError(t, err)
+		manual = append(manual, text...)
+	}
+	found := regexp.MustCompile(`(?s)\n(?://|#) ` + regexp.QuoteMeta(name) + "\n(.*?)```").FindSubmatch(manual)
 	require.NotNil(t, found, name)
 	return string(found[1])
 }

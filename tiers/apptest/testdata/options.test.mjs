@@ -24,3 +24,13 @@ test("a failed start names its cause", async () => {
   await assert.rejects(startService({ tier: 9 }), /exit code 2\n.*tier: want 1 to 5/);
   await assert.rejects(startService({ config: "missing.yaml" }), /missing.yaml does not exist/);
 });
+
+test("an error names a faked clock", async (t) => {
+  const likes = await startService();
+  for (const year of ["2020", "2200"]) {
+    t.mock.method(Date, "now", () => Date.parse(year));
+    await assert.rejects(likes.like("ann", { type: "post", id: "a" }), new RegExp(`clock.*${year}-01-01`));
+    t.mock.restoreAll();
+  }
+  await likes.stop();
+});
