@@ -72,7 +72,7 @@ func (s *Startup) Complete() (err error) {
 	if err := CheckStores(s.cmd, s.Config); err != nil {
 		return usage.Mark(s.withEmbeddedCommand(err))
 	}
-	if s.Config.StoreWarning() != "" { // the folder's store is probably not the intended one
+	if !s.Config.Embedded && s.Config.StoreWarning() != "" { // the folder's store is probably not the intended one
 		return nil
 	}
 	folder := installation.ReadFolder(s.cmd.Context(), s.Config)

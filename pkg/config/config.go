@@ -66,6 +66,8 @@ type Config struct {
 	Visibility Visibility `mapstructure:"visibility" doc:"who may see and like an item"`
 
 	file string // the source file, if any
+	// ignoresPlatform means that only the file chooses SQLite, although the platform has a database.
+	ignoresPlatform bool
 }
 
 // File returns the name of the file that the configuration was loaded from, or "".

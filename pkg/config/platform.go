@@ -3,6 +3,9 @@ package config
 import (
 	"net"
 	"os"
+
+	"likectl/pkg/datadir"
+	"likectl/pkg/likes"
 )
 
 // InPod reports whether this process runs in Kubernetes, where some advice differs.
@@ -37,6 +40,9 @@ func (c *Config) followPlatform(flags map[string]any) (bad []Problem) {
 	if dsn := c.platformValue("postgres.dsn", flags); dsn != "" {
 		c.Postgres.DSN = Secret(dsn)
 	}
+	_, hasFlag := flags["embedded"]
+	embeddedByFile := c.Embedded && !hasFlag && !hasVariable("embedded")
+	c.ignoresPlatform = c.PlatformEnv && embeddedByFile && os.Getenv("DATABASE_URL") != ""
 	hasDatabase := c.Postgres.DSN != "" || len(c.Postgres.Clusters) > 0 || c.Needs().Regions
 	if c.PlatformEnv && !c.Embedded && !hasDatabase {
 		bad = append(bad, Problem{"DATABASE_URL", "is not set, so likes would be lost with the data folder: attach a Postgres, or choose SQLite with --embedded"})
@@ -49,4 +55,17 @@ func (c *Config) followPlatform(flags map[string]any) (bad []Problem) {
 		}
 	}
 	return bad
+}
+
+// CheckPlatform returns ErrInvalid if the file would start an SQLite store beside the platform's database. For a store that
+// exists, [Config.StoreWarning] warns instead.
+func (c Config) CheckPlatform() error {
+	if !c.ignoresPlatform {
+		return nil
+	}
+	if _, err := os.Stat(datadir.DatabaseIn(c.Data)); err == nil {
+		return nil
+	}
+	return likes.Errorf(likes.ErrInvalid, "DATABASE_URL is set, but %s has `embedded: true`, so likes would go to SQLite and be lost with the data folder; "+
+		"delete that line, or choose SQLite with --embedded", c.file)
 }

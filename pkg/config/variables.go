@@ -90,6 +90,10 @@ func adviceForVariable(name string, keys, variables []string) string {
 
 // StoreWarning returns a warning if likes go to SQLite although the environment suggests a database server, or else "".
 func (c Config) StoreWarning() string {
+	if c.ignoresPlatform {
+		return "DATABASE_URL is not used: " + c.file + " has `embedded: true`, so likes go to SQLite and are lost with the data folder; " +
+			"move them with `likectl migrate`, or choose SQLite with --embedded"
+	}
 	if c.Embedded || c.Postgres.DSN != "" {
 		return ""
 	}
