@@ -74,6 +74,17 @@ func (p page) row() outbox.Row {
 // Scan calls visit for each entry after the cursor, with the time at which the entry entered the feed. It stops at the
 // limit, or when visit returns false. It returns the next cursor and whether more entries follow.
 func (f *Feed) Scan(ctx context.Context, c Cursor, limit int, visit func(outbox.Entry, time.Time) bool) (next Cursor, more bool, err error) {
+	return f.scan(ctx, c, limit, func(e served) bool { return visit(e.Entry, e.entered) })
+}
+
+// served is an entry with the time at which it entered the feed, and the salt of its id.
+type served struct {
+	outbox.Entry
+	entered time.Time
+	salt    int64
+}
+
+func (f *Feed) scan(ctx context.Context, c Cursor, limit int, visit func(served) bool) (next Cursor, more bool, err error) {
 	h, err := f.head(ctx)
 	if err == nil && c == (Cursor{}) {
 		c, err = f.oldest(ctx, h)
@@ -96,7 +107,8 @@ func (f *Feed) Scan(ctx context.Context, c Cursor, limit int, visit func(outbox.
 		}
 		for _, e := range p.entries[c.Position-p.start():] {
 			c.Position, c.Stamp = c.Position+1, p.stamp
-			if !visit(e, time.UnixMicro(p.stamp).UTC()) || c.Position == last {
+			goOn := visit(served{e, time.UnixMicro(p.stamp).UTC(), h.saltAt(c.Position)})
+			if !goOn || c.Position == last {
 				return c, c != h.End, nil
 			}
 		}
@@ -109,8 +121,8 @@ func (f *Feed) oldest(ctx context.Context, h head) (Cursor, error) {
 	if len(rows) == 0 {
 		return h.End, err
 	}
-	if start := pageOf(rows[0]).start(); start >= h.Start.Position {
+	if start := pageOf(rows[0]).start(); start >= h.first().Position {
 		return Cursor{Feed: h.End.Feed, Position: start}, err
 	}
-	return h.Start, err
+	return h.first(), err
 }

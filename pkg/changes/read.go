@@ -74,25 +74,26 @@ type batch struct {
 }
 
 func (f *Feed) read(ctx context.Context, from Cursor, limit int, only *Filter) (b batch, err error) {
-	var entries []outbox.Entry
+	var entries []served
 	b = batch{changes: []Change{}, next: from, more: true}
 	for n := 0; b.more && n < maxScans && len(entries) < limit; n++ {
-		b.next, b.more, err = f.Scan(ctx, b.next, scanSize, func(e outbox.Entry, at time.Time) bool {
-			if e.Flipped() && only.selects(e) {
-				entries, b.entered = append(entries, e), append(b.entered, at)
+		b.next, b.more, err = f.scan(ctx, b.next, scanSize, func(e served) bool {
+			if e.Flipped() && only.selects(e.Entry) {
+				entries = append(entries, e)
+				b.entered = append(b.entered, e.entered)
 			}
 			return len(entries) < limit
 		})
 	}
 	if err == nil && len(entries) > 0 {
-		b.changes, err = f.describe(ctx, entries, b.entered, b.next.salt())
+		b.changes, err = f.describe(ctx, entries)
 	}
 	return b, err
 }
 
 // describe looks up the names, owners and counts of entries.
-func (f *Feed) describe(ctx context.Context, entries []outbox.Entry, entered []time.Time, salt int64) ([]Change, error) {
-	keys := tables.Map(entries, func(e outbox.Entry) store.Key { return store.KeyOf(e.Edge) })
+func (f *Feed) describe(ctx context.Context, entries []served) ([]Change, error) {
+	keys := tables.Map(entries, func(e served) store.Key { return store.KeyOf(e.Edge) })
 	slices.SortFunc(keys, store.Key.Compare)
 	keys = slices.Compact(keys)
 	counts, err := f.Counts(ctx, keys)
@@ -119,11 +120,11 @@ func (f *Feed) describe(ctx context.Context, entries []outbox.Entry, entered []t
 		if e.After.Liked() {
 			op = likes.Set
 		}
-		edge := fmt.Sprintf("%016x%016x", hash(outbox.Entry{Edge: store.CellOf(keys[k])}), hash(e))
+		edge := fmt.Sprintf("%016x%016x", hash(outbox.Entry{Edge: store.CellOf(keys[k])}), hash(e.Entry))
 		all[i] = Change{
-			ID: fmt.Sprintf("%s-%016x%d", edge, int64(e.Clock)^salt, op), EdgeID: edge, UserID: orNil(userNames[userOf(e)]),
+			ID: fmt.Sprintf("%s-%016x%d", edge, int64(e.Clock)^e.salt, op), EdgeID: edge, UserID: orNil(userNames[userOf(e)]),
 			ItemID: itemNames[int64(e.Item.ID)], ItemType: f.Types.Name(e.Item.Type), Counter: f.Types.Counters.Name(e.Counter), Action: op.String(),
-			OwnerID: orNil(userNames[int64(facts[k].Owner)]), Time: timeOf(e, entered[i]), Cause: e.Cause.String(),
+			OwnerID: orNil(userNames[int64(facts[k].Owner)]), Time: timeOf(e.Entry, e.entered), Cause: e.Cause.String(),
 			Retracted: e.Cause == likes.ByRetraction,
 		}
 		if e.Ordinal != 0 {
@@ -159,7 +160,7 @@ func (f *Feed) Counts(ctx context.Context, keys []store.Key) ([]int64, error) {
 	return counts, nil
 }
 
-func userOf(e outbox.Entry) int64 {
+func userOf(e served) int64 {
 	if e.Anonymous {
 		return 0
 	}

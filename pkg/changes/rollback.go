@@ -16,8 +16,14 @@ import (
 // A failover or a restore can roll a database back. The cursors of webhooks and top lists roll back with the first
 // database, so they cannot reveal the loss. The checks in this file compare each database with state kept outside it.
 
-// expireCursors gives the feed a new id, so that all consumers reload their copies.
+// expireCursors reports a gap, and ends the changes before it.
 func expireCursors(ctx context.Context, j *Job[head], database int) error {
+	j.State.Kept = nil
+	return reportGap(ctx, j, database)
+}
+
+// reportGap gives the feed a new id, so that all consumers reload their copies.
+func reportGap(ctx context.Context, j *Job[head], database int) error {
 	j.feed.Log.Error("a database may have lost changes in a failover or restore; feed cursors expire, webhooks get gap: true, and the top lists are filled again",
 		"database", database)
 	j.State.End.Feed = newFeedID(true)
@@ -109,7 +115,7 @@ func (f *Feed) checkTimeline(ctx context.Context, watching bool) error {
 		if err := stored.Save(ctx, outbox.Edit{}); err != nil {
 			return err
 		}
-		if err := f.expire(ctx, h.End.Feed); err != nil {
+		if err := f.doubt(ctx, h.End.Feed); err != nil {
 			return err
 		}
 	}
@@ -134,10 +140,15 @@ func (f *Feed) readTimeline(ctx context.Context) (int64, error) {
 
 // expire expires the cursors, unless the feed has a newer id than the given one.
 func (f *Feed) expire(ctx context.Context, id int64) error {
+	return f.whileID(ctx, id, func(j *Job[head]) error { return expireCursors(ctx, j, 0) })
+}
+
+// whileID repeats an edit of the feed's head until it is saved, or the feed has another id.
+func (f *Feed) whileID(ctx context.Context, id int64, edit func(*Job[head]) error) error {
 	for {
 		j, err := LoadJob[head](ctx, f, sequencerJob)
 		if err == nil && j.State.End.Feed == id {
-			err = expireCursors(ctx, j, 0)
+			err = edit(j)
 		}
 		if !errors.Is(err, errTakenOver) {
 			return err
@@ -152,7 +163,7 @@ func checkSender(ctx context.Context, j *Job[subscription]) error {
 	f.process.CompareAndSwap(0, rand.Int64())
 	timeline, err := f.readTimeline(ctx)
 	if err == nil && s.Sender != f.process.Load() && s.Timeline != timeline && s.Timeline != 0 && timeline != 0 {
-		err = f.expire(ctx, s.Sent.Feed)
+		err = f.doubt(ctx, s.Sent.Feed)
 	}
 	if err == nil {
 		_, err = f.head(ctx) // compares the feed with the end that this process has seen

@@ -14,9 +14,11 @@ import (
 
 // head is the state of the sequencer, the job that moves entries from the outboxes to the feed.
 type head struct {
-	// Start is where the feed began again after a rollback, or zero. Earlier pages are no longer served.
+	// Start is where the feed began again after a rollback, or zero. Earlier pages are no longer served, except those in Kept.
 	Start Cursor
 	End   Cursor
+	// Kept has the spans just before Start, oldest first; see doubt.go.
+	Kept []span `json:",omitempty"`
 	// LastErased is the end position of the latest page that contains an entry written by a user erasure.
 	LastErased int64
 	// LastOrphan is a position after which no entry is known whose edge was deleted by hand.

@@ -134,8 +134,10 @@ func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
 		var b batch
 		// Read the batch again for every retry, so that the message names no user who was erased meanwhile.
 		if b, err = f.read(ctx, j.State.Sent, limit, h.Filter); errors.Is(err, ErrExpired) {
-			f.Log.Error("changes expired before a webhook accepted them; it continues with the oldest that is left, and gets gap: true", "webhook", h.host())
-			j.State.Sent, j.State.Gap, gapID, err = Cursor{}, true, rand.Int64()|1, nil
+			f.Log.Error("a webhook may have missed changes; it continues with those that are left, and gets gap: true", "webhook", h.host())
+			j.State.Gap = true
+			gapID = rand.Int64() | 1
+			j.State.Sent, err = f.resume(ctx, j.State.Sent)
 			continue
 		} else if err != nil {
 			break

@@ -73,5 +73,5 @@ func (w *restartWatch) checkUnwatched(ctx context.Context, epoch string) error {
 	if err != nil || after != before {
 		return err
 	}
-	return f.expire(ctx, h.End.Feed)
+	return f.doubt(ctx, h.End.Feed)
 }
