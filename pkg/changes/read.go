@@ -88,7 +88,25 @@ func (f *Feed) read(ctx context.Context, from Cursor, limit int, only *Filter) (
 	if err == nil && len(entries) > 0 {
 		b.changes, err = f.describe(ctx, entries)
 	}
+	if lost := b.dropUnnamed(); lost > 0 {
+		f.Log.Warn("changes were left out of the feed, because their items have lost their text ids; "+
+			"`likectl reconcile --dry-run` says how to bring those back", "changes", lost)
+	}
 	return b, err
+}
+
+// dropUnnamed removes the changes whose item has no text id, and returns their number.
+func (b *batch) dropUnnamed() int {
+	all := *b
+	b.changes = b.changes[:0]
+	b.entered = b.entered[:0]
+	for i, c := range all.changes {
+		if c.ItemID != "" {
+			b.changes = append(b.changes, c)
+			b.entered = append(b.entered, all.entered[i])
+		}
+	}
+	return len(all.changes) - len(b.changes)
 }
 
 // describe looks up the names, owners and counts of entries.
