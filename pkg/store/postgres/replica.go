@@ -120,9 +120,15 @@ type Lag struct {
 }
 
 const (
+	// writtenSQL is the position up to which a primary has written the WAL. At the end of a page, that may lie inside a
+	// record, which no standby can replay until the rest is flushed. Taking a transaction id causes that flush.
+	writtenSQL = `(select case when mod(bytes, current_setting('wal_block_size')::int) = 0 then bytes + 0 * txid_current() else bytes end
+	from pg_wal_lsn_diff(pg_current_wal_lsn(), '0/0') as bytes)::bigint`
+
+	walBytesSQL = "case when pg_is_in_recovery() then coalesce(pg_wal_lsn_diff(pg_last_wal_replay_lsn(), '0/0'), 0)::bigint else " + writtenSQL + " end"
+
 	// walPlaceSQL selects the [Place] up to which a server has written or replayed the WAL.
-	walPlaceSQL = timelineSQL + `,
-	coalesce(pg_wal_lsn_diff(case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end, '0/0'), 0)::bigint`
+	walPlaceSQL = timelineSQL + ", " + walBytesSQL
 
 	lagSQL = `
 select ` + walPlaceSQL + `,
@@ -131,7 +137,7 @@ select ` + walPlaceSQL + `,
 		and coalesce(pg_last_wal_receive_lsn() <= pg_last_wal_replay_lsn(), false)),
 	not pg_is_in_recovery()`
 
-	logEndSQL = "select " + timelineSQL + ", pg_wal_lsn_diff(pg_current_wal_lsn(), '0/0')::bigint"
+	logEndSQL = "select " + timelineSQL + ", " + writtenSQL
 )
 
 // Lag asks the replica how far behind it is.
