@@ -53,6 +53,9 @@ func retryable(err error) bool {
 	if pgErr, ok := rolledBack(err); ok {
 		return pgErr.Code == "40001" || pgErr.Code == "40P01" || serverChanged(err) // serialization_failure, deadlock_detected
 	}
+	if errors.Is(err, errUnfit) {
+		return true
+	}
 	if errors.Is(err, errLate) {
 		return true // Store.late has refreshed the estimate of the server's clock
 	}

@@ -37,6 +37,8 @@ func (p *pool) use(ctx context.Context, f func(session) error) (err error) {
 	switch pgErr, _ := rolledBack(err); {
 	case serverChanged(err):
 		p.driver.Reset()
+	case errors.Is(err, errUnfit):
+		_ = conn.Conn().Close(context.WithoutCancel(ctx))
 	case pgErr != nil && pgErr.Code == "25006": // read_only_sql_transaction
 		// The primary may have become a standby. Close the connection, so that the next one finds the new primary.
 		_ = conn.Conn().Close(context.WithoutCancel(ctx))

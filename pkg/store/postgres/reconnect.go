@@ -55,7 +55,7 @@ func (e *abandonedError) Unwrap() error { return e.error }
 // runRead is like [session.run], for a statement that changes nothing. The caller must return its error to [pool.use].
 func (s *Store) runRead(ctx context.Context, on session, statement string, p *params, row func([][]byte)) error {
 	if !on.spared() {
-		return on.run(ctx, statement, p, row)
+		return s.runChecked(ctx, on, statement, p, row)
 	}
 	rows, err := s.runDetached(ctx, on, statement, p.clone())
 	for _, values := range rows {
@@ -73,7 +73,7 @@ func (s *Store) runDetached(ctx context.Context, on session, statement string, p
 		defer close(done)
 		ctx, cancel := s.lasting(ctx, on)
 		defer cancel()
-		err = on.run(ctx, statement, p, func(values [][]byte) { rows = append(rows, cloneRow(values)) })
+		err = s.runChecked(ctx, on, statement, p, func(values [][]byte) { rows = append(rows, cloneRow(values)) })
 	}()
 	select {
 	case <-done:

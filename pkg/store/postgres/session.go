@@ -142,7 +142,7 @@ func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
 	if behindPooler || s.pool.borrow != nil {
 		l.local = settingsSQL(s.timeout-grace, true) + s.path.column(true) + s.writerColumn(true) + l.rowSecurityColumn(true) + ", " + sameServerSQL(r.started)
 	}
-	l.texts = make(map[string]string)
+	l.texts = map[string]string{checkStatement: checkSQL}
 	for _, st := range statements(s.cached) {
 		l.texts[st.name] = st.sql
 	}

@@ -211,7 +211,8 @@ func (p *pipeline) add(statement string, values *params) {
 		p.batch.ExecPrepared(statement, values.all(), binaryFormat(), binaryFormat())
 		return
 	}
-	p.batch.ExecParams(p.on.texts[statement], values.all(), nil, binaryFormat(), binaryFormat())
+	v := p.on.variantOf(statement)
+	p.batch.ExecParams(v.sql, values.all(), v.types, binaryFormat(), binaryFormat())
 }
 
 // run sends the pipeline and calls row for each result row, with the index of the statement that returned it. A nil

@@ -2,7 +2,9 @@ package postgres
 
 import (
 	"context"
+	"errors"
 
+	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
@@ -15,6 +17,9 @@ type Standing struct {
 	Epoch int64
 	// Erased is the time at which the last erasure finished, in Unix microseconds.
 	Erased int64
+	// Started identifies one run of the server, which a promotion does not end.
+	Started    int64
+	InRecovery bool
 }
 
 const (
@@ -23,23 +28,29 @@ const (
 insert into likectl_turns as t (name, taken_at) values ('last erasure', clock_timestamp())
 on conflict (name) do update set taken_at = greatest(excluded.taken_at, t.taken_at + interval '1 microsecond')`
 
-	standingSQL = `
-select ` + walPlaceSQL + `, coalesce(server_id, ''), epoch,
-	coalesce((select (extract(epoch from taken_at) * 1000000)::bigint from likectl_turns where name = 'last erasure'), 0)
+	standingSQL = "select " + timelineSQL + ", " + standingRestSQL
+
+	standingRestSQL = walBytesSQL + `, coalesce(server_id, ''), epoch,
+	coalesce((select (extract(epoch from taken_at) * 1000000)::bigint from likectl_turns where name = 'last erasure'), 0),
+	` + startedSQL + `, pg_is_in_recovery()
 from likectl_meta`
 )
 
-// Standing returns the database's standing. It skips the read queue.
+// Standing returns the database's standing. It skips the read queue. If the role may not call the WAL functions, the
+// error is also an [errors.ErrUnsupported].
 func (s *Store) Standing(ctx context.Context) (now Standing, err error) {
 	err = s.smallRead(store.Passing(ctx), "read the state of replication", func(ctx context.Context) error {
 		return s.pool.useCurrent(ctx, func(on session) error {
-			err := on.poll(ctx, standingSQL).Scan(&now.Place.Timeline, &now.Place.Bytes, &now.Database, &now.Epoch, &now.Erased)
+			err := on.poll(ctx, standingSQL).Scan(&now.Place.Timeline, &now.Place.Bytes, &now.Database, &now.Epoch, &now.Erased, &now.Started, &now.InRecovery)
 			if err == nil && s.replica && now.Epoch > metaEpoch(on.epoch) {
 				s.relabel(ctx, on)
 			}
 			return err
 		})
 	})
+	if forbidden(err) {
+		return now, likes.Errorf(errors.ErrUnsupported, "%w", err)
+	}
 	return now, err
 }
 

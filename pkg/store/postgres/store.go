@@ -47,6 +47,7 @@ type Store struct {
 	erasing      sync.Map // the eraseCursor of each user whose erasure is under way
 	leased       sync.Map // the last leases of each leaseHolder
 	snapshots    snapshotWatch
+	required     atomic.Pointer[func(Standing) error] // see Replica.Require
 
 	divided   atomic.Bool  // items and text ids must be assigned to this database; see RequireLayout
 	tested    atomic.Bool  // a connection has prepared every statement

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -196,17 +195,9 @@ func (s *Store) run(ctx context.Context, statement string, p *params, row func([
 // run executes a prepared statement and passes each row to a callback, which must not keep the row. It reports success
 // only after the server's ReadyForQuery message, because the server sends CommandComplete before it commits.
 func (c session) run(ctx context.Context, statement string, p *params, row func([][]byte)) error {
-	var v variant
-	if strings.HasPrefix(statement, variantPrefix) {
-		v = preloadVariants()[statement]
-	}
 	if c.local != "" {
 		pipe := c.pipeline()
-		if v.sql == "" {
-			pipe.add(statement, p)
-		} else {
-			pipe.batch.ExecParams(v.sql, p.all(), v.types, binaryFormat(), binaryFormat())
-		}
+		pipe.add(statement, p)
 		return pipe.run(ctx, func(_ int, values [][]byte) { row(values) })
 	}
 	if err := c.prepare(ctx, statement); err != nil {
@@ -220,16 +211,21 @@ func (c session) run(ctx context.Context, statement string, p *params, row func(
 	return err
 }
 
+// variantOf returns the SQL of a named statement.
+func (c session) variantOf(statement string) variant {
+	if sql := c.texts[statement]; sql != "" {
+		return variant{sql: sql}
+	}
+	return preloadVariants()[statement]
+}
+
 // prepare prepares a statement on a direct connection, unless that was done before.
 func (c session) prepare(ctx context.Context, statement string) error {
 	prepared := c.PgConn().CustomData()
 	if prepared[statement] != nil {
 		return nil
 	}
-	v := variant{sql: c.texts[statement]}
-	if v.sql == "" {
-		v = preloadVariants()[statement]
-	}
+	v := c.variantOf(statement)
 	_, err := c.PgConn().Prepare(ctx, statement, v.sql, v.types)
 	late, failed := errors.AsType[*pgconn.PrepareError](err)
 	kept := failed && late.ParseComplete // the server would refuse the name a second time

@@ -7,6 +7,7 @@ package failover
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -19,6 +20,8 @@ import (
 const (
 	pollEvery   = 200 * time.Millisecond
 	pollTimeout = time.Second
+	// maxPause limits the growing pause after polls that a server forbids. Each leaves an error in its log.
+	maxPause = time.Minute
 	// maxPending limits the sightings that the replica has yet to reach.
 	maxPending = 1000
 )
@@ -37,9 +40,9 @@ type Follower struct {
 	verdict atomic.Pointer[verdict]
 
 	// Only Run uses the rest.
-	pending       []sighting
-	last, reached sighting
-	replica       postgres.Standing
+	evidence
+	pending []sighting
+	replica postgres.Standing
 }
 
 // sighting is the result of one poll of the primary. Its times are from before the poll.
@@ -53,7 +56,10 @@ type verdict struct {
 	refusal error
 }
 
-var errUnproven = refuse("it has not been compared with its primary yet")
+var (
+	errUnproven  = refuse("it has not been compared with its primary yet")
+	errForbidden = refuse("the WAL functions are not permitted; grant them to likectl's role, or remove the replica_dsn")
+)
 
 func refuse(reason string) error {
 	return likes.Errorf(likes.ErrUnavailable, "the replica is not used: %s", reason)
@@ -76,24 +82,57 @@ func (f *Follower) Complete() time.Time { return f.current().reached.at }
 func (f *Follower) AsOf() int64 { return max(f.current().reached.counted.UnixMicro(), 0) }
 
 // Run polls both servers until the context ends.
-func (f *Follower) Run(ctx context.Context) {
+func (f *Follower) Run(ctx context.Context) { f.run(ctx, func(func(postgres.Standing) error) {}) }
+
+// run calls require before each verdict that accepts the replica, with the check that it has passed.
+func (f *Follower) run(ctx context.Context, require func(func(postgres.Standing) error)) {
+	pause := pollEvery
 	for {
-		f.pollPrimary(ctx)
-		f.pollReplica(ctx)
-		f.verdict.Store(&verdict{reached: f.reached, refusal: f.judge()})
-		if err := retry.Sleep(ctx, pollEvery); err != nil {
+		refusal := f.compare(ctx)
+		if refusal == nil {
+			require(f.check)
+		}
+		f.verdict.Store(&verdict{reached: f.reached, refusal: refusal})
+		if errors.Is(refusal, errForbidden) {
+			pause = min(2*pause, maxPause)
+		} else {
+			pause = pollEvery
+		}
+		if err := retry.Sleep(ctx, pause); err != nil {
 			return
 		}
 	}
 }
 
-func (f *Follower) pollPrimary(ctx context.Context) {
+// compare polls both servers, and returns the reason to refuse the replica. The breakers report servers that are down.
+func (f *Follower) compare(ctx context.Context) error {
+	primaryErr := f.pollPrimary(ctx)
+	if errors.Is(primaryErr, errors.ErrUnsupported) {
+		f.last = sighting{} // the primary goes on unseen
+		return errForbidden
+	}
+	if err := f.pollReplica(ctx); errors.Is(err, errors.ErrUnsupported) {
+		return errForbidden
+	}
+	if f.last.at.IsZero() || f.replica == (postgres.Standing{}) {
+		return errUnproven
+	}
+	if err := f.check(f.replica); err != nil {
+		return err
+	}
+	if f.last.at.Sub(f.reached.at) > f.MaxLag {
+		return errTrails
+	}
+	return nil
+}
+
+func (f *Follower) pollPrimary(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	now := sighting{at: time.Now(), counted: f.Counted()}
 	var err error
 	if now.Standing, err = f.Primary(ctx); err != nil {
-		return // the breaker reports it
+		return err
 	}
 	if now.counted.IsZero() && now.Epoch == f.last.Epoch {
 		now.counted = f.last.counted
@@ -103,39 +142,30 @@ func (f *Follower) pollPrimary(ctx context.Context) {
 		f.pending = f.pending[1:]
 	}
 	f.pending = append(f.pending, now)
+	return nil
 }
 
-func (f *Follower) pollReplica(ctx context.Context) {
+func (f *Follower) pollReplica(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	replica, err := f.Replica(ctx)
 	if err != nil {
-		return // the breaker reports it
+		return err
 	}
 	f.replica = replica
+	if !f.follows(replica) {
+		return nil
+	}
 	for i, s := range slices.Backward(f.pending) {
 		if replica.Database == s.Database && replica.Place.Reached(s.Place) {
 			f.reached = s
+			f.floor = s.Place.Bytes
 			f.pending = f.pending[i+1:]
-			return
+			break
 		}
 	}
-}
-
-// judge ignores the replica's present timeline, so that it goes on answering once it is promoted.
-func (f *Follower) judge() error {
-	switch {
-	case f.last.at.IsZero(), f.replica == postgres.Standing{}:
-		return errUnproven
-	case f.replica.Database != f.last.Database:
-		return refuse("it is not a standby of this database")
-	case f.replica.Epoch < f.last.Epoch:
-		return refuse("it has not caught up since its primary's last restart, restore or move of slots")
-	case f.replica.Erased < f.last.Erased:
-		return refuse("it lacks the last erasure")
-	case f.last.at.Sub(f.reached.at) > f.MaxLag, f.replica.Place.Bytes < f.reached.Place.Bytes:
-		return refuse("it trails its primary by more than visibility.cache")
-	default:
-		return nil
+	if replica.Place.Bytes >= f.floor {
+		f.proven = replica.Started
 	}
+	return nil
 }

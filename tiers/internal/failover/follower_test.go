@@ -36,8 +36,16 @@ func (p *pair) pollReplica(context.Context) (postgres.Standing, error) {
 	defer p.mu.Unlock()
 	if !p.paused {
 		p.replica = p.primary
+		p.replica.Started = 2
+		p.replica.InRecovery = true
 	}
 	return p.replica, nil
+}
+
+func (p *pair) promote() {
+	p.replica.Place.Timeline++
+	p.replica.Epoch++
+	p.replica.InRecovery = false
 }
 
 func (p *pair) change(f func(*pair), lasting time.Duration) {
@@ -58,7 +66,7 @@ func TestTheLastVerdictStandsThroughAnOutage(t *testing.T) {
 	}{
 		"current":          {},
 		"a moment behind":  {trails: moment},
-		"promoted":         {during: func(p *pair) { p.replica.Place.Timeline++; p.replica.Epoch++ }},
+		"promoted":         {during: (*pair).promote},
 		"caught up later":  {trails: time.Minute, during: func(p *pair) { p.paused = false }},
 		"far behind":       {trails: 3 * moment, refusal: "trails"},
 		"an erasure":       {trails: moment, before: func(p *pair) { p.primary.Erased++ }, refusal: "erasure"},

@@ -24,11 +24,17 @@ type Replica struct {
 	behind atomic.Int64
 }
 
+// Run is like [Follower.Run], and also holds each read's own server to the verdict.
+func (r *Replica) Run(ctx context.Context) { r.run(ctx, r.Server.Require) }
+
 // Usable reports whether the replica may be asked. A nil Replica may not.
 func (r *Replica) Usable() bool { return r != nil && r.Breaker.Up() && r.Refusal() == nil }
 
 // Probe is the breaker's health check. A refused replica counts as down, so that operators learn of it before an outage.
 func (r *Replica) Probe(ctx context.Context) error {
+	if err := r.Refusal(); errors.Is(err, errForbidden) {
+		return err
+	}
 	lag, err := r.Server.Lag(ctx)
 	if err != nil {
 		return err
