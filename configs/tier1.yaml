@@ -363,8 +363,9 @@ visibility:
   # max_entries: 262144   # less under a memory limit, unless set
   # From tier 2 on: how long the last known visibility is used while the database is
   # down. Items that were not restricted are served for this long; restricted ones, and
-  # later all, get 503. At least cache, at most 24h.
-  stale: 5m
+  # later all, get 503. At least cache, at most 24h. If you set it, it also limits a
+  # replica that receives nothing, at every tier.
+  # stale: 5m
   # A service of yours that decides instead of likectl's own tables; see
   # docs/visibility.md. While it is down, requests get 503.
   authorizer:

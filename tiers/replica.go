@@ -44,6 +44,7 @@ func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
 	r := &failover.Replica{Server: server}
 	r.Replica = server.Standing
 	r.MaxLag = t.cfg.Visibility.Cache
+	r.MaxSilence = t.cfg.Visibility.ReplicaSilence()
 	r.Counted = t.counted
 	r.Primary = afterHandover(primary.Standing, breaker.Err)
 	name := "replica"

@@ -14,6 +14,16 @@ type Visibility struct {
 	MaxEntries int           `mapstructure:"max_entries" is:"local" doc:"cached items, viewers and decisions, about 250 bytes each"`
 	Stale      time.Duration `mapstructure:"stale" is:"local" doc:"how old a decision may be that counts on while the database is down; without one, requests are answered 503"`
 	Authorizer Authorizer    `mapstructure:"authorizer" doc:"a service of yours that decides instead of likectl's own tables"`
+
+	staleIsSet bool
+}
+
+// ReplicaSilence returns how long a replica that receives nothing may answer, or 0 for a whole outage.
+func (v *Visibility) ReplicaSilence() time.Duration {
+	if !v.staleIsSet {
+		return 0
+	}
+	return v.Stale
 }
 
 // Authorizer is an external service that decides who may see an item.

@@ -34,6 +34,8 @@ type Follower struct {
 	Primary, Replica Poll
 	// MaxLag is how far the replica may have trailed when the primary was last seen.
 	MaxLag time.Duration
+	// MaxSilence, unless 0, is how long a replica that receives nothing may answer after the primary was last seen.
+	MaxSilence time.Duration
 	// Counted returns a time on the service's clock up to which the primary has counted all likes, or zero.
 	Counted func() time.Time
 
@@ -43,6 +45,9 @@ type Follower struct {
 	evidence
 	pending []sighting
 	replica postgres.Standing
+	// furthest is the highest position that a standby has replayed, and advanced the time at which it last grew.
+	furthest int64
+	advanced time.Time
 }
 
 // sighting is the result of one poll of the primary. Its times are from before the poll.
@@ -58,6 +63,7 @@ type verdict struct {
 
 var (
 	errUnproven  = refuse("it has not been compared with its primary yet")
+	errSilent    = refuse("it has received nothing for visibility.stale")
 	errForbidden = refuse("the WAL functions are not permitted; grant them to likectl's role, or remove the replica_dsn")
 )
 
@@ -117,6 +123,12 @@ func (f *Follower) compare(ctx context.Context) error {
 	if f.last.at.IsZero() || f.replica == (postgres.Standing{}) {
 		return errUnproven
 	}
+	if primaryErr != nil && f.tooOld(f.last.at) {
+		if f.tooOld(f.advanced) {
+			return errSilent
+		}
+		f.floor = f.furthest // another standby behind the address may be cut off
+	}
 	if err := f.check(f.replica); err != nil {
 		return err
 	}
@@ -125,6 +137,8 @@ func (f *Follower) compare(ctx context.Context) error {
 	}
 	return nil
 }
+
+func (f *Follower) tooOld(t time.Time) bool { return f.MaxSilence > 0 && time.Since(t) > f.MaxSilence }
 
 func (f *Follower) pollPrimary(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
@@ -160,9 +174,14 @@ func (f *Follower) pollReplica(ctx context.Context) error {
 		if replica.Database == s.Database && replica.Place.Reached(s.Place) {
 			f.reached = s
 			f.floor = s.Place.Bytes
+			f.furthest = replica.Place.Bytes // a restore can lower it
 			f.pending = f.pending[i+1:]
 			break
 		}
+	}
+	if replica.Place.Bytes > f.furthest {
+		f.furthest = replica.Place.Bytes
+		f.advanced = time.Now()
 	}
 	if replica.Place.Bytes >= f.floor {
 		f.proven = replica.Started

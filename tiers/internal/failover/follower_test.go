@@ -101,3 +101,20 @@ func TestTheLastVerdictStandsThroughAnOutage(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyASilentReplicaIsLimited(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		p := new(pair)
+		f := &failover.Follower{Primary: p.pollPrimary, Replica: p.pollReplica, MaxLag: time.Second, MaxSilence: time.Minute, Counted: time.Now}
+		go f.Run(t.Context())
+		time.Sleep(time.Second)
+		p.change(func(p *pair) { p.down = true }, 59*time.Second)
+		require.NoError(t, f.Refusal())
+		p.change(func(p *pair) { p.primary.Place.Bytes++ }, 59*time.Second)
+		require.NoError(t, f.Refusal(), "only this instance is cut off")
+		time.Sleep(2 * time.Second)
+		require.ErrorContains(t, f.Refusal(), "visibility.stale")
+		p.change(func(p *pair) { p.down = false }, time.Second)
+		require.NoError(t, f.Refusal())
+	})
+}
