@@ -132,3 +132,16 @@ func (s *Store) writeErr(what string, err error) error {
 	return likes.Errorf(likes.ErrUncertain,
 		"%s in %s: the response was lost, all or nothing of it was applied, repeating is safe: %w", what, s.place, cause)
 }
+
+// explainParameter turns a failure to connect into an ErrInvalid, if a parameter of the connection string caused it.
+func explainParameter(err error) error {
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return err
+	}
+	byPooler := strings.HasPrefix(pgErr.Message, "unsupported startup parameter")
+	if pgErr.Code != "42704" && !byPooler { // undefined_object
+		return err
+	}
+	return likes.Errorf(likes.ErrInvalid, "%w; remove that parameter from the connection string; for TLS, use sslmode", err)
+}

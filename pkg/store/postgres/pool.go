@@ -113,7 +113,7 @@ func connectTo(ctx context.Context, dsn string) (session, error) {
 func connect(ctx context.Context, c *pgx.ConnConfig, path searchPath, settings string) (session, error) {
 	conn, err := pgx.ConnectConfig(ctx, c)
 	if err != nil {
-		return session{}, rootCause(err)
+		return session{}, explainParameter(rootCause(err))
 	}
 	return session{conn, &link{local: settings + path.column(true), path: path}}, nil
 }

@@ -38,6 +38,7 @@ func Parse[Config any](text string, parse func(string) (*Config, error)) (*Confi
 	if err != nil {
 		return nil, invalid(reason(err))
 	}
+	dropORMParameters(config)
 	return config, nil
 }
 
