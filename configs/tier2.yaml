@@ -36,6 +36,9 @@ redis:
   ca_file: ""
   cert_file: ""
   key_file: ""
+  # Accept any certificate, for a service that signs its own. Traffic is encrypted, but
+  # anyone on the network path can pose as the server.
+  tls_skip_verify: false
   # With a master's name, addrs are Redis Sentinels, which have credentials of their own.
   sentinel:
     master: ""

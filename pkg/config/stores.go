@@ -22,7 +22,7 @@ func (p Postgres) Store(dsn Secret) postgres.Config {
 func (r Redis) Store() redis.Config {
 	return redis.Config{
 		Addrs: r.Addrs, Username: r.Username, Password: r.Password.Reveal(),
-		TLS: r.TLS, CAFile: r.CAFile, CertFile: r.CertFile, KeyFile: r.KeyFile,
+		TLS: r.TLS, TLSSkipVerify: r.TLSSkipVerify, CAFile: r.CAFile, CertFile: r.CertFile, KeyFile: r.KeyFile,
 		SentinelMaster: r.Sentinel.Master, SentinelUsername: r.Sentinel.Username, SentinelPassword: r.Sentinel.Password.Reveal(),
 		MaxConns: r.MaxConns, Timeout: r.Timeout, CounterTTL: r.CounterTTL, RecentTTL: r.RecentTTL, KeyPerItem: r.KeyPerItem,
 	}

@@ -25,6 +25,8 @@ type Redis struct {
 	KeyPerItem bool          `mapstructure:"key_per_item" doc:"not needed: an item gets one key anyway; leave it as it is while instances of an earlier release run"`
 	Sentinel   Sentinel      `mapstructure:"sentinel" doc:"finding the master through Redis Sentinel"`
 
+	TLSSkipVerify bool `mapstructure:"tls_skip_verify" doc:"accept any certificate, for a service that signs its own; prefer ca_file"`
+
 	FilterAddrs    []string `mapstructure:"filter_addrs" doc:"from tier 4 on, HOST:PORT of a Redis or cluster for the Bloom filters alone; empty: they are in addrs"`
 	FilterPassword Secret   `mapstructure:"filter_password" doc:"its password, if that differs; prefer LIKECTL_REDIS_FILTER_PASSWORD"`
 }
@@ -111,6 +113,7 @@ func (c Config) checkTier2(report func(ok bool, key, want string)) {
 		report(err == nil && host != "" && isAddress(a), "redis.addrs", notAnAddress(i, a, "6379"))
 	}
 	report(c.Redis.TLS || c.Redis.CAFile+c.Redis.CertFile+c.Redis.KeyFile == "", "redis.tls", needsTLS)
+	report(!c.Redis.TLSSkipVerify || c.Redis.CAFile == "", "redis.tls_skip_verify", "and redis.ca_file exclude each other: leave out one of them")
 	report(c.Redis.AppliedTTL == 0 || c.Redis.AppliedTTL >= minAppliedTTL, "redis.applied_ttl", fmt.Sprintf("want 0s, or at least %v", minAppliedTTL))
 	report(c.Near.Entries <= maxNear, "near.entries", fmt.Sprintf("want at most %d", maxNear))
 	report(c.Near.Fresh <= MaxNearFresh, "near.fresh", fmt.Sprintf("want at most %v", MaxNearFresh))

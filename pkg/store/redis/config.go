@@ -24,6 +24,8 @@ type Config struct {
 	// certificate and its key. All three are paths of PEM files.
 	TLS                       bool
 	CAFile, CertFile, KeyFile string
+	// TLSSkipVerify accepts any certificate of the server.
+	TLSSkipVerify bool
 	// SentinelMaster is the name of a master monitored by Redis Sentinel. If it is set, Addrs holds the addresses of
 	// the sentinels, and SentinelUsername and SentinelPassword are used to log in to them.
 	SentinelMaster, SentinelUsername, SentinelPassword string
@@ -87,6 +89,7 @@ func (c Config) Check() error {
 func (c Config) dialer() (d *dialer, err error) {
 	d = &dialer{timeout: dialFactor * c.Timeout, open: make(map[*socket]bool), dropped: make(map[string]time.Time)}
 	if c.TLS {
+		d.skipVerify = c.TLSSkipVerify
 		if d.tls, err = tlsfiles.Renewing(c.CAFile, c.CertFile, c.KeyFile); err != nil {
 			return nil, fmt.Errorf("redis.%w", err)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
 	"time"
@@ -13,8 +14,9 @@ import (
 // fail over by pointing the address at the new primary. Existing connections then stay on the old primary, which is now
 // a replica, so they must be reopened.
 type dialer struct {
-	tls     func() *tls.Config // may be nil
-	timeout time.Duration
+	tls        func() *tls.Config // may be nil
+	skipVerify bool
+	timeout    time.Duration
 
 	mu      sync.Mutex
 	open    map[*socket]bool
@@ -54,9 +56,13 @@ func (d *dialer) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	}
 	config := d.tls()
 	config.ServerName, _, _ = net.SplitHostPort(addr)
+	config.InsecureSkipVerify = d.skipVerify
 	secure := tls.Client(s, config)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = s.Close()
+		if errors.As(err, new(*tls.CertificateVerificationError)) {
+			err = fmt.Errorf("%w; name its authority in redis.ca_file, or set redis.tls_skip_verify if the service publishes none", err)
+		}
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: conn.RemoteAddr(), Err: err}
 	}
 	return secure, nil
