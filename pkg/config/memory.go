@@ -2,8 +2,8 @@ package config
 
 import "likectl/pkg/internal/memlimit"
 
-// MemoryBudget returns the bytes that Go may use: the lower of GOMEMLIMIT and four fifths of the container's limit. The
-// last fifth is for the program's code, sockets and SQLite. Without either limit, it returns math.MaxInt64.
+// MemoryBudget returns the bytes that Go may use: the lower of GOMEMLIMIT and four fifths of the container's or machine's
+// memory. The last fifth is for the program's code, sockets and SQLite. Without either limit, it returns math.MaxInt64.
 func MemoryBudget() int64 { return memlimit.Budget() }
 
 // fitCaches shrinks the caches, so that they fill about half of a budget. The garbage collector needs the rest.
