@@ -285,7 +285,7 @@ func (r *Report) oldestSnapshot(found *postgres.Inspection) {
 	switch {
 	case found.Longest > maxTransaction || found.SnapshotAge > maxSnapshotAge:
 		r.bad(Warn, check, text, "no row that changed since can be cleaned up: counters get slower and tables grow",
-			"unless it is a backup, end it: see age(backend_xmin) in pg_stat_activity, and age(xmin) in pg_replication_slots")
+			"unless it is a backup, end it: see age(backend_xmin) in pg_stat_activity, age(xmin) in pg_replication_slots, and pg_prepared_xacts")
 	case found.Longest > time.Minute || found.SnapshotAge > maxSnapshotAge/100:
 		r.ok(check, text, "old row versions stay until it ends")
 	}

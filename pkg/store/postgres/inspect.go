@@ -108,8 +108,9 @@ select current_setting('server_version'),
 		and datname is not null and not (usename = current_user and datname = current_database())),
 	current_setting('synchronous_standby_names'),
 	current_setting('archive_mode') <> 'off', current_setting('autovacuum') = 'on',
-	coalesce((select extract(epoch from max(clock_timestamp() - xact_start)) from pg_stat_activity
-		where datname = current_database() and pid <> pg_backend_pid()), 0)::float8`
+	coalesce((select extract(epoch from max(clock_timestamp() - xact_start)) from (
+		select xact_start from pg_stat_activity where datname = current_database() and pid <> pg_backend_pid() and ` + notVacuumSQL + `
+		union all select prepared from pg_prepared_xacts where database = current_database()) t), 0)::float8`
 
 	replicasSQL = "select count(*), count(*) filter (where sync_state in ('sync', 'quorum')), count(sync_state) from pg_stat_replication"
 

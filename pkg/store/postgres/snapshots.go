@@ -6,6 +6,9 @@ import (
 	"time"
 )
 
+// notVacuumSQL leaves out the rows of pg_stat_activity that run a plain VACUUM, which keeps no row versions.
+const notVacuumSQL = "coalesce(leader_pid, pid) not in (select pid from pg_stat_progress_vacuum)"
+
 // oldestSnapshotSQL returns the transaction id from which vacuum must keep row versions, the number of transactions since,
 // and the age of the transaction that needs them. That age is 0 for a replica, and hidden for the sessions of other roles.
 // Autovacuum has no role, and keeps nothing.
@@ -13,6 +16,8 @@ const oldestSnapshotSQL = `
 select id::text::bigint, age(id)::bigint, coalesce(extract(epoch from clock_timestamp() - xact_start), 0)::float8 from (
 	select unnest(array[backend_xmin, backend_xid]) as id, xact_start from pg_stat_activity
 	where usesysid is not null and pid <> pg_backend_pid() and coalesce(datname, current_database()) = current_database()
+		and ` + notVacuumSQL + `
+	union all select transaction, prepared from pg_prepared_xacts where database = current_database()
 	union all select xmin, null from pg_replication_slots) s
 where age(id) > 0 and id is not null order by 2 desc, 3 desc limit 1`
 

@@ -127,3 +127,33 @@ func TestOldestSnapshot(t *testing.T) {
 	execute(t, backup, "commit")
 	poll(t, "no snapshot is left", func() bool { return oldest() == 0 })
 }
+
+func TestOldestSnapshot_OnlyWhatKeepsRows(t *testing.T) {
+	t.Parallel()
+	r := newCached(t, containers.StartPostgres(t, "max_prepared_transactions=1", "autovacuum=off"))
+	oldest := func(t *testing.T) time.Duration {
+		execute(t, r.conn, "select txid_current()")
+		age, err := r.OldestSnapshot(t.Context())
+		require.NoError(t, err)
+		return age
+	}
+	t.Run("a prepared transaction", func(t *testing.T) {
+		execute(t, r.conn, "begin; select txid_current(); prepare transaction 'forgotten'")
+		defer execute(t, r.conn, "rollback prepared 'forgotten'")
+		require.Positive(t, oldest(t))
+		require.Positive(t, inspect(t, r.dsn).Longest)
+	})
+	t.Run("a manual vacuum", func(t *testing.T) {
+		conn := connect(t, r.dsn)
+		execute(t, conn, "create table big as select generate_series(1, 200000); set vacuum_cost_delay = 100; set vacuum_cost_limit = 1")
+		vacuum := conn.PgConn().Exec(t.Context(), "vacuum big")
+		defer func() { _ = vacuum.Close() }()
+		defer execute(t, r.conn, "select pg_cancel_backend(pid) from pg_stat_progress_vacuum")
+		poll(t, "the vacuum runs", func() bool {
+			n, err := r.Int(t.Context(), "select count(*) from pg_stat_progress_vacuum")
+			return err == nil && n == 1
+		})
+		require.Zero(t, oldest(t))
+		require.Zero(t, inspect(t, r.dsn).Longest)
+	})
+}
