@@ -269,7 +269,7 @@ func probed(h logtier.AggregatorHooks, done []func(error)) logtier.AggregatorHoo
 
 // withLogging adds logging to the hooks for events that need an operator.
 func (t *Tier) withLogging(h logtier.AggregatorHooks) logtier.AggregatorHooks {
-	letter, out := h.DeadLetter, h.OutOfLog
+	letter, out, regained := h.DeadLetter, h.OutOfLog, h.Regained
 	h.DeadLetter = func(cluster, partition int, offset int64, reason, err error) {
 		if err != nil {
 			t.log.Warn("a log record cannot be dead-lettered; its partition is blocked until it can", "database", cluster, "partition", partition, "offset", offset, "error", err)
@@ -289,6 +289,9 @@ func (t *Tier) withLogging(h logtier.AggregatorHooks) logtier.AggregatorHooks {
 	h.Regained = func(cluster int, slots shard.Set) {
 		t.log.Error("a database had lost its slots and has them again: it lost commits, or an older backup was restored; `likectl reconcile "+
 			"--from-log --dry-run` lists what is missing", "database", cluster, "slots", slots.String())
+		if regained != nil {
+			regained(cluster, slots)
+		}
 	}
 	return h
 }
