@@ -65,6 +65,7 @@ func (w *Walk) runFull(ctx context.Context) error {
 		w.saveCheckpoint(ctx)
 		return err
 	}
+	w.uncache(ctx)
 	return w.clearCheckpoint(ctx)
 }
 

@@ -54,6 +54,9 @@ type Config struct {
 	// empty, the cache is not checked, because a full scan would raise false alarms. They occur at tiers that use
 	// log offsets as versions, where a cache entry briefly looks wrong after a user is erased.
 	Cache Cache
+	// Uncache, if not nil, is called with Keys after a scan that may repair. It ends cached counts such as views, which
+	// have no edges that would reveal an edit.
+	Uncache func(context.Context, []store.Key) error
 	// Votes, if not nil, checks the items in Keys for conflicting votes. It runs after the counters have been
 	// compared.
 	Votes Votes
@@ -205,6 +208,7 @@ func (w *Walk) runKeys(ctx context.Context) error {
 	if err := w.compareCache(ctx); err != nil {
 		return err
 	}
+	w.uncache(ctx)
 	return w.checkVotes(ctx, pace.New(w.config.PerSecond).Wait)
 }
 
@@ -251,6 +255,16 @@ func (w *Walk) compareCache(ctx context.Context) (err error) {
 		return fmt.Errorf("compare the cache: %w", err)
 	}
 	return nil
+}
+
+// uncache only reports a failure, because the stored counters are right by now.
+func (w *Walk) uncache(ctx context.Context) {
+	if w.config.Uncache == nil || w.config.DryRun {
+		return
+	}
+	if err := w.config.Uncache(ctx, w.config.Keys); err != nil {
+		w.notify("the cache was not emptied, so views that were edited by SQL may show their old counts; if there are any, run this again: %v", err)
+	}
 }
 
 // handle repairs a wrong counter and reports it. In a dry run, it only reports it.
