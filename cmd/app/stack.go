@@ -149,7 +149,7 @@ func (s *stack) adminHandler() http.Handler {
 		Auditor: s.Tier.Auditor, Walker: s.Tier.Walker, Hot: s.hot, Shards: s.Tier.Shards, Erasures: s.erasures, Types: s.cfg.Items.Types,
 		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log, Transfer: s.Tier, StoreName: s.Tier.StoreName,
 		IDs: s.Tier.Codec, Counters: s.Tier.Counters, MergeItems: s.Tier.MergeItems, Checkpoints: s.Tier.Checkpoints(),
-		Cache: s.Tier.Cache, Drifted: s.metrics.Drifted, Reconciled: s.metrics.Reconciled,
+		Cache: s.Tier.Cache, Uncache: s.Tier.Uncache, Drifted: s.metrics.Drifted, Reconciled: s.metrics.Reconciled,
 	}
 	if waiting := s.Tier.Stores.Spool; waiting != nil {
 		config.Spool = waiting

@@ -120,6 +120,7 @@ func (t *Tier) openRest(ctx context.Context) error {
 		when(!answered && !needs.Log, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.requireSingleDatabase) }),
 		when(!answered && t.isServer() && !t.Placed, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.CheckRules) }),
 		when(!answered, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.check) }),
+		when(needs.Cache, t.sweepAfterTier1),
 		// Health checks report the first database as down for as long as writes are refused.
 		when(!answered && t.Stores.Admit != nil, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.Stores.Admit) }))
 }

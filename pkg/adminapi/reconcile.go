@@ -42,6 +42,7 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c.RightAt, c.Cache, c.Votes = h.rightAt, h.config.Cache, h.config.Votes
+	c.Uncache = h.config.Uncache
 	c.IDs = h.config.ScanIDs
 	c.Checkpoints = h.config.Checkpoints
 	ctx, cancel := context.WithCancel(r.Context())

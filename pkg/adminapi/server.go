@@ -34,6 +34,8 @@ type Config struct {
 	Transfer store.Transfer
 	// Cache, if not nil, lets reconciliation check the cached counts too.
 	Cache reconcile.Cache
+	// Uncache is [reconcile.Config.Uncache].
+	Uncache func(context.Context, []store.Key) error
 	// Votes, if not nil, is checked during reconciliation.
 	Votes reconcile.Votes
 	// ScanIDs, if not nil, runs during a full reconciliation.
