@@ -58,6 +58,7 @@ func (t *Tier) databaseEpochs(ctx context.Context) ([]likes.Epoch, error) {
 func (t *Tier) Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error) {
 	c.Votes, c.IDs = t.Conflicts(), t.ScanIDs
 	c.Checkpoints = t.Checkpoints()
+	c.Uncache = t.Uncache
 	walk, err := reconcile.New(t.Auditor, c, found)
 	if err != nil {
 		return reconcile.Summary{}, err
