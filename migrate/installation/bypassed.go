@@ -14,28 +14,24 @@ import (
 // This file ends cached values after writes that bypassed the cache. It deletes keys, because running instances of tier 2
 // would notice a new epoch only on new connections.
 
-// ownRedis returns the Redis of the tier's servers, and the prefix of their keys. It fails if another store uses it.
-func (t *Tier) ownRedis(ctx context.Context) (cache *redis.Store, prefix string, err error) {
-	cache = t.Stores.Cache
-	if cache == nil {
-		cache, err = t.derived.openCache(ctx)
-	}
-	if err != nil {
-		return nil, "", err
-	}
+// inOwnRedis calls do with the Redis of the tier's servers and the prefix of their keys, unless another store uses those.
+func (t *Tier) inOwnRedis(ctx context.Context, do func(cache *redis.Store, prefix string) error) error {
 	id, err := identity.Of(ctx, t.Tables()[0])
-	if err != nil {
-		return nil, "", err
-	}
-	return cache, t.cachePrefixes()[0], cache.CheckOwner(ctx, id)
-}
-
-func (t *Tier) sweepRedis(ctx context.Context) error {
-	cache, prefix, err := t.ownRedis(ctx)
 	if err != nil {
 		return err
 	}
-	return cache.Sweep(ctx, prefix)
+	c := t.derived.config
+	c.Prefix += t.Side.CachePrefix()
+	return withRedis(ctx, c, func(cache *redis.Store) error {
+		if err := cache.CheckOwner(ctx, id); err != nil {
+			return err
+		}
+		return do(cache, c.Prefix)
+	})
+}
+
+func (t *Tier) sweepRedis(ctx context.Context) error {
+	return t.inOwnRedis(ctx, func(cache *redis.Store, prefix string) error { return cache.Sweep(ctx, prefix) })
 }
 
 // sweepAfterTier1 empties the cache if the last server ran without it. A migration uses new keys instead, and an embedded
@@ -86,12 +82,11 @@ func (t *Tier) uncacheTallies(ctx context.Context, keys []store.Key) error {
 		}
 	}
 	tallies = slices.Compact(tallies)
-	cache, prefix, err := t.ownRedis(ctx)
-	if err != nil {
-		return err
-	}
 	// A dirty row reaches the instances' memory, but at tier 2 it replaces only older versions in Redis.
-	if err := cache.Evict(ctx, []string{prefix}, tallies); err != nil {
+	err := t.inOwnRedis(ctx, func(cache *redis.Store, prefix string) error {
+		return cache.Evict(ctx, []string{prefix}, tallies)
+	})
+	if err != nil {
 		return err
 	}
 	return sqlstore.Of(t.Stores.Databases[0]).MarkDirty(ctx, tallies)
