@@ -112,6 +112,9 @@ func openRecorded(ctx context.Context, own config.Config, o Options) (*Tier, err
 
 // OpenSide opens the other tier of a migration. The new tier shares the data folder of t.
 func (t *Tier) OpenSide(ctx context.Context, cfg config.Config, side migrate.Side, o Options) (*Tier, error) {
+	if err := requireSameDatabase(ctx, t.shared, t.Config, cfg, side); err != nil {
+		return nil, err
+	}
 	next := newTier(cfg, o)
 	next.Side, next.Placed, next.Secret, next.local, next.log = side, true, t.Secret, t.local, t.log
 	next.ruleSource = t.ruleSource

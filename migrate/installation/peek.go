@@ -105,9 +105,12 @@ func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, 
 	}
 	if record.Exists() && !sides.Matches(cfg, &record, record.Open()[0]) {
 		moved, err := sides.MovedConfig(cfg, &record, true)
-		// If the service has moved to another database, there is nothing to check here.
-		if err != nil || moved.Postgres.DSN != cfg.Postgres.DSN {
+		if err != nil {
 			return err
+		}
+		if moved.Postgres.DSN != cfg.Postgres.DSN { // the other checks need the databases of moved
+			first, _ := all[0].(*postgres.Store)
+			return requireSameDatabase(ctx, first, cfg, moved, record.Open()[0])
 		}
 		cfg = moved
 	}

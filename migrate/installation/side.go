@@ -55,7 +55,7 @@ func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 			// The error shows again when the other store is opened.
 			t.log.Debug("the record of the migration was not passed on", "error", err)
 		}
-		moved, err := sides.MovedConfig(own, &t.Record, serve)
+		moved, err := t.movedConfig(ctx, own)
 		return cmp.Or[error](usage.Mark(err), &reopenError{moved})
 	}
 	if !serve && t.Record.Active() && (t.Record.Copies() || t.Record.Repartitions()) && !t.options.Migrate {
