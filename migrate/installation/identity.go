@@ -2,15 +2,12 @@ package installation
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"likectl/migrate"
-	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/identity"
-	"likectl/pkg/usage"
 )
 
 // openIdentified is [Tier.openRest], but first identifies the store. If the first database is down, that follows when it responds.
@@ -67,7 +64,7 @@ func (t *Tier) StoreName() string {
 
 // NameStore returns the [Tier.StoreName] of the configured store.
 func NameStore(ctx context.Context, cfg config.Config) (string, error) {
-	t, err := OpenTier(ctx, cfg, Options{KeepBacklog: true, Migrate: true})
+	t, err := OpenTier(ctx, cfg, Options{KeepBacklog: true, Migrate: true, anyWriter: true})
 	if err != nil {
 		return "", err
 	}
@@ -88,17 +85,4 @@ func PeekName(ctx context.Context, cfg config.Config) string {
 		return nil
 	})
 	return strings.Join(names, ", ")
-}
-
-// RenewIdentity gives the configured store a new identity. No server may be running on it.
-func RenewIdentity(ctx context.Context, cfg config.Config) (err error) {
-	t, err := OpenTier(ctx, cfg, Options{})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
-	if err := sides.RefuseRunning(ctx, t.Registry()); err != nil {
-		return usage.Mark(fmt.Errorf("%s: %w; nothing was changed", t.StoreName(), err))
-	}
-	return identity.Renew(ctx, t.Tables()[0])
 }

@@ -11,6 +11,7 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/fromlog"
+	"likectl/pkg/identity"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
@@ -25,6 +26,7 @@ func (t *Tier) logConfig(ctx context.Context) (kafka.Config, error) {
 	c := t.Config.Kafka.Store()
 	c.Create, c.Logger = true, t.log
 	if len(c.Addrs) > 0 {
+		c.Identity = t.Identity
 		return c, nil
 	}
 	t.local.logMu.Lock()
@@ -63,8 +65,8 @@ func OpenLogs(ctx context.Context, cfg config.Config) (_, _ store.Log, closeBoth
 	return main, dead, func(context.Context) error { return errors.Join(main.Close(), dead.Close()) }, nil
 }
 
-// CheckAppend fails if aggregators might never read what a command appends to the configured topic. It cannot tell, and
-// returns nil, if no database is configured.
+// CheckAppend fails if aggregators might never read what a command appends to the configured topic, or if another store's
+// would. It cannot tell, and returns nil, if no database is configured.
 func CheckAppend(ctx context.Context, cfg config.Config) error {
 	if cfg.Postgres.DSN == "" {
 		return nil
@@ -83,7 +85,18 @@ func CheckAppend(ctx context.Context, cfg config.Config) error {
 	if r.Active() {
 		return usage.Errorf("a migration is under way, and may close topic %s; nothing was changed; finish it or roll it back first", cfg.Kafka.Topic)
 	}
-	return refuseRetired(&r, cfg.Kafka.Topic)
+	if err := refuseRetired(&r, cfg.Kafka.Topic); err != nil {
+		return err
+	}
+	id, err := identity.Of(ctx, db.Tables())
+	if err != nil {
+		return err
+	}
+	user, err := readTopicUser(ctx, db, id, cfg.Kafka.Topic)
+	if err != nil {
+		return err
+	}
+	return user.check(ctx, cfg.Kafka.Store())
 }
 
 // refuseRetired fails if a migration has closed the topic.
@@ -96,9 +109,19 @@ func refuseRetired(r *migrate.Record, topic string) error {
 
 // openLog opens the log, and makes its topic if that is missing.
 func (t *Tier) openLog(ctx context.Context) (err error) {
-	if t.kafka, err = t.logConfig(ctx); err == nil {
-		t.Stores.Log, err = t.openLate(ctx, t.kafka)
+	t.kafka, err = t.logConfig(ctx)
+	if err != nil {
+		return err
 	}
+	user, err := t.topicUser(ctx)
+	if err != nil {
+		return err
+	}
+	c := t.kafka
+	if !t.options.anyWriter {
+		c.Admit = user.admit
+	}
+	t.Stores.Log, err = t.openLate(ctx, c)
 	return err
 }
 

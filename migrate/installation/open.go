@@ -42,6 +42,8 @@ type Options struct {
 
 	// foldersTier opens an embedded store at its own tier, even if the configured one could read it.
 	foldersTier bool
+	// anyTopic opens databases that do not know the configured topic. anyWriter opens a topic that another store uses.
+	anyTopic, anyWriter bool
 }
 
 func newTier(cfg config.Config, o Options) *Tier {

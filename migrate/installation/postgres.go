@@ -117,7 +117,7 @@ func (t *Tier) openOne(ctx context.Context, dsn config.Secret) (*postgres.Store,
 	if late {
 		c.Accept = t.key.Accept
 	}
-	if t.Config.Needs().Log && t.options.ClosedTopic == "" {
+	if t.Config.Needs().Log && t.options.ClosedTopic == "" && !t.options.anyTopic {
 		c.Topic = t.Config.Kafka.Topic
 	}
 	db, err := postgres.Open(ctx, c)

@@ -30,6 +30,7 @@ type request struct {
 // next is read.
 type records struct {
 	rs         []store.Record
+	first      []protocol.Header // further headers of the first record
 	next       int
 	now        protocol.Record
 	key, value text
@@ -58,6 +59,9 @@ func (r *records) ReadRecord() (*protocol.Record, error) {
 	from := &r.rs[r.next]
 	r.next++
 	r.now = protocol.Record{Time: from.Time, Key: r.key.of(from.Key), Value: r.value.of(from.Value)}
+	if r.next == 1 {
+		r.now.Headers = r.first
+	}
 	for name, value := range from.Headers {
 		r.now.Headers = append(r.now.Headers, protocol.Header{Key: name, Value: []byte(value)})
 	}
@@ -119,8 +123,9 @@ func (l *Log) request(all *[]*request, leader int) *request {
 func (l *Log) send(ctx context.Context, r *request, parts []store.Part) {
 	t := &r.topics[0]
 	t.Topic, t.Partitions, r.reads = l.cfg.Topic, t.Partitions[:0], r.reads[:0]
+	first := l.batchHeaders()
 	for _, i := range r.at {
-		r.reads = append(r.reads, records{rs: parts[i].Records})
+		r.reads = append(r.reads, records{rs: parts[i].Records, first: first})
 	}
 	for n, i := range r.at {
 		t.Partitions = append(t.Partitions, produce.RequestPartition{

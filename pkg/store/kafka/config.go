@@ -46,6 +46,11 @@ type Config struct {
 	Timeout  time.Duration
 	MaxFetch int
 	Logger   *slog.Logger
+
+	// Identity, if set, returns the store that [Log.Writers] will report for the appended records, or "" if it is unknown.
+	Identity func() string
+	// Admit, if set, must accept the open topic before a [Late] uses it.
+	Admit func(context.Context, *Log) error
 }
 
 // Mechanism is a SASL mechanism.

@@ -127,7 +127,7 @@ func (l *Late) try(ctx context.Context) *openAttempt {
 	ctx, try.cancel = context.WithTimeout(context.WithoutCancel(ctx), openTimeout)
 	go func() {
 		defer try.cancel()
-		found, err := Open(ctx, l.cfg)
+		found, err := openAdmitted(ctx, l.cfg)
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if err == nil {

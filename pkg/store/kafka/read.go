@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	driver "github.com/segmentio/kafka-go"
 	"github.com/segmentio/kafka-go/protocol"
@@ -26,6 +27,8 @@ type reader struct {
 	ends      []int        // end offset of each key and value in text
 	rs        []store.Record
 	reserved  int // its share of the log's budget
+
+	writers map[string]time.Time // nil except in [Log.Writers]
 }
 
 // Read implements [store.Log].
@@ -161,6 +164,9 @@ func (r *reader) decode(batch []byte) error {
 		if err := errors.Join(r.copy(rec.Key), r.copy(rec.Value)); err != nil {
 			return err
 		}
+		if r.writers != nil {
+			r.noteWriter(rec)
+		}
 		if rec.Offset < r.next { // a batch is sent whole, so it may begin before the requested offset
 			r.text, r.ends = r.text[:r.end(len(r.ends)-2)], r.ends[:len(r.ends)-2]
 			continue
@@ -203,6 +209,9 @@ func (r *reader) copy(b protocol.Bytes) error {
 }
 
 func headers(hs []protocol.Header) map[string]string {
+	if len(hs) > 0 && hs[0].Key == storeHeader {
+		hs = hs[1:]
+	}
 	if len(hs) == 0 {
 		return nil
 	}

@@ -63,6 +63,30 @@ func (s *Store) RaiseEpoch(ctx context.Context) error {
 	})
 }
 
+// Topics returns the topics for which the database has offsets.
+func (s *Store) Topics(ctx context.Context) ([]string, error) {
+	return list(ctx, s, "list the topics", func(topic *string) []any { return []any{topic} }, "select distinct topic from likectl_log order by topic")
+}
+
+// HasAggregators reports whether an aggregator is applying any topic to the database.
+func (s *Store) HasAggregators(ctx context.Context) (bool, error) {
+	alive, err := list(ctx, s, "list the aggregators", func(b *bool) []any { return []any{b} }, "select until > clock_timestamp() from likectl_members")
+	return slices.Contains(alive, true), err
+}
+
+// ReplaceTopics forgets all applied offsets, and binds the database to the start of one topic. It raises the epoch,
+// because the versions of counts are offsets.
+func (s *Store) ReplaceTopics(ctx context.Context, topic string) error {
+	const forgetSQL = "; update likectl_meta set epoch = epoch + 1; delete from likectl_log; delete from likectl_members"
+	return s.transact(ctx, "bind topic "+topic, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, pauseWindowsSQL+forgetSQL); err != nil {
+			return err
+		}
+		_, err := tx.Exec(ctx, "insert into likectl_log (topic, partition) values ($1::text, 0)", topic)
+		return err
+	})
+}
+
 // Spread reports whether all readers of the topic support two features: view events in any stripe, and a separate
 // heartbeat key for each database. The flag is stored in likectl_placements.
 func (s *Store) Spread(ctx context.Context, topic string) (bool, error) {
