@@ -37,6 +37,8 @@ type Member struct {
 	// Databases lists how many databases the instance knows in each region, as in "us-west:2 eu-west:1". It is empty
 	// below tier 5, and in versions whose regions cannot grow.
 	Databases string `json:"databases,omitempty"`
+	// Rules is a digest of the rules that the instance sets. It is empty in earlier versions and inside other programs.
+	Rules string `json:"rules,omitempty"`
 	// Spooled is the number of operations in the instance's spool.
 	Spooled int `json:"spooled,omitempty"`
 	// HasSpool is true if the instance spools writes during an outage, when it may be unable to report them.

@@ -14,6 +14,9 @@ import (
 // rulesEvery is how often a worker compares its rules with the store's.
 const rulesEvery = time.Second
 
+// restoreEvery is how often an API server checks whether another one has replaced its rules.
+const restoreEvery = 5 * time.Second
+
 // adoptRules gives an API server the rules that it keeps from the store, and reopens the parts that depend on them.
 func (s *Server) adoptRules(ctx context.Context, t *installation.Tier) error {
 	rules := t.Base.Rules()
@@ -37,6 +40,18 @@ func (s *Server) settleRules(ctx context.Context) {
 	}
 	if s.tier().RulesMayChange() {
 		s.opened.Go(ctx, "rules", s.watchRules)
+	}
+	if s.cfg.Has(config.RoleAPI) {
+		s.opened.Go(ctx, "recorded rules", s.restoreRules)
+	}
+}
+
+// restoreRules undoes the rules of a server that has been withdrawn.
+func (s *Server) restoreRules(ctx context.Context) {
+	for retry.Sleep(ctx, restoreEvery) == nil {
+		if err := s.tier().RestoreRules(ctx); err != nil { // the tier reports database outages
+			s.log.Debug("the recorded rules were not checked", "error", err)
+		}
 	}
 }
 

@@ -54,6 +54,7 @@ var _ migrate.Host = (*Host)(nil)
 // Describe implements [migrate.Host].
 func (h *Host) Describe() migrate.Member {
 	m := migrate.Member{Tier: h.Serving().Tier.Side.Tier, Aggregates: true, Databases: migrate.DatabasesOf(h.Serving().Tier.Config.Regions...)}
+	m.Rules = h.Serving().rules
 	for _, s := range h.stacks {
 		m.Aggregates = m.Aggregates && (!s.Tier.Side.Needs().Log || s.Tier.Behind != nil)
 		for _, b := range s.Tier.Backends {

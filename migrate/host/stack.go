@@ -35,6 +35,7 @@ type Stack struct {
 	Opened, Workers lifecycle.Stack
 
 	host    *Host
+	rules   string // see [migrate.Member.Rules]
 	calls   calls
 	catalog catalogCheck
 
@@ -44,7 +45,7 @@ type Stack struct {
 
 // newStack builds a stack and takes ownership of its tier. The tier's secret must be loaded.
 func (h *Host) newStack(ctx context.Context, t *installation.Tier) (s *Stack, err error) {
-	s = &Stack{Tier: t, host: h}
+	s = &Stack{Tier: t, host: h, rules: t.RulesDigest()}
 	s.Opened.Push("tier", t.Close)
 	if s.Ladder, err = t.StartProbes(ctx, h.Log); err == nil {
 		s.Health = httpapi.NewHealth(h.Log, s.Ladder)

@@ -33,9 +33,9 @@ func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, i
 	case e.t.Migration().Active():
 		err = usage.Errorf("users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
 	case e.t.Config.Needs().Log: // with a log, the merge waits for pending writes in a later step
-		err = e.t.checkUpstream(ctx)
+		err = inOrder(ctx, e.t.checkMergeRules, e.t.checkUpstream)
 	default:
-		err = inOrder(ctx, e.t.checkUpstream, e.t.localBarrier, awaitStages(e.t.upstream(true)...))
+		err = inOrder(ctx, e.t.checkMergeRules, e.t.checkUpstream, e.t.localBarrier, awaitStages(e.t.upstream(true)...))
 	}
 	if err != nil {
 		return err

@@ -25,6 +25,8 @@ type local struct {
 	followed atomic.Pointer[migrate.Record]
 	identity atomic.Pointer[string] // a migration keeps it
 	feeds    atomic.Int64           // the number of tiers that run the change feed
+	// setsRules is true in an API server that has passed the checks of its start.
+	setsRules atomic.Bool
 	// striped is the open tier that keeps its edges in Cassandra.
 	striped atomic.Pointer[Tier]
 	// topics maps the name of each open topic to its *Tier.

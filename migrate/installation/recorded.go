@@ -216,7 +216,11 @@ func (t *Tier) RecordServer(ctx context.Context) error {
 		}
 		return t.RecordProfile(ctx)
 	}
+	defer t.local.setsRules.Store(true)
 	keys, err := t.ReplaceRules(ctx, t.Base.Rules())
+	if err == nil && t.shared != nil {
+		err = t.Tables()[0].SetNote(ctx, rulesWriterNote, digestOf(t.Base.Rules()))
+	}
 	if len(keys) > 0 {
 		t.log.Warn("this configuration lifts restrictions that the store had, so users can see more than before; "+
 			"if that is not intended, set these keys and restart", "keys", keys)

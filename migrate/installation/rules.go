@@ -24,7 +24,10 @@ func (t *Tier) Writer() *rules.Writer {
 
 // Conflicts returns the check with which a reconcile finds conflicting votes in exclusive groups.
 func (t *Tier) Conflicts() rules.Conflicts {
-	return rules.Conflicts{Writer: t.Rules(), Walker: t.Walker, Barrier: t.localBarrier}
+	w := t.Rules()
+	clears := &agreedClears{t: t, next: w.Next}
+	w.Next = clears.apply
+	return rules.Conflicts{Writer: w, Walker: t.Walker, Barrier: t.localBarrier}
 }
 
 // APICounters returns the counters that the API exposes.
