@@ -171,8 +171,13 @@ func (n *Node) sync(ctx context.Context) error {
 
 // follow applies a record to the host, and reports whether that succeeded.
 func (n *Node) follow(ctx context.Context, r Record) bool {
-	if n.latest.Swap(&r).Sequence != r.Sequence {
+	last := n.latest.Swap(&r)
+	if last.Sequence != r.Sequence {
 		n.backoff = 0
+	}
+	if r.Sequence < last.Sequence && r.Started.Before(last.Started) {
+		n.log.Error("the database has lost the record of a migration, as after a failover; acknowledged likes may wait in a topic that nobody reads; "+
+			"see docs/migrate.md#when-something-goes-wrong", "source_topic", last.Side(Source).Topic, "target_topic", last.Side(Target).Topic)
 	}
 	if r.Sequence == n.self.Confirmed {
 		return true

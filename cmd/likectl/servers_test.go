@@ -64,6 +64,9 @@ func TestOnKafka(t *testing.T) {
 		"a restore that loses text ids":                restoreLosesTextIDs,
 		"the date of a receipt":                        receiptCoversSegments,
 		"a start with a target while Postgres is down": blindStartKeepsRules,
+		"the staging recipe":                           stagingRecipe,
+		"two stores on one topic":                      twoStoresOnOneTopic,
+		"a failover that loses a migration":            failoverLosesAMigration,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

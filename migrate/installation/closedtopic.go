@@ -91,5 +91,5 @@ func (t *Tier) BindTopic(ctx context.Context) (int, error) {
 			return 0, err
 		}
 	}
-	return len(all), nil
+	return len(all), t.Tables()[0].SetNote(ctx, appliedNote(t.options.ClosedTopic), "yes")
 }

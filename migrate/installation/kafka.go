@@ -170,6 +170,8 @@ func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 		if c, err = t.closedLog(ctx, c); err != nil {
 			return s, err
 		}
+	} else {
+		t.warnLostTopics(ctx)
 	}
 	log, err := kafka.Open(ctx, c)
 	if err != nil {

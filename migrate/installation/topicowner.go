@@ -14,6 +14,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
@@ -162,7 +163,8 @@ func DiagnoseTopics(ctx context.Context, cfg config.Config) (findings []doctor.F
 		if err != nil {
 			return err
 		}
-		findings = user.findings(ctx, cfg.Kafka)
+		first, _ := all[0].(*postgres.Store)
+		findings = append(user.findings(ctx, cfg.Kafka), lostTopics(ctx, cfg, first)...)
 		return nil
 	})
 	return findings

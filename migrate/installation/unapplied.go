@@ -11,8 +11,9 @@ import (
 )
 
 // WarnUnapplied warns if a higher tier has left operations in the data folder that the start could not apply. The server still
-// starts, because a lower tier is useful as a fallback and the operations can be applied later.
+// starts, because a lower tier is useful as a fallback and the operations can be applied later. It also warns of a lost topic.
 func (t *Tier) WarnUnapplied(ctx context.Context) {
+	t.warnLostTopics(ctx)
 	if !t.Config.Needs().Log && t.Config.Postgres.DSN == "" {
 		topic, ends, endsErr := t.logEnds(ctx)
 		n, err := t.leftInLog(ctx, topic, ends)
