@@ -135,6 +135,20 @@ func TestRules_AnUnchangedTargetKeepsThem(t *testing.T) {
 	require.NotContains(t, s.request(t, "GET", savers, ""), `"hidden":true`)
 }
 
+func TestRules_AVariableLiftsWhatATargetKeeps(t *testing.T) {
+	s := startWith(t, private+"items: {registered: true}")
+	s.migrateTo(bare, "run")
+	s.stop(os.Interrupt)
+	s.tier = 2
+	s.writeFile("walk.yaml", bare)
+	s.server = s.command("serve", "--listen", s.api, "--admin-listen", s.admin)
+	s.server.Env = append(s.server.Env, "LIKECTL_ITEMS_REGISTERED=false")
+	require.NoError(t, s.server.Start())
+	s.until(`"mode":1,`, "GET", "/readyz", "")
+	s.answers("200 OK", "POST", "/v1/like", firstLike)
+	s.answers(`"hidden":true`, "GET", savers, "")
+}
+
 func TestRules_AnEditedTargetIsAnOrdinaryFile(t *testing.T) {
 	s := startWith(t, private)
 	s.writeFile("walk.yaml", bare)

@@ -88,7 +88,11 @@ func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config
 	if pending && rec.HasPolicy() {
 		rules.Policy = rec.Policy
 	}
-	return cfg.WithRules(rules), nil
+	cfg = cfg.WithRules(rules)
+	if pending && r.Active() { // a rollback must find the source's rules
+		return cfg, nil
+	}
+	return cfg.WithVariablesOf(own), nil
 }
 
 // followRules gives the tier the rules that its process must run with. own is the configuration that the process was given.

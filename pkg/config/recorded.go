@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"reflect"
+	"strings"
 
 	"github.com/spf13/viper"
 
@@ -52,6 +54,20 @@ func (c Config) WithRules(r profile.Rules) Config {
 		c.Visibility.Authorizer = authorizer
 	}
 	return c.WithPolicy(r.Policy)
+}
+
+// WithVariablesOf returns c with the rules and features that own has from environment variables.
+func (c Config) WithVariablesOf(own Config) Config {
+	for _, tag := range []string{rule, schema} {
+		given := own.keysThatAre(tag)
+		for key, value := range c.keysThatAre(tag) {
+			isFeature := value.Kind() == reflect.Bool && !strings.HasPrefix(key, "ids.") // the data fixes the ids
+			if hasVariable(key) && (tag == rule || isFeature) {
+				value.Set(given[key])
+			}
+		}
+	}
+	return c.WithPolicy(c.Policy())
 }
 
 // RulesDigest identifies the rules that c's file spells out, even at their default values. Other keys, comments and the
