@@ -47,6 +47,8 @@ type checkpoint struct {
 	Tier         int
 	Epochs       string
 	Began, Saved time.Time
+	// Outdated is set if a dry run has found a difference since, which may lie before the position.
+	Outdated bool `json:",omitempty"`
 
 	Step step
 	// Key is the position among the counters, and Edge that in the check of text ids. Done is the step's work before them.
@@ -65,7 +67,7 @@ type saver struct {
 	warned    bool
 }
 
-// resume takes over the checkpoint of an earlier scan, if it should. A dry run writes nothing, so it has no checkpoints.
+// resume takes over the checkpoint of an earlier scan, if it should. A dry run has no checkpoints.
 func (w *Walk) resume(ctx context.Context) error {
 	c := w.config.Checkpoints
 	if c == nil || w.config.DryRun {
@@ -98,6 +100,7 @@ func (w *Walk) resume(ctx context.Context) error {
 		return nil
 	}
 	old.Epochs = w.at.Epochs
+	old.Outdated = false
 	w.at = old
 	w.sum = old.Summary
 	w.notify("resuming %s; --restart starts over", run)
@@ -111,11 +114,34 @@ func (w *Walk) doubt(old checkpoint) string {
 		return ""
 	case old.Epochs != w.at.Epochs:
 		return "a database was restarted or restored"
+	case old.Outdated:
+		return "a dry run has found differences since"
 	case time.Since(old.Saved) > maxResumeAge:
 		return "it stopped over a day ago"
 	default:
 		return ""
 	}
+}
+
+// outdateCheckpoint keeps the next full scan from skipping the differences that a dry run has found.
+func (w *Walk) outdateCheckpoint(ctx context.Context) error {
+	c := w.config.Checkpoints
+	if c == nil || !w.config.DryRun || w.sum.Drifted+w.sum.ExtraVotes == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTimeout)
+	defer cancel()
+	text, err := c.Notes.Note(ctx, checkpointNote)
+	if err != nil || text == "" {
+		return err
+	}
+	var old checkpoint
+	if err := json.Unmarshal([]byte(text), &old); err != nil {
+		return err
+	}
+	old.Outdated = true
+	marked, _ := json.Marshal(old) // plain data
+	return c.Notes.SetNote(ctx, checkpointNote, string(marked))
 }
 
 // pageDone records that all work before the position in w.at is complete.

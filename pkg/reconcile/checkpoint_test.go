@@ -143,6 +143,35 @@ func TestAFullScanResumesOnlyWhereThatIsSafe(t *testing.T) {
 	}
 }
 
+// drifted is a store in which every counter is wrong.
+type drifted struct{ store.Auditor }
+
+func (drifted) Estimate(context.Context) (int64, error) { return 1, nil }
+
+func (drifted) Audit(context.Context, store.Key, int) (store.Audit, error) {
+	return store.Audit{Checked: 1, Drifts: []store.Drift{{Key: key(1), Stored: 9}}}, nil
+}
+
+func TestAFullScanStartsOverAfterADryRunHasFoundADifference(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		l := &large{}
+		dryRun := func() {
+			c := reconcile.Config{DryRun: true, PerSecond: 1000, Checkpoints: &reconcile.Checkpoints{Notes: l}}
+			walk, err := reconcile.New(drifted{}, c, func(reconcile.Found) error { return nil })
+			require.NoError(t, err)
+			_, err = walk.Run(t.Context())
+			require.NoError(t, err)
+		}
+		dryRun()
+		require.Empty(t, l.note)
+		l.scan(t, 40, reconcile.Config{})
+		dryRun()
+		l.scan(t, -1, reconcile.Config{})
+		require.Equal(t, largePages, l.pages)
+		require.Contains(t, l.notices[0], "a dry run has found differences")
+	})
+}
+
 func TestAFullScanAnnouncesAndReportsTheWorkThatIsLeft(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		l := &large{}

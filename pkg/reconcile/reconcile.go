@@ -187,6 +187,9 @@ func (w *Walk) Run(ctx context.Context) (Summary, error) {
 		run = w.runFull
 	}
 	err := run(ctx)
+	if err := w.outdateCheckpoint(ctx); err != nil {
+		w.notify("a resumed run may skip these differences, so repair them with --all --restart: %v", err)
+	}
 	return w.sum, err
 }
 
