@@ -30,6 +30,7 @@ type Stores struct {
 	Config   config.Config
 	Name     string
 	Embedded bool
+	IDs      ids.Codec
 
 	Types         func() likes.ItemTypes
 	WithLog       func(context.Context) (fromlog.Stores, error)
@@ -46,7 +47,7 @@ func OpenStores(ctx context.Context, cfg config.Config, o installation.Options) 
 		return nil, err
 	}
 	return &Stores{
-		Config: t.Config, Name: t.Backend, Embedded: t.Side.Embedded,
+		Config: t.Config, Name: t.Backend, Embedded: t.Side.Embedded, IDs: t.Codec,
 		Types: t.Types, WithLog: t.WithLog, BindTopic: t.BindTopic, RestoreTarget: t.RestoreTarget, RecordRules: t.RecordRules, Close: t.Close,
 	}, nil
 }

@@ -55,12 +55,12 @@ func (p *printer) cache(c reconcile.Cached) (err error) {
 	}
 	l := p.cacheLine(c)
 	say(len(l.Wrong) > 0, row, "COUNTER", "ITEM", "STORED", "CACHED", "STATE")
-	for _, w := range l.Wrong {
+	for i, w := range l.Wrong {
 		state := "differs"
 		if w.Removed {
 			state = "removed from the cache"
 		}
-		say(true, row, w.Counter, w.ItemType+":"+w.ItemID, w.Stored, w.Cached, state)
+		say(true, row, w.Counter, p.texts.item(p.types, c.Wrong[i].Item), w.Stored, w.Cached, state)
 	}
 	say(l.Compared > 0, "%s compared: %d wrong", cli.Count(int64(l.Compared), "cached count"), len(l.Wrong))
 	say(l.Behind > 0, "%d older than the database's, which a run without --dry-run brings up to date; if nobody has liked the item "+

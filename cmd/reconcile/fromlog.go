@@ -38,7 +38,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err erro
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
-	p := &logPrinter{w: out, o: o, types: t.Types(), target: t.Name}
+	p := &logPrinter{w: out, o: o, types: t.Types(), texts: textIDsOf(ctx, t.IDs), target: t.Name}
 	walk, err := fromlog.New(ctx, stores, fromlog.Config{
 		Since: o.Log.Since, Until: o.Log.Until, Partitions: o.Log.Partitions, DryRun: o.DryRun, PerSecond: o.PerSecond, Remembered: o.Config.Events.Retention,
 	}, p.found)

@@ -9,6 +9,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/pkg/fromlog"
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -18,6 +19,7 @@ type logPrinter struct {
 	w      io.Writer
 	o      Options
 	types  likes.ItemTypes
+	texts  textIDs
 	target string
 	n      int
 }
@@ -110,7 +112,7 @@ func (p *logPrinter) found(d fromlog.Difference) error {
 	user, log, stored, where := "-", "", "none", fmt.Sprintf("%d:%d", d.Partition, d.Offset)
 	switch d.Kind {
 	case fromlog.Edge:
-		user, log, stored = strconv.FormatInt(int64(d.Edge.User), 10), register(d.Log), register(d.Stored)
+		user, log, stored = p.texts.id(ids.Users, int64(d.Edge.User)), register(d.Log), register(d.Stored)
 	case fromlog.Event:
 		log = d.Event.String()
 	case fromlog.Counter:
@@ -124,7 +126,7 @@ func (p *logPrinter) found(d fromlog.Difference) error {
 		state += ": " + d.Err.Error()
 	}
 	_, err := fmt.Fprintf(p.w, logRow, d.Kind, p.types.Counters.Name(d.Edge.Counter),
-		fmt.Sprintf("%s:%d", p.types.Name(d.Edge.Item.Type), d.Edge.Item.ID), user, log, stored, where, state)
+		p.texts.item(p.types, d.Edge.Item), user, log, stored, where, state)
 	return err
 }
 

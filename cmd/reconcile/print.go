@@ -21,6 +21,7 @@ type printer struct {
 	dryRun bool
 	admin  string
 	types  likes.ItemTypes
+	texts  textIDs
 	store  string
 	items  []string // the requested items; empty means all
 	n      int
@@ -105,7 +106,7 @@ func (p *printer) row(f reconcile.Found) error {
 	if f.Missing {
 		stored = "none"
 	}
-	_, err := fmt.Fprintf(p.w, row, p.types.Counters.Name(f.Counter), fmt.Sprintf("%s:%d", p.types.Name(f.Item.Type), f.Item.ID),
+	_, err := fmt.Fprintf(p.w, row, p.types.Counters.Name(f.Counter), p.texts.item(p.types, f.Item),
 		stored, strconv.FormatInt(f.Edges, 10), fmt.Sprintf("%+d", f.Difference()), f.Cause(), state)
 	return err
 }

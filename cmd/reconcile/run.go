@@ -64,6 +64,7 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *app.
 	}
 	began := time.Now()
 	p := newPrinter(out, o, t)
+	p.texts = textIDsOf(ctx, t.IDs)
 	if err := p.begin(); err != nil {
 		return err
 	}
