@@ -97,6 +97,9 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 func run(ctx context.Context, out, errOut io.Writer, o options) error {
 	began := time.Now()
 	sum, from, err := save(ctx, out, errOut, o)
+	if err == nil {
+		warnOfRetention(errOut, o.keep, sum.Header)
+	}
 	left := "no backup was written"
 	if o.path == "-" {
 		left, out, o.path = "standard output did not get a whole backup", errOut, "standard output"

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 
 	"likectl/cmd/cli"
 	"likectl/migrate/backup"
+	"likectl/pkg/config"
 )
 
 // runDated adds a backup to a folder. It deletes old ones only afterwards, so that failures never empty the folder.
@@ -36,6 +38,15 @@ func runDated(ctx context.Context, out, errOut io.Writer, o options) error {
 		return fmt.Errorf("the backup is complete, but older ones remain; delete them yourself: %w", err)
 	}
 	return nil
+}
+
+// warnOfRetention warns if backups are kept for longer than the store's erasure receipts promise.
+func warnOfRetention(w io.Writer, keep time.Duration, h backup.Header) {
+	promised := cmp.Or(h.Policy.BackupRetention, config.Default().Erase.BackupRetention)
+	if keep > promised {
+		_, _ = fmt.Fprintf(w, "warning: --keep is %v, but receipts promise that no backup has an erased user after %v; "+
+			"lower --keep, or raise erase.backup_retention on the servers\n", new(cli.Days(keep)), new(cli.Days(promised)))
+	}
 }
 
 func listExpired(out io.Writer, o options) error {
