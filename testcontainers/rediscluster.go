@@ -38,7 +38,17 @@ type RedisCluster struct{ *Container }
 // default an append-only file (a master that comes back empty would empty its replica).
 func StartRedisCluster(tb testing.TB, args ...string) *RedisCluster {
 	tb.Helper()
-	return start(tb, func(ctx context.Context) (*RedisCluster, error) { return openRedisCluster(ctx, args) })
+	return start(tb, func(ctx context.Context) (*RedisCluster, error) { return openRedisCluster(ctx, 1, args) })
+}
+
+// StartRedisMasters starts a cluster of six masters without replicas, and with the shared cluster's node timeout.
+func StartRedisMasters(tb testing.TB) *RedisCluster {
+	tb.Helper()
+	c := start(tb, func(ctx context.Context) (*RedisCluster, error) {
+		return openRedisCluster(ctx, 0, []string{"--appendonly", "no"})
+	})
+	call(tb, "set the node timeout", c.prepare)
+	return c
 }
 
 // SharedRedisCluster returns the package's cluster; tests separate themselves by key prefix. Its node timeout is long,
@@ -49,7 +59,7 @@ func SharedRedisCluster(tb testing.TB) *RedisCluster {
 }
 
 func openSharedRedisCluster(ctx context.Context) (*RedisCluster, error) {
-	c, err := openRedisCluster(ctx, nil)
+	c, err := openRedisCluster(ctx, 1, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -89,15 +99,15 @@ func eachRedis(ctx context.Context, ports []int, f func(context.Context, *redis.
 var errNotFormed = errors.New("the nodes did not join")
 
 // openRedisCluster tries twice: nodes are introduced once, and give up on one that stands still for the node timeout.
-func openRedisCluster(ctx context.Context, args []string) (*RedisCluster, error) {
-	c, err := newRedisCluster(ctx, args)
+func openRedisCluster(ctx context.Context, replicas int, args []string) (*RedisCluster, error) {
+	c, err := newRedisCluster(ctx, replicas, args)
 	if errors.Is(err, errNotFormed) {
-		return newRedisCluster(ctx, args)
+		return newRedisCluster(ctx, replicas, args)
 	}
 	return c, err
 }
 
-func newRedisCluster(ctx context.Context, args []string) (*RedisCluster, error) {
+func newRedisCluster(ctx context.Context, replicas int, args []string) (*RedisCluster, error) {
 	ports, err := porttest.Free(ctx, redisClusterNodes)
 	if err != nil {
 		return nil, err
@@ -121,17 +131,21 @@ func newRedisCluster(ctx context.Context, args []string) (*RedisCluster, error) 
 		},
 		ready: func(ctx context.Context) error {
 			return eachRedis(ctx, ports, func(ctx context.Context, r *redis.Client) error {
-				if formed {
+				switch {
+				case !formed:
+					return nil
+				case replicas == 0:
+					return redisClusterWhole(ctx, r)
+				default:
 					return redisNodeReady(ctx, r)
 				}
-				return nil
 			})
 		},
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := c.form(ctx); err != nil {
+	if err := c.form(ctx, replicas); err != nil {
 		return nil, errors.Join(errNotFormed, err, c.remove())
 	}
 	formed = true
@@ -142,20 +156,25 @@ func newRedisCluster(ctx context.Context, args []string) (*RedisCluster, error) 
 }
 
 // form joins the nodes. It returns before the replicas are in sync: redisNodeReady waits for that.
-func (c *RedisCluster) form(ctx context.Context) error {
-	return c.exec(ctx, append(append([]string{"timeout", "30", "redis-cli", "--cluster", "create"}, c.Addrs()...), "--cluster-replicas", "1", "--cluster-yes")...)
+func (c *RedisCluster) form(ctx context.Context, replicas int) error {
+	command := append([]string{"timeout", "30", "redis-cli", "--cluster", "create"}, c.Addrs()...)
+	return c.exec(ctx, append(command, "--cluster-replicas", strconv.Itoa(replicas), "--cluster-yes")...)
+}
+
+func redisClusterWhole(ctx context.Context, r *redis.Client) error {
+	info, err := r.ClusterInfo(ctx).Result()
+	if err == nil && !strings.Contains(info, "cluster_state:ok") {
+		return errors.New("cluster_state is not ok")
+	}
+	return err
 }
 
 // redisNodeReady reports whether the node serves: the cluster is whole in its view and its replication link is up.
 func redisNodeReady(ctx context.Context, r *redis.Client) error {
-	info, err := r.ClusterInfo(ctx).Result()
-	if err != nil {
+	if err := redisClusterWhole(ctx, r); err != nil {
 		return err
 	}
-	if !strings.Contains(info, "cluster_state:ok") {
-		return errors.New("cluster_state is not ok")
-	}
-	info, err = r.Info(ctx, "replication").Result()
+	info, err := r.Info(ctx, "replication").Result()
 	if err != nil {
 		return err
 	}

@@ -98,6 +98,9 @@ func (r *Report) topic(k config.Kafka, check string, found *kafka.Inspection) {
 		r.bad(Fail, check+" read", "not authorised", "what is appended is never counted", "grant this user Read on the topic")
 	}
 	text := fmt.Sprintf("%d partitions of %d replicas, at least %d of them in sync", found.Partitions, found.Replicas, found.InSync)
+	if found.OutOfSync != "" {
+		text += " (not " + found.OutOfSync + ")"
+	}
 	switch {
 	case found.Partitions != k.Partitions:
 		r.bad(Fail, check, text, fmt.Sprintf("the service does not start: with %d partitions operations would be looked for in the wrong ones", k.Partitions),

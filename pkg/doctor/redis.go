@@ -50,6 +50,7 @@ func (r *Report) redis(ctx context.Context, cfg config.Config) {
 		r.filterCommands(ctx, s)
 	}
 	r.cluster(cfg.Tier, found)
+	r.coverage(found)
 	for _, n := range found.Nodes {
 		r.node(cfg.Tier, n)
 	}
@@ -75,6 +76,19 @@ func (r *Report) cluster(tier int, found *redis.Inspection) {
 		r.bad(Warn, check, text, "a master without a replica stays down until it is restarted; meanwhile "+noRedis(tier), "add replicas")
 	default:
 		r.ok(check, text, "reachable; everything in it can be rebuilt from the database")
+	}
+}
+
+func (r *Report) coverage(found *redis.Inspection) {
+	var strict []string
+	for _, n := range found.Nodes {
+		if n.FullCoverage {
+			strict = append(strict, n.Addr)
+		}
+	}
+	if len(strict) > 0 && len(found.Nodes) > 1 {
+		r.bad(Warn, "redis cluster-require-full-coverage", "yes on "+strings.Join(strict, ", "),
+			"while one master is down, the others refuse their keys too", "set it to no on every node")
 	}
 }
 

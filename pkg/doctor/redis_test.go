@@ -77,3 +77,12 @@ func TestARedisClusterIsLookedAtNodeByNode(t *testing.T) {
 	}
 	require.Equal(t, 3, nodes)
 }
+
+func TestAClusterThatOneMasterWouldStop(t *testing.T) {
+	cluster := containers.StartRedisCluster(t, "--cluster-require-full-coverage", "yes")
+	cfg := embedded(t)
+	cfg.Tier = 2
+	cfg.Redis.Addrs = cluster.Addrs()
+	cfg.Redis.Timeout = time.Second
+	require.Equal(t, Warn, states(t, Run(t.Context(), cfg, 1))["redis cluster-require-full-coverage"])
+}

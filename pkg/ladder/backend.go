@@ -10,6 +10,7 @@ import (
 	"github.com/sony/gobreaker/v2"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
 // BackendConfig describes a backend. Instead, Vital and Part are optional.
@@ -32,6 +33,9 @@ type BackendConfig struct {
 	// Probe is a cheap health check that fails whenever real requests would. Any
 	// error counts as a failure. It should honor its context.
 	Probe func(context.Context) error
+	// NodesDown is optional; see [store.Nodes]. NodeMeans is like Means for the outage of one node.
+	NodesDown func() map[string]time.Time
+	NodeMeans string
 }
 
 // Backend is the circuit breaker for one backend. After an outage, a successful probe by the [Ladder] closes the
@@ -114,7 +118,7 @@ func Refused(err error) bool {
 //
 // ErrUnavailable, ErrUncertain and a timeout (returned as ErrUncertain) count
 // as failures. Any other error shows that the backend responds. Cancellation by
-// the caller counts as neither.
+// the caller counts as neither, and nor does [store.ErrOneNode].
 func (b *Backend) Do(ctx context.Context, step func(context.Context) error) error {
 	if err := b.Err(); err != nil {
 		return err // skip the breaker: only probes test for recovery
@@ -146,7 +150,7 @@ func (b *Backend) outcome(parent, ctx context.Context, err *error) error {
 	case *err == nil:
 		b.proven.Store(true)
 		return nil
-	case parent.Err() != nil:
+	case parent.Err() != nil, errors.Is(*err, store.ErrOneNode):
 		return errExcluded
 	case ctx.Err() != nil && !failed(*err):
 		*err = likes.Errorf(likes.ErrUncertain, "%s: no response within %v: %w", b.cfg.Name, b.cfg.Policy.Timeout, *err)

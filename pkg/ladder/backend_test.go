@@ -3,6 +3,7 @@ package ladder_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
+	"likectl/pkg/store"
 )
 
 var (
@@ -282,4 +284,22 @@ func TestBackend_ARefusalIsNeverUncertain(t *testing.T) {
 	}
 	require.ErrorIs(t, b.Err(), likes.ErrUnavailable)
 	require.NotErrorIs(t, b.Err(), likes.ErrUncertain)
+}
+
+func TestBackend_OneNodeIsNamedAndOpensNoBreaker(t *testing.T) {
+	since := time.Now()
+	b := newBackend(t, "kafka", ladder.Log, ends(nil), func(c *ladder.BackendConfig) {
+		c.NodesDown = func() map[string]time.Time { return map[string]time.Time{"broker-2": since} }
+		c.NodeMeans = "its likes are spooled"
+	})
+	l, err := ladder.Start(t.Context(), ladder.Config{Settle: ladder.Settle, Log: slog.New(slog.DiscardHandler)}, b)
+	require.NoError(t, err)
+	require.NoError(t, l.Close(t.Context()))
+	for range 20 {
+		require.ErrorIs(t, b.Do(t.Context(), ends(likes.Errorf(likes.ErrUnavailable, "append: %w", store.ErrOneNode))), store.ErrOneNode)
+	}
+	status := l.Status()
+	require.True(t, b.Up())
+	require.True(t, status.Ready())
+	require.Equal(t, ladder.BackendStatus{Name: "kafka-broker-2", Since: since, Means: "its likes are spooled", Opened: 1}, status.Backends[1])
 }

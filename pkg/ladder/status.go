@@ -1,6 +1,7 @@
 package ladder
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
@@ -10,7 +11,8 @@ type Status struct {
 	Mode  Mode
 	Since time.Time // when the mode began
 	// Spent is the total time spent in each mode, indexed by Mode.
-	Spent    [modes + 1]time.Duration
+	Spent [modes + 1]time.Duration
+	// Backends has each backend, and then each node that is down while the rest of its backend is up.
 	Backends []BackendStatus
 	// Spooled is the number of operations in the spool. Oldest is the age of the oldest operation.
 	Spooled int
@@ -48,11 +50,26 @@ func (l *Ladder) Status() Status {
 			s.Backends[i].Means = b.means()
 		}
 	}
+	for _, b := range l.backends {
+		s.Backends = append(s.Backends, b.nodesDown()...)
+	}
 	if l.cfg.Spool != nil {
 		s.Spooled, s.Oldest = l.cfg.Spool.Len(), l.cfg.Spool.Oldest()
 		s.Full = l.cfg.Spool.Full()
 	}
 	return s
+}
+
+func (b *Backend) nodesDown() []BackendStatus {
+	if b.cfg.NodesDown == nil || !b.Up() {
+		return nil
+	}
+	down := b.cfg.NodesDown()
+	nodes := make([]BackendStatus, 0, len(down))
+	for _, node := range slices.Sorted(maps.Keys(down)) {
+		nodes = append(nodes, BackendStatus{Name: b.cfg.Name + "-" + node, Since: down[node], Means: b.cfg.NodeMeans, Opened: 1})
+	}
+	return nodes
 }
 
 // means describes the current effect of the backend's outage.

@@ -35,11 +35,42 @@ type Beat struct {
 	// every user affected by a commit. A new value means that an eviction may have been missed, and invalidates all
 	// entries. Zero means that the heartbeat makes no promise about the SetCache.
 	SetRun int64
+	// Partial marks a heartbeat that was sent although some writes to the cache are pending. Every changed count has been
+	// announced, but the cache's entries may be outdated, and so may the users' sets in PendingSets.
+	Partial     bool
+	PendingSets SetSlots
+	// Checkpoint is the partition's last one. A heartbeat without one leaves the stored one as it is.
+	Checkpoint Checkpoint
+}
+
+// Checkpoint lets another aggregator continue a [Beat.SetRun]. All records below the offset Next have been noted in the
+// users' sets and announced.
+type Checkpoint struct {
+	At           time.Time
+	Epoch        likes.Epoch
+	SetRun, Next int64
+}
+
+// SetSlots is a set of the 256 equal ranges into which the cache's keys are divided.
+type SetSlots [32]byte
+
+// Add adds a range.
+func (s *SetSlots) Add(slot uint8) { s[slot/8] |= 1 << (slot % 8) }
+
+// Has reports whether the set has a range.
+func (s *SetSlots) Has(slot uint8) bool { return s[slot/8]&(1<<(slot%8)) != 0 }
+
+// Join adds all ranges of another set.
+func (s *SetSlots) Join(other SetSlots) {
+	for i := range s {
+		s[i] |= other[i]
+	}
 }
 
 // Beats stores the aggregators' heartbeats. Readers bypass the cache if the latest heartbeat is too old.
 type Beats interface {
-	// Beat stores heartbeats, replacing earlier ones for the same database and partition.
+	// Beat stores heartbeats, replacing earlier ones for the same database and partition. A partial one is kept beside
+	// the last whole one.
 	Beat(ctx context.Context, beats []Beat) error
 	// Beats returns the latest heartbeats. If an earlier release wrote a heartbeat without [Beat.Applied], that field
 	// gets the value of [Beat.At].

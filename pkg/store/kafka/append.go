@@ -12,6 +12,7 @@ import (
 	"github.com/segmentio/kafka-go/protocol"
 	"github.com/segmentio/kafka-go/protocol/produce"
 
+	"likectl/pkg/internal/nodes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -88,7 +89,12 @@ func (l *Log) Append(ctx context.Context, parts []store.Part) {
 				len(parts[i].Records), parts[i].Partition, &l.cfg, ended)
 			continue
 		}
-		of := l.request(&all, leaders[parts[i].Partition])
+		leader := leaders[parts[i].Partition]
+		if l.isBlocked(parts[i].Partition, leader) {
+			parts[i].Err = l.appendErr(parts[i].Partition, len(parts[i].Records), nodes.ErrDown)
+			continue
+		}
+		of := l.request(&all, leader)
 		of.at = append(of.at, i)
 	}
 	var rest sync.WaitGroup

@@ -10,6 +10,7 @@ import (
 	"github.com/segmentio/kafka-go/protocol"
 	"github.com/segmentio/kafka-go/protocol/produce"
 
+	"likectl/pkg/internal/nodes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -57,13 +58,16 @@ func transport(err error) bool {
 func unsent(err error) bool {
 	var early *produce.Error
 	var op *net.OpError
-	return errors.As(err, &early) || errors.As(err, &op) && op.Op == "dial" ||
+	return errors.As(err, &early) || errors.As(err, &op) && op.Op == "dial" || errors.Is(err, nodes.ErrDown) ||
 		errors.Is(err, protocol.ErrNoLeader) || errors.Is(err, protocol.ErrNoTopic) || errors.Is(err, protocol.ErrNoPartition)
 }
 
 // appendErr classifies a failed append by whether the records may have been
 // written.
 func (l *Log) appendErr(partition, n int, err error) error {
+	if stale(err) && l.hasSeveralLeaders() {
+		err = nodes.Blame(err)
+	}
 	var code driver.Error
 	switch {
 	case errors.Is(err, driver.MessageSizeTooLarge), errors.Is(err, driver.RecordListTooLarge), errors.Is(err, driver.InvalidRecord):

@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	driver "github.com/segmentio/kafka-go"
 	"github.com/segmentio/kafka-go/protocol"
+	"github.com/segmentio/kafka-go/protocol/metadata"
 
 	"likectl/pkg/likes"
 )
@@ -30,6 +33,8 @@ type Inspection struct {
 	// Replicas and InSync are the lowest numbers of replicas and of in-sync replicas in any partition. Leaderless is
 	// the number of offline partitions.
 	Replicas, InSync, Leaderless int
+	// OutOfSync names the brokers that are down or lagging, such as "broker-1, broker-3".
+	OutOfSync string
 	// MinISR is min.insync.replicas: how many replicas have a record before it is
 	// acknowledged.
 	MinISR int
@@ -94,6 +99,9 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 		}
 	}
 	i.Missing = i.Partitions == 0
+	if i.InSync < i.Replicas {
+		i.OutOfSync = l.outOfSync(ctx)
+	}
 	for _, b := range m.Brokers { // errors are ignored, because most users may not read broker settings
 		_ = noteSettings(i, ctx, l, driver.ResourceTypeBroker, strconv.Itoa(b.ID), "auto.create.topics.enable")
 	}
@@ -120,6 +128,25 @@ func noteReplicas(i *Inspection, t driver.Topic) {
 			i.Leaderless++
 		}
 	}
+}
+
+// outOfSync reads the raw metadata, because the driver's client drops the ids of dead brokers. It returns "" on an error.
+func (l *Log) outOfSync(ctx context.Context) string {
+	answer, err := l.transport.RoundTrip(ctx, l.client.Addr, &metadata.Request{TopicNames: []string{l.cfg.Topic}})
+	m, ok := answer.(*metadata.Response)
+	if err != nil || !ok || len(m.Topics) == 0 {
+		return ""
+	}
+	var names []string
+	for _, p := range m.Topics[0].Partitions {
+		for _, id := range p.ReplicaNodes {
+			if !slices.Contains(p.IsrNodes, id) {
+				names = append(names, brokerName(int(id)))
+			}
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), ", ")
 }
 
 // checkPermissions checks whether the user may read and write the topic. To test writing without adding a record, it sends an

@@ -3,6 +3,7 @@ package kafka_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -105,4 +106,55 @@ func TestATopicThatAnotherHasJustMade(t *testing.T) {
 	}
 	_, err := open(t, c).Bounds(t.Context())
 	require.NoError(t, err)
+}
+
+func TestAHungLeaderStopsOnlyItsPartitions(t *testing.T) {
+	t.Parallel()
+	const hungBroker, followedByIt = 2, 1
+	brokers := inProcess(t, 3)
+	c := config(t, brokers.ListenAddrs()[0])
+	c.Replication = 2
+	open(t, c)
+	parts := make([]store.Part, c.Partitions)
+	for p := range parts {
+		require.NoError(t, brokers.MoveTopicPartition(c.Topic, int32(p), int32(p%3))) //nolint:gosec // a few
+		parts[p] = store.Part{Partition: p, Records: []store.Record{record("k", "v")}}
+	}
+	l := open(t, c)
+	brokers.ControlKey(kmsg.ListOffsets.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		brokers.KeepControl()
+		return nil, nil, brokers.CurrentNode() == hungBroker // handled, and never answered
+	})
+	probeUntil := func(nodesDown int) {
+		t.Helper()
+		found := func() bool { return l.ProbeNodes(t.Context()) == nil && len(l.NodesDown()) == nodesDown }
+		require.Eventually(t, found, time.Minute, 10*time.Millisecond)
+	}
+	probeUntil(1)
+	require.Contains(t, l.NodesDown(), "broker-2")
+
+	l.Append(t.Context(), parts)
+	want := make([]store.LogBounds, len(parts))
+	for p := range parts {
+		switch p % 3 {
+		case hungBroker:
+			require.ErrorIs(t, parts[p].Err, likes.ErrUnavailable)
+			require.ErrorIs(t, parts[p].Err, store.ErrOneNode)
+			want[p].End = store.UnknownEnd
+		case followedByIt:
+			require.ErrorIs(t, parts[p].Err, store.ErrOneNode)
+		default:
+			require.NoError(t, parts[p].Err)
+			want[p].End = 1
+		}
+	}
+	require.Eventually(t, func() bool { // on a busy machine another leader may be late too
+		bounds, err := l.ReachableBounds(t.Context())
+		return err == nil && slices.Equal(want, bounds)
+	}, time.Minute, 10*time.Millisecond)
+
+	for p := hungBroker; p < len(parts); p += 3 {
+		require.NoError(t, brokers.MoveTopicPartition(c.Topic, int32(p), 0)) //nolint:gosec // a few
+	}
+	probeUntil(0)
 }

@@ -14,6 +14,7 @@ import (
 	driver "github.com/segmentio/kafka-go"
 	"github.com/segmentio/kafka-go/protocol"
 
+	"likectl/pkg/internal/nodes"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
@@ -37,12 +38,15 @@ type Log struct {
 	client    *driver.Client
 	transport *driver.Transport
 	// leaders holds the broker id of each partition's leader, or -1 if the partition has no leader.
-	leaders    atomic.Pointer[[]int]
+	leaders atomic.Pointer[[]int]
+	// inSync holds each partition's in-sync replicas.
+	inSync     atomic.Pointer[[][]driver.Broker]
 	refreshing sync.Mutex
 	warned     bool      // the current outage was logged; guarded by refreshing
 	requests   sync.Pool // holds *request values for reuse
 	packed     protocol.Attributes
 	polls      *polls
+	health     nodes.Health
 }
 
 var _ store.Log = (*Log)(nil)
@@ -227,11 +231,14 @@ func (l *Log) refresh(ctx context.Context) error {
 	for i := range leaders {
 		leaders[i] = -1
 	}
+	inSync := make([][]driver.Broker, len(leaders))
 	for _, p := range t.Partitions {
 		if p.Error == nil && p.ID < len(leaders) {
 			leaders[p.ID] = p.Leader.ID
+			inSync[p.ID] = p.Isr
 		}
 	}
+	l.inSync.Store(&inSync)
 	l.leaders.Store(&leaders)
 	if p := slices.Index(leaders, -1); p >= 0 {
 		return l.readErr("find the leaders", fmt.Errorf("partition %d has none", p))

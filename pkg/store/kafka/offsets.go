@@ -23,17 +23,29 @@ func (l *Log) Ping(ctx context.Context) error {
 
 // Bounds implements [store.Log].
 func (l *Log) Bounds(ctx context.Context) ([]store.LogBounds, error) {
-	first, err := l.offsets(ctx, driver.FirstOffset)
+	return l.boundsOf(ctx, l.allPartitions())
+}
+
+func (l *Log) allPartitions() []int {
+	all := make([]int, l.cfg.Partitions)
+	for p := range all {
+		all[p] = p
+	}
+	return all
+}
+
+func (l *Log) boundsOf(ctx context.Context, partitions []int) ([]store.LogBounds, error) {
+	first, err := l.offsetsOf(ctx, partitions, driver.FirstOffset)
 	if err != nil {
 		return nil, err
 	}
-	end, err := l.offsets(ctx, driver.LastOffset)
+	end, err := l.offsetsOf(ctx, partitions, driver.LastOffset)
 	if err != nil {
 		return nil, err
 	}
-	bounds := make([]store.LogBounds, l.cfg.Partitions)
-	for p := range bounds {
-		bounds[p] = store.LogBounds{First: first[p], End: end[p]}
+	bounds := make([]store.LogBounds, len(partitions))
+	for i := range bounds {
+		bounds[i] = store.LogBounds{First: first[i], End: end[i]}
 	}
 	return bounds, nil
 }
@@ -60,23 +72,28 @@ func (l *Log) Since(ctx context.Context, t time.Time) ([]int64, error) {
 // offsets returns, for each partition, the offset of the first record at or after the given time, or -1 if there is
 // none. The time is in Unix milliseconds, or is one of the special values driver.FirstOffset and driver.LastOffset.
 func (l *Log) offsets(ctx context.Context, at int64) ([]int64, error) {
+	return l.offsetsOf(ctx, l.allPartitions(), at)
+}
+
+// offsetsOf is like offsets for some partitions, which must be in order.
+func (l *Log) offsetsOf(ctx context.Context, partitions []int, at int64) ([]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
 	defer cancel()
-	answer, err := l.transport.RoundTrip(ctx, l.client.Addr, &offsetsRequest{l.cfg.Topic, l.cfg.Partitions, at})
+	answer, err := l.transport.RoundTrip(ctx, l.client.Addr, &offsetsRequest{l.cfg.Topic, partitions, at})
 	if err != nil {
 		return nil, l.readErr("ask for offsets", err)
 	}
 	res, ok := answer.(*listoffsets.Response)
-	if !ok || len(res.Topics) != 1 || len(res.Topics[0].Partitions) != l.cfg.Partitions {
+	if !ok || len(res.Topics) != 1 || len(res.Topics[0].Partitions) != len(partitions) {
 		return nil, l.readErr("ask for offsets", errResponseMismatch)
 	}
-	all := make([]int64, l.cfg.Partitions)
+	all := make([]int64, len(partitions))
 	for n, p := range res.Topics[0].Partitions { // the driver has sorted the partitions by number
-		if int(p.Partition) != n {
+		if int(p.Partition) != partitions[n] {
 			return nil, l.readErr("ask for offsets", errResponseMismatch)
 		}
 		if p.ErrorCode != 0 {
-			return nil, l.readErr(fmt.Sprintf("ask for offsets of partition %d", n), driver.Error(p.ErrorCode))
+			return nil, l.readErr(fmt.Sprintf("ask for offsets of partition %d", p.Partition), driver.Error(p.ErrorCode))
 		}
 		all[n] = p.Offset
 	}
@@ -87,7 +104,7 @@ func (l *Log) offsets(ctx context.Context, at int64) ([]int64, error) {
 // connection for each partition, so even an idle process would send 640 requests a second.
 type offsetsRequest struct {
 	topic      string
-	partitions int
+	partitions []int
 	at         int64
 }
 
@@ -100,7 +117,8 @@ func (*offsetsRequest) ApiKey() protocol.ApiKey { return protocol.ListOffsets }
 func (r *offsetsRequest) Split(cluster protocol.Cluster) ([]protocol.Message, protocol.Merger, error) {
 	known := cluster.Topics[r.topic].Partitions
 	byLeader := map[int32][]listoffsets.RequestPartition{}
-	for p := range int32(r.partitions) { //nolint:gosec // there are at most 4096 partitions
+	for _, partition := range r.partitions {
+		p := int32(partition) //nolint:gosec // there are at most 4096 partitions
 		leader := known[p].Leader
 		byLeader[leader] = append(byLeader[leader], listoffsets.RequestPartition{Partition: p, CurrentLeaderEpoch: -1, Timestamp: r.at})
 	}

@@ -38,6 +38,8 @@ type NodeHealth struct {
 	// StaleReads is cluster-allow-reads-when-down. If it is set, a master that is cut off from the cluster keeps
 	// serving reads after it has been replaced. Those reads can be staler than the contract allows.
 	StaleReads bool
+	// FullCoverage is cluster-require-full-coverage. If it is set, one failed master makes all others refuse their keys.
+	FullCoverage bool
 	// Volatile is true if the server is known to write neither an append-only file nor snapshots.
 	Volatile bool
 	// Offset is how far the server's clock is ahead of the local clock. It is accurate to within OffsetError.
@@ -98,8 +100,9 @@ func inspect(ctx context.Context, n *driver.Client) (h NodeHealth, cluster, cove
 		return h, true, false, err
 	}
 	// This fails for users without the CONFIG permission.
-	if m, err := n.ConfigGet(ctx, "cluster-allow-reads-when-down").Result(); err == nil {
+	if m, err := n.ConfigGet(ctx, "cluster-*").Result(); err == nil {
 		h.StaleReads = m["cluster-allow-reads-when-down"] == "yes"
+		h.FullCoverage = m["cluster-require-full-coverage"] == "yes"
 	}
 	return h, true, infoField(state, "cluster_state") == "ok" && infoInt(state, "cluster_slots_ok") == slots, nil
 }

@@ -3,13 +3,10 @@ package redis
 import (
 	"context"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	driver "github.com/redis/go-redis/v9"
 
-	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
@@ -66,113 +63,4 @@ func (s *Store) ShortenRecents(ctx context.Context, stored []store.Write, ttl ti
 			s.runOnEach(ctx, g, errs, shortenScript, clock, ttl.Milliseconds())
 		})
 	}
-}
-
-// appliedSuffix ends the name of the hash field that stores [store.Beat.Applied]. The name starts with that of the
-// heartbeat's main field. The two fields are separate so that earlier releases of likectl can still parse the main field.
-//
-// The value is MICROS:APPLIED, where MICROS repeats the heartbeat's time. An earlier release updates only the main field,
-// so readers ignore the value if the times in the two fields differ.
-const appliedSuffix = ":applied"
-
-// setsSuffix ends the name of the hash field that stores [store.Beat.SetRun]. The value is MICROS:RUN, where MICROS
-// repeats the heartbeat's time, as for appliedSuffix.
-const setsSuffix = ":sets"
-
-// beatScript stores each heartbeat if it is newer than the stored one. ARGV has four values per heartbeat: the field
-// name, MICROS:EPOCH, MICROS:APPLIED and MICROS:RUN. Unix microseconds are below 2^53, so Lua compares them exactly.
-var beatScript = driver.NewScript(`
-for i = 1, #ARGV, 4 do
-  local old = redis.call('HGET', KEYS[1], ARGV[i])
-  local was = old and tonumber(string.match(old, '^%d+')) or -1
-  if tonumber(string.match(ARGV[i + 1], '^%d+')) > was then
-    redis.call('HSET', KEYS[1], ARGV[i], ARGV[i + 1], ARGV[i] .. '` + appliedSuffix + `', ARGV[i + 2], ARGV[i] .. '` + setsSuffix + `', ARGV[i + 3])
-  end
-end
-return 1`)
-
-var _ store.Beats = (*Store)(nil)
-
-// Beat implements [store.Beats].
-func (s *Store) Beat(ctx context.Context, beats []store.Beat) error {
-	return s.beatIn(ctx, s.beatsKey(), beats)
-}
-
-func (s *Store) beatIn(ctx context.Context, key string, beats []store.Beat) error {
-	if len(beats) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
-	defer cancel()
-	args := make([]any, 0, 4*len(beats))
-	for _, b := range beats {
-		applied := int64(0)
-		if !b.Applied.IsZero() {
-			applied = b.Applied.UnixMicro()
-		}
-		if b.At.Before(time.Unix(0, 0)) || b.Epoch < 0 || applied < 0 {
-			return likes.Errorf(likes.ErrInvalid, "beat of database %d, partition %d: at %v in epoch %d, the log applied up to %v",
-				b.Cluster, b.Partition, b.At, b.Epoch, b.Applied)
-		}
-		at := strconv.FormatInt(b.At.UnixMicro(), 10)
-		args = append(args, strconv.Itoa(b.Cluster)+":"+strconv.Itoa(b.Partition),
-			at+":"+strconv.FormatInt(int64(b.Epoch), 10), at+":"+strconv.FormatInt(applied, 10), at+":"+strconv.FormatInt(b.SetRun, 10))
-	}
-	if err := s.gate.refusal(); err != nil {
-		return writeErr("put", "cluster", err)
-	}
-	if err := beatScript.Run(ctx, s.client, []string{key}, args...).Err(); err != nil {
-		s.client.ReloadState(ctx)
-		return likes.Errorf(likes.ErrUncertain, "write %d heartbeats to %s: %w", len(beats), s, err)
-	}
-	return nil
-}
-
-// Beats implements [store.Beats]. It skips malformed heartbeats, which is safe
-// because readers then bypass the cache.
-func (s *Store) Beats(ctx context.Context) ([]store.Beat, error) {
-	if err := s.gate.refusal(); err != nil {
-		return nil, readErr("cluster", err)
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
-	defer cancel()
-	fields, err := s.client.HGetAll(ctx, s.beatsKey()).Result()
-	if err != nil {
-		s.client.ReloadState(ctx)
-		return nil, likes.Errorf(likes.ErrUnavailable, "read heartbeats in %s: %w", s, err)
-	}
-	return parseBeats(fields), nil
-}
-
-func parseBeats(fields map[string]string) []store.Beat {
-	beats := make([]store.Beat, 0, len(fields)/2)
-	for field, value := range fields {
-		cluster, partition, ok1 := pair(field)
-		at, epoch, ok2 := pair(value)
-		if !ok1 || !ok2 {
-			continue
-		}
-		b := store.Beat{Cluster: int(cluster), Partition: int(partition), At: time.UnixMicro(at).UTC(), Epoch: likes.Epoch(epoch)}
-		switch of, applied, ok := pair(fields[field+appliedSuffix]); {
-		case !ok || of != at:
-			b.Applied = b.At
-		case applied > 0:
-			b.Applied = time.UnixMicro(applied).UTC()
-		}
-		if of, run, ok := pair(fields[field+setsSuffix]); ok && of == at {
-			b.SetRun = run
-		}
-		beats = append(beats, b)
-	}
-	return beats
-}
-
-func (s *Store) beatsKey() string { return s.cfg.Prefix + "beats" }
-
-// pair parses two non-negative integers separated by a colon.
-func pair(text string) (a, b int64, ok bool) {
-	first, second, ok := strings.Cut(text, ":")
-	a, err1 := strconv.ParseInt(first, 10, 64)
-	b, err2 := strconv.ParseInt(second, 10, 64)
-	return a, b, ok && err1 == nil && err2 == nil && a >= 0 && b >= 0
 }

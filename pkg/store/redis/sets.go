@@ -71,6 +71,12 @@ func appendUserKey(b []byte, prefix string, user likes.UserID) []byte {
 	return strconv.AppendInt(append(append(b, prefix...), "u:"...), int64(user), 10)
 }
 
+// SetSlot returns the range of hash slots that has a user's set; see [store.SetSlots].
+func (s *Store) SetSlot(user likes.UserID) uint8 {
+	slot := crc16(string(appendUserKey(nil, s.cfg.Prefix, user))) % clusterSlots
+	return uint8(slot / (clusterSlots / 256)) //nolint:gosec // it is below 256
+}
+
 func (s *Store) setNames(users []likes.UserID) namer {
 	return func(b []byte, i int) []byte { return appendUserKey(b, s.cfg.Prefix, users[i]) }
 }

@@ -25,6 +25,8 @@ type singleHook struct {
 	standalone *atomic.Bool
 	// masters receives a checksum of a cluster's masters, which changes with the failover of any node.
 	masters *atomic.Uint32
+	// ranges receives the slots of each master.
+	ranges *atomic.Pointer[[]driver.ClusterSlot]
 }
 
 const slots = 16384
@@ -49,6 +51,7 @@ func (h singleHook) ProcessHook(next driver.ProcessHook) driver.ProcessHook {
 		if single, err := h.detect(ctx, next, c); !single {
 			if c.SetErr(err); err == nil {
 				h.masters.Store(sumOfMasters(c.Val()))
+				h.ranges.Store(new(c.Val()))
 			}
 			return err
 		}

@@ -14,6 +14,7 @@ import (
 
 	"likectl/pkg/coalesce"
 	"likectl/pkg/internal/capped"
+	"likectl/pkg/internal/nodes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -47,6 +48,8 @@ type Store struct {
 	// masters is a checksum of a cluster's masters. servers identifies them together with the log of changed counts.
 	masters atomic.Uint32
 	servers atomic.Pointer[history]
+	ranges  atomic.Pointer[[]driver.ClusterSlot]
+	health  nodes.Health
 	chosen  atomic.Pointer[layout]
 	large   largeSets
 	gate    gate
@@ -90,7 +93,8 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	}
 	s.client = driver.NewClusterClient(options)
 	s.client.OnNewNode(func(n *driver.Client) {
-		n.AddHook(singleHook{client: n, singleAddr: len(c.Addrs) == 1, standalone: &s.standalone, masters: &s.masters})
+		n.AddHook(singleHook{client: n, singleAddr: len(c.Addrs) == 1, standalone: &s.standalone, masters: &s.masters, ranges: &s.ranges})
+		n.AddHook(downHook{node: name(n), health: &s.health})
 	})
 	s.logDeletions = s.newLogDeletions()
 	s.gets.New = func() any { return &batch[getCell]{fresh: s.newGet} }
@@ -168,17 +172,7 @@ func (s *Store) Client() driver.UniversalClient { return s.client }
 
 // Ping checks that every master responds and is still a master, and that no other store owns the cache.
 func (s *Store) Ping(ctx context.Context) error {
-	err := s.each(ctx, func(ctx context.Context, n *driver.Client) error {
-		info, err := n.Info(ctx, "replication").Result()
-		if _, master := parseReplication(info); err != nil || master {
-			return err
-		}
-		if infoField(info, "role") == "master" {
-			return errNoHistory
-		}
-		s.dialer.drop(n.Options().Addr)
-		return errReplica
-	})
+	err := s.each(ctx, s.pingMaster)
 	if err == nil {
 		err = s.gate.refusal()
 	}
@@ -187,6 +181,18 @@ func (s *Store) Ping(ctx context.Context) error {
 		return likes.Errorf(likes.ErrUnavailable, "ping %s: %w", s, err)
 	}
 	return nil
+}
+
+func (s *Store) pingMaster(ctx context.Context, n *driver.Client) error {
+	info, err := n.Info(ctx, "replication").Result()
+	if _, master := parseReplication(info); err != nil || master {
+		return err
+	}
+	if infoField(info, "role") == "master" {
+		return errNoHistory
+	}
+	s.dialer.drop(n.Options().Addr)
+	return errReplica
 }
 
 // Now returns the time on the Redis server. In a cluster, it asks the master that owns one fixed key. The time thus comes

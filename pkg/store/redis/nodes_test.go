@@ -1,0 +1,77 @@
+package redis_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	containers "likectl/testcontainers"
+)
+
+func TestAHungMasterStopsOnlyItsKeys(t *testing.T) {
+	t.Parallel()
+	cluster := containers.StartRedisMasters(t)
+	s := settled(t, config(cluster.Addrs()...))
+	probeUntil := func(nodesDown int) {
+		t.Helper()
+		found := func() bool { return s.ProbeNodes(t.Context()) == nil && len(s.NodesDown()) == nodesDown }
+		require.Eventually(t, found, time.Minute, 10*time.Millisecond)
+	}
+	hung := cluster.MasterOf(t, "{3560}") // slot 0
+	cluster.PauseNode(t, hung)
+	probeUntil(1)
+	require.Contains(t, s.NodesDown(), "slot-0")
+	require.Error(t, s.Ping(t.Context()))
+
+	const lastOfTheFirstSixth = 256 / 6
+	for user := range likes.UserID(100) {
+		got := make([]store.CachedSet, 1)
+		s.GetSets(t.Context(), []likes.UserID{user}, got)
+		if slot := s.SetSlot(user); slot != lastOfTheFirstSixth {
+			require.Equal(t, slot < lastOfTheFirstSixth, errors.Is(got[0].Err, store.ErrOneNode), "range %d: %v", slot, got[0].Err)
+		}
+	}
+	cluster.UnpauseNode(t, hung)
+	probeUntil(0)
+	require.NoError(t, s.Ping(t.Context()))
+
+	cluster.KillNode(t, hung)
+	for _, addr := range cluster.Addrs() {
+		if addr != hung {
+			require.NoError(t, direct(t, addr).Do(t.Context(), "config", "set", "cluster-require-full-coverage", "yes", "cluster-node-timeout", 200).Err())
+		}
+	}
+	require.Eventually(t, func() bool { return s.ProbeNodes(t.Context()) != nil }, time.Minute, 10*time.Millisecond)
+	require.ErrorContains(t, s.ProbeNodes(t.Context()), "cluster-require-full-coverage")
+	require.Empty(t, s.NodesDown())
+}
+
+func TestBeats_PartialOnesAndCheckpoints(t *testing.T) {
+	everywhere(t, func(t *testing.T, addrs []string) {
+		s := settled(t, config(addrs...))
+		after := func(b store.Beat) []store.Beat {
+			t.Helper()
+			require.NoError(t, s.Beat(t.Context(), []store.Beat{b}))
+			all, err := s.Beats(t.Context())
+			require.NoError(t, err)
+			return all
+		}
+		now := time.Now().UTC().Truncate(time.Microsecond)
+		checkpoint := store.Checkpoint{At: now, Epoch: 4, SetRun: 7, Next: 99}
+		whole := store.Beat{Cluster: 1, Partition: 5, At: now, Epoch: 4, Applied: now, SetRun: 7, Checkpoint: checkpoint}
+		require.Equal(t, []store.Beat{whole}, after(whole))
+
+		partial := store.Beat{Cluster: 1, Partition: 5, At: now.Add(time.Second), Epoch: 4, Applied: now, SetRun: 7, Partial: true}
+		partial.PendingSets.Add(200)
+		require.ElementsMatch(t, []store.Beat{whole, partial}, after(partial))
+
+		withoutRun := store.Beat{Cluster: 1, Partition: 5, At: now.Add(time.Minute), Epoch: 4}
+		got := after(withoutRun)
+		withoutRun.Checkpoint = checkpoint
+		require.Equal(t, []store.Beat{withoutRun}, got)
+	})
+}
