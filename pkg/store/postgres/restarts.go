@@ -25,14 +25,20 @@ topics as (
 	select topic, json_object_agg(partition, next) as offsets from likectl_log
 	where topic in (select topic from likectl_placements where keyspace <> '') group by topic)
 insert into likectl_notes
-select %[2]s, json_build_object('before', %[3]d, 'offsets', json_object_agg(topic, offsets))::text
+select %[2]s, json_build_object('before', %[3]d, 'raises', %[5]d, 'offsets', json_object_agg(topic, offsets))::text
 from topics, recorded where (select epoch from likectl_meta) = %[4]d having count(*) > 0
 on conflict (name) do update set text = excluded.text`
+
+// raisesSQL selects restartNote.Raises.
+const raisesSQL = "select coalesce((select (text::json->>'raises')::int from likectl_notes where name = $1), 0)"
 
 // restartNote holds the epoch that a server's start ended, and the applied offsets that it found, by topic and partition.
 type restartNote struct {
 	Before  likes.Epoch              `json:"before"`
 	Offsets map[string]map[int]int64 `json:"offsets"`
+	// Raises is the number of calls of [Store.OutdateCache] in a row that have led to the epoch. They lose no commit, so
+	// the last note stands for all of them, and the others may be pruned.
+	Raises int `json:"raises"`
 }
 
 func restartNoteName(epoch likes.Epoch) string {
@@ -44,7 +50,7 @@ func putRecord(ctx context.Context, conn *pgconn.PgConn, scope, put string, stor
 	scope += localCommitSQL
 	restarted := stored.history != 0 && !stored.copied() && epoch != stored.epoch()
 	if restarted {
-		withNote := fmt.Sprintf(noteRestartSQL, put, literal(restartNoteName(epoch)), stored.epoch(), stored.meta)
+		withNote := fmt.Sprintf(noteRestartSQL, put, literal(restartNoteName(epoch)), stored.epoch(), stored.meta, 0)
 		_, err := conn.Exec(ctx, scope+withNote).ReadAll()
 		if !forbidden(err) {
 			return err
@@ -54,8 +60,9 @@ func putRecord(ctx context.Context, conn *pgconn.PgConn, scope, put string, stor
 	return err
 }
 
-// Restarts returns the earlier epochs from which only restarts and failovers have led to the given one. For each, it has the
-// topic's applied offsets by partition, as the next server found them. A restored copy of the files counts as a restart.
+// Restarts returns the earlier epochs from which only restarts, failovers and [Store.OutdateCache] have led to the given one.
+// For each, it has the topic's applied offsets by partition, as the next server found them.
+// A restored copy of the files counts as a restart.
 func (s *Store) Restarts(ctx context.Context, topic string, epoch likes.Epoch) (map[likes.Epoch]map[int]int64, error) {
 	earlier := map[likes.Epoch]map[int]int64{}
 	for {
@@ -70,5 +77,9 @@ func (s *Store) Restarts(ctx context.Context, topic string, epoch likes.Epoch) (
 		}
 		earlier[note.Before] = note.Offsets[topic]
 		epoch = note.Before
+		for range note.Raises - 1 {
+			epoch -= 1 << timelineBits
+			earlier[epoch] = note.Offsets[topic]
+		}
 	}
 }

@@ -43,3 +43,24 @@ func TestRestartsAreToldFromOtherNewEpochs(t *testing.T) {
 	require.Empty(t, after("drop table likectl_notes cascade;"+restart))
 	require.Greater(t, countAt(t, r).Version.Epoch, before, "the start is recorded without the note")
 }
+
+func TestOutdatingTheCacheCountsAsARestartHoweverOften(t *testing.T) {
+	t.Parallel()
+	r := newRaw(t, containers.SharedPostgres(t))
+	lease(t, r, 2)
+	before := countAt(t, r).Version.Epoch
+	require.NoError(t, r.OutdateCache(t.Context()))
+	require.Greater(t, countAt(t, r).Version.Epoch, before, "below tier 4")
+
+	require.NoError(t, r.Place(t.Context(), store.Placement{Topic: topic, Layout: shard.Layout{Partitions: 2, Stripes: 2}, Keyspace: "likes"}))
+	execute(t, r.conn, "update likectl_log set next = 5 + partition")
+	want := map[likes.Epoch]map[int]int64{}
+	for range 40 {
+		want[countAt(t, r).Version.Epoch] = map[int]int64{0: 5, 1: 6}
+		require.NoError(t, r.OutdateCache(t.Context()))
+	}
+	got, err := r.Restarts(t.Context(), topic, countAt(t, r).Version.Epoch)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+	require.Equal(t, "33", text(t, r.conn, "select count(*)::text from likectl_notes where name like 'restart %'"))
+}
