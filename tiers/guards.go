@@ -143,8 +143,19 @@ const (
 
 // guardCache adds a circuit breaker for Redis.
 func (t *Tier) guardCache(means string, instead func() string) (_ *ladder.Backend, err error) {
-	policy := ladder.RedisPolicy()
-	policy.Timeout, policy.ProbeTimeout = t.cfg.Redis.Timeout, t.cfg.Redis.Timeout
-	t.cache, err = t.guard(ladder.BackendConfig{Name: "redis", Role: ladder.Cache, Policy: policy, Probe: t.stores.Cache.Ping, Means: means, Instead: instead})
+	t.cache, err = t.guardRedis(t.stores.Cache, ladder.BackendConfig{
+		Name: "redis", Role: ladder.Cache, Means: means, Instead: instead,
+		NodeMeans: "the Redis master with this slot does not answer, so more reads go to the database; nothing is lost",
+	})
 	return t.cache, err
+}
+
+// guardRedis sets the policy and the probes of c, and adds the circuit breaker.
+func (t *Tier) guardRedis(masters store.Nodes, c ladder.BackendConfig) (*ladder.Backend, error) {
+	c.Policy = ladder.RedisPolicy()
+	c.Policy.Timeout = t.cfg.Redis.Timeout
+	c.Policy.ProbeTimeout = 3 * t.cfg.Redis.Timeout // the probe limits each master itself
+	c.Probe = masters.ProbeNodes
+	c.NodesDown = masters.NodesDown
+	return t.guard(c)
 }

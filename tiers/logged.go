@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/instanceid"
@@ -81,23 +82,37 @@ func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func
 	if b.CacheGuard, err = t.guardCache("counts and memberships are read from the databases, a little later than the log; nothing is lost", nil); err != nil {
 		return b, nil, err
 	}
+	b.LogGuard, err = t.guardLog(ctx, b.Brokers)
+	return b, done, err
+}
+
+// guardLog adds a circuit breaker for Kafka. Given its brokers, it opens only if all of them fail.
+func (t *Tier) guardLog(ctx context.Context, brokers store.Brokers) (*ladder.Backend, error) {
+	s := t.stores
 	policy := ladder.KafkaPolicy()
 	policy.Timeout = t.cfg.Kafka.Timeout
-	guard, err := t.guard(ladder.BackendConfig{
+	c := ladder.BackendConfig{
 		Name: "kafka", Role: ladder.Log, Policy: policy, Probe: s.Log.Ping,
 		Means: "likes are spooled on this machine and answered 202 accepted, and go to the log when it is back; counts stop advancing",
 		Instead: messageIf(func() bool { return s.Spool != nil && s.Spool.Full() },
 			"the spool or its disk is full: further likes are refused with 503; those that were accepted go to the log when it is back"),
-	})
-	if err != nil {
-		return b, nil, err
+		NodeMeans: "likes of these partitions are spooled on this machine and answered 202 accepted, until they have a leader that answers; the others go on",
 	}
-	if s.Log.Found() {
+	if brokers != nil {
+		c.Probe = brokers.ProbeNodes
+		c.NodesDown = brokers.NodesDown
+	}
+	guard, err := t.guard(c)
+	if err == nil && s.Log.Found() {
 		markHealthy(ctx, guard)
 	}
-	b.LogGuard = guard
-	return b, done, nil
+	return guard, err
 }
+
+// cacheOutdater is a database that can raise its epoch without a rewind.
+type cacheOutdater interface{ OutdateCache(context.Context) error }
+
+var _ cacheOutdater = (*postgres.Store)(nil)
 
 // unguarded returns the backends for package logtier, without circuit breakers.
 func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
@@ -106,7 +121,9 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 		Slots: s.Slots, Follow: s.Follow, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Layout().Stripes,
 		Log: s.Log, Cells: roleCells{s.Cache, &t.role}, Recents: s.Cache.Recents(), Beats: s.Cache, SetCache: roleSets{s.Cache, &t.role}, Clock: clk,
 		Standby: func() bool { return t.role.is(Standby) }, OtherLog: s.OtherLog,
+		Migrating: func() bool { return !t.role.is(Alone) }, SetSlot: s.Cache.SetSlot,
 	}
+	b.Brokers, _ = s.Log.(store.Brokers)
 	if ttl := t.cfg.Redis.AppliedTTL; ttl > 0 {
 		b.Stored = func(ctx context.Context, writes []store.Write) {
 			if t.role.is(Alone) { // during a migration, the other tier may not have the edges yet
@@ -118,6 +135,9 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 		of := logtier.Cluster{Database: db}
 		if of.Sets, _ = db.(store.SetSource); of.Sets == nil {
 			b.SetCache = nil
+		}
+		if outdater, ok := db.(cacheOutdater); ok {
+			of.OutdateCache = outdater.OutdateCache
 		}
 		if s.Follow != nil {
 			of.Slots = sqlstore.SharedOf(db)

@@ -113,13 +113,11 @@ func (t *Tier) filterConfig(b *logtier.Backends) (c edgefilter.Config, err error
 	case t.stores.Engine == SQLite:
 		c.Cache = new(edgefilter.Memory)
 	case own != nil:
-		policy := ladder.RedisPolicy()
-		policy.Timeout = t.cfg.Redis.Timeout
-		policy.ProbeTimeout = t.cfg.Redis.Timeout
 		c.Cache = own
-		c.Guard, err = t.guard(ladder.BackendConfig{
-			Name: "redis-filters", Role: ladder.Filters, Policy: policy, Probe: own.Ping,
-			Means: "every like and uncached has_liked reads Cassandra; nothing is lost",
+		c.Guard, err = t.guardRedis(own, ladder.BackendConfig{
+			Name: "redis-filters", Role: ladder.Filters,
+			Means:     "every like and uncached has_liked reads Cassandra; nothing is lost",
+			NodeMeans: "the master with this slot does not answer, so the likes of its filters read Cassandra; nothing is lost",
 		})
 	}
 	return c, err

@@ -28,11 +28,11 @@ func (s *Server) openHooks(context.Context) (err error) {
 	hooks.Hooks = tier2.Hooks{
 		Hooks: writepath.Hooks{Flushed: m.Flushed, Forgot: m.Forgot, Wrote: s.hot.Wrote, Answered: m.Answered},
 		Read:  func(kind string, from tier2.Reads) { countReads(m, kind, from) },
-		Told:  m.CacheTold, Drained: m.CacheDrained, Spooled: m.Spooled, Replayed: m.Replayed,
+		Told:  m.CacheTold, Drained: m.CacheDrained, Spooled: m.Spooled, Replayed: m.Replayed, Degraded: m.ReadsDegraded,
 	}
 	hooks.Instance = tier3.Hooks{
 		Flushed: m.Flushed, Answered: m.Answered, Spooled: m.Spooled, Replayed: m.Replayed, Noted: m.LogNoted, Watched: m.LogWatched,
-		Read: func(kind string, from tier3.Reads) { countReads(m, kind, tier2.Reads(from)) },
+		Read: func(kind string, from tier3.Reads) { countReads(m, kind, tier2.Reads(from)) }, Degraded: m.ReadsDegraded,
 	}
 	hooks.Aggregator = tier3.AggregatorHooks{
 		Window: func(cluster int, w tier3.WindowStats, took time.Duration, err error) {

@@ -92,8 +92,21 @@ func (a *API) addStartingTotals(ctx context.Context, counter likes.Counter, item
 			continue
 		}
 		for i, start := range a.cfg.Service.Counts(ctx, c.StartingTotals, items, nil) {
-			counts[i].N, counts[i].Err = counts[i].N+start.N, cmp.Or(counts[i].Err, start.Err)
+			addStartingTotal(&counts[i], start)
 		}
+	}
+}
+
+// addStartingTotal adds one total. If that is stale, so is the sum.
+func addStartingTotal(count *likes.Count, start likes.Count) {
+	count.N += start.N
+	count.Err = cmp.Or(count.Err, start.Err)
+	if start.Source != likes.FromStale {
+		return
+	}
+	count.Source = likes.FromStale
+	if start.AsOf.Before(count.AsOf) {
+		count.AsOf = start.AsOf
 	}
 }
 

@@ -87,8 +87,9 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 		if reactions && viewer > 0 {
 			r.Own = slices.DeleteFunc(slices.Clone(r.Counters), likes.Counter.IsTally)
 		}
+		r.Lenient = c.lenient()
 		p := c.read(ctx, r)
-		if len(r.Own) > 0 && !c.lenient() {
+		if len(r.Own) > 0 && !r.Lenient {
 			if err := requireOwn(p); err != nil {
 				return err
 			}

@@ -51,7 +51,7 @@ func (c *Counts) Records() *Records { return c.records }
 // NewCounts returns a cache with records for the given number of items.
 func NewCounts(recent *Cache[store.Key, Count], items int) *Counts {
 	c := &Counts{recent: recent, records: NewRecords(items), popular: make(chan []store.Key, popularBatch)}
-	c.watch.Store(new(watch))
+	c.watch.Store(&watch{ages: sameAge(Age{})})
 	return c
 }
 
@@ -79,9 +79,7 @@ func (c *Counts) Last(k store.Key) (Count, bool) {
 	if !ok {
 		v.CellValue = countIn(r, bit)
 	}
-	if r.Era == w.era && r.Unchanged&(1<<bit) != 0 {
-		v.AsOf = max(v.AsOf, w.asOf)
-	}
+	v.AsOf = max(v.AsOf, w.lastAge(k.Item, r, bit).AsOf)
 	return v, true
 }
 
@@ -112,16 +110,27 @@ func (c *Counts) put(k store.Key, v Count, at time.Time, truth bool, popularAfte
 	began := at.Sub(c.recent.origin)
 	last := c.reports(&p)
 	unchanged := began > w.since && began > last.any
-	if !unchanged {
+	if unchanged {
+		noteSource(r, bit, v.CellValue, truth)
+	} else {
 		old, ordered := w.ordered(r, bit, last, v.CellValue, began)
 		if ordered && v.Before(old) {
-			return Count{CellValue: old, AsOf: w.asOf}
+			return Count{CellValue: old, AsOf: w.lastAge(k.Item, r, bit).AsOf}
 		}
 		unchanged = ordered
 	}
 	set(r, bit, v.CellValue, unchanged)
 	slot.Tag = max(slot.Tag, popularAfter)
 	return v
+}
+
+// noteSource records where a record's n-th count is about to come from. The shared cache changes nothing by confirming it.
+func noteSource(r *records.Counts, n uint32, v store.CellValue, fromDatabase bool) {
+	if fromDatabase {
+		r.Shared &^= 1 << n
+	} else if r.Unchanged&(1<<n) == 0 || countIn(r, n) != v {
+		r.Shared |= 1 << n
+	}
 }
 
 // Expire stops serving a count, but keeps it as the last known value.

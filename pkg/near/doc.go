@@ -21,6 +21,7 @@
 // for each item until the [ChangeLog] names one of its counts. These rules keep a record correct:
 //
 //   - A writer announces a count after updating the shared cache, and before it deletes its dirty row or sends a heartbeat.
+//     If the update fails, it may announce the count meanwhile too; see [Ages].
 //   - A value is not kept beyond its TTL if a change was reported after its read began.
 //   - An announced value replaces only a lower version of the same epoch, in a count that has followed all reports. It
 //     never extends a record's life. Any other value invalidates the count, unless it is merely outdated.

@@ -27,9 +27,9 @@ func (c *Counts) Serve(
 	for _, s := range selections {
 		for i, item := range items {
 			record, readsLeft := c.use(copies, item, s.first, counters)
-			var unchanged uint16
+			var ages itemAge
 			if watched && w.covers(&record, now) {
-				unchanged = record.Unchanged
+				ages = w.ages.of(item)
 				unpack(&record, &values)
 			}
 			for n, position := range positions {
@@ -38,9 +38,10 @@ func (c *Counts) Serve(
 					continue // another record has this counter
 				}
 				k := store.Key{Counter: counters[n], Item: item}
-				fresh := unchanged&(1<<bit) != 0
+				age := ages.count(&record, bit)
+				fresh := age.Trusted
 				if fresh {
-					v = Count{CellValue: values[bit], AsOf: w.asOf}
+					v = Count{CellValue: values[bit], AsOf: age.AsOf}
 				} else {
 					v, fresh = c.recent.Fresh(k, c.recent.origin.Add(now))
 				}

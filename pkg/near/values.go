@@ -109,7 +109,7 @@ func (c *Counts) report(w *watch, change Change, now time.Duration, clock time.T
 		return
 	}
 	if old.Before(change.Value) {
-		v := Count{CellValue: change.Value, AsOf: w.asOf}
+		v := Count{CellValue: change.Value, AsOf: w.lastAge(change.Item, r, bit).AsOf}
 		cached := c.recent.put(change.Key, v, time.Time{}, false)
 		set(r, bit, change.Value, cached == v)
 	}

@@ -27,13 +27,17 @@ const (
 
 // watch is the result of the last successful poll.
 type watch struct {
-	cursor           string
-	generation, asOf int64
+	cursor     string
+	generation int64
+	ages       Ages
 	// The poll began at polled, and the records had its changes at applied.
 	polled, applied time.Duration
 	// An era is a period in which no report was missed. It began at since, and the one before it at previous.
 	era             uint32
 	since, previous time.Duration
+	// ended has the eras that ended lately, oldest first. The records count as refilling until refilled.
+	ended    []endedEra
+	refilled time.Duration
 }
 
 func (w *watch) current(generation int64, now time.Duration) bool {
@@ -64,6 +68,11 @@ func (w *watch) settled(now time.Duration) bool {
 // The caller asserts that every change made before asOf has been announced, or else that the generation differs from
 // the last one. Generation 0 asserts nothing. While polls fail, counts expire with their TTL.
 func (c *Counts) Poll(ctx context.Context, log ChangeLog, generation int64, asOf time.Time) {
+	c.PollItems(ctx, log, generation, sameAge(Age{AsOf: asOf.UnixMicro(), Trusted: true}))
+}
+
+// PollItems is like Poll, for items that differ in age. The results of ages must have been true before the call.
+func (c *Counts) PollItems(ctx context.Context, log ChangeLog, generation int64, ages Ages) {
 	w := *c.watch.Load()
 	began := c.now()
 	keys, next, complete, err := log.Changes(ctx, w.cursor)
@@ -84,13 +93,11 @@ func (c *Counts) Poll(ctx context.Context, log ChangeLog, generation int64, asOf
 	w.cursor = next
 	newGeneration := generation != 0 && generation != w.generation
 	if !complete || newGeneration {
-		w.era++
-		w.previous = w.since
-		w.since = now
+		w.endEra(now)
 	}
 	if generation != 0 {
 		w.generation = generation
-		w.asOf = asOf.UnixMicro()
+		w.ages = ages
 		w.polled = began
 	}
 	c.watch.Store(&w)

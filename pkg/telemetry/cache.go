@@ -8,10 +8,10 @@ import (
 
 // cache holds the cache and spool metrics, from tier 2 on.
 type cache struct {
-	reads, told, passes, spooled, replayed *prometheus.CounterVec
-	took                                   *prometheus.HistogramVec
-	drained, compared, wrong               prometheus.Counter
-	dirty                                  prometheus.Gauge
+	reads, degraded, told, passes, spooled, replayed *prometheus.CounterVec
+	took                                             *prometheus.HistogramVec
+	drained, compared, wrong                         prometheus.Counter
+	dirty                                            prometheus.Gauge
 }
 
 func newCache(r prometheus.Registerer) *cache {
@@ -27,6 +27,7 @@ func newCache(r prometheus.Registerer) *cache {
 	}
 	c := &cache{
 		reads:    counters("likectl_cache_reads_total", "Count and membership reads, by the source of the result.", "kind", "result"),
+		degraded: counters("likectl_degraded_reads_total", "Counts and memberships that were not read, because the caches were out of order and the database was busy.", "kind"),
 		told:     counters("likectl_cache_told_total", "Redis cache entries that writes leased or updated.", "what", "result"),
 		passes:   counters("likectl_cache_passes_total", "Repair passes over transactions whose cache updates may be missing.", "result"),
 		spooled:  counters("likectl_spool_accepted_total", "Attempts to spool an operation while a backend is down.", "result"),
@@ -43,6 +44,7 @@ func newCache(r prometheus.Registerer) *cache {
 	}
 	r.MustRegister(c.took, c.dirty)
 	for _, kind := range []string{"counters", "edges"} {
+		c.degraded.WithLabelValues(kind)
 		for _, result := range []string{"near", "hit", "miss", "stale", "failed"} {
 			c.reads.WithLabelValues(kind, result)
 		}
@@ -73,6 +75,11 @@ func (m *Metrics) CacheRead(kind, result string, n int) {
 	if n > 0 {
 		m.cache.reads.WithLabelValues(kind, result).Add(float64(n))
 	}
+}
+
+// ReadsDegraded records n reads that got no turn at a busy database. The kind is as in [Metrics.CacheRead].
+func (m *Metrics) ReadsDegraded(kind string, n int) {
+	m.cache.degraded.WithLabelValues(kind).Add(float64(n))
 }
 
 // CacheTold records a request that leased or wrote n cache entries.

@@ -116,7 +116,13 @@ func (k *Node) each(kind string, keys []store.CellKey, failed func(i int, err er
 	for half := range 2 {
 		var of []int
 		for i, key := range keys {
-			if int(key.Item.ID+likes.ItemID(key.User))%2 == half {
+			sum := int64(key.Item.ID) + int64(key.User)
+			if int(sum)%2 != half {
+				continue
+			}
+			if err := k.reachNode(sum); err != nil {
+				failed(i, err)
+			} else {
 				of = append(of, i)
 			}
 		}

@@ -37,7 +37,7 @@ func withoutValues(all []store.Key, andTheirKeys bool) (keys []store.Key) {
 	return keys
 }
 
-const logLength, unsettled = 4, young + short + time.Second
+const unsettled = young + short + time.Second
 
 // ChooseLayout does nothing, because simulated counts have one layout.
 func (Watched) ChooseLayout(time.Duration) {}
@@ -78,7 +78,7 @@ func (c Watched) Changes(_ context.Context, cursor string) (keys []store.Key, ne
 	var id, seen int
 	_, _ = fmt.Sscan(cursor, &id, &seen) // an empty cursor matches no log
 	next = fmt.Sprint(log.id, len(log.announcements))
-	if id != log.id || len(log.announcements)-seen > logLength {
+	if id != log.id || len(log.announcements)-seen > c.world.LogLength {
 		return nil, next, c.NoGaps, nil
 	}
 	if keys = slices.Concat(log.announcements[seen:]...); c.earlier() {

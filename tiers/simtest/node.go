@@ -13,6 +13,8 @@ type Node struct {
 	N    int    // index among the processes of its role
 	Dead atomic.Bool
 	Cut  time.Time // until then the cache is out of reach
+	// NodeCut is like Cut for one of the cache's nodes, which has neither the heartbeats nor the log of changed counts.
+	NodeCut time.Time
 
 	// Asleep stalls every call until that time. Trap names the kind of call, or its response ("write's answer"),
 	// before which the node stalls for Sleep.
@@ -132,6 +134,24 @@ func (k *Node) Ask(kind string, do func(q *Master)) error {
 		return Away("the cache")
 	}
 	return nil
+}
+
+// reachNode fails for the keys of the node that is cut off. A key is the sum of its ids.
+func (k *Node) reachNode(key int64) error {
+	k.world.Mu.Lock()
+	defer k.world.Mu.Unlock()
+	if key%int64(k.world.CacheNodes) == 1 && time.Now().Before(k.NodeCut) {
+		return NodeAway("the key's node")
+	}
+	return nil
+}
+
+// askNode is like Ask for one key.
+func (k *Node) askNode(kind string, key int64, do func(q *Master)) error {
+	if err := k.reachNode(key); err != nil {
+		return err
+	}
+	return k.Ask(kind, do)
 }
 
 // perform applies a request, which may have been sent long ago.

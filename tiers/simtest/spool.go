@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
+	"likectl/pkg/store"
 )
 
 var (
@@ -121,7 +122,7 @@ func (g *Guard) Do(ctx context.Context, step func(context.Context) error) error 
 	ctx, cancel := context.WithTimeout(ctx, g.Limit)
 	defer cancel()
 	err := step(ctx)
-	if errors.Is(err, likes.ErrUnavailable) {
+	if errors.Is(err, likes.ErrUnavailable) && !errors.Is(err, store.ErrOneNode) {
 		g.mu.Lock()
 		g.until = time.Now().Add(300 * time.Millisecond)
 		g.mu.Unlock()

@@ -1,8 +1,8 @@
 package simtest
 
 import (
+	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"likectl/pkg/likes"
@@ -45,7 +45,7 @@ func (r *Master) set(user likes.UserID) SetEntry {
 func (c Sets) GetSets(_ context.Context, users []likes.UserID, out []store.CachedSet) {
 	for i, user := range users {
 		var data string
-		if out[i].Err = c.Ask("get", func(q *Master) { data = q.set(user).data }); out[i].Err == nil {
+		if out[i].Err = c.askNode("get", int64(user), func(q *Master) { data = q.set(user).data }); out[i].Err == nil {
 			out[i].Data = data
 		}
 	}
@@ -53,12 +53,12 @@ func (c Sets) GetSets(_ context.Context, users []likes.UserID, out []store.Cache
 
 // LeaseSet implements [store.SetCache].
 func (c Sets) LeaseSet(_ context.Context, user likes.UserID, lease store.MarkID) error {
-	return c.Ask("mark", func(q *Master) { q.Sets[user] = SetEntry{lease: lease, id: q.ID, until: time.Now().Add(long)} })
+	return c.askNode("mark", int64(user), func(q *Master) { q.Sets[user] = SetEntry{lease: lease, id: q.ID, until: time.Now().Add(long)} })
 }
 
 // PutSet implements [store.SetCache].
 func (c Sets) PutSet(_ context.Context, user likes.UserID, lease store.MarkID, data string) error {
-	return c.Ask("put", func(q *Master) {
+	return c.askNode("put", int64(user), func(q *Master) {
 		if q.set(user).lease == lease || c.NoLease {
 			q.Sets[user] = SetEntry{data: data, id: q.ID, until: time.Now().Add(c.ttl())}
 		}
@@ -67,14 +67,20 @@ func (c Sets) PutSet(_ context.Context, user likes.UserID, lease store.MarkID, d
 
 // DropSets implements [store.SetCache].
 func (c Sets) DropSets(_ context.Context, users []likes.UserID, out []error) {
-	users = slices.Clone(users) // it may be performed later
+	var reached []likes.UserID
+	for i, user := range users {
+		out[i] = c.reachNode(int64(user))
+		if out[i] == nil {
+			reached = append(reached, user)
+		}
+	}
 	err := c.change(func(q *Master) {
-		for _, user := range users {
+		for _, user := range reached {
 			delete(q.Sets, user)
 		}
 	})
 	for i := 0; i < len(out) && !c.NoConfirm; i++ {
-		out[i] = err
+		out[i] = cmp.Or(out[i], err)
 	}
 }
 
@@ -93,7 +99,7 @@ type NotedSets struct{ Sets }
 func (c NotedSets) TakeSets(_ context.Context, users []likes.UserID, lease store.MarkID, out []store.CachedSet) {
 	for i, user := range users {
 		var old SetEntry
-		out[i].Err = c.Ask("mark", func(q *Master) {
+		out[i].Err = c.askNode("mark", int64(user), func(q *Master) {
 			old, q.Sets[user] = q.set(user), SetEntry{lease: lease, id: q.ID, until: time.Now().Add(long)}
 		})
 		if out[i].Err == nil && old.lasting() {
@@ -114,6 +120,10 @@ func (c NotedSets) PutSets(ctx context.Context, users []likes.UserID, lease stor
 // NoteInSets implements usersets.Editor.
 func (c NotedSets) NoteInSets(_ context.Context, users []likes.UserID, notes []string, out []error) {
 	for i, user := range users {
+		out[i] = c.reachNode(int64(user))
+		if out[i] != nil {
+			continue
+		}
 		out[i] = c.change(func(q *Master) {
 			e := q.set(user)
 			if delete(q.Sets, user); e.lasting() {

@@ -12,6 +12,7 @@ import (
 
 	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 )
 
 // Faults lists a run's kinds of fault, joined by "+". "all" stands for [World].All.
@@ -32,6 +33,8 @@ type World struct {
 	Redis   *Master
 	Copy    *Master // an older copy of it, which a failover brings back
 	Without Without // rules of the cache
+	// CacheNodes is the number of nodes among which [Node.NodeCut] hits one. LogLength limits the log of changed counts.
+	CacheNodes, LogLength int
 
 	// Judge guards the fields below. It may be locked while holding Mu, but not the reverse.
 	Judge sync.Mutex
@@ -46,6 +49,8 @@ type World struct {
 // NewWorld returns a world that begins now, with an empty cache.
 func NewWorld(seed uint64, f Faults, all ...string) *World {
 	w := &World{Seed: seed, Faults: f, All: all, Begun: time.Now(), Redis: NewMaster(), Bad: map[string]int{}, Calls: map[string]int{}}
+	w.CacheNodes = 2
+	w.LogLength = 4
 	w.Copy = w.Redis.Clone()
 	return w
 }
@@ -113,6 +118,11 @@ func (w *World) String() string {
 
 // Away is the error of a backend that is out of reach.
 func Away(what string) error { return likes.Errorf(likes.ErrUnavailable, "%s is away", what) }
+
+// NodeAway is like Away for one node of a backend.
+func NodeAway(what string) error {
+	return likes.Errorf(likes.ErrUnavailable, "%s is away: %w", what, store.ErrOneNode)
+}
 
 // Bit is 1 for true.
 func Bit(b bool) int64 {

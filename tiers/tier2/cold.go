@@ -1,7 +1,6 @@
 package tier2
 
 import (
-	"context"
 	"time"
 
 	"likectl/pkg/likes"
@@ -15,8 +14,14 @@ var _ preload.Counts = (*Service)(nil)
 // generation is the generation of the counts in memory. They follow the same rules as the users' sets.
 func (s *Service) generation() int64 { return int64(s.setGeneration(likes.Epoch(s.epoch.Load()))) }
 
-// Near implements [preload.Cached].
-func (s *Service) Near() (*near.Counts, int64) { return s.counts, s.generation() }
+// Near implements [preload.Cached]. While the caches are strained it names no generation, so that outdated counts take
+// their turns instead of being preloaded.
+func (s *Service) Near() (*near.Counts, int64) {
+	if s.strained() {
+		return s.counts, 0
+	}
+	return s.counts, s.generation()
+}
 
 // ExpectCounts implements [preload.Counts].
 func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
@@ -30,5 +35,3 @@ func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
 		}
 	}
 }
-
-func (s *Service) sharePopular(ctx context.Context) { s.counts.SharePopular(ctx, s.fetchCounts) }

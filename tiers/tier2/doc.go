@@ -49,7 +49,8 @@
 //     only after that commit's deadline. Until then its instance holds back
 //     other writes to the edge.
 //
-// Package near has the rules for announcing and polling changed counts.
+// Package near has the rules for announcing and polling changed counts, and package fallback those for reading the primary
+// while the cache is bypassed.
 //
 // Reads ignore an edge's cache entry while it has a lease, which writers of earlier releases take. This makes results
 // fresher, but is not required for correctness.

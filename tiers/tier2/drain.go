@@ -117,7 +117,7 @@ func (s *Service) refresh(ctx context.Context, rows []store.Dirty) (clean []int6
 			}
 		}
 	}
-	if err := s.sets.Drop(ctx, usersets.UsersOf(edges)); err != nil {
+	if _, err := s.sets.Drop(ctx, usersets.UsersOf(edges)); err != nil {
 		return nil, err
 	}
 	if err := s.changes.Announce(ctx, changelog.AppendCounts(nil, counters)); err != nil {

@@ -2,11 +2,13 @@ package tier2
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/fallback"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -28,10 +30,11 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	var keys []likes.Edge
 	var at []int
 	epoch := likes.Epoch(s.epoch.Load())
+	strained := s.strained()
 	var set usersets.Set
 	kind, read := &from.Near, false
 	if len(counters) > 1 || len(items) >= s.timing.setItems {
-		set, read = s.sets.Get(ctx, user, s.setGeneration(epoch), items)
+		set, read = s.sets.Get(ctx, user, usersets.Terms{Generation: s.setGeneration(epoch), Strained: strained}, items)
 	}
 	if read {
 		kind = &from.Miss
@@ -63,14 +66,25 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	}
 	if len(keys) > 0 {
 		answers := make([]near.Answer[edge], len(keys))
-		s.edgeFlights.Do(ctx, keys, answers, func(keys []likes.Edge, out []near.Answer[edge]) {
-			s.fetchEdges(ctx, keys, out, &from)
-		})
+		if strained {
+			s.fetchEdges(ctx, fallback.TurnOfEdges(ctx, keys, seen, s.justWritten), keys, answers, &from)
+			s.hooks.degraded(Edges, fallback.CountBusy(answers))
+		} else {
+			s.edgeFlights.Do(ctx, keys, answers, func(keys []likes.Edge, out []near.Answer[edge]) {
+				s.fetchEdges(ctx, fallback.Direct, keys, out, &from)
+			})
+		}
 		for i, a := range answers {
 			out[at[i]] = s.edgeOf(keys[i], a, &from)
 		}
 	}
 	s.hooks.read(Edges, from)
+}
+
+// justWritten reports whether this instance has made a write that others may not show yet.
+func (s *Service) justWritten(e likes.Edge) bool {
+	v, at, known := s.edges.Last(e)
+	return known && v.own && time.Since(at) < s.contract.EdgeStaleness
 }
 
 // inMemory returns an edge from its user's set or the in-process cache, whichever is newer. It reports
@@ -97,8 +111,8 @@ func (s *Service) readUserSets(ctx context.Context, users []likes.UserID, limit 
 	return usersets.Read(ctx, s.setSource, s.primaryGuard.Do, users, limit)
 }
 
-func (s *Service) readWritten(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
-	return s.primaryGuard.Do(ctx, func(ctx context.Context) error { return store.ReadRegisters(ctx, s.edgeReader, edges, out) })
+func (s *Service) readEdges(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+	return s.primaryGuard.Do(ctx, func(ctx context.Context) error { return fallback.ReadEdges(ctx, s.edgeReader, edges, out) })
 }
 
 // edgeOf returns the fetched state, or a newer one from the in-process cache or
@@ -162,7 +176,7 @@ func (s *Service) overlay(e likes.Edge, v edge) edge {
 // fetchEdges reads edges from Redis, and falls back to the primary for entries that are missing or being written. Redis
 // has only recently written edges, so a read of many edges would nearly always need the primary too. Such a read skips
 // Redis.
-func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.Answer[edge], from *Reads) {
+func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, keys []likes.Edge, out []near.Answer[edge], from *Reads) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
 	began := time.Now()
@@ -185,7 +199,7 @@ func (s *Service) fetchEdges(ctx context.Context, keys []likes.Edge, out []near.
 		return
 	}
 	began = time.Now()
-	values, err := s.registers(ctx, keys, missing)
+	values, err := s.registers(ctx, turn, near.Pick(keys, missing))
 	if err != nil {
 		s.lastEdges(ctx, keys, missing, err, out)
 		return
@@ -205,13 +219,10 @@ func (s *Service) edgeUsable(e likes.Edge, v store.Cell, at time.Time) bool {
 
 // registers reads one user's edges from the primary. It labels them with the epoch known before the query, so that the
 // label is never newer than the data.
-func (s *Service) registers(ctx context.Context, keys []likes.Edge, of []int) ([]edge, error) {
-	rows := make([]likes.Register, len(of))
+func (s *Service) registers(ctx context.Context, turn fallback.Turn, keys []likes.Edge) ([]edge, error) {
+	rows := make([]likes.Register, len(keys))
 	epoch := likes.Epoch(s.epoch.Load())
-	err := s.primaryGuard.Do(ctx, func(ctx context.Context) error {
-		return store.ReadRegisters(ctx, s.edgeReader, near.Pick(keys, of), rows)
-	})
-	if err != nil {
+	if err := s.edgeReads.Read(ctx, turn, keys, rows); err != nil {
 		return nil, err
 	}
 	return edgesOf(rows, epoch), nil
@@ -251,7 +262,7 @@ func (s *Service) edgeAfter(ctx context.Context, e likes.Edge, after likes.Clock
 			return s.edges.Offer(e, edge{CellValue: v.CellValue}, began).answer()
 		}
 	}
-	values, err := s.registers(ctx, keys, []int{0})
+	values, err := s.registers(ctx, fallback.Direct, keys)
 	if err != nil {
 		from.Failed++
 		return likes.Membership{Err: likes.Errorf(likes.ErrNotYet, "no state as new as the version token can be read: %w", err)}
@@ -264,15 +275,22 @@ func (s *Service) edgeAfter(ctx context.Context, e likes.Edge, after likes.Clock
 }
 
 // lastEdges returns the last known states while the primary is down. An unknown
-// edge is an error, never "not liked".
+// edge is an error, never "not liked". For a primary that is only busy, nothing but a replica stands in.
 func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []int, cause error, out []near.Answer[edge]) {
-	ctx, cancel := s.fallbackContext(ctx)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout) // the primary may have used it up
 	defer cancel()
+	replicated := s.replicaRegisters(ctx, keys, missing)
+	if replicated == nil && errors.Is(cause, fallback.ErrBusy) {
+		for _, i := range missing {
+			out[i].Err = cause
+		}
+		return
+	}
 	ask := make([]store.CellKey, len(missing))
 	for n, i := range missing {
 		ask[n] = keys[i]
 	}
-	cached, replicated := s.cache.Get(ctx, ask), s.replicaRegisters(ctx, keys, missing)
+	cached := s.cache.Get(ctx, ask)
 	set := s.sets.Last(ctx, keys[0].User)
 	for n, i := range missing {
 		best, at, ok := s.edges.Last(keys[i])

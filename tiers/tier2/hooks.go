@@ -12,6 +12,8 @@ type Hooks struct {
 	writepath.Hooks
 	// Read is called for every call that asked for counts or edges.
 	Read func(kind string, from Reads)
+	// Degraded is called for n counts or edges that were not read, because the database was busy.
+	Degraded func(kind string, n int)
 	// Told is called after each request that leases or writes n cache entries.
 	Told cells.Told
 	// Drained is called after every pass over the dirty rows. A nil error means that the pass was complete.
@@ -36,5 +38,11 @@ type Reads struct {
 func (h *Hooks) read(kind string, r Reads) {
 	if h.Read != nil {
 		h.Read(kind, r)
+	}
+}
+
+func (h *Hooks) degraded(kind string, n int) {
+	if h.Degraded != nil && n > 0 {
+		h.Degraded(kind, n)
 	}
 }

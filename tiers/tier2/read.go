@@ -52,7 +52,7 @@ func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters 
 	}
 	if len(keys) > 0 {
 		answers := make([]near.Answer[count], len(keys))
-		s.countFlights.Do(ctx, keys, answers, func(keys []store.Key, out []near.Answer[count]) { s.fetchCounts(ctx, keys, out) })
+		s.countFlights.Do(ctx, keys, answers, func(keys []store.Key, out []near.Answer[count]) { s.countReads.Fetch(ctx, keys, out) })
 		now := time.Now()
 		for i, a := range answers {
 			out[at[i]] = s.countOf(keys[i], a, now, &from)
@@ -82,20 +82,6 @@ func (s *Service) countOf(k store.Key, a near.Answer[count], now time.Time, from
 		return answer(&v, likes.FromCache)
 	}
 	return answer(&a.Value, source)
-}
-
-// fetchCounts reads from Redis and falls back to the primary. It has its own
-// timeout, because other callers may share the fetch.
-func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.Answer[count]) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
-	defer cancel()
-	missing := s.cached(ctx, keys, out)
-	if len(missing) == 0 {
-		return
-	}
-	if err := near.Fetch(ctx, s.fills.Read, keys, missing, out); err != nil {
-		s.lastCounts(ctx, keys, missing, err, out)
-	}
 }
 
 // cached reads counts from Redis into out, and returns the indexes of the misses.
@@ -209,47 +195,19 @@ func errNotYet(v likes.Version) error {
 	return likes.Errorf(likes.ErrNotYet, "the operation with clock %d on %v is acknowledged and not applied yet; it will be", int64(v.Clock), v.Edge.Item)
 }
 
-// lastCounts returns the newest value from the replica or the caches while the
-// primary is down. An unknown count is an error, never 0.
-func (s *Service) lastCounts(ctx context.Context, keys []store.Key, missing []int, cause error, out []near.Answer[count]) {
-	ctx, cancel := s.fallbackContext(ctx)
-	defer cancel()
-	ask := make([]store.CellKey, len(missing))
-	for n, i := range missing {
-		ask[n] = store.CellOf(keys[i])
+// lastCached reads counts from Redis, however long ago it was last updated. Their age is unknown.
+func (s *Service) lastCached(ctx context.Context, keys []store.Key) map[store.Key]count {
+	ask := make([]store.CellKey, len(keys))
+	for i, k := range keys {
+		ask[i] = store.CellOf(k)
 	}
-	cached := s.cache.Get(ctx, ask)
-	replicaAsOf := s.replicaTime()
-	replicated := s.replicaCounts(ctx, keys, missing)
-	for n, i := range missing {
-		best, ok := s.counts.Last(keys[i])
-		offer := func(v store.CellValue) {
-			if !ok || best.Before(v) {
-				best, ok = count{CellValue: v}, true
-			}
+	found := map[store.Key]count{}
+	for i, v := range s.cache.Get(ctx, ask) {
+		if v.Err == nil && v.Present {
+			found[keys[i]] = count{CellValue: v.CellValue}
 		}
-		if v := cached[n]; v.Err == nil && v.Present {
-			offer(v.CellValue)
-		}
-		if replicated != nil {
-			r := replicated[n]
-			offer(store.CellValue{Epoch: r.Version.Epoch, Version: r.Version.N, N: r.N})
-			best.AsOf = max(best.AsOf, replicaAsOf)
-		}
-		if !ok {
-			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while the database is down: %w", keys[i].Item, cause)
-			continue
-		}
-		s.counts.Offer(keys[i], best, time.Time{}) // keep the count as a stale fallback, in case Redis fails too
-		best.Stored, best.Stale = false, true
-		out[i].Value = best
 	}
-}
-
-// fallbackContext returns a fresh context for fallback reads after the primary has
-// timed out.
-func (s *Service) fallbackContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
+	return found
 }
 
 // replicaTime returns the time on the service's clock up to which the replica has all commits, in Unix microseconds, or 0.
@@ -260,13 +218,23 @@ func (s *Service) replicaTime() int64 {
 	return max(s.clock.Time().Add(-time.Since(s.replicaAsOf())).UnixMicro(), 0)
 }
 
-func (s *Service) replicaCounts(ctx context.Context, keys []store.Key, missing []int) []store.CountRow {
+// replicaCounts returns the replica's counts, if any. They stay in memory as the last known ones, in case it fails too.
+func (s *Service) replicaCounts(ctx context.Context, _ int, keys []store.Key) map[store.Key]count {
 	if s.replica == nil {
 		return nil
 	}
-	rows := make([]store.CountRow, len(missing))
-	if store.ReadCounts(ctx, s.replica, near.Pick(keys, missing), rows) != nil {
+	asOf := s.replicaTime()
+	rows := make([]store.CountRow, len(keys))
+	if err := store.ReadCounts(ctx, s.replica, keys, rows); err != nil {
 		return nil
 	}
-	return rows
+	found := map[store.Key]count{}
+	for i, r := range rows {
+		v := count{CellValue: store.CellValue{Epoch: r.Version.Epoch, Version: r.Version.N, N: r.N}, AsOf: asOf}
+		found[keys[i]] = v
+		if last, known := s.counts.Last(keys[i]); !known || last.Before(v.CellValue) {
+			s.counts.Offer(keys[i], v, time.Time{})
+		}
+	}
+	return found
 }

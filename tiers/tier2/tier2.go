@@ -12,7 +12,6 @@ import (
 
 	"likectl/pkg/cells"
 	"likectl/pkg/clock"
-	"likectl/pkg/coalesce"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
@@ -21,6 +20,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/changelog"
+	"likectl/tiers/internal/fallback"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -90,7 +90,8 @@ type Service struct {
 	sets         *usersets.Cache
 	setSource    store.SetSource
 	edgeReader   store.RegisterReader
-	fills        *coalesce.Reader[store.Key, count]
+	countReads   *fallback.Counts
+	edgeReads    *fallback.Queue[likes.Edge, likes.Register]
 
 	epoch            atomic.Int64 // the newest epoch seen from a primary
 	seen             atomic.Int64 // start of the last complete scan of dirty rows, in nanoseconds after s.started
@@ -124,10 +125,9 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 		countFlights: near.NewFlights[store.Key, count](board), edgeFlights: near.NewFlights[likes.Edge, edge](board),
 		primaryGuard: ladder.OrTrusted(d.PrimaryGuard), kicked: make(chan struct{}, 1),
 	}
-	s.fills = cells.Shared(s.fill)
 	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the dirty rows have been scanned once
 	s.cleaner.wake = make(chan struct{}, 1)
-	s.sets, s.setSource, s.edgeReader = usersets.New(d.SetCache, d.CacheGuard, usersets.Source{Whole: s.readUserSets, Some: s.readWritten}), d.SetSource, d.Primary
+	s.sets, s.setSource, s.edgeReader = usersets.New(d.SetCache, d.CacheGuard, usersets.Source{Whole: s.readUserSets, Some: s.readEdges}), d.SetSource, d.Primary
 	if direct, ok := d.SetSource.(store.RegisterReader); ok { // a wrapper around Primary would hide its store.MixedReader methods
 		s.edgeReader = direct
 	}
@@ -139,15 +139,30 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	s.counts.UseValues(d.Clock.Time)
 	s.changes = changelog.Of(d.Cells, d.CacheGuard)
 	s.watches = s.changes != nil && s.sets != nil && fresh == t.nearFresh
+	s.openFallbacks()
 	if s.path, err = writepath.Start(committer{s}, d.Clock, cfg.Writes, hooks.Hooks); err != nil {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers belong to no request; Close stops them
 	s.stop = stop
-	for _, work := range []func(context.Context){s.drain, s.clean, s.replaySpool, s.sharePopular} {
+	for _, work := range []func(context.Context){s.drain, s.clean, s.replaySpool, s.countReads.Run, s.edgeReads.Run, s.sets.Run} {
 		s.workers.Go(func() { work(ctx) })
 	}
 	return s, nil
+}
+
+// openFallbacks creates the readers for what the caches lack.
+func (s *Service) openFallbacks() {
+	s.countReads = fallback.NewCounts(fallback.CountSources{
+		Memory: s.counts, Databases: 1, Home: func(likes.Item) int { return 0 },
+		Cached: s.cached, LastCached: s.lastCached, Replicated: s.replicaCounts,
+		Stored:   func(ctx context.Context, _ int, keys []store.Key, out []count) error { return s.fill(ctx, keys, out) },
+		Current:  func(_ int, v store.CellValue) bool { return s.current(v) },
+		Now:      func() time.Time { return s.clock.Time().Add(s.timing.clockError) },
+		Strained: s.strained, Staleness: s.contract.CountStaleness, Timeout: s.timing.readTimeout,
+		Degraded: func(n int) { s.hooks.degraded(Counters, n) },
+	})
+	s.edgeReads = fallback.NewQueue(fallback.Lookups(s.timing.readTimeout), s.readEdges)
 }
 
 // Close refuses new mutations and returns when all accepted ones are durable, or when the context ends. Any instance
@@ -251,6 +266,14 @@ func (s *Service) sincePass() time.Duration {
 
 // cacheTrusted reports whether the last pass over the dirty rows is recent enough to trust the cache (rule R6 in doc.go).
 func (s *Service) cacheTrusted() bool { return s.sincePass() <= s.timing.blind }
+
+// strained reports whether the caches are distrusted or refilling, so that reads of the primary must take turns.
+func (s *Service) strained() bool {
+	if !s.cacheTrusted() || !s.cache.Up() {
+		return true
+	}
+	return s.watches && s.counts.Strained(s.generation())
+}
 
 // newEpoch records an epoch seen from a primary.
 func (s *Service) newEpoch(e likes.Epoch) {

@@ -21,7 +21,7 @@ func (s *Service) startUpdate(ctx context.Context, row int64, counts *cells.Batc
 	earlier := s.updated.Swap(&done)
 	go func() {
 		defer close(done)
-		if s.sets.Note(context.WithoutCancel(ctx), writes) != nil { // the cache has its own timeout
+		if _, err := s.sets.Note(context.WithoutCancel(ctx), writes); err != nil { // the cache has its own timeout
 			row = 0 // the dirty row remains
 		}
 		s.cleaner.add(row, counts, began, writes)

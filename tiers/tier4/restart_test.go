@@ -13,6 +13,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
 	"likectl/tiers/internal/splitledger"
@@ -78,5 +79,50 @@ func TestARestartOfPostgresScansNoEdges(t *testing.T) {
 	server.Start(t)
 	likeUpTo(40)
 	likeUpTo(60)
+	require.Zero(t, scanned.Load())
+}
+
+func TestALongOutageOfTheCacheScansNoEdges(t *testing.T) {
+	t.Parallel()
+	const stored, beyondThePendingLimit, beyondTheKeptNotes = 1000, 1100, 40
+	cfg := configWith(t, 1)
+	cfg.Filter.MinKeys = 100_000
+	filters, err := redis.Open(t.Context(), cfg.Redis.Store())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, filters.Close()) })
+	cache := containers.StartRedis(t)
+	cfg.Redis.Addrs = []string{cache.Addr()}
+	fillByUser(t, cfg, stored)
+	var scanned atomic.Int64
+	p := start(t, cfg, tiers.Options{Serve: true}, func(s *tiers.Stores) {
+		s.Registers = scannedRegisters{s.Registers, &scanned}
+		s.Filters = filters
+	})
+	awaitFilters(t, p, nil)
+	require.GreaterOrEqual(t, scanned.Swap(0), int64(stored))
+	db := p.stores.Databases[0].(*postgres.Store) //nolint:forcetypeassert // as opened
+	epoch := func() likes.Epoch {
+		snapshot, _ := db.ReadCounts(t.Context(), store.CountQuery{Topic: cfg.Kafka.Topic})
+		return snapshot.Epoch
+	}
+	before := epoch()
+
+	cache.Kill(t)
+	var liked []likes.Mutation
+	for item := 1; len(liked) < beyondThePendingLimit; item++ {
+		if m := op(likes.Set, 2_000_000+item, item); cfg.Layout().Partition(m.Edge) == 0 {
+			liked = append(liked, m)
+		}
+	}
+	for some := range slices.Chunk(liked, 100) {
+		require.NoError(t, p.apply(t.Context(), some...))
+	}
+	require.Eventually(t, func() bool { return epoch() > before }, patience, 100*time.Millisecond)
+	for range beyondTheKeptNotes {
+		require.NoError(t, db.OutdateCache(t.Context()))
+	}
+	cache.Start(t)
+	require.NoError(t, settled(t.Context(), p))
+	awaitFilters(t, p, liked)
 	require.Zero(t, scanned.Load())
 }

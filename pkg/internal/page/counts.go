@@ -97,6 +97,9 @@ func (l *Loader) readOwn(ctx context.Context, p *Page, service likes.PageReader)
 	if len(keys) == 0 {
 		return
 	}
+	if r.Lenient {
+		ctx = likes.Lenient(ctx)
+	}
 	read := func(items []likes.Item, out []likes.Membership) {
 		service.PageHas(ctx, r.Own, likes.UserID(p.Viewer.key), items, r.Seen, out)
 	}

@@ -21,8 +21,9 @@ type Request struct {
 	Mode  ids.Mode
 	// Counters are the counts to read. Cached has those, and any that Config.Adjust reads.
 	Counters, Cached []likes.Counter
-	// Own are the counters for which to read the viewer's own reactions.
-	Own []likes.Counter
+	// Own are the counters for which to read the viewer's own reactions. Lenient means that they may stay unknown.
+	Own     []likes.Counter
+	Lenient bool
 	// Seen names writes that the page must include, and Wait limits the wait for them.
 	Seen []likes.Version
 	Wait time.Duration

@@ -53,10 +53,10 @@ type Counts struct {
 	// read, and the second at which the oldest of them reaches its maximum age.
 	Era, Expires uint32
 	// Seen marks the counts that were ever offered, Stored those that fit in Data, and Unchanged the stored counts that
-	// follow the log of changes.
-	Seen, Stored, Unchanged uint16
+	// follow the log of changes. Shared marks those that were read from the shared cache.
+	Seen, Stored, Unchanged, Shared uint16
 	// Data has varints: the epoch, and then each stored count with the difference between its version and the previous one.
-	Data [54]byte
+	Data [52]byte
 }
 
 // key holds an item's id and type, and which of the item's records is meant. Bytes need no padding.

@@ -75,7 +75,7 @@ func (b *Builder) Run(ctx context.Context, held func() []int) {
 
 // step does all the maintenance that is possible without waiting for another process.
 func (b *Builder) step(ctx context.Context, held func() []int) error {
-	if !b.Databases[0].Filter().usable() {
+	if !b.Databases[0].Filter().Usable() {
 		return nil // outages are reported elsewhere
 	}
 	b.followLog(ctx, held())
@@ -105,7 +105,7 @@ func (b *Builder) partitions(database int) (held []int) {
 func (b *Builder) headers(ctx context.Context, database int) []*view {
 	f := b.Databases[database].Filter()
 	views := f.viewsOf(b.partitions(database), nil)
-	if f.usable() {
+	if f.Usable() {
 		f.read(ctx, views...)
 	}
 	return views

@@ -56,7 +56,8 @@ func New(database int, cfg Config) *Filter {
 
 func (f *Filter) name(partition int) string { return fmt.Sprint(f.prefix, partition) }
 
-func (f *Filter) usable() bool { return f != nil && f.cfg.Guard.Up() }
+// Usable reports whether there is a filter, and its Redis is up.
+func (f *Filter) Usable() bool { return f != nil && f.cfg.Guard.Up() }
 
 // Answer is the result of looking up an edge in a Bloom filter. The zero Answer means that the edge may exist.
 type Answer struct {
@@ -76,7 +77,7 @@ func (a Answer) Absent(epoch likes.Epoch, next int64) bool {
 // Lookup checks the edges against their filters in one round trip, and returns an Answer for each edge.
 func (f *Filter) Lookup(ctx context.Context, edges []likes.Edge) []Answer {
 	out := make([]Answer, len(edges))
-	if !f.usable() {
+	if !f.Usable() {
 		return out
 	}
 	views := f.viewsOf(nil, edges)

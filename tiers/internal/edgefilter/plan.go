@@ -100,7 +100,7 @@ func (b *Builder) review(ctx context.Context) (kept []job, due [][]*view, unread
 				unread = v.err
 			}
 			j, running := planned[[2]int{n, v.partition}]
-			unknown := err != nil || v.err != nil || !db.Filter().usable()
+			unknown := err != nil || v.err != nil || !db.Filter().Usable()
 			lost := !now.continues(v.partition, v.epoch, v.sure)
 			useful := j.id != v.job && now.continues(v.partition, j.epoch, j.offset)
 			switch {

@@ -20,7 +20,7 @@ const catchUpRecords, catchUpTimeout = 256, 250 * time.Millisecond
 // function only if the window's commit is known to have succeeded.
 func (f *Filter) Add(ctx context.Context, epoch likes.Epoch, advances []store.Advance, edges []likes.Edge) (absent []bool, committed func()) {
 	absent = make([]bool, len(edges))
-	if !f.usable() || epoch == 0 {
+	if !f.Usable() || epoch == 0 {
 		return absent, func() {}
 	}
 	partitions := make([]int, len(advances))

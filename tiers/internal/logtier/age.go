@@ -2,6 +2,7 @@ package logtier
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -26,11 +27,14 @@ func (s *Service) passed() int64 {
 	return s.Clock.Time().Add(-e).UnixMicro()
 }
 
-// bound returns the oldest AsOf time that a count may have without being flagged as stale.
-func (s *Service) bound() int64 {
+// latest returns the latest that the current time can be.
+func (s *Service) latest() time.Time {
 	e, _ := s.Clock.Bound()
-	return s.Clock.Time().Add(e - s.contract.CountStaleness).UnixMicro()
+	return s.Clock.Time().Add(e)
 }
+
+// bound returns the oldest AsOf time that a count may have without being flagged as stale.
+func (s *Service) bound() int64 { return s.latest().Add(-s.contract.CountStaleness).UnixMicro() }
 
 // freshness holds the information that bounds the staleness of a read. It is captured before the read.
 type freshness struct {
@@ -47,8 +51,8 @@ func (s *Service) databaseFreshness(cluster, group int) freshness {
 
 // Applied returns a time up to which all partitions are applied to all databases. It is zero if that is unknown.
 func (s *Service) Applied() time.Time {
-	if state := s.setState.Load(); state != nil {
-		return state.asOf
+	if t := s.trust.Load(); t != nil && t.all.applied > 0 {
+		return time.UnixMicro(t.all.applied).UTC()
 	}
 	return time.Time{}
 }
@@ -78,13 +82,12 @@ func (s *Service) edgeLag(cluster, group int) time.Duration {
 	if p := s.furthest(cluster, group, s.beats[cluster].polledEdges); p != nil && int64(p.epoch) >= s.beats[cluster].epoch.Load() {
 		asOf = s.inBothLogs(p.at)
 	}
-	e, _ := s.Clock.Bound()
-	return s.Clock.Time().Add(e).Sub(time.UnixMicro(asOf))
+	return s.latest().Sub(time.UnixMicro(asOf))
 }
 
 // cacheFreshness is like databaseFreshness, but for a read from the cache.
 func (s *Service) cacheFreshness(cluster, group int) freshness {
-	return freshness{s.told(cluster, group).UnixMicro(), s.progressOf(cluster, group)}
+	return freshness{s.told(cluster, group).UnixMicro(), s.slowest(s.beats[cluster].published, group)}
 }
 
 // asOf returns a time such that the count v includes every record acknowledged before that time. It returns 0 if no such
@@ -160,9 +163,9 @@ func (s *Service) watchLog(ctx context.Context) {
 			return
 		case <-timer.C:
 		}
-		if s.LogGuard.Up() && s.progressUnknown() {
+		if late := s.lateDatabases(); len(late) > 0 && s.LogGuard.Up() {
 			s.pollLogEnds(ctx)
-			s.pollProgress(ctx)
+			s.pollProgress(ctx, late)
 		}
 		timer.Reset(s.timing.watchEvery)
 	}
@@ -177,7 +180,7 @@ func (s *Service) pollLogEnds(ctx context.Context) {
 	var bounds []store.LogBounds
 	at := s.passed()
 	err := s.LogGuard.Do(ctx, func(ctx context.Context) (err error) {
-		bounds, err = s.Log.Bounds(ctx)
+		bounds, err = s.reachableBounds(ctx)
 		return err
 	})
 	if err == nil && len(bounds) == s.parts {
@@ -185,11 +188,14 @@ func (s *Service) pollLogEnds(ctx context.Context) {
 	}
 }
 
-// pollProgress asks the databases how far they have applied the log.
-func (s *Service) pollProgress(ctx context.Context) {
+// pollProgress asks some databases how far they have applied the log.
+func (s *Service) pollProgress(ctx context.Context, clusters []int) {
 	ctx, cancel := context.WithTimeout(store.Passing(ctx), s.timing.learn)
 	defer cancel()
 	_ = s.each(func(c int) error { // on failure, the progress from earlier polls stays in use
+		if !slices.Contains(clusters, c) {
+			return nil
+		}
 		return s.on(ctx, c, func(ctx context.Context, db Database) error {
 			epoch, err := epochOf(ctx, db, s.Topic, s.layout) // read the epoch first, since a new epoch can rewind offsets
 			if err != nil {
@@ -211,8 +217,8 @@ func (s *Service) pollProgress(ctx context.Context) {
 	})
 }
 
-// progressUnknown reports whether any partition lacks a recent report of its progress.
-func (s *Service) progressUnknown() bool {
+// lateDatabases returns those in which a partition lacks a recent report of its progress.
+func (s *Service) lateDatabases() (clusters []int) {
 	late := s.Clock.Time().Add(-s.timing.blind).UnixMicro()
 	home := &s.slots.Map().Home
 	for c := range s.beats {
@@ -222,9 +228,10 @@ func (s *Service) progressUnknown() bool {
 				continue
 			}
 			if a := s.progressOf(c, g); a == nil || int64(a.epoch) < of.epoch.Load() || a.at < late {
-				return true
+				clusters = append(clusters, c)
+				break
 			}
 		}
 	}
-	return false
+	return clusters
 }

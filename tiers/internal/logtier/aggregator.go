@@ -70,6 +70,8 @@ const (
 	leaseEvery = 2 * beatEvery
 	// stalledAfter is how long lease renewals or polls of the log may fail before that time counts as lag.
 	stalledAfter = 4 * leaseEvery
+	// leaderElection is how long Kafka takes by default to replace a dead broker as the leader of its partitions.
+	leaderElection = 12 * time.Second
 	// retryFrom and maxRetryDelay are the first and the maximum retry delay.
 	retryFrom, maxRetryDelay = 20 * time.Millisecond, time.Second
 	// putKeys is the maximum number of entries in one request to the cache. A request of this size finishes well within
@@ -147,7 +149,7 @@ func (a *Aggregator) watchLog(ctx context.Context, b Backends, every time.Durati
 		}
 		var bounds []store.LogBounds
 		err := guard.Do(ctx, func(ctx context.Context) (err error) {
-			bounds, err = b.Log.Bounds(ctx)
+			bounds, err = b.reachableBounds(ctx)
 			return err
 		})
 		if err != nil {
@@ -232,7 +234,7 @@ type applier struct {
 	intakes map[int]*intake // the log reader of each partition that this process has leased
 	looked  []bool          // whether each partition was checked for truncation; see intake.replaced
 	// leasedAt is the time of the last lease renewal with no frozen partition. polledAt is when the log's end offsets
-	// were last read.
+	// were last read for all partitions.
 	leasedAt, polledAt time.Time
 
 	lookups    chan struct{} // limits the concurrent calls of applier.lookUp
@@ -361,23 +363,33 @@ func (p *applier) in(set *shard.Set, partition int) bool {
 
 // blind reports whether this process has been unable to reach the log for longer than the lease TTL. Other aggregators
 // should then take over its partitions. The delay avoids a takeover during a brief outage, such as a leader election.
+//
+// The same holds for one leader, once Kafka has had the time to replace it. Until then others cannot reach it either.
 func (p *applier) blind() bool {
+	p.mu.Lock()
+	unpolled := time.Since(p.polledAt)
+	p.mu.Unlock()
 	if ladder.OrTrusted(p.backs.LogGuard).Up() {
 		p.blindAt = time.Time{}
 	} else if p.blindAt.IsZero() {
 		p.blindAt = time.Now()
 	}
-	return !p.blindAt.IsZero() && time.Since(p.blindAt) > p.cfg.Life
+	logDown := !p.blindAt.IsZero() && time.Since(p.blindAt) > p.cfg.Life
+	return logDown || unpolled > p.cfg.Life+leaderElection
 }
+
+func unanswered(b store.LogBounds) bool { return b.End == store.UnknownEnd }
 
 // ended passes the log's end offsets to the reader of each leased partition. The offsets must have been read after the
 // given time.
 func (p *applier) ended(at time.Time, bounds []store.LogBounds) {
-	p.mu.Lock()
-	p.polledAt = time.Now()
-	p.mu.Unlock()
+	if !slices.ContainsFunc(bounds, unanswered) {
+		p.mu.Lock()
+		p.polledAt = time.Now()
+		p.mu.Unlock()
+	}
 	for _, in := range p.all() {
-		if in.partition < len(bounds) {
+		if in.partition < len(bounds) && !unanswered(bounds[in.partition]) {
 			in.ended(at, bounds[in.partition].End)
 		}
 	}

@@ -1,7 +1,6 @@
 package logtier
 
 import (
-	"context"
 	"slices"
 	"time"
 
@@ -12,8 +11,14 @@ import (
 
 var _ preload.Counts = (*Service)(nil)
 
-// Near implements [preload.Cached].
-func (s *Service) Near() (*near.Counts, int64) { return s.counts, int64(s.setGeneration()) }
+// Near implements [preload.Cached]. While the caches are strained it names no generation, so that outdated counts take
+// their turns instead of being preloaded.
+func (s *Service) Near() (*near.Counts, int64) {
+	if s.strained() {
+		return s.counts, 0
+	}
+	return s.counts, s.generation()
+}
 
 // ExpectCounts implements [preload.Counts]. It leaves the counts of slots that may have moved to [readAt].
 func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
@@ -42,5 +47,3 @@ func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
 		}
 	}
 }
-
-func (s *Service) sharePopular(ctx context.Context) { s.counts.SharePopular(ctx, s.fetchCounts) }

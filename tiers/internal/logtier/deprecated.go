@@ -34,7 +34,7 @@ func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 	if s.own.Spool != nil {
 		l.Spooled = s.own.Spool.Len()
 	}
-	l.Told = s.Clock.Time().Add(-s.oldest())
+	l.Told = s.Clock.Time().Add(-s.oldest(nil))
 	var ends []store.LogBounds
 	err = s.LogGuard.Do(ctx, func(ctx context.Context) error {
 		ends, err = s.Log.Bounds(ctx)
@@ -71,5 +71,5 @@ func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 //
 // Deprecated: use [Service.Near].
 func (s *Service) ColdItems(counters []likes.Counter, items []likes.Item) []likes.Item {
-	return s.counts.Cold(int64(s.setGeneration()), counters, items)
+	return s.counts.Cold(s.generation(), counters, items)
 }

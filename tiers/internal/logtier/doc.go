@@ -12,7 +12,7 @@
 //
 //	Apply       snapshot, recents, filter and rate limit at once → clock → append → recents → commit wait → respond
 //	aggregator  lease → window → transaction (fence, edges, counts, offsets) → cache → announce → heartbeat
-//	Counts      in-process cache → Redis, if heartbeats are fresh → lease, snapshot, fill
+//	Counts      in-process cache → Redis, if heartbeats are fresh → lease, snapshot, fill; see package fallback
 //	Has         the newest of recents, database, token and spool
 //
 // For a page of items, Has reads the user's cached set instead of recents and the database (userset.go). An append is
@@ -47,6 +47,10 @@
 //   - share: A count read from the database is offered to the cache.
 //   - applied: A heartbeat states how far the log is applied, and no count
 //     claims to be fresher.
+//   - item: Sets and counts in memory are trusted for an item only by the heartbeats of its own partitions (trust.go).
+//   - pending: A partial heartbeat names the ranges of the sets that lack notes, and readers use none of those.
+//   - shared: A count that was read from the cache is no fresher than the last heartbeat that was not partial.
+//   - repeat: A SetRun outlives a takeover only once the notes and announcements since its checkpoint are repeated.
 //   - monotone: An instance never returns a count older than one still in its
 //     in-process cache.
 //

@@ -6,46 +6,49 @@ import (
 
 	"likectl/pkg/near"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/usersets"
 )
 
 // After each window, a lane notes the writes in their users' cached sets, and before each heartbeat it announces the
-// published counts. Pending evictions and announcements are kept only
-// in memory, so a fault or a takeover by another aggregator can lose them. In that case the partition's heartbeats carry
-// a new [store.Beat.SetRun] value, which invalidates the sets of all users and the counts that instances keep.
-// Reloading the sets costs one database read
-// for each active user.
+// changed counts. If it has to give any of that up, the partition's heartbeats carry a new [store.Beat.SetRun]. That
+// invalidates the sets of all users and the counts that instances keep, and costs a database read for each.
 
-// maxUndropped limits how many evictions of user sets a lane keeps for a retry while the cache is down.
-const maxUndropped = 1 << 16
+// maxPending limits the evictions and the announcements that a lane keeps for a retry while the cache is down.
+const maxPending = 1 << 16
 
-// dropSets notes the writes in the cached sets. It evicts the sets for which that fails, or has failed earlier.
-func (l *lane) dropSets(ctx context.Context, writes []store.Write) {
-	if l.sets.Note(ctx, writes) != nil {
-		l.undropped = usersets.AppendWriters(l.undropped, writes)
-	}
-	if l.sets.Drop(ctx, l.undropped) == nil {
-		l.undropped = l.undropped[:0]
-	}
-	if len(l.undropped) > maxUndropped {
+// noteInSets notes the writes in the cached sets, and remembers the users for whom that fails.
+func (l *lane) noteInSets(ctx context.Context, writes []store.Write) {
+	failed, _ := l.sets.Note(ctx, writes)
+	l.unnoted = append(l.unnoted, failed...)
+	if len(l.unnoted) > maxPending {
 		l.endRun()
 	}
+}
+
+// dropUnnoted evicts the sets that lack a note.
+func (l *lane) dropUnnoted(ctx context.Context) { l.unnoted, _ = l.sets.Drop(ctx, l.unnoted) }
+
+func (l *lane) pendingSets() (slots store.SetSlots) {
+	for _, user := range l.unnoted {
+		slots.Add(l.backs.setSlot(user))
+	}
+	return slots
 }
 
 // announce adds the published counts to the log of changed counts.
 func (l *lane) announce(ctx context.Context) {
 	if l.changes.Announce(ctx, near.Announcement(l.unannounced)) == nil {
 		l.unannounced = l.unannounced[:0]
-	} else if len(l.unannounced) > maxUndropped {
+	} else if len(l.unannounced) > maxPending {
 		l.endRun()
 	}
 }
 
 // endRun gives up the pending evictions and announcements.
 func (l *lane) endRun() {
-	l.undropped, l.unannounced = nil, nil
+	l.unnoted, l.unannounced = nil, nil
 	for _, s := range l.shares {
 		s.setRun = 0
+		s.handover = nil
 	}
 }
 
@@ -60,9 +63,9 @@ func (l *lane) edgesStored(s *share) bool {
 }
 
 // setRunOf returns the [store.Beat.SetRun] value for a partition's heartbeat. It returns 0 if a committed write may be
-// missing from a user's cached set.
+// unannounced, or missing from the set of a user who is not in l.unnoted.
 func (l *lane) setRunOf(s *share) int64 {
-	if l.sets == nil || len(l.undropped)+len(l.unannounced) > 0 {
+	if l.sets == nil || len(l.unannounced) > 0 || s.handover != nil {
 		return 0
 	}
 	if s.setRun == 0 && l.edgesStored(s) {

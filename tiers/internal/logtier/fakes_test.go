@@ -1,6 +1,7 @@
 package logtier_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -323,7 +324,7 @@ func (q queue) append(ctx context.Context, partition int, rs []store.Record) (fi
 		return 0, likes.Errorf(likes.ErrUncertain, "the append was not answered")
 	}
 	q.Mu.Lock()
-	err = q.reach()
+	err = q.reachLeader(partition)
 	if err == nil && ctx.Err() != nil {
 		err = likes.Errorf(likes.ErrUnavailable, "%w", ctx.Err())
 	}
@@ -371,7 +372,7 @@ func (q queue) Read(_ context.Context, partition int, from int64) (store.LogRead
 	q.Pause("fetch")
 	q.Mu.Lock()
 	defer q.Mu.Unlock()
-	if err := q.reach(); err != nil {
+	if err := q.reachLeader(partition); err != nil {
 		return nil, err
 	}
 	if err := q.bounds(partition, from); err != nil {
@@ -416,7 +417,7 @@ func (r *queueReader) Next(ctx context.Context) (rs []store.Record, end int64, e
 	for range 20 {
 		r.Pause("fetch")
 		r.Mu.Lock()
-		if err = r.reach(); err == nil {
+		if err = r.reachLeader(r.partition); err == nil {
 			err = r.bounds(r.partition, r.next)
 		}
 		if err == nil {
@@ -471,8 +472,14 @@ func (c beats) Beat(_ context.Context, bs []store.Beat) error {
 			c.judgeBeat(q, b)
 			if c.broken == oneSetRun {
 				b.SetRun = min(b.SetRun, 1)
+				b.Checkpoint = store.Checkpoint{}
 			}
-			if at := [2]int{b.Cluster, b.Partition}; q.Beats[at].At.Before(b.At) {
+			at := [2]int{b.Cluster, b.Partition}
+			if b.Partial {
+				at[1] = -1 - b.Partition // a field of its own
+			}
+			if q.Beats[at].At.Before(b.At) {
+				b.Checkpoint = cmp.Or(b.Checkpoint, q.Beats[at].Checkpoint)
 				q.Beats[at] = b
 			}
 		}
@@ -484,6 +491,7 @@ func (c beats) Beats(context.Context) (all []store.Beat, err error) {
 		for _, b := range q.Beats {
 			all = append(all, b)
 		}
+		all = c.asRead(all)
 	})
 	return all, err
 }

@@ -20,6 +20,8 @@ type Hooks struct {
 	Answered func(ms []likes.Mutation, results []likes.Result)
 	// Read is called for every call that asked for counts or edges.
 	Read func(kind string, from Reads)
+	// Degraded is called for n counts or edges that were not read, because the database was busy.
+	Degraded func(kind string, n int)
 	// Noted is called after n recent operations were written to the cache.
 	Noted func(n, failed int, took time.Duration)
 	// Spooled is called after n operations were spooled, and Replayed after n left the spool.
@@ -54,5 +56,11 @@ func (r *Reads) count(kind *int, c likes.Count) likes.Count {
 func (h *Hooks) read(kind string, r Reads) {
 	if h.Read != nil {
 		h.Read(kind, r)
+	}
+}
+
+func (h *Hooks) degraded(kind string, n int) {
+	if h.Degraded != nil && n > 0 {
+		h.Degraded(kind, n)
 	}
 }

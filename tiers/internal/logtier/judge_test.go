@@ -23,7 +23,7 @@ func (k *node) judgeBeat(q *simtest.Master, b store.Beat) {
 	if b.Epoch > db.epoch {
 		k.Wrong("a beat has an epoch that never was")
 	}
-	if k.split != nil { // no one heartbeat vouches for an entry; reads are judged instead
+	if k.split != nil || b.Partial { // no one heartbeat vouches for an entry; reads are judged instead
 		return
 	}
 	for key, x := range q.Cells {

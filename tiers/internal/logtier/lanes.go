@@ -40,7 +40,7 @@ type lane struct {
 	leftWait    pause          // backoff after a failed cache update
 	leftDue     time.Time      // when to retry the failed cache update
 	beaten      time.Time      // time of the last heartbeats
-	undropped   []likes.UserID // users whose cached sets still need to be evicted
+	unnoted     []likes.UserID // users whose cached sets lack a note, and must be evicted
 	unannounced []near.Change  // counts that were published since the last announcement
 	readers     sync.WaitGroup
 	windowBuffers
@@ -55,8 +55,8 @@ type share struct {
 	events    int   // number of this partition's records in the current window
 	asked     time.Time
 	owned     *owned
-	// left holds the counters that are not yet published to the cache.
-	left map[store.Key]struct{}
+	// left holds the counters that are not yet published to the cache, and whether each was announced all the same.
+	left map[store.Key]bool
 	new  bool // true until lane.publishPending has picked up the previous lease holder's unpublished counters
 	// bases holds the main cache entries of the sharded counters, as last published.
 	bases map[store.Key]store.CellValue
@@ -65,6 +65,8 @@ type share struct {
 	// setRun is sent in heartbeats as [store.Beat.SetRun]. Zero requests a new value, which invalidates all cached user
 	// sets.
 	setRun int64
+	// handover is not nil while the lane tries to continue an earlier SetRun.
+	handover *handover
 
 	intake *intake
 	stop   context.CancelFunc
@@ -117,6 +119,7 @@ func (l *lane) run(ctx context.Context) {
 		l.recover(ctx)
 		l.publishPending(ctx)
 		applied := l.window(ctx)
+		l.continueRuns(ctx)
 		l.beat(ctx)
 		if applied {
 			continue
@@ -207,7 +210,8 @@ func find(gs []grant, partition int) (grant, bool) {
 
 // take starts reading a newly leased partition and returns the partition's state.
 func (l *lane) take(ctx context.Context, g grant) *share {
-	s := &share{partition: g.Partition, epoch: g.Epoch, next: g.Next, asked: g.asked, owned: g.owned, left: map[store.Key]struct{}{}, new: true}
+	s := &share{partition: g.Partition, epoch: g.Epoch, next: g.Next, asked: g.asked, owned: g.owned, left: map[store.Key]bool{}, new: true}
+	s.doubtRun()
 	if !l.without.redo {
 		s.leave(g.Unpublished)
 	}
@@ -296,7 +300,8 @@ func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
 		return
 	case g.Next == s.to: // the last window was committed
 		s.intake.commit(s.to)
-		s.next, s.setRun = s.to, 0
+		s.next = s.to
+		s.doubtRun()
 		s.leave(g.Unpublished)
 		return
 	}
@@ -311,7 +316,7 @@ func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
 func (s *share) leave(keys []store.Key) {
 	for _, k := range keys {
 		if s.owned.home.Has(k.Item) {
-			s.left[k] = struct{}{}
+			s.left[k] = false
 		}
 	}
 }

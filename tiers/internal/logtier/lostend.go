@@ -65,7 +65,10 @@ func (in *intake) replaced(ctx context.Context) bool {
 		return false
 	}
 	for wait := pause(0); ; {
-		bounds, err := in.p.backs.Log.Bounds(ctx)
+		bounds, err := in.p.backs.reachableBounds(ctx)
+		if err == nil && unanswered(bounds[in.partition]) {
+			err = likes.Errorf(likes.ErrUnavailable, "the leader of partition %d does not answer", in.partition)
+		}
 		if err == nil {
 			log, to := bounds[in.partition], next
 			if next <= log.End { // otherwise the reader reports the truncation

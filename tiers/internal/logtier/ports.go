@@ -34,6 +34,8 @@ type Cluster struct {
 	Sets store.SetSource
 	// Replica, if not nil, supplies counts while the database is down.
 	Replica Replica
+	// OutdateCache, if not nil, raises the database's epoch. Otherwise a rewind does, which also outdates the Bloom filters.
+	OutdateCache func(context.Context) error
 }
 
 // Backends holds the stores of instances and aggregators. The caller closes them.
@@ -50,6 +52,8 @@ type Backends struct {
 	Stripes int
 	// Standby, if set, reports whether another tier serves during a migration.
 	Standby func() bool
+	// Migrating, if set, reports whether another tier or topic may accept writes.
+	Migrating func() bool
 	// OtherLog is optional. While another log may have unapplied writes for the same edges, it returns that log's
 	// [Service.Applied] and true.
 	OtherLog func() (time.Time, bool)
@@ -64,6 +68,10 @@ type Backends struct {
 	Stored func(context.Context, []store.Write)
 	// SetCache, if not nil, caches the edges of each active user.
 	SetCache store.SetCache
+	// SetSlot, if not nil, returns the range of keys that has a user's set. All processes must agree on it.
+	SetSlot func(likes.UserID) uint8
+	// Brokers, if not nil, lets the other partitions go on while one of the log's leaders is down.
+	Brokers store.Brokers
 	// Feed is ignored.
 	//
 	// Deprecated: set SetCache.
@@ -84,4 +92,19 @@ func (b *Backends) follower() *slots.Follower {
 		return b.Follow
 	}
 	return slots.Static(b.Slots)
+}
+
+func (b *Backends) setSlot(user likes.UserID) uint8 {
+	if b.SetSlot == nil {
+		return 0
+	}
+	return b.SetSlot(user)
+}
+
+// reachableBounds is [store.Brokers.ReachableBounds] for any log.
+func (b *Backends) reachableBounds(ctx context.Context) ([]store.LogBounds, error) {
+	if b.Brokers == nil {
+		return b.Log.Bounds(ctx)
+	}
+	return b.Brokers.ReachableBounds(ctx)
 }

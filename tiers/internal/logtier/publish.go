@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"likectl/pkg/cells"
-	"likectl/pkg/killpoint"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/shard"
@@ -31,7 +30,7 @@ func (l *lane) publish(ctx context.Context, done store.Committed) {
 		if k.Counter.IsTally() {
 			s = l.of[l.tallied[k]]
 		}
-		s.left[k] = struct{}{}
+		s.left[k] = false
 		if l.layout.Stripes == 0 {
 			c.Version = s.next
 		}
@@ -41,7 +40,17 @@ func (l *lane) publish(ctx context.Context, done store.Committed) {
 		}
 		l.add(unpublished{k, s}, c.Key, v)
 	}
-	l.offer(ctx)
+	if !l.offer(ctx) {
+		l.retryLater()
+		l.outdate(ctx)
+	}
+}
+
+// retryLater schedules [lane.publishPending], unless it is scheduled.
+func (l *lane) retryLater() {
+	if l.leftDue.IsZero() {
+		l.leftDue = time.Now().Add(l.leftWait.next())
+	}
 }
 
 // add queues a cache entry for publishing. Entries for the same counter and partition must be added consecutively.
@@ -65,6 +74,9 @@ func (l *lane) publishPending(ctx context.Context) {
 		s.new = false
 	}
 	if left == 0 {
+		l.leftWait.reset()
+	}
+	if left == 0 || again {
 		l.leftDue = time.Time{}
 	}
 	if l.cacheGuard.Up() { // the backlog of an outage is long
@@ -72,11 +84,11 @@ func (l *lane) publishPending(ctx context.Context) {
 	}
 	for some := range slices.Chunk(todo, putKeys) {
 		if !l.cacheGuard.Up() || l.readPending(ctx, some) != nil {
-			l.leftDue = time.Now().Add(l.leftWait.next())
+			l.retryLater()
 			return
 		}
-		if !l.offer(ctx) {
-			return
+		if !l.offer(ctx) { // the rest may be on other nodes
+			l.retryLater()
 		}
 	}
 }
@@ -122,97 +134,70 @@ func (l *lane) offer(ctx context.Context) bool {
 		})
 		if l.without.unite {
 			failed = 0
+			clear(errs)
 		}
 		l.hooks.published(l.n, len(errs), failed, began)
 		ok = ok && failed == 0
 	}
+	l.noteOffered()
+	return ok
+}
+
+// noteOffered queues the announcements of the offered values, and keeps the counters that failed. While only some of the
+// cache's nodes are down, those are announced too, so that instances can go on serving them from memory.
+func (l *lane) noteOffered() {
+	early := l.cacheGuard.Up()
 	for i, u := range l.owners {
-		if delete(u.share.left, u.Key); l.errs[i] == nil {
-			change := near.Change{Key: u.Key, Value: l.values[i]}
-			if l.cells[i] == store.CellOf(u.Key) && (l.layout.Stripes == 0 || !store.Sharded(change.Value.Version)) || l.without.alone { // a shard is not the count
-				change.Read = u.share.asked
-			}
-			l.unannounced = append(l.unannounced, change)
+		announced := u.share.left[u.Key]
+		if l.errs[i] == nil || early && !announced {
+			l.unannounced = append(l.unannounced, l.changeOf(i))
 		}
 	}
-	if ok {
-		l.leftDue = time.Time{}
-		l.leftWait.reset()
-		return true
+	for _, u := range l.owners {
+		delete(u.share.left, u.Key)
 	}
-	for i, u := range l.owners {
+	for i, u := range l.owners { // a counter with shards has several entries
 		if l.errs[i] != nil {
-			u.share.left[u.Key] = struct{}{}
+			u.share.left[u.Key] = early
 		}
 	}
-	l.leftDue = time.Now().Add(l.leftWait.next())
-	l.outdate(ctx)
-	return false
 }
 
-// outdate invalidates all cache entries of the database if too many counters of one partition need a cache update. It
-// does so by rewinding that partition by one record, since a rewind raises the database's epoch.
-//
-// Readers learn the new epoch from the next heartbeat. Until then they bypass the cache, because a partition with pending
-// cache updates sends no heartbeats.
+// changeOf returns the announcement of the i-th offered value. A shard's value is not the count, so its key goes alone.
+func (l *lane) changeOf(i int) near.Change {
+	u := l.owners[i]
+	change := near.Change{Key: u.Key, Value: l.values[i]}
+	sharded := l.layout.Stripes > 0 && store.Sharded(change.Value.Version)
+	whole := l.cells[i] == store.CellOf(u.Key) && !sharded
+	if whole || l.without.alone {
+		change.Read = u.share.asked
+	}
+	return change
+}
+
+// outdate raises the database's epoch if too many counters of one partition need a cache update. That invalidates all cache
+// entries of the database, so none of the lane's counters needs one any more. Readers learn the epoch from the next heartbeat.
 func (l *lane) outdate(ctx context.Context) {
+	at := slices.IndexFunc(l.shares, func(s *share) bool { return len(s.left) > maxUnpublished && s.next > 0 })
+	if at < 0 {
+		return
+	}
+	full := l.shares[at]
+	raiseEpoch := l.backs.Clusters[l.n].OutdateCache
+	if raiseEpoch == nil {
+		raiseEpoch = func(ctx context.Context) error { return l.db.Rewind(ctx, l.topic, full.partition, full.next-1) }
+	}
+	if err := l.commit(ctx, raiseEpoch); err != nil {
+		return // it is retried after the next window
+	}
 	for _, s := range l.shares {
-		if len(s.left) <= maxUnpublished || s.next == 0 {
-			continue
-		}
-		err := l.commit(ctx, func(ctx context.Context) error { return l.db.Rewind(ctx, l.topic, s.partition, s.next-1) })
-		if err != nil {
-			return // the rewind is retried after the next window
-		}
-		l.epoch = 0 // the new epoch is unknown until resync reads it
-		l.resync(ctx, false)
-		clear(l.of[s.partition].left)
-		return
+		clear(s.left)
 	}
-}
-
-// beat sends a heartbeat for each partition that has no pending cache updates. A heartbeat tells readers that the cache
-// has all of the partition's commits up to a given time.
-//
-// This process must have held the lease at that time, because it knows nothing about the commits of a later lease holder.
-// So beat uses the start of the last successful commit or lease renewal. Beat.Applied needs no such limit, because
-// applied records stay applied within an epoch.
-func (l *lane) beat(ctx context.Context) {
-	if time.Since(l.beaten) < beatEvery || !l.cacheGuard.Up() {
-		return
+	l.epoch = 0 // the new epoch is unknown until resync reads it
+	l.resync(ctx, false)
+	if l.backs.Clusters[l.n].OutdateCache == nil { // a rewind ends the lease, and the new one came with the stored list
+		clear(l.of[full.partition].left)
 	}
-	l.announce(ctx)
-	l.beats = l.beats[:0]
-	for _, s := range l.shares {
-		if len(s.left) > 0 || l.epoch == 0 || l.over {
-			continue
-		}
-		at := s.asked
-		if l.without.lease {
-			at = l.now()
-		}
-		if at.After(s.told) {
-			b := store.Beat{Cluster: l.n, Partition: s.partition, At: at, Epoch: l.epoch, SetRun: l.setRunOf(s)}
-			if l.edgesStored(s) {
-				b.Applied = s.intake.applied()
-			}
-			l.beats = append(l.beats, b)
-		}
-	}
-	if len(l.beats) == 0 {
-		return
-	}
-	killpoint.Here("before beat")
-	l.beaten = time.Now()
-	err := l.cacheGuard.Do(ctx, func(ctx context.Context) error { return l.backs.Beats.Beat(ctx, l.beats) })
-	l.hooks.beaten(l.n, len(l.beats), err)
-	if err != nil {
-		return
-	}
-	for _, b := range l.beats {
-		l.of[b.Partition].told = b.At
-	}
-	l.dropSets(ctx, nil) // the cache is up, so retry failed evictions; an idle lane has no window that would do so
 }
 
 // readEpoch returns the database's current epoch, which changes after lost commits or a rewind.

@@ -35,7 +35,7 @@ func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters 
 	}
 	var from Reads
 	bound := s.bound()
-	missing, places := s.counts.Serve(copies, int64(s.setGeneration()), counters, items, func(i int, k store.Key, v *count) bool {
+	missing, places := s.counts.Serve(copies, s.generation(), counters, items, func(i int, k store.Key, v *count) bool {
 		if !s.current(s.cluster(k.Item), v.CellValue) || len(seen) > 0 && !s.past(s.tokensOf(seen, k), v.CellValue) {
 			return false
 		}
@@ -56,7 +56,7 @@ func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters 
 	}
 	if len(keys) > 0 {
 		answers := make([]near.Answer[count], len(keys))
-		s.countFlights.Do(ctx, keys, answers, func(keys []store.Key, out []near.Answer[count]) { s.fetchCounts(ctx, keys, out) })
+		s.countFlights.Do(ctx, keys, answers, func(keys []store.Key, out []near.Answer[count]) { s.countReads.Fetch(ctx, keys, out) })
 		bound = s.bound()
 		for i, a := range answers {
 			out[at[i]] = s.answerCount(keys[i], a, bound, &from)
@@ -93,31 +93,6 @@ func (s *Service) answerCount(k store.Key, a near.Answer[count], bound int64, fr
 		c = answer(&v, likes.FromCache, bound)
 	}
 	return from.count(kind, c)
-}
-
-// fetchCounts reads counts from Redis. It reads any missing counts from the databases and caches them. It has its own
-// timeout, because other callers may be waiting for the same fetch.
-func (s *Service) fetchCounts(ctx context.Context, keys []store.Key, out []near.Answer[count]) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
-	defer cancel()
-	missing := s.cached(ctx, keys, out)
-	if len(missing) == 0 {
-		return
-	}
-	byCluster := make([][]int, len(s.Clusters))
-	for _, i := range missing {
-		c := s.cluster(keys[i].Item)
-		byCluster[c] = append(byCluster[c], i)
-	}
-	_ = s.each(func(cluster int) error { // each key has its own error
-		if of := byCluster[cluster]; len(of) > 0 {
-			if err := near.Fetch(ctx, s.fills[cluster].Read, keys, of, out); err != nil {
-				s.lastCounts(ctx, keys, of, err, out)
-				s.replicaCounts(ctx, cluster, keys, of, out)
-			}
-		}
-		return nil
-	})
 }
 
 // view holds the freshness of the cache entries of one partition group, according to the aggregators' heartbeats.
@@ -270,28 +245,19 @@ func overlay(rows []store.EdgeAt, own []token) (n int64, err error) {
 	return n, nil
 }
 
-// lastCounts returns the newest cached values while a database is down. An
-// unknown count is an error, never 0.
-func (s *Service) lastCounts(ctx context.Context, keys []store.Key, of []int, cause error, out []near.Answer[count]) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
-	defer cancel()
-	ask, before := make([]store.CellKey, len(of)), make([]freshness, len(of))
-	for n, i := range of {
-		ask[n], before[n] = store.CellOf(keys[i]), s.cacheFreshness(s.cluster(keys[i].Item), s.group(keys[i].Item))
+// lastCached reads counts from Redis, however old its heartbeats are.
+func (s *Service) lastCached(ctx context.Context, keys []store.Key) map[store.Key]count {
+	ask := make([]store.CellKey, len(keys))
+	before := make([]freshness, len(keys))
+	for i, k := range keys {
+		ask[i] = store.CellOf(k)
+		before[i] = s.cacheFreshness(s.cluster(k.Item), s.group(k.Item))
 	}
-	for n, v := range s.getCounts(ctx, ask) {
-		i := of[n]
-		best, ok := s.counts.Last(keys[i])
-		if v.Err == nil && v.Present && (!ok || best.Before(v.CellValue)) {
-			best, ok = count{CellValue: v.CellValue}, true
-			best.AsOf = s.asOf(before[n], s.group(keys[i].Item), v.CellValue)
+	found := map[store.Key]count{}
+	for i, v := range s.getCounts(ctx, ask) {
+		if v.Err == nil && v.Present {
+			found[keys[i]] = count{CellValue: v.CellValue, AsOf: s.asOf(before[i], s.group(keys[i].Item), v.CellValue)}
 		}
-		if !ok {
-			out[i].Err = likes.Errorf(likes.ErrUnavailable, "no count of %v is known while its database is down: %w", keys[i].Item, cause)
-			continue
-		}
-		s.counts.Offer(keys[i], best, time.Time{}) // keep the count as a stale fallback, in case Redis fails too
-		best.Stored, best.Stale = false, true
-		out[i].Value = best
 	}
+	return found
 }

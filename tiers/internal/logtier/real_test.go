@@ -22,7 +22,7 @@ func startReal(t *testing.T, k *node, c *clock.Clock, sp *simtest.Spool) *logtie
 	sp.Use(k.Node)
 	b := logtier.Backends{
 		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: k.countCache(), Recents: recents{simtest.Recents{Node: k.Node}, k}, Beats: beats{k}, Clock: c,
-		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: ladder.Trusted{}, SetCache: k.setCache(),
+		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: ladder.Trusted{}, SetCache: k.setCache(), SetSlot: k.setSlot, Brokers: queue{k},
 		SpreadEvents: func() bool { return k.N == 0 || k.Seed%2 == 0 },
 	}
 	for _, db := range k.dbs {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
 )
@@ -18,37 +17,35 @@ type Replica interface {
 	AsOf() int64
 }
 
-// replicaCounts replaces the last known counts at the given indexes by the replica's, unless those are older. It caches nothing.
-func (s *Service) replicaCounts(ctx context.Context, cluster int, keys []store.Key, of []int, out []near.Answer[count]) {
+// replicaCounts returns the counts that a database's replica has, if any. It caches nothing.
+func (s *Service) replicaCounts(ctx context.Context, cluster int, keys []store.Key) map[store.Key]count {
 	replica := s.Clusters[cluster].Replica
 	if replica == nil {
-		return
+		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
-	defer cancel()
 	asOf := s.inBothLogs(replica.AsOf())
-	q, counted := s.countsQuery(near.Pick(keys, of))
+	q, counted := s.countsQuery(keys)
 	if _, err := replica.Preload(ctx, q); err != nil {
-		return
+		return nil
 	}
 	slots := s.slots.Map()
 	if s.slots.Behind(cluster, q.Counted[0].Values[0].Epoch) { // the database may have given up slots
 		newer, _, err := replica.SlotMap(ctx)
 		if err != nil {
-			return
+			return nil
 		}
 		if newer.Version > slots.Version {
 			slots = &newer
 		}
 	}
-	for _, i := range of {
-		k := keys[i]
-		v := counted[k.Item].Values[slices.Index(q.Counters, k.Counter)]
-		outdated := out[i].Err == nil && v.Before(out[i].Value.CellValue)
-		if !outdated && slots.Home.Cluster(k.Item) == cluster {
-			out[i] = near.Answer[count]{Value: count{CellValue: v, AsOf: asOf, Stale: true}}
+	found := map[store.Key]count{}
+	for _, k := range keys {
+		if slots.Home.Cluster(k.Item) == cluster {
+			v := counted[k.Item].Values[slices.Index(q.Counters, k.Counter)]
+			found[k] = count{CellValue: v, AsOf: asOf}
 		}
 	}
+	return found
 }
 
 // countsQuery returns a query that covers the keys, and its entry for each item.

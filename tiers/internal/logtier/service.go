@@ -13,7 +13,6 @@ import (
 
 	"likectl/pkg/batch"
 	"likectl/pkg/cells"
-	"likectl/pkg/coalesce"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
@@ -23,6 +22,7 @@ import (
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/changelog"
+	"likectl/tiers/internal/fallback"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -89,12 +89,13 @@ type Service struct {
 	countFlights *near.Flights[store.Key, count]
 	edgeFlights  *near.Flights[likes.Edge, edge]
 	sets         *usersets.Cache
-	setState     atomic.Pointer[setState]
+	trust        atomic.Pointer[trust]
 
-	cache *cells.Cache
-	fills []*coalesce.Reader[store.Key, count] // for each database, a reader of the counts that the cache lacks
-	beats []beats                              // the latest aggregator heartbeats for each database
-	ends  ends                                 // the log's end offsets from recent polls
+	cache      *cells.Cache
+	countReads *fallback.Counts
+	edgeQueues []edgeQueues // by database
+	beats      []beats      // the latest aggregator heartbeats for each database
+	ends       ends         // the log's end offsets from recent polls
 
 	stop    context.CancelFunc
 	workers sync.WaitGroup
@@ -126,15 +127,12 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	s.Clusters = slices.Clone(s.Clusters)
 	for i := range s.Clusters {
 		s.Clusters[i].Guard = ladder.OrTrusted(s.Clusters[i].Guard)
-		s.fills = append(s.fills, cells.Shared(func(ctx context.Context, keys []store.Key, out []count) error { return s.fill(ctx, i, keys, out) }))
 	}
 	s.LogGuard, s.CacheGuard = ladder.OrTrusted(s.LogGuard), ladder.OrTrusted(s.CacheGuard)
 	s.cache = cells.New(s.Cells, s.CacheGuard, nil)
 	s.beats = make([]beats, len(s.Clusters))
 	for i := range s.beats {
-		s.beats[i].at, s.beats[i].applied = make([]atomic.Int64, s.parts+1), make([]atomic.Pointer[progress], s.parts+1)
-		s.beats[i].polled, s.beats[i].forSets = make([]atomic.Pointer[progress], s.parts), make([]store.Beat, s.parts+1)
-		s.beats[i].polledEdges = make([]atomic.Pointer[progress], s.parts)
+		s.beats[i].init(s.parts)
 	}
 	s.slots.Tell(s.placed)
 	s.scratch.New = func() any { return new(call) }
@@ -155,10 +153,26 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	}
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers belong to no request; Close stops them
 	s.stop = stop
-	for _, work := range []func(context.Context){s.watch, s.watchLog, s.replaySpool, s.sharePopular} {
+	for _, work := range append(s.openFallbacks(), s.watch, s.watchLog, s.replaySpool) {
 		s.workers.Go(func() { work(ctx) })
 	}
 	return s, nil
+}
+
+// openFallbacks creates the readers for what the caches lack, and returns their workers.
+func (s *Service) openFallbacks() (workers []func(context.Context)) {
+	s.countReads = fallback.NewCounts(fallback.CountSources{
+		Memory: s.counts, Databases: len(s.Clusters), Home: s.cluster,
+		Cached: s.cached, Stored: s.fill, LastCached: s.lastCached, Replicated: s.replicaCounts,
+		Strained: s.strained, Current: s.current, Now: s.latest, Staleness: s.contract.CountStaleness, Timeout: s.timing.readTimeout,
+		Degraded: func(n int) { s.hooks.degraded(Counters, n) },
+	})
+	for cluster := range s.Clusters {
+		queues, theirs := s.newEdgeQueues(cluster)
+		s.edgeQueues = append(s.edgeQueues, queues)
+		workers = append(workers, theirs...)
+	}
+	return append(workers, s.countReads.Run, s.sets.Run)
 }
 
 func (s *Service) openBatchers(cfg Config) (err error) {
@@ -245,6 +259,11 @@ func (s *Service) on(ctx context.Context, cluster int, ask func(context.Context,
 		return err
 	}
 	return c.Guard.Do(ctx, func(ctx context.Context) error { return ask(ctx, c.Database) })
+}
+
+// isUp reports whether [Service.on] would query a database.
+func (s *Service) isUp(cluster int) bool {
+	return s.Clusters[cluster].Guard.Up() && s.slots.Sure(cluster) == nil
 }
 
 // edgesAt calls [store.Ledger.EdgesAt]. If an edge's slot has moved, it reads the edge from the new database.

@@ -89,7 +89,7 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant, tier int) *ru
 	simtest.Bubble(t, func(t *testing.T) {
 		r.world = newWorld(seed, f, broken, 1+r.rng.IntN(2))
 		r.sets = slices.Contains([]variant{noSetLease, missedDrop, oneSetRun, unannounced, noGaps, shardValue}, broken) ||
-			broken == intact && (seed%4 >= 2 || r.On("delay"))
+			slices.Contains(nodeVariants, broken) || broken == intact && (seed%4 >= 2 || r.On("delay") || r.On("node") || r.On("leader"))
 		r.Without.Youth = r.On("clicks") && !r.On("failover") // a new cache is quick to forget
 		if tier == 4 {
 			r.splitUp()
@@ -163,9 +163,11 @@ func start(t *testing.T, k *node, cfg logtier.AggregatorConfig, hooks logtier.Ag
 	b := logtier.Backends{
 		Slots: k.slots, Topic: "likes", Stripes: k.layout().Stripes, Log: queue{k}, Cells: k.countCache(), Recents: simtest.Recents{Node: k.Node}, Beats: beats{k}, Clock: c,
 		CacheGuard: &simtest.Guard{Limit: time.Minute}, LogGuard: k.ofLog, SetCache: k.setCache(), Standby: k.standby.Load, Stored: k.shorten,
+		SetSlot: k.setSlot, Brokers: queue{k},
 	}
 	for _, db := range k.dbs {
 		of := k.cluster(db)
+		of.OutdateCache = ledger{k, db}.outdateCache
 		if k.maps != nil {
 			of.Slots = k.maps[db.n]
 		}
@@ -320,7 +322,7 @@ func (r *run) reboot(t *testing.T, all bool) {
 
 // fault injects one of the run's faults at a random moment.
 func (r *run) fault(t *testing.T) {
-	kind := r.Pick(r.rng, "crash", "zombie", "spool", "evict", "flush", "failover", "cut", "away", "repair")
+	kind := r.Pick(r.rng, "crash", "zombie", "spool", "evict", "flush", "failover", "cut", "away", "repair", "node", "leader")
 	if kind == "" {
 		return
 	}
@@ -362,6 +364,8 @@ func (r *run) fault(t *testing.T) {
 		if r.rng.IntN(3) == 0 {
 			api.Cut = now.Add(span)
 		}
+	case "node", "leader":
+		r.cutNodeOff(kind, now.Add(2*span))
 	case "away":
 		if r.split != nil && r.rng.IntN(2) == 0 {
 			r.split.cassandra.away = now.Add(span)
@@ -378,6 +382,19 @@ func (r *run) fault(t *testing.T) {
 			return
 		}
 		r.importOne()
+	}
+}
+
+// cutNodeOff takes one of the cache's nodes or a leader away from most processes.
+func (r *run) cutNodeOff(kind string, until time.Time) {
+	for _, k := range r.nodes() {
+		switch {
+		case r.rng.IntN(3) == 0:
+		case kind == "node":
+			k.NodeCut = until
+		default:
+			k.noLeader = until
+		}
 	}
 }
 
@@ -426,6 +443,7 @@ func (r *run) settle(t *testing.T) {
 	}
 	for _, k := range r.nodes() {
 		k.Cut, k.noLog, k.Asleep, k.island, k.Trap = time.Time{}, time.Time{}, time.Time{}, time.Time{}, ""
+		k.NodeCut, k.noLeader = time.Time{}, time.Time{}
 	}
 	wait := max(rest, max(time.Until(r.Awake), 0)+rest/2) // a stalled call cannot be woken
 	r.Mu.Unlock()

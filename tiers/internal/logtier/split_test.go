@@ -26,7 +26,7 @@ import (
 func TestSplitSimulation(t *testing.T) {
 	simtest.Run[variant](simulatedSplit).All(t, []faults{
 		"none", "crash", "zombie", "produce", "away", "lost", "repair", "failover+zombie", "cut+crash", "away+zombie", "lost+crash", "repair+evict+stall", "repair+cut+crash", "all",
-		"clicks+zombie", "clicks+failover", "clicks+all", "repair+delay",
+		"clicks+zombie", "clicks+failover", "clicks+all", "repair+delay", "node+repair", "node+leader+all",
 	}, 10)
 }
 
@@ -36,9 +36,8 @@ func TestSplitRulesAreNeeded(t *testing.T) {
 		{Rule: writeFirst, With: "lost+crash", Seed: 7},
 		{Rule: skipRedo, With: "lost+crash"},
 		{Rule: filterTorn, With: "failover"},
-		{Rule: noSetLease, With: "stall", Seed: 991},
+		{Rule: noSetLease, With: "stall", Seed: 1186},
 		{Rule: missedDrop, With: "cut", Seed: 5},
-		{Rule: oneSetRun, With: "lost+crash", Seed: 345},
 		{Rule: noStatement, With: "clicks+failover"},
 		{Rule: lateRecents, With: "clicks+zombie"},
 		{Rule: lateLimit, With: "clicks"},

@@ -45,8 +45,13 @@ func (s *Service) spool(ctx context.Context, c *call, out []likes.Result) {
 // replaySpool appends spooled operations to the log, oldest first, whenever the log is up, until the context ends.
 func (s *Service) replaySpool(ctx context.Context) {
 	if s.own.Spool != nil {
-		spool.Replay(ctx, s.own.Spool, s.timing.recoverEvery, s.LogGuard.Up, s.relog, s.hooks.Replayed)
+		spool.Replay(ctx, s.own.Spool, s.timing.recoverEvery, s.wholeLogUp, s.relog, s.hooks.Replayed)
 	}
+}
+
+// wholeLogUp reports whether every leader answers. A replay that fails for one would append the others' records again and again.
+func (s *Service) wholeLogUp() bool {
+	return s.LogGuard.Up() && (s.Brokers == nil || len(s.Brokers.NodesDown()) == 0)
 }
 
 // relog appends spooled operations to the log. It never spools them again.

@@ -13,71 +13,116 @@ import (
 	"likectl/tiers/internal/usersets"
 )
 
-// A user's cached set is built from the databases alone, so it lacks operations that are only in the log. Sets are
-// therefore used only while recent heartbeats show two things: the aggregators are keeping up with the log, and they have
-// evicted the set of every user whose edges changed.
-
-// setState describes how current the cached user sets are. It combines the heartbeats of all partitions in use.
-type setState struct {
-	generation usersets.Generation
-	// asOf is the time up to which sets include every acknowledged operation.
-	asOf   time.Time
-	epochs usersets.Generation
+// trustedSet is a user's cached set, with the trust that it had before it was read. A set is built from the databases alone,
+// so it lacks the operations that are only in the log. For an item whose partitions lag, it stands in for the database, and
+// recents are read too. The zero value has no set.
+type trustedSet struct {
+	usersets.Set
+	read bool // whether it had to be read from the databases
+	// trust is nil if the set is current for all items. Heartbeats and their progress are recent if they are after since.
+	trust *trust
+	since int64
 }
 
-// epochs returns a hash of the epochs of all databases, including the epochs listed in the slot map.
-func (s *Service) epochs() (g usersets.Generation) {
-	m := s.slots.Map()
-	for c := range s.Clusters {
-		g = g.With(s.beats[c].epoch.Load()).With(int64(m.Epoch(c)))
+func (t *trustedSet) allCurrent() bool { return t.Set != "" && t.trust == nil }
+
+func (t *trustedSet) distrusts(item likes.Item) bool {
+	g := t.trust.of(item)
+	return !g.announced.Trusted || g.heard <= t.since
+}
+
+// current reports whether the set alone answers for an item.
+func (t *trustedSet) current(item likes.Item) bool {
+	if t.Set == "" || t.trust == nil {
+		return t.allCurrent()
 	}
-	return g
+	return !t.distrusts(item) && t.trust.of(item).announced.AsOf > t.since
 }
 
-// sumUpSets combines the heartbeats into a setState. It returns nil unless every partition has a heartbeat of the
-// current epoch with a SetRun. Only the watch goroutine calls it.
-func (s *Service) sumUpSets() *setState {
-	state := &setState{epochs: s.epochs()}
-	state.generation = state.epochs
-	home := &s.slots.Map().Home
-	for c := range s.Clusters {
-		for p, b := range s.beats[c].forSets {
-			if p == s.parts {
-				b.Applied = b.At
-			} else if !s.layout.Holds(home, c, p) {
-				continue
-			}
-			if b.Applied.IsZero() || int64(b.Epoch) != s.beats[c].epoch.Load() || s.slots.Behind(c, b.Epoch) {
-				return nil
-			}
-			if state.generation = state.generation.With(b.SetRun); state.asOf.IsZero() || b.Applied.Before(state.asOf) {
-				state.asOf = b.Applied
-			}
+// late reports whether the set has an item's stored edges, but those lag behind the log. It also returns their age.
+func (t *trustedSet) late(item likes.Item) (asOf time.Time, late bool) {
+	if t.Set == "" || t.trust == nil || t.distrusts(item) {
+		return time.Time{}, false
+	}
+	applied := t.trust.of(item).announced.AsOf
+	return time.UnixMicro(applied), applied <= t.since
+}
+
+// userSet returns the user's set, if it can be trusted for any of the items.
+func (s *Service) userSet(ctx context.Context, user likes.UserID, items []likes.Item, strained bool) (set trustedSet) {
+	t := s.currentTrust()
+	if t == nil {
+		return set
+	}
+	if !t.whole || !s.keepsUp(t.all) {
+		set.trust = t
+		set.since = s.latest().Add(-s.timing.blind).UnixMicro()
+		items = slices.DeleteFunc(slices.Clone(items), set.distrusts)
+		if len(items) == 0 || t.pendingSets.Has(s.setSlot(user)) {
+			return trustedSet{}
 		}
 	}
-	return state
+	terms := usersets.Terms{Generation: t.generation, Partial: t.withoutDown, Strained: strained}
+	set.Set, set.read = s.sets.Get(ctx, user, terms, items)
+	return set
 }
 
-// setGeneration returns the current generation of the cached user sets, or 0 if the sets may be too old to use.
-func (s *Service) setGeneration() usersets.Generation {
-	if state := s.setState.Load(); state != nil && state.epochs == s.epochs() && s.isRecent(state.asOf) {
-		return state.generation
+// setsWithoutDown lets new visitors have sets while a database is down. It leaves out only those databases for whose items t
+// trusts no set anyway. It returns nil if there are none.
+func (s *Service) setsWithoutDown(t *trust) *usersets.Partial {
+	if s.Stripes > 0 {
+		return nil
 	}
-	return 0
+	generation := t.generation
+	var down []int
+	for c, groups := range t.groups {
+		trusted := slices.ContainsFunc(groups, func(g groupTrust) bool { return g.announced.Trusted })
+		if !trusted && !s.isUp(c) {
+			down = append(down, c)
+			generation = generation.With(int64(c))
+		}
+	}
+	if len(down) == 0 {
+		return nil
+	}
+	if last := s.trust.Load(); last != nil && last.withoutDown != nil && last.withoutDown.Generation == generation {
+		return last.withoutDown // loads share a statement only if this is the same
+	}
+	return &usersets.Partial{Generation: generation, Read: func(ctx context.Context, users []likes.UserID, limit int) []usersets.Edges {
+		return s.readUserSetsExcept(ctx, down, users, limit)
+	}}
 }
 
 // readUserSets reads the users' edges from all databases.
 func (s *Service) readUserSets(ctx context.Context, users []likes.UserID, limit int) []usersets.Edges {
-	read := func(cluster int) []usersets.Edges {
-		return usersets.Read(ctx, s.Clusters[cluster].Sets, func(ctx context.Context, ask func(context.Context) error) error {
-			return s.on(ctx, cluster, func(ctx context.Context, _ Database) error { return ask(ctx) })
-		}, users, limit)
+	if s.Stripes == 0 {
+		return s.readUserSetsExcept(ctx, nil, users, limit)
 	}
-	if s.Stripes > 0 { // any database can answer: all use the same edge store and know the erased users
-		return read(shard.Stripe(users[0], len(s.Clusters)))
+	// Any database can answer: all use the same edge store and know the erased users.
+	cluster := shard.Stripe(users[0], len(s.Clusters))
+	for tries := 1; tries < len(s.Clusters) && !s.isUp(cluster); tries++ {
+		cluster = (cluster + 1) % len(s.Clusters)
 	}
-	home, parts, all := &s.slots.Map().Home, make([][]usersets.Edges, len(s.Clusters)), make([]usersets.Edges, len(users))
-	_ = s.each(func(cluster int) error { parts[cluster] = read(cluster); return nil }) // each user has their own error
+	return s.readUserSetsIn(ctx, cluster, users, limit)
+}
+
+func (s *Service) readUserSetsIn(ctx context.Context, cluster int, users []likes.UserID, limit int) []usersets.Edges {
+	guard := func(ctx context.Context, ask func(context.Context) error) error {
+		return s.on(ctx, cluster, func(ctx context.Context, _ Database) error { return ask(ctx) })
+	}
+	return usersets.Read(ctx, s.Clusters[cluster].Sets, guard, users, limit)
+}
+
+func (s *Service) readUserSetsExcept(ctx context.Context, except []int, users []likes.UserID, limit int) []usersets.Edges {
+	home := &s.slots.Map().Home
+	parts := make([][]usersets.Edges, len(s.Clusters))
+	_ = s.each(func(cluster int) error { // each user has their own error
+		if !slices.Contains(except, cluster) {
+			parts[cluster] = s.readUserSetsIn(ctx, cluster, users, limit)
+		}
+		return nil
+	})
+	all := make([]usersets.Edges, len(users))
 	for cluster, part := range parts {
 		for i, found := range part {
 			if len(found.All) < limit { // a truncated result stays unfiltered, so that the caller sees that the limit was reached
@@ -120,9 +165,9 @@ func (s *Service) readWritten(ctx context.Context, edges []likes.Edge, out []lik
 
 // inMemory returns an edge from its user's set or the in-process cache, whichever is newer. It reports
 // false if the edge must be fetched.
-func (s *Service) inMemory(e likes.Edge, set usersets.Set, now time.Time) (edge, bool) {
+func (s *Service) inMemory(e likes.Edge, set *trustedSet, now time.Time) (edge, bool) {
 	v, fresh := s.edges.Fresh(e, now)
-	if set != "" {
+	if set.current(e.Item) {
 		if stored := edgeOf(set.Register(e)); v.Version <= stored.Version && !v.erased {
 			return stored, true
 		}

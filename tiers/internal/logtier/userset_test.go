@@ -45,7 +45,7 @@ func (k *node) setCache() store.SetCache {
 // countCache has a log of changed counts in runs with sets.
 func (k *node) countCache() store.Cells {
 	plain := simtest.Cells{Node: k.Node}
-	if k.sets && slices.Contains([]variant{intact, unannounced, noGaps, shardValue}, k.broken) {
+	if k.sets && slices.Contains([]variant{intact, unannounced, noGaps, shardValue, anyBeat, partialWhole, noRepeat}, k.broken) {
 		return simtest.Watched{Cells: plain, NoConfirm: k.broken == unannounced, NoGaps: k.broken == noGaps}
 	}
 	return plain

@@ -23,6 +23,8 @@ type edge struct {
 	erased bool
 }
 
+func (e edge) time() time.Time { return likes.Clock(e.Version).Time() }
+
 func olderEdge(a, b edge) bool { return a.Version < b.Version }
 
 // answer converts c to a result, flagged as stale if it is older than bound.

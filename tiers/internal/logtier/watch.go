@@ -14,18 +14,27 @@ import (
 // beats holds one database's latest heartbeats: one per partition, then one for
 // changes that bypass the log.
 type beats struct {
-	at      []atomic.Int64 // the time in each heartbeat, in microseconds since 1970
-	epoch   atomic.Int64   // the database's newest epoch seen in a heartbeat or a read
-	edited  atomic.Int64   // the database's highest set generation; see [store.SetSource]
-	applied []atomic.Pointer[progress]
+	at     []atomic.Int64 // the time in each heartbeat, in microseconds since 1970
+	epoch  atomic.Int64   // the database's newest epoch seen in a heartbeat or a read
+	edited atomic.Int64   // the database's highest set generation; see [store.SetSource]
+	// applied is the progress in any heartbeat, and published in those that are not partial.
+	applied, published []atomic.Pointer[progress]
 	// polled is the progress read from the database while heartbeats were
 	// missing. It says nothing about the cache.
 	polled []atomic.Pointer[progress]
 	// polledEdges is the same for edges, which tier 4 stores after it has counted them.
 	polledEdges []atomic.Pointer[progress]
 	stored      splitledger.Stored // only the Service.watchLog goroutine uses it
-	// forSets holds each partition's newest heartbeat with a nonzero SetRun. Only the Service.watch goroutine uses it.
-	forSets []store.Beat
+	runs        []runBeats         // only the Service.watch goroutine uses it
+}
+
+func (of *beats) init(partitions int) {
+	of.at = make([]atomic.Int64, partitions+1)
+	of.applied = make([]atomic.Pointer[progress], partitions+1)
+	of.published = make([]atomic.Pointer[progress], partitions+1)
+	of.polled = make([]atomic.Pointer[progress], partitions)
+	of.polledEdges = make([]atomic.Pointer[progress], partitions)
+	of.runs = make([]runBeats, partitions+1)
 }
 
 // progress is the time, in Unix microseconds, up to which a partition's acknowledged records are applied. It holds
@@ -35,11 +44,23 @@ type progress struct {
 	at    int64
 }
 
-// note records the progress in a heartbeat, unless newer progress is already known. Only one goroutine may call it.
+// note records a heartbeat. Only one goroutine may call it.
 func (of *beats) note(b store.Beat) {
-	at, was := b.Applied.UnixMicro(), of.applied[b.Partition].Load()
-	if !b.Applied.IsZero() && (was == nil || was.epoch < b.Epoch || was.epoch == b.Epoch && was.at < at) {
-		of.applied[b.Partition].Store(&progress{b.Epoch, at})
+	raise(&of.epoch, int64(b.Epoch))
+	advance(&of.applied[b.Partition], b)
+	of.runs[b.Partition].note(b)
+	if !b.Partial {
+		raise(&of.at[b.Partition], b.At.UnixMicro())
+		advance(&of.published[b.Partition], b)
+	}
+}
+
+// advance stores the progress in a heartbeat, unless newer progress is already known.
+func advance(known *atomic.Pointer[progress], b store.Beat) {
+	at, was := b.Applied.UnixMicro(), known.Load()
+	newer := was == nil || was.epoch < b.Epoch || was.epoch == b.Epoch && was.at < at
+	if newer && !b.Applied.IsZero() {
+		known.Store(&progress{b.Epoch, at})
 	}
 }
 
@@ -69,21 +90,24 @@ func (s *Service) look(ctx context.Context) {
 		if b.Cluster < 0 || b.Cluster >= len(s.beats) || b.Partition < 0 || b.Partition > s.parts {
 			continue // the heartbeat is from an earlier configuration with more databases or partitions
 		}
-		of := &s.beats[b.Cluster]
-		raise(&of.epoch, int64(b.Epoch))
-		raise(&of.at[b.Partition], b.At.UnixMicro())
-		of.note(b)
-		if last := &of.forSets[b.Partition]; b.SetRun != 0 && b.At.After(last.At) {
-			*last = b
-		}
+		s.beats[b.Cluster].note(b)
 	}
-	state := s.sumUpSets()
-	if s.setState.Store(state); s.watches && err == nil {
-		state = cmp.Or(state, new(setState))
-		s.counts.Poll(ctx, s.changes, int64(state.generation), state.asOf)
+	t := s.judgeTrust()
+	s.trust.Store(t)
+	if s.watches && err == nil {
+		s.pollChanges(ctx, t)
 	}
 	if s.hooks.Watched != nil && ctx.Err() == nil {
-		s.hooks.Watched(s.oldest(), err)
+		s.hooks.Watched(s.oldest(t), err)
+	}
+}
+
+// pollChanges must follow the read of the heartbeats, since they vouch only for the announcements before them.
+func (s *Service) pollChanges(ctx context.Context, t *trust) {
+	if t == nil {
+		s.counts.Poll(ctx, s.changes, 0, time.Time{})
+	} else {
+		s.counts.PollItems(ctx, s.changes, int64(t.generation), t.ages)
 	}
 }
 
@@ -101,7 +125,7 @@ func (s *Service) followGenerations(all []store.Beat) {
 }
 
 // oldest returns the age of the oldest heartbeat that reads depend on.
-func (s *Service) oldest() time.Duration {
+func (s *Service) oldest(t *trust) time.Duration {
 	first, home := s.Clock.Time(), &s.slots.Map().Home
 	for c := range s.beats {
 		for g := range s.layout.Groups() {
@@ -109,6 +133,9 @@ func (s *Service) oldest() time.Duration {
 				first = at
 			}
 		}
+	}
+	if t != nil { // partial heartbeats count too
+		first = later(first, time.UnixMicro(t.all.at))
 	}
 	return s.Clock.Time().Sub(first)
 }

@@ -64,7 +64,7 @@ func (l *lane) window(ctx context.Context) bool {
 	}
 	killpoint.Here("after window")
 	l.publish(ctx, done)
-	l.dropSets(ctx, w.Writes)
+	l.noteInSets(ctx, w.Writes)
 	if l.backs.Stored != nil && l.cacheGuard.Up() {
 		l.backs.Stored(ctx, w.Writes)
 	}

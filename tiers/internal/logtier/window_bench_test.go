@@ -51,7 +51,7 @@ func BenchmarkWindow(b *testing.B) {
 				AggregatorConfig{Member: "m", Life: time.Second, Lanes: 1, MaxEvents: size, Remembered: time.Hour}, AggregatorHooks{}, omit{})
 			l := p.lanes[0]
 			for i := range 64 {
-				s := &share{partition: i, left: map[store.Key]struct{}{}, intake: newIntake(p, &p.always, i, 0, l.ready)}
+				s := &share{partition: i, left: map[store.Key]bool{}, intake: newIntake(p, &p.always, i, 0, l.ready)}
 				l.shares = append(l.shares, s)
 				l.of[i] = s
 			}

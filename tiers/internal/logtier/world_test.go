@@ -20,11 +20,12 @@ type faults = simtest.Faults
 // produce: an append gives an error although it happened, happens later, or twice; spool: the log is away; evict,
 // flush, failover: the cache forgets; cut: a process does not reach the cache; away: nobody, or one aggregator,
 // reaches a database; lost: answers of databases and of the cache are lost; repair: a count is set right; delay: an
-// announcement fails, and arrives seconds later; full: it loses its values; old: some processes know no values.
+// announcement fails, and arrives seconds later; full: it loses its values; old: some processes know no values;
+// node: some processes do not reach one of the cache's nodes; leader: nor the leader of one partition.
 var allFaults = []faults{
 	"none", "crash", "stall", "zombie", "produce", "spool", "evict", "flush", "failover", "cut", "away", "lost", "repair",
 	"cut+crash", "cut+away", "zombie+evict+stall", "crash+failover", "spool+flush", "away+zombie", "lost+crash", "repair+evict+stall", "all",
-	"clicks+zombie", "clicks+all", "repair+delay+old+full",
+	"clicks+zombie", "clicks+all", "repair+delay+old+full", "node", "node+crash+lost", "leader+zombie", "node+leader+all",
 }
 
 // partitions is how many the simulated log has; the pseudo partition of the dirty rows
@@ -75,6 +76,7 @@ type database struct {
 	refuse  func(store.Window) error
 	// timesOutAt, if not 0, is the number of edges from which a read fails.
 	timesOutAt int
+	statements int
 
 	truth  map[store.Key][]simtest.State
 	states map[likes.Edge][]simtest.State
@@ -108,10 +110,11 @@ func newWorld(seed uint64, f faults, broken variant, clusters int) *world {
 type node struct {
 	*simtest.Node
 	*world
-	noLog  time.Time // until then the log is out of reach
-	ofLog  ladder.Guard
-	island time.Time // until then every database is out of reach
-	hang   time.Time // until then reads of databases stand still, while their context lasts
+	noLog    time.Time // until then the log is out of reach
+	noLeader time.Time // the same for the partition leaderless
+	ofLog    ladder.Guard
+	island   time.Time // until then every database is out of reach
+	hang     time.Time // until then reads of databases stand still, while their context lasts
 }
 
 func (w *world) node(name string, n, life int) *node {
@@ -145,6 +148,7 @@ func (k *node) step(ctx context.Context, db *database, kind string, do func() er
 		err = simtest.Away("the database")
 	}
 	if err == nil {
+		db.statements++
 		err = do()
 	}
 	k.Mu.Unlock()

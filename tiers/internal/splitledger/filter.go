@@ -47,7 +47,7 @@ func (l *Ledger) filterEpoch(snap *store.CountSnapshot) likes.Epoch {
 // Absent reports which edges were certainly not stored when the call began, according to the Bloom filter.
 func (l *Ledger) Absent(ctx context.Context, edges []likes.Edge) []bool {
 	absent := make([]bool, len(edges))
-	if l.cfg.Filter == nil {
+	if !l.cfg.Filter.Usable() {
 		return absent
 	}
 	var parts set[int]
@@ -58,9 +58,12 @@ func (l *Ledger) Absent(ctx context.Context, edges []likes.Edge) []bool {
 	if err != nil {
 		return absent
 	}
+	var filtered int64
 	for i, a := range l.cfg.Filter.Lookup(ctx, edges) {
 		absent[i] = a.Absent(l.filterEpoch(&snap), snap.Next[parts.at[l.cfg.Layout.Partition(edges[i])]])
+		filtered += one(absent[i])
 	}
+	l.cfg.Looked(ForRead, int(filtered), 0)
 	return absent
 }
 

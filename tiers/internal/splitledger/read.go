@@ -184,25 +184,14 @@ func (l *Ledger) reread(ctx context.Context, some []*lookup) (moved map[store.Ke
 
 // Registers is like [store.Edges.Registers], but may miss the latest window.
 func (l *Ledger) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
-	var at []int
-	var ask []likes.Item
-	edges := make([]likes.Edge, len(items))
-	for i, item := range items {
-		edges[i] = likes.Edge{Counter: c, Item: item, User: user}
-	}
-	for i, absent := range l.Absent(ctx, edges) {
-		if out[i] = (likes.Register{}); !absent {
-			at, ask = append(at, i), append(ask, items[i])
-		}
-	}
-	if l.cfg.Looked(ForRead, len(items)-len(ask), len(ask)); len(ask) == 0 {
-		return nil
-	}
-	found := make([]likes.Register, len(ask))
-	err := l.ask(ctx, func(ctx context.Context, r store.Registers) error { return r.GetOfUser(ctx, c, user, ask, found) })
-	for n, i := range at {
-		out[i] = found[n]
-	}
+	return l.ReadByUser(ctx, store.PageEdges([]likes.Counter{c}, user, items), out)
+}
+
+// ReadByUser is like Registers for any edges. Ask [Ledger.Absent] first, which rules most of them out.
+func (l *Ledger) ReadByUser(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+	l.cfg.Looked(ForRead, 0, len(edges))
+	found, err := l.getByUser(ctx, edges)
+	copy(out, found)
 	return err
 }
 

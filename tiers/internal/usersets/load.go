@@ -87,6 +87,7 @@ func Read(ctx context.Context, db store.UserEdges, guard func(context.Context, f
 type wanted struct {
 	user       likes.UserID
 	generation Generation
+	partial    *Partial // nil for a whole set
 }
 
 // load takes leases on the users' sets, brings the sets up to date or reads them whole, and stores them.
@@ -100,7 +101,7 @@ func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 	c.shared.TakeSets(ctx, users, lease, taken)
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	var whole []int
+	unread := map[*Partial][]int{}
 	var updates sync.WaitGroup
 	for i, w := range wants {
 		switch old := parse(taken[i].Data); {
@@ -108,18 +109,16 @@ func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 		case old.isOf(w.generation) && len(old.notes()) <= maxReread*keyLen && time.Since(time.Unix(old.word(8), 0)) < maxAge:
 			updates.Go(func() { out[i] = c.updated(ctx, w, old) })
 		default:
-			whole = append(whole, i)
+			unread[w.partial] = append(unread[w.partial], i)
 		}
 	}
-	if len(whole) > 0 {
-		for n, found := range c.source.Whole(ctx, near.Pick(users, whole), maxEdges) {
-			if i := whole[n]; len(found.All) >= maxEdges {
-				c.large.Add(users[i], struct{}{})
-			} else if found.Err == nil {
-				out[i] = encode(wants[i].generation, "", found.All)
-			} else if errors.Is(found.Err, likes.ErrErased) { // the lease's key names the user
-				_ = c.Drop(ctx, users[i:i+1]) // on failure, the lease expires
-			}
+	for partial, at := range unread {
+		read := c.source.Whole
+		if partial != nil {
+			read = partial.Read
+		}
+		for n, found := range read(ctx, near.Pick(users, at), maxEdges) {
+			out[at[n]] = c.setOf(ctx, wants[at[n]], found)
 		}
 	}
 	updates.Wait()
@@ -132,6 +131,19 @@ func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 	}
 	c.shared.PutSets(ctx, loaded, lease, data, make([]error, len(loaded))) // on failure, the next Get tries again
 	return nil
+}
+
+// setOf returns the set of the edges that were read, or "" if there is none to cache.
+func (c *Cache) setOf(ctx context.Context, w wanted, found Edges) Set {
+	switch {
+	case len(found.All) >= maxEdges:
+		c.large.Add(w.user, struct{}{})
+	case found.Err == nil:
+		return encode(w.generation, "", found.All)
+	case errors.Is(found.Err, likes.ErrErased): // the lease's key names the user
+		_, _ = c.Drop(ctx, []likes.UserID{w.user}) // on failure, the lease expires
+	}
+	return ""
 }
 
 // updated returns the set with its noted edges read again, or "" if that fails.

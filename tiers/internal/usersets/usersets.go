@@ -6,11 +6,10 @@
 //   - A reader takes a cache lease before it reads the database, and stores the set only if it still has the lease. A note or an
 //     eviction revokes the lease, so a read that races with a commit is not stored.
 //   - A set is used only in the [Generation] in which it was read. The generation changes whenever evictions may have
-//     been missed. No set is used while evictions are delayed.
+//     been missed. A set is not used for the items whose notes are delayed.
 package usersets
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -22,6 +21,7 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/fallback"
 )
 
 const (
@@ -61,6 +61,7 @@ type Cache struct {
 	guard  ladder.Guard
 	source Source
 	loads  *coalesce.Reader[wanted, Set]
+	turns  *fallback.Queue[wanted, Set]
 	gets   *coalesce.Reader[likes.UserID, store.CachedSet]
 	large  *lru.Cache[likes.UserID, struct{}]
 }
@@ -76,6 +77,7 @@ func New(shared store.SetCache, guard ladder.Guard, source Source) *Cache {
 	}
 	c := &Cache{shared: editor, guard: ladder.OrTrusted(guard), source: source}
 	c.loads = coalesce.New(2, loadBatch, c.load)
+	c.turns = fallback.NewQueue(fallback.Limits{MaxKeys: loadBatch, PerKey: 2 * time.Millisecond, Timeout: 2 * readTimeout}, c.load)
 	c.large, _ = lru.New[likes.UserID, struct{}](maxLarge) // fails only for a size below 1
 	// A user's set is on one Redis node, and one failed node must not open the circuit breaker for the whole cluster.
 	// So these calls are skipped while the breaker is open, but do not report failures to it.
@@ -86,20 +88,57 @@ func New(shared store.SetCache, guard ladder.Guard, source Source) *Cache {
 	return c
 }
 
+// Run loads the sets that take turns, until the context ends.
+func (c *Cache) Run(ctx context.Context) {
+	if c != nil {
+		c.turns.Run(ctx)
+	}
+}
+
+// Terms says which sets a reader accepts, and how a missing one is loaded.
+type Terms struct {
+	Generation Generation
+	// Partial, if not nil, is accepted too, and is loaded instead of a whole set.
+	Partial *Partial
+	// Strained makes the load take a turn, and continue without its caller if the databases are busy.
+	Strained bool
+}
+
+// Partial describes sets that lack the edges of some databases. They have a generation of their own, so that only a reader
+// who knows that accepts them.
+type Partial struct {
+	Generation Generation
+	// Read replaces [Source.Whole].
+	Read func(ctx context.Context, users []likes.UserID, limit int) []Edges
+}
+
 // Get returns a set that knows the items, and whether it had to be read from the database. It returns "" if the user has too many
-// edges, or if a backend fails.
-func (c *Cache) Get(ctx context.Context, user likes.UserID, generation Generation, items []likes.Item) (set Set, read bool) {
-	if c == nil || generation == 0 {
+// edges, or if a backend fails or is busy.
+func (c *Cache) Get(ctx context.Context, user likes.UserID, terms Terms, items []likes.Item) (set Set, read bool) {
+	if c == nil || terms.Generation == 0 {
 		return "", false
 	}
 	if _, large := c.large.Get(user); large {
 		return "", false
 	}
-	if set, reached := c.cached(ctx, user); !reached || set.isOf(generation) && len(set.notes()) <= maxNotes*keyLen && set.Knows(items...) {
+	set, reached := c.cached(ctx, user)
+	if !reached {
+		return "", false
+	}
+	want := wanted{user: user, generation: terms.Generation, partial: terms.Partial}
+	if terms.Partial != nil {
+		want.generation = terms.Partial.Generation
+	}
+	accepted := set.isOf(terms.Generation) || set.isOf(want.generation)
+	if accepted && len(set.notes()) <= maxNotes*keyLen && set.Knows(items...) {
 		return set, false
 	}
-	var loaded [1]Set
-	_ = c.loads.Read(ctx, []wanted{{user, generation}}, loaded[:]) // after an error there is no set
+	var loaded [1]Set // after an error there is no set
+	if terms.Strained {
+		_ = c.turns.Read(ctx, fallback.NowOrLater, []wanted{want}, loaded[:])
+	} else {
+		_ = c.loads.Read(ctx, []wanted{want}, loaded[:])
+	}
 	return loaded[0], loaded[0] != ""
 }
 
@@ -119,16 +158,16 @@ func (c *Cache) Last(ctx context.Context, user likes.UserID) Set {
 
 var errDown = likes.Errorf(likes.ErrUnavailable, "the cache is down")
 
-// Drop evicts the cached sets of the given users. After an error, some sets may remain cached.
-func (c *Cache) Drop(ctx context.Context, users []likes.UserID) error {
+// Drop evicts the cached sets of the given users. With an error, it returns those whose sets may remain.
+func (c *Cache) Drop(ctx context.Context, users []likes.UserID) (failed []likes.UserID, _ error) {
 	users = slices.Compact(slices.Sorted(slices.Values(users)))
-	return c.inBatches(len(users), func(from, to int, errs []error) { c.shared.DropSets(ctx, users[from:to], errs) })
+	return c.inBatches(users, func(from, to int, errs []error) { c.shared.DropSets(ctx, users[from:to], errs) })
 }
 
-// Note records in the cached sets that the edges were written. After an error, some sets may lack their notes.
-func (c *Cache) Note(ctx context.Context, writes []store.Write) error {
+// Note records in the cached sets that the edges were written. With an error, it returns the users whose sets may lack notes.
+func (c *Cache) Note(ctx context.Context, writes []store.Write) (failed []likes.UserID, _ error) {
 	if c == nil {
-		return nil
+		return nil, nil
 	}
 	keys := make(map[likes.UserID][]byte, len(writes))
 	for i := range writes {
@@ -139,21 +178,28 @@ func (c *Cache) Note(ctx context.Context, writes []store.Write) error {
 	for i, user := range users {
 		notes[i] = string(keys[user])
 	}
-	return c.inBatches(len(users), func(from, to int, errs []error) { c.shared.NoteInSets(ctx, users[from:to], notes[from:to], errs) })
+	return c.inBatches(users, func(from, to int, errs []error) { c.shared.NoteInSets(ctx, users[from:to], notes[from:to], errs) })
 }
 
-func (c *Cache) inBatches(n int, write func(from, to int, errs []error)) error {
-	for from := 0; c != nil && from < n; from += dropBatch {
+// inBatches goes on after a failure, since that may be of one node. It gives up after a batch in which nothing succeeded.
+func (c *Cache) inBatches(users []likes.UserID, write func(from, to int, errs []error)) (failed []likes.UserID, err error) {
+	for from := 0; c != nil && from < len(users); from += dropBatch {
 		if !c.guard.Up() {
-			return errDown
+			return append(failed, users[from:]...), errDown
 		}
-		errs := make([]error, min(n-from, dropBatch))
+		errs := make([]error, min(len(users)-from, dropBatch))
 		write(from, from+len(errs), errs)
-		if err := cmp.Or(errs...); err != nil {
-			return err
+		if !slices.Contains(errs, nil) {
+			return append(failed, users[from:]...), errs[0]
+		}
+		for i, cause := range errs {
+			if cause != nil {
+				failed = append(failed, users[from+i])
+				err = cause
+			}
 		}
 	}
-	return nil
+	return failed, err
 }
 
 // UsersOf returns the users of edges.
@@ -161,14 +207,6 @@ func UsersOf(edges []likes.Edge) []likes.UserID {
 	users := make([]likes.UserID, len(edges))
 	for i, e := range edges {
 		users[i] = e.User
-	}
-	return users
-}
-
-// AppendWriters appends the user id of each write to users.
-func AppendWriters(users []likes.UserID, writes []store.Write) []likes.UserID {
-	for i := range writes {
-		users = append(users, writes[i].Edge.User)
 	}
 	return users
 }

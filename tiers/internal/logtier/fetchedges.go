@@ -1,0 +1,249 @@
+package logtier
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/near"
+	"likectl/pkg/store"
+	"likectl/tiers/internal/fallback"
+	"likectl/tiers/internal/usersets"
+)
+
+// edgeQueues holds the statements with which one database answers for own reactions.
+type edgeQueues struct {
+	// absent asks the Bloom filter, and is nil without one. It has a queue of its own, so that a hung edge store does not
+	// hold up the edges that it rules out.
+	absent    *fallback.Queue[likes.Edge, bool]
+	registers *fallback.Queue[likes.Edge, likes.Register]
+	snapshots *fallback.Queue[likes.Edge, store.EdgeAt]
+}
+
+// newEdgeQueues returns a database's queues, and the workers that they need.
+func (s *Service) newEdgeQueues(cluster int) (q edgeQueues, workers []func(context.Context)) {
+	limits := fallback.Lookups(s.timing.readTimeout)
+	if f, ok := s.Clusters[cluster].Database.(filtered); ok {
+		q.absent = fallback.NewQueue(limits, func(ctx context.Context, edges []likes.Edge, out []bool) error {
+			if s.isUp(cluster) {
+				copy(out, f.Absent(ctx, edges))
+			}
+			return nil
+		})
+		workers = append(workers, q.absent.Run)
+	}
+	if s.Stripes > 0 {
+		limits.PerKey = time.Millisecond // the edge store needs a query for each user
+		limits.MaxKeys = 256
+	}
+	q.registers = fallback.NewQueue(limits, func(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+		return s.on(ctx, cluster, func(ctx context.Context, db Database) error {
+			if l := splitOf(db); l != nil {
+				return l.ReadByUser(ctx, edges, out)
+			}
+			return fallback.ReadEdges(ctx, db, edges, out)
+		})
+	})
+	q.snapshots = fallback.NewQueue(limits, func(ctx context.Context, edges []likes.Edge, out []store.EdgeAt) error {
+		parts := make([]int, len(edges))
+		for i, e := range edges {
+			parts[i] = s.partition(e)
+		}
+		return s.edgesAt(ctx, cluster, edges, parts, out)
+	})
+	return q, append(workers, q.registers.Run, q.snapshots.Run)
+}
+
+// edgeFetch reads some edges of one user. Its slices are parallel.
+type edgeFetch struct {
+	*Service
+	turn  fallback.Turn
+	began time.Time
+
+	keys    []likes.Edge
+	out     []near.Answer[edge]
+	recents []store.Cell
+	// lags says how far each stored edge may be behind the log.
+	lags []time.Duration
+}
+
+// fetchEdges combines the stored edges with recents. It has its own timeout, because other callers may share the fetch.
+func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, set *trustedSet, keys []likes.Edge, out []near.Answer[edge]) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
+	defer cancel()
+	f := &edgeFetch{
+		Service: s, turn: turn, began: time.Now(),
+		keys: keys, out: out, recents: make([]store.Cell, len(keys)), lags: make([]time.Duration, len(keys)),
+	}
+	var recents sync.WaitGroup
+	if s.CacheGuard.Up() {
+		recents.Go(func() { s.recent(ctx, keys, f.recents) })
+	}
+	unread := f.readSet(set)
+	fallback.ForEach(unread, func(cluster int, at []int) { f.readDatabase(ctx, cluster, at) })
+	recents.Wait()
+	doubtful := f.applyRecents(ctx)
+	fallback.ForEach(doubtful, func(cluster int, at []int) { f.doubt(ctx, cluster, at) })
+}
+
+// readSet takes the stored edges that the user's set has. It returns the indexes of the others, by database.
+func (f *edgeFetch) readSet(set *trustedSet) [][]int {
+	unread := make([][]int, len(f.Clusters))
+	now := f.latest()
+	for i, e := range f.keys {
+		if asOf, late := set.late(e.Item); late {
+			f.out[i].Value = edgeOf(set.Register(e))
+			f.lags[i] = now.Sub(asOf)
+			continue
+		}
+		cluster := f.cluster(e.Item)
+		f.lags[i] = f.edgeLag(cluster, f.group(e.Item))
+		unread[cluster] = append(unread[cluster], i)
+	}
+	return unread
+}
+
+func (f *edgeFetch) readDatabase(ctx context.Context, cluster int, at []int) {
+	queues := &f.edgeQueues[cluster]
+	at, err := f.mayExist(ctx, queues.absent, at)
+	rows := make([]likes.Register, len(at))
+	if err == nil && len(at) > 0 {
+		err = queues.registers.Read(ctx, f.turn, near.Pick(f.keys, at), rows)
+	}
+	for n, i := range at {
+		f.out[i] = near.Answer[edge]{Value: edgeOf(rows[n]), Err: err}
+	}
+}
+
+// mayExist returns those of the indexes whose edges no Bloom filter rules out.
+func (f *edgeFetch) mayExist(ctx context.Context, filter *fallback.Queue[likes.Edge, bool], at []int) ([]int, error) {
+	if filter == nil {
+		return at, nil
+	}
+	absent := make([]bool, len(at))
+	err := filter.Read(ctx, f.turn, near.Pick(f.keys, at), absent)
+	var rest []int
+	for n, i := range at {
+		if !absent[n] {
+			rest = append(rest, i)
+		}
+	}
+	return rest, err
+}
+
+// applyRecents replaces stored edges by newer operations. It returns the indexes of the operations that their databases
+// should have applied by now, by database.
+func (f *edgeFetch) applyRecents(ctx context.Context) [][]int {
+	doubtful := make([][]int, len(f.Clusters))
+	overdue := f.Clock.Time().Add(-f.timing.doubt)
+	lastSet := sync.OnceValue(func() usersets.Set { return f.sets.Last(context.WithoutCancel(ctx), f.keys[0].User) })
+	for i, e := range f.keys {
+		a := &f.out[i]
+		recent := f.newestRecent(i)
+		switch {
+		case errors.Is(a.Err, fallback.ErrBusy): // an old state would be a guess
+		case a.Err != nil:
+			*a = f.lastEdge(i, recent, lastSet())
+		case recent.Version <= a.Value.Version:
+			f.accept(i)
+		case recent.time().Before(overdue):
+			a.Value = recent
+			cluster := f.cluster(e.Item)
+			doubtful[cluster] = append(doubtful[cluster], i)
+		default:
+			a.Value = recent
+			f.accept(i)
+		}
+	}
+	return doubtful
+}
+
+func (f *edgeFetch) inRecents(i int) bool { return f.recents[i].Err == nil && f.recents[i].Present }
+
+// newestRecent returns the newer of an edge's states in recents and in memory.
+func (f *edgeFetch) newestRecent(i int) (recent edge) {
+	if f.inRecents(i) {
+		recent.CellValue = f.recents[i].CellValue
+	}
+	if last, _, ok := f.edges.Last(f.keys[i]); ok && last.Version >= recent.Version {
+		return last
+	}
+	return recent
+}
+
+// accept caches an answer, but not beyond the time at which its lag would make it stale.
+func (f *edgeFetch) accept(i int) {
+	v := f.edges.Offer(f.keys[i], f.out[i].Value, f.began.Add(min(0, f.timing.blind-f.lags[i])))
+	v.stale = !v.erased && f.lags[i] > f.contract.EdgeStaleness && v.time().UnixMicro() < f.bound()
+	f.out[i].Value = v
+	if err := f.recents[i].Err; v.stale && err != nil {
+		f.out[i] = near.Answer[edge]{Err: errRecentsUnread(f.keys[i], err)}
+	}
+}
+
+func errRecentsUnread(e likes.Edge, cause error) error {
+	return likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known, since its database is behind and the cache has failed: %w", e.Item, cause)
+}
+
+// doubt reads edges from the database again if the cache has an operation that the database should have applied by now.
+// The aggregator may just be lagging, and the cached state is then kept. The cached state is discarded if the user is
+// erased or the log has lost the record.
+func (f *edgeFetch) doubt(ctx context.Context, cluster int, at []int) {
+	edges := near.Pick(f.keys, at)
+	before := make([]freshness, len(at))
+	for n, e := range edges {
+		before[n] = f.databaseFreshness(cluster, f.group(e.Item))
+	}
+	rows := make([]store.EdgeAt, len(at))
+	err := f.edgeQueues[cluster].snapshots.Read(ctx, f.turn, edges, rows)
+	for n, i := range at {
+		row := &rows[n]
+		asOf := f.asOf(before[n], f.group(edges[n].Item), valueOf(row.Count))
+		switch {
+		case errors.Is(err, fallback.ErrBusy):
+			f.out[i] = near.Answer[edge]{Err: err}
+		case err == nil && row.Erased:
+			f.out[i].Value = f.edges.Truth(edges[n], edge{erased: true}, f.began)
+		case err == nil && lost(f.out[i].Value, row, f.beats[cluster].edited.Load(), asOf):
+			f.out[i].Value = f.edges.Truth(edges[n], edgeOf(row.Register), f.began)
+		default:
+			f.accept(i)
+		}
+	}
+}
+
+// lost reports whether an operation that is in the cache will never be in the database. That is the case if the database
+// has applied the log past the operation's time, and has since begun a new epoch or been edited.
+func lost(recent edge, at *store.EdgeAt, edited, asOf int64) bool {
+	made := recent.time()
+	changed := recent.Epoch < at.Count.Version.Epoch || made.UnixMicro() < edited
+	return recent.Version > int64(at.Clock) && changed && made.Add(logged).UnixMicro() < asOf
+}
+
+// lastEdge returns the last known state of an edge while its database is down. If no reliable state is known, it returns
+// an error, never "not liked".
+func (f *edgeFetch) lastEdge(i int, recent edge, set usersets.Set) near.Answer[edge] {
+	e := f.keys[i]
+	if set.Knows(e.Item) && !recent.erased {
+		if stored := edgeOf(set.Register(e)); stored.Version > recent.Version {
+			recent = stored
+		}
+	}
+	// A note in the set shows a write that this instance's memory may lack.
+	outdated := set != "" && !set.Knows(e.Item) && !f.inRecents(i)
+	overtaken := recent.N == 0 && f.mayBeOvertaken(e, recent)
+	if recent.Version == 0 || outdated || overtaken {
+		return near.Answer[edge]{Err: likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while its database is down: %w", e.Item, f.out[i].Err)}
+	}
+	recent.stale = true
+	return near.Answer[edge]{Value: recent}
+}
+
+// mayBeOvertaken reports whether a write from another region may have been applied after the operation
+// v. Such writes never appear in recents.
+func (s *Service) mayBeOvertaken(e likes.Edge, v edge) bool {
+	applied := s.beats[s.cluster(e.Item)].applied[s.partition(e)].Load()
+	return s.own.RegionName != "" && (applied == nil || v.time().Add(s.timing.doubt).UnixMicro() < applied.at)
+}
