@@ -36,6 +36,7 @@ shard_outages2() { long -run '^TestTier2' -skip UnderOverload ./tiers/balancetes
 shard_outages3() { long -run '^TestTier3' -skip UnderOverload ./tiers/balancetest; }
 shard_outages4() { long -run '^TestTier4' ./tiers/balancetest; }
 shard_drill() { long -run '^TestDrill$' ./tiers/drilltest; }
+shard_nodes() { long -run '^TestNodes' ./tiers/drilltest; }
 shard_events() { long -run '^TestEvent' -skip LongSnapshot ./tiers/drilltest; }
 shard_snapshot() { long -run '^TestEventALongSnapshot$' ./tiers/drilltest; }
 shard_simulations() { LIKECTL_RUNS=150 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
@@ -92,7 +93,7 @@ if [ $# = 1 ]; then
 fi
 
 # These judge response times or availability, or use every core, so they get the machine to themselves.
-alone='timing|outages.|drill|events|snapshot|climb|pods|growing|failover|million|memory|fuzz'
+alone='timing|outages.|drill|nodes|events|snapshot|climb|pods|growing|failover|million|memory|fuzz'
 # Each shard is a run of its own, so that its servers end with it.
 run_shard() {
   local result=ok log=.cache/nightly/$1.log

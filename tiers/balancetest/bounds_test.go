@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -53,7 +50,7 @@ func TestTier3KeepsItsBounds(t *testing.T) {
 func keepsItsBounds(t *testing.T, prepare func(t *testing.T, bin string) *quietFleet) {
 	bin := tiertest.Build(t)
 	t.Run("beside the last release", func(t *testing.T) {
-		earlier := buildLastRelease(t)
+		earlier := tiertest.LastRelease(t)
 		f := prepare(t, earlier)
 		f.start(t, earlier)
 		tiertest.Likectl(t, bin, f.env, slices.Concat([]string{"schema", "up", "--data", f.data[0]}, f.args)...)
@@ -83,29 +80,12 @@ func keepsItsBounds(t *testing.T, prepare func(t *testing.T, bin string) *quietF
 }
 
 const (
-	lastRelease = "caeb57c0"
 	// logKey is the log of changed counts.
 	logKey = "changed"
 	// Items 1 to likedItems get likes. The next one becomes private, and the owner of the last blocks the viewer.
 	likedItems, viewer = 8, 1_000_000
 	visibilityBound    = time.Second
 )
-
-// buildLastRelease returns the binary that LIKECTL_TEST_RELEASE names, or builds it from the repository's history.
-func buildLastRelease(t *testing.T) string {
-	if bin := os.Getenv("LIKECTL_TEST_RELEASE"); bin != "" {
-		return bin
-	}
-	source := t.TempDir()
-	if out, err := exec.Command("git", "-C", tiertest.Root(t), "archive", "-o", filepath.Join(source, "source.tar"), lastRelease).CombinedOutput(); err != nil {
-		longtest.Lacks(t, fmt.Sprintf("the commit %s, or its binary in LIKECTL_TEST_RELEASE: %s", lastRelease, out))
-	}
-	build := exec.Command("sh", "-c", "tar xf source.tar && go build -buildvcs=false -o likectl ./cmd/likectl")
-	build.Dir = source
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return filepath.Join(source, "likectl")
-}
 
 // quietFleet is instances without a load balancer, whose items change once in each round.
 type quietFleet struct {

@@ -16,19 +16,19 @@ type crowd struct {
 	data     *dataset
 	random   *rand.Rand
 	arrivals workload.Arrivals
-	online   [visitorsOnline]int64
+	online   []int64
 	clicked  map[int64][]edge // by user
 }
 
-func newCrowd(data *dataset) *crowd {
+func newCrowd(data *dataset, online int) *crowd {
 	return &crowd{
-		data: data, random: rand.New(rand.NewPCG(longtest.Seed(), 1)),
+		data: data, random: rand.New(rand.NewPCG(longtest.Seed(), 1)), online: make([]int64, online),
 		arrivals: workload.Arrivals{After: data.items}, clicked: map[int64][]edge{},
 	}
 }
 
 func (c *crowd) nextVisitor() int64 {
-	seat := c.random.IntN(visitorsOnline)
+	seat := c.random.IntN(len(c.online))
 	if c.online[seat] == 0 || c.random.IntN(visitLength) == 0 {
 		c.online[seat] = 1 + c.random.Int64N(c.data.users)
 	}

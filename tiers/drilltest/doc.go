@@ -1,4 +1,4 @@
-// Package drilltest sends a product's traffic to likectl processes on real servers while Postgres fails. It uses only
+// Package drilltest sends a product's traffic to likectl processes on real servers while backends fail. It uses only
 // the commands and the HTTP API, and checks every response against an oracle.
 //
 // In any outage, nobody sees an item that they may not see, no count or own reaction is wrong, and a degraded response
@@ -10,6 +10,9 @@
 //     block may apply to the viewer. A restart or a promotion of Postgres empties that cache.
 //
 // A stale feed may lack its viewer's like while that is in another instance's spool.
+//
+// The drill of nodes has a Redis Cluster, four databases and up to three brokers, and breaks one node at a time. It limits
+// the statements that a fault adds. With Postgres confined to twice its usual CPU, no lenient feed and no like may fail.
 //
 // Other events must not disturb visitors at all: an item with millions of likes, a long snapshot, and the work that follows
 // a restart. Their tests check counted work, and log response times.

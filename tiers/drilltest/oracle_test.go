@@ -13,6 +13,8 @@ type oracle struct {
 
 	tier   int
 	clicks map[count][]*click
+	// spools is true if a click that got 202 may be in an instance's spool.
+	spools bool
 	// served has the time at which an instance first showed an item, since Postgres last started.
 	served map[cacheEntry]time.Time
 }
@@ -23,7 +25,7 @@ type cacheEntry struct {
 }
 
 func newOracle(tier int, data *dataset) *oracle {
-	return &oracle{dataset: data, tier: tier, clicks: map[count][]*click{}, served: map[cacheEntry]time.Time{}}
+	return &oracle{dataset: data, tier: tier, spools: tier == 2, clicks: map[count][]*click{}, served: map[cacheEntry]time.Time{}}
 }
 
 // staleness is the greatest age of a response that is not marked stale.
@@ -178,7 +180,7 @@ func (o *oracle) mustShow(c *click, f *feed) bool {
 		return false
 	case c.instance == f.instance:
 		return c.to.Before(f.from)
-	case c.status == http.StatusAccepted && o.tier == 2: // it is in another instance's spool
+	case c.status == http.StatusAccepted && o.spools: // it is in another instance's spool
 		return false
 	default:
 		return c.to.Add(o.staleness()).Before(f.from)

@@ -16,6 +16,8 @@ import (
 type fault struct {
 	name       string
 	begin, end func(testing.TB)
+	// prepare and observe are optional. They run under traffic, just before and after begin.
+	prepare, observe func(testing.TB)
 	// warmUp is further traffic before the fault.
 	warmUp time.Duration
 	// length is the traffic that must be answered in between.
@@ -107,10 +109,16 @@ func (s *service) endure(t *testing.T, rate int, f fault, promised promise) *out
 func (s *service) inflict(t *testing.T, f fault, visits *traffic) *outage {
 	t.Helper()
 	o := outage{fault: f}
+	if f.prepare != nil {
+		f.prepare(t)
+	}
 	o.onset.from = time.Now()
 	f.begin(t)
 	o.down.from = time.Now()
 	o.onset.to = o.down.from.Add(f.unnoticed)
+	if f.observe != nil {
+		f.observe(t)
+	}
 	visits.await(f.length)
 	for _, instance := range s.instances {
 		ready := send(t.Context(), http.MethodGet, instance.URL+"/readyz", "", "")
@@ -136,6 +144,11 @@ func (o *outage) summary() string {
 // p99 returns the 99th percentile of the response times of the feeds that were sent in a period.
 func (o *outage) p99(t *testing.T, period span) time.Duration {
 	t.Helper()
+	return o.percentile(t, period, 99)
+}
+
+func (o *outage) percentile(t *testing.T, period span, percent int) time.Duration {
+	t.Helper()
 	var times []time.Duration
 	for _, f := range o.allFeeds {
 		if f.from.After(period.from) && f.from.Before(period.to) {
@@ -144,7 +157,7 @@ func (o *outage) p99(t *testing.T, period span) time.Duration {
 	}
 	require.NotEmpty(t, times)
 	slices.Sort(times)
-	return times[len(times)*99/100].Round(100 * time.Microsecond)
+	return times[len(times)*percent/100].Round(100 * time.Microsecond)
 }
 
 func countOutcomes[R interface{ outcome() string }](requests []R) map[string]int {

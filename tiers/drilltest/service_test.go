@@ -53,23 +53,31 @@ func newService(t *testing.T, tier int, data *dataset, postgres keys) *service {
 
 func configuredService(t *testing.T, tier int, data *dataset, postgres keys) *service {
 	t.Helper()
-	tokens, err := auth.New(auth.Default(secret))
-	require.NoError(t, err)
-	s := &service{oracle: newOracle(tier, data), bin: tiertest.Build(t), tokens: tokens, visitors: newCrowd(data)}
-	s.config = configuration(t, tier, postgres)
-	return s
+	return serviceWith(t, tier, data, configuration(t, tier, postgres))
 }
 
-func configuration(t *testing.T, tier int, postgres keys) keys {
+func serviceWith(t *testing.T, tier int, data *dataset, config keys) *service {
 	t.Helper()
-	name := "likes_" + tiertest.NameOf(t)
+	tokens, err := auth.New(auth.Default(secret))
+	require.NoError(t, err)
+	return &service{oracle: newOracle(tier, data), bin: tiertest.Build(t), config: config, tokens: tokens, visitors: newCrowd(data, visitorsOnline)}
+}
+
+// productConfiguration names no backend other than Postgres.
+func productConfiguration(tier int, postgres keys) keys {
 	neverReached := []keys{{"limit": 1_000_000, "window": "1m"}}
-	config := keys{
+	return keys{
 		"tier": tier, "postgres": postgres, "stop_delay": "0s",
 		"ids":      keys{"users": "text", "items": "text"},
 		"counters": keys{"heart": keys{"id": 10, "kind": "set"}},
 		"limits":   keys{"ip": neverReached, "like": neverReached, "unlike": neverReached},
 	}
+}
+
+func configuration(t *testing.T, tier int, postgres keys) keys {
+	t.Helper()
+	name := "likes_" + tiertest.NameOf(t)
+	config := productConfiguration(tier, postgres)
 	region := keys{"name": "home", "keyspace": name}
 	add := func(backend, address string, section keys) {
 		config[backend] = section
@@ -147,9 +155,14 @@ func (s *service) start(t *testing.T, n int) {
 	}
 	s.instances = nil
 	for range n {
-		s.instances = append(s.instances, tiertest.StartServer(t, s.bin, []string{"LIKECTL_LIMITS_ENABLED=true"}, s.flags(t)...))
+		s.instances = append(s.instances, s.serve(t, s.bin))
 	}
 	s.awaitHealth(t)
+}
+
+func (s *service) serve(t *testing.T, bin string, args ...string) *tiertest.Server {
+	t.Helper()
+	return tiertest.StartServer(t, bin, []string{"LIKECTL_LIMITS_ENABLED=true"}, append(args, s.flags(t)...)...)
 }
 
 func (s *service) token(user int64, scope auth.Scope) string {
