@@ -78,7 +78,7 @@ func (t *Tier) topicUser(ctx context.Context) (topicUser, error) {
 }
 
 // foreignRecords describes the newest records of another store. It returns "" if there are none.
-func (u topicUser) foreignRecords(ctx context.Context, log *kafka.Log) (string, error) {
+func (u topicUser) foreignRecords(ctx context.Context, log kafka.WrittenTopic) (string, error) {
 	writers, err := log.Writers(ctx)
 	for id, at := range writers {
 		if id != u.identity && at.After(u.adoptedAt) {
@@ -92,7 +92,7 @@ const sharedTopicAdvice = "give each store its own kafka.topic and kafka.dead_le
 	"if the other store has left the topic for good, run `likectl schema identity --adopt-topic` on this one"
 
 // admit implements [kafka.Config.Admit].
-func (u topicUser) admit(ctx context.Context, log *kafka.Log) error {
+func (u topicUser) admit(ctx context.Context, log kafka.WrittenTopic) error {
 	if !u.newcomer {
 		return nil
 	}

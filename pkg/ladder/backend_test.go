@@ -15,7 +15,6 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
-	"likectl/pkg/store"
 )
 
 var (
@@ -296,7 +295,7 @@ func TestBackend_OneNodeIsNamedAndOpensNoBreaker(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, l.Close(t.Context()))
 	for range 20 {
-		require.ErrorIs(t, b.Do(t.Context(), ends(likes.Errorf(likes.ErrUnavailable, "append: %w", store.ErrOneNode))), store.ErrOneNode)
+		require.ErrorIs(t, b.Do(t.Context(), ends(likes.Errorf(likes.ErrUnavailable, "append: %w", likes.ErrOneNode))), likes.ErrOneNode)
 	}
 	status := l.Status()
 	require.True(t, b.Up())

@@ -2,18 +2,14 @@ package store
 
 import (
 	"context"
-	"errors"
 	"math"
 	"time"
 )
 
-// ErrOneNode marks the failure of one node among several. It says nothing about the health of the others.
-var ErrOneNode = errors.New("one node has failed")
-
 // Nodes is a backend that goes on while some of its nodes are down.
 type Nodes interface {
 	// ProbeNodes checks every node, and fails only if none can serve. Calls to a node that keeps failing this check are
-	// refused at once, with ErrOneNode.
+	// refused at once, with likes.ErrOneNode.
 	ProbeNodes(ctx context.Context) error
 	// NodesDown returns the names of those nodes, and since when they are down. A name has no address in it.
 	NodesDown() map[string]time.Time

@@ -10,7 +10,6 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
-	"likectl/pkg/store"
 )
 
 var (
@@ -122,7 +121,7 @@ func (g *Guard) Do(ctx context.Context, step func(context.Context) error) error 
 	ctx, cancel := context.WithTimeout(ctx, g.Limit)
 	defer cancel()
 	err := step(ctx)
-	if errors.Is(err, likes.ErrUnavailable) && !errors.Is(err, store.ErrOneNode) {
+	if errors.Is(err, likes.ErrUnavailable) && !errors.Is(err, likes.ErrOneNode) {
 		g.mu.Lock()
 		g.until = time.Now().Add(300 * time.Millisecond)
 		g.mu.Unlock()

@@ -12,7 +12,6 @@ import (
 
 	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
-	"likectl/pkg/store"
 )
 
 // Faults lists a run's kinds of fault, joined by "+". "all" stands for [World].All.
@@ -121,7 +120,7 @@ func Away(what string) error { return likes.Errorf(likes.ErrUnavailable, "%s is 
 
 // NodeAway is like Away for one node of a backend.
 func NodeAway(what string) error {
-	return likes.Errorf(likes.ErrUnavailable, "%s is away: %w", what, store.ErrOneNode)
+	return likes.Errorf(likes.ErrUnavailable, "%s is away: %w", what, likes.ErrOneNode)
 }
 
 // Bit is 1 for true.

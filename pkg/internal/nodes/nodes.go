@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/store"
+	"likectl/pkg/likes"
 )
 
 // verdictLasts ends the refusals if the probes stop.
@@ -20,12 +20,12 @@ const verdictLasts = 5 * time.Second
 // ErrDown is the cause of a call that was not sent.
 var ErrDown = Blame(errors.New("the node does not answer health probes"))
 
-// Blame marks an error as [store.ErrOneNode], and keeps its message.
+// Blame marks an error as [likes.ErrOneNode], and keeps its message.
 func Blame(err error) error { return blamed{err} }
 
 type blamed struct{ error }
 
-func (b blamed) Unwrap() []error { return []error{b.error, store.ErrOneNode} }
+func (b blamed) Unwrap() []error { return []error{b.error, likes.ErrOneNode} }
 
 // Health holds the results of the last probes. Its zero value has no node down, and it is safe for concurrent use.
 type Health struct {

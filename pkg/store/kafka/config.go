@@ -50,7 +50,7 @@ type Config struct {
 	// Identity, if set, returns the store that [Log.Writers] will report for the appended records, or "" if it is unknown.
 	Identity func() string
 	// Admit, if set, must accept the open topic before a [Late] uses it.
-	Admit func(context.Context, *Log) error
+	Admit func(context.Context, WrittenTopic) error
 }
 
 // Mechanism is a SASL mechanism.

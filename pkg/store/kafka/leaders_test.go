@@ -139,10 +139,10 @@ func TestAHungLeaderStopsOnlyItsPartitions(t *testing.T) {
 		switch p % 3 {
 		case hungBroker:
 			require.ErrorIs(t, parts[p].Err, likes.ErrUnavailable)
-			require.ErrorIs(t, parts[p].Err, store.ErrOneNode)
+			require.ErrorIs(t, parts[p].Err, likes.ErrOneNode)
 			want[p].End = store.UnknownEnd
 		case followedByIt:
-			require.ErrorIs(t, parts[p].Err, store.ErrOneNode)
+			require.ErrorIs(t, parts[p].Err, likes.ErrOneNode)
 		default:
 			require.NoError(t, parts[p].Err)
 			want[p].End = 1

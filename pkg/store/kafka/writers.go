@@ -26,6 +26,12 @@ func (l *Log) batchHeaders() []protocol.Header {
 	return []protocol.Header{{Key: storeHeader, Value: []byte(l.cfg.Identity())}}
 }
 
+// WrittenTopic is the part of a [Log] that tells whose it is.
+type WrittenTopic interface {
+	Writers(ctx context.Context) (map[string]time.Time, error)
+	String() string
+}
+
 // Writers returns the identities of the stores that have appended the newest records, each with the time of its latest
 // one. It takes a sample, skips the records of other regions, and finds nothing if the user may not read the topic.
 func (l *Log) Writers(ctx context.Context) (map[string]time.Time, error) {
