@@ -28,7 +28,7 @@ func (o *oracle4) round(user int) {
 
 func TestTier4BesideTheLastRelease(t *testing.T) {
 	longtest.Only(t, "outages4")
-	bin, release := tiertest.Build(t), buildLastRelease(t)
+	bin, release := tiertest.Build(t), tiertest.LastRelease(t)
 	o := newOracle4(t, release)
 	earlier := o.serve(release)
 	o.bin = bin

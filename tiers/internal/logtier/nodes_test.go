@@ -314,7 +314,7 @@ func TestHas_OnlyALenientReadGivesUpAtABusyDatabase(t *testing.T) {
 			b.hang = time.Now().Add(time.Second)
 			b.Mu.Unlock()
 			ahead := make(chan likes.Membership)
-			go func() { ahead <- b.has(edgeOf(9, 9)) }() //nolint:contextcheck // another request
+			go func() { ahead <- b.has(edgeOf(9, 9)) }()
 			defer func() { <-ahead }()
 			<-time.After(10 * time.Millisecond)
 			return b.Has(ctx, likes.Likes, e.User, []likes.Item{e.Item}, seen)[0]
