@@ -9,6 +9,7 @@ import (
 
 	"github.com/sony/gobreaker/v2"
 
+	"likectl/pkg/internal/nodes"
 	"likectl/pkg/likes"
 )
 
@@ -117,7 +118,7 @@ func Refused(err error) bool {
 //
 // ErrUnavailable, ErrUncertain and a timeout (returned as ErrUncertain) count
 // as failures. Any other error shows that the backend responds. Cancellation by
-// the caller counts as neither, and nor does [likes.ErrOneNode].
+// the caller counts as neither, and nor does [nodes.ErrOneNode].
 func (b *Backend) Do(ctx context.Context, step func(context.Context) error) error {
 	if err := b.Err(); err != nil {
 		return err // skip the breaker: only probes test for recovery
@@ -149,7 +150,7 @@ func (b *Backend) outcome(parent, ctx context.Context, err *error) error {
 	case *err == nil:
 		b.proven.Store(true)
 		return nil
-	case parent.Err() != nil, errors.Is(*err, likes.ErrOneNode):
+	case parent.Err() != nil, errors.Is(*err, nodes.ErrOneNode):
 		return errExcluded
 	case ctx.Err() != nil && !failed(*err):
 		*err = likes.Errorf(likes.ErrUncertain, "%s: no response within %v: %w", b.cfg.Name, b.cfg.Policy.Timeout, *err)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/bubbletest"
+	"likectl/pkg/internal/nodes"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
@@ -295,7 +296,7 @@ func TestBackend_OneNodeIsNamedAndOpensNoBreaker(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, l.Close(t.Context()))
 	for range 20 {
-		require.ErrorIs(t, b.Do(t.Context(), ends(likes.Errorf(likes.ErrUnavailable, "append: %w", likes.ErrOneNode))), likes.ErrOneNode)
+		require.ErrorIs(t, b.Do(t.Context(), ends(likes.Errorf(likes.ErrUnavailable, "append: %w", nodes.ErrOneNode))), nodes.ErrOneNode)
 	}
 	status := l.Status()
 	require.True(t, b.Up())

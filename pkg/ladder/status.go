@@ -65,11 +65,11 @@ func (b *Backend) nodesDown() []BackendStatus {
 		return nil
 	}
 	down := b.cfg.NodesDown()
-	nodes := make([]BackendStatus, 0, len(down))
+	failed := make([]BackendStatus, 0, len(down))
 	for _, node := range slices.Sorted(maps.Keys(down)) {
-		nodes = append(nodes, BackendStatus{Name: b.cfg.Name + "-" + node, Since: down[node], Means: b.cfg.NodeMeans, Opened: 1})
+		failed = append(failed, BackendStatus{Name: b.cfg.Name + "-" + node, Since: down[node], Means: b.cfg.NodeMeans, Opened: 1})
 	}
-	return nodes
+	return failed
 }
 
 // means describes the current effect of the backend's outage.

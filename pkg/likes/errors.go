@@ -43,6 +43,3 @@ func (e *kindError) Unwrap() []error { return []error{e.kind, e.err} }
 func Errorf(kind error, format string, args ...any) error {
 	return &kindError{kind: kind, err: fmt.Errorf(format, args...)}
 }
-
-// ErrOneNode marks the failure of one node among several. It says nothing about the health of the others.
-var ErrOneNode = errors.New("one node has failed")

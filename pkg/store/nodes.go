@@ -9,7 +9,7 @@ import (
 // Nodes is a backend that goes on while some of its nodes are down.
 type Nodes interface {
 	// ProbeNodes checks every node, and fails only if none can serve. Calls to a node that keeps failing this check are
-	// refused at once, with likes.ErrOneNode.
+	// refused at once, and open no circuit breaker.
 	ProbeNodes(ctx context.Context) error
 	// NodesDown returns the names of those nodes, and since when they are down. A name has no address in it.
 	NodesDown() map[string]time.Time

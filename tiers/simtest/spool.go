@@ -121,7 +121,7 @@ func (g *Guard) Do(ctx context.Context, step func(context.Context) error) error 
 	ctx, cancel := context.WithTimeout(ctx, g.Limit)
 	defer cancel()
 	err := step(ctx)
-	if errors.Is(err, likes.ErrUnavailable) && !errors.Is(err, likes.ErrOneNode) {
+	if errors.Is(err, likes.ErrUnavailable) && !errors.Is(err, errOneNode) {
 		g.mu.Lock()
 		g.until = time.Now().Add(300 * time.Millisecond)
 		g.mu.Unlock()

@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -118,9 +119,12 @@ func (w *World) String() string {
 // Away is the error of a backend that is out of reach.
 func Away(what string) error { return likes.Errorf(likes.ErrUnavailable, "%s is away", what) }
 
+// errOneNode opens no [Guard].
+var errOneNode = errors.New("one node has failed")
+
 // NodeAway is like Away for one node of a backend.
 func NodeAway(what string) error {
-	return likes.Errorf(likes.ErrUnavailable, "%s is away: %w", what, likes.ErrOneNode)
+	return likes.Errorf(likes.ErrUnavailable, "%s is away: %w", what, errOneNode)
 }
 
 // Bit is 1 for true.

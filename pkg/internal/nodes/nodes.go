@@ -10,22 +10,23 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"likectl/pkg/likes"
 )
 
 // verdictLasts ends the refusals if the probes stop.
 const verdictLasts = 5 * time.Second
 
+// ErrOneNode marks the failure of one node among several. It says nothing about the health of the others.
+var ErrOneNode = errors.New("one node has failed")
+
 // ErrDown is the cause of a call that was not sent.
 var ErrDown = Blame(errors.New("the node does not answer health probes"))
 
-// Blame marks an error as [likes.ErrOneNode], and keeps its message.
+// Blame marks an error as [ErrOneNode], and keeps its message.
 func Blame(err error) error { return blamed{err} }
 
 type blamed struct{ error }
 
-func (b blamed) Unwrap() []error { return []error{b.error, likes.ErrOneNode} }
+func (b blamed) Unwrap() []error { return []error{b.error, ErrOneNode} }
 
 // Health holds the results of the last probes. Its zero value has no node down, and it is safe for concurrent use.
 type Health struct {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/internal/nodes"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
@@ -32,7 +33,7 @@ func TestAHungMasterStopsOnlyItsKeys(t *testing.T) {
 		got := make([]store.CachedSet, 1)
 		s.GetSets(t.Context(), []likes.UserID{user}, got)
 		if slot := s.SetSlot(user); slot != lastOfTheFirstSixth {
-			require.Equal(t, slot < lastOfTheFirstSixth, errors.Is(got[0].Err, likes.ErrOneNode), "range %d: %v", slot, got[0].Err)
+			require.Equal(t, slot < lastOfTheFirstSixth, errors.Is(got[0].Err, nodes.ErrOneNode), "range %d: %v", slot, got[0].Err)
 		}
 	}
 	cluster.UnpauseNode(t, hung)
