@@ -44,7 +44,8 @@ func NewCmd() *cobra.Command {
 		Short: "Run a throwaway service for an application's tests",
 		Long: `Run an empty service of any tier in this process, on free ports and in a temporary folder.
 It takes the item types, counters and rules of a configuration file, but never its backends.
-It also ignores variables that name a backend or a service, such as LIKECTL_POSTGRES_DSN and LIKECTL_URL.
+It also ignores variables that name a backend or a service,
+such as LIKECTL_POSTGRES_DSN and LIKECTL_URL.
 Without a file it has text ids, the change feed, top lists and erasure through the API,
 and allows pages on localhost.
 
