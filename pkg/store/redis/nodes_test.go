@@ -40,10 +40,15 @@ func TestAHungMasterStopsOnlyItsKeys(t *testing.T) {
 	probeUntil(0)
 	require.NoError(t, s.Ping(t.Context()))
 
-	cluster.KillNode(t, hung)
+	for _, addr := range cluster.Addrs() { // first, because a node applies it only when it learns of a failure
+		require.NoError(t, direct(t, addr).ConfigSet(t.Context(), "cluster-require-full-coverage", "yes").Err())
+	}
+	killed := cluster.MasterOf(t, "changed") // the one that hung may still count as failed
+	require.NotEqual(t, hung, killed)
+	cluster.KillNode(t, killed)
 	for _, addr := range cluster.Addrs() {
-		if addr != hung {
-			require.NoError(t, direct(t, addr).Do(t.Context(), "config", "set", "cluster-require-full-coverage", "yes", "cluster-node-timeout", 200).Err())
+		if addr != killed {
+			require.NoError(t, direct(t, addr).ConfigSet(t.Context(), "cluster-node-timeout", "1000").Err())
 		}
 	}
 	require.Eventually(t, func() bool { return s.ProbeNodes(t.Context()) != nil }, time.Minute, 10*time.Millisecond)
