@@ -1,4 +1,4 @@
-// Package lifecycle closes resources in the reverse order of opening.
+// Package lifecycle runs periodic jobs, and closes resources in the reverse order of opening.
 package lifecycle
 
 import (
