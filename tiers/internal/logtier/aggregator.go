@@ -11,6 +11,7 @@ import (
 
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/changelog"
@@ -450,12 +451,4 @@ func wake(c chan struct{}) {
 	}
 }
 
-// pause is an exponential backoff.
-type pause time.Duration
-
-func (d *pause) next() time.Duration {
-	*d = pause(min(max(2*time.Duration(*d), retryFrom), maxRetryDelay))
-	return time.Duration(*d)
-}
-
-func (d *pause) reset() { *d = 0 }
+func newPause() retry.Pause { return retry.Pause{Base: retryFrom, Max: maxRetryDelay} }

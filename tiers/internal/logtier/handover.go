@@ -113,13 +113,13 @@ func (l *lane) readMissed(ctx context.Context, s *share, c store.Checkpoint) {
 		defer close(missed)
 		ctx, cancel := context.WithTimeout(ctx, repeatTimeout)
 		defer cancel()
-		for wait := pause(0); ctx.Err() == nil; {
+		for wait := newPause(); ctx.Err() == nil; {
 			ms, complete := l.operations(ctx, &s.owned.home, s.partition, c.Next, to)
 			if complete {
 				missed <- ms
 				return
 			}
-			_ = retry.Sleep(ctx, wait.next())
+			_ = retry.Sleep(ctx, wait.Next())
 		}
 	})
 }

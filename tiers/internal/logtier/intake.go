@@ -60,7 +60,7 @@ func newIntake(p *applier, of *owned, partition int, next int64, ready chan stru
 
 // read consumes the partition until the context ends or the log is truncated.
 func (in *intake) read(ctx context.Context) {
-	var wait pause
+	wait := newPause()
 	if in.replaced(ctx) {
 		return
 	}
@@ -81,14 +81,14 @@ func (in *intake) read(ctx context.Context) {
 		}
 		if err != nil && ctx.Err() == nil {
 			in.p.hooks.readFailed(in.p.n, in.partition, err)
-			_ = retry.Sleep(ctx, wait.next())
+			_ = retry.Sleep(ctx, wait.Next())
 		}
 	}
 }
 
 // follow buffers records from r until the offset is out of range or the context
 // ends.
-func (in *intake) follow(ctx context.Context, r store.LogReader, wait *pause) error {
+func (in *intake) follow(ctx context.Context, r store.LogReader, wait *retry.Pause) error {
 	for {
 		rs, end, err := r.Next(ctx)
 		if ctx.Err() != nil {
@@ -99,12 +99,12 @@ func (in *intake) follow(ctx context.Context, r store.LogReader, wait *pause) er
 		}
 		if err != nil {
 			in.p.hooks.readFailed(in.p.n, in.partition, err)
-			if err := retry.Sleep(ctx, wait.next()); err != nil {
+			if err := retry.Sleep(ctx, wait.Next()); err != nil {
 				return err
 			}
 			continue
 		}
-		wait.reset()
+		wait.Reset()
 		in.looked(end)
 		for len(rs) > 0 {
 			n := min(len(rs), chunk)
@@ -158,13 +158,13 @@ func (p *applier) decode(of *shard.Set, partition int, r *store.Record) (e event
 func (p *applier) sendToDeadLetters(ctx context.Context, partition int, r store.Record, reason error) error {
 	// The log reader reuses these buffers, but an abandoned append may still need them.
 	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
-	for wait := pause(0); ; {
+	for wait := newPause(); ; {
 		err := appendDeadLetter(ctx, p.dead, p.topic, partition, r, reason)
 		p.hooks.deadLetter(p.n, partition, r.Offset, reason, err)
 		if err == nil {
 			return nil
 		}
-		if err := retry.Sleep(ctx, wait.next()); err != nil {
+		if err := retry.Sleep(ctx, wait.Next()); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/fold"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 
@@ -33,11 +34,11 @@ type lane struct {
 	passing bool
 	epoch   likes.Epoch // the database's newest known epoch
 	over    bool        // true if the epoch changed, so that the offsets must be reloaded
-	wait    pause       // backoff after a failed window
+	wait    retry.Pause // backoff after a failed window
 	due     time.Time   // when to retry the failed window
 	lingers time.Time   // the next window may collect records until this time
 
-	leftWait    pause          // backoff after a failed cache update
+	leftWait    retry.Pause    // backoff after a failed cache update
 	leftDue     time.Time      // when to retry the failed cache update
 	beaten      time.Time      // time of the last heartbeats
 	unnoted     []likes.UserID // users whose cached sets lack a note, and must be evicted
@@ -90,7 +91,15 @@ type windowBuffers struct {
 }
 
 func newLane(p *applier) *lane {
-	return &lane{applier: p, ready: make(chan struct{}, 1), most: p.cfg.MaxEvents, of: make([]*share, p.parts), windowBuffers: windowBuffers{tallied: map[store.Key]int{}, notFirst: map[likes.Edge]bool{}}}
+	return &lane{
+		applier:       p,
+		ready:         make(chan struct{}, 1),
+		most:          p.cfg.MaxEvents,
+		of:            make([]*share, p.parts),
+		wait:          newPause(),
+		leftWait:      newPause(),
+		windowBuffers: windowBuffers{tallied: map[store.Key]int{}, notFirst: map[likes.Edge]bool{}},
+	}
 }
 
 // grant passes the latest leases to the lane.
@@ -248,7 +257,7 @@ func (l *lane) recover(ctx context.Context) {
 			err = l.guard.Do(ctx, func(ctx context.Context) error { return l.db.Rewind(ctx, l.topic, s.partition, to) })
 		}
 		if err != nil {
-			l.due = time.Now().Add(l.wait.next())
+			l.due = time.Now().Add(l.wait.Next())
 			return
 		}
 	}
@@ -267,11 +276,7 @@ func (l *lane) resync(ctx context.Context, fenced bool) {
 	for again := true; again; again = l.over { // repeat if the epoch changed meanwhile, since the offsets may be outdated
 		l.over = true
 		for l.lease(ctx) != nil {
-			timer := time.NewTimer(l.wait.next())
-			select {
-			case <-timer.C:
-			case <-ctx.Done():
-				timer.Stop()
+			if retry.Sleep(ctx, l.wait.Next()) != nil {
 				return
 			}
 		}

@@ -64,7 +64,7 @@ func (in *intake) replaced(ctx context.Context) bool {
 	if next == 0 || in.p.truncationChecked(in.partition, false) {
 		return false
 	}
-	for wait := pause(0); ; {
+	for wait := newPause(); ; {
 		bounds, err := in.p.backs.reachableBounds(ctx)
 		if err == nil && unanswered(bounds[in.partition]) {
 			err = likes.Errorf(likes.ErrUnavailable, "the leader of partition %d does not answer", in.partition)
@@ -88,7 +88,7 @@ func (in *intake) replaced(ctx context.Context) bool {
 			}
 		}
 		in.p.hooks.readFailed(in.p.n, in.partition, err)
-		if retry.Sleep(ctx, wait.next()) != nil {
+		if retry.Sleep(ctx, wait.Next()) != nil {
 			return true
 		}
 	}

@@ -49,7 +49,7 @@ func (l *lane) publish(ctx context.Context, done store.Committed) {
 // retryLater schedules [lane.publishPending], unless it is scheduled.
 func (l *lane) retryLater() {
 	if l.leftDue.IsZero() {
-		l.leftDue = time.Now().Add(l.leftWait.next())
+		l.leftDue = time.Now().Add(l.leftWait.Next())
 	}
 }
 
@@ -74,7 +74,7 @@ func (l *lane) publishPending(ctx context.Context) {
 		s.new = false
 	}
 	if left == 0 {
-		l.leftWait.reset()
+		l.leftWait.Reset()
 	}
 	if left == 0 || again {
 		l.leftDue = time.Time{}
@@ -149,7 +149,8 @@ func (l *lane) noteOffered() {
 	early := l.cacheGuard.Up()
 	for i, u := range l.owners {
 		announced := u.share.left[u.Key]
-		if l.errs[i] == nil || early && !announced {
+		dueAnyway := early && !announced
+		if l.errs[i] == nil || dueAnyway {
 			l.unannounced = append(l.unannounced, l.changeOf(i))
 		}
 	}

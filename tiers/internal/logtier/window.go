@@ -50,7 +50,7 @@ func (l *lane) window(ctx context.Context) bool {
 		l.failed(ctx, err, stats.Events)
 		return false
 	}
-	l.wait.reset()
+	l.wait.Reset()
 	l.most = min(grown(l.most, time.Since(began)), l.cfg.MaxEvents)
 	l.passing = false
 	l.history(done.Epoch)
@@ -159,12 +159,12 @@ func (l *lane) failed(ctx context.Context, err error, events int) {
 	case errors.Is(err, likes.ErrInvalid) && events > 0:
 		l.refused(ctx, err, events)
 	case errors.Is(err, likes.ErrInvalid), errors.Is(err, likes.ErrUnavailable), errors.Is(err, likes.ErrOverloaded):
-		l.due = time.Now().Add(l.wait.next()) // no part of the window was applied
+		l.due = time.Now().Add(l.wait.Next()) // no part of the window was applied
 	case errors.Is(err, likes.ErrFenced):
 		l.resync(ctx, true)
 	default:
 		l.resync(ctx, false)
-		l.due = time.Now().Add(l.wait.next())
+		l.due = time.Now().Add(l.wait.Next())
 	}
 }
 
@@ -187,7 +187,7 @@ func (l *lane) refused(ctx context.Context, reason error, events int) {
 		}
 		if err == nil {
 			s.intake.remove(e.offset)
-			_ = retry.Sleep(ctx, l.wait.next())
+			_ = retry.Sleep(ctx, l.wait.Next())
 		}
 	}
 }
@@ -195,7 +195,7 @@ func (l *lane) refused(ctx context.Context, reason error, events int) {
 // original rereads an event's raw record for the dead-letter topic, because parsing drops the record's id and any unknown
 // fields. It retries until the read succeeds. If the record has expired, original encodes the event again.
 func (l *lane) original(ctx context.Context, partition int, e held) (store.Record, error) {
-	for wait := pause(0); ; {
+	for wait := newPause(); ; {
 		r, err := l.reread(ctx, partition, e.offset)
 		if gone := (*store.OutOfLogError)(nil); errors.As(err, &gone) {
 			return store.Record{Offset: e.offset, Time: time.UnixMilli(e.at), Key: appendKey(nil, e.Edge.Item), Value: appendEvent(nil, e.Mutation)}, nil
@@ -204,7 +204,7 @@ func (l *lane) original(ctx context.Context, partition int, e held) (store.Recor
 			return r, nil
 		}
 		l.hooks.readFailed(l.n, partition, err)
-		if err := retry.Sleep(ctx, wait.next()); err != nil {
+		if err := retry.Sleep(ctx, wait.Next()); err != nil {
 			return r, err
 		}
 	}
