@@ -66,7 +66,11 @@ func (s *Store) watch(ctx context.Context) {
 		s.health.Store(&health{hung, valid})
 		for worse := false; !worse && retry.Sleep(ctx, probeEvery) == nil; {
 			now := s.hungNodes(ctx, hung)
-			worse, hung = slices.ContainsFunc(now, func(id string) bool { return !slices.Contains(hung, id) }), now
+			worse = slices.ContainsFunc(now, func(id string) bool { return !slices.Contains(hung, id) })
+			if len(hung) > 0 && len(now) == 0 {
+				s.cfg.logger().InfoContext(ctx, "all cassandra nodes are used again")
+			}
+			hung = now
 			s.health.Store(&health{hung, valid})
 		}
 		if interrupt(); ctx.Err() == nil {

@@ -31,7 +31,7 @@ func (s *Store) Settle() {
 // OwnerCheck returns one check of [Store.WatchOwner].
 func (s *Store) OwnerCheck(ctx context.Context, t Tenant) func() {
 	w := s.newOwnerWatch(func() Tenant { return t })
-	return func() { w.check(ctx) }
+	return func() { _ = w.check(ctx) }
 }
 
 // Mislabel makes the store believe in another history than its nodes are in.

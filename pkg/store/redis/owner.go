@@ -12,7 +12,7 @@ import (
 
 	driver "github.com/redis/go-redis/v9"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/lifecycle"
 )
 
 // The keys under one prefix belong to one store, which a marker names. The store's servers renew the marker, and put it
@@ -142,12 +142,14 @@ type ownerWatch struct {
 // until its context ends.
 func (s *Store) WatchOwner(ctx context.Context, tenant func() Tenant) (watch func(context.Context)) {
 	w := s.newOwnerWatch(tenant)
-	w.check(ctx)
-	return func(ctx context.Context) {
-		for retry.Sleep(ctx, checkOwnerEvery) == nil {
-			w.check(ctx)
-		}
+	_ = w.check(ctx) // the gate refuses with this error
+	job := lifecycle.Job{
+		Name:    "cache owner",
+		Warning: "could not check which store uses this Redis; the last decision stays in force",
+		Log:     s.cfg.Logger,
+		Every:   checkOwnerEvery,
 	}
+	return func(ctx context.Context) { job.Run(ctx, w.check) }
 }
 
 func (s *Store) newOwnerWatch(tenant func() Tenant) *ownerWatch {
@@ -156,19 +158,20 @@ func (s *Store) newOwnerWatch(tenant func() Tenant) *ownerWatch {
 }
 
 // check keeps the last decision while the marker is out of reach, since a cluster's other nodes may still work.
-func (w *ownerWatch) check(ctx context.Context) {
+func (w *ownerWatch) check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, dialFactor*w.s.cfg.Timeout)
 	defer cancel()
 	t := w.tenant()
 	m, err := w.claim(ctx, t)
 	if err == nil {
 		w.decide(ctx, t, m)
-		return
+		return nil
 	}
 	w.vacant = 0
 	if !w.decided {
 		w.s.gate.last.Store(&access{refusal: fmt.Errorf("%w: %w", errOwnerUnknown, err)})
 	}
+	return err
 }
 
 func (w *ownerWatch) decide(ctx context.Context, t Tenant, m marker) {
