@@ -117,14 +117,14 @@ func (w *World) String() string {
 }
 
 // Away is the error of a backend that is out of reach.
-func Away(what string) error { return likes.Errorf(likes.ErrUnavailable, "%s is away", what) }
+func Away(what string) error { return likes.Errorf(likes.ErrUnavailable, "%s is down", what) }
 
 // errOneNode opens no [Guard].
 var errOneNode = errors.New("one node has failed")
 
 // NodeAway is like Away for one node of a backend.
 func NodeAway(what string) error {
-	return likes.Errorf(likes.ErrUnavailable, "%s is away: %w", what, errOneNode)
+	return likes.Errorf(likes.ErrUnavailable, "%s is down: %w", what, errOneNode)
 }
 
 // Bit is 1 for true.

@@ -58,8 +58,14 @@ func transport(err error) bool {
 func unsent(err error) bool {
 	var early *produce.Error
 	var op *net.OpError
-	return errors.As(err, &early) || errors.As(err, &op) && op.Op == "dial" || errors.Is(err, nodes.ErrDown) ||
-		errors.Is(err, protocol.ErrNoLeader) || errors.Is(err, protocol.ErrNoTopic) || errors.Is(err, protocol.ErrNoPartition)
+	switch {
+	case errors.As(err, &early), errors.Is(err, nodes.ErrDown):
+		return true
+	case errors.Is(err, protocol.ErrNoLeader), errors.Is(err, protocol.ErrNoTopic), errors.Is(err, protocol.ErrNoPartition):
+		return true
+	default:
+		return errors.As(err, &op) && op.Op == "dial"
+	}
 }
 
 // appendErr classifies a failed append by whether the records may have been
