@@ -20,7 +20,7 @@ import (
 // ErrBusy means that a read got no turn.
 var ErrBusy = likes.Errorf(likes.ErrUnavailable, "the caches cannot be used, and the database is busy")
 
-// Turn says how long a read waits for its statement to start. Once that has started, every read waits for its end.
+// Turn says how long a read waits for its statement to start.
 type Turn int
 
 const (
@@ -30,13 +30,16 @@ const (
 	Wait
 	// Soon fails with ErrBusy after a moment if the database is busy.
 	Soon
-	// NowOrLater fails with ErrBusy at once if the database is busy. The keys are still read, to fill the caches.
+	// NowOrLater fails with ErrBusy at once if the database is busy. The keys are still read, to fill the caches. So
+	// unlike the other turns, it may also give up on a statement that has started.
 	NowOrLater
 )
 
 const (
 	// soon is the wait of [Soon] at a busy database.
 	soon = 60 * time.Millisecond
+	// briefly is the wait of [NowOrLater], beyond the network's, before the database is known to be busy.
+	briefly = 100 * time.Millisecond
 	// stuckAfter is the age at which one statement shows that the database is busy, or hangs.
 	stuckAfter = 250 * time.Millisecond
 	// laterStatements limits the keys that nobody waits for, in full statements.
@@ -124,7 +127,7 @@ func (q *Queue[K, V]) Read(ctx context.Context, turn Turn, keys []K, out []V) er
 		case <-c.done:
 			return c.result(out)
 		case <-giveUp:
-			if q.leave(c) {
+			if q.leave(c) || q.mayAbandon(c) {
 				return ErrBusy
 			}
 		case <-ctx.Done():
@@ -167,16 +170,26 @@ func (q *Queue[K, V]) join(c *call[K, V]) <-chan time.Time {
 
 func (q *Queue[K, V]) patience(turn Turn) time.Duration {
 	stuck := !q.started.IsZero() && time.Since(q.started) >= stuckAfter
+	busy := q.pace.busy() && q.idleSince.IsZero()
 	switch {
 	case stuck:
 		return 0
-	case !q.pace.busy() || !q.idleSince.IsZero():
-		return stuckAfter
-	case turn == Soon:
+	case turn == Soon && busy:
 		return soon
-	default:
+	case turn == Soon:
+		return stuckAfter
+	case busy:
 		return 0
+	default:
+		return briefly + 2*q.pace.fastest // the running statement, and its own
 	}
+}
+
+// mayAbandon reports whether a call may leave its running statement. A single caller is no load, and gets its answer.
+func (q *Queue[K, V]) mayAbandon(c *call[K, V]) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return c.turn == NowOrLater && q.arrivals > 1
 }
 
 // leave withdraws a call. It reports false if the call's statement has started.

@@ -130,6 +130,31 @@ func TestABusyDatabaseIsStillAskedForEveryKey(t *testing.T) {
 	}
 }
 
+func TestOnlyAReadWithAStandInLeavesASlowStatement(t *testing.T) {
+	for name, c := range map[string]struct {
+		turn   fallback.Turn
+		others int
+		want   error
+	}{
+		"among others":       {fallback.NowOrLater, 1, fallback.ErrBusy},
+		"alone":              {fallback.NowOrLater, 0, nil},
+		"without a stand-in": {fallback.Soon, 1, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubbletest.Run(t, func(t *testing.T) {
+				db := newDatabase(time.Millisecond, 0)
+				q := db.instances(t, 1)[0]
+				db.cost = time.Second
+				for range c.others {
+					time.AfterFunc(time.Millisecond, func() { _ = q.Read(t.Context(), fallback.Soon, []int{2}, []int{0}) })
+				}
+				require.ErrorIs(t, q.Read(t.Context(), c.turn, []int{1}, []int{0}), c.want)
+				<-time.After(2 * db.cost)
+			})
+		})
+	}
+}
+
 func TestAStoppedQueueReadsDirectly(t *testing.T) {
 	q := fallback.NewQueue(fallback.Lookups(time.Second), newDatabase(0, 0).query)
 	ended, cancel := context.WithCancel(t.Context())
