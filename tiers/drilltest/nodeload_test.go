@@ -38,7 +38,7 @@ func (f *fleet) statementRate(t *testing.T, length time.Duration, except string)
 	statements := number(t, dsn, "select sum(calls)"+from)
 	requests := time.Since(began).Seconds() * float64(f.rate)
 	common := query(t, dsn, `select to_char(sum(calls), '99999 ') || left(regexp_replace(query, '\s+', ' ', 'g'), 90)`+from+
-		" group by query order by sum(calls) desc limit 6")
+		" group by query order by sum(calls) desc limit 12")
 	t.Logf("the commonest statements in %v:\n%s", length, strings.Join(slices.Sorted(maps.Keys(common)), "\n"))
 	return float64(statements) / requests
 }

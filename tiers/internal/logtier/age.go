@@ -70,7 +70,7 @@ func (s *Service) inBothLogs(at int64) int64 {
 // furthest returns a group's progress from the heartbeats or from the given polls, whichever is further.
 func (s *Service) furthest(cluster, group int, polled []atomic.Pointer[progress]) *progress {
 	applied, p := s.progressOf(cluster, group), s.slowest(polled, group)
-	if p != nil && (applied == nil || p.epoch > applied.epoch || p.epoch == applied.epoch && p.at > applied.at) {
+	if p != nil && p.after(applied) {
 		return p
 	}
 	return applied

@@ -61,6 +61,8 @@ type edgeFetch struct {
 	*Service
 	turn  fallback.Turn
 	began time.Time
+	// lenient means that the only caller prefers no answer to a guess.
+	lenient bool
 
 	keys    []likes.Edge
 	out     []near.Answer[edge]
@@ -77,15 +79,24 @@ func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, set *trust
 		Service: s, turn: turn, began: time.Now(),
 		keys: keys, out: out, recents: make([]store.Cell, len(keys)), lags: make([]time.Duration, len(keys)),
 	}
+	f.lenient = turn != fallback.Direct && likes.IsLenient(ctx)
 	var recents sync.WaitGroup
 	if s.CacheGuard.Up() {
-		recents.Go(func() { s.recent(ctx, keys, f.recents) })
+		recents.Go(func() { f.readRecents(ctx) })
 	}
-	unread := f.readSet(set)
-	fallback.ForEach(unread, func(cluster int, at []int) { f.readDatabase(ctx, cluster, at) })
+	f.readStored(ctx, f.readSet(set))
 	recents.Wait()
 	doubtful := f.applyRecents(ctx)
 	fallback.ForEach(doubtful, func(cluster int, at []int) { f.doubt(ctx, cluster, at) })
+}
+
+// readRecents takes a turn too, because a page's recents cost a round trip to every node of the cache.
+func (f *edgeFetch) readRecents(ctx context.Context) {
+	if err := f.recentReads.Read(ctx, f.turn, f.keys, f.recents); err != nil {
+		for i := range f.recents {
+			f.recents[i].Err = err
+		}
+	}
 }
 
 // readSet takes the stored edges that the user's set has. It returns the indexes of the others, by database.
@@ -105,13 +116,54 @@ func (f *edgeFetch) readSet(set *trustedSet) [][]int {
 	return unread
 }
 
-func (f *edgeFetch) readDatabase(ctx context.Context, cluster int, at []int) {
-	queues := &f.edgeQueues[cluster]
-	at, err := f.mayExist(ctx, queues.absent, at)
-	rows := make([]likes.Register, len(at))
-	if err == nil && len(at) > 0 {
-		err = queues.registers.Read(ctx, f.turn, near.Pick(f.keys, at), rows)
+// readStored reads edges, given their indexes by database.
+func (f *edgeFetch) readStored(ctx context.Context, unread [][]int) {
+	read := f.readFiltered
+	if f.skipsFilters() {
+		f.gather(unread)
+		read = f.readRegisters
 	}
+	fallback.ForEach(unread, func(cluster int, at []int) { read(ctx, cluster, at) })
+}
+
+// skipsFilters reports whether a page goes straight to the edge store, which has a user's edges in one place. For a page,
+// the filters cost each database a statement and a round trip to every node of the cache. A read that cannot give up still
+// uses them, since the edge store may have begun to hang.
+func (f *edgeFetch) skipsFilters() bool {
+	if f.turn != fallback.Soon || len(f.keys) < f.timing.setItems {
+		return false
+	}
+	ledger := splitOf(f.Clusters[0].Database)
+	return ledger != nil && ledger.EdgeStoreUp()
+}
+
+// gather moves the indexes of all databases that are up to one of them.
+func (f *edgeFetch) gather(unread [][]int) {
+	into := f.anyDatabase(f.keys[0].User)
+	for cluster, at := range unread {
+		if cluster != into && f.isUp(cluster) {
+			unread[into] = append(unread[into], at...)
+			unread[cluster] = nil
+		}
+	}
+}
+
+func (f *edgeFetch) readFiltered(ctx context.Context, cluster int, at []int) {
+	at, err := f.mayExist(ctx, f.edgeQueues[cluster].absent, at)
+	if err != nil {
+		for _, i := range at {
+			f.out[i].Err = err
+		}
+		return
+	}
+	if len(at) > 0 {
+		f.readRegisters(ctx, cluster, at)
+	}
+}
+
+func (f *edgeFetch) readRegisters(ctx context.Context, cluster int, at []int) {
+	rows := make([]likes.Register, len(at))
+	err := f.edgeQueues[cluster].registers.Read(ctx, f.turn, near.Pick(f.keys, at), rows)
 	for n, i := range at {
 		f.out[i] = near.Answer[edge]{Value: edgeOf(rows[n]), Err: err}
 	}
@@ -178,9 +230,22 @@ func (f *edgeFetch) accept(i int) {
 	v := f.edges.Offer(f.keys[i], f.out[i].Value, f.began.Add(min(0, f.timing.blind-f.lags[i])))
 	v.stale = !v.erased && f.lags[i] > f.contract.EdgeStaleness && v.time().UnixMicro() < f.bound()
 	f.out[i].Value = v
-	if err := f.recents[i].Err; v.stale && err != nil {
+	if !v.stale {
+		return
+	}
+	if err := f.recentsError(i); err != nil {
 		f.out[i] = near.Answer[edge]{Err: errRecentsUnread(f.keys[i], err)}
 	}
+}
+
+// recentsError returns the reason why recents may lack an operation that the stored edge lacks too. Likes that were made
+// during a failure of the cache are not in it when it returns.
+func (f *edgeFetch) recentsError(i int) error {
+	last := f.cacheFailure.Load()
+	if f.lenient && last != nil && f.began.Sub(last.at) < f.lags[i] {
+		return last.err
+	}
+	return f.recents[i].Err
 }
 
 func errRecentsUnread(e likes.Edge, cause error) error {

@@ -1,18 +1,40 @@
 package logtier
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"likectl/pkg/cells"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/fallback"
 )
 
 // recent reads the edges' recent operations from the cache. A cache failure
 // counts as a miss.
 func (s *Service) recent(ctx context.Context, edges []likes.Edge, out []store.Cell) {
 	cells.Read(ctx, s.CacheGuard, out, func(ctx context.Context) { s.Recents.Get(ctx, edges, out) })
+}
+
+func (s *Service) newRecentReads() *fallback.Queue[likes.Edge, store.Cell] {
+	return fallback.NewQueue(fallback.Lookups(s.timing.readTimeout), func(ctx context.Context, edges []likes.Edge, out []store.Cell) error {
+		s.recent(ctx, edges, out)
+		return nil
+	})
+}
+
+// failure is an error with its time.
+type failure struct {
+	at  time.Time
+	err error
+}
+
+// noteCacheError remembers that recents may have missed operations. The error may be nil.
+func (s *Service) noteCacheError(err error) {
+	if err != nil {
+		s.cacheFailure.Store(&failure{time.Now(), err})
+	}
 }
 
 // note is a recent operation, shared with other instances through the cache.
@@ -53,6 +75,7 @@ func (s *Service) note(ctx context.Context, _ int, ns []note, _ []struct{}) erro
 	}
 	began := time.Now()
 	_, failed := cells.Ask(ctx, s.CacheGuard, errs, func(ctx context.Context) { s.Recents.Note(ctx, keys, values, errs) })
+	s.noteCacheError(cmp.Or(errs...))
 	if s.hooks.Noted != nil {
 		s.hooks.Noted(len(ns), failed, time.Since(began))
 	}

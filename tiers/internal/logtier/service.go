@@ -97,6 +97,9 @@ type Service struct {
 	beats      []beats      // the latest aggregator heartbeats for each database
 	ends       ends         // the log's end offsets from recent polls
 
+	recentReads  *fallback.Queue[likes.Edge, store.Cell]
+	cacheFailure atomic.Pointer[failure] // the last one
+
 	stop    context.CancelFunc
 	workers sync.WaitGroup
 }
@@ -172,7 +175,8 @@ func (s *Service) openFallbacks() (workers []func(context.Context)) {
 		s.edgeQueues = append(s.edgeQueues, queues)
 		workers = append(workers, theirs...)
 	}
-	return append(workers, s.countReads.Run, s.sets.Run)
+	s.recentReads = s.newRecentReads()
+	return append(workers, s.countReads.Run, s.recentReads.Run, s.sets.Run)
 }
 
 func (s *Service) openBatchers(cfg Config) (err error) {

@@ -283,6 +283,9 @@ func (r *run) read(ctx context.Context, k *instance, e likes.Edge, has bool) {
 	if tok != nil {
 		e, seen = tok.Edge, []likes.Version{tok.Version}
 	}
+	if e.User%2 == 0 {
+		ctx = likes.Lenient(ctx)
+	}
 	again := tok != nil && r.rng.IntN(2) == 0 // and once more without the token
 	r.calls.Go(func() {
 		t0 := time.Now()

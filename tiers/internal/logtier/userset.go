@@ -98,12 +98,17 @@ func (s *Service) readUserSets(ctx context.Context, users []likes.UserID, limit 
 	if s.Stripes == 0 {
 		return s.readUserSetsExcept(ctx, nil, users, limit)
 	}
-	// Any database can answer: all use the same edge store and know the erased users.
-	cluster := shard.Stripe(users[0], len(s.Clusters))
+	return s.readUserSetsIn(ctx, s.anyDatabase(users[0]), users, limit)
+}
+
+// anyDatabase chooses a database for a user, if possible one that is up. From tier 4 on each can answer for all items,
+// since all use the same edge store and know the erased users.
+func (s *Service) anyDatabase(user likes.UserID) int {
+	cluster := shard.Stripe(user, len(s.Clusters))
 	for tries := 1; tries < len(s.Clusters) && !s.isUp(cluster); tries++ {
 		cluster = (cluster + 1) % len(s.Clusters)
 	}
-	return s.readUserSetsIn(ctx, cluster, users, limit)
+	return cluster
 }
 
 func (s *Service) readUserSetsIn(ctx context.Context, cluster int, users []likes.UserID, limit int) []usersets.Edges {

@@ -44,6 +44,18 @@ type progress struct {
 	at    int64
 }
 
+// after reports whether p is further than other, which may be nil.
+func (p progress) after(other *progress) bool {
+	switch {
+	case other == nil:
+		return true
+	case p.epoch != other.epoch:
+		return p.epoch > other.epoch
+	default:
+		return p.at > other.at
+	}
+}
+
 // note records a heartbeat. Only one goroutine may call it.
 func (of *beats) note(b store.Beat) {
 	raise(&of.epoch, int64(b.Epoch))
@@ -57,10 +69,12 @@ func (of *beats) note(b store.Beat) {
 
 // advance stores the progress in a heartbeat, unless newer progress is already known.
 func advance(known *atomic.Pointer[progress], b store.Beat) {
-	at, was := b.Applied.UnixMicro(), known.Load()
-	newer := was == nil || was.epoch < b.Epoch || was.epoch == b.Epoch && was.at < at
-	if newer && !b.Applied.IsZero() {
-		known.Store(&progress{b.Epoch, at})
+	if b.Applied.IsZero() {
+		return
+	}
+	reported := progress{b.Epoch, b.Applied.UnixMicro()}
+	if reported.after(known.Load()) {
+		known.Store(new(reported))
 	}
 }
 
@@ -85,6 +99,7 @@ func (s *Service) look(ctx context.Context) {
 		all, err = s.Beats.Beats(ctx)
 		return err
 	})
+	s.noteCacheError(err)
 	s.followGenerations(all)
 	for _, b := range all {
 		if b.Cluster < 0 || b.Cluster >= len(s.beats) || b.Partition < 0 || b.Partition > s.parts {

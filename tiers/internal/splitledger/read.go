@@ -187,7 +187,10 @@ func (l *Ledger) Registers(ctx context.Context, c likes.Counter, user likes.User
 	return l.ReadByUser(ctx, store.PageEdges([]likes.Counter{c}, user, items), out)
 }
 
-// ReadByUser is like Registers for any edges. Ask [Ledger.Absent] first, which rules most of them out.
+// EdgeStoreUp reports whether the edge store's circuit breaker lets calls through.
+func (l *Ledger) EdgeStoreUp() bool { return l.cfg.Guard.Up() }
+
+// ReadByUser is like Registers for any edges. It makes a query for each user and counter.
 func (l *Ledger) ReadByUser(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
 	l.cfg.Looked(ForRead, 0, len(edges))
 	found, err := l.getByUser(ctx, edges)
