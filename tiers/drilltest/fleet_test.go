@@ -14,7 +14,10 @@ import (
 
 const fleetDatabases, fleetVisitors = 4, 300
 
-// fleet is a service with several nodes of each kind, and default settings. From tier 3 on it has four databases in one
+// fleetPartitions is a quarter of the default. All nodes share the machine, so their idle work must leave room for a fault.
+const fleetPartitions = 16
+
+// fleet is a service with several nodes of each kind, and default timeouts. From tier 3 on it has four databases in one
 // Postgres, and a separate aggregator.
 type fleet struct {
 	*service
@@ -79,7 +82,10 @@ func (f *fleet) kafkaSection() keys {
 		addrs[i] = broker.Addr()
 	}
 	replicas := max(len(addrs)-1, 1) // as in a large cluster, each broker lacks some partitions
-	return keys{"addrs": addrs, "topic": f.name, "dead_letter_topic": f.name + "_dead", "replication": replicas, "min_isr": 1}
+	return keys{
+		"addrs": addrs, "topic": f.name, "dead_letter_topic": f.name + "_dead",
+		"partitions": fleetPartitions, "stripes": fleetPartitions / 4, "replication": replicas, "min_isr": 1,
+	}
 }
 
 // open imports the data, and starts the aggregator and two instances.

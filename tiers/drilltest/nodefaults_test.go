@@ -102,8 +102,6 @@ func nothingFails(_ *oracle, during *outage, found *findings) {
 	}
 }
 
-const defaultPartitions = 64
-
 // spoolsOnly promises that the likes of all but the given partitions reach the log.
 func (f *fleet) spoolsOnly(t *testing.T, partitions []int) promise {
 	t.Helper()
@@ -120,7 +118,7 @@ func (f *fleet) spoolsOnly(t *testing.T, partitions []int) promise {
 			}
 		}
 		require.Positive(t, spooled)
-		require.Less(t, len(partitions), defaultPartitions)
+		require.Less(t, len(partitions), fleetPartitions)
 	}
 }
 
@@ -128,5 +126,5 @@ func (f *fleet) partitionOf(t *testing.T, item int64) int {
 	t.Helper()
 	dsn := f.postgres.DSN(databaseName(0))
 	key := number(t, dsn, fmt.Sprintf("select key_number from text_ids where name = '%s'", itemID(item)))
-	return shard.Partition(likes.Item{Type: 1, ID: likes.ItemID(key)}, defaultPartitions)
+	return shard.Partition(likes.Item{Type: 1, ID: likes.ItemID(key)}, fleetPartitions)
 }

@@ -25,17 +25,24 @@ func TestNodesAtTier2(t *testing.T) {
 
 func TestNodesAtTier3(t *testing.T) {
 	longtest.Only(t, "nodes")
-	f := newFleet(t, 3, fleetItems, 150, containers.StartKafkaCluster(t, 3)...)
+	f := newFleet(t, 3, fleetItems, 150, containers.SharedKafka(t))
 	f.open(t)
 	f.warmUp(t, 10*time.Second)
 	f.logTierFaults(t)
-	t.Run("a broker is killed", func(t *testing.T) {
-		broker := f.brokers[2]
-		f.spools = true
-		killed := fault{begin: broker.Kill, end: nothing, length: faultLength}
-		f.endure(t, f.rate, killed, f.spoolsOnly(t, broker.Holds(t, f.name)))
-		require.Contains(t, f.run(t, "doctor"), "broker-3")
-	})
+	f.recount(t)
+}
+
+// Three brokers take half a core, which the other faults need.
+func TestNodesWithADeadBroker(t *testing.T) {
+	longtest.Only(t, "nodes")
+	f := newFleet(t, 3, guardItems, 150, containers.StartKafkaCluster(t, 3)...)
+	f.open(t)
+	f.warmUp(t, 10*time.Second)
+	broker := f.brokers[2]
+	f.spools = true
+	killed := fault{begin: broker.Kill, end: nothing, length: faultLength}
+	f.endure(t, f.rate, killed, f.spoolsOnly(t, broker.Holds(t, f.name)))
+	require.Contains(t, f.run(t, "doctor"), "broker-3")
 	f.recount(t)
 }
 
