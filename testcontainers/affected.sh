@@ -17,7 +17,7 @@ mentioning() { # GREP-ARGUMENT...: the packages whose tests contain a text
 }
 importing() { # PACKAGE: the packages whose tests link it, or run a binary that does
   sed -nE "\# $1 #s/\.test .*//p" <<<"$graph"
-  if go list -deps ./cmd/likectl | grep -xF "$1" >/dev/null; then echo product; mentioning -e 'tiertest.Build(' -e likectl/cmd/likectl; fi
+  if go list -deps ./cmd/likectl | grep -xF "$1" >/dev/null; then echo product; mentioning -e 'tiertest.Build(' -e '"likectl/testcontainers/fleet"' -e likectl/cmd/likectl; fi
   mentioning -e "\"$1\""
 }
 
