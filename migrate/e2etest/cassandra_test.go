@@ -12,12 +12,14 @@ import (
 
 	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 )
 
 // atTier3 starts one instance on real servers.
-func atTier3(t *testing.T, env ...string) *fleet {
-	f := newFleet(t)
-	f.dsn, f.env = newDatabase(t), append(f.env, env...)
+func atTier3(t *testing.T, env ...string) *fixture {
+	f := newFixture(t)
+	f.dsn = newDatabase(t)
+	f.likectl.Env = append(f.likectl.Env, env...)
 	f.serve("-c", f.config(3))
 	f.flags = []string{"--data", f.data(0), "-c", f.config(3)}
 	return f
@@ -45,12 +47,12 @@ func TestVerifyResumes(t *testing.T) {
 		t.Logf("%s took %v", action[0], time.Since(began))
 	}
 
-	verify := f.command(t.Context(), append([]string{"migrate", "verify", "--max-rate", fmt.Sprint(slack)}, f.flags...)...)
+	verify := f.likectl.Command(t.Context(), append([]string{"migrate", "verify", "--max-rate", fmt.Sprint(slack)}, f.flags...)...)
 	require.NoError(t, verify.Start())
 	var saved struct{ Rows int }
 	advance := func() {
 		before := saved.Rows
-		eventually(t, func() error {
+		fleet.Await(t, patience, func() error {
 			if text := f.status().Record.Checkpoints["verify repair=false edges 0"]; text != nil {
 				require.NoError(t, json.Unmarshal(text, &saved))
 			}
@@ -63,7 +65,7 @@ func TestVerifyResumes(t *testing.T) {
 	advance()
 	node, paused := containers.SharedCassandra(t), time.Now() // nightly tests run one at a time
 	node.Pause(t)
-	eventually(t, func() error {
+	fleet.Await(t, patience, func() error {
 		if out := f.migrate(0, "status"); !strings.Contains(out, "cannot reach cassandra") || time.Since(paused) < 5*time.Second {
 			return errors.New(out)
 		}

@@ -24,9 +24,8 @@ import (
 	"likectl/pkg/client"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
-	"likectl/pkg/retry"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 // replica is an application's copy of the edges, built from changes alone.
@@ -77,7 +76,7 @@ func (r *replica) require(t require.TestingT, edges []string, causes map[string]
 
 // product is a service with text ids and reactions, a consumer of its feed and a webhook.
 type product struct {
-	*fleet
+	*fixture
 	settings       string
 	names          client.Table
 	api            *client.Client
@@ -89,7 +88,7 @@ type product struct {
 }
 
 func newProduct(t *testing.T) *product {
-	p := &product{fleet: newFleet(t), polled: newReplica(), pushed: newReplica()}
+	p := &product{fixture: newFixture(t), polled: newReplica(), pushed: newReplica()}
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var message struct{ Data changes.Page }
 		if json.NewDecoder(r.Body).Decode(&message) == nil {
@@ -97,7 +96,7 @@ func newProduct(t *testing.T) *product {
 		}
 	}))
 	t.Cleanup(receiver.Close)
-	p.env = append(p.env, "LIKECTL_HTTP_REQUEST_TIMEOUT=5s", "LIKECTL_HTTP_MIN_VERSION_WAIT=1s") // a merge waits for as long
+	p.likectl.Env = append(p.likectl.Env, "LIKECTL_HTTP_REQUEST_TIMEOUT=5s", "LIKECTL_HTTP_MIN_VERSION_WAIT=1s") // a merge waits for as long
 	p.settings = fmt.Sprintf(`
 ids: {users: text, items: text}
 counters: {up: {id: 10, kind: set, group: vote, weight: 1}, down: {id: 11, kind: set, group: vote, weight: -1}}
@@ -120,9 +119,7 @@ func (p *product) file(tier int, oldNew ...string) string {
 func (p *product) launch(args ...string) {
 	p.serve(args...)
 	p.flags = []string{"--data", p.data(0), "--admin", p.servers[0].AdminURL}
-	api, err := client.Open(p.t.Context(), client.Default(p.servers[len(p.servers)-1].URL, client.Static(p.token)))
-	require.NoError(p.t, err)
-	p.t.Cleanup(api.Close)
+	api := fleet.GoClient(p.t, p.servers[len(p.servers)-1].URL, p.token)
 	p.api = api.WithNames(&p.names)
 	p.put("items", `{"item_type":"post","item_id":"/private","owner_id":"user0","visibility":"private","topic":"news"}`)
 	for _, item := range newsItems {
@@ -132,13 +129,10 @@ func (p *product) launch(args ...string) {
 }
 
 func (p *product) put(path, body string) {
-	r, err := http.NewRequest(http.MethodPut, p.servers[0].URL+"/v1/"+path, strings.NewReader(body))
+	api := fleet.Client{Token: p.token}
+	response, err := api.Send(p.t.Context(), http.MethodPut, p.servers[0].URL+"/v1/"+path, body)
 	require.NoError(p.t, err)
-	r.Close, r.Header = true, http.Header{"Authorization": {"Bearer " + p.token}}
-	resp, err := http.DefaultClient.Do(r)
-	require.NoError(p.t, err)
-	require.NoError(p.t, resp.Body.Close())
-	require.Equal(p.t, http.StatusOK, resp.StatusCode)
+	require.Equal(p.t, http.StatusOK, response.Status)
 }
 
 func (p *product) poll(ctx context.Context, wait time.Duration) error {
@@ -153,41 +147,34 @@ func (p *product) poll(ctx context.Context, wait time.Duration) error {
 // during runs steps under traffic, and then compares everything with an export.
 func (p *product) during(steps ...func()) {
 	p.t.Helper()
-	ctx, stop := context.WithCancel(p.t.Context())
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer stop()
+	traffic := fleet.NewTraffic(p.t)
+	defer traffic.Stop()
 	counters := []likes.Counter{likes.Likes, likes.ConfiguredCounter(10, false), likes.ConfiguredCounter(11, false)}
 	for writer := range uint64(2) {
 		random := rand.New(rand.NewPCG(longtest.Seed()+writer, uint64(len(p.polled.seen))))
-		running.Go(func() {
-			for retry.Sleep(ctx, 30*time.Millisecond) == nil {
-				ms := make([]likes.Mutation, 8)
-				for i := range ms {
-					item := likes.Item{Type: 1, ID: p.names.Item([]string{"/private", "/a", "/b", "/c", "/d", "/e", "/f"}[random.IntN(7)])}
-					ms[i].Op = likes.Set + likes.Op(random.IntN(2))
-					ms[i].Edge = likes.Edge{Counter: counters[random.IntN(3)], Item: item, User: p.names.User(fmt.Sprint("user", random.IntN(8)))}
-				}
-				p.api.Apply(p.t.Context(), ms) // the export shows what was applied
+		traffic.Repeat(30*time.Millisecond, func(int) {
+			ms := make([]likes.Mutation, 8)
+			for i := range ms {
+				item := likes.Item{Type: 1, ID: p.names.Item([]string{"/private", "/a", "/b", "/c", "/d", "/e", "/f"}[random.IntN(7)])}
+				ms[i].Op = likes.Set + likes.Op(random.IntN(2))
+				ms[i].Edge = likes.Edge{Counter: counters[random.IntN(3)], Item: item, User: p.names.User(fmt.Sprint("user", random.IntN(8)))}
 			}
+			p.api.Apply(p.t.Context(), ms) // the export shows what was applied
 		})
 	}
-	running.Go(func() {
-		for retry.Sleep(ctx, 100*time.Millisecond) == nil {
-			_ = p.poll(ctx, 4*time.Second) // the check polls again
-		}
+	traffic.Repeat(100*time.Millisecond, func(int) {
+		_ = p.poll(traffic.Context(), 4*time.Second) // the check polls again
 	})
 	for _, step := range steps {
 		step()
 	}
-	stop()
-	running.Wait()
+	traffic.Stop()
 	require.EventuallyWithT(p.t, p.check, 90*time.Second, 500*time.Millisecond)
 }
 
 func (p *product) check(t *assert.CollectT) {
 	ctx := p.t.Context()
-	out, err := p.command(ctx, append([]string{"export"}, p.flags...)...).Output()
+	out, err := p.likectl.Command(ctx, append([]string{"export"}, p.flags...)...).Output()
 	require.NoError(t, err)
 	rows, err := csv.NewReader(strings.NewReader(string(out))).ReadAll()
 	require.NoError(t, err)
@@ -280,7 +267,7 @@ func TestChangesWhileSlotsMove(t *testing.T) {
 	one := fmt.Sprintf("dsn: %q", p.dsn)
 	file := p.file(3, one, fmt.Sprintf("clusters: [{%s, slots: 0-127}, {dsn: %q, slots: 128-255}]", one, containers.SharedPostgres(t).Database(t)))
 	run := func(args ...string) func() {
-		return func() { tiertest.Likectl(t, p.bin, p.env, append(args, "-c", file)...) }
+		return func() { p.likectl.Run(t, append(args, "-c", file)...) }
 	}
 	run("schema", "up")()
 	p.launch("-c", file)
@@ -290,16 +277,17 @@ func TestChangesWhileSlotsMove(t *testing.T) {
 func TestChangesWhileTier4Grows(t *testing.T) {
 	longtest.Only(t, "migrate")
 	p := newProduct(t)
-	p.dsn, p.env = newDatabase(t), slices.DeleteFunc(p.env, setsPartitions)
+	p.dsn = newDatabase(t)
+	p.likectl.Env = slices.DeleteFunc(p.likectl.Env, setsPartitions)
 	one := fmt.Sprintf("dsn: %q", p.dsn)
 	two := fmt.Sprintf("clusters: [{%s, slots: 0-127}, {dsn: %q, slots: 128-255}]", one, containers.SharedPostgres(t).Database(t))
 	wider := filepath.Join(p.dir, "wider.yaml")
 	require.NoError(t, os.Rename(p.file(4, one, two, "kafka: {", "kafka: {partitions: 8, ", "likes4-", "wider-", "dead-", "dead8-"), wider))
 	file := p.file(4, one, two, "kafka: {", "kafka: {partitions: 4, ")
 	move := func(file, slots, to string) func() {
-		return func() { tiertest.Likectl(t, p.bin, p.env, "slots", "move", "--slots", slots, "--to", to, "-c", file) }
+		return func() { p.likectl.Run(t, "slots", "move", "--slots", slots, "--to", to, "-c", file) }
 	}
-	tiertest.Likectl(t, p.bin, p.env, "schema", "up", "-c", file)
+	p.likectl.Run(t, "schema", "up", "-c", file)
 	for range 2 {
 		p.launch("-c", file)
 	}

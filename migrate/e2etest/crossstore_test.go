@@ -10,13 +10,14 @@ import (
 
 	"likectl/migrate"
 	"likectl/pkg/longtest"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 // otherStore returns a service of one instance, and the flags that name the other store.
-func otherStore(t *testing.T, toPostgres bool, tags ...string) (f *fleet, target []string) {
-	f = newFleet(t)
-	f.bin, f.dsn = tiertest.Build(t, tags...), newDatabase(t)
+func otherStore(t *testing.T, toPostgres bool, tags ...string) (f *fixture, target []string) {
+	f = newFixture(t)
+	f.likectl.Bin = fleet.Build(t, tags...)
+	f.dsn = newDatabase(t)
 	from, to := f.write("embedded.yaml", "embedded: true\n"), f.config(1)
 	if !toPostgres {
 		from, to = to, from
@@ -26,7 +27,7 @@ func otherStore(t *testing.T, toPostgres bool, tags ...string) (f *fleet, target
 	return f, []string{"--target", to}
 }
 
-func (f *fleet) requireStore(phase string, embedded bool) {
+func (f *fixture) requireStore(phase string, embedded bool) {
 	f.t.Helper()
 	s := f.status()
 	require.Equal(f.t, phase, s.Phase)
@@ -45,8 +46,7 @@ func TestSQLiteToPostgresAndBack(t *testing.T) {
 
 	f.do("start", toPostgres...)
 	f.requireStore("prepared", true)
-	code, out := f.try("export", "-c", toPostgres[1], "--data", f.data(0))
-	require.Equal(t, 2, code, out)
+	out := f.likectl.Expect(t, 2, "export", "-c", toPostgres[1], "--data", f.data(0))
 	require.Contains(t, out, "out of service")
 	f.migrate(0, "verify")
 	require.NoError(t, f.sql(fmt.Sprintf(`begin; set local likectl.copier = 'on';
@@ -83,8 +83,7 @@ func TestSQLiteToPostgresAndBack(t *testing.T) {
 	require.Contains(t, log, toPostgres[1])
 
 	toSQLite := []string{"--target", filepath.Join(f.dir, "embedded.yaml")}
-	code, out = f.try(append([]string{"migrate", "run", "--execute", "-c", toPostgres[1], "--data", f.data(0)}, toSQLite...)...)
-	require.Equal(t, 2, code, out)
+	out = f.likectl.Expect(t, 2, append([]string{"migrate", "run", "--execute", "-c", toPostgres[1], "--data", f.data(0)}, toSQLite...)...)
 	require.Contains(t, out, "--admin")
 	f.do("run", toSQLite...)
 	f.requireStore("finished", true)

@@ -13,12 +13,12 @@ import (
 
 	"likectl/migrate"
 	"likectl/pkg/longtest"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 // supervise restarts instances that die, with their old command line, until the returned function
 // is called. That returns how many have died.
-func supervise(f *fleet, kill string) (deaths func() int) {
+func supervise(f *fixture, kill string) (deaths func() int) {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	var watchers sync.WaitGroup
 	died := make([]bool, len(f.servers))
@@ -48,24 +48,25 @@ func supervise(f *fleet, kill string) (deaths func() int) {
 }
 
 // killable is onServers with a binary that can be told where to die.
-func killable(t *testing.T, tier int) *fleet {
-	f := newFleet(t)
-	f.bin, f.dsn = tiertest.Build(t, "killpoints"), newDatabase(t)
+func killable(t *testing.T, tier int) *fixture {
+	f := newFixture(t)
+	f.likectl.Bin = fleet.Build(t, "killpoints")
+	f.dsn = newDatabase(t)
 	f.start(tier)
 	return f
 }
 
 // killedAt migrates a service, and kills each instance that reaches the given kill point.
-func killedAt(t *testing.T, f *fleet, to int, place string) {
+func killedAt(t *testing.T, f *fixture, to int, place string) {
 	killedOnWay(t, f, f.to(to), to, place)
 }
 
-func killedOnWay(t *testing.T, f *fleet, target []string, to int, place string) {
+func killedOnWay(t *testing.T, f *fixture, target []string, to int, place string) {
 	deaths := supervise(f, "migrate: "+place)
 	l := startLoad(f)
 	l.crashes.Store(true)
 	// The command is killed as well, once it has started the migration.
-	first := f.command(t.Context(), append(append([]string{"migrate", "run", "--execute"}, target...), f.flags...)...)
+	first := f.likectl.Command(t.Context(), append(append([]string{"migrate", "run", "--execute"}, target...), f.flags...)...)
 	notes, err := first.StderrPipe()
 	require.NoError(t, err)
 	require.NoError(t, first.Start())
@@ -73,8 +74,8 @@ func killedOnWay(t *testing.T, f *fleet, target []string, to int, place string) 
 	}
 	_ = first.Process.Kill() // it may have ended
 	_ = first.Wait()
-	eventually(t, func() error {
-		if code, out := f.try(append(append([]string{"migrate", "run", "--execute"}, target...), f.flags...)...); code != 0 {
+	fleet.Await(t, patience, func() error {
+		if code, out := f.likectl.Try(t.Context(), append(append([]string{"migrate", "run", "--execute"}, target...), f.flags...)...); code != 0 {
 			return errors.New(out) // an embedded server is down for a moment
 		}
 		return nil

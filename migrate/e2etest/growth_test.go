@@ -8,28 +8,23 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/longtest"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 func setsPartitions(v string) bool { return strings.HasPrefix(v, "LIKECTL_KAFKA_PARTITIONS") }
 
 // await returns within a moment of when a condition holds in the first database.
-func (f *fleet) await(condition string) {
+func (f *fixture) await(condition string) {
 	f.t.Helper()
 	require.NoError(f.t, f.sql("set statement_timeout = '3min'; do $$ begin while not ("+condition+") loop perform pg_sleep(0.005); end loop; end $$"))
 }
 
 // number returns the result of a query in the first database.
-func (f *fleet) number(query string, args ...any) (n int) {
-	conn, err := pgx.Connect(f.t.Context(), f.dsn)
-	require.NoError(f.t, err)
-	defer func() { _ = conn.Close(f.t.Context()) }()
-	require.NoError(f.t, conn.QueryRow(f.t.Context(), query, args...).Scan(&n))
-	return n
+func (f *fixture) number(query string, args ...any) int {
+	return fleet.Number(f.t, f.dsn, query, args...)
 }
 
 // stallHandover delays the first process that takes items over, so that it can be killed while no database has them.
@@ -42,19 +37,17 @@ create trigger stall before update on likectl_slots for each row when (new.catal
 // text ids and private items, which are spread too.
 func TestTier4Grows(t *testing.T) {
 	longtest.Only(t, "migrate")
-	f := newFleet(t)
+	f := newFixture(t)
 	f.dsn = newDatabase(t)
-	f.env = append(slices.DeleteFunc(f.env, setsPartitions), textIDs...)
-	second := &fleet{t: t, dsn: newDatabase(t)}
+	f.likectl.Env = append(slices.DeleteFunc(f.likectl.Env, setsPartitions), textIDs...)
+	second := &fixture{t: t, dsn: newDatabase(t)}
 	file := f.rewrite(f.config(4), "tier4.yaml", "kafka: {", "kafka: {partitions: 4, ")
 	f.serve("-c", file)
 	f.serve("-c", file)
 	f.flags = []string{"--data", f.data(0), "-c", file}
 	run := func(want int, args ...string) string {
 		t.Helper()
-		code, out := f.try(append(args, "-c", file)...)
-		require.Equal(t, want, code, "%s: %s", args, out)
-		return out
+		return f.likectl.Expect(t, want, append(args, "-c", file)...)
 	}
 	l := startLoad(f)
 	l.crashes.Store(true)
@@ -70,7 +63,7 @@ func TestTier4Grows(t *testing.T) {
 	run(0, "slots", "spread")
 	half := fmt.Sprintf("%d-255/2", f.number("select likectl_slot(1::smallint, key_number) from text_ids where name = $1", fmt.Sprint(l.base))%2) // with the hot item
 	killMoveAt := func(condition string) {
-		move := f.command(t.Context(), "slots", "move", "--slots", half, "--to", "1", "-c", file)
+		move := f.likectl.Command(t.Context(), "slots", "move", "--slots", half, "--to", "1", "-c", file)
 		move.Stderr = t.Output()
 		require.NoError(t, move.Start())
 		f.await(condition)
@@ -100,7 +93,7 @@ func TestTier4Grows(t *testing.T) {
 
 	wider := f.rewrite(file, "again.yaml", "partitions: 4", "partitions: 8", "likes4-", "again-", "dead-", "dead8-")
 	f.do("start", "--target", wider)
-	cutover := f.command(t.Context(), append([]string{"migrate", "cutover", "--execute"}, f.flags...)...)
+	cutover := f.likectl.Command(t.Context(), append([]string{"migrate", "cutover", "--execute"}, f.flags...)...)
 	require.NoError(t, cutover.Start())
 	f.await("exists (select from likectl_migration where record->>'step' = 'mixed-new')")
 	require.NoError(t, f.servers[1].Kill())
@@ -121,9 +114,9 @@ func TestTier4Grows(t *testing.T) {
 	require.Positive(t, min(here, there))
 	require.Equal(t, len(p.ids)+1, here+there)
 	require.Contains(t, run(0, "key", "collect", "--dry-run", "-o", "json"), fmt.Sprintf(`"ids":%d,`, len(p.ids)+1+items))
-	backup, restored := filepath.Join(f.dir, "backup"), &fleet{t: t, dsn: newDatabase(t)}
+	backup, restored := filepath.Join(f.dir, "backup"), &fixture{t: t, dsn: newDatabase(t)}
 	run(0, "backup", backup)
-	tiertest.Likectl(t, f.bin, f.env, "restore", backup, "--dsn", restored.dsn, "--data", f.data(0))
+	f.likectl.Run(t, "restore", backup, "--dsn", restored.dsn, "--data", f.data(0))
 	require.Equal(t, here+there, restored.number(rows+" join text_ids on key_number = item_id where level = 3"))
 	t.Log(run(0, "slots", "spread", "--undo"))
 	require.Equal(t, []int{here + there, 0}, []int{f.number(rows), second.number(rows)})
@@ -132,14 +125,15 @@ func TestTier4Grows(t *testing.T) {
 
 func TestANewWideServiceHasAlignedSlots(t *testing.T) {
 	longtest.Only(t, "migrate")
-	f := newFleet(t)
-	f.dsn, f.env = newDatabase(t), slices.DeleteFunc(f.env, setsPartitions)
+	f := newFixture(t)
+	f.dsn = newDatabase(t)
+	f.likectl.Env = slices.DeleteFunc(f.likectl.Env, setsPartitions)
 	text, err := os.ReadFile(f.config(4))
 	require.NoError(t, err)
 	wide := strings.Replace(string(text), "kafka: {", "kafka: {partitions: 512, ", 1)
 	file := f.write("two.yaml", strings.Replace(wide, fmt.Sprintf("dsn: %q", f.dsn), fmt.Sprintf("clusters: [{dsn: %q}, {dsn: %q}]", f.dsn, newDatabase(t)), 1))
 	f.serve("-c", file)
-	_, out := f.try("slots", "list", "-c", file)
+	_, out := f.likectl.Try(t.Context(), "slots", "list", "-c", file)
 	require.Contains(t, out, "1-255/2")
 	startLoad(f).finish()
 }

@@ -66,7 +66,7 @@ func TestPlanRefusesAndChangesNothing(t *testing.T) {
 
 // At night it goes through a pooler.
 func TestFence(t *testing.T) {
-	f := newFleet(t)
+	f := newFixture(t)
 	server := containers.SharedPostgres(t)
 	if f.dsn = newDatabase(t); longtest.Pick(false, true) {
 		f.dsn = containers.StartPgBouncer(t, server.Addr(), 10).Through(t, f.dsn)
@@ -112,8 +112,7 @@ func TestFence(t *testing.T) {
 	// Without the new file it does not start.
 	require.NoError(t, f.servers[1].Stop())
 	require.NoError(t, os.Remove(f.config(2)))
-	code, out := f.try("serve", "-c", f.config(1), "--data", f.data(1), "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0")
-	require.Equal(t, 2, code, out)
+	out := f.likectl.Expect(t, 2, "serve", "-c", f.config(1), "--data", f.data(1), "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0")
 	require.Contains(t, out, "has been migrated to tier 2")
 }
 
@@ -122,12 +121,12 @@ func TestStoppedService(t *testing.T) {
 	f := embedded(t, 3)
 	l := startLoad(f)
 	l.more()
-	l.stop()
+	l.traffic.Stop()
 	require.NoError(t, f.servers[0].Kill()) // with likes in the log
 	f.flags = []string{"--data", f.data(0), "--embedded", "-c", f.write("tier3.yaml", "tier: 3\n")}
 	f.do("run", "--to", "1")
 	require.NoError(t, f.servers[0].Start(t.Context()))
 	l.settle()
-	require.Equal(t, http.StatusOK, l.must(0, "POST", "/v1/like", l.body(edge{loyal, 0}), "").status)
+	require.Equal(t, http.StatusOK, l.must(0, "POST", "/v1/like", l.body(edge{loyal, 0}), "").Status)
 	require.Equal(t, 1, l.tier())
 }

@@ -5,11 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +17,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
+	"likectl/testcontainers/fleet"
 )
 
 const (
@@ -37,12 +36,12 @@ type edge struct{ user, item int }
 // load is clients that like, unlike, view and read, and a model of their acknowledged writes. Each user has one
 // client, which sends one request after the other, each to any instance.
 type load struct {
-	f *fleet
+	f *fixture
 	// base is added to item ids, since tests share a Redis.
 	base int
 	// crashes: instances are killed, so a request without an answer is repeated.
 	crashes atomic.Bool
-	stop    func()
+	traffic *fleet.Traffic
 
 	mu       sync.Mutex
 	liked    map[edge]bool
@@ -57,37 +56,27 @@ type load struct {
 }
 
 type answer struct {
-	status  int
-	version string
-	stale   bool
-	Counts  map[string]json.Number
-	Liked   map[string]bool
-	Likers  []struct {
+	fleet.Response `json:"-"`
+
+	Counts map[string]json.Number
+	Liked  map[string]bool
+	Likers []struct {
 		User    string `json:"user_id"`
 		LikedAt string `json:"liked_at"`
 	}
-	text string
 }
 
 // call sends a request to one of the instances.
 func (l *load) call(ctx context.Context, instance int, method, path, body, version string) (a answer, err error) {
-	r, err := http.NewRequestWithContext(ctx, method, l.f.servers[instance%len(l.f.servers)].URL+path, strings.NewReader(body))
-	if err != nil {
-		return a, err
-	}
-	r.Header.Set("Authorization", "Bearer "+l.f.token)
+	var headers []string
 	if version != "" {
-		r.Header.Set("Like-Min-Version", version)
+		headers = []string{"Like-Min-Version", version}
 	}
-	resp, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return a, err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	text, err := io.ReadAll(resp.Body)
-	a = answer{status: resp.StatusCode, version: resp.Header.Get("Like-Version"), stale: resp.Header.Get("X-Stale-Data") != "", text: string(text)}
+	server := l.f.servers[instance%len(l.f.servers)]
+	api := fleet.Client{Token: l.f.token, HTTP: http.DefaultClient}
+	a.Response, err = api.Send(ctx, method, server.URL+path, body, headers...)
 	if err == nil && method == "GET" {
-		err = json.Unmarshal(text, &a)
+		err = json.Unmarshal([]byte(a.Body), &a)
 	}
 	return a, err
 }
@@ -102,8 +91,8 @@ func (l *load) must(instance int, method, path, body, version string) (a answer)
 			instance++
 			continue
 		}
-		if err != nil || a.status/100 != 2 {
-			l.fail("%s %s %s: %d %s %v", method, path, body, a.status, a.text, err)
+		if err != nil || a.Status/100 != 2 {
+			l.fail("%s %s %s: %d %s %v", method, path, body, a.Status, a.Body, err)
 		}
 		return a
 	}
@@ -133,16 +122,16 @@ func (l *load) countsOrStale(instance, item int, version string) (liked, views i
 	a := l.must(instance, "GET", fmt.Sprintf("/v1/count?item_id=%d&item_type=post&counter_types=likes,views", l.base+item), "", version)
 	n, _ := a.Counts["likes"].Int64()
 	v, _ := a.Counts["views"].Int64()
-	return int(n), int(v), a.stale
+	return int(n), int(v), a.Stale()
 }
 
 // startLoad gives the service its first data and starts the clients.
-func startLoad(f *fleet) *load {
+func startLoad(f *fixture) *load {
 	l := &load{f: f, base: 1 + rand.IntN(1<<40), liked: map[edge]bool{}, ever: map[edge]bool{}}
 	for item := range items {
 		e := edge{loyal, item}
 		if a := l.must(item, "POST", "/v1/like", l.body(e), ""); item == 0 {
-			l.version = a.version
+			l.version = a.Version()
 		}
 		l.liked[e], l.ever[e] = true, true
 	}
@@ -150,22 +139,17 @@ func startLoad(f *fleet) *load {
 	l.must(0, "POST", "/v1/like", l.body(edge{erased, 0}), "")
 	f.admin(0, "erase", "--user", fmt.Sprint(erased))
 	l.settle()
-	ctx, cancel := context.WithCancel(f.t.Context())
-	var clients sync.WaitGroup
+	l.traffic = fleet.NewTraffic(f.t)
 	for w := range writers + 1 {
 		rng := rand.New(rand.NewPCG(longtest.Seed(), uint64(w)))
-		clients.Go(func() {
-			for retry.Sleep(ctx, pause) == nil {
-				if w == writers {
-					l.read(rng)
-				} else {
-					l.write(rng, edge{1 + w*usersEach + rng.IntN(usersEach), rng.IntN(items)})
-				}
+		l.traffic.Repeat(pause, func(int) {
+			if w == writers {
+				l.read(rng)
+			} else {
+				l.write(rng, edge{1 + w*usersEach + rng.IntN(usersEach), rng.IntN(items)})
 			}
 		})
 	}
-	l.stop = func() { cancel(); clients.Wait() }
-	f.t.Cleanup(l.stop)
 	return l
 }
 
@@ -190,7 +174,7 @@ func (l *load) write(rng *rand.Rand, e edge) {
 	a := l.must(instance, method, "/v1/like", l.body(e), "")
 	l.locked(func() { l.liked[e], l.latencies = like, append(l.latencies, time.Since(began)) })
 	// What waits in a spool is not visible elsewhere.
-	if rng.IntN(4) == 0 && a.status == http.StatusOK && l.has(instance+1, e, a.version) != like {
+	if rng.IntN(4) == 0 && a.Status == http.StatusOK && l.has(instance+1, e, a.Version()) != like {
 		l.fail("%v: another instance does not show liked=%t to the holder of its version token", e, like)
 	}
 }
@@ -232,7 +216,7 @@ func (l *load) more() {
 	l.f.t.Helper()
 	done := func() (n int) { l.locked(func() { n = len(l.latencies) }); return n }
 	want := done() + 40
-	eventually(l.f.t, func() error {
+	fleet.Await(l.f.t, patience, func() error {
 		if done() < want {
 			return errors.New("the clients make no progress")
 		}
@@ -243,7 +227,7 @@ func (l *load) more() {
 // settle waits until every instance agrees with the oracle. No client may be running.
 func (l *load) settle() {
 	l.f.t.Helper()
-	eventually(l.f.t, func() error {
+	fleet.Await(l.f.t, patience, func() error {
 		require.Empty(l.f.t, l.failures[:min(len(l.failures), 5)])
 		for instance := range l.f.servers {
 			for item := range items {
@@ -276,17 +260,17 @@ func (l *load) finish() {
 	t := l.f.t
 	t.Helper()
 	l.more()
-	l.stop()
+	l.traffic.Stop()
 	l.settle()
 	for instance := range l.f.servers {
 		liked, _ := l.counts(instance, 0, l.version)
 		require.Equal(t, l.count(l.liked, 0), liked, "a version token of the first tier is valid")
 		a, err := l.call(t.Context(), instance, "POST", "/v1/like", l.body(edge{loyal, items}), "")
 		require.NoError(t, err)
-		require.Equal(t, http.StatusNotFound, a.status, "the private item stays private")
+		require.Equal(t, http.StatusNotFound, a.Status, "the private item stays private")
 		a, err = l.call(t.Context(), instance, "POST", "/v1/like", l.body(edge{erased, 0}), "")
 		require.NoError(t, err)
-		require.Equal(t, http.StatusForbidden, a.status, "the erased user stays erased")
+		require.Equal(t, http.StatusForbidden, a.Status, "the erased user stays erased")
 	}
 	l.f.admin(0, "reconcile", "--all", "--dry-run")
 	require.Empty(t, l.failures)

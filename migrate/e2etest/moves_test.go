@@ -10,7 +10,7 @@ import (
 )
 
 // step moves the service by one tier. It first tries a rollback after writes on the new tier.
-func step(f *fleet, l *load, from, to int) {
+func step(f *fixture, l *load, from, to int) {
 	target := f.to(to)
 	f.do("start", target...)
 	f.requireAt("prepared", from)
@@ -66,7 +66,7 @@ func TestServersUpAndDown(t *testing.T) {
 // Every move by itself, so that each ends with a comparison with the oracle.
 func TestEveryMove(t *testing.T) {
 	longtest.Only(t, "migrate")
-	for name, start := range map[string]func(*testing.T, int) *fleet{"embedded": embedded, "servers": onServers} {
+	for name, start := range map[string]func(*testing.T, int) *fixture{"embedded": embedded, "servers": onServers} {
 		for _, m := range [][2]int{{1, 2}, {2, 1}, {2, 3}, {3, 2}, {3, 4}, {4, 3}} {
 			t.Run(fmt.Sprintf("%s %d to %d", name, m[0], m[1]), func(t *testing.T) {
 				f := start(t, m[0])

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,22 +16,22 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 // narrow rewrites a configuration of tier 3 so that it names its 4 partitions, and returns its path.
-func (f *fleet) narrow(file string, oldNew ...string) string {
-	f.env = slices.DeleteFunc(f.env, setsPartitions)
+func (f *fixture) narrow(file string, oldNew ...string) string {
+	f.likectl.Env = slices.DeleteFunc(f.likectl.Env, setsPartitions)
 	return f.rewrite(file, "narrow.yaml", append(oldNew, "kafka: {", "kafka: {partitions: 4, ")...)
 }
 
 // widen returns the path of a copy of a narrow configuration, with a new topic.
-func (f *fleet) widen(file, topic string, partitions int) string {
+func (f *fixture) widen(file, topic string, partitions int) string {
 	return f.rewrite(file, topic+".yaml", "partitions: 4", fmt.Sprint("partitions: ", partitions), "likes3-", topic+"-", "dead-", "dead"+topic+"-")
 }
 
 // twoDatabases returns the replacement that adds a database to a configuration.
-func (f *fleet) twoDatabases() []string {
+func (f *fixture) twoDatabases() []string {
 	one := fmt.Sprintf("dsn: %q", f.dsn)
 	return []string{one, fmt.Sprintf("clusters: [{%s, slots: 0-127}, {dsn: %q, slots: 128-255}]", one, newDatabase(f.t))}
 }
@@ -49,7 +48,7 @@ create trigger stall before update on likectl_log for each row when (new.topic l
 // The old topic still has writes when the new one takes over.
 func TestTier3ChangesALaggingTopic(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newFixture(t)
 	f.dsn = newDatabase(t)
 	file := f.narrow(f.config(3))
 	f.serve("-c", file)
@@ -60,8 +59,7 @@ func TestTier3ChangesALaggingTopic(t *testing.T) {
 	require.Contains(t, f.migrate(2, "plan", "--target", f.widen(file, "likes3", 8)), "new names")
 	require.Contains(t, f.migrate(2, "plan", "--target", f.widen(file, "widest", 512)), "256")
 	f.do("start", "--target", wider)
-	code, out := f.try("dlq", "replay", "--dry-run=false", "-c", file)
-	require.Equal(t, 2, code, out)
+	out := f.likectl.Expect(t, 2, "dlq", "replay", "--dry-run=false", "-c", file)
 	require.Contains(t, out, "a migration is under way")
 
 	l := &load{f: f, base: int(time.Now().UnixMicro())}
@@ -69,20 +67,20 @@ func TestTier3ChangesALaggingTopic(t *testing.T) {
 	require.NoError(t, f.sql(stallOldTopic))
 	like := l.must(0, "POST", "/v1/like", l.body(kept), "")
 	l.must(0, "POST", "/v1/like", l.body(undone), "")
-	cutover := f.command(t.Context(), append([]string{"migrate", "cutover", "--execute"}, f.flags...)...)
+	cutover := f.likectl.Command(t.Context(), append([]string{"migrate", "cutover", "--execute"}, f.flags...)...)
 	require.NoError(t, cutover.Start())
 	f.await("exists (select from likectl_migration, likectl_peers where record->>'step' = 'mixed-new' and state->>'confirmed' = record->>'sequence')")
 
-	require.Equal(t, http.StatusOK, l.must(0, "DELETE", "/v1/like", l.body(undone), "").status)
+	require.Equal(t, http.StatusOK, l.must(0, "DELETE", "/v1/like", l.body(undone), "").Status)
 	f.await("exists (select from edges where not liked)") // the unlike has overtaken its like
-	require.True(t, l.has(0, kept, like.version))
+	require.True(t, l.has(0, kept, like.Version()))
 	var exported strings.Builder
-	export := f.command(t.Context(), append([]string{"export"}, f.flags...)...)
+	export := f.likectl.Command(t.Context(), append([]string{"export"}, f.flags...)...)
 	export.Stdout = &exported
 	require.NoError(t, export.Start())
-	eventually(t, func() error {
+	fleet.Await(t, patience, func() error {
 		has := l.must(0, "GET", fmt.Sprintf("/v1/has_liked?user_id=%d&item_type=post&item_ids=%d", loyal, l.base), "", "")
-		if _, _, stale := l.countsOrStale(0, 0, ""); !stale || !has.stale {
+		if _, _, stale := l.countsOrStale(0, 0, ""); !stale || !has.Stale() {
 			return errors.New("reads that lack the old topic's like are not marked stale")
 		}
 		return nil
@@ -94,7 +92,7 @@ func TestTier3ChangesALaggingTopic(t *testing.T) {
 	require.NoError(t, f.sql("delete from stalled"))
 	require.NoError(t, errors.Join(export.Wait(), cutover.Wait()))
 	require.Contains(t, exported.String(), row, "an export waits for both topics")
-	liked, _ := l.counts(0, 0, like.version)
+	liked, _ := l.counts(0, 0, like.Version())
 	require.Equal(t, 1, liked)
 
 	// An append that was unconfirmed may reach the old topic after the new one has cached the count.
@@ -105,7 +103,7 @@ func TestTier3ChangesALaggingTopic(t *testing.T) {
 	before := f.number(epoch)
 	require.Regexp(t, `(?s)tier 3, topic likes3-\S+ -> wider-.*with topic wider-`, f.migrate(0, "finish", "--execute"))
 	require.Greater(t, f.number(epoch), before, "cached counts are outdated")
-	eventually(t, func() error {
+	fleet.Await(t, patience, func() error {
 		if liked, _ := l.counts(0, 1, ""); liked != 1 {
 			return errors.New("the cached count lacks the old topic's last like")
 		}
@@ -114,12 +112,10 @@ func TestTier3ChangesALaggingTopic(t *testing.T) {
 	require.Empty(t, l.failures)
 
 	for _, args := range [][]string{{"slots", "move", "--slots", "0", "--to", "0"}, {"dlq", "replay", "--dry-run=false"}} {
-		code, out = f.try(append(args, "-c", file)...)
-		require.Equal(t, 2, code, out)
+		out = f.likectl.Expect(t, 2, append(args, "-c", file)...)
 		require.Contains(t, out, "has closed topic likes3-")
 	}
-	code, out = f.try("dlq", "replay", "--dry-run=false", "-c", f.rewrite(wider, "old-letters.yaml", "deadwider-", "dead-"))
-	require.Zero(t, code, out)
+	f.likectl.Expect(t, 0, "dlq", "replay", "--dry-run=false", "-c", f.rewrite(wider, "old-letters.yaml", "deadwider-", "dead-"))
 
 	require.NoError(t, os.Remove(wider))
 	refusesLikesAfterBlindStart(t, l, file)
@@ -131,14 +127,11 @@ func refusesLikesAfterBlindStart(t *testing.T, l *load, old string) {
 	f, database := l.f, containers.SharedPostgres(t).Addr()
 	proxy := containers.NewProxy(t, database)
 	proxy.Down(t)
-	data := t.TempDir()
-	secret, err := os.ReadFile(filepath.Join(f.data(0), "secret"))
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(data, "secret"), secret, 0o600))
-	s := tiertest.NewServer(t, f.bin, f.env, "-c", f.rewrite(old, "blind.yaml", database, proxy.Addr()), "--data", data)
+	data := fleet.SecretOf(t, f.data(0)).NewFolder(t)
+	s := f.likectl.NewServer(t, "-c", f.rewrite(old, "blind.yaml", database, proxy.Addr()), "--data", data)
 	f.servers = append(f.servers, s)
 	require.NoError(t, s.Launch())
-	eventually(t, func() error {
+	fleet.Await(t, patience, func() error {
 		_, err := l.call(t.Context(), 1, "GET", "/healthz", "", "")
 		return err
 	})
@@ -147,7 +140,7 @@ func refusesLikesAfterBlindStart(t *testing.T, l *load, old string) {
 	require.Never(t, func() bool {
 		like, _ := l.call(t.Context(), 1, "POST", "/v1/like", l.body(edge{loyal, 2}), "")
 		view, _ := l.call(t.Context(), 1, "POST", "/v1/view", l.body(edge{loyal, 2}), "")
-		return like.status/100 == 2 || view.status/100 == 2
+		return like.Status/100 == 2 || view.Status/100 == 2
 	}, 3*time.Second, 100*time.Millisecond, "a write to the closed topic is lost")
 }
 
@@ -157,8 +150,9 @@ func TestKilledWhileTier3Grows(t *testing.T) {
 	for i, step := range []migrate.Step{migrate.Starting, migrate.Copying, migrate.Prepared, migrate.MixedOld, migrate.MixedNew, migrate.Switched, migrate.Closing} {
 		place := []string{"before leaving ", "before following "}[(i+int(longtest.Seed()%2))%2] + string(step)
 		t.Run(place, func(t *testing.T) {
-			f := newFleet(t)
-			f.bin, f.dsn = tiertest.Build(t, "killpoints"), newDatabase(t)
+			f := newFixture(t)
+			f.likectl.Bin = fleet.Build(t, "killpoints")
+			f.dsn = newDatabase(t)
 			file := f.narrow(f.config(3), f.twoDatabases()...)
 			f.serve("-c", file)
 			f.serve("-c", file)
@@ -177,7 +171,7 @@ func TestChangesWhileTier3Grows(t *testing.T) {
 	file := p.narrow(p.file(3), p.twoDatabases()...)
 	first, second := p.widen(file, "first", 8), p.widen(file, "second", 8)
 	move := func(file, slots, to string) func() {
-		return func() { tiertest.Likectl(t, p.bin, p.env, "slots", "move", "--slots", slots, "--to", to, "-c", file) }
+		return func() { p.likectl.Run(t, "slots", "move", "--slots", slots, "--to", to, "-c", file) }
 	}
 	for range 2 {
 		p.launch("-c", file)
@@ -189,7 +183,7 @@ func TestChangesWhileTier3Grows(t *testing.T) {
 }
 
 // rewrite writes a copy of a file with some texts replaced, and returns its path.
-func (f *fleet) rewrite(from, name string, oldNew ...string) string {
+func (f *fixture) rewrite(from, name string, oldNew ...string) string {
 	text, err := os.ReadFile(from)
 	require.NoError(f.t, err)
 	return f.write(name, strings.NewReplacer(oldNew...).Replace(string(text)))

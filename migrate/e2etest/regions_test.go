@@ -10,13 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/longtest"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 // region returns the load's view of an embedded region, whose address the server has logged.
 func (l *load) region(name string) *load {
 	var found [][]string
-	eventually(l.f.t, func() error {
+	fleet.Await(l.f.t, patience, func() error {
 		log, err := l.f.servers[0].Log()
 		if found = regexp.MustCompile(`region started.*`+name+`.*api\W+([\d.:]+)`).FindAllStringSubmatch(log, -1); found == nil {
 			return errors.New("the log does not name " + name)
@@ -24,7 +24,7 @@ func (l *load) region(name string) *load {
 		return err
 	})
 	f := *l.f
-	f.servers = []*tiertest.Server{{URL: "http://" + found[len(found)-1][1]}}
+	f.servers = []*fleet.Server{{URL: "http://" + found[len(found)-1][1]}}
 	return &load{f: &f, base: l.base}
 }
 
@@ -101,8 +101,7 @@ func TestEmbeddedRegionsComeAndGo(t *testing.T) {
 	f.flags = f.flags[:2]
 	for _, tier := range []int{4, 5, 2} {
 		f.do("run", f.to(tier)...)
-		code, out := f.try("export", "--data", f.data(0))
-		require.Zero(t, code, out)
+		out := f.likectl.Expect(t, 0, "export", "--data", f.data(0))
 		require.Equal(t, l.total(), strings.Count(out, ",post"), "tier %d", tier)
 	}
 }

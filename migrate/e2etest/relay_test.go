@@ -3,12 +3,8 @@ package e2etest
 import (
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,19 +16,15 @@ import (
 	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers/tiertest"
 )
 
 // tier returns the one that the first instance's metrics name.
 func (l *load) tier() int {
-	resp, err := http.Get(l.f.servers[0].AdminURL + "/metrics")
+	tier, err := fleet.Metric(l.f.t.Context(), l.f.servers[0].AdminURL, "likectl_tier")
 	require.NoError(l.f.t, err)
-	defer func() { _ = resp.Body.Close() }()
-	text, err := io.ReadAll(resp.Body)
-	require.NoError(l.f.t, err)
-	n, err := strconv.Atoi(regexp.MustCompile(`(?m)^likectl_tier (\d)`).FindStringSubmatch(string(text))[1])
-	require.NoError(l.f.t, err)
-	return n
+	return int(tier)
 }
 
 // seed imports n likes of users from first on, and adds those on watched items to the model.
@@ -50,8 +42,8 @@ func (l *load) seed(n, first int, item func(i int) int) {
 }
 
 // copying waits until the backfill has come further than it was, and returns how far.
-func (f *fleet) copying(than int64) (done int64) {
-	eventually(f.t, func() error {
+func (f *fixture) copying(than int64) (done int64) {
+	fleet.Await(f.t, patience, func() error {
 		if p := f.status().Record.Progress; p.Work == "copying edges" && p.Done > than {
 			done = p.Done
 			return nil
@@ -71,7 +63,7 @@ func TestSlowBackfill(t *testing.T) {
 	others := longtest.Pick(1000, 30_000) // the in-process Redis takes only about a thousand likes a second
 	l.seed(200, 2000, func(int) int { return 0 })
 	l.seed(others, 10_000, func(i int) int { return items + 1 + i })
-	start := f.command(t.Context(), append([]string{"migrate", "start", "--to", "4", "--max-rate", "10", "--execute"}, f.flags...)...)
+	start := f.likectl.Command(t.Context(), append([]string{"migrate", "start", "--to", "4", "--max-rate", "10", "--execute"}, f.flags...)...)
 	require.NoError(t, start.Start())
 	done := f.copying(0)
 	require.NoError(t, start.Process.Kill())
@@ -116,8 +108,7 @@ func TestVerifyFindsWhatIsInjected(t *testing.T) {
 	l.seed(10, 3000, func(int) int { return 1 })
 	f.admin(0, "reconcile", "--all")
 	require.Contains(t, f.admin(2, "merge-users", "--from", "2001", "--into", "2002"), "during a migration")
-	code, out := f.try(append([]string{"import", f.write("one.csv", "user_id,item_id,item_type\n1,1,post\n")}, f.flags...)...)
-	require.Equal(t, 2, code, out)
+	out := f.likectl.Expect(t, 2, append([]string{"import", f.write("one.csv", "user_id,item_id,item_type\n1,1,post\n")}, f.flags...)...)
 	require.Contains(t, out, "--admin")
 	f.migrate(0, "verify")
 	f.do("run")
@@ -180,7 +171,7 @@ func TestEveryWritePathEmbedded(t *testing.T) {
 	require.Equal(t, 2, strings.Count(out, "there is an extra edge in tier 4"), out)
 	f.migrate(4, "cutover", "--execute")
 	f.requireAt("prepared", 3)
-	l.stop() // a count that is being written cannot be compared at tier 4
+	l.traffic.Stop() // a count that is being written cannot be compared at tier 4
 	f.do("verify", "--repair")
 	f.do("run")
 	f.requireAt("finished", 4)

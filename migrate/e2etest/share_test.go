@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/longtest"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 // importLikes adds n likes, each of a new user and a new item.
@@ -26,10 +26,10 @@ func (p *product) importLikes(n int) {
 }
 
 // sharing runs a step, in which no instance may do more than 35 % of each kind of work.
-func (f *fleet) sharing(step func(), kinds ...string) {
+func (f *fixture) sharing(step func(), kinds ...string) {
 	f.t.Helper()
 	logs := func() []string {
-		return tables.Map(f.servers, func(s *tiertest.Server) string {
+		return tables.Map(f.servers, func(s *fleet.Server) string {
 			log, err := s.Log()
 			require.NoError(f.t, err)
 			return log
@@ -51,15 +51,15 @@ func (f *fleet) sharing(step func(), kinds ...string) {
 }
 
 // background starts a subcommand that waits for the migration.
-func (f *fleet) background(args ...string) (stop func()) {
-	cmd := f.command(f.t.Context(), slices.Concat([]string{"migrate"}, args, f.flags)...)
+func (f *fixture) background(args ...string) (stop func()) {
+	cmd := f.likectl.Command(f.t.Context(), slices.Concat([]string{"migrate"}, args, f.flags)...)
 	cmd.Stdout, cmd.Stderr = f.t.Output(), f.t.Output()
 	require.NoError(f.t, cmd.Start())
 	return func() { _, _ = cmd.Process.Kill(), cmd.Wait() } // it may have ended
 }
 
 // awaitCheckpoint waits for a checkpoint's field to meet a condition in SQL.
-func (f *fleet) awaitCheckpoint(name, field, condition string) {
+func (f *fixture) awaitCheckpoint(name, field, condition string) {
 	f.t.Helper()
 	f.await(fmt.Sprintf("exists (select from likectl_migration where record->'checkpoints'->'%s'->>'%s' %s)", name, field, condition))
 }
@@ -67,7 +67,8 @@ func (f *fleet) awaitCheckpoint(name, field, condition string) {
 func fourInstances(t *testing.T, tier int) *product {
 	longtest.Only(t, "backfills")
 	p := newProduct(t)
-	p.dsn, p.env = newDatabase(t), append(p.env, "LIKECTL_HTTP_REQUEST_TIMEOUT=15s")
+	p.dsn = newDatabase(t)
+	p.likectl.Env = append(p.likectl.Env, "LIKECTL_HTTP_REQUEST_TIMEOUT=15s")
 	file := p.file(tier)
 	for range 4 {
 		p.launch("-c", file)
@@ -120,12 +121,11 @@ func TestInstancesShareAJoin(t *testing.T) {
 		region("home", p.dsn, containers.SharedRedis(t).Addr(), containers.SharedKafka(t).Addr(), "likes")+
 		region("far", containers.SharedPostgres(t).Database(t), containers.StartRedis(t).Addr(), containers.StartKafka(t).Addr(), "far"))
 	far := []string{"-c", file, "--region", "far"}
-	tiertest.Likectl(t, p.bin, p.env, append([]string{"schema", "up"}, far...)...)
+	p.likectl.Run(t, append([]string{"schema", "up"}, far...)...)
 	p.sharing(func() {
 		defer p.background("start", "--target", file, "--execute")()
 		p.await("exists (select from likectl_migration where record->'progress'->>'waiting' like 'start the servers%')")
 	}, "far text_ids", "far views and shares", "far edges")
 	p.serve(far...)
-	code, out := p.try("regions", "verify", "-c", file, "--region", "home", "--grace", "1m")
-	require.Zero(t, code, out)
+	p.likectl.Expect(t, 0, "regions", "verify", "-c", file, "--region", "home", "--grace", "1m")
 }

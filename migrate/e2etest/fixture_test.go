@@ -1,40 +1,35 @@
 package e2etest
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"likectl/migrate"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers/tiertest"
 )
 
 // patience only ends hangs.
 const patience = 3 * time.Minute
 
-// fleet is a service and what is needed to move it.
-type fleet struct {
-	t    *testing.T
-	bin  string
-	dir  string
-	env  []string
-	dsn  string // "": embedded
-	name string
+// fixture is a service and what is needed to move it.
+type fixture struct {
+	t       *testing.T
+	likectl fleet.Program
+	dir     string
+	dsn     string // "": embedded
+	name    string
 	// again is a suffix for the topic name in configurations written from now on.
 	again   string
-	servers []*tiertest.Server
+	servers []*fleet.Server
 	token   string
 	// flags name the service to commands, as it was first started.
 	flags []string
@@ -50,15 +45,18 @@ func slow() []string {
 	}
 }
 
-func newFleet(t *testing.T) *fleet {
-	return &fleet{t: t, bin: tiertest.Build(t), dir: t.TempDir(), env: slow(), name: tiertest.NameOf(t)}
+func newFixture(t *testing.T) *fixture {
+	likectl := fleet.Program{Bin: fleet.Build(t), Env: slow(), Timeout: patience}
+	return &fixture{t: t, likectl: likectl, dir: t.TempDir(), name: tiertest.NameOf(t)}
 }
 
-func (f *fleet) data(instance int) string { return filepath.Join(f.dir, fmt.Sprint("data", instance)) }
+func (f *fixture) data(instance int) string {
+	return filepath.Join(f.dir, fmt.Sprint("data", instance))
+}
 
 // embedded starts a service in one process.
-func embedded(t *testing.T, tier int) *fleet {
-	f := newFleet(t)
+func embedded(t *testing.T, tier int) *fixture {
+	f := newFixture(t)
 	f.serve("--embedded", "--tier", fmt.Sprint(tier))
 	f.flags = []string{"--data", f.data(0), "--admin", f.servers[0].AdminURL}
 	return f
@@ -69,34 +67,31 @@ func newDatabase(t *testing.T) string {
 }
 
 // onServers starts two instances on real servers.
-func onServers(t *testing.T, tier int) *fleet {
-	f := newFleet(t)
+func onServers(t *testing.T, tier int) *fixture {
+	f := newFixture(t)
 	f.dsn = newDatabase(t)
 	f.start(tier)
 	return f
 }
 
-func (f *fleet) start(tier int) {
+func (f *fixture) start(tier int) {
 	file := f.config(tier)
 	f.serve("-c", file)
 	f.serve("-c", file)
 	f.flags = []string{"--data", f.data(0), "-c", file}
 }
 
-func (f *fleet) serve(args ...string) {
+func (f *fixture) serve(args ...string) {
 	data := f.data(len(f.servers))
 	if len(f.servers) > 0 {
-		secret, err := os.ReadFile(filepath.Join(f.data(0), "secret"))
-		require.NoError(f.t, err)
-		require.NoError(f.t, os.Mkdir(data, 0o700))
-		require.NoError(f.t, os.WriteFile(filepath.Join(data, "secret"), secret, 0o600))
+		fleet.SecretOf(f.t, f.data(0)).CreateFolder(f.t, data)
 	}
-	f.servers = append(f.servers, tiertest.StartServer(f.t, f.bin, f.env, append(args, "--data", data)...))
-	f.token = tiertest.Likectl(f.t, f.bin, nil, "token", "--user", "1", "--scope", "service", "--ttl", "2h", "--data", f.data(0))
+	f.servers = append(f.servers, f.likectl.Serve(f.t, append(args, "--data", data)...))
+	f.token = f.likectl.ServiceToken(f.t, f.data(0))
 }
 
 // config writes the configuration of a tier and returns its path.
-func (f *fleet) config(tier int) string {
+func (f *fixture) config(tier int) string {
 	text := fmt.Sprintf("tier: %d\npostgres: {dsn: %q}\n", tier, f.dsn)
 	if tier >= 2 {
 		text += fmt.Sprintf("redis: {addrs: [%q]}\n", containers.SharedRedis(f.t).Addr())
@@ -110,74 +105,48 @@ func (f *fleet) config(tier int) string {
 	}
 	file := f.write(fmt.Sprintf("tier%d.yaml", tier), text)
 	if tier >= 4 {
-		tiertest.Likectl(f.t, f.bin, f.env, "schema", "up", "-c", file)
+		f.likectl.Run(f.t, "schema", "up", "-c", file)
 	}
 	return file
 }
 
-func (f *fleet) write(name, text string) string {
-	file := filepath.Join(f.dir, name)
-	require.NoError(f.t, os.WriteFile(file, []byte(text), 0o600))
-	return file
-}
+func (f *fixture) write(name, text string) string { return fleet.WriteFile(f.t, f.dir, name, text) }
 
 // to returns the flags that name a tier as the target.
-func (f *fleet) to(tier int) []string {
+func (f *fixture) to(tier int) []string {
 	if f.dsn == "" {
 		return []string{"--to", fmt.Sprint(tier)}
 	}
 	return []string{"--target", f.config(tier)}
 }
 
-func (f *fleet) command(ctx context.Context, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, f.bin, args...)
-	cmd.Env = append(os.Environ(), f.env...)
-	return cmd
-}
-
-// try runs likectl and returns its exit code and all that it printed.
-func (f *fleet) try(args ...string) (int, string) {
-	ctx, cancel := context.WithTimeout(f.t.Context(), patience)
-	defer cancel()
-	out, err := f.command(ctx, args...).CombinedOutput()
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-		return exit.ExitCode(), string(out)
-	}
-	require.NoError(f.t, err)
-	return 0, string(out)
-}
-
 // migrate runs a subcommand, which must end with an exit code, and returns what it printed.
-func (f *fleet) migrate(want int, action string, args ...string) string {
+func (f *fixture) migrate(want int, action string, args ...string) string {
 	f.t.Helper()
-	code, out := f.try(append(append([]string{"migrate", action}, args...), f.flags...)...)
-	require.Equal(f.t, want, code, "migrate %s: %s", action, out)
-	return out
+	return f.likectl.Expect(f.t, want, append(append([]string{"migrate", action}, args...), f.flags...)...)
 }
 
 // do executes a subcommand, which must succeed.
-func (f *fleet) do(action string, args ...string) {
+func (f *fixture) do(action string, args ...string) {
 	f.t.Helper()
 	f.migrate(0, action, append(args, "--execute")...)
 }
 
 // admin runs another command through the first instance.
-func (f *fleet) admin(want int, args ...string) string {
+func (f *fixture) admin(want int, args ...string) string {
 	f.t.Helper()
-	code, out := f.try(append(args, "--admin", f.servers[0].AdminURL, "--data", f.data(0))...)
-	require.Equal(f.t, want, code, "%s: %s", args, out)
-	return out
+	return f.likectl.Expect(f.t, want, append(args, "--admin", f.servers[0].AdminURL, "--data", f.data(0))...)
 }
 
-func (f *fleet) status() (s migrate.Status) {
+func (f *fixture) status() (s migrate.Status) {
 	f.t.Helper()
-	out := tiertest.Likectl(f.t, f.bin, f.env, append([]string{"migrate", "status", "-o", "json"}, f.flags...)...)
+	out := f.likectl.Run(f.t, append([]string{"migrate", "status", "-o", "json"}, f.flags...)...)
 	require.NoError(f.t, json.NewDecoder(strings.NewReader(out)).Decode(&s))
 	return s
 }
 
 // requireAt demands a phase, and that every instance serves a tier.
-func (f *fleet) requireAt(phase string, tier int) {
+func (f *fixture) requireAt(phase string, tier int) {
 	f.t.Helper()
 	s := f.status()
 	require.Equal(f.t, phase, s.Phase)
@@ -188,23 +157,4 @@ func (f *fleet) requireAt(phase string, tier int) {
 }
 
 // sql runs statements as an administrator would.
-func (f *fleet) sql(statements string) error {
-	conn, err := pgx.Connect(f.t.Context(), f.dsn)
-	require.NoError(f.t, err)
-	defer func() { _ = conn.Close(f.t.Context()) }()
-	_, err = conn.Exec(f.t.Context(), statements)
-	return err
-}
-
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for began := time.Now(); ; <-tick.C {
-		err := check()
-		if err == nil {
-			return
-		}
-		require.Less(t, time.Since(began), patience, "%v", err)
-	}
-}
+func (f *fixture) sql(statements string) error { return fleet.SQL(f.t, f.dsn, statements) }
