@@ -7,71 +7,59 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/longtest"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 // outage is a service with text ids whose home region has its own Postgres and Kafka, to be killed.
 type outage struct {
-	*fleet
+	*federation
 	t        *testing.T
 	postgres *containers.Postgres
 	mirrors  []*containers.Container
 
-	mu       sync.Mutex
-	liked    map[[2]string]bool // by user and item
-	accepted int                // responses 202
-	refused  []string
+	record   fleet.Record
+	accepted atomic.Int64 // responses 202
 }
 
 const textIDs = "ids: {users: text, items: text}\nerase: {api: true}\nlimits: {enabled: false}\n"
 
 func newOutage(t *testing.T) *outage {
-	o := &outage{fleet: &fleet{bin: tiertest.Build(t), name: tiertest.NameOf(t)}, t: t, postgres: containers.StartPostgres(t), liked: map[[2]string]bool{}}
-	var err error
-	o.secret, err = datadir.Secret(filepath.Join(t.TempDir(), "data"))
-	require.NoError(t, err)
+	o := &outage{federation: emptyFederation(t), t: t, postgres: containers.StartPostgres(t), record: fleet.Record{Spools: true}}
 	for _, name := range names {
 		o.regions = append(o.regions, o.newRegion(t, name, containers.StartKafka(t), containers.SharedCassandra(t).Addr(), "datacenter1"))
 	}
 	o.regions[0].Postgres = []config.Secret{config.Secret(o.postgres.Database(t))}
-	o.token = tiertest.Likectl(t, o.bin, nil, "token", "--user", "1", "--scope", "service", "--ttl", "2h", "--data", o.regions[0].data)
+	o.token = o.likectl.ServiceToken(t, o.regions[0].data)
 	return o
 }
 
 // file writes the one configuration of some regions.
 func (o *outage) file(regions ...*region) string {
-	text, path := "tier: 5"+fmt.Sprintf(common, o.name, "", "", "", "")+textIDs+"regions:\n", filepath.Join(o.t.TempDir(), "tier5.yaml")
+	text := "tier: 5" + fmt.Sprintf(common, o.name, "", "", "", "") + textIDs + "regions:\n"
 	for _, r := range regions {
 		text += fmt.Sprintf("  - {name: %s, postgres: [%q], redis: %q, kafka: %q, cassandra: %q, keyspace: %s}\n", r.Name, r.Postgres[0].Reveal(), r.Redis, r.Kafka, r.Cassandra, r.Keyspace)
 	}
-	require.NoError(o.t, os.WriteFile(path, []byte(text), 0o600))
-	return path
+	return fleet.TempFile(o.t, "tier5.yaml", text)
 }
 
 // run runs a command once.
 func (o *outage) run(want int, file string, args ...string) string {
 	o.t.Helper()
-	ctx, cancel := context.WithTimeout(o.t.Context(), patience)
-	defer cancel()
-	code, out := o.likectl(ctx, &region{file: file}, args...)
-	require.Equal(o.t, want, code, "%v: %s", args, out)
+	likectl := o.likectl
+	likectl.Timeout = patience
+	out := likectl.Expect(o.t, want, append(args, "-c", file)...)
 	o.t.Logf("%s likectl %v\n%s", time.Now().Format(time.TimeOnly), args, out)
 	return out
 }
@@ -83,7 +71,7 @@ func (o *outage) restartMirrors(file string, each ...[]string) {
 	}
 	o.mirrors = nil
 	for _, flags := range each {
-		properties := tiertest.Likectl(o.t, o.bin, nil, append([]string{"regions", "mirror-config", "-c", file}, flags...)...)
+		properties := o.likectl.Run(o.t, append([]string{"regions", "mirror-config", "-c", file}, flags...)...)
 		o.mirrors = append(o.mirrors, containers.StartMirrorMaker(o.t, properties))
 	}
 }
@@ -103,7 +91,7 @@ func (o *outage) migrate(flags []string, instructions ...instruction) {
 func (o *outage) follow(args []string, instructions ...instruction) {
 	ctx, cancel := context.WithTimeout(o.t.Context(), 2*patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, o.bin, args...)
+	cmd := o.likectl.Command(ctx, args...)
 	out, err := cmd.StdoutPipe()
 	cmd.Stderr = cmd.Stdout
 	require.NoError(o.t, errors.Join(err, cmd.Start()))
@@ -122,7 +110,7 @@ func (o *outage) add(r *region, from, to string) {
 	o.run(0, to, "schema", "up", "--region", r.Name)
 	o.migrate([]string{"-c", from, "--target", to},
 		instruction{"likectl serve -c " + to + " --region " + r.Name, func() {
-			r.server = tiertest.NewServer(o.t, o.bin, nil, "-c", to, "--region", r.Name, "--data", r.data)
+			r.server = o.likectl.NewServer(o.t, "-c", to, "--region", r.Name, "--data", r.data)
 			o.start(r)
 		}},
 		instruction{"--to " + r.Name, func() { o.restartMirrors(to, nil) }})
@@ -134,75 +122,63 @@ func (o *outage) start(r *region) {
 	o.answers(o.t, http.StatusOK, http.MethodGet, r.server.URL+"/readyz", "")
 }
 
-func likeOf(user, item string) string {
-	return fmt.Sprintf(`{"user_id":%q,"item_id":%q,"item_type":"post"}`, user, item)
-}
+func likeOf(user, item string) string { return fleet.Edge{User: user, Item: item}.JSON() }
 
 // like sends one like or unlike, without retrying, and records it.
 func (o *outage) like(r *region, method, user, item string) {
-	status, text, err := o.call(o.t.Context(), method, r.server.URL+"/v1/like", likeOf(user, item))
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.liked[[2]string{user, item}] = method == http.MethodPost; status == http.StatusAccepted {
-		o.accepted++
-	} else if status != http.StatusOK {
-		o.refused = append(o.refused, fmt.Sprint(time.Now().Format(time.TimeOnly), r.Name, status, text, err))
+	api := fleet.Client{Token: o.token}
+	sent := o.record.Write(o.t.Context(), api, method, r.server.URL, fleet.Edge{User: user, Item: item})
+	if sent.Status == http.StatusAccepted {
+		o.accepted.Add(1)
 	}
 }
 
 // traffic has new users like new items, and some of them unlike, until stop is called.
 func (o *outage) traffic(r *region) (stop func()) {
-	ctx, cancel := context.WithCancel(o.t.Context())
-	var client sync.WaitGroup
-	client.Go(func() {
-		for n := 0; retry.Sleep(ctx, 500*time.Millisecond) == nil; n++ {
-			user, item := fmt.Sprint(r.Name, "-", n), fmt.Sprint("story-", n/20)
-			if o.like(r, http.MethodPost, user, item); n%3 == 0 {
-				o.like(r, http.MethodDelete, user, item)
-			}
+	traffic := fleet.NewTraffic(o.t)
+	traffic.Repeat(500*time.Millisecond, func(n int) {
+		user, item := fmt.Sprint(r.Name, "-", n), fmt.Sprint("story-", n/20)
+		o.like(r, http.MethodPost, user, item)
+		if n%3 == 0 {
+			o.like(r, http.MethodDelete, user, item)
 		}
 	})
-	stop = func() { cancel(); client.Wait() }
-	o.t.Cleanup(stop)
-	return stop
+	return traffic.Stop
 }
 
 // get reads with the service's token.
 func (o *outage) get(r *region, path string, into any) (http.Header, error) {
-	req, err := http.NewRequestWithContext(o.t.Context(), http.MethodGet, r.server.URL+path, nil)
-	require.NoError(o.t, err)
-	req.Header.Set("Authorization", "Bearer "+o.token)
-	req.Close = true
-	resp, err := http.DefaultClient.Do(req)
+	api := fleet.Client{Token: o.token}
+	response, err := api.Send(o.t.Context(), http.MethodGet, r.server.URL+path, "")
 	if err != nil {
 		return nil, err
 	}
-	return resp.Header, errors.Join(json.NewDecoder(resp.Body).Decode(into), resp.Body.Close())
+	return response.Header, json.Unmarshal([]byte(response.Body), into)
 }
 
 func (o *outage) requireLate(r *region, want string) {
-	require.NoError(o.t, until(o.t.Context(), func() error {
+	fleet.Await(o.t, patience, func() error {
 		header, err := o.get(r, "/v1/count?item_type=post&item_id=owned", new(any))
 		if late := header.Get("Like-Late-Regions"); late != want {
 			return fmt.Errorf("late in %s: %q, want %q", r.Name, late, want)
 		}
 		return err
-	}))
+	})
 }
 
 // requireOracle compares every item's count and likers with the acknowledged requests.
 func (o *outage) requireOracle(in ...*region) {
-	require.Empty(o.t, o.refused)
+	require.Empty(o.t, o.record.Failed())
 	likers := map[string][]string{}
-	for edge, liked := range o.liked {
+	for edge, liked := range o.record.Edges() {
 		if liked {
-			likers[edge[1]] = append(likers[edge[1]], edge[0])
+			likers[edge.Item] = append(likers[edge.Item], edge.User)
 		}
 	}
 	for item, want := range likers {
 		slices.Sort(want)
 		for _, r := range in {
-			require.NoError(o.t, until(o.t.Context(), func() error {
+			fleet.Await(o.t, patience, func() error {
 				var got struct {
 					Counts struct{ Likes int }
 					Likers []map[string]string
@@ -214,10 +190,10 @@ func (o *outage) requireOracle(in ...*region) {
 					return errors.Join(err1, err2, fmt.Errorf("%s in %s: %d likes by %v, want %v", item, r.Name, got.Counts.Likes, users, want))
 				}
 				return nil
-			}))
+			})
 		}
 	}
-	o.t.Logf("%d edges equal the oracle in %d regions; %d requests got 202", len(o.liked), len(in), o.accepted)
+	o.t.Logf("%d edges equal the oracle in %d regions; %d requests got 202", len(o.record.Edges()), len(in), o.accepted.Load())
 }
 
 // restrict blocks a user, deletes an item and begins an erasure, all named after a time.
@@ -234,7 +210,7 @@ func TestFailover(t *testing.T) {
 	us, eu, ap := o.regions[0], o.regions[1], o.regions[2]
 	four, two, three := o.tier4(t, textIDs), o.file(us, eu), o.file(us, eu, ap)
 	o.run(0, four, "schema", "up")
-	us.server = tiertest.StartServer(t, o.bin, nil, "-c", four)
+	us.server = o.likectl.Serve(t, "-c", four)
 	o.answers(t, http.StatusOK, http.MethodPut, us.server.URL+"/v1/items", `{"item_type":"post","item_id":"owned","owner_id":"ann"}`)
 	o.like(us, http.MethodPost, "loyal", "owned")
 	o.restrict(us, "early")

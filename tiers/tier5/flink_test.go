@@ -25,6 +25,7 @@ import (
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 )
 
 // randomEvents returns likes, saves, reactions and their removals out of order, with ties and repeats, and
@@ -69,7 +70,7 @@ func globalCounts(ctx context.Context, dsn string) (map[store.Key]int64, error) 
 func TestFlinkAgreesWithTheAggregators(t *testing.T) {
 	longtest.Only(t, "flink")
 	dsn := containers.SharedPostgres(t).Database(t)
-	f := newFleet(t, 1, fmt.Sprintf("{writer: flink, dsn: %q}", dsn))
+	f := newFederation(t, 1, fmt.Sprintf("{writer: flink, dsn: %q}", dsn))
 	home, ctx := f.regions[0], t.Context()
 	f.expect(t, 0, home, "schema", "up")
 	f.serve(t, home, home.file)
@@ -111,7 +112,7 @@ func TestFlinkAgreesWithTheAggregators(t *testing.T) {
 		}
 	}
 	await := func(what string, done func() bool) {
-		require.NoError(t, until(ctx, func() error {
+		require.NoError(t, fleet.Until(ctx, patience, func() error {
 			if err := flink.Get(ctx, path+"/checkpoints", &checkpoints); err != nil || !done() {
 				var failures any
 				err = errors.Join(err, flink.Get(ctx, path+"/exceptions?maxExceptions=1", &failures))
@@ -146,7 +147,7 @@ func TestFlinkAgreesWithTheAggregators(t *testing.T) {
 	for k, n := range want {
 		require.Equal(t, n, here.Service.Counts(ctx, k.Counter, []likes.Item{k.Item}, nil)[0].N)
 	}
-	_ = until(ctx, func() error { // the assertion below shows the difference
+	_ = fleet.Until(ctx, patience, func() error { // the assertion below shows the difference
 		if got, err = globalCounts(ctx, dsn); err == nil && !maps.Equal(got, want) {
 			return errors.New("not yet")
 		}

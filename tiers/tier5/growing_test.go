@@ -1,14 +1,12 @@
 package tier5_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,12 +16,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/longtest"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 // growing is two regions under traffic, with text ids, change feeds and top lists.
@@ -32,15 +28,17 @@ type growing struct {
 	dir     string
 	servers map[*region]*containers.Postgres
 	members map[*region][]*member
+	sent    atomic.Int64
+
+	mu      sync.Mutex
 	views   map[string]int
 	private []string
 	failed  []error
-	sent    atomic.Int64
 }
 
 // member is an instance behind a balancer. Its number of changes is odd while it is down.
 type member struct {
-	*tiertest.Server
+	*fleet.Server
 	changes atomic.Int64
 }
 
@@ -48,7 +46,7 @@ const withLists = textIDs + "changes: {enabled: true}\ntop: {enabled: true}\n"
 
 func newGrowing(t *testing.T) *growing {
 	longtest.Only(t, "growing")
-	o := &outage{fleet: newFleet(t, 2, "{}"), t: t, liked: map[[2]string]bool{}}
+	o := &outage{federation: newFederation(t, 2, "{}"), t: t, record: fleet.Record{Spools: true}}
 	g := &growing{outage: o, dir: t.TempDir(), members: map[*region][]*member{}, views: map[string]int{}}
 	g.servers = map[*region]*containers.Postgres{}
 	for _, r := range g.regions {
@@ -61,7 +59,7 @@ func newGrowing(t *testing.T) *growing {
 
 // write writes the configuration with a number of partitions, always to the same path.
 func (g *growing) write(partitions int) string {
-	topic, path := g.name, filepath.Join(g.dir, fmt.Sprint(partitions, ".yaml"))
+	topic := g.name
 	if partitions != 8 {
 		topic += fmt.Sprint("-", partitions)
 	}
@@ -71,8 +69,7 @@ func (g *growing) write(partitions int) string {
 		text += fmt.Sprintf("  - {name: %s, postgres: [\"%s\"], redis: %q, kafka: %q, cassandra: %q, keyspace: %s}\n",
 			r.Name, strings.Join(tables.Map(r.Postgres, config.Secret.Reveal), `", "`), r.Redis, r.Kafka, r.Cassandra, r.Keyspace)
 	}
-	require.NoError(g.t, os.WriteFile(path, []byte(text), 0o600))
-	return path
+	return fleet.WriteFile(g.t, g.dir, fmt.Sprint(partitions, ".yaml"), text)
 }
 
 func (g *growing) addDatabase(r *region) {
@@ -80,9 +77,8 @@ func (g *growing) addDatabase(r *region) {
 }
 
 func (g *growing) addInstance(r *region, flags ...string) {
-	data := filepath.Join(g.t.TempDir(), "data")
-	require.NoError(g.t, errors.Join(os.Mkdir(data, 0o700), os.WriteFile(datadir.SecretIn(data), g.secret, 0o600)))
-	r.server = tiertest.NewServer(g.t, g.bin, nil, append(flags, "--data", data)...)
+	data := g.secret.NewFolder(g.t)
+	r.server = g.likectl.NewServer(g.t, append(flags, "--data", data)...)
 	g.start(r)
 	g.members[r] = append(g.members[r], &member{Server: r.server})
 }
@@ -104,14 +100,14 @@ func (g *growing) mirrorWith(flags ...string) {
 	if g.mirror != nil {
 		g.mirror.Kill(g.t)
 	}
-	properties := tiertest.Likectl(g.t, g.bin, nil, append([]string{"regions", "mirror-config"}, flags...)...)
+	properties := g.likectl.Run(g.t, append([]string{"regions", "mirror-config"}, flags...)...)
 	g.mirror = containers.StartMirrorMaker(g.t, properties)
 }
 
 // send repeats a request on a region's instances until one takes it. Every failure fails the test in the end, unless that
 // instance was killed.
 func (g *growing) send(r *region, method, path, body string) {
-	_ = until(g.t.Context(), func() error { // the failures are recorded
+	_ = fleet.Until(g.t.Context(), patience, func() error { // the failures are recorded
 		m := g.members[r][int(g.sent.Add(1))%len(g.members[r])]
 		before := m.changes.Load()
 		if before%2 == 1 {
@@ -124,7 +120,7 @@ func (g *growing) send(r *region, method, path, body string) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		if status == http.StatusAccepted {
-			g.accepted++
+			g.accepted.Add(1)
 		} else if status != http.StatusOK {
 			err = errors.Join(err, fmt.Errorf("%s %s %s in %s: %d %s", time.Now().Format(time.TimeOnly), method, path, r.Name, status, text))
 			g.failed = append(g.failed, err)
@@ -144,33 +140,27 @@ func (g *growing) visit(r *region, n int) {
 	g.send(r, http.MethodPut, "/v1/items", fmt.Sprintf(`{"item_type":"post","item_id":%q,"owner_id":"ann","visibility":"private"}`, secret))
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.liked[[2]string{user, item}], g.private = n%3 != 0, append(g.private, secret)
+	g.record.Acknowledge(fleet.Edge{User: user, Item: item}, n%3 != 0)
+	g.private = append(g.private, secret)
 	g.views[item]++
 }
 
 // visitors runs visits in some regions until stop is called.
 func (g *growing) visitors(in ...*region) (stop func()) {
-	ctx, cancel := context.WithCancel(g.t.Context())
-	var all sync.WaitGroup
+	traffic := fleet.NewTraffic(g.t)
 	first := int(g.sent.Load())
 	for _, r := range in {
-		all.Go(func() {
-			for n := first; retry.Sleep(ctx, 400*time.Millisecond) == nil; n++ {
-				g.visit(r, n)
-			}
-		})
+		traffic.Repeat(400*time.Millisecond, func(n int) { g.visit(r, first+n) })
 	}
-	stop = func() { cancel(); all.Wait() }
-	g.t.Cleanup(stop)
-	return stop
+	return traffic.Stop
 }
 
 // compareLists compares a region's change feed, top lists and views with the acknowledged requests.
 func (g *growing) compareLists(r *region) error {
 	want := map[string]map[string]int{"likes": {}, "views": g.views}
-	for edge, liked := range g.liked {
+	for edge, liked := range g.record.Edges() {
 		if liked {
-			want["likes"][edge[1]]++
+			want["likes"][edge.Item]++
 		}
 	}
 	type entry struct {
@@ -215,7 +205,7 @@ func (g *growing) compareLists(r *region) error {
 func (g *growing) requireAll(file string) {
 	g.requireOracle(g.regions...)
 	for _, r := range g.regions {
-		require.NoError(g.t, until(g.t.Context(), func() error { return g.compareLists(r) }))
+		fleet.Await(g.t, patience, func() error { return g.compareLists(r) })
 		for _, item := range g.private {
 			g.answers(g.t, http.StatusNotFound, http.MethodGet, r.server.URL+"/v1/count?item_type=post&item_id="+item, "")
 		}

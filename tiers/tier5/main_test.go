@@ -16,6 +16,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers"
 	"likectl/tiers/internal/logtier"
 )
@@ -33,17 +34,6 @@ var (
 	quiet = slog.New(slog.DiscardHandler)
 	names = []string{"us-west", "eu-west", "ap-south"}
 )
-
-// until asks again and again, until there is no error or patience ends.
-func until(ctx context.Context, ask func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
-		if err := ask(); err == nil || retry.Sleep(ctx, pause) != nil {
-			return err
-		}
-	}
-}
 
 // instance is a tier that runs in the test's own process.
 type instance struct {
@@ -82,7 +72,7 @@ func (n *instance) serve(tb testing.TB, cfg config.Config) {
 // in-process cache has an older value that is still fresh.
 func settle(ctx context.Context, all ...*instance) error {
 	wait := func(ok func(*instance, logtier.Lag) bool) error {
-		return until(ctx, func() error {
+		return fleet.Until(ctx, patience, func() error {
 			for _, n := range all {
 				lag, err := n.Service.(*logtier.Service).Lag(ctx) //nolint:forcetypeassert // as at every tier with a log
 				if err == nil && !ok(n, lag) {
@@ -100,7 +90,7 @@ func settle(ctx context.Context, all ...*instance) error {
 	}
 	applied := map[*instance]time.Time{} // by each region's own clock
 	for _, n := range all {
-		if err := until(ctx, func() (err error) { applied[n], err = n.stores.All.Now(ctx); return err }); err != nil {
+		if err := fleet.Until(ctx, patience, func() (err error) { applied[n], err = n.stores.All.Now(ctx); return err }); err != nil {
 			return err
 		}
 	}
@@ -108,7 +98,7 @@ func settle(ctx context.Context, all ...*instance) error {
 		return err
 	}
 	for _, n := range all {
-		if err := until(ctx, func() error { _, err := n.Flush(ctx); return err }); err != nil {
+		if err := fleet.Until(ctx, patience, func() error { _, err := n.Flush(ctx); return err }); err != nil {
 			return err
 		}
 	}
@@ -122,7 +112,7 @@ func apply(ctx context.Context, s likes.Service, ms ...likes.Mutation) ([]likes.
 		left[i] = i
 	}
 	var final error
-	err := until(ctx, func() (err error) {
+	err := fleet.Until(ctx, patience, func() (err error) {
 		some, again := make([]likes.Mutation, len(left)), []int(nil)
 		for n, i := range left {
 			some[n] = ms[i]

@@ -13,7 +13,7 @@ import (
 
 // mergeBeforeTheMirror merges a user and an item whose likes only the second region has. The
 // returned check runs once MirrorMaker has started.
-func mergeBeforeTheMirror(t *testing.T, f *fleet) (check func(*testing.T)) {
+func mergeBeforeTheMirror(t *testing.T, f *federation) (check func(*testing.T)) {
 	const guest, member, liked, from, into = firstUser + 50, firstUser + 51, 7050, 7051, 7052
 	home, other := f.regions[0], f.regions[1]
 	other.apply(t, op(likes.Set, guest, liked), op(likes.Set, member, from), view(from))
@@ -24,7 +24,7 @@ func mergeBeforeTheMirror(t *testing.T, f *fleet) (check func(*testing.T)) {
 	codes, outputs := make([]int, len(commands)), make([]string, len(commands))
 	var running sync.WaitGroup
 	for i, args := range commands {
-		running.Go(func() { codes[i], outputs[i] = f.likectl(t.Context(), home, args...) })
+		running.Go(func() { codes[i], outputs[i] = f.try(t.Context(), home, args...) })
 	}
 	f.answers(t, http.StatusNotFound, http.MethodGet, other.count(from), "")
 	return func(t *testing.T) {

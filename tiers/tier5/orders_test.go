@@ -21,6 +21,7 @@ import (
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers"
 	"likectl/tiers/tier5"
 	"likectl/tiers/tiertest"
@@ -116,7 +117,7 @@ func (w *world) read(region int, items []likes.Item, seen ...likes.Version) (s s
 	w.Helper()
 	service := w.regions[region].Service
 	for some := range slices.Chunk(items, likes.MaxRead) {
-		require.NoError(w, until(w.Context(), func() error {
+		require.NoError(w, fleet.Until(w.Context(), patience, func() error {
 			has, counts := service.Has(w.Context(), likes.Likes, 1, some, seen), service.Counts(w.Context(), likes.Likes, some, seen)
 			for i := range some {
 				if has[i].Err != nil || counts[i].Err != nil {

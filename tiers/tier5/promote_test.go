@@ -11,11 +11,11 @@ import (
 
 // The home region's server is killed and its database cut off. TestFailover adds MirrorMaker, traffic and a third region.
 func TestPromoteAfterTheLossOfHome(t *testing.T) {
-	f := newFleet(t, 2, "{}")
+	f := newFederation(t, 2, "{}")
 	const liked, hidden = 7201, 7202
 	home, other := f.regions[0], f.regions[1]
 	promote := func(want int, flags ...string) string {
-		code, out := f.likectl(t.Context(), other, append([]string{"regions", "promote", other.Name, "--execute"}, flags...)...)
+		code, out := f.try(t.Context(), other, append([]string{"regions", "promote", other.Name, "--execute"}, flags...)...)
 		require.Equal(t, want, code, out)
 		return out
 	}

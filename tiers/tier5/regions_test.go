@@ -23,6 +23,7 @@ import (
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers/tiertest"
 )
 
@@ -56,20 +57,20 @@ func hide(item int) string {
 // TestRegions takes a service of tier 4 to several regions with a real MirrorMaker 2 between them.
 // It is one story, because the servers take longer to start than the checks to run.
 func TestRegions(t *testing.T) {
-	story(t, newFleet(t, 2, fmt.Sprintf("{audit: true, dsn: %q}", containers.SharedPostgres(t).Database(t))))
+	story(t, newFederation(t, 2, fmt.Sprintf("{audit: true, dsn: %q}", containers.SharedPostgres(t).Database(t))))
 }
 
 func TestThreeDatacenters(t *testing.T) {
 	longtest.Only(t, "datacenters")
-	story(t, newFleet(t, 3, "{audit: true, keyspace: like_counts}"))
+	story(t, newFederation(t, 3, "{audit: true, keyspace: like_counts}"))
 }
 
-func story(t *testing.T, f *fleet) {
+func story(t *testing.T, f *federation) {
 	home, other := f.regions[0], f.regions[1]
 	step := func(name string, f func(*testing.T)) { require.True(t, t.Run(name, f), name) }
 
 	tier4 := f.tier4(t)
-	tiertest.Likectl(t, f.bin, nil, "schema", "up", "-c", tier4)
+	f.likectl.Run(t, "schema", "up", "-c", tier4)
 	f.serve(t, home, tier4)
 	home.apply(t, op(likes.Set, firstUser+10, oldItem), op(likes.Set, firstUser+11, oldItem), op(likes.Set, erasedEarly, oldItem), view(oldItem), view(oldItem))
 	f.answers(t, http.StatusOK, http.MethodPut, home.server.URL+"/v1/items", hide(privateItem))
@@ -86,7 +87,7 @@ func story(t *testing.T, f *fleet) {
 		require.Contains(t, f.expect(t, 0, r, "regions", "join"), "copied: edges 3, tallies 1, catalog rows 1, erasures 1")
 		require.Contains(t, f.expect(t, 0, r, "regions", "join"), "already joined")
 	}
-	api := tiertest.NewServer(t, f.bin, nil, "-c", other.file, "--roles", "api")
+	api := f.likectl.NewServer(t, "-c", other.file, "--roles", "api")
 	require.NoError(t, api.Launch())
 	require.Contains(t, f.answers(t, http.StatusServiceUnavailable, http.MethodGet, api.URL+"/readyz", ""), `"warming":true`, "nobody has counted yet")
 	require.NoError(t, api.Stop())
@@ -98,7 +99,7 @@ func story(t *testing.T, f *fleet) {
 	}
 	l := newLogs(topics...)
 	converge := func(ctx context.Context) error {
-		if err := until(ctx, func() error { return l.mirrored(ctx) }); err != nil {
+		if err := fleet.Until(ctx, patience, func() error { return l.mirrored(ctx) }); err != nil {
 			return err
 		}
 		return settle(ctx, instances...)
@@ -183,7 +184,7 @@ func story(t *testing.T, f *fleet) {
 
 		f.link.Up(t)
 		f.mirror.Start(t)
-		require.NoError(t, until(t.Context(), func() error { return l.mirrored(t.Context()) }))
+		fleet.Await(t, patience, func() error { return l.mirrored(t.Context()) })
 		caughtUp := time.Now()
 		for i := range busyItems {
 			counts(t, load.likes(i), likes.Likes, firstBusy+i, f.regions...)
@@ -204,7 +205,7 @@ func story(t *testing.T, f *fleet) {
 		}
 		require.NoError(t, converge(t.Context()))
 		require.Contains(t, f.expect(t, 4, home, "regions", "--sample", "100000"), "by 1 like")
-		require.NoError(t, json.Unmarshal([]byte(tiertest.Likectl(t, f.bin, nil, "regions", "verify", "--repair", "--grace", "0s", "--output", "json", "-c", home.file)), &found))
+		require.NoError(t, json.Unmarshal([]byte(f.likectl.Run(t, "regions", "verify", "--repair", "--grace", "0s", "--output", "json", "-c", home.file)), &found))
 		total := 0
 		for _, c := range found {
 			total += c.Missing
@@ -221,22 +222,22 @@ func story(t *testing.T, f *fleet) {
 		for _, r := range f.regions {
 			want = append(want, fmt.Sprintf(`{"region":%q,"count":%d,`, r.Name, n))
 		}
-		require.NoError(t, until(t.Context(), func() error {
+		fleet.Await(t, patience, func() error {
 			return contains(f.expect(t, 0, home, "audit", "--item", item, "--output", "json"), want...)
-		}))
+		})
 		t.Log(f.expect(t, 0, home, "audit", "--item", item))
 	})
 
 	step("doctor, regions and the metrics show the flows", func(t *testing.T) {
 		t.Log(f.expect(t, 0, home, "regions", "--sample", "100000"))
-		require.NoError(t, until(t.Context(), func() error {
-			_, out := f.likectl(t.Context(), home, "doctor")
+		fleet.Await(t, patience, func() error {
+			_, out := f.try(t.Context(), home, "doctor")
 			return contains(out, "OK    mirror eu-west -> us-west: a probe arrived")
-		}))
-		require.NoError(t, until(t.Context(), func() error {
+		})
+		fleet.Await(t, patience, func() error {
 			_, text, _ := f.call(t.Context(), http.MethodGet, other.server.AdminURL+"/metrics", "")
 			return contains(text, `likectl_mirror_lag_seconds{from="us-west"} 0.`, "\nlikectl_catalog_lag_seconds ")
-		}))
+		})
 	})
 
 	step("a region that is lost for good rejoins from empty", func(t *testing.T) {
@@ -312,9 +313,9 @@ func unmirrored(t *testing.T, n *instance, user, item int) {
 	t.Helper()
 	m := op(likes.Set, user, item)
 	m.Fixed = likes.ClockAt(time.Now(), 0)
-	require.NoError(t, until(t.Context(), func() error {
+	fleet.Await(t, patience, func() error {
 		return event.AppendTo(t.Context(), n.stores.Log, shard.Layout{Partitions: 8, Stripes: 4}, []likes.Mutation{m}, map[string]string{store.Mirrored: "lost"})
-	}))
+	})
 }
 
 // load is one client in each region, whose users like, unlike and view the busy items.
@@ -369,12 +370,12 @@ func (l *load) await(t *testing.T, more int64) time.Duration {
 	}
 	for n := range l.done {
 		want := from[n] + more
-		require.NoError(t, until(t.Context(), func() error {
+		fleet.Await(t, patience, func() error {
 			if l.done[n].Load() < want {
 				return fmt.Errorf("%s takes no likes", names[n])
 			}
 			return nil
-		}))
+		})
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

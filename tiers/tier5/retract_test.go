@@ -10,7 +10,7 @@ import (
 )
 
 // checkRetraction takes back, outside the home region, a like that the mirror may not have delivered yet.
-func (f *fleet) checkRetraction(t *testing.T) {
+func (f *federation) checkRetraction(t *testing.T) {
 	const bot, fan, item = firstUser + 60, firstUser + 61, 7060
 	home, other := f.regions[0], f.regions[1]
 	home.apply(t, op(likes.Set, bot, item), op(likes.Set, fan, item))

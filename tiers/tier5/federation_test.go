@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,7 +16,6 @@ import (
 
 	"likectl/pkg/client"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/store"
@@ -27,15 +24,17 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers"
 	"likectl/tiers/tiertest"
 )
 
-// fleet is regions on real servers. Each has a Kafka, a Redis and a real likectl of its own; they
+// federation is regions on real servers. Each has a Kafka, a Redis and a real likectl of its own; they
 // share a Postgres, by name. Three have a data centre of Cassandra each; fewer share one node.
-type fleet struct {
-	bin, name, token string
-	secret           []byte
+type federation struct {
+	likectl     fleet.Program
+	name, token string
+	secret      fleet.Secret
 	// global is the value of that key.
 	global string
 	// link is the way from a region to the databases of the others.
@@ -48,7 +47,7 @@ type region struct {
 	config.Region
 	file, data string
 	broker     *containers.Kafka
-	server     *tiertest.Server
+	server     *fleet.Server
 	client     *client.Client
 }
 
@@ -68,11 +67,15 @@ near: {fresh: 50ms}
 filter: {min_keys: 1000}
 `
 
-func newFleet(t *testing.T, regions int, global string) *fleet {
-	f := &fleet{bin: tiertest.Build(t), name: tiertest.NameOf(t), global: global, link: containers.NewProxy(t, containers.SharedPostgres(t).Addr())}
-	var err error
-	f.secret, err = datadir.Secret(filepath.Join(t.TempDir(), "data"))
-	require.NoError(t, err)
+// emptyFederation has no regions yet.
+func emptyFederation(t *testing.T) *federation {
+	return &federation{likectl: fleet.Program{Bin: fleet.Build(t)}, name: tiertest.NameOf(t), secret: fleet.SecretOf(t, t.TempDir())}
+}
+
+func newFederation(t *testing.T, regions int, global string) *federation {
+	f := emptyFederation(t)
+	f.global = global
+	f.link = containers.NewProxy(t, containers.SharedPostgres(t).Addr())
 	var nodes []*containers.Cassandra
 	datacenters := names
 	if regions == len(names) {
@@ -84,24 +87,22 @@ func newFleet(t *testing.T, regions int, global string) *fleet {
 		f.regions = append(f.regions, f.newRegion(t, name, containers.RegionKafka(t, i), nodes[i].Addr(), datacenters[i]))
 	}
 	f.configure(t)
-	f.token = tiertest.Likectl(t, f.bin, nil, "token", "--user", "1", "--scope", "service", "--ttl", "2h", "--data", f.regions[0].data)
+	f.token = f.likectl.ServiceToken(t, f.regions[0].data)
 	return f
 }
 
 // newRegion returns a region whose stores are empty.
-func (f *fleet) newRegion(t *testing.T, name string, broker *containers.Kafka, node, datacenter string) *region {
-	r := &region{broker: broker, data: filepath.Join(t.TempDir(), "data"), file: filepath.Join(t.TempDir(), "tier5.yaml"), Region: config.Region{
+func (f *federation) newRegion(t *testing.T, name string, broker *containers.Kafka, node, datacenter string) *region {
+	r := &region{broker: broker, data: f.secret.NewFolder(t), file: filepath.Join(t.TempDir(), "tier5.yaml"), Region: config.Region{
 		Name: name, Postgres: []config.Secret{config.Secret(containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp))},
 		Redis: []string{containers.StartRedis(t).Addr()}, Kafka: []string{broker.Addr()},
 		Cassandra: []string{node}, Datacenter: datacenter, Keyspace: "likes_" + tiertest.NameOf(t),
 	}}
-	require.NoError(t, os.Mkdir(r.data, 0o700))
-	require.NoError(t, os.WriteFile(datadir.SecretIn(r.data), f.secret, 0o600))
 	return r
 }
 
 // configure writes each region's file.
-func (f *fleet) configure(t *testing.T) {
+func (f *federation) configure(t *testing.T) {
 	for _, own := range f.regions {
 		text := fmt.Sprintf("tier: 5\nregion: %s\ndata: %s", own.Name, own.data) + fmt.Sprintf(common, f.name, "", "", "", "") +
 			"global: " + f.global + "\nregions:\n"
@@ -118,8 +119,8 @@ func (f *fleet) configure(t *testing.T) {
 	}
 }
 
-func (f *fleet) startMirror(t *testing.T) {
-	properties := tiertest.Likectl(t, f.bin, nil, "regions", "mirror-config", "-c", f.regions[0].file)
+func (f *federation) startMirror(t *testing.T) {
+	properties := f.likectl.Run(t, "regions", "mirror-config", "-c", f.regions[0].file)
 	for _, r := range longtest.Pick(f.regions, nil) { // start sooner, also after a kill; at night it runs as printed
 		properties += fmt.Sprintf("\n%[1]s.offset.storage.partitions=1\n%[1]s.status.storage.partitions=1\n%[1]s.session.timeout.ms=6000\n%[1]s.heartbeat.interval.ms=500", r.Name)
 	}
@@ -127,72 +128,58 @@ func (f *fleet) startMirror(t *testing.T) {
 }
 
 // tier4 returns the configuration that the first region had before there were regions.
-func (f *fleet) tier4(t *testing.T, more ...string) string {
-	r, file := f.regions[0], filepath.Join(t.TempDir(), "tier4.yaml")
+func (f *federation) tier4(t *testing.T, more ...string) string {
+	r := f.regions[0]
 	addrs := func(list []string) string { return fmt.Sprintf(", addrs: %q", list) }
 	text := strings.Join(more, "") + "tier: 4\ndata: " + r.data +
 		fmt.Sprintf(common, f.name, addrs(r.Kafka), addrs(r.Cassandra)+", keyspace: "+r.Keyspace+", datacenter: "+r.Datacenter, fmt.Sprintf(", dsn: %q", r.Postgres[0].Reveal()), addrs(r.Redis))
-	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
-	return file
+	return fleet.TempFile(t, "tier4.yaml", text)
 }
 
-// likectl runs a command with a region's configuration, and returns its exit code and all its output.
-func (f *fleet) likectl(ctx context.Context, r *region, args ...string) (int, string) {
-	cmd := exec.CommandContext(ctx, f.bin, append(args, "-c", r.file)...)
-	out, _ := cmd.CombinedOutput()
-	return cmd.ProcessState.ExitCode(), string(out)
+// try runs a command with a region's configuration, and returns its exit code and all its output.
+func (f *federation) try(ctx context.Context, r *region, args ...string) (int, string) {
+	return f.likectl.Try(ctx, append(args, "-c", r.file)...)
 }
 
 // expect retries a command until it exits with the given code.
-func (f *fleet) expect(t *testing.T, want int, r *region, args ...string) (out string) {
+func (f *federation) expect(t *testing.T, want int, r *region, args ...string) (out string) {
 	t.Helper()
-	require.NoError(t, until(t.Context(), func() error {
+	fleet.Await(t, patience, func() error {
 		var code int
-		if code, out = f.likectl(t.Context(), r, args...); code != want {
+		if code, out = f.try(t.Context(), r, args...); code != want {
 			return fmt.Errorf("likectl %v in %s ended with %d, want %d:\n%s", args, r.Name, code, want, out)
 		}
 		return nil
-	}))
+	})
 	return out
 }
 
-func (f *fleet) serve(t *testing.T, r *region, file string) {
+func (f *federation) serve(t *testing.T, r *region, file string) {
 	t.Helper()
-	r.server = tiertest.StartServer(t, f.bin, nil, "-c", file)
-	var err error
-	r.client, err = client.Open(t.Context(), client.Default(r.server.URL, client.Static(f.token)))
-	require.NoError(t, err)
-	t.Cleanup(r.client.Close)
+	r.server = f.likectl.Serve(t, "-c", file)
+	r.client = fleet.GoClient(t, r.server.URL, f.token)
 }
 
 // call sends a request, with the service's token unless it is a GET.
-func (f *fleet) call(ctx context.Context, method, url, body string) (int, string, error) {
-	req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
-	if err != nil {
-		return 0, "", err
+func (f *federation) call(ctx context.Context, method, url, body string) (int, string, error) {
+	var api fleet.Client
+	if method != http.MethodGet {
+		api.Token = f.token
 	}
-	if req.Close = true; method != http.MethodGet {
-		req.Header.Set("Authorization", "Bearer "+f.token)
-		req.Header.Set("Content-Type", "application/json")
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0, "", err
-	}
-	text, err := io.ReadAll(resp.Body)
-	return resp.StatusCode, string(text), errors.Join(err, resp.Body.Close())
+	response, err := api.Send(ctx, method, url, body)
+	return response.Status, response.Body, err
 }
 
 // answers requires that a request gets a status sooner or later, and returns the body.
-func (f *fleet) answers(t *testing.T, want int, method, url, body string) (text string) {
+func (f *federation) answers(t *testing.T, want int, method, url, body string) (text string) {
 	t.Helper()
-	require.NoError(t, until(t.Context(), func() (err error) {
+	fleet.Await(t, patience, func() (err error) {
 		var status int
 		if status, text, err = f.call(t.Context(), method, url, body); err == nil && status != want {
 			err = fmt.Errorf("%s %s: %d, want %d: %s", method, url, status, want, text)
 		}
 		return err
-	}))
+	})
 	return text
 }
 
@@ -200,12 +187,12 @@ func (f *fleet) answers(t *testing.T, want int, method, url, body string) (text 
 func counts(t *testing.T, want int64, c likes.Counter, item int, in ...*region) {
 	t.Helper()
 	for _, r := range in {
-		require.NoError(t, until(t.Context(), func() error {
+		fleet.Await(t, patience, func() error {
 			if got := r.client.Counts(t.Context(), c, []likes.Item{post(item)}, nil)[0]; got.Err != nil || got.N != want {
 				return fmt.Errorf("%v of item %d in %s: %+v, want %d", c, item, r.Name, got, want)
 			}
 			return nil
-		}))
+		})
 	}
 }
 
