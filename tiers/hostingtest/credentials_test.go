@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
 )
 
 func TestARenewedPasswordFileIsRead(t *testing.T) {
@@ -32,7 +31,7 @@ func TestARenewedPasswordFileIsRead(t *testing.T) {
 		s.postgres.Up(t)
 	}
 	setPassword("first")
-	s.env = append(s.env, "PGPASSFILE="+file, "PGPASSWORD=")
+	s.set("PGPASSFILE="+file, "PGPASSWORD=")
 	server := s.serve("--dsn", "postgres://"+role+"@"+s.postgres.Addr()+s.dsn[strings.LastIndex(s.dsn, "/"):])
 
 	setPassword("second")
@@ -101,10 +100,10 @@ func TestRenewedCertificatesAreRead(t *testing.T) {
 		fmt.Sprintf("LIKECTL_POSTGRES_DSN=postgres://u@%s/d?sslmode=verify-full&sslrootcert=%s&sslcert=%[2]s&sslkey=%s", backends["POSTGRES"].listen(t), files.Cert, files.Key))
 	for _, name := range []string{"REDIS", "CASSANDRA"} {
 		for _, setting := range []string{"ADDRS=" + backends[name].listen(t), "TLS=true", "CA_FILE=" + files.Cert, "CERT_FILE=" + files.Cert, "KEY_FILE=" + files.Key} {
-			s.env = append(s.env, "LIKECTL_"+name+"_"+setting)
+			s.set("LIKECTL_" + name + "_" + setting)
 		}
 	}
-	server := tiertest.NewServer(t, s.bin, s.env, "--roles", "api")
+	server := s.likectl.NewServer(t, "--roles", "api")
 	require.NoError(t, server.Launch())
 	s.until("^200 ", server.URL+"/healthz", "")
 	renew()

@@ -2,8 +2,6 @@ package hostingtest
 
 import (
 	"net"
-	"os"
-	"os/exec"
 	"syscall"
 	"testing"
 
@@ -54,9 +52,8 @@ func TestVariablesAloneKeepLikesAndTokens(t *testing.T) {
 		"LIKECTL_TIER=2", "LIKECTL_LISTEN=127.0.0.1:0", "LIKECTL_ADMIN_LISTEN=127.0.0.1:0", `LIKECTL_COUNTERS={"heart":{"id":10,"kind":"set"}}`)
 	s.run(0, "schema", "up", "--platform-env")
 	for deploy := 1; deploy <= 2; deploy++ {
-		server := exec.CommandContext(t.Context(), s.bin, "serve")
-		server.Env = append(os.Environ(), s.env...)
-		server.Env = append(server.Env, "LIKECTL_PLATFORM_ENV=true", "LIKECTL_DATA="+t.TempDir())
+		likectl := s.likectl.With("LIKECTL_PLATFORM_ENV=true", "LIKECTL_DATA="+t.TempDir())
+		server := likectl.Command(t.Context(), "serve")
 		server.Stderr = t.Output()
 		require.NoError(t, server.Start())
 		s.like(api, deploy)

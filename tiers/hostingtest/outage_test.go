@@ -12,11 +12,11 @@ import (
 
 	"likectl/pkg/porttest"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 // spoolALike takes the database away, and has a like of post 2 accepted.
-func (s *site) spoolALike(server *tiertest.Server) {
+func (s *site) spoolALike(server *fleet.Server) {
 	s.t.Helper()
 	s.awaitLikes(server.URL, 2, 0)
 	s.postgres.Down(s.t)
@@ -132,12 +132,11 @@ func TestASpoolThatWasLeftBehindIsReported(t *testing.T) {
 func TestAdviceWorksInAPod(t *testing.T) {
 	t.Parallel()
 	s, volume := onPostgres(t, 1), t.TempDir()
-	s.env = append(s.env, "KUBERNETES_SERVICE_HOST=127.0.0.1", "LIKECTL_TIER=", "LIKECTL_DATA="+volume)
+	s.set("KUBERNETES_SERVICE_HOST=127.0.0.1", "LIKECTL_TIER=", "LIKECTL_DATA="+volume)
 	require.NoError(t, os.Chmod(volume, 0o777|os.ModeSetgid))
 	require.Contains(t, s.output("doctor"), "OK    data folder")
 
-	target := filepath.Join(t.TempDir(), "target.yaml")
-	require.NoError(t, os.WriteFile(target, fmt.Appendf(nil, "tier: 2\nredis: {addrs: [%q], timeout: 5s}", containers.StartRedis(t).Addr()), 0o600))
+	target := fleet.TempFile(t, "target.yaml", fmt.Sprintf("tier: 2\nredis: {addrs: [%q], timeout: 5s}", containers.StartRedis(t).Addr()))
 	advice := s.run(0, "migrate", "run", "--to", "2", "--target", target, "--execute")
 	require.Regexp(t, `from\smigrationTarget\sinto\sconfig`, advice)
 	require.NotContains(t, advice, "start likectl with")

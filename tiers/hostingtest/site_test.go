@@ -1,40 +1,35 @@
 package hostingtest
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"net/http"
-	"os"
-	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 func TestMain(m *testing.M) { containers.Main(m) }
 
 // site is an installation that is configured by variables.
 type site struct {
-	t          *testing.T
-	bin, token string
-	env        []string
-	dsn        string            // bypasses the proxy
-	postgres   *containers.Proxy // between likectl and its database
+	t        *testing.T
+	likectl  fleet.Program
+	token    string
+	dsn      string            // bypasses the proxy
+	postgres *containers.Proxy // between likectl and its database
 }
 
 func newSite(t *testing.T, env ...string) *site {
-	s := &site{t: t, bin: tiertest.Build(t), env: []string{"LIKECTL_SECRET=" + strings.Repeat("3f9a", 16), "LIKECTL_DATA=" + t.TempDir()}}
+	s := &site{t: t, likectl: fleet.Program{Bin: fleet.Build(t), Timeout: 2 * time.Minute}}
+	s.set("LIKECTL_SECRET="+strings.Repeat("3f9a", 16), "LIKECTL_DATA="+t.TempDir())
 	s.token = strings.TrimSpace(s.run(0, "token", "--user", "7"))
-	s.env = append(s.env, env...)
+	s.set(env...)
 	return s
 }
 
@@ -42,46 +37,37 @@ func onPostgres(t *testing.T, tier int) *site {
 	s, pg := newSite(t, fmt.Sprint("LIKECTL_TIER=", tier)), containers.SharedPostgres(t)
 	s.dsn = pg.Database(t)
 	s.postgres = containers.NewProxy(t, pg.Addr())
-	s.env = append(s.env, "LIKECTL_POSTGRES_DSN="+strings.Replace(s.dsn, pg.Addr(), s.postgres.Addr(), 1))
+	s.set("LIKECTL_POSTGRES_DSN=" + strings.Replace(s.dsn, pg.Addr(), s.postgres.Addr(), 1))
 	if tier == 2 {
-		s.env = append(s.env, "LIKECTL_REDIS_ADDRS="+containers.StartRedis(t).Addr())
+		s.set("LIKECTL_REDIS_ADDRS=" + containers.StartRedis(t).Addr())
 	}
 	s.run(0, "schema", "up")
 	return s
 }
 
+// set adds variables for the commands and servers that start from now on.
+func (s *site) set(env ...string) { s.likectl = s.likectl.With(env...) }
+
 // run requires an exit code of a command, and returns all its output.
 func (s *site) run(code int, args ...string) string {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), 2*time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, s.bin, args...)
-	cmd.Env = append(os.Environ(), s.env...)
-	out, _ := cmd.CombinedOutput()
-	require.Equal(s.t, code, cmd.ProcessState.ExitCode(), "%v: %s", args, out)
-	return string(out)
+	return s.likectl.Expect(s.t, code, args...)
 }
 
 // output is run for a command whose exit code depends on the machine.
 func (s *site) output(args ...string) string {
-	cmd := exec.CommandContext(s.t.Context(), s.bin, args...)
-	cmd.Env = append(os.Environ(), s.env...)
-	out, _ := cmd.CombinedOutput()
-	return string(out)
+	_, out := s.likectl.Try(s.t.Context(), args...)
+	return out
 }
 
-func (s *site) serve(args ...string) *tiertest.Server {
+func (s *site) serve(args ...string) *fleet.Server {
 	s.t.Helper()
-	return tiertest.StartServer(s.t, s.bin, slices.Clone(s.env), args...)
+	return s.likectl.Serve(s.t, args...)
 }
 
 func (s *site) sql(statement string) {
 	s.t.Helper()
-	conn, err := pgx.Connect(s.t.Context(), s.dsn)
-	require.NoError(s.t, err)
-	defer func() { _ = conn.Close(s.t.Context()) }()
-	_, err = conn.Exec(s.t.Context(), statement)
-	require.NoError(s.t, err)
+	require.NoError(s.t, fleet.SQL(s.t, s.dsn, statement))
 }
 
 // ask sends a GET, or a POST if there is a body. It returns the status, whether the connection ends, and the body.
@@ -90,21 +76,13 @@ func (s *site) ask(url, body string) string {
 	if body != "" {
 		method = http.MethodPost
 	}
-	r, err := http.NewRequestWithContext(s.t.Context(), method, url, strings.NewReader(body))
+	api := fleet.Client{Token: s.token, HTTP: &http.Client{Transport: new(http.Transport), Timeout: time.Minute}}
+	defer api.HTTP.CloseIdleConnections()
+	response, err := api.Send(s.t.Context(), method, url, body, "Host", "pod.test")
 	if err != nil {
 		return err.Error()
 	}
-	r.Host = "pod.test"
-	r.Header.Set("Authorization", "Bearer "+s.token)
-	client := http.Client{Transport: new(http.Transport), Timeout: time.Minute}
-	defer client.CloseIdleConnections()
-	response, err := client.Do(r)
-	if err != nil {
-		return err.Error()
-	}
-	defer func() { _ = response.Body.Close() }()
-	text, _ := io.ReadAll(response.Body)
-	return fmt.Sprintf("%s close=%v %s", response.Status, response.Close, text)
+	return fmt.Sprintf("%s close=%v %s", response.StatusLine, response.Close, response.Body)
 }
 
 // until repeats a request until the result of ask matches a pattern.
@@ -125,7 +103,7 @@ func (s *site) awaitLikes(api string, id, want int) {
 	s.until(fmt.Sprintf(`"likes":%d\b`, want), fmt.Sprint(api, "/v1/count?item_type=post&item_id=", id), "")
 }
 
-func (s *site) awaitLog(server *tiertest.Server, text string) {
+func (s *site) awaitLog(server *fleet.Server, text string) {
 	s.t.Helper()
 	require.Eventually(s.t, func() bool {
 		log, _ := server.Log()

@@ -20,9 +20,3 @@ func StartServer(tb testing.TB, bin string, env []string, args ...string) *Serve
 	tb.Helper()
 	return fleet.Program{Bin: bin, Env: env}.Serve(tb, args...)
 }
-
-// NewServer is short for [fleet.Program.NewServer].
-func NewServer(tb testing.TB, bin string, env []string, args ...string) *Server {
-	tb.Helper()
-	return fleet.Program{Bin: bin, Env: env}.NewServer(tb, args...)
-}
