@@ -3,10 +3,11 @@ package drilltest_test
 import (
 	"context"
 	"encoding/json"
-	"io"
 	"net/http"
 	"strings"
 	"time"
+
+	harness "likectl/testcontainers/fleet"
 )
 
 // The client closes idle connections before the server does, which would fail a request.
@@ -53,31 +54,19 @@ func send(ctx context.Context, method, url, token, body string) (r response) {
 }
 
 func (r *response) receive(ctx context.Context, method, url, token, body string) error {
-	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	api := harness.Client{Token: token, HTTP: client}
+	got, err := api.Send(ctx, method, url, body, "Prefer", "handling=lenient")
 	if err != nil {
 		return err
 	}
-	request.Header.Set("Prefer", "handling=lenient")
-	if token != "" {
-		request.Header.Set("Authorization", "Bearer "+token)
-	}
-	got, err := client.Do(request)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = got.Body.Close() }()
-	text, err := io.ReadAll(got.Body)
-	if err != nil {
-		return err
-	}
-	r.status = got.StatusCode
-	r.stale = got.Header.Get("X-Stale-Data") != ""
-	r.versioned = got.Header.Get("Like-Version") != ""
-	r.text = string(text)
+	r.status = got.Status
+	r.stale = got.Stale()
+	r.versioned = got.Version() != ""
+	r.text = got.Body
 	if method == http.MethodPut {
 		return nil // an item's member "counts" has another type
 	}
-	return json.Unmarshal(text, r)
+	return json.Unmarshal([]byte(got.Body), r)
 }
 
 func readFeed(ctx context.Context, url, token string, items []int64) response {

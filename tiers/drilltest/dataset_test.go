@@ -4,12 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
-	"testing"
-
-	"github.com/stretchr/testify/require"
 
 	"likectl/benchmarks/workload"
 	"likectl/pkg/ids"
@@ -137,11 +132,4 @@ func (d *dataset) reactionRows() []byte {
 		}
 	}
 	return rows.Bytes()
-}
-
-func tempFile(t *testing.T, name string, content []byte) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	require.NoError(t, os.WriteFile(path, content, 0o600))
-	return path
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
+	harness "likectl/testcontainers/fleet"
 )
 
 // recount wants the stored edges to be the imported and the acknowledged ones, and the counts to equal their number.
@@ -37,7 +38,7 @@ func (s *service) recount(t *testing.T) {
 	}
 	for page := range slices.Chunk(slices.Sorted(maps.Keys(items)), 200) {
 		for _, instance := range s.instances {
-			eventually(t, func() error { return s.compareCounts(t.Context(), instance.URL, page, want) })
+			harness.Await(t, patience, func() error { return s.compareCounts(t.Context(), instance.URL, page, want) })
 		}
 	}
 	t.Logf("on each instance, the counts of %d items equal a recount of all %d edges", len(items), total)

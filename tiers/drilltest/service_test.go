@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -18,8 +16,8 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/datadir"
-	"likectl/pkg/retry"
 	containers "likectl/testcontainers"
+	harness "likectl/testcontainers/fleet"
 	"likectl/tiers/tiertest"
 )
 
@@ -27,7 +25,7 @@ import (
 const patience = 2 * time.Minute
 
 // secret is the same for all services, so that one can start from a copy of another's database.
-var secret = bytes.Repeat([]byte("s"), datadir.SecretSize)
+var secret harness.Secret = bytes.Repeat([]byte("s"), datadir.SecretSize)
 
 // keys is a section of the configuration.
 type keys = map[string]any
@@ -39,7 +37,7 @@ type service struct {
 	bin       string
 	config    keys
 	tokens    *auth.Authority
-	instances []*tiertest.Server
+	instances []*harness.Server
 	visitors  *crowd
 }
 
@@ -58,9 +56,7 @@ func configuredService(t *testing.T, tier int, data *dataset, postgres keys) *se
 
 func serviceWith(t *testing.T, tier int, data *dataset, config keys) *service {
 	t.Helper()
-	tokens, err := auth.New(auth.Default(secret))
-	require.NoError(t, err)
-	return &service{oracle: newOracle(tier, data), bin: tiertest.Build(t), config: config, tokens: tokens, visitors: newCrowd(data, visitorsOnline)}
+	return &service{oracle: newOracle(tier, data), bin: harness.Build(t), config: config, tokens: secret.Tokens(t), visitors: newCrowd(data, visitorsOnline)}
 }
 
 // productConfiguration names no backend other than Postgres.
@@ -120,18 +116,15 @@ func withReplica(tier int, pair *containers.PostgresPair) keys {
 // flags name the current configuration, with a new data folder.
 func (s *service) flags(t *testing.T) []string {
 	t.Helper()
-	data := filepath.Join(t.TempDir(), "data")
-	require.NoError(t, os.Mkdir(data, 0o700))
-	require.NoError(t, os.WriteFile(datadir.SecretIn(data), secret, 0o600))
-	s.config["data"] = data
+	s.config["data"] = secret.NewFolder(t)
 	text, err := json.Marshal(s.config)
 	require.NoError(t, err)
-	return []string{"-c", tempFile(t, "likectl.yaml", text)}
+	return []string{"-c", harness.TempFile(t, "likectl.yaml", string(text))}
 }
 
 func (s *service) run(t *testing.T, args ...string) string {
 	t.Helper()
-	return tiertest.Likectl(t, s.bin, nil, append(args, s.flags(t)...)...)
+	return harness.Program{Bin: s.bin}.Run(t, append(args, s.flags(t)...)...)
 }
 
 func (s *service) importCatalog(t *testing.T) {
@@ -143,7 +136,7 @@ func (s *service) importCatalog(t *testing.T) {
 func (s *service) importRows(t *testing.T, kind string, rows []byte) {
 	t.Helper()
 	began := time.Now()
-	s.run(t, "import", tempFile(t, kind+".csv", rows), "--kind", kind)
+	s.run(t, "import", harness.TempFile(t, kind+".csv", string(rows)), "--kind", kind)
 	t.Logf("imported the %s in %.1f s", kind, time.Since(began).Seconds())
 }
 
@@ -160,9 +153,10 @@ func (s *service) start(t *testing.T, n int) {
 	s.awaitHealth(t)
 }
 
-func (s *service) serve(t *testing.T, bin string, args ...string) *tiertest.Server {
+func (s *service) serve(t *testing.T, bin string, args ...string) *harness.Server {
 	t.Helper()
-	return tiertest.StartServer(t, bin, []string{"LIKECTL_LIMITS_ENABLED=true"}, append(args, s.flags(t)...)...)
+	likectl := harness.Program{Bin: bin, Env: []string{"LIKECTL_LIMITS_ENABLED=true"}}
+	return likectl.Serve(t, append(args, s.flags(t)...)...)
 }
 
 func (s *service) token(user int64, scope auth.Scope) string {
@@ -174,7 +168,7 @@ func (s *service) token(user int64, scope auth.Scope) string {
 func (s *service) awaitHealth(t *testing.T) {
 	t.Helper()
 	for _, instance := range s.instances {
-		eventually(t, func() error { return s.health(t.Context(), instance.URL) })
+		harness.Await(t, patience, func() error { return s.health(t.Context(), instance.URL) })
 	}
 }
 
@@ -194,7 +188,7 @@ func (s *service) health(ctx context.Context, url string) error {
 func (s *service) awaitBackends(t *testing.T) {
 	t.Helper()
 	for _, instance := range s.instances {
-		eventually(t, func() error {
+		harness.Await(t, patience, func() error {
 			ready := send(t.Context(), http.MethodGet, instance.URL+"/readyz", "", "")
 			if strings.Contains(ready.text, `"ok":false`) {
 				return fmt.Errorf("%s lacks a backend: %s", instance.URL, ready.text)
@@ -208,7 +202,7 @@ func (s *service) awaitBackends(t *testing.T) {
 func (s *service) awaitFilters(t *testing.T) {
 	t.Helper()
 	built := regexp.MustCompile(`(?m)^likectl_filter_bytes [1-9]`)
-	eventually(t, func() error {
+	harness.Await(t, patience, func() error {
 		for _, instance := range s.instances {
 			metrics := send(t.Context(), http.MethodGet, instance.AdminURL+"/metrics", "", "")
 			if built.MatchString(metrics.text) {
@@ -217,15 +211,4 @@ func (s *service) awaitFilters(t *testing.T) {
 		}
 		return errors.New("the Bloom filters are not built")
 	})
-}
-
-func eventually(t *testing.T, try func() error) {
-	t.Helper()
-	limit := time.Now().Add(patience)
-	err := try()
-	for err != nil && time.Now().Before(limit) {
-		require.NoError(t, retry.Sleep(t.Context(), 100*time.Millisecond))
-		err = try()
-	}
-	require.NoError(t, err)
 }
