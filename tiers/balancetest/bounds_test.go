@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers"
 	"likectl/tiers/tiertest"
 )
@@ -30,7 +31,7 @@ func TestTier2KeepsItsBounds(t *testing.T) {
 	keepsItsBounds(t, func(t *testing.T, bin string) *quietFleet {
 		w := newWorld2(t, bin, containers.SharedPostgres(t).Database(t), containers.StartRedisCluster(t))
 		return &quietFleet{
-			cluster: w.cluster, tokens: w.tokens, service: w.service, env: w.env, args: []string{"-c", generous(t)}, serve: w.args, data: w.data,
+			cluster: w.cluster, tokens: w.tokens, service: w.service, env: w.likectl.Env, args: []string{"-c", generous(t)}, serve: w.args, data: w.data,
 			bound: tiers.Tier2().CountStaleness, applied: func(context.Context) error { return nil },
 		}
 	})
@@ -41,19 +42,19 @@ func TestTier3KeepsItsBounds(t *testing.T) {
 	keepsItsBounds(t, func(t *testing.T, bin string) *quietFleet {
 		w := newWorld3(t, bin, shared3(t))
 		return &quietFleet{
-			cluster: w.cluster, tokens: w.tokens, service: w.service, env: w.env, args: w.args, serve: []string{"--roles", "api,aggregator"},
+			cluster: w.cluster, tokens: w.tokens, service: w.service, env: w.likectl.Env, args: w.args, serve: []string{"--roles", "api,aggregator"},
 			data: []string{w.data(t), w.data(t), w.data(t)}, bound: tiers.Tier3().CountStaleness, applied: w.applied,
 		}
 	})
 }
 
 func keepsItsBounds(t *testing.T, prepare func(t *testing.T, bin string) *quietFleet) {
-	bin := tiertest.Build(t)
+	bin := fleet.Build(t)
 	t.Run("beside the last release", func(t *testing.T) {
 		earlier := tiertest.LastRelease(t)
 		f := prepare(t, earlier)
 		f.start(t, earlier)
-		tiertest.Likectl(t, bin, f.env, slices.Concat([]string{"schema", "up", "--data", f.data[0]}, f.args)...)
+		fleet.Program{Bin: bin, Env: f.env}.Run(t, slices.Concat([]string{"schema", "up", "--data", f.data[0]}, f.args)...)
 		f.start(t, bin)
 		f.start(t, bin)
 		f.untilValuesArrive(t)
@@ -96,13 +97,14 @@ type quietFleet struct {
 	bound                  time.Duration
 	applied                func(context.Context) error
 
-	servers []*tiertest.Server
+	servers []*fleet.Server
 	rounds  int
 }
 
 func (f *quietFleet) start(t *testing.T, bin string) {
-	env, args := append(slices.Clone(f.env), "LIKECTL_LIMITS_ENABLED=true"), slices.Concat(f.args, f.serve, []string{"--data", f.data[len(f.servers)]})
-	f.servers = append(f.servers, tiertest.StartServer(t, bin, env, args...))
+	likectl := fleet.Program{Bin: bin, Env: f.env}.With("LIKECTL_LIMITS_ENABLED=true")
+	args := slices.Concat(f.args, f.serve, []string{"--data", f.data[len(f.servers)]})
+	f.servers = append(f.servers, likectl.Serve(t, args...))
 }
 
 func (f *quietFleet) token(t *testing.T, user int) string {
@@ -114,7 +116,7 @@ func (f *quietFleet) token(t *testing.T, user int) string {
 // untilValuesArrive plays rounds until the last instance shows another's likes without having read their counts.
 func (f *quietFleet) untilValuesArrive(t *testing.T) {
 	fromMemory := func() float64 { // the sample appears with its first read
-		n, _ := sample(t.Context(), f.servers[len(f.servers)-1].AdminURL, `likectl_cache_reads_total{kind="counters",result="near"}`)
+		n, _ := fleet.Metric(t.Context(), f.servers[len(f.servers)-1].AdminURL, `likectl_cache_reads_total{kind="counters",result="near"}`)
 		return n
 	}
 	for deadline := time.Now().Add(isBack); ; {
@@ -132,7 +134,7 @@ func (f *quietFleet) round(t *testing.T, writer int, eager bool) (pages int) {
 	f.rounds++
 	write := func(method, path, token, body string, args ...any) {
 		a := answered(t, method, f.servers[writer].URL+path, token, fmt.Sprintf(body, args...))
-		require.Equal(t, http.StatusOK, a.status, a.body)
+		require.Equal(t, http.StatusOK, a.Status, a.Body)
 	}
 	for item := range likedItems {
 		write(http.MethodPost, "/v1/like", f.token(t, f.rounds), `{"item_type":"post","item_id":"%d"}`, item+1)
@@ -148,7 +150,7 @@ func (f *quietFleet) round(t *testing.T, writer int, eager bool) (pages int) {
 	}
 	for open := slices.Clone(f.servers); len(open) > 0; <-time.After(50 * time.Millisecond) {
 		require.Less(t, time.Since(changed), isBack, "no fresh answer")
-		open = slices.DeleteFunc(open, func(s *tiertest.Server) bool {
+		open = slices.DeleteFunc(open, func(s *fleet.Server) bool {
 			pages++
 			began := time.Now()
 			counts, fresh := f.page(t, s)
@@ -169,16 +171,16 @@ func (f *quietFleet) round(t *testing.T, writer int, eager bool) (pages int) {
 }
 
 // page returns the counts of the items that the viewer may see, unless the answer is stale or has failed.
-func (f *quietFleet) page(t *testing.T, s *tiertest.Server) (counts map[string]map[string]int, fresh bool) {
+func (f *quietFleet) page(t *testing.T, s *fleet.Server) (counts map[string]map[string]int, fresh bool) {
 	a := ask(t, http.MethodGet, s.URL+"/v1/reactions?item_type=post&counter_types=likes&item_ids=1,2,3,4,5,6,7,8,9,10", f.token(t, viewer), "")
-	if a.status >= http.StatusInternalServerError || a.header.Get("X-Stale-Data") != "" || strings.Contains(a.body, "unavailable") {
+	if a.Status >= http.StatusInternalServerError || a.Header.Get("X-Stale-Data") != "" || strings.Contains(a.Body, "unavailable") {
 		return nil, false
 	}
-	require.Equal(t, http.StatusOK, a.status, a.body)
+	require.Equal(t, http.StatusOK, a.Status, a.Body)
 	var page struct {
 		Counts map[string]map[string]int `json:"counts"`
 	}
-	require.NoError(t, json.Unmarshal([]byte(a.body), &page), a.body)
+	require.NoError(t, json.Unmarshal([]byte(a.Body), &page), a.Body)
 	return page.Counts, true
 }
 

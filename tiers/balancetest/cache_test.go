@@ -1,10 +1,10 @@
 package balancetest_test
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -16,38 +16,20 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers/balancetest"
 	"likectl/tiers/tiertest"
 )
 
 // answer is an HTTP response.
-type answer struct {
-	status int
-	header http.Header
-	body   string
-}
+type answer struct{ fleet.Response }
 
 // ask sends a request; token and body may be empty.
 func ask(t *testing.T, method, url, token, body string, headers ...string) answer {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
+	response, err := fleet.Client{Token: token}.Send(t.Context(), method, url, body, headers...)
 	require.NoError(t, err)
-	if token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
-	}
-	if body != "" {
-		req.Header.Set("Content-Type", "application/json")
-	}
-	for i := 0; i+1 < len(headers); i += 2 {
-		req.Header.Set(headers[i], headers[i+1])
-	}
-	req.Close = true
-	resp, err := http.DefaultClient.Do(req)
-	require.NoError(t, err)
-	defer func() { _ = resp.Body.Close() }()
-	text, err := io.ReadAll(resp.Body)
-	require.NoError(t, err)
-	return answer{resp.StatusCode, resp.Header, string(text)}
+	return answer{response}
 }
 
 // answered repeats ask until it gets a final response. A busy machine may time out or defer a like.
@@ -55,7 +37,7 @@ func answered(t *testing.T, method, url, token, body string, headers ...string) 
 	t.Helper()
 	require.Eventually(t, func() bool {
 		a = ask(t, method, url, token, body, headers...)
-		return a.status < http.StatusInternalServerError && a.status != http.StatusAccepted
+		return a.Status < http.StatusInternalServerError && a.Status != http.StatusAccepted
 	}, isBack, 20*time.Millisecond, "%s %s: %+v", method, url, &a)
 	return a
 }
@@ -63,12 +45,12 @@ func answered(t *testing.T, method, url, token, body string, headers ...string) 
 // likesOf returns the count in an answer that must be 200.
 func (a answer) likesOf(t *testing.T) int {
 	t.Helper()
-	require.Equal(t, http.StatusOK, a.status, a.body)
+	require.Equal(t, http.StatusOK, a.Status, a.Body)
 	var got struct {
 		Counts map[string]int `json:"counts"`
 	}
-	require.NoError(t, json.Unmarshal([]byte(a.body), &got), a.body)
-	require.Contains(t, got.Counts, "likes", a.body)
+	require.NoError(t, json.Unmarshal([]byte(a.Body), &got), a.Body)
+	require.Contains(t, got.Counts, "likes", a.Body)
 	return got.Counts["likes"]
 }
 
@@ -84,7 +66,7 @@ const likeBody = `{"item_id":"1","item_type":"post"}`
 func TestCachedCounts(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, containers.SharedPostgres(t))
-	w.env = append(w.env, "LIKECTL_VISIBILITY_CACHE=1ns") // every instance sees at once what is hidden
+	w.likectl.Env = append(w.likectl.Env, "LIKECTL_VISIBILITY_CACHE=1ns") // every instance sees at once what is hidden
 	f := w.start(t, balancetest.Repeat)
 	cache := balancetest.StartCache(t, f.URL)
 	user := w.token(t, 7, auth.User)
@@ -92,59 +74,59 @@ func TestCachedCounts(t *testing.T) {
 
 	a := answered(t, http.MethodGet, item, "", "")
 	require.Zero(t, a.likesOf(t))
-	require.Equal(t, "MISS", a.header.Get("X-Cache"))
+	require.Equal(t, "MISS", a.Header.Get("X-Cache"))
 	liked := answered(t, http.MethodPost, cache+"/v1/like", user, likeBody)
-	require.Equal(t, http.StatusOK, liked.status, liked.body)
-	require.Empty(t, liked.header.Get("X-Cache"))
+	require.Equal(t, http.StatusOK, liked.Status, liked.Body)
+	require.Empty(t, liked.Header.Get("X-Cache"))
 
 	// A request with a token or the like's version sees it at once. Others see it soon.
 	for name, a := range map[string]answer{
 		"token":   answered(t, http.MethodGet, item, user, ""),
-		"version": answered(t, http.MethodGet, item, "", "", "Like-Min-Version", liked.header.Get("Like-Version")),
+		"version": answered(t, http.MethodGet, item, "", "", "Like-Min-Version", liked.Header.Get("Like-Version")),
 	} {
 		require.Equal(t, 1, a.likesOf(t), name)
-		require.Equal(t, "BYPASS", a.header.Get("X-Cache"), name)
+		require.Equal(t, "BYPASS", a.Header.Get("X-Cache"), name)
 	}
 	require.Eventually(t, func() bool { return ask(t, http.MethodGet, item, "", "").likesOf(t) == 1 }, isBack, 20*time.Millisecond)
 	hits := 0
 	require.Eventually(t, func() bool {
 		a := ask(t, http.MethodGet, item, "", "", "Accept-Encoding", fmt.Sprint("gzip;q=0.", hits)) // one copy for all
 		// While a slow refresh is under way the cache goes on with the copy from before.
-		if a.header.Get("X-Cache") == "HIT" && a.likesOf(t) == 1 {
-			require.Empty(t, a.header.Get("X-Stale-Data"))
+		if a.Header.Get("X-Cache") == "HIT" && a.likesOf(t) == 1 {
+			require.Empty(t, a.Header.Get("X-Stale-Data"))
 			hits++
 		}
 		return hits == 5
 	}, isBack, time.Millisecond)
-	a = ask(t, http.MethodGet, item, "", "", "If-None-Match", a.header.Get("ETag"))
-	require.Equal(t, http.StatusOK, a.status, "the tag was that of 0 likes")
-	a = ask(t, http.MethodGet, item, "", "", "If-None-Match", a.header.Get("ETag"))
-	require.Equal(t, http.StatusNotModified, a.status)
+	a = ask(t, http.MethodGet, item, "", "", "If-None-Match", a.Header.Get("ETag"))
+	require.Equal(t, http.StatusOK, a.Status, "the tag was that of 0 likes")
+	a = ask(t, http.MethodGet, item, "", "", "If-None-Match", a.Header.Get("ETag"))
+	require.Equal(t, http.StatusNotModified, a.Status)
 
 	// nginx takes "0" for false, but it is a header like any other.
-	require.Equal(t, "BYPASS", answered(t, http.MethodGet, item, "", "", "Authorization", "0").header.Get("X-Cache"))
-	require.Equal(t, http.StatusUnauthorized, answered(t, http.MethodGet, item, "", "", "Authorization", "Bearer 0").status)
+	require.Equal(t, "BYPASS", answered(t, http.MethodGet, item, "", "", "Authorization", "0").Header.Get("X-Cache"))
+	require.Equal(t, http.StatusUnauthorized, answered(t, http.MethodGet, item, "", "", "Authorization", "Bearer 0").Status)
 
 	service := w.token(t, 1, auth.Service)
 	told := answered(t, http.MethodPut, cache+"/v1/items", service, `{"item_id":"2","item_type":"post","owner_id":"7","counts":"hidden"}`)
-	require.Equal(t, http.StatusOK, told.status, told.body)
+	require.Equal(t, http.StatusOK, told.Status, told.Body)
 	require.Zero(t, answered(t, http.MethodGet, countURL(cache, 2), user, "").likesOf(t), "the owner sees it")
-	require.Contains(t, answered(t, http.MethodGet, countURL(cache, 2), "", "").body, hidden)
+	require.Contains(t, answered(t, http.MethodGet, countURL(cache, 2), "", "").Body, hidden)
 
 	// A cached count disappears once it is hidden, even for requests that arrive during a revalidation.
 	told = answered(t, http.MethodPut, cache+"/v1/items", service, `{"item_id":"1","item_type":"post","owner_id":"7","counts":"hidden"}`)
-	require.Equal(t, http.StatusOK, told.status, told.body)
+	require.Equal(t, http.StatusOK, told.Status, told.Body)
 	require.Eventually(t, func() bool {
 		// nginx passes an answer on before it replaces its copy: only a hit shows that it has.
 		a := ask(t, http.MethodGet, item, "", "")
-		return a.header.Get("X-Cache") == "HIT" && strings.Contains(a.body, hidden)
+		return a.Header.Get("X-Cache") == "HIT" && strings.Contains(a.Body, hidden)
 	}, isBack, 20*time.Millisecond)
 	began, errs := time.Now(), make([]error, 8)
 	var many sync.WaitGroup
 	for n := range errs {
 		many.Go(func() {
 			for errs[n] == nil && time.Since(began) < 2500*time.Millisecond { // copies are kept for a second
-				errs[n] = saysHidden(item)
+				errs[n] = saysHidden(t.Context(), item)
 			}
 		})
 	}
@@ -153,10 +135,10 @@ func TestCachedCounts(t *testing.T) {
 
 	// A refusal replaces the cached copy, which would otherwise be served during every revalidation and outage.
 	told = answered(t, http.MethodPut, cache+"/v1/items", service, `{"item_id":"2","item_type":"post","owner_id":"7","visibility":"private"}`)
-	require.Equal(t, http.StatusOK, told.status, told.body)
+	require.Equal(t, http.StatusOK, told.Status, told.Body)
 	require.Eventually(t, func() bool {
 		a := ask(t, http.MethodGet, countURL(cache, 2), "", "")
-		return a.status == http.StatusNotFound && a.header.Get("X-Cache") == "HIT"
+		return a.Status == http.StatusNotFound && a.Header.Get("X-Cache") == "HIT"
 	}, isBack, 20*time.Millisecond)
 	require.Zero(t, answered(t, http.MethodGet, countURL(cache, 2), user, "").likesOf(t), "the owner still sees it")
 }
@@ -165,14 +147,10 @@ func TestCachedCounts(t *testing.T) {
 const hidden = `"hidden":true`
 
 // saysHidden returns an error unless the count is reported as hidden.
-func saysHidden(url string) error {
-	resp, err := http.Get(url)
-	if err != nil {
-		return err
-	}
-	text, err := io.ReadAll(resp.Body)
-	if _ = resp.Body.Close(); err == nil && !strings.Contains(string(text), hidden) {
-		err = fmt.Errorf("%s, X-Cache %s: %s", resp.Status, resp.Header.Get("X-Cache"), text)
+func saysHidden(ctx context.Context, url string) error {
+	response, err := fleet.Client{HTTP: http.DefaultClient}.Send(ctx, http.MethodGet, url, "")
+	if err == nil && !strings.Contains(response.Body, hidden) {
+		err = fmt.Errorf("%s, X-Cache %s: %s", response.StatusLine, response.Header.Get("X-Cache"), response.Body)
 	}
 	return err
 }
@@ -185,20 +163,20 @@ func TestHasLikedThroughACache(t *testing.T) {
 	f := w.start(t, balancetest.Repeat)
 	cache := balancetest.StartCache(t, f.URL)
 	a, b := w.token(t, 1, auth.User), w.token(t, 2, auth.User)
-	require.Equal(t, http.StatusOK, answered(t, http.MethodPost, cache+"/v1/like", a, likeBody).status)
+	require.Equal(t, http.StatusOK, answered(t, http.MethodPost, cache+"/v1/like", a, likeBody).Status)
 	for range 3 {
 		for token, want := range map[string]string{a: "true", b: "false"} {
 			for _, got := range []answer{
 				answered(t, http.MethodGet, cache+"/v1/has_liked?item_ids=1&item_type=post", token, ""),
 				answered(t, http.MethodPost, cache+"/v1/has_liked", token, `{"item_type":"post","item_ids":["1"]}`),
 			} {
-				require.Equal(t, http.StatusOK, got.status, got.body)
-				require.Contains(t, got.body, `"1":`+want)
-				require.Contains(t, got.header.Get("Cache-Control"), "no-store")
-				require.Empty(t, got.header.Get("X-Cache"))
+				require.Equal(t, http.StatusOK, got.Status, got.Body)
+				require.Contains(t, got.Body, `"1":`+want)
+				require.Contains(t, got.Header.Get("Cache-Control"), "no-store")
+				require.Empty(t, got.Header.Get("X-Cache"))
 			}
 			// The cache never serves one user's count response to another.
-			require.Equal(t, "BYPASS", answered(t, http.MethodGet, countURL(cache, 1), token, "").header.Get("X-Cache"))
+			require.Equal(t, "BYPASS", answered(t, http.MethodGet, countURL(cache, 1), token, "").Header.Get("X-Cache"))
 		}
 	}
 }
@@ -211,7 +189,7 @@ func TestTheServiceIsAway(t *testing.T) {
 	f := w.start(t, balancetest.Repeat)
 	cache := balancetest.StartCache(t, f.URL)
 	for u := range likes.UserID(3) {
-		require.Equal(t, http.StatusOK, answered(t, http.MethodPost, cache+"/v1/like", w.token(t, u+1, auth.User), likeBody).status)
+		require.Equal(t, http.StatusOK, answered(t, http.MethodPost, cache+"/v1/like", w.token(t, u+1, auth.User), likeBody).Status)
 	}
 	require.Equal(t, 3, answered(t, http.MethodGet, countURL(cache, 1), "", "").likesOf(t))
 
@@ -221,14 +199,14 @@ func TestTheServiceIsAway(t *testing.T) {
 		require.Eventually(t, func() bool {
 			a = ask(t, http.MethodGet, countURL(cache, 1), "", "")
 			require.Equal(t, 3, a.likesOf(t), what)
-			return a.header.Get("X-Cache") == "STALE"
+			return a.Header.Get("X-Cache") == "STALE"
 		}, isBack, 50*time.Millisecond, what)
-		require.Equal(t, []string{"true"}, a.header.Values("X-Stale-Data"), what)
+		require.Equal(t, []string{"true"}, a.Header.Values("X-Stale-Data"), what)
 		a = ask(t, http.MethodGet, countURL(cache, 999), "", "")
-		require.Equal(t, http.StatusServiceUnavailable, a.status, "%s: %s", what, a.body)
-		require.Equal(t, "application/problem+json", a.header.Get("Content-Type"), what)
+		require.Equal(t, http.StatusServiceUnavailable, a.Status, "%s: %s", what, a.Body)
+		require.Equal(t, "application/problem+json", a.Header.Get("Content-Type"), what)
 		a = ask(t, http.MethodPost, cache+"/v1/like", w.token(t, 9, auth.User), likeBody)
-		require.Equal(t, http.StatusServiceUnavailable, a.status, "%s: %s", what, a.body)
+		require.Equal(t, http.StatusServiceUnavailable, a.Status, "%s: %s", what, a.Body)
 	}
 	server.Kill(t)
 	stale("the database is away")
@@ -245,9 +223,9 @@ func TestTheServiceIsAway(t *testing.T) {
 	}
 	f.Start(t)
 	require.NoError(t, f.Up(t.Context(), balancetest.Instances))
-	require.Equal(t, http.StatusOK, answered(t, http.MethodPost, cache+"/v1/like", w.token(t, 9, auth.User), likeBody).status)
+	require.Equal(t, http.StatusOK, answered(t, http.MethodPost, cache+"/v1/like", w.token(t, 9, auth.User), likeBody).Status)
 	require.Eventually(t, func() bool {
 		a := ask(t, http.MethodGet, countURL(cache, 1), "", "")
-		return a.likesOf(t) == 4 && a.header.Get("X-Stale-Data") == ""
+		return a.likesOf(t) == 4 && a.Header.Get("X-Stale-Data") == ""
 	}, isBack, 50*time.Millisecond)
 }

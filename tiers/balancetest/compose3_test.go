@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,10 +15,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/datadir"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers/balancetest"
-	"likectl/tiers/tiertest"
 )
 
 // compose is what configs/deploy/compose.tier3.yaml says of likectl.
@@ -61,16 +59,15 @@ func TestTheComposeFileOfTier3(t *testing.T) {
 		replace(fmt.Sprintf("172.30.8.1%d:6379", i+1), addr)
 	}
 	replace("172.30.8.0/24", "127.0.0.1")
-	file := filepath.Join(t.TempDir(), "tier3.yaml")
-	require.NoError(t, os.WriteFile(file, []byte(config), 0o600))
+	file := fleet.TempFile(t, "tier3.yaml", config)
 
-	bin, env := tiertest.Build(t), []string{"LIKECTL_REDIS_TIMEOUT=200ms"} // a dozen processes share two cores
+	likectl := fleet.Program{Bin: fleet.Build(t), Env: []string{"LIKECTL_REDIS_TIMEOUT=200ms"}} // a dozen processes share two cores
 	for name, value := range c.Likectl.Environment {
 		if name == "PGPASSWORD" {
 			require.Equal(t, "${POSTGRES_PASSWORD:?choose one}", value)
 			value = password
 		}
-		env = append(env, name+"="+value)
+		likectl = likectl.With(name + "=" + value)
 	}
 	// args are those of a service, for a data folder of its own.
 	args := func(service, data string) []string {
@@ -87,24 +84,17 @@ func TestTheComposeFileOfTier3(t *testing.T) {
 		return append(all, "--data", data)
 	}
 	first := t.TempDir()
-	secret, err := datadir.Secret(first)
-	require.NoError(t, err)
-	tokens, err := auth.New(auth.Default(secret))
-	require.NoError(t, err)
-	tiertest.Likectl(t, bin, env, args("schema", first)...)
-	var api []*tiertest.Server
+	secret := fleet.SecretOf(t, first)
+	likectl.Run(t, args("schema", first)...)
+	var api []*fleet.Server
 	for _, service := range []string{"likectl-1", "likectl-2", "likectl-3", "aggregator-1", "aggregator-2", "reconciler"} {
-		data := t.TempDir()
-		text, err := os.ReadFile(datadir.SecretIn(first))
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(filepath.Join(data, filepath.Base(datadir.SecretIn(first))), text, 0o600))
-		all := args(service, data)
+		all := args(service, secret.NewFolder(t))
 		require.Equal(t, "serve", all[0])
-		s := tiertest.StartServer(t, bin, env, all[1:]...)
+		s := likectl.Serve(t, all[1:]...)
 		require.Equal(t, "/likectl", c.Likectl.Healthcheck.Test[1])
 		check := slices.Concat(c.Likectl.Healthcheck.Test[2:], []string{"--admin", s.AdminURL, "--wait", "30s"})
 		require.Eventually(t, func() bool { // backends may time out at first on a busy machine
-			return tiertest.Likectl(t, bin, env, check...) == "ready, mode 1, tier 3"
+			return likectl.Run(t, check...) == "ready, mode 1, tier 3"
 		}, time.Minute, 100*time.Millisecond, service)
 		if strings.HasPrefix(service, "likectl-") {
 			api = append(api, s)
@@ -113,7 +103,7 @@ func TestTheComposeFileOfTier3(t *testing.T) {
 	b := balancetest.NewBalancer(t, balancetest.Repeat, api)
 	require.NoError(t, b.Up(t.Context(), balancetest.Instances))
 
-	token, err := tokens.Mint(42, auth.User, time.Hour)
+	token, err := secret.Tokens(t).Mint(42, auth.User, time.Hour)
 	require.NoError(t, err)
 	const items = 20 // in both databases, and many partitions
 	for i := range items {
@@ -121,20 +111,18 @@ func TestTheComposeFileOfTier3(t *testing.T) {
 		// existed.
 		require.Eventually(t, func() bool {
 			a := ask(t, http.MethodPost, b.URL+"/v1/like", token, fmt.Sprintf(`{"item_id":"%d","item_type":"post"}`, i+1))
-			return a.status == http.StatusOK && strings.Contains(a.body, `"count":1`)
+			return a.Status == http.StatusOK && strings.Contains(a.Body, `"count":1`)
 		}, time.Minute, 100*time.Millisecond)
 	}
 	for i := range items {
 		require.Eventually(t, func() bool {
 			a := ask(t, http.MethodGet, fmt.Sprintf("%s/v1/count?item_id=%d&item_type=post", b.URL, i+1), "", "")
-			return a.status == http.StatusOK && strings.Contains(a.body, `"likes":1`)
+			return a.Status == http.StatusOK && strings.Contains(a.Body, `"likes":1`)
 		}, time.Minute, 20*time.Millisecond)
 	}
 	require.Eventually(t, func() bool { // doctor also reports a timeout as a failure
-		doctor := exec.CommandContext(t.Context(), bin, "doctor", "-c", file, "--data", first, "--instances", "6")
-		doctor.Env = append(os.Environ(), env...)
-		report, err := doctor.CombinedOutput()
-		t.Logf("likectl doctor: %v\n%s", err, report)
-		return err == nil && strings.Contains(string(report), ", 0 failures")
+		code, report := likectl.Try(t.Context(), "doctor", "-c", file, "--data", first, "--instances", "6")
+		t.Logf("likectl doctor: exit code %d\n%s", code, report)
+		return code == 0 && strings.Contains(report, ", 0 failures")
 	}, time.Minute, time.Second)
 }

@@ -1,10 +1,8 @@
 package balancetest
 
 import (
-	"bufio"
 	"context"
 	"fmt"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -16,7 +14,7 @@ import (
 
 	"likectl/pkg/porttest"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 const (
@@ -33,21 +31,20 @@ const (
 type Fleet struct {
 	*Balancer
 	// Servers are the instances, to be killed, stopped and started.
-	Servers []*tiertest.Server
+	Servers []*fleet.Server
 }
 
-// Start starts the instances, each with the arguments and the environment, see
-// [tiertest.StartServer], and the load balancer. It returns once that sends to all.
-func Start(tb testing.TB, repeats Repeats, bin string, env []string, args ...string) *Fleet {
+// Start starts the instances, each with the arguments, and the load balancer. It returns once that sends to all.
+func Start(tb testing.TB, repeats Repeats, likectl fleet.Program, args ...string) *Fleet {
 	tb.Helper()
-	env = append([]string{
+	likectl.Env = append([]string{
 		"LIKECTL_STOP_DELAY=" + StopDelay.String(), "LIKECTL_LIMITS_TRUSTED_PROXIES=127.0.0.1",
 		// Long timeouts turn a stall into a delay instead of a failure. The load balancer waits for 10 s.
 		"LIKECTL_HTTP_REQUEST_TIMEOUT=9s", "LIKECTL_WRITE_TIMEOUT=9s", "LIKECTL_TALLY_TIMEOUT=9s", "LIKECTL_POSTGRES_STATEMENT_TIMEOUT=7s",
-	}, env...)
+	}, likectl.Env...)
 	f := &Fleet{}
 	for range Instances {
-		f.Servers = append(f.Servers, tiertest.StartServer(tb, bin, env, args...))
+		f.Servers = append(f.Servers, likectl.Serve(tb, args...))
 	}
 	f.Balancer = NewBalancer(tb, repeats, f.Servers)
 	require.NoError(tb, f.Up(tb.Context(), Instances))
@@ -94,11 +91,11 @@ type Balancer struct {
 }
 
 // NewBalancer starts a load balancer in front of three instances.
-func NewBalancer(tb testing.TB, repeats Repeats, servers []*tiertest.Server) *Balancer {
+func NewBalancer(tb testing.TB, repeats Repeats, servers []*fleet.Server) *Balancer {
 	tb.Helper()
 	require.Len(tb, servers, Instances)
 	config := file(tb, "haproxy.cfg")
-	b := &Balancer{status: freeAddr(tb)}
+	b := &Balancer{status: porttest.MustAddr(tb)}
 	config = replace(tb, config, "bind :8404", "bind "+b.status, 1)
 	for i, s := range servers {
 		config = replace(tb, config, fmt.Sprintf("likectl-%d:8080", i+1), host(tb, s.URL), 3)
@@ -118,7 +115,7 @@ func (b *Balancer) Up(ctx context.Context, n int) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		up, err := b.up(ctx)
+		up, err := b.metric(ctx, `haproxy_backend_active_servers{proxy="likectl"}`)
 		if err == nil && up == n {
 			return nil
 		}
@@ -130,46 +127,21 @@ func (b *Balancer) Up(ctx context.Context, n int) error {
 	}
 }
 
-func (b *Balancer) up(ctx context.Context) (int, error) {
-	samples, err := b.samples(ctx)
-	return int(samples[`haproxy_backend_active_servers{proxy="likectl"}`]), err
-}
-
 // Sessions returns how many requests each instance was sent so far.
 func (b *Balancer) Sessions(tb testing.TB) [Instances]int {
 	tb.Helper()
-	samples, err := b.samples(tb.Context())
-	require.NoError(tb, err)
 	var n [Instances]int
 	for i := range n {
-		v, ok := samples[fmt.Sprintf(`haproxy_server_sessions_total{proxy="likectl",server="likectl-%d"}`, i+1)]
-		require.True(tb, ok, "the load balancer does not know server %d", i+1)
-		n[i] = int(v)
+		v, err := b.metric(tb.Context(), fmt.Sprintf(`haproxy_server_sessions_total{proxy="likectl",server="likectl-%d"}`, i+1))
+		require.NoError(tb, err, "the load balancer does not know server %d", i+1)
+		n[i] = v
 	}
 	return n
 }
 
-// samples returns the load balancer's metrics, keyed by name and labels.
-func (b *Balancer) samples(ctx context.Context) (map[string]float64, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+b.status+"/metrics", nil)
-	if err != nil {
-		return nil, err
-	}
-	req.Close = true
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	samples := map[string]float64{}
-	for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
-		name, value, ok := strings.Cut(lines.Text(), "} ")
-		var v float64
-		if _, err := fmt.Sscan(value, &v); ok && err == nil {
-			samples[name+"}"] = v
-		}
-	}
-	return samples, nil
+func (b *Balancer) metric(ctx context.Context, name string) (int, error) {
+	value, err := fleet.Metric(ctx, "http://"+b.status, name)
+	return int(value), err
 }
 
 // StartCache starts a cache in front of an API and returns its base URL.
@@ -183,7 +155,7 @@ func StartCache(tb testing.TB, upstream string) string {
 // file returns a file of configs/deploy.
 func file(tb testing.TB, name string) string {
 	tb.Helper()
-	text, err := os.ReadFile(filepath.Join(tiertest.Root(tb), "configs", "deploy", name))
+	text, err := os.ReadFile(filepath.Join(fleet.Root(tb), "configs", "deploy", name))
 	require.NoError(tb, err)
 	return string(text)
 }
@@ -200,11 +172,4 @@ func host(tb testing.TB, base string) string {
 	u, err := url.Parse(base)
 	require.NoError(tb, err)
 	return u.Host
-}
-
-func freeAddr(tb testing.TB) string {
-	tb.Helper()
-	addr, err := porttest.Addr(tb.Context())
-	require.NoError(tb, err)
-	return addr
 }

@@ -12,10 +12,10 @@ import (
 	"go.uber.org/goleak"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers/balancetest"
 	"likectl/tiers/tiertest"
 )
@@ -29,8 +29,7 @@ func TestMain(m *testing.M) {
 // world is what instances of tier 1 share: a database and the secret of tokens.
 type world struct {
 	postgres *containers.Postgres
-	bin      string
-	env      []string
+	likectl  fleet.Program
 	args     []string
 	tokens   *auth.Authority
 }
@@ -38,21 +37,16 @@ type world struct {
 func newWorld(t *testing.T, postgres *containers.Postgres) world {
 	t.Helper()
 	data := t.TempDir()
-	secret, err := datadir.Secret(data)
-	require.NoError(t, err)
-	tokens, err := auth.New(auth.Default(secret))
-	require.NoError(t, err)
-	w := world{
-		postgres: postgres, bin: tiertest.Build(t), env: []string{"LIKECTL_POSTGRES_DSN=" + postgres.Database(t)},
-		args: []string{"--tier", "1", "--data", data}, tokens: tokens,
-	}
-	tiertest.Likectl(t, w.bin, w.env, "schema", "up", "--data", data)
+	likectl := fleet.Program{Bin: fleet.Build(t), Env: []string{"LIKECTL_POSTGRES_DSN=" + postgres.Database(t)}}
+	tokens := fleet.SecretOf(t, data).Tokens(t)
+	w := world{postgres: postgres, likectl: likectl, args: []string{"--tier", "1", "--data", data}, tokens: tokens}
+	w.likectl.Run(t, "schema", "up", "--data", data)
 	return w
 }
 
 func (w world) start(t *testing.T, repeats balancetest.Repeats) *balancetest.Fleet {
 	t.Helper()
-	return balancetest.Start(t, repeats, w.bin, w.env, w.args...)
+	return balancetest.Start(t, repeats, w.likectl, w.args...)
 }
 
 func (w world) token(t *testing.T, user likes.UserID, scope auth.Scope) string {
@@ -94,8 +88,8 @@ func TestAnInstanceIsKilled(t *testing.T) {
 				require.NoError(t, f.Up(t.Context(), balancetest.Instances))
 				load.Reach(100)
 			}
-			requests := load.Stop()
-			failed := balancetest.Failed(requests)
+			load.Stop()
+			failed := load.Failed()
 			for _, r := range failed {
 				require.True(t, slices.ContainsFunc(kills, func(k kill) bool {
 					last := k.end
@@ -108,7 +102,7 @@ func TestAnInstanceIsKilled(t *testing.T) {
 				require.Regexp(t, `"error":"uncertain"|EOF$`, r.Failure, "%+v", r)
 			}
 			t.Logf("%s: %d requests, 3 kills, %d failed, availability %.4f %%; %d edges as acknowledged",
-				name, len(requests), len(failed), 100*balancetest.Availability(requests), load.RequireKept())
+				name, len(load.Requests()), len(failed), 100*load.Availability(), load.RequireKept())
 			if repeats == balancetest.Repeat {
 				require.Empty(t, failed, "all of them may be repeated")
 			}
@@ -125,14 +119,14 @@ func TestRollingRestart(t *testing.T) {
 	load.Reach(300)
 	require.NoError(t, f.Roll(t.Context()))
 	load.Reach(300)
-	requests := load.Stop()
-	require.Empty(t, balancetest.Failed(requests))
+	load.Stop()
+	require.Empty(t, load.Failed())
 	for _, s := range f.Servers {
 		log, err := s.Log()
 		require.NoError(t, err)
 		require.Contains(t, log, "every acknowledged write is committed")
 	}
-	t.Logf("%d requests during a rolling restart, none failed; %d edges as acknowledged", len(requests), load.RequireKept())
+	t.Logf("%d requests during a rolling restart, none failed; %d edges as acknowledged", len(load.Requests()), load.RequireKept())
 }
 
 // TestNoInstanceIsReady: without the database the instances say themselves that nothing was applied; without instances
@@ -147,15 +141,15 @@ func TestNoInstanceIsReady(t *testing.T) {
 	require.NoError(t, f.Up(t.Context(), 0))
 	like := `{"user_id":"1","item_id":"1","item_type":"post"}`
 	a := ask(t, http.MethodPost, f.URL+"/v1/like", w.token(t, 1, auth.Service), like)
-	require.Equal(t, http.StatusServiceUnavailable, a.status)
-	require.Contains(t, a.body, `"error":"unavailable"`)
+	require.Equal(t, http.StatusServiceUnavailable, a.Status)
+	require.Contains(t, a.Body, `"error":"unavailable"`)
 	for _, s := range f.Servers {
 		require.NoError(t, s.Kill())
 	}
 	a = ask(t, http.MethodPost, f.URL+"/v1/like", w.token(t, 1, auth.Service), like)
-	require.Equal(t, http.StatusServiceUnavailable, a.status)
-	require.Equal(t, "application/problem+json", a.header.Get("Content-Type"))
-	require.Contains(t, a.body, `"error":"uncertain"`)
+	require.Equal(t, http.StatusServiceUnavailable, a.Status)
+	require.Equal(t, "application/problem+json", a.Header.Get("Content-Type"))
+	require.Contains(t, a.Body, `"error":"uncertain"`)
 	server.Start(t)
 }
 
@@ -167,9 +161,9 @@ func TestKillsBehindABalancer(t *testing.T) {
 	server := containers.StartPostgres(t)
 	w := newWorld(t, server)
 	tiertest.Crash(t, tiertest.CrashTarget{
-		Binary: w.bin, Args: w.args, Env: w.env, ServiceToken: w.token(t, 1, auth.Service),
+		Binary: w.likectl.Bin, Args: w.args, Env: w.likectl.Env, ServiceToken: w.token(t, 1, auth.Service),
 		Servers: balancetest.Instances,
-		Balance: func(tb testing.TB, servers []*tiertest.Server) string {
+		Balance: func(tb testing.TB, servers []*fleet.Server) string {
 			return balancetest.NewBalancer(tb, balancetest.NoRepeat, servers).URL
 		},
 		KillDB:  func(context.Context) error { server.Kill(t); return nil },

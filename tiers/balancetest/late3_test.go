@@ -1,26 +1,21 @@
 package balancetest_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/shard"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 // isBack is the timeout for a recovery.
@@ -34,23 +29,20 @@ func TestTier3StartsWithoutItsDatabases(t *testing.T) {
 	kafka, cache := containers.SharedKafka(t), containers.StartRedis(t)
 	servers := [2]*containers.Postgres{containers.StartPostgres(t), containers.StartPostgres(t)}
 	dsns := [2]string{servers[0].Database(t), servers[1].Database(t)}
-	file, data := filepath.Join(t.TempDir(), "tier3.yaml"), t.TempDir()
-	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, `tier: 3
+	data := t.TempDir()
+	file := fleet.TempFile(t, "tier3.yaml", fmt.Sprintf(`tier: 3
 postgres:
   clusters:
     - {dsn: %q, slots: "0-127"}
     - {dsn: %q, slots: "128-255"}
 kafka: {addrs: [%s], topic: late, dead_letter_topic: late-dead, partitions: 4, replication: 1, min_isr: 1}
 redis: {addrs: [%s]}
-`, dsns[0], dsns[1], kafka.Addr(), cache.Addr()), 0o600))
-	bin := tiertest.Build(t)
-	tiertest.Likectl(t, bin, nil, "schema", "up", "-c", file, "--data", data)
-	s := tiertest.StartServer(t, bin, nil, "-c", file, "--data", data)
+`, dsns[0], dsns[1], kafka.Addr(), cache.Addr()))
+	likectl := fleet.Program{Bin: fleet.Build(t)}
+	likectl.Run(t, "schema", "up", "-c", file, "--data", data)
+	s := likectl.Serve(t, "-c", file, "--data", data)
 
-	secret, err := datadir.LoadSecret(data)
-	require.NoError(t, err)
-	tokens, err := auth.New(auth.Default(secret))
-	require.NoError(t, err)
+	tokens := fleet.SecretOf(t, data).Tokens(t)
 	user := func(u likes.UserID) string {
 		token, err := tokens.Mint(u, auth.User, time.Hour)
 		require.NoError(t, err)
@@ -63,7 +55,7 @@ redis: {addrs: [%s]}
 		items[slots.Cluster(likes.Item{Type: 1, ID: likes.ItemID(i)})] = i
 	}
 	like := func(u likes.UserID, item int) int {
-		return ask(t, http.MethodPost, s.URL+"/v1/like", user(u), fmt.Sprintf(`{"item_id":"%d","item_type":"post"}`, item)).status
+		return ask(t, http.MethodPost, s.URL+"/v1/like", user(u), fmt.Sprintf(`{"item_id":"%d","item_type":"post"}`, item)).Status
 	}
 	taken := func(u likes.UserID, item int) { // on a busy machine Kafka may time out for a moment
 		t.Helper()
@@ -73,7 +65,7 @@ redis: {addrs: [%s]}
 		t.Helper()
 		require.Eventually(t, func() bool {
 			a := ask(t, http.MethodGet, countURL(s.URL, item), "", "")
-			return a.status == http.StatusOK && a.header.Get("X-Stale-Data") == "" && a.likesOf(t) == n
+			return a.Status == http.StatusOK && a.Header.Get("X-Stale-Data") == "" && a.likesOf(t) == n
 		}, isBack, 20*time.Millisecond)
 	}
 	inMode := func(mode int, away ...string) {
@@ -84,7 +76,7 @@ redis: {addrs: [%s]}
 				Mode         int
 				Dependencies map[string]struct{ OK bool }
 			}
-			require.NoError(t, json.Unmarshal([]byte(ask(t, http.MethodGet, s.URL+"/readyz", "", "").body), &ready))
+			require.NoError(t, json.Unmarshal([]byte(ask(t, http.MethodGet, s.URL+"/readyz", "", "").Body), &ready))
 			for _, name := range away {
 				if ready.Dependencies[name].OK {
 					return false
@@ -103,7 +95,7 @@ redis: {addrs: [%s]}
 	for i, item := range items {
 		taken(1, item)
 		counts(item, 1)
-		left, err := sample(t.Context(), s.AdminURL, "likectl_instance_lease_seconds")
+		left, err := fleet.Metric(t.Context(), s.AdminURL, "likectl_instance_lease_seconds")
 		require.NoError(t, err)
 		require.Greater(t, left, 500.0, i)
 	}
@@ -140,7 +132,7 @@ redis: {addrs: [%s]}
 
 	// Without an aggregator, a count reports its age.
 	require.NoError(t, s.Stop())
-	s = tiertest.StartServer(t, bin, nil, "-c", file, "--data", data, "--roles", "api")
+	s = likectl.Serve(t, "-c", file, "--data", data, "--roles", "api")
 	taken(5, items[0])
 	liked := time.Now()
 	require.Eventually(t, func() bool {
@@ -148,17 +140,13 @@ redis: {addrs: [%s]}
 		var count struct {
 			AsOf time.Time `json:"as_of"`
 		}
-		require.NoError(t, json.Unmarshal([]byte(a.body), &count))
-		return a.status == http.StatusOK && a.likesOf(t) == 2 && a.header.Get("X-Stale-Data") == "true" && count.AsOf.Before(liked) && time.Since(count.AsOf) > 3*time.Second
+		require.NoError(t, json.Unmarshal([]byte(a.Body), &count))
+		return a.Status == http.StatusOK && a.likesOf(t) == 2 && a.Header.Get("X-Stale-Data") == "true" && count.AsOf.Before(liked) && time.Since(count.AsOf) > 3*time.Second
 	}, isBack, 20*time.Millisecond)
 }
 
 // holders returns how many instances hold an id.
-func holders(t *testing.T, dsn string) (n int) {
+func holders(t *testing.T, dsn string) int {
 	t.Helper()
-	conn, err := pgx.Connect(t.Context(), dsn)
-	require.NoError(t, err)
-	defer func() { require.NoError(t, conn.Close(context.WithoutCancel(t.Context()))) }()
-	require.NoError(t, conn.QueryRow(t.Context(), "select count(*) from likectl_instances where until > clock_timestamp()").Scan(&n))
-	return n
+	return fleet.Number(t, dsn, "select count(*) from likectl_instances where until > clock_timestamp()")
 }

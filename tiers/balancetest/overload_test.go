@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/datadir"
 	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers/tiertest"
 )
 
@@ -19,10 +19,11 @@ import (
 func TestTier2UnderOverload(t *testing.T) {
 	longtest.Only(t, "timing")
 	pg, cache := containers.StartPostgres(t), containers.StartRedis(t)
-	data, bin := t.TempDir(), tiertest.Build(t)
+	data := t.TempDir()
 	env := []string{"LIKECTL_POSTGRES_DSN=" + pg.Database(t), "LIKECTL_REDIS_ADDRS=" + cache.Addr()}
-	tiertest.Likectl(t, bin, env, "schema", "up", "--data", data)
-	server := tiertest.StartServer(t, bin, env, "--tier", "2", "--data", data)
+	likectl := fleet.Program{Bin: fleet.Build(t), Env: env}
+	likectl.Run(t, "schema", "up", "--data", data)
+	server := likectl.Serve(t, "--tier", "2", "--data", data)
 	pg.Confine(t, 0.5, server.PID(), cache.PID(t))
 	tiertest.Overload(t, tiertest.OverloadTarget{LikeLoad: likesOn(t, server, data), Server: server})
 }
@@ -32,24 +33,22 @@ func TestTier2UnderOverload(t *testing.T) {
 func TestTier3UnderOverload(t *testing.T) {
 	longtest.Only(t, "timing")
 	pg, cache, broker := containers.StartPostgres(t), containers.StartRedis(t), containers.StartKafka(t)
-	data, bin := t.TempDir(), tiertest.Build(t)
+	data := t.TempDir()
 	env := []string{
 		"LIKECTL_POSTGRES_DSN=" + pg.Database(t), "LIKECTL_REDIS_ADDRS=" + cache.Addr(), "LIKECTL_KAFKA_ADDRS=" + broker.Addr(),
 		"LIKECTL_TIER=3", "LIKECTL_KAFKA_PARTITIONS=8", "LIKECTL_KAFKA_REPLICATION=1", "LIKECTL_KAFKA_MIN_ISR=1",
 	}
-	tiertest.Likectl(t, bin, env, "schema", "up", "--data", data)
-	server := tiertest.StartServer(t, bin, env, "--data", data)
+	likectl := fleet.Program{Bin: fleet.Build(t), Env: env}
+	likectl.Run(t, "schema", "up", "--data", data)
+	server := likectl.Serve(t, "--data", data)
 	pg.Confine(t, 0.5, server.PID(), cache.PID(t), broker.PID(t))
 	tiertest.Overload(t, tiertest.OverloadTarget{LikeLoad: likesOn(t, server, data), Server: server})
 }
 
 // likesOn returns a load of likes on a server with the secret of a data folder.
-func likesOn(t *testing.T, server *tiertest.Server, data string) tiertest.LikeLoad {
+func likesOn(t *testing.T, server *fleet.Server, data string) tiertest.LikeLoad {
 	t.Helper()
-	secret, err := datadir.Secret(data)
-	require.NoError(t, err)
-	tokens, err := auth.New(auth.Default(secret))
-	require.NoError(t, err)
+	tokens := fleet.SecretOf(t, data).Tokens(t)
 	token, err := tokens.Mint(1, auth.Service, time.Hour)
 	require.NoError(t, err)
 	return tiertest.LikeLoad{Host: strings.TrimPrefix(server.URL, "http://"), Token: token}

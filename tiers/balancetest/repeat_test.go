@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/testcontainers/fleet"
 	"likectl/tiers/balancetest"
-	"likectl/tiers/tiertest"
 )
 
 // TestWhatIsRepeated counts how often the load balancer sends a request whose
@@ -19,7 +19,7 @@ import (
 func TestWhatIsRepeated(t *testing.T) {
 	t.Parallel()
 	var sent atomic.Int64
-	var servers []*tiertest.Server
+	var servers []*fleet.Server
 	for range balancetest.Instances {
 		s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/readyz" {
@@ -29,7 +29,7 @@ func TestWhatIsRepeated(t *testing.T) {
 			}
 		}))
 		defer s.Close()
-		servers = append(servers, &tiertest.Server{URL: s.URL})
+		servers = append(servers, &fleet.Server{URL: s.URL})
 	}
 	like, view := `{"item_id":"1","item_type":"post"}`, `{"item_id":"1","item_type":"post","event_id":"0192f6a1-7c3e-7def-8123-456789abcdef"}`
 	many := `{"ops":[` + strings.Repeat(`{"user_id":"1","item_id":"1","item_type":"post","action":"like"},`, 100) + `]}`
@@ -61,8 +61,8 @@ func TestWhatIsRepeated(t *testing.T) {
 				sent.Store(0)
 				require.NoError(t, b.Up(t.Context(), balancetest.Instances))
 				a := ask(t, c.method, b.URL+c.path, "", c.body)
-				require.Equal(t, http.StatusBadGateway, a.status, "%s %s", c.method, c.path)
-				require.Contains(t, a.body, `"error":"uncertain"`)
+				require.Equal(t, http.StatusBadGateway, a.Status, "%s %s", c.method, c.path)
+				require.Contains(t, a.Body, `"error":"uncertain"`)
 				want := int64(1)
 				if c.may && repeats == balancetest.Repeat {
 					want = 3

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"syscall"
 	"testing"
@@ -14,6 +13,7 @@ import (
 
 	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers/tiertest"
 )
 
@@ -22,13 +22,13 @@ import (
 func TestTier3WhileSlotsMove(t *testing.T) {
 	longtest.Only(t, "outages3")
 	t.Parallel()
-	bin := tiertest.Build(t, "killpoints")
+	bin := fleet.Build(t, "killpoints")
 	f := newWorld3(t, bin, shared3(t), "0-127", "128-255", "").start(t)
 	// Retry until the command finishes or dies at its kill point, since a busy backend can fail it.
 	slots := func(ctx context.Context, kill string, args ...string) error {
 		for {
-			cmd := exec.CommandContext(ctx, bin, append([]string{"slots", args[0], "-c", f.world3.file}, args[1:]...)...)
-			cmd.Env = append(os.Environ(), "LIKECTL_TEST_KILL="+kill)
+			likectl := fleet.Program{Bin: bin, Env: []string{"LIKECTL_TEST_KILL=" + kill}}
+			cmd := likectl.Command(ctx, append([]string{"slots", args[0], "-c", f.world3.file}, args[1:]...)...)
 			out, err := cmd.CombinedOutput()
 			t.Logf("likectl slots %v, to die at %q: %v\n%s", args, kill, err, out)
 			exit := (*exec.ExitError)(nil)

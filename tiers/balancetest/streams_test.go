@@ -57,7 +57,7 @@ func TestStreamsPassBothProxies(t *testing.T) {
 	chart, err := os.ReadFile("../../configs/deploy/helm/templates/servers.yaml")
 	require.NoError(t, err)
 	probe := string(regexp.MustCompile(`/readyz[^",]*`).Find(chart))
-	require.Equal(t, http.StatusOK, answered(t, http.MethodGet, f.Servers[0].URL+probe, "", "").status, "the chart's pods stay ready")
+	require.Equal(t, http.StatusOK, answered(t, http.MethodGet, f.Servers[0].URL+probe, "", "").Status, "the chart's pods stay ready")
 
 	//nolint:bodyclose // the library does
 	socket, _, err := websocket.Dial(ctx, front+"/v1/ws"+watchOne, &websocket.DialOptions{HTTPHeader: http.Header{"Origin": {front}}})
@@ -79,7 +79,7 @@ func TestStreamsPassBothProxies(t *testing.T) {
 func TestWatchersDoNotCrowdOutLikes(t *testing.T) {
 	longtest.Only(t, "outages1")
 	w := newWorld(t, containers.SharedPostgres(t))
-	w.env = append(w.env, "LIKECTL_LIMITS_ENABLED=false")
+	w.likectl.Env = append(w.likectl.Env, "LIKECTL_LIMITS_ENABLED=false")
 	front := balancetest.StartCache(t, w.start(t, balancetest.Repeat).URL)
 	for i := range 6144 {
 		status, _ := events(t.Context(), t, front)
@@ -88,5 +88,5 @@ func TestWatchersDoNotCrowdOutLikes(t *testing.T) {
 	status, _ := events(t.Context(), t, front)
 	require.Equal(t, http.StatusServiceUnavailable, status)
 	a := ask(t, http.MethodPost, front+"/v1/like", w.token(t, 1, auth.User), likeBody)
-	require.Equal(t, http.StatusOK, a.status, a.body)
+	require.Equal(t, http.StatusOK, a.Status, a.Body)
 }

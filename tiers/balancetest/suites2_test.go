@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +20,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers"
 	"likectl/tiers/balancetest"
 	"likectl/tiers/tiertest"
@@ -34,7 +33,7 @@ import (
 func TestTier2OverHTTP(t *testing.T) {
 	t.Parallel()
 	longtest.Only(t, "outages2")
-	w := newWorld2(t, tiertest.Build(t), containers.SharedPostgres(t).Database(t), containers.StartRedisCluster(t),
+	w := newWorld2(t, fleet.Build(t), containers.SharedPostgres(t).Database(t), containers.StartRedisCluster(t),
 		"LIKECTL_VISIBILITY_CACHE=1ns", "LIKECTL_LIMITS_ENABLED=true")
 	tiertest.Case(t, 104)
 	w.args = append(w.args, "-c", generous(t))
@@ -47,7 +46,7 @@ func TestTier2OverHTTP(t *testing.T) {
 	for i, n := range f.Sessions(t) {
 		require.Positive(t, n, "requests sent to instance %d", i+1)
 	}
-	tiertest.Likectl(t, w.bin, w.env, "erase", "--user", "1", "--data", w.data[0], "--admin", f.servers[0].AdminURL)
+	w.likectl.Run(t, "erase", "--user", "1", "--data", w.data[0], "--admin", f.servers[0].AdminURL)
 	f.sharesLimits(t)
 	require.NoError(t, f.settled(t.Context())) // Redis then reflects the erasure
 	f.noCrossSlot(t)
@@ -81,7 +80,7 @@ func (f *fleet2) noCrossSlot(t *testing.T) {
 func (f *fleet2) sharesLimits(t *testing.T) {
 	t.Helper()
 	for _, s := range f.servers {
-		shared, err := sample(t.Context(), s.AdminURL, `likectl_limit_decisions_total{source="shared"}`)
+		shared, err := fleet.Metric(t.Context(), s.AdminURL, `likectl_limit_decisions_total{source="shared"}`)
 		require.NoError(t, err)
 		require.Positive(t, shared, "calls whose limit was counted in Redis")
 	}
@@ -91,9 +90,7 @@ func (f *fleet2) sharesLimits(t *testing.T) {
 // counted all the same.
 func generous(tb testing.TB) string {
 	tb.Helper()
-	path := filepath.Join(tb.TempDir(), "limits.yaml")
-	require.NoError(tb, os.WriteFile(path, []byte(generousLimits()), 0o600))
-	return path
+	return fleet.TempFile(tb, "limits.yaml", generousLimits())
 }
 
 func generousLimits() string {
@@ -124,7 +121,7 @@ func TestTier2Metamorphic(t *testing.T) {
 func behindABalancer() tiertest.Harness {
 	return tiertest.Harness{Open: func(tb testing.TB, instances int) *tiertest.Cluster {
 		tb.Helper()
-		w := newWorld2(tb, tiertest.Build(tb), containers.SharedPostgres(tb).Database(tb), containers.StartRedisCluster(tb))
+		w := newWorld2(tb, fleet.Build(tb), containers.SharedPostgres(tb).Database(tb), containers.StartRedisCluster(tb))
 		w.near = 50 * time.Millisecond // the suites settle after every other step
 		f := w.start(tb)
 		db, err := postgres.Open(tb.Context(), postgres.Config{DSN: f.dsn, MaxConns: 4, Writers: 1, StatementTimeout: 5 * time.Second, Cached: true})
@@ -158,22 +155,22 @@ func TestTier2ListsFromItsReplica(t *testing.T) {
 		require.NoError(t, err)
 	}
 	replay("pause") // instances start before it has the schema
-	f := start2(t, tiertest.Build(t), pair.DSN("postgres"), containers.StartRedisCluster(t), "LIKECTL_POSTGRES_REPLICA_DSN="+pair.Standby.DSN("postgres"))
+	f := start2(t, fleet.Build(t), pair.DSN("postgres"), containers.StartRedisCluster(t), "LIKECTL_POSTGRES_REPLICA_DSN="+pair.Standby.DSN("postgres"))
 	replay("resume")
 	instance, mint := f.fleet.Instances[0], f.user(t)
 	listed := func(user likes.UserID, headers ...string) bool {
 		t.Helper()
 		a := answered(t, http.MethodGet, instance+"/v1/likers?item_id=1&item_type=post&limit=1000", mint(1), "", headers...)
-		require.Equal(t, http.StatusOK, a.status, a.body)
-		return strings.Contains(a.body, fmt.Sprintf(`"user_id":"%d"`, user))
+		require.Equal(t, http.StatusOK, a.Status, a.Body)
+		return strings.Contains(a.Body, fmt.Sprintf(`"user_id":"%d"`, user))
 	}
 	for user := likes.UserID(1); ; user++ {
 		require.Less(t, user, likes.UserID(1000), "the replica never lists") // as many as a page has
 		replay("pause")
 		liked := answered(t, http.MethodPost, instance+"/v1/like", mint(user), likeBody)
-		require.Equal(t, http.StatusOK, liked.status, liked.body)
+		require.Equal(t, http.StatusOK, liked.Status, liked.Body)
 		without := listed(user)
-		require.True(t, listed(user, "Like-Min-Version", liked.header.Get("Like-Version")), "with the version the list includes the like")
+		require.True(t, listed(user, "Like-Min-Version", liked.Header.Get("Like-Version")), "with the version the list includes the like")
 		if !without { // from the replica; once that is too far behind, from the primary
 			bound := time.Now().Add(tiers.Tier2().EdgeStaleness)
 			for late := false; !listed(user); late = time.Now().After(bound) { // before it is asked, however long that takes
@@ -196,11 +193,11 @@ func TestTier2ListsFromItsReplica(t *testing.T) {
 func TestTier2KillsBehindABalancer(t *testing.T) {
 	t.Parallel()
 	server := containers.SharedPostgres(t)
-	w := newWorld2(t, tiertest.Build(t), server.Database(t), containers.StartRedisCluster(t))
+	w := newWorld2(t, fleet.Build(t), server.Database(t), containers.StartRedisCluster(t))
 	tiertest.Crash(t, tiertest.CrashTarget{
-		Binary: w.bin, Args: w.args, ArgsOf: func(n int) []string { return []string{"--data", w.data[n]} }, Env: w.env, ServiceToken: w.service,
+		Binary: w.likectl.Bin, Args: w.args, ArgsOf: func(n int) []string { return []string{"--data", w.data[n]} }, Env: w.likectl.Env, ServiceToken: w.service,
 		Servers: balancetest.Instances,
-		Balance: func(tb testing.TB, servers []*tiertest.Server) string {
+		Balance: func(tb testing.TB, servers []*fleet.Server) string {
 			return balancetest.NewBalancer(tb, balancetest.NoRepeat, servers).URL
 		},
 		Quiesce: func(ctx context.Context, n int) error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/testcontainers/fleet"
 	"likectl/tiers"
 	"likectl/tiers/balancetest"
 	"likectl/tiers/tiertest"
@@ -15,7 +16,7 @@ import (
 // each instance. Reads may lag by the contract's staleness plus the log's backlog.
 func TestTier3OverHTTP(t *testing.T) {
 	t.Parallel()
-	f := start3(t, tiertest.Build(t), "LIKECTL_VISIBILITY_CACHE=1ns", "LIKECTL_LIMITS_ENABLED=true")
+	f := start3(t, fleet.Build(t), "LIKECTL_VISIBILITY_CACHE=1ns", "LIKECTL_LIMITS_ENABLED=true")
 	tiertest.Case(t, 104)
 	contract := tiers.Tier3()
 	tiertest.HTTP(t, tiertest.HTTPTarget{
@@ -27,7 +28,7 @@ func TestTier3OverHTTP(t *testing.T) {
 	for i, n := range f.Sessions(t) {
 		require.Positive(t, n, "requests sent to instance %d", i+1)
 	}
-	tiertest.Likectl(t, f.world3.bin, f.world3.env, "erase", "--user", "1", "--data", f.world3.first, "--admin", f.servers[0].AdminURL)
+	f.world3.likectl.Run(t, "erase", "--user", "1", "--data", f.world3.first, "--admin", f.servers[0].AdminURL)
 	f.sharesLimits(t)
 	require.NoError(t, f.settled(t.Context()))
 	f.noCrossSlot(t)

@@ -1,14 +1,10 @@
 package balancetest_test
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -19,11 +15,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers"
 	"likectl/tiers/balancetest"
 	"likectl/tiers/tiertest"
@@ -34,8 +30,8 @@ import (
 
 // world2 holds the configuration of tier 2 instances.
 type world2 struct {
-	bin, dsn string
-	env      []string
+	likectl fleet.Program
+	dsn     string
 	// args are what serve is given beside the data folder.
 	args []string
 	// data are the folders of the instances, each with its own spool and a copy of the
@@ -53,7 +49,7 @@ type world2 struct {
 type fleet2 struct {
 	*balancetest.Balancer
 	world2
-	servers []*tiertest.Server
+	servers []*fleet.Server
 	fleet   tiertest.Fleet
 }
 
@@ -70,25 +66,20 @@ func (f *fleet2) user(t *testing.T) func(likes.UserID) string {
 func newWorld2(tb testing.TB, bin, dsn string, cluster *containers.RedisCluster, more ...string) world2 {
 	tb.Helper()
 	first := tb.TempDir()
-	secret, err := datadir.Secret(first)
-	require.NoError(tb, err)
-	w := world2{bin: bin, dsn: dsn, cluster: cluster, args: []string{"--tier", "2"}, near: time.Second}
-	w.tokens, err = auth.New(auth.Default(secret))
-	require.NoError(tb, err)
+	secret := fleet.SecretOf(tb, first)
+	w := world2{likectl: fleet.Program{Bin: bin}, dsn: dsn, cluster: cluster, args: []string{"--tier", "2"}, near: time.Second}
+	w.tokens = secret.Tokens(tb)
+	var err error
 	w.service, err = w.tokens.Mint(1, auth.Service, time.Hour)
 	require.NoError(tb, err)
-	w.env = append([]string{
+	w.likectl.Env = append([]string{
 		"LIKECTL_POSTGRES_DSN=" + dsn, "LIKECTL_REDIS_ADDRS=" + strings.Join(cluster.Addrs(), ","), "LIKECTL_POSTGRES_PARTITIONS=16",
 		"LIKECTL_STOP_DELAY=" + balancetest.StopDelay.String(), "LIKECTL_LIMITS_TRUSTED_PROXIES=127.0.0.1",
 		"LIKECTL_REDIS_TIMEOUT=200ms", // many processes share two cores
 	}, more...)
-	tiertest.Likectl(tb, bin, w.env, "schema", "up", "--data", first)
-	text, err := os.ReadFile(datadir.SecretIn(first))
-	require.NoError(tb, err)
+	w.likectl.Run(tb, "schema", "up", "--data", first)
 	for range balancetest.Instances {
-		data := tb.TempDir()
-		require.NoError(tb, os.WriteFile(filepath.Join(data, filepath.Base(datadir.SecretIn(first))), text, 0o600))
-		w.data = append(w.data, data)
+		w.data = append(w.data, secret.NewFolder(tb))
 	}
 	return w
 }
@@ -102,9 +93,9 @@ func start2(tb testing.TB, bin, dsn string, cluster *containers.RedisCluster, mo
 func (w world2) start(tb testing.TB) *fleet2 {
 	tb.Helper()
 	f := &fleet2{world2: w}
-	env := append(slices.Clone(f.env), "LIKECTL_NEAR_FRESH="+w.near.String())
+	likectl := w.likectl.With("LIKECTL_NEAR_FRESH=" + w.near.String())
 	for _, data := range f.data {
-		f.servers = append(f.servers, tiertest.StartServer(tb, w.bin, env, append([]string{"--data", data}, w.args...)...))
+		f.servers = append(f.servers, likectl.Serve(tb, append([]string{"--data", data}, w.args...)...))
 	}
 	f.Balancer = balancetest.NewBalancer(tb, balancetest.Repeat, f.servers)
 	require.NoError(tb, f.Up(tb.Context(), balancetest.Instances))
@@ -118,7 +109,7 @@ func (w world2) start(tb testing.TB) *fleet2 {
 func (f *fleet2) settled(ctx context.Context) error { return f.world2.settled(ctx, f.servers) }
 
 // settled waits until the spools are empty, Redis is current, and the in-process caches have expired.
-func (w world2) settled(ctx context.Context, servers []*tiertest.Server) error {
+func (w world2) settled(ctx context.Context, servers []*fleet.Server) error {
 	conn, err := pgx.Connect(ctx, w.dsn)
 	if err != nil {
 		return err
@@ -131,7 +122,7 @@ func (w world2) settled(ctx context.Context, servers []*tiertest.Server) error {
 		}
 		spooled := 0.0
 		for _, s := range servers {
-			n, err := sample(ctx, s.AdminURL, "likectl_spool_operations")
+			n, err := fleet.Metric(ctx, s.AdminURL, "likectl_spool_operations")
 			if err != nil {
 				return err
 			}
@@ -144,27 +135,6 @@ func (w world2) settled(ctx context.Context, servers []*tiertest.Server) error {
 			return fmt.Errorf("%d dirty rows, %v operations in spools: %w", dirty, spooled, err)
 		}
 	}
-}
-
-// sample returns a metric without labels.
-func sample(ctx context.Context, admin, name string) (v float64, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, admin+"/metrics", nil)
-	if err != nil {
-		return 0, err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	for scanner := bufio.NewScanner(resp.Body); scanner.Scan(); {
-		line := scanner.Text()
-		if rest, ok := strings.CutPrefix(line, name+" "); ok {
-			_, err = fmt.Sscan(rest, &v)
-			return v, err
-		}
-	}
-	return 0, fmt.Errorf("%s/metrics has no %s", admin, name)
 }
 
 // masters calls f with a client of every node that is a master now.
@@ -183,12 +153,7 @@ func (f *fleet2) everywhere(ctx context.Context, do func(ctx context.Context, r 
 func until(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, isBack)
 	defer cancel()
-	for {
-		err := do(ctx)
-		if err == nil || retry.Sleep(ctx, 50*time.Millisecond) != nil {
-			return err
-		}
-	}
+	return fleet.Until(ctx, isBack, func() error { return do(ctx) })
 }
 
 // redisOutages returns the cache faults. No request fails because of them, and the mode stays 1.
@@ -222,14 +187,14 @@ func (f *fleet2) redisOutages(t *testing.T) []tiertest.Outage {
 
 func TestTier2WhileRedisGoesWrong(t *testing.T) {
 	t.Parallel()
-	f := start2(t, tiertest.Build(t), containers.SharedPostgres(t).Database(t), containers.StartRedisCluster(t))
+	f := start2(t, fleet.Build(t), containers.SharedPostgres(t).Database(t), containers.StartRedisCluster(t))
 	tiertest.Outages(t, f.fleet, f.redisOutages(t)...)
 }
 
 func TestTier2WhilePostgresGoesWrong(t *testing.T) {
 	t.Parallel()
 	postgres := containers.StartPostgres(t)
-	f := start2(t, tiertest.Build(t), postgres.Database(t), containers.StartRedisCluster(t))
+	f := start2(t, fleet.Build(t), postgres.Database(t), containers.StartRedisCluster(t))
 	tiertest.Outages(t, f.fleet,
 		tiertest.Outage{Stale: true, Fails: true, Name: "Postgres killed (SIGKILL)", For: longtest.Pick(4*time.Second, 20*time.Second), Modes: []int{1, 4}, Start: func(context.Context) (func(context.Context) error, error) {
 			postgres.Kill(t)
@@ -261,7 +226,7 @@ func TestTier2WithAnOldCopyOfRedis(t *testing.T) {
 	longtest.Only(t, "outages2")
 	t.Parallel()
 	cluster := containers.StartRedisCluster(t, "--appendonly", "no")
-	f := start2(t, tiertest.Build(t), containers.SharedPostgres(t).Database(t), cluster)
+	f := start2(t, fleet.Build(t), containers.SharedPostgres(t).Database(t), cluster)
 	f.fleet.Calm = 4 * time.Second // until cells are filled that live for longer than a young history's
 	tiertest.Outages(t, f.fleet,
 		tiertest.Outage{Name: "a snapshot is taken", Start: func(ctx context.Context) (func(context.Context) error, error) {
@@ -307,7 +272,7 @@ func TestTier2LosesItsPrimary(t *testing.T) {
 				longtest.Only(t, "outages2")
 			}
 			pair := containers.StartPostgresPair(t)
-			f := start2(t, tiertest.Build(t), pair.DSN("postgres"), containers.StartRedisCluster(t), "LIKECTL_POSTGRES_REPLICA_DSN="+pair.Standby.DSN("postgres"))
+			f := start2(t, fleet.Build(t), pair.DSN("postgres"), containers.StartRedisCluster(t), "LIKECTL_POSTGRES_REPLICA_DSN="+pair.Standby.DSN("postgres"))
 			f.dsn = pair.Standby.DSN("postgres") // where it is seen that all has settled
 			tiertest.Outages(t, f.fleet, tiertest.Outage{
 				Stale: true, Fails: true, May: []int{4}, Name: "the primary " + how + ", the replica promoted", For: longtest.Pick(0, 20*time.Second), Modes: []int{1, 2},
@@ -325,7 +290,7 @@ func TestTier2LosesItsPrimary(t *testing.T) {
 func TestTier2SaysWhatItDoesWithoutPostgres(t *testing.T) {
 	t.Parallel()
 	postgres := containers.StartPostgres(t)
-	f := start2(t, tiertest.Build(t), postgres.Database(t), containers.StartRedisCluster(t))
+	f := start2(t, fleet.Build(t), postgres.Database(t), containers.StartRedisCluster(t))
 	instance, user := f.servers[0].URL, f.user(t)
 	without := func(liker likes.UserID, body string, status int, means string) {
 		t.Helper()
@@ -333,15 +298,15 @@ func TestTier2SaysWhatItDoesWithoutPostgres(t *testing.T) {
 		var ready answer
 		require.Eventually(t, func() bool {
 			ready = ask(t, http.MethodGet, instance+"/readyz", "", "")
-			return strings.Contains(ready.body, means)
+			return strings.Contains(ready.Body, means)
 		}, isBack, 20*time.Millisecond, "%+v", &ready)
 		a := ask(t, http.MethodPost, instance+"/v1/like", user(liker), body)
-		require.Equal(t, status, a.status, a.body)
+		require.Equal(t, status, a.Status, a.Body)
 	}
 	without(1, likeBody, http.StatusAccepted, "answered 202 accepted")
 	postgres.Start(t)
 	told := answered(t, http.MethodPut, instance+"/v1/items", f.service, `{"item_id":"77","item_type":"post","owner_id":"7","visibility":"private"}`)
-	require.Equal(t, http.StatusOK, told.status, told.body)
+	require.Equal(t, http.StatusOK, told.Status, told.Body)
 	without(2, `{"item_id":"77","item_type":"post"}`, http.StatusServiceUnavailable, "visibility.stale")
 	postgres.Start(t)
 }
@@ -350,7 +315,7 @@ func TestTier2SaysWhatItDoesWithoutPostgres(t *testing.T) {
 func TestTier2DiesBetweenCommitAndCache(t *testing.T) {
 	t.Parallel()
 	kills := longtest.Pick(2, 50)
-	f := start2(t, tiertest.Build(t, "killpoints"), containers.SharedPostgres(t).Database(t), containers.StartRedisCluster(t))
+	f := start2(t, fleet.Build(t, "killpoints"), containers.SharedPostgres(t).Database(t), containers.StartRedisCluster(t))
 	var outages []tiertest.Outage
 	for _, mark := range []string{"before commit", "before puts"} {
 		outages = append(outages, tiertest.Outage{
@@ -370,7 +335,7 @@ func TestTier2DiesBetweenCommitAndCache(t *testing.T) {
 
 // dieAndRise starts a server that crashes the given number of times, possibly before it is ready, and then one that
 // keeps running.
-func dieAndRise(ctx context.Context, s *tiertest.Server, kills int) error {
+func dieAndRise(ctx context.Context, s *fleet.Server, kills int) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(1+kills)*isBack)
 	defer cancel()
 	for range kills {

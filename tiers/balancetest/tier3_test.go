@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,12 +16,12 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/client"
-	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers"
 	"likectl/tiers/balancetest"
 	"likectl/tiers/tiertest"
@@ -49,16 +47,16 @@ func shared3(tb testing.TB) servers3 {
 // world3 holds the configuration of tier 3 processes.
 type world3 struct {
 	servers3
-	bin       string
-	args, env []string
-	first     string // the data folder whose secret all have
-	cluster   *containers.RedisCluster
-	topic     string
-	dsns      []string
-	pools     []*pgxpool.Pool
-	log       *kafka.Client
-	file      string // the configuration
-	tokens    *auth.Authority
+	likectl fleet.Program
+	args    []string
+	first   string // the data folder whose secret all have
+	cluster *containers.RedisCluster
+	topic   string
+	dsns    []string
+	pools   []*pgxpool.Pool
+	log     *kafka.Client
+	file    string // the configuration
+	tokens  *auth.Authority
 	// service is a token with the scope service.
 	service string
 }
@@ -67,7 +65,7 @@ type world3 struct {
 type fleet3 struct {
 	fleet2
 	world3      world3
-	aggregators []*tiertest.Server
+	aggregators []*fleet.Server
 }
 
 // newWorld3 prepares databases with these slots (none: two with half of them each), on two servers, and the
@@ -77,7 +75,7 @@ func newWorld3(tb testing.TB, bin string, on servers3, slotsOf ...string) world3
 	if len(slotsOf) == 0 {
 		slotsOf = []string{"0-127", "128-255"}
 	}
-	w := world3{servers3: on, bin: bin, first: tb.TempDir(), topic: "likes-" + tiertest.NameOf(tb), cluster: containers.StartRedisCluster(tb)}
+	w := world3{servers3: on, likectl: fleet.Program{Bin: bin}, first: tb.TempDir(), topic: "likes-" + tiertest.NameOf(tb), cluster: containers.StartRedisCluster(tb)}
 	transport := &kafka.Transport{}
 	tb.Cleanup(transport.CloseIdleConnections)
 	w.log = &kafka.Client{Addr: kafka.TCP(w.kafka.Addr()), Transport: transport}
@@ -90,14 +88,11 @@ func newWorld3(tb testing.TB, bin string, on servers3, slotsOf ...string) world3
 		tb.Cleanup(pool.Close)
 		w.pools = append(w.pools, pool)
 	}
-	secret, err := datadir.Secret(w.first)
-	require.NoError(tb, err)
-	w.tokens, err = auth.New(auth.Default(secret))
-	require.NoError(tb, err)
+	w.tokens = fleet.SecretOf(tb, w.first).Tokens(tb)
+	var err error
 	w.service, err = w.tokens.Mint(1, auth.Service, time.Hour)
 	require.NoError(tb, err)
-	w.file = filepath.Join(tb.TempDir(), "tier3.yaml")
-	require.NoError(tb, os.WriteFile(w.file, fmt.Appendf(nil, `tier: 3
+	w.file = fleet.TempFile(tb, "tier3.yaml", fmt.Sprintf(`tier: 3
 postgres:
   clusters:
 %skafka:
@@ -109,24 +104,20 @@ postgres:
   min_isr: 1
 redis:
   addrs: [%s]
-%s`, databases.String(), w.kafka.Addr(), w.topic, w.topic, partitions3, strings.Join(w.cluster.Addrs(), ", "), generousLimits()), 0o600))
+%s`, databases.String(), w.kafka.Addr(), w.topic, w.topic, partitions3, strings.Join(w.cluster.Addrs(), ", "), generousLimits()))
 	w.args = []string{"-c", w.file}
-	w.env = []string{
+	w.likectl.Env = []string{
 		"LIKECTL_STOP_DELAY=" + balancetest.StopDelay.String(), "LIKECTL_LIMITS_TRUSTED_PROXIES=127.0.0.1",
 		"LIKECTL_REDIS_TIMEOUT=200ms", // 20 processes share two cores
 	}
-	tiertest.Likectl(tb, bin, w.env, "schema", "up", "-c", w.file, "--data", w.first)
+	w.likectl.Run(tb, "schema", "up", "-c", w.file, "--data", w.first)
 	return w
 }
 
 // data makes the data folder of a process.
 func (w world3) data(tb testing.TB) string {
 	tb.Helper()
-	data := tb.TempDir()
-	text, err := os.ReadFile(datadir.SecretIn(w.first))
-	require.NoError(tb, err)
-	require.NoError(tb, os.WriteFile(filepath.Join(data, filepath.Base(datadir.SecretIn(w.first))), text, 0o600))
-	return data
+	return fleet.SecretOf(tb, w.first).NewFolder(tb)
 }
 
 // start3 starts three API instances behind the load balancer, and three aggregators, all with the extra environment
@@ -134,7 +125,7 @@ func (w world3) data(tb testing.TB) string {
 func start3(t *testing.T, bin string, more ...string) *fleet3 {
 	t.Helper()
 	w := newWorld3(t, bin, shared3(t))
-	w.env = append(w.env, more...)
+	w.likectl.Env = append(w.likectl.Env, more...)
 	return w.start(t)
 }
 
@@ -142,8 +133,8 @@ func (w world3) start(t *testing.T) *fleet3 {
 	t.Helper()
 	f := &fleet3{world3: w}
 	f.cluster, f.tokens = w.cluster, w.tokens
-	serve := func(roles string) *tiertest.Server {
-		return tiertest.StartServer(t, w.bin, w.env, slices.Concat(w.args, []string{"--data", w.data(t), "--roles", roles})...)
+	serve := func(roles string) *fleet.Server {
+		return w.likectl.Serve(t, slices.Concat(w.args, []string{"--data", w.data(t), "--roles", roles})...)
 	}
 	for range balancetest.Instances {
 		f.servers = append(f.servers, serve("api"))
@@ -152,7 +143,7 @@ func (w world3) start(t *testing.T) *fleet3 {
 	// An instance is also ready while it spools, and a busy broker may take long over a new topic.
 	for _, s := range slices.Concat(f.servers, f.aggregators) {
 		require.Eventually(t, func() bool {
-			mode, err := sample(t.Context(), s.AdminURL, "likectl_mode")
+			mode, err := fleet.Metric(t.Context(), s.AdminURL, "likectl_mode")
 			return err == nil && mode == 1
 		}, 5*time.Minute, 50*time.Millisecond, "every backend is up")
 	}
@@ -168,7 +159,7 @@ func (w world3) start(t *testing.T) *fleet3 {
 func (f *fleet3) settled(ctx context.Context) error { return f.world3.settled(ctx, f.servers) }
 
 // settled waits until spools, log and dirty rows are drained, and the in-process caches have expired.
-func (w world3) settled(ctx context.Context, servers []*tiertest.Server) error {
+func (w world3) settled(ctx context.Context, servers []*fleet.Server) error {
 	if err := w.delivered(ctx, servers); err != nil {
 		return err
 	}
@@ -185,10 +176,10 @@ func (w world3) settled(ctx context.Context, servers []*tiertest.Server) error {
 }
 
 // delivered is like applied, but first waits for the spools to drain.
-func (w world3) delivered(ctx context.Context, servers []*tiertest.Server) error {
+func (w world3) delivered(ctx context.Context, servers []*fleet.Server) error {
 	for _, s := range servers {
 		if err := until(ctx, func(ctx context.Context) error {
-			n, err := sample(ctx, s.AdminURL, "likectl_spool_operations")
+			n, err := fleet.Metric(ctx, s.AdminURL, "likectl_spool_operations")
 			return errors.Join(err, waiting(n > 0, "%v operations in a spool", n))
 		}); err != nil {
 			return err
@@ -261,14 +252,14 @@ func (w world3) ends(ctx context.Context) ([]int64, error) {
 
 func TestTier3WhileRedisGoesWrong(t *testing.T) {
 	t.Parallel()
-	f := start3(t, tiertest.Build(t))
+	f := start3(t, fleet.Build(t))
 	tiertest.Outages(t, f.fleet, f.redisOutages(t)...)
 }
 
 func TestTier3WhileAggregatorsGoWrong(t *testing.T) {
 	longtest.Only(t, "outages3")
 	t.Parallel()
-	f := start3(t, tiertest.Build(t))
+	f := start3(t, fleet.Build(t))
 	tiertest.Case(t, 68)
 	tiertest.Outages(t, f.fleet,
 		tiertest.Outage{Stale: true, Name: "an aggregator killed every 2 s", For: longtest.Pick(5*time.Second, 60*time.Second), Start: f.killAggregators},
@@ -286,7 +277,7 @@ func TestTier3WhileAggregatorsGoWrong(t *testing.T) {
 func TestTier3WhileBackendsGoWrong(t *testing.T) {
 	t.Parallel()
 	own := servers3{containers.StartKafka(t), [2]*containers.Postgres{containers.SharedPostgres(t), containers.StartPostgres(t)}}
-	f := newWorld3(t, tiertest.Build(t), own).start(t)
+	f := newWorld3(t, fleet.Build(t), own).start(t)
 	tiertest.Outages(t, f.fleet,
 		tiertest.Outage{Stale: true, Fails: true, Name: "Kafka killed (SIGKILL)", For: longtest.Pick(4*time.Second, 30*time.Second), Modes: []int{1, 2}, Start: func(context.Context) (func(context.Context) error, error) {
 			f.world3.kafka.Kill(t)
@@ -419,7 +410,7 @@ func TestTier3DiesAroundItsCommit(t *testing.T) {
 	longtest.Only(t, "outages3")
 	t.Parallel()
 	kills := longtest.Pick(2, 10)
-	f := start3(t, tiertest.Build(t, "killpoints"))
+	f := start3(t, fleet.Build(t, "killpoints"))
 	tiertest.Case(t, 69)
 	api, err := client.Open(t.Context(), client.Default(f.URL, client.Static(f.world3.service)))
 	require.NoError(t, err)
@@ -461,15 +452,15 @@ func (*fleet3) feed(ctx context.Context, api *client.Client) {
 // balancer. What is killed is an API instance and an aggregator in one.
 func TestTier3KillsBehindABalancer(t *testing.T) {
 	t.Parallel()
-	w := newWorld3(t, tiertest.Build(t), shared3(t))
+	w := newWorld3(t, fleet.Build(t), shared3(t))
 	var data []string
 	for range balancetest.Instances {
 		data = append(data, w.data(t))
 	}
 	tiertest.Crash(t, tiertest.CrashTarget{
-		Binary: w.bin, Args: w.args, ArgsOf: func(n int) []string { return []string{"--data", data[n]} }, Env: w.env, ServiceToken: w.service,
+		Binary: w.likectl.Bin, Args: w.args, ArgsOf: func(n int) []string { return []string{"--data", data[n]} }, Env: w.likectl.Env, ServiceToken: w.service,
 		Servers: balancetest.Instances,
-		Balance: func(tb testing.TB, servers []*tiertest.Server) string {
+		Balance: func(tb testing.TB, servers []*fleet.Server) string {
 			return balancetest.NewBalancer(tb, balancetest.NoRepeat, servers).URL
 		},
 		Kills: longtest.Pick(2, 20), Between: 500, Staleness: tiers.Tier3().CountStaleness, Applied: w.applied, Settled: w.settled,

@@ -11,6 +11,7 @@ import (
 	"likectl/pkg/client"
 	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers"
 	"likectl/tiers/balancetest"
 	"likectl/tiers/tiertest"
@@ -22,11 +23,11 @@ const stripes4 = 4
 func newWorld4(t *testing.T, bin string, cassandra *containers.Cassandra) world3 {
 	t.Helper()
 	w := newWorld3(t, bin, shared3(t))
-	w.env = append(w.env, "LIKECTL_TIER=4", fmt.Sprint("LIKECTL_KAFKA_STRIPES=", stripes4), "LIKECTL_CASSANDRA_REPLICATION=1",
+	w.likectl.Env = append(w.likectl.Env, "LIKECTL_TIER=4", fmt.Sprint("LIKECTL_KAFKA_STRIPES=", stripes4), "LIKECTL_CASSANDRA_REPLICATION=1",
 		"LIKECTL_CASSANDRA_ADDRS="+cassandra.Addr(), "LIKECTL_CASSANDRA_KEYSPACE=likes_"+tiertest.NameOf(t),
 		// Items are promoted and folded all the time.
 		"LIKECTL_HOT_THRESHOLD=10", "LIKECTL_HOT_WINDOW=1s", "LIKECTL_HOT_FOLD_BELOW=9", "LIKECTL_HOT_FOLD_AFTER=1ms")
-	tiertest.Likectl(t, bin, w.env, "schema", "up", "-c", w.file, "--data", w.first)
+	w.likectl.Run(t, "schema", "up", "-c", w.file, "--data", w.first)
 	return w
 }
 
@@ -42,7 +43,7 @@ func start4(t *testing.T, w world3) *fleet3 {
 func TestTier4WhileCassandraAndAggregatorsDie(t *testing.T) {
 	tiertest.Case(t, 71)
 	cassandra := longtest.Pick(containers.SharedCassandra, containers.StartCassandra)(t) // it is killed only at night
-	f := start4(t, newWorld4(t, tiertest.Build(t, "killpoints"), cassandra))
+	f := start4(t, newWorld4(t, fleet.Build(t, "killpoints"), cassandra))
 	api, err := client.Open(t.Context(), client.Default(f.URL, client.Static(f.world3.service)))
 	require.NoError(t, err)
 	defer api.Close()
@@ -74,16 +75,16 @@ func TestTier4WhileCassandraAndAggregatorsDie(t *testing.T) {
 	}
 	tiertest.Outages(t, f.fleet, append(outages, longtest.Pick(nil, append(nightly, f.redisOutages(t)...))...)...)
 	require.NoError(t, f.settled(t.Context()))
-	tiertest.Likectl(t, f.world3.bin, f.world3.env, "reconcile", "--all", "--dry-run", "-c", f.world3.file, "--data", f.world3.first)
+	f.world3.likectl.Run(t, "reconcile", "--all", "--dry-run", "-c", f.world3.file, "--data", f.world3.first)
 }
 
 // TestTier4Kills is the crash suite: what is killed is an API instance and an aggregator in one.
 func TestTier4Kills(t *testing.T) {
 	t.Parallel()
-	w := newWorld4(t, tiertest.Build(t), containers.SharedCassandra(t))
+	w := newWorld4(t, fleet.Build(t), containers.SharedCassandra(t))
 	data := []string{w.data(t), w.data(t)}
 	tiertest.Crash(t, tiertest.CrashTarget{
-		Binary: w.bin, Args: w.args, ArgsOf: func(n int) []string { return []string{"--data", data[n]} }, Env: w.env, ServiceToken: w.service,
+		Binary: w.likectl.Bin, Args: w.args, ArgsOf: func(n int) []string { return []string{"--data", data[n]} }, Env: w.likectl.Env, ServiceToken: w.service,
 		Servers: len(data), Kills: longtest.Pick(2, 20), Between: 500, Staleness: tiers.Tier4().CountStaleness, Applied: w.applied, Settled: w.settled,
 		Stripes: stripes4,
 	})
@@ -93,8 +94,8 @@ func TestTier4Kills(t *testing.T) {
 func TestTier4OverHTTP(t *testing.T) {
 	longtest.Only(t, "outages4")
 	t.Parallel()
-	w := newWorld4(t, tiertest.Build(t), containers.SharedCassandra(t))
-	w.env = append(w.env, "LIKECTL_VISIBILITY_CACHE=1ns")
+	w := newWorld4(t, fleet.Build(t), containers.SharedCassandra(t))
+	w.likectl.Env = append(w.likectl.Env, "LIKECTL_VISIBILITY_CACHE=1ns")
 	f := start4(t, w)
 	tiertest.HTTP(t, tiertest.HTTPTarget{
 		BaseURLs: append([]string{f.URL}, f.fleet.Instances...), ServiceToken: f.fleet.ServiceToken, UserToken: f.user(t),

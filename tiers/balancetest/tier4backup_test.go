@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
-	"os/exec"
 	"slices"
 	"testing"
 	"time"
@@ -16,7 +14,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 // These tests follow "Backup and recovery" in docs/tier-4.md.
@@ -37,7 +35,7 @@ func (o *oracle4) restoreCassandra() {
 func (o *oracle4) recoverFrom(since time.Time, eraseAgain ...string) {
 	o.t.Helper()
 	o.onRedis(func(ctx context.Context, r *redis.Client) error { return r.FlushAll(ctx).Err() })
-	s := o.serve(o.bin)
+	s := o.serve(o.likectl.Bin)
 	require.NoError(o.t, o.applied(o.t.Context()))
 	o.awaitFilters(s) // a filter from the restored rows is the harder case
 	for _, user := range eraseAgain {
@@ -59,8 +57,8 @@ func (o *oracle4) recoverFrom(since time.Time, eraseAgain ...string) {
 
 func TestRecoveryFromSnapshots(t *testing.T) {
 	longtest.Only(t, "cassandra")
-	o := newOracle4(t, tiertest.Build(t), "LIKECTL_LISTS_LATEST_LIKERS=true")
-	o.serve(o.bin)
+	o := newOracle4(t, fleet.Build(t), "LIKECTL_LISTS_LATEST_LIKERS=true")
+	o.serve(o.likectl.Bin)
 	o.apply(likes.Set, slices.Concat(likesOf(1), likesOf(2), likesOf(3))...)
 
 	since := time.Now()
@@ -94,16 +92,15 @@ func TestRecoveryFromSnapshots(t *testing.T) {
 func TestRecoveryResumesAKilledReconcile(t *testing.T) {
 	longtest.Only(t, "cassandra")
 	const items = 1100 // a page has 500 counters
-	o := newOracle4(t, tiertest.Build(t))
-	o.serve(o.bin)
+	o := newOracle4(t, fleet.Build(t))
+	o.serve(o.likectl.Bin)
 	var edges []likes.Edge
 	for item := range items {
 		edges = append(edges, likeOf(1+item%oracleUsers, 1+item))
 	}
 	o.apply(likes.Set, edges...)
 
-	killed := exec.CommandContext(t.Context(), o.bin, o.commandLine("reconcile", "--all", "--max-rate", "45")...)
-	killed.Env = append(os.Environ(), o.env...)
+	killed := o.likectl.Command(t.Context(), o.commandLine("reconcile", "--all", "--max-rate", "45")...)
 	require.NoError(t, killed.Start())
 	o.eventually(func(ctx context.Context) error {
 		return o.pools[0].QueryRow(ctx, "select text from likectl_notes where name = 'reconcile checkpoint'").Scan(new(string))

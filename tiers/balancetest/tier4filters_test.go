@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"testing"
 	"time"
 
@@ -15,6 +13,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers/tiertest"
 )
 
@@ -28,10 +27,10 @@ func (o *oracle4) round(user int) {
 
 func TestTier4BesideTheLastRelease(t *testing.T) {
 	longtest.Only(t, "outages4")
-	bin, release := tiertest.Build(t), tiertest.LastRelease(t)
+	bin, release := fleet.Build(t), tiertest.LastRelease(t)
 	o := newOracle4(t, release)
 	earlier := o.serve(release)
-	o.bin = bin
+	o.likectl.Bin = bin
 	o.run("schema", "up")
 	current := o.serve(bin)
 	restartPostgres := func(user int) {
@@ -64,12 +63,12 @@ func TestTier4WithARedisForItsFilters(t *testing.T) {
 	filters := redis.NewClient(&redis.Options{Addr: server.Addr()})
 	defer func() { require.NoError(t, filters.Close()) }()
 	ctx := t.Context()
-	o := newOracle4(t, tiertest.Build(t), "LIKECTL_REDIS_FILTER_ADDRS="+server.Addr())
-	s := o.serve(o.bin)
+	o := newOracle4(t, fleet.Build(t), "LIKECTL_REDIS_FILTER_ADDRS="+server.Addr())
+	s := o.serve(o.likectl.Bin)
 	awaitState := func(up float64) {
 		t.Helper()
 		o.eventually(func(ctx context.Context) error {
-			got, err := sample(ctx, s.AdminURL, `likectl_backend_up{backend="redis-filters"}`)
+			got, err := fleet.Metric(ctx, s.AdminURL, `likectl_backend_up{backend="redis-filters"}`)
 			return errors.Join(err, waiting(got != up, "up is %v", got))
 		})
 	}
@@ -92,7 +91,7 @@ func TestTier4WithARedisForItsFilters(t *testing.T) {
 	server.Kill(t)
 	awaitState(0)
 	o.round(3)
-	mode, err := sample(ctx, s.AdminURL, "likectl_mode")
+	mode, err := fleet.Metric(ctx, s.AdminURL, "likectl_mode")
 	require.NoError(t, err)
 	require.InDelta(t, 1, mode, 0)
 	server.Start(t) // without the likes of two rounds
@@ -107,8 +106,7 @@ func TestTier4WithARedisForItsFilters(t *testing.T) {
 	require.NoError(t, filters.Set(ctx, "owner", marker, 0).Err())
 	awaitState(0)
 	o.round(5)
-	doctor := exec.CommandContext(ctx, o.bin, o.commandLine("doctor", "--output", "json")...)
-	doctor.Env = append(os.Environ(), o.env...)
+	doctor := o.likectl.Command(ctx, o.commandLine("doctor", "--output", "json")...)
 	report, _ := doctor.Output() // other findings decide its exit code
 	require.Contains(t, string(report), "redis.filter_addrs: another store uses this Redis")
 	require.Contains(t, string(report), "no persistence")

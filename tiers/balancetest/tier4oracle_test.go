@@ -14,6 +14,7 @@ import (
 	"likectl/pkg/client"
 	"likectl/pkg/likes"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 	"likectl/tiers/tiertest"
 )
 
@@ -29,7 +30,7 @@ type oracle4 struct {
 	t         *testing.T
 	cassandra *containers.Cassandra
 	keyspace  string
-	running   []*tiertest.Server
+	running   []*fleet.Server
 	liked     map[likes.Edge]bool
 }
 
@@ -37,7 +38,7 @@ func newOracle4(t *testing.T, bin string, env ...string) *oracle4 {
 	postgres := containers.StartPostgres(t)
 	o := &oracle4{t: t, cassandra: containers.SharedCassandra(t), keyspace: "likes_" + tiertest.NameOf(t), liked: map[likes.Edge]bool{}}
 	o.world3 = newWorld3(t, bin, servers3{containers.SharedKafka(t), [2]*containers.Postgres{postgres, postgres}})
-	o.env = slices.Concat(o.env, env, []string{
+	o.likectl.Env = slices.Concat(o.likectl.Env, env, []string{
 		"LIKECTL_TIER=4", fmt.Sprint("LIKECTL_KAFKA_STRIPES=", stripes4), "LIKECTL_STOP_DELAY=0s", "LIKECTL_REDIS_TIMEOUT=1s", "LIKECTL_KAFKA_TIMEOUT=10s",
 		"LIKECTL_CASSANDRA_REPLICATION=1", "LIKECTL_CASSANDRA_TIMEOUT=20s", "LIKECTL_CASSANDRA_ADDRS=" + o.cassandra.Addr(),
 		"LIKECTL_CASSANDRA_KEYSPACE=" + o.keyspace,
@@ -52,19 +53,21 @@ func (o *oracle4) commandLine(args ...string) []string {
 
 func (o *oracle4) run(args ...string) string {
 	o.t.Helper()
-	return tiertest.Likectl(o.t, o.bin, o.env, o.commandLine(args...)...)
+	return o.likectl.Run(o.t, o.commandLine(args...)...)
 }
 
 // serve starts an instance with the roles api and aggregator.
-func (o *oracle4) serve(bin string, env ...string) *tiertest.Server {
-	s := tiertest.StartServer(o.t, bin, slices.Concat(o.env, env), slices.Concat(o.args, []string{"--data", o.data(o.t), "--roles", "api,aggregator"})...)
+func (o *oracle4) serve(bin string, env ...string) *fleet.Server {
+	likectl := o.likectl.With(env...)
+	likectl.Bin = bin
+	s := likectl.Serve(o.t, slices.Concat(o.args, []string{"--data", o.data(o.t), "--roles", "api,aggregator"})...)
 	o.running = append(o.running, s)
 	return s
 }
 
-func (o *oracle4) stop(s *tiertest.Server) {
+func (o *oracle4) stop(s *fleet.Server) {
 	require.NoError(o.t, s.Stop())
-	o.running = slices.DeleteFunc(o.running, func(other *tiertest.Server) bool { return other == s })
+	o.running = slices.DeleteFunc(o.running, func(other *fleet.Server) bool { return other == s })
 }
 
 func (o *oracle4) eventually(check func(context.Context) error) {
@@ -72,11 +75,8 @@ func (o *oracle4) eventually(check func(context.Context) error) {
 	require.NoError(o.t, until(o.t.Context(), check))
 }
 
-func (o *oracle4) client(s *tiertest.Server) *client.Client {
-	api, err := client.Open(o.t.Context(), client.Default(s.URL, client.Static(o.service)))
-	require.NoError(o.t, err)
-	o.t.Cleanup(api.Close)
-	return api
+func (o *oracle4) client(s *fleet.Server) *client.Client {
+	return fleet.GoClient(o.t, s.URL, o.service)
 }
 
 func likeOf(user, item int) likes.Edge {
@@ -210,7 +210,7 @@ func (o *oracle4) repeatAndCompare() {
 }
 
 // awaitFilters waits until an instance's filters answer has_liked.
-func (o *oracle4) awaitFilters(s *tiertest.Server) {
+func (o *oracle4) awaitFilters(s *fleet.Server) {
 	o.t.Helper()
 	const metric = `likectl_edge_lookups_total{kind="has_liked",source="filter"}`
 	api := o.client(s)
@@ -220,12 +220,12 @@ func (o *oracle4) awaitFilters(s *tiertest.Server) {
 		for id := range likes.ItemID(40) { // enough to meet most partitions of both databases
 			items = append(items, likes.Item{Type: 1, ID: 1 + id})
 		}
-		before, _ := sample(ctx, s.AdminURL, metric) // it may not exist yet
+		before, _ := fleet.Metric(ctx, s.AdminURL, metric) // it may not exist yet
 		for some := range slices.Chunk(items, smallPage) {
 			user++
 			api.Has(ctx, likes.Likes, user, some, nil)
 		}
-		after, err := sample(ctx, s.AdminURL, metric)
+		after, err := fleet.Metric(ctx, s.AdminURL, metric)
 		return errors.Join(err, waiting(after-before < float64(len(items)), "the filters answered for %v items", after-before))
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
-	"likectl/tiers/tiertest"
+	"likectl/testcontainers/fleet"
 )
 
 // pg_upgrade sets the timeline back, and Redis still holds entries from before it. They must not
@@ -19,7 +19,7 @@ import (
 func TestTier2ThroughAnUpgradeOfPostgres(t *testing.T) {
 	longtest.Only(t, "outages2")
 	server := containers.StartPromoted(t)
-	f := start2(t, tiertest.Build(t), server.DSN, containers.StartRedisCluster(t))
+	f := start2(t, fleet.Build(t), server.DSN, containers.StartRedisCluster(t))
 	item := likes.Item{Type: 1, ID: 1}
 	change := func(op likes.Op, user likes.UserID, want int64) {
 		t.Helper()
