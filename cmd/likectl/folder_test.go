@@ -117,9 +117,8 @@ func TestAServiceWithoutAFileLeavesSQLite(t *testing.T) {
 
 // bareCommand has no configuration file. Small logs keep the test fast.
 func (s *service) bareCommand(args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(s.t.Context(), "likectl", append(args, "--data", s.data)...)
-	cmd.Dir = s.dir
-	cmd.Env = append(os.Environ(), "LIKECTL_REDIS_TIMEOUT=5s", "LIKECTL_KAFKA_TIMEOUT=30s")
+	likectl := s.program("LIKECTL_REDIS_TIMEOUT=5s", "LIKECTL_KAFKA_TIMEOUT=30s")
+	cmd := likectl.Command(s.t.Context(), append(args, "--data", s.data)...)
 	if s.tier < 4 {
 		cmd.Env = append(cmd.Env, "LIKECTL_KAFKA_PARTITIONS=2", "LIKECTL_KAFKA_STRIPES=2")
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -124,9 +123,8 @@ func TestACloneGetsANewIdentity(t *testing.T) {
 
 // withFolderOnly runs a command that names nothing but the data folder, and returns all its output.
 func (s *service) withFolderOnly(args ...string) (string, error) {
-	cmd := exec.CommandContext(s.t.Context(), "likectl", append(args, "--data", s.data)...)
-	cmd.Dir = s.dir
-	cmd.Env = append(os.Environ(), "LIKECTL_LISTEN="+s.api, "LIKECTL_ADMIN_LISTEN="+s.admin)
+	likectl := s.program("LIKECTL_LISTEN="+s.api, "LIKECTL_ADMIN_LISTEN="+s.admin)
+	cmd := likectl.Command(s.t.Context(), append(args, "--data", s.data)...)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

@@ -1,18 +1,19 @@
 package main
 
 import (
-	"bytes"
+	"context"
 	"errors"
-	"io"
 	"net/http"
 	"os/exec"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"likectl/pkg/porttest"
+	"likectl/testcontainers/fleet"
 )
 
 func TestMain(m *testing.M) {
@@ -60,19 +61,19 @@ func ready(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: ready ADDRESS")
 	}
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); <-tick.C {
-		resp, err := http.Get("http://" + args[0] + "/readyz")
+	ctx := context.Background()
+	err := fleet.Until(ctx, time.Minute, func() error {
+		response, err := fleet.Get(ctx, "http://"+args[0]+"/readyz")
 		if err != nil {
-			continue
+			return err
 		}
-		body, err := io.ReadAll(resp.Body)
-		_ = resp.Body.Close()
-		if err == nil && resp.StatusCode == http.StatusOK &&
-			bytes.Contains(body, []byte(`"mode":1,`)) && !bytes.Contains(body, []byte(`"ok":false`)) {
-			return
+		healthy := strings.Contains(response.Body, `"mode":1,`) && !strings.Contains(response.Body, `"ok":false`)
+		if response.Status != http.StatusOK || !healthy {
+			return errors.New(response.Body)
 		}
+		return nil
+	})
+	if err != nil {
+		ts.Fatalf("%s is not ready after a minute: %v", args[0], err)
 	}
-	ts.Fatalf("%s is not ready after a minute", args[0])
 }

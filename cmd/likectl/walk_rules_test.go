@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -102,10 +101,8 @@ func (w *walk) mergeWithDataAlone() {
 		}
 	}
 	w.stop(os.Interrupt)
-	cmd := exec.CommandContext(w.t.Context(), "likectl", "merge-users", "--from", from, "--into", into, "--data", w.data)
-	cmd.Dir, cmd.Env = w.dir, append(os.Environ(), "LIKECTL_IDS_USERS=text", "LIKECTL_IDS_ITEMS=text", "LIKECTL_REDIS_TIMEOUT=5s", "LIKECTL_KAFKA_TIMEOUT=30s")
-	out, err := cmd.CombinedOutput()
-	require.NoError(w.t, err, "%s", out)
+	likectl := w.program("LIKECTL_IDS_USERS=text", "LIKECTL_IDS_ITEMS=text", "LIKECTL_REDIS_TIMEOUT=5s", "LIKECTL_KAFKA_TIMEOUT=30s")
+	likectl.Expect(w.t, 0, "merge-users", "--from", from, "--into", into, "--data", w.data)
 	w.model.mergeUsers(from, into)
 }
 

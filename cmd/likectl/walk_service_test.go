@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,6 +17,7 @@ import (
 
 	"likectl/pkg/logtest"
 	"likectl/pkg/porttest"
+	"likectl/testcontainers/fleet"
 )
 
 const walkConfig = walkBackends + walkPolicy + `
@@ -68,15 +67,17 @@ func newService(t *testing.T, tier int) *service {
 	return s
 }
 
-func (s *service) writeFile(name, text string) {
-	require.NoError(s.t, os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600))
+func (s *service) writeFile(name, text string) { fleet.WriteFile(s.t, s.dir, name, text) }
+
+// program is likectl in the service's folder. TestMain has put it on the PATH.
+func (s *service) program(env ...string) fleet.Program {
+	return fleet.Program{Bin: "likectl", Dir: s.dir, Env: env}
 }
 
 func (s *service) command(args ...string) *exec.Cmd {
 	s.t.Log("tier", s.tier, args)
-	cmd := exec.CommandContext(s.t.Context(), "likectl", append(args, "-c", "walk.yaml")...)
-	cmd.Dir, cmd.Env = s.dir, append(os.Environ(), fmt.Sprint("LIKECTL_TIER=", s.tier), "LIKECTL_DATA="+s.data)
-	return cmd
+	likectl := s.program(fmt.Sprint("LIKECTL_TIER=", s.tier), "LIKECTL_DATA="+s.data)
+	return likectl.Command(s.t.Context(), append(args, "-c", "walk.yaml")...)
 }
 
 // begin starts a command, through the server if one runs, and returns a function that waits for it.
@@ -173,14 +174,8 @@ func (s *service) until(want, method, path, body string) {
 
 // request returns the status and the body of a response.
 func (s *service) request(t require.TestingT, method, path, body string) string {
-	r, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.api+path, strings.NewReader(body))
+	api := fleet.Client{Token: s.token}
+	response, err := api.Send(s.t.Context(), method, "http://"+s.api+path, body)
 	require.NoError(t, err)
-	r.Close = true
-	r.Header.Set("Authorization", "Bearer "+s.token)
-	response, err := http.DefaultClient.Do(r)
-	require.NoError(t, err)
-	defer func() { _ = response.Body.Close() }()
-	text, err := io.ReadAll(response.Body)
-	require.NoError(t, err)
-	return response.Status + " " + string(text)
+	return response.StatusLine + " " + response.Body
 }

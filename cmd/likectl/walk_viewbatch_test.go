@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/testcontainers/fleet"
 )
 
 func init() { addSteps((*walk).crashDuringViews) }
@@ -27,16 +28,12 @@ func (w *walk) crashDuringViews() {
 	}
 	batch := fmt.Sprintf(`{"items":[%s],%s}`, strings.Join(items, ","), event)
 
-	r, err := http.NewRequestWithContext(w.t.Context(), http.MethodPost, "http://"+w.api+"/v1/views", strings.NewReader(batch))
-	require.NoError(w.t, err)
-	r.Close = true
-	r.Header.Set("Authorization", "Bearer "+w.token)
+	api := fleet.Client{Token: w.token}
+	url := "http://" + w.api + "/v1/views"
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		if response, err := http.DefaultClient.Do(r); err == nil {
-			_ = response.Body.Close()
-		}
+		_, _ = api.Send(w.t.Context(), http.MethodPost, url, batch) // the kill may interrupt it
 	}()
 	select {
 	case <-ended:
