@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"likectl/testcontainers/fleet"
 )
 
 var programs = flag.String("programs", "", "folder with likectl:current and likectl:next; run.sh sets it")
@@ -61,19 +63,12 @@ func get(t *testing.T, objects string, into any) {
 	require.NoError(t, json.Unmarshal([]byte(run(t, "kubectl get -o json %s", objects)), into))
 }
 
-func tempFile(t *testing.T, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "file")
-	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
-	return path
-}
-
 // addVolume creates a volume for a claim, and returns its folder.
 func addVolume(t *testing.T, claim string) string {
 	t.Helper()
 	folder := filepath.Join(os.Getenv("HOME"), claim) // the pods outlive the test, and cluster.sh deletes this folder
 	require.NoError(t, os.Mkdir(folder, 0o755))
-	run(t, "kubectl create -f %s", tempFile(t, fmt.Sprintf(`
+	run(t, "kubectl create -f %s", fleet.TempFile(t, "file", fmt.Sprintf(`
 apiVersion: v1
 kind: PersistentVolume
 metadata: {name: %s}

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"likectl/testcontainers/fleet"
 )
 
 const (
@@ -28,7 +30,7 @@ func TestLifeOfARelease(t *testing.T) {
 	require.Empty(t, run(t, "ip route show default"), "the cluster has no route out")
 	backups := install(t)
 	clients := startTraffic(t)
-	defer clients.stop()
+	defer clients.Stop()
 
 	for _, step := range []func(*testing.T){restart, migrate, upgradeSchema, rollBackSchema, rollBackPastMigration, requireScraped} {
 		step(t)
@@ -46,7 +48,7 @@ func install(t *testing.T) string {
 	addVolume(t, "data-likectl-api-0")
 	addVolume(t, "data-likectl-api-1")
 	backups := addVolume(t, "backups")
-	run(t, "kubectl create -f testdata/operator.yaml -f %s", tempFile(t, backupClaim))
+	run(t, "kubectl create -f testdata/operator.yaml -f %s", fleet.TempFile(t, "file", backupClaim))
 	await(t, "kubectl wait --for condition=Established -f testdata/operator.yaml")
 	roll(t, upgrade)
 	return backups
@@ -108,7 +110,7 @@ func requireRestored(t *testing.T, backup string, liked int) {
 // The pods show an upgrade of Postgres. Here the next release also creates a store, and upgrades SQLite.
 func TestRollBackWithoutPods(t *testing.T) {
 	needCluster(t)
-	likes := tempFile(t, "user_id,item_type,item_id\n7,post,1\n")
+	likes := fleet.TempFile(t, "file", "user_id,item_type,item_id\n7,post,1\n")
 	upgraded := "--data " + t.TempDir()
 	run(t, "%s/likectl:current schema up %s", *programs, upgraded)
 	run(t, "createdb created")

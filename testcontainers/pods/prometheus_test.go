@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"likectl/testcontainers/fleet"
 )
 
 const prometheus = "127.0.0.1:9090"
@@ -42,8 +44,8 @@ func scrapeConfig(t *testing.T) string {
 func requireScraped(t *testing.T) {
 	var rules struct{ Spec json.RawMessage }
 	get(t, "prometheusrule/likectl", &rules)
-	config := fmt.Sprintf("{rule_files: [%s], scrape_configs: [%s]}", tempFile(t, string(rules.Spec)), scrapeConfig(t))
-	server := command("prometheus --web.listen-address %s --config.file %s --storage.tsdb.path %s", prometheus, tempFile(t, config), t.TempDir())
+	config := fmt.Sprintf("{rule_files: [%s], scrape_configs: [%s]}", fleet.TempFile(t, "file", string(rules.Spec)), scrapeConfig(t))
+	server := command("prometheus --web.listen-address %s --config.file %s --storage.tsdb.path %s", prometheus, fleet.TempFile(t, "file", config), t.TempDir())
 	require.NoError(t, server.Start())
 	defer func() {
 		_ = server.Process.Kill()

@@ -1,126 +1,91 @@
 package pods_test
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"likectl/testcontainers/fleet"
 )
+
+const trafficClients, countQuery = 6, `{"items":[{"item_type":"post","item_id":"1"}]}`
 
 // traffic likes one item as ever new users, and reads its count, over connections that it keeps alive.
 type traffic struct {
-	url, token   string
-	users, liked atomic.Int64
-	stop         func()
+	*fleet.Traffic
 
-	mu       sync.Mutex
-	failures []error
+	record          fleet.Record
+	countURL, token string
 }
 
 func startTraffic(t *testing.T) *traffic {
-	tr := &traffic{
-		url:   "http://" + run(t, "kubectl get service likectl -o jsonpath={.spec.clusterIP}:8080"),
-		token: run(t, inPod+"token --user 1 --scope service"),
-	}
-	await(t, "curl --fail --max-time 5 %s/readyz", tr.url)
-	ctx, cancel := context.WithCancel(t.Context())
-	var clients sync.WaitGroup
-	for range 6 {
-		clients.Go(func() { tr.send(ctx) })
-	}
-	tr.stop = func() {
-		cancel()
-		clients.Wait()
+	url := "http://" + run(t, "kubectl get service likectl -o jsonpath={.spec.clusterIP}:8080")
+	token := run(t, inPod+"token --user 1 --scope service")
+	await(t, "curl --fail --max-time 5 %s/readyz", url)
+	return newTraffic(t, url, token)
+}
+
+func newTraffic(t *testing.T, url, token string) *traffic {
+	tr := &traffic{Traffic: fleet.NewTraffic(t), record: fleet.Record{Spools: true}, countURL: url + "/v1/counts", token: token}
+	var users atomic.Int64
+	for range trafficClients {
+		api := fleet.Client{Token: token, HTTP: &http.Client{Transport: &http.Transport{}, Timeout: time.Minute}, NoResend: true}
+		t.Cleanup(api.HTTP.CloseIdleConnections)
+		tr.Repeat(200*time.Millisecond, func(int) {
+			edge := fleet.Edge{User: fmt.Sprint(users.Add(1)), Item: "1"}
+			tr.record.Write(t.Context(), api, http.MethodPost, url, edge)
+			tr.record.Send(t.Context(), api, http.MethodPost, tr.countURL, countQuery)
+		})
 	}
 	return tr
 }
 
-func (tr *traffic) send(ctx context.Context) {
-	client := &http.Client{Transport: &http.Transport{}, Timeout: time.Minute}
-	defer client.CloseIdleConnections()
-	for range time.Tick(200 * time.Millisecond) {
-		if ctx.Err() != nil {
-			return
-		}
-		likeErr := tr.like(client)
-		_, readErr := tr.count(client)
-		if err := errors.Join(likeErr, readErr); err != nil {
-			tr.mu.Lock()
-			tr.failures = append(tr.failures, fmt.Errorf("%s: %w", time.Now().Format(time.TimeOnly), err))
-			tr.mu.Unlock()
-		}
-	}
-}
-
-func (tr *traffic) like(client *http.Client) error {
-	user := tr.users.Add(1)
-	_, err := tr.post(client, "/v1/like", fmt.Sprintf(`{"item_type":"post","item_id":"1","user_id":"%d"}`, user))
-	if err == nil {
-		tr.liked.Add(1)
-	}
-	return err
-}
-
-func (tr *traffic) count(client *http.Client) (int64, error) {
-	body, err := tr.post(client, "/v1/counts", `{"items":[{"item_type":"post","item_id":"1"}]}`)
-	if err != nil {
-		return 0, err
-	}
+func countIn(body string) (int, error) {
 	var page struct {
-		Counts map[string]struct{ Likes int64 }
+		Counts map[string]struct{ Likes int }
 	}
-	if err := json.Unmarshal(body, &page); err != nil || len(page.Counts) == 0 {
+	if err := json.Unmarshal([]byte(body), &page); err != nil || len(page.Counts) == 0 {
 		return 0, fmt.Errorf("no count in %s", body)
 	}
 	return page.Counts["post:1"].Likes, nil
 }
 
-func (tr *traffic) post(client *http.Client, path, body string) ([]byte, error) {
-	req, err := http.NewRequest(http.MethodPost, tr.url+path, strings.NewReader(body))
-	if err != nil {
-		return nil, err
+func (tr *traffic) requireNoFailure(t *testing.T) {
+	t.Helper()
+	require.Empty(t, tr.record.Failed())
+	for _, request := range tr.record.Requests() {
+		if request.URL == tr.countURL {
+			_, err := countIn(request.Body)
+			require.NoError(t, err, "%+v", request)
+		}
 	}
-	req.GetBody = nil // without it, net/http cannot retry
-	req.Header.Set("Authorization", "Bearer "+tr.token)
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := client.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	text, err := io.ReadAll(resp.Body)
-	if resp.StatusCode >= http.StatusMultipleChoices {
-		return nil, fmt.Errorf("%s: %s: %s", path, resp.Status, text)
-	}
-	return text, err
 }
 
 // requireUnharmed waits for further likes, and checks that no request has failed so far.
 func (tr *traffic) requireUnharmed(t *testing.T) {
 	t.Helper()
-	before := tr.users.Load()
-	require.Eventually(t, func() bool { return tr.users.Load() > before+30 }, hang, 100*time.Millisecond)
-	tr.mu.Lock()
-	defer tr.mu.Unlock()
-	require.NoError(t, errors.Join(tr.failures...))
+	tr.record.AwaitMore(t, hang, 12*trafficClients)
+	tr.requireNoFailure(t)
 }
 
 // finish stops the traffic, and returns the number of likes once the service has counted them all.
 func (tr *traffic) finish(t *testing.T) int {
-	tr.stop()
-	require.NoError(t, errors.Join(tr.failures...))
+	tr.Stop()
+	tr.requireNoFailure(t)
+	liked := len(tr.record.Edges())
+	api := fleet.Client{Token: tr.token}
 	require.Eventually(t, func() bool {
-		count, err := tr.count(http.DefaultClient)
-		return err == nil && count == tr.liked.Load()
-	}, hang, time.Second, "the count must reach %d", tr.liked.Load())
-	return int(tr.liked.Load())
+		response, err := api.Send(t.Context(), http.MethodPost, tr.countURL, countQuery)
+		if err != nil || response.Status != http.StatusOK {
+			return false
+		}
+		count, err := countIn(response.Body)
+		return err == nil && count == liked
+	}, hang, time.Second, "the count must reach %d", liked)
+	return liked
 }
