@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -51,6 +52,8 @@ type Config struct {
 	Entries int
 	// Records, if not nil, holds the keys of the items that it has a record of.
 	Records *records.Table
+	// Log, if not nil, receives the failures of background work.
+	Log *slog.Logger
 	// Collide forces collisions in tests, by limiting each id's first two attempts to 8 possible keys.
 	Collide bool
 }
@@ -110,7 +113,7 @@ func Start(cfg Config) (d *Dictionary, err error) {
 	})
 	d.adds, err = batch.Start(batch.Config{Lanes: 1, MaxBatch: maxBatch, MaxQueue: 16 * maxBatch, FlushTimeout: 30 * time.Second}, d.flush)
 	if err == nil {
-		d.added = startRecent(cfg.Store, cfg.Journal)
+		d.added = startRecent(cfg.Store, cfg.Journal, cfg.Log)
 	}
 	return d, err
 }

@@ -2,12 +2,13 @@ package ids
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"likectl/pkg/journal"
-	"likectl/pkg/retry"
+	"likectl/pkg/lifecycle"
 )
 
 const (
@@ -40,14 +41,16 @@ type stored struct {
 	before journal.Stamp
 }
 
-func startRecent(to Store, f *journal.Follower) *recent {
+func startRecent(to Store, f *journal.Follower, log *slog.Logger) *recent {
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // it runs until close
 	r := &recent{to: to, journal: f, stop: stop}
-	r.running.Go(func() {
-		for retry.Sleep(ctx, recentPause) == nil {
-			r.storeAgain(ctx)
-		}
-	})
+	job := lifecycle.Job{
+		Name:    "recent text ids",
+		Warning: "text ids that a failover may have lost are not stored again yet; retrying",
+		Log:     log,
+		Every:   recentPause,
+	}
+	r.running.Go(func() { job.Run(ctx, r.storeAgain) })
 	return r
 }
 
@@ -98,7 +101,7 @@ func (r *recent) complete(ctx context.Context, keys []int64, found []Entry) ([]E
 }
 
 // storeAgain stores the entries that are in doubt. Those that fail stay in doubt.
-func (r *recent) storeAgain(ctx context.Context) {
+func (r *recent) storeAgain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, recentTimeout)
 	defer cancel()
 	r.restoring.Lock()
@@ -112,6 +115,7 @@ func (r *recent) storeAgain(ctx context.Context) {
 			r.keep(part, journal.Stamp{})
 		}
 	}
+	return err
 }
 
 // takeDoubtful removes and returns the entries from before the last [journal.All]. It also forgets those that the database

@@ -97,9 +97,7 @@ type Config struct {
 	Databases int
 	// Up, if not nil, turns the loader off while it returns false.
 	Up func() bool
-	// Log is ignored, because the requests that fail are logged.
-	//
-	// Deprecated: leave it unset.
+	// Log, if not nil, receives the failures of [Loader.Renew].
 	Log *slog.Logger
 }
 

@@ -3,10 +3,12 @@ package preload
 import (
 	"context"
 	"slices"
+	"strconv"
 	"time"
 
 	"likectl/pkg/internal/records"
 	"likectl/pkg/journal"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 )
@@ -20,15 +22,36 @@ func (l *Loader) Renew(ctx context.Context) {
 	if l == nil {
 		return
 	}
+	// A shard may have no due items in the database that is down, so each database fails and recovers by itself.
+	jobs := make([]lifecycle.Job, len(l.cfg.Sources))
+	for n := range jobs {
+		jobs[n] = lifecycle.Job{
+			Name:    "renewal of items in database " + strconv.Itoa(n),
+			Warning: "cached items are not renewed; requests read them when they expire",
+			Log:     l.cfg.Log,
+		}
+	}
 	for shard := 0; ; shard = (shard + 1) % records.Shards {
 		l.cfg.Records.SetMaxAge(l.maxAge())
 		if err := retry.Sleep(ctx, records.Sweep/records.Shards); err != nil {
 			return
 		}
 		for due := range slices.Chunk(l.cfg.Records.Renewable(shard), renewalBatch) {
-			if !l.off() {
-				l.newBatch(l.renewals(due)).run(ctx, Database.readPrimary) // after an error, requests read what they need
+			if l.off() {
+				continue
 			}
+			b := l.newBatch(l.renewals(due))
+			b.run(ctx, Database.readPrimary)
+			b.report(ctx, jobs)
+		}
+	}
+}
+
+// report passes the result of each statement to the job of its database.
+func (b *batch) report(ctx context.Context, jobs []lifecycle.Job) {
+	for n := range b.statements {
+		if s := &b.statements[n]; !s.empty() {
+			jobs[n].Report(ctx, s.err)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package visibility
 
 import (
 	"context"
+	"log/slog"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -75,6 +76,8 @@ type Config struct {
 	StandbyDo func(context.Context, func(context.Context) error) error
 	// StandbyComplete returns the time up to which Standby has all commits. If it is nil, Standby lacks none.
 	StandbyComplete func() time.Time
+	// Log, if not nil, receives the failures of [Guard.Watch].
+	Log *slog.Logger
 }
 
 // Guard decides who may see an item, using cached data where possible. If it cannot get the data for a decision, it
@@ -116,6 +119,8 @@ type Guard struct {
 
 	cache *lru.Cache[key, entry]
 	facts *factCache // nil without Config.Rows
+
+	log *slog.Logger
 }
 
 type key struct {
@@ -164,7 +169,7 @@ func New(cfg Config) (*Guard, error) {
 	if cfg.Journal == nil {
 		cfg.Journal = journal.New()
 	}
-	g := &Guard{keep: cfg.Cache, journal: cfg.Journal, cache: cache}
+	g := &Guard{keep: cfg.Cache, journal: cfg.Journal, cache: cache, log: cfg.Log}
 	switch {
 	case cfg.Authorizer != nil:
 		g.ask = cfg.Authorizer.Decide

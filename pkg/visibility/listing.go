@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"likectl/pkg/journal"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 )
@@ -131,12 +132,19 @@ func (l *listing) refresh(ctx context.Context, began journal.Stamp) error {
 
 // keepListed refreshes the list of restrictions while anything is restricted. It refreshes after each change made by
 // this process, and otherwise at intervals of Config.Cache. A slow refresh delays the next one, to limit the load.
-func (g *Guard) keepListed(ctx context.Context, l *listing) {
+func (g *Guard) keepListed(ctx context.Context, name string, l *listing) {
+	job := lifecycle.Job{
+		Name:    name,
+		Warning: "restrictions not listed; during an outage, requests for public items may fail",
+		Log:     g.log,
+	}
 	for {
 		if g.until.Load() <= 0 && !g.backingOff() {
 			began := g.journal.View().Stamp
 			factor := listPause
-			if err := l.refresh(ctx, began); err != nil {
+			err := l.refresh(ctx, began)
+			job.Report(ctx, err)
+			if err != nil {
 				factor = failedListPause
 			}
 			if err := g.pauseListing(ctx, began, factor); err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"likectl/pkg/journal"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 )
@@ -67,14 +68,24 @@ const pollsPerStalePeriod = 30
 func (g *Guard) Watch(ctx context.Context) {
 	var listers sync.WaitGroup
 	defer listers.Wait()
-	for _, l := range []*listing{g.listing, g.blocks} {
+	for name, l := range map[string]*listing{"list of restrictions": g.listing, "list of blocks": g.blocks} {
 		if l != nil {
-			listers.Go(func() { g.keepListed(ctx, l) })
+			listers.Go(func() { g.keepListed(ctx, name, l) })
 		}
+	}
+	job := lifecycle.Job{
+		Name:    "check for restrictions",
+		Warning: "could not check whether any item is restricted; the last result is used for up to visibility.stale",
+		Log:     g.log,
 	}
 	for g.restricts != nil && g.stale > 0 {
 		pause := g.stale / pollsPerStalePeriod
-		if _, err := g.restricted(ctx); err != nil || g.backingOff() {
+		_, err := g.restricted(ctx)
+		if err == nil && g.backingOff() {
+			err = lifecycle.ErrSkipped
+		}
+		job.Report(ctx, err)
+		if err != nil {
 			pause = min(pause, time.Second) // retry soon, before the cached state expires
 		}
 		if retry.Sleep(ctx, max(g.keep, pause)) != nil {

@@ -2,9 +2,12 @@ package writepath
 
 import (
 	"context"
+	"log/slog"
+	"sync"
 	"time"
 
 	"likectl/pkg/clock"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -81,5 +84,25 @@ func Forget(ctx context.Context, db Forgetter, clk *clock.Clock, retention time.
 			rest = took
 		}
 		timer.Reset(rest)
+	}
+}
+
+// LogForgetting returns a callback for [Forget] that is safe for concurrent use. It logs failures and recoveries, and
+// then calls next, which may be nil.
+func LogForgetting(ctx context.Context, log *slog.Logger, next func(int, time.Duration, error)) func(int, time.Duration, error) {
+	ctx = context.WithoutCancel(ctx) // Forget outlives ctx, and does not report its own shutdown
+	job := lifecycle.Job{
+		Name:    "expired event ids",
+		Warning: "expired event ids were not deleted; counts are not affected",
+		Log:     log,
+	}
+	var mu sync.Mutex
+	return func(n int, took time.Duration, err error) {
+		mu.Lock()
+		job.Report(ctx, err)
+		mu.Unlock()
+		if next != nil {
+			next(n, took, err)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -118,6 +119,8 @@ type Peer struct {
 	Name string
 	// Open returns the region's stores. It is called for each use, so it must cache a successful result.
 	Open func(context.Context) (*Stores, error)
+	// Log, if not nil, receives the failures to poll the region.
+	Log *slog.Logger
 
 	polls  atomic.Int32 // number of topology polls in progress
 	mu     sync.Mutex

@@ -2,12 +2,13 @@ package tier5
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/lifecycle"
 )
 
 const (
@@ -29,6 +30,9 @@ type View struct {
 
 // Regions keeps a process's view of the topology current. It is safe for concurrent use.
 type Regions struct {
+	// Log, if not nil, receives the failures to read this region's topology. Set it before Run.
+	Log *slog.Logger
+
 	own     *Stores
 	newPeer func(name string) *Peer
 	view    atomic.Pointer[View]
@@ -104,7 +108,7 @@ func (r *Regions) Start(ctx context.Context, consult, record bool) error {
 	if consult && r.IsHome() {
 		var all sync.WaitGroup
 		for _, p := range r.Peers() {
-			all.Go(func() { r.poll(ctx, p) })
+			all.Go(func() { _ = r.poll(ctx, p) }) // the peer remembers the error
 		}
 		all.Wait()
 	}
@@ -116,10 +120,10 @@ func (r *Regions) Start(ctx context.Context, consult, record bool) error {
 }
 
 // poll reads a peer's topology, which also shows whether the peer is in reach.
-func (r *Regions) poll(ctx context.Context, p *Peer) {
+func (r *Regions) poll(ctx context.Context, p *Peer) error {
 	p.polls.Add(1)
 	defer p.polls.Add(-1)
-	_ = p.try(ctx, pollTimeout, func(ctx context.Context, s *Stores) error { // the peer remembers the error
+	return p.try(ctx, pollTimeout, func(ctx context.Context, s *Stores) error {
 		t, err := s.Topology(ctx)
 		if s.SameService(r.own) {
 			r.learn(t)
@@ -131,22 +135,34 @@ func (r *Regions) poll(ctx context.Context, p *Peer) {
 // Run keeps the topology current until the context ends. The home region polls every peer. Other regions poll only the
 // home region, unless the all argument is true.
 func (r *Regions) Run(ctx context.Context, all bool) {
+	job := lifecycle.Job{
+		Name:    "topology",
+		Warning: "the list of regions was not read; the last known one stays in use",
+		Log:     r.Log,
+		Every:   pollEvery,
+		AtOnce:  true,
+	}
 	r.EachView(ctx, func(ctx context.Context, v *View) {
 		var polls sync.WaitGroup
 		defer polls.Wait()
 		for _, p := range v.Peers {
 			if all || v.HomePeer == nil || v.HomePeer == p {
-				polls.Go(func() {
-					for retry.Sleep(ctx, 2*pollEvery) == nil {
-						r.poll(ctx, p)
-					}
-				})
+				polls.Go(func() { r.follow(ctx, p) })
 			}
 		}
-		for err := error(nil); err == nil; err = retry.Sleep(ctx, pollEvery) {
-			_ = r.Refresh(ctx) // the tier reports a database that is down
-		}
+		job.Run(ctx, r.Refresh)
 	})
+}
+
+// follow polls a peer until the context ends.
+func (r *Regions) follow(ctx context.Context, p *Peer) {
+	job := lifecycle.Job{
+		Name:    "topology of region " + p.Name,
+		Warning: "another region does not respond; this region keeps serving",
+		Log:     p.Log,
+		Every:   2 * pollEvery,
+	}
+	job.Run(ctx, func(ctx context.Context) error { return r.poll(ctx, p) })
 }
 
 // EachView runs work with the current view until the context ends. Whenever the view is replaced, it cancels work and
