@@ -10,7 +10,7 @@ import (
 
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/killpoint"
-	"likectl/pkg/retry"
+	"likectl/pkg/lifecycle"
 )
 
 // Host is the process that a [Node] belongs to.
@@ -107,6 +107,11 @@ func (n *Node) Join(ctx context.Context) error {
 // Run follows the record until the context ends.
 func (n *Node) Run(ctx context.Context) {
 	defer n.resign()
+	job := lifecycle.Job{
+		Name:    "migration record",
+		Warning: "migration record not read; this instance serves as before",
+		Log:     n.log,
+	}
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -116,10 +121,7 @@ func (n *Node) Run(ctx context.Context) {
 		case <-timer.C:
 		case <-n.wake:
 		}
-		// Log at debug level only, because the tier already reports database outages.
-		if err := n.sync(ctx); err != nil {
-			n.log.Debug("migration record not read", "error", err)
-		}
+		job.Report(ctx, n.sync(ctx))
 		if timer.Reset(idlePoll); n.Record().Active() {
 			timer.Reset(activePoll)
 		}
@@ -210,11 +212,17 @@ func (n *Node) followWithHeartbeats(ctx context.Context, r Record) error {
 	defer beating.Wait()
 	following, stop := context.WithCancel(ctx)
 	defer stop()
+	job := lifecycle.Job{
+		Name:    "migration heartbeats",
+		Warning: "heartbeat not sent; the migration may consider this instance gone",
+		Log:     n.log,
+		Every:   driverSilence,
+	}
 	beating.Go(func() {
-		for retry.Sleep(following, driverSilence) == nil {
+		job.Run(following, func(ctx context.Context) error {
 			n.sent.Opening = true
-			_ = n.send(following, n.sent) // the tier reports database outages
-		}
+			return n.send(ctx, n.sent)
+		})
 	})
 	return n.host.Follow(ctx, r)
 }

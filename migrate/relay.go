@@ -13,6 +13,7 @@ import (
 
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/event"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
@@ -354,19 +355,28 @@ func (m *Relayed) checkpoint(ctx context.Context, j *Job, team ranges.Team) erro
 
 // showLag measures how far the standby is behind. During the backfill, that also tells how many of its rows are applied.
 func (m *Relayed) showLag(ctx context.Context, j *Job) error {
-	for retry.Sleep(ctx, checkpointEvery) == nil {
+	job := lifecycle.Job{
+		Name:    "migration lag",
+		Warning: "the migration's lag was not measured; its status shows the last known value",
+		Log:     j.log,
+		Every:   checkpointEvery,
+	}
+	job.Run(ctx, func(ctx context.Context) error {
 		serving := j.Record.Serving()
 		sent := j.read.Load() // before the log's end is read, so that the end covers these rows
 		own, err1 := m.Ends[serving].Ends(ctx)
 		other, err2 := m.Ends[serving.Other()].Ends(ctx)
-		if errors.Join(err1, err2) != nil {
-			continue // Relayed.read reports log errors
+		if err := errors.Join(err1, err2); err != nil {
+			return err
 		}
-		if left, err := m.Ends[serving.Other()].Left(ctx, other); err == nil {
-			j.applied.Store(max(j.applied.Load(), sent-left))
-			j.Lag(ctx, left+m.unrelayed(serving, own))
+		left, err := m.Ends[serving.Other()].Left(ctx, other)
+		if err != nil {
+			return err
 		}
-	}
+		j.applied.Store(max(j.applied.Load(), sent-left))
+		j.Lag(ctx, left+m.unrelayed(serving, own))
+		return nil
+	})
 	return ctx.Err()
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"likectl/migrate/regionsync"
-	"likectl/pkg/retry"
+	"likectl/pkg/lifecycle"
 )
 
 // joinCheck keeps an instance unready until its newly joined region has counted its copy, without a gap, and has built
@@ -22,25 +22,28 @@ type joinCheck struct {
 // and the check is repeated.
 func (s *Stack) awaitJoin(ctx context.Context) {
 	c := &joinCheck{stack: s}
-	if c.passes(ctx) {
+	job := lifecycle.Job{
+		Name:    "counting the copy",
+		Warning: "could not check whether this region has counted what it was given on joining; retrying",
+		Log:     s.host.Log,
+		Every:   200 * time.Millisecond,
+	}
+	err := c.step(ctx)
+	if errors.Is(err, lifecycle.ErrDone) {
 		return
 	}
-	s.Opened.Go(ctx, "counting the copy", func(ctx context.Context) {
-		for retry.Sleep(ctx, 200*time.Millisecond) == nil {
-			if c.passes(ctx) {
-				return
-			}
-		}
-	})
+	job.Report(ctx, err)
+	s.Opened.Go(ctx, job.Name, func(ctx context.Context) { job.Run(ctx, c.step) })
 }
 
-func (c *joinCheck) passes(ctx context.Context) bool {
+// step returns [lifecycle.ErrDone] once the check passes.
+func (c *joinCheck) step(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, warmUp)
 	defer cancel()
 	t := c.stack.Tier
 	isNew, err := regionsync.IsNew(ctx, t.Region())
-	if err != nil { // an outage is reported through the degradation mode
-		return false
+	if err != nil {
+		return err
 	}
 	if isNew {
 		c.holdBack()
@@ -51,19 +54,22 @@ func (c *joinCheck) passes(ctx context.Context) bool {
 		c.stack.host.Log.Error("not ready until this region is repaired", "error", err)
 		c.reportedGap = true
 	}
+	if errors.Is(err, regionsync.ErrGap) {
+		return nil // the check itself works
+	}
 	if left > 0 || err != nil {
-		return false
+		return err
 	}
 	if !c.heldBack {
-		return true
+		return lifecycle.ErrDone
 	}
 	if t.FilterSize != nil {
 		if _, bytes := t.FilterSize(); bytes == 0 {
-			return false
+			return nil
 		}
 	}
 	c.stack.addWarmUps(-1)
-	return true
+	return lifecycle.ErrDone
 }
 
 func (c *joinCheck) holdBack() {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"likectl/pkg/erase"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/mirror"
 	"likectl/pkg/pace"
 	"likectl/pkg/retry"
@@ -83,37 +84,38 @@ func (w *Workers) Run(ctx context.Context) {
 		monitor = mirror.NewMonitor(w.Probes, names)
 		all.Go(func() { monitor.Run(ctx) })
 	}
+	all.Go(func() { w.reportLag(ctx, monitor) })
 	all.Go(func() {
-		every(ctx, stepEvery, func() {
-			for _, name := range names {
-				if !w.standby() {
-					w.Metrics.MirrorLag(name, monitor.Lag(name))
-				}
-			}
-		})
-	})
-	all.Go(func() {
-		w.repeat(ctx, publishEvery, "the estimates of hot items miss likers; counts are not affected", w.Publisher.Sketch)
+		w.repeat(ctx, publishEvery, "sketches", "the estimates of hot items miss likers; counts are not affected", w.Publisher.Sketch)
 	})
 	if p := w.Publisher; p.Global != nil && (!p.AuditOnly || p.Audit > 0) {
 		all.Go(func() {
-			w.repeat(ctx, publishEvery, "the global counter store is not updated; the service is not affected", w.Publisher.Flush)
+			w.repeat(ctx, publishEvery, "global counters", "the global counter store is not updated; the service is not affected", w.Publisher.Flush)
 		})
 	}
-	every(ctx, stepEvery, func() {
+	w.repeat(ctx, stepEvery, "standby heartbeats", "heartbeat not sent on the standby topic; its mirror will seem to lag", func(ctx context.Context) error {
 		switch {
 		case !w.Leads(ctx):
 		case w.standby():
-			_ = mirror.Beat(ctx, w.Own.Region, w.Probes) // the serving topic's leader reports an outage
+			return mirror.Beat(ctx, w.Own.Region, w.Probes)
 		default:
 			w.lead(ctx)
 		}
+		return lifecycle.ErrSkipped
 	})
 }
 
-func every(ctx context.Context, pause time.Duration, step func()) {
-	for step(); retry.Sleep(ctx, pause) == nil; {
-		step()
+// reportLag keeps the metric of each mirror's lag current until the context ends.
+func (w *Workers) reportLag(ctx context.Context, monitor *mirror.Monitor) {
+	for {
+		if !w.standby() {
+			for _, p := range w.Peers {
+				w.Metrics.MirrorLag(p.Name, monitor.Lag(p.Name))
+			}
+		}
+		if retry.Sleep(ctx, stepEvery) != nil {
+			return
+		}
 	}
 }
 
@@ -130,18 +132,15 @@ func hourly(step func(context.Context) error) func(context.Context) error {
 	}
 }
 
-// repeat runs a step until the context ends, and logs when it begins to fail.
-func (w *Workers) repeat(ctx context.Context, pause time.Duration, failure string, step func(context.Context) error) {
-	failing := false
-	every(ctx, pause, func() {
+// repeat runs a step until the context ends, beginning at once.
+func (w *Workers) repeat(ctx context.Context, pause time.Duration, name, warning string, step func(context.Context) error) {
+	job := lifecycle.Job{Name: name, Warning: warning, Log: w.Log, Every: pause, AtOnce: true}
+	job.Run(ctx, func(ctx context.Context) error {
 		err := step(ctx)
 		if errors.Is(err, ErrNotRunning) {
-			return
+			return lifecycle.ErrSkipped
 		}
-		if err != nil && !failing && ctx.Err() == nil {
-			w.Log.Warn(failure, "error", err)
-		}
-		failing = err != nil
+		return err
 	})
 }
 
@@ -150,35 +149,39 @@ func (w *Workers) lead(ctx context.Context) {
 	ctx, resign := context.WithCancel(ctx)
 	defer resign()
 	var all sync.WaitGroup
-	repeat := func(pause time.Duration, failure string, step func(context.Context) error) {
-		all.Go(func() { w.repeat(ctx, pause, failure, step) })
+	repeat := func(pause time.Duration, name, warning string, step func(context.Context) error) {
+		all.Go(func() { w.repeat(ctx, pause, name, warning, step) })
 	}
-	repeat(publishEvery, "the estimates of hot items lack earlier likers", w.Publisher.Seed)
+	repeat(publishEvery, "seeds of sketches", "the estimates of hot items lack earlier likers", w.Publisher.Seed)
 	if w.Publisher.Global != nil && !w.Publisher.AuditOnly {
-		repeat(divergeEvery, "the scan that completes the global counter store has failed; it starts again", hourly(w.Publisher.Scan))
+		repeat(divergeEvery, "scan of counters", "the scan that completes the global counter store has failed; it starts again", hourly(w.Publisher.Scan))
 	}
-	repeat(stepEvery, "heartbeat not sent; other regions will report that the mirror lags", func(ctx context.Context) error {
+	repeat(stepEvery, "mirror heartbeats", "heartbeat not sent; other regions will report that the mirror lags", func(ctx context.Context) error {
 		return mirror.Beat(ctx, w.Own.Region, w.Probes)
 	})
-	repeat(stepEvery, "erasures are unfinished; they are tried again", w.erase)
-	repeat(divergePause, "this region is not known to have all that it was given on joining", func(ctx context.Context) error {
+	repeat(stepEvery, "regional erasures", "erasures are unfinished; they are tried again", w.erase)
+	repeat(divergePause, "join check", "this region is not known to have all that it was given on joining", func(ctx context.Context) error {
 		_, _, err := advanceMarks(ctx, w.Own)
 		return err
 	})
-	repeat(divergePause, "the keys of recent changes are not kept or not dropped; a promotion may take longer", func(ctx context.Context) error {
+	repeat(divergePause, "recent keys", "the keys of recent changes are not kept or not dropped; a promotion may take longer", func(ctx context.Context) error {
 		return tendKeys(ctx, w.Own, w.Peers)
 	})
 	for _, p := range w.Peers {
-		repeat(divergeEvery, "counts not compared with region "+p.Name, func(ctx context.Context) error { return w.diverge(ctx, p) })
+		repeat(divergeEvery, "counts of region "+p.Name, "counts not compared with region "+p.Name, func(ctx context.Context) error {
+			return w.diverge(ctx, p)
+		})
 		if w.Home == nil || w.Home == p {
-			repeat(divergePause, "erasures not compared with region "+p.Name, hourly(func(ctx context.Context) error { return w.eraseMissed(ctx, p) }))
+			compareErasures := hourly(func(ctx context.Context) error { return w.eraseMissed(ctx, p) })
+			repeat(divergePause, "erasures of region "+p.Name, "erasures not compared with region "+p.Name, compareErasures)
 		}
 	}
 	var copied atomic.Int64 // when the last complete copy began
 	copied.Store(time.Now().UnixNano())
 	if w.Home != nil {
 		f := &follower{own: w.Own, home: w.Home, erasures: w.Erasures}
-		repeat(stepEvery/2, "changes of items, blocks, follows and erasures are not arriving from the home region; likes go on", func(ctx context.Context) error {
+		const warning = "changes of items, blocks, follows and erasures are not arriving from the home region; likes go on"
+		repeat(stepEvery/2, "catalog copy", warning, func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 			defer cancel()
 			began := time.Now()
