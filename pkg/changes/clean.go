@@ -32,6 +32,7 @@ func (f *Feed) clean(ctx context.Context, j *Job[cleaner]) error {
 			return err
 		}
 		f.behind.Delete(j.id)
+		j.Succeeded(ctx)
 		// Anonymizing reads the whole feed. Pause, so that the next pass can handle several erasures at once.
 		if err := retry.Sleep(ctx, max(time.Second, 5*time.Since(began))); err != nil {
 			return err

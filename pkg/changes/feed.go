@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"likectl/pkg/ids"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
@@ -103,12 +103,22 @@ func (f *Feed) Run(ctx context.Context, hooks []Webhook) {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
 	restarts := &restartWatch{feed: f, witnessed: f.loadWitness()}
-	// This also creates a missing feed, so that the jobs do not race to create it.
-	for err := f.checkEndFile(ctx); err != nil && f.EndFile != ""; err = f.checkEndFile(ctx) {
-		if retry.Sleep(ctx, time.Second) != nil {
-			return
+	start := lifecycle.Job{
+		Name:    "start of the change feed",
+		Warning: "the change feed has not started yet, and is retried",
+		Log:     f.Log,
+		Every:   time.Second,
+		AtOnce:  true,
+	}
+	start.Run(ctx, func(ctx context.Context) error {
+		// This also creates a missing feed, so that the jobs do not race to create it.
+		if err := f.checkEndFile(ctx); err != nil && f.EndFile != "" {
+			return err
 		}
-		f.Log.Warn("the change feed has not started yet, and is retried", "error", err)
+		return lifecycle.ErrDone
+	})
+	if ctx.Err() != nil {
+		return
 	}
 	for _, h := range hooks {
 		// Set a new webhook's cursor before any more entries enter the feed. If this fails, the webhook's job retries.
@@ -148,7 +158,14 @@ const unusedFor = 10 * time.Minute
 // Otherwise writes would keep adding rows to the outboxes, and nothing would delete those rows.
 func (f *Feed) RemoveIfUnused(ctx context.Context) {
 	var last *string
-	for ; ctx.Err() == nil; _ = retry.Sleep(ctx, unusedFor) {
+	job := lifecycle.Job{
+		Name:    "unused change feed",
+		Warning: "could not check for an unused change feed, or delete it; this is retried",
+		Log:     f.Log,
+		Every:   unusedFor,
+		AtOnce:  true,
+	}
+	job.Run(ctx, func(ctx context.Context) error {
 		var lease []byte
 		on, err := f.Databases[0].Recording(ctx)
 		if on {
@@ -162,11 +179,10 @@ func (f *Feed) RemoveIfUnused(ctx context.Context) {
 			f.Log.Warn("the store has a change feed, but changes.enabled and top.enabled are off here; it is deleted unless another instance uses it", "in", unusedFor)
 		default:
 			f.Log.Warn("deleting the unused change feed and top lists")
-			if err := f.Remove(ctx); err != nil {
-				f.Log.Warn("the unused change feed was not deleted; this is retried", "error", err)
-			}
+			return f.Remove(ctx)
 		}
-	}
+		return err
+	})
 }
 
 // Sync waits until the feed contains every write that committed before the call. It returns the end of the feed.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/retry"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
@@ -40,6 +41,7 @@ type Job[S any] struct {
 	mu     sync.Mutex
 	stored []byte
 	row    jobRow
+	loop   *lifecycle.Job // nil outside RunJob
 }
 
 type jobRow struct {
@@ -72,6 +74,14 @@ func (j *Job[S]) Save(ctx context.Context, e outbox.Edit) error {
 
 // Behind records the time of the job's oldest pending work, for [Feed.Lag].
 func (j *Job[S]) Behind(since time.Time) { j.feed.behind.Store(j.id, since) }
+
+// Succeeded logs the job's recovery if it had failed. A work function calls it after each complete pass, because it
+// does not return while it succeeds.
+func (j *Job[S]) Succeeded(ctx context.Context) {
+	if j.loop != nil {
+		j.loop.Report(ctx, nil)
+	}
+}
 
 func (j *Job[S]) setHolder(ctx context.Context, name string) error {
 	return j.write(ctx, outbox.Edit{}, func(r *jobRow) { r.Holder = name })
@@ -133,9 +143,17 @@ func (j *Job[S]) run(ctx context.Context, work func(context.Context, *Job[S]) er
 // RunJob runs work whenever this instance gets the job's lease, until the context ends.
 func RunJob[S any](ctx context.Context, f *Feed, id int64, name string, work func(context.Context, *Job[S]) error) {
 	var nonce int64
-	var changed, logged time.Time
-	for ; ctx.Err() == nil; _ = retry.Sleep(ctx, time.Second) {
+	var changed time.Time
+	loop := lifecycle.Job{
+		Name:    name,
+		Warning: "a background job failed and is retried; likes are not affected",
+		Log:     f.Log,
+		Every:   time.Second,
+		AtOnce:  true,
+	}
+	loop.Run(ctx, func(ctx context.Context) error {
 		j, err := LoadJob[S](ctx, f, id)
+		j.loop = &loop
 		if j.row.Nonce != nonce {
 			nonce, changed = j.row.Nonce, time.Now()
 		}
@@ -144,13 +162,11 @@ func RunJob[S any](ctx context.Context, f *Feed, id int64, name string, work fun
 		}
 		if err == nil || errors.Is(err, errTakenOver) || ctx.Err() != nil {
 			f.behind.Delete(id)
-			continue
+			return nil
 		}
-		if f.behind.LoadOrStore(id, time.Now()); time.Since(logged) > time.Minute {
-			logged = time.Now()
-			f.Log.Warn("a background job failed and is retried; likes are not affected", "job", name, "error", err)
-		}
-	}
+		f.behind.LoadOrStore(id, time.Now())
+		return err
+	})
 }
 
 // abandoned reports whether the job's row has stayed the same over the calls of the last leaseTTL.

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
@@ -77,16 +78,26 @@ func (f *Feed) countBatch(ctx context.Context, j *Job[head], n int) error {
 // watch runs on every server, so that each has seen a recent end of the feed when the first database fails over.
 func (f *Feed) watch(ctx context.Context, restarts *restartWatch) {
 	checked := f.WitnessFile == "" // a witness must not vouch for a feed that it has not checked
-	for watching := false; ctx.Err() == nil; _ = retry.Sleep(ctx, time.Second) {
-		if err := f.checkTimeline(ctx, watching); err != nil { // the jobs report outages
-			continue
+	watching := false
+	job := lifecycle.Job{
+		Name:    "change feed check",
+		Warning: "could not check whether the change feed has lost entries; this is retried",
+		Log:     f.Log,
+		Every:   time.Second,
+		AtOnce:  true,
+	}
+	job.Run(ctx, func(ctx context.Context) error {
+		if err := f.checkTimeline(ctx, watching); err != nil {
+			return err
 		}
 		watching = true
-		if err := restarts.check(ctx); err == nil {
-			checked = true
-			f.saveEnd()
+		if err := restarts.check(ctx); err != nil {
+			return err
 		}
-	}
+		checked = true
+		f.saveEnd()
+		return nil
+	})
 	if checked {
 		f.saveEnd()
 	}

@@ -108,6 +108,7 @@ func (f *Feed) sequence(ctx context.Context, j *Job[head]) error {
 	err := errors.Join(f.Record(ctx), f.catchUp(ctx, j))
 	for err == nil {
 		j.Behind(time.Now())
+		j.Succeeded(ctx)
 		if err = retry.Sleep(ctx, pollEvery); err == nil {
 			err = f.catchUp(ctx, j)
 		}

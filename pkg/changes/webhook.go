@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"likectl/pkg/internal/websign"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/retry"
 	"likectl/pkg/store/outbox"
 )
@@ -108,17 +109,28 @@ func trail(ctx context.Context, j *Job[subscription]) error {
 		return err
 	}
 	j.State.Sent = h.End // the next call saves this cursor
+	j.Succeeded(ctx)
 	return retry.Sleep(ctx, time.Minute)
+}
+
+func (h Webhook) newClient() *http.Client {
+	return &http.Client{
+		Timeout: h.Timeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 }
 
 // deliver sends one batch at a time, and repeats it until the receiver accepts it.
 func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
-	client := &http.Client{
-		Timeout: h.Timeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	client := h.newClient()
 	defer client.CloseIdleConnections()
-	f, limit, backoff := j.feed, h.MaxBatch, firstRetry
+	f, limit := j.feed, h.MaxBatch
+	backoff := retry.Pause{Base: firstRetry, Max: lastRetry}
+	sending := lifecycle.Job{
+		Name:    "webhook " + h.host(),
+		Warning: "a webhook failed; its changes are kept and sent again",
+		Log:     f.Log.With("webhook", h.host()),
+	}
 	err := startAtEnd(ctx, j)
 	for err == nil && h.Standby {
 		err = trail(ctx, j)
@@ -155,16 +167,23 @@ func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
 			f.Log.Warn("a webhook answered 413, and gets smaller batches; lower changes.webhook_batch", "webhook", h.host(), "batch", limit)
 			continue
 		} else if failed != nil && ctx.Err() == nil {
-			pause := min(max(backoff-rand.N(backoff/4), asked), lastRetry)
-			f.Log.Warn("a webhook failed; its changes are kept and sent again", "webhook", h.host(), "in", pause.Round(time.Second), "error", failed)
-			limit, backoff, err = max(1, len(b.changes)), min(2*backoff, lastRetry), retry.Sleep(ctx, pause)
+			sending.Report(ctx, failed)
+			limit = max(1, len(b.changes))
+			pause := backoff.Next()
+			pause -= rand.N(pause / 4)
+			err = retry.Sleep(ctx, min(max(pause, asked), lastRetry))
 			continue
 		}
-		if limit, backoff, err = h.MaxBatch, firstRetry, ctx.Err(); err == nil && (b.next != j.State.Sent || j.State.Gap) {
+		sending.Report(ctx, nil)
+		backoff.Reset()
+		limit = h.MaxBatch
+		err = ctx.Err()
+		if err == nil && (b.next != j.State.Sent || j.State.Gap) {
 			j.State.Sent, j.State.Gap = b.next, false
 			err = j.Save(ctx, outbox.Edit{})
 		}
 		if err == nil && !b.more {
+			j.Succeeded(ctx)
 			err = retry.Sleep(ctx, pollEvery)
 		}
 	}

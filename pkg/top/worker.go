@@ -55,6 +55,7 @@ func (l *Lists) Run(ctx context.Context) {
 			var more bool
 			if more, err = w.step(ctx); err == nil && !more {
 				j.Behind(time.Now())
+				j.Succeeded(ctx)
 				err = retry.Sleep(ctx, min(max(time.Second, 50*w.ranking), 15*time.Second))
 			}
 		}
