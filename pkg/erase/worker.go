@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
@@ -42,11 +43,19 @@ func (w *Worker) Erase(ctx context.Context, user likes.UserID) (Receipt, error) 
 
 // Run completes any interrupted erasures, and then every erasure that Erase starts. During an outage it keeps retrying.
 func (w *Worker) Run(ctx context.Context, perSecond int, log *slog.Logger) {
+	job := lifecycle.Job{
+		Name:    "erasures",
+		Warning: "unfinished erasures, if any, cannot continue; retrying",
+		Log:     log,
+	}
 	for ctx.Err() == nil {
 		sum, err := Resume(ctx, w.Registry, perSecond, func(_ likes.UserID, e store.Erasure) error {
 			log.Info("finished an erasure", "user_hash", e.User.String(), "merged", e.Merged)
 			return nil
 		})
+		if err == nil || retry.Temporary(err) {
+			job.Report(ctx, err)
+		}
 		switch {
 		case retry.Temporary(err) && retry.Sleep(ctx, 10*time.Second) == nil:
 			continue

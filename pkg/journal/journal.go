@@ -17,8 +17,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 // Bucket identifies a group of keys. The keys are of the same kind (item, user or text id), and are equal modulo
@@ -179,8 +179,6 @@ const (
 	// minPause and maxPause bound the pause between polls. During a longer pause, unread journal entries could be deleted.
 	minPause, maxPause = 50 * time.Millisecond, 5 * time.Second
 	pollTimeout        = time.Second
-	// warnAfter is the number of failed polls in a row that is worth a warning.
-	warnAfter = 20
 )
 
 func (f *Follower) poll(ctx context.Context, all []Reader, n int) error {
@@ -221,12 +219,12 @@ func concurrently(count int, f func(n int)) {
 }
 
 func (f *Follower) follow(ctx context.Context, all []Reader, n int, maxAge time.Duration, log *slog.Logger) {
-	for failures := 0; retry.Sleep(ctx, min(max(maxAge/pollsPerAge, minPause), maxPause)) == nil; {
-		if err := f.poll(ctx, all, n); err == nil {
-			failures = 0
-		} else if failures++; failures == warnAfter {
-			log.Warn("the table likectl_journal cannot be read, so items, blocks and follows are cached only for visibility.cache; "+
-				"if the database is up, grant this role select and delete on it", "database", n, "error", err)
-		}
+	job := lifecycle.Job{
+		Name: "journal",
+		Warning: "the table likectl_journal cannot be read, so items, blocks and follows are cached only for visibility.cache; " +
+			"if permission is denied, grant this role select and delete on it",
+		Log:   log.With("database", n),
+		Every: min(max(maxAge/pollsPerAge, minPause), maxPause),
 	}
+	job.Run(ctx, func(ctx context.Context) error { return f.poll(ctx, all, n) })
 }

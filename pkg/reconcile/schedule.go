@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/pace"
 	"likectl/pkg/store"
@@ -66,8 +67,8 @@ func StartSchedule(c ScheduleConfig, d Deps) (*Schedule, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // background work, which Close cancels
 	s := &Schedule{config: c, deps: d, stop: stop, budget: budget{perPass: int64(c.Sample) * edgesPerCounter}}
-	s.running.Go(func() { s.every(ctx, c.Every, s.checkSample) })
-	s.running.Go(func() { s.every(ctx, c.BigEvery, s.checkBig) })
+	s.running.Go(func() { s.every(ctx, "reconcile of a sample", c.Every, s.checkSample) })
+	s.running.Go(func() { s.every(ctx, "reconcile of large counters", c.BigEvery, s.checkBig) })
 	return s, nil
 }
 
@@ -78,8 +79,9 @@ func (s *Schedule) Close(context.Context) error {
 	return nil
 }
 
-// every runs one pass per interval.
-func (s *Schedule) every(ctx context.Context, interval time.Duration, pass func(context.Context) error) {
+// every runs one pass per interval, however long a pass takes.
+func (s *Schedule) every(ctx context.Context, name string, interval time.Duration, pass func(context.Context) error) {
+	job := lifecycle.Job{Name: name, Warning: "scheduled reconcile did not finish; the next pass starts over", Log: s.deps.Log}
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for {
@@ -88,10 +90,7 @@ func (s *Schedule) every(ctx context.Context, interval time.Duration, pass func(
 			return
 		case <-ticker.C:
 		}
-		if err := pass(ctx); err != nil && ctx.Err() == nil {
-			// The next pass retries.
-			s.deps.Log.Warn("scheduled reconcile did not finish; the next pass starts over", "error", err)
-		}
+		job.Report(ctx, pass(ctx))
 	}
 }
 

@@ -124,21 +124,19 @@ func raise(v *atomic.Int64, to int64) {
 	}
 }
 
-// Run polls all databases until the context ends. It calls the callback once at the start of each database outage.
-func (f *Follower) Run(ctx context.Context, failed func(cluster int, err error)) {
+// run polls all databases until the context ends, and reports the result of each poll. A slow poll does not delay the
+// next one further, because polls renew the [Lease].
+func (f *Follower) run(ctx context.Context, report func(cluster int, err error)) {
 	var each sync.WaitGroup
 	for c := range f.dbs {
 		each.Go(func() {
 			tick := time.NewTicker(pollEvery)
 			defer tick.Stop()
-			for reported := false; ; {
+			for {
 				limited, cancel := context.WithTimeout(ctx, Lease)
 				err := f.Look(limited, c)
 				cancel()
-				if err != nil && !reported && ctx.Err() == nil {
-					failed(c, err)
-				}
-				reported = err != nil
+				report(c, err)
 				select {
 				case <-ctx.Done():
 					return

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
@@ -41,9 +42,15 @@ func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool
 			giving.Go(func() { f.beginLate(ctx, log) })
 		}
 		defer giving.Wait()
-		f.Run(ctx, func(cluster int, err error) {
-			log.Warn("a database does not report its slots, and is not queried until it does", "database", cluster, "error", err)
-		})
+		jobs := make([]lifecycle.Job, len(dbs))
+		for c := range jobs {
+			jobs[c] = lifecycle.Job{
+				Name:    "map of slots",
+				Warning: "a database does not report its slots, and is not queried until it does",
+				Log:     log.With("database", c),
+			}
+		}
+		f.run(ctx, func(cluster int, err error) { jobs[cluster].Report(ctx, err) })
 	}, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"likectl/pkg/erase"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -48,21 +49,20 @@ func (e Erasures) BeginErase(ctx context.Context, users []likes.UserID, into lik
 // ForgetErased periodically deletes the rejected entries of users that another
 // process has erased. It runs until the context ends.
 func (s *Spool) ForgetErased(ctx context.Context, people store.People, log *slog.Logger) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		}
-		if n, err := s.forgetErased(ctx, people); err != nil && ctx.Err() == nil {
-			log.Warn("could not check whether rejected operations in the spool belong to erased users; will retry", "after", forgetEvery, "error", err)
-		} else if n > 0 {
+	job := lifecycle.Job{
+		Name:    "spool's erasures",
+		Warning: "could not check whether rejected operations in the spool belong to erased users; will retry",
+		Log:     log,
+		Every:   forgetEvery,
+		AtOnce:  true,
+	}
+	job.Run(ctx, func(ctx context.Context) error {
+		n, err := s.forgetErased(ctx, people)
+		if n > 0 {
 			log.Info("removed rejected operations of erased users from the spool", "entries", n)
 		}
-		timer.Reset(forgetEvery)
-	}
+		return err
+	})
 }
 
 // forgetErased looks up every user who has rejected entries, and deletes the entries if the user has been erased.

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store/tables"
 )
 
@@ -76,14 +76,22 @@ func (w *wiring) join(ctx context.Context) error {
 	if err := heartbeat(ctx); err != nil {
 		return err
 	}
-	w.opened.Go(ctx, "heartbeats", func(ctx context.Context) {
-		for retry.Sleep(ctx, heartbeatEvery) == nil {
-			if err := heartbeat(ctx); errors.Is(err, likes.ErrInvalid) {
-				w.log.Error("likectl has stopped serving", "error", err)
-				go func() { _ = w.stop(context.WithoutCancel(ctx), err.Error()) }() // it waits for this worker, and logs its errors
-				return
+	job := lifecycle.Job{
+		Name:    "heartbeats",
+		Warning: "heartbeat not sent; a migration may overlook this process",
+		Log:     w.log,
+		Every:   heartbeatEvery,
+	}
+	w.opened.Go(ctx, job.Name, func(ctx context.Context) {
+		job.Run(ctx, func(ctx context.Context) error {
+			err := heartbeat(ctx)
+			if !errors.Is(err, likes.ErrInvalid) {
+				return err
 			}
-		}
+			w.log.Error("likectl has stopped serving", "error", err)
+			go func() { _ = w.stop(context.WithoutCancel(ctx), err.Error()) }() // it waits for this worker, and logs its errors
+			return lifecycle.ErrDone
+		})
 	})
 	return nil
 }

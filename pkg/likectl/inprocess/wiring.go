@@ -15,6 +15,7 @@ import (
 	"likectl/pkg/internal/defaults"
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/journal"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likectl/internal/backend"
 	"likectl/pkg/likes"
 	"likectl/pkg/limit"
@@ -46,13 +47,21 @@ type wiring struct {
 
 func (w *wiring) startTier(ctx context.Context) error {
 	clk, embedded := clock.New(tier1.InstanceID()), w.Folder != ""
-	w.opened.Go(ctx, "clock", func(ctx context.Context) {
-		clk.Follow(ctx, w.Store.Now, tier1.ClockEvery, func(err error) { w.log.Debug("reference clock not read", "error", err) })
+	job := lifecycle.Job{
+		Name:    "clock",
+		Warning: "reference clock not read; the last known offset stays in use",
+		Log:     w.log,
+		Every:   tier1.ClockEvery,
+		AtOnce:  true,
+	}
+	w.opened.Go(ctx, job.Name, func(ctx context.Context) {
+		job.Run(ctx, func(ctx context.Context) error { return clk.Measure(ctx, w.Store.Now) })
 	})
 	c := defaults.Writes()
 	c.Retention = cmp.Or(w.profile.Policy.EventRetention, c.Retention)
 	c.Spread, c.Issue.Lead, c.Tally.Lead = !embedded, !embedded, !embedded
-	tier, err := tier1.Start(w.Store, clk, tier1.Contract(embedded), c, writepath.Hooks{}) //nolint:contextcheck // batches outlive ctx; Close stops them
+	hooks := writepath.Hooks{Forgot: writepath.LogForgetting(ctx, w.log, nil)}
+	tier, err := tier1.Start(w.Store, clk, tier1.Contract(embedded), c, hooks) //nolint:contextcheck // batches outlive ctx; Close stops them
 	if err != nil {
 		return err
 	}
@@ -69,7 +78,8 @@ func (w *wiring) startTier(ctx context.Context) error {
 func (w *wiring) startCaches(ctx context.Context) (err error) {
 	follower, readers := journal.New(), []journal.Reader{w.Store.FollowJournal()}
 	if w.http.IDs.Text = w.profile.IDs; w.profile.IDs.Any() {
-		dictionary, err := ids.Start(ids.Config{Store: w.Store, Copy: w.Store, Secret: func() [16]byte { return w.Store.HashUser(0) }, Journal: follower}) //nolint:contextcheck // its workers outlive ctx; Close stops them
+		c := ids.Config{Store: w.Store, Copy: w.Store, Secret: func() [16]byte { return w.Store.HashUser(0) }, Journal: follower, Log: w.log}
+		dictionary, err := ids.Start(c) //nolint:contextcheck // its workers outlive ctx; Close stops them
 		if err != nil {
 			return err
 		}

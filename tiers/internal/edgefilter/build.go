@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
@@ -59,16 +60,17 @@ type Builder struct {
 
 // Run maintains the filters of the partitions that this process holds, until the context ends.
 func (b *Builder) Run(ctx context.Context, held func() []int) {
-	for failed := false; retry.Sleep(ctx, leaseEvery) == nil; {
+	job := lifecycle.Job{
+		Name:    "Bloom filters",
+		Warning: "could not read or build the Bloom filters; will retry, and edges are read from the store meanwhile",
+		Log:     b.Log,
+	}
+	for retry.Sleep(ctx, leaseEvery) == nil {
 		if len(held()) == 0 {
 			continue
 		}
 		began := time.Now()
-		err := b.step(ctx, held)
-		if err != nil && !failed && ctx.Err() == nil {
-			b.Log.Warn("could not read or build the Bloom filters; will retry, and edges are read from the store meanwhile", "error", err)
-		}
-		failed = err != nil
+		job.Report(ctx, b.step(ctx, held))
 		_ = retry.Sleep(ctx, checkEvery+min(time.Since(began), time.Minute))
 	}
 }

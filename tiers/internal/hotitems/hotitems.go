@@ -8,12 +8,14 @@
 package hotitems
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 )
@@ -101,6 +103,8 @@ func (d *Detector) Sharded() int {
 // for a later retry, since a counter is exact with or without shards.
 func (d *Detector) Run(ctx context.Context) {
 	const reviewEvery = steps / 4
+	reviews := lifecycle.Job{Name: "review of hot items", Warning: "sharded counters were not reviewed; counts stay exact", Log: d.cfg.Log}
+	promotions := lifecycle.Job{Name: "promotion of hot items", Warning: "a hot item was not promoted to shards; its count stays exact", Log: d.cfg.Log}
 	step := d.cfg.Window / steps
 	tick := time.NewTicker(step)
 	defer tick.Stop()
@@ -114,9 +118,9 @@ func (d *Detector) Run(ctx context.Context) {
 		d.measure(max(now.Sub(last), step))
 		last = now
 		if n%reviewEvery == 0 {
-			d.review(ctx)
+			reviews.Report(ctx, d.review(ctx))
 		}
-		d.promote(ctx)
+		promotions.Report(ctx, d.promote(ctx))
 	}
 }
 
@@ -142,7 +146,7 @@ func (d *Detector) measure(took time.Duration) {
 	clear(d.writes)
 }
 
-func (d *Detector) promote(ctx context.Context) {
+func (d *Detector) promote(ctx context.Context) error {
 	for k, h := range d.rates {
 		cause := d.cfg.cause(h)
 		if cause == "" || d.sharded[k] { // no lock needed: only this goroutine writes d.sharded
@@ -151,7 +155,7 @@ func (d *Detector) promote(ctx context.Context) {
 		rate := h.mean(steps/5, 0)
 		changed, err := Promote(ctx, d.db, k, d.cfg.Layout.Stripes, cause, rate)
 		if err != nil {
-			return
+			return err
 		}
 		d.mu.Lock()
 		d.sharded[k] = true
@@ -160,13 +164,14 @@ func (d *Detector) promote(ctx context.Context) {
 			d.tell(cause, "hot item promoted to shards", k, "cause", cause, "writes_per_second", int64(rate))
 		}
 	}
+	return nil
 }
 
 // review records which sharded counters are busy, and folds the counters that no aggregator has found busy recently.
-func (d *Detector) review(ctx context.Context) {
+func (d *Detector) review(ctx context.Context) (failed error) {
 	all, err := d.db.ShardedCounts(ctx)
 	if err != nil {
-		return
+		return err
 	}
 	sharded, now := make(map[store.Key]bool, len(all)), time.Now()
 	// Other aggregators report busy counters only once per call of review, so allow for one more such interval.
@@ -174,10 +179,11 @@ func (d *Detector) review(ctx context.Context) {
 	for _, s := range all {
 		folded := false
 		if h := d.rates[s.Key]; h != nil && h.mean(steps, 0) >= d.cfg.FoldBelow {
-			_ = d.db.NoteBusy(ctx, s.Key, int64(h.mean(steps, 0)), now)
+			err = d.db.NoteBusy(ctx, s.Key, int64(h.mean(steps, 0)), now)
 		} else if s.BusyAt.Before(quietSince) {
-			folded, _ = Fold(ctx, d.db, s.Key, quietSince)
+			folded, err = Fold(ctx, d.db, s.Key, quietSince)
 		}
+		failed = cmp.Or(failed, err)
 		if folded {
 			d.tell(Folded, "item is no longer hot: its shards are folded", s.Key)
 		} else {
@@ -187,6 +193,7 @@ func (d *Detector) review(ctx context.Context) {
 	d.mu.Lock()
 	d.sharded = sharded
 	d.mu.Unlock()
+	return failed
 }
 
 func (d *Detector) tell(cause, message string, k store.Key, more ...any) {
