@@ -11,6 +11,7 @@ import (
 	"likectl/migrate/internal/ranges"
 	"likectl/pkg/killpoint"
 	"likectl/pkg/lifecycle"
+	"likectl/pkg/retry"
 )
 
 // Host is the process that a [Node] belongs to.
@@ -58,22 +59,23 @@ type Node struct {
 	holding chan struct{}
 
 	// Only Run uses the remaining fields.
-	self     Member
-	sent     Member
-	sentAt   time.Time
-	failedAt time.Time
-	backoff  time.Duration
-	release  *func()
-	driving  *Record // the record that this instance works on; nil unless it drives or helps
-	helping  bool
-	stop     context.CancelFunc
-	driver   sync.WaitGroup
+	self    Member
+	sent    Member
+	sentAt  time.Time
+	retryAt time.Time
+	backoff retry.Pause
+	release *func()
+	driving *Record // the record that this instance works on; nil unless it drives or helps
+	helping bool
+	stop    context.CancelFunc
+	driver  sync.WaitGroup
 }
 
 // NewNode returns the node of an instance. The name must stay the same when the instance restarts.
 func NewNode(name string, reg Registry, host Host, log *slog.Logger) *Node {
 	n := &Node{name: name, reg: reg, host: host, log: log, wake: make(chan struct{}, 1), holding: make(chan struct{}, 1)}
 	n.self.Confirmed = -1
+	n.backoff = retry.Pause{Base: retryAfter, Max: maxBackoff}
 	n.latest.Store(&Record{})
 	return n
 }
@@ -175,7 +177,8 @@ func (n *Node) sync(ctx context.Context) error {
 func (n *Node) follow(ctx context.Context, r Record) bool {
 	last := n.latest.Swap(&r)
 	if last.Sequence != r.Sequence {
-		n.backoff = 0
+		n.backoff.Reset()
+		n.retryAt = time.Time{}
 	}
 	if r.Sequence < last.Sequence && r.Started.Before(last.Started) {
 		n.log.Error("the database has lost the record of a migration, as after a failover; acknowledged likes may wait in a topic that nobody reads; "+
@@ -185,7 +188,7 @@ func (n *Node) follow(ctx context.Context, r Record) bool {
 		return true
 	}
 	n.resign()
-	if time.Since(n.failedAt) < n.backoff {
+	if time.Now().Before(n.retryAt) {
 		return false
 	}
 	if r.Exists() {
@@ -194,7 +197,8 @@ func (n *Node) follow(ctx context.Context, r Record) bool {
 			if err.Error() != n.self.Problem && ctx.Err() == nil {
 				n.log.Error("cannot follow the migration; this instance serves as before and keeps trying", "step", r.Step, "error", err)
 			}
-			n.self.Problem, n.failedAt, n.backoff = err.Error(), time.Now(), min(max(2*n.backoff, retryAfter), maxBackoff)
+			n.self.Problem = err.Error()
+			n.retryAt = time.Now().Add(n.backoff.Next())
 			return false
 		}
 		if r.Active() || n.self.Confirmed >= 0 {

@@ -26,12 +26,14 @@ func (i *Import) applyAll(ctx context.Context, b *batch) error {
 		return err
 	}
 	whole := len(b.replays)
-	pause, since := minPause, time.Now()
+	pause := retry.Pause{Base: minPause, Max: maxPause}
+	since := time.Now()
 	for {
 		before := len(b.replays)
 		err := i.replaysSize.try(whole, func(rows int) error { return i.applyOnce(ctx, b, min(rows, before)) })
 		if len(b.replays) < before {
-			pause, since = minPause, time.Now()
+			pause.Reset()
+			since = time.Now()
 		}
 		switch {
 		case len(b.replays) == 0:
@@ -47,10 +49,10 @@ func (i *Import) applyAll(ctx context.Context, b *batch) error {
 		case len(b.replays) == before:
 			i.stalled.Store(new(err.Error()))
 		}
-		if retry.Sleep(ctx, pause/2+rand.N(pause/2)) != nil {
+		half := pause.Next() / 2
+		if retry.Sleep(ctx, half+rand.N(half)) != nil {
 			return err
 		}
-		pause = min(2*pause, maxPause)
 	}
 }
 

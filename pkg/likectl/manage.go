@@ -73,14 +73,15 @@ func (c *Client) Erase(ctx context.Context, user string) (json.RawMessage, error
 		return nil, likes.Errorf(ErrInvalid, "the user id is empty; nothing was erased")
 	}
 	route := "users/" + strings.ReplaceAll(url.PathEscape(user), ".", "%2E") // "." and ".." are valid ids
-	for pause, begun := 20*time.Millisecond, false; ; pause, begun = min(2*pause, time.Second), true {
+	pause := retry.Pause{Base: 20 * time.Millisecond, Max: time.Second}
+	for begun := false; ; begun = true {
 		var response struct{ Receipt json.RawMessage }
 		err := c.call(ctx, http.MethodDelete, route, nil, &response)
 		if response.Receipt != nil || err != nil && !begun {
 			return response.Receipt, err
 		}
 		if err == nil {
-			err = retry.Sleep(ctx, pause)
+			err = retry.Sleep(ctx, pause.Next())
 		}
 		if err != nil {
 			return nil, likes.Errorf(ErrUncertain, "the erasure has begun and goes on; call Erase again for its receipt: %w", err)

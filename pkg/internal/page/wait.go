@@ -22,8 +22,9 @@ const (
 // Retry pauses and calls read, until it reports that it is done, the time is up, or the context ends.
 func Retry(ctx context.Context, atMost time.Duration, read func() (done bool)) {
 	until := time.Now().Add(atMost)
-	for pause := firstPause; time.Now().Before(until); pause = min(2*pause, MaxPause) {
-		if err := retry.Sleep(ctx, min(pause, time.Until(until))); err != nil {
+	pause := retry.Pause{Base: firstPause, Max: MaxPause}
+	for time.Now().Before(until) {
+		if err := retry.Sleep(ctx, min(pause.Next(), time.Until(until))); err != nil {
 			return
 		}
 		if done := read(); done {

@@ -25,7 +25,8 @@ const Forever time.Duration = math.MaxInt64
 // Await polls a backlog until it is empty. It returns ErrStalled if the backlog has not shrunk for the given duration.
 func Await(ctx context.Context, patience time.Duration, size func() (int64, error)) error {
 	least, since := int64(math.MaxInt64), time.Now()
-	for pause := 2 * time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+	pause := retry.Pause{Base: 2 * time.Millisecond, Max: 50 * time.Millisecond}
+	for {
 		left, err := size()
 		if err != nil || left == 0 {
 			return err
@@ -36,7 +37,7 @@ func Await(ctx context.Context, patience time.Duration, size func() (int64, erro
 		if time.Since(since) >= patience {
 			return fmt.Errorf("%d of them, and %w", left, ErrStalled)
 		}
-		if err := retry.Sleep(ctx, pause); err != nil {
+		if err := retry.Sleep(ctx, pause.Next()); err != nil {
 			return err
 		}
 	}

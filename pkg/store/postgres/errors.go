@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 )
@@ -73,20 +74,15 @@ func sessionEnded(err error) bool {
 // withRetries runs call until it succeeds. It gives up if retryable(err) is false, after maxAttempts attempts, or when the
 // context ends. Delays are jittered so that conflicting transactions do not collide a second time.
 func withRetries(ctx context.Context, retryable func(error) bool, call func() error) error {
-	delay := firstDelay
+	pause := retry.Pause{Base: firstDelay, Max: maxDelay}
 	for attempt := 1; ; attempt++ {
 		err := call()
 		if err == nil || attempt == maxAttempts || !retryable(err) || ctx.Err() != nil {
 			return err
 		}
-		timer := time.NewTimer(rand.N(delay)) //nolint:gosec // jitter needs no secrecy
-		select {
-		case <-ctx.Done():
-			timer.Stop()
+		if retry.Sleep(ctx, rand.N(pause.Next())) != nil { //nolint:gosec // jitter needs no secrecy
 			return err
-		case <-timer.C:
 		}
-		delay = min(2*delay, maxDelay)
 	}
 }
 

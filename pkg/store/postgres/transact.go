@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/store/tables"
 )
 
@@ -73,7 +74,8 @@ func (s *Store) waitForWriters(ctx context.Context) error {
 	defer cancel()
 	personal := append(tables.Map(tables.Relations(), func(r tables.Relation) string { return r.Table.Name }), tables.Edges.Name, tables.TextIDs.Name)
 	var writers []string
-	for pause := minPollDelay; ; pause = min(2*pause, maxPollDelay) {
+	pause := retry.Pause{Base: minPollDelay, Max: maxPollDelay}
+	for {
 		err := withRetries(ctx, retryable, func() error { return s.pool.QueryRow(ctx, writersSQL, writers, personal).Scan(&writers) })
 		if err != nil {
 			return s.writersErr(what, len(writers), err)
@@ -81,12 +83,8 @@ func (s *Store) waitForWriters(ctx context.Context) error {
 		if len(writers) == 0 {
 			return nil
 		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-ctx.Done():
-			timer.Stop()
-			return s.writersErr(what, len(writers), ctx.Err())
-		case <-timer.C:
+		if err := retry.Sleep(ctx, pause.Next()); err != nil {
+			return s.writersErr(what, len(writers), err)
 		}
 	}
 }

@@ -92,17 +92,18 @@ func (f *Follower) Run(ctx context.Context) { f.run(ctx, func(func(postgres.Stan
 
 // run calls require before each verdict that accepts the replica, with the check that it has passed.
 func (f *Follower) run(ctx context.Context, require func(func(postgres.Standing) error)) {
-	pause := pollEvery
+	backoff := retry.Pause{Base: 2 * pollEvery, Max: maxPause}
 	for {
 		refusal := f.compare(ctx)
 		if refusal == nil {
 			require(f.check)
 		}
 		f.verdict.Store(&verdict{reached: f.reached, refusal: refusal})
+		pause := pollEvery
 		if errors.Is(refusal, errForbidden) {
-			pause = min(2*pause, maxPause)
+			pause = backoff.Next()
 		} else {
-			pause = pollEvery
+			backoff.Reset()
 		}
 		if err := retry.Sleep(ctx, pause); err != nil {
 			return
