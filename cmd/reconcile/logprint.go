@@ -109,14 +109,20 @@ func (p *logPrinter) found(d fromlog.Difference) error {
 			return err
 		}
 	}
-	user, log, stored, where := "-", "", "none", fmt.Sprintf("%d:%d", d.Partition, d.Offset)
+	user := "-"
+	log := ""
+	stored := "none"
+	where := fmt.Sprintf("%d:%d", d.Partition, d.Offset)
 	switch d.Kind {
 	case fromlog.Edge:
-		user, log, stored = p.texts.id(ids.Users, int64(d.Edge.User)), register(d.Log), register(d.Stored)
+		user = p.texts.id(ids.Users, int64(d.Edge.User))
+		log = register(d.Log)
+		stored = register(d.Stored)
 	case fromlog.Event:
 		log = d.Event.String()
 	case fromlog.Counter:
-		log, where = cli.Count(d.Drift.Edges, "edge"), "-"
+		log = cli.Count(d.Drift.Edges, "edge")
+		where = "-"
 		if !d.Drift.Missing {
 			stored = strconv.FormatInt(d.Drift.Stored, 10)
 		}

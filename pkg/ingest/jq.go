@@ -75,8 +75,11 @@ func findListsOfIDs(text []byte) (prefix string, found bool) {
 func areListsOfIDs(members map[string]any) bool {
 	entries := 0
 	for _, value := range members {
+		if value == nil {
+			continue
+		}
 		list, ok := value.([]any)
-		if !ok && value != nil || slices.ContainsFunc(list, isComposite) {
+		if !ok || slices.ContainsFunc(list, isComposite) {
 			return false
 		}
 		entries += len(list)
