@@ -71,6 +71,14 @@ func (s *Spool) Drain(ctx context.Context, max int, apply ApplyFunc) (int, error
 	case <-s.draining:
 	}
 	defer func() { s.draining <- struct{}{} }()
+	n, err := s.drain(ctx, max, apply)
+	if err != nil || s.Len() == 0 { // a later batch can succeed while an earlier one keeps failing
+		s.replay.Report(ctx, err)
+	}
+	return n, err
+}
+
+func (s *Spool) drain(ctx context.Context, max int, apply ApplyFunc) (int, error) {
 	if s.Len() == 0 {
 		return 0, nil
 	}

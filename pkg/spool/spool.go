@@ -31,6 +31,7 @@ import (
 	"likectl/pkg/batch"
 	"likectl/pkg/datadir"
 	"likectl/pkg/ids"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/sqlite"
 )
@@ -91,6 +92,8 @@ type Spool struct {
 	// after is a position in the queue: the next Drain reads the entries with greater ids. The draining semaphore
 	// guards it.
 	after int64
+	// replay logs the failures of Drain. The draining semaphore guards it.
+	replay lifecycle.Job
 	// writing is held during a transaction and the update of state that follows it. The file and the in-memory
 	// state thus change in the same order.
 	writing sync.Mutex
@@ -125,6 +128,7 @@ func Open(ctx context.Context, path string, cfg Config) (*Spool, error) {
 		return nil, likes.Errorf(likes.ErrUnavailable, "create the spool's folder: %w", err)
 	}
 	s := &Spool{cfg: cfg, path: path, draining: make(chan struct{}, 1)}
+	s.replay = lifecycle.Job{Name: "spool", Warning: "spooled operations were not applied; they stay in the spool", Log: cfg.Log}
 	s.draining <- struct{}{}
 	if s.lock, err = datadir.Lock(filepath.Dir(path)); err != nil {
 		return nil, err
