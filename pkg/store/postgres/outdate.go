@@ -9,8 +9,8 @@ import (
 
 const raiseEpochSQL = "update likectl_meta set epoch = epoch + 1"
 
-// OutdateCache raises the epoch, which ends everything that is cached of this database. Unlike a rewind, it leaves a note
-// like a restart's, so the Bloom filters stay valid.
+// OutdateCache raises the epoch, which ends everything that is cached of this database. Unlike [Store.RaiseEpoch], it
+// leaves a note like a restart's, so the Bloom filters stay valid.
 func (s *Store) OutdateCache(ctx context.Context) error {
 	return s.transact(ctx, "raise the epoch", func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, pauseWindowsSQL); err != nil {

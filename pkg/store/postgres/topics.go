@@ -58,7 +58,7 @@ func (s *Store) TakeTurn(ctx context.Context, topic string, least time.Duration)
 // RaiseEpoch outdates all versions of counts. Like a rewind, it first waits for the windows under way.
 func (s *Store) RaiseEpoch(ctx context.Context) error {
 	return s.transact(ctx, "begin a new epoch", func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, pauseWindowsSQL+"; update likectl_meta set epoch = epoch + 1")
+		_, err := tx.Exec(ctx, pauseWindowsSQL+"; "+raiseEpochSQL)
 		return err
 	})
 }
@@ -77,7 +77,7 @@ func (s *Store) HasAggregators(ctx context.Context) (bool, error) {
 // ReplaceTopics forgets all applied offsets, and binds the database to the start of one topic. It raises the epoch,
 // because the versions of counts are offsets.
 func (s *Store) ReplaceTopics(ctx context.Context, topic string) error {
-	const forgetSQL = "; update likectl_meta set epoch = epoch + 1; delete from likectl_log; delete from likectl_members"
+	const forgetSQL = "; " + raiseEpochSQL + "; delete from likectl_log; delete from likectl_members"
 	return s.transact(ctx, "bind topic "+topic, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, pauseWindowsSQL+forgetSQL); err != nil {
 			return err
