@@ -89,14 +89,14 @@ func (s *Service) Facts(_ context.Context, viewer likes.UserID, items []likes.It
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, item := range items {
-		row, known := s.catalog.items[item]
-		_, follows := s.catalog.follows[store.Follow{Follower: viewer, Followee: row.Owner}]
-		_, blocked := s.catalog.blocks[store.Block{Item: item, Blocked: viewer}]
-		out[i] = visibility.Facts{
-			Known: known, Owner: row.Owner, Level: row.Level, State: row.State, HideCounts: row.HideCounts, Locked: row.Locked,
-			Follows: follows,
-			Blocked: blocked || s.catalog.between(viewer, row.Owner),
+		var f visibility.Facts
+		if row, known := s.catalog.items[item]; known {
+			f = row.Facts()
 		}
+		_, f.Follows = s.catalog.follows[store.Follow{Follower: viewer, Followee: f.Owner}]
+		_, blocked := s.catalog.blocks[store.Block{Item: item, Blocked: viewer}]
+		f.Blocked = blocked || s.catalog.between(viewer, f.Owner)
+		out[i] = f
 	}
 	return nil
 }

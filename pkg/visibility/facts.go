@@ -191,7 +191,7 @@ func assign(from origin, subjects []subject, items []Item, found []Tie, out []fa
 		of[s] = &out[i]
 	}
 	for _, i := range items {
-		of[subject{item: i.Item}].item.Facts = Facts{Known: true, Owner: i.Owner, Level: i.Level, State: i.State, HideCounts: i.HideCounts, Locked: i.Locked}
+		of[subject{item: i.Item}].item.Facts = i.Facts()
 	}
 	for _, t := range found {
 		list := &of[subject{user: t.User, follows: t.Follow}].ties

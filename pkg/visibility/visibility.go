@@ -46,6 +46,11 @@ type Item struct {
 	Locked bool
 }
 
+// Facts returns the facts of a registered item, without any viewer's blocks and follows.
+func (i Item) Facts() Facts {
+	return Facts{Known: true, Owner: i.Owner, Level: i.Level, State: i.State, HideCounts: i.HideCounts, Locked: i.Locked}
+}
+
 // Facts are the inputs of one decision about an item and a viewer.
 type Facts struct {
 	// Known is false for an item that was never registered. In that case Blocked is

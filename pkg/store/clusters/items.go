@@ -129,7 +129,7 @@ func (s *Store) joined(ctx context.Context, items []likes.Item, facts []visibili
 	}
 	known := make(map[likes.Item]visibility.Facts, len(rows))
 	for _, r := range rows {
-		known[r.Item] = visibility.Facts{Known: true, Owner: r.Owner, Level: r.Level, State: r.State, HideCounts: r.HideCounts, Locked: r.Locked}
+		known[r.Item] = r.Facts()
 	}
 	for i, item := range items {
 		facts[i] = known[item]

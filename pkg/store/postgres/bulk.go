@@ -40,10 +40,10 @@ select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint 
 	bulkItemsSQL = `
 positions as materialized (select jsonb_object_agg(type || ':' || item, n) as by_key from w),
 changed_items as (
-	insert into items as i (item_type, item_id, owner_id, level, state, hide_counts, locked)
+	insert into items as i (item_type, item_id, ` + itemColumns + `)
 	select type, item, case when erased then 0 else usr end, greatest(lvl, 1), greatest(st, 1), hide is true, ($13::bool[])[n] is true from w
 	where (select likectl_keeps($1::smallint[], $2::bigint[], $12::bool))
-	on conflict (item_type, item_id) do update set (owner_id, level, state, hide_counts, locked) = ` + mergedItemSQL + `
+	on conflict (item_type, item_id) do update set (` + itemColumns + `) = ` + mergedItemSQL + `
 	where (i.owner_id, i.level, i.state, i.hide_counts, i.locked) <> ` + mergedItemSQL + `
 	returning item_type, item_id),`
 

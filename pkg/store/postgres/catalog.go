@@ -22,10 +22,7 @@ func (s *Store) PutItem(ctx context.Context, c store.ItemChange) (now visibility
 		s.encodeChange(p, c)
 	}, func(v [][]byte) {
 		changed = boolean(v[0])
-		now = visibility.Item{
-			Item: c.Item, Owner: likes.UserID(bigint(v[1])), Locked: boolean(v[5]),
-			Level: visibility.Level(smallint(v[2])), State: visibility.State(smallint(v[3])), HideCounts: boolean(v[4]), //nolint:gosec // the values were stored from these types
-		}
+		now = decodeItem(c.Item, v[1:])
 	})
 	if err != nil {
 		return visibility.Item{}, false, err
@@ -174,11 +171,14 @@ func (s *Store) FactsEach(ctx context.Context, viewers []likes.UserID, items []l
 		p.int8s(len(items), func(i int) int64 { return int64(viewers[i]) })
 		encodeItems(p, items)
 	}, func(v [][]byte) {
-		out[bigint(v[0])-1] = visibility.Facts{
-			Known: boolean(v[1]), Owner: likes.UserID(bigint(v[2])),
-			Level: visibility.Level(smallint(v[3])), State: visibility.State(smallint(v[4])), HideCounts: boolean(v[5]), //nolint:gosec // the values were stored from these types
-			Locked: boolean(v[6]), Follows: boolean(v[7]), Blocked: boolean(v[8]),
+		n := bigint(v[0]) - 1
+		var f visibility.Facts
+		if row := v[3:]; row[0] != nil {
+			f = decodeItem(items[n], row).Facts()
 		}
+		f.Follows = boolean(v[1])
+		f.Blocked = boolean(v[2])
+		out[n] = f
 	})
 }
 
@@ -249,10 +249,8 @@ func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item,
 		p.int8(int64(after.ID))
 		p.int8(int64(limit))
 	}, func(v [][]byte) {
-		items = append(items, visibility.Item{
-			Item:  likes.Item{Type: likes.ItemType(smallint(v[0])), ID: likes.ItemID(bigint(v[1]))},
-			Owner: owner, Level: visibility.Level(smallint(v[2])), State: visibility.Live, HideCounts: boolean(v[3]), Locked: boolean(v[4]), //nolint:gosec // the value was stored from this type
-		})
+		item := likes.Item{Type: likes.ItemType(smallint(v[0])), ID: likes.ItemID(bigint(v[1]))}
+		items = append(items, decodeItem(item, v[2:]))
 	})
 	if err != nil {
 		return nil, err

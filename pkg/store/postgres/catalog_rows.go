@@ -12,13 +12,9 @@ const (
 	catalogRowsStatement = "likectl_catalog_rows"
 	// The result mixes items, blocks and follows. For an item, the first column is the owner. For a block or a follow,
 	// the first column is the user and the level is null. The sixth column then says whether the row is a follow.
-	// The last column is a number, because preloadSQL also has versions in it.
 	catalogRowsSQL = itemRowsSQL + `
 where (select likectl_holds($1::smallint[], $2::bigint[], $6::bool))
 union all` + tieRowsSQL
-	itemRowsSQL = `
-select i.* from unnest($1::smallint[], $2::bigint[]) as k(t, id) cross join lateral (
-	select owner_id, item_type, item_id, level, state, hide_counts, locked::int::bigint from items where item_type = k.t and item_id = k.id offset 0) i`
 	tieRowsSQL = `
 select u, b.*, null::smallint, null::smallint, false, null::bigint from unnest($3::bigint[]) as u cross join lateral (
 	(select 0::smallint, blocked_id from blocks where blocker_id = u order by blocked_id)
@@ -47,14 +43,15 @@ func encodeRowQuery(p *params, q visibility.RowQuery, divided bool) {
 }
 
 func addCatalogRow(to *preload.Rows, v [][]byte) {
-	user, of, id := likes.UserID(bigint(v[0])), likes.ItemType(smallint(v[1])), bigint(v[2])
-	if v[3] == nil {
-		to.Ties = append(to.Ties, visibility.Tie{User: user, Follow: boolean(v[5]), Type: of, Other: id})
+	if v[3] != nil {
+		to.Items = append(to.Items, decodeItemRow(v))
 		return
 	}
-	to.Items = append(to.Items, visibility.Item{
-		Item: likes.Item{Type: of, ID: likes.ItemID(id)}, Owner: user, Locked: bigint(v[6]) != 0,
-		Level: visibility.Level(smallint(v[3])), State: visibility.State(smallint(v[4])), HideCounts: boolean(v[5]), //nolint:gosec // the values were stored from these types
+	to.Ties = append(to.Ties, visibility.Tie{
+		User:   likes.UserID(bigint(v[0])),
+		Type:   likes.ItemType(smallint(v[1])),
+		Other:  bigint(v[2]),
+		Follow: boolean(v[5]),
 	})
 }
 

@@ -47,7 +47,7 @@ with t as materialized (
 	select likectl_keeps(array[$1::smallint], array[$2::bigint], $7::bool)
 		and clock_timestamp() <= $10::timestamptz and not exists (select from erasures where user_hash = any($9::uuid[])) as ok),
 up as (
-	insert into items as i (item_type, item_id, owner_id, level, state, hide_counts, locked)
+	insert into items as i (item_type, item_id, ` + itemColumns + `)
 	select $1::smallint, $2::bigint, greatest($3::bigint, 0), greatest($4::smallint, 1), greatest($5::smallint, 1), $6::smallint = 1, $8::smallint = 1
 	from t where ok
 	on conflict (item_type, item_id) do update set
@@ -61,13 +61,13 @@ up as (
 		or ($5::smallint > 0 and $5::smallint <> i.state)
 		or ($6::smallint >= 0 and ($6::smallint = 1) <> i.hide_counts)
 		or ($8::smallint >= 0 and ($8::smallint = 1) <> i.locked)
-	returning owner_id, level, state, hide_counts, locked),
+	returning ` + itemColumns + `),
 same as (
-	select owner_id, level, state, hide_counts, locked from items
+	select ` + itemColumns + ` from items
 	where item_type = $1::smallint and item_id = $2::bigint and (select ok from t) and not exists (select from up)
 	for share)
-select true, owner_id, level, state, hide_counts, locked from up
-union all select false, owner_id, level, state, hide_counts, locked from same`
+select true, ` + itemColumns + ` from up
+union all select false, ` + itemColumns + ` from same`
 
 	// addItemSQL takes the first parameters of putItemSQL, and then the digest and text of the item's id.
 	addItemSQL = `
@@ -78,7 +78,7 @@ named as (
 	insert into text_ids (key_number, digest, name) select $2::bigint, $9::bigint, $10::text from t where ok
 	on conflict do nothing returning 1),
 added as (
-	insert into items (item_type, item_id, owner_id, level, state, hide_counts, locked)
+	insert into items (item_type, item_id, ` + itemColumns + `)
 	select $1::smallint, $2::bigint, greatest($3::bigint, 0), greatest($4::smallint, 1), greatest($5::smallint, 1), $6::smallint = 1, $8::smallint = 1
 	from named on conflict do nothing returning 1)
 select exists(select from added), exists(select from named) or exists(select from text_ids where key_number = $2::bigint and name = $10::text)
@@ -122,11 +122,11 @@ const (
 	// factsSQL always makes five primary key lookups per item, so that its duration does not reveal private items. It
 	// avoids EXISTS and OR, which would skip some lookups. For a missing item, it uses user 0 as the owner.
 	factsSQL = `
-select n, i.owner_id is not null, coalesce(i.owner_id, 0), coalesce(i.level, 0::smallint), coalesce(i.state, 0::smallint),
-	coalesce(i.hide_counts, false), coalesce(i.locked, false),` + tieColumnsSQL + `
+select n,` + tieColumnsSQL + `,
+	i.*
 from unnest($1::bigint[], $2::smallint[], $3::bigint[]) with ordinality as k(viewer, t, id, n)
 left join lateral (
-	select owner_id, level, state, hide_counts, locked from items where item_type = k.t and item_id = k.id offset 0) i on true
+	select ` + itemColumns + ` from items where item_type = k.t and item_id = k.id offset 0) i on true
 where (select likectl_holds($2::smallint[], $3::bigint[], false))`
 	tiesSQL = `
 select n,` + tieColumnsSQL + `
@@ -147,7 +147,7 @@ select n,
 from unnest($2::bigint[]) with ordinality as k(id, n)`
 
 	ownedSQL = `
-select item_type, item_id, level, hide_counts, locked from items
+select item_type, item_id, ` + itemColumns + ` from items
 where owner_id = $1::bigint and owner_id > 0 and (item_type, item_id) > ($2::smallint, $3::bigint) and state = 1
 order by item_type, item_id limit $4::bigint`
 

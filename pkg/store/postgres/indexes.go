@@ -31,8 +31,8 @@ var (
 		{"edge_counts", "_by_item", "((item_id + 0), (item_type + 0))"},
 	}
 
-	// laterIndexes are the indexes that every store should have. The condition of the last is that of restrictedSQL.
-	laterIndexes = append(slices.Clone(itemIndexes), index{"items", "_restricted", "(item_type, item_id) where level <> 1 or state <> 1 or hide_counts or locked"})
+	// laterIndexes are the indexes that every store should have.
+	laterIndexes = append(slices.Clone(itemIndexes), index{"items", "_restricted", "(item_type, item_id) where " + itemIsRestricted})
 )
 
 const (

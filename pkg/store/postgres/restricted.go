@@ -15,7 +15,7 @@ var _ visibility.Lister = (*Store)(nil)
 const restrictedSQL = `
 with users as materialized (select blocker_id as id from blocks union select blocked_id from blocks union select unnest($2::bigint[]))
 select case when level = 1 and state = 1 and not hide_counts then 'locked' else 'item' end, item_type, item_id from items
-where (level <> 1 or state <> 1 or hide_counts or locked) and (select $3::bool or likectl_holds(null, null, false))
+where (` + itemIsRestricted + `) and (select $3::bool or likectl_holds(null, null, false))
 union all select distinct 'item', item_type, item_id from item_blocks
 union all select distinct 'barred', 0::smallint, blocked_id from item_blocks
 union all select 'user', 0::smallint, id from users

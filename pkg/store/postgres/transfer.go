@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// Level 1 is public and state 1 is live. Counters 2 and 3 are views and shares; 192 and up are configured tallies.
+	// Counters 2 and 3 are views and shares; 192 and up are configured tallies.
 	contentsSQL = `
-select exists(select from items where level <> 1 or state <> 1 or hide_counts or locked), exists(select from items),
+select exists(select from items where ` + itemIsRestricted + `), exists(select from items),
 	exists(select from blocks) or exists(select from item_blocks), exists(select from follows), exists(select from erasures),
 	exists(select from counters where counter = 2 and count > 0), exists(select from counters where counter = 3 and count > 0),
 	exists(select from counters where counter >= 192 and count > 0)`

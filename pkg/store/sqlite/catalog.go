@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	selectItem statement = `SELECT owner_id, level, state, hide_counts, locked FROM items WHERE item_type = ? AND item_id = ?`
+	selectItem statement = `SELECT ` + itemColumns + ` FROM items WHERE item_type = ? AND item_id = ?`
 
 	insertBlock     statement = "INSERT INTO blocks (blocker_id, blocked_id) VALUES (?,?) ON CONFLICT DO NOTHING RETURNING 1"
 	deleteBlock     statement = "DELETE FROM blocks WHERE blocker_id = ? AND blocked_id = ? RETURNING 1"
@@ -24,11 +24,12 @@ const (
 
 const (
 	// Always make five lookups per item, so that timing does not reveal private items.
-	selectFacts statement = `SELECT k.column1, i.owner_id, i.level, i.state, i.hide_counts, i.locked,
+	selectFacts statement = `SELECT k.column1,
 			(SELECT count(*) FROM follows WHERE follower_id = v.id AND followee_id = coalesce(i.owner_id, 0)),
 			(SELECT count(*) FROM item_blocks WHERE item_type = k.column2 AND item_id = k.column3 AND blocked_id = v.id)
 			+ (SELECT count(*) FROM blocks WHERE blocker_id = coalesce(i.owner_id, 0) AND blocked_id = v.id)
-			+ (SELECT count(*) FROM blocks WHERE blocker_id = v.id AND blocked_id = coalesce(i.owner_id, 0))
+			+ (SELECT count(*) FROM blocks WHERE blocker_id = v.id AND blocked_id = coalesce(i.owner_id, 0)),
+			` + itemColumns + `
 		FROM (SELECT ? AS id) AS v CROSS JOIN (VALUES {(#,?,?)}) AS k
 		LEFT JOIN items AS i ON i.item_type = k.column2 AND i.item_id = k.column3`
 
@@ -50,7 +51,7 @@ const (
 		CROSS JOIN counters AS c ON c.counter = ? AND c.item_type = i.item_type AND c.item_id = i.item_id
 		WHERE i.owner_id = ? AND i.owner_id > 0 AND i.state = 1`
 
-	selectOwned statement = `SELECT item_type, item_id, level, hide_counts, locked FROM items INDEXED BY items_by_owner
+	selectOwned statement = `SELECT item_type, item_id, ` + itemColumns + ` FROM items INDEXED BY items_by_owner
 		WHERE owner_id = ? AND owner_id > 0 AND (item_type, item_id) > (?, ?) AND state = 1
 		ORDER BY item_type, item_id LIMIT ?`
 )
@@ -155,10 +156,13 @@ func (s *Store) Facts(ctx context.Context, viewer likes.UserID, items []likes.It
 			if n >= int64(len(out)) {
 				return
 			}
-			out[n] = visibility.Facts{
-				Known: v[1] != nil, Owner: likes.UserID(number(v[1])), Level: level(v[2]), State: state(v[3]),
-				HideCounts: number(v[4]) != 0, Locked: number(v[5]) != 0, Follows: number(v[6]) != 0, Blocked: number(v[7]) != 0,
+			var f visibility.Facts
+			if row := v[3:]; row[0] != nil {
+				f = decodeItem(items[n], row).Facts()
 			}
+			f.Follows = number(v[1]) != 0
+			f.Blocked = number(v[2]) != 0
+			out[n] = f
 		})
 	})
 }
@@ -237,16 +241,11 @@ func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item,
 		r.bindItem(after)
 		r.bind(int64(limit))
 		return r.query(ctx, selectOwned, 1, func(v []driver.Value) {
-			items = append(items, visibility.Item{
-				Item:  likes.Item{Type: likes.ItemType(number(v[0])), ID: likes.ItemID(number(v[1]))}, //nolint:gosec // the value was stored from this type
-				Owner: owner, Level: level(v[2]), State: visibility.Live, HideCounts: number(v[3]) != 0, Locked: number(v[4]) != 0,
-			})
+			item := likes.Item{Type: likes.ItemType(number(v[0])), ID: likes.ItemID(number(v[1]))} //nolint:gosec // the value was stored from this type
+			items = append(items, decodeItem(item, v[2:]))
 		})
 	})
 	return items, err
 }
 
 func (c *conn) bindItem(i likes.Item) { c.bind(int64(i.Type), int64(i.ID)) }
-
-func level(v driver.Value) visibility.Level { return visibility.Level(number(v)) } //nolint:gosec // the value was stored from this type
-func state(v driver.Value) visibility.State { return visibility.State(number(v)) } //nolint:gosec // the value was stored from this type

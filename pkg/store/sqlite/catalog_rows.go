@@ -32,10 +32,3 @@ func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items [
 	})
 	return items, ties, err
 }
-
-// decodeItem decodes a row of selectItem.
-func decodeItem(item likes.Item, v []driver.Value) visibility.Item {
-	return visibility.Item{
-		Item: item, Owner: likes.UserID(number(v[0])), Level: level(v[1]), State: state(v[2]), HideCounts: number(v[3]) != 0, Locked: number(v[4]) != 0,
-	}
-}

@@ -10,15 +10,13 @@ import (
 )
 
 const (
-	selectItems statement = `SELECT k.column1, i.owner_id, i.level, i.state, i.hide_counts, i.locked
+	selectItems statement = `SELECT k.column1, ` + itemColumns + `
 		FROM (VALUES {(#,?,?)}) AS k CROSS JOIN items AS i ON i.item_type = k.column2 AND i.item_id = k.column3`
 
 	// See insertEdges for OR FAIL.
-	insertItems statement = "INSERT OR FAIL INTO items (item_type, item_id, owner_id, level, state, hide_counts, locked) VALUES {(?,?,?,?,?,?,?)}"
+	insertItems statement = "INSERT OR FAIL " + intoItems
 
-	upsertItems statement = `INSERT INTO items (item_type, item_id, owner_id, level, state, hide_counts, locked) VALUES {(?,?,?,?,?,?,?)}
-		ON CONFLICT DO UPDATE SET owner_id = excluded.owner_id, level = excluded.level, state = excluded.state,
-			hide_counts = excluded.hide_counts, locked = excluded.locked`
+	upsertItems statement = "INSERT " + intoItems + " ON CONFLICT DO UPDATE SET " + replaceItem
 )
 
 // eachItem calls fn for each of the items that has a row.
@@ -56,8 +54,7 @@ func (c *conn) storeItems(ctx context.Context, write statement, rows []visibilit
 	for len(rows) > 0 {
 		n := chunk(len(rows))
 		for _, r := range rows[:n] {
-			c.bindItem(r.Item)
-			c.bind(int64(r.Owner), int64(r.Level), int64(r.State), number01(r.HideCounts), number01(r.Locked))
+			c.bindItemRow(r)
 		}
 		if err := c.exec(ctx, write, n); err != nil {
 			return err

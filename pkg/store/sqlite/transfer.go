@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// Level 1 is public and state 1 is live. Counters 2 and 3 are views and shares; 192 and up are configured tallies.
+	// Counters 2 and 3 are views and shares; 192 and up are configured tallies.
 	selectContents statement = `SELECT
-		EXISTS (SELECT 1 FROM items WHERE level <> 1 OR state <> 1 OR hide_counts OR locked), EXISTS (SELECT 1 FROM items),
+		EXISTS (SELECT 1 FROM items WHERE ` + itemIsRestricted + `), EXISTS (SELECT 1 FROM items),
 		EXISTS (SELECT 1 FROM blocks) OR EXISTS (SELECT 1 FROM item_blocks),
 		EXISTS (SELECT 1 FROM follows), EXISTS (SELECT 1 FROM erasures),
 		EXISTS (SELECT 1 FROM counters WHERE counter = 2 AND count > 0),
