@@ -86,10 +86,10 @@ func Derived() []*Table {
 func Migrated() []*Table { return slices.Clone(declared) }
 
 func declareDerived(name string) *Table {
-	return Declare(Table{Name: name, Keys: 1, Columns: []Column{col("id", Int), col("data", Blob)}})
+	return Declare(Table{Name: name, Keys: 1, Columns: []Column{col("id", Int), col("data", Blob)}, derived: true})
 }
 
-func isDerived(t *Table) bool { return t.Columns[len(t.Columns)-1].Kind == Blob }
+func isDerived(t *Table) bool { return t.derived }
 
 // Where returns the tables that meet a condition.
 func Where(f func(*Table) bool) []*Table {

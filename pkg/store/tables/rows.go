@@ -14,7 +14,7 @@ func (t *Table) ItemOf(r Row) likes.Item {
 }
 
 // IsLocked says whether a row of [Items] is locked.
-func IsLocked(item Row) bool { return item.N[6] != 0 }
+func IsLocked(item Row) bool { return item.N[Items.Index("locked")] != 0 }
 
 // EdgeOf converts a row of [Edges].
 func EdgeOf(r Row) store.SlotEdge {

@@ -74,6 +74,8 @@ type Table struct {
 	// whether that merge has finished. Backups use it to detect a concurrent merge, and then fail. A merge moves each
 	// like from one edge to another, so a concurrent backup could miss the like in both places.
 	Merge func(Row) (isMerge, finished bool)
+
+	derived bool // see [Derived]
 }
 
 // Row holds the values of one row. A Row that is used as a key has zero in every column outside the key. Rows can be
