@@ -1,6 +1,7 @@
 package spool_test
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 	"testing"
@@ -41,4 +42,17 @@ func TestOpenSaysWhatWasLeft(t *testing.T) {
 	require.Empty(t, log.String(), "nothing was left in a new one")
 	open(t, path, cfg)
 	require.Regexp(t, `^\S+ level=INFO .*earlier run.* operations=2 .*moved_aside=0 .*\n$`, log.String())
+}
+
+func TestAFailingReplayIsLoggedOnceUntilTheSpoolIsEmpty(t *testing.T) {
+	var log logtest.Buffer
+	cfg := roomy
+	cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
+	s := open(t, spool.PathIn(t.TempDir()), cfg)
+	require.NoError(t, s.Append(t.Context(), []likes.Mutation{view(1), view(2)}))
+	for _, result := range []error{likes.ErrUnavailable, nil, likes.ErrUnavailable, nil} {
+		_, err := s.Drain(t.Context(), 1, func(context.Context, []likes.Mutation) []likes.Result { return []likes.Result{{Err: result}} })
+		require.ErrorIs(t, err, result)
+	}
+	require.Regexp(t, `^.*WARN.*job=spool.*\n.*recovered.* failures=2\n$`, log.String())
 }
