@@ -9,7 +9,6 @@ import (
 	"likectl/pkg/journal"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
@@ -17,7 +16,7 @@ import (
 
 // Journals returns a new reader of each database's journal.
 func (s *Stores) Journals() []journal.Reader {
-	if several, ok := s.All.(*clusters.Store); ok {
+	if several := s.several(); several != nil {
 		return several.FollowJournals()
 	}
 	return []journal.Reader{sqlstore.Of(s.Databases[0]).FollowJournal()}
@@ -57,7 +56,7 @@ func holdingBack(read journal.Reader, down func() error) journal.Reader {
 
 // HomeOf returns the number of the database that has an item's row in the catalog.
 func (s *Stores) HomeOf(item likes.Item) int {
-	if several, ok := s.All.(*clusters.Store); ok {
+	if several := s.several(); several != nil {
 		return several.HomeOf(item)
 	}
 	return 0
@@ -65,7 +64,7 @@ func (s *Stores) HomeOf(item likes.Item) int {
 
 // SpreadRows returns a reader of the [tables.Spreadable] tables, whichever databases hold their rows.
 func (s *Stores) SpreadRows() tables.Reader {
-	if several, ok := s.All.(*clusters.Store); ok {
+	if several := s.several(); several != nil {
 		return several.SpreadRows()
 	}
 	return sqlstore.Of(s.Databases[0]).Tables()
@@ -74,9 +73,9 @@ func (s *Stores) SpreadRows() tables.Reader {
 // Sharing returns the means to share viewers' blocks and follows in Redis, or nil. It costs a new viewer up to three more
 // round trips, so it is on only in a service that is large enough to have spread its items.
 func (t *Tier) Sharing() *visibility.Sharing {
-	all, several := t.stores.All.(*clusters.Store)
-	first, polled := t.stores.Databases[0].(interface{ JournalPolls() *journal.History })
-	if !several || !polled || t.cache == nil {
+	all := t.stores.several()
+	first := t.stores.abilitiesOf(0).Server
+	if all == nil || first == nil || t.cache == nil {
 		return nil
 	}
 	return &visibility.Sharing{

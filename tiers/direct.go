@@ -63,7 +63,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 		Stored:       s.Databases[0],
 		PrimaryGuard: primary, CacheGuard: cache,
 	}
-	if source, ok := s.Databases[0].(store.SetSource); ok {
+	if source := s.abilitiesOf(0).Sets; source != nil {
 		deps.SetSource, deps.SetCache = source, roleSets{s.Cache, &t.role}
 	}
 	replica, err := t.addDatabase(primary)

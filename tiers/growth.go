@@ -16,13 +16,12 @@ import (
 // off if an older release of likectl may still be reading the topic.
 func (t *Tier) spread(ctx context.Context, b *logtier.Backends) error {
 	var allowed atomic.Bool
-	if b.SpreadEvents = allowed.Load; len(b.Clusters) > 1 {
+	b.SpreadEvents = allowed.Load
+	if len(b.Clusters) > 1 {
 		b.Beats = t.stores.Cache.BeatsByDatabase(len(b.Clusters), allowed.Load)
 	}
-	db, ok := t.stores.Databases[0].(interface {
-		Spread(ctx context.Context, topic string) (bool, error)
-	})
-	if !ok { // an embedded service is a single process, so spreading would not help
+	db := t.stores.abilitiesOf(0).Server
+	if db == nil { // an embedded service is a single process, so spreading would not help
 		return nil
 	}
 	return t.WhenAnswered(ctx, func(ctx context.Context) error {
@@ -36,8 +35,8 @@ func (t *Tier) spread(ctx context.Context, b *logtier.Backends) error {
 // aggregators from counting their likes. The worker unfreezes the slots if the moving command has died. It acts only
 // while the leads function returns true.
 func (t *Tier) recoverMoves(ctx context.Context, leads func() bool) {
-	first, ok := t.stores.Databases[0].(store.SlotMover)
-	if !ok || len(t.stores.Databases) == 1 {
+	first := t.stores.abilitiesOf(0).Moves
+	if first == nil || len(t.stores.Databases) == 1 {
 		return
 	}
 	m := &slots.Mover{First: first, Log: t.stores.Log, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Kafka.Stripes}

@@ -33,8 +33,8 @@ func (s Stores) startCounting(ctx context.Context, cfg config.Config, c tier5.Co
 	}
 	var opened lifecycle.Stack
 	stop = func(ctx context.Context) error { return opened.Close(ctx, slog.New(slog.DiscardHandler)) }
-	for _, db := range s.Databases {
-		ledger := splitledger.New(db, splitledger.Config{Topic: b.Topic, Layout: cfg.Layout(), Registers: s.Registers})
+	for n := range s.Databases {
+		ledger := s.newLedger(n, splitledger.Config{Topic: b.Topic, Layout: cfg.Layout()})
 		opened.Push("ledger", ledger.Close)
 		b.Clusters = append(b.Clusters, logtier.Cluster{Database: joiningLedger{ledger, c.Allowed}})
 	}

@@ -17,8 +17,6 @@ import (
 	"likectl/pkg/shard"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
-	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/instanceid"
@@ -109,11 +107,6 @@ func (t *Tier) guardLog(ctx context.Context, brokers store.Brokers) (*ladder.Bac
 	return guard, err
 }
 
-// cacheOutdater is a database that can raise its epoch without a rewind.
-type cacheOutdater interface{ OutdateCache(context.Context) error }
-
-var _ cacheOutdater = (*postgres.Store)(nil)
-
 // unguarded returns the backends for package logtier, without circuit breakers.
 func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 	s := t.stores
@@ -131,13 +124,14 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 			}
 		}
 	}
-	for _, db := range s.Databases {
-		of := logtier.Cluster{Database: db}
-		if of.Sets, _ = db.(store.SetSource); of.Sets == nil {
+	for n, db := range s.Databases {
+		able := s.abilitiesOf(n)
+		of := logtier.Cluster{Database: db, Sets: able.Sets}
+		if able.Sets == nil {
 			b.SetCache = nil
 		}
-		if outdater, ok := db.(cacheOutdater); ok {
-			of.OutdateCache = outdater.OutdateCache
+		if able.Server != nil {
+			of.OutdateCache = able.Server.OutdateCache
 		}
 		if s.Follow != nil {
 			of.Slots = sqlstore.SharedOf(db)
@@ -177,7 +171,7 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 		}
 	}
 	t.Guarded = guards[0].Do
-	if several, ok := s.All.(*clusters.Store); ok {
+	if several := s.several(); several != nil {
 		t.Guarded = several.Guard(guards)
 	}
 	return done, nil

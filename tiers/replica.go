@@ -35,10 +35,8 @@ func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
 	n := len(t.sources)
 	t.sources = append(t.sources, database{breaker: breaker})
 	server := t.stores.replicaOf(n)
-	primary, ok := t.stores.Databases[n].(interface {
-		Standing(context.Context) (postgres.Standing, error)
-	})
-	if server == nil || !ok {
+	primary := t.stores.abilitiesOf(n).Server
+	if server == nil || primary == nil {
 		return nil, nil //nolint:nilnil // there is no replica
 	}
 	r := &failover.Replica{Server: server}
@@ -130,9 +128,9 @@ func (t *Tier) ReplicaLag() (lag time.Duration) {
 // Sources returns each database with its circuit breaker and its replica. It returns nil for SQLite.
 func (t *Tier) Sources() []preload.Database {
 	all := make([]preload.Database, len(t.stores.Databases))
-	for n, db := range t.stores.Databases {
-		primary, ok := db.(preload.Source)
-		if !ok {
+	for n := range all {
+		primary := t.stores.abilitiesOf(n).Pages
+		if primary == nil {
 			return nil
 		}
 		all[n].Primary = primary

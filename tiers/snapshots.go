@@ -22,11 +22,9 @@ func (t *Tier) watchSnapshots(ctx context.Context) {
 }
 
 func (t *Tier) pollSnapshots(ctx context.Context) (oldest time.Duration) {
-	for _, db := range t.stores.Databases {
-		server, ok := db.(interface {
-			OldestSnapshot(context.Context) (time.Duration, error)
-		})
-		if !ok {
+	for n := range t.stores.Databases {
+		server := t.stores.abilitiesOf(n).Server
+		if server == nil {
 			continue
 		}
 		age, _ := server.OldestSnapshot(ctx) // the circuit breaker reports a database that is down

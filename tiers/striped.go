@@ -142,7 +142,8 @@ func (t *Tier) buildFilters(ctx context.Context, s *striped) {
 // split combines each database with the edge store, and replaces the databases with the resulting ledgers.
 func (t *Tier) split(b *logtier.Backends, c splitledger.Config, filters edgefilter.Config, hooks Hooks) *striped {
 	h := t.cfg.Hot
-	c.Topic, c.Layout, c.Registers = b.Topic, t.cfg.Layout(), t.stores.Registers
+	c.Topic = b.Topic
+	c.Layout = t.cfg.Layout()
 	b.ReadTimeout = t.cfg.Cassandra.Timeout
 	s := &striped{stripes: c.Layout.Stripes}
 	for i, db := range t.stores.Databases {
@@ -156,7 +157,7 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.Config, filters edgefilt
 			})
 			c.Observer, s.detectors = t.observed(d), append(s.detectors, d)
 		}
-		l := splitledger.New(db, c)
+		l := t.stores.newLedger(i, c)
 		t.opened.Push("ledger", l.Close)
 		s.ledgers, b.Clusters[i].Sets = append(s.ledgers, l), l
 		b.Clusters[i].Database, b.Clusters[i].Guard = l, splitledger.DatabaseGuard{Guard: ladder.OrTrusted(b.Clusters[i].Guard)}

@@ -17,6 +17,18 @@ import (
 // Writes and snapshots still use only the first database.
 func (s *Stores) CatalogTables() tables.Store { return catalogTables{s.Tables(), s} }
 
+// keySampler is a store whose scans can be divided into ranges.
+type keySampler interface {
+	SampleKeys(ctx context.Context, t *tables.Table, n int) ([]tables.Row, error)
+}
+
+var _ keySampler = catalogTables{}
+
+// boundedFeed is a feed that knows the id of its newest change.
+type boundedFeed interface {
+	NewestChange(ctx context.Context, follower string) (int64, error)
+}
+
 type catalogTables struct {
 	tables.Store
 	region *Stores
@@ -51,9 +63,7 @@ func (c catalogTables) read(ctx context.Context, t *tables.Table, query func(tab
 
 // SampleKeys lets a scan be divided into ranges. Slots are hashes, so the first database's keys stand for all.
 func (c catalogTables) SampleKeys(ctx context.Context, t *tables.Table, n int) ([]tables.Row, error) {
-	if db, ok := c.Store.(interface {
-		SampleKeys(context.Context, *tables.Table, int) ([]tables.Row, error)
-	}); ok {
+	if db, ok := c.Store.(keySampler); ok {
 		return db.SampleKeys(ctx, t, n)
 	}
 	return nil, nil
@@ -129,9 +139,7 @@ func (c catalogTables) ChangePages(ctx context.Context, follower string, limit i
 func (c catalogTables) NewestChanges(ctx context.Context, follower string) ([]int64, error) {
 	newest := make([]int64, len(c.region.Databases))
 	return newest, c.eachFeed(ctx, func(n int64, db tables.Feed) error {
-		bounded, ok := db.(interface {
-			NewestChange(ctx context.Context, follower string) (int64, error)
-		})
+		bounded, ok := db.(boundedFeed)
 		if !ok {
 			newest[n] = math.MaxInt64
 			return nil

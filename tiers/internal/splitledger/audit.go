@@ -138,7 +138,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 		return store.Drift{}, err
 	}
 	d, err := l.repair(ctx, s.log, k)
-	if db, ok := l.Database.(outbox.Store); ok && err == nil {
+	if db := l.cfg.Abilities.SQL; db != nil && err == nil {
 		err = outbox.RecordRepair(ctx, db, k)
 	}
 	return d, err

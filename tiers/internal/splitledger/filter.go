@@ -21,15 +21,10 @@ func (l *Ledger) Position(ctx context.Context, flush bool) (likes.Epoch, []int64
 	return l.filterEpoch(&snap), snap.Next, l.writeRedo(ctx, snap.Redo)
 }
 
-// restartRecorder is a database that can tell a restart from the other causes of a new epoch.
-type restartRecorder interface {
-	Restarts(ctx context.Context, topic string, epoch likes.Epoch) (edgefilter.Restarts, error)
-}
-
 // Restarts implements [edgefilter.Database].
 func (l *Ledger) Restarts(ctx context.Context, epoch likes.Epoch) (edgefilter.Restarts, error) {
-	db, ok := l.Database.(restartRecorder)
-	if !ok {
+	db := l.cfg.Abilities.Server
+	if db == nil {
 		return edgefilter.Restarts{}, nil
 	}
 	return db.Restarts(ctx, l.cfg.Topic, epoch)

@@ -11,6 +11,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/abilities"
 	"likectl/tiers/internal/edgefilter"
 )
 
@@ -30,11 +31,13 @@ type Observer interface {
 	Committed(writes []store.Write)
 }
 
-// Config configures a ledger. Only the first three fields are required.
+// Config configures a ledger. Only the first four fields are required.
 type Config struct {
 	Topic     string
 	Layout    shard.Layout
 	Registers store.Registers
+	// Abilities are those of the database.
+	Abilities abilities.Database
 	// Guard is the circuit breaker of the edge store, Registers.
 	Guard    ladder.Guard
 	Filter   *edgefilter.Filter

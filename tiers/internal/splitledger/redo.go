@@ -216,15 +216,10 @@ func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
 	return err
 }
 
-// bulkClearer is a database that clears many redo records in one transaction. This matters under light load, when a
-// partition becomes idle and needs clearing after nearly every like.
-type bulkClearer interface {
-	ClearRedos(ctx context.Context, topic string, of []store.Share) (cleared []store.Share, err error)
-}
-
 // clear deletes the redo records of the given leased partitions, and returns the partitions for which it succeeded.
 func (l *Ledger) clear(ctx context.Context, shares []store.Share) ([]store.Share, error) {
-	if db, ok := l.Database.(bulkClearer); ok && len(shares) > 1 {
+	// One transaction matters under light load, when a partition becomes idle and needs clearing after nearly every like.
+	if db := l.cfg.Abilities.Server; db != nil && len(shares) > 1 {
 		return db.ClearRedos(ctx, l.cfg.Topic, shares)
 	}
 	for i, s := range shares {

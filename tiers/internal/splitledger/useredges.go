@@ -32,15 +32,9 @@ func (l *Ledger) UserEdges(ctx context.Context, user likes.UserID, limit int) (a
 	return all, err
 }
 
-// generations is the part of a SQL store that tells caches of edits that bypassed the log.
-type generations interface {
-	SetGeneration(ctx context.Context) (int64, error)
-	OutdateEdges(ctx context.Context) error
-}
-
 // outdateEdges ends the cached copies of users' edges.
 func (l *Ledger) outdateEdges(ctx context.Context) error {
-	if db, ok := l.Database.(generations); ok {
+	if db := l.cfg.Abilities.SQL; db != nil {
 		return db.OutdateEdges(ctx)
 	}
 	return nil
@@ -48,7 +42,7 @@ func (l *Ledger) outdateEdges(ctx context.Context) error {
 
 // SetGeneration implements [store.SetSource].
 func (l *Ledger) SetGeneration(ctx context.Context) (int64, error) {
-	if db, ok := l.Database.(generations); ok {
+	if db := l.cfg.Abilities.SQL; db != nil {
 		return db.SetGeneration(ctx)
 	}
 	return 1, nil

@@ -61,9 +61,7 @@ func (l *Ledger) markSkipped(ctx context.Context, w store.Window, floors []store
 	if len(skipped) == 0 {
 		return nil
 	}
-	if db, ok := l.Database.(interface {
-		MarkDirty(context.Context, []store.CellKey) error
-	}); ok {
+	if db := l.cfg.Abilities.SQL; db != nil {
 		return db.MarkDirty(ctx, skipped)
 	}
 	return nil

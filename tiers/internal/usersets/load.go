@@ -55,13 +55,16 @@ type Edges struct {
 	Err error
 }
 
+// BulkReader is a database that reads the edges of several users with one statement.
+type BulkReader interface {
+	UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error
+}
+
 // Read reads the users' edges from one database through its circuit breaker, with one statement if it can. The
 // result for an erased user without edges is ErrErased.
 func Read(ctx context.Context, db store.UserEdges, guard func(context.Context, func(context.Context) error) error, users []likes.UserID, limit int) []Edges {
 	out := make([]Edges, len(users))
-	if several, ok := db.(interface {
-		UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error
-	}); ok {
+	if several, ok := db.(BulkReader); ok {
 		found, erased := make([][]store.SlotEdge, len(users)), make([]bool, len(users))
 		err := guard(ctx, func(ctx context.Context) error { return several.UsersEdges(ctx, users, limit, found, erased) })
 		for i := range out {

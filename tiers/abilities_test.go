@@ -1,0 +1,56 @@
+package tiers
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/config"
+	"likectl/pkg/store"
+	"likectl/pkg/store/kafka"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/redis"
+	"likectl/pkg/store/sqlite"
+	"likectl/tiers/internal/abilities"
+	"likectl/tiers/internal/changelog"
+	"likectl/tiers/internal/edgefilter"
+	"likectl/tiers/internal/splitledger"
+	"likectl/tiers/internal/usersets"
+)
+
+func TestAbilitiesOfEachEngine(t *testing.T) {
+	file := new(sqlite.Store)
+	server := new(postgres.Store)
+	require.Equal(t, abilities.Database{SQL: file, Sets: file}, abilities.Of(file))
+	require.Equal(t, abilities.Database{SQL: server, Sets: server, Server: server, Pages: server, Moves: server, Turns: server}, abilities.Of(server))
+}
+
+type atGeneration7 struct{ *postgres.Store }
+
+func (atGeneration7) SetGeneration(context.Context) (int64, error) { return 7, nil }
+
+func TestTheLogTiersGetTheirBackendsAbilities(t *testing.T) {
+	db := atGeneration7{}
+	tier := &Tier{cfg: config.Default(), log: slog.New(slog.DiscardHandler)}
+	tier.stores = Stores{All: db, Databases: []Database{db}, Cache: new(redis.Store), Log: new(kafka.Late)}
+	tier.Ledgers = tier.stores.Ledgers("")
+
+	b := tier.unguarded(nil)
+	require.Implements(t, (*changelog.Cache)(nil), b.Cells)
+	require.Implements(t, (*usersets.Editor)(nil), b.SetCache)
+	require.Implements(t, (*usersets.BulkReader)(nil), b.Clusters[0].Sets)
+	require.Implements(t, (*store.MixedReader)(nil), b.Clusters[0].Database)
+	require.NotNil(t, b.Clusters[0].OutdateCache)
+	require.NotNil(t, b.Brokers)
+
+	tier.cfg.Tier = 4
+	ledger := tier.split(&b, splitledger.Config{}, edgefilter.Config{}, Hooks{}).ledgers[0]
+	require.Same(t, ledger, b.Clusters[0].Database, "a wrapper would hide the Bloom filter")
+	require.Same(t, ledger, b.Clusters[0].Sets, "a wrapper would hide that edges are stored late")
+	generation, err := ledger.SetGeneration(t.Context())
+	require.NoError(t, err)
+	require.EqualValues(t, 7, generation, "the ledger has its database's abilities")
+	require.NoError(t, tier.Close(t.Context()))
+}
