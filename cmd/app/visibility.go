@@ -7,6 +7,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/visibility"
 )
 
@@ -45,16 +46,15 @@ func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
 		v.Authorizer = authorizer
 		return visibility.New(v)
 	}
-	v.Source, v.Do = t.Catalog, t.Guarded
-	v.Relations, _ = t.Stores.All.(visibility.Relations)
-	v.Rows, _ = t.Stores.All.(visibility.RowSource)
-	v.Journal, v.Records, v.Sharing = t.Journal, t.Records(), t.Sharing()
-	if lister, ok := t.Stores.All.(visibility.Lister); ok { // t.Catalog does not implement Lister from tier 4 on
-		v.Source = struct {
-			visibility.Source
-			visibility.Lister
-		}{t.Catalog, lister}
-	}
+	// t.Catalog reads the same databases, but its wrappers hide their other abilities.
+	databases := sqlstore.JoinedOf(t.Stores.All)
+	v.Source = databases
+	v.Relations = databases
+	v.Rows = databases
+	v.Do = t.Guarded
+	v.Journal = t.Journal
+	v.Records = t.Records()
+	v.Sharing = t.Sharing()
 	if len(t.Postgres) > 0 {
 		v.Blocking = t.Postgres[0].Blocking
 	}

@@ -52,12 +52,8 @@ func (t *Tier) BackupSource(ctx context.Context, noWait bool) backup.Source {
 // settledSlots returns the newest slot map that any database has. It fails while slots are being moved.
 func (t *Tier) settledSlots(ctx context.Context) (shard.Map, error) {
 	newest := store.SlotMap{Home: t.Stores.Slots}
-	for _, db := range t.Stores.Databases {
-		maps, ok := db.(store.SlotMaps)
-		if !ok {
-			continue
-		}
-		m, _, err := maps.SlotMap(ctx)
+	for _, db := range t.Postgres {
+		m, _, err := db.SlotMap(ctx)
 		if err != nil {
 			return shard.Map{}, err
 		}

@@ -65,10 +65,11 @@ func (t *Tier) Uncache(ctx context.Context, keys []store.Key) error {
 	if err := t.sweepRedis(ctx); err != nil {
 		return err
 	}
-	if db, ok := t.Stores.Databases[0].(interface{ OutdateEdges(context.Context) error }); ok {
-		return db.OutdateEdges(ctx) // this also ends the counts in the instances' memory
+	// This also ends the counts in the instances' memory.
+	if t.shared == nil {
+		return t.local.db.OutdateEdges(ctx)
 	}
-	return nil
+	return t.shared.OutdateEdges(ctx)
 }
 
 func (t *Tier) uncacheTallies(ctx context.Context, keys []store.Key) error {

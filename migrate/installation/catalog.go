@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
+	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
@@ -53,22 +54,16 @@ func (t *Tier) CatalogPage(ctx context.Context, table string, after *tables.Row)
 // the replica, if there is one.
 func (t *Tier) GuardedCatalog() store.Catalog {
 	c := catalog{t.Catalog, t, t}
-	if t.dictionary != nil && t.Stores.Regions == nil && len(t.Stores.Databases) == 1 {
-		if db, ok := t.Stores.Databases[0].(itemAdder); ok {
-			return addingCatalog{c, db}
-		}
+	if t.dictionary != nil && t.Stores.Regions == nil && len(t.Postgres) == 1 {
+		return addingCatalog{c, t.shared}
 	}
 	return c
-}
-
-type itemAdder interface {
-	AddItem(ctx context.Context, name ids.Entry, c store.ItemChange) (added, named bool, err error)
 }
 
 // addingCatalog is the catalog of one Postgres database, which has both an item and its text id.
 type addingCatalog struct {
 	catalog
-	db itemAdder
+	db *postgres.Store
 }
 
 // AddItem stores an item if its text id is new. It returns the key that it has tried, or 0.

@@ -5,9 +5,12 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
+	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/usage"
 )
+
+var _ listing.ByTime = (*cassandra.Store)(nil)
 
 // OpenByTime returns the index of likers by time, or nil if the setting lists.latest_likers is off.
 func (t *Tier) OpenByTime(ctx context.Context) (listing.ByTime, error) {
