@@ -14,14 +14,12 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/pkg/shard"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore"
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/instanceid"
 	"likectl/tiers/internal/logtier"
-	"likectl/tiers/internal/splitledger"
 )
 
 // From tier 3 on an operation is acknowledged when the log has it.
@@ -31,14 +29,18 @@ import (
 // like costs Kafka 35 µs, compared with 57 µs with four concurrent requests.
 func appending(b config.Batch) batch.Config {
 	const brokers, batches = 16, 4
-	b.Lanes, b.MaxBatch, b.MaxQueue = brokers, batches*b.MaxBatch, batches*b.MaxQueue
+	b.Lanes = brokers
+	b.MaxBatch *= batches
+	b.MaxQueue *= batches
 	return batching(b)
 }
 
 // reading returns the batch limits for the database reads before an append. Each batch is one statement with
 // a largely fixed cost, so batches are fewer and larger.
 func reading(b config.Batch) batch.Config {
-	b.Lanes, b.MaxBatch, b.MaxQueue = (b.Lanes+1)/2, 2*b.MaxBatch, 2*b.MaxQueue
+	b.Lanes = (b.Lanes + 1) / 2
+	b.MaxBatch *= 2
+	b.MaxQueue *= 2
 	return batching(b)
 }
 
@@ -59,11 +61,27 @@ func (t *Tier) startTier3(ctx context.Context, hooks Hooks) error {
 // logBackends starts the clock and adds circuit breakers to the stores. It also returns one callback per database, which
 // reports a transaction's outcome to that database's health check.
 func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func(error), err error) {
+	clk := t.startLogClock(ctx)
+	b = t.unguarded(clk)
+	done, err = t.guardDatabases(&b)
+	if err != nil {
+		return b, nil, err
+	}
+	b.CacheGuard, err = t.guardCache("counts and memberships are read from the databases, a little later than the log; nothing is lost", nil)
+	if err != nil {
+		return b, nil, err
+	}
+	b.LogGuard, err = t.guardLog(ctx, b.Brokers)
+	return b, done, err
+}
+
+// startLogClock starts the clock that orders operations. No like is accepted until it is synchronized and has an instance id.
+func (t *Tier) startLogClock(ctx context.Context) *clock.Clock {
 	s := t.stores
 	reference := &admittedClock{Edges: s.All, admit: s.Admit}
 	clk := t.followClock(ctx, clock.NewUnheld(), reference, closeClockEvery)
-	// No like is accepted until the clock has been synchronized.
-	if err = errNotAnswered; s.Answered() {
+	err := errNotAnswered
+	if s.Answered() {
 		err = clk.Measure(ctx, reference.Now)
 	}
 	if err != nil {
@@ -73,15 +91,7 @@ func (t *Tier) logBackends(ctx context.Context) (b logtier.Backends, done []func
 		instanceid.Hold(ctx, &t.opened, t.instanceIDs(), clk, s.Answered(), t.log)
 		t.Held = clk.Held
 	}
-	b = t.unguarded(clk)
-	if done, err = t.guardDatabases(&b); err != nil {
-		return b, nil, err
-	}
-	if b.CacheGuard, err = t.guardCache("counts and memberships are read from the databases, a little later than the log; nothing is lost", nil); err != nil {
-		return b, nil, err
-	}
-	b.LogGuard, err = t.guardLog(ctx, b.Brokers)
-	return b, done, err
+	return clk
 }
 
 // guardLog adds a circuit breaker for Kafka. Given its brokers, it opens only if all of them fail.
@@ -111,10 +121,20 @@ func (t *Tier) guardLog(ctx context.Context, brokers store.Brokers) (*ladder.Bac
 func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 	s := t.stores
 	b := logtier.Backends{
-		Slots: s.Slots, Follow: s.Follow, Topic: t.cfg.Kafka.Topic, Stripes: t.cfg.Layout().Stripes,
-		Log: s.Log, Cells: roleCells{s.Cache, &t.role}, Recents: s.Cache.Recents(), Beats: s.Cache, SetCache: roleSets{s.Cache, &t.role}, Clock: clk,
-		Standby: func() bool { return t.role.is(Standby) }, OtherLog: s.OtherLog,
-		Migrating: func() bool { return !t.role.is(Alone) }, SetSlot: s.Cache.SetSlot,
+		Slots:     s.Slots,
+		Follow:    s.Follow,
+		Topic:     t.cfg.Kafka.Topic,
+		Stripes:   t.cfg.Layout().Stripes,
+		Log:       s.Log,
+		Cells:     roleCells{s.Cache, &t.role},
+		Recents:   s.Cache.Recents(),
+		Beats:     s.Cache,
+		SetCache:  roleSets{s.Cache, &t.role},
+		Clock:     clk,
+		Standby:   func() bool { return t.role.is(Standby) },
+		OtherLog:  s.OtherLog,
+		Migrating: func() bool { return !t.role.is(Alone) },
+		SetSlot:   s.Cache.SetSlot,
 	}
 	b.Brokers, _ = s.Log.(store.Brokers)
 	if ttl := t.cfg.Redis.AppliedTTL; ttl > 0 {
@@ -145,14 +165,16 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 // transaction's outcome to that database's health check.
 func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 	s := t.stores
-	done, guards := make([]func(error), len(s.Databases)), make([]ladder.Guard, len(s.Databases))
+	done := make([]func(error), len(s.Databases))
+	guards := make([]ladder.Guard, len(s.Databases))
 	for i, db := range s.Databases {
 		c := ladder.BackendConfig{
 			Name: string(s.Engine), Part: true,
 			Means: "likes of its items are in the log and answered 202 accepted, counted when it is back; reads of them come from its replica or the last known values, marked stale",
 		}
 		if i == 0 { // the first database also supplies instance ids and visibility data
-			c.Probe, c.Instead = t.late.do, func() string { return cmp.Or(t.withoutID(), t.visibilityOutage()) }
+			c.Probe = t.late.do
+			c.Instead = func() string { return cmp.Or(t.withoutID(), t.visibilityOutage()) }
 		}
 		if len(s.Databases) > 1 {
 			c.Name = fmt.Sprintf("%s-%d", s.Engine, i)
@@ -161,7 +183,9 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 		if err != nil {
 			return nil, err
 		}
-		done[i], b.Clusters[i].Guard, guards[i] = report, guard, guard
+		done[i] = report
+		guards[i] = guard
+		b.Clusters[i].Guard = guard
 		replica, err := t.addDatabase(guard)
 		if err != nil {
 			return nil, err
@@ -186,22 +210,6 @@ func (t *Tier) withoutID() string {
 	return "this instance takes no likes and answers 503, since it has no id until this database gives it one; instances that have theirs go on"
 }
 
-// ofInstance returns the hooks for an instance at tier 3 or above. Lower tiers call h.Wrote after each commit. This
-// instance commits nothing itself, so the returned hooks call h.Wrote when operations are acknowledged.
-func (h *Hooks) ofInstance(lanes int) logtier.Hooks {
-	instance := h.Instance
-	if h.Wrote == nil {
-		return instance
-	}
-	instance.Answered = func(ms []likes.Mutation, results []likes.Result) {
-		if h.Instance.Answered != nil {
-			h.Instance.Answered(ms, results)
-		}
-		logtier.TellWritten(ms, results, lanes, h.Wrote)
-	}
-	return instance
-}
-
 // startAggregator starts an aggregator in this process. It also starts the worker that deletes expired view and share
 // events. At tiers 1 and 2, package writepath runs that worker.
 func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks logtier.AggregatorHooks, forgot func(int, time.Duration, error)) error {
@@ -213,8 +221,11 @@ func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks lo
 	host, _ := os.Hostname() // the host name is only for display
 	t.member = fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:6])
 	a, err := logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // the aggregator runs until Close
-		Member: t.member,
-		Life:   cfg.Aggregate.Life, Lanes: cfg.Aggregate.Lanes, MaxEvents: cfg.Aggregate.MaxEvents, Remembered: cfg.Events.Retention,
+		Member:     t.member,
+		Life:       cfg.Aggregate.Life,
+		Lanes:      cfg.Aggregate.Lanes,
+		MaxEvents:  cfg.Aggregate.MaxEvents,
+		Remembered: cfg.Events.Retention,
 	}, t.withLogging(hooks))
 	if err != nil {
 		return err
@@ -234,24 +245,36 @@ func (t *Tier) startInstance(b logtier.Backends, contract likes.Contract, hooks 
 	}
 	own := logtier.Own{TypeName: types.Name, Region: uint8(cfg.RegionNumber()), RegionName: cfg.Region} //nolint:gosec // a region's number is at most 7
 	if waiting := t.stores.Spool; waiting != nil {
-		own.Spool, t.Spool = roleSpool{waiting, &t.role}, waiting
+		own.Spool = roleSpool{waiting, &t.role}
+		t.Spool = waiting
 	}
 	service, err := logtier.Start(b, own, contract, logtier.Config{
-		Read: reading(cfg.Write), Append: appending(cfg.Write),
-		NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh, NearItems: cfg.Near.Items(),
+		Read:         reading(cfg.Write),
+		Append:       appending(cfg.Write),
+		NearCounters: t.nearCounters(),
+		NearBytes:    int64(cfg.Near.MaxBytes),
+		NearFresh:    cfg.Near.Fresh,
+		NearItems:    cfg.Near.Items(),
 	}, hooks)
 	if err != nil {
 		return err
 	}
 	t.opened.Push("instance", service.Close)
-	t.Service, t.Queued, t.Cache, t.Applied = service, service.Queued, service, service.Applied
+	t.Service = service
+	t.Cache = service
+	t.Queued = service.Queued
+	t.Applied = service.Applied
 	return nil
 }
 
 // merges returns the store that erases and merges users at a tier with a log.
 func (t *Tier) merges() *logtier.Merges {
 	return &logtier.Merges{
-		People: t.People, Request: t.cfg.HTTP.RequestTimeout, Ends: t.stores.Ends, Left: t.left, Upstream: t.stores.Upstream,
+		People:   t.People,
+		Request:  t.cfg.HTTP.RequestTimeout,
+		Ends:     t.stores.Ends,
+		Left:     t.left,
+		Upstream: t.stores.Upstream,
 		Spooled: func(ctx context.Context) (int64, error) {
 			status, err := spool.StatusIn(ctx, t.cfg.Data)
 			return int64(status.Entries), err
@@ -264,48 +287,4 @@ func (t *Tier) left(ctx context.Context, ends []store.LogBounds) (int64, error) 
 	ledgers := t.stores.Ledgers(t.cfg.Kafka.Topic) // t.Ledgers may be outdated, because slots can move
 	ledgers.Stripes = t.cfg.Layout().Stripes
 	return ledgers.Left(ctx, ends)
-}
-
-// probed extends the hooks to report each window's outcome to the database's health check. A busy database then needs
-// no separate write probe.
-func probed(h logtier.AggregatorHooks, done []func(error)) logtier.AggregatorHooks {
-	next := h.Window
-	h.Window = func(cluster int, w logtier.WindowStats, took time.Duration, err error) {
-		if !splitledger.OfRegisters(err) {
-			done[cluster](err)
-		}
-		if next != nil {
-			next(cluster, w, took, err)
-		}
-	}
-	return h
-}
-
-// withLogging adds logging to the hooks for events that need an operator.
-func (t *Tier) withLogging(h logtier.AggregatorHooks) logtier.AggregatorHooks {
-	letter, out, regained := h.DeadLetter, h.OutOfLog, h.Regained
-	h.DeadLetter = func(cluster, partition int, offset int64, reason, err error) {
-		if err != nil {
-			t.log.Warn("a log record cannot be dead-lettered; its partition is blocked until it can", "database", cluster, "partition", partition, "offset", offset, "error", err)
-		} else {
-			t.log.Error("a log record cannot be applied and was moved to the dead-letter topic", "database", cluster, "partition", partition, "offset", offset, "reason", reason)
-		}
-		if letter != nil {
-			letter(cluster, partition, offset, reason, err)
-		}
-	}
-	h.OutOfLog = func(cluster int, what *store.OutOfLogError) {
-		t.log.Error("records that were to be applied are not in the log", "database", cluster, "error", what)
-		if out != nil {
-			out(cluster, what)
-		}
-	}
-	h.Regained = func(cluster int, slots shard.Set) {
-		t.log.Error("a database had lost its slots and has them again: it lost commits, or an older backup was restored; `likectl reconcile "+
-			"--from-log --dry-run` lists what is missing", "database", cluster, "slots", slots.String())
-		if regained != nil {
-			regained(cluster, slots)
-		}
-	}
-	return h
 }

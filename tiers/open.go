@@ -19,7 +19,6 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
 	"likectl/tiers/internal/logtier"
-	"likectl/tiers/tier2"
 	"likectl/tiers/tier5"
 )
 
@@ -34,17 +33,6 @@ type Options struct {
 	Role  Role
 	Hooks Hooks
 	Log   *slog.Logger
-}
-
-// Hooks report the measurements of every tier. A nil function is not called.
-type Hooks struct {
-	tier2.Hooks
-	Instance   logtier.Hooks
-	Aggregator logtier.AggregatorHooks
-	// Looked receives the number of edges that the Bloom filter ruled out, and the number read from the edge store.
-	// Resharded receives the cause whenever a counter is split into shards or its shards are merged.
-	Looked    func(kind string, filtered, read int)
-	Resharded func(cause string)
 }
 
 // Tier is an open tier. A process may hold several.
@@ -122,41 +110,70 @@ type Tier struct {
 
 // Open starts the configured tier over its stores. On failure, it stops everything that it had started.
 func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, error) {
-	t := &Tier{Store: s.All, Ledgers: s.Ledgers(cfg.Kafka.Topic), cfg: cfg, stores: s, log: o.Log, late: lateSteps{log: o.Log}}
+	t := &Tier{
+		Store:   s.All,
+		Ledgers: s.Ledgers(cfg.Kafka.Topic),
+		cfg:     cfg,
+		stores:  s,
+		log:     o.Log,
+		late:    lateSteps{log: o.Log},
+	}
 	t.role.checked = t.CheckSpooled
 	t.SetRole(o.Role)
-	err := t.WhenAnswered(ctx, func(ctx context.Context) error { return t.checkPlacement(ctx, o.Migrating) })
-	switch {
-	case err != nil:
-	case cfg.Tier < 1 || cfg.Tier > Built:
-		err = likes.Errorf(likes.ErrInvalid, "there is no tier %d; want 1 to %d", cfg.Tier, Built)
-	case cfg.Tier == 5:
-		err = t.startTier5(ctx, o)
-	case cfg.Tier == 4:
-		err = t.startTier4(ctx, o)
-	case cfg.Tier == 1 || !o.Serve:
-		// CLI commands write directly to the databases, and therefore work while Redis or Kafka is down. The servers learn
-		// of a command's changes from the dirty rows.
-		err = t.startTier1(ctx, o.Hooks.Hooks.Hooks)
-	case cfg.Tier == 2:
-		err = t.startTier2(ctx, o.Hooks.Hooks)
-	case cfg.Tier == 3:
-		err = t.startTier3(ctx, o.Hooks)
-	}
-	if err != nil {
+	if err := t.startService(ctx, o); err != nil {
 		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}
-	t.Auditor, t.Sampler, t.Turns, t.Walker, t.Catalog, t.People = t.Store, t.Store, t.Store, t.Store, t.Store, t.Store
-	if t.Erasures = t.People; cfg.Needs().Log {
-		t.Erasures = t.merges()
-	}
-	t.Erasures = t.Rules().UserMerges(t.Erasures)
+	t.exposeStore()
 	t.followHome()
 	t.followReplicas(ctx)
 	if o.Serve {
 		t.watchSnapshots(ctx)
 	}
 	return t, nil
+}
+
+// startService sets t.Service, unless the databases hold another tier's likes.
+func (t *Tier) startService(ctx context.Context, o Options) error {
+	checkPlacement := func(ctx context.Context) error { return t.checkPlacement(ctx, o.Migrating) }
+	if err := t.WhenAnswered(ctx, checkPlacement); err != nil {
+		return err
+	}
+	tier := t.cfg.Tier
+	if !o.Serve && (tier == 2 || tier == 3) {
+		// CLI commands write directly to the databases, and therefore work while Redis or Kafka is down. The servers learn
+		// of a command's changes from the dirty rows.
+		tier = 1
+	}
+	switch tier {
+	case 1:
+		return t.startTier1(ctx, o.Hooks.ofWritePath())
+	case 2:
+		return t.startTier2(ctx, o.Hooks.ofTier2())
+	case 3:
+		return t.startTier3(ctx, o.Hooks)
+	case 4:
+		return t.startTier4(ctx, o)
+	case 5:
+		return t.startTier5(ctx, o)
+	default:
+		return likes.Errorf(likes.ErrInvalid, "there is no tier %d; want 1 to %d", tier, Built)
+	}
+}
+
+// exposeStore sets the fields that are views of t.Store. Starting tier 4 replaces that store.
+func (t *Tier) exposeStore() {
+	t.Auditor = t.Store
+	t.Sampler = t.Store
+	t.Turns = t.Store
+	t.Walker = t.Store
+	t.Catalog = t.Store
+	t.People = t.Store
+
+	var erasures erase.Store = t.People
+	if t.cfg.Needs().Log {
+		erasures = t.merges()
+	}
+	t.Erasures = t.Rules().UserMerges(erasures)
 }
 
 // Close drains the write path and stops the tier's workers.

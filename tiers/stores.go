@@ -91,7 +91,14 @@ type Stores struct {
 }
 
 // Answered says whether the first database has responded since it was opened.
-func (s *Stores) Answered() bool { return s.All.HashUser(1) != (store.UserHash{}) }
+func (s *Stores) Answered() bool { return hasHashKey(s.All) }
+
+// hasHashKey reports whether a store has its key for hashing users, which it reads on its first connection. Until then,
+// every hash is zero. Unlike an optional method, this works through any wrapper.
+func hasHashKey(db store.People) bool {
+	const anyUser = 1
+	return db.HashUser(anyUser) != store.UserHash{}
+}
 
 // Ledgers returns the databases in the form needed to compare them with a
 // topic.

@@ -88,7 +88,7 @@ func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
 			return err
 		}
 	}
-	return t.startTier1(ctx, hooks.Hooks.Hooks)
+	return t.startTier1(ctx, hooks.ofWritePath())
 }
 
 func (t *Tier) guardRegisters(ctx context.Context) (*ladder.Backend, error) {
