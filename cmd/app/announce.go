@@ -12,7 +12,7 @@ import (
 
 // announceToCommands leaves the addresses in the data folder. If another server has announced itself there, this one
 // follows when that one stops. A read-only folder is no reason not to serve.
-func (s *Server) announceToCommands(ctx context.Context) error {
+func (s *Server) announceToCommands(ctx context.Context) {
 	const tryEvery = 100 * time.Millisecond
 	own := datadir.Server{
 		API: s.Addr(), Admin: s.AdminAddr(), Issuer: s.cfg.Auth.Issuer, Audience: s.cfg.Auth.Audience, Region: s.tier().Config.Region,
@@ -29,5 +29,4 @@ func (s *Server) announceToCommands(ctx context.Context) error {
 		<-ctx.Done()
 		_ = file.Close() // it only releases the lock
 	})
-	return nil
 }

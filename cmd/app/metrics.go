@@ -17,7 +17,7 @@ import (
 )
 
 // openHooks sets the callbacks through which the tier reports to the metrics and to the tracker of hot items.
-func (s *Server) openHooks(context.Context) (err error) {
+func (s *Server) openHooks() (err error) {
 	m, hooks := s.metrics, &s.host.Hooks
 	if s.hot, err = hot.New(s.cfg.Write.Lanes); err != nil {
 		return err

@@ -1,15 +1,13 @@
 package app
 
 import (
-	"context"
-
 	"likectl/pkg/config"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 )
 
 // trackRecent starts to track recently written counters, if the instance has the reconciler role.
-func (s *Server) trackRecent(context.Context) (err error) {
+func (s *Server) trackRecent() (err error) {
 	if s.cfg.Has(config.RoleReconciler) {
 		s.recent, err = reconcile.NewRecent(s.cfg.Write.Lanes, s.cfg.Reconcile.Sample, s.cfg.Reconcile.BigFrom)
 		s.host.Hooks.Wrote = func(lane int, writes []store.Write, written []store.Written) {

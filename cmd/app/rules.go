@@ -26,7 +26,7 @@ func (s *Server) adoptRules(ctx context.Context, t *installation.Tier) error {
 	}
 	s.cfg = s.cfg.WithRules(rules)
 	s.host.Config = s.cfg
-	if err := s.readConfig(ctx); err != nil {
+	if err := s.readConfig(); err != nil {
 		return err
 	}
 	return s.openGuard(ctx)

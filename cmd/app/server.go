@@ -3,7 +3,6 @@
 package app
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,13 +25,11 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/hot"
 	"likectl/pkg/httpapi"
-	"likectl/pkg/identity"
 	"likectl/pkg/ladder"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/telemetry"
-	"likectl/pkg/usage"
 )
 
 // Server serves a tier on an API listener and an admin listener.
@@ -63,77 +59,8 @@ type Server struct {
 	announced chan struct{}
 }
 
-// Open opens the tier and the listeners, and starts to serve requests. If adopt is true, Open registers the secret
-// in the data folder as the one that all instances must use.
-func Open(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
-	if cfg.Embedded && cfg.Needs().Regions { // start as the first region, which then starts the other regions
-		cfg = cfg.In(cfg.Regions[0])
-	}
-	if !adopt && cfg.Postgres.DSN == "" {
-		if err := identity.CheckSecret(cfg.Data); err != nil {
-			return nil, err
-		}
-	}
-	s, err := openServer(ctx, cfg, log, adopt)
-	if err != nil {
-		return nil, err
-	}
-	s.tier().RecordFolder(ctx)
-	s.settleRules(ctx)
-	close(s.announced)
-	return s, nil
-}
-
-// openServer opens a server that holds its requests until the caller closes s.announced.
-func openServer(ctx context.Context, cfg config.Config, log *slog.Logger, adopt bool) (*Server, error) {
-	s := &Server{cfg: cfg, log: log, metrics: telemetry.New(), failed: make(chan error, 4), announced: make(chan struct{})}
-	s.host = host.Host{Config: cfg, Log: log, RegionMetrics: sync.OnceValue(s.metrics.Regions), Server: s}
-	openTier := func(ctx context.Context) error { return s.openTier(ctx, adopt) }
-	// Open the stores only after the configuration is checked. A bad configuration exits with code 2, which
-	// promises that nothing changed.
-	for _, step := range []func(context.Context) error{s.readConfig, s.checkAuthorizer, s.openGuard, s.openHooks, s.trackRecent, s.openTraces, openTier, s.openListeners, s.openMetricsListener, s.announceToCommands} {
-		if err := step(ctx); err != nil {
-			err = errors.Join(err, s.Close(context.WithoutCancel(ctx)))
-			close(s.announced)
-			return nil, err
-		}
-	}
-	return s, nil
-}
-
 // Close stops accepting requests, answers those in flight, and closes everything.
 func (s *Server) Close(ctx context.Context) error { return s.opened.Close(ctx, s.log) }
-
-// readConfig parses the item types and checks the files of auth.keys.
-func (s *Server) readConfig(context.Context) (err error) {
-	if s.types, err = s.cfg.ItemTypes(); err == nil {
-		s.keys, err = s.cfg.Auth.Sources()
-	}
-	return usage.Mark(cmp.Or(err, auth.CheckFiles(s.cfg.Auth.Issuer, s.keys)))
-}
-
-// openTier opens the tier that the server starts with. It also loads the secret and the keys of external token issuers.
-func (s *Server) openTier(ctx context.Context, adopt bool) error {
-	t, err := installation.OpenTier(ctx, s.cfg, installation.Options{Serve: true, Register: true, Hooks: s.host.Hooks, Log: s.log})
-	if err != nil {
-		return err
-	}
-	if _, err := t.OrClose(ctx, s.adoptRules(ctx, t)); err != nil {
-		return err
-	}
-	if err = t.LoadSecret(ctx, adopt); err == nil {
-		s.tokens, err = auth.Open(ctx, installation.AuthConfig(s.cfg, t.Secret, s.cfg.Auth.Cache), auth.Keys{
-			Sources: s.keys, FileEvery: s.cfg.Auth.FileRefresh, URLEvery: s.cfg.Auth.JWKSRefresh, Log: s.log, Read: s.metrics.KeysRead,
-		})
-	}
-	if _, err := t.OrClose(ctx, err); err != nil {
-		return err
-	}
-	s.opened.Push("token keys", s.tokens.Close)
-	t.WarnUnapplied(ctx)
-	t.WarnMoved(s.cfg)
-	return s.host.Start(ctx, t, &s.opened)
-}
 
 func (s *Server) openListeners(ctx context.Context) error {
 	cfg, log, metrics := s.cfg, s.log, s.metrics

@@ -40,16 +40,24 @@ func (s *Server) AddHandlers(ctx context.Context, to *host.Stack) error {
 	if waiting := to.Tier.Stores.Spool; waiting != nil {
 		st.erasures.Registry = spool.Erasures{Registry: receipts, Spool: waiting}
 	}
-	if to.Admin, to.StartWorkers = st.adminHandler(), st.startWorkers; !s.cfg.Has(config.RoleAPI) {
+	to.Admin = st.adminHandler()
+	to.StartWorkers = st.startWorkers
+	if !s.cfg.Has(config.RoleAPI) {
 		return nil
 	}
-	if to.Visibility, err = st.openVisibility(ctx); err != nil {
+	to.Visibility, err = st.openVisibility(ctx)
+	if err != nil {
 		return err
 	}
-	if to.API, err = st.apiHandler(ctx); err == nil {
-		to.Opened.Push("streams", func(context.Context) error { to.API.EndStreams(); return nil })
+	to.API, err = st.apiHandler(ctx)
+	if err != nil {
+		return err
 	}
-	return err
+	to.Opened.Push("streams", func(context.Context) error {
+		to.API.EndStreams()
+		return nil
+	})
+	return nil
 }
 
 // spoolEvery is how often tier 1 checks the spool for writes to replay. Tier 1 has a spool only after a migration
@@ -88,37 +96,86 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 	if err != nil {
 		return nil, err
 	}
-	var page http.Handler
-	if s.cfg.Demo {
-		page = adminapi.LocalOnly(demo.Page{
-			Tier: s.Tier.Config.Tier, Architecture: architecture(s.Tier),
-			Text: s.cfg.IDs.Text(), ItemType: s.itemType(), Counters: s.cfg.Counters, Tokens: s.tokens, Activity: &demo.Activity{Feed: s.Feed, Catalog: s},
-		})
-	}
 	var eraseUser httpapi.EraseFunc
 	if s.cfg.Erase.API {
 		eraseUser = s.erasures.Erase
 	}
-	asked, policy := s.Tier.GuardedCatalog(), s.Tier.Config.Policy() // a migration's target may have added rules
+	catalog := s.Tier.GuardedCatalog()
+	policy := s.Tier.Config.Policy() // a migration's target may have added rules
 	loader := s.Tier.Preloader(s.Visibility)
 	s.Opened.Go(ctx, "renewal of items", loader.Renew)
 	return httpapi.New(httpapi.Config{
-		Service: s.Tier.Service, Guard: s.Visibility, Catalog: asked, Auth: s.tokens, Versions: versions, Types: s.types, Health: s.Health,
-		Limits: httpapi.Limits{
-			MaxBody: s.cfg.HTTP.MaxBody, RequestTimeout: s.cfg.HTTP.RequestTimeout, MinVersionWait: s.cfg.HTTP.MinVersionWait,
-			MaxInFlight: s.cfg.HTTP.MaxInFlight, MaxWait: s.cfg.HTTP.MaxWait,
-		},
-		IDs: s.Tier.Codec, Counters: installation.APICounters(s.cfg), ByTime: byTime, Live: httpapi.Live(s.cfg.Live), Demo: page,
-		MergeTargets: s.Tier.MergeTargets, CheckCatalog: s.checkStore,
-		Deferrer: s.Tier.Deferrer, LateRegions: s.Tier.LateRegions, Preload: loader,
-		Rates: rates, Writer: s.Tier.Writer(), Likers: httpapi.AudiencesOf(policy), RefuseOwn: policy.RefuseOwn,
-		Abuse: s.guard, DeviceHeader: s.cfg.Abuse.DeviceHeader, OwnerOf: ownersFrom(asked),
+		// The data.
+		Service:      s.Tier.Service,
+		Writer:       s.Tier.Writer(),
+		Catalog:      catalog,
+		CheckCatalog: s.checkStore,
+		Preload:      loader,
+		IDs:          s.Tier.Codec,
+		Deferrer:     s.Tier.Deferrer,
+		Types:        s.types,
+		Counters:     installation.APICounters(s.cfg),
+		Versions:     versions,
+		MergeTargets: s.Tier.MergeTargets,
+		LateRegions:  s.Tier.LateRegions,
+
+		// Access control.
+		Auth:          s.tokens,
+		Guard:         s.Visibility,
+		Likers:        httpapi.AudiencesOf(policy),
+		RefuseOwn:     policy.RefuseOwn,
+		PrivateOwners: policy.PrivateOwners,
+		Rates:         rates,
+		Abuse:         s.guard,
+		DeviceHeader:  s.cfg.Abuse.DeviceHeader,
+		OwnerOf:       ownersFrom(catalog),
+
+		// Optional routes.
+		ByTime:   byTime,
+		Live:     httpapi.Live(s.cfg.Live),
+		Activity: s.activity(),
+		Erase:    eraseUser,
+		Demo:     s.demoPage(),
+
+		// HTTP.
+		Limits:   s.requestLimits(),
 		CORS:     httpapi.CORS{Origins: s.cfg.HTTP.CORS.Origins, MaxAge: s.cfg.HTTP.CORS.MaxAge},
 		Gzip:     s.cfg.HTTP.Gzip,
 		BasePath: s.cfg.HTTP.BasePath,
-		Erase:    eraseUser,
-		Activity: s.activity(), PrivateOwners: policy.PrivateOwners,
-		Observer: s.metrics, Tracer: s.tracer, UserHash: s.Tier.UserHash, Logger: s.log,
+
+		// Monitoring.
+		Health:   s.Health,
+		Observer: s.metrics,
+		Tracer:   s.tracer,
+		UserHash: s.Tier.UserHash,
+		Logger:   s.log,
+	})
+}
+
+func (s *stack) requestLimits() httpapi.Limits {
+	c := s.cfg.HTTP
+	return httpapi.Limits{
+		MaxBody:        c.MaxBody,
+		RequestTimeout: c.RequestTimeout,
+		MinVersionWait: c.MinVersionWait,
+		MaxInFlight:    c.MaxInFlight,
+		MaxWait:        c.MaxWait,
+	}
+}
+
+// demoPage returns nil unless the demo is on.
+func (s *stack) demoPage() http.Handler {
+	if !s.cfg.Demo {
+		return nil
+	}
+	return adminapi.LocalOnly(demo.Page{
+		Tier:         s.Tier.Config.Tier,
+		Architecture: architecture(s.Tier),
+		Text:         s.cfg.IDs.Text(),
+		ItemType:     s.itemType(),
+		Counters:     s.cfg.Counters,
+		Tokens:       s.tokens,
+		Activity:     &demo.Activity{Feed: s.Feed, Catalog: s},
 	})
 }
 
@@ -145,11 +202,27 @@ func (s *stack) onceStarted(next http.Handler) http.HandlerFunc {
 func (s *stack) adminHandler() http.Handler {
 	mux := httpapi.NewAdmin(s.Health)
 	config := adminapi.Config{
-		Service: ruledService{s.Tier.Service, s.Tier.Writer()}, Votes: s.Tier.Conflicts(), ScanIDs: s.Tier.ScanIDs,
-		Auditor: s.Tier.Auditor, Walker: s.Tier.Walker, Hot: s.hot, Shards: s.Tier.Shards, Erasures: s.erasures, Types: s.cfg.Items.Types,
-		Authorize: adminapi.AdminOnly(s.tokens), Log: s.log, Transfer: s.Tier, StoreName: s.Tier.StoreName,
-		IDs: s.Tier.Codec, Counters: s.Tier.Counters, MergeItems: s.Tier.MergeItems, Checkpoints: s.Tier.Checkpoints(),
-		Cache: s.Tier.Cache, Uncache: s.Tier.Uncache, Drifted: s.metrics.Drifted, Reconciled: s.metrics.Reconciled,
+		Service:     ruledService{s.Tier.Service, s.Tier.Writer()},
+		Votes:       s.Tier.Conflicts(),
+		ScanIDs:     s.Tier.ScanIDs,
+		Auditor:     s.Tier.Auditor,
+		Walker:      s.Tier.Walker,
+		Hot:         s.hot,
+		Shards:      s.Tier.Shards,
+		Erasures:    s.erasures,
+		Types:       s.cfg.Items.Types,
+		Authorize:   adminapi.AdminOnly(s.tokens),
+		Log:         s.log,
+		Transfer:    s.Tier,
+		StoreName:   s.Tier.StoreName,
+		IDs:         s.Tier.Codec,
+		Counters:    s.Tier.Counters,
+		MergeItems:  s.Tier.MergeItems,
+		Checkpoints: s.Tier.Checkpoints(),
+		Cache:       s.Tier.Cache,
+		Uncache:     s.Tier.Uncache,
+		Drifted:     s.metrics.Drifted,
+		Reconciled:  s.metrics.Reconciled,
 	}
 	if waiting := s.Tier.Stores.Spool; waiting != nil {
 		config.Spool = waiting
@@ -192,11 +265,14 @@ func (s *stack) activity() httpapi.Activity {
 		Draining: s.Draining,
 	}
 	if s.cfg.Changes.Enabled {
-		a.Changes, a.FilteredChanges = s.Feed.Read, s.Feed.ReadFiltered
+		a.Changes = s.Feed.Read
+		a.FilteredChanges = s.Feed.ReadFiltered
 	}
 	if installation.Ranks(s.cfg) {
 		lists := t.NewLists(s.Feed)
-		a.Top, a.History, a.Topic = lists.Read, lists.History, lists.Topic
+		a.Top = lists.Read
+		a.History = lists.History
+		a.Topic = lists.Topic
 	}
 	return a
 }
