@@ -72,7 +72,7 @@ func (t *Tier) runningRules(ctx context.Context) (digests []string, _ error) {
 
 // RestoreRules records an API server's rules again if another server has replaced them, and all running ones agree.
 func (t *Tier) RestoreRules(ctx context.Context) error {
-	if t.shared == nil || !t.local.setsRules.Load() {
+	if t.onSQLite() || !t.local.setsRules.Load() {
 		return nil
 	}
 	db := t.Tables()[0]
@@ -103,7 +103,7 @@ func (t *Tier) RestoreRules(ctx context.Context) error {
 // checkAgreement returns errRulesDiffer if the API servers are known to differ from each other, from the store, or from
 // the exclusive groups of this process.
 func (t *Tier) checkAgreement(ctx context.Context) error {
-	if t.shared == nil {
+	if t.onSQLite() {
 		return nil
 	}
 	running, err := t.runningRules(ctx)

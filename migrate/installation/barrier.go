@@ -24,7 +24,7 @@ const backlogStallTimeout = 30 * time.Second
 // Barrier waits until the stores have every operation that was acknowledged before the call. It waits for the spools, the other
 // regions and the log. If it gives up, the error says why.
 func (t *Tier) Barrier(ctx context.Context) error {
-	shared := t.shared != nil
+	shared := !t.onSQLite()
 	// This machine's spool comes first, since its error tells the operator what to do.
 	return inOrder(ctx, when(shared, t.awaitSpool), when(shared, awaitStages(t.upstream(false)...)), t.localBarrier)
 }
@@ -38,7 +38,7 @@ func (t *Tier) localBarrier(ctx context.Context) error {
 // await waits until a backlog is empty. Only this process can use an embedded store. So if the store is embedded and
 // appliedHere is false, the backlog cannot shrink, and await fails instead of waiting.
 func (t *Tier) await(ctx context.Context, appliedHere bool, size func() (int64, error)) error {
-	if t.shared == nil && !appliedHere {
+	if t.onSQLite() && !appliedHere {
 		return backlog.Await(ctx, 0, size)
 	}
 	return backlog.Await(ctx, backlogStallTimeout, size)
@@ -101,7 +101,7 @@ func (t *Tier) logEnds(ctx context.Context) (topic string, ends []store.LogBound
 		if errors.Is(err, sides.ErrNoTopic) && !logged { // no server has started yet
 			err = nil
 		}
-	case t.shared == nil:
+	case t.onSQLite():
 		return t.folderLogEnds(ctx)
 	case logged:
 		err = usage.Errorf("the service runs at tier %d, and this configuration does not name its log; nothing was changed; "+

@@ -37,7 +37,7 @@ func (t *Tier) sweepRedis(ctx context.Context) error {
 // sweepAfterTier1 empties the cache if the last server ran without it. A migration uses new keys instead, and an embedded
 // store a new epoch.
 func (t *Tier) sweepAfterTier1(ctx context.Context) error {
-	if !t.isServer() || t.Placed || t.shared == nil {
+	if !t.isServer() || t.Placed || t.onSQLite() {
 		return nil
 	}
 	return t.WhenAnswered(ctx, func(ctx context.Context) error {
@@ -55,7 +55,7 @@ func (t *Tier) sweepAfterTier1(ctx context.Context) error {
 
 // Uncache ends the cached views and other tallies of the keys' items. Without keys, it ends all cached counts and edges.
 func (t *Tier) Uncache(ctx context.Context, keys []store.Key) error {
-	stopped := t.shared == nil && !t.options.Serve // its next start ends them
+	stopped := t.onSQLite() && !t.options.Serve // its next start ends them
 	switch {
 	case !t.Config.Needs().Cache, stopped:
 		return nil
@@ -66,7 +66,7 @@ func (t *Tier) Uncache(ctx context.Context, keys []store.Key) error {
 		return err
 	}
 	// This also ends the counts in the instances' memory.
-	if t.shared == nil {
+	if t.onSQLite() {
 		return t.local.db.OutdateEdges(ctx)
 	}
 	return t.shared.OutdateEdges(ctx)

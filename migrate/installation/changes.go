@@ -25,10 +25,10 @@ func Ranks(cfg config.Config) bool { return cfg.Top.Enabled || cfg.Demo }
 // NewFeed returns the tier's change feed, whether or not it is enabled.
 func (t *Tier) NewFeed() *changes.Feed {
 	f := &changes.Feed{
-		Registers: t.feedHasRegisters, Instance: "command " + InstanceName(t.Config), Alone: t.shared == nil, Log: t.log,
+		Registers: t.feedHasRegisters, Instance: "command " + InstanceName(t.Config), Alone: t.onSQLite(), Log: t.log,
 		Edges: followedEdges{t.Store, t}, StartingTotals: map[likes.Counter]likes.Counter{}, Catalog: t.Catalog, IDs: t.Codec, Types: t.Types(),
 	}
-	if t.shared == nil {
+	if t.onSQLite() {
 		f.EndFile = filepath.Join(t.Config.Data, "feed-end.json")
 	} else {
 		f.WitnessFile = filepath.Join(t.Config.Data, "feed-end.postgres.json")

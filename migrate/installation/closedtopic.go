@@ -19,7 +19,7 @@ import (
 func (t *Tier) closedLog(ctx context.Context, c kafka.Config) (kafka.Config, error) {
 	closed := t.options.ClosedTopic
 	switch {
-	case t.shared == nil || t.Config.Needs().Registers:
+	case t.onSQLite() || t.Config.Needs().Registers:
 		return c, usage.Errorf("--closed-topic is for tier 3 on real servers")
 	case closed == c.Topic:
 		return c, usage.Errorf("topic %s is the configured one; give the configuration that the service is to run with", closed)

@@ -48,7 +48,7 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		}
 		defer release()
 	}
-	if t.shared == nil { // SQLite has no statistics
+	if t.onSQLite() { // SQLite has no statistics
 		o.Expect = nil
 	}
 	c := collect.Collector{Options: o, Names: t.Stores.SpreadRows(), Dictionary: ids.Config{Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide}}

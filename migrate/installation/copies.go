@@ -152,7 +152,7 @@ func (t *Tier) ownCopies(ctx context.Context) (*copies.Region, error) {
 		r.Cache, r.Prefixes = t.Stores.Cache, prefixes
 	case len(t.derived.config.Addrs) > 0 && (needs.Cache || len(prefixes) > 1):
 		r.Cache, r.Prefixes = &t.derived, prefixes
-	case t.shared != nil && !t.options.Serve && served.Cache:
+	case !t.onSQLite() && !t.options.Serve && served.Cache:
 		r.Cache = copies.OutOfReach{}
 		r.SweepRemote = func(context.Context, likes.UserID) error {
 			t.log.Warn("Redis was not searched, because this configuration does not name it; give the service's configuration with -c")
@@ -161,7 +161,7 @@ func (t *Tier) ownCopies(ctx context.Context) (*copies.Region, error) {
 	}
 	switch {
 	case r.Cache == nil || !served.Log || served.Registers: // from tier 4 on, the erasure itself waits for the log
-	case t.Stores.Log != nil || t.shared == nil || needs.Log && len(t.Config.Kafka.Addrs) > 0:
+	case t.Stores.Log != nil || t.onSQLite() || needs.Log && len(t.Config.Kafka.Addrs) > 0:
 		r.AwaitLog = t.awaitLog
 	default:
 		r.AwaitLog = func(context.Context) error { return errLogUnknown }
@@ -175,7 +175,7 @@ var errLogUnknown = errors.New("the user's last likes may still wait in the log,
 // servedNeeds returns the backends of the service's servers. A command's configuration may name only the database.
 func (t *Tier) servedNeeds(ctx context.Context) (config.Needs, error) {
 	switch {
-	case t.shared == nil || t.options.Serve:
+	case t.onSQLite() || t.options.Serve:
 		return t.Config.Needs(), nil
 	case t.Record.Exists():
 		return t.Side.Needs(), nil

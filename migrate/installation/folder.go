@@ -25,7 +25,7 @@ func (t *Tier) RecordFolder(ctx context.Context) {
 			return err
 		}
 		served := identity.Embedded(t.Config.Data, t.Identity(), t.Secret)
-		if t.shared != nil {
+		if !t.onSQLite() {
 			served = identity.Served{ID: t.Identity(), Postgres: fmt.Sprint(t.Stores.All)}
 		}
 		if err := served.Record(t.Config.Data); err != nil {
@@ -87,7 +87,7 @@ func refuseLeftover(cfg config.Config) error {
 
 // checkLeftover runs after [Tier.findSide], because a migrated SQLite file leads to the right store.
 func (t *Tier) checkLeftover(own config.Config) error {
-	if t.shared != nil || t.Record.Active() {
+	if !t.onSQLite() || t.Record.Active() {
 		return nil
 	}
 	if err := refuseLeftover(own); err != nil {

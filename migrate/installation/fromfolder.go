@@ -173,7 +173,7 @@ func (f *Folder) withRegions(cfg config.Config) config.Config {
 // followFolder gives a command the tier and the regions of an embedded store. If they change, it returns the configuration
 // in a [reopenError].
 func (t *Tier) followFolder(ctx context.Context) error {
-	if t.shared != nil {
+	if !t.onSQLite() {
 		return nil
 	}
 	f, err := t.folder(ctx)
@@ -221,7 +221,7 @@ func (t *Tier) atFoldersTier(ctx context.Context, f *Folder, cfg config.Config) 
 // MigrationConfig returns the configuration from which a command derives the tiers of a migration. own is the one that
 // the command was given.
 func (t *Tier) MigrationConfig(own config.Config) config.Config {
-	if t.shared != nil {
+	if !t.onSQLite() {
 		return own
 	}
 	cfg := t.Config

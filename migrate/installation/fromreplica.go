@@ -53,7 +53,7 @@ type fromReplicas struct {
 
 // readReplicas makes in read the replicas. Unlike a server, it fails unless every database has a usable one.
 func (t *Tier) readReplicas(ctx context.Context, in *Installation) error {
-	if t.shared == nil {
+	if t.onSQLite() {
 		return usage.Errorf("--replica needs Postgres and postgres.replica_dsn; give the service's configuration with -c")
 	}
 	cfg := t.Config

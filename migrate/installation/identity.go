@@ -53,7 +53,7 @@ func (in *Installation) OnSQLite() bool { return strings.Contains(in.Name, sqlit
 // StoreName names the databases and the identity, for the output of commands.
 func (t *Tier) StoreName() string {
 	place := fmt.Sprint(t.Stores.All)
-	if t.shared == nil {
+	if t.onSQLite() {
 		place = sqliteIn + t.local.dir.Path()
 	}
 	if t.Identity() == "" {

@@ -98,7 +98,7 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 	in := &Installation{Access: t, Walker: t.Walker, Name: t.Backend, Types: t.Types(), IDs: t.Codec, Shards: t.Shards, Close: t.Close, Tier: t}
 	in.CatalogPage, in.SelectChanges, in.Moderator = t.CatalogPage, t.settleAndSelect, t.Moderator()
 	if o.Migrate {
-		if t.shared == nil { // a migration starts its own substitutes, on other ports
+		if t.onSQLite() { // a migration starts its own substitutes, on other ports
 			in.Name = t.StoreName()
 		}
 		control := sides.Control(t.MigrationConfig(at.Config), t.Registry(), t.AsSide())

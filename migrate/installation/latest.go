@@ -15,7 +15,7 @@ var _ listing.ByTime = (*cassandra.Store)(nil)
 // OpenByTime returns the index of likers by time, or nil if the setting lists.latest_likers is off.
 func (t *Tier) OpenByTime(ctx context.Context) (listing.ByTime, error) {
 	on := t.Config.Lists.LatestLikers
-	if t.shared == nil {
+	if t.onSQLite() {
 		if err := t.local.db.IndexByTime(ctx, on); err != nil {
 			return nil, err
 		}

@@ -22,10 +22,10 @@ func (t *Tier) migrationRemains() string {
 	if copiesEdges && !t.Side.Embedded && !t.Side.Needs().Registers {
 		remains = append(remains, "Cassandra tombstones with the user's numeric id and the items, until they are compacted")
 	}
-	if _, err := os.Stat(datadir.DatabaseIn(t.Config.Data)); err == nil && t.shared != nil {
+	if _, err := os.Stat(datadir.DatabaseIn(t.Config.Data)); err == nil && !t.onSQLite() {
 		remains = append(remains, "the user's rows in the SQLite file that a migration has left in the data folder, until it is deleted")
 	}
-	if !r.Active() && t.shared == nil && migrate.CrossesStores(r.Route) {
+	if !r.Active() && t.onSQLite() && migrate.CrossesStores(r.Route) {
 		remains = append(remains, "the user's rows in the Postgres database that a migration has left, until it is dropped")
 	}
 	return strings.Join(remains, "; ")

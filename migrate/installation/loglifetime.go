@@ -36,10 +36,10 @@ func (l *logLifetime) get(ctx context.Context) erase.LogLifetime {
 }
 
 func (t *Tier) readLogLifetime(ctx context.Context) (all erase.LogLifetime) {
-	if t.shared == nil && hasLog(t.Config.Data) {
+	if t.onSQLite() && hasLog(t.Config.Data) {
 		all.Remains = "records with the user's numeric id in the data folder's log, until newer ones have filled their file"
 	}
-	if t.shared == nil && len(t.Config.Kafka.Addrs) == 0 {
+	if t.onSQLite() && len(t.Config.Kafka.Addrs) == 0 {
 		if all.Remains != "" {
 			all.AtMost = t.Config.Kafka.Retention
 		}

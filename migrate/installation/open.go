@@ -1,7 +1,6 @@
 package installation
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,18 +43,6 @@ type Options struct {
 	foldersTier bool
 	// anyTopic opens databases that do not know the configured topic. anyWriter opens a topic that another store uses.
 	anyTopic, anyWriter bool
-}
-
-func newTier(cfg config.Config, o Options) *Tier {
-	return &Tier{Databases: profile.Databases{Config: cfg}, Base: cfg, Side: sides.Of(cfg), options: o, local: new(local), log: cmp.Or(o.Log, Quiet())}
-}
-
-// OrClose returns the tier if err is nil. Otherwise it closes the tier.
-func (t *Tier) OrClose(ctx context.Context, err error) (*Tier, error) {
-	if err != nil {
-		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
-	}
-	return t, nil
 }
 
 // OpenTier opens the configured stores and their tier. On error, nothing is left open.

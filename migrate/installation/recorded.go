@@ -154,7 +154,7 @@ func (t *Tier) lastRecorded(ctx context.Context) (rec recorded, _ error) {
 
 // RulesMayChange reports whether a server has to call [Tier.CheckRules].
 func (t *Tier) RulesMayChange() bool {
-	followsOthers := t.shared != nil && !t.Config.Has(config.RoleAPI)
+	followsOthers := !t.onSQLite() && !t.Config.Has(config.RoleAPI)
 	return t.rulesGuessed || followsOthers
 }
 
@@ -222,7 +222,7 @@ func (t *Tier) RecordServer(ctx context.Context) error {
 	}
 	defer t.local.setsRules.Store(true)
 	keys, err := t.ReplaceRules(ctx, t.Base.Rules())
-	if err == nil && t.shared != nil {
+	if err == nil && !t.onSQLite() {
 		err = t.Tables()[0].SetNote(ctx, rulesWriterNote, digestOf(t.Base.Rules()))
 	}
 	if len(keys) > 0 {

@@ -41,7 +41,7 @@ func secretFingerprint(data string) string {
 
 // runsAlone reports whether the store is known to have no other instance.
 func (t *Tier) runsAlone(ctx context.Context) bool {
-	if t.shared == nil {
+	if t.onSQLite() {
 		return true
 	}
 	if !t.Stores.Answered() || sides.RefuseRunning(ctx, t.shared) != nil {

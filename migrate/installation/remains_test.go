@@ -15,13 +15,15 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/erase"
-	"likectl/pkg/store/postgres"
+	"likectl/tiers"
 )
 
 func tierInNewFolder(t *testing.T) *Tier {
 	cfg := config.Default()
 	cfg.Data = t.TempDir()
-	return newTier(cfg, Options{})
+	tier := newTier(cfg, Options{})
+	tier.Stores.Engine = tiers.SQLite
+	return tier
 }
 
 func TestAReceiptNamesTheStoresThatMigrationsLeave(t *testing.T) {
@@ -45,7 +47,7 @@ func TestAReceiptNamesTheStoresThatMigrationsLeave(t *testing.T) {
 			tier.Record = migrate.Record{Route: []migrate.Side{c.from, c.to}, Step: c.step}
 			tier.Side = tier.Record.Side(tier.Record.Serving())
 			if !tier.Side.Embedded {
-				tier.shared = new(postgres.Store)
+				tier.Stores.Engine = tiers.Postgres
 			}
 			if c.hasFile {
 				require.NoError(t, os.WriteFile(datadir.DatabaseIn(tier.Config.Data), nil, 0o600))

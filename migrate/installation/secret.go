@@ -19,7 +19,7 @@ func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
 	if datadir.SecretOverridden(t.Config.Data) {
 		t.log.Warn("LIKECTL_SECRET differs from the secret in the data folder, whose tokens and receipts are no longer accepted", "file", datadir.SecretIn(t.Config.Data))
 	}
-	if t.shared == nil {
+	if t.onSQLite() {
 		return nil // an embedded store has already loaded its secret
 	}
 	_, err := datadir.LoadSecret(t.Config.Data)
@@ -53,7 +53,7 @@ func (t *Tier) claimSecret(ctx context.Context, adopt bool, advice string) error
 
 // RequireSecret loads the secret and checks that the store's instances use it. It never creates one.
 func (t *Tier) RequireSecret(ctx context.Context) error {
-	if t.shared == nil {
+	if t.onSQLite() {
 		return nil // an embedded store has already loaded its secret
 	}
 	secret, err := datadir.LoadSecret(t.Config.Data)

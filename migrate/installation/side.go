@@ -29,7 +29,7 @@ func HintIn(data string) string { return filepath.Join(data, "migration.last.jso
 
 // Registry returns where the tier's service keeps its migrations.
 func (t *Tier) Registry() migrate.Registry {
-	if t.shared != nil {
+	if !t.onSQLite() {
 		return t.shared
 	}
 	return t.local.registry

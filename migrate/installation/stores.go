@@ -2,63 +2,14 @@ package installation
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
 
-	"likectl/migrate"
-	"likectl/migrate/installation/profile"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
-	"likectl/pkg/httpapi"
-	"likectl/pkg/ids"
-	"likectl/pkg/journal"
-	"likectl/pkg/lifecycle"
-	"likectl/pkg/likes"
-	"likectl/pkg/near"
 	"likectl/pkg/store"
-	"likectl/pkg/store/clusters"
-	"likectl/pkg/store/kafka"
-	"likectl/pkg/store/postgres"
 	"likectl/pkg/usage"
 	"likectl/tiers"
 )
-
-// Tier is an open tier together with its stores. A Tier returned by [OpenStores] has only the stores.
-type Tier struct {
-	*tiers.Tier
-	profile.Databases
-	// Secret is the key that signs tokens. For a service on Postgres, [Tier.LoadSecret] sets it.
-	Secret []byte
-	// Backend says in a few words where the data is.
-	Backend string
-	// Side describes this tier as the source or target of a migration. Record is the migration record as it was when the tier
-	// was opened.
-	Side     migrate.Side
-	Record   migrate.Record
-	Postgres []*postgres.Store
-	// Journal is polled only in a process that serves the API.
-	Journal  *journal.Follower
-	Codec    ids.Codec
-	Deferrer httpapi.Deferrer // nil unless the tier has both text ids and a spool
-	// Base is Config without the restrictions of a migration that can still be rolled back.
-	Base config.Config
-
-	regional
-	ruleSource
-	derived derivedCopies
-	options Options
-	local   *local
-	opened  lifecycle.Stack
-	offline lifecycle.Stack // background work of a command; closed before the stores
-	log     *slog.Logger
-	shared  *postgres.Store // the first database; nil for an embedded store
-	key     clusters.OneKey
-	kafka   kafka.Config // the log's configuration, set by openLog
-
-	dictionary *ids.Dictionary // nil without text ids
-	records    *near.Records
-}
 
 // step is one part of opening a tier.
 type step = func(context.Context) error
@@ -116,7 +67,7 @@ func (t *Tier) openRest(ctx context.Context) error {
 	return inOrder(ctx, when(answered, t.check),
 		when(t.options.Serve || needs.Registers, t.openOthers), // below tier 4, a command needs only the databases
 		t.assemble, when(needs.Regions, t.followTopology), t.openIDs,
-		when(t.options.Serve && needs.Cache && t.shared == nil, t.watchDisk),
+		when(t.options.Serve && needs.Cache && t.onSQLite(), t.watchDisk),
 		when(!answered && !needs.Log, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.requireSingleDatabase) }),
 		when(!answered && t.isServer() && !t.Placed, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.CheckRules) }),
 		when(!answered, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.check) }),
@@ -170,11 +121,6 @@ func (t *Tier) nameBackends(context.Context) error {
 	return nil
 }
 
-// Close drains the write path and closes the stores.
-func (t *Tier) Close(ctx context.Context) error {
-	return errors.Join(t.offline.Close(ctx, t.log), t.opened.Close(ctx, t.log))
-}
-
 func (t *Tier) openEmbedded(ctx context.Context) error {
 	if err := t.local.openFolder(ctx, t.Config); err != nil {
 		return err
@@ -200,12 +146,4 @@ func closeWithin(ctx context.Context, closeStore func() error) error {
 	case <-ctx.Done():
 		return fmt.Errorf("connections not closed in time: %w", ctx.Err())
 	}
-}
-
-// UserHash returns the hash that identifies a user in logs.
-func (t *Tier) UserHash(u likes.UserID) string {
-	if !t.Stores.Answered() {
-		return "unknown"
-	}
-	return t.Stores.All.HashUser(u).String()
 }

@@ -14,7 +14,7 @@ import (
 // starts, because a lower tier is useful as a fallback and the operations can be applied later. It also warns of a lost topic.
 func (t *Tier) WarnUnapplied(ctx context.Context) {
 	t.warnLostTopics(ctx)
-	if !t.Config.Needs().Log && t.Config.Postgres.DSN == "" {
+	if !t.Config.Needs().Log && t.onSQLite() {
 		topic, ends, endsErr := t.logEnds(ctx)
 		n, err := t.leftInLog(ctx, topic, ends)
 		if err := errors.Join(endsErr, err); err != nil {
