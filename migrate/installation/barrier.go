@@ -24,15 +24,29 @@ const backlogStallTimeout = 30 * time.Second
 // Barrier waits until the stores have every operation that was acknowledged before the call. It waits for the spools, the other
 // regions and the log. If it gives up, the error says why.
 func (t *Tier) Barrier(ctx context.Context) error {
-	shared := !t.onSQLite()
-	// This machine's spool comes first, since its error tells the operator what to do.
-	return inOrder(ctx, when(shared, t.awaitSpool), when(shared, awaitStages(t.upstream(false)...)), t.localBarrier)
+	if !t.onSQLite() {
+		// This machine's spool comes first, since its error tells the operator what to do.
+		if err := t.awaitSpool(ctx); err != nil {
+			return err
+		}
+		if err := awaitStages(ctx, t.upstream(false)...); err != nil {
+			return err
+		}
+	}
+	return t.localBarrier(ctx)
 }
 
 // localBarrier waits for this machine's spool, the mirrors between embedded regions, and the log.
 func (t *Tier) localBarrier(ctx context.Context) error {
-	all := t.embedded.Load()
-	return inOrder(ctx, t.awaitSpool, when(all != nil, all.awaitMirrors), t.awaitLog)
+	if err := t.awaitSpool(ctx); err != nil {
+		return err
+	}
+	if all := t.embedded.Load(); all != nil {
+		if err := all.awaitMirrors(ctx); err != nil {
+			return err
+		}
+	}
+	return t.awaitLog(ctx)
 }
 
 // await waits until a backlog is empty. Only this process can use an embedded store. So if the store is embedded and

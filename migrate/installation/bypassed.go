@@ -37,20 +37,18 @@ func (t *Tier) sweepRedis(ctx context.Context) error {
 // sweepAfterTier1 empties the cache if the last server ran without it. A migration uses new keys instead, and an embedded
 // store a new epoch.
 func (t *Tier) sweepAfterTier1(ctx context.Context) error {
-	if !t.isServer() || t.Placed || t.onSQLite() {
+	if !t.Config.Needs().Cache || !t.isServer() || t.Placed || t.onSQLite() {
 		return nil
 	}
-	return t.WhenAnswered(ctx, func(ctx context.Context) error {
-		last, err := t.Profile(ctx)
-		if err != nil || last.Tier != 1 {
-			return err
-		}
-		if err := t.sweepRedis(ctx); err != nil {
-			t.log.Warn("Redis was not emptied after tier 1 has served; if this store has used it before, it may show old counts and reactions",
-				"run", sides.Command("likectl reconcile --all", t.Config), "error", err)
-		}
-		return nil
-	})
+	last, err := t.Profile(ctx)
+	if err != nil || last.Tier != 1 {
+		return err
+	}
+	if err := t.sweepRedis(ctx); err != nil {
+		t.log.Warn("Redis was not emptied after tier 1 has served; if this store has used it before, it may show old counts and reactions",
+			"run", sides.Command("likectl reconcile --all", t.Config), "error", err)
+	}
+	return nil
 }
 
 // Uncache ends the cached views and other tallies of the keys' items. Without keys, it ends all cached counts and edges.

@@ -27,7 +27,11 @@ func RenewIdentity(ctx context.Context, cfg config.Config) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(inOrder(ctx, t.awaitSilence, t.renewIdentity), t.Close(context.WithoutCancel(ctx)))
+	err = t.awaitSilence(ctx)
+	if err == nil {
+		err = t.renewIdentity(ctx)
+	}
+	return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 }
 
 // withDatabases opens exactly the configured databases for one task. It follows no migration.
@@ -53,18 +57,31 @@ func (t *Tier) renewIdentity(ctx context.Context) error {
 
 // detach cuts a copy's ties to its original. It can be repeated after a failure.
 func (t *Tier) detach(ctx context.Context) error {
-	if err := inOrder(ctx, t.checkDetachable, t.awaitSilence); err != nil {
+	if err := t.checkDetachable(ctx); err != nil {
+		return err
+	}
+	if err := t.awaitSilence(ctx); err != nil {
 		return err
 	}
 	topic, err := t.topicToBind(ctx)
 	if err != nil {
 		return err
 	}
-	forget := func(ctx context.Context) error { return migrate.ForgetOriginal(ctx, t.shared, topic) }
 	if topic != "" {
-		return inOrder(ctx, t.refuseLeased, t.renewIdentity, forget, t.bindEmptyTopic)
+		if err := t.refuseLeased(ctx); err != nil {
+			return err
+		}
 	}
-	return inOrder(ctx, t.renewIdentity, forget, t.warnKeptTopic)
+	if err := t.renewIdentity(ctx); err != nil {
+		return err
+	}
+	if err := migrate.ForgetOriginal(ctx, t.shared, topic); err != nil {
+		return err
+	}
+	if topic != "" {
+		return t.bindEmptyTopic(ctx)
+	}
+	return t.warnKeptTopic(ctx)
 }
 
 // checkDetachable loads t.Record, and refuses a store that still needs the files in it.

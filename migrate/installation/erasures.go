@@ -27,20 +27,35 @@ type checkedErasures struct {
 
 // BeginErase implements [erase.Store].
 func (e checkedErasures) BeginErase(ctx context.Context, users []likes.UserID, into likes.UserID) error {
-	err := e.t.CheckRegions(ctx, false) // a region may have joined since this server started
-	switch {
-	case err != nil || into == 0:
-	case e.t.Migration().Active():
-		err = usage.Errorf("users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
-	case e.t.Config.Needs().Log: // with a log, the merge waits for pending writes in a later step
-		err = inOrder(ctx, e.t.checkMergeRules, e.t.checkUpstream)
-	default:
-		err = inOrder(ctx, e.t.checkMergeRules, e.t.checkUpstream, e.t.localBarrier, awaitStages(e.t.upstream(true)...))
-	}
-	if err != nil {
+	// A region may have joined since this server started.
+	if err := e.t.CheckRegions(ctx, false); err != nil {
 		return err
 	}
+	if into != 0 {
+		if err := e.prepareMerge(ctx); err != nil {
+			return err
+		}
+	}
 	return e.Store.BeginErase(ctx, users, into)
+}
+
+func (e checkedErasures) prepareMerge(ctx context.Context) error {
+	if e.t.Migration().Active() {
+		return usage.Errorf("users cannot be merged during a migration; nothing was changed; finish it or roll it back first")
+	}
+	if err := e.t.checkMergeRules(ctx); err != nil {
+		return err
+	}
+	if err := e.t.checkUpstream(ctx); err != nil {
+		return err
+	}
+	if e.t.Config.Needs().Log { // the merge waits for pending writes in a later step
+		return nil
+	}
+	if err := e.t.localBarrier(ctx); err != nil {
+		return err
+	}
+	return awaitStages(ctx, e.t.upstream(true)...)
 }
 
 // StepErase implements [erase.Store].

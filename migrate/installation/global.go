@@ -57,5 +57,14 @@ func (t *Tier) Publisher() *tier5.Publisher {
 // OpenPublished opens a region's databases, sketches and global counter store for reading.
 func OpenPublished(ctx context.Context, cfg config.Config) (*Tier, error) {
 	t := newTier(cfg, Options{})
-	return t.OrClose(ctx, inOrder(ctx, t.openDatabases, t.openCache, t.openGlobal, t.openIDs))
+	if err := t.openDatabases(ctx); err != nil {
+		return t.OrClose(ctx, err)
+	}
+	if err := t.openCache(ctx); err != nil {
+		return t.OrClose(ctx, err)
+	}
+	if err := t.openGlobal(ctx); err != nil {
+		return t.OrClose(ctx, err)
+	}
+	return t.OrClose(ctx, t.openIDs(ctx))
 }

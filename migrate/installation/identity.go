@@ -10,17 +10,6 @@ import (
 	"likectl/pkg/identity"
 )
 
-// openIdentified is [Tier.openRest], but first identifies the store. If the first database is down, that follows when it responds.
-func (t *Tier) openIdentified(ctx context.Context) error {
-	if t.Stores.Answered() {
-		return inOrder(ctx, t.identify, t.openRest)
-	}
-	if err := inOrder(ctx, t.checkSpoolByAddress, t.openRest); err != nil {
-		return err
-	}
-	return t.WhenAnswered(ctx, t.identify)
-}
-
 // identify reads the store's identity, and checks a server's spool against it.
 func (t *Tier) identify(ctx context.Context) error {
 	if t.Identity() != "" {

@@ -104,7 +104,12 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 		control := sides.Control(t.MigrationConfig(at.Config), t.Registry(), t.AsSide())
 		in.Migrate = sides.ThroughServer(at.Config, control).Do
 	}
-	err = inOrder(ctx, when(o.Erase, t.RequireSecret), when(!o.AnyIDs, func(ctx context.Context) error { return t.CheckIDs(ctx, false) }))
+	if o.Erase {
+		err = t.RequireSecret(ctx)
+	}
+	if err == nil && !o.AnyIDs {
+		err = t.CheckIDs(ctx, false)
+	}
 	if err == nil && o.Replica {
 		err = t.readReplicas(ctx, in)
 	}

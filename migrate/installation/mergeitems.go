@@ -22,7 +22,12 @@ func (t *Tier) MergeItems(ctx context.Context, r itemmerge.Request) ([]itemmerge
 	if err := t.checkSlotsSettled(r.From, r.Into); err != nil && !r.DryRun {
 		return nil, err
 	}
-	if err := inOrder(ctx, when(!r.DryRun, t.checkMergeRules), t.checkUpstream); err != nil {
+	if !r.DryRun {
+		if err := t.checkMergeRules(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := t.checkUpstream(ctx); err != nil {
 		return nil, err
 	}
 	return t.ItemMerges().Merge(ctx, r)

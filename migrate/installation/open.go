@@ -89,10 +89,8 @@ func openRecorded(ctx context.Context, own config.Config, o Options) (*Tier, err
 	const tries = 8 // the record may change meanwhile, or point to a database with another record
 	for try, next := 1, (&reopenError{own}); ; try++ {
 		t := newTier(next.cfg, o)
-		findSide := func(ctx context.Context) error { return t.findSide(ctx, own) }
-		followRules := func(ctx context.Context) error { return t.followRules(ctx, own) }
-		checkLeftover := func(context.Context) error { return t.checkLeftover(own) }
-		opened, err := t.OrClose(ctx, inOrder(ctx, t.openDatabases, findSide, checkLeftover, when(!o.Serve && !o.Restore, t.followFolder), followRules, t.openIdentified))
+		t.own = own
+		opened, err := t.OrClose(ctx, t.open(ctx))
 		if !errors.As(err, &next) || try == tries || o.Restore {
 			return opened, err
 		}
@@ -104,10 +102,14 @@ func (t *Tier) OpenSide(ctx context.Context, cfg config.Config, side migrate.Sid
 	if err := requireSameDatabase(ctx, t.shared, t.Config, cfg, side); err != nil {
 		return nil, err
 	}
+	o.Log = t.log
 	next := newTier(cfg, o)
-	next.Side, next.Placed, next.Secret, next.local, next.log = side, true, t.Secret, t.local, t.log
+	next.Side = side
+	next.Placed = true
+	next.Secret = t.Secret
+	next.local = t.local
 	next.ruleSource = t.ruleSource
-	return next.OrClose(ctx, inOrder(ctx, next.openDatabases, next.openIdentified))
+	return next.OrClose(ctx, next.open(ctx))
 }
 
 // OpenStores opens stores of the configuration's region, without checks and without a tier over them.
@@ -117,10 +119,27 @@ func OpenStores(ctx context.Context, cfg config.Config, stores sides.RegionStore
 }
 
 // AddStores opens the given stores, unless they are open.
-func (t *Tier) AddStores(ctx context.Context, stores sides.RegionStores) error {
-	log, edges := stores >= sides.WithLog && t.Stores.Log == nil, stores >= sides.WithEdges && t.Stores.Registers == nil && !t.Side.Embedded
-	if err := inOrder(ctx, when(t.Stores.All == nil, t.openDatabases), when(log, t.openLog), when(log, t.openProbes), when(edges, t.openCassandra)); err != nil {
-		return fmt.Errorf("region %s: %w", t.Config.Region, err)
+func (t *Tier) AddStores(ctx context.Context, stores sides.RegionStores) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("region %s: %w", t.Config.Region, err)
+		}
+	}()
+	if t.Stores.All == nil {
+		if err := t.openDatabases(ctx); err != nil {
+			return err
+		}
+	}
+	if stores >= sides.WithLog && t.Stores.Log == nil {
+		if err := t.openLog(ctx); err != nil {
+			return err
+		}
+		if err := t.openProbes(ctx); err != nil {
+			return err
+		}
+	}
+	if stores >= sides.WithEdges && t.Stores.Registers == nil && !t.onSQLite() {
+		return t.openCassandra(ctx)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func TestVerifySearchesAnotherRegionsRedis(t *testing.T) {
 	far := open("far", server.Addr())
 	own := open("own")
 	own.Tier = new(tiers.Tier) // a search needs only the stores
-	require.NoError(t, own.addPeers(ctx))
+	own.addPeers()
 	there, err := own.peerCopies(ctx, &tier5.Peer{Name: "far", Open: func(context.Context) (*tier5.Stores, error) { return far.Region(), nil }})
 	require.NoError(t, err)
 

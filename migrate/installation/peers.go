@@ -16,21 +16,22 @@ import (
 	"likectl/tiers/tier5"
 )
 
+type closeFunc = func(context.Context) error
+
 // addPeers registers the other regions at tier 5, without connecting to them.
-func (t *Tier) addPeers(context.Context) error {
+func (t *Tier) addPeers() {
 	var peers lifecycle.Stack // the lock in tier5.Regions guards this stack until the tier closes
 	t.opened.Push("other regions", func(ctx context.Context) error { return peers.Close(ctx, t.log) })
 	t.Stores.Regions = tier5.NewRegions(t.Region(), t.Config.RegionNames(), func(name string) *tier5.Peer {
 		if t.Config.Embedded {
 			return &tier5.Peer{Name: name, Open: func(ctx context.Context) (*tier5.Stores, error) { return t.embeddedPeer(ctx, name) }}
 		}
-		t.peerLogs.Store(name, lazily(t, &peers, name, func(ctx context.Context, cfg config.Config) (store.Log, step, error) {
+		t.peerLogs.Store(name, lazily(t, &peers, name, func(ctx context.Context, cfg config.Config) (store.Log, closeFunc, error) {
 			log, err := kafka.Open(ctx, cfg.Kafka.Store())
 			return log, func(context.Context) error { return log.Close() }, err
 		}))
 		return &tier5.Peer{Name: name, Open: lazily(t, &peers, name, t.openJoined)}
 	})
-	return nil
 }
 
 // embeddedPeer returns the stores of another region in this process. In a server, it waits while the regions are starting.
@@ -48,14 +49,17 @@ func (t *Tier) embeddedPeer(ctx context.Context, name string) (*tier5.Stores, er
 }
 
 // lazily returns a function that opens a store of another region when it is first needed.
-func lazily[S any](t *Tier, opened *lifecycle.Stack, region string, open func(context.Context, config.Config) (S, step, error)) func(context.Context) (S, error) {
+func lazily[S any](t *Tier, opened *lifecycle.Stack, region string, open func(context.Context, config.Config) (S, closeFunc, error)) func(context.Context) (S, error) {
 	var s S
-	var closeStore step
+	var closeStore closeFunc
 	lock := make(chan struct{}, 1) // a mutex whose wait can be canceled
 	opened.Push("region "+region, func(ctx context.Context) error {
 		lock <- struct{}{}
 		defer func() { <-lock }()
-		return inOrder(ctx, closeStore)
+		if closeStore == nil {
+			return nil
+		}
+		return closeStore(ctx)
 	})
 	return func(ctx context.Context) (none S, _ error) {
 		select {
@@ -71,7 +75,9 @@ func lazily[S any](t *Tier, opened *lifecycle.Stack, region string, open func(co
 		if err == nil {
 			s, closeStore, err = open(ctx, cfg)
 		}
-		closeStore = when(err == nil, closeStore)
+		if err != nil {
+			closeStore = nil
+		}
 		return s, err
 	}
 }
@@ -87,7 +93,7 @@ func (t *Tier) peerLog(ctx context.Context, there *tier5.Stores) (store.Log, err
 
 // openJoined opens a region's databases, and fails if the region has not joined yet. Joining replaces the key
 // for hashing users, so a database opened earlier would keep the wrong key.
-func (t *Tier) openJoined(ctx context.Context, cfg config.Config) (*tier5.Stores, step, error) {
+func (t *Tier) openJoined(ctx context.Context, cfg config.Config) (*tier5.Stores, closeFunc, error) {
 	r, err := OpenStores(ctx, cfg, sides.Databases, t.log.With("peer", cfg.Region))
 	if err != nil {
 		return nil, nil, err

@@ -95,16 +95,16 @@ func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config
 	return cfg.WithVariablesOf(own), nil
 }
 
-// followRules gives the tier the rules that its process must run with. own is the configuration that the process was given.
-func (t *Tier) followRules(ctx context.Context, own config.Config) error {
-	t.own, t.rulesGuessed = own, !t.Stores.Answered()
+// followRules gives the tier the rules that its process must run with.
+func (t *Tier) followRules(ctx context.Context) error {
+	t.rulesGuessed = !t.Stores.Answered()
 	rec, err := t.lastRecorded(ctx)
 	switch {
 	case err != nil:
 	case t.options.Restore:
 		t.Base = t.Config
 	case t.isServer():
-		t.Base, err = rec.forServer(own, t.Config, &t.Record)
+		t.Base, err = rec.forServer(t.own, t.Config, &t.Record)
 	default:
 		t.Base = rec.forCommand(t.Config)
 	}

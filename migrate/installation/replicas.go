@@ -7,7 +7,7 @@ import (
 )
 
 // openReplicas prepares the replicas that serve reads while their primaries are down. A bad replica never prevents a start.
-func (t *Tier) openReplicas(ctx context.Context) error {
+func (t *Tier) openReplicas(ctx context.Context) {
 	dsns := t.Config.ReplicaDSNs()
 	t.Stores.Replicas = make([]*postgres.Replica, len(dsns))
 	for i, dsn := range dsns {
@@ -30,5 +30,4 @@ func (t *Tier) openReplicas(ctx context.Context) error {
 		t.Stores.Replicas[i] = replica
 	}
 	t.Stores.Replica = t.Stores.Replicas[0]
-	return nil
 }

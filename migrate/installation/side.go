@@ -44,7 +44,12 @@ func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 	} else {
 		text, _ := os.ReadFile(HintIn(cfg.Data)) // without this file, the configuration decides
 		t.Record, _ = migrate.Parse(text)
-		t.Stores.Admit = func(ctx context.Context) error { return inOrder(ctx, t.confirmSide, t.confirmTopic) }
+		t.Stores.Admit = func(ctx context.Context) error {
+			if err := t.confirmSide(ctx); err != nil {
+				return err
+			}
+			return t.confirmTopic(ctx)
+		}
 	}
 	if err != nil || !t.Record.Exists() {
 		return err

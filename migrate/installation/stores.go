@@ -11,25 +11,36 @@ import (
 	"likectl/tiers"
 )
 
-// step is one part of opening a tier.
-type step = func(context.Context) error
-
-// when returns s if the condition is true, and nil otherwise. [inOrder] skips nil steps.
-func when(needed bool, s step) step {
-	if !needed {
-		return nil
+// open has the phases of opening a tier, for servers and commands alike. The caller closes t after a failure.
+func (t *Tier) open(ctx context.Context) error {
+	if err := t.openDatabases(ctx); err != nil {
+		return err
 	}
-	return s
-}
-
-// inOrder runs the steps that are not nil, until one fails.
-func inOrder(ctx context.Context, steps ...step) (err error) {
-	for _, s := range steps {
-		if s != nil && err == nil {
-			err = s(ctx)
+	// The store decides on the tier and the rules, unless a running migration has chosen them.
+	if !t.Placed {
+		if err := t.followStore(ctx); err != nil {
+			return err
 		}
 	}
-	return err
+	// Check before the other stores are opened, so that a wrong configuration creates no topic and no spool.
+	answered := t.Stores.Answered()
+	if err := t.checkEarly(ctx, answered); err != nil {
+		return err
+	}
+	// Below tier 4, a command needs only the databases.
+	if t.options.Serve || t.Config.Needs().Registers {
+		if err := t.openOthers(ctx); err != nil {
+			return err
+		}
+	}
+	if err := t.assemble(ctx); err != nil {
+		return err
+	}
+	// A server can start while the first database is down. It makes the checks before it uses that database.
+	if !answered {
+		return t.deferChecks(ctx)
+	}
+	return t.sweepAfterTier1(ctx)
 }
 
 func (t *Tier) openDatabases(ctx context.Context) error {
@@ -40,71 +51,185 @@ func (t *Tier) openDatabases(ctx context.Context) error {
 	return t.openPostgres(ctx)
 }
 
-// check refuses a configuration that contradicts the first database.
-func (t *Tier) check(ctx context.Context) error {
-	o := t.options
-	o.Register = o.Register && !t.following
-	if err := inOrder(ctx, when(!o.Restore && !t.Placed, func(ctx context.Context) error { return refuseClosed(ctx, &t.Record, t.Tables()[0]) }),
-		func(ctx context.Context) error { return t.CheckRegions(ctx, o.Serve) },
-		when(o.Register, func(ctx context.Context) error { return t.CheckIDs(ctx, o.Serve) }),
-		func(ctx context.Context) error { return t.CheckCounters(ctx, o.Register) },
-		func(ctx context.Context) error { return t.CheckTypes(ctx, o.Register) },
-	); err != nil {
-		return fmt.Errorf("%s: %w", t.Backend, err)
+func (t *Tier) openEmbedded(ctx context.Context) error {
+	if err := t.local.openFolder(ctx, t.Config); err != nil {
+		return err
 	}
+	dir := t.local.dir
+	db := t.local.db
+	t.Stores = embeddedStores(db)
+	if t.Config.Needs().Registers {
+		t.Stores.Registers = db.EdgeRegisters()
+		t.Stores.RegistersFound = true
+	}
+	t.Secret = dir.Secret()
+	t.Backend = sqliteIn + dir.Path()
 	return nil
 }
 
-// openRest opens the remaining stores and the tier, once the databases are open. Opening those stores creates topics and
-// a spool, which a wrong configuration should not do. So if the first database is up, openRest checks the configuration
-// before it opens anything.
-func (t *Tier) openRest(ctx context.Context) error {
-	answered, needs := t.Stores.Answered(), t.Config.Needs()
-	t.Stores.OtherLog, t.Stores.Upstream, t.Stores.Ends = t.otherLog, t.userBacklog, func(ctx context.Context) ([]store.LogBounds, error) {
-		_, ends, err := t.logEnds(ctx)
-		return ends, err
+// followStore takes the tier and the rules that the store has recorded. It may return a [reopenError].
+func (t *Tier) followStore(ctx context.Context) error {
+	if err := t.findSide(ctx, t.own); err != nil {
+		return err
 	}
-	return inOrder(ctx, when(answered, t.check),
-		when(t.options.Serve || needs.Registers, t.openOthers), // below tier 4, a command needs only the databases
-		t.assemble, when(needs.Regions, t.followTopology), t.openIDs,
-		when(t.options.Serve && needs.Cache && t.onSQLite(), t.watchDisk),
-		when(!answered && !needs.Log, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.requireSingleDatabase) }),
-		when(!answered && t.isServer() && !t.Placed, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.CheckRules) }),
-		when(!answered, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.check) }),
-		when(needs.Cache, t.sweepAfterTier1),
-		// Health checks report the first database as down for as long as writes are refused.
-		when(!answered && t.Stores.Admit != nil, func(ctx context.Context) error { return t.WhenAnswered(ctx, t.Stores.Admit) }))
+	if err := t.checkLeftover(t.own); err != nil {
+		return err
+	}
+	if !t.options.Serve && !t.options.Restore {
+		if err := t.followFolder(ctx); err != nil {
+			return err
+		}
+	}
+	return t.followRules(ctx)
 }
 
-func (t *Tier) assemble(ctx context.Context) (err error) {
-	o := tiers.Options{Serve: t.options.Serve, Hooks: t.options.Hooks, Log: t.log, Role: sides.Role(&t.Record), Migrating: t.Record.Active()}
-	if t.Placed && o.Serve {
-		o.Role, o.Migrating = tiers.Standby, t.Migration().Active()
+// checkEarly makes all checks if the first database has answered, and otherwise the one that cannot wait.
+func (t *Tier) checkEarly(ctx context.Context, answered bool) error {
+	if !answered {
+		return t.checkSpoolByAddress(ctx)
 	}
-	if t.Tier, err = tiers.Open(ctx, t.Config, t.Stores, o); err == nil {
-		t.opened.Push("tier", t.Tier.Close)
-		t.Erasures = checkedErasures{t.Erasures, t}
-		t.watchCopies()
+	if err := t.identify(ctx); err != nil {
+		return err
 	}
-	return usage.Mark(err)
+	return t.check(ctx)
+}
+
+// check refuses a configuration that contradicts the first database.
+func (t *Tier) check(ctx context.Context) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("%s: %w", t.Backend, err)
+		}
+	}()
+	if !t.options.Restore && !t.Placed {
+		if err := refuseClosed(ctx, &t.Record, t.Tables()[0]); err != nil {
+			return err
+		}
+	}
+	if err := t.CheckRegions(ctx, t.options.Serve); err != nil {
+		return err
+	}
+	register := t.options.Register && !t.following
+	if register {
+		if err := t.CheckIDs(ctx, t.options.Serve); err != nil {
+			return err
+		}
+	}
+	if err := t.CheckCounters(ctx, register); err != nil {
+		return err
+	}
+	return t.CheckTypes(ctx, register)
 }
 
 // openOthers opens the tier's backends other than its databases. They may be down.
 func (t *Tier) openOthers(ctx context.Context) error {
-	needs, serve := t.Config.Needs(), t.options.Serve
-	return inOrder(ctx, when(needs.Cache, t.openCache),
-		when(needs.Log, t.openLog),
-		when(needs.Log && (!serve || t.Config.Has(config.RoleAggregator)), t.openDeadLetters),
-		when(needs.Registers && t.Stores.Registers == nil, t.openCassandra),
-		when(needs.Regions && serve, t.openProbes),
-		when(needs.Regions && serve, t.openGlobal),
-		when(needs.Cache && serve, t.openSpool),
-		when(serve && t.Config.Has(config.RoleAPI), t.openReplicas),
-		when(needs.Regions, t.addPeers), t.nameBackends)
+	needs := t.Config.Needs()
+	serve := t.options.Serve
+	if needs.Cache {
+		if err := t.openCache(ctx); err != nil {
+			return err
+		}
+	}
+	if needs.Log {
+		if err := t.openLog(ctx); err != nil {
+			return err
+		}
+	}
+	mayAggregate := !serve || t.Config.Has(config.RoleAggregator)
+	if needs.Log && mayAggregate {
+		if err := t.openDeadLetters(ctx); err != nil {
+			return err
+		}
+	}
+	if needs.Registers && !t.onSQLite() {
+		if err := t.openCassandra(ctx); err != nil {
+			return err
+		}
+	}
+	if serve && needs.Regions {
+		if err := t.openProbes(ctx); err != nil {
+			return err
+		}
+		if err := t.openGlobal(ctx); err != nil {
+			return err
+		}
+	}
+	if serve && needs.Cache {
+		if err := t.openSpool(ctx); err != nil {
+			return err
+		}
+	}
+	if serve && t.Config.Has(config.RoleAPI) {
+		t.openReplicas(ctx)
+	}
+	if needs.Regions {
+		t.addPeers()
+	}
+	t.nameBackends()
+	return nil
+}
+
+// assemble starts the tier over the open stores, and then the parts that need it.
+func (t *Tier) assemble(ctx context.Context) error {
+	t.Stores.OtherLog = t.otherLog
+	t.Stores.Upstream = t.userBacklog
+	t.Stores.Ends = func(ctx context.Context) ([]store.LogBounds, error) {
+		_, ends, err := t.logEnds(ctx)
+		return ends, err
+	}
+	o := tiers.Options{Serve: t.options.Serve, Hooks: t.options.Hooks, Log: t.log, Role: sides.Role(&t.Record), Migrating: t.Record.Active()}
+	if t.Placed && o.Serve {
+		o.Role = tiers.Standby
+		o.Migrating = t.Migration().Active()
+	}
+	tier, err := tiers.Open(ctx, t.Config, t.Stores, o)
+	if err != nil {
+		return usage.Mark(err)
+	}
+	t.Tier = tier
+	t.opened.Push("tier", tier.Close)
+
+	t.Erasures = checkedErasures{t.Erasures, t}
+	t.watchCopies()
+	needs := t.Config.Needs()
+	if needs.Regions {
+		if err := t.followTopology(ctx); err != nil {
+			return err
+		}
+	}
+	if err := t.openIDs(ctx); err != nil {
+		return err
+	}
+	if o.Serve && needs.Cache && t.onSQLite() {
+		return t.watchDisk(ctx)
+	}
+	return nil
+}
+
+// deferChecks queues the steps that need the first database. It counts as down until all have succeeded.
+func (t *Tier) deferChecks(ctx context.Context) error {
+	var steps []func(context.Context) error
+	if !t.Config.Needs().Log {
+		steps = append(steps, t.requireSingleDatabase)
+	}
+	if t.isServer() && !t.Placed {
+		steps = append(steps, t.CheckRules)
+	}
+	steps = append(steps, t.check, t.sweepAfterTier1)
+	if t.Stores.Admit != nil { // so that the health checks fail for as long as writes are refused
+		steps = append(steps, t.Stores.Admit)
+	}
+	steps = append(steps, t.identify)
+	for _, step := range steps {
+		if err := t.WhenAnswered(ctx, step); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // nameBackends adds the names of the log and the cache to t.Backend.
-func (t *Tier) nameBackends(context.Context) error {
+func (t *Tier) nameBackends() {
 	switch needs := t.Config.Needs(); {
 	case needs.Log:
 		if t.Backend = fmt.Sprintf("%v, %s, %v", t.Stores.Log, t.Backend, t.Stores.Cache); t.Config.Embedded {
@@ -118,21 +243,6 @@ func (t *Tier) nameBackends(context.Context) error {
 			t.Backend += " (an in-process substitute, not for production)"
 		}
 	}
-	return nil
-}
-
-func (t *Tier) openEmbedded(ctx context.Context) error {
-	if err := t.local.openFolder(ctx, t.Config); err != nil {
-		return err
-	}
-	dir, db := t.local.dir, t.local.db
-	t.Stores = embeddedStores(db)
-	if t.Config.Needs().Registers {
-		t.Stores.Registers, t.Stores.RegistersFound = db.EdgeRegisters(), true
-	}
-	t.Secret = dir.Secret()
-	t.Backend = sqliteIn + dir.Path()
-	return nil
 }
 
 // closeWithin waits for a store to close, but gives up when the context ends. There is no need to wait for

@@ -52,11 +52,9 @@ func (s *stages) await(ctx context.Context, patience time.Duration) (left int64,
 	return 0, nil
 }
 
-func awaitStages(all ...stage) step {
-	return func(ctx context.Context) error {
-		_, err := (&stages{all, time.Now()}).await(ctx, backlogStallTimeout)
-		return err
-	}
+func awaitStages(ctx context.Context, all ...stage) error {
+	_, err := (&stages{all, time.Now()}).await(ctx, backlogStallTimeout)
+	return err
 }
 
 // upstream returns two backlogs to wait for: the spools of all regions, and then the records that have not been mirrored
@@ -159,7 +157,10 @@ func (t *Tier) drainItem(ctx context.Context, item likes.Item, settle time.Durat
 		rows, err := there.CatalogTables().Get(ctx, tables.Items, []tables.Row{{N: [9]int64{int64(item.Type), int64(item.ID)}}})
 		return len(rows) > 0 && rows[0].N[tables.Items.Index("state")] == int64(visibility.Deleted), err
 	})
-	return inOrder(ctx, awaitStages(deleted, inFlight(settle)), awaitStages(t.upstream(true)...))
+	if err := awaitStages(ctx, deleted, inFlight(settle)); err != nil {
+		return err
+	}
+	return awaitStages(ctx, t.upstream(true)...)
 }
 
 // checkUpstream fails if a merge would wait for an instance or a region that is down.
