@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"likectl/migrate/internal/backends"
 	"likectl/migrate/sides"
 	"likectl/pkg/identity"
 	"likectl/pkg/store"
@@ -22,7 +23,7 @@ func (t *Tier) inOwnRedis(ctx context.Context, do func(cache *redis.Store, prefi
 	}
 	c := t.derived.config
 	c.Prefix += t.Side.CachePrefix()
-	return withRedis(ctx, c, func(cache *redis.Store) error {
+	return backends.WithRedis(ctx, c, func(cache *redis.Store) error {
 		if err := cache.CheckOwner(ctx, id); err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package installation
 import (
 	"context"
 
+	"likectl/migrate/internal/backends"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/usage"
 )
@@ -12,12 +13,12 @@ func (t *Tier) openCassandra(ctx context.Context) error {
 	if err != nil {
 		return usage.Mark(err)
 	}
-	c.SchemaUp, c.Logger = schemaUp(t.Config), t.log
+	c.SchemaUp, c.Logger = backends.SchemaUp(t.Config), t.log
 	edges, err := cassandra.Open(ctx, c)
 	if err != nil {
 		return usage.Mark(err)
 	}
-	t.opened.Push("cassandra", func(ctx context.Context) error { return closeWithin(ctx, edges.Close) })
+	t.opened.Push("cassandra", func(ctx context.Context) error { return backends.CloseWithin(ctx, edges.Close) })
 	t.Stores.Registers, t.Stores.RegistersFound = edges, edges.Connected()
 	t.Backend += ", " + edges.String()
 	return nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"likectl/migrate/backup"
+	"likectl/migrate/internal/backends"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
@@ -65,12 +66,12 @@ func (t *Tier) readReplicas(ctx context.Context, in *Installation) error {
 			return usage.Errorf("database %d has no replica_dsn; configure one, or leave out --replica", i)
 		}
 		c := cfg.Postgres.Store(dsn)
-		c.SchemaUp, c.Logger = schemaUp(cfg), t.log
+		c.SchemaUp, c.Logger = backends.SchemaUp(cfg), t.log
 		replica, err := postgres.OpenReplica(ctx, c)
 		if err != nil {
 			return fmt.Errorf("the replica of database %d: %w; check its replica_dsn, or leave out --replica", i, err)
 		}
-		t.opened.Push("replica", func(ctx context.Context) error { return closeWithin(ctx, replica.Close) })
+		t.opened.Push("replica", func(ctx context.Context) error { return backends.CloseWithin(ctx, replica.Close) })
 		from.pairs = append(from.pairs, pair{t.Postgres[i], replica})
 		names = append(names, "the replica "+replica.String())
 	}

@@ -3,6 +3,7 @@ package installation
 import (
 	"context"
 
+	"likectl/migrate/internal/backends"
 	"likectl/pkg/config"
 	"likectl/pkg/global"
 	"likectl/pkg/store/cassandra"
@@ -37,7 +38,7 @@ func OpenGlobal(ctx context.Context, cfg config.Config) (global.Store, error) {
 // openGlobal opens the global counter store, which stays open until the tier closes.
 func (t *Tier) openGlobal(ctx context.Context) (err error) {
 	if t.global, err = OpenGlobal(ctx, t.Config); t.global != nil {
-		t.opened.Push("global counter store", func(ctx context.Context) error { return closeWithin(ctx, t.global.Close) })
+		t.opened.Push("global counter store", func(ctx context.Context) error { return backends.CloseWithin(ctx, t.global.Close) })
 	}
 	return err
 }

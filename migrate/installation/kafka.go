@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"likectl/migrate"
+	"likectl/migrate/internal/backends"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/fromlog"
@@ -18,7 +19,6 @@ import (
 	kafkastandin "likectl/pkg/store/kafka/standin"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/usage"
-	"likectl/tiers"
 )
 
 // logConfig returns the log's configuration. If no brokers are configured, it starts the in-process substitute for Kafka.
@@ -72,7 +72,7 @@ func CheckAppend(ctx context.Context, cfg config.Config) error {
 		return nil
 	}
 	c := cfg.Postgres.Store(cfg.Postgres.DSNs()[0])
-	c.Passive, c.AllowUnsafe, c.SchemaUp = true, true, schemaUp(cfg)
+	c.Passive, c.AllowUnsafe, c.SchemaUp = true, true, backends.SchemaUp(cfg)
 	db, err := postgres.Open(ctx, c)
 	if err != nil {
 		return Unreached(cfg, err)
@@ -121,25 +121,8 @@ func (t *Tier) openLog(ctx context.Context) (err error) {
 	if !t.options.anyWriter {
 		c.Admit = user.admit
 	}
-	t.Stores.Log, err = t.openLate(ctx, c)
+	t.Stores.Log, err = t.opener().Topic(ctx, c)
 	return err
-}
-
-// openDeadLetters opens or creates the dead-letter topic. Call it after openLog.
-func (t *Tier) openDeadLetters(ctx context.Context) (err error) {
-	c := t.kafka
-	c.Topic = t.Config.Kafka.DeadLetterTopic
-	t.Stores.Dead, err = t.openLate(ctx, c)
-	return err
-}
-
-func (t *Tier) openLate(ctx context.Context, c kafka.Config) (tiers.Log, error) {
-	log, err := kafka.OpenLate(ctx, c, t.log)
-	if err != nil {
-		return nil, usage.Mark(err) // retrying cannot fix the configuration
-	}
-	t.opened.Push("log "+c.Topic, log.Close)
-	return log, nil
 }
 
 // logEnds returns the end offsets of the log in the data folder.

@@ -3,6 +3,7 @@ package installation
 import (
 	"context"
 
+	"likectl/migrate/internal/backends"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/store/cassandra"
@@ -29,7 +30,7 @@ func (t *Tier) OpenByTime(ctx context.Context) (listing.ByTime, error) {
 	for _, db := range t.Postgres {
 		// Ignore errors: an outage is reported through the degradation mode.
 		if indexed, err := db.IndexedByTime(ctx); err == nil && !indexed {
-			return nil, usage.Errorf("%s lacks the index that lists.latest_likers needs; nothing was changed; run `%s`", t.Backend, schemaUp(t.Config))
+			return nil, usage.Errorf("%s lacks the index that lists.latest_likers needs; nothing was changed; run `%s`", t.Backend, backends.SchemaUp(t.Config))
 		}
 	}
 	return byDatabase{t}, nil

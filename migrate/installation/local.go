@@ -33,7 +33,7 @@ type local struct {
 	topics sync.Map
 	// redis and kafka are the addresses of the in-process substitutes for those servers.
 	redis, kafka string
-	outdated     bool       // see Tier.outdateCache
+	outdated     bool       // see outdateCache
 	logMu        sync.Mutex // guards kafka and the files of its log
 
 	users  int

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"likectl/migrate"
+	"likectl/migrate/internal/backends"
 	"likectl/migrate/internal/copies"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/redis"
@@ -27,7 +28,7 @@ func (t *Tier) sweepPeer(ctx context.Context, there *tier5.Stores, user likes.Us
 	c := cfg.Redis.Store()
 	c.Logger = t.log
 	prefixes := addCachePrefixes([]string{c.Prefix}, c.Prefix, &record)
-	err = withRedis(ctx, c, func(cache *redis.Store) error { return copies.Sweep(ctx, cache, prefixes, user) })
+	err = backends.WithRedis(ctx, c, func(cache *redis.Store) error { return copies.Sweep(ctx, cache, prefixes, user) })
 	if err != nil {
 		return fmt.Errorf("its Redis was not searched; verify from a machine that reaches the Redis of every region: %w", err)
 	}

@@ -62,17 +62,20 @@ func (t *Tier) openOther(ctx context.Context, cfg config.Config, stores sides.Re
 	return r.Region(), release, nil
 }
 
-// AddDeadLetters opens the dead-letter topic, which a joining region needs to apply its log. The log must be open.
-func (t *Tier) AddDeadLetters(ctx context.Context) error {
+// AddDeadLetters opens or creates the dead-letter topic, which is needed to apply the log. The log must be open.
+func (t *Tier) AddDeadLetters(ctx context.Context) (err error) {
 	if t.Stores.Dead != nil {
 		return nil
 	}
-	return t.openDeadLetters(ctx)
+	c := t.kafka
+	c.Topic = t.Config.Kafka.DeadLetterTopic
+	t.Stores.Dead, err = t.opener().Topic(ctx, c)
+	return err
 }
 
 // openProbes opens the topic of heartbeats, after openLog.
 func (t *Tier) openProbes(ctx context.Context) (err error) {
-	t.probes, err = t.openLate(ctx, mirror.Probes(t.kafka))
+	t.probes, err = t.opener().Topic(ctx, mirror.Probes(t.kafka))
 	return err
 }
 

@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"likectl/migrate/internal/backends"
 	"likectl/pkg/config"
 	"likectl/pkg/progress"
 	"likectl/pkg/progress/forecast"
@@ -50,7 +51,7 @@ func IndexByTime(ctx context.Context, cfg config.Config, out io.Writer) (made bo
 	}
 	scan := &forecast.Scan{Limit: forecast.Limit{
 		Time: logRetention(ctx, cfg) / 2, Name: "half of the log's retention",
-		Advice: "no like is lost yet; raise the topic's retention.ms and run `" + schemaUp(cfg) + "` again, " +
+		Advice: "no like is lost yet; raise the topic's retention.ms and run `" + backends.SchemaUp(cfg) + "` again, " +
 			"or drop the table item_latest and start the aggregators without lists.latest_likers",
 	}}
 	bar := progress.Start(out, "likes indexed by time", func() (s progress.Sample) {

@@ -7,6 +7,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
+	"likectl/migrate/internal/backends"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/placement"
@@ -34,12 +35,12 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 		// Leave Cached off: the rows that a move writes are not in any cache.
 		db, err := postgres.Open(ctx, postgres.Config{
 			DSN: dsn.Reveal(), MaxConns: max(cfg.Postgres.MaxConns, 4), Writers: 1, StatementTimeout: cfg.Postgres.StatementTimeout,
-			AllowUnsafe: cfg.Postgres.AllowUnsafe, SchemaUp: schemaUp(cfg), Topic: m.Topic,
+			AllowUnsafe: cfg.Postgres.AllowUnsafe, SchemaUp: backends.SchemaUp(cfg), Topic: m.Topic,
 		})
 		if err != nil {
 			return nil, nil, nil, fmt.Errorf("database %d: %w", i, Unreached(cfg, err))
 		}
-		t.opened.Push("postgres", func(ctx context.Context) error { return closeWithin(ctx, db.Close) })
+		t.opened.Push("postgres", func(ctx context.Context) error { return backends.CloseWithin(ctx, db.Close) })
 		if i == 0 {
 			m.First, first = db, db
 		}

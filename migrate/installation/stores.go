@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"likectl/migrate/internal/backends"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/store"
@@ -41,6 +42,10 @@ func (t *Tier) open(ctx context.Context) error {
 		return t.deferChecks(ctx)
 	}
 	return t.sweepAfterTier1(ctx)
+}
+
+func (t *Tier) opener() *backends.Opener {
+	return &backends.Opener{Config: t.Config, Serve: t.options.Serve, Log: t.log, Opened: &t.opened}
 }
 
 func (t *Tier) openDatabases(ctx context.Context) error {
@@ -137,7 +142,7 @@ func (t *Tier) openOthers(ctx context.Context) error {
 	}
 	mayAggregate := !serve || t.Config.Has(config.RoleAggregator)
 	if needs.Log && mayAggregate {
-		if err := t.openDeadLetters(ctx); err != nil {
+		if err := t.AddDeadLetters(ctx); err != nil {
 			return err
 		}
 	}
@@ -160,12 +165,13 @@ func (t *Tier) openOthers(ctx context.Context) error {
 		}
 	}
 	if serve && t.Config.Has(config.RoleAPI) {
-		t.openReplicas(ctx)
+		t.Stores.Replicas = t.opener().Replicas(ctx)
+		t.Stores.Replica = t.Stores.Replicas[0]
 	}
 	if needs.Regions {
 		t.addPeers()
 	}
-	t.nameBackends()
+	t.Backend = backends.Describe(t.Config, &t.Stores, t.Backend)
 	return nil
 }
 
@@ -201,7 +207,11 @@ func (t *Tier) assemble(ctx context.Context) error {
 		return err
 	}
 	if o.Serve && needs.Cache && t.onSQLite() {
-		return t.watchDisk(ctx)
+		disk, err := backends.Disk(ctx, t.Config.Data)
+		if err != nil {
+			return err
+		}
+		t.Backends = append(t.Backends, disk)
 	}
 	return nil
 }
@@ -210,7 +220,7 @@ func (t *Tier) assemble(ctx context.Context) error {
 func (t *Tier) deferChecks(ctx context.Context) error {
 	var steps []func(context.Context) error
 	if !t.Config.Needs().Log {
-		steps = append(steps, t.requireSingleDatabase)
+		steps = append(steps, func(ctx context.Context) error { return backends.RequireSingleDatabase(ctx, t.shared) })
 	}
 	if t.isServer() && !t.Placed {
 		steps = append(steps, t.CheckRules)
@@ -226,34 +236,4 @@ func (t *Tier) deferChecks(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// nameBackends adds the names of the log and the cache to t.Backend.
-func (t *Tier) nameBackends() {
-	switch needs := t.Config.Needs(); {
-	case needs.Log:
-		if t.Backend = fmt.Sprintf("%v, %s, %v", t.Stores.Log, t.Backend, t.Stores.Cache); t.Config.Embedded {
-			t.Backend += " (kafka and redis are in-process substitutes, not for production)"
-			if needs.Registers {
-				t.Backend += "; SQLite stands in for Cassandra"
-			}
-		}
-	case needs.Cache:
-		if t.Backend += " behind " + t.Stores.Cache.String(); len(t.Config.Redis.Addrs) == 0 {
-			t.Backend += " (an in-process substitute, not for production)"
-		}
-	}
-}
-
-// closeWithin waits for a store to close, but gives up when the context ends. There is no need to wait for
-// a hung server, since every acknowledged write is committed.
-func closeWithin(ctx context.Context, closeStore func() error) error {
-	closed := make(chan error, 1)
-	go func() { closed <- closeStore() }()
-	select {
-	case err := <-closed:
-		return err
-	case <-ctx.Done():
-		return fmt.Errorf("connections not closed in time: %w", ctx.Err())
-	}
 }

@@ -16,7 +16,6 @@ import (
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
-	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/tiers"
@@ -51,8 +50,7 @@ type Tier struct {
 	offline lifecycle.Stack // background work of a command; closed before the stores
 	log     *slog.Logger
 	shared  *postgres.Store // the first database; nil for an embedded store
-	key     clusters.OneKey
-	kafka   kafka.Config // the log's configuration, set by openLog
+	kafka   kafka.Config    // the log's configuration, set by openLog
 
 	dictionary *ids.Dictionary // nil without text ids
 	records    *near.Records

@@ -1,4 +1,4 @@
-package installation
+package backends
 
 import (
 	"context"
@@ -12,23 +12,22 @@ import (
 // minFree is the free space below which the disk counts as full.
 const minFree = 64 << 10
 
-// watchDisk makes an embedded tier report that it is not ready while its disk is full. This needs a separate probe,
+// Disk returns a health check that fails while an embedded tier's disk is full. This needs a separate probe,
 // because reads and the database's small probes still succeed on a full disk. Writes cannot fall back to the spool, which
 // is on the same disk.
-func (t *Tier) watchDisk(ctx context.Context) error {
+func Disk(ctx context.Context, data string) (*ladder.Backend, error) {
 	policy := ladder.CounterDBPolicy()
 	policy.TripAfter = 2 // one probe may be late on a busy machine
 	b, err := ladder.NewBackend(ladder.BackendConfig{
 		Name: "writes", Role: ladder.Primary, Vital: true, Policy: policy,
 		Means: "the disk of the data folder is full: likes and all other writes are answered 503, reads continue; acknowledged writes are safe",
-		Probe: func(context.Context) error { return checkFreeSpace(t.Config.Data) },
+		Probe: func(context.Context) error { return checkFreeSpace(data) },
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	t.Backends = append(t.Backends, b)
 	// Record one success, so that a late first probe does not count as an outage.
-	return b.Do(ctx, func(context.Context) error { return nil })
+	return b, b.Do(ctx, func(context.Context) error { return nil })
 }
 
 // checkFreeSpace fails if the disk is full. If the file system reports little free space, checkFreeSpace tries to write a file,

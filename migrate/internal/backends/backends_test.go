@@ -1,4 +1,4 @@
-package installation
+package backends
 
 import (
 	"context"
@@ -17,10 +17,10 @@ func TestAStoreThatHangsIsNotWaitedForLongerThanAStopMayTake(t *testing.T) {
 		defer cancel()
 		hang := make(chan struct{})
 		began := time.Now()
-		require.ErrorIs(t, closeWithin(ctx, func() error { <-hang; return nil }), context.DeadlineExceeded)
+		require.ErrorIs(t, CloseWithin(ctx, func() error { <-hang; return nil }), context.DeadlineExceeded)
 		require.Equal(t, time.Second, time.Since(began))
 		close(hang)
 		broken := errors.New("broken")
-		require.ErrorIs(t, closeWithin(t.Context(), func() error { return broken }), broken)
+		require.ErrorIs(t, CloseWithin(t.Context(), func() error { return broken }), broken)
 	})
 }
