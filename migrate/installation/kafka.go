@@ -9,6 +9,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/internal/backends"
+	"likectl/migrate/internal/topics"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/fromlog"
@@ -92,11 +93,11 @@ func CheckAppend(ctx context.Context, cfg config.Config) error {
 	if err != nil {
 		return err
 	}
-	user, err := readTopicUser(ctx, db, id, cfg.Kafka.Topic)
+	user, err := topics.ReadUser(ctx, db, id, cfg.Kafka.Topic)
 	if err != nil {
 		return err
 	}
-	return user.check(ctx, cfg.Kafka.Store())
+	return user.Check(ctx, cfg.Kafka.Store())
 }
 
 // refuseRetired fails if a migration has closed the topic.
@@ -119,7 +120,7 @@ func (t *Tier) openLog(ctx context.Context) (err error) {
 	}
 	c := t.kafka
 	if !t.options.anyWriter {
-		c.Admit = user.admit
+		c.Admit = user.Admit
 	}
 	t.Stores.Log, err = t.opener().Topic(ctx, c)
 	return err
@@ -150,11 +151,12 @@ func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 	}
 	c.Create = false
 	if t.options.ClosedTopic != "" {
-		if c, err = t.closedLog(ctx, c); err != nil {
+		closed := topics.Closed{Topic: t.options.ClosedTopic, Config: t.Config, Databases: t.Postgres}
+		if c, err = closed.Log(ctx, c); err != nil {
 			return s, err
 		}
 	} else {
-		t.warnLostTopics(ctx)
+		topics.WarnLost(ctx, t.Config, t.shared, t.log)
 	}
 	log, err := kafka.Open(ctx, c)
 	if err != nil {
@@ -179,4 +181,18 @@ func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 		}
 	}
 	return s, nil
+}
+
+// BindTopic binds restored databases to the configured topic, and returns their number. All of [Options.ClosedTopic] must
+// have been applied. It can be repeated.
+func (t *Tier) BindTopic(ctx context.Context) (int, error) {
+	if t.onSQLite() { // it is not bound to a topic
+		return 0, nil
+	}
+	var partial migrate.TargetFile
+	if len(t.own.Rules().Differences(t.Config.Rules())) > 0 {
+		partial = sides.FileOf(t.own)
+	}
+	closed := topics.Closed{Topic: t.options.ClosedTopic, Config: t.Config, Databases: t.Postgres}
+	return closed.Bind(ctx, partial)
 }

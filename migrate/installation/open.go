@@ -10,6 +10,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
+	"likectl/migrate/internal/storecheck"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
@@ -99,7 +100,7 @@ func openRecorded(ctx context.Context, own config.Config, o Options) (*Tier, err
 
 // OpenSide opens the other tier of a migration. The new tier shares the data folder of t.
 func (t *Tier) OpenSide(ctx context.Context, cfg config.Config, side migrate.Side, o Options) (*Tier, error) {
-	if err := requireSameDatabase(ctx, t.shared, t.Config, cfg, side); err != nil {
+	if err := storecheck.RequireSameDatabase(ctx, t.shared, t.Config, cfg, side); err != nil {
 		return nil, err
 	}
 	o.Log = t.log

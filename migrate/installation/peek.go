@@ -8,6 +8,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
+	"likectl/migrate/internal/storecheck"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
@@ -18,7 +19,6 @@ import (
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/tables"
-	"likectl/pkg/usage"
 )
 
 // peek passes the databases to the callback, without locking or changing them. It does nothing if Postgres cannot be opened.
@@ -69,16 +69,6 @@ func Refusal(ctx context.Context, cfg config.Config) error {
 	return nil
 }
 
-// refuseClosed fails if the store is out of service: it is partly restored, or it is a migration's unfinished
-// or outdated copy.
-func refuseClosed(ctx context.Context, r *migrate.Record, db tables.Store) error {
-	why, err := db.Note(ctx, tables.Closed)
-	if why != "" && (!r.Active() || !r.Exclusive()) { // an active move between SQLite and Postgres may open a closed store
-		return usage.Errorf("%s", why)
-	}
-	return err
-}
-
 // anySchema wraps a database that may be too old to have the placements table. It treats a missing table as empty,
 // because `likectl serve` would create an empty table.
 type anySchema struct{ *sqlite.Store }
@@ -110,11 +100,11 @@ func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, 
 		}
 		if moved.Postgres.DSN != cfg.Postgres.DSN { // the other checks need the databases of moved
 			first, _ := all[0].(*postgres.Store)
-			return requireSameDatabase(ctx, first, cfg, moved, record.Open()[0])
+			return storecheck.RequireSameDatabase(ctx, first, cfg, moved, record.Open()[0])
 		}
 		cfg = moved
 	}
-	if err := refuseClosed(ctx, &record, all[0].Tables()); errors.Is(err, likes.ErrInvalid) { // an old schema has no notes
+	if err := storecheck.RefuseClosed(ctx, &record, all[0].Tables()); errors.Is(err, likes.ErrInvalid) { // an old schema has no notes
 		return err
 	}
 	for _, edges := range all {

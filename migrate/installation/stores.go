@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"likectl/migrate/internal/backends"
+	"likectl/migrate/internal/storecheck"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/store"
@@ -107,7 +108,7 @@ func (t *Tier) check(ctx context.Context) (err error) {
 		}
 	}()
 	if !t.options.Restore && !t.Placed {
-		if err := refuseClosed(ctx, &t.Record, t.Tables()[0]); err != nil {
+		if err := storecheck.RefuseClosed(ctx, &t.Record, t.Tables()[0]); err != nil {
 			return err
 		}
 	}

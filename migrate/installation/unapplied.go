@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"likectl/migrate/internal/topics"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/usage"
@@ -13,7 +14,7 @@ import (
 // WarnUnapplied warns if a higher tier has left operations in the data folder that the start could not apply. The server still
 // starts, because a lower tier is useful as a fallback and the operations can be applied later. It also warns of a lost topic.
 func (t *Tier) WarnUnapplied(ctx context.Context) {
-	t.warnLostTopics(ctx)
+	topics.WarnLost(ctx, t.Config, t.shared, t.log)
 	if !t.Config.Needs().Log && t.onSQLite() {
 		topic, ends, endsErr := t.logEnds(ctx)
 		n, err := t.leftInLog(ctx, topic, ends)

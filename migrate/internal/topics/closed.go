@@ -1,4 +1,4 @@
-package installation
+package topics
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
+	"likectl/pkg/config"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/usage"
@@ -15,11 +16,19 @@ import (
 // A database that is restored to a time before partitions were added knows only the old topic. A command applies the rest
 // of that topic, and then binds the database to the new one, from which the aggregators catch up.
 
-// closedLog checks [Options.ClosedTopic], and returns its configuration.
-func (t *Tier) closedLog(ctx context.Context, c kafka.Config) (kafka.Config, error) {
-	closed := t.options.ClosedTopic
+// Closed is a topic that a migration has closed, with the databases that may still be bound to it.
+type Closed struct {
+	Topic string
+	// Config names the current topic.
+	Config    config.Config
+	Databases []*postgres.Store
+}
+
+// Log checks the closed topic, and derives its configuration from that of the current one.
+func (t Closed) Log(ctx context.Context, c kafka.Config) (kafka.Config, error) {
+	closed := t.Topic
 	switch {
-	case t.onSQLite() || t.Config.Needs().Registers:
+	case len(t.Databases) == 0 || t.Config.Needs().Registers:
 		return c, usage.Errorf("--closed-topic is for tier 3 on real servers")
 	case closed == c.Topic:
 		return c, usage.Errorf("topic %s is the configured one; give the configuration that the service is to run with", closed)
@@ -46,40 +55,36 @@ func partitionsOf(ctx context.Context, c kafka.Config) (int, error) {
 
 // unbound returns the databases that know the closed topic and not the configured one. If the first database is among them,
 // a running instance would write to the closed topic, so there must be none.
-func (t *Tier) unbound(ctx context.Context) (all []*postgres.Store, _ error) {
-	for _, db := range t.Postgres {
+func (t Closed) unbound(ctx context.Context) (all []*postgres.Store, _ error) {
+	for _, db := range t.Databases {
 		current, err1 := db.Progress(ctx, t.Config.Kafka.Topic)
-		closed, err2 := db.Progress(ctx, t.options.ClosedTopic)
+		closed, err2 := db.Progress(ctx, t.Topic)
 		switch err := errors.Join(err1, err2); {
 		case err != nil:
 			return nil, err
 		case len(current) > 0:
 		case len(closed) == 0:
-			return nil, usage.Errorf("%v knows neither topic %s nor %s; name the one in its table likectl_log", db, t.Config.Kafka.Topic, t.options.ClosedTopic)
+			return nil, usage.Errorf("%v knows neither topic %s nor %s; name the one in its table likectl_log", db, t.Config.Kafka.Topic, t.Topic)
 		default:
 			all = append(all, db)
 		}
 	}
-	if !slices.Contains(all, t.shared) {
+	if !slices.Contains(all, t.Databases[0]) {
 		return all, nil
 	}
-	return all, usage.Mark(migrate.RequireStopped(ctx, t.Registry()))
+	return all, usage.Mark(migrate.RequireStopped(ctx, t.Databases[0]))
 }
 
-// BindTopic binds restored databases to the configured topic, and returns their number. All of [Options.ClosedTopic] must
-// have been applied. It can be repeated.
-func (t *Tier) BindTopic(ctx context.Context) (int, error) {
+// Bind binds the databases to the current topic, and returns their number. partial is the configuration file if that
+// differs from the store's rules.
+func (t Closed) Bind(ctx context.Context, partial migrate.TargetFile) (int, error) {
 	all, err := t.unbound(ctx)
 	if err != nil {
 		return 0, err
 	}
-	if slices.Contains(all, t.shared) {
-		var partial migrate.TargetFile
-		if len(t.own.Rules().Differences(t.Config.Rules())) > 0 {
-			partial = sides.FileOf(t.own)
-		}
-		from := migrate.Side{Tier: t.Config.Tier, Topic: t.options.ClosedTopic}
-		if err := migrate.RecordMove(ctx, t.Registry(), from, sides.Of(t.Config), partial); err != nil {
+	if slices.Contains(all, t.Databases[0]) {
+		from := migrate.Side{Tier: t.Config.Tier, Topic: t.Topic}
+		if err := migrate.RecordMove(ctx, t.Databases[0], from, sides.Of(t.Config), partial); err != nil {
 			return 0, err
 		}
 	}
@@ -91,5 +96,5 @@ func (t *Tier) BindTopic(ctx context.Context) (int, error) {
 			return 0, err
 		}
 	}
-	return len(all), t.Tables()[0].SetNote(ctx, appliedNote(t.options.ClosedTopic), "yes")
+	return len(all), t.Databases[0].Tables().SetNote(ctx, appliedNote(t.Topic), "yes")
 }

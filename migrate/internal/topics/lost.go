@@ -1,11 +1,13 @@
-package installation
+package topics
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
 	"likectl/migrate"
+	"likectl/migrate/internal/backends"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
@@ -19,9 +21,9 @@ import (
 // appliedNote names the note which says that a command has applied a closed topic. Such a command moves no offsets.
 func appliedNote(topic string) string { return "applied topic " + topic }
 
-// lostTopics reports the topics with unapplied records that the migration record does not account for. Other checks report
+// Lost reports the topics with unapplied records that the migration record does not account for. Other checks report
 // a backend that cannot be read.
-func lostTopics(ctx context.Context, cfg config.Config, first *postgres.Store) (findings []doctor.Finding) {
+func Lost(ctx context.Context, cfg config.Config, first *postgres.Store) (findings []doctor.Finding) {
 	if first == nil || !cfg.Needs().Log || cfg.Needs().Registers {
 		return nil
 	}
@@ -61,13 +63,14 @@ func hasUnapplied(ctx context.Context, cfg config.Config, db *postgres.Store, to
 	})
 }
 
-func (t *Tier) warnLostTopics(ctx context.Context) {
-	if !t.Stores.Answered() {
+// WarnLost logs the findings of [Lost], unless the database is down. On SQLite, first is nil.
+func WarnLost(ctx context.Context, cfg config.Config, first *postgres.Store, log *slog.Logger) {
+	if first == nil || !backends.Answered(first) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	for _, f := range lostTopics(ctx, t.Config, t.shared) {
-		t.log.Warn(f.Found + "; " + f.Means + "; " + f.Do)
+	for _, f := range Lost(ctx, cfg, first) {
+		log.Warn(f.Found + "; " + f.Means + "; " + f.Do)
 	}
 }

@@ -1,0 +1,49 @@
+// Package storecheck refuses databases that a process must not use: closed ones, and the original of a copy.
+package storecheck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"likectl/migrate"
+	"likectl/pkg/config"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/usage"
+)
+
+// RefuseClosed fails if the store is out of service: it is partly restored, or it is a migration's unfinished
+// or outdated copy.
+func RefuseClosed(ctx context.Context, r *migrate.Record, db tables.Store) error {
+	why, err := db.Note(ctx, tables.Closed)
+	if why != "" && (!r.Active() || !r.Exclusive()) { // an active move between SQLite and Postgres may open a closed store
+		return usage.Errorf("%s", why)
+	}
+	return err
+}
+
+// RequireSameDatabase fails if next, the configuration of a side, leads away from db, which is the first database of cfg.
+// It allows the moves that do change the database: between SQLite and Postgres, and out of a region.
+func RequireSameDatabase(ctx context.Context, db *postgres.Store, cfg, next config.Config, side migrate.Side) error {
+	onPostgres := db != nil && next.Postgres.DSN != ""
+	leavesRegion := cfg.Region != "" && cfg.Region != cmp.Or(next.Region, side.Region)
+	if !onPostgres || leavesRegion || next.Postgres.DSN == cfg.Postgres.DSN {
+		return nil
+	}
+	c := next.Postgres.Store(next.Postgres.DSN)
+	c.Passive = true
+	c.AllowUnsafe = true
+	c.Writer = side.Writer(true)
+	other, err := postgres.Open(ctx, c)
+	if err != nil {
+		return fmt.Errorf("this store's migration to %v leads to %s, whose database cannot be opened; nothing was changed: %w", side, next.File(), err)
+	}
+	defer func() { _ = other.Close() }() // read-only, so a close error loses nothing
+	same, err := db.SameDatabase(ctx, other)
+	if err != nil || same {
+		return err
+	}
+	return usage.Errorf("this store's migration leads to %s, which names another database than %v; nothing was changed; "+
+		"give a configuration of %v for this database; if it is a copy, follow docs/backup.md#a-staging-copy", next.File(), db, side)
+}
