@@ -60,7 +60,7 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		return 0, nil
 	}
 	_, _ = add(t.Config, t.Region())
-	if _, err := t.sumOverPeers(ctx, add); err != nil {
+	if _, err := t.peers.Sum(ctx, add); err != nil {
 		return sum, err
 	}
 	if c.Stopped = func(ctx context.Context) error { return requireStopped(ctx, c.Databases) }; !o.DryRun {

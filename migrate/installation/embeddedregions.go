@@ -58,7 +58,7 @@ func (t *Tier) EmbeddedRegions() []EmbeddedRegion {
 }
 
 func (e *embeddedRegions) config(name string) config.Config {
-	cfg, _ := e.first.regionConfig(name) // the lookup cannot fail for an embedded region
+	cfg, _ := e.first.peers.ConfigOf(name) // the lookup cannot fail for an embedded region
 	return cfg
 }
 

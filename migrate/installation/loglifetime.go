@@ -50,7 +50,7 @@ func (t *Tier) readLogLifetime(ctx context.Context) (all erase.LogLifetime) {
 	}
 	t.addLifetime(ctx, &all, t.Config)
 	for _, peer := range t.Stores.Regions.Peers() {
-		cfg, err := t.regionConfig(peer.Name)
+		cfg, err := t.peers.ConfigOf(peer.Name)
 		if err != nil {
 			addRemains(&all, unknownLifetime)
 			continue

@@ -91,7 +91,7 @@ func (t *Tier) setTotalEverywhere(ctx context.Context, total store.StartingTotal
 	if _, err := t.setTotals(ctx, totals); err != nil {
 		return err
 	}
-	_, err := t.sumOverPeers(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
+	_, err := t.peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
 		_, err := sqlstore.JoinedOf(there.All).SetStartingTotals(ctx, totals)
 		return 0, err
 	})

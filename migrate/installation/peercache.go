@@ -15,7 +15,7 @@ import (
 
 // sweepPeer deletes a user's keys in the Redis of another region.
 func (t *Tier) sweepPeer(ctx context.Context, there *tier5.Stores, user likes.UserID) error {
-	cfg, err := t.regionConfig(there.Region)
+	cfg, err := t.peers.ConfigOf(there.Region)
 	if err != nil {
 		return err
 	}

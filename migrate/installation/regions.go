@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 
+	"likectl/migrate/internal/peers"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
@@ -21,9 +21,8 @@ import (
 // regional holds the parts that a [Tier] has at tier 5 only.
 type regional struct {
 	probes tiers.Log
-	// peerLogs maps each other region to the function that opens its log.
-	peerLogs sync.Map
-	global   global.Store // nil if no global counter store is configured
+	peers  peers.Set
+	global global.Store // nil if no global counter store is configured
 	// StopRegionWorkers is nil until [Tier.StartRegionWorkers] is called.
 	StopRegionWorkers func()
 	monitor           *mirror.Monitor // only the region workers use this field
@@ -77,11 +76,6 @@ func (t *Tier) AddDeadLetters(ctx context.Context) (err error) {
 func (t *Tier) openProbes(ctx context.Context) (err error) {
 	t.probes, err = t.opener().Topic(ctx, mirror.Probes(t.kafka))
 	return err
-}
-
-// regionConfig returns the configuration of one of the service's regions.
-func (t *Tier) regionConfig(name string) (config.Config, error) {
-	return sides.Region(t.Config, t.Stores.Regions.View().Topology, name)
 }
 
 // RegionNames returns the service's regions, home first.

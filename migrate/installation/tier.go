@@ -8,6 +8,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
+	"likectl/migrate/internal/peers"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/httpapi"
@@ -57,7 +58,9 @@ type Tier struct {
 }
 
 func newTier(cfg config.Config, o Options) *Tier {
-	return &Tier{Databases: profile.Databases{Config: cfg}, Base: cfg, Side: sides.Of(cfg), options: o, local: new(local), log: cmp.Or(o.Log, Quiet())}
+	t := &Tier{Databases: profile.Databases{Config: cfg}, Base: cfg, Side: sides.Of(cfg), options: o, local: new(local), log: cmp.Or(o.Log, Quiet())}
+	t.peers = peers.Set{Config: &t.Config, Stores: &t.Stores}
+	return t
 }
 
 // onSQLite reports whether the store is embedded. The databases must be open.

@@ -75,16 +75,16 @@ func (t *Tier) upstream(confirmed bool) []stage {
 	}
 	spools := stage{"the operations in the spools of all instances", func(ctx context.Context, since time.Time) (int64, error) {
 		n, err := spooled(ctx, t.Config, t.Stores.Databases[0], since)
-		others, peerErr := t.sumOverPeers(ctx, func(cfg config.Config, there *tier5.Stores) (int64, error) {
+		others, peerErr := t.peers.Sum(ctx, func(cfg config.Config, there *tier5.Stores) (int64, error) {
 			return spooled(ctx, cfg, there.Databases[0], since)
 		})
 		return n + others, errors.Join(err, peerErr)
 	}}
 	deliveries := map[string]*mirror.Delivery{}
 	return []stage{spools, {"the records that MirrorMaker has yet to deliver (see `likectl regions`)", func(ctx context.Context, _ time.Time) (int64, error) {
-		return t.sumOverPeers(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
+		return t.peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
 			if deliveries[there.Region] == nil {
-				from, err := t.peerLog(ctx, there)
+				from, err := t.peers.LogOf(ctx, there)
 				if err != nil {
 					return 0, err
 				}
@@ -101,25 +101,10 @@ func sameFolder(a, b string) bool {
 	return x[0] == y[0] && x[len(x)-1] == y[len(y)-1]
 }
 
-func (t *Tier) sumOverPeers(ctx context.Context, f func(config.Config, *tier5.Stores) (int64, error)) (sum int64, err error) {
-	for _, p := range t.Stores.Regions.Peers() {
-		var n int64
-		there, err := p.Open(ctx)
-		cfg, unknown := t.regionConfig(p.Name)
-		if err = cmp.Or(err, unknown); err == nil {
-			n, err = f(cfg, there)
-		}
-		if sum += n; err != nil {
-			return 0, fmt.Errorf("region %s: %w", p.Name, err)
-		}
-	}
-	return sum, nil
-}
-
 // closedEverywhere returns a stage that waits until all other regions reject writes to a merged user or item.
 func (t *Tier) closedEverywhere(closed func(context.Context, *tier5.Stores) (bool, error)) stage {
 	return stage{"the regions that have yet to learn of the merge", func(ctx context.Context, _ time.Time) (int64, error) {
-		return t.sumOverPeers(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
+		return t.peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
 			if is, err := closed(ctx, there); !is {
 				return 1, err
 			}
