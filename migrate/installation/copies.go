@@ -162,7 +162,7 @@ func (t *Tier) ownCopies(ctx context.Context) (*copies.Region, error) {
 	switch {
 	case r.Cache == nil || !served.Log || served.Registers: // from tier 4 on, the erasure itself waits for the log
 	case t.Stores.Log != nil || t.onSQLite() || needs.Log && len(t.Config.Kafka.Addrs) > 0:
-		r.AwaitLog = t.awaitLog
+		r.AwaitLog = t.backlogs.AwaitLog
 	default:
 		r.AwaitLog = func(context.Context) error { return errLogUnknown }
 	}

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"time"
 
+	"likectl/migrate/internal/backlogs"
 	"likectl/pkg/mirror"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/backlog"
 )
 
 // restartMirrors restarts the mirrors between the running regions.
@@ -75,12 +77,12 @@ func (e *embeddedRegions) awaitMirrors(ctx context.Context) error {
 	defer e.mu.RUnlock()
 	for i, f := range e.forwarders {
 		r := (*e.running.Load())[i]
-		if err := r.awaitSpool(ctx); err != nil {
+		if err := r.backlogs.AwaitSpool(ctx); err != nil {
 			return err
 		}
 		ends, err := r.Stores.Log.Bounds(ctx)
 		if err == nil {
-			err = r.await(ctx, true, func() (int64, error) { return f.Left(ends), nil })
+			err = backlog.Await(ctx, backlogs.StallTimeout, func() (int64, error) { return f.Left(ends), nil })
 		}
 		if err != nil {
 			return fmt.Errorf("operations that region %s acknowledged are not mirrored yet: %w", r.Config.Region, err)

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"likectl/migrate"
+	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/regionsync"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
@@ -152,7 +153,7 @@ func (e *embeddedRegions) Stop(ctx context.Context, name string) (string, error)
 	if err := e.stop(context.WithoutCancel(ctx), name); err != nil {
 		return "", err
 	}
-	if left, err := leftInSpool(ctx, e.config(name).Data); left == 0 {
+	if left, err := backlogs.InSpool(ctx, e.config(name).Data); left == 0 {
 		return "", err
 	}
 	_, err := e.Start(ctx, name)

@@ -46,16 +46,16 @@ func (e checkedErasures) prepareMerge(ctx context.Context) error {
 	if err := e.t.checkMergeRules(ctx); err != nil {
 		return err
 	}
-	if err := e.t.checkUpstream(ctx); err != nil {
+	if err := e.t.backlogs.CheckUpstream(ctx); err != nil {
 		return err
 	}
 	if e.t.Config.Needs().Log { // the merge waits for pending writes in a later step
 		return nil
 	}
-	if err := e.t.localBarrier(ctx); err != nil {
+	if err := e.t.backlogs.AwaitLocal(ctx); err != nil {
 		return err
 	}
-	return awaitStages(ctx, e.t.upstream(true)...)
+	return e.t.backlogs.AwaitUpstream(ctx)
 }
 
 // StepErase implements [erase.Store].

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"likectl/migrate"
+	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
@@ -106,7 +107,7 @@ func checkSpoolOwner(ctx context.Context, data, id string) error {
 	if err != nil || last.ID == "" || last.ID == id {
 		return err
 	}
-	waiting, err := leftInSpool(ctx, data)
+	waiting, err := backlogs.InSpool(ctx, data)
 	if err != nil || waiting == 0 {
 		return err
 	}
@@ -123,7 +124,7 @@ func (t *Tier) checkSpoolByAddress(ctx context.Context) error {
 	if strings.HasSuffix(last.Postgres, t.shared.String()) { // databases may have been added
 		return nil
 	}
-	waiting, err := leftInSpool(ctx, t.Config.Data)
+	waiting, err := backlogs.InSpool(ctx, t.Config.Data)
 	if err != nil || waiting == 0 {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"likectl/migrate/backup"
 	"likectl/migrate/internal/backends"
+	"likectl/migrate/internal/backlogs"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
@@ -32,13 +33,13 @@ func (p pair) catchUp(ctx context.Context) (postgres.Moment, error) {
 		return now, err
 	}
 	var missing int64
-	err = backlog.Await(ctx, backlogStallTimeout, func() (_ int64, err error) {
+	err = backlog.Await(ctx, backlogs.StallTimeout, func() (_ int64, err error) {
 		missing, err = p.replica.Missing(ctx, now)
 		return missing, err
 	})
 	if errors.Is(err, backlog.ErrStalled) {
 		return now, fmt.Errorf("the replica %v lacks %d bytes of WAL, and has not advanced for %v; check its replication, or leave out --replica",
-			p.replica, missing, backlogStallTimeout)
+			p.replica, missing, backlogs.StallTimeout)
 	}
 	if errors.Is(err, likes.ErrInvalid) {
 		return now, usage.Mark(err)

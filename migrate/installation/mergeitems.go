@@ -27,7 +27,7 @@ func (t *Tier) MergeItems(ctx context.Context, r itemmerge.Request) ([]itemmerge
 			return nil, err
 		}
 	}
-	if err := t.checkUpstream(ctx); err != nil {
+	if err := t.backlogs.CheckUpstream(ctx); err != nil {
 		return nil, err
 	}
 	return t.ItemMerges().Merge(ctx, r)
@@ -53,7 +53,7 @@ func (t *Tier) ItemMerges() itemmerge.Stores {
 	recorder := sqlstore.Of(t.Stores.Databases[0])
 	return itemmerge.Stores{
 		Edges: t.Store, Catalog: t.Catalog, Apply: t.Service.Apply, SetTotal: t.setTotalEverywhere,
-		Settle: t.Config.Visibility.Cache + t.Service.Contract().EdgeStaleness, Barrier: t.localBarrier, Drain: t.drainItem,
+		Settle: t.Config.Visibility.Cache + t.Service.Contract().EdgeStaleness, Barrier: t.backlogs.AwaitLocal, Drain: t.backlogs.DrainItem,
 		Records: &itemmerge.Records{Recorder: recorder, Databases: t.Tables()},
 		Groups:  t.Rules().Groups, Registered: t.Config.Items.Registered, OwnerOnlyLikers: len(t.Config.Likers.Owner) > 0,
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 
+	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/telemetry"
@@ -30,7 +31,7 @@ func applyStranded(ctx context.Context, cfg config.Config, log *slog.Logger) err
 	if cfg.Postgres.DSN != "" {
 		return nil
 	}
-	spooled, _ := leftInSpool(ctx, cfg.Data) // Tier.WarnUnapplied reports the error
+	spooled, _ := backlogs.InSpool(ctx, cfg.Data) // Tier.WarnUnapplied reports the error
 	if spooled == 0 && !hasLog(cfg.Data) {
 		return nil
 	}

@@ -27,7 +27,7 @@ func (t *Tier) Conflicts() rules.Conflicts {
 	w := t.Rules()
 	clears := &agreedClears{t: t, next: w.Next}
 	w.Next = clears.apply
-	return rules.Conflicts{Writer: w, Walker: t.Walker, Barrier: t.localBarrier}
+	return rules.Conflicts{Writer: w, Walker: t.Walker, Barrier: t.backlogs.AwaitLocal}
 }
 
 // APICounters returns the counters that the API exposes.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"likectl/migrate"
@@ -129,6 +130,13 @@ func InstanceName(cfg config.Config) string {
 	name, _ := os.Hostname()
 	data, _ := filepath.Abs(cfg.Data)
 	return fmt.Sprintf("%s,%s,%s", name, cfg.AdminListen, data)
+}
+
+// sharesFolder reports whether an [InstanceName] has this machine and the data folder of cfg.
+func sharesFolder(instance string, cfg config.Config) bool {
+	theirs := strings.SplitN(instance, ",", 3)
+	ours := strings.SplitN(InstanceName(cfg), ",", 3)
+	return theirs[0] == ours[0] && theirs[len(theirs)-1] == ours[len(ours)-1]
 }
 
 // Migration returns the newest migration record that this process follows.

@@ -179,7 +179,7 @@ func (t *Tier) openOthers(ctx context.Context) error {
 // assemble starts the tier over the open stores, and then the parts that need it.
 func (t *Tier) assemble(ctx context.Context) error {
 	t.Stores.OtherLog = t.otherLog
-	t.Stores.Upstream = t.userBacklog
+	t.Stores.Upstream = t.backlogs.OfUser
 	t.Stores.Ends = func(ctx context.Context) ([]store.LogBounds, error) {
 		_, ends, err := t.logEnds(ctx)
 		return ends, err
@@ -196,6 +196,7 @@ func (t *Tier) assemble(ctx context.Context) error {
 	t.Tier = tier
 	t.opened.Push("tier", tier.Close)
 
+	t.backlogs = t.newWaiter()
 	t.Erasures = checkedErasures{t.Erasures, t}
 	t.watchCopies()
 	needs := t.Config.Needs()

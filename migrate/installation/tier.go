@@ -8,6 +8,7 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
+	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/internal/peers"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
@@ -44,14 +45,15 @@ type Tier struct {
 
 	regional
 	ruleSource
-	derived derivedCopies
-	options Options
-	local   *local
-	opened  lifecycle.Stack
-	offline lifecycle.Stack // background work of a command; closed before the stores
-	log     *slog.Logger
-	shared  *postgres.Store // the first database; nil for an embedded store
-	kafka   kafka.Config    // the log's configuration, set by openLog
+	backlogs backlogs.Waiter
+	derived  derivedCopies
+	options  Options
+	local    *local
+	opened   lifecycle.Stack
+	offline  lifecycle.Stack // background work of a command; closed before the stores
+	log      *slog.Logger
+	shared   *postgres.Store // the first database; nil for an embedded store
+	kafka    kafka.Config    // the log's configuration, set by openLog
 
 	dictionary *ids.Dictionary // nil without text ids
 	records    *near.Records

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/internal/topics"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
@@ -17,7 +18,7 @@ func (t *Tier) WarnUnapplied(ctx context.Context) {
 	topics.WarnLost(ctx, t.Config, t.shared, t.log)
 	if !t.Config.Needs().Log && t.onSQLite() {
 		topic, ends, endsErr := t.logEnds(ctx)
-		n, err := t.leftInLog(ctx, topic, ends)
+		n, err := t.backlogs.InLog(ctx, topic, ends)
 		if err := errors.Join(endsErr, err); err != nil {
 			t.log.Warn("cannot check whether the tier 3 log in the data folder has unapplied operations", "error", err)
 		} else if n > 0 {
@@ -26,7 +27,7 @@ func (t *Tier) WarnUnapplied(ctx context.Context) {
 		}
 	}
 	if !t.Config.Needs().Cache {
-		if n, err := leftInSpool(ctx, t.Config.Data); err != nil {
+		if n, err := backlogs.InSpool(ctx, t.Config.Data); err != nil {
 			t.log.Warn("cannot check whether the spool in the data folder has unapplied operations", "error", err)
 		} else if n > 0 {
 			t.log.Warn("acknowledged operations wait in the spool, and are missing at this tier; to apply them, stop and run `"+
@@ -40,7 +41,7 @@ func (t *Tier) Spooled(ctx context.Context) (int64, error) {
 	if t.Spool != nil {
 		return int64(t.Spool.Len()), nil
 	}
-	return leftInSpool(context.WithoutCancel(ctx), t.Config.Data) // a slow shutdown has used up its time
+	return backlogs.InSpool(context.WithoutCancel(ctx), t.Config.Data) // a slow shutdown has used up its time
 }
 
 // serveAt returns the command that serves the same likes at another tier.

@@ -1,0 +1,123 @@
+package backlogs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"likectl/migrate"
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/mirror"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+	"likectl/pkg/store/tables"
+	"likectl/pkg/usage"
+	"likectl/pkg/visibility"
+	"likectl/tiers/tier5"
+)
+
+// Acknowledged operations may not have reached this region's log or database yet: they wait in
+// the spool of another instance, or in another region.
+
+// AwaitUpstream waits until every instance has confirmed an empty spool, and the other regions' records have arrived.
+func (w *Waiter) AwaitUpstream(ctx context.Context) error { return awaitStages(ctx, w.upstream()...) }
+
+func (w *Waiter) upstream() []stage { return []stage{{allSpools, w.spooled}, w.unmirrored()} }
+
+const allSpools = "the operations in the spools of all instances"
+
+// reportedSpools returns a stage that trusts the size which each instance has last reported.
+func (w *Waiter) reportedSpools() stage {
+	return stage{allSpools, func(ctx context.Context, _ time.Time) (int64, error) { return w.spooled(ctx, time.Time{}) }}
+}
+
+// spooled counts the operations in the spools of all regions. A spool counts as empty only if its instance has sent a
+// heartbeat since the given time.
+func (w *Waiter) spooled(ctx context.Context, since time.Time) (int64, error) {
+	own, err := w.spooledIn(ctx, *w.Config, w.Stores.Databases[0], since)
+	others, peerErr := w.Peers.Sum(ctx, func(cfg config.Config, there *tier5.Stores) (int64, error) {
+		return w.spooledIn(ctx, cfg, there.Databases[0], since)
+	})
+	return own + others, errors.Join(err, peerErr)
+}
+
+func (w *Waiter) spooledIn(ctx context.Context, region config.Config, first store.CountLedger, since time.Time) (int64, error) {
+	here, err := InSpool(ctx, region.Data)
+	registry, shared := first.(migrate.Registry) // SQLite has no other instances
+	if !shared || err != nil {
+		return here, err
+	}
+	others, err := migrate.Spooled(ctx, registry, since, func(name string) bool { return w.SharesFolder(name, region) })
+	return here + others, err
+}
+
+// unmirrored returns a stage that waits for the records which the other regions have at its first poll.
+func (w *Waiter) unmirrored() stage {
+	deliveries := map[string]*mirror.Delivery{}
+	return stage{"the records that MirrorMaker has yet to deliver (see `likectl regions`)", func(ctx context.Context, _ time.Time) (int64, error) {
+		return w.Peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
+			if deliveries[there.Region] == nil {
+				from, err := w.Peers.LogOf(ctx, there)
+				if err != nil {
+					return 0, err
+				}
+				deliveries[there.Region] = &mirror.Delivery{Origin: there.Region, From: from, To: w.Stores.Log, Retention: w.Config.Kafka.Retention}
+			}
+			return deliveries[there.Region].Left(ctx)
+		})
+	}}
+}
+
+// closedEverywhere returns a stage that waits until all other regions reject writes to a merged user or item.
+func (w *Waiter) closedEverywhere(closed func(context.Context, *tier5.Stores) (bool, error)) stage {
+	return stage{"the regions that have yet to learn of the merge", func(ctx context.Context, _ time.Time) (int64, error) {
+		return w.Peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
+			if is, err := closed(ctx, there); !is {
+				return 1, err
+			}
+			return 0, nil
+		})
+	}}
+}
+
+// OfUser implements [tiers.Stores.Upstream].
+func (w *Waiter) OfUser(user likes.UserID) func(context.Context) (int64, error) {
+	announced := w.closedEverywhere(func(ctx context.Context, there *tier5.Stores) (bool, error) {
+		_, known, err := there.Databases[0].Erasure(ctx, user)
+		return known, err
+	})
+	all := &stages{append([]stage{announced, inFlight(w.Config.HTTP.RequestTimeout)}, w.upstream()...), time.Now()}
+	return func(ctx context.Context) (int64, error) {
+		left, err := all.await(ctx, 0)
+		if left == 0 && err != nil {
+			return 0, likes.Errorf(likes.ErrUnavailable, "%s", err.Error())
+		}
+		return left, nil
+	}
+}
+
+// DrainItem implements [itemmerge.Stores.Drain].
+func (w *Waiter) DrainItem(ctx context.Context, item likes.Item, settle time.Duration) error {
+	deleted := w.closedEverywhere(func(ctx context.Context, there *tier5.Stores) (bool, error) {
+		rows, err := there.CatalogTables().Get(ctx, tables.Items, []tables.Row{{N: [9]int64{int64(item.Type), int64(item.ID)}}})
+		return len(rows) > 0 && rows[0].N[tables.Items.Index("state")] == int64(visibility.Deleted), err
+	})
+	if err := awaitStages(ctx, deleted, inFlight(settle)); err != nil {
+		return err
+	}
+	return w.AwaitUpstream(ctx)
+}
+
+// CheckUpstream fails if a merge would wait for an instance or a region that is down.
+func (w *Waiter) CheckUpstream(ctx context.Context) error {
+	for _, s := range w.upstream() {
+		if _, err := s.left(ctx, time.Now()); retry.Temporary(err) || ctx.Err() != nil {
+			return cmp.Or(err, ctx.Err())
+		} else if err != nil {
+			return usage.Errorf("a merge needs every acknowledged operation, but %s", err.Error())
+		}
+	}
+	return nil
+}
