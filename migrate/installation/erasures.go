@@ -3,6 +3,7 @@ package installation
 import (
 	"context"
 
+	"likectl/migrate/internal/remains"
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
 	"likectl/pkg/likes"
@@ -12,11 +13,22 @@ import (
 
 // Receipts returns a registry of erasures that issues signed receipts. The secret must be loaded.
 func (t *Tier) Receipts(cfg config.Config) (*erase.Local, error) {
+	left := t.newRemains()
 	return erase.NewLocal(t.Erasures, erase.ReceiptConfig{
 		Secret: t.Secret, Store: string(t.Stores.Engine), LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
 		Cassandra: cfg.Needs().Registers && !cfg.Embedded, Regional: t.Config.Needs().Regions || t.Migration().Regional, Copies: allCopies{t},
-		Log: (&logLifetime{t: t}).get, Remains: t.migrationRemains,
+		Log: left.InLog, Remains: left.OfMigrations,
 	})
+}
+
+func (t *Tier) newRemains() *remains.Service {
+	return &remains.Service{
+		Config:       t.Config,
+		Side:         t.Side,
+		Peers:        &t.peers,
+		Migration:    t.Migration,
+		HasFolderLog: func() bool { return hasLog(t.Config.Data) },
+	}
 }
 
 // checkedErasures refuses to begin an erasure or a merge that this process could not complete.

@@ -1,10 +1,9 @@
-package installation
+package remains
 
 import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"likectl/pkg/config"
@@ -12,50 +11,42 @@ import (
 	"likectl/pkg/store/kafka"
 )
 
-// logLifetime finds out how long Kafka keeps an erased user's records. It asks the brokers, because kafka.retention
-// applies only when a topic is created.
-type logLifetime struct {
-	t *Tier
-
-	mu     sync.Mutex
-	last   erase.LogLifetime
-	readAt time.Time
-}
-
 // lifetimeTTL lets a series of receipts share one connection to the brokers.
 const lifetimeTTL = 10 * time.Second
 
-func (l *logLifetime) get(ctx context.Context) erase.LogLifetime {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if time.Since(l.readAt) > lifetimeTTL {
-		l.last = l.t.readLogLifetime(context.WithoutCancel(ctx)) // kafka.timeout bounds it
-		l.readAt = time.Now()
+// InLog returns how long Kafka keeps an erased user's records. It asks the brokers, because kafka.retention applies only
+// when a topic is created.
+func (s *Service) InLog(ctx context.Context) erase.LogLifetime {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.readAt) > lifetimeTTL {
+		s.lifetime = s.readLogLifetime(context.WithoutCancel(ctx)) // kafka.timeout bounds it
+		s.readAt = time.Now()
 	}
-	return l.last
+	return s.lifetime
 }
 
-func (t *Tier) readLogLifetime(ctx context.Context) (all erase.LogLifetime) {
-	if t.onSQLite() && hasLog(t.Config.Data) {
+func (s *Service) readLogLifetime(ctx context.Context) (all erase.LogLifetime) {
+	if s.Side.Embedded && s.HasFolderLog() {
 		all.Remains = "records with the user's numeric id in the data folder's log, until newer ones have filled their file"
 	}
-	if t.onSQLite() && len(t.Config.Kafka.Addrs) == 0 {
+	if s.Side.Embedded && len(s.Config.Kafka.Addrs) == 0 {
 		if all.Remains != "" {
-			all.AtMost = t.Config.Kafka.Retention
+			all.AtMost = s.Config.Kafka.Retention
 		}
 		return all
 	}
-	if len(t.topicsIn(t.Config)) == 0 {
+	if len(s.topicsIn(s.Config)) == 0 {
 		return all
 	}
-	t.addLifetime(ctx, &all, t.Config)
-	for _, peer := range t.Stores.Regions.Peers() {
-		cfg, err := t.peers.ConfigOf(peer.Name)
+	s.addLifetime(ctx, &all, s.Config)
+	for _, peer := range s.Peers.All() {
+		cfg, err := s.Peers.ConfigOf(peer.Name)
 		if err != nil {
 			addRemains(&all, unknownLifetime)
 			continue
 		}
-		t.addLifetime(ctx, &all, cfg)
+		s.addLifetime(ctx, &all, cfg)
 	}
 	return all
 }
@@ -63,8 +54,8 @@ func (t *Tier) readLogLifetime(ctx context.Context) (all erase.LogLifetime) {
 const unknownLifetime = "Kafka records with the user's numeric id, if a topic whose settings could not be read keeps them longer"
 
 // addLifetime extends all by the topics of one region.
-func (t *Tier) addLifetime(ctx context.Context, all *erase.LogLifetime, cfg config.Config) {
-	lifetime, err := kafka.Lifetime(ctx, cfg.Kafka.Store(), append(t.topicsIn(cfg), cfg.Kafka.DeadLetterTopic)...)
+func (s *Service) addLifetime(ctx context.Context, all *erase.LogLifetime, cfg config.Config) {
+	lifetime, err := kafka.Lifetime(ctx, cfg.Kafka.Store(), append(s.topicsIn(cfg), cfg.Kafka.DeadLetterTopic)...)
 	assumed := (&kafka.Inspection{Retention: cfg.Kafka.Retention}).Lifetime()
 	if lifetime == kafka.Forever {
 		lifetime = assumed
@@ -85,8 +76,8 @@ func addRemains(all *erase.LogLifetime, text string) {
 }
 
 // topicsIn returns the topics that may have the service's likes, including those that migrations have closed.
-func (t *Tier) topicsIn(cfg config.Config) []string {
-	r := t.Migration()
+func (s *Service) topicsIn(cfg config.Config) []string {
+	r := s.Migration()
 	topics := slices.Clone(r.Retired)
 	for _, side := range r.Route {
 		if side.Topic != "" && !side.Embedded {
