@@ -52,7 +52,7 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		o.Expect = nil
 	}
 	c := collect.Collector{Options: o, Names: t.Stores.SpreadRows(), Dictionary: ids.Config{Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide}}
-	c.Copies = allCopies{t}
+	c.Copies = t.derived
 	add := func(_ config.Config, region *tier5.Stores) (int64, error) {
 		for _, db := range region.Databases {
 			c.Databases = append(c.Databases, db)

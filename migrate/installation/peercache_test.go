@@ -32,7 +32,8 @@ func TestVerifySearchesAnotherRegionsRedis(t *testing.T) {
 	own := open("own")
 	own.Tier = new(tiers.Tier) // a search needs only the stores
 	own.addPeers()
-	there, err := own.peerCopies(ctx, &tier5.Peer{Name: "far", Open: func(context.Context) (*tier5.Stores, error) { return far.Region(), nil }})
+	own.watchCopies()
+	there, err := own.derived.InPeer(ctx, &tier5.Peer{Name: "far", Open: func(context.Context) (*tier5.Stores, error) { return far.Region(), nil }})
 	require.NoError(t, err)
 
 	cache := redis.NewClient(&redis.Options{Addr: server.Addr()})

@@ -9,6 +9,7 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
 	"likectl/migrate/internal/backlogs"
+	"likectl/migrate/internal/derived"
 	"likectl/migrate/internal/peers"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
@@ -46,7 +47,7 @@ type Tier struct {
 	regional
 	ruleSource
 	backlogs backlogs.Waiter
-	derived  derivedCopies
+	derived  *derived.Copies
 	options  Options
 	local    *local
 	opened   lifecycle.Stack

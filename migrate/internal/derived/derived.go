@@ -1,0 +1,123 @@
+// Package derived reaches the copies that package copies declares, in all regions and in both tiers of a migration.
+package derived
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+
+	"likectl/migrate"
+	"likectl/migrate/installation/profile"
+	"likectl/migrate/internal/copies"
+	"likectl/migrate/internal/peers"
+	"likectl/pkg/changes"
+	"likectl/pkg/erase"
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+)
+
+// Copies is the derived copies of a service, as one open tier reaches them.
+type Copies struct {
+	*profile.Databases
+	Side migrate.Side
+	// Serve is set in a server. Migrated is set if a migration record has chosen Side.
+	Serve, Migrated bool
+	Peers           *peers.Set
+	Redis           *Redis
+	Log             *slog.Logger
+
+	// Flush is [tiers.Tier.Flush]. AwaitLog waits until the log is applied.
+	Flush    func(context.Context) ([]int64, error)
+	AwaitLog func(context.Context) error
+	// NewFeed returns a change feed. FeedRuns reports whether this process runs the feed's jobs.
+	NewFeed  func() *changes.Feed
+	FeedRuns func() bool
+	// Migration returns the newest migration record.
+	Migration func() *migrate.Record
+	// Striped returns the copies of this process's tier that has an edge store, or nil.
+	Striped func() *Copies
+	// Embedded returns the copies of a region that runs in this process, or nil.
+	Embedded func(region string) *Copies
+
+	// feeds maps a region's name to its feed, which remembers the leases that it has seen.
+	feeds sync.Map
+	// prepared holds the users with unfinished erasures for whom [copies.Region.BeforeErase] has succeeded.
+	prepared sync.Map
+}
+
+// Erase implements [erase.Copies].
+func (d *Copies) Erase(ctx context.Context, user likes.UserID) error {
+	return d.inAllRegions(ctx, func(r *copies.Region) error { return r.Erase(ctx, user) })
+}
+
+// Search implements [erase.Copies].
+func (d *Copies) Search(ctx context.Context, user likes.UserID) error {
+	return d.inAllRegions(ctx, func(r *copies.Region) error { return r.Search(ctx, user) })
+}
+
+// WalkItems implements [collect.Copies].
+func (d *Copies) WalkItems(ctx context.Context, visit func(likes.ItemID)) error {
+	var one sync.Mutex
+	return d.inAllRegions(ctx, func(r *copies.Region) error {
+		one.Lock()
+		defer one.Unlock()
+		return r.WalkItems(ctx, visit)
+	})
+}
+
+// Collect implements [collect.Copies].
+func (d *Copies) Collect(ctx context.Context, counts []store.Key) error {
+	return d.inAllRegions(ctx, func(r *copies.Region) error { return r.Collect(ctx, counts) })
+}
+
+// inAllRegions calls f concurrently with the copies of each region.
+func (d *Copies) inAllRegions(ctx context.Context, f func(*copies.Region) error) error {
+	call := func(r *copies.Region, err error) error {
+		if err != nil {
+			return err
+		}
+		return f(r)
+	}
+	peers := d.Peers.All()
+	errs := make([]error, len(peers))
+	var all sync.WaitGroup
+	for i, p := range peers {
+		all.Go(func() {
+			if err := call(d.InPeer(ctx, p)); err != nil {
+				errs[i] = fmt.Errorf("region %s: %w", p.Name, err)
+			}
+		})
+	}
+	err := call(d.inOwnRegion(ctx))
+	all.Wait()
+	return errors.Join(errors.Join(errs...), err)
+}
+
+// Preparing returns a store that calls [copies.Region.BeforeErase] before this process takes its first step in an erasure.
+func (d *Copies) Preparing(s erase.Store) erase.Store { return preparedErasures{s, d} }
+
+type preparedErasures struct {
+	erase.Store
+	d *Copies
+}
+
+// StepErase implements [erase.Store].
+func (e preparedErasures) StepErase(ctx context.Context, user likes.UserID, limit int) (store.Erasure, error) {
+	if _, done := e.d.prepared.Load(user); !done {
+		own, err := e.d.inOwnRegion(ctx)
+		if err == nil {
+			err = own.BeforeErase(ctx, user)
+		}
+		if err != nil {
+			return store.Erasure{}, err
+		}
+		e.d.prepared.Store(user, true)
+	}
+	at, err := e.Store.StepErase(ctx, user, limit)
+	if !at.Finished.IsZero() {
+		e.d.prepared.Delete(user)
+	}
+	return at, err
+}
