@@ -111,7 +111,7 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 		err = t.CheckIDs(ctx, false)
 	}
 	if err == nil && o.Replica {
-		err = t.readReplicas(ctx, in)
+		err = in.readReplicas(ctx)
 	}
 	if err == nil && o.Erase {
 		t.offline.Push("erased users in the change feed", t.NewFeed().Settle)
