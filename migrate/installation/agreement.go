@@ -53,12 +53,12 @@ func (t *Tier) RulesDigest() string {
 
 // runningRules returns the distinct digests of the running API servers. It returns none if an instance does not report its
 // rules, or during a migration, whose sides may differ.
-func (t *Tier) runningRules(ctx context.Context) (digests []string, _ error) {
-	r, err := migrate.Load(ctx, t.Registry())
+func runningRules(ctx context.Context, registry migrate.Registry) (digests []string, _ error) {
+	r, err := migrate.Load(ctx, registry)
 	if err != nil || r.Active() {
 		return nil, err
 	}
-	all, err := migrate.MayReturn(ctx, t.Registry())
+	all, err := migrate.MayReturn(ctx, registry)
 	for _, m := range all {
 		if m.Alive() && m.Rules != noRules && !slices.Contains(digests, m.Rules) {
 			digests = append(digests, m.Rules)
@@ -81,7 +81,7 @@ func (t *Tier) RestoreRules(ctx context.Context) error {
 	if err != nil || writer == own {
 		return err
 	}
-	running, err := t.runningRules(ctx)
+	running, err := runningRules(ctx, t.shared)
 	if err != nil || !slices.Equal(running, []string{own}) {
 		return err
 	}
@@ -106,7 +106,7 @@ func (t *Tier) checkAgreement(ctx context.Context) error {
 	if t.onSQLite() {
 		return nil
 	}
-	running, err := t.runningRules(ctx)
+	running, err := runningRules(ctx, t.shared)
 	if err != nil || len(running) == 0 {
 		return err
 	}

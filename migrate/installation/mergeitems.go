@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
+	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore"
 	"likectl/tiers/tier5"
@@ -19,7 +20,7 @@ func (t *Tier) MergeItems(ctx context.Context, r itemmerge.Request) ([]itemmerge
 	if err := t.Stores.Regions.RequireHome("items are merged"); err != nil && !r.DryRun {
 		return nil, err
 	}
-	if err := t.checkSlotsSettled(r.From, r.Into); err != nil && !r.DryRun {
+	if err := checkSlotsSettled(t.Stores.Follow, r.From, r.Into); err != nil && !r.DryRun {
 		return nil, err
 	}
 	if !r.DryRun {
@@ -35,12 +36,12 @@ func (t *Tier) MergeItems(ctx context.Context, r itemmerge.Request) ([]itemmerge
 
 // checkSlotsSettled fails if an item's slot is being moved. Such a slot refuses writes that bypass the log, so a merge
 // would delete its source item and then stop halfway.
-func (t *Tier) checkSlotsSettled(items ...likes.Item) error {
-	if t.Stores.Follow == nil {
+func checkSlotsSettled(follower *slots.Follower, items ...likes.Item) error {
+	if follower == nil {
 		return nil
 	}
 	for _, item := range items {
-		if slot := shard.Slot(item); t.Stores.Follow.Map().States[slot] != store.SlotSettled {
+		if slot := shard.Slot(item); follower.Map().States[slot] != store.SlotSettled {
 			return likes.Errorf(likes.ErrInvalid, "slot %d holds one of the items and is being moved to another database; "+
 				"merge them when `likectl slots list` shows no move", slot)
 		}

@@ -3,6 +3,7 @@ package installation
 import (
 	"likectl/pkg/near"
 	"likectl/pkg/preload"
+	"likectl/pkg/store/postgres"
 	"likectl/pkg/visibility"
 )
 
@@ -28,13 +29,13 @@ func (t *Tier) Preloader(guard *visibility.Guard) *preload.Loader {
 	}
 	counts, _ := t.Service.(preload.Counts)
 	return preload.New(preload.Config{
-		Sources: sources, Home: t.Stores.HomeOf, Timeout: t.Config.HTTP.RequestTimeout, Journaled: t.journaled,
+		Sources: sources, Home: t.Stores.HomeOf, Timeout: t.Config.HTTP.RequestTimeout, Journaled: func() bool { return allJournaled(t.Postgres) },
 		Text: t.Codec.Text, Names: t.dictionary, Guard: guard, Counts: counts, Records: t.Records(),
 	})
 }
 
-func (t *Tier) journaled() bool {
-	for _, db := range t.Postgres {
+func allJournaled(all []*postgres.Store) bool {
+	for _, db := range all {
 		if !db.Journaled() {
 			return false
 		}
