@@ -20,9 +20,19 @@ const clockWarnEvery = time.Minute
 func (t *Tier) followClock(ctx context.Context, clk *clock.Clock, edges store.Edges, every time.Duration) *clock.Clock {
 	t.opened.Go(ctx, "clock", func(ctx context.Context) {
 		var said time.Time
-		clk.Follow(ctx, edges.Now, every, func(err error) {
+		warned := false
+		read := func(ctx context.Context) (time.Time, error) {
+			now, err := edges.Now(ctx)
+			if err == nil && warned {
+				warned = false
+				t.log.Info("the reference clock answers again")
+			}
+			return now, err
+		}
+		clk.Follow(ctx, read, every, func(err error) {
 			if now := time.Now(); now.Sub(said) >= clockWarnEvery {
 				said = now
+				warned = true
 				t.log.Warn("reference clock not read; the last known offset stays in use", "error", err)
 			}
 		})

@@ -2,10 +2,12 @@ package tiers
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore"
@@ -43,18 +45,26 @@ func (t *Tier) recoverMoves(ctx context.Context, leads func() bool) {
 	for _, db := range t.stores.Databases {
 		m.Databases = append(m.Databases, sqlstore.SharedOf(db))
 	}
-	t.opened.Go(ctx, "slot moves", func(ctx context.Context) {
-		for retry.Sleep(ctx, time.Second) == nil {
-			if !leads() {
-				continue
-			}
-			if found, err := m.Recover(ctx); found && err == nil {
-				t.log.Warn("a slot move was interrupted, and counting has resumed; `likectl slots list` shows whether the move is finished")
-			} else if found {
-				t.log.Warn("a slot move was interrupted, and its slots are not counted; will retry", "error", err)
-			}
+	step := func(ctx context.Context) error {
+		if !leads() {
+			return lifecycle.ErrSkipped
 		}
-	})
+		found, err := m.Recover(ctx)
+		if !found && errors.Is(err, likes.ErrOverloaded) { // the moving command is alive, and holds the lock
+			return nil
+		}
+		if found && err == nil {
+			t.log.Warn("a slot move was interrupted, and counting has resumed; `likectl slots list` shows whether the move is finished")
+		}
+		return err
+	}
+	job := lifecycle.Job{
+		Name:    "slot moves",
+		Warning: "slot moves cannot be recovered; if one was interrupted, its slots are not counted; will retry",
+		Log:     t.log,
+		Every:   time.Second,
+	}
+	t.opened.Go(ctx, job.Name, func(ctx context.Context) { job.Run(ctx, step) })
 }
 
 // instanceIDs returns the source of this instance's id.

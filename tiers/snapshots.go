@@ -2,9 +2,10 @@ package tiers
 
 import (
 	"context"
+	"errors"
 	"time"
 
-	"likectl/pkg/retry"
+	"likectl/pkg/lifecycle"
 )
 
 const pollSnapshotsEvery = 30 * time.Second
@@ -14,21 +15,26 @@ func (t *Tier) OldestSnapshot() time.Duration { return time.Duration(t.oldestSna
 
 // watchSnapshots polls in the background, so that a database that hangs does not delay the metrics.
 func (t *Tier) watchSnapshots(ctx context.Context) {
-	t.opened.Go(ctx, "oldest snapshot", func(ctx context.Context) {
-		for retry.Sleep(ctx, pollSnapshotsEvery) == nil {
-			t.oldestSnapshot.Store(int64(t.pollSnapshots(ctx)))
-		}
-	})
+	job := lifecycle.Job{
+		Name:    "oldest snapshot",
+		Warning: "likectl_oldest_snapshot_seconds leaves out a database that cannot be read",
+		Log:     t.log,
+		Every:   pollSnapshotsEvery,
+	}
+	t.opened.Go(ctx, job.Name, func(ctx context.Context) { job.Run(ctx, t.pollSnapshots) })
 }
 
-func (t *Tier) pollSnapshots(ctx context.Context) (oldest time.Duration) {
+func (t *Tier) pollSnapshots(ctx context.Context) (failed error) {
+	var oldest time.Duration
 	for n := range t.stores.Databases {
 		server := t.stores.abilitiesOf(n).Server
 		if server == nil {
 			continue
 		}
-		age, _ := server.OldestSnapshot(ctx) // the circuit breaker reports a database that is down
+		age, err := server.OldestSnapshot(ctx)
+		failed = errors.Join(failed, err)
 		oldest = max(oldest, age)
 	}
-	return oldest
+	t.oldestSnapshot.Store(int64(oldest))
+	return failed
 }

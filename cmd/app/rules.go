@@ -8,7 +8,7 @@ import (
 
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
-	"likectl/pkg/retry"
+	"likectl/pkg/lifecycle"
 )
 
 // rulesEvery is how often a worker compares its rules with the store's.
@@ -48,11 +48,13 @@ func (s *Server) settleRules(ctx context.Context) {
 
 // restoreRules undoes the rules of a server that has been withdrawn.
 func (s *Server) restoreRules(ctx context.Context) {
-	for retry.Sleep(ctx, restoreEvery) == nil {
-		if err := s.tier().RestoreRules(ctx); err != nil { // the tier reports database outages
-			s.log.Debug("the recorded rules were not checked", "error", err)
-		}
+	job := lifecycle.Job{
+		Name:    "recorded rules",
+		Warning: "the recorded rules are not checked, so commands may follow those of a withdrawn server",
+		Log:     s.log,
+		Every:   restoreEvery,
 	}
+	job.Run(ctx, func(ctx context.Context) error { return s.tier().RestoreRules(ctx) })
 }
 
 func (s *Server) recordRules(ctx context.Context) {
@@ -65,14 +67,21 @@ func (s *Server) recordRules(ctx context.Context) {
 // watchRules ends [Server.Serve] with [installation.ErrRulesChanged] when the server's rules are outdated. An API server
 // checks only once, since it may have started while the database was down.
 func (s *Server) watchRules(ctx context.Context) {
-	for retry.Sleep(ctx, rulesEvery) == nil {
+	job := lifecycle.Job{
+		Name:    "rules",
+		Warning: "the store's rules cannot be read; this instance keeps its own meanwhile",
+		Log:     s.log,
+		Every:   rulesEvery,
+	}
+	job.Run(ctx, func(ctx context.Context) error {
 		err := s.tier().CheckRules(ctx)
 		if errors.Is(err, installation.ErrRulesChanged) {
 			s.failed <- err
-			return
+			return lifecycle.ErrDone
 		}
 		if err == nil && s.cfg.Has(config.RoleAPI) {
-			return
+			return lifecycle.ErrDone
 		}
-	}
+		return err
+	})
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"likectl/migrate"
-	"likectl/pkg/retry"
+	"likectl/pkg/lifecycle"
 )
 
 // watchSpools exports the number of unknown spools, since an instance that has left cannot be scraped. It polls, so
@@ -15,11 +15,19 @@ func (s *Server) watchSpools(ctx context.Context) {
 	const every = 10 * time.Second
 	var count atomic.Int64
 	s.metrics.Gauge("likectl_unknown_spools", "Instances that went silent without reporting an empty spool.", func() float64 { return float64(count.Load()) })
-	s.opened.Go(ctx, "unknown spools", func(ctx context.Context) {
-		for wait := time.Duration(0); retry.Sleep(ctx, wait) == nil; wait = every {
-			if unknown, err := migrate.UnknownSpools(ctx, s.tier().Registry()); err == nil {
-				count.Store(int64(len(unknown)))
-			}
+	poll := func(ctx context.Context) error {
+		unknown, err := migrate.UnknownSpools(ctx, s.tier().Registry())
+		if err == nil {
+			count.Store(int64(len(unknown)))
 		}
-	})
+		return err
+	}
+	job := lifecycle.Job{
+		Name:    "unknown spools",
+		Warning: "the instances cannot be listed; likectl_unknown_spools keeps its last value",
+		Log:     s.log,
+		Every:   every,
+		AtOnce:  true,
+	}
+	s.opened.Go(ctx, job.Name, func(ctx context.Context) { job.Run(ctx, poll) })
 }

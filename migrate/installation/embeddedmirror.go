@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"likectl/migrate/internal/backlogs"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/mirror"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/backlog"
 )
@@ -60,14 +60,21 @@ func (e *embeddedRegions) mirror(ctx context.Context, t *Tier) error {
 	e.forwarders = append(e.forwarders, events)
 	e.mirrors.Go(ctx, "mirror of likes", events.Run)
 	e.mirrors.Go(ctx, "mirror of heartbeats", beats.Run)
-	e.mirrors.Go(ctx, "offsets of the mirror", func(ctx context.Context) {
-		// Save the offsets one round late, so that the targets have had time to write the copied records to disk.
-		for text := saved; retry.Sleep(ctx, 5*time.Second) == nil; {
-			_ = notes.SetNote(ctx, mirrorNote, text) // if this fails, the previously saved offsets are still safe to use
-			now, _ := json.Marshal(mirrorOffsets{targets, events.Offsets(), beats.Offsets()})
-			text = string(now)
-		}
-	})
+	// Save the offsets one round late, so that the targets have had time to write the copied records to disk.
+	previous := saved
+	save := func(ctx context.Context) error {
+		err := notes.SetNote(ctx, mirrorNote, previous)
+		now, _ := json.Marshal(mirrorOffsets{targets, events.Offsets(), beats.Offsets()})
+		previous = string(now)
+		return err
+	}
+	job := lifecycle.Job{
+		Name:    "offsets of the mirror",
+		Warning: "the mirror's offsets are not saved; nothing is lost, but a restart copies more records again",
+		Log:     t.log,
+		Every:   5 * time.Second,
+	}
+	e.mirrors.Go(ctx, job.Name, func(ctx context.Context) { job.Run(ctx, save) })
 	return nil
 }
 

@@ -2,12 +2,14 @@ package installation
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"likectl/pkg/config"
 	"likectl/pkg/itemmerge"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
@@ -71,18 +73,28 @@ func (t *Tier) MergeTargets(ctx context.Context, items []likes.Item) (targets ma
 
 // ResumeItemMerges finishes interrupted merges, in case nobody reruns the command.
 func (t *Tier) ResumeItemMerges(ctx context.Context) {
-	for t.Stores.Regions.IsHome() {
-		merges, err := t.ItemMerges().Records.Unfinished(ctx)
+	job := lifecycle.Job{
+		Name:    "item merges",
+		Warning: "interrupted merges of items cannot be resumed; retrying",
+		Log:     t.log,
+		Every:   10 * time.Second,
+		AtOnce:  true,
+	}
+	job.Run(ctx, func(ctx context.Context) error {
+		if !t.Stores.Regions.IsHome() {
+			return lifecycle.ErrDone
+		}
+		merges, failed := t.ItemMerges().Records.Unfinished(ctx)
 		for _, r := range merges {
-			if _, failed := t.MergeItems(ctx, r); failed != nil && ctx.Err() == nil {
-				t.log.Warn("an interrupted merge of items is still unfinished; retrying", "from", r.From, "into", r.Into, "error", failed)
-				err = failed
+			if _, err := t.MergeItems(ctx, r); err != nil {
+				failed = errors.Join(failed, fmt.Errorf("merge %v into %v: %w", r.From, r.Into, err))
 			}
 		}
-		if err == nil || retry.Sleep(ctx, 10*time.Second) != nil {
-			return
+		if failed != nil {
+			return failed
 		}
-	}
+		return lifecycle.ErrDone
+	})
 }
 
 // setTotalEverywhere sets a starting total (an imported count) in every region. Such totals bypass the log, so the mirror
