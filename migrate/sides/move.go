@@ -2,9 +2,11 @@ package sides
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"likectl/migrate"
+	"likectl/migrate/internal/storecheck"
 	"likectl/migrate/regionsync"
 	"likectl/pkg/config"
 	"likectl/pkg/store/cassandra"
@@ -83,6 +85,10 @@ func (t *Tier) dropEdges(ctx context.Context, own config.Config, r *migrate.Reco
 		cfg, err := Config(own, r, side)
 		if err != nil {
 			return err
+		}
+		// A copy of the database has its original's migration record, whose file names the original's keyspace.
+		if err := storecheck.RequireSameDatabase(ctx, t.Postgres[0], t.Config, cfg, side); err != nil {
+			return fmt.Errorf("keyspace %s is not emptied: %w", cfg.Cassandra.Keyspace, err)
 		}
 		c, err := cfg.CassandraStore()
 		if err == nil {
