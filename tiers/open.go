@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
+	"likectl/pkg/writepath"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/tier5"
 )
@@ -138,6 +139,7 @@ func (t *Tier) startService(ctx context.Context, o Options) error {
 	if err := t.WhenAnswered(ctx, checkPlacement); err != nil {
 		return err
 	}
+	o.Hooks.Forgot = writepath.LogForgetting(ctx, t.log, o.Hooks.Forgot)
 	tier := t.cfg.Tier
 	if !o.Serve && (tier == 2 || tier == 3) {
 		// CLI commands write directly to the databases, and therefore work while Redis or Kafka is down. The servers learn

@@ -37,6 +37,7 @@ func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
 	cfg, t := s.Tier.Config, s.Tier
 	s.followJournal(ctx)
 	v := visibility.Config{Registered: cfg.Items.Registered, Cache: cfg.Visibility.Cache, MaxEntries: cfg.Visibility.MaxEntries, Stale: cfg.Visibility.Stale}
+	v.Log = s.log
 	if cfg.Visibility.Authorizer.URL != "" {
 		authorizer, err := s.openAuthorizer(ctx, cfg.Visibility.Authorizer)
 		if err != nil {

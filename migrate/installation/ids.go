@@ -52,7 +52,7 @@ func (t *Tier) openIDs(context.Context) error {
 	}
 	own := guardedNames{sqlstore.JoinedOf(t.Stores.All), t}
 	// No user has id 0, so its hash can serve as a secret that is the same in every copy of the store.
-	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide, Journal: t.Journal}
+	c := ids.Config{Store: own, Copy: own, Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide, Journal: t.Journal, Log: t.log}
 	c.Entries, c.Records = max(t.Config.Near.Items(), minNames), t.Records()
 	if t.Config.Needs().Cache {
 		c.Absent = min(t.Config.Near.Fresh, t.Config.Visibility.Cache)

@@ -3,6 +3,7 @@ package installation
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"time"
 
 	"likectl/migrate/internal/peers"
@@ -17,12 +18,19 @@ import (
 // addPeers registers the other regions at tier 5, without connecting to them.
 func (t *Tier) addPeers() {
 	t.opened.Push("other regions", func(ctx context.Context) error { return t.peers.Close(ctx, t.log) })
+	var log *slog.Logger // a command reports its errors itself
+	if t.options.Serve {
+		log = t.log
+	}
 	t.Stores.Regions = tier5.NewRegions(t.Region(), t.Config.RegionNames(), func(name string) *tier5.Peer {
 		if t.Config.Embedded {
 			return &tier5.Peer{Name: name, Open: func(ctx context.Context) (*tier5.Stores, error) { return t.embeddedPeer(ctx, name) }}
 		}
-		return t.peers.Add(name, t.openJoined)
+		peer := t.peers.Add(name, t.openJoined)
+		peer.Log = log
+		return peer
 	})
+	t.Stores.Regions.Log = log
 }
 
 // embeddedPeer returns the stores of another region in this process. In a server, it waits while the regions are starting.

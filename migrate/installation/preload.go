@@ -30,7 +30,7 @@ func (t *Tier) Preloader(guard *visibility.Guard) *preload.Loader {
 	counts, _ := t.Service.(preload.Counts)
 	return preload.New(preload.Config{
 		Sources: sources, Home: t.Stores.HomeOf, Timeout: t.Config.HTTP.RequestTimeout, Journaled: func() bool { return allJournaled(t.Postgres) },
-		Text: t.Codec.Text, Names: t.dictionary, Guard: guard, Counts: counts, Records: t.Records(),
+		Text: t.Codec.Text, Names: t.dictionary, Guard: guard, Counts: counts, Records: t.Records(), Log: t.log,
 	})
 }
 
