@@ -218,6 +218,7 @@ func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks lo
 	for i := range b.Clusters {
 		b.Clusters[i].Database = roleDatabase{b.Clusters[i].Database, &t.role}
 	}
+	hooks = t.withJobLogs(ctx, hooks)
 	host, _ := os.Hostname() // the host name is only for display
 	t.member = fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:6])
 	a, err := logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // the aggregator runs until Close

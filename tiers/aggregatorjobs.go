@@ -1,0 +1,50 @@
+package tiers
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"likectl/pkg/lifecycle"
+	"likectl/tiers/internal/logtier"
+)
+
+// withJobLogs makes the aggregator's periodic jobs log their first failure and their recovery. It leaves heartbeats
+// to the cache's circuit breaker, because single ones often time out on a busy machine.
+func (t *Tier) withJobLogs(ctx context.Context, next logtier.AggregatorHooks) logtier.AggregatorHooks {
+	leases := t.jobPerDatabase(ctx, "leases of partitions", "leases of partitions were not renewed; retrying")
+	repairs := t.jobPerDatabase(ctx, "cache repair", "outdated cache entries were not repaired; retrying")
+	h := next
+	h.Leased = func(database, shares int, err error) {
+		leases(database, err)
+		if next.Leased != nil {
+			next.Leased(database, shares, err)
+		}
+	}
+	h.Drained = func(database, rows int, took time.Duration, err error) {
+		repairs(database, err)
+		if next.Drained != nil {
+			next.Drained(database, rows, took, err)
+		}
+	}
+	return h
+}
+
+// jobPerDatabase returns a function that reports a step's result. It is safe for concurrent use.
+func (t *Tier) jobPerDatabase(ctx context.Context, name, warning string) func(database int, err error) {
+	ctx = context.WithoutCancel(ctx) // the aggregator outlives ctx
+	var mu sync.Mutex
+	jobs := map[int]*lifecycle.Job{}
+	return func(database int, err error) {
+		if errors.Is(err, context.Canceled) { // the aggregator is closing
+			return
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if jobs[database] == nil {
+			jobs[database] = &lifecycle.Job{Name: name, Warning: warning, Log: t.log.With("database", database)}
+		}
+		jobs[database].Report(ctx, err)
+	}
+}
