@@ -113,6 +113,10 @@ lint: linter format-check ## run golangci-lint with .golangci.yml, and check imp
 exported: ## accept the names that pkg, tiers and migrate export now
 	go run ./testcontainers/structure -record
 
+.PHONY: reference
+reference: ## write docs/reference from the commands, keys, routes and metrics in the code
+	go test ./cmd/root -run TestTheReferenceIsCurrent -update
+
 .PHONY: format
 format: linter ## rewrite the code the way `lint` wants it
 	$(LINT) fmt
