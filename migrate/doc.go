@@ -34,4 +34,15 @@
 //   - A tier is closed only after every write that it has acknowledged has reached the other tier.
 //   - The database accepts writes only from the tiers that [Record.Fence] lists. A process that has missed a step, or
 //     does not know about migrations, therefore cannot write as a tier that no longer serves.
+//
+// # Copying
+//
+// Up to 64 instances share the work. Copies and comparisons are divided into ranges, each of which saves a checkpoint
+// about once a second. A cutover reuses a successful verification for as long as that verification took.
+//
+// Between SQLite and Postgres, triggers record the changed rows (package copier). For the switch, the server holds new
+// requests while it copies the last changes. If that takes more than 100 ms, it lets them through and tries again.
+//
+// Between tiers 3 and 4, each tier's log is relayed to the other, and a backfill adds the older edges. If a route is
+// rolled back after it has completed that move, it returns to the old topic, copies the edges back and verifies them.
 package migrate

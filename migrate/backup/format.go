@@ -1,5 +1,3 @@
-// Package backup writes everything that a store holds into one file, and restores it into an
-// empty store of any tier. docs/backup.md describes the file.
 package backup
 
 import (

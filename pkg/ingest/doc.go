@@ -2,8 +2,8 @@
 // time.
 //
 // One reader serves every input. It detects compression, encoding, format (delimited text, JSON or Parquet), separator
-// and header from the content, matches columns with fields, and rejects ambiguous input. docs/import-export.md lists
-// the fields and the spellings that it accepts.
+// and header from the content, matches columns with fields, and rejects ambiguous input. docs/import.md lists
+// the fields and formats.
 //
 // # Which row wins
 //
@@ -16,4 +16,21 @@
 // the import puts a tie-breaking number, the rank, in the low 12 bits of the clock (see ranks). In a write from the
 // API, these bits hold the instance id. The ranks depend only on the file, so rows may be applied in any order and
 // any number of times. This lets an import sort the rows to suit the store's indexes (see [Config.Run]).
+//
+// Times are compared to the microsecond, or to the millisecond before 20 January 2020. A like without a time is stored
+// with a placeholder inside the first second of 2020, so a real time strictly inside that second also counts as
+// unknown. Of two votes in a group with the same time, the counter with the higher id stays.
+//
+// # Dialects
+//
+//   - Delimited text may have quoted values over several lines, up to 30 title lines, # comments, blank rows, a row of
+//     dashes and a repeated header. A second header with other columns is refused.
+//   - An empty value, \N, NULL, None, NaN, NaT and NA are missing values. A zero date is 0000-00-00, or midnight UTC on
+//     0001-01-01 or 1970-01-01.
+//   - An integer id may be written as 12.0, with up to 15 digits. 1.23E+17 and "1,234" are refused.
+//   - JSON may have comment lines, and MongoDB's $oid, $date and $numberLong. In CSV, an unquoted ObjectId(…) is read
+//     as its hex digits.
+//   - A Unix time must lie between 1990 and 2091, unless the format is given. The order of day and month comes from
+//     another date of the input, which in a pipe or a query must come first.
+//   - A local time in the hour that repeats when daylight saving time ends may get either offset.
 package ingest

@@ -39,4 +39,11 @@
 // Before the target database serves any read, it has everything that the frozen source database has counted. Counts
 // therefore do not go back when an instance switches to the target. The target also gets a higher epoch than the
 // source, so that cached counts from the source never look newer.
+//
+// # Cost
+//
+// A move scans both databases four times, however few slots it moves. The freeze depends only on the traffic, because
+// triggers list the written counters in the unlogged table likectl_moving. A crash of a database loses that list, and
+// the move then fails before the switch. If the command is killed, the triggers stay until the move is resumed, aborted
+// or cleaned up.
 package slots

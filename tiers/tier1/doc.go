@@ -1,5 +1,5 @@
 // Package tier1 uses a single database. The edge table's primary key makes a
-// user count once, and transactions keep counts exact. See docs/tier-1.md for
+// user count once, and transactions keep counts exact. See docs/tiers.md for
 // settings and failures.
 //
 // # Design
@@ -48,4 +48,10 @@
 // Reading an edge's old state in a CTE would use the statement's snapshot, so
 // two concurrent first likes by one user would both count. The column "was"
 // instead captures the old state under the row lock.
+//
+// # Memory on SQLite
+//
+// The store keeps up to 64 MiB of counts and 32 MiB of users' reactions, and SQLite up to 64 MiB of pages for writes.
+// All three shrink under a memory limit. A user with more than 32 edges, including unlikes, costs one query for each
+// feed.
 package tier1

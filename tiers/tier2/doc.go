@@ -1,6 +1,6 @@
 // Package tier2 puts a shared Redis cache in front of one database. Postgres
 // remains the source of truth, and a value served from Redis is at most two
-// seconds old, even under failures. docs/tier-2.md describes outages.
+// seconds old, even under failures. docs/operations.md describes outages.
 //
 // # Problem
 //
@@ -89,4 +89,19 @@
 //     older operation then wins.
 //   - Trusting an unconfirmed lease, or taking it during the commit: both break
 //     R2.
+//
+// # Feeds
+//
+// Each instance keeps an item's text id, visibility and counts in one record (package near). A feed of five items or
+// more adds an item to Redis only once it changes or has been read 16 times. While Postgres is down, a rarely read item
+// is therefore known only to the instances that have read it.
+//
+// An instance keeps counts only for near.fresh, and reads them through Redis, in these cases:
+//
+//   - More than 32,768 counts change between two polls, or one process changes 131,072 in a second.
+//   - Redis was first used, restarted or failed over in the last six seconds.
+//   - A migration is running, or near.fresh is below a second.
+//
+// A user's first feed stores all of that user's reactions in one Redis entry (package usersets). The database answers
+// instead for users with 25,000 edges or more, and during a migration. A membership from Redis has no LikedAt.
 package tier2

@@ -2,5 +2,5 @@
 // has it, and aggregators apply edges, counts and offsets in one transaction per window.
 //
 // The implementation is in tiers/internal/logtier, which also documents the protocol. At this tier, each database
-// stores its own edges. docs/tier-3.md describes the effects of losing each backend.
+// stores its own edges. docs/operations.md describes the effects of losing each backend.
 package tier3

@@ -9,5 +9,6 @@
 //	hotitems     promotes busy counters to a row and a cache entry for each stripe
 //
 // The API never writes Cassandra: it appends to the log, as at tier 3, and aggregators do the rest.
-// docs/tier-4.md says what the loss of each backend costs. This package holds the tier's tests.
+// A first like costs Cassandra two writes and no read. An unlike or a repeated like also costs three reads.
+// docs/operations.md says what the loss of each backend costs. This package holds the tier's tests.
 package tier4

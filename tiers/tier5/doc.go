@@ -24,4 +24,19 @@
 //
 // A network partition between regions loses nothing unless it outlasts the log's retention. A region
 // that is lost for good takes with it the likes that no other region had received.
+//
+// # Promotions
+//
+// In each region, triggers note the keys of changed catalog rows and of new erasures in the table likectl_recent_keys.
+// A key is dropped about a minute after all regions have the change, so the table grows while a region is unreachable.
+// A promotion compares only those rows. It compares all rows if the keys may be incomplete:
+//
+//   - A region or database has kept keys for less than a minute, or another region lags behind that time.
+//   - No aggregator has kept them for a day, or a trigger was disabled.
+//   - The clocks of the databases differ by more than 30 s.
+//   - Two regions have not followed the same home region.
+//   - The service is embedded.
+//
+// Older differences are found in the background. About once an hour, each region compares its whole catalog with the
+// home region's, and carries out the erasures that were finished without it.
 package tier5

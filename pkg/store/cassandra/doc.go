@@ -9,4 +9,16 @@
 // An unlike does not delete the row. Cassandra eventually forgets a deletion, and an old like could then come back.
 //
 // The package uses only CQL that ScyllaDB also supports.
+//
+// # Tables
+//
+//	table        partition key                     clustering                 used for
+//	item_likes   counter, item type, item, stripe  user                       counting, likers, reconcile, export
+//	user_likes   user                              counter, item type, item   has_liked, a user's likes, erasure
+//	item_latest  as item_likes                     time, user (descending)    order=latest, with lists.latest_likers
+//
+// The cell is the column state. It has 9 bytes: the flag, and the time in microseconds since 1970.
+//
+// Up to ten small partitions that one node holds share a read or an unlogged batch, which stays below Cassandra's
+// default warning thresholds.
 package cassandra

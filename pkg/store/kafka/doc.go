@@ -30,4 +30,12 @@
 //
 // A lagging reader sends its own fetch, without waiting. Record batches are decoded one at a time, which limits a
 // reader's memory to a few times its fetch. These fetches shrink when many readers lag; see budget.go.
+//
+// # Records and failures
+//
+// A record's key is TYPE:ID of its item, and the header likectl-store of each batch names the store. A dead letter
+// keeps its key and value, and gets headers with the reason and its original topic, partition and offset.
+//
+// With acks=all, an append also waits for followers. A dead broker therefore fails the appends to every partition that
+// it leads or follows, until Kafka drops it. A fetch quota delays only the readers.
 package kafka

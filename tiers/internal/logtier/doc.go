@@ -66,4 +66,16 @@
 //
 // A crash of an instance or aggregator loses nothing. If a database loses data, the data is restored from the log unless
 // the records have expired. Losing the log loses the operations that were acknowledged but not yet applied.
+//
+// # Batching
+//
+// Under load, an aggregator starts a transaction in each lane at most every 100 ms, so that each holds more likes.
+// Likes that the instance found to be new are inserted without a check. If one exists after all, or its user has been
+// erased, the transaction fails and is repeated with the check.
+//
+// # Timestamps in the future
+//
+// An import can give an edge a timestamp in the future, and the next operation is stamped just after it. If that is
+// more than 2 s ahead, the response waits up to 2 s for the aggregator. It then reports ErrUncertain, and the operation
+// is still applied. Timestamps end in the year 2091.
 package logtier
