@@ -34,7 +34,7 @@ metrics:
   # Address that serves only /metrics, /healthz and /readyz, such as ":9464". Empty: none.
   listen: ""
 
-# integer, or text of up to 512 bytes. Fixed once the store has data; see docs/ids.md.
+# integer, or text of up to 512 bytes. Fixed once the store has data; see docs/data.md.
 ids:
   users: integer
   items: integer
@@ -43,7 +43,7 @@ ids:
   # Treat a UUID in upper and in lower case as one id.
   lowercase_uuids: false
 
-# Counters besides likes, saves, views and shares; see docs/counters.md. A set counts each
+# Counters besides likes, saves, views and shares; see docs/data.md. A set counts each
 # user once, a tally each event. Ids are 5 to 63. Never renumber.
 counters: {}
 # counters:
@@ -367,7 +367,7 @@ visibility:
   # replica that receives nothing, at every tier.
   # stale: 5m
   # A service of yours that decides instead of likectl's own tables; see
-  # docs/visibility.md. While it is down, requests get 503.
+  # docs/access.md. While it is down, requests get 503.
   authorizer:
     # https, or http on this machine. Empty: none.
     url: ""

@@ -1,5 +1,5 @@
 # Tier 4: tier 3 with the edges in Cassandra, a Bloom filter before it, and hot counters that
-# shard themselves. docs/tier-4.md explains it.
+# shard themselves. docs/scaling.md explains it.
 #
 #   likectl schema up -c configs/tier4.yaml
 #   likectl doctor -c configs/tier4.yaml

@@ -1,5 +1,5 @@
 # Tier 5: several active regions, each a whole tier 4, connected by MirrorMaker 2.
-# docs/tier-5.md explains it. All regions use this one file and the same secret.
+# docs/regions.md explains it. All regions use this one file and the same secret.
 #
 #   likectl schema up -c configs/tier5.yaml --region us-west      # and in each other region
 #   likectl serve -c configs/tier5.yaml --region us-west

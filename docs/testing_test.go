@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// In testing.md, a test's name follows that of its folder.
+// In the guide to the suites, a test's name follows that of its folder.
 func TestTheTestsOfTheGuaranteesExist(t *testing.T) {
-	page, err := os.ReadFile("testing.md")
+	page, err := os.ReadFile("../testcontainers/README.md")
 	require.NoError(t, err)
 	folder, found := "", 0
 	for _, m := range regexp.MustCompile("`(\\w+/[\\w/]+|Test\\w+)`").FindAllStringSubmatch(string(page), -1) {

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Follows docs/climb.md: its blocks take one Compose project from tier 1 to 4 under traffic, and fail for a failed request
+# Follows configs/deploy/climb.md: its blocks take one Compose project from tier 1 to 4 under traffic, and fail for a failed request
 # or a wrong count. This script also checks the time that `migrate status` estimates during the move from 3 to 4.
 #   climb.sh [BINARY]        with a binary, the image is made of it instead of the sources
 # Only the names of the images and of the project, and the port, differ from what a user runs.
@@ -37,8 +37,8 @@ image_of_binary() {
 copy_project() {
   local file
   mkdir -p "$work"/{bin,configs/deploy}
-  ln -s "$PWD/docs" "$PWD/testcontainers" "$work"
-  cp configs/deploy/haproxy.cfg "$work/configs/deploy"
+  ln -s "$PWD/testcontainers" "$work"
+  cp configs/deploy/{haproxy.cfg,climb.md} "$work/configs/deploy"
   for file in configs/deploy/compose.*.yaml; do
     sed "s|image: likectl$|image: $image|" "$file" | testcontainers/images/substitute.sh >"$work/$file"
   done
@@ -81,6 +81,6 @@ copy_project
 watch_estimates >"$work/estimates" &
 watcher=$!
 mkdir -p .cache
-LIKECTL_PORT=28081 MARK='tested at night' PAGE_SECONDS=1500 PAGE_LOG=$PWD/.cache/climb.log "$work/testcontainers/readme.sh" docs/climb.md </dev/null
+LIKECTL_PORT=28081 MARK='tested at night' PAGE_SECONDS=1500 PAGE_LOG=$PWD/.cache/climb.log "$work/testcontainers/readme.sh" configs/deploy/climb.md </dev/null
 check_estimates
 echo "     $(grep -c ^visitor "$work/climb/likes.csv") visitors' likes stayed; the page's output is in .cache/climb.log"

@@ -14,7 +14,7 @@ make -s -C clone dist ${PLATFORMS:+"PLATFORMS=$PLATFORMS"}
 clone/dist/likectl_*_linux_"$(dpkg --print-architecture)" version | grep "revision $commit,"
 
 test -s prefix/share/man/man1/likectl-serve.1
-test -s prefix/share/doc/likectl/docs/tour.md
+test -s prefix/share/doc/likectl/docs/start.md
 grep -rhoE '[^ ]*configs/tier[0-9]\.yaml' prefix/share/man | sort -u | xargs ls
 (
   PATH=$work/prefix/bin:$PATH

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "rewrite the plans in docs/capacity.md")
+var update = flag.Bool("update", false, "rewrite the plans in docs/bench.md and README.md")
 
 var large = Machine{Cores: 64, Memory: 256e9, Disk: 4e12}
 
@@ -103,12 +103,8 @@ func largePlans() string {
 	t.machines("Cassandra nodes", cassandra)
 	t.machines("MirrorMaker machines", mirrorMaker)
 	t.row("Redis masters", func(p *Plan) any { return masters(p.of(redis)) })
-	t.row("Masters of a [Redis for the filters](tier-4.md#a-redis-for-the-filters)", func(p *Plan) any { return masters(p.of(FilterRedis)) })
+	t.row("Masters of a [Redis for the filters](../../docs/scaling.md#bloom-filters)", func(p *Plan) any { return masters(p.of(FilterRedis)) })
 	t.jobs()
-	t.row("A common rule of thumb, which counts no reads", func(p *Plan) any {
-		r := References[p.Tier-1]
-		return r.Servers + " servers; " + r.Backends
-	})
 	return t.text
 }
 
@@ -157,10 +153,15 @@ func inWords(n float64) string {
 }
 
 func TestTheManualHasTheCurrentPlans(t *testing.T) {
-	const path = "../../docs/capacity.md"
+	requireTables(t, "../../docs/bench.md", commonPlans())
+	requireTables(t, "README.md", largePlans(), limitsOfOneService())
+}
+
+func requireTables(t *testing.T, path string, tables ...string) {
+	t.Helper()
 	page, err := os.ReadFile(path)
 	require.NoError(t, err)
-	for _, want := range []string{commonPlans(), largePlans(), limitsOfOneService()} {
+	for _, want := range tables {
 		title := strings.Split(want, "|")[1]
 		found := regexp.MustCompile(`\n\|` + title + `\|.*\n\|---.*\n(\|.*\n)*`)
 		if *update {

@@ -17,7 +17,7 @@ func TestTheOverviewIsTheReadmesTable(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, overview, 1+tiers.Built)
 	for _, row := range overview[1:] {
-		require.Contains(t, string(readme), fmt.Sprintf("| [%s](docs/tier-%[1]s.md) | %s |\n", row[0], strings.Join(row[1:], " | ")))
+		require.Contains(t, string(readme), fmt.Sprintf("| [%s](%s#tier-%s) | %s |\n", row[0], "docs/tiers.md", row[0], strings.Join(row[1:], " | ")))
 	}
 }
 

@@ -1,5 +1,5 @@
 # One service that grows from tier 1 to tier 4: three likectl behind a load balancer, and a Postgres.
-# Redis, Kafka and Cassandra start when you name them. docs/climb.md has all commands.
+# Redis, Kafka and Cassandra start when you name them. configs/deploy/climb.md has all commands.
 #
 #   export COMPOSE_FILE=configs/deploy/compose.climb.yaml CLIMB=$PWD/climb   # the folder with tier1.yaml
 #   export POSTGRES_PASSWORD=... LIKECTL_SECRET=...

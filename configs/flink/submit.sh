@@ -1,5 +1,5 @@
 #!/bin/bash
-# Submits the job that writes one region's counts to the global counter store; see docs/tier-5.md.
+# Submits the job that writes one region's counts to the global counter store; see configs/flink/README.md.
 # It needs a JDK. FLINK_HOME/lib has the connectors here and on the cluster, and FLINK_HOME/conf names the cluster.
 # FLINK_STATE is the checkpoint or savepoint to continue from, or none.
 set -euo pipefail

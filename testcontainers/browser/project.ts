@@ -20,7 +20,7 @@ export class Project {
     this.env.PATH = `${packages}/.bin:${process.env.PATH}`;
     this.write("package.json", `{"type": "module"}`);
     this.write("likectl.yaml", this.run(binary, "config", "init", "--short"));
-    const manual = readFileSync(`${root}docs/frameworks.md`, "utf8");
+    const manual = ["browser", "backend"].map((page) => readFileSync(`${root}docs/${page}.md`, "utf8")).join("\n");
     for (const [, name = "", text = ""] of manual.matchAll(/^```\w+\n(?:#|\/\/|<!--) (\S+).*?\n(.*?)^```/gms)) {
       this.write(name, text);
     }

@@ -1,2 +1,2 @@
-# Start with `likectl serve -c FILE`. `likectl config init` prints every key.
+# Start with `likectl serve -c FILE`. docs/reference/keys.md lists every key.
 embedded: true # SQLite. For Postgres, write postgres: {dsn: "postgres://..."} instead

@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains the chart. examples/ has values for each tier.
+# configs/deploy/helm/README.md explains the chart. examples/ has values for each tier.
 
 # Build it from configs/deploy/Dockerfile, and push it to your registry. Required.
 image: ""
