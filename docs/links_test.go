@@ -20,36 +20,54 @@ var (
 	link        = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading     = regexp.MustCompile(`(?m)^#+ +(.*)$`)
 	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
-	mention     = regexp.MustCompile(`(?:^|[\s("])(docs/[\w-]+\.md(?:#[\w-]+)?)`)
+	mention     = regexp.MustCompile(`\b((?:docs|configs|benchmarks)/[\w/-]+\.md(?:#[\w-]+)?)`)
 )
 
-func TestRelativeLinksResolve(t *testing.T) {
-	checked := 0
+// Messages, help texts, alerts, comments and configuration files send readers to pages too.
+func TestLinksAndNamedPagesExist(t *testing.T) {
+	var links, mentions int
 	for _, file := range files(t, "*.md") {
-		for _, m := range link.FindAllStringSubmatch(inlineCode.ReplaceAllString(prose(t, file), ""), -1) {
-			target := m[1]
-			switch {
-			case strings.Contains(target, ":"):
-				continue
-			case strings.HasPrefix(target, "#"):
-				target = file + target
-			default:
-				target = path.Join(path.Dir(file), target)
-			}
+		for _, target := range linkTargets(t, file) {
 			requireTarget(t, file, target)
-			checked++
+			links++
 		}
 	}
-	require.NotZero(t, checked)
+	for _, file := range files(t, "*.md", "*.go", "*.y*ml", "*.sh", "*.json", "*.[jt]s", "*.html", "*.sql", "*.tpl", "*.txt*", "*.service", "Makefile") {
+		text := read(t, file)
+		if !strings.Contains(text, ".md") {
+			continue
+		}
+		for _, m := range mention.FindAllStringSubmatch(text, -1) {
+			requireTarget(t, file, m[1])
+			mentions++
+		}
+	}
+	require.NotZero(t, links)
+	require.NotZero(t, mentions)
 }
 
-// Error messages, comments and configuration files send readers to pages too.
-func TestPagesMentionedInCodeExist(t *testing.T) {
-	for _, file := range files(t, "*.go", "*.y*ml", "*.sh") {
-		for _, m := range mention.FindAllStringSubmatch(read(t, file), -1) {
-			requireTarget(t, file, m[1])
+func TestTheReadmeListsEveryPage(t *testing.T) {
+	for _, pattern := range []string{"docs/*.md", "docs/reference/*.md"} {
+		pages, err := fs.Glob(repository, pattern)
+		require.NoError(t, err)
+		require.NotEmpty(t, pages)
+		require.Subset(t, linkTargets(t, "README.md"), pages)
+	}
+}
+
+// linkTargets returns the targets of a page's relative links, as paths from the repository's root.
+func linkTargets(t *testing.T, file string) (targets []string) {
+	t.Helper()
+	for _, m := range link.FindAllStringSubmatch(inlineCode.ReplaceAllString(prose(t, file), ""), -1) {
+		target := m[1]
+		switch {
+		case strings.HasPrefix(target, "#"):
+			targets = append(targets, file+target)
+		case !strings.Contains(target, ":"):
+			targets = append(targets, path.Join(path.Dir(file), target))
 		}
 	}
+	return targets
 }
 
 // requireTarget checks a path from the repository's root, with an optional anchor.
@@ -61,11 +79,21 @@ func requireTarget(t *testing.T, from, target string) {
 	if anchor == "" {
 		return
 	}
-	var anchors []string
-	for _, m := range heading.FindAllStringSubmatch(prose(t, file), -1) {
-		anchors = append(anchors, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-"))
+	require.Contains(t, anchors(t, file), anchor, "%s links to %s", from, target)
+}
+
+// knownAnchors caches each page's anchors, because the reference has hundreds of links into itself.
+var knownAnchors = map[string][]string{}
+
+func anchors(t *testing.T, file string) []string {
+	t.Helper()
+	if knownAnchors[file] == nil {
+		for _, m := range heading.FindAllStringSubmatch(prose(t, file), -1) {
+			words := punctuation.ReplaceAllString(strings.ToLower(m[1]), "")
+			knownAnchors[file] = append(knownAnchors[file], strings.ReplaceAll(words, " ", "-"))
+		}
 	}
-	require.Contains(t, anchors, anchor, "%s links to %s", from, target)
+	return knownAnchors[file]
 }
 
 // files lists the files whose names match a pattern. It skips hidden directories, and the
