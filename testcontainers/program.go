@@ -67,7 +67,7 @@ func OpenCassandra(ctx context.Context) (*Cassandra, error) {
 	// Cassandra's defaults for this heap. With the small ones of the substitute image it would compact all the time.
 	env["JVM_EXTRA_OPTS"] += " -Dcassandra.settings.memtable_heap_space=512MiB -Dcassandra.settings.memtable_offheap_space=512MiB" +
 		" -Dcassandra.settings.key_cache_size=100MiB"
-	// As docs/tier-4.md advises.
+	// As docs/stores.md#cassandra advises.
 	env["JVM_EXTRA_OPTS"] += " -Dcassandra.settings.commitlog_sync=group -Dcassandra.settings.commitlog_sync_group_window=2ms"
 	c, err := runOnHost(ctx, cassandraImage, ports, cassandraReady(loopback(ports[0])), testcontainers.WithEnv(env))
 	return &Cassandra{Container: c}, err

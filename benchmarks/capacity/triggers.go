@@ -119,7 +119,7 @@ func Advise(o *Observation, server string) Advice {
 		a.Advice = "A trigger is reached, but the store is SQLite in this process. Move to real backends before you move up."
 	case to == topTier:
 		a.Advice = "A trigger is reached, but tier 5 adds no write capacity. Add machines: `likectl bench plan` says how many. " +
-			"To add regions, see docs/tier-5.md#change-the-regions."
+			"To add regions, see docs/regions.md#change-the-regions."
 		return a
 	default:
 		a.Advice = fmt.Sprintf("A trigger is reached: move to tier %d. ", to) + map[int]string{

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The Redis commands of a lone first like, with the first letter of their keys as in docs/redis.md. Those of scripts are in capitals.
+// The Redis commands of a lone first like, with the first letter of their keys as in pkg/store/redis. Those of scripts are in capitals.
 const (
 	limitCommands  = "set l, "
 	noteCommands   = "evalsha u, GETRANGE u, "

@@ -62,7 +62,7 @@ func TestTheMetricsAreThoseOfTheReadme(t *testing.T) {
 		slices.Sort(all)
 		return all
 	}
-	readme, err := os.ReadFile("../../docs/metrics.md")
+	readme, err := os.ReadFile("../../docs/reference/metrics.md")
 	require.NoError(t, err)
 	require.Equal(t, names("(?m)^# TYPE (likectl_[a-z_]+) ", text), names("(?m)^\\| `(likectl_[a-z_]+)` \\|", string(readme)))
 	for _, line := range []string{
@@ -81,7 +81,7 @@ func TestTheMetricsAreThoseOfTheReadme(t *testing.T) {
 	} {
 		require.Contains(t, text, line+"\n")
 	}
-	// The thresholds in docs/metrics.md are bounds of buckets.
+	// The thresholds in docs/operations.md are bounds of buckets.
 	for _, bound := range []string{"0.02", "0.05", "0.1"} {
 		require.Contains(t, text, `likectl_http_request_duration_seconds_bucket{route="POST /v1/like",status="200",le="`+bound+`"}`)
 	}

@@ -82,7 +82,7 @@ func (t *planText) warnOfSlowRecovery(p *capacity.Plan) {
 	const bearable = 24 * time.Hour
 	slow := func(job capacity.Job) bool { return job.Name == "recovery" && job.Seconds > bearable.Seconds() }
 	if slices.ContainsFunc(p.Jobs, slow) {
-		t.say("Warning: a recovery from a backup takes %s. Use synchronous replicas; see docs/capacity.md.", p.Takes("recovery"))
+		t.say("Warning: a recovery from a backup takes %s. Use synchronous replicas; see docs/scaling.md.", p.Takes("recovery"))
 	}
 }
 

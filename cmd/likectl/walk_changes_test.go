@@ -14,7 +14,7 @@ import (
 	"likectl/pkg/changes"
 )
 
-// consumer keeps a copy of the edges from the change feed, as docs/changes.md says.
+// consumer keeps a copy of the edges from the change feed, as docs/queries.md says.
 type consumer struct {
 	// exported has the edges of an export, and changed those of the feed, by edge_id.
 	exported map[edge]bool

@@ -11,7 +11,7 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Change is a like or an unlike that changed something. docs/changes.md describes the fields.
+// Change is a like or an unlike that changed something. docs/queries.md describes the fields.
 type Change struct {
 	ID     string `json:"id"`
 	EdgeID string `json:"edge_id"`

@@ -34,7 +34,7 @@ func rules(t *testing.T) (all []rule) {
 
 // TestEveryMetricOfARuleExists: a rule on a nonexistent metric would never fire.
 func TestEveryMetricOfARuleExists(t *testing.T) {
-	readme, err := os.ReadFile("../../docs/metrics.md")
+	readme, err := os.ReadFile("../../docs/reference/metrics.md")
 	require.NoError(t, err)
 	var shown []string
 	for _, m := range regexp.MustCompile("(?m)^\\| `(likectl_[a-z_]+)` \\|").FindAllStringSubmatch(string(readme), -1) {
@@ -45,7 +45,7 @@ func TestEveryMetricOfARuleExists(t *testing.T) {
 			for _, suffix := range []string{"_bucket", "_count", "_sum"} { // of histograms
 				name = strings.TrimSuffix(name, suffix)
 			}
-			require.Contains(t, shown, name, "%s: docs/metrics.md has no row for it", r.Alert)
+			require.Contains(t, shown, name, "%s: docs/reference/metrics.md has no row for it", r.Alert)
 		}
 	}
 }

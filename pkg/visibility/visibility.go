@@ -1,4 +1,3 @@
-// Package visibility decides who may see an item and its counts. Only users who may see an item may like it.
 package visibility
 
 import (

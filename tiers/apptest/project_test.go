@@ -30,7 +30,7 @@ func newProject(t *testing.T) *project {
 	return p
 }
 
-// newModule adds likectl to a Go module, as docs/install.md says. It then installs the files' imports.
+// newModule adds likectl to a Go module, as docs/go.md says. It then installs the files' imports.
 func newModule(t *testing.T, files map[string]string) *project {
 	t.Helper()
 	p := newProject(t)
@@ -43,7 +43,7 @@ func newModule(t *testing.T, files map[string]string) *project {
 	return p
 }
 
-// newNPMProject installs the package from its tarball, as docs/install.md says.
+// newNPMProject installs the package from its tarball, as docs/backend.md says.
 func newNPMProject(t *testing.T) *project {
 	t.Helper()
 	longtest.Program(t, "npm")
@@ -89,7 +89,7 @@ func (p *project) services() []string {
 func example(t *testing.T, name string) string {
 	t.Helper()
 	var manual []byte
-	for _, page := range []string{"test-your-app.md", "frameworks.md"} {
+	for _, page := range []string{"test-your-app.md", "backend.md"} {
 		text, err := os.ReadFile("../../docs/" + page)
 		require.NoError(t, err)
 		manual = append(manual, text...)

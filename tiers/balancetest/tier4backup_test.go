@@ -17,7 +17,7 @@ import (
 	"likectl/testcontainers/fleet"
 )
 
-// These tests follow "Backup and recovery" in docs/tier-4.md.
+// These tests follow docs/scaling.md#recover-tier-4.
 
 // snapshot saves one table. The manual saves all at once; the test widens the moment between them.
 func (o *oracle4) snapshot(table string) {

@@ -73,7 +73,7 @@ func TestAHotItemDoesNotSlowColdOnes(t *testing.T) {
 	}
 }
 
-// TestRowsWrittenPerLike: as docs/tier-1.md states it, a like writes one edge, and
+// TestRowsWrittenPerLike: a like writes one edge, and
 // its counter's row once per transaction, however many likes share that. The numbers
 // are the server's own.
 func TestRowsWrittenPerLike(t *testing.T) {

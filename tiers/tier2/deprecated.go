@@ -23,7 +23,7 @@ const lagRows = 1000
 
 // Lag describes acknowledged writes that have not fully propagated.
 //
-// Deprecated: use the metrics in docs/metrics.md.
+// Deprecated: use the metrics in docs/reference/metrics.md.
 type Lag struct {
 	// Dirty is the number of transactions that may not have reached the cache, up to a limit. Oldest is the age of the
 	// oldest such transaction.
@@ -40,7 +40,7 @@ type Lag struct {
 // Lag measures the current lag by querying the primary. With no dirty rows, an empty spool and no traffic, all reads
 // are exact once the in-process cache has expired.
 //
-// Deprecated: use the metrics in docs/metrics.md.
+// Deprecated: use the metrics in docs/reference/metrics.md.
 func (s *Service) Lag(ctx context.Context) (Lag, error) {
 	l := Lag{Pass: s.sincePass(), Blind: !s.cacheTrusted()}
 	if s.spool != nil {

@@ -38,7 +38,7 @@ type Config = logtier.Config
 
 // Lag describes acknowledged writes that have not fully propagated.
 //
-// Deprecated: use the metrics in docs/metrics.md.
+// Deprecated: use the metrics in docs/reference/metrics.md.
 type Lag = logtier.Lag
 
 // Aggregator applies the log to the databases and updates the cache.

@@ -62,7 +62,7 @@ type Event struct {
 }
 
 // own computes Own for the count in a write's response. Tiers with a log add the caller's change to an earlier count,
-// which can give a value that the count never had (docs/tier-3.md).
+// which can give a value that the count never had (docs/tiers.md#tier-4).
 func (e Event) own() int64 {
 	switch {
 	case e.Exact:

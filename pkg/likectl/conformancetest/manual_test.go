@@ -98,7 +98,7 @@ func (b *blog) start(address, printed string) (stop func()) {
 	}
 }
 
-// visit does what the page's button does, and checks the live count, the notification and the first query of docs/sql.md.
+// visit does what the page's button does, and checks the live count, the notification and the first query of docs/queries.md.
 func (b *blog) visit(address, user string) {
 	t, r, origin := b.t, require.New(b.t), "http://"+address
 	_, page := fetch(r, http.MethodGet, origin, "", "")
@@ -131,7 +131,7 @@ func (b *blog) visit(address, user string) {
 	r.Eventually(func() bool { return strings.Contains(fileText(t, b.file("log")), "to cy: "+user+" likes hello") }, time.Minute, 20*time.Millisecond)
 	var id string
 	var count int
-	query := found(t, fileText(t, "../../../docs/sql.md"), "(?s)```sql\n(select .*?)```")
+	query := found(t, fileText(t, "../../../docs/queries.md"), "(?s)```sql\n(select .*?)```")
 	r.NoError(b.db.QueryRow(t.Context(), query).Scan(&id, &count))
 	r.Equal(fmt.Sprint("hello ", b.likes), fmt.Sprint(id, " ", count))
 }

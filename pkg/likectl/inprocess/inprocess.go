@@ -47,7 +47,7 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Counter declares a reaction; see docs/counters.md.
+// Counter declares a reaction; see docs/data.md.
 type Counter struct {
 	// ID is 5 to 63. Never renumber.
 	ID int

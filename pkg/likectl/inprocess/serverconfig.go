@@ -21,7 +21,7 @@ func (s *Service) ServerConfig(origins ...string) string {
 		all = maps.Clone(all)
 		all["http"] = section{"cors": section{"origins": origins}}
 	}
-	text := "# Start with `likectl serve -c FILE`. `likectl config init` prints every key.\n"
+	text := "# Start with `likectl serve -c FILE`. docs/reference/keys.md lists every key.\n"
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		value, _ := json.Marshal(all[key]) // plain data; JSON is YAML
 		text += fmt.Sprintf("%s: %s\n", key, value)

@@ -136,7 +136,7 @@ func Remedy(partitions int) string {
 		return "likectl needs a power of two up to 256, or 4096 from tier 4 on: set kafka.topic to a new name, and the topic is created"
 	}
 	return fmt.Sprintf("set kafka.partitions to %d, or kafka.topic and kafka.dead_letter_topic to new names; a service with likes moves to them with `likectl migrate` "+
-		"(docs/tier-3.md#add-partitions)", partitions)
+		"(docs/scaling.md#add-partitions)", partitions)
 }
 
 // create creates the topic. If onlyAsk is set, it only checks that the topic could be created. It succeeds if

@@ -141,7 +141,7 @@ func checkTopic(ctx context.Context, conn querier, topic string) error {
 	}
 	return likes.Errorf(likes.ErrInvalid, "it counts the likes of topic %q, not of %q: those in one of the two would be acknowledged and never counted; "+
 		"nothing was changed; if it is a copy beside its original, run `likectl schema identity --new` with this configuration; "+
-		"otherwise set kafka.topic to %[1]q; to change it, use `likectl migrate` (docs/tier-3.md#add-partitions); "+
+		"otherwise set kafka.topic to %[1]q; to change it, use `likectl migrate` (docs/scaling.md#add-partitions); "+
 		"if the database was restored to a time before such a migration, keep the configuration and run `likectl reconcile --from-log --closed-topic %[1]s`", other, topic)
 }
 

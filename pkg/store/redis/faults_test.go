@@ -308,7 +308,7 @@ func TestFullServer(t *testing.T) {
 	require.Greater(t, found.Nodes[0].Memory, found.Nodes[0].MaxMemory)
 }
 
-// TestSize checks the memory of a million counters against docs/performance.md.
+// TestSize checks the memory of a million counters.
 func TestSize(t *testing.T) {
 	const n, most = 20_000, 250
 	s := settled(t, config(containers.StartRedis(t).Addr()))
@@ -379,9 +379,9 @@ func TestOpenRefuses(t *testing.T) {
 	require.NotContains(t, s.String(), "right")
 }
 
-// TestLeastPrivileges: the commands that docs/redis.md names are enough.
+// TestLeastPrivileges: the commands that docs/stores.md names are enough.
 func TestLeastPrivileges(t *testing.T) {
-	readme, err := os.ReadFile("../../../docs/redis.md")
+	readme, err := os.ReadFile("../../../docs/stores.md")
 	require.NoError(t, err)
 	_, rule, found := strings.Cut(string(readme), "ACL SETUSER likectl on >PASSWORD ~* ")
 	require.True(t, found)

@@ -99,10 +99,10 @@ func TestAValkeySentinelIsRecognized(t *testing.T) {
 	require.ErrorContains(t, err, "redis.sentinel.master")
 }
 
-// asInTheManual creates the ACL user of docs/redis.md on each node, with further rules, and returns its configuration.
+// asInTheManual creates the ACL user of docs/stores.md on each node, with further rules, and returns its configuration.
 func asInTheManual(t *testing.T, c redis.Config, rules ...any) redis.Config {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/redis.md")
+	page, err := os.ReadFile("../../../docs/stores.md")
 	require.NoError(t, err)
 	var command []any
 	for word := range bytes.FieldsSeq(regexp.MustCompile("ACL SETUSER .*").Find(page)) {

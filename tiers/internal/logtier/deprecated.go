@@ -29,7 +29,7 @@ type Lag struct {
 
 // Lag measures the current lag by querying the log and all databases.
 //
-// Deprecated: use the metrics in docs/metrics.md.
+// Deprecated: use the metrics in docs/reference/metrics.md.
 func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 	if s.own.Spool != nil {
 		l.Spooled = s.own.Spool.Len()
