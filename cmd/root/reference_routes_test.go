@@ -161,8 +161,7 @@ func (s jsonSchema) kind() string {
 	if most := cmp.Or(s.Maximum, s.MaxItems); most != "" {
 		text += ", up to " + most.String()
 	}
-	// Routes share the list parameters, but not their defaults.
-	if s.Default != nil && s.Items == nil {
+	if s.Default != nil {
 		text += ", by default " + code(fmt.Sprint(s.Default))
 	}
 	return text
