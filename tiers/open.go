@@ -150,7 +150,7 @@ func (t *Tier) startService(ctx context.Context, o Options) error {
 	case 1:
 		return t.startTier1(ctx, o.Hooks.ofWritePath())
 	case 2:
-		return t.startTier2(ctx, o.Hooks.ofTier2())
+		return t.startTier2(ctx, t.withRepairLog(ctx, o.Hooks.ofTier2()))
 	case 3:
 		return t.startTier3(ctx, o.Hooks)
 	case 4:

@@ -8,13 +8,14 @@ import (
 
 	"likectl/pkg/lifecycle"
 	"likectl/tiers/internal/logtier"
+	"likectl/tiers/tier2"
 )
 
 // withJobLogs makes the aggregator's periodic jobs log their first failure and their recovery. It leaves heartbeats
 // to the cache's circuit breaker, because single ones often time out on a busy machine.
 func (t *Tier) withJobLogs(ctx context.Context, next logtier.AggregatorHooks) logtier.AggregatorHooks {
 	leases := t.jobPerDatabase(ctx, "leases of partitions", "leases of partitions were not renewed; retrying")
-	repairs := t.jobPerDatabase(ctx, "cache repair", "outdated cache entries were not repaired; retrying")
+	repairs := t.cacheRepairJob(ctx)
 	h := next
 	h.Leased = func(database, shares int, err error) {
 		leases(database, err)
@@ -31,13 +32,30 @@ func (t *Tier) withJobLogs(ctx context.Context, next logtier.AggregatorHooks) lo
 	return h
 }
 
+// withRepairLog is like withJobLogs for tier 2, where each instance repairs the cache.
+func (t *Tier) withRepairLog(ctx context.Context, next tier2.Hooks) tier2.Hooks {
+	repairs := t.cacheRepairJob(ctx)
+	h := next
+	h.Drained = func(rows int, took time.Duration, err error) {
+		repairs(0, err)
+		if next.Drained != nil {
+			next.Drained(rows, took, err)
+		}
+	}
+	return h
+}
+
+func (t *Tier) cacheRepairJob(ctx context.Context) func(database int, err error) {
+	return t.jobPerDatabase(ctx, "cache repair", "outdated cache entries were not repaired; retrying")
+}
+
 // jobPerDatabase returns a function that reports a step's result. It is safe for concurrent use.
 func (t *Tier) jobPerDatabase(ctx context.Context, name, warning string) func(database int, err error) {
-	ctx = context.WithoutCancel(ctx) // the aggregator outlives ctx
+	ctx = context.WithoutCancel(ctx) // the job outlives ctx
 	var mu sync.Mutex
 	jobs := map[int]*lifecycle.Job{}
 	return func(database int, err error) {
-		if errors.Is(err, context.Canceled) { // the aggregator is closing
+		if errors.Is(err, context.Canceled) { // the tier is closing
 			return
 		}
 		mu.Lock()
