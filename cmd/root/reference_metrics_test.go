@@ -106,7 +106,7 @@ func scrapeIdleServer(t *testing.T) string {
 		if err != nil {
 			return false
 		}
-		defer response.Body.Close()
+		defer func() { _ = response.Body.Close() }()
 		text, err = io.ReadAll(response.Body)
 		return err == nil && response.StatusCode == http.StatusOK
 	}, time.Minute, 10*time.Millisecond)

@@ -50,7 +50,7 @@ type page struct{ strings.Builder }
 // paragraph adds a block of text, unless it is empty.
 func (p *page) paragraph(text string) {
 	if text != "" {
-		fmt.Fprintf(p, "\n%s\n", text)
+		p.WriteString("\n" + text + "\n")
 	}
 }
 
@@ -77,7 +77,7 @@ func (p *page) table(rows [][]string, header ...string) {
 func (p *page) row(cells []string) {
 	escape := strings.NewReplacer("|", `\|`, "\n", " ")
 	for _, cell := range cells {
-		fmt.Fprintf(p, "| %s ", escape.Replace(cell))
+		p.WriteString("| " + escape.Replace(cell) + " ")
 	}
 	p.WriteString("|\n")
 }

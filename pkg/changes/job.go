@@ -162,7 +162,7 @@ func RunJob[S any](ctx context.Context, f *Feed, id int64, name string, work fun
 		}
 		if err == nil || errors.Is(err, errTakenOver) || ctx.Err() != nil {
 			f.behind.Delete(id)
-			return nil
+			return nil //nolint:nilerr // a takeover or a shutdown is no failure
 		}
 		f.behind.LoadOrStore(id, time.Now())
 		return err
