@@ -10,7 +10,7 @@ import (
 // sleeper sleeps with clock_nanosleep, because Go's timers can be a millisecond late in an idle process. The system
 // call is only 10 to 60 µs late if the timer slack, the delay that Linux may add, is minimal. Timer slack is set per
 // thread, so the caller must lock its goroutine to a thread.
-type sleeper struct{ offset time.Duration }
+type sleeper struct{ start time.Time }
 
 // newSleeper returns a sleeper whose wake-up times are relative to start.
 func newSleeper(start time.Time) (sleeper, error) {
@@ -18,19 +18,19 @@ func newSleeper(start time.Time) (sleeper, error) {
 	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0); err != nil {
 		return sleeper{}, err
 	}
-	var now unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now); err != nil {
-		return sleeper{}, err
-	}
-	return sleeper{time.Duration(now.Nano()) - time.Since(start)}, nil
+	return sleeper{start}, nil
 }
 
-// until sleeps until the given time. It returns at once if that time has passed.
+// until sleeps until the given time. It goes by the clock that measures latencies, so that no request is sent early.
 func (s sleeper) until(at time.Duration) error {
-	t := unix.NsecToTimespec(int64(s.offset + at))
 	for {
-		err := unix.ClockNanosleep(unix.CLOCK_MONOTONIC, unix.TIMER_ABSTIME, &t, nil)
-		if !errors.Is(err, unix.EINTR) { // the Go runtime's preemption signals cause EINTR
+		left := at - time.Since(s.start)
+		if left <= 0 {
+			return nil
+		}
+		t := unix.NsecToTimespec(int64(left))
+		err := unix.ClockNanosleep(unix.CLOCK_MONOTONIC, 0, &t, nil)
+		if err != nil && !errors.Is(err, unix.EINTR) { // the Go runtime's preemption signals cause EINTR
 			return err
 		}
 	}
