@@ -89,6 +89,7 @@ type Shared struct {
 	breaker *gobreaker.CircuitBreaker[Usage]
 	warned  atomic.Int64 // Unix nanoseconds of the last warning
 	last    atomic.Value // the last failure, as text
+	alone   atomic.Bool  // whether the last log line was a warning
 }
 
 // NewShared returns a factory for shared limiters, or ErrInvalid.
@@ -154,14 +155,18 @@ func (s *Shared) failed(err error) {
 	}
 }
 
-// changed logs when the breaker opens, at most once per warnEvery.
+// changed logs when the breaker opens, at most once per warnEvery, and when it then closes.
 func (s *Shared) changed(_ string, _, to gobreaker.State) {
+	if to == gobreaker.StateClosed && s.alone.Swap(false) {
+		s.cfg.Log.Info("limits are shared among the instances again")
+	}
 	if to != gobreaker.StateOpen {
 		return
 	}
 	now, before := time.Now().UnixNano(), s.warned.Load()
 	if now-before >= int64(warnEvery) && s.warned.CompareAndSwap(before, now) {
-		s.cfg.Log.Warn("limits are counted by each instance alone: their shared store does not respond in time",
+		s.alone.Store(true)
+		s.cfg.Log.Warn("limits are counted by each instance alone: their shared store is down or slow",
 			"timeout", s.cfg.Timeout, "asked_again_every", s.cfg.OpenFor, "error", s.last.Load())
 	}
 }

@@ -106,6 +106,7 @@ func TestWhileTheStoreIsAwayTheProcessDecides(t *testing.T) {
 				require.True(t, take(t, l, "a").Allowed, "%s: the store decides again", name)
 			}
 			require.Equal(t, before+20, decided[true])
+			require.Equal(t, 1, strings.Count(log.String(), "among the instances again"), "%s: %s", name, log)
 		})
 	}
 }
