@@ -186,7 +186,7 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 	if err != nil {
 		return s, err
 	}
-	plan.requireCache()
+	plan.requireBackends()
 	if s.Plan = plan; !plan.Feasible() || len(plan.Route) < 2 || !q.Execute || q.Action == ActionPlan {
 		return s, nil
 	}

@@ -63,12 +63,15 @@ func (p *Plan) Feasible() bool {
 	return !slices.ContainsFunc(p.Findings, func(f doctor.Finding) bool { return f.State == doctor.Fail })
 }
 
-// requireCache fails the plan if Redis is unreachable. Package doctor only warns in that case, because a running service
-// can work without Redis. But no instance could open the target tier.
-func (p *Plan) requireCache() {
+// requireBackends fails the plan if the target's Redis or Postgres is unreachable. Package doctor says what that means for
+// a service that already runs on them, which does not apply to a target.
+func (p *Plan) requireBackends() {
 	for i, f := range p.Findings {
-		if f.Check == "redis" && strings.Contains(f.Do, "redis.addrs") {
-			p.Findings[i].State, p.Findings[i].Means = doctor.Fail, "no instance could open the target"
+		noRedis := f.Check == "redis" && strings.Contains(f.Do, "redis.addrs")
+		noPostgres := f.Check == "postgres" && strings.Contains(f.Do, "check its dsn")
+		if noRedis || noPostgres {
+			p.Findings[i].State = doctor.Fail
+			p.Findings[i].Means = "no instance could open the target"
 		}
 	}
 }

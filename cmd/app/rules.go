@@ -50,7 +50,7 @@ func (s *Server) settleRules(ctx context.Context) {
 func (s *Server) restoreRules(ctx context.Context) {
 	job := lifecycle.Job{
 		Name:    "recorded rules",
-		Warning: "the recorded rules are not checked, so commands may follow those of a withdrawn server",
+		Warning: "could not compare the store's recorded rules with those of the running instances; requests are not affected",
 		Log:     s.log,
 		Every:   restoreEvery,
 	}

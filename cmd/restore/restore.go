@@ -87,8 +87,11 @@ func run(ctx context.Context, in io.Reader, out, errOut io.Writer, o options) er
 		if err != nil {
 			return err
 		}
-		if result = fmt.Sprintf("restored %s into %s in %.1f s", what, into, time.Since(began).Seconds()); o.dryRun {
+		if o.dryRun {
 			result = fmt.Sprintf("dry run: %s can be restored into %s", what, into)
+		} else {
+			result = fmt.Sprintf("restored %s into %s in %.1f s", what, into, time.Since(began).Seconds())
+			_, _ = fmt.Fprintln(errOut, "note: erasures and changes of visibility since the backup are undone; follow docs/backup.md#after-any-restore")
 		}
 		if config.NeedsOf(sum.Header.Tier).Registers && !o.config.Needs().Registers {
 			_, _ = fmt.Fprintln(errOut, "note: this store is for tiers 1 to 3; for tier 4, restore with its -c, or with --tier 4 --embedded")

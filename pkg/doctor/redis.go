@@ -73,7 +73,7 @@ func (r *Report) cluster(tier int, found *redis.Inspection) {
 	case !found.Covered:
 		r.bad(Warn, check, text+", slots without a master", noRedis(tier), "redis-cli --cluster check HOST:PORT")
 	case replicas < len(found.Nodes):
-		r.bad(Warn, check, text, "a master without a replica stays down until it is restarted; meanwhile "+noRedis(tier), "add replicas")
+		r.bad(Warn, check, text, "a master without a replica stays down until it is restarted; meanwhile "+noRedis(tier), "add replicas, unless Postgres can carry all reads meanwhile")
 	default:
 		r.ok(check, text, "reachable; everything in it can be rebuilt from the database")
 	}

@@ -222,7 +222,7 @@ func (f *Follower) follow(ctx context.Context, all []Reader, n int, maxAge time.
 	job := lifecycle.Job{
 		Name: "journal",
 		Warning: "the table likectl_journal cannot be read, so items, blocks and follows are cached only for visibility.cache; " +
-			"if permission is denied, grant this role select and delete on it",
+			"if the database is up, `likectl doctor` names any missing grant",
 		Log:   log.With("database", n),
 		Every: min(max(maxAge/pollsPerAge, minPause), maxPause),
 	}
