@@ -64,3 +64,21 @@ func TestOutdatingTheCacheCountsAsARestartHoweverOften(t *testing.T) {
 	require.Equal(t, want, got)
 	require.Equal(t, "33", text(t, r.conn, "select count(*)::text from likectl_notes where name like 'restart %'"))
 }
+
+func TestOutdatingTheCacheTakesNoNewEpochForAFailover(t *testing.T) {
+	t.Parallel()
+	r := newRaw(t, containers.SharedPostgres(t))
+	lease(t, r, 2)
+	execute(t, r.conn, "select pg_advisory_lock(hashtextextended('likectl_epoch', 0))")
+	outdated := make(chan error, 1)
+	go func() { outdated <- r.OutdateCache(t.Context()) }()
+	awaitLocks(t, r, 1)
+
+	execute(t, r.conn, "update likectl_meta set epoch = epoch + 1")
+	postgres.CloseIdle(r.Store)
+	seen := countAt(t, r).Version.Epoch
+	execute(t, r.conn, "select pg_advisory_unlock_all()")
+
+	require.NoError(t, <-outdated)
+	require.Greater(t, countAt(t, r).Version.Epoch, seen)
+}
