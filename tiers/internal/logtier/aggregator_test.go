@@ -231,7 +231,7 @@ func TestAWindowThatLandsLateIsToldBeforeASignOfLife(t *testing.T) {
 		})
 		told := s.until("it is told", func() bool {
 			known := s.Redis.Cells[key].Value.N == 1
-			require.True(t, known || !s.Redis.Beats[[2]int{0, p}].At.After(landed), "a sign of life before the count")
+			require.True(t, known || !s.Redis.Beats[[2]int{0, p}].At.After(landed), "a heartbeat before the count")
 			return known
 		})
 		require.Less(t, told, life, "the next lease says so")

@@ -489,7 +489,9 @@ func (c beats) Beat(_ context.Context, bs []store.Beat) error {
 func (c beats) Beats(context.Context) (all []store.Beat, err error) {
 	err = c.Ask("get", func(q *simtest.Master) {
 		for _, b := range q.Beats {
-			all = append(all, b)
+			if b.Cluster > 0 || time.Now().After(c.slowBeats) {
+				all = append(all, b)
+			}
 		}
 		all = c.asRead(all)
 	})

@@ -64,7 +64,7 @@ func (l *lane) beginHandovers(ctx context.Context) {
 		beats, err = l.backs.Beats.Beats(ctx)
 		return err
 	})
-	if err != nil {
+	if err != nil || !l.hasOwnBeats(beats, now) {
 		return
 	}
 	for _, s := range l.shares {
@@ -78,6 +78,14 @@ func (l *lane) beginHandovers(ctx context.Context) {
 			s.handover = nil
 		}
 	}
+}
+
+// hasOwnBeats reports whether a read has reached the node with this database's heartbeats. One that is slow is left out,
+// which must not look like missing checkpoints. An empty node gets the heartbeats that the lane sends meanwhile.
+func (l *lane) hasOwnBeats(beats []store.Beat, now time.Time) bool {
+	return slices.ContainsFunc(beats, func(b store.Beat) bool {
+		return b.Cluster == l.n && now.Sub(b.At) < maxCheckpointAge
+	})
 }
 
 func lastCheckpoint(beats []store.Beat, cluster, partition int) (last store.Checkpoint) {

@@ -272,6 +272,13 @@ func TestOneNodesTroubleStaysWithIt(t *testing.T) {
 			s.fire(s.t, s.aggs[0])
 			s.hire(s.t, 0)
 		}, 0, 1.3},
+		"an aggregator's first reads miss a node": {func(s *site) {
+			s.fire(s.t, s.aggs[0])
+			s.hire(s.t, 0)
+			s.Mu.Lock()
+			defer s.Mu.Unlock()
+			s.aggs[0].slowBeats = time.Now().Add(300 * time.Millisecond)
+		}, 0, 1.3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onSite(t, func(s *site) {

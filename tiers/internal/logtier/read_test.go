@@ -31,7 +31,7 @@ func TestCounts_TheCacheIsBelievedOnlyWithSignsOfLife(t *testing.T) {
 		require.EqualValues(t, 80, c.N)
 		require.Equal(t, likes.FromCache, c.Source)
 		<-time.After(2 * time.Second)
-		require.Zero(t, b.count(item).N, "the last sign of life is too old")
+		require.Zero(t, b.count(item).N, "the last heartbeat is too old")
 		other := edgeOf(2, 1).Item
 		b.cell(other, store.CellValue{Epoch: 0, Version: 9, N: 90})
 		b.tell()

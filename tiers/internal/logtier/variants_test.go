@@ -14,13 +14,13 @@ const (
 	blind        variant = "an absent counter is written by a publisher"
 	noRedo       variant = "a successor does not publish what was left"
 	noUnite      variant = "counters whose publication failed are forgotten"
-	noLease      variant = "signs of life do not need the lease"
+	noLease      variant = "heartbeats do not need the lease"
 	notLatest    variant = "a clock is an estimate and not the latest that it can be"
 	noWait       variant = "an operation is acknowledged before the time has passed its clock"
 	noSnap       variant = "count and edge behind an answer are of different snapshots"
 	noNewest     variant = "recents are believed whatever the database has"
 	notAfter     variant = "recents are written before the log"
-	noApplied    variant = "signs of life say that the log is applied up to now"
+	noApplied    variant = "heartbeats say that the log is applied up to now"
 )
 
 func (v variant) omit() logtier.Omit {

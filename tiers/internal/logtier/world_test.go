@@ -115,6 +115,8 @@ type node struct {
 	ofLog    ladder.Guard
 	island   time.Time // until then every database is out of reach
 	hang     time.Time // until then reads of databases stand still, while their context lasts
+	// Until slowBeats, reads of heartbeats leave out those of the first database.
+	slowBeats time.Time
 }
 
 func (w *world) node(name string, n, life int) *node {
