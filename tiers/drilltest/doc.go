@@ -20,7 +20,7 @@
 // These variables change the nightly tests:
 //
 //	LIKECTL_TEST_ITEMS     the number of items; a million by default
-//	LIKECTL_TEST_RATE      requests a second; by default 50 in TestDrill, which has three instances at every tier, and else 300
+//	LIKECTL_TEST_RATE      requests a second; by default 100 in TestDrill, which has three instances at every tier, and else 300
 //	LIKECTL_TEST_SNAPSHOT  how many minutes the snapshot is open; 12 by default
 //	LIKECTL_TEST_BIN       a folder with the binary `likectl`, which is then not built
 package drilltest

@@ -28,7 +28,7 @@ const buffers = "shared_buffers=512MB"
 func TestDrill(t *testing.T) {
 	longtest.Only(t, "drill")
 	data := fullDataset(t)
-	rate := setting(t, "LIKECTL_TEST_RATE", 50, 10)
+	rate := setting(t, "LIKECTL_TEST_RATE", 100, 10)
 
 	// Items and blocks are stored alike at all tiers, so they are imported once.
 	catalog := containers.StartHostPostgres(t, buffers)
