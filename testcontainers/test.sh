@@ -176,9 +176,8 @@ run_first() {
   wait
   ! failed || exit
   store_in_memory
-  lane first_suites
-  lane first_suites
-  wait -n
+  lane first_suites; local first=$!
+  lane first_suites; wait -n $first $!
   lane unit_tests
   wait
 }
