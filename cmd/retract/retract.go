@@ -52,7 +52,7 @@ It cannot be undone, so check with --dry-run first. If it is interrupted, run it
 	set.StringArrayVar(&o.selection.Items, "item", nil, "only reactions to the item `TYPE:ID`; may be repeated")
 	set.StringArrayVar(&o.selection.Counters, "counter", nil, "only reactions of the counter `NAME`; may be repeated")
 	set.StringVar(&o.since, "since", "", "only reactions since this `TIME`, such as 6h, 2d, 2026-01-31 (UTC) or 2026-01-31T12:00:00Z")
-	set.BoolVar(&o.selection.DryRun, "dry-run", false, "show how much would be taken back, change nothing")
+	set.BoolVar(&o.selection.DryRun, "dry-run", false, "show how much would be retracted, change nothing")
 	set.BoolVar(&o.noWait, "no-wait", false, "do not wait for spools, other regions and the log; reactions that are still there stay")
 	cli.OutputFlag(cmd, &o.output)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

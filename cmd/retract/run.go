@@ -41,7 +41,7 @@ func (o *options) run(ctx context.Context, in *app.Service, out, errOut io.Write
 	if err == nil && !o.noWait && !r.DryRun {
 		err = in.Barrier(ctx)
 	}
-	left := fmt.Sprintf("at least %s taken back; run the command again to finish", cli.Count(r.Retracted, "reaction"))
+	left := fmt.Sprintf("at least %s retracted; run the command again to finish", cli.Count(r.Retracted, "reaction"))
 	if r.DryRun {
 		left = "nothing was changed"
 	}

@@ -74,7 +74,10 @@ func (f *Folder) strandsLog(cfg config.Config) bool {
 // the returned tier. If some operations cannot be applied, applyBacklog only logs a warning. A command that needs those
 // operations fails later, in [Tier.Barrier].
 func (t *Tier) applyBacklog(ctx context.Context) (*Tier, error) {
-	if !t.onSQLite() || !t.Config.Needs().Regions && t.Barrier(ctx) == nil {
+	if !t.onSQLite() {
+		return t, nil
+	}
+	if !t.Config.Needs().Regions && t.Barrier(ctx) == nil {
 		return t, nil
 	}
 	served := t.Config
