@@ -22,6 +22,7 @@ long_files() { # PATTERN-TO-SKIP PACKAGE...
   return $code
 }
 growth='WorkIsDivided|BatchesShrink|NeitherAStart|SlotsMove|TwoTopics' interrupted='^TestKilled' backfills='InstancesShare|SlowBackfill'
+cassandra='ThreeSecuredNodes|^TestRecovery|Tombstones' crashes='^TestCrash|CountsOnceOnRealServers'
 shuffled() { go test -short -count=1 -vet=off -timeout 30m -p 2 -shuffle=on "${race[@]}" -skip "$simulations" "$@"; }
 # Races between instances, regions and background jobs show when four copies of a test compete for the processor.
 contend() { # PACKAGE PATTERN COUNT; the variables TESTS and ROUNDS replace the last two
@@ -30,7 +31,7 @@ contend() { # PACKAGE PATTERN COUNT; the variables TESTS and ROUNDS replace the 
 }
 
 shard_contention() { contend ./cmd/app 'Features|Region|Eras|Merge' 5; }
-shard_crashes() { LIKECTL_KILLS=200 long -run '^TestCrash|CountsOnceOnRealServers' ./tiers/tiertest ./pkg/likectl/conformancetest; }
+shard_crashes() { LIKECTL_KILLS=200 long -run "$crashes" ./tiers/tiertest ./pkg/likectl/conformancetest; }
 shard_outages1() { long -skip '^TestTier|^TestRecovery' ./tiers/balancetest; }
 shard_outages2() { long -run '^TestTier2' -skip UnderOverload ./tiers/balancetest; }
 shard_outages3() { long -run '^TestTier3' -skip UnderOverload ./tiers/balancetest; }
@@ -41,8 +42,8 @@ shard_events() { long -run '^TestEvent' -skip LongSnapshot ./tiers/drilltest; }
 shard_snapshot() { long -run '^TestEventALongSnapshot$' ./tiers/drilltest; }
 shard_simulations() { LIKECTL_RUNS=150 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
-shard_tiers() { long_files "$simulations|$growth|ThreeSecuredNodes" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
-shard_cassandra() { long -run 'ThreeSecuredNodes|TestRecovery|Tombstones' ./tiers/tier4 ./tiers/balancetest; }
+shard_tiers() { long_files "$simulations|$growth|$cassandra" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
+shard_cassandra() { long -run "$cassandra" ./tiers/tier4 ./tiers/balancetest; }
 shard_regions() { long -skip 'Flink|Datacenters|Failover|Growing' ./tiers/tier5 ./migrate/regionsync; }
 shard_datacenters() { long -run Datacenters ./tiers/tier5; }
 shard_failover() { long -run Failover ./tiers/tier5; }
@@ -51,7 +52,7 @@ shard_flink() { testcontainers/images/setup.sh likectl/flink:2.2 && long -run Fl
 shard_stores() { long_files '' ./pkg/store/... ./testcontainers/...; }
 shard_ids() { long -run TestTextIDsConform ./cmd/app; }
 shard_walk() { long -parallel 3 -run '^TestWalk' ./cmd/likectl; }
-shard_commands() { long_files 'TestTextIDsConform|^TestWalk' $(go list ./cmd/... ./pkg/... | grep -v /pkg/store); }
+shard_commands() { long_files "TestTextIDsConform|^TestWalk|$crashes" $(go list ./cmd/... ./pkg/... | grep -v /pkg/store); }
 shard_growth() { long -run "$growth" ./tiers/tier4 ./tiers/internal/{splitledger,logtier}; }
 shard_migrate() { long -skip "$simulations|$interrupted|$backfills" ./migrate/{backup,e2etest}; }
 shard_backfills() { long -run "$backfills" ./migrate ./migrate/e2etest; }
