@@ -198,9 +198,9 @@ func TestARefusedWindowIsDividedUntilTheCulpritIsFound(t *testing.T) {
 	})
 }
 
-// TestAWindowThatLandsLateIsToldBeforeASignOfLife: a late commit's counts must be published before the next heartbeat,
+// TestAWindowThatLandsLateIsPublishedBeforeAHeartbeat: a late commit's counts must be published before the next heartbeat,
 // even while further windows fail.
-func TestAWindowThatLandsLateIsToldBeforeASignOfLife(t *testing.T) {
+func TestAWindowThatLandsLateIsPublishedBeforeAHeartbeat(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
 		p := partitionOf(1)
@@ -459,8 +459,8 @@ func TestAWindowThatTakesTooLongIsTriedWithLess(t *testing.T) {
 	})
 }
 
-// TestLongLeasesGiveSignsOfLifeToo: heartbeats expire after two seconds, regardless of the lease TTL.
-func TestLongLeasesGiveSignsOfLifeToo(t *testing.T) {
+// TestLongLeasesSendHeartbeatsToo: heartbeats expire after two seconds, regardless of the lease TTL.
+func TestLongLeasesSendHeartbeatsToo(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
 		s.life = 30 * time.Second
@@ -519,9 +519,9 @@ func TestAnIdleAggregatorFallsToTheIdleRate(t *testing.T) {
 	})
 }
 
-// TestWhoLostItsLeaseGivesNoSignOfLife has the old holder reach only the cache, and its successor only the database.
+// TestALostLeaseEndsTheHeartbeats has the old holder reach only the cache, and its successor only the database.
 // Readers must not trust the cache then.
-func TestWhoLostItsLeaseGivesNoSignOfLife(t *testing.T) {
+func TestALostLeaseEndsTheHeartbeats(t *testing.T) {
 	t.Parallel()
 	onStage(t, 1, func(s *stage) {
 		old, p := s.start(logtier.AggregatorHooks{}), partitionOf(1)
@@ -550,9 +550,9 @@ func TestWhoLostItsLeaseGivesNoSignOfLife(t *testing.T) {
 	})
 }
 
-// TestALateAnswerIsASignOfLifeOfTheTimeBeforeItsWindow: an aggregator that stalled after its commit cannot vouch for
+// TestALateAnswerVouchesOnlyForTheTimeBeforeItsWindow: an aggregator that stalled after its commit cannot vouch for
 // its successor's commits.
-func TestALateAnswerIsASignOfLifeOfTheTimeBeforeItsWindow(t *testing.T) {
+func TestALateAnswerVouchesOnlyForTheTimeBeforeItsWindow(t *testing.T) {
 	t.Parallel()
 	lateAnswer(t, intact)
 	lateAnswer(t, noLease) // random runs hardly ever need this rule

@@ -18,7 +18,7 @@ import (
 // longer exceeds the in-process cache's TTL.
 const longer = 1100 * time.Millisecond
 
-func TestCounts_TheCacheIsBelievedOnlyWithSignsOfLife(t *testing.T) {
+func TestCounts_TheCacheIsBelievedOnlyWithHeartbeats(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
 		item := edgeOf(1, 1).Item
@@ -246,7 +246,7 @@ func TestCounts_AreNoYoungerThanTheLogThatIsApplied(t *testing.T) {
 }
 
 // Without heartbeats, the instance polls the log's end.
-func TestCounts_WithoutSignsOfLifeAreAsOldAsTheLogShows(t *testing.T) {
+func TestCounts_WithoutHeartbeatsAreAsOldAsTheLogShows(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
 		<-time.After(time.Minute)
@@ -422,7 +422,7 @@ func TestStart_RefusesWhatCannotBe(t *testing.T) {
 }
 
 // After the reference clock goes back, heartbeats from the future must be ignored.
-func TestCounts_SignsOfLifeFromTheFutureSayNothing(t *testing.T) {
+func TestCounts_HeartbeatsFromTheFutureSayNothing(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {
 		e := edgeOf(1, 1)
