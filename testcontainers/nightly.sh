@@ -44,7 +44,7 @@ shard_simulations() { LIKECTL_RUNS=150 long -run '^Test(Split)?Simulation$' $(pa
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
 shard_tiers() { long_files "$simulations|$growth|$cassandra" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
 shard_cassandra() { long -run "$cassandra" ./tiers/tier4 ./tiers/balancetest; }
-shard_regions() { long -skip 'Flink|Datacenters|Failover|Growing' ./tiers/tier5 ./migrate/regionsync; }
+shard_regions() { long_files 'Flink|Datacenters|Failover|Growing' ./tiers/tier5 ./migrate/regionsync; }
 shard_datacenters() { long -run Datacenters ./tiers/tier5; }
 shard_failover() { long -run Failover ./tiers/tier5; }
 shard_growing() { long -run Growing ./tiers/tier5; }
@@ -62,7 +62,7 @@ shard_million() {
     LIKECTL_TEST_ERASE=1000000 long -run TestEraseAUser ./tiers/tier1
 }
 shard_timing() { long -run 'Overload|DoesNotSlow|DoNotSlow|Unseen|PlantedDelay' ./tiers/tier1 ./tiers/tiertest ./tiers/balancetest; }
-shard_benchmarks() { long -skip 256MiB ./benchmarks/...; }
+shard_benchmarks() { long_files 256MiB ./benchmarks/...; }
 shard_memory() { long -run 256MiB ./benchmarks/tiers; }
 shard_shuffle() { shuffled $(go list ./... | grep -vE '/(benchmarks|testcontainers|balancetest|drilltest|tiertest)(/|$)'); }
 shard_fuzz() { make -s fuzz FUZZ_INPUTS=50000 FUZZ_SECONDS=15; }
