@@ -294,7 +294,7 @@ func (c *crashRun) killDatabase(t *testing.T) time.Duration {
 func (c *crashRun) audit(t *testing.T) (lost, wrong int) {
 	t.Helper()
 	state, counts := c.readAll(t)
-	for _, err := range CheckLast(c.h.Events(), state) {
+	for _, err := range CheckLast(c.h.lastWrites(), state) {
 		c.violation(err)
 		lost++
 	}

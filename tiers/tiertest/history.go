@@ -1,6 +1,7 @@
 package tiertest
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -154,9 +155,36 @@ func (h *History) Events() []Event {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	all := slices.Clone(h.events)
-	slices.SortStableFunc(all, func(a, b Event) int { return int(max(min(a.Call-b.Call, 1), -1)) })
+	slices.SortStableFunc(all, byCall)
 	return all
 }
+
+// lastWrites returns the events that [CheckLast] needs: the uncertain writes, and each client's last acknowledged write
+// to each edge. Sorting a whole history after every kill would take longer than the kills.
+func (h *History) lastWrites() []Event {
+	type writer struct {
+		client int
+		edge   likes.Edge
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var writes []Event
+	seen := map[writer]bool{}
+	for _, e := range slices.Backward(h.events) {
+		w := writer{e.Client, e.Edge}
+		switch {
+		case e.write() && e.Uncertain:
+			writes = append(writes, e)
+		case e.write() && !seen[w]:
+			seen[w] = true
+			writes = append(writes, e)
+		}
+	}
+	slices.SortFunc(writes, byCall)
+	return writes
+}
+
+func byCall(a, b Event) int { return cmp.Compare(a.Call, b.Call) }
 
 // WriteFile keeps a history that failed its checks, one event a line, and
 // returns the file's name.
