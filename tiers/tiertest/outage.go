@@ -168,14 +168,18 @@ func (r *outageRun) well(t *testing.T, full bool) error {
 func (r *outageRun) until(ctx context.Context, call func() error) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
+	var cause error
 	for {
 		err := call()
 		if err == nil {
 			return nil
 		}
+		if cause == nil || ctx.Err() == nil { // a call that the deadline cut short does not show the cause
+			cause = err
+		}
 		select {
 		case <-ctx.Done():
-			return errors.Join(ctx.Err(), err)
+			return errors.Join(ctx.Err(), cause)
 		case <-tick.C:
 		}
 	}
