@@ -143,7 +143,7 @@ func (b bounds) within(from, to int64) (low, top int64) {
 func stepsOf(es []Event) []step {
 	liked, not := span{}, span{}
 	certain := slices.DeleteFunc(slices.Clone(es), func(e Event) bool { return e.Uncertain })
-	slices.SortFunc(certain, func(a, b Event) int { return cmp.Compare(a.Call, b.Call) })
+	slices.SortFunc(certain, byCall)
 	earliest := make([]int64, len(certain)+1) // the first return among certain[i:]
 	earliest[len(certain)] = open
 	for i := len(certain) - 1; i >= 0; i-- {

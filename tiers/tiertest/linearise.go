@@ -92,7 +92,7 @@ func registerModel() porcupine.Model {
 func describe(es []Event) string {
 	const shown = 40
 	es = slices.Clone(es)
-	slices.SortFunc(es, func(a, b Event) int { return int(max(min(a.Call-b.Call, 1), -1)) })
+	slices.SortFunc(es, byCall)
 	var b strings.Builder
 	if len(es) > shown {
 		fmt.Fprintf(&b, "  … %d before\n", len(es)-shown)

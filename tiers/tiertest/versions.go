@@ -42,7 +42,7 @@ func CheckVersions(events []Event, staleness time.Duration) error {
 	}
 	for _, rs := range reads {
 		ended := slices.Clone(rs)
-		slices.SortFunc(rs, func(a, b Event) int { return cmp.Compare(a.Call, b.Call) })
+		slices.SortFunc(rs, byCall)
 		slices.SortFunc(ended, func(a, b Event) int { return cmp.Compare(a.Return, b.Return) })
 		var newest Event
 		for _, r := range rs {
