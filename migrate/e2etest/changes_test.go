@@ -84,6 +84,7 @@ type product struct {
 	cursor         string
 	rounds         int
 	imported       int // besides the rounds
+	repaired       int // counts, each of which appears as a like and an unlike
 	killed         bool
 }
 
@@ -184,7 +185,7 @@ func (p *product) check(t *assert.CollectT) {
 	}
 	slices.Sort(edges)
 	require.NoError(t, p.poll(ctx, 0))
-	causes := map[string]int{"import": 2*p.rounds + p.imported, "erasure": p.rounds, "merge": 4 * p.rounds}
+	causes := map[string]int{"import": 2*p.rounds + p.imported + 2*p.repaired, "erasure": p.rounds, "merge": 4 * p.rounds}
 	p.polled.require(t, edges, causes, false)
 	p.pushed.require(t, edges, causes, p.killed)
 	up, fan := likes.ConfiguredCounter(10, false), p.names.User("fan")

@@ -95,14 +95,17 @@ func TestInstancesShareTheMoveToTier3(t *testing.T) {
 	p.sharing(p.step("start", "--target", p.file(3)), "backfill")
 
 	// An instance dies during a verification, and the others take over its ranges and partitions.
-	require.NoError(t, p.sql("delete from edge_counts where ctid = any(array(select ctid from edge_counts where counter = 1 limit 20))"))
+	const lostCounts = 20
+	const deletion = "delete from edge_counts where ctid = any(array(select ctid from edge_counts where counter = 1 limit %d))"
+	require.NoError(t, p.sql(fmt.Sprintf(deletion, lostCounts)))
+	p.repaired = lostCounts
 	p.during(func() {
 		defer p.background("verify", "--repair", "--execute", "--max-rate", "400")()
 		p.awaitCheckpoint("verify repair=true edges 0", "Rows", "<> '0'")
 		require.NoError(t, p.servers[1].Kill())
 		p.await("exists (select from likectl_migration where record->'verified' is not null)")
 		v := p.status().Record.Verified
-		require.EqualValues(t, 20, v.Differences, v.Examples)
+		require.EqualValues(t, lostCounts, v.Differences, v.Examples)
 		require.NoError(t, p.servers[1].Start(t.Context()))
 	}, p.step("run", "--max-rate", "50000"))
 	p.requireAt("finished", 3)
