@@ -94,7 +94,7 @@ if [ $# = 1 ]; then
 fi
 
 # These judge response times or availability, or use every core, so they get the machine to themselves.
-alone='timing|outages.|drill|nodes|events|snapshot|climb|pods|growing|failover|million|memory|fuzz'
+alone='timing|outages.|drill|nodes|events|snapshot|climb|pods|growing|failover|million|memory|fuzz|flink'
 # Each shard is a run of its own, so that its servers end with it.
 run_shard() {
   local result=ok log=.cache/nightly/$1.log
