@@ -3,7 +3,9 @@ package containers
 import (
 	"context"
 	"fmt"
+	"path"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -153,6 +155,22 @@ func (p *Postgres) DSN(database string) string {
 func (p *Postgres) Database(tb testing.TB) string {
 	tb.Helper()
 	return p.cloneDatabase(tb, "template1")
+}
+
+// CopyDatabase restores a dump of one of this server's databases into a new Database, and returns the copy's DSN.
+func (p *Postgres) CopyDatabase(tb testing.TB, dsn string) string {
+	tb.Helper()
+	const script = `pg_dump -U postgres --no-owner "$0" | psql -U postgres -v ON_ERROR_STOP=1 "$1"`
+	copied := p.Database(tb)
+	out, err := p.Exec(tb.Context(), "bash", "-o", "pipefail", "-c", script, DatabaseName(dsn), DatabaseName(copied))
+	require.NoError(tb, err, out)
+	return copied
+}
+
+// DatabaseName returns the name of the database in a DSN from this package.
+func DatabaseName(dsn string) string {
+	name, _, _ := strings.Cut(path.Base(dsn), "?")
+	return name
 }
 
 // MigratedDatabase is Database with a schema: the first call with this template name makes a template database and calls

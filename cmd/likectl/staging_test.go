@@ -2,7 +2,6 @@ package main
 
 import (
 	"net"
-	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -52,10 +51,7 @@ func redisLine(t *testing.T) string {
 
 // dump returns a stopped service on a copy of the database, with the configuration from before the migration.
 func (o *original) dump() (staging *service, dsn string) {
-	dsn = o.pg.Database(o.t)
-	address, err := url.Parse(dsn)
-	require.NoError(o.t, err)
-	o.must(o.pg.Exec(o.t.Context(), "bash", "-ec", `pg_dump -U postgres --no-owner postgres | psql -U postgres -v ON_ERROR_STOP=1 "$0"`, address.Path[1:]))
+	dsn = o.pg.CopyDatabase(o.t, o.dsn)
 	staging = newService(o.t, 1)
 	staging.writeFile("walk.yaml", strings.Replace(o.old, o.dsn, dsn, 1))
 	return staging, dsn

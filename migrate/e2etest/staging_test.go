@@ -2,7 +2,6 @@ package e2etest
 
 import (
 	"fmt"
-	"net/url"
 	"strings"
 	"testing"
 
@@ -41,20 +40,10 @@ func TestRollingBackACopyKeepsTheOriginalsKeyspace(t *testing.T) {
 
 // copyAtTier3 returns a stopped service that differs only in its database, which is a copy.
 func (f *fixture) copyAtTier3() *fixture {
-	pg := containers.SharedPostgres(f.t)
 	copied := newFixture(f.t)
 	copied.name = f.name
-	copied.dsn = pg.Database(f.t)
-	const script = `pg_dump -U postgres --no-owner "$0" | psql -U postgres -v ON_ERROR_STOP=1 "$1"`
-	out, err := pg.Exec(f.t.Context(), "bash", "-ec", script, f.database(), copied.database())
-	require.NoError(f.t, err, out)
+	copied.dsn = containers.SharedPostgres(f.t).CopyDatabase(f.t, f.dsn)
 	fleet.SecretOf(f.t, f.data(0)).CreateFolder(f.t, copied.data(0))
 	copied.flags = []string{"--data", copied.data(0), "-c", copied.config(3)}
 	return copied
-}
-
-func (f *fixture) database() string {
-	address, err := url.Parse(f.dsn)
-	require.NoError(f.t, err)
-	return strings.TrimPrefix(address.Path, "/")
 }

@@ -99,7 +99,7 @@ func record(t *testing.T, name, file string) {
 	write(t, s, edge(http.MethodDelete, "like", service, `"user_id":"1","item_id":"1"`), status)
 	require.NoError(t, s.Kill())
 	if name == "postgres-scores" {
-		_, err := postgres.Exec(t.Context(), "psql", "-U", "postgres", "-c", ownView, database(dsn))
+		_, err := postgres.Exec(t.Context(), "psql", "-U", "postgres", "-c", ownView, containers.DatabaseName(dsn))
 		require.NoError(t, err)
 	}
 	if stores[name].migrateTo == "postgres" || name == "postgres-scores" {
@@ -145,7 +145,7 @@ func record(t *testing.T, name, file string) {
 
 func dump(t *testing.T, postgres *containers.Postgres, dsn, data string) {
 	t.Helper()
-	text, err := postgres.Exec(t.Context(), "pg_dump", "-U", "postgres", database(dsn))
+	text, err := postgres.Exec(t.Context(), "pg_dump", "-U", "postgres", containers.DatabaseName(dsn))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(data, dumpFile), []byte(text), 0o600))
 }

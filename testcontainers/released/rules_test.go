@@ -78,7 +78,7 @@ func (s served) views(t *testing.T) []string {
 	var text string
 	if s.dsn != "" {
 		var err error
-		text, err = containers.SharedPostgres(t).Exec(t.Context(), "psql", "-U", "postgres", "-Atc", strings.Replace(query, "likectl_counts", "shop_counts", 1), database(s.dsn))
+		text, err = containers.SharedPostgres(t).Exec(t.Context(), "psql", "-U", "postgres", "-Atc", strings.Replace(query, "likectl_counts", "shop_counts", 1), containers.DatabaseName(s.dsn))
 		require.NoError(t, err)
 	} else {
 		db, err := sql.Open("sqlite", "file:"+datadir.DatabaseIn(s.data)+"?mode=ro&_pragma=busy_timeout(10000)")

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -234,8 +233,9 @@ func serve(t *testing.T, bin, name, data string) served {
 	if dump, err := os.ReadFile(filepath.Join(data, dumpFile)); err == nil {
 		server := containers.SharedPostgres(t)
 		dsn = server.Database(t)
-		require.NoError(t, server.Copy(t.Context(), "/tmp/"+database(dsn), dump))
-		_, err := server.Exec(t.Context(), "psql", "-U", "postgres", "-v", "ON_ERROR_STOP=1", "-1qf", "/tmp/"+database(dsn), database(dsn))
+		database := containers.DatabaseName(dsn)
+		require.NoError(t, server.Copy(t.Context(), "/tmp/"+database, dump))
+		_, err := server.Exec(t.Context(), "psql", "-U", "postgres", "-v", "ON_ERROR_STOP=1", "-1qf", "/tmp/"+database, database)
 		require.NoError(t, err)
 		if target = postgresTarget(t, dsn); stores[name].migrateTo == "" {
 			env, target = onServers(t, dsn), flags[len(flags)-1]
@@ -251,11 +251,6 @@ func serve(t *testing.T, bin, name, data string) served {
 func onServers(t *testing.T, dsn string) []string {
 	t.Helper()
 	return append([]string{"LIKECTL_POSTGRES_DSN=" + dsn, "LIKECTL_REDIS_ADDRS=" + containers.StartRedis(t).Addr()}, lasting...)
-}
-
-func database(dsn string) string {
-	name, _, _ := strings.Cut(path.Base(dsn), "?")
-	return name
 }
 
 func export(t *testing.T, bin string, s *tiertest.Server, data string) []string {
