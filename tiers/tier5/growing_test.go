@@ -259,7 +259,7 @@ func TestGrowingRegions(t *testing.T) {
 	require.Contains(t, g.run(2, file, in(eu, move)...), "during a migration")
 	g.mirror.Pause(t)
 	g.visit(eu, 1_000_000)
-	g.follow(in(us, "migrate cutover --execute"), g.crashAt("mixed", g.members[us][0]), instruction{"has yet to deliver", func() { g.mirror.Unpause(t) }})
+	g.follow(in(us, "migrate cutover --execute"), g.crashAt("switching", g.members[us][0]), instruction{"has yet to deliver", func() { g.mirror.Unpause(t) }})
 	g.follow(in(us, "migrate finish --execute"))
 	g.crash(g.members[eu][0]) // with the old file
 	stop()
