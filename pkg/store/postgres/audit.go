@@ -179,7 +179,7 @@ func (s *Store) withLongTx(ctx context.Context, options pgx.TxOptions, f func(pg
 		return err
 	}
 	defer s.releaseRead(ctx)
-	return s.with(ctx, func(on session) error {
+	return s.withServer(ctx, func(on session) error {
 		tx, err := on.BeginTx(ctx, options)
 		if err != nil {
 			return &unsentError{err}

@@ -167,7 +167,7 @@ var _ visibility.Pairs = (*Store)(nil)
 // FactsEach implements [visibility.Pairs] with one statement.
 func (s *Store) FactsEach(ctx context.Context, viewers []likes.UserID, items []likes.Item, out []visibility.Facts) error {
 	out = out[:len(items)]
-	return s.readCatalog(ctx, fmt.Sprintf("read facts about %d items", len(items)), factsStatement, func(p *params) {
+	return s.read(ctx, fmt.Sprintf("read facts about %d items", len(items)), factsStatement, func(p *params) {
 		p.int8s(len(items), func(i int) int64 { return int64(viewers[i]) })
 		encodeItems(p, items)
 	}, func(v [][]byte) {
@@ -188,7 +188,7 @@ func (s *Store) TiesTo(ctx context.Context, viewer likes.UserID, items []likes.I
 	if viewer == visibility.Anonymous {
 		return nil
 	}
-	return s.readCatalog(ctx, fmt.Sprintf("read blocks and follows for %d items", len(items)), tiesStatement, func(p *params) {
+	return s.read(ctx, fmt.Sprintf("read blocks and follows for %d items", len(items)), tiesStatement, func(p *params) {
 		p.int8(int64(viewer))
 		encodeItems(p, items)
 		p.int8s(len(items), func(i int) int64 { return int64(facts[i].Owner) })
@@ -200,7 +200,7 @@ func (s *Store) TiesTo(ctx context.Context, viewer likes.UserID, items []likes.I
 
 // Restricts implements [store.Catalog].
 func (s *Store) Restricts(ctx context.Context) (any bool, err error) {
-	err = s.readCatalog(ctx, "check for restrictions", restrictsStatement, func(*params) {}, func(v [][]byte) { any = boolean(v[0]) })
+	err = s.read(ctx, "check for restrictions", restrictsStatement, func(*params) {}, func(v [][]byte) { any = boolean(v[0]) })
 	return any, err
 }
 
@@ -210,7 +210,7 @@ func (s *Store) Blocked(ctx context.Context, viewer likes.UserID, users []likes.
 		return err
 	}
 	out = out[:len(users)]
-	return s.readCatalog(ctx, fmt.Sprintf("read blocks of %d users", len(users)), blockedStatement, func(p *params) {
+	return s.read(ctx, fmt.Sprintf("read blocks of %d users", len(users)), blockedStatement, func(p *params) {
 		p.int8(int64(viewer))
 		p.int8s(len(users), func(i int) int64 { return int64(users[i]) })
 	}, func(v [][]byte) {
@@ -225,7 +225,7 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 		return store.Totals{}, err
 	}
 	var t store.Totals
-	err := s.readCatalog(ctx, "add up a user's totals", totalsStatement, func(p *params) {
+	err := s.read(ctx, "add up a user's totals", totalsStatement, func(p *params) {
 		t = store.NewTotals()
 		p.int8(int64(user))
 		all := likes.Counters()
@@ -242,7 +242,7 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 
 // Owned implements [store.Owner] with one range scan of the index by owner.
 func (s *Store) Owned(ctx context.Context, owner likes.UserID, after likes.Item, limit int) (items []visibility.Item, err error) {
-	err = s.readCatalog(ctx, "read what a user owns", ownedStatement, func(p *params) {
+	err = s.read(ctx, "read what a user owns", ownedStatement, func(p *params) {
 		items = items[:0]
 		p.int8(int64(owner))
 		p.int2(int16(after.Type))

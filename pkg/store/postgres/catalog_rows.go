@@ -29,7 +29,7 @@ select u, f.*, null, null, true, null from unnest($4::bigint[]) as u cross join 
 // CatalogRows implements [visibility.RowSource] with one statement.
 func (s *Store) CatalogRows(ctx context.Context, q visibility.RowQuery) (items []visibility.Item, ties []visibility.Tie, err error) {
 	var rows preload.Rows
-	err = s.readCatalog(ctx, "read items, blocks and follows", catalogRowsStatement,
+	err = s.read(ctx, "read items, blocks and follows", catalogRowsStatement,
 		func(p *params) { encodeRowQuery(p, q, s.divided.Load()) }, func(v [][]byte) { addCatalogRow(&rows, v) })
 	return rows.Items, rows.Ties, err
 }

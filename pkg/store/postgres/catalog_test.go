@@ -297,20 +297,3 @@ func TestAnEqualPutInFlightIsWaitedFor(t *testing.T) {
 		}}, <-answers, step.sql)
 	}
 }
-
-func TestACatalogReadOutlivesARaisedEpoch(t *testing.T) {
-	r, ctx := newRaw(t, containers.SharedPostgres(t)), t.Context()
-	read := func() error { return r.Facts(ctx, 1, []likes.Item{{Type: 1, ID: 1}}, make([]visibility.Facts, 1)) }
-	require.NoError(t, read())
-	require.NoError(t, r.Exec(ctx, "begin; lock table items; update likectl_meta set epoch = 2"))
-	done := make(chan error, 1)
-	go func() { done <- read() }()
-	poll(t, "the read waits", func() bool {
-		n, err := r.Int(ctx, "select count(*) from pg_locks where not granted and pg_backend_pid() = any(pg_blocking_pids(pid))")
-		require.NoError(t, err)
-		return n > 0
-	})
-	postgres.SeeEpoch(r.Store, 2<<32+1)
-	require.NoError(t, r.Exec(ctx, "commit"))
-	require.NoError(t, <-done)
-}

@@ -10,15 +10,11 @@ import (
 
 // read waits in the read queue and then runs a query. Its errors are classified by readErr.
 func (s *Store) read(ctx context.Context, what, statement string, encode func(*params), row func([][]byte)) error {
-	return s.readIn(ctx, what, statement, encode, func(likes.Epoch) {}, row)
-}
-
-// readCatalog is like read, but does not fail if a slot move or a change of topic raises the epoch meanwhile.
-func (s *Store) readCatalog(ctx context.Context, what, statement string, encode func(*params), row func([][]byte)) error {
 	return s.readIn(ctx, what, statement, encode, nil, row)
 }
 
 // readIn is like read, but also calls the begin function with the connection's epoch at the start of each attempt.
+// It then fails if that epoch ends meanwhile.
 func (s *Store) readIn(ctx context.Context, what, statement string, encode func(*params), begin func(likes.Epoch), row func([][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

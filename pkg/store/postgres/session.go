@@ -175,8 +175,8 @@ func (s *Store) with(ctx context.Context, f func(session) error) error {
 	return s.withEpochCheck(ctx, f, s.history.see)
 }
 
-// withServer is like [Store.with], but tolerates an increase of likectl_meta.epoch. It is for statements that read that
-// value themselves.
+// withServer is like [Store.with], but tolerates an increase of likectl_meta.epoch, as in a slot move or a change of
+// topic. It is for statements that read that value themselves, or do not need it.
 func (s *Store) withServer(ctx context.Context, f func(session) error) error {
 	return s.withEpochCheck(ctx, f, s.history.checkTimeline)
 }

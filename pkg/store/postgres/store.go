@@ -217,7 +217,7 @@ func (s *Store) Close() error {
 // readiness probe.
 func (s *Store) Now(ctx context.Context) (time.Time, error) {
 	var now time.Time
-	err := s.query(ctx, "read the clock", nowStatement, func(*params) {}, func(likes.Epoch) {}, func(row [][]byte) {
+	err := s.query(ctx, "read the clock", nowStatement, func(*params) {}, nil, func(row [][]byte) {
 		now = timestamp(row[0])
 	})
 	if err == nil {
