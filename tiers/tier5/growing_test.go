@@ -33,7 +33,6 @@ type growing struct {
 	mu      sync.Mutex
 	views   map[string]int
 	private []string
-	failed  []error
 }
 
 // member is an instance behind a balancer. Its number of changes is odd while it is down.
@@ -53,7 +52,6 @@ func newGrowing(t *testing.T) *growing {
 		g.servers[r], r.Postgres = containers.StartPostgres(t), nil
 		g.addDatabase(r)
 	}
-	t.Cleanup(func() { require.NoError(t, errors.Join(g.failed...)) })
 	return g
 }
 
@@ -104,10 +102,10 @@ func (g *growing) mirrorWith(flags ...string) {
 	g.mirror = containers.StartMirrorMaker(g.t, properties)
 }
 
-// send repeats a request on a region's instances until one takes it. Every failure fails the test in the end, unless that
+// send repeats a request on a region's instances until one takes it. Every failure fails the test, unless that
 // instance was killed.
 func (g *growing) send(r *region, method, path, body string) {
-	_ = fleet.Until(g.t.Context(), patience, func() error { // the failures are recorded
+	_ = fleet.Until(g.t.Context(), patience, func() error { // each failure is reported
 		m := g.members[r][int(g.sent.Add(1))%len(g.members[r])]
 		before := m.changes.Load()
 		if before%2 == 1 {
@@ -117,13 +115,11 @@ func (g *growing) send(r *region, method, path, body string) {
 		if err != nil && m.changes.Load() != before {
 			return err
 		}
-		g.mu.Lock()
-		defer g.mu.Unlock()
 		if status == http.StatusAccepted {
 			g.accepted.Add(1)
 		} else if status != http.StatusOK {
 			err = errors.Join(err, fmt.Errorf("%s %s %s in %s: %d %s", time.Now().Format(time.TimeOnly), method, path, r.Name, status, text))
-			g.failed = append(g.failed, err)
+			g.t.Error(err)
 		}
 		return err
 	})
