@@ -71,15 +71,9 @@ func (s *Store) lease(ctx context.Context, statement string, ask store.LeaseAsk,
 		}
 	}, func(ctx context.Context, p *params) error {
 		shares = shares[:0]
-		return s.runServer(ctx, statement, p, func(v [][]byte) { shares = append(shares, shareOf(v)) })
+		return s.run(ctx, statement, p, func(v [][]byte) { shares = append(shares, shareOf(v)) })
 	})
 	return shares, err
-}
-
-// runServer is like run, but does not fail if likectl_meta.epoch grows meanwhile. It is for statements whose results
-// do not depend on the epoch.
-func (s *Store) runServer(ctx context.Context, statement string, p *params, row func([][]byte)) error {
-	return s.withServer(ctx, func(c session) error { return c.run(ctx, statement, p, row) })
 }
 
 func shareOf(v [][]byte) store.Share {
@@ -93,7 +87,7 @@ func (s *Store) Leave(ctx context.Context, topic, member string) error {
 		p.text(topic)
 		p.text(member)
 	}, func(ctx context.Context, p *params) error {
-		return s.runServer(ctx, leaveStatement, p, func([][]byte) {})
+		return s.run(ctx, leaveStatement, p, func([][]byte) {})
 	})
 }
 
@@ -107,7 +101,7 @@ func (s *Store) Rewind(ctx context.Context, topic string, partition int, to int6
 		p.int2(int16(partition)) //nolint:gosec // the partition number has been validated
 		p.int8(to)
 	}, func(ctx context.Context, p *params) error {
-		return s.runServer(ctx, rewindStatement, p, func([][]byte) {})
+		return s.run(ctx, rewindStatement, p, func([][]byte) {})
 	})
 }
 

@@ -3,6 +3,7 @@ package postgres_test
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -23,6 +24,10 @@ func TestARaisedEpochIsNoFailover(t *testing.T) {
 	for name, call := range map[string]storeCall{
 		"check visibility": func(ctx context.Context, s *postgres.Store) error {
 			return s.Facts(ctx, 1, []likes.Item{item}, make([]visibility.Facts, 1))
+		},
+		"forget events": func(ctx context.Context, s *postgres.Store) error {
+			_, err := s.Forget(ctx, time.Now(), 1)
+			return err
 		},
 		"list likers": func(ctx context.Context, s *postgres.Store) error {
 			_, err := s.Likers(ctx, likes.Likes, item, 0, 1)
@@ -50,7 +55,7 @@ func seeEpochDuring(t *testing.T, epoch likes.Epoch, call storeCall) error {
 	r := newRaw(t, containers.SharedPostgres(t))
 	tx, err := connect(t, r.dsn).Begin(ctx)
 	require.NoError(t, err)
-	_, err = tx.Exec(ctx, "lock table items, edges, item_topics, likectl_log")
+	_, err = tx.Exec(ctx, "lock table items, edges, item_topics, likectl_log, tally_events")
 	require.NoError(t, err)
 
 	done := make(chan error, 1)

@@ -186,10 +186,10 @@ type variant struct {
 
 const variantPrefix = "likectl_variant_"
 
-// run executes a prepared statement on a connection of the pool; see
-// [session.run].
+// run executes a prepared statement on a connection of the pool; see [session.run]. It does not fail if
+// likectl_meta.epoch grows meanwhile, so it is only for statements whose results do not depend on the epoch.
 func (s *Store) run(ctx context.Context, statement string, p *params, row func([][]byte)) error {
-	return s.with(ctx, func(c session) error { return c.run(ctx, statement, p, row) })
+	return s.withServer(ctx, func(c session) error { return c.run(ctx, statement, p, row) })
 }
 
 // run executes a prepared statement and passes each row to a callback, which must not keep the row. It reports success
