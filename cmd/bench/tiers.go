@@ -39,7 +39,7 @@ To measure a real server, start it with LIKECTL_LIMITS_ENABLED=false, and run in
 // runTiers measures a throwaway service of each tier. An interrupt or a failure keeps the tiers that are complete.
 func runTiers(ctx context.Context, out, errOut io.Writer, o tierOptions) error {
 	results, err := measureTiers(ctx, newDisplay(errOut), o)
-	cancelled := err != nil && ctx.Err() != nil
+	cancelled := err != nil && (ctx.Err() != nil || errors.Is(err, throwaway.ErrInterrupted))
 	if cancelled {
 		done := fmt.Sprintf("%d of %s", len(results), cli.Count(int64(len(o.tiers)), "tier"))
 		err = cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted after %s; the test data is deleted", done))

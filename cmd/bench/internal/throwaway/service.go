@@ -15,6 +15,10 @@ import (
 	"time"
 )
 
+// ErrInterrupted means that SIGINT or SIGTERM ended the service before it had any data. A new process shares this one's
+// group for a moment, so a Ctrl-C can end it before this process has noticed the signal.
+var ErrInterrupted = errors.New("its service was interrupted")
+
 // service is a running `likectl test-server`. It stops and deletes its data when its standard input closes, which also
 // happens if this process is killed.
 type service struct {
@@ -63,9 +67,26 @@ func (s *service) launch() error {
 		return err
 	}
 	if err := json.NewDecoder(out).Decode(s); err != nil {
-		return errors.Join(errors.New("its service did not start"), s.stop())
+		return s.failedStart()
 	}
 	return nil
+}
+
+// failedStart waits until the process has ended, and returns why it did not start.
+func (s *service) failedStart() error {
+	err := s.stop()
+	if interrupted(s.cmd.ProcessState) {
+		return ErrInterrupted
+	}
+	return errors.Join(errors.New("its service did not start"), err)
+}
+
+func interrupted(process *os.ProcessState) bool {
+	if process == nil {
+		return false
+	}
+	status, ok := process.Sys().(syscall.WaitStatus)
+	return ok && (status.Signal() == syscall.SIGINT || status.Signal() == syscall.SIGTERM)
 }
 
 // environment leaves out the variables that configure the user's own service. Rate limits are off, because all requests come
