@@ -41,14 +41,19 @@ func (in *Installation) OnSQLite() bool { return strings.Contains(in.Name, sqlit
 
 // StoreName names the databases and the identity, for the output of commands.
 func (t *Tier) StoreName() string {
-	place := fmt.Sprint(t.Stores.All)
-	if t.onSQLite() {
-		place = sqliteIn + t.local.dir.Path()
-	}
+	place := t.place()
 	if t.Identity() == "" {
 		return place
 	}
 	return place + ", store " + t.Identity()
+}
+
+// place says where the databases are. An embedded store has no String method, so fmt would read its fields without a lock.
+func (t *Tier) place() string {
+	if t.onSQLite() {
+		return sqliteIn + t.local.dir.Path()
+	}
+	return fmt.Sprint(t.Stores.All)
 }
 
 // NameStore returns the [Tier.StoreName] of the configured store.
