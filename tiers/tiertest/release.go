@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/longtest"
 )
 
-const lastRelease = "caeb57c0"
+const lastRelease = "226aa07a"
 
 // LastRelease returns the binary that LIKECTL_TEST_RELEASE names, or builds the last release from the repository's history.
 func LastRelease(t *testing.T) string {
