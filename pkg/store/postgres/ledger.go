@@ -184,18 +184,18 @@ func (s *Store) at(ctx context.Context, what, statement string, encode func(*par
 }
 
 // atEach is like at, and calls begin before each attempt.
-func (s *Store) atEach(ctx context.Context, what, statement string, encode func(*params), begin func(session), row func(session, [][]byte)) error {
+func (s *Store) atEach(ctx context.Context, what, statement string, encode func(*params), begin func(session), row func(session, [][]byte)) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	if err := s.acquireRead(ctx); err != nil {
 		return s.readErr(what, err)
 	}
-	defer s.releaseRead(ctx)
+	defer func() { s.releaseReadAfter(ctx, err) }()
 	p := s.params.Get().(*params) //nolint:forcetypeassert // the pool holds only *params
 	defer s.params.Put(p)
 	p.reset()
 	encode(p)
-	err := withRetries(ctx, func(err error) bool { return retryable(err) || sessionEnded(err) }, func() error {
+	err = withRetries(ctx, func(err error) bool { return retryable(err) || sessionEnded(err) }, func() error {
 		return s.withServer(ctx, func(on session) error {
 			begin(on)
 			return s.runRead(ctx, on, statement, p, func(v [][]byte) { row(on, v) })

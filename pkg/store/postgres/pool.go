@@ -27,7 +27,7 @@ func (p *pool) use(ctx context.Context, f func(session) error) (err error) {
 	if err != nil {
 		return &unsentError{err}
 	}
-	defer func() { release(conn, err) }()
+	defer func() { afterStatement(err, conn.Release) }()
 	if p.borrow != nil {
 		if err := p.borrow(ctx, conn.Conn()); err != nil {
 			return &unsentError{err}
@@ -44,19 +44,6 @@ func (p *pool) use(ctx context.Context, f func(session) error) (err error) {
 		_ = conn.Conn().Close(context.WithoutCancel(ctx))
 	}
 	return err
-}
-
-// release returns a connection to its pool, once its last statement has ended.
-func release(conn *pgxpool.Conn, outcome error) {
-	running, ok := errors.AsType[*abandonedError](outcome)
-	if !ok {
-		conn.Release()
-		return
-	}
-	go func() {
-		<-running.done
-		conn.Release()
-	}()
 }
 
 // useCurrent is like use, but retries once if the server behind a pooler has changed.

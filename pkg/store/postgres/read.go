@@ -15,13 +15,13 @@ func (s *Store) read(ctx context.Context, what, statement string, encode func(*p
 
 // readIn is like read, but also calls the begin function with the connection's epoch at the start of each attempt.
 // It then fails if that epoch ends meanwhile.
-func (s *Store) readIn(ctx context.Context, what, statement string, encode func(*params), begin func(likes.Epoch), row func([][]byte)) error {
+func (s *Store) readIn(ctx context.Context, what, statement string, encode func(*params), begin func(likes.Epoch), row func([][]byte)) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	if err := s.acquireRead(ctx); err != nil {
 		return s.readErr(what, err)
 	}
-	defer s.releaseRead(ctx)
+	defer func() { s.releaseReadAfter(ctx, err) }()
 	return s.query(ctx, what, statement, encode, begin, row)
 }
 
@@ -43,6 +43,12 @@ func (s *Store) releaseRead(ctx context.Context) {
 	if !store.IsPassing(ctx) {
 		<-s.reading
 	}
+}
+
+// releaseReadAfter keeps the slot of an abandoned statement until that ends. Otherwise the next reader would take another
+// connection, and in the end those of the writers.
+func (s *Store) releaseReadAfter(ctx context.Context, outcome error) {
+	afterStatement(outcome, func() { s.releaseRead(ctx) })
 }
 
 // query runs a read-only statement without waiting in the read queue. Its errors are classified by readErr.

@@ -3,6 +3,7 @@ package postgres
 import (
 	"bytes"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -51,6 +52,19 @@ type abandonedError struct {
 }
 
 func (e *abandonedError) Unwrap() error { return e.error }
+
+// afterStatement calls release at once or, if the outcome is an abandoned statement, when that has ended.
+func afterStatement(outcome error, release func()) {
+	running, ok := errors.AsType[*abandonedError](outcome)
+	if !ok {
+		release()
+		return
+	}
+	go func() {
+		<-running.done
+		release()
+	}()
+}
 
 // runRead is like [session.run], for a statement that changes nothing. The caller must return its error to [pool.use].
 func (s *Store) runRead(ctx context.Context, on session, statement string, p *params, row func([][]byte)) error {

@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/visibility"
 	containers "likectl/testcontainers"
 )
 
@@ -46,6 +47,53 @@ func TestImpatientReadersCostOneConnection(t *testing.T) {
 		require.EqualValues(t, 1, n)
 	}
 	require.EqualValues(t, 2, s.Opened())
+}
+
+func TestLikesCommitBesideAbandonedReads(t *testing.T) {
+	const readSlots = 2
+	reads := map[string]func(context.Context, *postgres.Store) error{
+		"plain": func(ctx context.Context, s *postgres.Store) error {
+			_, _, err := s.CatalogRows(ctx, visibility.RowQuery{BlocksOf: []likes.UserID{1}, Limit: 1})
+			return err
+		},
+		"with a log position": func(ctx context.Context, s *postgres.Store) error {
+			return s.CountsAt(ctx, "likes", []store.Key{{Counter: likes.Likes}}, []int{0}, make([]store.CountRow, 1))
+		},
+	}
+	for name, read := range reads {
+		t.Run(name, func(t *testing.T) {
+			r := newRaw(t, containers.SharedPostgres(t))
+			c := config(r.dsn)
+			c.MaxConns, c.Writers, c.StatementTimeout = readSlots+1, 1, 5*time.Minute
+			s := openBy(t, c)
+			s.ReplaceConnections()
+			holder := connect(t, r.dsn)
+			_, err := holder.Exec(t.Context(), "begin; lock table blocks, likectl_log")
+			require.NoError(t, err)
+			for n := range readSlots {
+				ctx, giveUp := context.WithCancel(t.Context())
+				var reader sync.WaitGroup
+				reader.Go(func() { err = read(ctx, s) })
+				awaitLocks(t, r, n+1)
+				giveUp()
+				reader.Wait()
+				require.ErrorIs(t, err, context.Canceled)
+			}
+			brief, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+			defer cancel()
+			require.ErrorIs(t, read(brief, s), likes.ErrUnavailable)
+
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			require.NoError(t, commit(ctx, s, like(1, 1)))
+			_, err = s.Now(ctx)
+			require.NoError(t, err)
+
+			_, err = holder.Exec(ctx, "commit")
+			require.NoError(t, err)
+			require.NoError(t, read(ctx, s), "the slots are free again")
+		})
+	}
 }
 
 func TestASlowServerGetsFewConnectionsAtATime(t *testing.T) {

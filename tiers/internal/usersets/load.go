@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/fallback"
 )
 
 // Editor is a [store.SetCache] that can keep a set across its user's writes, and handles several users in one round trip.
@@ -93,6 +94,16 @@ type wanted struct {
 	partial    *Partial // nil for a whole set
 }
 
+func (c *Cache) loadIfFree(ctx context.Context, wants []wanted, out []Set) error {
+	select {
+	case c.loading <- struct{}{}:
+		defer func() { <-c.loading }()
+		return c.load(ctx, wants, out)
+	default:
+		return fallback.ErrBusy
+	}
+}
+
 // load takes leases on the users' sets, brings the sets up to date or reads them whole, and stores them.
 func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 	var lease store.MarkID
@@ -104,6 +115,7 @@ func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 	c.shared.TakeSets(ctx, users, lease, taken)
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
+	began := time.Now()
 	unread := map[*Partial][]int{}
 	var updates sync.WaitGroup
 	for i, w := range wants {
@@ -125,11 +137,14 @@ func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 		}
 	}
 	updates.Wait()
+	slow := time.Since(began) >= slowFailure
 	var loaded []likes.UserID
 	var data []string
 	for i, set := range out {
 		if set != "" {
 			loaded, data = append(loaded, users[i]), append(data, string(set))
+		} else if slow && !c.backoff.skips(users[i]) {
+			c.backoff.postpone(users[i], retryAfter)
 		}
 	}
 	c.shared.PutSets(ctx, loaded, lease, data, make([]error, len(loaded))) // on failure, the next Get tries again
@@ -140,7 +155,7 @@ func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 func (c *Cache) setOf(ctx context.Context, w wanted, found Edges) Set {
 	switch {
 	case len(found.All) >= maxEdges:
-		c.large.Add(w.user, struct{}{})
+		c.backoff.postpone(w.user, maxAge)
 	case found.Err == nil:
 		return encode(w.generation, "", found.All)
 	case errors.Is(found.Err, likes.ErrErased): // the lease's key names the user

@@ -15,8 +15,6 @@ import (
 	"slices"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
-
 	"likectl/pkg/coalesce"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
@@ -32,8 +30,10 @@ const (
 	// maxNotes is the number of notes above which a set is updated for any page. With more than maxReread notes, or after
 	// maxAge, it is read whole instead.
 	maxNotes, maxReread, maxAge = 64, 256, time.Hour
-	// maxLarge limits how many users are remembered as having too many edges to cache.
-	maxLarge = 1 << 16
+	// maxLoads limits the batches of sets that requests load at one time. Further requests look up their pages instead.
+	maxLoads = 2
+	// slowFailure is the time from which a failed load has burdened the database. A refusal by a circuit breaker has not.
+	slowFailure = 250 * time.Millisecond
 	// readTimeout is short enough that a request can still fall back to per-item lookups.
 	readTimeout = time.Second
 	// These batch sizes keep a round trip far below the cache's timeout.
@@ -63,7 +63,9 @@ type Cache struct {
 	loads  *coalesce.Reader[wanted, Set]
 	turns  *fallback.Queue[wanted, Set]
 	gets   *coalesce.Reader[likes.UserID, store.CachedSet]
-	large  *lru.Cache[likes.UserID, struct{}]
+	// loading is the semaphore of loads. A coalesce.Reader alone starts more reads when the others are slow.
+	loading chan struct{}
+	backoff backoff
 }
 
 // New returns a Cache, or nil if shared is nil. The source may be zero if the caller reads no sets.
@@ -75,10 +77,9 @@ func New(shared store.SetCache, guard ladder.Guard, source Source) *Cache {
 	if !ok {
 		editor = evicting{shared}
 	}
-	c := &Cache{shared: editor, guard: ladder.OrTrusted(guard), source: source}
-	c.loads = coalesce.New(2, loadBatch, c.load)
+	c := &Cache{shared: editor, guard: ladder.OrTrusted(guard), source: source, loading: make(chan struct{}, maxLoads), backoff: newBackoff()}
+	c.loads = coalesce.New(maxLoads, loadBatch, c.loadIfFree)
 	c.turns = fallback.NewQueue(fallback.Limits{MaxKeys: loadBatch, PerKey: 2 * time.Millisecond, Timeout: 2 * readTimeout}, c.load)
-	c.large, _ = lru.New[likes.UserID, struct{}](maxLarge) // fails only for a size below 1
 	// A user's set is on one Redis node, and one failed node must not open the circuit breaker for the whole cluster.
 	// So these calls are skipped while the breaker is open, but do not report failures to it.
 	c.gets = coalesce.New(1, getBatch, func(ctx context.Context, users []likes.UserID, out []store.CachedSet) error {
@@ -118,9 +119,6 @@ func (c *Cache) Get(ctx context.Context, user likes.UserID, terms Terms, items [
 	if c == nil || terms.Generation == 0 {
 		return "", false
 	}
-	if _, large := c.large.Get(user); large {
-		return "", false
-	}
 	set, reached := c.cached(ctx, user)
 	if !reached {
 		return "", false
@@ -132,6 +130,9 @@ func (c *Cache) Get(ctx context.Context, user likes.UserID, terms Terms, items [
 	accepted := set.isOf(terms.Generation) || set.isOf(want.generation)
 	if accepted && len(set.notes()) <= maxNotes*keyLen && set.Knows(items...) {
 		return set, false
+	}
+	if c.backoff.skips(user) {
+		return "", false
 	}
 	var loaded [1]Set // after an error there is no set
 	if terms.Strained {
