@@ -53,6 +53,7 @@ type spec struct {
 	hostPorts []int  // further ones are published under the same number
 	onHost    bool   // run it on the machine's own network, where it listens on hostPorts by itself
 	data      string // the folder in which the server stores, if that may be in memory
+	limits    container.Resources
 	options   []testcontainers.ContainerCustomizer
 	ready     func(context.Context) error // nil when the server answers; tried until it does
 }
@@ -96,6 +97,7 @@ func run(ctx context.Context, s spec) (*Container, error) {
 	}
 	host := func(h *container.HostConfig) {
 		h.NetworkMode, h.PortBindings, h.Binds, h.ShmSize = mode, bindings, binds, sharedMemory
+		h.Resources = s.limits
 	}
 	options := append([]testcontainers.ContainerCustomizer{
 		testcontainers.WithExposedPorts(exposed...),

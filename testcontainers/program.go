@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
 	"github.com/testcontainers/testcontainers-go"
 	"github.com/testcontainers/testcontainers-go/exec"
@@ -20,13 +21,22 @@ import (
 
 // OpenPostgres is [StartPostgres] for a program.
 func OpenPostgres(ctx context.Context, settings ...string) (*Postgres, error) {
+	return openLimitedPostgres(ctx, container.Resources{}, settings)
+}
+
+func openLimitedPostgres(ctx context.Context, limits container.Resources, settings []string) (*Postgres, error) {
 	ports, err := porttest.Free(ctx, 1)
 	if err != nil {
 		return nil, err
 	}
 	listen := []string{"listen_addresses=127.0.0.1", "port=" + strconv.Itoa(ports[0])}
-	c, err := runOnHost(ctx, postgresImage, ports, postgresReady(ports[0]),
-		testcontainers.WithEnv(map[string]string{"POSTGRES_PASSWORD": "likectl"}), testcontainers.WithCmd(postgresCommand(append(listen, settings...))...))
+	c, err := run(ctx, spec{
+		image: postgresImage, hostPorts: ports, onHost: true, ready: postgresReady(ports[0]), limits: limits,
+		options: []testcontainers.ContainerCustomizer{
+			testcontainers.WithEnv(map[string]string{"POSTGRES_PASSWORD": "likectl"}),
+			testcontainers.WithCmd(postgresCommand(append(listen, settings...))...),
+		},
+	})
 	return &Postgres{Container: c, templates: make(map[string]bool)}, err
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,6 +42,20 @@ func OpenPostgres(ctx context.Context) (*Postgres, error) {
 	if err != nil {
 		return nil, err
 	}
+	return withPID(ctx, server)
+}
+
+// OpenSmallPostgres starts a server with 128 MB of buffers and 3,000 disk reads a second, the base rate of a common cloud volume.
+func OpenSmallPostgres(ctx context.Context) (*Postgres, error) {
+	settings := append(slices.Clone(postgresSettings), "shared_buffers=128MB")
+	server, err := containers.OpenPostgresOnSlowDisk(ctx, 3000, settings...)
+	if err != nil {
+		return nil, err
+	}
+	return withPID(ctx, server)
+}
+
+func withPID(ctx context.Context, server *containers.Postgres) (*Postgres, error) {
 	pid, err := server.ProcessID(ctx)
 	if err != nil {
 		return nil, errors.Join(err, server.Close()) //nolint:contextcheck // cleanup must run even if ctx is cancelled

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"likectl/benchmarks/baseline"
 	"likectl/benchmarks/runner"
 )
 
@@ -13,8 +12,7 @@ import (
 func (s *site) afterFlush(ctx context.Context, d time.Duration) (runner.Sample, error) {
 	err := s.warm(ctx)
 	if err == nil && s.tier >= 2 {
-		c := baseline.RedisClient(s.redis.Addr(), 1)
-		err = errors.Join(c.FlushAllAsync(ctx).Err(), c.Close())
+		err = s.flushRedis(ctx)
 	}
 	if err != nil {
 		return runner.Sample{}, err

@@ -128,10 +128,8 @@ func (c *comparison) yardstick(kind string, d *dataset) *contender {
 
 // tier returns a site's contender. If program is set, it runs that binary instead of the lab's.
 func (c *comparison) tier(s *site, program string) *contender {
-	name := s.systemName()
-	if s.coldJava, s.program = true, program; program != "" {
-		s.name, name = s.name+"before", name+" before"
-	}
+	name := s.useProgram(program)
+	s.coldJava = true
 	up := func(ctx context.Context) error {
 		s.config = "" // with -repeat, the binary may have a newer schema
 		return s.Enter(ctx)
@@ -199,21 +197,27 @@ func (c *comparison) finish(ctx context.Context) (err error) {
 	return errors.Join(err, c.Leave(ctx))
 }
 
-// addRatios gives each sample its rate, CPU time and median latency over those of the SQL service in the same round.
+// addRatios compares each sample with that of the SQL service under the same load and in the same round.
 func addRatios(cases []*runner.Case) {
-	at := slices.IndexFunc(cases, func(c *runner.Case) bool { return strings.HasSuffix(c.System, ownSQL) })
-	if at < 0 {
-		return
-	}
-	for _, base := range cases[at].Samples {
-		for _, c := range cases {
-			if i := slices.IndexFunc(c.Samples, func(s runner.Sample) bool { return s.Round == base.Round }); i >= 0 && servers(base) > 0 {
-				c.Samples[i].Set("rate_over_sql", c.Samples[i].Rate/base.Rate)
-				c.Samples[i].Set("CPU_over_sql", servers(c.Samples[i])/servers(base))
-				if base.Extra[median] > 0 {
-					c.Samples[i].Set("median_over_sql", c.Samples[i].P50/base.P50)
-				}
+	for _, c := range cases {
+		at := slices.IndexFunc(cases, func(of *runner.Case) bool { return strings.HasSuffix(of.System, ownSQL) && of.Traffic == c.Traffic })
+		if at < 0 {
+			continue
+		}
+		for _, base := range cases[at].Samples {
+			i := slices.IndexFunc(c.Samples, func(s runner.Sample) bool { return s.Round == base.Round })
+			if i >= 0 && servers(base) > 0 {
+				setRatios(&c.Samples[i], base)
 			}
 		}
+	}
+}
+
+func setRatios(s *runner.Sample, base runner.Sample) {
+	s.Set("rate_over_sql", s.Rate/base.Rate)
+	s.Set("CPU_over_sql", servers(*s)/servers(base))
+	if base.Extra[median] > 0 {
+		s.Set("median_over_sql", s.P50/base.P50)
+		s.Set("P99_over_sql", s.P99/base.P99)
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"math"
 	"math/rand/v2"
@@ -8,18 +9,21 @@ import (
 	"path/filepath"
 	"time"
 
+	"likectl/benchmarks/baseline"
+	"likectl/benchmarks/oldstore"
 	"likectl/benchmarks/runner"
 	"likectl/benchmarks/workload"
 	"likectl/pkg/auth"
 	"likectl/pkg/ids"
 )
 
-// The datasets; see the README of the benchmarks. The first three are compared with the yardsticks. The others have
+// The datasets; see the README of the benchmarks. The first four are compared with the yardsticks. The others have
 // the size of "small", and show what features cost.
 const (
 	large   = "large"
 	small   = "small"
 	history = "history"
+	old     = "old"
 
 	bare    = "bare"    // integer ids, no item rows and no rate limits
 	deleted = "deleted" // the same, with one deleted item
@@ -47,7 +51,8 @@ type dataset struct {
 	// generate sets these fields.
 	folder     string
 	first      map[reaction]bool
-	userTokens []string // by user
+	histories  *oldstore.Histories // likes besides those in first; nil unless the dataset is old
+	userTokens []string            // by user
 }
 
 func (o options) dataset(setup string) *dataset {
@@ -59,15 +64,26 @@ func (o options) dataset(setup string) *dataset {
 		d.Users, d.Items = n(100_000), n(1_000_000)
 	case history:
 		d.active = n(2_000)
+	case old:
+		d.Users = n(oldstore.Users)
+		d.Items = n(oldstore.Items)
+		d.active = d.Users
 	}
 	return d
 }
 
 func (d *dataset) hasCatalog() bool { return d.setup != bare && d.setup != deleted }
 
+func (d *dataset) openPostgres(ctx context.Context) (*baseline.Postgres, error) {
+	if d.setup == old {
+		return baseline.OpenSmallPostgres(ctx)
+	}
+	return baseline.OpenPostgres(ctx)
+}
+
 func (d *dataset) drawItem(r *rand.Rand) int64 {
 	switch {
-	case d.setup == large:
+	case d.setup == large || d.setup == old:
 		return workload.Zipf(r, d.Items)
 	case r.IntN(2) == 0:
 		return 1 + r.Int64N(runner.Popular)
@@ -102,7 +118,7 @@ func (d *dataset) reactionsOf(r *rand.Rand, user int64) int {
 	case d.setup == history && user <= d.active:
 		const median, sigma = 200, 1.315 // one user in 25 has more than 2,000
 		return int(min(median*math.Exp(sigma*r.NormFloat64()), float64(d.Items)))
-	case d.setup == history:
+	case d.setup == history || d.setup == old:
 		return 0
 	case user%400 == 1:
 		return 300
@@ -122,6 +138,9 @@ func (d *dataset) generate(l *lab) error {
 	d.userTokens = make([]string, 1+d.active)
 	for user := int64(1); user <= d.active && err == nil; user++ {
 		d.userTokens[user], err = authority.MintText(d.User(user), auth.User, 24*time.Hour)
+	}
+	if d.setup == old {
+		d.histories = oldstore.New(oldstore.Lengths(d.Users), d.Items)
 	}
 	d.folder = filepath.Join(l.Dir, d.setup)
 	err = errors.Join(err, os.MkdirAll(d.folder, 0o700))

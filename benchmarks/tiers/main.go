@@ -47,7 +47,7 @@ type options struct {
 	scale float64
 	// quota is the fraction of a core that each database gets in the scale-out benchmark.
 	quota float64
-	// visitRate is the number of requests a second of mixed in the parts visits, restart and views.
+	// visitRate is the number of requests a second of mixed in the parts old, visits, restart and views.
 	visitRate float64
 }
 
@@ -64,7 +64,7 @@ func main() {
 	flag.StringVar(&o.profile, "profile", "", "store a CPU profile of each likectl process, and Redis's command statistics, for each closed-loop run in this `folder`")
 	flag.Float64Var(&o.scale, "scale", 1, "multiplies the sizes of imports, backlogs and large stores; use 0.05 to see that they work")
 	flag.Float64Var(&o.quota, "quota", 0.1, "`cores` of each database in the part scale-out, 0.1 or more")
-	flag.Float64Var(&o.visitRate, "visit-rate", 300, "`requests` a second in the parts visits, restart and views; use a quarter of sql's rate in mixed")
+	flag.Float64Var(&o.visitRate, "visit-rate", 300, "`requests` a second in the parts old, visits, restart and views; use a quarter of sql's rate in mixed")
 	flag.StringVar(&o.binary, "likectl", "", "measure this `binary` instead of building one")
 	flag.StringVar(&o.before, "before", "", "measure this `binary` too, as \"tier N before\" beside the yardsticks")
 	flag.StringVar(&o.costs, "costs", "", "update the costs of the capacity model in this `file`, benchmarks/capacity/costs.json")

@@ -54,7 +54,7 @@ func (l *lab) parts() []part {
 	}
 	return slices.Concat(l.comparisons(), l.sites(), []part{
 		l.pages(systems), l.likes(systems), l.otherLoads(systems), l.edgeStores(systems[2], systems[3]), l.fleetCosts(systems[3]),
-		l.latency(systems), l.distance(), l.space(systems[0]), l.scaleOut(), l.imports(), l.shards(), l.moves(),
+		l.latency(systems), l.distance(), l.space(systems[0]), l.scaleOut(), l.imports(), l.shards(), l.moves(), l.oldStore(),
 	}, l.size())
 }
 

@@ -29,6 +29,7 @@ func (l *lab) site(tier int, d *dataset) *site {
 		s.more += "ids: {users: text, items: text}\n"
 		s.limits = "ip: [{limit: 100000000, window: 1m}], like: [{limit: 10000, window: 1m}], view: [{limit: 1000000, window: 1m}]"
 	}
+	s.newPostgres = d.openPostgres
 	s.entered, s.script = s.load, s.likeScript
 	s.audit = func(ctx context.Context) error { return s.recount(ctx, s.Items) }
 	return s
@@ -52,6 +53,16 @@ func (s *site) systemName() string {
 	return tierName(s.tier)
 }
 
+// useProgram makes the site run an earlier binary, unless program is empty. It returns the site's name in a comparison.
+func (s *site) useProgram(program string) string {
+	s.program = program
+	if program == "" {
+		return s.systemName()
+	}
+	s.name += "before"
+	return s.systemName() + " before"
+}
+
 func (s *site) title() string { return s.systemName() + " " + s.setup }
 
 func siteName(tier int, setup string) string { return tierName(tier) + " " + setup }
@@ -66,6 +77,8 @@ func (s *site) load(ctx context.Context) error {
 	switch {
 	case s.setup == product:
 		kinds = append(kinds, "follows")
+	case s.setup == old:
+		kinds = []string{"items", "blocks"}
 	case !s.hasCatalog():
 		kinds = []string{"likes"}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -55,6 +56,9 @@ func (a *audience) compare(ctx context.Context, last int64) error {
 		if r.user%step == 0 && len(own[r.user]) < 10 {
 			own[r.user] = append(own[r.user], r.item)
 		}
+		if a.isOld(r) {
+			continue
+		}
 		b := want[r.item]
 		if b.most[r.counter]++; acknowledged {
 			b.least[r.counter]++
@@ -99,11 +103,60 @@ func (a *audience) compareFeed(ctx context.Context, user int64, items []int64, w
 		right := shown == (user == 0 || a.sees(user, item))
 		for c := 0; shown && c < len(reactions); c++ {
 			n, mine := counts[reactions[c]], slices.Contains(got.Mine[key], reactions[c])
-			acknowledged, sent := a.sent[reaction{user, item, c}]
+			if c == 0 {
+				n -= int64(a.histories.Count(item))
+			}
+			acknowledged, sent := a.stateOf(reaction{user, item, c})
 			right = right && int64(want[item].least[c]) <= n && n <= int64(want[item].most[c]) && (mine == acknowledged || mine == sent)
 		}
 		if !right {
 			return fmt.Errorf("%w: user %d gets %v and %v for item %d, whose counts are %v", runner.ErrWrong, user, counts, got.Mine[key], item, want[item].least)
+		}
+	}
+	return nil
+}
+
+func (a *audience) isOld(r reaction) bool { return r.counter == 0 && a.histories.Has(r.user, r.item) }
+
+// stateOf reports whether a reaction must be stored, and whether it may be.
+func (a *audience) stateOf(r reaction) (acknowledged, sent bool) {
+	if a.isOld(r) {
+		return true, true
+	}
+	acknowledged, sent = a.sent[r]
+	return acknowledged, sent
+}
+
+// keptFeed is a visitor's request with its response.
+type keptFeed struct {
+	user  int64
+	items []int64
+	body  []byte
+}
+
+func (c *crowd) keep(f keptFeed, body []byte) {
+	f.body = bytes.Clone(body)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.feeds = append(c.feeds, f)
+}
+
+// checkFeeds requires that each kept feed shows its user's old likes, and no like that was never sent.
+func (c *crowd) checkFeeds() error {
+	for _, f := range c.feeds {
+		var got feedResponse
+		if err := json.Unmarshal(f.body, &got); err != nil {
+			return err
+		}
+		for _, item := range f.items {
+			r := reaction{user: f.user, item: item}
+			mine := slices.Contains(got.Mine["post:"+c.Item(item)], reactions[0])
+			_, sent := c.stateOf(r)
+			denied := !mine && c.isOld(r) && c.sees(f.user, item)
+			invented := mine && !sent
+			if denied || invented {
+				return fmt.Errorf("%w: a feed says %t for whether user %d likes item %d", runner.ErrWrong, mine, f.user, item)
+			}
 		}
 	}
 	return nil

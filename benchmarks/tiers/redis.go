@@ -68,3 +68,8 @@ func (s *system) countingRedis(ctx context.Context, load runner.Traffic, got *ru
 	stats, err := c.Info(ctx, "commandstats").Result()
 	return errors.Join(err, os.WriteFile(s.profilePath(load, "redis.txt"), fmt.Appendf(nil, "%d requests\n%s", got.Done, stats), 0o644))
 }
+
+func (s *system) flushRedis(ctx context.Context) error {
+	c := baseline.RedisClient(s.redis.Addr(), 1)
+	return errors.Join(c.FlushAllAsync(ctx).Err(), c.Close())
+}

@@ -67,6 +67,9 @@ type contents struct {
 	// name is the name of the database, the topic and the keyspace.
 	name      string
 	databases int
+	// newPostgres starts the server of each database or, with oneServer, of all.
+	newPostgres func(context.Context) (*baseline.Postgres, error)
+	oneServer   bool
 	// preload yields the initial edges. It is set to nil once they are stored.
 	preload iter.Seq[likes.Edge]
 	// edges is the number of likes that were preloaded or acknowledged. unsure is the number of likes whose request
@@ -86,7 +89,22 @@ type instance struct {
 }
 
 func (l *lab) system(name string, tier int, preload iter.Seq[likes.Edge]) *system {
-	return &system{lab: l, tier: tier, contents: &contents{name: name, databases: 1, preload: preload}, counted: map[runner.Traffic]float64{}}
+	stored := &contents{name: name, databases: 1, newPostgres: baseline.OpenPostgres, preload: preload}
+	return &system{lab: l, tier: tier, contents: stored, counted: map[runner.Traffic]float64{}}
+}
+
+func (c *contents) databaseName(i int) string {
+	if c.oneServer && i > 0 {
+		return fmt.Sprint(c.name, "_", i)
+	}
+	return c.name
+}
+
+func (c *contents) serverName(i int) string {
+	if c.oneServer {
+		i = 0
+	}
+	return fmt.Sprint(c.name, database, i)
 }
 
 // Enter starts the backends, the API and, from tier 3 on, an aggregator beside it.
@@ -210,14 +228,14 @@ func (s *system) startBackends(ctx context.Context, tier int) (err error) {
 		}
 	}
 	for i := range s.databases {
-		pg, err := use(ctx, s.lab, fmt.Sprint(s.name, database, i), baseline.OpenPostgres)
+		pg, err := use(ctx, s.lab, s.serverName(i), s.newPostgres)
 		if err == nil && !s.created {
-			err = pg.Do(ctx, "postgres", "create database "+s.name)
+			err = pg.Do(ctx, "postgres", "create database "+s.databaseName(i))
 		}
 		if err != nil {
 			return err
 		}
-		pool, err := pgxpool.New(ctx, pg.DSN(s.name))
+		pool, err := pgxpool.New(ctx, pg.DSN(s.databaseName(i)))
 		if err != nil {
 			return err
 		}
@@ -244,7 +262,7 @@ func (s *system) configure(ctx context.Context, tier int, topic string) (path st
 	text := fmt.Sprintf("tier: %d\nlimits: {%s}\nlog: {level: warn}\n%s\n", tier, cmp.Or(s.limits, "enabled: false"), s.more)
 	clusters := make([]string, len(s.pg))
 	for i, pg := range s.pg {
-		clusters[i] = fmt.Sprintf("{dsn: %q, slots: %d-%d}", pg.DSN(s.name), 256*i/len(s.pg), 256*(i+1)/len(s.pg)-1)
+		clusters[i] = fmt.Sprintf("{dsn: %q, slots: %d-%d}", pg.DSN(s.databaseName(i)), 256*i/len(s.pg), 256*(i+1)/len(s.pg)-1)
 	}
 	kafka := fmt.Sprintf("topic: %s, dead_letter_topic: dead, replication: 1, min_isr: 1", topic)
 	switch {

@@ -218,3 +218,22 @@ func TestSeparateRunsMergeIntoOneReportAndTheCosts(t *testing.T) {
 	require.NoError(t, err)
 	require.JSONEq(t, `{"feed": {"1": {"bench": 1, "postgres": 5}, "2": {"bench": 1, "postgres": 4}, "4": {"likectl": 9}}}`, string(text))
 }
+
+func TestTheOldStoreIsFilledAndChecked(t *testing.T) {
+	longtest.Only(t, "benchmarks")
+	o := testOptions("^old, (sql|tier 3), changed")
+	o.scale = 0.01
+	l := newLab(o)
+	defer func() { require.NoError(t, l.Close()) }()
+	require.NoError(t, l.open(t.Context()))
+	r, err := measureAll(t.Context(), selected(l.parts(), o.only), o)
+	require.NoError(t, err)
+	require.Len(t, r.Cases, 2)
+	for _, c := range r.Cases {
+		require.Empty(t, c.Missing, c.Name())
+	}
+	s, _ := r.Cases[0].Stage.(*oldSystem)
+	denial := keptFeed{user: 1, items: s.users.histories.Of(1), body: []byte(`{"mine":{}}`)}
+	visitors := crowd{audience: s.users, feeds: []keptFeed{denial}}
+	require.ErrorIs(t, visitors.checkFeeds(), runner.ErrWrong)
+}

@@ -32,15 +32,19 @@ const (
 	countsOnly     = "counts_only"
 )
 
-// crowd is the visitors of one server. They come from one half of the users.
+// crowd is the visitors of one server. By default they come from one half of the users.
 type crowd struct {
 	*audience
 
-	firstUser int64
-	tokens    *auth.Authority
+	firstUser, population int64
+	tokens                *auth.Authority
 
 	onlineMu sync.Mutex
-	online   [visitorsOnline]visitor
+	online   []visitor
+
+	// With keepsFeeds, the responses are kept, to be checked after the measurement. The audience's lock guards them.
+	keepsFeeds bool
+	feeds      []keptFeed
 }
 
 type visitor struct {
@@ -50,16 +54,16 @@ type visitor struct {
 
 func (l *lab) crowd(a *audience, firstUser int64) (*crowd, error) {
 	tokens, err := auth.New(auth.Default(l.secret))
-	return &crowd{audience: a, firstUser: firstUser, tokens: tokens}, err
+	return &crowd{audience: a, firstUser: firstUser, population: a.Users / 2, tokens: tokens, online: make([]visitor, visitorsOnline)}, err
 }
 
 // nextVisitor returns the sender of the next request. A new visitor has a new token.
 func (c *crowd) nextVisitor(pick *rand.Rand) visitor {
 	c.onlineMu.Lock()
 	defer c.onlineMu.Unlock()
-	v := &c.online[pick.IntN(visitorsOnline)]
+	v := &c.online[pick.IntN(len(c.online))]
 	if v.user == 0 || pick.IntN(visitLength) == 0 {
-		v.user = c.firstUser + pick.Int64N(c.Users/2)
+		v.user = c.firstUser + pick.Int64N(c.population)
 		token, _ := c.tokens.MintText(c.User(v.user), auth.User, time.Hour) // without one, the requests count as failed
 		v.headers = "\r\nPrefer: handling=lenient\r\nAuthorization: Bearer " + token
 	}
@@ -73,6 +77,7 @@ type visitSource struct {
 	pick     *rand.Rand
 	newItems runner.Script
 	lastLike reaction
+	lastFeed keptFeed
 }
 
 func (c *crowd) source(int) load.Source {
@@ -102,6 +107,7 @@ func (s *visitSource) appendFeed(b []byte, v visitor) []byte {
 			items = append(items, item)
 		}
 	}
+	s.lastFeed = keptFeed{user: v.user, items: items}
 	b = s.appendPath(append(b, "GET "...), feed, items)
 	return append(b, " HTTP/1.1\r\nHost: "+s.address+v.headers+"\r\n\r\n"...)
 }
@@ -129,12 +135,15 @@ func (s *visitSource) Answered(kind load.Kind, status int, body []byte) string {
 		return partialFeeds
 	case bytes.Contains(body, []byte(`"mine_unknown"`)):
 		return countsOnly
+	case s.keepsFeeds:
+		s.keep(s.lastFeed, body)
 	}
 	return ""
 }
 
 // addShortfalls adds the numbers of a run's incomplete responses to a sample.
 func addShortfalls(to *runner.Sample, run load.Result) {
+	to.Set(failedRequests, to.Extra[failedRequests]+float64(run.Unsent))
 	for _, kind := range run.Kinds {
 		partial := kind.Errors["200 "+partialFeeds]
 		withoutOwn := kind.Errors["200 "+countsOnly]
@@ -149,6 +158,6 @@ func addShortfalls(to *runner.Sample, run load.Result) {
 func (c *crowd) at(address string, rate float64, d time.Duration) load.Config {
 	return load.Config{
 		Network: "tcp", Address: address, Connections: batches, Rate: rate, Poisson: rate > 0, Duration: d,
-		Timeout: 30 * time.Second, Seed: rand.Uint64(), Kinds: requestKinds, Source: c.source,
+		Patience: 10 * time.Second, Timeout: 30 * time.Second, Seed: rand.Uint64(), Kinds: requestKinds, Source: c.source,
 	}
 }

@@ -84,8 +84,12 @@ func (v *steadyVisits) measure(ctx context.Context, pids map[string]int, d time.
 	if _, err := load.Run(ctx, v.visitors.at(v.users.address, v.visitRate, warmup)); err != nil {
 		return got, err
 	}
+	return v.visitors.measure(ctx, pids, v.visitRate, d)
+}
+
+func (c *crowd) measure(ctx context.Context, pids map[string]int, rate float64, d time.Duration) (got runner.Sample, err error) {
 	meter := runner.NewMeter(false, pids)
-	run, err := load.Run(ctx, v.visitors.at(v.users.address, v.visitRate, d))
+	run, err := load.Run(ctx, c.at(c.address, rate, d))
 	if err != nil {
 		return got, err
 	}

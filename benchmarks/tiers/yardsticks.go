@@ -47,6 +47,7 @@ type yardstick struct {
 
 	kind     string
 	server   *process.Process
+	pg       *baseline.Postgres
 	pids     map[string]int
 	imported runner.Sample
 }
@@ -78,11 +79,13 @@ func (y *yardstick) load(ctx context.Context) (source string, err error) {
 		y.sent, y.arrivals = maps.Clone(y.first), newAudience(y.dataset).arrivals
 		return y.folder, nil
 	}
-	pg, err := use(ctx, y.lab, y.setup+y.kind, baseline.OpenPostgres)
+	pg, err := use(ctx, y.lab, y.setup+y.kind, y.openPostgres)
 	if err != nil {
 		return "", err
 	}
-	if y.pids[database] = pg.PID; y.sent == nil {
+	y.pg = pg
+	y.pids[database] = pg.PID
+	if y.sent == nil {
 		y.sent = maps.Clone(y.first)
 		err = errors.Join(pg.Do(ctx, "postgres", ownSchemaSQL), y.copyFiles(ctx, pg), pg.Do(ctx, "postgres", ownCountsSQL, "vacuum analyze"))
 	}
@@ -103,7 +106,7 @@ func (y *yardstick) copyFiles(ctx context.Context, pg *baseline.Postgres) error 
 		err := copyTo("items (item_id, owner_id, visibility)", "items")
 		y.imported = timed(int(y.Items), began)
 		y.imported.CPU = meter.PerLike(y.Items)
-		return errors.Join(err, copyTo("blocks", "blocks"), copyTo("reactions (user_id, item_id, counter)", "likes"))
+		return errors.Join(err, copyTo("blocks", "blocks"), copyTo("reactions (user_id, item_id, counter)", "likes"), y.fillHistories(ctx, conn))
 	})
 }
 

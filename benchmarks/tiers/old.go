@@ -1,0 +1,206 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"likectl/benchmarks/baseline"
+	"likectl/benchmarks/load"
+	"likectl/benchmarks/runner"
+)
+
+// The loads on the old store. Both are visits; before the second, 1 % of the rows change.
+const vacuumed, changed runner.Traffic = "vacuumed", "changed"
+
+const (
+	// oldMemory is Postgres's 128 MB of buffers, and 250 MB for its processes and the page cache. Between measurements it has ampleMemory.
+	oldMemory, ampleMemory = (128 + 250) << 20, 8 << 30
+	oldVisitorsOnline      = 50
+	// bufferMisses is a key of Sample.Extra, for each request.
+	bufferMisses = "buffer_misses"
+)
+
+// oldStore compares tiers 1 to 3 with the SQL service on a store that is larger than its memory.
+func (l *lab) oldStore() part {
+	p := part{
+		name: old, optional: true, rounds: fewRounds, timeout: 15 * time.Minute,
+		about: "Visitors with years of likes, at a fixed rate, on a Postgres with little memory and a slow disk. Latencies are those of feeds.",
+	}
+	add := func(name string, s *oldSystem) {
+		p.add(compared(old, name), vacuumed, s, s.visitsAfter(s.vacuum))
+		p.add(compared(old, name), changed, s, s.visitsAfter(s.changeRows))
+	}
+	d := l.dataset(old)
+	add(ownSQL, l.oldYardstick(d))
+	for _, tier := range tiers[:3] {
+		for _, program := range l.programs() {
+			s := l.site(tier, d)
+			name := s.useProgram(program)
+			add(name, l.oldSite(s))
+		}
+	}
+	return p
+}
+
+// oldSystem is a server with the old store, and the [runner.Stage] of its cases. The others are stopped meanwhile.
+type oldSystem struct {
+	*lab
+
+	users    *audience
+	up, down func(context.Context) error
+	// change is a statement that rewrites the rows of all likes.
+	change     string
+	unvacuumed bool
+
+	// up sets these fields.
+	pg        *baseline.Postgres
+	databases []string
+	pids      map[string]int
+}
+
+func (l *lab) oldYardstick(d *dataset) *oldSystem {
+	y := &yardstick{lab: l, kind: ownSQL, audience: newAudience(d)}
+	o := &oldSystem{lab: l, users: &y.audience, down: y.down, change: "update reactions set created_at = created_at"}
+	o.up = func(ctx context.Context) error {
+		err := y.up(ctx)
+		o.pg = y.pg
+		o.databases = []string{"postgres"}
+		o.pids = y.pids
+		return err
+	}
+	return o
+}
+
+func (l *lab) oldSite(s *site) *oldSystem {
+	s.oneServer = true
+	if s.tier >= 3 {
+		s.databases = 4
+	}
+	o := &oldSystem{lab: l, users: &s.audience, down: s.end, change: "update edges set was = was"}
+	o.up = func(ctx context.Context) error {
+		if err := s.enterWithHistories(ctx); err != nil {
+			return err
+		}
+		o.pg = s.pg[0]
+		o.databases = nil
+		for i := range s.databases {
+			o.databases = append(o.databases, s.databaseName(i))
+		}
+		o.pids = s.pids
+		return nil
+	}
+	return o
+}
+
+// enterWithHistories starts new processes with an empty Redis, so that no visitor is known from an earlier round.
+func (s *site) enterWithHistories(ctx context.Context) error {
+	if s.sent == nil {
+		if err := s.Enter(ctx); err != nil {
+			return err
+		}
+		s.unchecked = false
+		if err := errors.Join(s.stop(&s.api), s.stop(&s.aggregator), s.fillHistories(ctx), s.end(ctx)); err != nil {
+			return err
+		}
+	}
+	if err := s.Enter(ctx); err != nil || s.tier < 2 {
+		return err
+	}
+	return s.flushRedis(ctx)
+}
+
+// Enter implements [runner.Stage]. One user reads all items, so the items are warm and the visitors are not.
+func (o *oldSystem) Enter(ctx context.Context) error {
+	if err := o.up(ctx); err != nil {
+		return err
+	}
+	time.Sleep(pageWarmup)
+	all := make([]int64, o.users.Items)
+	for i := range all {
+		all[i] = int64(i + 1)
+	}
+	for items := range slices.Chunk(all, 2*pageSize) {
+		path := string(o.users.appendPath(nil, feed, items))
+		if err := o.users.call(ctx, http.MethodGet, path, o.users.userTokens[1], "", nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Leave implements [runner.Stage].
+func (o *oldSystem) Leave(ctx context.Context) error {
+	return errors.Join(o.users.recount(ctx, 1000), o.down(ctx), o.lab.Leave(ctx))
+}
+
+func (o *oldSystem) vacuum(ctx context.Context) error {
+	if !o.unvacuumed {
+		return nil
+	}
+	o.unvacuumed = false
+	return o.maintain(ctx, "vacuum (index_cleanup off)")
+}
+
+// changeRows clears about two thirds of the visibility map, as unlikes do between two runs of autovacuum.
+func (o *oldSystem) changeRows(ctx context.Context) error {
+	if o.unvacuumed {
+		return nil
+	}
+	o.unvacuumed = true
+	return o.maintain(ctx, o.change+" where random() < 0.01")
+}
+
+func (o *oldSystem) maintain(ctx context.Context, statement string) error {
+	err := o.pg.LimitMemory(ctx, ampleMemory)
+	for _, name := range o.databases {
+		err = errors.Join(err, o.pg.Do(ctx, name, statement))
+	}
+	return err
+}
+
+func (o *oldSystem) visitsAfter(prepare func(context.Context) error) measure {
+	return func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+		err := errors.Join(prepare(ctx), o.pg.Do(ctx, "postgres", "checkpoint"), o.pg.LimitMemory(ctx, oldMemory))
+		if err != nil {
+			return runner.Sample{}, err
+		}
+		return o.visits(ctx, d)
+	}
+}
+
+func (o *oldSystem) visits(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
+	visitors, err := o.crowd(o.users, 1)
+	if err != nil {
+		return got, err
+	}
+	visitors.population = o.users.Users
+	visitors.online = visitors.online[:oldVisitorsOnline]
+	visitors.keepsFeeds = true
+	if _, err := load.Run(ctx, visitors.at(o.users.address, o.visitRate, pageWarmup)); err != nil {
+		return got, err
+	}
+	before, err := o.misses(ctx)
+	if err != nil {
+		return got, err
+	}
+	got, err = visitors.measure(ctx, o.pids, o.visitRate, d)
+	if err != nil {
+		return got, err
+	}
+	after, err := o.misses(ctx)
+	got.Set(bufferMisses, (after-before)/float64(got.Done))
+	return got, errors.Join(err, visitors.checkFeeds())
+}
+
+// misses returns how many pages Postgres has not found in its buffers.
+func (o *oldSystem) misses(ctx context.Context) (n float64, err error) {
+	err = o.pg.On(ctx, "postgres", func(conn *pgx.Conn) error {
+		return conn.QueryRow(ctx, "select sum(blks_read)::float8 from pg_stat_database").Scan(&n)
+	})
+	return n, err
+}
