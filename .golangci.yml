@@ -237,7 +237,7 @@ linters:
             - '!$test'
             - '!${config-path}/pkg/store/postgres/**'
             - '!${config-path}/testcontainers/**'
-            - '!${config-path}/benchmarks/{baseline,peers,tiers}/**'
+            - '!${config-path}/benchmarks/{baseline,oldstore,peers,tiers}/**'
             - '!${config-path}/tiers/tiertest/**'
             - '!${config-path}/pkg/likectl/likepgx/**' # it passes the caller's pool on
           deny:

@@ -10,8 +10,11 @@ import (
 	"slices"
 )
 
-// Users and Items are the full size: about 8 million likes, or 1.2 GB in Postgres.
-const Users, Items = 8000, 100_000
+// The full size has about 8 million likes, or 1.2 GB in Postgres.
+const (
+	Users = 8000
+	Items = 100_000
+)
 
 // Like is a user's like of an item. Both are numbered from 1.
 type Like struct{ User, Item int64 }
