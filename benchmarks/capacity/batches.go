@@ -72,11 +72,12 @@ func (p *Plan) overhead(part string, f fleet) float64 {
 	cpu, s := max(0, p.likeBatches(f)-likes/measuredLikes)*p.Costs[0].batch[part], p.statements(f)
 	switch part {
 	case api:
-		cpu += (s.likes + s.lookups) * statement.client
+		cpu += (s.likes + s.lookups + p.historyStatements(f)) * statement.client
 	case aggregator:
 		cpu += s.windows * statement.client
 	case postgres:
 		cpu += (s.likes+s.lookups+s.windows)*statement.server + p.peers()*p.copiedRows()*copiedRow.server
+		cpu += p.historyStatements(f) * statement.server
 		if p.Tier >= 3 {
 			cpu += (p.blockLookups(f) + p.viewerLookups(f)) * lookup.server // blocks and the text id
 		}

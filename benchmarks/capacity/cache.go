@@ -66,7 +66,7 @@ func (p *Plan) cacheCommands(f fleet) (commands float64) {
 // cache sizes Redis. It also reports whether the plan sets redis.applied_ttl, which it does if that saves machines.
 func (p *Plan) cache(f fleet) (_ Part, shortened bool) {
 	l := p.Load
-	memory := l.Edges / edgesPerItem * cachedShare * counterBytes
+	memory := l.Edges/edgesPerItem*cachedShare*counterBytes + p.setMemory()
 	if p.sharesBlocks(f) { // an entry is taken to be as large as a count's
 		memory += p.visits() * journal.MaxAge.Seconds() * counterBytes
 	}

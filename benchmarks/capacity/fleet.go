@@ -35,8 +35,8 @@ const (
 	itemBytes     = 258
 	scanRate      = 208_000
 
-	// requestsPerVisit is how many requests a user is assumed to send while an instance keeps their blocks.
-	requestsPerVisit = 100
+	// requestsPerVisit is how many requests a user is assumed to send in a visit, as in benchmarks/tiers.
+	requestsPerVisit = 20
 	// blockLanes is how many reads of blocks an instance has in flight; see package visibility.
 	blockLanes = 2
 	// sharedBlockRate is the most such reads that it sends in a second, while instances share blocks.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"regexp"
 	"sort"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -19,7 +20,7 @@ var large = Machine{Cores: 64, Memory: 256e9, Disk: 4e12}
 
 // designLoad returns a load with the feeds and the stored likes of the system design.
 func designLoad(likes float64, regions int) Load {
-	return Load{Likes: likes, Reads: 2.5e6, Hot: likes / 100, Edges: 5e11, Regions: regions}
+	return Load{Likes: likes, Reads: 2.5e6, Hot: likes / 100, Edges: 5e11, History: DefaultHistory, Regions: regions}
 }
 
 // table is a Markdown table with a column for each plan.
@@ -50,6 +51,13 @@ func (t *table) machines(name, part string) {
 	t.row(name, func(p *Plan) any { return p.of(part).Machines })
 }
 
+func (t *table) diskReads() {
+	t.row("Disk reads a second", func(p *Plan) any {
+		rough, _ := strconv.ParseFloat(fmt.Sprintf("%.2g", p.of(postgres).DiskReads+p.of(cassandra).DiskReads), 64)
+		return inWords(rough)
+	})
+}
+
 func (t *table) jobs() {
 	for _, job := range []string{"Backup", "Recovery", "Slot move", "Next tier"} {
 		t.row(job, func(p *Plan) any { return p.Takes(strings.ToLower(job)) })
@@ -59,7 +67,7 @@ func (t *table) jobs() {
 func commonPlans() string {
 	t := newTable("Load", "A small site", "A large site", "A large app", "A social network")
 	for _, l := range [][3]float64{{50, 500, 1e6}, {1000, 10_000, 1e8}, {5000, 50_000, 1e9}, {50_000, 250_000, 5e10}} {
-		t.add(Load{Likes: l[0], Reads: l[1], Hot: l[0] / 100, Edges: l[2], Regions: 1}, machine)
+		t.add(Load{Likes: l[0], Reads: l[1], Hot: l[0] / 100, Edges: l[2], History: DefaultHistory, Regions: 1}, machine)
 	}
 	t.row("Likes and feeds a second", func(p *Plan) any { return inWords(p.Load.Likes) + " and " + inWords(p.Load.Reads) })
 	t.row("Likes stored", func(p *Plan) any { return inWords(p.Load.Edges) })
@@ -77,6 +85,7 @@ func commonPlans() string {
 		}
 		return sum
 	})
+	t.diskReads()
 	t.jobs()
 	return t.text
 }
@@ -104,6 +113,7 @@ func largePlans() string {
 	t.machines("MirrorMaker machines", mirrorMaker)
 	t.row("Redis masters", func(p *Plan) any { return masters(p.of(redis)) })
 	t.row("Masters of a [Redis for the filters](../../docs/scaling.md#bloom-filters)", func(p *Plan) any { return masters(p.of(FilterRedis)) })
+	t.diskReads()
 	t.jobs()
 	return t.text
 }

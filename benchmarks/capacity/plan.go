@@ -15,6 +15,8 @@ type Load struct {
 	// Reads is the rate of read requests. Each request asks for the counts of 20 items and the user's reactions to them.
 	Reads float64 `json:"reads_per_s"`
 	Edges float64 `json:"edges"`
+	// History is the number of an average user's likes. With 0, the plan leaves out the users' sets.
+	History float64 `json:"likes_per_user"`
 	// Views is the rate of viewed items. EventRetention is how many seconds their event ids are kept.
 	Views          float64 `json:"views_per_s"`
 	EventRetention float64 `json:"event_retention_s"`
@@ -42,6 +44,8 @@ type Part struct {
 	Partitions int     `json:"partitions"`
 	Memory     float64 `json:"memory_bytes"`
 	Disk       float64 `json:"disk_bytes"`
+	// DiskReads is the rate of random reads that the disks of all its machines must carry together.
+	DiskReads float64 `json:"disk_reads_per_s"`
 }
 
 // Plan is a tier sized for a load.
@@ -130,7 +134,7 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("A like costs the global store %.0f µs. A row for another region costs Postgres %.0f µs.", globalCount.server, copiedRow.server),
 	}
 	extrapolated = []string{
-		"Throughput grows in proportion to cores and machines, and does not fall with the number of likes stored.",
+		"Throughput grows in proportion to cores and machines, if the disks carry the reads that the plan lists.",
 		fmt.Sprintf("Cores, memory and disks are %.0f %% used at the peak. The day's average is 1/%d of the peak.", 100*headroom, peakToAverage),
 		fmt.Sprintf("An item has %d likes, %.0f %% of the counts are cached, and databases cache a day's likes.", edgesPerItem, 100*cachedShare),
 		fmt.Sprintf("Kafka (for %d days) and Cassandra keep %d copies, each at the full cost. A like in Cassandra is as large as in Postgres.", logDays, copies),
@@ -143,13 +147,13 @@ func Basis() (measured, extrapolated []string) {
 		"Likes and reads cost the same through a pooler; only polls, leases and lookups were measured with one.",
 		fmt.Sprintf("A user sends %d requests in a visit. Each instance that gets one of them reads the user's blocks once. With several databases, all but the first read them from Redis.", requestsPerVisit),
 		"Blocks and follows change too rarely to evict a user's entry during a visit.",
-		"Standbys, load balancers, registering items, and the memory for users' sets of reactions are not counted.",
+		"Standbys, load balancers, registering items, and Cassandra's CPU time for long histories are not counted.",
 		"Several services divide the items at random, and each is sized for the busiest item. A feed is a request to each service that has one of its items, at the CPU time of a whole feed.",
 	}
 	jobsMeasured, jobsAssumed := jobBasis()
 	viewsMeasured, viewsAssumed := viewBasis()
 	measured = slices.Concat(measured, jobsMeasured, []string{viewsMeasured})
-	extrapolated = slices.Concat(extrapolated, jobsAssumed, []string{viewsAssumed})
+	extrapolated = slices.Concat(extrapolated, historyBasis(), jobsAssumed, []string{viewsAssumed})
 	return measured, extrapolated
 }
 
@@ -275,6 +279,9 @@ func (p *Plan) sizeFor(f fleet) {
 		p.addPolls(&databases, f)
 	}
 	databases.Partitions = databases.Machines
+	if p.Tier < 4 {
+		p.addDiskReads(&databases, f)
+	}
 	p.Parts = []Part{p.process(api, p.overhead(api, f)), databases}
 	if p.Tier >= 2 {
 		cache, _ := p.cache(f)
@@ -290,7 +297,9 @@ func (p *Plan) sizeFor(f fleet) {
 		p.Parts = append(p.Parts, log, aggregators)
 	}
 	if p.Tier >= 4 {
-		p.Parts = append(p.Parts, p.store(cassandra, copies*p.overhead(cassandra, f), daily*edgeBytes*copies, l.Edges*edgeBytes))
+		edges := p.store(cassandra, copies*p.overhead(cassandra, f), daily*edgeBytes*copies, l.Edges*edgeBytes)
+		p.addDiskReads(&edges, f)
+		p.Parts = append(p.Parts, edges)
 	}
 	if p.peers() > 0 {
 		p.Parts = append(p.Parts, p.mirrors())

@@ -21,8 +21,9 @@ func newPlanCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan",
 		Short: "Estimate the lowest tier for a load, and its machines",
-		Long: `Estimate the lowest tier that carries a load, and its machines, partitions, memory and
-disk, and how long a backup, a recovery, a slot move and the move to the next tier take.
+		Long: `Estimate the lowest tier that carries a load, and its machines, partitions, memory, disk
+space and disk reads, and how long a backup, a recovery, a slot move and the move to the
+next tier take.
 The estimate multiplies the measured CPU time of a request by its rate. --explain says
 which figures are measured and which are extrapolated. No server is contacted.
 
@@ -39,7 +40,7 @@ the runs replace.`,
   likectl bench plan --likes 5K --reads 50K --edges 1B --from write.json --from reads.json`,
 		Args: cobra.NoArgs,
 	}
-	var load capacity.Load
+	load := capacity.Load{History: capacity.DefaultHistory}
 	machine := capacity.Machine{Cores: 16, Memory: 64e9, Disk: 4e12}
 	set := cmd.Flags()
 	set.Var((*quantity)(&load.Likes), "likes", "likes per second, up to 100M")
@@ -48,6 +49,7 @@ the runs replace.`,
 	retention := cli.Days(config.Default().Events.Retention)
 	set.Var(&retention, "event-retention", "events.retention: how long a view's event id is kept")
 	set.Var((*quantity)(&load.Edges), "edges", "likes stored")
+	set.Var((*quantity)(&load.History), "history", "likes that an average user has stored, 1 to 25K")
 	set.Var((*quantity)(&load.Hot), "hot", "likes per second of the busiest item (default: 1 % of --likes)")
 	set.IntVar(&load.Regions, "regions", 1, "active regions")
 	set.Var((*quantity)(&machine.Cores), "cores", "cores of a machine; if omitted, up to 64 are tried when one service is too small")
@@ -69,6 +71,8 @@ the runs replace.`,
 			return cli.Usagef("give the load with --likes, --reads and --edges, such as --likes 5K --reads 50K --edges 1B")
 		case load.Likes > 100e6:
 			return cli.Usagef("want --likes up to 100M")
+		case load.History < 1 || load.History > capacity.MaxHistory:
+			return cli.Usagef("want --history from 1 to %s, the longest that likectl caches", short(capacity.MaxHistory))
 		case retention <= 0:
 			return cli.Usagef("want --event-retention above 0, such as 1h or 7d")
 		case load.Hot > load.Likes:

@@ -93,7 +93,7 @@ func (t *planText) parts(p *capacity.Plan) {
 	}
 	m := p.Machine
 	title := fmt.Sprintf("On machines with %s cores, %s of memory and %s of disk%s:", short(m.Cores), size(m.Memory), size(m.Disk), where)
-	t.table(title, "part machines cores memory disk partitions", partRows(p))
+	t.table(title, "part machines cores memory disk disk-reads/s partitions", partRows(p))
 }
 
 // explanation adds everything else. If the load needs several services, the figures are those of one of them.
@@ -167,7 +167,11 @@ func partRows(p *capacity.Plan) [][]string {
 		if part.Partitions > 0 {
 			partitions = cli.Count(int64(part.Partitions), names[part.Name])
 		}
-		rows = append(rows, []string{part.Name, strconv.Itoa(part.Machines), short(part.Cores), size(part.Memory), size(part.Disk), partitions})
+		reads := "-"
+		if part.DiskReads > 0 {
+			reads = short(part.DiskReads)
+		}
+		rows = append(rows, []string{part.Name, strconv.Itoa(part.Machines), short(part.Cores), size(part.Memory), size(part.Disk), reads, partitions})
 	}
 	return rows
 }
