@@ -46,3 +46,25 @@ func interruptAutovacuum(ctx context.Context, tx transaction, sql string) error 
 		deadlockMillis+2000, vacuumed, lockTimeout))
 	return err
 }
+
+// earlyVacuumSQL returns the statements that make autovacuum visit the edges after 2 % of new rows, instead of 20 %. It leaves
+// out tables that have a setting of their own.
+const earlyVacuumSQL = `
+select coalesce(string_agg(format('alter table %s set (autovacuum_vacuum_insert_scale_factor = 0.02)', oid::regclass), ';'), '')
+from pg_class
+where relkind = 'r' and oid = any(to_regclass('edges')::oid || array(select inhrelid from pg_inherits where inhparent = to_regclass('edges')))
+and not exists (select from pg_options_to_table(reloptions) where option_name = 'autovacuum_vacuum_insert_scale_factor')`
+
+// vacuumEdgesEarly keeps [Store.UserItems] cheap: until a vacuum has seen a row, reading its key costs a page of the table.
+// The change blocks neither reads nor writes.
+func vacuumEdgesEarly(ctx context.Context, tx transaction) error {
+	var alter string
+	if err := tx.QueryRow(ctx, earlyVacuumSQL).Scan(&alter); err != nil || alter == "" {
+		return err
+	}
+	if err := interruptAutovacuum(ctx, tx, "edges"); err != nil {
+		return err
+	}
+	_, err := tx.Exec(ctx, alter)
+	return err
+}

@@ -32,6 +32,8 @@ func ledgerStatements() []statement {
 		{countsAtStatement, countsAtSQL},
 		{eventsAtStatement, eventsAtSQL},
 		{userSetStatement, userSetSQL},
+		{shortHistoriesStatement, shortHistoriesSQL},
+		{userItemsStatement, userItemsSQL},
 		{preloadStatement, preloadSQL(allBranches &^ byItem)},
 		{preloadByItemStatement, preloadSQL(allBranches)},
 	}...)

@@ -20,7 +20,8 @@ cross join lateral (select count, version from counters where counter = i.c and 
 
 	// mixedRegistersSQL reads the edges of several users. Each row of r names a user, a counter and a slice of the
 	// item ids in $6. Often the user has fewer edges than the slice has items. It is then cheaper to read all of the
-	// user's edges for that counter, so the result may include items that were not requested.
+	// user's edges for that counter, so the result may include items that were not requested. It is for the index
+	// of the first migration. With edgesByUser, it would scan a user's whole history for a rare counter.
 	mixedRegistersSQL = `
 select r.skip, r.size, i.id, e.liked, e.clock, e.liked_at
 from (select unnest($1::bigint[]) as u, unnest($2::smallint[]) as c, unnest($3::smallint[]) as t,
@@ -50,6 +51,9 @@ const maxRun = 100
 
 // MixedRegisters implements [store.MixedReader].
 func (s *Store) MixedRegisters(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
+	if s.IndexedByItem(ctx) {
+		return s.registersByItem(ctx, edges, out)
+	}
 	var starts []int // where each run begins; a run's edges differ only in the item id
 	var last likes.Edge
 	for i, e := range edges {

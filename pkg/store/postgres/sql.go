@@ -32,6 +32,7 @@ func statements(cached bool) []statement {
 		{registersStatement, registersSQL},
 		{mixedCountsStatement, mixedCountsSQL},
 		{mixedRegistersStatement, mixedRegistersSQL},
+		{itemEdgesStatement, itemEdgesSQL},
 		{pagesStatement, pagesSQL},
 		{likersStatement, likersSQL},
 		{likedByStatement, likedBySQL},

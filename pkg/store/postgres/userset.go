@@ -51,16 +51,22 @@ func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, users 
 		p.int8(int64(limit))
 		p.uuids(len(users), func(i int) [16]byte { return s.hash(users[i]) })
 	}, func(row [][]byte) {
+		i := bigint(row[6]) - 1
 		if row[0] == nil {
-			erased[bigint(row[6])-1] = true
+			erased[i] = true
 			return
 		}
-		i, item := bigint(row[6])-1, likes.Item{Type: likes.ItemType(smallint(row[0])), ID: likes.ItemID(bigint(row[1]))}
-		out[i] = append(out[i], store.SlotEdge{
-			Edge:     likes.Edge{Counter: likes.Counter(smallint(row[5])), Item: item, User: users[i]},
-			Register: likes.Register{Liked: boolean(row[2]), Clock: likes.Clock(bigint(row[3])), LikedAt: timestamp(row[4])},
-		})
+		out[i] = append(out[i], userEdge(users[i], row))
 	})
+}
+
+// userEdge decodes a row of userSetSQL.
+func userEdge(user likes.UserID, row [][]byte) store.SlotEdge {
+	item := likes.Item{Type: likes.ItemType(smallint(row[0])), ID: likes.ItemID(bigint(row[1]))}
+	return store.SlotEdge{
+		Edge:     likes.Edge{Counter: likes.Counter(smallint(row[5])), Item: item, User: user},
+		Register: likes.Register{Liked: boolean(row[2]), Clock: likes.Clock(bigint(row[3])), LikedAt: timestamp(row[4])},
+	}
 }
 
 // SetGeneration implements [store.SetSource].
