@@ -16,11 +16,12 @@ import (
 
 // The stores have the abilities that are looked up at run time.
 var (
-	_ sqlStore          = (*sqlite.Store)(nil)
-	_ sqlStore          = (*postgres.Store)(nil)
-	_ abilities.Server  = (*postgres.Store)(nil)
-	_ preload.Source    = (*postgres.Store)(nil)
-	_ visibility.Lister = (*clusters.Store)(nil)
+	_ sqlStore               = (*sqlite.Store)(nil)
+	_ sqlStore               = (*postgres.Store)(nil)
+	_ abilities.Server       = (*postgres.Store)(nil)
+	_ usersets.HistoryReader = (*postgres.Store)(nil)
+	_ preload.Source         = (*postgres.Store)(nil)
+	_ visibility.Lister      = (*clusters.Store)(nil)
 )
 
 type sqlStore interface {

@@ -9,10 +9,10 @@ import (
 	"likectl/pkg/store"
 )
 
-// UserEdges returns a user's edges among all of a simulated database.
-func UserEdges(edges map[likes.Edge]likes.Register, user likes.UserID) (found []store.SlotEdge) {
+// UserEdges returns up to limit of a user's edges among all of a simulated database.
+func UserEdges(edges map[likes.Edge]likes.Register, user likes.UserID, limit int) (found []store.SlotEdge) {
 	for e, r := range edges {
-		if e.User == user {
+		if e.User == user && len(found) < limit {
 			found = append(found, store.SlotEdge{Edge: e, Register: r})
 		}
 	}

@@ -102,6 +102,7 @@
 //   - Redis was first used, restarted or failed over in the last six seconds.
 //   - A migration is running, or near.fresh is below a second.
 //
-// A user's first feed stores all of that user's reactions in one Redis entry (package usersets). The database answers
-// instead for users with 25,000 edges or more, and during a migration. A membership from Redis has no LikedAt.
+// A user's first feed stores that user's reactions in one Redis entry or, for a long history, fingerprints of their items
+// (package usersets). The database answers for the items that match a fingerprint, for users with 25,000 edges or more, and
+// during a migration. A membership from an edge's own cache entry has no LikedAt.
 package tier2

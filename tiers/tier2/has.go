@@ -2,7 +2,6 @@ package tier2
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"likectl/pkg/likes"
@@ -48,6 +47,11 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	}
 	for i := range len(counters) * len(items) {
 		e := likes.Edge{Counter: counters[i/len(items)], Item: items[i%len(items)], User: user}
+		if set != "" && !set.Answers(e.Item) {
+			keys = append(keys, e)
+			at = append(at, i)
+			continue
+		}
 		if !open.Has(e.Item) {
 			*kind++
 			continue
@@ -65,20 +69,36 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		}
 	}
 	if len(keys) > 0 {
-		answers := make([]near.Answer[edge], len(keys))
+		turn := fallback.Direct
 		if strained {
-			s.fetchEdges(ctx, fallback.TurnOfEdges(ctx, keys, seen, s.justWritten), keys, answers, &from)
-			s.hooks.degraded(Edges, fallback.CountBusy(answers))
-		} else {
-			s.edgeFlights.Do(ctx, keys, answers, func(keys []likes.Edge, out []near.Answer[edge]) {
-				s.fetchEdges(ctx, fallback.Direct, keys, out, &from)
-			})
+			turn = fallback.TurnOfEdges(ctx, keys, seen, s.justWritten)
 		}
-		for i, a := range answers {
+		for i, a := range s.lookUp(ctx, turn, set, keys, &from) {
 			out[at[i]] = s.edgeOf(keys[i], a, &from)
+			if after, lost := s.clockOfToken(seen, keys[i]); out[at[i]].Clock < after {
+				out[at[i]] = s.edgeAfter(ctx, keys[i], after, lost, &from)
+			}
 		}
 	}
 	s.hooks.read(Edges, from)
+}
+
+// lookUp fetches the edges that memory cannot answer. A set shows another instance's like at once, so the edges that it leaves
+// open come from the primary: a cache entry or a running fetch may be older than that like.
+func (s *Service) lookUp(ctx context.Context, turn fallback.Turn, set usersets.Set, keys []likes.Edge, from *Reads) []near.Answer[edge] {
+	answers := make([]near.Answer[edge], len(keys))
+	switch {
+	case set != "":
+		s.fetchStored(ctx, turn, keys, answers, from)
+	case turn != fallback.Direct:
+		s.fetchEdges(ctx, turn, keys, answers, from)
+	default:
+		s.edgeFlights.Do(ctx, keys, answers, func(keys []likes.Edge, out []near.Answer[edge]) { s.fetchEdges(ctx, turn, keys, out, from) })
+	}
+	if turn != fallback.Direct {
+		s.hooks.degraded(Edges, fallback.CountBusy(answers))
+	}
+	return answers
 }
 
 // justWritten reports whether this instance has made a write that others may not show yet.
@@ -88,7 +108,7 @@ func (s *Service) justWritten(e likes.Edge) bool {
 }
 
 // inMemory returns an edge from its user's set or the in-process cache, whichever is newer. It reports
-// false if the edge must be fetched.
+// false if the edge must be fetched. The set, if there is one, must answer for the item.
 func (s *Service) inMemory(e likes.Edge, set usersets.Set, epoch likes.Epoch, now time.Time) (edge, bool) {
 	v, fresh := s.edges.Fresh(e, now)
 	if set != "" {
@@ -105,10 +125,6 @@ func (s *Service) setGeneration(epoch likes.Epoch) usersets.Generation {
 		return 0
 	}
 	return usersets.Generation(0).With(int64(epoch)).With(s.setRun.Load())
-}
-
-func (s *Service) readUserSets(ctx context.Context, users []likes.UserID, limit int) []usersets.Edges {
-	return usersets.Read(ctx, s.setSource, s.primaryGuard.Do, users, limit)
 }
 
 func (s *Service) readEdges(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
@@ -177,35 +193,42 @@ func (s *Service) overlay(e likes.Edge, v edge) edge {
 // has only recently written edges, so a read of many edges would nearly always need the primary too. Such a read skips
 // Redis.
 func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, keys []likes.Edge, out []near.Answer[edge], from *Reads) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
-	defer cancel()
+	if len(keys) > fewEdges || !s.cacheTrusted() || !s.cache.Up() {
+		s.fetchStored(ctx, turn, keys, out, from)
+		return
+	}
 	began := time.Now()
-	missing := make([]int, 0, len(keys))
-	if len(keys) <= fewEdges && s.cacheTrusted() && s.cache.Up() {
-		for i, v := range s.cache.Get(ctx, keys) {
-			if s.edgeUsable(keys[i], v, began) {
-				out[i].Value = s.edges.Offer(keys[i], edge{CellValue: v.CellValue}, began)
-				from.Hit++
-			} else {
-				missing = append(missing, i)
-			}
-		}
-	} else {
-		for i := range keys {
+	var missing []int
+	for i, v := range s.cache.Get(context.WithoutCancel(ctx), keys) { // the cache has its own timeout
+		if s.edgeUsable(keys[i], v, began) {
+			out[i].Value = s.edges.Offer(keys[i], edge{CellValue: v.CellValue}, began)
+			from.Hit++
+		} else {
 			missing = append(missing, i)
 		}
 	}
 	if len(missing) == 0 {
 		return
 	}
-	began = time.Now()
-	values, err := s.registers(ctx, turn, near.Pick(keys, missing))
+	stored := make([]near.Answer[edge], len(missing))
+	s.fetchStored(ctx, turn, near.Pick(keys, missing), stored, from)
+	for n, i := range missing {
+		out[i] = stored[n]
+	}
+}
+
+// fetchStored reads edges from the primary or, if that fails, returns their last known states.
+func (s *Service) fetchStored(ctx context.Context, turn fallback.Turn, keys []likes.Edge, out []near.Answer[edge], from *Reads) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
+	defer cancel()
+	began := time.Now()
+	values, err := s.registers(ctx, turn, keys)
 	if err != nil {
-		s.lastEdges(ctx, keys, missing, err, out)
+		s.lastEdges(ctx, keys, err, out)
 		return
 	}
-	for n, i := range missing {
-		out[i].Value = s.edges.Truth(keys[i], values[n], began)
+	for i, v := range values {
+		out[i].Value = s.edges.Truth(keys[i], v, began)
 		from.Miss++
 	}
 }
@@ -272,63 +295,4 @@ func (s *Service) edgeAfter(ctx context.Context, e likes.Edge, after likes.Clock
 		return likes.Membership{Err: errNotYet(likes.Version{Edge: e, Clock: after})}
 	}
 	return s.overlay(e, s.edges.Truth(e, values[0], began)).answer()
-}
-
-// lastEdges returns the last known states while the primary is down. An unknown
-// edge is an error, never "not liked". For a primary that is only busy, nothing but a replica stands in.
-func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, missing []int, cause error, out []near.Answer[edge]) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout) // the primary may have used it up
-	defer cancel()
-	replicated := s.replicaRegisters(ctx, keys, missing)
-	if replicated == nil && errors.Is(cause, fallback.ErrBusy) {
-		for _, i := range missing {
-			out[i].Err = cause
-		}
-		return
-	}
-	ask := make([]store.CellKey, len(missing))
-	for n, i := range missing {
-		ask[n] = keys[i]
-	}
-	cached := s.cache.Get(ctx, ask)
-	set := s.sets.Last(ctx, keys[0].User)
-	for n, i := range missing {
-		best, at, ok := s.edges.Last(keys[i])
-		offer := func(v edge) {
-			if !ok || best.Before(v.CellValue) {
-				best, at, ok = v, time.Time{}, true
-			}
-		}
-		if v := cached[n]; v.Err == nil && v.Present {
-			offer(edge{CellValue: v.CellValue})
-		}
-		if replicated != nil {
-			offer(replicated[n])
-		}
-		if set.Knows(keys[i].Item) {
-			offer(edgeFrom(set.Register(keys[i]), likes.Epoch(s.epoch.Load())))
-		}
-		// A note in the set shows a write that this instance's memory, or an entry that is being updated, may lack.
-		written := set != "" && !set.Knows(keys[i].Item)
-		updated := cached[n].Err == nil && cached[n].Present && !cached[n].Marked
-		outdated := written && !updated && !best.own && replicated == nil
-		if !ok || outdated {
-			out[i].Err = likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while the database is down: %w", keys[i].Item, cause)
-			continue
-		}
-		s.edges.Offer(keys[i], best, at) // keep the edge as a stale fallback, in case Redis fails too
-		best.stale = true
-		out[i].Value = best
-	}
-}
-
-func (s *Service) replicaRegisters(ctx context.Context, keys []likes.Edge, missing []int) []edge {
-	if s.replica == nil {
-		return nil
-	}
-	rows := make([]likes.Register, len(missing))
-	if store.ReadRegisters(ctx, s.replica, near.Pick(keys, missing), rows) != nil {
-		return nil
-	}
-	return edgesOf(rows, likes.Epoch(s.epoch.Load())) // use the cache's epoch, so that the newest clock wins
 }

@@ -80,6 +80,10 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
 		for n := range r.nodes {
 			r.boot(t, n)
 		}
+		if r.On("long") {
+			r.storeOldLikes()
+			<-time.After(rest) // the sets of a new cache take no fingerprints
+		}
 		if r.On("bursts") {
 			r.bursts(t)
 		} else {
@@ -96,6 +100,16 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
 		r.follows.Wait()
 	})
 	return r
+}
+
+func (r *run) storeOldLikes() {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	for _, user := range r.users {
+		for _, e := range simtest.OldLikes(user) {
+			r.edges[e] = likes.Register{Liked: true, Clock: 1}
+		}
+	}
 }
 
 func (r *run) boot(t *testing.T, n int) {
@@ -115,6 +129,10 @@ func (r *run) boot(t *testing.T, n int) {
 	if r.On("bursts") {
 		d.SetSource, d.SetCache, d.Cells = primary{k}, simtest.NotedSets{Sets: simtest.Sets{Node: k.Node}}, k.valuesCache()
 	}
+	if r.On("long") {
+		d.SetSource = simtest.Histories{SetSource: primary{k}}
+		d.SetCache = simtest.NotedSets{Sets: simtest.Sets{Node: k.Node}}
+	}
 	if r.On("away") {
 		r.spool[n].Use(k.Node)
 		d.Spool = &r.spool[n]
@@ -128,7 +146,7 @@ func (r *run) boot(t *testing.T, n int) {
 		cfg.NearCounters, cfg.NearItems = 1, 1000 // an item's counts evict each other, and only its record keeps both
 	}
 	timing := r.broken.timing(r.near)
-	timing.Busy = r.busy
+	timing.Busy = r.busy || r.On("long")
 	s, err := tier2.StartTimed(d, tiers.Tier2(), cfg, tier2.Hooks{}, timing)
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
@@ -148,6 +166,9 @@ func (r *run) turn(t *testing.T) {
 		return
 	}
 	e := likes.Edge{Counter: likes.Likes, User: r.users[r.rng.IntN(len(r.users))], Item: r.items[r.rng.IntN(len(r.items))]}
+	if r.On("long") {
+		r.calls.Go(func() { r.JudgeOldLikes(t.Context(), k.service, e.User) })
+	}
 	switch x := r.rng.IntN(20); {
 	case x < 10:
 		r.write(t.Context(), k, likes.Mutation{Op: likes.Set + likes.Op(r.rng.IntN(2)), Edge: e})

@@ -14,9 +14,9 @@ import (
 	"likectl/tiers/tier2"
 )
 
-func (p primary) UserEdges(ctx context.Context, u likes.UserID, _ int) ([]store.SlotEdge, error) {
+func (p primary) UserEdges(ctx context.Context, u likes.UserID, limit int) ([]store.SlotEdge, error) {
 	var found []store.SlotEdge
-	if err := p.step(ctx, "read", func() error { found = simtest.UserEdges(p.edges, u); return nil }); err != nil {
+	if err := p.step(ctx, "read", func() error { found = simtest.UserEdges(p.edges, u, limit); return nil }); err != nil {
 		return nil, err
 	}
 	return found, nil

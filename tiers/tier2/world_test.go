@@ -17,11 +17,13 @@ type faults = simtest.Faults
 // late: the cache performs a request seconds after its sender has given it up;
 // refuse: only the node with a user's set fails;
 // away: nobody, or one instance, reaches the primary;
+// long: users have long histories;
 // bursts and the faults that go with it: see values_test.go.
 var allFaults = []faults{
 	"none", "crash", "stall", "lost", "cut", "evict", "flush", "failover", "split", "crash+evict",
 	"stall+failover", "lost+stall", "late", "late+evict", "pgloss", "away", "away+crash+lost", "away+late", "all", "all+away", "all+pgloss", "refuse",
 	"bursts+lag", "bursts+slow", "bursts+delay+delete", "bursts+lag+old+full", "bursts+lag+delay+pgloss+flush+crash",
+	"long", "long+stall+refuse", "long+away", "long+all+away", "long+all+pgloss",
 }
 
 // together are the kinds of the fault "all".

@@ -3,6 +3,7 @@ package logtier
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -63,6 +64,8 @@ type edgeFetch struct {
 	began time.Time
 	// lenient means that the only caller prefers no answer to a guess.
 	lenient bool
+	// sparse means that absent edges are not cached. The pages of a user without fingerprints would flood the cache with them.
+	sparse bool
 
 	keys    []likes.Edge
 	out     []near.Answer[edge]
@@ -80,14 +83,32 @@ func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, set *trust
 		keys: keys, out: out, recents: make([]store.Cell, len(keys)), lags: make([]time.Duration, len(keys)),
 	}
 	f.lenient = turn != fallback.Direct && likes.IsLenient(ctx)
+	if set.lacksOnlyRows(keys) {
+		f.sparse = set.IsMarker()
+		f.readWithoutRecents(ctx, set)
+	} else {
+		f.readBesideRecents(ctx, set)
+	}
+	doubtful := f.applyRecents(ctx)
+	fallback.ForEach(doubtful, func(cluster int, at []int) { f.doubt(ctx, cluster, at) })
+}
+
+func (f *edgeFetch) readBesideRecents(ctx context.Context, set *trustedSet) {
 	var recents sync.WaitGroup
-	if s.CacheGuard.Up() {
+	if f.CacheGuard.Up() {
 		recents.Go(func() { f.readRecents(ctx) })
 	}
 	f.readStored(ctx, f.readSet(set))
 	recents.Wait()
-	doubtful := f.applyRecents(ctx)
-	fallback.ForEach(doubtful, func(cluster int, at []int) { f.doubt(ctx, cluster, at) })
+}
+
+// readWithoutRecents uses recents only in place of a database that fails.
+func (f *edgeFetch) readWithoutRecents(ctx context.Context, set *trustedSet) {
+	f.readStored(ctx, f.readSet(set))
+	failed := slices.ContainsFunc(f.out, func(a near.Answer[edge]) bool { return a.Err != nil })
+	if failed && f.CacheGuard.Up() {
+		f.readRecents(context.WithoutCancel(ctx)) // the database may have used up the time
+	}
 }
 
 // readRecents takes a turn too, because a page's recents cost a round trip to every node of the cache.
@@ -198,6 +219,7 @@ func (f *edgeFetch) applyRecents(ctx context.Context) [][]int {
 		case errors.Is(a.Err, fallback.ErrBusy): // an old state would be a guess
 		case a.Err != nil:
 			*a = f.lastEdge(i, recent, lastSet())
+		case f.sparse && recent.Version == 0 && a.Value.Version == 0:
 		case recent.Version <= a.Value.Version:
 			f.accept(i)
 		case recent.time().Before(overdue):
@@ -291,13 +313,15 @@ func lost(recent edge, at *store.EdgeAt, edited, asOf int64) bool {
 // an error, never "not liked".
 func (f *edgeFetch) lastEdge(i int, recent edge, set usersets.Set) near.Answer[edge] {
 	e := f.keys[i]
-	if set.Knows(e.Item) && !recent.erased {
+	if set.Answers(e.Item) && !recent.erased {
 		if stored := edgeOf(set.Register(e)); stored.Version > recent.Version {
 			recent = stored
 		}
 	}
 	// A note in the set shows a write that this instance's memory may lack.
-	outdated := set != "" && !set.Knows(e.Item) && !f.inRecents(i)
+	_, known, _ := f.edges.Last(e)
+	written := set.Noted(e.Item) || set.MayHideWrite(e.Item, known)
+	outdated := written && !f.inRecents(i)
 	overtaken := recent.N == 0 && f.mayBeOvertaken(e, recent)
 	if recent.Version == 0 || outdated || overtaken {
 		return near.Answer[edge]{Err: likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while its database is down: %w", e.Item, f.out[i].Err)}

@@ -47,7 +47,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	}
 	for i := range len(counters) * len(items) {
 		e := likes.Edge{Counter: counters[i/len(items)], Item: items[i%len(items)], User: user}
-		if !open.Has(e.Item) {
+		if !open.Has(e.Item) && set.Answers(e.Item) {
 			*kind++
 			continue
 		}
@@ -62,10 +62,13 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	}
 	if len(keys) > 0 {
 		answers := make([]near.Answer[edge], len(keys))
-		if strained {
+		switch {
+		case strained:
 			s.fetchEdges(ctx, fallback.TurnOfEdges(ctx, keys, seen, s.justWritten), &set, keys, answers)
 			s.hooks.degraded(Edges, fallback.CountBusy(answers))
-		} else {
+		case set.IsMarker(): // one user's pages seldom overlap in time, so sharing would cost more than it saves
+			s.fetchEdges(ctx, fallback.Direct, &set, keys, answers)
+		default:
 			s.edgeFlights.Do(ctx, keys, answers, func(keys []likes.Edge, out []near.Answer[edge]) {
 				s.fetchEdges(ctx, fallback.Direct, &set, keys, out)
 			})

@@ -142,7 +142,7 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 	if s.steps, err = newSteps(); err != nil {
 		return nil, err
 	}
-	s.sets = usersets.New(s.SetCache, s.CacheGuard, usersets.Source{Whole: s.readUserSets, Some: s.readWritten})
+	s.sets = usersets.New(s.SetCache, s.CacheGuard, usersets.Source{Whole: s.readUserSets, Items: s.itemsExcept(nil), Some: s.readWritten})
 	recent, edges, err := near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, near.OlderCount, olderEdge)
 	if err != nil {
 		return nil, err

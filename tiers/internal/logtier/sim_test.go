@@ -89,8 +89,11 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant, tier int) *ru
 	simtest.Bubble(t, func(t *testing.T) {
 		r.world = newWorld(seed, f, broken, 1+r.rng.IntN(2))
 		r.sets = slices.Contains([]variant{noSetLease, missedDrop, oneSetRun, unannounced, noGaps, shardValue}, broken) ||
-			slices.Contains(nodeVariants, broken) || broken == intact && (seed%4 >= 2 || r.On("delay") || r.On("node") || r.On("leader"))
-		r.Without.Youth = r.On("clicks") && !r.On("failover") // a new cache is quick to forget
+			slices.Contains(nodeVariants, broken) || broken == intact && (seed%4 >= 2 || r.On("delay") || r.On("node") || r.On("leader") || r.On("long"))
+		r.Without.Youth = (r.On("clicks") || r.On("long")) && !r.On("failover") // a new cache is quick to forget
+		if r.On("long") {
+			r.storeOldLikes()
+		}
 		if tier == 4 {
 			r.splitUp()
 		}
@@ -208,6 +211,9 @@ func (r *run) turn(t *testing.T) {
 	x, set := r.rng.IntN(20), r.rng.IntN(2) == 0
 	if k.Dead.Load() {
 		return
+	}
+	if r.On("long") {
+		r.calls.Go(func() { r.JudgeOldLikes(t.Context(), k.service, e.User) })
 	}
 	switch {
 	case x < 9:
@@ -472,7 +478,9 @@ func simulated(t *testing.T, seed uint64, f faults, broken variant) *simtest.Wor
 func TestOneRun(t *testing.T) { simtest.Run[variant](simulated).One(t) }
 
 // TestSimulation injects faults at random steps and expects no violations. LIKECTL_RUNS adds runs of each kind.
-func TestSimulation(t *testing.T) { simtest.Run[variant](simulated).All(t, allFaults, 8) }
+func TestSimulation(t *testing.T) {
+	simtest.Run[variant](simulated).All(t, slices.Concat(allFaults, longFaults), 8)
+}
 
 func parse(r store.Record) likes.Mutation {
 	m, err := logtier.ParseEvent(r.Value)

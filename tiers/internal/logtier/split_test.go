@@ -95,7 +95,7 @@ func (w *world) layout() shard.Layout {
 func (k *node) cluster(db *database) logtier.Cluster {
 	guard := &simtest.Guard{Limit: 2 * time.Second}
 	if k.split == nil {
-		return logtier.Cluster{Database: ledger{k, db}, Sets: ledger{k, db}, Guard: guard}
+		return logtier.Cluster{Database: ledger{k, db}, Sets: k.setSource(db), Guard: guard}
 	}
 	l := splitledger.New(countLedger{ledger: ledger{k, db}}, splitledger.Config{
 		Topic: "likes", Layout: k.layout(), Registers: registers{node: k}, Guard: &simtest.Guard{Limit: 2 * time.Second},

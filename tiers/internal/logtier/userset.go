@@ -33,15 +33,23 @@ func (t *trustedSet) distrusts(item likes.Item) bool {
 
 // current reports whether the set alone answers for an item.
 func (t *trustedSet) current(item likes.Item) bool {
-	if t.Set == "" || t.trust == nil {
-		return t.allCurrent()
+	if !t.Answers(item) {
+		return false
+	}
+	if t.trust == nil {
+		return true
 	}
 	return !t.distrusts(item) && t.trust.of(item).announced.AsOf > t.since
 }
 
+// lacksOnlyRows reports whether a whole set would have answered for the edges. The databases are then current enough by themselves.
+func (t *trustedSet) lacksOnlyRows(edges []likes.Edge) bool {
+	return t.allCurrent() && !slices.ContainsFunc(edges, func(e likes.Edge) bool { return t.Answers(e.Item) })
+}
+
 // late reports whether the set has an item's stored edges, but those lag behind the log. It also returns their age.
 func (t *trustedSet) late(item likes.Item) (asOf time.Time, late bool) {
-	if t.Set == "" || t.trust == nil || t.distrusts(item) {
+	if !t.Answers(item) || t.trust == nil || t.distrusts(item) {
 		return time.Time{}, false
 	}
 	applied := t.trust.of(item).announced.AsOf
@@ -88,9 +96,10 @@ func (s *Service) setsWithoutDown(t *trust) *usersets.Partial {
 	if last := s.trust.Load(); last != nil && last.withoutDown != nil && last.withoutDown.Generation == generation {
 		return last.withoutDown // loads share a statement only if this is the same
 	}
-	return &usersets.Partial{Generation: generation, Read: func(ctx context.Context, users []likes.UserID, limit int) []usersets.Edges {
+	read := func(ctx context.Context, users []likes.UserID, limit int) []usersets.Edges {
 		return s.readUserSetsExcept(ctx, down, users, limit)
-	}}
+	}
+	return &usersets.Partial{Generation: generation, Read: read, Items: s.itemsExcept(down)}
 }
 
 // readUserSets reads the users' edges from all databases.
@@ -98,7 +107,7 @@ func (s *Service) readUserSets(ctx context.Context, users []likes.UserID, limit 
 	if s.Stripes == 0 {
 		return s.readUserSetsExcept(ctx, nil, users, limit)
 	}
-	return s.readUserSetsIn(ctx, s.anyDatabase(users[0]), users, limit)
+	return s.setsIn(s.anyDatabase(users[0])).Read(ctx, users, limit)
 }
 
 // anyDatabase chooses a database for a user, if possible one that is up. From tier 4 on each can answer for all items,
@@ -111,19 +120,41 @@ func (s *Service) anyDatabase(user likes.UserID) int {
 	return cluster
 }
 
-func (s *Service) readUserSetsIn(ctx context.Context, cluster int, users []likes.UserID, limit int) []usersets.Edges {
+func (s *Service) setsIn(cluster int) usersets.Database {
 	guard := func(ctx context.Context, ask func(context.Context) error) error {
 		return s.on(ctx, cluster, func(ctx context.Context, _ Database) error { return ask(ctx) })
 	}
-	return usersets.Read(ctx, s.Clusters[cluster].Sets, guard, users, limit)
+	return usersets.Database{Edges: s.Clusters[cluster].Sets, Guard: guard, Others: len(s.Clusters) - 1}
+}
+
+// itemsExcept returns a reader of a user's items in all other databases. Rows that a slot move has left behind do no harm.
+func (s *Service) itemsExcept(except []int) func(context.Context, likes.UserID) ([]likes.Item, error) {
+	return func(ctx context.Context, user likes.UserID) ([]likes.Item, error) {
+		parts := make([][]likes.Item, len(s.Clusters))
+		err := s.each(func(cluster int) (err error) {
+			if !slices.Contains(except, cluster) {
+				parts[cluster], err = s.setsIn(cluster).Items(ctx, user)
+			}
+			return err
+		})
+		return slices.Concat(parts...), err
+	}
 }
 
 func (s *Service) readUserSetsExcept(ctx context.Context, except []int, users []likes.UserID, limit int) []usersets.Edges {
 	home := &s.slots.Map().Home
 	parts := make([][]usersets.Edges, len(s.Clusters))
+	// One database is enough to show that a history is long, which saves most visits a statement in every other.
+	first := s.anyDatabase(users[0])
+	if !slices.Contains(except, first) {
+		parts[first] = s.setsIn(first).Read(ctx, users, limit)
+		if !slices.ContainsFunc(parts[first], func(e usersets.Edges) bool { return !e.Long }) {
+			return parts[first]
+		}
+	}
 	_ = s.each(func(cluster int) error { // each user has their own error
-		if !slices.Contains(except, cluster) {
-			parts[cluster] = s.readUserSetsIn(ctx, cluster, users, limit)
+		if cluster != first && !slices.Contains(except, cluster) {
+			parts[cluster] = s.setsIn(cluster).Read(ctx, users, limit)
 		}
 		return nil
 	})
@@ -133,7 +164,9 @@ func (s *Service) readUserSetsExcept(ctx context.Context, except []int, users []
 			if len(found.All) < limit { // a truncated result stays unfiltered, so that the caller sees that the limit was reached
 				found.All = slices.DeleteFunc(found.All, func(e store.SlotEdge) bool { return home.Cluster(e.Item) != cluster })
 			}
-			all[i] = usersets.Edges{All: append(all[i].All, found.All...), Err: cmp.Or(all[i].Err, found.Err)}
+			all[i].All = append(all[i].All, found.All...)
+			all[i].Long = all[i].Long || found.Long
+			all[i].Err = cmp.Or(all[i].Err, found.Err)
 		}
 	}
 	return all

@@ -10,26 +10,46 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/logtier"
 	"likectl/tiers/simtest"
 )
 
-func (l ledger) UserEdges(ctx context.Context, u likes.UserID, _ int) ([]store.SlotEdge, error) {
-	return l.userSet(ctx, l.database, u)
+func (l ledger) UserEdges(ctx context.Context, u likes.UserID, limit int) ([]store.SlotEdge, error) {
+	return l.userSet(ctx, l.database, u, limit)
 }
 
-func (r registers) UserEdges(ctx context.Context, u likes.UserID, _ int) ([]store.SlotEdge, error) {
-	return r.userSet(ctx, r.split.cassandra, u)
+func (r registers) UserEdges(ctx context.Context, u likes.UserID, limit int) ([]store.SlotEdge, error) {
+	return r.userSet(ctx, r.split.cassandra, u, limit)
 }
 
-func (k *node) userSet(ctx context.Context, db *database, u likes.UserID) ([]store.SlotEdge, error) {
+func (k *node) userSet(ctx context.Context, db *database, u likes.UserID, limit int) ([]store.SlotEdge, error) {
 	var found []store.SlotEdge
-	if err := k.step(ctx, db, "read", func() error { found = simtest.UserEdges(db.edges, u); return nil }); err != nil {
+	if err := k.step(ctx, db, "read", func() error { found = simtest.UserEdges(db.edges, u, limit); return nil }); err != nil {
 		return nil, err
 	}
 	return found, nil
 }
 
 func (ledger) SetGeneration(context.Context) (int64, error) { return 1, nil }
+
+func (k *node) setSource(db *database) store.SetSource {
+	if k.On("long") {
+		return simtest.Histories{SetSource: ledger{k, db}}
+	}
+	return ledger{k, db}
+}
+
+// longFaults are the runs of tier 3 in which users have long histories.
+var longFaults = []faults{"long", "long+stall+zombie", "long+away", "long+all"}
+
+func (r *run) storeOldLikes() {
+	for _, user := range r.users {
+		for _, e := range simtest.OldLikes(user) {
+			r.imported = append(r.imported, likes.Mutation{Op: likes.Set, Edge: e, Fixed: 1})
+			r.dbs[r.slots.Cluster(e.Item)].edges[e] = likes.Register{Liked: true, Clock: 1}
+		}
+	}
+}
 
 // setCache is nil in runs without sets.
 func (k *node) setCache() store.SetCache {
@@ -116,4 +136,32 @@ func TestHas_UsesNoSetBeyondTheContract(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestHas_ALongHistoryDuringAnOutage(t *testing.T) {
+	t.Parallel()
+	withHistories := func(b *logtier.Backends, _ *logtier.Own) {
+		b.Clusters[0].Sets = simtest.Histories{SetSource: b.Clusters[0].Sets}
+	}
+	onBench(t, false, func(t *testing.T, b *bench) {
+		unlikedSince, shown, recent := edgeOf(500, 7), edgeOf(50, 7), edgeOf(600, 7)
+		for _, e := range []likes.Edge{unlikedSince, shown} {
+			b.store(e, likes.Register{Liked: true, Clock: b.clock.Now()})
+		}
+		require.True(t, b.has(unlikedSince).Liked)
+		b.store(unlikedSince, likes.Register{Clock: b.clock.Now()})
+		<-time.After(time.Minute)
+		b.tell()
+		require.Equal(t, []likes.ItemID{50}, b.likedOf100(1))
+		b.databaseAway(time.Minute)
+		b.recent(recent, b.clock.Now(), 1)
+		<-time.After(nearFresh)
+
+		page := []likes.Item{unlikedSince.Item, shown.Item, recent.Item, edgeOf(700, 7).Item, edgeOf(701, 7).Item}
+		got := b.Has(t.Context(), likes.Likes, 7, page, nil)
+		require.ErrorIs(t, got[0].Err, likes.ErrUnavailable, "memory is older than the set")
+		require.True(t, got[1].Liked)
+		require.True(t, got[2].Liked)
+		require.ErrorIs(t, got[3].Err, likes.ErrUnavailable)
+	}, withHistories)
 }

@@ -42,56 +42,15 @@ func (c evicting) NoteInSets(ctx context.Context, users []likes.UserID, _ []stri
 	c.DropSets(ctx, users, out)
 }
 
-// Source reads edges from all databases.
-type Source struct {
-	// Whole returns up to limit edges of each user.
-	Whole func(ctx context.Context, users []likes.UserID, limit int) []Edges
-	// Some reads the given edges of one user.
-	Some func(ctx context.Context, edges []likes.Edge, out []likes.Register) error
-}
-
-// Edges is the result of reading a user's edges.
-type Edges struct {
-	All []store.SlotEdge
-	Err error
-}
-
-// BulkReader is a database that reads the edges of several users with one statement.
-type BulkReader interface {
-	UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error
-}
-
-// Read reads the users' edges from one database through its circuit breaker, with one statement if it can. The
-// result for an erased user without edges is ErrErased.
-func Read(ctx context.Context, db store.UserEdges, guard func(context.Context, func(context.Context) error) error, users []likes.UserID, limit int) []Edges {
-	out := make([]Edges, len(users))
-	if several, ok := db.(BulkReader); ok {
-		found, erased := make([][]store.SlotEdge, len(users)), make([]bool, len(users))
-		err := guard(ctx, func(ctx context.Context) error { return several.UsersEdges(ctx, users, limit, found, erased) })
-		for i := range out {
-			if out[i] = (Edges{found[i], err}); erased[i] {
-				out[i].Err = likes.ErasedError(users[i])
-			}
-		}
-		return out
-	}
-	var each sync.WaitGroup
-	for i, user := range users {
-		each.Go(func() {
-			out[i].Err = guard(ctx, func(ctx context.Context) (err error) {
-				out[i].All, err = db.UserEdges(ctx, user, limit)
-				return err
-			})
-		})
-	}
-	each.Wait()
-	return out
-}
-
 type wanted struct {
 	user       likes.UserID
 	generation Generation
 	partial    *Partial // nil for a whole set
+}
+
+func newLease() (lease store.MarkID) {
+	_, _ = rand.Read(lease[:]) // never fails
+	return lease
 }
 
 func (c *Cache) loadIfFree(ctx context.Context, wants []wanted, out []Set) error {
@@ -106,8 +65,7 @@ func (c *Cache) loadIfFree(ctx context.Context, wants []wanted, out []Set) error
 
 // load takes leases on the users' sets, brings the sets up to date or reads them whole, and stores them.
 func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
-	var lease store.MarkID
-	_, _ = rand.Read(lease[:]) // never fails
+	lease := newLease()
 	users, taken := make([]likes.UserID, len(wants)), make([]store.CachedSet, len(wants))
 	for i, w := range wants {
 		users[i] = w.user
@@ -121,7 +79,9 @@ func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 	for i, w := range wants {
 		switch old := parse(taken[i].Data); {
 		case taken[i].Err != nil:
-		case old.isOf(w.generation) && len(old.notes()) <= maxReread*keyLen && time.Since(time.Unix(old.word(8), 0)) < maxAge:
+		case old.isOf(w.generation) && old.isLong() && old.serves(nil): // another request has just stored it
+			out[i] = old
+		case old.isOf(w.generation) && old.updatable():
 			updates.Go(func() { out[i] = c.updated(ctx, w, old) })
 		default:
 			unread[w.partial] = append(unread[w.partial], i)
@@ -156,6 +116,8 @@ func (c *Cache) setOf(ctx context.Context, w wanted, found Edges) Set {
 	switch {
 	case len(found.All) >= maxEdges:
 		c.backoff.postpone(w.user, maxAge)
+	case found.Err == nil && found.Long:
+		return newMarker(w.generation)
 	case found.Err == nil:
 		return encode(w.generation, "", found.All)
 	case errors.Is(found.Err, likes.ErrErased): // the lease's key names the user

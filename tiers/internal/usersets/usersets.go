@@ -1,4 +1,4 @@
-// Package usersets keeps all edges of each active user in the shared cache, so that any instance can answer has_liked
+// Package usersets keeps the edges of each active user in the shared cache, so that any instance can answer has_liked
 // for a page of items without a database. Three rules keep a set correct:
 //
 //   - After a commit, the process that updates the cache also notes each edge in its user's set, or evicts the set.
@@ -7,12 +7,18 @@
 //     eviction revokes the lease, so a read that races with a commit is not stored.
 //   - A set is used only in the [Generation] in which it was read. The generation changes whenever evictions may have
 //     been missed. A set is not used for the items whose notes are delayed.
+//
+// In Postgres each edge may cost a disk read, so a request loads only a short history. For a long one it stores a marker, and
+// looks up its page. A paced worker then adds fingerprints of the user's items, after which a page looks up only the items
+// that the user has reacted to. Storing those edges too would take the lease for most pages, and outdate every instance's copy
+// of the set. A covering index would end HOT updates.
 package usersets
 
 import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"likectl/pkg/coalesce"
@@ -28,7 +34,7 @@ const (
 	// maxEdges is the size at which a user's set becomes too large to cache.
 	maxEdges = 25_000
 	// maxNotes is the number of notes above which a set is updated for any page. With more than maxReread notes, or after
-	// maxAge, it is read whole instead.
+	// maxAge, it is read whole instead. A long set starts again as a marker.
 	maxNotes, maxReread, maxAge = 64, 256, time.Hour
 	// maxLoads limits the batches of sets that requests load at one time. Further requests look up their pages instead.
 	maxLoads = 2
@@ -66,6 +72,7 @@ type Cache struct {
 	// loading is the semaphore of loads. A coalesce.Reader alone starts more reads when the others are slow.
 	loading chan struct{}
 	backoff backoff
+	markers *markerQueue
 }
 
 // New returns a Cache, or nil if shared is nil. The source may be zero if the caller reads no sets.
@@ -78,6 +85,7 @@ func New(shared store.SetCache, guard ladder.Guard, source Source) *Cache {
 		editor = evicting{shared}
 	}
 	c := &Cache{shared: editor, guard: ladder.OrTrusted(guard), source: source, loading: make(chan struct{}, maxLoads), backoff: newBackoff()}
+	c.markers = newMarkerQueue()
 	c.loads = coalesce.New(maxLoads, loadBatch, c.loadIfFree)
 	c.turns = fallback.NewQueue(fallback.Limits{MaxKeys: loadBatch, PerKey: 2 * time.Millisecond, Timeout: 2 * readTimeout}, c.load)
 	// A user's set is on one Redis node, and one failed node must not open the circuit breaker for the whole cluster.
@@ -89,11 +97,15 @@ func New(shared store.SetCache, guard ladder.Guard, source Source) *Cache {
 	return c
 }
 
-// Run loads the sets that take turns, until the context ends.
+// Run loads the sets that take turns, and the fingerprints, until the context ends.
 func (c *Cache) Run(ctx context.Context) {
-	if c != nil {
-		c.turns.Run(ctx)
+	if c == nil {
+		return
 	}
+	var worker sync.WaitGroup
+	worker.Go(func() { c.markers.run(ctx, c.addFingerprints) })
+	c.turns.Run(ctx)
+	worker.Wait()
 }
 
 // Terms says which sets a reader accepts, and how a missing one is loaded.
@@ -109,13 +121,27 @@ type Terms struct {
 // who knows that accepts them.
 type Partial struct {
 	Generation Generation
-	// Read replaces [Source.Whole].
-	Read func(ctx context.Context, users []likes.UserID, limit int) []Edges
+	// Read and Items replace [Source.Whole] and [Source.Items].
+	Read  func(ctx context.Context, users []likes.UserID, limit int) []Edges
+	Items func(ctx context.Context, user likes.UserID) ([]likes.Item, error)
 }
 
-// Get returns a set that knows the items, and whether it had to be read from the database. It returns "" if the user has too many
-// edges, or if a backend fails or is busy.
+// Get returns a user's set for a page of items, and whether it had to be read from the database. The caller must look up the
+// items for which [Set.Answers] is false. Get returns "" if the user has too many edges, or if a backend fails or is busy.
 func (c *Cache) Get(ctx context.Context, user likes.UserID, terms Terms, items []likes.Item) (set Set, read bool) {
+	set, read = c.get(ctx, user, terms, items)
+	if !set.IsMarker() {
+		return set, read
+	}
+	m := marked{user: user, marker: set, items: c.source.Items}
+	if !set.isOf(terms.Generation) {
+		m.items = terms.Partial.Items
+	}
+	c.markers.offer(m)
+	return set, read
+}
+
+func (c *Cache) get(ctx context.Context, user likes.UserID, terms Terms, items []likes.Item) (set Set, read bool) {
 	if c == nil || terms.Generation == 0 {
 		return "", false
 	}
@@ -128,7 +154,7 @@ func (c *Cache) Get(ctx context.Context, user likes.UserID, terms Terms, items [
 		want.generation = terms.Partial.Generation
 	}
 	accepted := set.isOf(terms.Generation) || set.isOf(want.generation)
-	if accepted && len(set.notes()) <= maxNotes*keyLen && set.Knows(items...) {
+	if accepted && set.serves(items) {
 		return set, false
 	}
 	if c.backoff.skips(user) {

@@ -1,0 +1,68 @@
+package tier2
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/near"
+	"likectl/pkg/store"
+	"likectl/tiers/internal/fallback"
+)
+
+// lastEdges returns the last known states while the primary is down. An unknown
+// edge is an error, never "not liked". For a primary that is only busy, nothing but a replica stands in.
+func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, cause error, out []near.Answer[edge]) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout) // the primary may have used it up
+	defer cancel()
+	replicated := s.replicaRegisters(ctx, keys)
+	if replicated == nil && errors.Is(cause, fallback.ErrBusy) {
+		for i := range keys {
+			out[i].Err = cause
+		}
+		return
+	}
+	cached := s.cache.Get(ctx, keys)
+	set := s.sets.Last(ctx, keys[0].User)
+	for i := range keys {
+		best, at, ok := s.edges.Last(keys[i])
+		offer := func(v edge) {
+			if !ok || best.Before(v.CellValue) {
+				best, at, ok = v, time.Time{}, true
+			}
+		}
+		if v := cached[i]; v.Err == nil && v.Present {
+			offer(edge{CellValue: v.CellValue})
+		}
+		if replicated != nil {
+			offer(replicated[i])
+		}
+		if set.Answers(keys[i].Item) {
+			offer(edgeFrom(set.Register(keys[i]), likes.Epoch(s.epoch.Load())))
+		}
+		// A note in the set shows a write that this instance's memory, or an entry that is being updated, may lack.
+		noted := set.Noted(keys[i].Item) && !best.own
+		written := noted || set.MayHideWrite(keys[i].Item, at)
+		updated := cached[i].Err == nil && cached[i].Present && !cached[i].Marked
+		outdated := written && !updated && replicated == nil
+		if !ok || outdated {
+			out[i].Err = likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while the database is down: %w", keys[i].Item, cause)
+			continue
+		}
+		s.edges.Offer(keys[i], best, at) // keep the edge as a stale fallback, in case Redis fails too
+		best.stale = true
+		out[i].Value = best
+	}
+}
+
+func (s *Service) replicaRegisters(ctx context.Context, keys []likes.Edge) []edge {
+	if s.replica == nil {
+		return nil
+	}
+	rows := make([]likes.Register, len(keys))
+	if store.ReadRegisters(ctx, s.replica, keys, rows) != nil {
+		return nil
+	}
+	return edgesOf(rows, likes.Epoch(s.epoch.Load())) // use the cache's epoch, so that the newest clock wins
+}
