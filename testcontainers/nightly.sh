@@ -36,7 +36,7 @@ shard_outages1() { long -skip '^TestTier|^TestRecovery' ./tiers/balancetest; }
 shard_outages2() { long -run '^TestTier2' -skip UnderOverload ./tiers/balancetest; }
 shard_outages3() { long -run '^TestTier3' -skip UnderOverload ./tiers/balancetest; }
 shard_outages4() { long -run '^TestTier4' ./tiers/balancetest; }
-shard_drill() { long -run '^TestDrill$' ./tiers/drilltest; }
+shard_drill() { long -run '^TestDrill' ./tiers/drilltest; }
 shard_nodes() { long -run '^TestNodes' ./tiers/drilltest; }
 shard_events() { long -run '^TestEvent' -skip LongSnapshot ./tiers/drilltest; }
 shard_snapshot() { long -run '^TestEventALongSnapshot$' ./tiers/drilltest; }

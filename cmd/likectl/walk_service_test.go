@@ -56,6 +56,8 @@ type service struct {
 	api, admin string
 	token      string    // a service token
 	server     *exec.Cmd // nil: stopped
+	// longHistories gives every user a long history, which matters only on Postgres.
+	longHistories bool
 }
 
 func newService(t *testing.T, tier int) *service {

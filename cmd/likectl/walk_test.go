@@ -54,6 +54,7 @@ func TestWalkWithSlotMoves(t *testing.T) {
 		"kafka: {", fmt.Sprintf("kafka: {addrs: [%q], replication: 1, min_isr: 1, ", containers.StartKafka(t).Addr()),
 	).Replace(walkConfig))
 	s.external = true
+	s.longHistories = true
 	s.run("schema", "up")
 	s.start()
 	s.must(s.beginDirect("slots", "spread")())
@@ -111,7 +112,7 @@ type walk struct {
 	random *rand.Rand
 	// users and items are in use. The former ones are erased, merged or private.
 	users, formerUsers, items, formerItems []string
-	imported, locked                       []string
+	imported, locked, regulars             []string
 	names, slotMoves                       int
 }
 
@@ -146,6 +147,9 @@ func (w *walk) randomEdge() edge {
 // prepare sends traffic, and leaves the server in a random state.
 func (w *walk) prepare() {
 	w.checkCounts()
+	if w.longHistories {
+		w.lengthenHistories()
+	}
 	state := w.pick("running", "running", "stopped", "killed", "backlog")
 	if state == "backlog" && w.tier >= 3 {
 		w.stop(os.Interrupt)
@@ -160,6 +164,23 @@ func (w *walk) prepare() {
 	}
 	if w.external { // only a server applies a real log
 		w.start()
+	}
+}
+
+// lengthenHistories gives each new user too many reactions for a whole set in Redis.
+func (w *walk) lengthenHistories() {
+	for _, user := range w.users {
+		if slices.Contains(w.regulars, user) {
+			continue
+		}
+		w.regulars = append(w.regulars, user)
+		for _, counter := range []string{"likes", "saves"} {
+			item := 0
+			w.traffic(func() edge {
+				item++
+				return edge{user, fmt.Sprint("/old", item), counter}
+			})
+		}
 	}
 }
 

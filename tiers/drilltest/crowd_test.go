@@ -30,9 +30,16 @@ func newCrowd(data *dataset, online int) *crowd {
 func (c *crowd) nextVisitor() int64 {
 	seat := c.random.IntN(len(c.online))
 	if c.online[seat] == 0 || c.random.IntN(visitLength) == 0 {
-		c.online[seat] = 1 + c.random.Int64N(c.data.users)
+		c.online[seat] = c.newVisitor()
 	}
 	return c.online[seat]
+}
+
+func (c *crowd) newVisitor() int64 {
+	if c.random.IntN(regularEvery) == 0 {
+		return oneOf(c.random, c.data.regulars)
+	}
+	return 1 + c.random.Int64N(c.data.users)
 }
 
 func (c *crowd) popularItem() int64 { return c.arrivals.Ranked(workload.Zipf(c.random, c.data.items)) }

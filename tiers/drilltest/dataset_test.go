@@ -40,19 +40,38 @@ type dataset struct {
 	items, users int64
 	reactions    map[int64][]edge // by user
 	counts       map[count]int
+	// regulars are the users with long histories.
+	regulars []int64
 }
+
+// Up to maxRegulars users have reacted to many of the first regularItems. They make one visit in regularEvery.
+const maxRegulars, regularItems, regularEvery = 300, 10_000, 4
 
 func newDataset(items int64) *dataset {
 	d := &dataset{items: items, users: max(1000, items/10), reactions: map[int64][]edge{}, counts: map[count]int{}}
 	random := rand.New(rand.NewPCG(longtest.Seed(), 0))
 	for range d.users {
-		e := edge{count{workload.Zipf(random, items), oneOf(random, counters)}, 1 + random.Int64N(d.users)}
-		if !d.has(e) {
-			d.reactions[e.user] = append(d.reactions[e.user], e)
-			d.counts[e.count]++
+		d.add(edge{count{workload.Zipf(random, items), oneOf(random, counters)}, 1 + random.Int64N(d.users)})
+	}
+	for n := range min(items/100, maxRegulars) {
+		user := 1 + random.Int64N(d.users)
+		d.regulars = append(d.regulars, user)
+		length := 50
+		if n%50 == 0 {
+			length = 1500
+		}
+		for range length {
+			d.add(edge{count{1 + random.Int64N(min(items, regularItems)), oneOf(random, counters)}, user})
 		}
 	}
 	return d
+}
+
+func (d *dataset) add(e edge) {
+	if !d.has(e) {
+		d.reactions[e.user] = append(d.reactions[e.user], e)
+		d.counts[e.count]++
+	}
 }
 
 func oneOf[T any](random *rand.Rand, list []T) T { return list[random.IntN(len(list))] }

@@ -1,5 +1,5 @@
 // Package drilltest sends a product's traffic to likectl processes on real servers while backends fail. It uses only
-// the commands and the HTTP API, and checks every response against an oracle.
+// the commands and the HTTP API, and checks every response against an oracle. A quarter of the visitors have long histories.
 //
 // In any outage, nobody sees an item that they may not see, no count or own reaction is wrong, and a degraded response
 // says so. The promises of availability depend on the deployment:

@@ -14,6 +14,7 @@ import (
 
 	"likectl/pkg/longtest"
 	containers "likectl/testcontainers"
+	"likectl/tiers/tiertest"
 )
 
 func TestMain(m *testing.M) {
@@ -51,6 +52,22 @@ func TestDrill(t *testing.T) {
 			s.config["postgres"] = withReplica(tier, pair)
 			s.endureAll(t, rate, pair, replicaAnswers)
 			s.recount(t)
+		})
+	}
+}
+
+// Each release reads the sets that the other has stored and noted its likes in.
+func TestDrillBesideTheLastRelease(t *testing.T) {
+	longtest.Only(t, "drill")
+	old := tiertest.LastRelease(t)
+	for _, tier := range []int{2, 3} {
+		t.Run(fmt.Sprint("tier", tier), func(t *testing.T) {
+			primary := containers.StartHostPostgres(t)
+			s := smallService(t, tier, keys{"dsn": primary.DSN("postgres")})
+			s.instances = append(s.instances, s.serve(t, old))
+			s.awaitHealth(t)
+			s.endure(t, 2*guardRate, uneventful("both releases serve", 10*time.Second), rightAnswers)
+			s.endureOne(t, stopped(primary, primary.Start), cacheAnswers)
 		})
 	}
 }

@@ -82,7 +82,7 @@ func (f *fleet) confinedRedisFaults(t *testing.T, key string) {
 	t.Run("confined, all of Redis hangs", func(t *testing.T) { f.confined(t, hangs(f.redis)) })
 }
 
-// The last release knows neither partial heartbeats nor checkpoints. It is slower for that, but never wrong.
+// The last release takes the set of a long history for a miss, and replaces it by a whole one. Neither release may be wrong for that.
 func TestNodesBesideTheLastRelease(t *testing.T) {
 	longtest.Only(t, "nodes")
 	old := tiertest.LastRelease(t)
