@@ -75,7 +75,7 @@ func (s *Store) borrower() func(context.Context, *pgx.Conn) error {
 			return nil
 		}
 		switch err := s.validateConn(ctx, conn.PgConn()); {
-		case errors.Is(err, errStandby), errors.Is(err, errOldHistory), errors.Is(err, errReadOnly):
+		case errors.Is(err, errStandby), errors.Is(err, errOldHistory), errors.Is(err, errEpochRaised), errors.Is(err, errReadOnly):
 			return errors.Join(err, conn.Close(ctx)) // the next connection may find the primary
 		case err != nil:
 			return err

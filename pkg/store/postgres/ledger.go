@@ -107,8 +107,7 @@ func (s *Store) Rewind(ctx context.Context, topic string, partition int, to int6
 
 // Progress implements [store.Ledger].
 func (s *Store) Progress(ctx context.Context, topic string) (all []store.Progress, err error) {
-	err = s.readIn(ctx, "read how far topic "+topic+" is applied", progressStatement, func(p *params) { p.text(topic) },
-		func(likes.Epoch) { all = all[:0] },
+	err = s.read(ctx, "read how far topic "+topic+" is applied", progressStatement, func(p *params) { p.text(topic) },
 		func(v [][]byte) {
 			p := store.Progress{Share: shareOf(v), Member: string(v[4])}
 			if p.Member != "" {

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"likectl/pkg/likes"
@@ -14,7 +15,7 @@ func (s *Store) read(ctx context.Context, what, statement string, encode func(*p
 }
 
 // readIn is like read, but also calls the begin function with the connection's epoch at the start of each attempt.
-// It then fails if that epoch ends meanwhile.
+// If that epoch is raised meanwhile, the query is repeated, so begin must discard the rows of an earlier attempt.
 func (s *Store) readIn(ctx context.Context, what, statement string, encode func(*params), begin func(likes.Epoch), row func([][]byte)) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -63,8 +64,14 @@ func (s *Store) query(ctx context.Context, what, statement string, encode func(*
 	if begin == nil { // the result does not depend on the epoch
 		with, begin = s.withServer, func(likes.Epoch) {}
 	}
-	delivered := false // once a row is delivered, the query cannot be retried
-	err := withRetries(ctx, func(err error) bool { return retryable(err) || sessionEnded(err) && !delivered }, func() error {
+	delivered := false // once a row is delivered, only begin can take it back
+	again := func(err error) bool {
+		if errors.Is(err, errEpochRaised) {
+			return !unsent(err)
+		}
+		return retryable(err) || sessionEnded(err) && !delivered
+	}
+	err := withRetries(ctx, again, func() error {
 		return with(ctx, func(on session) error {
 			begin(on.epoch)
 			return s.runRead(ctx, on, statement, p, func(values [][]byte) {

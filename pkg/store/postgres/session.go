@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,11 @@ var errStandby = errors.New("the server is a standby, and has not been promoted"
 // errOldHistory rejects a former primary that is still running after a failover.
 var errOldHistory = errors.New("the server is in an older history than another one that has responded: a replica was promoted, " +
 	"and this is the primary from before, whose later writes are lost")
+
+// errEpochRaised means that likectl_meta.epoch is lower than a value that was seen on the same timeline. Usually a slot move
+// or a change of topic has just raised it, and a second attempt succeeds.
+var errEpochRaised = errors.New("the database's epoch was raised meanwhile; if this repeats, the server is in an older history " +
+	"than another one that has responded, such as a restored copy")
 
 // session is a connection with its metadata.
 type session struct {
@@ -82,7 +88,7 @@ func (h *histories) see(epoch likes.Epoch) error {
 		newest := h.newest.Load()
 		switch {
 		case epochRank(epoch) < newest:
-			return errOldHistory
+			return cmp.Or(h.checkTimeline(epoch), errEpochRaised)
 		case epochRank(epoch) == newest || h.newest.CompareAndSwap(newest, epochRank(epoch)):
 			return nil
 		}
@@ -110,6 +116,14 @@ func (h *histories) lost(epoch likes.Epoch) (meta int64, lost bool) {
 // validateConn determines a new connection's epoch, and rejects a server that must not be used, such as a former primary. It
 // runs while dialing, so after a rejection the driver tries the next host.
 func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
+	err := s.linkConn(ctx, conn)
+	if errors.Is(err, errEpochRaised) {
+		return s.linkConn(ctx, conn)
+	}
+	return err
+}
+
+func (s *Store) linkConn(ctx context.Context, conn *pgconn.PgConn) error {
 	policies, err := s.rowSecurity.check(ctx, conn, s.path)
 	if err != nil {
 		return err
@@ -130,7 +144,7 @@ func (s *Store) validateConn(ctx context.Context, conn *pgconn.PgConn) error {
 		if _, err := conn.Exec(ctx, s.path.scope()+raise).ReadAll(); err != nil {
 			return fmt.Errorf("raise the epoch to what it was before the promotion: %w", err)
 		}
-		return s.validateConn(ctx, conn)
+		return s.linkConn(ctx, conn)
 	}
 	if err := s.history.see(l.epoch); err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/visibility"
@@ -37,6 +38,13 @@ func TestARaisedEpochIsNoFailover(t *testing.T) {
 			_, err := s.Tables().Scan(ctx, tables.ItemTopics, nil, 1)
 			return err
 		},
+		"read the log's progress": func(ctx context.Context, s *postgres.Store) error {
+			_, err := s.Progress(ctx, topic)
+			return err
+		},
+		"read counts": func(ctx context.Context, s *postgres.Store) error {
+			return s.Counts(ctx, likes.Likes, []likes.Item{item}, make([]store.CountRow, 1))
+		},
 		"write in a transaction": func(ctx context.Context, s *postgres.Store) error {
 			return s.ReplaceTopics(ctx, topic)
 		},
@@ -55,13 +63,15 @@ func seeEpochDuring(t *testing.T, epoch likes.Epoch, call storeCall) error {
 	r := newRaw(t, containers.SharedPostgres(t))
 	tx, err := connect(t, r.dsn).Begin(ctx)
 	require.NoError(t, err)
-	_, err = tx.Exec(ctx, "lock table items, edges, item_topics, likectl_log, tally_events")
+	_, err = tx.Exec(ctx, "lock table items, edges, counters, item_topics, likectl_log, tally_events")
 	require.NoError(t, err)
 
 	done := make(chan error, 1)
 	go func() { done <- call(ctx, r.Store) }()
 	awaitLocks(t, r, 1)
+	_, err = tx.Exec(ctx, "update likectl_meta set epoch = $1", int64(epoch>>32))
+	require.NoError(t, err)
 	postgres.SeeEpoch(r.Store, epoch)
-	require.NoError(t, tx.Rollback(ctx))
+	require.NoError(t, tx.Commit(ctx))
 	return <-done
 }
