@@ -4,43 +4,75 @@ import (
 	"context"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store/pages"
 )
 
 const (
 	itemEdgesStatement = "likectl_item_edges"
 
-	// itemEdgesSQL returns all edges from each user in $1 to the item at the same position of $2 and $3.
+	// itemEdgesSQL returns all edges from the user $1 to the items in $2 and $3.
 	itemEdgesSQL = `
-select i.n, e.counter, e.liked, e.clock, e.liked_at
-from (select unnest($1::bigint[]) as u, unnest($2::smallint[]) as t, unnest($3::bigint[]) as id,
-	generate_series(1::bigint, cardinality($3::bigint[])) as n) i
+select e.* from (select unnest($2::smallint[]) as t, unnest($3::bigint[]) as id) i
 cross join lateral (
-	select counter, liked, clock, liked_at from edges where user_id = i.u and item_type = i.t and item_id = i.id ` + indexScan + `) e`
+	select item_type, item_id, liked, clock, liked_at, counter from edges
+	where user_id = $1::bigint and item_type = i.t and item_id = i.id ` + indexScan + `) e`
 )
 
-// registersByItem reads edges with one index probe for each pair of user and item, however long the user's history is.
-func (s *Store) registersByItem(ctx context.Context, edges []likes.Edge, out []likes.Register) error {
-	var pairs []likes.Edge
-	listed := map[likes.Edge]bool{}
-	for _, e := range edges {
-		pair := likes.Edge{User: e.User, Item: e.Item}
-		if !listed[pair] {
-			listed[pair] = true
-			pairs = append(pairs, pair)
-		}
-	}
+// registersByItem reads edges with at most one index probe for each pair of user and item, however long the histories are.
+func (s *Store) registersByItem(ctx context.Context, edges []likes.Edge, out []likes.Register) (err error) {
+	queries := queriesByUser(edges)
 	stored := map[likes.Edge]likes.Register{}
-	err := s.read(ctx, "read edges", itemEdgesStatement, func(p *params) {
-		p.int8s(len(pairs), func(i int) int64 { return int64(pairs[i].User) })
-		p.int2s(len(pairs), func(i int) int16 { return int16(pairs[i].Item.Type) })
-		p.int8s(len(pairs), func(i int) int64 { return int64(pairs[i].Item.ID) })
-	}, func(row [][]byte) {
-		e := pairs[bigint(row[0])-1]
-		e.Counter = likes.Counter(smallint(row[1]))
-		stored[e] = likes.Register{Liked: boolean(row[2]), Clock: likes.Clock(bigint(row[3])), LikedAt: timestamp(row[4])}
-	})
+	if len(queries) == 1 {
+		err = s.edgesOfOne(ctx, queries[0], stored)
+	} else {
+		err = s.edgesOfSeveral(ctx, queries, stored)
+	}
 	for i, e := range edges {
 		out[i] = stored[e]
 	}
 	return err
+}
+
+// queriesByUser returns a query for each run of one user's edges, with each item once.
+func queriesByUser(edges []likes.Edge) []*pages.Query {
+	var queries []*pages.Query
+	var run *pages.Query
+	listed := map[likes.Item]bool{}
+	for _, e := range edges {
+		if run == nil || run.User != e.User {
+			run = &pages.Query{User: e.User}
+			queries = append(queries, run)
+			clear(listed)
+		}
+		if !listed[e.Item] {
+			listed[e.Item] = true
+			run.EdgesOf = append(run.EdgesOf, e.Item)
+		}
+	}
+	return queries
+}
+
+// edgesOfOne probes every item. A lone lookup is usually for a long history, because a short one is cached whole.
+func (s *Store) edgesOfOne(ctx context.Context, q *pages.Query, stored map[likes.Edge]likes.Register) error {
+	return s.read(ctx, "read edges", itemEdgesStatement, func(p *params) {
+		p.int8(int64(q.User))
+		encodeItems(p, q.EdgesOf)
+	}, func(row [][]byte) {
+		e := userEdge(q.User, row)
+		stored[e.Edge] = e.Register
+	})
+}
+
+// edgesOfSeveral serves all visitors while the cache is down, so it uses the shortcut of pagesSQL for short histories.
+func (s *Store) edgesOfSeveral(ctx context.Context, queries []*pages.Query, stored map[likes.Edge]likes.Register) error {
+	results := make([]pages.Result, len(queries))
+	if err := s.ReadPages(ctx, queries, results); err != nil {
+		return err
+	}
+	for i, q := range queries {
+		for _, e := range results[i].Edges {
+			stored[likes.Edge{Counter: e.Counter, Item: q.EdgesOf[e.At], User: q.User}] = e.Register
+		}
+	}
+	return nil
 }
