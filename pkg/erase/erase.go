@@ -40,9 +40,8 @@ const (
 	// A merge waits until the operations that were accepted before it have been applied. It checks this backlog once
 	// per pollInterval, and gives up if the size of the backlog does not change for stallTimeout.
 	pollInterval, stallTimeout = 200 * time.Millisecond, 90 * time.Second
-	// rest is the pause after a step, as a multiple of the step's duration. The rate limit alone would not protect a
-	// slow store.
-	rest = 2
+	// busyOneIn is the inverse of the share of the time that steps take.
+	busyOneIn = 3
 )
 
 // Store is the part of [store.People] that this package uses.
@@ -175,9 +174,12 @@ func (w *Work) user(ctx context.Context, u likes.UserID) error {
 		w.sum.Already++
 		return w.ended(u, at)
 	}
+	share := pace.Share{OneIn: busyOneIn}
 	for at.Finished.IsZero() {
-		began := time.Now()
 		now, took, err := w.step(ctx, u)
+		if w.config.PerSecond < MaxPerSecond {
+			share.Charge(took)
+		}
 		if err == nil && now.Waits > 0 {
 			now, err = w.wait(ctx, u, now)
 		}
@@ -190,7 +192,7 @@ func (w *Work) user(ctx context.Context, u likes.UserID) error {
 		if err := w.pacer.Wait(ctx, max(1, n)); err != nil {
 			return err
 		}
-		if err := w.rest(ctx, time.Since(began), took); err != nil {
+		if err := share.Rest(ctx); err != nil {
 			return err
 		}
 	}
@@ -230,7 +232,7 @@ func (w *Work) wait(ctx context.Context, u likes.UserID, now store.Erasure) (sto
 // step deletes some rows and returns the time taken. It adapts the next step's size to that time.
 func (w *Work) step(ctx context.Context, u likes.UserID) (now store.Erasure, took time.Duration, err error) {
 	// Limit a step to one second's worth of rows, to avoid bursts.
-	least, most := min(minStep, w.config.PerSecond), min(2*w.size, w.config.PerSecond, store.MaxErase)
+	least, most := min(minStep, w.config.PerSecond), min(w.config.PerSecond, store.MaxErase)
 	err = retry.Do(ctx, func() error {
 		began := time.Now()
 		// Repeating is safe: a row that is gone is not removed again.
@@ -241,17 +243,8 @@ func (w *Work) step(ctx context.Context, u likes.UserID) (now store.Erasure, too
 		}
 		return err
 	})
-	fit := int(int64(w.size) * int64(stepTime) / int64(max(took, time.Microsecond)))
-	w.size = max(least, min(fit, most))
+	w.size = max(least, min(pace.Fit(w.size, took, stepTime), most))
 	return now, took, err
-}
-
-// rest pauses after a step, in proportion to its duration.
-func (w *Work) rest(ctx context.Context, passed, took time.Duration) error {
-	if w.config.PerSecond == MaxPerSecond {
-		return ctx.Err()
-	}
-	return retry.Sleep(ctx, (1+rest)*took-passed)
 }
 
 // count adds the rows that a step removed to the summary, and returns their number.
