@@ -124,6 +124,8 @@ func (f *edgeFetch) readRecents(ctx context.Context) {
 func (f *edgeFetch) readSet(set *trustedSet) [][]int {
 	unread := make([][]int, len(f.Clusters))
 	now := f.latest()
+	type source struct{ cluster, group int }
+	lags := map[source]time.Duration{} // each costs a look at all of its partitions
 	for i, e := range f.keys {
 		if asOf, late := set.late(e.Item); late {
 			f.out[i].Value = edgeOf(set.Register(e))
@@ -131,7 +133,11 @@ func (f *edgeFetch) readSet(set *trustedSet) [][]int {
 			continue
 		}
 		cluster := f.cluster(e.Item)
-		f.lags[i] = f.edgeLag(cluster, f.group(e.Item))
+		from := source{cluster, f.group(e.Item)}
+		if _, known := lags[from]; !known {
+			lags[from] = f.edgeLag(from.cluster, from.group)
+		}
+		f.lags[i] = lags[from]
 		unread[cluster] = append(unread[cluster], i)
 	}
 	return unread

@@ -31,3 +31,5 @@ func (b backoff) skips(user likes.UserID) bool {
 	until, found := b.until.Get(user)
 	return found && time.Now().Before(until)
 }
+
+func (b backoff) forget(user likes.UserID) { b.until.Remove(user) }
