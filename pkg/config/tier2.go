@@ -64,13 +64,13 @@ type Spool struct {
 
 // Reconcile schedules the automatic comparison of counters with their edges.
 type Reconcile struct {
-	Sample       int           `mapstructure:"sample" doc:"counters compared in one pass, recently written ones first"`
+	Sample       int           `mapstructure:"sample" doc:"most counters compared in one pass, recently written ones first"`
 	Every        time.Duration `mapstructure:"every" doc:"interval between passes, across all instances"`
 	Tolerance    float64       `mapstructure:"tolerance" doc:"share of a count above which a difference is an error in the log; it is repaired in any case"`
 	BigFrom      int           `mapstructure:"big_from" doc:"count above which an active item is compared more often"`
 	BigEvery     time.Duration `mapstructure:"big_every" doc:"interval between passes over those items"`
 	BigTolerance float64       `mapstructure:"big_tolerance" doc:"tolerance for those"`
-	MaxRate      int           `mapstructure:"max_rate" doc:"counters compared per second"`
+	MaxRate      int           `mapstructure:"max_rate" doc:"most counters compared per second; 10000000 also lifts the limit of 1 % of the time"`
 }
 
 // The roles of an instance.

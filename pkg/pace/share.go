@@ -20,12 +20,11 @@ type Share struct {
 
 // Charge records a step that has just ended.
 func (s *Share) Charge(took time.Duration) {
-	stretch := time.Duration(s.OneIn)
-	earliest := time.Now().Add(-took - stretch*s.Burst)
+	earliest := time.Now().Add(-took - time.Duration(s.OneIn)*s.Burst)
 	if s.restedAt.Before(earliest) {
 		s.restedAt = earliest
 	}
-	s.restedAt = s.restedAt.Add(stretch * took)
+	s.restedAt = s.restedAt.Add(time.Duration(s.OneIn) * took)
 }
 
 // Owed returns the rest that is due before the next step.

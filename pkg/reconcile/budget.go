@@ -2,8 +2,6 @@ package reconcile
 
 import (
 	"context"
-	"maps"
-	"math/rand/v2"
 	"slices"
 
 	"likectl/pkg/likes"
@@ -24,9 +22,8 @@ type countReader interface {
 	Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error
 }
 
-// recountCosts returns about how many edges each counter has. Without a usable count, it assumes one.
-func recountCosts(ctx context.Context, a store.Auditor, keys []store.Key) (map[store.Key]int64, error) {
-	costs := make(map[store.Key]int64, len(keys))
+// addCosts records about how many edges each counter has. Without a usable count, it assumes one.
+func addCosts(ctx context.Context, a store.Auditor, keys []store.Key, costs map[store.Key]int64) error {
 	items := map[likes.Counter][]likes.Item{}
 	for _, k := range keys {
 		costs[k] = 1
@@ -34,22 +31,20 @@ func recountCosts(ctx context.Context, a store.Auditor, keys []store.Key) (map[s
 	}
 	db, ok := a.(countReader)
 	if !ok {
-		return costs, nil
+		return nil
 	}
-	for counter, all := range items {
-		for some := range slices.Chunk(all, chunk) {
-			rows := make([]store.CountRow, len(some))
-			if err := db.Counts(ctx, counter, some, rows); err != nil {
-				return nil, err
-			}
-			for i, row := range rows {
-				if row.N > 0 && row.N < impossibleCount {
-					costs[store.Key{Counter: counter, Item: some[i]}] = row.N
-				}
+	for counter, some := range items {
+		rows := make([]store.CountRow, len(some))
+		if err := db.Counts(ctx, counter, some, rows); err != nil {
+			return err
+		}
+		for i, row := range rows {
+			if row.N > 0 && row.N < impossibleCount {
+				costs[store.Key{Counter: counter, Item: some[i]}] = row.N
 			}
 		}
 	}
-	return costs, nil
+	return nil
 }
 
 // budget limits the edges that scheduled passes recount. The instances take turns, so the limit holds for the whole service.
@@ -60,10 +55,8 @@ type budget struct {
 	lacking int64 // edges still to be saved for the large counter; 0 if none waits
 }
 
-// spend chooses at random the counters that a pass recounts. It returns the large counter apart, if that is due.
-func (b *budget) spend(costs map[store.Key]int64) (small, large, skipped []store.Key) {
-	keys := slices.Collect(maps.Keys(costs))
-	rand.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+// spend chooses the counters that a pass recounts, in the order of the keys. The large counter comes first, if it is due.
+func (b *budget) spend(keys []store.Key, costs map[store.Key]int64) (chosen, skipped []store.Key) {
 	half, left := b.perPass/2, b.perPass
 	first := slices.IndexFunc(keys, func(k store.Key) bool { return costs[k] > half })
 	if b.lacking == 0 && first >= 0 {
@@ -74,7 +67,8 @@ func (b *budget) spend(costs map[store.Key]int64) (small, large, skipped []store
 		left -= half
 		b.lacking = max(0, b.lacking-half)
 		if b.lacking == 0 {
-			large = []store.Key{b.large}
+			chosen = append(chosen, b.large)
+			costs[b.large] = max(costs[b.large], half+1) // it may be missing from this sample
 		}
 	}
 	for _, k := range keys {
@@ -83,7 +77,7 @@ func (b *budget) spend(costs map[store.Key]int64) (small, large, skipped []store
 			continue
 		}
 		left -= costs[k]
-		small = append(small, k)
+		chosen = append(chosen, k)
 	}
-	return distinct(small), large, distinct(skipped)
+	return chosen, skipped
 }

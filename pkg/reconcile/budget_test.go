@@ -14,7 +14,9 @@ import (
 
 	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
+	"likectl/pkg/logtest"
 	"likectl/pkg/reconcile"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 
@@ -22,10 +24,14 @@ import (
 type metered struct {
 	store.Auditor
 	stored map[store.Key]int64
+	perRow time.Duration
+	log    logtest.Buffer
 
 	mu                  sync.Mutex
 	turn                time.Time
 	rows                int64
+	busy, longest       time.Duration
+	timeouts            int
 	recounted, compared map[store.Key]int
 }
 
@@ -50,9 +56,21 @@ func (m *metered) Counts(_ context.Context, c likes.Counter, items []likes.Item,
 	return nil
 }
 
-func (m *metered) AuditItem(_ context.Context, keys []store.Key) (store.Audit, error) {
+func (m *metered) AuditItem(ctx context.Context, keys []store.Key) (store.Audit, error) {
+	var needs time.Duration
+	for _, k := range keys {
+		needs += time.Duration(m.stored[k]) * m.perRow
+	}
+	began := time.Now()
+	err := retry.Sleep(ctx, needs)
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.busy += time.Since(began)
+	m.longest = max(m.longest, time.Since(began))
+	if err != nil {
+		m.timeouts++
+		return store.Audit{}, err
+	}
 	for _, k := range keys {
 		m.rows += m.stored[k]
 		m.recounted[k]++
@@ -71,13 +89,20 @@ func (m *metered) Compare(_ context.Context, keys []store.Key, _ bool) (reconcil
 
 // scheduled runs instances with the default schedule in virtual time. They all keep writing item 1.
 func scheduled(t *testing.T, instances int, span time.Duration, stored map[store.Key]int64) *metered {
-	m := &metered{stored: stored, recounted: map[store.Key]int{}, compared: map[store.Key]int{}}
+	m := &metered{stored: stored}
+	m.schedule(t, instances, span)
+	return m
+}
+
+func (m *metered) schedule(t *testing.T, instances int, span time.Duration) {
+	m.recounted = map[store.Key]int{}
+	m.compared = map[store.Key]int{}
 	c := reconcile.ScheduleConfig{Sample: 10_000, Every: 5 * time.Minute, BigEvery: 30 * time.Second, PerSecond: 2000}
 	bubbletest.Run(t, func(t *testing.T) {
 		var all []*reconcile.Recent
 		for range instances {
 			r := recent(t, c.Sample, 100_000)
-			s, err := reconcile.StartSchedule(c, reconcile.Deps{Auditor: m, Sampler: m, Turns: m, Cache: m, Recent: r, Log: slog.New(slog.DiscardHandler)})
+			s, err := reconcile.StartSchedule(c, reconcile.Deps{Auditor: m, Sampler: m, Turns: m, Cache: m, Recent: r, Log: slog.New(slog.NewTextHandler(&m.log, nil))})
 			require.NoError(t, err)
 			t.Cleanup(func() { require.NoError(t, s.Close(context.Background())) })
 			all = append(all, r)
@@ -85,12 +110,11 @@ func scheduled(t *testing.T, instances int, span time.Duration, stored map[store
 		<-time.After(c.BigEvery / 2)
 		for range span / c.BigEvery {
 			for _, r := range all {
-				r.Wrote(0, []store.Write{write(1, 1, true)}, []store.Written{{Applied: true, Count: stored[key(1)]}})
+				r.Wrote(0, []store.Write{write(1, 1, true)}, []store.Written{{Applied: true, Count: m.stored[key(1)]}})
 			}
 			<-time.After(c.BigEvery)
 		}
 	})
-	return m
 }
 
 func TestTenTimesTheLikesCostTheScheduleNoMoreRows(t *testing.T) {

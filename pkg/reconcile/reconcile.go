@@ -142,6 +142,7 @@ type Walk struct {
 	saver    saver
 	// scheduled leaves busy counters alone, since a second recount would exceed the budget.
 	scheduled bool
+	repairing time.Duration // the time spent on repairs
 }
 
 // New returns a scan that is ready to run, or ErrInvalid. The scan invokes the callback for each wrong counter,
@@ -199,7 +200,7 @@ func (w *Walk) runKeys(ctx context.Context) error {
 	w.report(Status{Unit: stepUnits[stepCounters], Total: int64(len(keys))})
 	var audit store.Audit
 	err := retry.Do(ctx, func() (err error) {
-		audit, err = w.auditor.AuditItem(ctx, keys)
+		audit, err = w.auditKeys(ctx)
 		return err
 	})
 	if err != nil {
@@ -213,6 +214,19 @@ func (w *Walk) runKeys(ctx context.Context) error {
 	}
 	w.uncache(ctx)
 	return w.checkVotes(ctx, pace.New(w.config.PerSecond).Wait)
+}
+
+func (w *Walk) auditKeys(ctx context.Context) (store.Audit, error) {
+	if !w.scheduled || w.config.PerSecond == MaxPerSecond {
+		return w.auditor.AuditItem(ctx, w.config.Keys)
+	}
+	limited, cancel := context.WithTimeout(ctx, recountTimeout)
+	defer cancel()
+	audit, err := w.auditor.AuditItem(limited, w.config.Keys)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		return audit, errTooSlow
+	}
+	return audit, err
 }
 
 // handleAudit adds a page of compared counters to the summary, and repairs the wrong ones.
@@ -272,6 +286,8 @@ func (w *Walk) uncache(ctx context.Context) {
 
 // handle repairs a wrong counter and reports it. In a dry run, it only reports it.
 func (w *Walk) handle(ctx context.Context, d store.Drift) error {
+	began := time.Now()
+	defer func() { w.repairing += time.Since(began) }()
 	f := Found{Drift: d, RightAt: w.config.RightAt}
 	for n := 0; n < repairs && !w.config.DryRun && !f.Repaired; n++ {
 		var after store.Audit

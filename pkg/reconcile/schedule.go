@@ -5,13 +5,13 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
-	"likectl/pkg/pace"
 	"likectl/pkg/store"
 )
 
@@ -19,7 +19,7 @@ import (
 // only sets the log level: a relative difference above it is logged as an error.
 type ScheduleConfig struct {
 	// Sample is the number of counters per pass. Every is the interval between passes, across all instances.
-	// A pass recounts 100 edges for each counter of Sample, on average.
+	// A pass recounts up to 100 edges for each counter of Sample, and takes a hundredth of the database's time.
 	Sample    int
 	Every     time.Duration
 	Tolerance float64
@@ -27,7 +27,7 @@ type ScheduleConfig struct {
 	// replaces Tolerance for counters of that size.
 	BigEvery     time.Duration
 	BigTolerance float64
-	// PerSecond is the maximum number of counters to compare per second.
+	// PerSecond is the maximum number of counters to compare per second. MaxPerSecond also lifts the limits on time.
 	PerSecond int
 }
 
@@ -101,76 +101,85 @@ func (s *Schedule) checkSample(ctx context.Context) error {
 	if err != nil || !mine {
 		return err
 	}
+	p := newPass(s.config.Every, s.config.PerSecond)
 	keys, err := s.sampled(ctx)
 	if err != nil {
 		return err
 	}
-	costs, err := recountCosts(ctx, s.deps.Auditor, keys)
+	p.share.Charge(time.Since(p.began))
+	costs := make(map[store.Key]int64, len(keys))
+	predict := func(ctx context.Context, keys []store.Key) error { return addCosts(ctx, s.deps.Auditor, keys, costs) }
+	unknown, _, err := p.run(ctx, phase{untilPercent: 30, do: timed(predict)}, keys)
 	if err != nil {
 		return err
 	}
-	small, large, skipped := s.budget.spend(costs)
-	if err := s.inChunks(ctx, small, s.recount); err != nil {
+	chosen, skipped := s.budget.spend(keys[:len(keys)-len(unknown)], costs)
+	left, tooSlow, err := p.run(ctx, phase{untilPercent: 75, rows: costs, do: s.recount}, chosen)
+	if err != nil {
 		return err
 	}
-	if err := s.inChunks(ctx, skipped, s.checkCache); err != nil {
-		return err
+	if len(tooSlow) > 0 {
+		s.deps.Log.Info("some counters could not be recounted within a second, and were skipped; `likectl reconcile --all` checks them",
+			"counters", len(tooSlow), "item_type", int(tooSlow[0].Item.Type), "item", int64(tooSlow[0].Item.ID))
 	}
-	return s.inChunks(ctx, large, s.recount) // last, because it may time out
+	return s.checkCacheOf(ctx, p, slices.Concat(tooSlow, skipped, left, unknown))
 }
 
 // checkBig checks the cache entries of the large counters that this instance wrote, so it needs no job lock.
 func (s *Schedule) checkBig(ctx context.Context) error {
-	return s.inChunks(ctx, s.deps.Recent.takeBig(), s.checkCache)
+	return s.checkCacheOf(ctx, newPass(s.config.BigEvery, s.config.PerSecond), shuffled(s.deps.Recent.takeBig()))
 }
 
-// inChunks checks counters at the configured rate.
-func (s *Schedule) inChunks(ctx context.Context, keys []store.Key, check func(context.Context, []store.Key) error) error {
-	pacer := pace.New(s.config.PerSecond)
-	for some := range slices.Chunk(keys, chunk) {
-		if err := check(ctx, some); err != nil {
-			return err
-		}
-		if err := pacer.Wait(ctx, len(some)); err != nil {
-			return err
-		}
+func (s *Schedule) checkCacheOf(ctx context.Context, p *pass, keys []store.Key) error {
+	if s.deps.Cache == nil {
+		return nil
 	}
-	return nil
+	_, _, err := p.run(ctx, phase{untilPercent: 90, do: timed(s.checkCache)}, keys)
+	return err
 }
 
-// sampled picks recently written counters, and fills the sample with random ones.
+// sampled picks recently written counters, and fills the sample with random ones. Both come in random order, since a pass
+// may not get to all.
 func (s *Schedule) sampled(ctx context.Context) ([]store.Key, error) {
-	keys := s.deps.Recent.take()
-	if len(keys) >= s.config.Sample {
-		return keys[:s.config.Sample], nil
+	recent := s.deps.Recent.take()
+	if len(recent) >= s.config.Sample {
+		return shuffled(recent)[:s.config.Sample], nil
 	}
-	more, err := s.deps.Sampler.Sample(ctx, s.config.Sample-len(keys))
-	return distinct(append(keys, more...)), err
+	more, err := s.deps.Sampler.Sample(ctx, s.config.Sample-len(recent))
+	more = slices.DeleteFunc(distinct(more), func(k store.Key) bool {
+		_, isRecent := slices.BinarySearchFunc(recent, k, store.Key.Compare)
+		return isRecent
+	})
+	return append(shuffled(recent), shuffled(more)...), err
 }
 
-// recount reconciles one chunk of counters and reports the results.
-func (s *Schedule) recount(ctx context.Context, keys []store.Key) error {
+func shuffled(keys []store.Key) []store.Key {
+	rand.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+	return keys
+}
+
+// recount reconciles some counters and reports the results. It returns the time of the comparison: repairs need no rest.
+func (s *Schedule) recount(ctx context.Context, keys []store.Key) (time.Duration, error) {
 	config := Config{Keys: keys, Cache: s.deps.Cache, PerSecond: s.config.PerSecond}
 	walk, err := New(s.deps.Auditor, config, func(f Found) error { s.found(ctx, f); return nil })
 	if err != nil {
-		return err
+		return 0, err
 	}
 	walk.scheduled = true
+	began := time.Now()
 	sum, err := walk.Run(ctx)
-	if s.deps.Reconciled != nil {
+	took := time.Since(began) - walk.repairing
+	if s.deps.Reconciled != nil && !errors.Is(err, errTooSlow) {
 		s.deps.Reconciled(config, sum, err)
 	}
 	if s.deps.Cache != nil && err == nil {
 		s.reportCache(sum.Cache)
 	}
-	return err
+	return took, err
 }
 
 // checkCache compares cache entries with their counters, and reads no edges.
 func (s *Schedule) checkCache(ctx context.Context, keys []store.Key) error {
-	if s.deps.Cache == nil {
-		return nil
-	}
 	result, err := s.deps.Cache.Compare(ctx, keys, false)
 	s.reportCache(result)
 	if errors.Is(err, likes.ErrUnavailable) { // outages are reported elsewhere

@@ -185,7 +185,10 @@ func (s *Store) withLongTx(ctx context.Context, options pgx.TxOptions, f func(pg
 			return &unsentError{err}
 		}
 		defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }() // does nothing after a commit
-		if _, err := tx.Exec(ctx, fmt.Sprintf("set local statement_timeout = %d", auditTimeout.Milliseconds())); err != nil {
+		// A pooler passes no cancel request on, so the statement must end by itself soon after its caller.
+		deadline, _ := ctx.Deadline()
+		timeout := min(auditTimeout, max(0, time.Until(deadline))+grace)
+		if _, err := tx.Exec(ctx, fmt.Sprintf("set local statement_timeout = %d", timeout.Milliseconds())); err != nil {
 			return &unsentError{err}
 		}
 		if err := f(tx); err != nil {

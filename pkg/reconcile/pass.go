@@ -1,0 +1,128 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"likectl/pkg/pace"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+)
+
+const (
+	// A scheduled pass keeps the database busy for one part in busyOneIn of the time. A small store is done within the burst.
+	busyOneIn, burst = 100, 100 * time.Millisecond
+	// stepTime is the aim for one statement. A limited disk stalls all its readers after a longer one.
+	stepTime = 25 * time.Millisecond
+	// firstStep is the number of rows that fit into stepTime even if all are on disk.
+	firstStep = 100
+	// recountTimeout limits a scheduled recount. It cannot be cut into steps, because an item needs one snapshot.
+	recountTimeout = time.Second
+)
+
+var errTooSlow = errors.New("the recount takes too long for a scheduled pass")
+
+// pass paces the work of one scheduled pass.
+type pass struct {
+	began    time.Time
+	interval time.Duration
+	share    pace.Share
+	pacer    *pace.Pacer
+}
+
+func newPass(interval time.Duration, perSecond int) *pass {
+	p := &pass{began: time.Now(), interval: interval, pacer: pace.New(perSecond)}
+	p.share = pace.Share{OneIn: busyOneIn, Burst: burst}
+	if perSecond == MaxPerSecond {
+		p.share.OneIn = 1
+	}
+	return p
+}
+
+// phase is one kind of work in a pass.
+type phase struct {
+	// untilPercent is the part of the interval after which the phase no longer rests for another step.
+	untilPercent int
+	// rows predicts how many rows each counter costs. The default is one.
+	rows map[store.Key]int64
+	// do returns the time for which it has kept the database busy.
+	do func(context.Context, []store.Key) (time.Duration, error)
+}
+
+// run works through the keys in steps. It returns those that it had no time for, and those that were too slow.
+func (p *pass) run(ctx context.Context, ph phase, keys []store.Key) (left, tooSlow []store.Key, _ error) {
+	deadline := p.began.Add(p.interval / 100 * time.Duration(ph.untilPercent))
+	size := firstStep
+	// The first step is always taken. With a short interval, a phase might otherwise never get its turn.
+	for first := true; len(keys) > 0; first = false {
+		late := p.share.Owed() > max(0, time.Until(deadline))
+		if late && !first {
+			break
+		}
+		if err := retry.Sleep(ctx, min(p.share.Owed(), time.Until(deadline))); err != nil {
+			return nil, nil, err
+		}
+		n, rows := ph.fitting(keys, size)
+		some := distinct(slices.Clone(keys[:n]))
+		keys = keys[n:]
+		took, err := ph.do(ctx, some)
+		p.share.Charge(took)
+		if errors.Is(err, errTooSlow) {
+			var asLarge []store.Key
+			asLarge, keys = partition(keys, func(k store.Key) bool { return ph.rows[k] > max(rows/2, firstStep) })
+			tooSlow = slices.Concat(tooSlow, some, asLarge)
+		} else if err != nil {
+			return nil, nil, err
+		}
+		size = nextSize(size, rows, took)
+		if err := p.pacer.Wait(ctx, n); err != nil {
+			return nil, nil, err
+		}
+	}
+	return keys, tooSlow, nil
+}
+
+// nextSize does not shrink below firstStep, because a distant database is slow for any size.
+func nextSize(size int, rows int64, took time.Duration) int {
+	fit := pace.Fit(int(min(rows, math.MaxInt32)), took, stepTime)
+	if took <= stepTime { // the step may have ended early, before a large counter
+		fit = max(fit, size)
+	}
+	return max(firstStep, min(fit, 2*size))
+}
+
+// fitting returns how many of the first keys make a step of the given size, at least one, and their rows.
+func (ph phase) fitting(keys []store.Key, size int) (n int, rows int64) {
+	for _, k := range keys[:min(len(keys), chunk)] {
+		with := rows + max(1, ph.rows[k])
+		if n > 0 && with > int64(size) {
+			break
+		}
+		n++
+		rows = with
+	}
+	return n, rows
+}
+
+func partition(keys []store.Key, is func(store.Key) bool) (yes, no []store.Key) {
+	for _, k := range keys {
+		if is(k) {
+			yes = append(yes, k)
+		} else {
+			no = append(no, k)
+		}
+	}
+	return yes, no
+}
+
+// timed makes the work of a phase from a function that keeps the database busy throughout.
+func timed(do func(context.Context, []store.Key) error) func(context.Context, []store.Key) (time.Duration, error) {
+	return func(ctx context.Context, keys []store.Key) (time.Duration, error) {
+		began := time.Now()
+		err := do(ctx, keys)
+		return time.Since(began), err
+	}
+}
