@@ -32,6 +32,15 @@ create trigger likectl_record_update after update on tally_events referencing ne
 drop trigger likectl_record_insert on edges; drop trigger likectl_record_update on edges; drop trigger likectl_record_delete on edges;
 drop trigger likectl_record_insert on tally_events; drop trigger likectl_record_update on tally_events;`
 
+	// emptyTablesSQL returns the statements that empty the tables in $1. Likes wait meanwhile, so a large table is truncated,
+	// which takes the same time at any size. A migration that follows a table sees only deletions.
+	emptyTablesSQL = `
+select string_agg(case
+	when pg_table_size(name) > 1 << 20 and has_table_privilege(name, 'truncate')
+		and not exists (select from pg_trigger where tgrelid = name::regclass and tgname = 'likectl_feed')
+	then 'truncate ' else 'delete from ' end || name, ';')
+from unnest($1::text[]) as name`
+
 	// skipCopiedIDsSQL advances the id sequence, so that new outbox rows get higher ids than the rows that a migration
 	// has copied.
 	skipCopiedIDsSQL = `
@@ -63,13 +72,15 @@ func (s *Store) Record(ctx context.Context, on, keep bool) error {
 	if on {
 		change = startRecordingSQL
 	}
-	if !keep {
-		for _, t := range tables.Derived() {
-			change += "delete from " + t.Name + ";"
-		}
-	}
 	return tableStore{s: s}.withLockRetries(ctx, "change the triggers of the change feed", func(tx pgx.Tx) error {
-		if err := interruptAutovacuum(ctx, tx, "edges, tally_events"); err != nil {
+		var empty string
+		if !keep {
+			names := tables.Map(tables.Derived(), func(t *tables.Table) string { return t.Name })
+			if err := tx.QueryRow(ctx, emptyTablesSQL, names).Scan(&empty); err != nil {
+				return err
+			}
+		}
+		if err := interruptAutovacuum(ctx, tx, "edges, tally_events; "+empty); err != nil {
 			return err
 		}
 		if _, err := tx.Exec(ctx, pauseWindowsSQL); err != nil {
@@ -78,7 +89,7 @@ func (s *Store) Record(ctx context.Context, on, keep bool) error {
 		if err := tx.QueryRow(ctx, "select "+recordingSQL).Scan(&was); err != nil || was == on {
 			return err
 		}
-		_, err := tx.Exec(ctx, change)
+		_, err := tx.Exec(ctx, change+empty)
 		if pgErr, ok := rolledBack(err); ok && pgErr.Code == "42501" { // insufficient_privilege
 			return &refusedError{likes.Errorf(likes.ErrInvalid, "%s: %w; nothing was changed; the change feed and the top lists need triggers, "+
 				"so start one server with the role that owns the tables", s.place, err)}

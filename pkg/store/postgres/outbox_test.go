@@ -47,3 +47,19 @@ func TestARoleFromBeforeTheHistoryMayWriteIt(t *testing.T) {
 	execute(t, conn, "drop table item_topics, top_days, top_sums; grant select, delete on top_buckets to pg_monitor;"+string(migration))
 	execute(t, conn, "set role pg_monitor; table item_topics; delete from top_days; delete from top_sums")
 }
+
+// Likes wait while the triggers change, so that transaction must not grow with the feed.
+func TestALargeFeedIsRemovedWithoutVisitingItsRows(t *testing.T) {
+	t.Parallel()
+	r := newRaw(t, containers.SharedPostgres(t))
+	r.run(t, "create table visited (id bigint)",
+		"create function visit() returns trigger language plpgsql as 'begin insert into visited values (old.id); return null; end'",
+		"create trigger visit after delete on change_pages for each row execute function visit()")
+	for _, on := range []bool{true, false} {
+		r.run(t, "insert into change_pages select n, repeat('x', 1000)::bytea from generate_series(1, 2000) n",
+			"insert into top_lists values (1, 'x')")
+		require.NoError(t, r.Record(t.Context(), on, false))
+		require.True(t, r.holds(t, "not exists (table change_pages union all table top_lists)"))
+		require.True(t, r.holds(t, "not exists (table visited)"))
+	}
+}
