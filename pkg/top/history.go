@@ -132,6 +132,7 @@ func (w *worker) walkDays(ctx context.Context, first, last int64, visit func([]t
 func (w *worker) advanceDay(ctx context.Context, today int64) error {
 	before := w.today
 	w.today = today
+	w.daySums.Clear()
 	for _, age := range []int64{0, longDays[Month], longDays[Year]} {
 		err := w.walkDays(ctx, before-age+1, today-age, func(rows []tables.Row) error {
 			return w.recount(ctx, tables.Map(rows, func(r tables.Row) store.Key { d, _ := itemDayOf(r); return d.Key }))

@@ -76,11 +76,7 @@ func (w *worker) recount(ctx context.Context, keys []store.Key) error {
 // rerank updates one list with the current counts of some items, whose ids must be sorted.
 func (w *worker) rerank(ctx context.Context, b Board, window Window, ids []likes.ItemID) error {
 	items, err := w.Scores.count(b, ids, func(keys []store.Key) ([]int64, error) {
-		counts, err := w.counts(ctx, keys, window, w.today)
-		for i := range counts {
-			counts[i] += w.pending[windowKey{keys[i], window}]
-		}
-		return counts, err
+		return w.currentCounts(ctx, keys, window)
 	})
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"likectl/pkg/changes"
+	"likectl/pkg/internal/capped"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress/forecast"
 	"likectl/pkg/retry"
@@ -37,6 +38,8 @@ type worker struct {
 	leaders map[Query]*ranking
 	// pending holds the current step's changes to the long windows, which the stored daily counts still lack.
 	pending map[windowKey]int64
+	// daySums holds some sums of the stored daily counts, as of today.
+	daySums *capped.Map[windowKey, int64]
 	// stored holds the encoded lists as they are in the database, keyed by row id.
 	stored map[int64][]byte
 	// ranking is how long it took to compute the lists last time.
@@ -50,6 +53,7 @@ type worker struct {
 func (l *Lists) Run(ctx context.Context) {
 	changes.RunJob(ctx, l.Feed, changes.TopJob, "top lists", func(ctx context.Context, j *changes.Job[progress]) error {
 		w := &worker{Lists: l, job: j, db: l.Feed.Databases[0], today: j.State.Day, leaders: map[Query]*ranking{}, stored: map[int64][]byte{}}
+		w.daySums = capped.New[windowKey, int64](maxDaySums, nil)
 		err := w.load(ctx)
 		for err == nil {
 			var more bool
@@ -191,7 +195,8 @@ func (w *worker) publish(ctx context.Context, cursor changes.Cursor, edit outbox
 		}
 	}
 	clear(w.windows.dirty)
-	w.ranking, w.pending = time.Since(began), nil
+	w.ranking = time.Since(began)
+	w.settlePending()
 	p := &w.job.State
 	p.Cursor, p.Minute, p.Day, p.StartingTotals, p.Scores = cursor, w.windows.now, w.today, w.Feed.StartingTotals, w.Scores
 	return w.job.Save(ctx, edit)
