@@ -14,6 +14,7 @@ import (
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore"
+	"likectl/pkg/store/tables"
 )
 
 // lostIDs goes by the recorded kinds of ids, which a command need not be given. Only the home region checks them, because
@@ -33,7 +34,16 @@ func (t *Tier) ScanIDs(ctx context.Context) (reconcile.LostIDs, store.Walker, er
 }
 
 // idSample is how many likes doctor checks in each database. Keys are hashes, so the first ones are of any age.
-const idSample = 100_000
+// From largeStore likes on, each may cost a disk read, and it checks only idSampleOnDisk.
+const idSample, idSampleOnDisk, largeStore = 100_000, 2000, 1_000_000
+
+func idSampleOf(ctx context.Context, db peeked) int64 {
+	edges, _ := db.Tables().Estimate(ctx, tables.Edges) // the scan reports a failure
+	if edges >= largeStore {
+		return idSampleOnDisk
+	}
+	return idSample
+}
 
 var errSampled = errors.New("the sample is complete")
 
@@ -65,7 +75,7 @@ func sampleIDs(ctx context.Context, text ids.Text, all []peeked) doctor.Finding 
 	var lost, checked int64
 	scope := ""
 	for _, db := range all {
-		limit := checked + idSample
+		limit := checked + idSampleOf(ctx, db)
 		n, err := check.Scan(ctx, db, func(_ context.Context, n int) error {
 			checked += int64(n)
 			if checked >= limit {
