@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
+	"likectl/pkg/store/readahead"
 	"likectl/pkg/store/tables"
 )
 
@@ -36,12 +37,18 @@ func VerifyCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification)
 	defer func() { v.Counts += v.Checked - before }()
 	v.audits++
 	split, isSplit := a.(splitAuditor)
-	err = j.Compare(ctx, v, auditing(fmt.Sprint("counts ", v.audits), a, v.Repair, func(ctx context.Context, k ranges.Keys, done int64) (store.Audit, error) {
+	nextPage := a.Audit
+	scan := readAhead(ctx, a, j.Record.MaxRate)
+	if scan != nil {
+		defer scan.Close()
+		nextPage = scan.Audit
+	}
+	counts := auditing(fmt.Sprint("counts ", v.audits), a, v.Repair, func(ctx context.Context, k ranges.Keys, done int64) (store.Audit, error) {
 		limit := auditPage
 		if k.Last != nil {
 			limit = min(limit, firstAuditPage+int(done/4))
 		}
-		page, err := a.Audit(ctx, keyOf(k.After), limit)
+		page, err := nextPage(ctx, keyOf(k.After), limit)
 		beyond := func(key store.Key) bool { return k.Last != nil && key.Compare(keyOf(k.Last)) > 0 }
 		if i := slices.IndexFunc(page.Keys, beyond); i >= 0 {
 			page.Checked, page.Drifts = i, slices.DeleteFunc(page.Drifts, func(d store.Drift) bool { return beyond(d.Key) })
@@ -50,8 +57,11 @@ func VerifyCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification)
 			page.Next = store.Key{}
 		}
 		return page, err
-	}))
-	if err != nil || !isSplit {
+	})
+	if scan != nil {
+		counts.Divide = nil // each instance would read the whole table for its ranges
+	}
+	if err := j.Compare(ctx, v, counts); err != nil || !isSplit {
 		return err
 	}
 	j.Begin(ctx, workComparingCounts, 0, 0)
@@ -60,6 +70,14 @@ func VerifyCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification)
 	})
 	w.Divide = ranges.ByToken(split.EdgeRegisters())
 	return j.Compare(ctx, v, w)
+}
+
+// readAhead returns nil if the user has lowered the rate, because a read of a whole table cannot be paced.
+func readAhead(ctx context.Context, a store.Auditor, maxRate int) readahead.Scan {
+	if maxRate < DefaultMaxRate {
+		return nil
+	}
+	return readahead.Begin(ctx, a, 0)
 }
 
 func keyOf(r *tables.Row) store.Key { return tables.CountOf(*cmp.Or(r, &tables.Row{})).Key }

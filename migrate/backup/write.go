@@ -81,7 +81,7 @@ func (s Source) write(ctx context.Context, e *encoder) error {
 	return tables.Databases{Stores: s.Databases, Slots: before.slots}.Snapshot(ctx, func(snapshot tables.Snapshot) error {
 		err := s.unchanged(ctx, snapshot.Readers[0], before)
 		for i := 0; err == nil && i < len(rest); i++ {
-			err = e.section(ctx, rest[i], snapshot.Walk)
+			err = e.section(ctx, rest[i], snapshot.Stream)
 		}
 		return err
 	})

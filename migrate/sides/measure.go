@@ -11,6 +11,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/readahead"
 	"likectl/pkg/store/tables"
 )
 
@@ -56,11 +57,26 @@ func (p planner) measureAll(ctx context.Context) error {
 	})
 	p.SQL = migrate.Cost{Lookup: lookup, Count: count}
 	p.Registers = p.SQL
+	if p.readsAhead(ctx) {
+		p.SQL.Count = min(count, edgeInSequence*time.Duration(1+p.Edges/max(p.Counts, 1)))
+	}
 	last := p.Route[len(p.Route)-1]
 	if err := errors.Join(err1, err2); err != nil || last.Embedded || !last.Needs().Registers || p.t.Side.Needs().Registers {
 		return err
 	}
 	return p.measureCassandra(ctx, last)
+}
+
+// edgeInSequence is about the cost of an edge in a recount that reads the whole table. Measuring it would mean doing it.
+const edgeInSequence = 2 * time.Microsecond
+
+func (p planner) readsAhead(ctx context.Context) bool {
+	scan := readahead.Begin(ctx, p.t.Auditor, 0)
+	if scan == nil {
+		return false
+	}
+	scan.Close()
+	return p.MaxRate >= migrate.DefaultMaxRate
 }
 
 func (p planner) timeLookups(ctx context.Context, get func([]likes.Edge) error) (time.Duration, error) {

@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/readahead"
 )
 
 // Config selects the edges to export and the output format.
@@ -101,11 +102,13 @@ func (e *Export) walk(ctx context.Context) error {
 	if n, err := e.walker.EstimateEdges(ctx, c); err == nil {
 		e.estimate.Store(n)
 	}
+	walker, done := readahead.Walker(ctx, e.walker, c)
+	defer done()
 	after := likes.Edge{Counter: c}
 	for {
 		var page store.EdgePage
 		err := retry.Do(ctx, func() (err error) {
-			page, err = e.walker.WalkEdges(ctx, after, store.MaxWalk)
+			page, err = walker.WalkEdges(ctx, after, store.MaxWalk)
 			return err
 		})
 		if err != nil && after.User == 0 {

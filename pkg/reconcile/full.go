@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/pace"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/readahead"
 )
 
 // step is one pass of a full scan. Checkpoints store its number.
@@ -137,12 +138,25 @@ func (f *fullScan) advance(ctx context.Context, n int) {
 	f.pageDone(ctx)
 }
 
+// readAhead returns nil if the user has lowered the rate, because a read of a whole table cannot be paced.
+func (f *fullScan) readAhead(ctx context.Context, db any) readahead.Scan {
+	if f.config.PerSecond < DefaultPerSecond {
+		return nil
+	}
+	return readahead.Begin(ctx, db, 0)
+}
+
 func (f *fullScan) compareCounters(ctx context.Context) error {
 	twoPass, _ := f.auditor.(twoPassAuditor)
+	nextPage := f.auditor.Audit
+	if scan := f.readAhead(ctx, f.auditor); scan != nil {
+		defer scan.Close()
+		nextPage = scan.Audit
+	}
 	for size := chunk; f.at.Step < stepVotes; size = min(chunk, 2*size) {
 		var audit store.Audit
 		err := retry.Do(ctx, func() (err error) {
-			audit, err = f.auditor.Audit(ctx, f.at.Key, size)
+			audit, err = nextPage(ctx, f.at.Key, size)
 			if err != nil { // the items may have too many edges to count within the timeout
 				size = max(1, size/4)
 			}
@@ -192,8 +206,13 @@ func (f *fullScan) checkIDs(ctx context.Context) error {
 	}
 	f.enter(stepIDs)
 	f.pageDone(ctx)
+	check := idCheck{LostIDs: f.ids, walk: f.edges.WalkEdges, named: map[int64]bool{}}
+	if scan := f.readAhead(ctx, f.edges); scan != nil {
+		defer scan.Close()
+		check.walk = scan.WalkEdges
+	}
 	for {
-		page, lost, err := f.ids.checkPage(ctx, f.edges, f.at.Edge)
+		page, lost, err := check.page(ctx, f.at.Edge)
 		if err != nil {
 			return fmt.Errorf("check text ids: %w", err)
 		}

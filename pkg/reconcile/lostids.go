@@ -33,10 +33,16 @@ func (l LostIDs) keysOf(e likes.Edge) (keys []int64) {
 
 // Among returns how many of the edges lack a text id.
 func (l LostIDs) Among(ctx context.Context, edges []likes.Edge) (lost int64, err error) {
+	return l.among(ctx, edges, map[int64]bool{})
+}
+
+// among looks up only the keys that are not yet in named, and adds those that it finds.
+func (l LostIDs) among(ctx context.Context, edges []likes.Edge, named map[int64]bool) (lost int64, err error) {
 	keys := make([]int64, 0, 2*len(edges))
 	for _, e := range edges {
 		keys = append(keys, l.keysOf(e)...)
 	}
+	keys = slices.DeleteFunc(keys, func(key int64) bool { return named[key] })
 	if len(keys) == 0 {
 		return 0, nil
 	}
@@ -46,7 +52,6 @@ func (l LostIDs) Among(ctx context.Context, edges []likes.Edge) (lost int64, err
 	if err := retry.Do(ctx, func() (err error) { entries, err = l.Names(ctx, keys); return err }); err != nil {
 		return 0, err
 	}
-	named := make(map[int64]bool, len(entries))
 	for _, e := range entries {
 		named[e.Key] = true
 	}
@@ -61,9 +66,10 @@ func (l LostIDs) Among(ctx context.Context, edges []likes.Edge) (lost int64, err
 // Scan returns how many of a store's likes lack a text id, or after an error how many it has found so far. It calls
 // checked with the size of each page.
 func (l LostIDs) Scan(ctx context.Context, walker store.Walker, checked func(context.Context, int) error) (lost int64, _ error) {
+	check := idCheck{LostIDs: l, walk: walker.WalkEdges, named: map[int64]bool{}}
 	var after likes.Edge
 	for more := l.Text.Any(); more; more = after != (likes.Edge{}) {
-		page, n, err := l.checkPage(ctx, walker, after)
+		page, n, err := check.page(ctx, after)
 		if err != nil {
 			return lost, err
 		}
@@ -76,10 +82,20 @@ func (l LostIDs) Scan(ctx context.Context, walker store.Walker, checked func(con
 	return lost, nil
 }
 
-// checkPage reads the likes that follow an edge, and counts those without a text id.
-func (l LostIDs) checkPage(ctx context.Context, walker store.Walker, after likes.Edge) (page store.EdgePage, lost int64, err error) {
+// maxNamed limits the keys that a scan remembers.
+const maxNamed = 1 << 20
+
+// idCheck is one scan for lost ids. It remembers the keys that have one, because each user comes with every like.
+type idCheck struct {
+	LostIDs
+	walk  func(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error)
+	named map[int64]bool
+}
+
+// page reads the likes that follow an edge, and counts those without a text id.
+func (c idCheck) page(ctx context.Context, after likes.Edge) (page store.EdgePage, lost int64, err error) {
 	err = retry.Do(ctx, func() (err error) {
-		page, err = walker.WalkEdges(ctx, after, likes.MaxPage)
+		page, err = c.walk(ctx, after, likes.MaxPage)
 		return err
 	})
 	if err != nil {
@@ -89,7 +105,10 @@ func (l LostIDs) checkPage(ctx context.Context, walker store.Walker, after likes
 	for i, m := range page.Members {
 		edges[i] = m.Edge
 	}
-	lost, err = l.Among(ctx, edges)
+	if len(c.named) > maxNamed {
+		clear(c.named)
+	}
+	lost, err = c.among(ctx, edges, c.named)
 	return page, lost, err
 }
 

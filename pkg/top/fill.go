@@ -211,8 +211,12 @@ func (w *worker) scan(ctx context.Context, s Stores, visit func([]outbox.Entry) 
 
 // walk visits the rows of a table in all databases. It skips rows whose slot belongs to another database.
 func (w *worker) walk(ctx context.Context, s Stores, t *tables.Table, visit func([]tables.Row) error) error {
+	read := tables.Stream
+	if t == tables.Counters { // ranking them takes long, and a snapshot would delay vacuum meanwhile
+		read = tables.Walk
+	}
 	for n, db := range w.Feed.Databases {
-		err := tables.Walk(ctx, db.Tables(), t, func(rows []tables.Row) error {
+		err := read(ctx, db.Tables(), t, func(rows []tables.Row) error {
 			return visit(slices.DeleteFunc(rows, func(r tables.Row) bool { return s.Slots.Cluster(t.ItemOf(r)) != n }))
 		})
 		if err != nil {

@@ -85,3 +85,6 @@ func (s *Store) FollowTriggers() journal.Reader {
 		return r.read(ctx)
 	}
 }
+
+// ScanAllInSequence makes the store treat every table as large, and sort at most the given bytes at a time.
+func ScanAllInSequence(s *Store, sorted int64) { s.scanLimits = scanLimits{sorted: sorted} }

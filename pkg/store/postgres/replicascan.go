@@ -28,17 +28,15 @@ func readMoment(ctx context.Context, r tableReader) (m Moment, err error) {
 	return m, err
 }
 
-func (s *Store) rowReader() tableReader {
-	return s.Tables().(tableStore).tableReader //nolint:forcetypeassert // Tables returns no other type
-}
-
 // Moment returns a moment after every commit that was made before the call.
-func (s *Store) Moment(ctx context.Context) (Moment, error) { return readMoment(ctx, s.rowReader()) }
+func (s *Store) Moment(ctx context.Context) (Moment, error) {
+	return readMoment(ctx, s.tableStore().tableReader)
+}
 
 // Missing returns how many bytes of WAL the replica has yet to replay to reach m. It returns ErrInvalid unless the
 // replica is a standby of the database of m.
 func (r *Replica) Missing(ctx context.Context, m Moment) (int64, error) {
-	return r.missing(ctx, r.s.rowReader(), m)
+	return r.missing(ctx, r.s.tableStore().tableReader, m)
 }
 
 func (r *Replica) missing(ctx context.Context, on tableReader, m Moment) (int64, error) {
@@ -60,18 +58,18 @@ func (r *Replica) missing(ctx context.Context, on tableReader, m Moment) (int64,
 // Snapshot calls f with a reader on a snapshot of the replica. It fails unless the snapshot's own server has reached m,
 // because one address may lead to several standbys.
 func (r *Replica) Snapshot(ctx context.Context, m Moment, f func(tables.Reader) error) error {
-	return r.s.Tables().Snapshot(ctx, func(snapshot tables.Reader) error {
-		raw := snapshot.(tableReader) //nolint:forcetypeassert // Snapshot passes no other type
-		missing, err := r.missing(ctx, raw, m)
+	return r.s.tableStore().snapshot(ctx, r.s.with, func(raw snapshotReader) error {
+		missing, err := r.missing(ctx, raw.tableReader, m)
 		if err != nil {
 			return err
 		}
 		if missing > 0 {
 			return likes.Errorf(likes.ErrUnavailable, "%v led to a standby that is %d bytes of WAL behind; name one standby in its replica_dsn", r, missing)
 		}
-		return f(tableReader{func(ctx context.Context, what string, read func(pgx.Tx) error) error {
+		explained := tableReader{func(ctx context.Context, what string, read func(pgx.Tx) error) error {
 			return r.explainConflict(raw.read(ctx, what, read))
-		}})
+		}}
+		return f(snapshotReader{explained, r.s})
 	})
 }
 

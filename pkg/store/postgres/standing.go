@@ -27,11 +27,12 @@ const (
 	noteErasureSQL = `
 insert into likectl_turns as t (name, taken_at) values ('last erasure', clock_timestamp())
 on conflict (name) do update set taken_at = greatest(excluded.taken_at, t.taken_at + interval '1 microsecond')`
+	lastErasureSQL = "coalesce((select (extract(epoch from taken_at) * 1000000)::bigint from likectl_turns where name = 'last erasure'), 0)"
 
 	standingSQL = "select " + timelineSQL + ", " + standingRestSQL
 
 	standingRestSQL = walBytesSQL + `, coalesce(server_id, ''), epoch,
-	coalesce((select (extract(epoch from taken_at) * 1000000)::bigint from likectl_turns where name = 'last erasure'), 0),
+	` + lastErasureSQL + `,
 	` + startedSQL + `, pg_is_in_recovery()
 from likectl_meta`
 )

@@ -42,7 +42,9 @@ type Store struct {
 	byItem       indexCheck
 	rowSecurity  rowSecurity
 	reading      chan struct{} // semaphore for reads; excludes the connections reserved for writes
-	params       sync.Pool     // reusable *params
+	cursors      atomic.Int32  // read slots that long scans hold
+	scanLimits   scanLimits
+	params       sync.Pool // reusable *params
 	log          *slog.Logger
 	erasing      sync.Map // the eraseCursor of each user whose erasure is under way
 	leased       sync.Map // the last leases of each leaseHolder
@@ -94,6 +96,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		reading: make(chan struct{}, int(config.MaxConns)-c.Writers), server: serverClock{started: time.Now()},
 		path: takePath(config.ConnConfig), passive: c.Passive, writer: c.Writer, log: c.Logger, checking: make(chan struct{}, 1),
 	}
+	s.scanLimits = defaultScanLimits
 	s.params.New = func() any { return new(params) }
 	plain := config.ConnConfig.Copy()
 	renewCredentials := connstring.Renewing(c.DSN, &plain.Config)

@@ -15,7 +15,9 @@ import (
 )
 
 // Tables returns a view of the store that reads and writes raw table rows.
-func (s *Store) Tables() tables.Store {
+func (s *Store) Tables() tables.Store { return s.tableStore() }
+
+func (s *Store) tableStore() tableStore {
 	read := func(ctx context.Context, what string, f func(pgx.Tx) error) error {
 		err := withRetries(ctx, retryable, func() error { return s.withLongTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, f) })
 		if err != nil {
@@ -173,23 +175,29 @@ func (r tableReader) Get(ctx context.Context, t *tables.Table, keys []tables.Row
 // the transaction's first query, it also makes Postgres take the snapshot.
 const snapshotSQL = `select set_config('idle_in_transaction_session_timeout', '0', true), set_config('statement_timeout', $1, true)`
 
-func (ts tableStore) Snapshot(ctx context.Context, f func(tables.Reader) error) (result error) {
+func (ts tableStore) Snapshot(ctx context.Context, f func(tables.Reader) error) error {
+	return ts.snapshot(ctx, ts.s.with, func(r snapshotReader) error { return f(r) })
+}
+
+// snapshot takes its connection from [Store.with] or [Store.withServer].
+func (ts tableStore) snapshot(ctx context.Context, with func(context.Context, func(session) error) error, f func(snapshotReader) error) (result error) {
 	s := ts.s
 	if err := s.acquireRead(ctx); err != nil {
 		return s.readErr("open a snapshot", err)
 	}
 	defer s.releaseRead(ctx)
-	err := s.with(ctx, func(on session) error {
+	err := with(ctx, func(on session) error {
 		return pgx.BeginTxFunc(ctx, on, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 			if _, err := tx.Exec(ctx, snapshotSQL, fmt.Sprint(auditTimeout.Milliseconds())); err != nil {
 				return err
 			}
-			result = f(tableReader{func(_ context.Context, what string, read func(pgx.Tx) error) error {
+			inTx := tableReader{func(_ context.Context, what string, read func(pgx.Tx) error) error {
 				if err := read(tx); err != nil {
 					return s.readErr(what, err)
 				}
 				return nil
-			}})
+			}}
+			result = f(snapshotReader{inTx, s})
 			return result
 		})
 	})

@@ -107,9 +107,21 @@ func snapshots(ctx context.Context, stores []Store, f func([]Reader) error) erro
 // Walk calls f with every page of a table, from whichever databases have it. It leaves out counts derived from edges,
 // and rows of slots that a database no longer owns.
 func (s Snapshot) Walk(ctx context.Context, t *Table, f func([]Row) error) error {
+	return s.read(ctx, Walk, t, f)
+}
+
+// Stream is like [Snapshot.Walk], in the order of [Stream].
+func (s Snapshot) Stream(ctx context.Context, t *Table, f func([]Row) error) error {
+	if t == Erasures { // joinErasures needs sorted pages
+		return s.Walk(ctx, t, f)
+	}
+	return s.read(ctx, Stream, t, f)
+}
+
+func (s Snapshot) read(ctx context.Context, walk func(context.Context, Reader, *Table, func([]Row) error) error, t *Table, f func([]Row) error) error {
 	spread := s.layout.Divided() && slices.Contains(Spreadable(), t)
 	for n, db := range s.Readers {
-		err := Walk(ctx, db, t, func(rows []Row) error {
+		err := walk(ctx, db, t, func(rows []Row) error {
 			if t == Erasures {
 				if err := s.joinErasures(ctx, rows); err != nil {
 					return err
