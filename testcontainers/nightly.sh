@@ -40,6 +40,8 @@ shard_drill() { long -run '^TestDrill' ./tiers/drilltest; }
 shard_nodes() { long -run '^TestNodes' ./tiers/drilltest; }
 shard_events() { long -run '^TestEvent' -skip LongSnapshot ./tiers/drilltest; }
 shard_snapshot() { long -run '^TestEventALongSnapshot$' ./tiers/drilltest; }
+shard_scans() { long -run '^TestOldStore' -skip Jobs ./tiers/drilltest; }
+shard_jobs() { long -run '^TestOldStoreJobs$' ./tiers/drilltest; }
 shard_simulations() { LIKECTL_RUNS=150 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
 shard_tiers() { long_files "$simulations|$growth|$cassandra" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
@@ -94,7 +96,7 @@ if [ $# = 1 ]; then
 fi
 
 # These judge response times or availability, or use every core, so they get the machine to themselves.
-alone='timing|outages.|drill|nodes|events|snapshot|climb|pods|growing|failover|million|memory|fuzz|flink'
+alone='timing|outages.|drill|nodes|events|snapshot|scans|jobs|climb|pods|growing|failover|million|memory|fuzz|flink'
 # Each shard is a run of its own, so that its servers end with it.
 run_shard() {
   local result=ok log=.cache/nightly/$1.log

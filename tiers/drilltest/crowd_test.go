@@ -13,6 +13,9 @@ const visitorsOnline, visitLength = 30, 20
 
 // crowd chooses the visitors and their items.
 type crowd struct {
+	// forgetsHistory makes visitors meet their old likes only by chance. Otherwise each feed has two, at a disk read each.
+	forgetsHistory bool
+
 	data     *dataset
 	random   *rand.Rand
 	arrivals workload.Arrivals
@@ -50,7 +53,11 @@ func (c *crowd) personalItems(user int64) []int64 {
 	if opponent := c.data.opponent(user); opponent != 0 {
 		items = append(items, opponent)
 	}
-	for _, e := range slices.Concat(c.data.reactions[user], c.clicked[user]) {
+	reactions := c.clicked[user]
+	if !c.forgetsHistory {
+		reactions = slices.Concat(c.data.reactions[user], reactions)
+	}
+	for _, e := range reactions {
 		items = append(items, e.item)
 	}
 	return items

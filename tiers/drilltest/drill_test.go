@@ -79,7 +79,7 @@ func (s *service) endureAll(t *testing.T, rate int, pair *containers.PostgresPai
 	first := restarted(pair)
 	if s.tier >= 4 {
 		s.awaitFilters(t)
-		first.warmUp = 30 * time.Second // Cassandra's compiler takes most of a core during its first reads
+		first.warmUp = time.Minute // Cassandra's compiler takes most of a core during its first two minutes of reads
 	}
 	for _, f := range []fault{first, stopped(pair.Primary, pair.StartPrimary), hung(pair.Primary), failedOver(pair)} {
 		s.endure(t, rate, f, promised)

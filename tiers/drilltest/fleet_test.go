@@ -118,15 +118,15 @@ func (f *fleet) warmUp(t *testing.T, length time.Duration) {
 }
 
 // readAllItems fills each instance's memory.
-func (f *fleet) readAllItems(t *testing.T) {
+func (s *service) readAllItems(t *testing.T) {
 	t.Helper()
-	all := make([]int64, f.items)
+	all := make([]int64, s.items)
 	for i := range all {
 		all[i] = int64(i + 1)
 	}
 	for page := range slices.Chunk(all, 200) {
-		for _, instance := range f.instances {
-			readFeed(t.Context(), instance.URL, f.token(1, auth.Service), page)
+		for _, instance := range s.instances {
+			readFeed(t.Context(), instance.URL, s.token(1, auth.Service), page)
 		}
 	}
 }

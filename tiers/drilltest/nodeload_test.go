@@ -61,6 +61,11 @@ func (f *fleet) counted(t *testing.T, event fault, promised promise, except stri
 // confined runs a fault while Postgres has twice its usual CPU, and logs the response times.
 func (f *fleet) confined(t *testing.T, event fault) {
 	t.Helper()
+	f.confinedFor(t, faultLength, event, nothingFails)
+}
+
+func (f *fleet) confinedFor(t *testing.T, length time.Duration, event fault, promised promise) {
+	t.Helper()
 	f.readAllItems(t)
 	defer f.postgres.Confine(t, float64(runtime.NumCPU()))
 	var cores float64
@@ -73,9 +78,9 @@ func (f *fleet) confined(t *testing.T, event fault) {
 		cores = max(2*used.Seconds()/time.Since(began).Seconds(), least)
 		f.postgres.Confine(tb, cores)
 	}
-	event.observe = func(tb testing.TB) { wait(tb, faultLength) }
+	event.observe = func(tb testing.TB) { wait(tb, length) }
 	event.aftermath = recoveryLength + 2*time.Second
-	o := f.endure(t, f.rate, event, nothingFails)
+	o := f.endure(t, f.rate, event, promised)
 
 	median := func(from time.Time) time.Duration { return o.percentile(t, span{from, from.Add(time.Second)}, 50) }
 	recovered := o.down.to.Add(recoveryLength)
@@ -85,4 +90,8 @@ func (f *fleet) confined(t *testing.T, event fault) {
 	}
 	t.Logf("with %.2f cores, the median feed took %v before, %v in the worst second, and %v after %v; each second: %v",
 		cores, median(o.onset.from.Add(-2*time.Second)), slices.Max(medians), median(recovered), recoveryLength, medians)
+	like := func(from time.Time) time.Duration {
+		return percentileOf(t, o.allClicks, span{from, from.Add(2 * time.Second)}, 50)
+	}
+	t.Logf("the median like took %v before, and %v after %v", like(o.onset.from.Add(-3*time.Second)), like(recovered), recoveryLength)
 }

@@ -52,6 +52,7 @@ func TestNodesAtTier4(t *testing.T) {
 	f.open(t)
 	f.warmUp(t, 25*time.Second)
 	f.logTierFaults(t)
+	t.Run("confined, Postgres stalls", func(t *testing.T) { f.confinedFor(t, 3*time.Second, hangs(f.postgres), rightAnswers) })
 	t.Run("confined, Cassandra hangs", func(t *testing.T) { f.confined(t, hangs(containers.SharedCassandra(t))) })
 	f.recount(t)
 }

@@ -59,8 +59,9 @@ type outage struct {
 	// These are the requests that overlap the time from the onset to the recovery.
 	feeds  []*feed
 	clicks []*click
-	// allFeeds also has those before and after.
-	allFeeds []*feed
+	// These also have those before and after.
+	allFeeds  []*feed
+	allClicks []*click
 }
 
 // calm is the traffic before each fault. It fills the caches.
@@ -78,6 +79,7 @@ func (s *service) endure(t *testing.T, rate int, f fault, promised promise) *out
 	visits.await(f.aftermath)
 	visits.stop()
 	during.allFeeds = visits.feeds
+	during.allClicks = visits.clicks
 
 	found := newFindings(during.onset.from)
 	affected := span{during.onset.from, during.recovered}
@@ -149,10 +151,24 @@ func (o *outage) p99(t *testing.T, period span) time.Duration {
 
 func (o *outage) percentile(t *testing.T, period span, percent int) time.Duration {
 	t.Helper()
+	return percentileOf(t, o.allFeeds, period, percent)
+}
+
+func (s span) beginsIn(period span) bool {
+	return s.from.After(period.from) && s.from.Before(period.to)
+}
+
+type timed interface {
+	beginsIn(period span) bool
+	length() time.Duration
+}
+
+func percentileOf[R timed](t *testing.T, requests []R, period span, percent int) time.Duration {
+	t.Helper()
 	var times []time.Duration
-	for _, f := range o.allFeeds {
-		if f.from.After(period.from) && f.from.Before(period.to) {
-			times = append(times, f.to.Sub(f.from))
+	for _, r := range requests {
+		if r.beginsIn(period) {
+			times = append(times, r.length())
 		}
 	}
 	require.NotEmpty(t, times)
