@@ -70,7 +70,7 @@ func (s *Service) userSet(ctx context.Context, user likes.UserID, items []likes.
 			return trustedSet{}
 		}
 	}
-	terms := usersets.Terms{Generation: t.generation, Partial: t.withoutDown, Strained: strained, NeedsNoNotes: !strained}
+	terms := usersets.Terms{Generation: t.generation, Partial: t.withoutDown, Strained: strained}
 	set.Set, set.read = s.sets.Get(ctx, user, terms, items)
 	return set
 }

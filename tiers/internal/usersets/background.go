@@ -5,11 +5,9 @@ import (
 	"errors"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/pace"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
@@ -20,9 +18,6 @@ const (
 	maxQueued, maxWait = 64, 250 * time.Millisecond
 	// headStart lets the feed that queues a marker finish its own lookups first. It is already the slowest of its visit.
 	headStart = 20 * time.Millisecond
-	// slowLoad is the time from which a load has had to rest for a slow statement. After slowBurst, such loads get one part in
-	// slowOneIn of the time. Each key then costs a page of the table, which is more than a visit's lookups cost.
-	slowLoad, slowBurst, slowOneIn = (1 + slowRest) * slowStatement, 500 * time.Millisecond, 20
 )
 
 // marked is a user whose marker waits for fingerprints.
@@ -41,26 +36,13 @@ type markerQueue struct {
 	waiting chan marked
 	users   sync.Map
 	backoff backoff
-	// While the worker rests, passedOver has the users whose markers were offered.
-	resting    atomic.Bool
-	passedOver backoff
 }
 
 func newMarkerQueue() *markerQueue {
-	return &markerQueue{waiting: make(chan marked, maxQueued), backoff: newBackoff(), passedOver: newBackoff()}
-}
-
-// stays reports whether the shared cache is likely to have only a marker for the user. A wrong guess costs lookups.
-func (q *markerQueue) stays(user likes.UserID) bool {
-	return q.resting.Load() && q.passedOver.skips(user)
+	return &markerQueue{waiting: make(chan marked, maxQueued), backoff: newBackoff()}
 }
 
 func (q *markerQueue) offer(m marked) {
-	if q.resting.Load() {
-		q.passedOver.postpone(m.user, retryAfter)
-		return
-	}
-	q.passedOver.forget(m.user)
 	if q.backoff.skips(m.user) {
 		return
 	}
@@ -78,9 +60,7 @@ func (q *markerQueue) offer(m marked) {
 
 // run handles one marker at a time, until the context ends.
 func (q *markerQueue) run(ctx context.Context, handle func(context.Context, marked) error) {
-	slow := pace.Share{OneIn: slowOneIn, Burst: slowBurst}
-	for slow.Rest(ctx) == nil {
-		q.resting.Store(false)
+	for {
 		select {
 		case <-ctx.Done():
 			return
@@ -88,12 +68,7 @@ func (q *markerQueue) run(ctx context.Context, handle func(context.Context, mark
 			if retry.Sleep(ctx, time.Until(m.due)) != nil {
 				return
 			}
-			began := time.Now()
 			err := handle(ctx, m)
-			if took := time.Since(began); took >= slowLoad {
-				slow.Charge(min(took, 2*readTimeout)) // a database that hung may be back soon
-				q.resting.Store(slow.Owed() > 0)
-			}
 			if errors.Is(err, errTooLong) {
 				q.backoff.postpone(m.user, maxAge)
 			} else if err != nil {

@@ -31,5 +31,3 @@ func (b backoff) skips(user likes.UserID) bool {
 	until, found := b.until.Get(user)
 	return found && time.Now().Before(until)
 }
-
-func (b backoff) forget(user likes.UserID) { b.until.Remove(user) }

@@ -115,8 +115,6 @@ type Terms struct {
 	Partial *Partial
 	// Strained makes the load take a turn, and continue without its caller if the databases are busy.
 	Strained bool
-	// NeedsNoNotes lets a marker come from memory, without its notes, while no fingerprints are being loaded.
-	NeedsNoNotes bool
 }
 
 // Partial describes sets that lack the edges of some databases. They have a generation of their own, so that only a reader
@@ -131,12 +129,6 @@ type Partial struct {
 // Get returns a user's set for a page of items, and whether it had to be read from the database. The caller must look up the
 // items for which [Set.Answers] is false. Get returns "" if the user has too many edges, or if a backend fails or is busy.
 func (c *Cache) Get(ctx context.Context, user likes.UserID, terms Terms, items []likes.Item) (set Set, read bool) {
-	if c == nil || terms.Generation == 0 {
-		return "", false
-	}
-	if terms.NeedsNoNotes && c.markers.stays(user) {
-		return newMarker(terms.Generation), false
-	}
 	set, read = c.get(ctx, user, terms, items)
 	if !set.IsMarker() {
 		return set, read
@@ -150,6 +142,9 @@ func (c *Cache) Get(ctx context.Context, user likes.UserID, terms Terms, items [
 }
 
 func (c *Cache) get(ctx context.Context, user likes.UserID, terms Terms, items []likes.Item) (set Set, read bool) {
+	if c == nil || terms.Generation == 0 {
+		return "", false
+	}
 	set, reached := c.cached(ctx, user)
 	if !reached {
 		return "", false
