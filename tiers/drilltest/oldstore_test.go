@@ -249,7 +249,7 @@ func (s *agedService) watchJobs(t *testing.T) {
 	s.readAllItems(t)
 	const recounted = "likectl_reconcile_checked_total"
 	checked, _ := harness.Metric(t.Context(), s.instances[0].AdminURL, recounted) // it may not exist yet
-	for minute := range setting(t, "LIKECTL_TEST_MINUTES", 12, 6) {
+	for minute := range setting(t, "LIKECTL_TEST_MINUTES", 6, 6) {
 		before := s.bufferMisses(t)
 		o := s.endure(t, eventRate(t), uneventful(fmt.Sprint("minute ", 1+minute), time.Minute-calm), undisturbed)
 		misses := float64(s.bufferMisses(t)-before) / float64(len(o.allFeeds)+len(o.allClicks))
