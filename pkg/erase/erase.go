@@ -232,7 +232,8 @@ func (w *Work) wait(ctx context.Context, u likes.UserID, now store.Erasure) (sto
 // step deletes some rows and returns the time taken. It adapts the next step's size to that time.
 func (w *Work) step(ctx context.Context, u likes.UserID) (now store.Erasure, took time.Duration, err error) {
 	// Limit a step to one second's worth of rows, to avoid bursts.
-	least, most := min(minStep, w.config.PerSecond), min(w.config.PerSecond, store.MaxErase)
+	least := min(minStep, w.config.PerSecond)
+	most := min(w.config.PerSecond, store.MaxErase)
 	err = retry.Do(ctx, func() error {
 		began := time.Now()
 		// Repeating is safe: a row that is gone is not removed again.

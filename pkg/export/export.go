@@ -102,13 +102,16 @@ func (e *Export) walk(ctx context.Context) error {
 	if n, err := e.walker.EstimateEdges(ctx, c); err == nil {
 		e.estimate.Store(n)
 	}
-	walker, done := readahead.Walker(ctx, e.walker, c)
-	defer done()
+	nextPage := e.walker.WalkEdges
+	if scan := readahead.Begin(ctx, e.walker, c); scan != nil {
+		defer scan.Close()
+		nextPage = scan.WalkEdges
+	}
 	after := likes.Edge{Counter: c}
 	for {
 		var page store.EdgePage
 		err := retry.Do(ctx, func() (err error) {
-			page, err = walker.WalkEdges(ctx, after, store.MaxWalk)
+			page, err = nextPage(ctx, after, store.MaxWalk)
 			return err
 		})
 		if err != nil && after.User == 0 {

@@ -69,7 +69,8 @@ func (s *Store) query(ctx context.Context, what, statement string, encode func(*
 		if errors.Is(err, errEpochRaised) {
 			return !unsent(err)
 		}
-		return retryable(err) || sessionEnded(err) && !delivered
+		endedEarly := sessionEnded(err) && !delivered
+		return retryable(err) || endedEarly
 	}
 	err := withRetries(ctx, again, func() error {
 		return with(ctx, func(on session) error {

@@ -35,21 +35,3 @@ func Begin(ctx context.Context, db any, only likes.Counter) Scan {
 	}
 	return nil
 }
-
-// Walker returns the fastest walker for one pass over w, and a function to call afterwards.
-func Walker(ctx context.Context, w store.Walker, only likes.Counter) (store.Walker, func()) {
-	scan := Begin(ctx, w, only)
-	if scan == nil {
-		return w, func() {}
-	}
-	return walker{w, scan}, scan.Close
-}
-
-type walker struct {
-	store.Walker
-	scan Scan
-}
-
-func (w walker) WalkEdges(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
-	return w.scan.WalkEdges(ctx, after, limit)
-}
