@@ -31,6 +31,8 @@ type Clock struct {
 	idLease atomic.Pointer[idLease]
 	last    atomic.Int64
 	sample  atomic.Pointer[sample]
+	notes   Notes
+	steady  Steady
 }
 
 // idLease is a leased instance id and its expiry.
@@ -76,7 +78,8 @@ func (c *Clock) Held() time.Duration {
 // Instance returns the instance id that is embedded in each timestamp.
 func (c *Clock) Instance() uint16 { return c.idLease.Load().instance }
 
-// Now returns the estimated reference time as a strictly increasing timestamp.
+// Now returns the estimated reference time as a strictly increasing timestamp. Only if the reference is set back by more
+// than [MaxGap] do the timestamps start again from there, as they would after a restart.
 func (c *Clock) Now() likes.Clock { return c.Ahead(0) }
 
 // Ahead is like Now, but adds the given duration.
@@ -89,7 +92,7 @@ func (c *Clock) Ahead(by time.Duration) likes.Clock {
 	now := likes.ClockAt(c.Time().Add(by), instance)
 	for {
 		last := likes.Clock(c.last.Load())
-		if now <= last { // the last timestamp may contain an earlier instance id, so use only its time
+		if now <= last && last.Time().Sub(now.Time()) <= MaxGap { // the last timestamp may contain an earlier instance id, so use only its time
 			now = likes.ClockAt(last.Next().Time(), instance)
 		}
 		if c.last.CompareAndSwap(int64(last), int64(now)) {
@@ -134,6 +137,17 @@ func (c *Clock) Time() time.Time {
 		t = t.Add(s.offset)
 	}
 	return t
+}
+
+// KeepIn gives [Clock.SteadyTime] a place for its note. Call it before the clock is shared.
+func (c *Clock) KeepIn(notes Notes) { c.notes = notes }
+
+// SteadyTime is the [Steady] time of the reference clock. Without [Clock.KeepIn], it is [Clock.Time].
+func (c *Clock) SteadyTime(ctx context.Context) (time.Time, error) {
+	if c.notes == nil {
+		return c.Time(), nil
+	}
+	return c.steady.At(ctx, c.notes, "the database", c.Time())
 }
 
 // Bound returns the current maximum error of the estimated time. This is half of the

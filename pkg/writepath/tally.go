@@ -71,7 +71,7 @@ func Forget(ctx context.Context, db Forgetter, clk *clock.Clock, retention time.
 		case <-timer.C:
 		}
 		began := time.Now()
-		n, err := db.Forget(ctx, clk.Time().Add(-retention), forgetStep)
+		n, err := forgetSome(ctx, db, clk, retention)
 		took := time.Since(began)
 		if ctx.Err() != nil {
 			return
@@ -85,6 +85,14 @@ func Forget(ctx context.Context, db Forgetter, clk *clock.Clock, retention time.
 		}
 		timer.Reset(rest)
 	}
+}
+
+func forgetSome(ctx context.Context, db Forgetter, clk *clock.Clock, retention time.Duration) (int, error) {
+	now, err := clk.SteadyTime(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return db.Forget(ctx, now.Add(-retention), forgetStep)
 }
 
 // LogForgetting returns a callback for [Forget] that is safe for concurrent use. It logs failures and recoveries, and

@@ -1,0 +1,95 @@
+package clock
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// MaxGap is the longest time between two readings of a clock that is not taken for a jump.
+	MaxGap = 2 * time.Hour
+	// Probation is how long a clock must run on after a jump before it is believed. It outlasts a weekend.
+	Probation = 72 * time.Hour
+
+	saveEvery = 10 * time.Minute
+)
+
+// Notes stores short texts by name. A missing note is empty.
+type Notes interface {
+	Note(ctx context.Context, name string) (string, error)
+	SetNote(ctx context.Context, name, text string) error
+}
+
+// Steady gives the time to a job that deletes by age. After the clock has jumped ahead, that time stands still for
+// the [Probation]. A long stop of the service looks the same, and only delays the deletions.
+//
+// The zero value is ready, and safe for concurrent use.
+type Steady struct {
+	mu   sync.Mutex
+	seen readings
+}
+
+// readings is stored as a note. Its times are Unix seconds.
+type readings struct {
+	Last  int64  `json:"last"`
+	Jumps []jump `json:"jumps,omitempty"`
+}
+
+type jump struct {
+	From int64 `json:"from"`
+	To   int64 `json:"to"`
+}
+
+// At returns now, or the time before a jump that is not believed yet. Each job has a note of its own, because jobs may
+// go by different clocks.
+func (s *Steady) At(ctx context.Context, notes Notes, job string, now time.Time) (time.Time, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if between(s.seen.Last, now.Unix()).Abs() >= saveEvery {
+		if err := s.record(ctx, notes, "clock of "+job, now.Unix()); err != nil {
+			return time.Time{}, err
+		}
+	}
+	if len(s.seen.Jumps) > 0 {
+		return time.Unix(s.seen.Jumps[0].From, 0), nil
+	}
+	return now, nil
+}
+
+func (s *Steady) record(ctx context.Context, notes Notes, name string, now int64) error {
+	text, err := notes.Note(ctx, name)
+	if err != nil {
+		return err
+	}
+	seen := readings{Last: now}
+	_ = json.Unmarshal([]byte(text), &seen) // there is no note before the first reading
+	seen.add(now)
+	data, err := json.Marshal(seen)
+	if err != nil {
+		return err
+	}
+	if err := notes.SetNote(ctx, name, string(data)); err != nil {
+		return err
+	}
+	s.seen = seen
+	return nil
+}
+
+func (r *readings) add(now int64) {
+	r.Jumps = slices.DeleteFunc(r.Jumps, func(j jump) bool {
+		undone := between(j.From, now) <= MaxGap
+		return undone || between(j.To, r.Last) >= Probation
+	})
+	for i := range r.Jumps { // the clock may have been set back only part of the way
+		r.Jumps[i].To = min(r.Jumps[i].To, now)
+	}
+	if between(r.Last, now) > MaxGap {
+		r.Jumps = append(r.Jumps, jump{From: r.Last, To: now})
+	}
+	r.Last = now
+}
+
+func between(from, to int64) time.Duration { return time.Unix(to, 0).Sub(time.Unix(from, 0)) }
