@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
+	"likectl/pkg/top"
 	"likectl/pkg/usage"
 	"likectl/tiers/tier5"
 )
@@ -83,5 +84,7 @@ func (s *Stack) startFeed(ctx context.Context) {
 	}
 	if installation.Ranks(s.host.Config) {
 		s.Workers.Go(ctx, "top lists", s.Tier.NewLists(s.Feed).Run)
+	} else if installation.RecordsChanges(s.host.Config) {
+		s.Workers.Go(ctx, "unused top lists", func(ctx context.Context) { top.RemoveIfUnused(ctx, s.Feed) })
 	}
 }

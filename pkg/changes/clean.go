@@ -8,6 +8,7 @@ import (
 	"github.com/dchest/siphash"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/pace"
 	"likectl/pkg/retry"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/tables"
@@ -23,36 +24,18 @@ func (f *Feed) clean(ctx context.Context, j *Job[cleaner]) error {
 	if err := f.reportTotals(ctx); err != nil {
 		return err
 	}
+	t := trimmer{job: j, share: newCleanShare()}
+	share := newCleanShare()
 	for {
-		if err := f.trim(ctx, j); err != nil {
+		if err := t.trim(ctx); err != nil {
 			return err
 		}
-		began := time.Now()
-		if err := f.scrub(ctx, j); err != nil {
+		if err := f.scrub(ctx, j, share, t.trim); err != nil {
 			return err
 		}
 		f.behind.Delete(j.id)
 		j.Succeeded(ctx)
-		// Anonymizing reads the whole feed. Pause, so that the next pass can handle several erasures at once.
-		if err := retry.Sleep(ctx, max(time.Second, 5*time.Since(began))); err != nil {
-			return err
-		}
-	}
-}
-
-// trim deletes the pages that are older than the retention.
-func (f *Feed) trim(ctx context.Context, j *Job[cleaner]) error {
-	oldest := time.Now().Add(-f.Retention).UnixMicro()
-	for limit := 1; ; limit = min(8*limit, 512) {
-		rows, err := f.Databases[0].ReadRows(ctx, outbox.All(tables.ChangePages), limit)
-		n := 0
-		for n < len(rows) && pageOf(rows[n]).stamp < oldest {
-			n++
-		}
-		if n > 0 {
-			err = j.Save(ctx, outbox.Edit{Delete: []outbox.Range{{Table: tables.ChangePages, To: rows[n-1].ID}}})
-		}
-		if err != nil || n < limit {
+		if err := retry.Sleep(ctx, time.Second); err != nil {
 			return err
 		}
 	}
@@ -61,42 +44,65 @@ func (f *Feed) trim(ctx context.Context, j *Job[cleaner]) error {
 // scrub anonymizes all feed entries of newly erased users. An erasure adds entries of its own to the feed, and scrub
 // first reads those entries to learn who was erased. It then rewrites the feed from oldest to newest. The erasure's
 // entries are thus anonymized last, and still identify the user if scrub is interrupted and has to start again.
-func (f *Feed) scrub(ctx context.Context, j *Job[cleaner]) error {
+//
+// A pass over a large feed takes minutes, so scrub calls trim after each step. It holds no page then that it could write back.
+func (f *Feed) scrub(ctx context.Context, j *Job[cleaner], share *pace.Share, trim func(context.Context) error) error {
 	h, err := f.head(ctx)
 	if err != nil || h.LastErased <= j.State.Scrubbed {
 		return err
 	}
-	walk := func(from int64, visit func(page) error) error {
-		pages := outbox.Range{Table: tables.ChangePages, From: from, To: h.LastErased}
-		return outbox.Walk(ctx, f.Databases[0], pages, func(r outbox.Row) error { return visit(pageOf(r)) })
-	}
-	erased, hash := map[likes.UserID]bool{}, f.Hasher()
-	err = walk(j.State.Scrubbed+1, func(p page) error {
-		for _, e := range p.entries {
-			if e.Erased() && !e.Anonymous {
-				erased[e.User] = true
-			}
+	pages := outbox.Range{Table: tables.ChangePages, From: j.State.Scrubbed + 1, To: h.LastErased}
+	erased := map[likes.UserID]bool{}
+	err = f.inSteps(ctx, share, pages, func(rows []outbox.Row) error {
+		for _, row := range rows {
+			pageOf(row).addErasedUsers(erased)
 		}
-		return nil
+		return trim(ctx)
 	})
 	if err != nil {
 		return err
 	}
-	var rewritten []outbox.Row
-	err = walk(0, func(p page) (err error) {
-		if p.anonymize(erased, hash) {
-			rewritten = append(rewritten, p.row())
+	pages.From = 0
+	err = f.inSteps(ctx, share, pages, func(rows []outbox.Row) error {
+		if err := f.anonymize(ctx, j, rows, erased); err != nil {
+			return err
 		}
-		if len(rewritten) == 50 {
-			err, rewritten = j.Save(ctx, outbox.Edit{Put: rewritten}), nil
-		}
-		return err
+		return trim(ctx)
 	})
 	if err != nil {
 		return err
 	}
 	j.State.Scrubbed = h.LastErased
-	return j.Save(ctx, outbox.Edit{Put: rewritten, Wipe: true})
+	return j.Save(ctx, outbox.Edit{})
+}
+
+// scrubNow is scrub for a command, whose user waits. A command does not know the retention, so it must not trim.
+func (f *Feed) scrubNow(ctx context.Context, j *Job[cleaner]) error {
+	return f.scrub(ctx, j, &pace.Share{OneIn: 1}, context.Context.Err)
+}
+
+func (f *Feed) anonymize(ctx context.Context, j *Job[cleaner], rows []outbox.Row, users map[likes.UserID]bool) error {
+	hash := f.Hasher()
+	var rewritten []outbox.Row
+	for _, row := range rows {
+		p := pageOf(row)
+		changed := p.anonymize(users, hash)
+		if changed {
+			rewritten = append(rewritten, p.row())
+		}
+	}
+	if len(rewritten) == 0 {
+		return nil
+	}
+	return j.Save(ctx, outbox.Edit{Put: rewritten, Wipe: true}) // any step may be the one that a receipt waits for
+}
+
+func (p page) addErasedUsers(users map[likes.UserID]bool) {
+	for _, e := range p.entries {
+		if e.Erased() && !e.Anonymous {
+			users[e.User] = true
+		}
+	}
 }
 
 func (p page) anonymize(users map[likes.UserID]bool, hash func(outbox.Entry) uint64) (changed bool) {

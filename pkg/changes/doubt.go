@@ -3,7 +3,6 @@ package changes
 import (
 	"context"
 	"slices"
-	"time"
 )
 
 // If a loss is only possible, the feed gets a new id, as after a certain one. But it goes on serving the changes that it
@@ -16,7 +15,10 @@ type span struct{ Start, End Cursor }
 func (f *Feed) doubt(ctx context.Context, id int64) error {
 	return f.whileID(ctx, id, func(j *Job[head]) error {
 		h := &j.State
-		oldest := time.Now().Add(-f.Retention).UnixMicro()
+		oldest, err := f.oldestKept(ctx)
+		if err != nil {
+			return err
+		}
 		h.Kept = slices.DeleteFunc(h.Kept, func(s span) bool { return s.End.Stamp < oldest })
 		h.Kept = append(h.Kept, span{h.Start, h.End})
 		return reportGap(ctx, j, 0)

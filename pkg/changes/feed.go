@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/clock"
 	"likectl/pkg/ids"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
@@ -65,7 +66,8 @@ type Feed struct {
 	timeline atomic.Int64 // the first database's timeline when this process last read it
 	process  atomic.Int64 // a random id of this process
 	outboxes sync.Map     // maps a database's number to its [outbox.Reader]
-	leases   sync.Map     // maps a job's id to the lease that runOnce last saw
+	leases   sync.Map     // maps a job's id to the lease that RunOnce last saw
+	steady   clock.Steady
 }
 
 // pollEvery is how often idle jobs check for changes.
@@ -90,12 +92,27 @@ func (f *Feed) Remove(ctx context.Context) error {
 	if err := f.Databases[0].Tables().SetNote(ctx, gapNote, "yes"); err != nil {
 		return err
 	}
+	if f.Alone {
+		if err := f.shrink(ctx); err != nil {
+			return err
+		}
+	}
 	for n := len(f.Databases) - 1; n >= 0; n-- { // database 0 goes last: while it records, a failed removal is retried
 		if err := f.Databases[n].Record(ctx, false, false); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// shrink empties the large tables step by step, because SQLite cannot truncate them. If it is interrupted, the feed
+// looks trimmed, and the top lists look as if they were never filled.
+func (f *Feed) shrink(ctx context.Context) error {
+	j, err := LoadJob[struct{}](ctx, f, TopJob)
+	if err != nil {
+		return err
+	}
+	return j.Empty(ctx, tables.ChangePages, tables.TopBuckets, tables.TopSums)
 }
 
 // Run maintains the feed and sends it to the webhooks until the context ends.
@@ -122,7 +139,7 @@ func (f *Feed) Run(ctx context.Context, hooks []Webhook) {
 	}
 	for _, h := range hooks {
 		// Set a new webhook's cursor before any more entries enter the feed. If this fails, the webhook's job retries.
-		_ = runOnce(ctx, f, h.job(), startAtEnd)
+		_ = RunOnce(ctx, f, h.job(), startAtEnd)
 		jobs.Go(func() { RunJob(ctx, f, h.job(), "webhook "+h.host(), h.deliver) })
 	}
 	jobs.Go(func() { RunJob(ctx, f, cleanerJob, "change feed cleanup", f.clean) })
@@ -136,7 +153,7 @@ func (f *Feed) Settle(ctx context.Context) error {
 	if on, err := f.Databases[0].Recording(ctx); !on {
 		return err
 	}
-	err := runOnce(ctx, f, sequencerJob, func(ctx context.Context, j *Job[head]) error {
+	err := RunOnce(ctx, f, sequencerJob, func(ctx context.Context, j *Job[head]) error {
 		// Run two passes. The first pass copies outbox rows to the feed, but deletes them only from the first database.
 		// The second pass deletes them from the other databases.
 		if err := f.catchUp(ctx, j); err != nil {
@@ -147,7 +164,7 @@ func (f *Feed) Settle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return runOnce(ctx, f, cleanerJob, f.scrub)
+	return RunOnce(ctx, f, cleanerJob, f.scrubNow)
 }
 
 // unusedFor is how long a feed must be unused before it is removed. The delay lets the feed survive a rolling restart,

@@ -183,8 +183,8 @@ func (j *Job[S]) abandoned() bool {
 	return false
 }
 
-// runOnce runs work unless another instance has the job.
-func runOnce[S any](ctx context.Context, f *Feed, id int64, work func(context.Context, *Job[S]) error) error {
+// RunOnce runs work unless another instance has the job.
+func RunOnce[S any](ctx context.Context, f *Feed, id int64, work func(context.Context, *Job[S]) error) error {
 	j, err := LoadJob[S](ctx, f, id)
 	if err == nil && (j.free() || j.abandoned()) {
 		err = j.run(ctx, work)

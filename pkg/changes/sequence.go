@@ -171,7 +171,8 @@ func (f *Feed) move(ctx context.Context, j *Job[head], n int, rows []outbox.Row)
 	}
 	entries = slices.DeleteFunc(entries, func(e outbox.Entry) bool { return e.Before == e.After && !e.Erased() && !e.Repaired() })
 	for part := range slices.Chunk(f.withTotals(entries), pageSize) {
-		h.End.Position, h.End.Stamp = h.End.Position+int64(len(part)), max(h.End.Stamp, time.Now().UnixMicro())
+		h.End.Position += int64(len(part))
+		h.End.Stamp = nextStamp(h.End.Stamp)
 		edit.Put = append(edit.Put, page{h.End.Position, h.End.Stamp, part}.row())
 		if slices.ContainsFunc(part, outbox.Entry.Erased) {
 			h.LastErased = h.End.Position

@@ -44,14 +44,14 @@ var startingTotals = outbox.LikedAt(store.StartingTotal{}.At())
 // imported total, or is older than the longest window.
 func (w *worker) bucketOf(e likes.Edge, s outbox.State) (bucket, bool) {
 	b := bucket{store.KeyOf(e), s.Time().Unix() / 60}
-	return b, s.Liked() && s < startingTotals && b.itemDay().day >= Year.firstDay(w.today)
+	return b, s.Liked() && s < startingTotals && b.itemDay().day >= w.firstKeptDay()
 }
 
 // bucketRows encodes the changes of the last week as new rows of the bucket table.
 func (w *worker) bucketRows(deltas map[bucket]int64) (rows []outbox.Row) {
 	open := map[int64]int{}
 	for b, n := range deltas {
-		if n == 0 || b.minute < w.windows.now-minutes[Week] {
+		if n == 0 || b.minute < w.firstKeptMinute() {
 			continue
 		}
 		span := spans(b.minute, b.minute).From
@@ -102,5 +102,5 @@ func (w *worker) advance(ctx context.Context, now int64) error {
 	if err := w.readBuckets(ctx, past, func(b bucket, n int64) { merged[b] += n }); err != nil {
 		return err
 	}
-	return w.job.Save(ctx, outbox.Edit{Delete: []outbox.Range{past, spans(0, now-minutes[Week]-spanMinutes)}, Put: w.bucketRows(merged)})
+	return w.job.Save(ctx, outbox.Edit{Delete: []outbox.Range{past, spans(0, w.firstKeptMinute()-spanMinutes)}, Put: w.bucketRows(merged)})
 }

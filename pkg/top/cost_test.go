@@ -1,6 +1,7 @@
 package top_test
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -92,4 +93,53 @@ func TestARememberedListEndsWithItsOwner(t *testing.T) {
 	list, err := lists.Read(t.Context(), q)
 	require.NoError(t, err)
 	require.Empty(t, list.Items)
+}
+
+func TestAViewCostsNoMorePagesAfterAYear(t *testing.T) {
+	t.Parallel()
+	server := containers.StartHostPostgres(t, "shared_preload_libraries=pg_stat_statements", "autovacuum=off")
+	pages := map[int]float64{}
+	for _, days := range []int{0, top.MaxDays - 1} {
+		t.Run(strconv.Itoa(days), func(t *testing.T) {
+			pages[days] = pagesOfAView(t, server.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp), days)
+		})
+	}
+	t.Logf("a view costs %.1f pages on the first day, and %.1f after a year", pages[0], pages[top.MaxDays-1])
+	require.Less(t, pages[top.MaxDays-1], 1.5*pages[0])
+}
+
+// pagesOfAView returns the cost of an item's second view, in all statements that grow with the views.
+func pagesOfAView(t *testing.T, dsn string, days int) (pages float64) {
+	ctx := t.Context()
+	items := longtest.Pick(100, 3000)
+	conn, err := pgx.Connect(ctx, dsn)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, conn.Close(ctx)) }()
+	r := feedtest.Postgres(t, dsn)
+	lists := start(r)
+	now := time.Now()
+	lists.Now = func() time.Time { return now }
+	r.Go(lists.Run)
+	q := top.Query{Board: top.Board{Counter: likes.Views, Type: 1}, Window: top.Year}
+	requireList(t, lists, q, []top.Item{})
+	_, err = conn.Exec(ctx, `insert into top_days (counter, item_type, item_id, day, count)
+		select $1::int, 1, item, $2::int - age, 1 from generate_series(1, $3::int) age, generate_series(1, $4::int) item order by age desc`,
+		int(likes.Views), now.Unix()/86400, days, items)
+	require.NoError(t, err)
+	for round := 1; round <= 2; round++ {
+		_, err = conn.Exec(ctx, "create extension if not exists pg_stat_statements; select pg_stat_statements_reset()")
+		require.NoError(t, err)
+		var views []store.Add
+		var want []top.Item
+		for id := likes.ItemID(items); id > 0; id-- {
+			views = append(views, store.Add{Key: store.Key{Counter: likes.Views, Item: likes.Item{Type: 1, ID: id}}, Event: likes.NewEventID(now), At: now})
+			want = append(want, top.Item{ID: id, Count: int64(days + round)})
+		}
+		slices.SortFunc(views, store.Add.Compare)
+		require.NoError(t, r.DB.Add(ctx, views, nil, make([]store.Added, items)))
+		requireList(t, lists, q, want[:100])
+	}
+	require.NoError(t, conn.QueryRow(ctx, `select sum(shared_blks_hit + shared_blks_read)::float8 from pg_stat_statements
+		where query ~ 'top_days|top_sums|top_buckets|counters'`).Scan(&pages))
+	return pages / float64(items)
 }

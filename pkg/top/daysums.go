@@ -35,10 +35,9 @@ func (w *worker) currentCounts(ctx context.Context, keys []store.Key, window Win
 	if err != nil {
 		return nil, err
 	}
-	inStep := len(w.pending) > 0 // other recounts are of idle items
 	for n, sum := range stored {
 		counts[at[n]] += sum
-		if inStep {
+		if w.active[unknown[n].Item] {
 			w.daySums.Put(windowKey{unknown[n], window}, sum)
 		}
 	}
@@ -48,9 +47,14 @@ func (w *worker) currentCounts(ctx context.Context, keys []store.Key, window Win
 // settlePending moves the step's changes into the remembered sums, as they are stored.
 func (w *worker) settlePending() {
 	for k, change := range w.pending {
-		if sum, known := w.daySums.Get(k); known {
-			w.daySums.Put(k, sum+change)
-		}
+		w.addToDaySum(k, change)
 	}
 	w.pending = nil
+	w.active = nil
+}
+
+func (w *worker) addToDaySum(k windowKey, change int64) {
+	if sum, known := w.daySums.Get(k); known {
+		w.daySums.Put(k, sum+change)
+	}
 }

@@ -72,11 +72,12 @@ func (w *worker) clearBoard(ctx context.Context, b Board) error {
 	}
 	w.windows.dirty[b] = true
 	for _, window := range trackedWindows {
-		r := w.leadersOf(b, window)
-		if err := w.omit(ctx, b, idsOf(r.items)); err != nil {
-			return err
+		for _, r := range w.rankingsOf(Query{Board: b, Window: window}) {
+			if err := w.omit(ctx, b, idsOf(r.items)); err != nil {
+				return err
+			}
+			r.items = slices.DeleteFunc(r.items, func(item Item) bool { return w.omitted[b][item.ID] })
 		}
-		r.items = slices.DeleteFunc(r.items, func(item Item) bool { return w.omitted[b][item.ID] })
 	}
 	return w.omit(ctx, b, slices.Collect(maps.Keys(w.windows.boards[b])))
 }

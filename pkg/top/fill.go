@@ -225,7 +225,7 @@ func (w *worker) walk(ctx context.Context, s Stores, t *tables.Table, visit func
 	}
 	now, err := w.Stores(ctx)
 	if err == nil && now.Slots != s.Slots {
-		return errors.New("slots were moved while the top lists were filled")
+		return errSlotsMoved
 	}
 	return err
 }

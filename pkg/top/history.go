@@ -1,6 +1,7 @@
 package top
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -68,6 +69,11 @@ type itemDay struct {
 
 func (b bucket) itemDay() itemDay { return itemDay{b.Key, b.minute / dayMinutes} }
 
+// compare orders days like the table's key, so that a page of them shares its disk reads.
+func (d itemDay) compare(other itemDay) int {
+	return cmp.Or(d.Compare(other.Key), cmp.Compare(d.day, other.day))
+}
+
 func (d itemDay) row(n int64) tables.Row {
 	return tables.Row{N: [9]int64{int64(d.Counter), int64(d.Item.Type), int64(d.Item.ID), d.day, n}}
 }
@@ -81,7 +87,7 @@ func raise(stored, n int64) int64 { return max(stored, n) }
 
 // editDays passes to emit the writes that combine the stored daily counts with the given numbers, a page at a time.
 func (w *worker) editDays(ctx context.Context, days map[itemDay]int64, combine func(stored, n int64) int64, emit func(context.Context, tables.Batch) error) error {
-	for part := range slices.Chunk(slices.Collect(maps.Keys(days)), tables.Page) {
+	for part := range slices.Chunk(slices.SortedFunc(maps.Keys(days), itemDay.compare), w.pageSize()) {
 		rows, err := w.db.Tables().Get(ctx, tables.TopDays, tables.Map(part, func(d itemDay) tables.Row { return d.row(0) }))
 		if err != nil {
 			return err
@@ -112,39 +118,4 @@ func (w *worker) save(ctx context.Context, b tables.Batch) error {
 		return nil
 	}
 	return w.job.Save(ctx, outbox.Edit{Batches: []tables.Batch{b}})
-}
-
-// walkDays visits the keys of the daily counts from the first to the last day.
-func (w *worker) walkDays(ctx context.Context, first, last int64, visit func([]tables.Row) error) error {
-	for after := (itemDay{day: first}).row(0); ; {
-		rows, err := w.reader().ScanDays(ctx, after, last, tables.Page)
-		if err != nil || len(rows) == 0 {
-			return err
-		}
-		if err := visit(rows); err != nil {
-			return err
-		}
-		after = rows[len(rows)-1]
-	}
-}
-
-// advanceDay moves the long windows to a later day. It recounts the items with a day that enters or leaves a window.
-func (w *worker) advanceDay(ctx context.Context, today int64) error {
-	before := w.today
-	w.today = today
-	w.daySums.Clear()
-	for _, age := range []int64{0, longDays[Month], longDays[Year]} {
-		err := w.walkDays(ctx, before-age+1, today-age, func(rows []tables.Row) error {
-			return w.recount(ctx, tables.Map(rows, func(r tables.Row) store.Key { d, _ := itemDayOf(r); return d.Key }))
-		})
-		if err != nil {
-			return err
-		}
-	}
-	if err := w.publish(ctx, w.job.State.Cursor, outbox.Edit{}); err != nil {
-		return err
-	}
-	return w.walkDays(ctx, 0, today-MaxDays, func(rows []tables.Row) error {
-		return w.save(ctx, tables.Batch{Table: tables.TopDays, Delete: rows})
-	})
 }

@@ -6,7 +6,6 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/tables"
 )
 
 // trackedWindows are the windows for which the worker remembers only the highest-ranked items, the leaders.
@@ -24,6 +23,15 @@ func (w *worker) leadersOf(b Board, window Window) *ranking {
 	return w.leaders[q]
 }
 
+// rankingsOf returns a list's leaders, and those that its rebuild has found so far.
+func (w *worker) rankingsOf(q Query) []*ranking {
+	all := []*ranking{w.leadersOf(q.Board, q.Window)}
+	if w.rebuilding != nil && w.rebuilding.Query == q {
+		all = append(all, &w.rebuilding.found)
+	}
+	return all
+}
+
 // exhausted reports whether a list must be rebuilt. That is the case if it has shrunk below Depth items, and there may
 // be liked items that it does not track.
 func (r *ranking) exhausted() bool { return len(r.items) < Depth && r.floor.Count > 0 }
@@ -35,6 +43,10 @@ type windowKey struct {
 
 func (w *worker) setPending(days map[itemDay]int64) {
 	w.pending = map[windowKey]int64{}
+	w.active = map[likes.Item]bool{}
+	for d := range days {
+		w.active[d.Item] = true
+	}
 	for window := range longDays {
 		for d, n := range days {
 			if d.day >= window.firstDay(w.today) && d.day <= w.today {
@@ -62,9 +74,10 @@ func (w *worker) recount(ctx context.Context, keys []store.Key) error {
 	for b, ids := range boards {
 		w.windows.dirty[b] = true
 		slices.Sort(ids)
-		for part := range slices.Chunk(slices.Compact(ids), tables.Page) {
+		for part := range slices.Chunk(slices.Compact(ids), w.pageSize()) {
 			for _, window := range trackedWindows {
-				if err := w.rerank(ctx, b, window, part); err != nil {
+				q := Query{Board: b, Window: window}
+				if err := w.rerank(ctx, q, part, w.rankingsOf(q)...); err != nil {
 					return err
 				}
 			}
@@ -73,25 +86,31 @@ func (w *worker) recount(ctx context.Context, keys []store.Key) error {
 	return nil
 }
 
-// rerank updates one list with the current counts of some items, whose ids must be sorted.
-func (w *worker) rerank(ctx context.Context, b Board, window Window, ids []likes.ItemID) error {
-	items, err := w.Scores.count(b, ids, func(keys []store.Key) ([]int64, error) {
-		return w.currentCounts(ctx, keys, window)
+// rerank updates rankings of one list with the current counts of some items, whose ids must be sorted.
+func (w *worker) rerank(ctx context.Context, q Query, ids []likes.ItemID, rankings ...*ranking) error {
+	items, err := w.Scores.count(q.Board, ids, func(keys []store.Key) ([]int64, error) {
+		return w.currentCounts(ctx, keys, q.Window)
 	})
 	if err != nil {
 		return err
 	}
-	r := w.leadersOf(b, window)
-	r.items = slices.DeleteFunc(r.items, func(item Item) bool { _, ok := slices.BinarySearch(ids, item.ID); return ok })
-	items = slices.DeleteFunc(items, func(item Item) bool { return item.Count <= 0 || item.Compare(r.floor) >= 0 })
-	if err := w.omit(ctx, b, idsOf(items)); err != nil {
-		return err
-	}
-	for _, item := range items {
-		if !w.omitted[b][item.ID] {
-			r.offer(item, candidates)
+	for _, r := range rankings {
+		r.items = slices.DeleteFunc(r.items, func(item Item) bool {
+			_, recounted := slices.BinarySearch(ids, item.ID)
+			return recounted
+		})
+		contenders := slices.DeleteFunc(slices.Clone(items), func(item Item) bool {
+			return item.Count <= 0 || item.Compare(r.floor) >= 0
+		})
+		if err := w.omit(ctx, q.Board, idsOf(contenders)); err != nil {
+			return err
 		}
+		for _, item := range contenders {
+			if !w.omitted[q.Board][item.ID] {
+				r.offer(item, candidates)
+			}
+		}
+		r.cut(candidates)
 	}
-	r.cut(candidates)
 	return nil
 }

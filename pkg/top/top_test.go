@@ -232,10 +232,6 @@ func TestListsEqualARecount(t *testing.T) {
 		r.Go(lists.Run)
 		check(0)
 		check(8 * day)
-		require.Eventually(t, func() bool {
-			old, err := r.DB.ScanDays(t.Context(), tables.Row{}, lists.Now().Unix()/86400-top.MaxDays, 1)
-			return err == nil && len(old) == 0
-		}, time.Minute, 50*time.Millisecond, "old days are deleted")
 	})
 }
 

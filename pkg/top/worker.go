@@ -9,8 +9,11 @@ import (
 	"time"
 
 	"likectl/pkg/changes"
+	"likectl/pkg/clock"
 	"likectl/pkg/internal/capped"
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
+	"likectl/pkg/pace"
 	"likectl/pkg/progress/forecast"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
@@ -24,6 +27,8 @@ const (
 	// A step ends early once it changes this many daily counts. Large steps recount a popular item less often, but on
 	// SQLite likes wait for the step's write.
 	maxStepDays, maxEmbeddedStepDays = 20_000, 2000
+	// After each failure, steps are shrinkBy times smaller, because the daily counts may be on disk.
+	shrinkBy, minStepDays = 8, 10
 )
 
 // worker updates the lists. It runs on only one instance at a time.
@@ -38,6 +43,8 @@ type worker struct {
 	leaders map[Query]*ranking
 	// pending holds the current step's changes to the long windows, which the stored daily counts still lack.
 	pending map[windowKey]int64
+	// active holds the items of the current step.
+	active map[likes.Item]bool
 	// daySums holds some sums of the stored daily counts, as of today.
 	daySums *capped.Map[windowKey, int64]
 	// stored holds the encoded lists as they are in the database, keyed by row id.
@@ -47,83 +54,160 @@ type worker struct {
 	// omitted holds the deleted and hidden items of each crowded board.
 	omitted   map[Board]map[likes.ItemID]bool
 	nextSweep time.Time
+	// stepDays is the current limit of a step.
+	stepDays int
+
+	steady       clock.Steady
+	steadyMinute int64
+	deletedUpTo  itemDay
+
+	chores     pace.Share
+	rebuilding *rebuild
+	rebuildLog lifecycle.Job
+	// unsure holds the lists from which an earlier worker has omitted items. Those may be live again.
+	unsure map[Query]bool
 }
 
 // Run keeps the lists current until the context ends.
 func (l *Lists) Run(ctx context.Context) {
+	stepDays := l.fullStep()
 	changes.RunJob(ctx, l.Feed, changes.TopJob, "top lists", func(ctx context.Context, j *changes.Job[progress]) error {
-		w := &worker{Lists: l, job: j, db: l.Feed.Databases[0], today: j.State.Day, leaders: map[Query]*ranking{}, stored: map[int64][]byte{}}
-		w.daySums = capped.New[windowKey, int64](maxDaySums, nil)
-		err := w.load(ctx)
-		for err == nil {
-			var more bool
-			if more, err = w.step(ctx); err == nil && !more {
-				j.Behind(time.Now())
-				j.Succeeded(ctx)
-				err = retry.Sleep(ctx, min(max(time.Second, 50*w.ranking), 15*time.Second))
-			}
-		}
-		if errors.Is(err, forecast.ErrTooSlow) {
+		w := newWorker(l, j, stepDays)
+		switch err := w.run(ctx); {
+		case errors.Is(err, forecast.ErrTooSlow):
 			return w.giveUpFill(ctx, err)
-		}
-		if errors.Is(err, changes.ErrExpired) { // clear the cursor, so that the next run rebuilds the lists
+		case errors.Is(err, changes.ErrExpired): // without a cursor, the next worker fills the lists
 			j.State.Cursor = changes.Cursor{}
 			return j.Save(ctx, outbox.Edit{})
+		case errors.Is(err, errClockSetBack): // the next worker loads the windows of the new time
+			return nil
+		default:
+			stepDays = max(minStepDays, w.stepDays/shrinkBy)
+			return err
 		}
-		return err
 	})
 }
 
-func (w *worker) load(ctx context.Context) error {
-	w.omitted = map[Board]map[likes.ItemID]bool{}
-	for _, b := range w.job.State.Crowded {
-		w.omitted[b] = map[likes.ItemID]bool{}
+func (l *Lists) fullStep() int {
+	if l.Feed.Alone {
+		return maxEmbeddedStepDays
 	}
-	err := outbox.Walk(ctx, w.db, outbox.All(tables.TopLists), func(r outbox.Row) error {
-		if w.stored[r.ID] = r.Data; queryOf(r.ID).Window >= AllTime {
-			w.leaders[queryOf(r.ID)] = new(decodeRanking(r.Data))
-		}
-		return nil
-	})
-	if err == nil && (w.job.State.Cursor == changes.Cursor{} || w.today == 0) {
-		return w.fill(ctx)
-	} else if err != nil {
+	return maxStepDays
+}
+
+func newWorker(l *Lists, j *changes.Job[progress], stepDays int) *worker {
+	return &worker{
+		Lists:    l,
+		job:      j,
+		db:       l.Feed.Databases[0],
+		today:    j.State.Day,
+		leaders:  map[Query]*ranking{},
+		daySums:  capped.New[windowKey, int64](maxDaySums, nil),
+		stored:   map[int64][]byte{},
+		omitted:  map[Board]map[likes.ItemID]bool{},
+		stepDays: stepDays,
+		chores:   pace.Share{OneIn: choresOneIn, Burst: choresBurst},
+		unsure:   map[Query]bool{},
+		rebuildLog: lifecycle.Job{
+			Name:    "rebuild of a top list",
+			Warning: "a top list may lack items until it is rebuilt; this is retried",
+			Log:     l.Feed.Log,
+		},
+	}
+}
+
+// pageSize is the number of keys in one statement.
+func (w *worker) pageSize() int { return min(w.stepDays, tables.Page) }
+
+func (w *worker) run(ctx context.Context) error {
+	if err := w.load(ctx); err != nil {
 		return err
 	}
-	sameSettings := maps.Equal(w.job.State.StartingTotals, w.Feed.StartingTotals) && maps.EqualFunc(w.job.State.Scores, w.Scores, maps.Equal)
-	if err := w.loadWindows(ctx, w.minute()); err != nil || len(w.omitted) == 0 && sameSettings {
+	for {
+		more, err := w.step(ctx)
+		if err != nil {
+			return err
+		}
+		w.stepDays = min(w.fullStep(), w.stepDays+w.stepDays/4)
+		if more {
+			continue
+		}
+		w.job.Behind(time.Now())
+		w.job.Succeeded(ctx)
+		if err := retry.Sleep(ctx, min(max(time.Second, 50*w.ranking), 15*time.Second)); err != nil {
+			return err
+		}
+	}
+}
+
+func (w *worker) load(ctx context.Context) error {
+	now, err := w.readClock(ctx)
+	if err != nil {
+		return err
+	}
+	if err := w.loadLists(ctx); err != nil {
+		return err
+	}
+	clockWasAhead := w.today > (now+spanMinutes)/dayMinutes
+	if !w.hasBuckets() || w.today == 0 || clockWasAhead {
+		w.stepDays = w.fullStep() // a fill has no steps in which to grow
+		return w.fill(ctx)
+	}
+	if err := w.loadWindows(ctx, now); err != nil {
 		return err
 	}
 	for b := range w.omitted {
 		if err := w.clearBoard(ctx, b); err != nil {
 			return err
 		}
+		for _, window := range trackedWindows {
+			w.unsure[Query{Board: b, Window: window}] = true
+		}
 	}
-	// The previous worker has omitted items, or a setting has changed the counts.
+	if w.sameSettings() {
+		return nil
+	}
 	if err := w.recountAll(ctx); err != nil {
 		return err
 	}
 	return w.publish(ctx, w.job.State.Cursor, outbox.Edit{})
 }
 
+func (w *worker) loadLists(ctx context.Context) error {
+	for _, b := range w.job.State.Crowded {
+		w.omitted[b] = map[likes.ItemID]bool{}
+	}
+	return outbox.Walk(ctx, w.db, outbox.All(tables.TopLists), func(r outbox.Row) error {
+		w.stored[r.ID] = r.Data
+		if q := queryOf(r.ID); q.Window >= AllTime {
+			w.leaders[q] = new(decodeRanking(r.Data))
+		}
+		return nil
+	})
+}
+
+// sameSettings reports whether the stored lists were built from the counts that apply now.
+func (w *worker) sameSettings() bool {
+	p := w.job.State
+	return maps.Equal(p.StartingTotals, w.Feed.StartingTotals) && maps.EqualFunc(p.Scores, w.Scores, maps.Equal)
+}
+
 // step applies the next entries of the change feed to the lists, and reports whether the feed has more.
 func (w *worker) step(ctx context.Context) (more bool, err error) {
-	if now := w.minute(); now > w.windows.now {
-		if err := w.advance(ctx, now); err != nil {
-			return false, err
-		}
-	}
-	if today := w.windows.now / dayMinutes; today > w.today {
-		if err := w.advanceDay(ctx, today); err != nil {
-			return false, err
-		}
+	if err := w.followClock(ctx); err != nil {
+		return false, err
 	}
 	if err := w.sweep(ctx); err != nil {
 		return false, err
 	}
+	w.rebuildSome(ctx)
 	d, next, more, err := w.readFeed(ctx)
-	if err != nil || next == w.job.State.Cursor && w.job.State.Minute == w.windows.now && len(w.windows.dirty) == 0 {
+	if err != nil {
 		return false, err
+	}
+	idle := next == w.job.State.Cursor && w.job.State.Minute == w.windows.now
+	if idle && len(w.windows.dirty) == 0 {
+		return false, nil
 	}
 	for b, n := range d.buckets {
 		w.windows.count(b, n, never)
@@ -156,10 +240,7 @@ func (w *worker) readFeed(ctx context.Context) (d delta, next changes.Cursor, mo
 			d.days[b.itemDay()] += n
 		}
 	}
-	most := maxStepDays
-	if w.Feed.Alone {
-		most = maxEmbeddedStepDays
-	}
+	most := w.stepDays
 	for read := 0; err == nil && more && read < maxStep && len(d.days) < most; read += most {
 		next, more, err = w.Feed.Scan(ctx, next, most, func(e outbox.Entry, _ time.Time) bool {
 			count(e.Edge, e.Before, -1)
@@ -174,11 +255,7 @@ func (w *worker) readFeed(ctx context.Context) (d delta, next changes.Cursor, mo
 // publish saves the lists that have changed. In the same write, it applies the edit and saves the feed position that
 // the lists reflect.
 func (w *worker) publish(ctx context.Context, cursor changes.Cursor, edit outbox.Edit) error {
-	if slices.ContainsFunc(slices.Collect(maps.Values(w.leaders)), (*ranking).exhausted) {
-		if err := w.recountAll(ctx); err != nil {
-			return err
-		}
-	}
+	w.rebuildSome(ctx) // a small store never shows an exhausted list
 	if err := w.saveSums(ctx); err != nil {
 		return err
 	}

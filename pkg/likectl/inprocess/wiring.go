@@ -47,6 +47,7 @@ type wiring struct {
 
 func (w *wiring) startTier(ctx context.Context) error {
 	clk, embedded := clock.New(tier1.InstanceID()), w.Folder != ""
+	clk.KeepIn(w.Store.Tables())
 	job := lifecycle.Job{
 		Name:    "clock",
 		Warning: "reference clock not read; the last known offset stays in use",
@@ -128,6 +129,8 @@ func (w *wiring) startFeed(ctx context.Context) error {
 		lists.Scores, lists.Owners, lists.Registered = httpapi.ScoresOf(w.http.Counters), w.Store, w.profile.Policy.Registered
 		w.opened.Go(ctx, "top lists", lists.Run)
 		w.http.Top, w.http.History, w.http.Topic = lists.Read, lists.History, lists.Topic
+	} else {
+		w.opened.Go(ctx, "unused top lists", func(ctx context.Context) { top.RemoveIfUnused(ctx, feed) })
 	}
 	return nil
 }

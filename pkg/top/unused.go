@@ -1,0 +1,41 @@
+package top
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"likectl/pkg/changes"
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/tables"
+)
+
+const checkUnusedEvery = 10 * time.Minute
+
+// RemoveIfUnused runs on servers that have the change feed without the lists. It deletes stored lists once they have
+// missed changes for good, because they would then be filled anew anyway. The daily counts stay.
+func RemoveIfUnused(ctx context.Context, f *changes.Feed) {
+	job := lifecycle.Job{
+		Name:    "unused top lists",
+		Warning: "could not check for unused top lists, or delete them; this is retried",
+		Log:     f.Log,
+		Every:   checkUnusedEvery,
+	}
+	job.Run(ctx, func(ctx context.Context) error {
+		lists, err := f.Databases[0].ReadRows(ctx, outbox.All(tables.TopLists), 1)
+		if err != nil || len(lists) == 0 {
+			return err
+		}
+		return changes.RunOnce(ctx, f, changes.TopJob, func(ctx context.Context, j *changes.Job[progress]) error {
+			if j.State.Cursor != (changes.Cursor{}) {
+				_, _, err := f.Scan(ctx, j.State.Cursor, 1, func(outbox.Entry, time.Time) bool { return false })
+				if !errors.Is(err, changes.ErrExpired) {
+					return err
+				}
+			}
+			j.State = progress{}
+			return j.Empty(ctx, tables.TopBuckets, tables.TopSums, tables.TopLists) // the last shows that work is left
+		})
+	})
+}
