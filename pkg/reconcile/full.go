@@ -138,9 +138,13 @@ func (f *fullScan) advance(ctx context.Context, n int) {
 	f.pageDone(ctx)
 }
 
-// readAhead returns nil if the user has lowered the rate, because a read of a whole table cannot be paced.
+// readsAhead is false if the user has lowered the rate, because a read of a whole table cannot be paced.
+func (w *Walk) readsAhead() bool {
+	return len(w.config.Keys) == 0 && w.config.PerSecond >= DefaultPerSecond
+}
+
 func (f *fullScan) readAhead(ctx context.Context, db any) readahead.Scan {
-	if f.config.PerSecond < DefaultPerSecond {
+	if !f.readsAhead() {
 		return nil
 	}
 	return readahead.Begin(ctx, db, 0)

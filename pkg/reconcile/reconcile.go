@@ -46,6 +46,10 @@ type Votes interface {
 	Resolve(ctx context.Context, items []likes.Item, dryRun bool, pace func(context.Context, int) error) (int64, error)
 }
 
+type votesInSequence interface {
+	ResolveInSequence(ctx context.Context, dryRun bool, pace func(context.Context, int) error) (int64, error)
+}
+
 // Config selects the counters to check and the action to take.
 type Config struct {
 	// Keys lists the counters to check. Empty means all.
@@ -255,7 +259,11 @@ func (w *Walk) checkVotes(ctx context.Context, pageRead func(context.Context, in
 			items = append(items, k.Item)
 		}
 	}
-	w.sum.ExtraVotes, err = w.config.Votes.Resolve(ctx, items, w.config.DryRun, pageRead)
+	if votes, ok := w.config.Votes.(votesInSequence); ok && w.readsAhead() {
+		w.sum.ExtraVotes, err = votes.ResolveInSequence(ctx, w.config.DryRun, pageRead)
+	} else {
+		w.sum.ExtraVotes, err = w.config.Votes.Resolve(ctx, items, w.config.DryRun, pageRead)
+	}
 	if err != nil {
 		return fmt.Errorf("check exclusive groups: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/readahead"
 )
 
 // Vote is a user's state for one counter of an exclusive group, such as upvotes and downvotes. A user may set only
@@ -71,6 +72,8 @@ type Conflicts struct {
 	Walker store.Walker
 	// Barrier returns when all acknowledged operations are applied.
 	Barrier func(context.Context) error
+
+	readAhead bool
 }
 
 // members returns the counters of each group.
@@ -91,11 +94,7 @@ func (c Conflicts) Resolve(ctx context.Context, items []likes.Item, dryRun bool,
 	}
 	for _, group := range c.Groups.members() {
 		for _, item := range items {
-			scans := make([]*scan, len(group))
-			for i, counter := range group {
-				scans[i] = &scan{walker: c.Walker, pace: pace, only: item, next: likes.Edge{Counter: counter, Item: item}}
-			}
-			err := eachShared(ctx, scans, func(e likes.Edge) error {
+			err := c.eachConflict(ctx, group, item, pace, func(e likes.Edge) error {
 				n, err := c.resolve(ctx, group, e.User, []likes.Item{e.Item}, dryRun)
 				found += n
 				return err
@@ -109,6 +108,28 @@ func (c Conflicts) Resolve(ctx context.Context, items []likes.Item, dryRun bool,
 		err = c.Barrier(ctx)
 	}
 	return found, err
+}
+
+// ResolveInSequence is like Resolve for all items, but lets the store read whole tables, which pace cannot slow down.
+func (c Conflicts) ResolveInSequence(ctx context.Context, dryRun bool, pace func(context.Context, int) error) (int64, error) {
+	c.readAhead = true
+	return c.Resolve(ctx, nil, dryRun, pace)
+}
+
+// eachConflict visits the pairs of item and user that have several votes of a group.
+func (c Conflicts) eachConflict(ctx context.Context, group []likes.Counter, item likes.Item, pace func(context.Context, int) error, visit func(likes.Edge) error) error {
+	scans := make([]*scan, len(group))
+	for i, counter := range group {
+		scans[i] = &scan{walk: c.Walker.WalkEdges, pace: pace, only: item, next: likes.Edge{Counter: counter, Item: item}}
+		if !c.readAhead {
+			continue
+		}
+		if ahead := readahead.Begin(ctx, c.Walker, counter); ahead != nil {
+			defer ahead.Close()
+			scans[i].walk = ahead.WalkEdges
+		}
+	}
+	return eachShared(ctx, scans, visit)
 }
 
 // resolveUser checks all votes of one user.

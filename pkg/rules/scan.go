@@ -10,11 +10,11 @@ import (
 
 // scan reads the liked edges of one counter, ordered by item and user.
 type scan struct {
-	walker store.Walker
-	pace   func(context.Context, int) error
-	only   likes.Item // the item to scan, or zero for all items
-	next   likes.Edge // position of the next page, or zero after the last page
-	page   []likes.Edge
+	walk func(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error)
+	pace func(context.Context, int) error
+	only likes.Item // the item to scan, or zero for all items
+	next likes.Edge // position of the next page, or zero after the last page
+	page []likes.Edge
 }
 
 // fill reads pages until s.page has an edge or the scan ends. It zeroes each edge's Counter field, so that edges from
@@ -24,7 +24,7 @@ func (s *scan) fill(ctx context.Context) error {
 	inside := func(e likes.Edge) bool { return e.Counter == counter && (s.only == likes.Item{} || e.Item == s.only) }
 	for len(s.page) == 0 && s.next != (likes.Edge{}) {
 		var page store.EdgePage
-		err := retry.Do(ctx, func() (err error) { page, err = s.walker.WalkEdges(ctx, s.next, likes.MaxPage); return err })
+		err := retry.Do(ctx, func() (err error) { page, err = s.walk(ctx, s.next, likes.MaxPage); return err })
 		if err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package visibility
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -35,8 +36,10 @@ type Lister interface {
 }
 
 const (
-	// maxListed is the maximum number of entries in a [Restricted] list. That many entries take 16 MB.
-	maxListed = 1_000_000
+	// MaxListed is the maximum number of entries in a [Restricted] list. That many entries take 16 MB.
+	MaxListed = 1_000_000
+	// overflowPause is the pause after finding more entries than that.
+	overflowPause = 15 * time.Minute
 	// listPause is the pause after reloading the restrictions, as a multiple of the time that reloading took.
 	listPause = 100
 	// failedListPause replaces it after a failure, which may have left no usable list.
@@ -44,6 +47,8 @@ const (
 	// listTick is the shortest interval at which an idle listing wakes, however small Config.Cache is.
 	listTick = 250 * time.Millisecond
 )
+
+var errTooMany = errors.New("more than a million items are private, deleted or otherwise restricted, or affected by blocks")
 
 // listing holds the latest list of restrictions. During an outage, the guard uses the list for items and
 // users that are not cached.
@@ -56,7 +61,7 @@ type listing struct {
 }
 
 type stampedList struct {
-	*Restricted // holds sorted slices; nil if there were more than maxListed entries
+	*Restricted // holds sorted slices; nil if there were more than MaxListed entries
 	journal.Stamp
 }
 
@@ -115,7 +120,7 @@ func hasItem(sorted []likes.Item, item likes.Item) bool {
 }
 
 func (l *listing) refresh(ctx context.Context, began journal.Stamp) error {
-	list, err := l.from(ctx, maxListed)
+	list, err := l.from(ctx, MaxListed)
 	if err != nil {
 		return err
 	}
@@ -127,6 +132,9 @@ func (l *listing) refresh(ctx context.Context, began journal.Stamp) error {
 		slices.Sort(list.Barred)
 	}
 	l.last.Store(&stampedList{list, began})
+	if list == nil {
+		return errTooMany
+	}
 	return nil
 }
 
@@ -141,13 +149,17 @@ func (g *Guard) keepListed(ctx context.Context, name string, l *listing) {
 	for {
 		if g.until.Load() <= 0 && !g.backingOff() {
 			began := g.journal.View().Stamp
-			factor := listPause
 			err := l.refresh(ctx, began)
 			job.Report(ctx, err)
-			if err != nil {
-				factor = failedListPause
+			switch {
+			case errors.Is(err, errTooMany):
+				err = retry.Sleep(ctx, overflowPause)
+			case err != nil:
+				err = g.pauseListing(ctx, began, failedListPause)
+			default:
+				err = g.pauseListing(ctx, began, listPause)
 			}
-			if err := g.pauseListing(ctx, began, factor); err != nil {
+			if err != nil {
 				return
 			}
 		}

@@ -3,6 +3,8 @@ package visibility_test
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"likectl/pkg/bubbletest"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
+	"likectl/pkg/logtest"
 	"likectl/pkg/visibility"
 )
 
@@ -134,5 +137,27 @@ func TestStale_ATinyCacheTimeMakesNoBusyLoop(t *testing.T) {
 		go g.Watch(t.Context())
 		time.Sleep(time.Second)
 		require.LessOrEqual(t, s.times(), 5)
+	})
+}
+
+type overflowingLister struct{ lister }
+
+func (l overflowingLister) Restricted(ctx context.Context, _ int) (*visibility.Restricted, error) {
+	_, err := l.Restricts(ctx)
+	return nil, err
+}
+
+func TestStale_AListThatIsTooLongIsReportedAndRarelyRead(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		_, s := newGuard(t)
+		var log logtest.Buffer
+		g, _ := newGuard(t, staleFor5m, registered, func(c *visibility.Config) {
+			c.Source = overflowingLister{lister{source: s}}
+			c.Log = slog.New(slog.NewTextHandler(&log, nil))
+		})
+		go g.Watch(t.Context())
+		time.Sleep(20 * time.Minute)
+		require.Equal(t, 2, s.times())
+		require.Equal(t, 1, strings.Count(log.String(), "more than a million"))
 	})
 }

@@ -144,7 +144,7 @@ func (c Collector) dropUsed(ctx context.Context, db Database, unused candidates)
 	views := candidates{}
 	for _, t := range tables.Where(showsUse) {
 		item := t.Index("item_id")
-		err := tables.Walk(ctx, db.Tables(), t, func(rows []tables.Row) error {
+		err := tables.Stream(ctx, db.Tables(), t, func(rows []tables.Row) error {
 			for _, r := range rows {
 				if t == tables.Counters && needsNoToken(tables.CountOf(r).Counter) {
 					if _, open := unused[r.N[item]]; open {

@@ -9,7 +9,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/readahead"
 	"likectl/pkg/usage"
 )
 
@@ -22,26 +22,65 @@ type Walker struct {
 	// SettledSlots returns the slot map, and fails while slots are being moved.
 	SettledSlots func(context.Context) (shard.Map, error)
 
-	slots shard.Map
-	edges store.Walker // nil before the first page
+	slots  shard.Map
+	edges  store.Walker // nil before the first page
+	failed error
 }
 
 // WalkEdges implements [store.Walker].
 func (w *Walker) WalkEdges(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
-	if w.edges == nil {
-		if err := w.begin(ctx); err != nil {
-			return store.EdgePage{}, err
-		}
+	if err := w.beginOnce(ctx); err != nil {
+		return store.EdgePage{}, err
 	}
 	page, err := w.edges.WalkEdges(ctx, after, limit)
-	if err != nil || len(w.From.pairs) == 1 {
+	if err != nil {
 		return page, err
+	}
+	return page, w.checkSlots(ctx)
+}
+
+// ReadAhead implements [readahead.Store].
+func (w *Walker) ReadAhead(ctx context.Context, only likes.Counter) readahead.Scan {
+	if err := w.beginOnce(ctx); err != nil {
+		return nil // the first page reports it
+	}
+	scan := readahead.Begin(ctx, w.edges, only)
+	if scan == nil {
+		return nil
+	}
+	return checkedScan{scan, w}
+}
+
+type checkedScan struct {
+	readahead.Scan
+	walker *Walker
+}
+
+func (s checkedScan) WalkEdges(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
+	page, err := s.Scan.WalkEdges(ctx, after, limit)
+	if err != nil {
+		return page, err
+	}
+	return page, s.walker.checkSlots(ctx)
+}
+
+func (w *Walker) checkSlots(ctx context.Context) error {
+	if len(w.From.pairs) == 1 {
+		return nil
 	}
 	slots, err := w.SettledSlots(ctx)
 	if err == nil && slots != w.slots {
-		err = errors.New("slots were moved during the export")
+		return errors.New("slots were moved during the export")
 	}
-	return page, err
+	return err
+}
+
+// beginOnce remembers a failure, because waiting for the replicas takes long.
+func (w *Walker) beginOnce(ctx context.Context) error {
+	if w.edges == nil && w.failed == nil {
+		w.failed = w.begin(ctx)
+	}
+	return w.failed
 }
 
 func (w *Walker) begin(ctx context.Context) (err error) {
@@ -58,7 +97,7 @@ func (w *Walker) begin(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		all = append(all, replicaEdges{DB: p.primary, replica: p.replica, since: now})
+		all = append(all, replicaEdges{DB: p.primary, pair: p, since: now})
 	}
 	joined, err := clusters.New(w.slots, all)
 	if err != nil {
@@ -71,26 +110,14 @@ func (w *Walker) begin(ctx context.Context) (err error) {
 // replicaEdges is a database whose edges are scanned on its replica.
 type replicaEdges struct {
 	clusters.DB
-	replica *postgres.Replica
-	since   postgres.Moment
+	pair  pair
+	since postgres.Moment
 }
 
-func (r replicaEdges) WalkEdges(ctx context.Context, after likes.Edge, limit int) (page store.EdgePage, err error) {
-	var rows []tables.Row
-	err = r.replica.Snapshot(ctx, r.since, func(snapshot tables.Reader) (err error) {
-		rows, err = snapshot.Scan(ctx, tables.Edges, new(tables.EdgeRow(store.SlotEdge{Edge: after})), limit)
-		return err
-	})
-	if err != nil {
-		return page, err
-	}
-	for _, e := range tables.Map(rows, tables.EdgeOf) {
-		if e.Liked {
-			page.Members = append(page.Members, likes.Member{Edge: e.Edge, LikedAt: e.LikedAt})
-		}
-	}
-	if len(rows) == limit {
-		page.Next = tables.EdgeOf(rows[limit-1]).Edge
-	}
-	return page, nil
+func (r replicaEdges) WalkEdges(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
+	return r.pair.replica.WalkEdgesSince(ctx, r.since, after, limit)
+}
+
+func (r replicaEdges) ReadAhead(ctx context.Context, only likes.Counter) readahead.Scan {
+	return r.pair.primary.ReadAheadOn(ctx, r.pair.replica, r.since, only)
 }

@@ -105,6 +105,9 @@ func poolConfig(c Config) (*pgxpool.Config, error) {
 	p.MaxConns = int32(min(c.MaxConns, 1<<15)) //nolint:gosec // min limits the value
 	p.MinConns = min(p.MinConns, p.MaxConns)
 	p.PingTimeout = pingTimeout
+	if p.MaxConnLifetimeJitter == 0 { // connections that were opened together must not expire together
+		p.MaxConnLifetimeJitter = p.MaxConnLifetime / 4
+	}
 	if params := p.ConnConfig.RuntimeParams; params["application_name"] == "" && c.Writer != "" {
 		params["application_name"] = "likectl tier " + c.Writer
 	}

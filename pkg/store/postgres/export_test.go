@@ -88,3 +88,6 @@ func (s *Store) FollowTriggers() journal.Reader {
 
 // ScanAllInSequence makes the store treat every table as large, and sort at most the given bytes at a time.
 func ScanAllInSequence(s *Store, sorted int64) { s.scanLimits = scanLimits{sorted: sorted} }
+
+// LifetimeJitter returns by how much the lifetimes of the store's connections differ.
+func LifetimeJitter(s *Store) time.Duration { return s.pool.driver.Config().MaxConnLifetimeJitter }

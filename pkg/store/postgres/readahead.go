@@ -40,6 +40,24 @@ var errMerged = errors.New("users were merged meanwhile")
 
 // ReadAhead implements [readahead.Store].
 func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) readahead.Scan {
+	snapshot := func(ctx context.Context, f func(snapshotReader) error) error {
+		return s.tableStore().snapshot(ctx, s.withServer, f)
+	}
+	return s.readAhead(ctx, sortedScan{s: s, snapshot: snapshot, only: only}, s.WalkEdges)
+}
+
+// ReadAheadOn is like ReadAhead, but sorts and reads the edges on a replica that has reached m.
+func (s *Store) ReadAheadOn(ctx context.Context, r *Replica, m Moment, only likes.Counter) readahead.Scan {
+	snapshot := func(ctx context.Context, f func(snapshotReader) error) error { return r.snapshot(ctx, m, f) }
+	byKey := func(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
+		return r.WalkEdgesSince(ctx, m, after, limit)
+	}
+	return s.readAhead(ctx, sortedScan{s: r.s, snapshot: snapshot, only: only}, byKey)
+}
+
+type walkFunc func(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error)
+
+func (s *Store) readAhead(ctx context.Context, source sortedScan, byKey walkFunc) readahead.Scan {
 	size, err := s.tableStore().size(ctx, tables.Edges)
 	if err != nil || size < s.scanLimits.small || size > maxSlices*s.scanLimits.sorted {
 		return nil // the caller's first page reports a failure
@@ -48,16 +66,17 @@ func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) readahead.Sca
 	if err != nil {
 		return nil
 	}
-	return &aheadScan{
-		s:      s,
-		erased: erased,
-		edges:  sortedScan{s: s, result: tables.Edges, query: sortedEdgesSQL, only: only},
-		counts: sortedScan{s: s, result: recounts, query: recountSQL(), only: only},
-	}
+	a := &aheadScan{s: s, byKey: byKey, erased: erased, edges: source, counts: source}
+	a.edges.result = tables.Edges
+	a.edges.query = sortedEdgesSQL
+	a.counts.result = recounts
+	a.counts.query = recountSQL()
+	return a
 }
 
 type aheadScan struct {
 	s             *Store
+	byKey         walkFunc
 	edges, counts sortedScan
 	erased        int64 // the time of the last erasure before the first snapshot
 	restarts      int
@@ -93,13 +112,17 @@ func (a *aheadScan) WalkEdges(ctx context.Context, after likes.Edge, limit int) 
 	}
 	rows, ok := a.edges.next(ctx, tables.EdgeRow(store.SlotEdge{Edge: after}), limit)
 	if !ok {
-		return a.s.WalkEdges(ctx, after, limit)
+		return a.byKey(ctx, after, limit)
 	}
 	erased, err := a.erasedAmong(ctx, rows)
 	if err != nil {
 		a.dropSnapshot(ctx, err)
-		return a.s.WalkEdges(ctx, after, limit)
+		return a.byKey(ctx, after, limit)
 	}
+	return edgePage(rows, limit, erased), nil
+}
+
+func edgePage(rows []tables.Row, limit int, erased map[likes.UserID]bool) (page store.EdgePage) {
 	page.Members = make([]likes.Member, 0, len(rows))
 	for _, r := range rows {
 		if e := tables.EdgeOf(r); e.Liked && !erased[e.User] {
@@ -109,7 +132,7 @@ func (a *aheadScan) WalkEdges(ctx context.Context, after likes.Edge, limit int) 
 	if len(rows) == limit {
 		page.Next = tables.EdgeOf(rows[limit-1]).Edge
 	}
-	return page, nil
+	return page
 }
 
 func (a *aheadScan) dropSnapshot(ctx context.Context, cause error) {

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/pkg/store/tables"
 )
 
@@ -58,6 +59,20 @@ func (r *Replica) missing(ctx context.Context, on tableReader, m Moment) (int64,
 // Snapshot calls f with a reader on a snapshot of the replica. It fails unless the snapshot's own server has reached m,
 // because one address may lead to several standbys.
 func (r *Replica) Snapshot(ctx context.Context, m Moment, f func(tables.Reader) error) error {
+	return r.snapshot(ctx, m, func(reader snapshotReader) error { return f(reader) })
+}
+
+// WalkEdgesSince is [Store.WalkEdges] in a [Replica.Snapshot].
+func (r *Replica) WalkEdgesSince(ctx context.Context, m Moment, after likes.Edge, limit int) (page store.EdgePage, err error) {
+	err = r.snapshot(ctx, m, func(reader snapshotReader) error {
+		rows, err := reader.Scan(ctx, tables.Edges, new(tables.EdgeRow(store.SlotEdge{Edge: after})), limit)
+		page = edgePage(rows, limit, nil)
+		return err
+	})
+	return page, err
+}
+
+func (r *Replica) snapshot(ctx context.Context, m Moment, f func(snapshotReader) error) error {
 	return r.s.tableStore().snapshot(ctx, r.s.with, func(raw snapshotReader) error {
 		missing, err := r.missing(ctx, raw.tableReader, m)
 		if err != nil {

@@ -28,15 +28,17 @@ select (pg_total_relation_size('counters') + pg_total_relation_size('edge_counts
 )
 
 // scanSlots examines up to limit rows after a key, and returns the ones in the given slots. Slots are not
-// indexed, so a complete scan reads the whole table.
+// indexed, so a complete scan reads all keys. Only the rows in the slots cost a page of the table.
 func scanSlots(ctx context.Context, tx pgx.Tx, t *tables.Table, of *shard.Set, after tables.Row, limit int) (page store.SlotPage[tables.Row, tables.Row], err error) {
-	scan, args := scanSQL(t, &after, limit)
+	scan, args := scanSQL(&tables.Table{Name: t.Name, Keys: t.Keys, Columns: t.KeyColumns()}, &after, limit)
 	// Always return the last row examined, even if it is in another slot. Its key is where the next page starts, and
 	// its row number shows whether more rows follow.
-	rows, err := queryRows(ctx, tx, fmt.Sprintf(`
-select %s, n from (select *, row_number() over (order by %s) as n, count(*) over () as total from (%s) r) w
-where n = total or get_byte($%d::bytea, likectl_slot(item_type, item_id)) = 1 order by n`,
-		tables.Names("", t.Columns), tables.Names("", t.KeyColumns()), scan, len(args)+1), append(args, setBytes(of))...)
+	query := fmt.Sprintf(`
+select %s, n from (select *, row_number() over (order by %s) as n, count(*) over () as total from (%s) r) k
+cross join lateral (select %[1]s from %[4]s t where %[5]s offset 0) t
+where n = total or get_byte($%[6]d::bytea, likectl_slot(k.item_type, k.item_id)) = 1 order by n`,
+		tables.Names("t.", t.Columns), tables.Names("", t.KeyColumns()), scan, t.Name, sameKey(t), len(args)+1)
+	rows, err := queryRows(ctx, tx, query, append(args, setBytes(of))...)
 	if page.Next = after; len(rows) > 0 {
 		page.Next = rows[len(rows)-1]
 		page.More = page.Next.N[len(t.Columns)] == int64(limit)

@@ -27,7 +27,8 @@ var errNoGain = errors.New("reading by key is cheaper, or no connection is spare
 
 // sortedScan pages through the sorted result of a query that reads the edges in sequence.
 type sortedScan struct {
-	s *Store
+	s        *Store
+	snapshot func(context.Context, func(snapshotReader) error) error
 	// result has the query's columns. Its key is a prefix of the key of the edges.
 	result *tables.Table
 	// query takes a condition on the key.
@@ -191,7 +192,7 @@ func (c *sortedScan) readSlice(ctx context.Context, condition string) error {
 			return ctx.Err()
 		}
 	}
-	return c.s.tableStore().snapshot(ctx, c.s.withServer, func(r snapshotReader) error {
+	return c.snapshot(ctx, func(r snapshotReader) error {
 		return r.fetchAll(ctx, c.result, fmt.Sprintf(c.query, condition), send)
 	})
 }

@@ -173,9 +173,9 @@ union all select counter, item_type, item_id, null::uuid, count, version from k`
 	forgetSQL = `
 with gone as (
 	delete from tally_events where ctid = any(array(
-		select ctid from tally_events where at < $1::timestamptz order by at limit $2::bigint for update skip locked))
-	returning 1)
-select count(*) from gone`
+		select ctid from tally_events where at >= $3::timestamptz and at < $1::timestamptz order by at limit $2::bigint for update skip locked))
+	returning at)
+select count(*), coalesce(max(at), $3::timestamptz) from gone`
 )
 
 // "offset 0" forces one primary key lookup per item, instead of a scan over all of a user's likes.

@@ -44,7 +44,8 @@ type Store struct {
 	reading      chan struct{} // semaphore for reads; excludes the connections reserved for writes
 	cursors      atomic.Int32  // read slots that long scans hold
 	scanLimits   scanLimits
-	params       sync.Pool // reusable *params
+	forgotten    atomic.Pointer[time.Time] // how far Forget has come in a backlog
+	params       sync.Pool                 // reusable *params
 	log          *slog.Logger
 	erasing      sync.Map // the eraseCursor of each user whose erasure is under way
 	leased       sync.Map // the last leases of each leaseHolder

@@ -73,12 +73,26 @@ func (a *addResults) row(v [][]byte) {
 }
 
 // Forget implements [store.Tallies]. Several instances may call it at the same time.
+//
+// During a backlog, each call continues where the last has ended. It would otherwise pass the index entries of all events
+// that were deleted since the last vacuum.
 func (s *Store) Forget(ctx context.Context, before time.Time, limit int) (n int, err error) {
+	var from, last time.Time
+	if reached := s.forgotten.Swap(nil); reached != nil {
+		from = *reached
+	}
 	err = s.write(ctx, "forget events", func(p *params) {
 		p.time(before)
 		p.int8(int64(limit))
+		p.time(from)
 	}, func(ctx context.Context, p *params) error {
-		return s.run(ctx, forgetStatement, p, func(v [][]byte) { n = int(bigint(v[0])) })
+		return s.run(ctx, forgetStatement, p, func(v [][]byte) {
+			n = int(bigint(v[0]))
+			last = timestamp(v[1])
+		})
 	})
+	if err == nil && n == limit {
+		s.forgotten.Store(&last)
+	}
 	return n, err
 }
