@@ -71,6 +71,10 @@ func (p *Plan) addJobs() {
 	}
 	backup := Step{"likectl backup", everything(Backup)}
 	restore := Step{"likectl restore", everything(Restore)}
+	backup.Seconds += p.readInSequence()
+	if p.sorts() > 1 { // the backup is unsorted, so each like goes to a random page of an index
+		restore.Seconds += p.readByKey()
+	}
 	if p.Tier < 3 {
 		p.Jobs = []Job{newJob("backup", backup), newJob("recovery", restore), p.nextTier()}
 		return
@@ -122,6 +126,7 @@ func (p *Plan) slotMove() Job {
 	}
 	rows += p.Load.events()
 	move := Step{"likectl slots move, half of a database", rows / float64(p.of(postgres).Machines) * jobSeconds(SlotMove, 3)}
+	move.Seconds += p.readByKey() // half of the likes are copied, and then compared
 	p.noteIfLogExpires("A move of half a database", move, "Move fewer slots at a time.")
 	return newJob("slot move", move)
 }
@@ -130,7 +135,11 @@ func (p *Plan) slotMove() Job {
 func (p *Plan) nextTier() Job {
 	edges := p.Load.Edges / float64(min(p.of(api).Machines, migrationWorkers))
 	if p.Tier < 4 {
-		return newJob("next tier", Step{fmt.Sprint("likectl migrate to tier ", p.Tier+1), edges * jobSeconds(Migration, p.Tier)})
+		seconds := edges*jobSeconds(Migration, p.Tier) + p.recountReads()
+		if p.Tier == 3 {
+			seconds += copyPasses * p.readByKey()
+		}
+		return newJob("next tier", Step{fmt.Sprint("likectl migrate to tier ", p.Tier+1), seconds})
 	}
 	// Filling a region writes to a log and to Cassandra and then compares, as the move from tier 3 does.
 	fill := Step{"likectl migrate, filling a new region", edges * jobSeconds(Migration, 3)}
@@ -152,8 +161,10 @@ func jobBasis() (measured, assumed []string) {
 			micros(Migration, 1), micros(Migration, 2), micros(Migration, 3), micros(Recount, 4)),
 	}
 	assumed = []string{
-		fmt.Sprintf("A command takes as long as its CPU time in all processes together, with --max-rate raised, and waits for no disk or local network. Up to %d instances share a migration.",
+		fmt.Sprintf("A command takes as long as its CPU time in all processes together, with --max-rate raised, plus its disk reads. Up to %d instances share a migration.",
 			migrationWorkers),
+		fmt.Sprintf("Up to tier 3, a job reads the likes that are not in memory at %.0f MB/s in sequence, or at %d a second by key, on each database. A covering index is not counted.",
+			diskBytes/1e6, diskReads),
 		fmt.Sprintf("From tier 3 on, a backup is a snapshot of each database, which all machines copy at once at %.0f MB/s. At a recovery it is a day old, and the log is applied at the peak rate.",
 			snapshotRate/1e6),
 		"A recount reads as many likes as log records. Filling a region costs as much as the move to tier 4, plus its round trips.",

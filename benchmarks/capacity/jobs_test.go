@@ -37,7 +37,7 @@ func TestJobsGrowWithTheirOwnWork(t *testing.T) {
 	}
 	load := func(likes, edges float64) Load { return Load{Likes: likes, Edges: edges, Regions: 1} }
 	for _, job := range []string{"backup", "recovery", "next tier"} {
-		require.InDelta(t, 10, growth(1, job, load(100, 1e8), load(100, 1e9)), 0.1, job)
+		require.InDelta(t, 2, growth(1, job, load(100, 1e9), load(100, 2e9)), 0.02, job)
 	}
 	require.InDelta(t, 10, growth(3, "backup to a file", load(100, 1e11), load(100, 1e12)), 0.1)
 	for _, job := range []string{"backup", "slot move"} {
@@ -45,6 +45,15 @@ func TestJobsGrowWithTheirOwnWork(t *testing.T) {
 	}
 	require.Greater(t, growth(4, "recovery", load(1e4, 1e8), load(1e5, 1e8)), 2.0, "more of the log is missing")
 	require.Less(t, growth(3, "next tier", load(1000, 1e10), load(2e5, 1e10)), 0.5, "more instances share it")
+}
+
+func TestCopiesWaitForTheDisk(t *testing.T) {
+	const edges = 1e9
+	p := Size(3, Load{Likes: 100, Edges: edges, Regions: 1}, machine, nil)
+	onePass := 0.8 * edges / float64(p.of(postgres).Machines) / diskReads
+	require.Greater(t, secondsOf(t, p, "slot move"), onePass)
+	require.Greater(t, secondsOf(t, p, "next tier"), 3*onePass)
+	require.Less(t, secondsOf(t, p, "backup to a file"), onePass/10)
 }
 
 func TestAPlanWarnsOfAJobThatOutlastsTheLog(t *testing.T) {
