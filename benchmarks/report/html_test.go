@@ -125,3 +125,17 @@ func TestSubstitutesHaveNoWinner(t *testing.T) {
 	require.Contains(t, page, "<h2>2 services hold from 1,000 to 4,000 requests/s</h2>")
 	require.Contains(t, page, "substitutes show no tier")
 }
+
+func TestABusyMachineIsNamed(t *testing.T) {
+	for seconds, warns := range map[float64]bool{2: true, 9: false} {
+		runs := search(3, 1000)
+		for i := range runs {
+			runs[i].Busy = 1
+			runs[i].Seconds = 10
+			runs[i].Machine.CPUs = 2
+			runs[i].Processes = []result.Process{{Name: "likectl", CPU: seconds}, {Name: "generator", CPU: seconds}}
+		}
+		text := Tiers([]Entry{{Name: "Tier 3", Search: result.Search{Runs: runs}}})
+		require.Equal(t, warns, strings.Contains(text, "the machine was busy"), text)
+	}
+}

@@ -149,9 +149,28 @@ func Tiers(entries []Entry) string {
 		for _, warning := range e.Warnings() {
 			facts = append(facts, result.Fact{Label: "Warning", Text: e.Name + ": " + warning})
 		}
+		if share := othersShare(e.Runs); share > busyShare {
+			text := fmt.Sprintf("%s: the machine was busy, and other programs took %.0f %% of its CPU; stop them, and measure again", e.Name, 100*share)
+			facts = append(facts, result.Fact{Label: "Warning", Text: text})
+		}
 	}
 	if slices.ContainsFunc(entries, func(e Entry) bool { return knee(e) == 0 }) {
 		facts = append(facts, result.Fact{Label: "Warning", Text: "a tier held no rate; stop other work on this machine, or raise --duration"})
 	}
 	return result.Summary(ranking(entries), figures(entries, "Gave way", Entry.shortOutcome), append(facts, realSpeedNote))
+}
+
+// busyShare is the share of the machine from which other programs spoil a measurement.
+const busyShare = 0.25
+
+// othersShare returns the mean share of the machine's CPU that went to neither the server nor the generator.
+func othersShare(runs []result.Run) (share float64) {
+	for _, r := range runs {
+		others := r.Busy
+		for _, p := range r.Processes {
+			others -= p.CPU / r.Seconds / float64(r.Machine.CPUs)
+		}
+		share += others / float64(len(runs))
+	}
+	return share
 }

@@ -173,6 +173,9 @@ type fetchPartition struct {
 // ApiKey implements [protocol.Message].
 func (*fetchResponse) ApiKey() protocol.ApiKey { return protocol.Fetch }
 
+// errLeftOut means that other partitions have filled the response. Kafka itself then sends an empty part.
+var errLeftOut = errors.New("the response has left the partition out")
+
 // of extracts one partition from the response.
 func (r *fetchResponse) of(partition int) fetched {
 	if r.ErrorCode != 0 {
@@ -183,6 +186,8 @@ func (r *fetchResponse) of(partition int) fetched {
 	}
 	all := r.Topics[0].Partitions
 	switch i := slices.IndexFunc(all, func(p fetchPartition) bool { return int(p.Partition) == partition }); {
+	case i < 0 && len(all) > 0:
+		return fetched{err: errLeftOut}
 	case i < 0:
 		return fetched{err: errResponseMismatch}
 	case all[i].ErrorCode != 0:

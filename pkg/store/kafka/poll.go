@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -44,12 +45,16 @@ func newPolls(ctx context.Context, fetch func(context.Context, []position) []fet
 
 // poll joins a fetch that is shared with other readers, and waits for the result for the given position.
 func (l *Log) poll(ctx context.Context, from position) fetched {
-	p, seat := l.polls.join((*l.leaders.Load())[from.partition], from)
-	select {
-	case <-p.done:
-		return p.answers[seat]
-	case <-ctx.Done():
-		return fetched{err: ctx.Err()}
+	for {
+		p, seat := l.polls.join((*l.leaders.Load())[from.partition], from)
+		select {
+		case <-p.done:
+		case <-ctx.Done():
+			return fetched{err: ctx.Err()}
+		}
+		if !errors.Is(p.answers[seat].err, errLeftOut) {
+			return p.answers[seat]
+		}
 	}
 }
 

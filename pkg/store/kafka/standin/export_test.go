@@ -1,5 +1,7 @@
 package standin
 
+import "context"
+
 // Limits exported for tests.
 const (
 	KeepBytes    = keepBytes
@@ -7,4 +9,4 @@ const (
 )
 
 // Sweep runs the periodic retention check now.
-func (b *Broker) Sweep() { b.kafka.ApplyRetention() }
+func (b *Broker) Sweep() { b.sweep(context.Background()) }

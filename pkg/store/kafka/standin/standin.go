@@ -10,13 +10,17 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"likectl/pkg/clock"
 )
 
 // Broker is an in-process substitute for Kafka. It listens on a local port.
 type Broker struct {
-	kafka *kfake.Cluster
-	stop  context.CancelFunc
-	swept sync.WaitGroup
+	kafka  *kfake.Cluster
+	dir    string
+	steady clock.Steady
+	stop   context.CancelFunc
+	swept  sync.WaitGroup
 }
 
 const (
@@ -34,15 +38,22 @@ const (
 func Start(ctx context.Context, dir string) (*Broker, error) {
 	options := []kfake.Opt{kfake.NumBrokers(1), kfake.BrokerConfigs(map[string]string{
 		"log.retention.bytes": strconv.Itoa(keepBytes), "log.segment.bytes": strconv.Itoa(segmentBytes),
+		"log.cleaner.backoff.ms": "1000000000000", // only sweep deletes
 	})}
 	if dir != "" {
+		if err := prepare(dir); err != nil {
+			return nil, err
+		}
 		options = append(options, kfake.DataDir(dir))
 	}
 	cluster, err := kfake.NewCluster(options...)
 	if err != nil {
 		return nil, fmt.Errorf("start the stand-in for kafka: %w", err)
 	}
-	b := &Broker{kafka: cluster}
+	b := &Broker{kafka: cluster, dir: dir}
+	if dir != "" {
+		_ = b.doubtsClock(ctx) // even a short run leaves a reading for the next
+	}
 	ctx, b.stop = context.WithCancel(context.WithoutCancel(ctx))
 	b.swept.Go(func() {
 		ticker := time.NewTicker(sweepEvery)
@@ -52,11 +63,23 @@ func Start(ctx context.Context, dir string) (*Broker, error) {
 			case <-ctx.Done():
 				return
 			case <-ticker.C:
-				b.kafka.ApplyRetention()
+				b.sweep(ctx)
 			}
 		}
 	})
 	return b, nil
+}
+
+func prepare(dir string) error {
+	if err := Check(dir); err != nil {
+		return err
+	}
+	for _, p := range partitionsIn(dir) {
+		if err := p.keepOffset(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Addr returns the address on which the broker listens.

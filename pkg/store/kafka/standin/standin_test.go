@@ -2,11 +2,13 @@ package standin_test
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -181,4 +183,73 @@ func child(dir string) {
 		die(parts[0].Err)
 		fmt.Println(n)
 	}
+}
+
+func appendAged(t *testing.T, l store.Log, partition int, age time.Duration, size int) int64 {
+	t.Helper()
+	value := make([]byte, size)
+	_, _ = rand.Read(value)
+	parts := []store.Part{{Partition: partition, Records: []store.Record{{Time: time.Now().Add(-age), Key: []byte("k"), Value: value}}}}
+	l.Append(t.Context(), parts)
+	require.NoError(t, parts[0].Err)
+	return parts[0].First
+}
+
+const year = 365 * 24 * time.Hour
+
+func TestAnExpiredPartitionKeepsItsOffset(t *testing.T) {
+	dir := t.TempDir()
+	for round := range int64(4) {
+		start(t, dir).Close()
+		b := start(t, dir)
+		l := open(t, b.Addr())
+		require.Equal(t, round, appendAged(t, l, 1, year, 1))
+		require.Len(t, values(t, l, 1), 1)
+		b.Sweep()
+		require.Empty(t, values(t, l, 1))
+		if round%2 == 1 { // go on with the files that a kill would leave
+			killed := t.TempDir()
+			require.NoError(t, os.CopyFS(killed, os.DirFS(dir)))
+			dir = killed
+		}
+		require.NoError(t, l.Close())
+		b.Close()
+	}
+}
+
+func TestAJumpOfTheClockExpiresNothing(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "clock"), fmt.Appendf(nil, `{"last":%d}`, time.Now().Add(-year).Unix()), 0o600))
+	b := start(t, dir)
+	defer b.Close()
+	l := open(t, b.Addr())
+	defer func() { require.NoError(t, l.Close()) }()
+	appendAged(t, l, 1, year, 1)
+	b.Sweep()
+	require.Len(t, values(t, l, 1), 1)
+}
+
+func TestAFullResponseFailsNoReader(t *testing.T) {
+	b := start(t, "")
+	defer b.Close()
+	c := config(b.Addr())
+	c.MaxFetch = 64 << 10
+	l, err := kafka.Open(t.Context(), c)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, l.Close()) }()
+	var readers []store.LogReader
+	for partition := range c.Partitions {
+		r, err := l.Read(t.Context(), partition, 0)
+		require.NoError(t, err)
+		readers = append(readers, r)
+		appendAged(t, l, partition, 0, c.MaxFetch)
+	}
+	results := make(chan string)
+	for _, r := range readers {
+		go func() {
+			records, _, err := r.Next(t.Context())
+			results <- fmt.Sprint(len(records), err, r.Close())
+		}()
+	}
+	require.Equal(t, slices.Repeat([]string{"1 <nil> <nil>"}, 4), []string{<-results, <-results, <-results, <-results})
 }

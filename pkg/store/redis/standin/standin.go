@@ -31,12 +31,15 @@ func Start(ctx context.Context) (*Server, error) {
 	if err := s.redis.StartAddr("127.0.0.1:0"); err != nil {
 		return nil, fmt.Errorf("start the stand-in for redis: %w", err)
 	}
-	// The cache needs a replication id from INFO.
 	s.redis.Server().SetPreHook(func(peer *server.Peer, command string, _ ...string) bool {
-		if command != "INFO" {
+		switch command {
+		case "INFO": // the cache needs a replication id
+			peer.WriteBulk(info)
+		case "CLUSTER": // on a cluster, scripts would get one key at a time
+			peer.WriteError("ERR This instance has cluster support disabled")
+		default:
 			return false
 		}
-		peer.WriteBulk(info)
 		return true
 	})
 	ctx, s.stop = context.WithCancel(context.WithoutCancel(ctx))

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	driver "github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
@@ -39,4 +40,13 @@ func TestItHoldsCells(t *testing.T) {
 		cells.Get(t.Context(), keys, got)
 		return !got[0].Present
 	}, time.Minute, 50*time.Millisecond, "it expires")
+}
+
+func TestItIsNoCluster(t *testing.T) {
+	s, err := standin.Start(t.Context())
+	require.NoError(t, err)
+	defer s.Close()
+	client := driver.NewClient(&driver.Options{Addr: s.Addr(), ReadTimeout: time.Minute})
+	defer func() { require.NoError(t, client.Close()) }()
+	require.ErrorContains(t, client.ClusterSlots(t.Context()).Err(), "cluster support disabled")
 }
