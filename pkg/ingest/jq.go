@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -94,4 +95,32 @@ func isComposite(value any) bool {
 	default:
 		return false
 	}
+}
+
+// findCounts looks for an object with a count under each id, or with a list of pairs of an id and a count. The result is a
+// filter that yields such pairs.
+func findCounts(text []byte) (filter string, found bool) {
+	var members map[string]any
+	if err := json.Unmarshal(text, &members); err != nil {
+		return "", false
+	}
+	byID := len(members) > 0
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		list, _ := members[name].([]any)
+		if len(list) > 0 && isIDAndCount(list[0]) {
+			return fmt.Sprintf(".%q[]", name), true
+		}
+		byID = byID && isCount(members[name])
+	}
+	return "to_entries[] | [.key, .value]", byID
+}
+
+func isIDAndCount(value any) bool {
+	pair, _ := value.([]any)
+	return len(pair) == 2 && !isComposite(pair[0]) && isCount(pair[1])
+}
+
+func isCount(value any) bool {
+	_, err := strconv.ParseFloat(fmt.Sprint(value), 64)
+	return err == nil
 }

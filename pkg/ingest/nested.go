@@ -88,6 +88,10 @@ func (t *jsonTable) explainMissing(err error) error {
 		return fmt.Errorf("it has a list of ids under each key; if the keys are items, make one row of each liker with %s; "+
 			"if they are users, swap the two names in that command", t.jq(prefix+t.schema.rowPerLiker()))
 	}
+	if entries, found := findCounts(t.text); found && t.schema.tally {
+		row := fmt.Sprintf("{%q: .[0], %q: .[1]}", t.schema.column(itemID), t.schema.column(count))
+		return fmt.Errorf("%w; if it has pairs of an id and a count instead, make one row of each with %s", err, t.jq(entries+" | "+row))
+	}
 	first := map[field]string{} // for each id field, the key of the first inner object that has it
 	for _, name := range t.names {
 		path := strings.Split(name, ".")
