@@ -35,6 +35,8 @@ system_packages() {
   local missing=()
   command -v gcc >/dev/null || missing+=(gcc libc6-dev)
   command -v strace >/dev/null || missing+=(strace)
+  command -v sqlite3 >/dev/null || missing+=(sqlite3)
+  command -v jq >/dev/null || missing+=(jq)
   command -v xz >/dev/null || missing+=(xz-utils)
   command -v curl >/dev/null || missing+=(curl ca-certificates)
   [ ${#missing[@]} = 0 ] || testcontainers/images/apt.sh "${missing[@]}"

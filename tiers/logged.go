@@ -221,12 +221,17 @@ func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks lo
 	hooks = t.withJobLogs(ctx, hooks)
 	host, _ := os.Hostname() // the host name is only for display
 	t.member = fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:6])
+	countedBefore, err := t.countedBefore(ctx)
+	if err != nil {
+		return err
+	}
 	a, err := logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // the aggregator runs until Close
-		Member:     t.member,
-		Life:       cfg.Aggregate.Life,
-		Lanes:      cfg.Aggregate.Lanes,
-		MaxEvents:  cfg.Aggregate.MaxEvents,
-		Remembered: cfg.Events.Retention,
+		Member:        t.member,
+		Life:          cfg.Aggregate.Life,
+		Lanes:         cfg.Aggregate.Lanes,
+		MaxEvents:     cfg.Aggregate.MaxEvents,
+		Remembered:    cfg.Events.Retention,
+		CountedBefore: countedBefore,
 	}, t.withLogging(hooks))
 	if err != nil {
 		return err

@@ -43,7 +43,8 @@ func (s *stack) sharedLimits() (*limit.Shared, error) {
 		return nil, nil //nolint:nilnil // a nil *Shared is valid: its limiters keep their state in memory
 	}
 	c, inRedis := limit.DefaultShared(), limits.Default(s.Tier.Secret) // the secret is used to hash user ids and addresses
-	c.Timeout, inRedis.Timeout = s.cfg.Redis.Timeout, s.cfg.Redis.Timeout
+	c.Timeout = s.Tier.Config.Redis.Timeout
+	inRedis.Timeout = c.Timeout
 	inRedis.Send = s.Tier.Stores.Cache.Send
 	c.Decided, c.Failed, c.Log = s.metrics.LimitDecided, s.metrics.LimitFailed, s.log
 	store, err := limits.Start(s.Tier.Stores.Cache.Client(), inRedis)

@@ -72,16 +72,20 @@ func (s *Startup) Complete() (err error) {
 	if err := CheckStores(s.cmd, s.Config); err != nil {
 		return usage.Mark(s.withEmbeddedCommand(err))
 	}
+	if s.Config.File() == "" {
+		s.Config = s.Config.KeepingRules()
+	}
 	if !s.Config.Embedded && s.Config.StoreWarning() != "" { // the folder's store is probably not the intended one
 		return nil
 	}
 	folder := installation.ReadFolder(s.cmd.Context(), s.Config)
 	s.Config, s.FromFolder = folder.ForServer(s.Explained)
-	if len(s.FromFolder) == 0 && !s.Implied {
+	if len(s.FromFolder) == 0 && !s.Config.KeepsRules() {
 		return nil
 	}
 	own := s.Config
 	s.Config, err = folder.KeepRules(own)
+	s.Config = s.Config.WithKeysOf(own, s.Sets)
 	if len(own.Lacks(s.Config)) > 0 {
 		s.FromFolder = append(s.FromFolder, "rules")
 	}
@@ -142,7 +146,7 @@ func (s *Startup) ExplainRefusal(ctx context.Context, err error) error {
 	}
 	tier := cmp.Or(folder.Tier, 1)
 	words := fmt.Sprintf("serve --tier %d", tier)
-	if !s.Implied { // --tier alone keeps the folder's rules
+	if !s.Implied {
 		words += " --embedded"
 	}
 	serve := cli.CommandLine(words, cli.FlagsExcept(s.cmd, "tier", "embedded"))

@@ -37,6 +37,7 @@ type Stores struct {
 	BindTopic     func(context.Context) (int, error)
 	RestoreTarget func(context.Context) (backup.Target, error)
 	RecordRules   func(context.Context, ids.Text, profile.Counters, profile.Policy) error
+	ClaimFolder   func(context.Context) error
 	Close         func(context.Context) error
 }
 
@@ -48,7 +49,8 @@ func OpenStores(ctx context.Context, cfg config.Config, o installation.Options) 
 	}
 	return &Stores{
 		Config: t.Config, Name: t.Backend, Embedded: t.Side.Embedded, IDs: t.Codec,
-		Types: t.Types, WithLog: t.WithLog, BindTopic: t.BindTopic, RestoreTarget: t.RestoreTarget, RecordRules: t.RecordRules, Close: t.Close,
+		Types: t.Types, WithLog: t.WithLog, BindTopic: t.BindTopic, RestoreTarget: t.RestoreTarget, RecordRules: t.RecordRules,
+		ClaimFolder: t.ClaimFolder, Close: t.Close,
 	}, nil
 }
 
@@ -138,6 +140,7 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 	report := doctor.Run(ctx, checked, instances)
 	report.Findings = append(report.Findings, rules...)
 	report.Findings = append(report.Findings, installation.DiagnoseIDs(ctx, cfg)...)
+	report.Findings = append(report.Findings, installation.DiagnoseRestrictions(ctx, cfg)...)
 	report.Findings = append(report.Findings, installation.DiagnoseSpools(ctx, cfg)...)
 	report.Findings = append(report.Findings, installation.DiagnoseTopics(ctx, cfg)...)
 	report.CheckLikers(served)
@@ -146,6 +149,12 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 		report.Findings = append(report.Findings, doctor.Finding{
 			Check: "redis owner", State: doctor.Warn, Found: err.Error(), Means: "reads go to the database; nothing is lost",
 			Do: "check redis.addrs and redis.filter_addrs",
+		})
+	}
+	report.Findings = append(report.Findings, diagnoseSubstitutes(served)...)
+	if err := installation.LostFiles(ctx, cfg); err != nil {
+		report.Findings = append(report.Findings, doctor.Finding{
+			Check: "files", State: doctor.Fail, Found: err.Error(), Means: "likes may be lost", Do: "copy the folder, and then do as the message says",
 		})
 	}
 	if err := installation.FolderRefusal(cfg); err != nil {

@@ -1,10 +1,12 @@
 package app
 
 import (
+	"fmt"
 	"strings"
 
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
+	"likectl/pkg/doctor"
 )
 
 // substitutes names the servers that a tier needs, and that this process replaces.
@@ -41,4 +43,18 @@ func architecture(t *installation.Tier) string {
 		last := len(names) - 1
 		return database + ", with substitutes for " + strings.Join(names[:last], ", ") + " and " + names[last]
 	}
+}
+
+func diagnoseSubstitutes(cfg config.Config) []doctor.Finding {
+	names := substitutes(cfg)
+	if len(names) == 0 {
+		return nil
+	}
+	return []doctor.Finding{{
+		Check: "substitutes",
+		State: doctor.Warn,
+		Found: fmt.Sprintf("tier %d runs without a real %s", cfg.Tier, strings.Join(names, " or ")),
+		Means: "substitutes are for trials: they are slower than tier 1, and that of Kafka can lose likes in a power failure",
+		Do:    "for production, run `likectl migrate --to 1 --execute`, or move to real servers",
+	}}
 }

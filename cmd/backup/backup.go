@@ -79,7 +79,7 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 		case o.dryRun && o.keep == 0:
 			return cli.Usagef("--dry-run needs --keep: likectl backup --dir backups --keep 7d --dry-run")
 		case o.dryRun:
-			return listExpired(cmd.OutOrStdout(), o)
+			return listExpired(cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 		case o.dir != "":
 			return runDated(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 		case o.path == "":
@@ -89,12 +89,13 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 		case o.path == "-" && progress.IsTerminal(cmd.OutOrStdout()):
 			return cli.Usagef("a backup is not text and standard output is a terminal; name a file")
 		}
-		return run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
+		_, err = run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
+		return err
 	}
 	return cmd
 }
 
-func run(ctx context.Context, out, errOut io.Writer, o options) error {
+func run(ctx context.Context, out, errOut io.Writer, o options) (backup.Summary, error) {
 	began := time.Now()
 	sum, from, err := save(ctx, out, errOut, o)
 	if err == nil {
@@ -106,16 +107,16 @@ func run(ctx context.Context, out, errOut io.Writer, o options) error {
 	}
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s", left))
+		return sum, cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s", left))
 	case errors.Is(err, backup.ErrBadFile) || errors.Is(err, io.ErrUnexpectedEOF):
-		return fmt.Errorf("%s: the server stopped sending it (%w); run the command again", left, err)
+		return sum, fmt.Errorf("%s: the server stopped sending it (%w); run the command again", left, err)
 	case err != nil:
-		return fmt.Errorf("%s: %w", left, err)
+		return sum, fmt.Errorf("%s: %w", left, err)
 	case o.output == cli.JSON:
-		return json.NewEncoder(out).Encode(o.result(sum, from))
+		return sum, json.NewEncoder(out).Encode(o.result(sum, from))
 	}
 	_, err = fmt.Fprintf(out, "backed up to %s from %s in %.1f s: %v\n", o.path, from, time.Since(began).Seconds(), sum)
-	return err
+	return sum, err
 }
 
 // result is the summary in JSON. Replica names the source if --replica is given.

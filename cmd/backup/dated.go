@@ -9,11 +9,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"likectl/cmd/cli"
 	"likectl/migrate/backup"
 	"likectl/pkg/config"
+	"likectl/pkg/identity"
 )
 
 // runDated adds a backup to a folder. It deletes old ones only afterwards, so that failures never empty the folder.
@@ -23,11 +25,16 @@ func runDated(ctx context.Context, out, errOut io.Writer, o options) error {
 	}
 	began := time.Now().Truncate(time.Second)
 	o.path = filepath.Join(o.dir, backup.DatedName(began))
-	if err := run(ctx, out, errOut, o); err != nil || o.keep == 0 {
+	sum, err := run(ctx, out, errOut, o)
+	if o.keep == 0 {
 		return err
 	}
-	expired, err := backup.DatedBefore(o.dir, began.Add(-o.keep))
-	for _, path := range expired {
+	if err != nil {
+		return withAdviceOnSpace(err, o)
+	}
+	found, err := backup.FindExpired(o.dir, sum.Header.Store(), began, o.keep)
+	warnOfSpared(errOut, found)
+	for _, path := range found.Expired {
 		if failure := os.Remove(path); failure != nil {
 			err = errors.Join(err, failure)
 			continue
@@ -49,11 +56,42 @@ func warnOfRetention(w io.Writer, keep time.Duration, h backup.Header) {
 	}
 }
 
-func listExpired(out io.Writer, o options) error {
-	expired, err := backup.DatedBefore(o.dir, time.Now().Add(-o.keep))
+func warnOfSpared(w io.Writer, found backup.Expiry) {
+	warn := func(paths []string, why string) {
+		for _, path := range paths {
+			_, _ = fmt.Fprintf(w, "warning: %s is kept, because %s\n", path, why)
+		}
+	}
+	warn(found.LastOfOthers, "it is the last backup of another store; restore it if that store was lost, and otherwise delete it")
+	warn(found.BeforeJump, "the clock may have jumped since then; if the date is right, a backup in three days deletes it")
+	warn(found.Future, "it is dated in the future; check the clock, and delete the file in time, since it keeps erased users")
+}
+
+// predictExpired opens no store, and goes by the one that the data folder has served.
+func predictExpired(o options) (backup.Expiry, error) {
+	last, _ := identity.LastServed(o.Config.Data) // without a record, the newest backup decides
+	return backup.FindExpired(o.dir, last.ID, time.Now(), o.keep)
+}
+
+func withAdviceOnSpace(failure error, o options) error {
+	if !errors.Is(failure, syscall.ENOSPC) {
+		return failure
+	}
+	found, _ := predictExpired(o)
+	if len(found.Expired) == 0 {
+		return failure
+	}
+	return fmt.Errorf("%w; expired backups are deleted only after a new one; to make room, list them with --dry-run, "+
+		"and delete all but your newest backup", failure)
+}
+
+func listExpired(out, errOut io.Writer, o options) error {
+	found, err := predictExpired(o)
 	if err != nil {
 		return err
 	}
+	warnOfSpared(errOut, found)
+	expired := found.Expired
 	if o.output == cli.JSON {
 		return json.NewEncoder(out).Encode(map[string][]string{"would_delete": append([]string{}, expired...)})
 	}

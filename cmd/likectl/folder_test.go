@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -88,13 +89,43 @@ func TestAPlainStartKeepsTheFoldersRules(t *testing.T) {
 	t.Parallel()
 	s := newService(t, 5)
 	s.fillFolder("unapplied")
-	s.server = s.bareCommand("serve", "--listen", s.api, "--admin-listen", s.admin)
-	banner := new(logtest.Buffer)
-	s.server.Stderr = banner
-	require.NoError(t, s.server.Start())
+	s.startWithoutFile()
 	s.requireWhole()
-	s.awaitLog(banner, "from the data folder: tier, kinds of ids, rules")
-	require.NotContains(t, banner.String(), "lifts restrictions")
+	s.awaitLog(s.log, "from the data folder: tier, kinds of ids, rules")
+	require.NotContains(t, s.log.String(), "lifts restrictions")
+}
+
+func TestOnlyAVariableLiftsARuleWithoutAFile(t *testing.T) {
+	t.Parallel()
+	s := newService(t, 1)
+	s.writeFile("walk.yaml", "embedded: true\nlikers: {service: [saves]}\nitems: {registered: true}\nchanges: {enabled: true}")
+	s.start()
+	s.until("200 OK", "PUT", "/v1/items", `{"item_type":"post","item_id":"1"}`)
+	const unregistered = "/v1/count?item_type=post&item_id=2&user_id=7"
+	const savers = "/v1/likers?item_type=post&item_id=1&counter=saves&user_id=7"
+
+	s.startWithoutFile()
+	s.answers(`"hidden":true`, "GET", savers, "")
+	s.answers("404", "GET", unregistered, "")
+	s.answers("200 OK", "GET", "/v1/changes", "")
+	s.awaitLog(s.log, "from the data folder: rules")
+
+	s.startWithoutFile("LIKECTL_ITEMS_REGISTERED=false")
+	s.answers(`"hidden":true`, "GET", savers, "")
+	s.answers("200 OK", "GET", unregistered, "")
+
+	s.startWithoutFile("LIKECTL_LIKERS_SERVICE=[]")
+	require.NotContains(t, s.request(t, "GET", savers, ""), `"hidden":true`)
+}
+
+func (s *service) startWithoutFile(env ...string) {
+	s.stop(os.Interrupt)
+	s.server = s.bareCommand("serve", "--listen", s.api, "--admin-listen", s.admin)
+	s.server.Env = append(s.server.Env, env...)
+	s.log = new(logtest.Buffer)
+	s.server.Stderr = io.MultiWriter(s.t.Output(), s.log)
+	require.NoError(s.t, s.server.Start())
+	s.until(`"mode":1,`, "GET", "/readyz", "")
 }
 
 func TestAServiceWithoutAFileLeavesSQLite(t *testing.T) {

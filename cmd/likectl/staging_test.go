@@ -93,12 +93,15 @@ func (s *service) doctor() string {
 func TestACopyDoesNotFollowItsOriginalsFile(t *testing.T) {
 	t.Parallel()
 	o := migrated(t, "", "run")
-	staging, _ := o.dump()
+	staging, copied := o.dump()
 	staging.run("retract", "--user", "ann")
 	o.requireUnchanged()
 	require.NotContains(t, staging.run("export"), "ann")
 	require.Contains(t, staging.refusesToServe(), "names another database")
 	require.Contains(t, staging.doctor(), "names another database")
+	byVariable := staging.program("LIKECTL_POSTGRES_DSN=" + copied)
+	refusal := byVariable.Expect(t, 2, "serve", "-c", "walk.yaml", "--adopt-secret", "--listen", staging.takenAddress(), "--admin-listen", staging.admin)
+	require.Contains(t, refusal, "names another database", "the variable also overrides the recorded file")
 
 	pooled := containers.StartPgBouncer(t, o.pg.Addr(), 10).Through(t, o.dsn)
 	o.tier = 1

@@ -141,7 +141,7 @@ func cleanUp(closed, kept migrate.Side) string {
 	case closed.Embedded && kept.Embedded:
 		return ""
 	case closed.Embedded:
-		return "SQLite keeps its data, which erasures no longer reach. Delete likes.db, likes.db-wal and likes.db-shm after the next restart."
+		return "SQLite keeps its data, which erasures no longer reach. Delete likes.db, likes.db-wal, likes.db-shm and kafka/ after the next restart."
 	case kept.Embedded:
 		return "Postgres keeps its data, which erasures no longer reach. Drop that database."
 	case len(removed) > 0:

@@ -212,5 +212,5 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	case err != nil:
 		return "", fmt.Errorf("%w; %s %s", err, tier.Name, left)
 	}
-	return tier.Name, nil
+	return tier.Name, tier.ClaimFolder(ctx)
 }

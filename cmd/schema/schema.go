@@ -19,6 +19,7 @@ import (
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
+	"likectl/pkg/identity"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlite"
@@ -102,12 +103,20 @@ func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 		indexes, err = indexByTime(ctx, cfg)
 		return append(done, indexes...), err
 	}
-	dir, err := datadir.Open(cfg.Data)
+	dir, err := openFolder(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = dir.Close() }()
 	return sqlite.SchemaUp(ctx, dir.Database())
+}
+
+func openFolder(ctx context.Context, cfg config.Config) (*datadir.Dir, error) {
+	if err := installation.CheckOwnFile(ctx, cfg); err != nil {
+		return nil, err
+	}
+	identity.WarnOfLostSecret(cfg.Data, installation.Quiet())
+	return datadir.Open(cfg.Data)
 }
 
 // listedAs returns a function that reports the building of an index as a migration.
@@ -138,7 +147,7 @@ func Status(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 		}
 		return withKeyspace(ctx, cfg, all, false)
 	}
-	dir, err := datadir.Open(cfg.Data)
+	dir, err := openFolder(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}

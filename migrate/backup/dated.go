@@ -21,11 +21,15 @@ func DatedBefore(folder string, limit time.Time) (paths []string, _ error) {
 		return nil, err
 	}
 	for _, entry := range entries {
-		name, _, _ := strings.Cut(entry.Name(), ".partial-")
-		began, err := time.Parse(datedLayout, name)
+		began, err := dateOf(entry.Name())
 		if err == nil && began.Before(limit) {
 			paths = append(paths, filepath.Join(folder, entry.Name()))
 		}
 	}
 	return paths, nil
+}
+
+func dateOf(name string) (time.Time, error) {
+	name, _, _ = strings.Cut(name, ".partial-")
+	return time.Parse(datedLayout, name)
 }

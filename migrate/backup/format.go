@@ -179,6 +179,7 @@ func bad(format string, args ...any) error {
 
 // decoder reads a file.
 type decoder struct {
+	zip     *zstd.Decoder
 	in      *errorTrackingReader
 	lines   *bufio.Reader
 	sum     hash.Hash
@@ -203,13 +204,11 @@ func (w *errorTrackingReader) Read(p []byte) (int, error) {
 // decode reads a whole file and passes its rows to f, up to a page at a time. The checksum comes last, so the
 // rows can be trusted only if decode returns no error.
 func decode(r io.Reader, progress *Progress, f func(*tables.Table, []tables.Row) error) (Summary, error) {
-	d := &decoder{in: &errorTrackingReader{Reader: r}, sum: sha256.New(), summary: Summary{justErased: map[store.UserHash]bool{}}}
-	zip, err := zstd.NewReader(d.in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
+	d, err := openDecoder(r)
 	if err != nil {
 		return Summary{}, err
 	}
-	defer zip.Close()
-	d.lines = bufio.NewReaderSize(zip, maxLine)
+	defer d.zip.Close()
 	if err := d.header(); err != nil {
 		return Summary{}, err
 	}
@@ -247,6 +246,13 @@ func (d *decoder) next() ([]byte, error) {
 	default:
 		return nil, bad("it is damaged near line %d: %v", d.number, err)
 	}
+}
+
+func openDecoder(r io.Reader) (d *decoder, err error) {
+	d = &decoder{in: &errorTrackingReader{Reader: r}, sum: sha256.New(), summary: Summary{justErased: map[store.UserHash]bool{}}}
+	d.zip, err = zstd.NewReader(d.in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
+	d.lines = bufio.NewReaderSize(d.zip, maxLine)
+	return d, err
 }
 
 func (d *decoder) header() error {

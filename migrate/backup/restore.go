@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -35,6 +36,8 @@ type Target struct {
 	Registers store.Registers
 	// Reset, if set, drops the change feed and the top lists that the empty store may have.
 	Reset func(context.Context) error
+	// LogOwner is the identity of a lost store whose log is still in the data folder, and will be applied again.
+	LogOwner string
 }
 
 // unfinished returns the message that is stored under [tables.Closed] during a restore, to keep the store out of service.
@@ -58,6 +61,9 @@ func (t Target) Accepts(ctx context.Context, s Summary) (resumes bool, err error
 		return false, likes.Errorf(likes.ErrInvalid, "this is another backup: %s; or restore into a new store", note)
 	case note != "":
 		return false, likes.Errorf(likes.ErrInvalid, "%s", note)
+	case t.LogOwner != "" && t.LogOwner != s.Header.Store():
+		return false, likes.Errorf(likes.ErrInvalid, "the data folder's kafka/ has the likes of store %s, and this is a backup of store %s; "+
+			"restore into a new folder with --data", t.LogOwner, s.Header.Store())
 	}
 	const advice = "a backup is restored only into a new data folder, or new databases and from tier 4 on a new keyspace"
 	for n, db := range t.Databases {
@@ -148,6 +154,11 @@ func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress
 func (t Target) begin(ctx context.Context, s Summary, key userhash.Key) error {
 	if err := t.Databases[0].SetNote(ctx, tables.Closed, unfinished(s)); err != nil {
 		return err
+	}
+	if t.LogOwner != "" {
+		if err := t.Databases[0].SetNote(ctx, tables.RestoredBesideLog, s.Header.CreatedAt.Format(time.RFC3339Nano)); err != nil {
+			return err
+		}
 	}
 	if t.Reset != nil {
 		if err := t.Reset(ctx); err != nil {

@@ -70,5 +70,6 @@ func (t *Tier) settledSlots(ctx context.Context) (shard.Map, error) {
 // RestoreTarget returns the stores to restore a backup into. It fails if an instance is running on them.
 func (t *Tier) RestoreTarget(ctx context.Context) (backup.Target, error) {
 	target := backup.Target{Databases: t.Tables(), Registers: t.Stores.Registers, Slots: t.Stores.Slots, ItemTypes: t.Stores.All, Apply: t.Service.Apply, Reset: t.derived.InDatabases(t.Region()).Reset}
+	target.LogOwner = t.leftLogOwner()
 	return target, sides.RefuseRunning(ctx, t.Registry())
 }

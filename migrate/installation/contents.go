@@ -10,6 +10,7 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
+	"likectl/pkg/identity"
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -53,7 +54,7 @@ func ReadFolder(ctx context.Context, cfg config.Config) (f *Folder) {
 	}
 	record, err := migrate.Load(ctx, registry)
 	unread := &Folder{record: record}
-	if err != nil || unread.MovedToPostgres() || refuseLeftover(cfg) != nil {
+	if err != nil || unread.MovedToPostgres() || refuseLeftover(cfg) != nil || !identity.HasDatabase(cfg.Data) {
 		return unread
 	}
 	err = sqlite.View(ctx, datadir.DatabaseIn(cfg.Data), func(db *sqlite.Store) (err error) {

@@ -22,6 +22,9 @@ func RenewIdentity(ctx context.Context, cfg config.Config) error {
 		return err
 	}
 	err = asCopy(t).Renew(ctx)
+	if err == nil {
+		err = t.ClaimFolder(ctx)
+	}
 	return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 }
 

@@ -49,7 +49,7 @@ func (rec recorded) findings(own, served config.Config, refusal error) (all []do
 			all = append(all, doctor.Finding{Check: "rules", State: doctor.Warn, Found: found + " " + strings.Join(keys, ", "), Means: means, Do: do})
 		}
 	}
-	warn(own.Rules().Differences(served.Rules()), "this configuration differs from the store in", "a server that starts with it keeps the store's rules",
+	warn(keptKeys(own, served), "this configuration differs from the store in", "a server that starts with it keeps the store's rules",
 		"copy them into the file")
 	if !own.Has(config.RoleAPI) {
 		return all

@@ -42,19 +42,27 @@ func (t *Tier) RecordFolder(ctx context.Context) {
 // RefuseLeftover keeps a command that opens no tier from the SQLite file of a folder that has gone on to serve Postgres.
 // It admits a migrated file, which leads to the right store.
 func RefuseLeftover(cfg config.Config) error {
-	text, _ := os.ReadFile(sides.RecordIn(cfg.Data)) // it is missing before the first migration
-	record, _ := migrate.Parse(text)
-	if migrate.CrossesStores(record.Route) {
+	if migrate.CrossesStores(recordedFolder(cfg.Data).record.Route) {
 		return nil
 	}
 	return refuseLeftover(cfg)
 }
 
+// recordedFolder knows only the folder's migration record.
+func recordedFolder(data string) *Folder {
+	text, _ := os.ReadFile(sides.RecordIn(data)) // it is missing before the first migration
+	record, _ := migrate.Parse(text)
+	return &Folder{record: record}
+}
+
 // ServedPostgres reports whether a data folder has traces of a service on Postgres.
 func ServedPostgres(data string) bool {
-	last, err := identity.LastServed(data)
-	if err != nil || last.Postgres != "" || exists(HintIn(data)) {
+	last, _ := identity.LastServed(data) // opening the folder reports a damaged record
+	if last.Postgres != "" || exists(HintIn(data)) {
 		return true
+	}
+	if identity.CheckDatabase(data) != nil { // opening the folder reports the loss
+		return false
 	}
 	// Earlier releases left only the secret, and so does an operator who prepares another instance.
 	return exists(datadir.SecretIn(data)) && !exists(datadir.DatabaseIn(data))

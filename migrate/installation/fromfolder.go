@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/ids"
 	"likectl/pkg/store"
+	stored "likectl/pkg/store/profile"
 	"likectl/pkg/usage"
 )
 
@@ -56,13 +57,15 @@ func (f *Folder) ForServer(e *config.Explained) (cfg config.Config, added []stri
 
 // KeepRules adds the recorded rules to a server's configuration, which would otherwise lift them.
 func (f *Folder) KeepRules(cfg config.Config) (config.Config, error) {
-	if f.profile.Policy.Authorizer && !cfg.Policy().Authorizer {
-		return cfg, usage.Errorf("an authorizer decides who sees the items in %s, but this configuration names none; nothing was changed; "+
-			"give the service's configuration with -c FILE", cfg.Data)
+	return keepRules(cfg, f.profile)
+}
+
+func keepRules(cfg config.Config, p stored.Profile) (config.Config, error) {
+	if p.Policy.Authorizer && !cfg.Policy().Authorizer {
+		return cfg, usage.Errorf("an authorizer decides who sees this store's items, but this configuration names none; nothing was changed; " +
+			"give the service's configuration with -c FILE")
 	}
-	rules := cfg.RulesOr(f.profile.Rules())
-	rules.IDs = cfg.IDs.Text()
-	return cfg.WithRules(rules), nil
+	return cfg.CompletedBy(p.Rules()), nil
 }
 
 func (f *Folder) refusesDefaultTypes(e *config.Explained) bool {

@@ -3,11 +3,13 @@ package installation
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"likectl/pkg/config"
+	"likectl/pkg/datadir"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
@@ -21,6 +23,9 @@ func RenameType(ctx context.Context, cfg config.Config, from, to string, opened 
 	}
 	cfg.Items.Types = nil // ignore the configured types, which may use the old or the new name
 	t, err := OpenTier(ctx, cfg, Options{KeepBacklog: true})
+	if errors.As(err, new(*datadir.LockedError)) {
+		return fmt.Errorf("the data folder %s is in use, and nothing was renamed; stop its server, run this again, and start it with the new name", cfg.Data)
+	}
 	if err != nil {
 		return err
 	}

@@ -102,7 +102,7 @@ func (t *Tier) applyBacklog(ctx context.Context) (*Tier, error) {
 	if err := running.Close(context.WithoutCancel(ctx)); err != nil {
 		return nil, err
 	}
-	return openRecorded(ctx, t.Config, t.options)
+	return openRecorded(ctx, t.Config, t.Config, t.options)
 }
 
 // runOffline runs a data folder's tier and all its regions, without listeners. It returns the tier of the

@@ -1,6 +1,7 @@
 package installation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,8 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
+	"likectl/pkg/identity"
+	"likectl/pkg/usage"
 	"likectl/tiers"
 )
 
@@ -48,7 +51,11 @@ type Options struct {
 
 // OpenTier opens the configured stores and their tier. On error, nothing is left open.
 func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) {
-	if missing := RequireStore(cfg); missing != nil {
+	first, err := followCleanedFolder(cfg, o)
+	if err != nil {
+		return nil, usage.Mark(err)
+	}
+	if missing := RequireStore(first); missing != nil {
 		if err := refuseLeftover(cfg); err != nil {
 			return nil, err
 		}
@@ -56,12 +63,15 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 			return nil, missing
 		}
 	}
+	if first.Postgres.DSN == "" {
+		identity.WarnOfLostSecret(cfg.Data, cmp.Or(o.Log, Quiet()))
+	}
 	if o.Serve && o.Register {
 		if err := applyStranded(ctx, cfg, o.Log); err != nil {
 			return nil, err
 		}
 	}
-	t, err := openRecorded(ctx, cfg, o)
+	t, err := openRecorded(ctx, cfg, first, o)
 	if err == nil && (!o.Serve || t.isServer()) {
 		t.reportRules()
 	}
@@ -75,6 +85,9 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 	if err == nil && RecordsChanges(cfg) {
 		err = t.NewFeed().Record(ctx)
 	}
+	if err == nil {
+		err = t.ClaimFolder(ctx)
+	}
 	return t.OrClose(ctx, err)
 }
 
@@ -86,14 +99,18 @@ func (e *reopenError) Error() string {
 }
 
 // openRecorded opens the tier named by the store's migration record and profile, which may differ from the configured tier.
-func openRecorded(ctx context.Context, own config.Config, o Options) (*Tier, error) {
+// It looks for them in the store of first.
+func openRecorded(ctx context.Context, own, first config.Config, o Options) (*Tier, error) {
 	const tries = 8 // the record may change meanwhile, or point to a database with another record
-	for try, next := 1, (&reopenError{own}); ; try++ {
+	for try, next := 1, (&reopenError{first}); ; try++ {
 		t := newTier(next.cfg, o)
 		t.own = own
 		opened, err := t.OrClose(ctx, t.open(ctx))
-		if !errors.As(err, &next) || try == tries || o.Restore {
+		if !errors.As(err, &next) || try == tries {
 			return opened, err
+		}
+		if o.Restore {
+			return nil, fmt.Errorf("%w; restore into a new data folder with --data, or into a new database", err)
 		}
 	}
 }
@@ -149,6 +166,9 @@ func (t *Tier) AddStores(ctx context.Context, stores sides.RegionStores) (err er
 func RequireStore(cfg config.Config) error {
 	if cfg.Postgres.DSN != "" {
 		return nil
+	}
+	if err := identity.CheckDatabase(cfg.Data); err != nil && needsOwnFile(cfg) {
+		return err
 	}
 	_, err := os.Stat(datadir.DatabaseIn(cfg.Data))
 	if !errors.Is(err, os.ErrNotExist) {

@@ -69,6 +69,14 @@ func (rec recorded) forWorker(cfg config.Config) config.Config {
 	return cfg.WithRules(rules)
 }
 
+// withTypesOfTarget adds the recorded item types if own is a migration's target that lacks some, as an API server does.
+func (rec recorded) withTypesOfTarget(own, cfg config.Config, r *migrate.Record) config.Config {
+	if cfg.Items.Types != nil && sides.IsPartialTarget(own, r) {
+		cfg.Items.Types = cfg.WithRules(cfg.RulesOr(rec.Rules())).Items.Types
+	}
+	return cfg
+}
+
 // forServer returns the rules of a server that was given own. A migration may have replaced own by cfg.
 func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config.Config, error) {
 	if r.Exists() && !r.Committed() && cfg.File() != own.File() {
@@ -77,7 +85,9 @@ func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config
 	pending := sides.IsPendingTarget(own, r)
 	switch {
 	case !own.Has(config.RoleAPI):
-		return rec.forWorker(cfg), nil
+		return rec.forWorker(rec.withTypesOfTarget(own, cfg, r)), nil
+	case own.KeepsRules():
+		return keepRules(cfg, rec.Profile)
 	case !pending && !sides.IsPartialTarget(own, r):
 		return cfg, nil
 	case rec.Policy.Authorizer && !cfg.Policy().Authorizer:
@@ -106,7 +116,7 @@ func (t *Tier) followRules(ctx context.Context) error {
 	case t.isServer():
 		t.Base, err = rec.forServer(t.own, t.Config, &t.Record)
 	default:
-		t.Base = rec.forCommand(t.Config)
+		t.Base = rec.forCommand(rec.withTypesOfTarget(t.own, t.Config, &t.Record))
 	}
 	if err != nil {
 		return err
@@ -186,18 +196,25 @@ func (t *Tier) CheckRules(ctx context.Context) error {
 	return nil
 }
 
+// keptKeys returns the keys in which a server runs with other settings than it was given.
+func keptKeys(own, served config.Config) []string {
+	keys := slices.Concat(own.Rules().Differences(served.Rules()), own.Lacks(served))
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
 // reportRules logs the rules in which the tier differs from the configuration that its process was given.
 func (t *Tier) reportRules() {
 	own := t.own.Rules()
 	used := t.Config.Rules()
 	keys := own.Overridden(used)
 	if t.isServer() {
-		keys = slices.Concat(own.Differences(used), t.own.Lacks(t.Config))
-		slices.Sort(keys)
-		keys = slices.Compact(keys)
+		keys = keptKeys(t.own, t.Config)
 	}
 	switch {
 	case len(keys) == 0:
+	case t.isAPIServer() && t.own.KeepsRules():
+		t.log.Warn("this server has no configuration file, and keeps the store's rules; to change one, set its variable, or give a file with -c", "keys", keys)
 	case t.isAPIServer():
 		t.log.Warn("after a migration, this server keeps rules that differ from its file; copy them into the file before you change a rule there", "keys", keys)
 	default:

@@ -2,10 +2,23 @@ package installation
 
 import (
 	"context"
+	"time"
 
 	"likectl/migrate/internal/backends"
+	"likectl/pkg/config"
 	"likectl/pkg/store/redis/standin"
 )
+
+// substituteTimeout replaces the default timeout for the substitute, which is never down but shares a busy machine's cores.
+const substituteTimeout = 2 * time.Second
+
+func redisTimeout(cfg config.Config) time.Duration {
+	substituted := cfg.Needs().Cache && len(cfg.Redis.Addrs) == 0
+	if substituted && cfg.Redis.Timeout == config.Default().Redis.Timeout {
+		return substituteTimeout
+	}
+	return cfg.Redis.Timeout
+}
 
 func (t *Tier) openCache(ctx context.Context) (err error) {
 	if len(t.Config.Redis.Addrs) == 0 {

@@ -22,7 +22,7 @@ func RedisConflict(ctx context.Context, cfg config.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	err := peek(ctx, cfg, func(registry migrate.Registry, all []peeked) error {
-		id, err := peekIdentity(ctx, cfg, all[0])
+		id, err := identity.Of(ctx, all[0].Tables())
 		if err != nil {
 			return err
 		}
@@ -50,12 +50,4 @@ func RedisConflict(ctx context.Context, cfg config.Config) error {
 		return err
 	}
 	return nil
-}
-
-func peekIdentity(ctx context.Context, cfg config.Config, first peeked) (string, error) {
-	if cfg.Postgres.DSN != "" {
-		return identity.Of(ctx, first.Tables())
-	}
-	last, err := identity.LastServed(cfg.Data) // a view of an SQLite file lacks the key
-	return last.ID, err
 }

@@ -11,12 +11,14 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
+	containers "likectl/testcontainers"
 	"likectl/tiers"
 )
 
 func TestACopysRollbackKeepsTheOriginalsKeyspace(t *testing.T) {
 	ctx := t.Context()
 	original := newDatabase(t)
+	copied := containers.SharedPostgres(t).CopyDatabase(t, original.Reveal())
 	edgeStore := hangingUp(t)
 	target := migrate.Side{Tier: 4, Topic: "target", File: filepath.Join(t.TempDir(), "tier4.yaml")}
 	const file = "tier: 4\npostgres: {dsn: %q}\ncassandra: {addrs: [%q]}\n"
@@ -35,4 +37,6 @@ func TestACopysRollbackKeepsTheOriginalsKeyspace(t *testing.T) {
 	}
 	require.ErrorContains(t, rollBackIn(newDatabase(t)), "names another database")
 	require.ErrorContains(t, rollBackIn(original+"&connect_timeout=60"), edgeStore, "the original goes on to Cassandra, under any DSN")
+	t.Setenv("LIKECTL_POSTGRES_DSN", copied)
+	require.ErrorContains(t, rollBackIn(config.Secret(copied)), "names another database")
 }

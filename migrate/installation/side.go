@@ -91,7 +91,7 @@ func (t *Tier) WarnMoved(own config.Config) {
 		return
 	}
 	if was := sides.Of(own); !t.Record.Active() && (was.Tier != t.Side.Tier || was.Embedded != t.Side.Embedded || was.Topic != t.Side.Topic && !was.Embedded) {
-		t.log.Warn(fmt.Sprintf("this service has been migrated and is served as %v, but the configuration does not match; %s", t.Side, sides.RestartAdvice(t.Side)))
+		t.log.Warn(fmt.Sprintf("this service has been migrated and is served as %v, but the configuration does not match; %s", t.Side, sides.RestartAdvice(sides.Relocated(own, t.Side))))
 	}
 }
 

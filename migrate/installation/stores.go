@@ -58,6 +58,12 @@ func (t *Tier) openDatabases(ctx context.Context) error {
 }
 
 func (t *Tier) openEmbedded(ctx context.Context) error {
+	fillsFile := t.options.Restore || t.Placed
+	if !fillsFile {
+		if err := CheckOwnFile(ctx, t.Config); err != nil {
+			return err
+		}
+	}
 	if err := t.local.openFolder(ctx, t.Config); err != nil {
 		return err
 	}

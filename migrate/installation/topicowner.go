@@ -9,6 +9,7 @@ import (
 	"likectl/migrate/internal/topics"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
+	"likectl/pkg/identity"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/sqlstore"
@@ -58,8 +59,8 @@ func DiagnoseTopics(ctx context.Context, cfg config.Config) (findings []doctor.F
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	_ = peek(ctx, cfg, func(_ migrate.Registry, all []peeked) error {
-		id, err := peekIdentity(ctx, cfg, all[0])
-		if err != nil || id == "" {
+		id, err := identity.Of(ctx, all[0].Tables())
+		if err != nil {
 			return err
 		}
 		user, err := topics.ReadUser(ctx, all[0], id, cfg.Kafka.Topic)

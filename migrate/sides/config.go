@@ -104,8 +104,20 @@ func Open(own config.Config, r *migrate.Record) []migrate.Side {
 	return all
 }
 
+// Relocated replaces the file of an embedded side by that of own, if it has moved there with its project.
+func Relocated(own config.Config, side migrate.Side) migrate.Side {
+	if !side.Embedded || side.File == "" || filepath.Base(side.File) != filepath.Base(own.File()) {
+		return side
+	}
+	if _, err := os.Stat(side.File); errors.Is(err, os.ErrNotExist) {
+		side.File = Of(own).File
+	}
+	return side
+}
+
 // Load returns the process's configuration with the backends of a side, and with the rules that the side's file adds.
 func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
+	side = Relocated(own, side)
 	// Prefer the process's configuration, which includes flag values. Reload its file only if a region has been added since.
 	lacks := slices.ContainsFunc(side.RegionNames(), func(name string) bool { return !side.Embedded && !slices.Contains(own.RegionNames(), name) })
 	if cfg = own; side.File != "" && (side.File != Of(own).File || lacks) {

@@ -117,3 +117,24 @@ func openEdges(ctx context.Context, cfg config.Config) (*cassandra.Store, error)
 	}
 	return cassandra.Open(ctx, c)
 }
+
+// coveringIndexSQL builds the temporary index with which a scan by key needs no page of the table.
+const coveringIndexSQL = "create index concurrently edges_covering on edges (counter, item_type, item_id, user_id) include (liked, clock, liked_at)"
+
+// edgesOnDisk is the number of likes that take about 1 GB.
+const edgesOnDisk = 5_000_000
+
+// adviseIndex goes by the size, because the first rows are in memory once a plan has timed them.
+func (p planner) adviseIndex() {
+	leavesPostgres := !p.t.Side.Embedded && !p.t.Side.Needs().Registers && p.Route[len(p.Route)-1].Needs().Registers
+	if !leavesPostgres || p.Edges < edgesOnDisk {
+		return
+	}
+	p.Findings = append(p.Findings, doctor.Finding{
+		Check: "disk reads",
+		State: doctor.Warn,
+		Found: "the copy and its two comparisons read the likes by item",
+		Means: "unless they fit into Postgres's memory or have a covering index, each like costs a disk read in each pass",
+		Do:    "in each database, run `" + coveringIndexSQL + "` and `vacuum edges`; see docs/stores.md#copies",
+	})
+}

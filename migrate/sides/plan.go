@@ -50,6 +50,9 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 	// The configuration in use may have changed since the record was written.
 	now := Of(p.t.Config)
 	from.File, from.Topic, from.Fingerprint = now.File, now.Topic, ""
+	if q.Target == "" && p.needsNoFile(ctx) {
+		from.File = ""
+	}
 	if err := p.describeRegions(ctx, &from); err != nil {
 		return err
 	}
@@ -97,8 +100,22 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 	if err := p.measure(ctx); err != nil {
 		return err
 	}
+	p.adviseIndex()
 	p.Explain()
 	return p.checkOlder(ctx)
+}
+
+// needsNoFile reports whether the data folder alone can open every tier. A recorded path would break when the project is moved.
+func (p planner) needsNoFile(ctx context.Context) bool {
+	earlier, err := migrate.Load(ctx, p.reg)
+	if err != nil || earlier.Exists() && earlier.Open()[0].File != "" { // that file may add rules
+		return false
+	}
+	cfg := p.t.Config
+	standard := config.Default()
+	hasServers := len(cfg.Redis.Addrs)+len(cfg.Kafka.Addrs)+len(cfg.Cassandra.Addrs) > 0
+	hasLayout := cfg.Kafka.Partitions != standard.Kafka.Partitions || cfg.Kafka.Stripes != standard.Kafka.Stripes
+	return p.t.Side.Embedded && !hasServers && !hasLayout && len(cfg.Regions) == 0
 }
 
 // target returns the side that a request names.

@@ -66,6 +66,8 @@ type Config struct {
 	Visibility Visibility `mapstructure:"visibility" doc:"who may see and like an item"`
 
 	file string // the source file, if any
+	// keepsRules is set for a server that was started without a file.
+	keepsRules bool
 	// ignoresPlatform means that only the file chooses SQLite, although the platform has a database.
 	ignoresPlatform bool
 }

@@ -31,6 +31,29 @@ func (c Config) RulesOr(recorded profile.Rules) profile.Rules {
 	return c.Rules().Or(recorded)
 }
 
+// KeepingRules marks the configuration of a server that must not lift a recorded rule by leaving it out.
+func (c Config) KeepingRules() Config {
+	c.keepsRules = true
+	return c
+}
+
+// KeepsRules reports whether [Config.KeepingRules] has made c.
+func (c Config) KeepsRules() bool { return c.keepsRules }
+
+// CompletedBy returns c with the recorded rules that it lacks, except for the kinds of ids. A variable wins over the record.
+func (c Config) CompletedBy(recorded profile.Rules) Config {
+	rules := c.RulesOr(recorded)
+	rules.IDs = c.IDs.Text()
+	if hasVariable("counters") {
+		rules.Counters = c.Counters.Recorded()
+	}
+	completed := c.WithRules(rules)
+	if hasVariable("items.types") {
+		completed.Items.Types = c.Items.Types
+	}
+	return completed.WithVariablesOf(c)
+}
+
 // WithRules returns c with the given rules instead of its own. It keeps its features if r has none. It can remove an
 // authorizer but not add one, because rules have no URL.
 func (c Config) WithRules(r profile.Rules) Config {
@@ -57,12 +80,15 @@ func (c Config) WithRules(r profile.Rules) Config {
 }
 
 // WithVariablesOf returns c with the rules and features that own has from environment variables.
-func (c Config) WithVariablesOf(own Config) Config {
+func (c Config) WithVariablesOf(own Config) Config { return c.WithKeysOf(own, hasVariable) }
+
+// WithKeysOf returns c with those rules and features of own that the user has set.
+func (c Config) WithKeysOf(own Config, isSet func(key string) bool) Config {
 	for _, tag := range []string{rule, schema} {
 		given := own.keysThatAre(tag)
 		for key, value := range c.keysThatAre(tag) {
 			isFeature := value.Kind() == reflect.Bool && !strings.HasPrefix(key, "ids.") // the data fixes the ids
-			if hasVariable(key) && (tag == rule || isFeature) {
+			if isSet(key) && (tag == rule || isFeature) {
 				value.Set(given[key])
 			}
 		}

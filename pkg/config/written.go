@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"math"
 	"os"
@@ -144,4 +145,14 @@ func compact(node *yaml.Node) {
 	if node.Kind != yaml.ScalarNode && !nested {
 		node.Style = yaml.FlowStyle
 	}
+}
+
+// WrittenDSN returns the postgres.dsn of c's file, whatever the environment says, or "".
+func (c Config) WrittenDSN() Secret {
+	w, _ := readWritten(c.file)
+	dsn, _ := w["postgres.dsn"].(string)
+	schema, _ := w["postgres.schema"].(string)
+	p := Postgres{DSN: Secret(dsn), Schema: cmp.Or(schema, c.Postgres.Schema)}
+	p.applySchema()
+	return p.DSN
 }

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"likectl/pkg/usage"
 )
 
 // LockedError says that another process has the data folder open.
@@ -52,12 +54,19 @@ func acquire(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// forOwner adds advice about the folder's owner to a permission error.
+// forOwner adds advice about the owner of the file or its folder to a permission error.
 func forOwner(err error) error {
-	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("%w; run likectl as the folder's owner, or name another folder with --data", err)
+	var denied *fs.PathError
+	if !errors.Is(err, fs.ErrPermission) || !errors.As(err, &denied) {
+		return err
 	}
-	return err
+	var file syscall.Stat_t
+	user := os.Geteuid()
+	if syscall.Stat(denied.Path, &file) == nil && int(file.Uid) != user {
+		return fmt.Errorf("%w; the file belongs to uid %d; run likectl as that user, or run `chown -R %d %s` as root",
+			err, file.Uid, user, usage.Quoted(filepath.Dir(denied.Path)))
+	}
+	return fmt.Errorf("%w; run likectl as the folder's owner, or name another folder with --data", err)
 }
 
 // flock takes the exclusive lock or fails at once with EWOULDBLOCK.

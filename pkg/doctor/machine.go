@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"syscall"
 
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
+	"likectl/pkg/identity"
 	"likectl/pkg/store/sqlite"
 )
 
@@ -62,6 +64,9 @@ func (r *Report) secret(info datadir.Info) {
 		r.ok(check, "32 bytes in LIKECTL_SECRET", "tokens can be issued and verified; all instances and commands need the same")
 	case info.Secret == nil:
 		r.ok(check, "32 bytes, readable by its owner only", "tokens can be issued and verified; instances behind one load balancer need the same secret")
+	case identity.SecretLost(info.Path):
+		r.bad(Warn, check, datadir.SecretIn(info.Path)+" is missing, although the folder has a database",
+			"the next start makes a new one, and earlier tokens and receipts are then invalid", "put your copy of the file back")
 	case errors.Is(info.Secret, fs.ErrNotExist):
 		r.ok(check, "not there yet", "it is created at the first start; instances behind one load balancer need the same, so copy it to the others")
 	default:
@@ -115,8 +120,10 @@ func (r *Report) openFiles(cfg config.Config) {
 // sqlite checks the embedded database, including the integrity of every page.
 func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.Info) {
 	const check = "sqlite"
-	if info.File == nil {
-		r.ok(check, "no database yet", "likectl serve creates it in the data folder")
+	if !identity.HasDatabase(info.Path) {
+		if identity.CheckDatabase(info.Path) == nil { // a loss has a finding of its own
+			r.ok(check, "no database yet", "likectl serve creates it in the data folder")
+		}
 		return
 	}
 	if mode := info.File.Mode().Perm(); mode&others != 0 && !config.InPod() { // fsGroup would undo a chmod
@@ -133,6 +140,9 @@ func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.In
 		return
 	}
 	summary := fmt.Sprintf("SQLite %s, %s, %s of it unused", found.Version, size(found.Bytes), size(found.Unused))
+	if wal, err := os.Stat(info.Database + "-wal"); err == nil {
+		summary += ", and a WAL of " + size(wal.Size())
+	}
 	if pid := datadir.Holder(info.Path); pid != 0 {
 		summary = fmt.Sprintf("open in process %d, %s", pid, summary)
 	}

@@ -46,6 +46,9 @@ func (s *Service) OfMigrations() string {
 	if _, err := os.Stat(datadir.DatabaseIn(s.Config.Data)); err == nil && !s.Side.Embedded {
 		remains = append(remains, "the user's rows in the SQLite file that a migration has left in the data folder, until it is deleted")
 	}
+	if !s.Side.Embedded && s.HasFolderLog() {
+		remains = append(remains, "records with the user's numeric id in the data folder's kafka/, until it is deleted")
+	}
 	if !r.Active() && s.Side.Embedded && migrate.CrossesStores(r.Route) {
 		remains = append(remains, "the user's rows in the Postgres database that a migration has left, until it is dropped")
 	}

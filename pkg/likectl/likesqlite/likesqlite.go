@@ -11,15 +11,20 @@ import (
 	"likectl/pkg/likectl/inprocess"
 	"likectl/pkg/likectl/internal/backend"
 	"likectl/pkg/store/sqlite"
+	"likectl/pkg/store/sqlite/folderfile"
 )
 
 // Folder names a data folder, as --data does. It holds the SQLite file and the secret. Opening it creates both and
 // updates the schema. Only one process at a time can open a folder.
 func Folder(path string) inprocess.Database {
-	return func(ctx context.Context, opened *lifecycle.Stack, _ *slog.Logger) (b backend.Backend, err error) {
+	return func(ctx context.Context, opened *lifecycle.Stack, log *slog.Logger) (b backend.Backend, err error) {
 		if err := identity.CheckSecret(path); err != nil {
 			return b, err
 		}
+		if err := folderfile.Check(ctx, path); err != nil {
+			return b, err
+		}
+		identity.WarnOfLostSecret(path, log)
 		dir, err := datadir.Open(path)
 		if err != nil {
 			return b, err

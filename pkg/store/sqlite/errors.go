@@ -46,7 +46,11 @@ func code(err error) int {
 
 // explain adds the consequence and the remedy to SQLite's message.
 func explain(path string, err error) error {
-	switch code(err) & primary {
+	kind := code(err) & primary
+	if code(err) == lib.SQLITE_IOERR_SHMSIZE { // the WAL's index could not grow
+		kind = lib.SQLITE_FULL
+	}
+	switch kind {
 	case lib.SQLITE_CORRUPT, lib.SQLITE_NOTADB:
 		return damaged(path, err)
 	case lib.SQLITE_FULL:
@@ -64,5 +68,5 @@ func explain(path string, err error) error {
 
 func damaged(path string, err error) error {
 	return fmt.Errorf("the file %s is damaged or not a database, and likes in it may be lost: stop likectl, copy the folder away, "+
-		"then restore a backup or save what is readable with: sqlite3 %s .recover | sqlite3 recovered.db (%w)", path, path, err)
+		"then restore a backup or save what is readable as in docs/backup.md#repair-a-damaged-file (%w)", path, err)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"modernc.org/sqlite"
+	lib "modernc.org/sqlite/lib"
 
 	"likectl/pkg/likes"
 )
@@ -58,3 +59,6 @@ func Explain(path string, err error) error { return explain(path, err) }
 
 // MayHaveCommitted reports whether a COMMIT that failed with err could still take effect during crash recovery.
 func MayHaveCommitted(err error) bool { return mayHaveCommitted(err) }
+
+// IsDamaged reports whether an error means that the file is corrupt.
+func IsDamaged(err error) bool { return code(err)&primary == lib.SQLITE_CORRUPT }

@@ -89,6 +89,10 @@ func View(ctx context.Context, path string, look func(*Store) error) error {
 	}
 	s := &Store{path: path, readers: make(pool, 1)}
 	s.readers <- c
+	_ = c.query(ctx, "SELECT key FROM user_hash_key", 1, func(v []driver.Value) { // the oldest schemas have none
+		key, _ := v[0].([]byte)
+		copy(s.hashKey[:], key)
+	})
 	return errors.Join(look(s), c.close())
 }
 

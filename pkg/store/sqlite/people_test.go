@@ -109,6 +109,7 @@ func TestAReaderDelaysTheEndOfAnErasureAndNoWrite(t *testing.T) {
 	_, err = r.StepErase(ctx, 7, 10)
 	require.NoError(t, err)
 	require.ErrorIs(t, r.EraseInJournal(ctx, 7), likes.ErrNotYet)
+	require.ErrorContains(t, r.EraseInJournal(ctx, 7), "Litestream")
 	commit(t, r.Store, like(8, 1))
 
 	require.NoError(t, r.Close())

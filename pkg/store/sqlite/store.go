@@ -59,6 +59,7 @@ type Store struct {
 	// dirty collects the changed cache keys. Only the holder of the write connection may use it.
 	dirty dirtyLog
 	wal   wal
+	file  openedFile
 
 	memory  *memory
 	foreign foreignCommits
@@ -130,7 +131,7 @@ func (s *Store) connect(ctx context.Context, sizes cacheSizes) error {
 	if w.recorder.on, err = s.Recording(ctx); err != nil {
 		return err
 	}
-	return s.wal.open(s.path)
+	return errors.Join(s.wal.open(s.path), s.file.open(s.path))
 }
 
 // createPrivate creates the file if it is missing, with access for its owner only. SQLite gives the WAL the same
@@ -161,7 +162,7 @@ func (s *Store) Close() error {
 				errs = append(errs, c.close())
 			}
 		}
-		err = errors.Join(append(errs, s.wal.file.Close())...)
+		err = errors.Join(append(errs, s.wal.file.Close(), s.file.folder.Close())...)
 	})
 	if err != nil {
 		return fmt.Errorf("close database %s: %w; what was acknowledged is safe in the file and its WAL", s.path, err)
@@ -231,6 +232,9 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 	}
 	defer func() { s.writer <- c }()
 	ctx = context.WithoutCancel(ctx)
+	if err := s.checkFile(); err != nil {
+		return s.refused(op, err)
+	}
 	if err := c.exec(ctx, begin, 1); err != nil {
 		return s.refused(op, err)
 	}

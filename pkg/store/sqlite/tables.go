@@ -107,20 +107,27 @@ func (c *conn) inChunks(columns []tables.Column, rows []tables.Row, run func(n i
 
 // Snapshot opens its own connection, so that it does not occupy one of the service's read connections.
 func (ts tableStore) Snapshot(ctx context.Context, f func(tables.Reader) error) error {
+	if ts.s.file.lost() || ts.s.wal.deleted() { // only the open connections can still read it
+		return ts.s.snapshot(ctx, "read a snapshot", func(c *conn) error { return ts.readOn(c, f) })
+	}
 	c, err := dial(ctx, ts.s.path, readerPragmas)
 	if err != nil {
 		return ts.s.refused("open a snapshot", err)
 	}
 	defer func() { _ = c.close() }() // read-only, so a close error loses nothing
+	// SQLite takes the snapshot at the first read, so read something now.
+	if err := c.exec(ctx, beginRead+"; SELECT 1 FROM likectl_meta", 1); err != nil {
+		return ts.s.refused("open a snapshot", err)
+	}
+	return ts.readOn(c, f)
+}
+
+func (ts tableStore) readOn(c *conn, f func(tables.Reader) error) error {
 	read := func(_ context.Context, op string, fn func(*conn) error) error {
 		if err := fn(c); err != nil {
 			return likes.Errorf(likes.ErrUnavailable, "%s: %w", op, explain(ts.s.path, err))
 		}
 		return nil
-	}
-	// SQLite takes the snapshot at the first read, so read something now.
-	if err := c.exec(ctx, beginRead+"; SELECT 1 FROM likectl_meta", 1); err != nil {
-		return ts.s.refused("open a snapshot", err)
 	}
 	return f(tableReader{read})
 }

@@ -39,12 +39,17 @@ func (w *wal) open(database string) (err error) {
 	return err
 }
 
+// deleted is safe for concurrent use.
+func (w *wal) deleted() bool {
+	var info syscall.Stat_t
+	return syscall.Fstat(int(w.file.Fd()), &info) == nil && info.Nlink == 0
+}
+
 // checkWAL fails if the WAL has been deleted, because a commit would then not outlast this process. Without OFD locks,
 // a second copy of SQLite in this program can cause that; see locks_linux.go.
 func (s *Store) checkWAL(op string) error {
-	var info syscall.Stat_t
-	if syscall.Fstat(int(s.wal.file.Fd()), &info) != nil || info.Nlink > 0 {
-		return nil //nolint:nilerr // without the file's status there is no sign of a deletion
+	if !s.wal.deleted() {
+		return nil
 	}
 	return likes.Errorf(likes.ErrUncertain, "%s: may be lost, because %s-wal was deleted while in use; stop this program cleanly and start it again; "+
 		`never delete that file, and in this program open the database only with the driver "sqlite"`, op, s.path)
@@ -80,7 +85,8 @@ func (s *Store) emptyWAL(ctx context.Context) error {
 		}
 	}
 	if s.wal.erased {
-		return likes.Errorf(likes.ErrNotYet, "an open query or a backup of %s keeps the erased rows in the file; end it, and ask for the receipt again", s.path)
+		return likes.Errorf(likes.ErrNotYet, "an open query, a backup or a replicator such as Litestream keeps the erased rows in %s; "+
+			"end it, or stop it for a moment, and ask for the receipt again", s.path)
 	}
 	return nil
 }

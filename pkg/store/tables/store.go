@@ -123,3 +123,6 @@ func FirstUsed(ctx context.Context, r Reader) (*Table, error) {
 	}
 	return nil, nil
 }
+
+// RestoredBesideLog names the note with the time of a backup that was restored beside its store's embedded log.
+const RestoredBesideLog = "restored beside its log"

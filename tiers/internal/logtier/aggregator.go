@@ -32,6 +32,8 @@ type AggregatorConfig struct {
 	MaxEvents int
 	// Remembered is how long the databases keep the ids of tally events, to detect duplicates.
 	Remembered time.Duration
+	// CountedBefore is set after a restore. Earlier events are in the counts, but their ids may not be.
+	CountedBefore time.Time
 }
 
 // Check returns ErrInvalid if a field is out of range. The message says which field.

@@ -177,9 +177,12 @@ func mirrored(r *store.Record) bool {
 
 // forgotten reports whether a record is a view or share from another region that is too old to be checked for duplicates.
 // Such records are skipped. A region receives them when it joins the service, and its initial copy of the data already
-// includes them.
+// includes them. The same holds for a restored store that reads its old log.
 func (p *applier) forgotten(m likes.Mutation, r *store.Record) bool {
-	return m.Op == likes.Add && mirrored(r) && time.Since(r.Time) > p.cfg.Remembered
+	if m.Op != likes.Add {
+		return false
+	}
+	return r.Time.Before(p.cfg.CountedBefore) || mirrored(r) && time.Since(r.Time) > p.cfg.Remembered
 }
 
 // noted updates in.seen with the newest append time in rs. It uses at most the current time, because the producer's clock

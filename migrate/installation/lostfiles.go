@@ -1,0 +1,71 @@
+package installation
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+
+	"likectl/migrate/sides"
+	"likectl/pkg/config"
+	"likectl/pkg/identity"
+	kafkastandin "likectl/pkg/store/kafka/standin"
+	"likectl/pkg/store/sqlite/folderfile"
+)
+
+// needsOwnFile is false after a move to Postgres, when the SQLite file may be deleted.
+func needsOwnFile(cfg config.Config) bool {
+	return cfg.Postgres.DSN == "" && !recordedFolder(cfg.Data).MovedToPostgres()
+}
+
+// CheckOwnFile fails if cfg selects a folder whose SQLite file is lost or exchanged.
+func CheckOwnFile(ctx context.Context, cfg config.Config) error {
+	if !needsOwnFile(cfg) {
+		return nil
+	}
+	return folderfile.Check(ctx, cfg.Data)
+}
+
+// followCleanedFolder returns the configuration of the Postgres to which a folder without an SQLite file has moved, or else own.
+func followCleanedFolder(own config.Config, o Options) (config.Config, error) {
+	if own.Postgres.DSN != "" || !own.Embedded || o.Restore || identity.HasDatabase(own.Data) {
+		return own, nil
+	}
+	f := recordedFolder(own.Data)
+	if !f.MovedToPostgres() {
+		return own, nil
+	}
+	return sides.MovedConfig(own, &f.record, o.Serve)
+}
+
+// leftLogOwner returns the store that has written the folder's log, if that store's database was lost.
+func (t *Tier) leftLogOwner() string {
+	last, _ := identity.LastServed(t.Config.Data) // opening the tier has read it
+	if !t.onSQLite() || !hasLog(t.Config.Data) || last.ID == t.Identity() {
+		return ""
+	}
+	return last.ID
+}
+
+// ClaimFolder records an embedded store that a command has created, restored or given a new identity.
+func (t *Tier) ClaimFolder(ctx context.Context) error {
+	if !t.onSQLite() {
+		return nil
+	}
+	id, err := identity.Of(ctx, t.Tables()[0])
+	if err != nil {
+		return err
+	}
+	if err := checkSpoolOwner(ctx, t.Config.Data, id); err != nil {
+		t.log.Warn("no server will start on this folder", "cause", err)
+		return nil
+	}
+	return identity.Claim(t.Config.Data, id)
+}
+
+// LostFiles returns the error, if any, with which a server would report a lost or exchanged file. It changes nothing.
+func LostFiles(ctx context.Context, cfg config.Config) error {
+	if !needsOwnFile(cfg) {
+		return nil
+	}
+	return cmp.Or(folderfile.Check(ctx, cfg.Data), kafkastandin.Check(filepath.Join(cfg.Data, logFolder)))
+}

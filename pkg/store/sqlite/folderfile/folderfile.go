@@ -1,0 +1,32 @@
+// Package folderfile checks a data folder's SQLite file before it is opened for writing. SQLite would otherwise make a new
+// file in place of a lost one, or move the folder's WAL into a file that it does not belong to.
+package folderfile
+
+import (
+	"context"
+	"errors"
+
+	"likectl/pkg/datadir"
+	"likectl/pkg/identity"
+	"likectl/pkg/likes"
+	"likectl/pkg/store/sqlite"
+	"likectl/pkg/store/tables"
+)
+
+// Check fails if the file is missing, empty, unreadable as a database or another store's. It changes nothing.
+func Check(ctx context.Context, folder string) error {
+	if !identity.HasDatabase(folder) {
+		return identity.CheckDatabase(folder)
+	}
+	err := sqlite.View(ctx, datadir.DatabaseIn(folder), func(db *sqlite.Store) error {
+		closed, err := db.Tables().Note(ctx, tables.Closed)
+		if err != nil || closed != "" { // an unfinished restore has a refusal of its own
+			return err
+		}
+		return identity.CheckStore(ctx, folder, db.Tables())
+	})
+	if errors.Is(err, likes.ErrInvalid) || sqlite.IsDamaged(err) {
+		return err
+	}
+	return nil // an old schema has no notes, and opening the file reports anything else
+}

@@ -1,0 +1,22 @@
+package tiers
+
+import (
+	"context"
+	"time"
+
+	"likectl/pkg/store/sqlstore"
+	"likectl/pkg/store/tables"
+)
+
+// countedBefore returns the time from which a restored backup surely has the ids of its events, or zero.
+func (t *Tier) countedBefore(ctx context.Context) (time.Time, error) {
+	if t.stores.Engine != SQLite { // a store on Postgres is restored with a new topic
+		return time.Time{}, nil
+	}
+	note, err := sqlstore.Of(t.stores.Databases[0]).Tables().Note(ctx, tables.RestoredBesideLog)
+	if err != nil || note == "" {
+		return time.Time{}, err
+	}
+	backedUp, err := time.Parse(time.RFC3339, note)
+	return backedUp.Add(-t.cfg.Events.Retention / 10 * 9), err
+}
