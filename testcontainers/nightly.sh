@@ -40,8 +40,10 @@ shard_drill() { long -run '^TestDrill' ./tiers/drilltest; }
 shard_nodes() { long -run '^TestNodes' ./tiers/drilltest; }
 shard_events() { long -run '^TestEvent' -skip LongSnapshot ./tiers/drilltest; }
 shard_snapshot() { long -run '^TestEventALongSnapshot$' ./tiers/drilltest; }
-shard_scans() { long -run '^TestOldStore' -skip Jobs ./tiers/drilltest; }
-shard_jobs() { long -run '^TestOldStoreJobs$' ./tiers/drilltest; }
+shard_scans() { long -run '^TestOldStore' -skip 'Jobs|Copies' ./tiers/drilltest; }
+shard_copies() { long -run '^TestOldStoreCopies$' ./tiers/drilltest; }
+shard_jobs1() { long -run '^TestOldStoreJobs$/tier1' ./tiers/drilltest; }
+shard_jobs2() { long -run '^TestOldStoreJobs$/tier2' ./tiers/drilltest; }
 shard_simulations() { LIKECTL_RUNS=150 long -run '^Test(Split)?Simulation$' $(packages_with TestSimulation); }
 shard_suites() { LIKECTL_OPS=20000 long -run 'Metamorphic|Concurrent|Remote|FirstLikes' ./tiers/tier1; }
 shard_tiers() { long_files "$simulations|$growth|$cassandra" $(go list ./tiers/... | grep -vE 'test$|/tier[15]$'); }
@@ -96,7 +98,7 @@ if [ $# = 1 ]; then
 fi
 
 # These judge response times or availability, or use every core, so they get the machine to themselves.
-alone='timing|outages.|drill|nodes|events|snapshot|scans|jobs|climb|pods|growing|failover|million|memory|fuzz|flink'
+alone='timing|outages.|drill|nodes|events|snapshot|scans|copies|jobs.|climb|pods|growing|failover|million|memory|fuzz|flink'
 # Each shard is a run of its own, so that its servers end with it.
 run_shard() {
   local result=ok log=.cache/nightly/$1.log

@@ -20,10 +20,11 @@ select counter, item_type, item_id, count(*), 1 from edges group by 1, 2, 3`
 // Fill stores likes in the given order, with their counts, in a database of tiers 1 to 3 that has none yet. With text ids, the
 // caller first replaces the numbers by their keys.
 func Fill(ctx context.Context, conn *pgx.Conn, all []Like) error {
-	first := time.Date(2022, 1, 1, 0, 0, 0, 0, time.UTC)
+	const interval = 10 * time.Second // the full size spans two and a half years
+	first := time.Now().Truncate(time.Hour).Add(-time.Duration(len(all)) * interval)
 	columns := []string{"counter", "item_type", "item_id", "user_id", "clock", "liked_at", "liked", "was"}
 	rows := pgx.CopyFromSlice(len(all), func(i int) ([]any, error) {
-		at := first.Add(time.Duration(i) * 10 * time.Second)
+		at := first.Add(time.Duration(i) * interval)
 		return []any{int16(likes.Likes), int16(ItemType), all[i].Item, all[i].User, int64(likes.ClockAt(at, 1)), at, true, false}, nil
 	})
 	if err := Copy(ctx, conn, "edges", columns, rows); err != nil {

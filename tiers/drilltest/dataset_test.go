@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"likectl/benchmarks/oldstore"
 	"likectl/benchmarks/workload"
 	"likectl/pkg/ids"
 	"likectl/pkg/longtest"
@@ -42,6 +43,8 @@ type dataset struct {
 	counts       map[count]int
 	// regulars are the users with long histories.
 	regulars []int64
+	// histories, if set, has the same likes as reactions, and is faster to search.
+	histories *oldstore.Histories
 }
 
 // Up to maxRegulars users have reacted to many of the first regularItems. They make one visit in regularEvery.
@@ -76,7 +79,12 @@ func (d *dataset) add(e edge) {
 
 func oneOf[T any](random *rand.Rand, list []T) T { return list[random.IntN(len(list))] }
 
-func (d *dataset) has(e edge) bool { return slices.Contains(d.reactions[e.user], e) }
+func (d *dataset) has(e edge) bool {
+	if d.histories != nil {
+		return e.counter == "likes" && d.histories.Has(e.user, e.item)
+	}
+	return slices.Contains(d.reactions[e.user], e)
+}
 
 // owner gives each user the item with the same number, among others.
 func (d *dataset) owner(item int64) int64 { return 1 + (item-1)%d.users }

@@ -22,6 +22,6 @@
 //	LIKECTL_TEST_ITEMS     the number of items; a million by default
 //	LIKECTL_TEST_RATE      requests a second; by default 100 in TestDrill, which has three instances at every tier, and else 300
 //	LIKECTL_TEST_SNAPSHOT  how many minutes the snapshot is open; 12 by default
-//	LIKECTL_TEST_MINUTES   how many minutes the background jobs are watched at each tier; 6 by default
+//	LIKECTL_TEST_MINUTES   how many minutes the background jobs are watched at each tier; 12 by default
 //	LIKECTL_TEST_BIN       a folder with the binary `likectl`, which is then not built
 package drilltest
