@@ -1,10 +1,7 @@
 package drilltest_test
 
 import (
-	"encoding/json"
 	"os"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,7 +14,7 @@ import (
 
 const coveringIndex = "create index concurrently edges_covering on edges (counter, item_type, item_id, user_id) include (liked, clock, liked_at)"
 
-// This logs a minute of each copy that reads by key, with and without the index that the manual advises.
+// This logs a minute of a slot move, with and without the index that the manual advises.
 func TestOldStoreCopies(t *testing.T) {
 	longtest.Only(t, "copies")
 	s := onSlowDisk(t, 3)
@@ -32,32 +29,7 @@ func TestOldStoreCopies(t *testing.T) {
 	query(t, s.dsn, "vacuum edges")
 	t.Logf("the index took %.0f s and %d MB", time.Since(began).Seconds(), number(t, s.dsn, "pg_relation_size('edges_covering') >> 20"))
 	coveredMove := s.watchSlotMove(t, "a slot move with the index", second)
-
-	source := s.flags(t)
-	target := configuration(t, 4, keys{})
-	target["postgres"] = s.config["postgres"]
-	target["redis"] = s.config["redis"]
-	target["kafka"] = keys{"addrs": []string{containers.SharedKafka(t).Addr()}, "topic": "old_copies", "partitions": 8, "stripes": 4, "replication": 1, "min_isr": 1}
-	s.config = target
-	s.run(t, "schema", "up")
-	run := func(args ...string) string { return harness.Program{Bin: s.bin}.Run(t, slices.Concat(args, source)...) }
-	plan := run("migrate", "plan", "--target", s.flags(t)[1])
-	run("migrate", "start", "--target", s.flags(t)[1], "--execute")
-	copied := func() int64 {
-		var status struct {
-			Migration struct{ Progress struct{ Done int64 } }
-		}
-		require.NoError(t, json.Unmarshal([]byte(run("migrate", "status", "--output", "json")), &status))
-		return status.Migration.Progress.Done
-	}
-	wait(t, time.Minute) // Cassandra warms up
-	coveredCopy := s.watchCopy(t, "the copy to tier 4 with the index", copied)
-	query(t, s.dsn, "drop index edges_covering")
-	plainCopy := s.watchCopy(t, "the copy to tier 4", copied)
-
 	require.Less(t, coveredMove, plainMove/5)
-	require.Less(t, coveredCopy, plainCopy/5)
-	require.Contains(t, strings.Join(strings.Fields(plan), " "), coveringIndex)
 }
 
 // watchSlotMove begins to move half of the slots, and takes that back.

@@ -352,15 +352,13 @@ func (s *agedService) watchJobs(t *testing.T) {
 	t.Logf("the reconciler has recounted %.0f counters", now-checked)
 }
 
-// awaitVacuum waits for the last work of the fill, which is autovacuum's visit to millions of new daily counts.
+// awaitVacuum waits for the last work of the fill, which is autovacuum's visit to the rows that it has written and deleted.
 func (s *agedService) awaitVacuum(t *testing.T) {
 	t.Helper()
-	const dailyMisses = "select heap_blks_read + idx_blks_read from pg_statio_user_tables where relname = 'top_days'"
 	before := s.bufferMisses(t)
-	dailyBefore := number(t, s.dsn, dailyMisses)
 	wait(t, time.Minute) // autovacuum_naptime
 	require.Eventually(t, func() bool {
 		return number(t, s.dsn, "select count(*) from pg_stat_activity where backend_type = 'autovacuum worker'") == 0
 	}, 5*patience, time.Second)
-	t.Logf("without requests, %d buffer misses followed, %d of them in top_days", s.bufferMisses(t)-before, number(t, s.dsn, dailyMisses)-dailyBefore)
+	t.Logf("without requests, %d buffer misses followed", s.bufferMisses(t)-before)
 }
