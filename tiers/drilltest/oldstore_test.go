@@ -208,8 +208,8 @@ func TestReconcileReadsVotesInSequence(t *testing.T) {
 	const votes = 70_000
 	// A fifth are downvotes, and one user has both votes on the last item.
 	query(t, dsn, fmt.Sprintf(`insert into edges (counter, item_type, item_id, user_id, clock, liked_at, liked, was)
-		select case when n %% 5 = 0 then 10 else 1 end, 1, 1 + (n - 1) / 100, least(n, %[1]d - 1), n, now(), true, false
-		from generate_series(1, %[1]d) n order by hashint8(n)`, votes))
+		select case when n %% 5 = 0 then %[2]d else 1 end, 1, 1 + (n - 1) / 100, least(n, %[1]d - 1), n, now(), true, false
+		from generate_series(1, %[1]d) n order by hashint8(n)`, votes, likes.ConfiguredCounter(10, false)))
 	query(t, dsn, "insert into counters (counter, item_type, item_id, count, version) select counter, item_type, item_id, count(*), 1 from edges group by 1, 2, 3")
 	query(t, dsn, "create extension pg_stat_statements")
 	query(t, dsn, "select pg_stat_statements_reset()::text")
