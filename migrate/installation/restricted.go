@@ -17,7 +17,8 @@ func DiagnoseRestrictions(ctx context.Context, cfg config.Config) (findings []do
 	if cfg.Postgres.DSN == "" || !cfg.Needs().Cache {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	cfg.Postgres.StatementTimeout = 30 * time.Second // a list of this size can outlast a request's timeout
+	ctx, cancel := context.WithTimeout(ctx, cfg.Postgres.StatementTimeout)
 	defer cancel()
 	_ = peek(ctx, cfg, func(_ migrate.Registry, all []peeked) error {
 		if !mayOverflow(ctx, all) {
