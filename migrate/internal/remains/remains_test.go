@@ -43,6 +43,7 @@ func TestAReceiptNamesTheStoresThatMigrationsLeave(t *testing.T) {
 			service := embeddedService(t)
 			record := migrate.Record{Route: []migrate.Side{c.from, c.to}, Step: c.step}
 			service.Migration = func() *migrate.Record { return &record }
+			service.HasFolderLog = func() bool { return false }
 			service.Side = record.Side(record.Serving())
 			if c.hasFile {
 				require.NoError(t, os.WriteFile(datadir.DatabaseIn(service.Config.Data), nil, 0o600))

@@ -97,7 +97,7 @@ func TestFileThatIsNoDatabase(t *testing.T) {
 	_, err := sqlite.Open(t.Context(), path)
 	require.ErrorIs(t, err, likes.ErrUnavailable)
 	require.ErrorContains(t, err, "damaged or not a database")
-	require.ErrorContains(t, err, ".recover")
+	require.ErrorContains(t, err, "#repair-a-damaged-file")
 	left, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.Equal(t, text, string(left))
