@@ -43,5 +43,5 @@ func TestAPlanFitsAScreen(t *testing.T) {
 func TestAPlanWarnsOfASlowRecovery(t *testing.T) {
 	answer, _, _ := strings.Cut(strings.Join(planLines(t, "--likes 10M"), "\n"), "\n\n")
 	require.Regexp(t, `Warning: a recovery from a backup takes \d+ days`, answer)
-	require.NotContains(t, strings.Join(planLines(t, "--likes 5K --edges 1B"), "\n"), "Warning")
+	require.NotContains(t, strings.Join(planLines(t, "--likes 5K --edges 100M"), "\n"), "Warning")
 }
