@@ -32,7 +32,7 @@ type Clock struct {
 	last    atomic.Int64
 	sample  atomic.Pointer[sample]
 	notes   Notes
-	steady  Steady
+	steady  *Steady // a pointer keeps Clock comparable
 }
 
 // idLease is a leased instance id and its expiry.
@@ -140,7 +140,10 @@ func (c *Clock) Time() time.Time {
 }
 
 // KeepIn gives [Clock.SteadyTime] a place for its note. Call it before the clock is shared.
-func (c *Clock) KeepIn(notes Notes) { c.notes = notes }
+func (c *Clock) KeepIn(notes Notes) {
+	c.notes = notes
+	c.steady = new(Steady)
+}
 
 // SteadyTime is the [Steady] time of the reference clock. Without [Clock.KeepIn], it is [Clock.Time].
 func (c *Clock) SteadyTime(ctx context.Context) (time.Time, error) {

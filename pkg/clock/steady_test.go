@@ -43,10 +43,14 @@ func TestSteadyTimeOutlastsRestarts(t *testing.T) {
 func TestTimestampsReturnFromAWrongYear(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		c := clock.New(1)
+		c.KeepIn(notes{})
 		for _, year := range []int{2030, 2031, 2030} {
 			date := time.Date(year, 6, 1, 0, 0, 0, 0, time.UTC)
 			require.NoError(t, c.Measure(t.Context(), func(context.Context) (time.Time, error) { return date, nil }))
 			require.Equal(t, year, c.Now().Time().Year())
+			steady, err := c.SteadyTime(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, 2030, steady.Year())
 		}
 	})
 }
