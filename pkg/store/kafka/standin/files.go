@@ -106,12 +106,13 @@ func Check(dir string) error {
 func lostFile(dir string) string {
 	partitions := partitionsIn(dir)
 	required := []string{"meta.json", "topics.json"}
-	optional := []string{"broker_configs.json", "acls.json", "sasl.json", "quotas.json"}
+	optional := []string{"broker_configs.json", "acls.json", "sasl.json", "quotas.json", "seq_windows.json"}
 	for _, name := range slices.Concat(required, optional) {
 		path := filepath.Join(dir, name)
 		err := readJSON(path, new(any))
 		needed := len(partitions) > 0 && slices.Contains(required, name)
-		if errors.As(err, new(*json.SyntaxError)) || needed && errors.Is(err, fs.ErrNotExist) {
+		missing := needed && errors.Is(err, fs.ErrNotExist)
+		if missing || errors.As(err, new(*json.SyntaxError)) {
 			return path
 		}
 	}
