@@ -41,3 +41,16 @@ func TestADoubtKeepsTheChangesAndTheirIDs(t *testing.T) {
 		})
 	}
 }
+
+func TestALossIsReportedOnce(t *testing.T) {
+	r := recording(t)
+	r.Replay(like(1, 1))
+	failover := time.Now()
+	for _, want := range []error{changes.ErrExpired, nil} {
+		before := read(r, "", 10)
+		require.Len(t, before.Changes, 1)
+		require.NoError(t, r.Feed.ReportLoss(t.Context(), 0, failover))
+		_, err := r.Feed.Read(t.Context(), before.NextCursor, 10)
+		require.ErrorIs(t, err, want)
+	}
+}

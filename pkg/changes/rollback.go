@@ -29,6 +29,7 @@ func reportGap(ctx context.Context, j *Job[head], database int) error {
 		"database", database)
 	j.State.End.Feed = newFeedID(true)
 	j.State.Start = j.State.End
+	j.State.GapAt = time.Now().UTC()
 	if err := j.Save(ctx, outbox.Edit{}); err != nil {
 		return err
 	}

@@ -19,6 +19,8 @@ type head struct {
 	End   Cursor
 	// Kept has the spans just before Start, oldest first; see doubt.go.
 	Kept []span `json:",omitempty"`
+	// GapAt is when the last gap was reported.
+	GapAt time.Time `json:",omitzero"`
 	// LastErased is the end position of the latest page that contains an entry written by a user erasure.
 	LastErased int64
 	// LastOrphan is a position after which no entry is known whose edge was deleted by hand.

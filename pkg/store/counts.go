@@ -176,3 +176,11 @@ type CountLedger interface {
 	// Place records a topic's placement, unless one exists. If Partitions is 0, it deletes the placement.
 	Place(ctx context.Context, p Placement) error
 }
+
+// BatchRepairer is an [Auditor] for which a single repair is costly, because it ends the cached edges of the whole fleet.
+type BatchRepairer interface {
+	// RepairAll makes the counters equal to their edges. It ends the cached edges at most once a minute.
+	RepairAll(ctx context.Context, keys []Key) error
+	// FinishRepairs ends the cached edges if RepairAll has put that off, even after the context has ended.
+	FinishRepairs(ctx context.Context) error
+}

@@ -119,15 +119,23 @@ func Drain(ctx context.Context, db Store, tick func(context.Context) error) erro
 	return err
 }
 
-// RecordRepair tells the feed that a count has changed without a write. The row's order does not matter, so it
-// gets a random id below those of the writes.
+// RecordRepair tells the feed that a count has changed without a write.
 func RecordRepair(ctx context.Context, db Store, k store.Key) error {
 	on, err := db.Recording(ctx)
 	if on {
-		e := Entry{Edge: store.CellOf(k), Before: NotLiked, After: NotLiked}
-		_, err = db.EditRows(ctx, Edit{Put: []Row{{Table: tables.Outbox, ID: -rand.Int64(), Data: SQL.Row(e.Append(nil))}}})
+		_, err = db.EditRows(ctx, Edit{Put: []Row{RepairRow(k)}})
 	}
 	return err
+}
+
+// RepairRow returns the outbox row for repaired counts. Its order does not matter, so it gets a random id below those of
+// the writes.
+func RepairRow(keys ...store.Key) Row {
+	var entries []byte
+	for _, k := range keys {
+		entries = Entry{Edge: store.CellOf(k), Before: NotLiked, After: NotLiked}.Append(entries)
+	}
+	return Row{Table: tables.Outbox, ID: -rand.Int64(), Data: SQL.Row(entries)}
 }
 
 // Repaired reports whether the entry comes from [RecordRepair].

@@ -172,11 +172,11 @@ func (s *Store) ClearRedo(ctx context.Context, topic string, of store.Share) err
 // Reshape implements [store.CountLedger].
 func (s *Store) Reshape(ctx context.Context, k store.Key, change func(*store.Shape) (bool, error)) error {
 	return s.transact(ctx, fmt.Sprintf("rewrite the %v of %v", k.Counter, k.Item), func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, pauseWindowsSQL); err != nil {
-			return err
-		}
-		shape := store.Shape{Key: k}
-		if _, err := noRow(tx.QueryRow(ctx, shapeSQL, k.Counter, k.Item.Type, k.Item.ID).Scan(shapeColumns(&shape)...)); err != nil {
+		var shape store.Shape
+		var reads, writes pgx.Batch
+		reads.Queue(pauseWindowsSQL)
+		queueReadShape(&reads, k, &shape)
+		if err := tx.SendBatch(ctx, &reads).Close(); err != nil {
 			return err
 		}
 		if ok, err := change(&shape); err != nil {
@@ -184,12 +184,23 @@ func (s *Store) Reshape(ctx context.Context, k store.Key, change func(*store.Sha
 		} else if !ok {
 			return nil
 		}
-		if _, err := tx.Exec(ctx, dropCountSQL, k.Counter, k.Item.Type, k.Item.ID); err != nil {
-			return err
-		}
-		_, err := tx.Exec(ctx, putCountSQL, k.Counter, k.Item.Type, k.Item.ID, shape.N, shape.NextGeneration(), shape.Shards, shape.Cause, shape.Rate, shape.BusyAt)
+		shape.Key = k
+		queueWriteShape(&writes, shape)
+		return tx.SendBatch(ctx, &writes).Close()
+	})
+}
+
+func queueReadShape(b *pgx.Batch, k store.Key, shape *store.Shape) {
+	shape.Key = k
+	b.Queue(shapeSQL, k.Counter, k.Item.Type, k.Item.ID).QueryRow(func(r pgx.Row) error {
+		_, err := noRow(r.Scan(shapeColumns(shape)...))
 		return err
 	})
+}
+
+func queueWriteShape(b *pgx.Batch, s store.Shape) {
+	b.Queue(dropCountSQL, s.Counter, s.Item.Type, s.Item.ID)
+	b.Queue(putCountSQL, s.Counter, s.Item.Type, s.Item.ID, s.N, s.NextGeneration(), s.Shards, s.Cause, s.Rate, s.BusyAt)
 }
 
 // ShardedCounts implements [store.CountLedger].

@@ -25,7 +25,7 @@ topics as (
 	select topic, json_object_agg(partition, next) as offsets from likectl_log
 	where topic in (select topic from likectl_placements where keyspace <> '') group by topic)
 insert into likectl_notes
-select %[2]s, json_build_object('before', %[3]d, 'raises', %[5]d, 'offsets', json_object_agg(topic, offsets))::text
+select %[2]s, json_build_object('before', %[3]d, 'raises', %[5]d, 'recount', true, 'offsets', json_object_agg(topic, offsets))::text
 from topics, recorded where (select epoch from likectl_meta) = %[4]d having count(*) > 0
 on conflict (name) do update set text = excluded.text`
 
@@ -39,6 +39,8 @@ type restartNote struct {
 	// Raises is the number of calls of [Store.OutdateCache] in a row that have led to the epoch. They lose no commit, so
 	// the last note stands for all of them, and the others may be pruned.
 	Raises int `json:"raises"`
+	// Recount is false in the notes of releases that did not recount. An upgrade leaves their starts alone.
+	Recount bool `json:"recount"`
 }
 
 func restartNoteName(epoch likes.Epoch) string {
@@ -48,9 +50,13 @@ func restartNoteName(epoch likes.Epoch) string {
 // putRecord runs put, the statement that takes likectl_meta from the stored record to the given epoch.
 func putRecord(ctx context.Context, conn *pgconn.PgConn, scope, put string, stored record, epoch likes.Epoch) error {
 	scope += localCommitSQL
-	restarted := stored.history != 0 && !stored.copied() && epoch != stored.epoch()
+	restarted := stored.history != 0 && epoch != stored.epoch()
 	if restarted {
-		withNote := fmt.Sprintf(noteRestartSQL, put, literal(restartNoteName(epoch)), stored.epoch(), stored.meta, 0)
+		before := stored.epoch()
+		if stored.copied() { // a restored dump needs a recount, but continues no epoch
+			before = epoch
+		}
+		withNote := fmt.Sprintf(noteRestartSQL, put, literal(restartNoteName(epoch)), before, stored.meta, 0)
 		_, err := conn.Exec(ctx, scope+withNote).ReadAll()
 		if !forbidden(err) {
 			return err

@@ -48,7 +48,10 @@ func (s *Store) DropEdges(ctx context.Context) error {
 
 // DropEdgeCounts deletes all [store.CountLedger] data.
 func (s *Store) DropEdgeCounts(ctx context.Context) error {
-	return s.truncate(ctx, "edge_counts, likectl_redo, likectl_placements")
+	if err := s.truncate(ctx, "edge_counts, likectl_redo, likectl_placements"); err != nil {
+		return err
+	}
+	return s.change(ctx, "end the recounts", dropRecountsSQL)
 }
 
 // truncate empties tables. It uses a short lock timeout, because other statements queue behind it while it waits.

@@ -1,0 +1,105 @@
+package postgres_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/shard"
+	"likectl/pkg/store"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/recount"
+	containers "likectl/testcontainers"
+)
+
+func TestEachStartIsListedUntilARecountIncludesIt(t *testing.T) {
+	t.Parallel()
+	const restart = "update likectl_meta set server_started = 1"
+	ctx, r := t.Context(), newRaw(t, containers.SharedPostgres(t))
+	lease(t, r, 2)
+	require.NoError(t, r.Place(ctx, store.Placement{Topic: topic, Layout: shard.Layout{Partitions: 2, Stripes: 2}, Keyspace: "likes"}))
+	after := func(sql string) recount.State {
+		execute(t, r.conn, sql)
+		postgres.CloseIdle(r.Store)
+		state, err := r.Recount(ctx, topic)
+		require.NoError(t, err)
+		return state
+	}
+	include := func(state recount.State) recount.State {
+		state.Update([]store.LogBounds{{First: 2, End: 20}, {End: 30}}, func(partition int) bool { return partition == 0 })
+		require.NoError(t, r.SaveRecount(ctx, topic, state))
+		return after("select")
+	}
+	require.Len(t, after(restart).Starts, 1)
+	state := include(after("update likectl_notes set text = (text::jsonb - 'recount')::text where name like 'restart %'"))
+	require.Zero(t, state.Left(), "a start before the upgrade")
+
+	require.NoError(t, r.OutdateCache(ctx))
+	require.Empty(t, after("update likectl_meta set epoch = epoch + 1").Starts)
+
+	after("update likectl_log set next = 9;" + restart)
+	require.NoError(t, recount.Edit(ctx, r, topic, func(s *recount.State) { s.Repaired++ }))
+	state = include(after("update likectl_log set next = 12;" + restart + ", server_timeline = null"))
+	require.Equal(t, []recount.Range{{From: 9, To: 20}}, state.Ranges)
+
+	outdated := state
+	state = include(after("update likectl_log set next = 5;" + restart + ", server_id = server_id || '0'"))
+	require.Equal(t, []recount.Range{{From: 5, To: 20}}, state.Ranges, "a restored dump")
+	require.False(t, state.Incomplete)
+
+	outdated.Ranges = nil
+	require.ErrorIs(t, r.SaveRecount(ctx, topic, outdated), likes.ErrFenced)
+	state.Ranges = nil
+	state.Source.Server--
+	require.ErrorIs(t, r.SaveRecount(ctx, topic, state), likes.ErrFenced, "the repairs were made on another server")
+
+	require.NoError(t, recount.Inherit(ctx, r, "next", topic))
+	next, err := r.Recount(ctx, "next")
+	require.NoError(t, err)
+	require.True(t, next.Incomplete)
+
+	for cause, sql := range map[string]string{
+		"expired records":          "update likectl_log set next = 1;" + restart,
+		"a restore without a note": "update likectl_meta set epoch = epoch + 1, history = history + 1",
+	} {
+		require.NoError(t, recount.Edit(ctx, r, topic, func(s *recount.State) { s.Incomplete = false }))
+		require.True(t, include(after(sql)).Incomplete, cause)
+	}
+	require.NoError(t, r.DropEdgeCounts(ctx))
+	state = after("select")
+	require.Zero(t, state.Left())
+}
+
+func TestACorrectionAppliesOnceAndInItsEpoch(t *testing.T) {
+	t.Parallel()
+	ctx, r := t.Context(), newRaw(t, containers.SharedPostgres(t))
+	require.NoError(t, r.Record(ctx, true, false))
+	hot := store.Key{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}
+	missing := store.Key{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 2}}
+	require.NoError(t, r.Reshape(ctx, hot, func(s *store.Shape) (bool, error) {
+		s.N, s.Shards = 10, 2
+		return true, nil
+	}))
+	read := func() store.CountSnapshot {
+		snap, err := r.ReadCounts(ctx, store.CountQuery{Topic: topic, Keys: []store.Key{hot, missing}})
+		require.NoError(t, err)
+		return snap
+	}
+	correct := func(epoch likes.Epoch) []store.Key {
+		done, err := r.CorrectCounts(ctx, []recount.Correction{{Key: hot, By: -3, Epoch: epoch, Generation: 1}, {Key: missing, By: 5, Epoch: epoch}})
+		require.NoError(t, err)
+		return done
+	}
+	ended := read().Epoch
+	require.NoError(t, r.RaiseEpoch(ctx))
+	require.Empty(t, correct(ended))
+
+	execute(t, r.conn, "update edge_counts set count = count + 1, changes = changes + 1 where shard = 2; delete from cache_dirty")
+	require.Equal(t, []store.Key{hot, missing}, correct(read().Epoch))
+	require.Empty(t, correct(read().Epoch))
+	want := []store.Counted{{Key: hot, N: 8, Version: store.FirstVersion(3)}, {Key: missing, N: 5, Version: store.FirstVersion(2)}}
+	require.Equal(t, want, read().Counts)
+	require.Equal(t, "2", text(t, r.conn, "select count(*)::text from cache_dirty"))
+	require.Equal(t, "1", text(t, r.conn, "select count(*)::text from change_outbox where id < 0"))
+}
