@@ -28,6 +28,11 @@ type splitAuditor interface {
 
 // VerifyCounts compares every count of a store with its edges. If v.Repair is set, it corrects the wrong counts.
 func VerifyCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification) error {
+	err := compareCounts(ctx, j, a, v)
+	return cmp.Or(err, reconcile.FinishRepairs(ctx, a))
+}
+
+func compareCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification) error {
 	total, err := a.Estimate(ctx)
 	if err != nil {
 		return err
@@ -100,12 +105,12 @@ func auditing(name string, a store.Auditor, repair bool, audit func(ctx context.
 		if err != nil {
 			return nil, err
 		}
-		for _, d := range page.Drifts {
-			if repair {
-				if _, err := a.Repair(ctx, d.Key); err != nil {
-					return nil, err
-				}
+		if repair {
+			if err := reconcile.RepairAll(ctx, a, page.Drifts); err != nil {
+				return nil, err
 			}
+		}
+		for _, d := range page.Drifts {
 			t.Found(repair, "%s: the count is %d, but there are %d edges (%s)", Describe(likes.Edge{Counter: d.Counter, Item: d.Item}),
 				d.Stored, d.Edges, reconcile.Found{Drift: d}.Cause())
 		}

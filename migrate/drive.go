@@ -86,6 +86,9 @@ func (d *driver) step(ctx context.Context) error {
 	if err := d.job.Await(ctx, func() (string, error) { return d.blocker(ctx) }); err != nil {
 		return err
 	}
+	if err := d.awaitRecounts(ctx); err != nil {
+		return err
+	}
 	d.job.restartPasses()
 	if r.Asked != nil && (r.Step == Prepared || r.Step == Switched) {
 		return d.verify(ctx, r.Asked.Repair, false)
@@ -129,6 +132,23 @@ func (d *driver) step(ctx context.Context) error {
 		}
 		return d.save(ctx, (*Record).endMove)
 	}
+}
+
+// RecountingHost is a [Host] whose tiers may recount after a restart or failover.
+type RecountingHost interface {
+	// Recounting describes a recount that has not ended, or returns "".
+	Recounting(ctx context.Context) (string, error)
+}
+
+// awaitRecounts keeps a migration from verifying wrong counts, and from closing a topic that a recount still reads. It
+// delays neither a rollback nor a switch that has begun.
+func (d *driver) awaitRecounts(ctx context.Context) error {
+	host, ok := d.host.(RecountingHost)
+	atRest := d.r.Step == Starting || d.r.Step == Prepared || d.r.Step == Switched
+	if !ok || !atRest || d.r.Goal == RolledBack {
+		return nil
+	}
+	return d.job.Await(ctx, func() (string, error) { return host.Recounting(ctx) })
 }
 
 func (d *driver) save(ctx context.Context, change func(*Record)) error {

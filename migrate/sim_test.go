@@ -27,12 +27,13 @@ import (
 var errLost = likes.Errorf(likes.ErrUncertain, "the answer was lost")
 
 type world struct {
-	mu     sync.Mutex
-	rng    *rand.Rand
-	faulty bool
-	prompt bool // no call stalls
-	broken []string
-	move   func(instance string) Move // nil: the hosts are the moves
+	mu      sync.Mutex
+	rng     *rand.Rand
+	faulty  bool
+	prompt  bool // no call stalls
+	broken  []string
+	recount string
+	move    func(instance string) Move // nil: the hosts are the moves
 
 	text   []byte
 	record Record
@@ -165,6 +166,12 @@ func (h *simHost) Move(r Record) (Move, error) {
 		return h.w.move(h.name), nil
 	}
 	return &simHost{w: h.w, r: r}, nil
+}
+
+func (h *simHost) Recounting(context.Context) (string, error) {
+	h.w.mu.Lock()
+	defer h.w.mu.Unlock()
+	return h.w.recount, nil
 }
 
 func (h *simHost) Verify(ctx context.Context, _ *Job, _ *Verification) error {
@@ -348,5 +355,35 @@ func TestASwapWaitsForTheReleaseOfItsLastAttempt(t *testing.T) {
 			(*n.held.Swap(nil))()
 		}
 		require.Empty(t, w.broken)
+	})
+}
+
+func TestOnlyARollbackGoesOnDuringARecount(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		w, from := newWorld(1), Side{Tier: 3}
+		w.faulty, w.prompt = false, true
+		ctx, stop := context.WithCancel(t.Context())
+		var all sync.WaitGroup
+		defer all.Wait()
+		defer stop()
+		w.start(ctx, &all, "0", from)
+		time.Sleep(time.Second)
+		c := Control{Registry: w, Current: from, Plan: func(context.Context, Side, Request) (*Plan, error) {
+			return &Plan{Route: Route(from, Side{Tier: 4}), MaxRate: DefaultMaxRate}, nil
+		}}
+		after := func(a Action, recount string) (r Record) {
+			require.NoError(t, w.call(ctx, func() { w.recount = recount }))
+			_, err := c.Do(ctx, Request{Action: a, Execute: true})
+			require.NoError(t, err)
+			time.Sleep(time.Minute)
+			require.NoError(t, w.call(ctx, func() { r = w.record }))
+			return r
+		}
+		require.Equal(t, Prepared, after(ActionStart, "").Step)
+		waiting := after(ActionCutover, "5 left")
+		require.Equal(t, Prepared, waiting.Step)
+		require.Equal(t, "5 left", waiting.Progress.Waiting)
+		require.Equal(t, Switched, after(ActionStatus, "").Step)
+		require.Equal(t, RolledBack, after(ActionRollback, "5 left").Step)
 	})
 }

@@ -22,7 +22,7 @@ long_files() { # PATTERN-TO-SKIP PACKAGE...
   return $code
 }
 growth='WorkIsDivided|BatchesShrink|NeitherAStart|SlotsMove|TwoTopics' interrupted='^TestKilled' backfills='InstancesShare|SlowBackfill'
-cassandra='ThreeSecuredNodes|^TestRecovery|Tombstones' crashes='^TestCrash|CountsOnceOnRealServers'
+cassandra='ThreeSecuredNodes|^TestRecovery|CountsHeal|Tombstones' crashes='^TestCrash|CountsOnceOnRealServers'
 shuffled() { go test -short -count=1 -vet=off -timeout 30m -p 2 -shuffle=on "${race[@]}" -skip "$simulations" "$@"; }
 # Races between instances, regions and background jobs show when four copies of a test compete for the processor.
 contend() { # PACKAGE PATTERN COUNT; the variables TESTS and ROUNDS replace the last two

@@ -20,6 +20,7 @@ import (
 	"likectl/pkg/visibility"
 	"likectl/pkg/writepath"
 	"likectl/tiers/internal/logtier"
+	"likectl/tiers/internal/splitledger"
 	"likectl/tiers/tier5"
 )
 
@@ -105,6 +106,8 @@ type Tier struct {
 	sight   atomic.Pointer[visibility.Guard] // the API's visibility check; nil if it needs no database that may be down
 	cache   *ladder.Backend                  // the circuit breaker of Redis; nil without one
 	sources []database                       // empty if the databases have no circuit breakers
+
+	recounters []*splitledger.Recounter // one for each database, from tier 4 on
 
 	oldestSnapshot atomic.Int64 // a time.Duration
 }

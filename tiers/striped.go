@@ -63,6 +63,7 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 		t.Sharded = s.count
 		t.recoverMoves(ctx, s.ledgers[0].Leads)
 	}
+	t.startRecounters(ctx, s.Store)
 	return t.startInstance(b, t.contract(), o.Hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // batches outlive ctx; Close stops them
 }
 

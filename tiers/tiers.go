@@ -90,7 +90,7 @@ func Tier4() likes.Contract {
 	for i, l := range c.Losses {
 		if l.Backend == "a Postgres" {
 			c.Losses[i].Lost = "with a synchronous replica nothing; otherwise views, shares, items and erasures since the last backup, " +
-				"while counts of likes are restored by `likectl reconcile --since`"
+				"while the aggregators recount the likes"
 		}
 	}
 	c.Losses = append(c.Losses, likes.Loss{

@@ -40,6 +40,8 @@ type Host struct {
 
 	stacks []*Stack
 	base   config.Config // has the rules that stay if the current migration is rolled back
+	// moving has the stacks of the last [Host.Move], for the goroutine that drives it.
+	moving atomic.Pointer[[]*Stack]
 }
 
 // Server is the part of a process that answers requests.
@@ -49,7 +51,10 @@ type Server interface {
 	AddHandlers(context.Context, *Stack) error
 }
 
-var _ migrate.Host = (*Host)(nil)
+var (
+	_ migrate.Host           = (*Host)(nil)
+	_ migrate.RecountingHost = (*Host)(nil)
+)
 
 // Describe implements [migrate.Host].
 func (h *Host) Describe() migrate.Member {
@@ -110,11 +115,22 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 
 // Move implements [migrate.Host].
 func (h *Host) Move(r migrate.Record) (migrate.Move, error) {
+	h.moving.Store(new(slices.Clone(h.stacks)))
 	if r.Exclusive() {
 		return h.crossStore(&r)
 	}
 	open := tables.Map(h.stacks, func(s *Stack) *sides.Tier { return s.Tier.AsSide() })
 	return h.Serving().Tier.AsSide().Move(h.Config, &r, open), nil
+}
+
+// Recounting implements [migrate.RecountingHost].
+func (h *Host) Recounting(ctx context.Context) (string, error) {
+	for _, s := range *h.moving.Load() {
+		if progress, err := s.Tier.Recounting(ctx); progress != "" || err != nil {
+			return progress, err
+		}
+	}
+	return "", nil
 }
 
 // serve sends the requests to a stack, and makes the previous stack a standby.

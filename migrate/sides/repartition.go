@@ -13,6 +13,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/recount"
 )
 
 // unstripedRepartition is the move to another topic within tier 3. Both topics may write at once: Postgres changes a
@@ -142,6 +143,9 @@ func (m repartition) Retire(ctx context.Context, j *migrate.Job, closed migrate.
 func (s topicStores) drop(ctx context.Context, topic string) error {
 	err := s.takeTurn(ctx)
 	for _, db := range s.databases {
+		if err == nil {
+			err = recount.Inherit(ctx, db, s.serving.Topic, topic)
+		}
 		if err == nil {
 			err = dropTopic(ctx, db, topic)
 		}

@@ -252,7 +252,7 @@ func (p *pass) counters(ctx context.Context, c int, writes []store.Write) error 
 	}
 	p.mu.Unlock()
 	for some := range slices.Chunk(keys, reconcile.MaxKeys/2) {
-		walk, err := reconcile.New(p.Databases[c], reconcile.Config{Keys: some, DryRun: p.config.DryRun, PerSecond: reconcile.MaxPerSecond},
+		walk, err := reconcile.New(p.Databases[c], reconcile.Config{Keys: some, DryRun: p.config.DryRun, PerSecond: reconcile.MaxPerSecond, MoreFollow: true},
 			func(f reconcile.Found) error { return p.reportDifference(p.counter(c, f)) })
 		if err != nil {
 			return err

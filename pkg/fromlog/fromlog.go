@@ -377,6 +377,11 @@ func (w *Walk) Run(ctx context.Context) (Summary, error) {
 	}
 	close(spans)
 	all.Wait()
+	for _, db := range w.Databases {
+		if err := reconcile.FinishRepairs(ctx, db); err != nil {
+			stop(err)
+		}
+	}
 	return w.sum, context.Cause(ctx)
 }
 

@@ -67,6 +67,9 @@ func (w *Walk) runFull(ctx context.Context) error {
 		return err
 	}
 	w.uncache(ctx)
+	if err := w.recordFullScan(ctx); err != nil {
+		return err
+	}
 	return w.clearCheckpoint(ctx)
 }
 

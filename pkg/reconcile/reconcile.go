@@ -68,6 +68,8 @@ type Config struct {
 	IDs IDScan
 	// DryRun lists differences without repairing them.
 	DryRun bool
+	// MoreFollow means that the scan is one of a series, after which the caller calls [FinishRepairs].
+	MoreFollow bool
 	// PerSecond bounds how many counters are compared in a second, 1 to
 	// MaxPerSecond.
 	PerSecond int
@@ -192,6 +194,11 @@ func (w *Walk) Run(ctx context.Context) (Summary, error) {
 		run = w.runFull
 	}
 	err := run(ctx)
+	if !w.config.MoreFollow {
+		if failed := FinishRepairs(ctx, w.auditor); failed != nil {
+			err = errors.Join(err, failed)
+		}
+	}
 	if err := w.outdateCheckpoint(ctx); err != nil {
 		w.notify("a resumed run may skip these differences, so repair them with --all --restart: %v", err)
 	}
@@ -241,12 +248,7 @@ func (w *Walk) handleAudit(ctx context.Context, audit *store.Audit) error {
 	w.sum.Checked += int64(audit.Checked)
 	w.sum.Busy += int64(len(audit.Busy))
 	w.checked.Store(w.sum.Checked)
-	for _, d := range audit.Drifts {
-		if err := w.handle(ctx, d); err != nil {
-			return err
-		}
-	}
-	return nil
+	return w.handleDrifts(ctx, audit.Drifts)
 }
 
 func (w *Walk) checkVotes(ctx context.Context, pageRead func(context.Context, int) error) (err error) {
@@ -290,34 +292,4 @@ func (w *Walk) uncache(ctx context.Context) {
 	if err := w.config.Uncache(ctx, w.config.Keys); err != nil {
 		w.notify("the cache was not emptied, so views that were edited by SQL may show their old counts; if there are any, run this again: %v", err)
 	}
-}
-
-// handle repairs a wrong counter and reports it. In a dry run, it only reports it.
-func (w *Walk) handle(ctx context.Context, d store.Drift) error {
-	began := time.Now()
-	defer func() { w.repairing += time.Since(began) }()
-	f := Found{Drift: d, RightAt: w.config.RightAt}
-	for n := 0; n < repairs && !w.config.DryRun && !f.Repaired; n++ {
-		var after store.Audit
-		// A repair is safe to retry, because each attempt measures the difference again.
-		err := retry.Do(ctx, func() error {
-			if _, err := w.auditor.Repair(ctx, d.Key); err != nil {
-				return err
-			}
-			var err error
-			after, err = w.auditor.AuditItem(ctx, []store.Key{d.Key})
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("repair the %v of item %d:%d (stored %d, edges %d): %w",
-				d.Counter, d.Item.Type, d.Item.ID, d.Stored, d.Edges, err)
-		}
-		f.Repaired = len(after.Drifts) == 0
-	}
-	w.sum.Drifted++
-	w.sum.Magnitude += max(f.Difference(), -f.Difference())
-	if f.Repaired {
-		w.sum.Repaired++
-	}
-	return w.found(f)
 }

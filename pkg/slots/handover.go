@@ -110,6 +110,9 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	if len(users) > 0 {
 		return Report{}, likes.Errorf(likes.ErrUnavailable, "an erasure or merge of a user has begun meanwhile and is not finished: repeat the move when it is")
 	}
+	if err := m.checkRecount(ctx, r); err != nil {
+		return Report{}, fmt.Errorf("%w; repeat the move", err)
+	}
 	killpoint.Here("slots frozen")
 	if _, err := m.catchUp(ctx, r, h.next); err != nil {
 		return Report{}, err

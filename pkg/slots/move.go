@@ -381,6 +381,11 @@ func (m *Mover) run(ctx context.Context, r *Record) (Report, error) {
 		return Report{}, err
 	}
 	for {
+		if r.Phase != Freeze && r.Phase != Switch {
+			if err := m.awaitRecount(ctx, r); err != nil {
+				return Report{}, err
+			}
+		}
 		if m.Say != nil {
 			m.Say(r.Phase, r)
 		}

@@ -17,22 +17,8 @@ import (
 	"likectl/pkg/reconcile"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
-	"likectl/pkg/store/postgres"
-	containers "likectl/testcontainers"
 	"likectl/tiers"
 )
-
-// recountedRegisters counts the rows that are read by item.
-type recountedRegisters struct {
-	store.Registers
-	rows *atomic.Int64
-}
-
-func (r recountedRegisters) ByItem(ctx context.Context, k store.Key, after likes.UserID, limit int) ([]store.SlotEdge, bool, error) {
-	rows, more, err := r.Registers.ByItem(ctx, k, after, limit)
-	r.rows.Add(int64(len(rows)))
-	return rows, more, err
-}
 
 func (p *process) reconcileSince(t *testing.T, cfg config.Config, since time.Time) fromlog.Summary {
 	c := cfg.Kafka.Store()
@@ -48,48 +34,6 @@ func (p *process) reconcileSince(t *testing.T, cfg config.Config, since time.Tim
 	sum, err := walk.Run(t.Context())
 	require.NoError(t, err)
 	return sum
-}
-
-// rowsToRecover restores Postgres from a base backup, and returns the edges that the repair of its counts reads.
-func rowsToRecover(t *testing.T, items int) int64 {
-	ctx, server := t.Context(), containers.StartPostgres(t)
-	cfg := configWith(t, 0)
-	cfg.Postgres.Clusters = []config.Cluster{{DSN: config.Secret(server.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp))}}
-	cfg.Filter.MinKeys = 100_000
-	p := start(t, cfg, tiers.Options{Serve: true})
-	var old []likes.Mutation
-	for n := range 3 * items {
-		old = append(old, op(likes.Set, 1+n%3, 1+n/3))
-	}
-	require.NoError(t, p.apply(ctx, old...))
-	require.NoError(t, settled(ctx, p))
-	backup := server.BackUp(t)
-	since := time.Now().Add(-50 * time.Millisecond)
-	later := []likes.Mutation{op(likes.Set, 4, 1), op(likes.Clear, 1, 2), op(likes.Set, 1, 9000)}
-	require.NoError(t, p.apply(ctx, later...))
-	want := []int64{4, 2, 3, 1}
-	require.Equal(t, want, p.counts(t, 1, 2, 3, 9000))
-	require.NoError(t, p.close(ctx))
-
-	backup.Restore(t)
-	var rows atomic.Int64
-	p = start(t, cfg, tiers.Options{Serve: true}, func(s *tiers.Stores) { s.Registers = recountedRegisters{s.Registers, &rows} })
-	require.NotEqual(t, want, p.counts(t, 1, 2, 3, 9000), "Cassandra has the edges, so the replay counts nothing")
-	awaitFilters(t, p, slices.Concat(old, later))
-	require.EqualValues(t, len(later), p.reconcileSince(t, cfg, since).Repaired)
-	read := rows.Load()
-	require.Equal(t, want, p.counts(t, 1, 2, 3, 9000))
-	require.Empty(t, p.reconcile(t))
-	return read
-}
-
-func TestRecoveryRecountsOnlyWhatTheLogNames(t *testing.T) {
-	longtest.Only(t, "cassandra")
-	var small, large int64
-	t.Run("small", func(t *testing.T) { small = rowsToRecover(t, 10) })
-	t.Run("large", func(t *testing.T) { large = rowsToRecover(t, 100) })
-	t.Logf("%d and %d rows", small, large)
-	require.LessOrEqual(t, large, small*3/2)
 }
 
 func TestRecoveryOfALargeItemUnderLikes(t *testing.T) {

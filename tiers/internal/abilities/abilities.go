@@ -14,6 +14,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/outbox"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/recount"
 )
 
 // SQL is a database that can report edits which bypass the log to the caches and the change feed. Both SQL stores can.
@@ -42,10 +43,11 @@ type Database struct {
 	Sets store.SetSource
 
 	// Only Postgres has these.
-	Server Server
-	Pages  preload.Source
-	Moves  store.SlotMover
-	Turns  store.TopicTurns
+	Server   Server
+	Pages    preload.Source
+	Moves    store.SlotMover
+	Turns    store.TopicTurns
+	Recounts recount.Database
 }
 
 // Of returns the abilities of a database that has no wrapper.
@@ -56,5 +58,6 @@ func Of(db store.CountLedger) (able Database) {
 	able.Pages, _ = db.(preload.Source)
 	able.Moves, _ = db.(store.SlotMover)
 	able.Turns, _ = db.(store.TopicTurns)
+	able.Recounts, _ = db.(recount.Database)
 	return able
 }

@@ -193,12 +193,12 @@ func (f *follower) write(ctx context.Context, goal header, hashes []hash) error 
 }
 
 func loggedHashes(ctx context.Context, log store.Log, partition int, from, to int64) (hashes []hash, err error) {
-	err = LoggedEdges(ctx, log, partition, from, to, func(e likes.Edge) { hashes = append(hashes, hashOf(e)) })
+	err = Logged(ctx, log, partition, from, to, func(m likes.Mutation) { hashes = append(hashes, hashOf(m.Edge)) })
 	return hashes, err
 }
 
-// LoggedEdges visits the edges of a partition's records in the range [from, to).
-func LoggedEdges(ctx context.Context, log store.Log, partition int, from, to int64, visit func(likes.Edge)) error {
+// Logged visits a partition's likes and unlikes in the range [from, to).
+func Logged(ctx context.Context, log store.Log, partition int, from, to int64, visit func(likes.Mutation)) error {
 	if from >= to {
 		return nil
 	}
@@ -220,7 +220,7 @@ func LoggedEdges(ctx context.Context, log store.Log, partition int, from, to int
 				break
 			}
 			if e, err := event.Parse(r.Value); err == nil && e.Op != likes.Add { // an unreadable record is never applied
-				visit(e.Edge)
+				visit(e.Mutation)
 			}
 		}
 		from = records[len(records)-1].Offset + 1

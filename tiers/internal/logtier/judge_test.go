@@ -166,7 +166,13 @@ func (r *run) judgeCount(k *instance, key store.Key, c likes.Count, tok *simtest
 	db := r.dbs[r.slots.Cluster(key.Item)]
 	r.Say("%s counts item %d: %d @ %d of epoch %d from the %v, token %v", k.Name, key.Item.ID, c.N, c.Version.N, c.Version.Epoch, c.Source, tok != nil)
 	v := store.CellValue{Epoch: c.Version.Epoch, Version: c.Version.N, N: c.N}
-	if c.N < 0 || c.N > r.possible(key) {
+	if c.N < 0 {
+		r.Wrong("a count below zero")
+	}
+	if r.On("rollback") {
+		return
+	}
+	if c.N > r.possible(key) {
 		r.Wrong("a count that is impossible")
 	}
 	r.judgeAge(key, c, tok, t0)
@@ -287,7 +293,7 @@ func (c *counted) add(m likes.Mutation) {
 // judgeOwn checks, in runs without unlikes, that a count read with a token includes that operation and everything up
 // to its offset.
 func (r *run) judgeOwn(db *database, key store.Key, v store.CellValue, tok *simtest.Op, what string) {
-	if !r.only || len(r.imported) > 0 || tok.Op != likes.Set {
+	if !r.only || len(r.imported) > 0 || tok.Op != likes.Set || r.On("rollback") {
 		return
 	}
 	at := time.Time{}

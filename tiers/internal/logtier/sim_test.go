@@ -181,6 +181,9 @@ func start(t *testing.T, k *node, cfg logtier.AggregatorConfig, hooks logtier.Ag
 	ctx, stop := context.WithCancel(t.Context())
 	ends.Go(func() { k.followClock(ctx, c) })
 	ends.Go(func() { k.buildFilters(ctx, b.Clusters) })
+	if k.On("rollback") {
+		ends.Go(func() { k.runRecounters(ctx, b.Clusters) })
+	}
 	return &worker{node: k, Aggregator: a, stop: stop}
 }
 
@@ -331,7 +334,7 @@ func (r *run) reboot(t *testing.T, all bool) {
 
 // fault injects one of the run's faults at a random moment.
 func (r *run) fault(t *testing.T) {
-	kind := r.Pick(r.rng, "crash", "zombie", "spool", "evict", "flush", "failover", "cut", "away", "repair", "node", "leader")
+	kind := r.Pick(r.rng, "crash", "zombie", "spool", "evict", "flush", "failover", "cut", "away", "repair", "node", "leader", "rollback")
 	if kind == "" {
 		return
 	}
@@ -375,6 +378,8 @@ func (r *run) fault(t *testing.T) {
 		}
 	case "node", "leader":
 		r.cutNodeOff(kind, now.Add(2*span))
+	case "rollback":
+		r.rollBack(r.dbs[r.rng.IntN(len(r.dbs))])
 	case "away":
 		if r.split != nil && r.rng.IntN(2) == 0 {
 			r.split.cassandra.away = now.Add(span)
@@ -455,6 +460,9 @@ func (r *run) settle(t *testing.T) {
 		k.NodeCut, k.noLeader = time.Time{}, time.Time{}
 	}
 	wait := max(rest, max(time.Until(r.Awake), 0)+rest/2) // a stalled call cannot be woken
+	if r.On("rollback") {
+		wait += recountRest
+	}
 	r.Mu.Unlock()
 	r.Say("calm")
 	<-time.After(wait)

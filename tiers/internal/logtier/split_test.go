@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/tiers/internal/abilities"
 	"likectl/tiers/internal/edgefilter"
 	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"
@@ -27,6 +28,7 @@ func TestSplitSimulation(t *testing.T) {
 	simtest.Run[variant](simulatedSplit).All(t, []faults{
 		"none", "crash", "zombie", "produce", "away", "lost", "repair", "failover+zombie", "cut+crash", "away+zombie", "lost+crash", "repair+evict+stall", "repair+cut+crash", "all",
 		"clicks+zombie", "clicks+failover", "clicks+all", "repair+delay", "node+repair", "node+leader+all",
+		"rollback", "rollback+crash", "rollback+zombie+lost", "rollback+repair+stall", "rollback+all",
 	}, 10)
 }
 
@@ -44,6 +46,9 @@ func TestSplitRulesAreNeeded(t *testing.T) {
 		{Rule: votesApart, With: "clicks"},
 		{Rule: shortTTL, With: "clicks+zombie"},
 		{Rule: shardValue, With: "repair", Seed: 3},
+		{Rule: noRecount, With: "rollback"},
+		{Rule: keptProgress, With: "rollback"},
+		{Rule: anyGeneration, With: "rollback+zombie+lost", Seed: 174},
 	})
 }
 
@@ -97,8 +102,10 @@ func (k *node) cluster(db *database) logtier.Cluster {
 	if k.split == nil {
 		return logtier.Cluster{Database: ledger{k, db}, Sets: k.setSource(db), Guard: guard}
 	}
-	l := splitledger.New(countLedger{ledger: ledger{k, db}}, splitledger.Config{
-		Topic: "likes", Layout: k.layout(), Registers: registers{node: k}, Guard: &simtest.Guard{Limit: 2 * time.Second},
+	counts := countLedger{ledger: ledger{k, db}}
+	l := splitledger.New(counts, splitledger.Config{
+		Abilities: abilities.Database{Recounts: counts},
+		Topic:     "likes", Layout: k.layout(), Registers: registers{node: k}, Guard: &simtest.Guard{Limit: 2 * time.Second},
 		Filter: edgefilter.New(db.n, edgefilter.Config{Layout: k.layout(), Log: queue{k}, Cache: blockCache{k}}),
 	})
 	k.split.mu.Lock()
@@ -142,6 +149,7 @@ func (r registers) ByItem(ctx context.Context, k store.Key, _ likes.UserID, _ in
 		}
 		return nil
 	})
+	slices.SortFunc(found, func(a, b store.SlotEdge) int { return int(a.User - b.User) })
 	return found, false, err
 }
 
@@ -206,6 +214,9 @@ func (l countLedger) CommitCounts(ctx context.Context, w store.CountWindow) (sto
 
 // countWindow is the transaction.
 func (l countLedger) countWindow(w store.CountWindow) (store.Committed, error) {
+	if l.pauses > 0 {
+		return store.Committed{}, likes.ErrOverloaded
+	}
 	if err := l.fence(w.Window); err != nil {
 		return store.Committed{}, err
 	}
@@ -288,8 +299,13 @@ func (l countLedger) ClearRedo(ctx context.Context, _ string, s store.Share) err
 func (r *run) reshape() {
 	k := store.Key{Counter: likes.Likes, Item: r.items[r.rng.IntN(len(r.items))]}
 	db := r.dbs[r.slots.Cluster(k.Item)]
-	was := db.sum(k)
-	row := store.Counted{N: was.N, Version: store.FirstVersion(store.Generation(was.Version) + 1)}
+	generation := store.Generation(db.sum(k).Version) + 1
+	db.rewrite(k, generation)
+	r.Say("item %d has generation %d", k.Item.ID, generation)
+}
+
+func (db *database) rewrite(k store.Key, generation int64) {
+	row := store.Counted{N: db.counts[k], Version: store.FirstVersion(generation)}
 	for stripe := range partitions {
 		if delete(db.rows, k.Shard(stripe)); store.Sharded(row.Version) {
 			db.rows[k.Shard(stripe)], row.N = row, 0
@@ -298,7 +314,6 @@ func (r *run) reshape() {
 	db.rows[k] = row
 	db.dirty.Rows = append(db.dirty.Rows, db.dirty.Next(store.CellKey{Counter: k.Counter, Item: k.Item}))
 	db.counted(k)
-	r.Say("item %d has generation %d", k.Item.ID, store.Generation(row.Version))
 }
 
 // cachedRight says whether a cache entry may be there at rest. A shard of another generation may,

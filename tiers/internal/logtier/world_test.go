@@ -78,6 +78,10 @@ type database struct {
 	timesOutAt int
 	statements int
 
+	restarts
+	standby *database
+	pauses  int // no window commits while it is positive
+
 	truth  map[store.Key][]simtest.State
 	states map[likes.Edge][]simtest.State
 }

@@ -8,7 +8,6 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
-	"likectl/pkg/store/outbox"
 )
 
 // keysAfter returns up to limit counters of all databases, in key order.
@@ -126,22 +125,6 @@ func (s *Store) AuditItem(ctx context.Context, keys []store.Key) (a store.Audit,
 		return l.audit(ctx, pick(keys, at), &a)
 	})
 	return a, err
-}
-
-// Repair implements [store.Auditor].
-func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
-	if err := store.CheckAudit(k); err != nil {
-		return store.Drift{}, err
-	}
-	l := s.Of(k.Item)
-	if err := l.outdateEdges(ctx); err != nil {
-		return store.Drift{}, err
-	}
-	d, err := l.repair(ctx, s.log, k)
-	if db := l.cfg.Abilities.SQL; db != nil && err == nil {
-		err = outbox.RecordRepair(ctx, db, k)
-	}
-	return d, err
 }
 
 // sample returns up to n counters of each database, and an estimate of the total number of counters.

@@ -37,6 +37,7 @@ type census struct {
 	scanned []likes.UserID
 	changed map[likes.UserID]bool
 	result  store.Drift
+	version int64 // of result.Stored
 }
 
 // AuditBusy compares a counter that [Store.AuditItem] has reported as busy. It takes 8 bytes of memory for each like.
@@ -55,7 +56,7 @@ func (l *Ledger) recountBusy(ctx context.Context, log store.Log, k store.Key, re
 	if errors.Is(err, errCensusVoid) {
 		err = nil
 	}
-	return recounted{Drift: c.result, stable: exact}, err
+	return recounted{Drift: c.result, epoch: c.epoch, version: c.version, stable: exact}, err
 }
 
 func (c *census) run(ctx context.Context, repair bool) (exact bool, _ error) {
@@ -120,6 +121,7 @@ func (c *census) finish(ctx context.Context, repair bool) (exact bool, err error
 		_, failure := c.update(brief) // if it lasts, the next update reports it
 		exact = failure == nil
 		c.result.Stored, c.result.Missing = s.N, s.Version == 0
+		c.version = s.Version
 		s.N = c.result.Edges
 		return repair && exact, nil
 	})
@@ -183,8 +185,8 @@ func (c *census) reread(ctx context.Context, edges []likes.Edge, pending redo) (
 // logged returns the counter's edges that a partition names in the range [from, to).
 func (c *census) logged(ctx context.Context, partition int, from, to int64) ([]likes.Edge, error) {
 	var edges set[likes.Edge]
-	err := edgefilter.LoggedEdges(ctx, c.log, partition, from, to, func(e likes.Edge) {
-		if store.KeyOf(e) == c.key && c.ledger.cfg.Layout.Partition(e) == partition {
+	err := edgefilter.Logged(ctx, c.log, partition, from, to, func(m likes.Mutation) {
+		if e := m.Edge; store.KeyOf(e) == c.key && c.ledger.cfg.Layout.Partition(e) == partition {
 			edges.add(e)
 		}
 	})

@@ -18,5 +18,5 @@
 // has lost its lease does no harm. An edge's true state is the newer of its register and its entry in a redo record.
 //
 // If the database loses commits, replaying the log does not restore the counts, since the registers already have those
-// records. Run likectl reconcile to restore them.
+// records. A [Recounter] restores them.
 package splitledger

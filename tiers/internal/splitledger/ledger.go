@@ -66,6 +66,8 @@ type Ledger struct {
 	// leased lists the partitions that this process held at its last lease renewal.
 	leased []int
 
+	cached cachedEdges
+
 	leads atomic.Bool
 	// flushedIn is the epoch in which the redo records of other topics were last copied to the edge store.
 	flushedIn atomic.Int64

@@ -2,6 +2,7 @@ package splitledger
 
 import (
 	"context"
+	"errors"
 
 	"golang.org/x/sync/errgroup"
 
@@ -152,7 +153,7 @@ func (s *Store) mendIn(ctx context.Context, l *Ledger, writes []store.Write) err
 	if err := l.put(ctx, rows); err != nil {
 		return err
 	}
-	if err := s.dropErased(ctx, erased.list); err != nil {
+	if err := s.dropErased(ctx, erased.list); err != nil || len(rows) == 0 {
 		return err
 	}
 	return l.outdateEdges(ctx)
@@ -225,13 +226,12 @@ func (s *Store) deleteAndRecount(ctx context.Context, rows []store.SlotEdge) err
 	if err := s.ledgers[0].put(ctx, gone); err != nil {
 		return err
 	}
+	var keys []store.Key
 	for _, r := range rows {
-		if !r.Liked {
-			continue
-		}
-		if _, err := s.Repair(ctx, store.KeyOf(r.Edge)); err != nil { // a recount may have included the row
-			return err
+		if r.Liked { // a recount may have included the row
+			keys = append(keys, store.KeyOf(r.Edge))
 		}
 	}
-	return nil
+	err := s.RepairAll(ctx, keys)
+	return errors.Join(err, s.FinishRepairs(ctx))
 }

@@ -28,9 +28,12 @@ const (
 // which means that the counter did not change during the comparison.
 type recounted struct {
 	store.Drift
+	epoch   likes.Epoch
 	version int64
 	stable  bool
 }
+
+func (c recounted) wrong() bool { return c.stable && c.Stored != c.Edges }
 
 func (l *Ledger) recount(ctx context.Context, keys []store.Key) ([]recounted, error) {
 	var parts set[int]
@@ -47,7 +50,7 @@ func (l *Ledger) recount(ctx context.Context, keys []store.Key) ([]recounted, er
 	group, counting := errgroup.WithContext(ctx)
 	group.SetLimit(parallel)
 	for i, c := range before.Counts {
-		out[i] = recounted{Drift: store.Drift{Key: c.Key, Stored: c.N, Missing: c.Version == 0}, version: c.Version}
+		out[i] = recounted{Drift: store.Drift{Key: c.Key, Stored: c.N, Missing: c.Version == 0}, epoch: before.Epoch, version: c.Version}
 		group.Go(func() (err error) {
 			out[i].Edges, err = l.countLiked(counting, c.Key, before.Redo)
 			return err

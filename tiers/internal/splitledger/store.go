@@ -90,16 +90,25 @@ func (s *Store) Flush(ctx context.Context) ([]int64, error) {
 
 // left returns how many records below the given offsets are not applied.
 func (s *Store) left(ctx context.Context, ends []store.LogBounds) (n int64, err error) {
-	home := s.Slots()
-	for c, l := range s.ledgers {
-		snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: s.cfg.Topic, Partitions: l.partitions()})
+	for database := range s.ledgers {
+		some, err := s.leftIn(ctx, database, ends)
 		if err != nil {
 			return 0, err
 		}
-		for p, b := range ends {
-			if s.cfg.Layout.Holds(home, c, p) {
-				n += backlog.Records(b, snap.Next[p])
-			}
+		n += some
+	}
+	return n, nil
+}
+
+func (s *Store) leftIn(ctx context.Context, database int, ends []store.LogBounds) (n int64, _ error) {
+	l, home := s.ledgers[database], s.Slots()
+	snap, err := l.ReadCounts(ctx, store.CountQuery{Topic: s.cfg.Topic, Partitions: l.partitions()})
+	if err != nil {
+		return 0, err
+	}
+	for p, b := range ends {
+		if s.cfg.Layout.Holds(home, database, p) {
+			n += backlog.Records(b, snap.Next[p])
 		}
 	}
 	return n, nil

@@ -1,0 +1,43 @@
+package slots
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/retry"
+	"likectl/pkg/store/recount"
+)
+
+// A recount repairs only the counters in its own database, so slots must not leave that before it has ended.
+
+// checkRecount returns ErrNotYet while the source has a recount.
+func (m *Mover) checkRecount(ctx context.Context, r *Record) error {
+	source, ok := m.Databases[r.Source].(recount.Database)
+	if !ok || !r.striped() {
+		return nil
+	}
+	state, err := source.Recount(ctx, r.Topic)
+	if err != nil || state.Left() == 0 {
+		return err
+	}
+	return likes.Errorf(likes.ErrNotYet, "database %d keeps its slots for now: %s", r.Source, state.Progress())
+}
+
+func (m *Mover) awaitRecount(ctx context.Context, r *Record) error {
+	const pollsPerWarning = 30
+	for polls := 0; ; polls++ {
+		err := m.checkRecount(ctx, r)
+		if !errors.Is(err, likes.ErrNotYet) {
+			return err
+		}
+		if m.Warn != nil && polls%pollsPerWarning == 0 {
+			m.Warn(fmt.Errorf("%w; the move goes on afterwards", err))
+		}
+		if err := retry.Sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,169 @@
+package splitledger
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/lifecycle"
+	"likectl/pkg/likes"
+	"likectl/pkg/pace"
+	"likectl/pkg/retry"
+	"likectl/pkg/store"
+	"likectl/pkg/store/backlog"
+	"likectl/pkg/store/recount"
+)
+
+const (
+	// A database's leader looks for a restart every leadEvery. Other processes only show the progress.
+	leadEvery, watchEvery = time.Second, 10 * time.Second
+	// maxLag is the lag of the log from which a recount yields to the counting of new likes.
+	maxLag = 3 * time.Second
+	// A recount gets a large share of the time, because users see wrong counts until it ends.
+	recountOneIn, recountBurst = 2, 2 * time.Second
+	// progressEvery is the interval between log lines.
+	progressEvery = time.Minute
+)
+
+// Recounter repairs one database's counts after it may have lost commits; see package recount. Only the process for which
+// [Ledger.Leads] holds does the work, although two would do no harm.
+type Recounter struct {
+	Store    *Store
+	Database int
+	Log      *slog.Logger
+	// Lost is called before wrong counts are corrected, with the time of the database's start.
+	Lost func(ctx context.Context, since time.Time) error
+	// Recounted receives counters that are right by now.
+	Recounted func(keys []store.Key)
+
+	ledger *Ledger
+	db     recount.Database
+	share  pace.Share
+	// right has counters that were recounted during the given run of the server. Popular ones are named many times.
+	right  map[store.Key]bool
+	server int64
+
+	left       atomic.Int64
+	incomplete atomic.Bool
+	readAt     time.Time
+	loggedAt   time.Time
+}
+
+// Status returns [recount.State.Left] and [recount.State.Incomplete] as they were last read.
+func (r *Recounter) Status() (left int64, incomplete bool) { return r.left.Load(), r.incomplete.Load() }
+
+// Run works until the context ends.
+func (r *Recounter) Run(ctx context.Context) {
+	r.ledger = r.Store.ledgers[r.Database]
+	r.db = r.ledger.cfg.Abilities.Recounts
+	r.share = pace.Share{OneIn: recountOneIn, Burst: recountBurst}
+	job := lifecycle.Job{
+		Name:    "recount",
+		Warning: "the recount after a restart or failover is delayed, so some counts may stay wrong; no like is lost; retrying",
+		Log:     r.Log,
+		Every:   leadEvery,
+	}
+	job.Run(ctx, func(ctx context.Context) error {
+		for r.ledger.Leads() || time.Since(r.readAt) >= watchEvery {
+			more, err := r.step(ctx)
+			if errors.Is(err, likes.ErrFenced) {
+				break
+			}
+			if err != nil || !more {
+				return err
+			}
+			job.Report(ctx, nil)
+		}
+		return lifecycle.ErrSkipped
+	})
+}
+
+// step does some of the work, and reports whether the next step should follow at once.
+func (r *Recounter) step(ctx context.Context) (more bool, _ error) {
+	r.readAt = time.Now()
+	state, err := r.db.Recount(ctx, r.ledger.cfg.Topic)
+	if retry.Temporary(err) { // the circuit breaker reports an outage
+		return false, lifecycle.ErrSkipped
+	}
+	if err != nil {
+		return false, err
+	}
+	r.show(state)
+	if !r.ledger.Leads() {
+		r.right = nil
+		return false, lifecycle.ErrSkipped
+	}
+	if state.Left() == 0 {
+		r.right = nil
+		state.Repaired = 0
+		return false, r.save(ctx, state)
+	}
+	bounds, err := r.Store.log.Bounds(ctx)
+	if err != nil {
+		return false, err
+	}
+	restarted := len(state.Starts) > 0
+	state.Update(bounds, r.applies)
+	if restarted {
+		r.loggedAt = time.Time{}
+		return true, r.save(ctx, state)
+	}
+	r.logProgress(state)
+	if err := r.awaitApplied(ctx, bounds); err != nil {
+		return false, err
+	}
+	if err := r.advance(ctx, &state); err != nil {
+		return false, err
+	}
+	if err := r.save(ctx, state); err != nil {
+		return false, err
+	}
+	if state.Left() == 0 {
+		r.Log.Info("the recount after a restart or failover has ended", "repaired", state.Repaired)
+	}
+	return len(state.Ranges) > 0, nil
+}
+
+func (r *Recounter) applies(partition int) bool {
+	return r.ledger.cfg.Layout.Holds(r.Store.Slots(), r.Database, partition)
+}
+
+// awaitApplied waits until the database has applied the log up to the given ends. Until then, a lost window may still be
+// writing its edges, which would spoil a count that was found right.
+func (r *Recounter) awaitApplied(ctx context.Context, ends []store.LogBounds) error {
+	began := time.Now()
+	return backlog.Await(ctx, backlog.Forever, func() (int64, error) {
+		if time.Since(began) > maxLag {
+			return 0, lifecycle.ErrSkipped
+		}
+		return r.Store.leftIn(ctx, r.Database, ends)
+	})
+}
+
+func (r *Recounter) save(ctx context.Context, state recount.State) error {
+	if err := r.db.SaveRecount(ctx, r.ledger.cfg.Topic, state); err != nil {
+		return err
+	}
+	r.show(state)
+	return nil
+}
+
+func (r *Recounter) show(state recount.State) {
+	r.left.Store(state.Left())
+	known := r.incomplete.Swap(state.Incomplete)
+	if state.Incomplete && !known {
+		r.Log.Error("counts may be wrong after a restore or failover, and the log cannot name them all; the likes are in Cassandra; " +
+			"run `likectl reconcile --all --restart`")
+	}
+}
+
+func (r *Recounter) logProgress(state recount.State) {
+	if time.Since(r.loggedAt) < progressEvery {
+		return
+	}
+	r.loggedAt = time.Now()
+	r.Log.Info("recounting after a restart or failover; if commits were lost, some counts are wrong until this ends",
+		"records_left", state.Left(), "repaired", state.Repaired)
+}

@@ -1,0 +1,160 @@
+package splitledger
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	"likectl/pkg/store/outbox"
+	"likectl/pkg/store/recount"
+)
+
+// repairBatch is the number of counters that are recounted together, and corrected in one transaction.
+const repairBatch = 500
+
+// Repair implements [store.Auditor].
+func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
+	if err := store.CheckAudit(k); err != nil {
+		return store.Drift{}, err
+	}
+	if err := s.Of(k.Item).outdateEdges(ctx); err != nil {
+		return store.Drift{}, err
+	}
+	return s.repairOne(ctx, k)
+}
+
+func (s *Store) repairOne(ctx context.Context, k store.Key) (store.Drift, error) {
+	l := s.Of(k.Item)
+	d, err := l.repair(ctx, s.log, k)
+	if db := l.cfg.Abilities.SQL; db != nil && err == nil {
+		err = outbox.RecordRepair(ctx, db, k)
+	}
+	return d, err
+}
+
+// RepairAll implements [store.BatchRepairer].
+func (s *Store) RepairAll(ctx context.Context, keys []store.Key) error {
+	keys = slices.Compact(slices.SortedFunc(slices.Values(keys), store.Key.Compare))
+	for _, k := range keys {
+		s.Of(k.Item).doubtEdges()
+	}
+	if err := s.outdateDoubted(ctx, outdateEvery); err != nil {
+		return err
+	}
+	return s.each(len(keys), func(i int) likes.Item { return keys[i].Item }, func(l *Ledger, at []int) error {
+		for batch := range slices.Chunk(pick(keys, at), repairBatch) {
+			left, err := l.repairQuiet(ctx, batch)
+			if err != nil {
+				return err
+			}
+			for _, k := range left {
+				if _, err := s.repairOne(ctx, k); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// repairQuiet repairs the counters that do not change during their recount, and returns the others.
+func (l *Ledger) repairQuiet(ctx context.Context, keys []store.Key) (left []store.Key, _ error) {
+	if l.cfg.Abilities.Recounts == nil {
+		return keys, nil
+	}
+	all, err := l.recount(ctx, keys)
+	if err != nil {
+		return nil, err
+	}
+	_, left, err = l.correct(ctx, all)
+	return left, err
+}
+
+// correct stores the results of recounts. It returns the counters that it has changed, and those that need another recount.
+func (l *Ledger) correct(ctx context.Context, all []recounted) (corrected, left []store.Key, err error) {
+	var corrections []recount.Correction
+	for _, c := range all {
+		if c.wrong() {
+			corrections = append(corrections, recount.Correction{Key: c.Key, By: c.Edges - c.Stored, Epoch: c.epoch, Generation: store.Generation(c.version)})
+		}
+	}
+	if len(corrections) > 0 {
+		corrected, err = l.cfg.Abilities.Recounts.CorrectCounts(ctx, corrections)
+	}
+	for _, c := range all {
+		refused := c.wrong() && !slices.Contains(corrected, c.Key)
+		if refused || !c.stable {
+			left = append(left, c.Key)
+		}
+	}
+	return corrected, left, err
+}
+
+// FinishRepairs implements [store.BatchRepairer].
+func (s *Store) FinishRepairs(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidyTimeout) // an interrupted command keeps its repairs
+	defer cancel()
+	return s.outdateDoubted(ctx, 0)
+}
+
+// outdateEvery limits how often a run of repairs ends the cached edges of the whole fleet.
+const outdateEvery = time.Minute
+
+// cachedEdges says whether the caches may hold edges that have changed without the log. A wrong count suggests that.
+type cachedEdges struct {
+	mu         sync.Mutex
+	doubted    bool
+	outdatedAt time.Time
+}
+
+func (l *Ledger) doubtEdges() {
+	l.cached.mu.Lock()
+	defer l.cached.mu.Unlock()
+	l.cached.doubted = true
+}
+
+// outdateDoubted ends the doubted edges in the caches, unless that was done within the given time.
+func (s *Store) outdateDoubted(ctx context.Context, within time.Duration) (err error) {
+	for _, l := range s.ledgers {
+		err = errors.Join(err, l.outdateDoubted(ctx, within))
+	}
+	return err
+}
+
+func (l *Ledger) outdateDoubted(ctx context.Context, within time.Duration) error {
+	l.cached.mu.Lock()
+	defer l.cached.mu.Unlock()
+	if !l.cached.doubted || time.Since(l.cached.outdatedAt) < within {
+		return nil
+	}
+	if err := l.outdateEdges(ctx); err != nil {
+		return err
+	}
+	l.cached.doubted = false
+	l.cached.outdatedAt = time.Now()
+	return nil
+}
+
+// CheckedAll records that a scan which began at the given time has left all counters right. That replaces the part of an
+// earlier recount for which the log had no records.
+func (s *Store) CheckedAll(ctx context.Context, began time.Time) error {
+	for _, l := range s.ledgers {
+		db := l.cfg.Abilities.Recounts
+		if db == nil {
+			continue
+		}
+		err := recount.Edit(ctx, db, l.cfg.Topic, func(state *recount.State) {
+			if began.After(state.Since) {
+				state.Incomplete = false
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,263 @@
+package tier4_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"likectl/pkg/config"
+	"likectl/pkg/likes"
+	"likectl/pkg/longtest"
+	"likectl/pkg/retry"
+	"likectl/pkg/slots"
+	"likectl/pkg/store"
+	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/recount"
+	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
+	"likectl/tiers"
+)
+
+// failing is a service whose last database has a server of its own.
+type failing struct {
+	*process
+	cfg    config.Config
+	server *containers.Postgres
+	// rows counts the edges that are read by item. Such reads wait while held is true.
+	rows, waiting atomic.Int64
+	held          atomic.Bool
+}
+
+type recountedRegisters struct {
+	store.Registers
+	of *failing
+}
+
+func (r recountedRegisters) ByItem(ctx context.Context, k store.Key, after likes.UserID, limit int) ([]store.SlotEdge, bool, error) {
+	for r.of.held.Load() && retry.Sleep(ctx, 10*time.Millisecond) == nil {
+		r.of.waiting.Add(1)
+	}
+	rows, more, err := r.Registers.ByItem(ctx, k, after, limit)
+	r.of.rows.Add(int64(len(rows)))
+	return rows, more, err
+}
+
+func startFailing(t *testing.T, databases int, wrap ...func(*tiers.Stores)) *failing {
+	f := &failing{cfg: configWith(t, databases-1), server: containers.StartPostgres(t)}
+	dsn := f.server.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	f.cfg.Postgres.Clusters = append(f.cfg.Postgres.Clusters, config.Cluster{DSN: config.Secret(dsn)})
+	f.cfg.Filter.MinKeys = 100_000
+	f.cfg.Aggregate.Life = 3 * time.Second
+	wrap = append(wrap, func(s *tiers.Stores) { s.Registers = recountedRegisters{s.Registers, f} })
+	f.process = start(t, f.cfg, tiers.Options{Serve: true}, wrap...)
+	return f
+}
+
+func (p *process) database(n int) *postgres.Store {
+	return p.stores.Databases[n].(*postgres.Store) //nolint:forcetypeassert // as opened
+}
+
+func (p *process) awaitRecounts(t *testing.T) {
+	t.Helper()
+	fleet.Await(t, 3*patience, func() error {
+		progress, err := p.Recounting(t.Context())
+		if progress != "" {
+			return errors.New(progress)
+		}
+		return err
+	})
+}
+
+// likeEach has the users up to a number like each of the posts in a range.
+func (p *process) likeEach(t *testing.T, users, from, to int) {
+	t.Helper()
+	var all []likes.Mutation
+	for item := from; item < to; item++ {
+		for user := range users {
+			all = append(all, op(likes.Set, 1+user, item))
+		}
+	}
+	for some := range slices.Chunk(all, 100) {
+		require.NoError(t, p.apply(t.Context(), some...))
+	}
+	require.NoError(t, settled(t.Context(), p))
+}
+
+func TestCountsHealAfterAFailover(t *testing.T) {
+	t.Parallel()
+	var torn atomic.Bool
+	ctx := t.Context()
+	f := startFailing(t, 1, func(s *tiers.Stores) { s.Registers = withoutUserRows{s.Registers, &torn} })
+	rowsToHeal := func(first, items int) int64 {
+		f.likeEach(t, 3, first, first+items)
+		standby := f.server.BackUp(t)
+		unknown := first + items
+		require.NoError(t, f.apply(ctx, op(likes.Set, 7, first), op(likes.Clear, 1, first+1), op(likes.Set, 1, unknown)))
+		want := []int64{4, 2, 3, 1}
+		require.Equal(t, want, f.counts(t, first, first+1, first+2, unknown))
+
+		torn.Store(true)
+		f.rows.Store(0)
+		standby.FailOver(t)
+		f.awaitRecounts(t)
+		require.Equal(t, want, f.counts(t, first, first+1, first+2, unknown))
+		require.False(t, torn.Load(), "the table by user has its row again")
+		return f.rows.Load()
+	}
+	const edgesOfTheLostCommits = 8
+	require.EqualValues(t, edgesOfTheLostCommits, rowsToHeal(1, 10))
+	if longtest.Pick(false, true) {
+		require.EqualValues(t, edgesOfTheLostCommits, rowsToHeal(100, 100))
+	}
+
+	incomplete := func(want int) func() bool {
+		return func() bool { _, got := f.Recounts(); return got == want }
+	}
+	require.NoError(t, recount.Edit(ctx, f.database(0), f.cfg.Kafka.Topic, func(s *recount.State) { s.Incomplete = true }))
+	require.Eventually(t, incomplete(1), patience, 50*time.Millisecond)
+	require.Empty(t, f.reconcile(t))
+	require.Eventually(t, incomplete(0), patience, 50*time.Millisecond)
+}
+
+// churn gives each post one more like in a round, by two likes and an unlike. Stopping it returns the likes that it has added.
+func (p *process) churn(t *testing.T, posts []int) (stop func() int64) {
+	const firstUser = 1_000_000
+	running, cancel := context.WithCancel(t.Context())
+	var load errgroup.Group
+	rounds := 0
+	load.Go(func() (err error) {
+		for ; err == nil && retry.Sleep(running, 100*time.Millisecond) == nil; rounds++ {
+			user := firstUser + 2*rounds
+			var ms []likes.Mutation
+			for _, id := range posts {
+				ms = append(ms, op(likes.Clear, user, id), op(likes.Set, user+1, id), op(likes.Set, user+2, id))
+			}
+			err = p.apply(t.Context(), ms...)
+		}
+		return err
+	})
+	return func() int64 {
+		cancel()
+		require.NoError(t, load.Wait())
+		return int64(rounds + 1)
+	}
+}
+
+// One database of four fails over twice under traffic. It has a large, hot item, and its slots are to move meanwhile.
+func TestRecoveryFromTwoFailovers(t *testing.T) {
+	longtest.Only(t, "cassandra")
+	const last, quietPosts, viralLikes = 3, 200, 21_000
+	ctx := t.Context()
+	var background sync.WaitGroup
+	t.Cleanup(background.Wait)
+	mover := slots.Mover{Settle: time.Millisecond}
+	f := startFailing(t, last+1, func(s *tiers.Stores) {
+		var maps []store.SlotMaps
+		for _, db := range s.Databases {
+			shared := db.(*postgres.Store) //nolint:forcetypeassert // as opened
+			maps = append(maps, shared)
+			mover.Databases = append(mover.Databases, shared)
+		}
+		follow, run, err := slots.Join(ctx, maps, s.Slots, true, quiet)
+		require.NoError(t, err)
+		s.Follow = follow
+		background.Go(func() { run(ctx) })
+	})
+	var busy []int
+	for id := 1000; len(busy) < 3; id++ {
+		if f.stores.Slots.Cluster(post(id)) == last {
+			busy = append(busy, id)
+		}
+	}
+	f.likeEach(t, viralLikes, busy[0], busy[0]+1)
+	_, err := f.Shards.Reshard(ctx, key(busy[0]), true)
+	require.NoError(t, err)
+	standby := f.server.BackUp(t)
+	f.likeEach(t, 2, 1, 1+quietPosts)
+	stop := f.churn(t, busy)
+	f.awaitCount(t, busy[1], 20)
+
+	f.held.Store(true)
+	standby.FailOver(t)
+	require.Eventually(t, func() bool { return f.waiting.Load() > 0 }, patience, 50*time.Millisecond)
+	standby = f.server.BackUp(t)
+	f.held.Store(false)
+	require.Eventually(t, func() bool { return f.rows.Load() > viralLikes/10 }, patience, time.Millisecond, "the quiet posts are repaired")
+	f.held.Store(true)
+	progress, err := f.Recounting(ctx)
+	require.NoError(t, err)
+	require.Contains(t, progress, "database 3: the recount")
+	standby.FailOver(t)
+
+	mover.First, mover.Log = f.database(0), f.stores.Log
+	mover.Topic, mover.Stripes = f.cfg.Kafka.Topic, f.cfg.Kafka.Stripes
+	mover.Warn = func(error) { f.held.Store(false) }
+	fleet.Await(t, 3*patience, func() error {
+		_, err := mover.Move(ctx, slots.Want{Slots: f.stores.Slots.Of(last)})
+		return err
+	})
+	require.False(t, f.held.Load(), "the move has waited")
+
+	added := stop()
+	require.Equal(t, []int64{viralLikes + added, added, added}, f.counts(t, busy...))
+	require.Empty(t, f.reconcile(t))
+}
+
+func (p *process) awaitCount(t *testing.T, id int, least int64) {
+	t.Helper()
+	fleet.Await(t, patience, func() error {
+		if c := p.Service.Counts(t.Context(), likes.Likes, []likes.Item{post(id)}, nil)[0]; c.N < least {
+			return fmt.Errorf("post %d: %+v", id, c)
+		}
+		return nil
+	})
+}
+
+// repairedDatabase counts the costly parts of repairs.
+type repairedDatabase struct {
+	*postgres.Store
+	outdated, pauses atomic.Int64
+}
+
+func (d *repairedDatabase) OutdateEdges(ctx context.Context) error {
+	d.outdated.Add(1)
+	return d.Store.OutdateEdges(ctx)
+}
+
+func (d *repairedDatabase) CorrectCounts(ctx context.Context, all []recount.Correction) ([]store.Key, error) {
+	d.pauses.Add(1)
+	return d.Store.CorrectCounts(ctx, all)
+}
+
+func (d *repairedDatabase) Reshape(ctx context.Context, k store.Key, change func(*store.Shape) (bool, error)) error {
+	d.pauses.Add(1)
+	return d.Store.Reshape(ctx, k, change)
+}
+
+func TestAThousandRepairsEndTheCachesRarely(t *testing.T) {
+	t.Parallel()
+	const wrong = 1000
+	cfg := configWith(t, 1)
+	cfg.Filter.MinKeys = 100_000
+	var db repairedDatabase
+	p := start(t, cfg, tiers.Options{Serve: true}, func(s *tiers.Stores) {
+		db.Store = s.Databases[0].(*postgres.Store) //nolint:forcetypeassert // as opened
+		s.Databases[0] = &db
+	})
+	p.likeEach(t, 1, 1, 1+wrong)
+	require.NoError(t, execute(t.Context(), cfg, post(1), "update edge_counts set count = 5"))
+
+	require.EqualValues(t, wrong, p.reconcileSince(t, cfg, time.Time{}).Repaired)
+
+	require.Contains(t, []int64{2, 3}, db.outdated.Load(), "at the first repair, and at the end")
+	require.LessOrEqual(t, db.pauses.Load(), int64(cfg.Kafka.Partitions))
+	require.Equal(t, wrong, fleet.Number(t, dsnOf(cfg, post(1)), "select count(*) from edge_counts where count = 1"))
+}
