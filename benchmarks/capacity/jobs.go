@@ -19,7 +19,7 @@ const (
 // Job is work whose time grows with the size of the service.
 type Job struct {
 	// Name is "backup", "recovery", "slot move" or "next tier". From tier 3 on, the first two use the databases' snapshots,
-	// and "backup to a file" and "restore from a file" follow.
+	// and "backup to a file" and "restore from a file" follow. From tier 4 on, "failover" is last.
 	Name    string  `json:"name"`
 	Seconds float64 `json:"seconds"`
 	Steps   []Step  `json:"steps"`
@@ -36,6 +36,8 @@ const (
 	snapshotRate = 200e6
 	// snapshotAge is the assumed age of the snapshot at a recovery, in seconds.
 	snapshotAge = day
+	// failoverSeconds is the assumed sum of a standby's lag and the outage. The recount then rests as long as it works.
+	failoverSeconds, recountOneIn = 30, 2
 	// migrationWorkers is the most instances that share a migration.
 	migrationWorkers = 64
 	// A round trip to a new region copies so many edges, or rows of items and text ids; see package regionsync.
@@ -87,6 +89,9 @@ func (p *Plan) addJobs() {
 		newJob("backup to a file", backup),
 		newJob("restore from a file", restore),
 	}
+	if p.Tier >= 4 {
+		p.Jobs = append(p.Jobs, p.failover())
+	}
 }
 
 // snapshotSeconds returns the time in which the fullest machine copies its data. All machines copy at once.
@@ -111,11 +116,22 @@ func (p *Plan) recovery() Job {
 		{"apply a day of the log", missing / catchUp},
 	}
 	if p.Tier >= 4 {
-		recount := Step{"likectl reconcile --since", missing * jobSeconds(Recount, 4)}
+		recount := Step{"likectl reconcile --since, one for each database", p.recountSeconds(missing)}
 		steps = append(steps, recount)
-		p.noteIfLogExpires("The recount after a recovery", recount, "Run several at once, each with its own --partitions.")
+		p.noteIfLogExpires("The recount after a recovery", recount, "Run more at once, each with its own --partitions.")
 	}
 	return newJob("recovery", steps...)
+}
+
+// recountSeconds returns the time for one database's part of some log records.
+func (p *Plan) recountSeconds(records float64) float64 {
+	return records / float64(p.of(postgres).Machines) * jobSeconds(Recount, 4)
+}
+
+// failover is the recount after one database has failed over at the peak.
+func (p *Plan) failover() Job {
+	seconds := recountOneIn * p.recountSeconds(p.Load.records()*failoverSeconds)
+	return newJob("failover", Step{"an aggregator recounts one database", seconds})
 }
 
 // slotMove moves half of one database to a new one.
@@ -167,6 +183,7 @@ func jobBasis() (measured, assumed []string) {
 			diskBytes/1e6, diskReads),
 		fmt.Sprintf("From tier 3 on, a backup is a snapshot of each database, which all machines copy at once at %.0f MB/s. At a recovery it is a day old, and the log is applied at the peak rate.",
 			snapshotRate/1e6),
+		fmt.Sprintf("From tier 4 on, a failover leaves %d s of the peak to recount, for which an aggregator works half of the time.", failoverSeconds),
 		"A recount reads as many likes as log records. Filling a region costs as much as the move to tier 4, plus its round trips.",
 		"From tier 4 on, a count, an item or a text id costs a slot move as much as a like does at tier 3.",
 	}

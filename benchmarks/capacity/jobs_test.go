@@ -44,6 +44,7 @@ func TestJobsGrowWithTheirOwnWork(t *testing.T) {
 		require.InDelta(t, 1, growth(3, job, load(100, 1e11), load(100, 1e12)), 0.2, "%s: more machines share it", job)
 	}
 	require.Greater(t, growth(4, "recovery", load(1e4, 1e8), load(1e5, 1e8)), 2.0, "more of the log is missing")
+	require.Less(t, growth(4, "failover", load(1e6, 1e9), load(1e7, 1e9)), 2.0, "one of more databases")
 	require.Less(t, growth(3, "next tier", load(1000, 1e10), load(2e5, 1e10)), 0.5, "more instances share it")
 }
 
@@ -58,7 +59,9 @@ func TestCopiesWaitForTheDisk(t *testing.T) {
 
 func TestAPlanWarnsOfAJobThatOutlastsTheLog(t *testing.T) {
 	for likes, warns := range map[float64]bool{1e4: false, 5e7: true} {
-		p := Size(4, Load{Likes: likes, Edges: 1e9, Regions: 1}, large, nil)
+		few := large // each database has one command, so larger ones take longer
+		few.Cores *= 8
+		p := Size(4, Load{Likes: likes, Edges: 1e9, Regions: 1}, few, nil)
 		require.Equal(t, warns, strings.Contains(strings.Join(p.Notes, " "), "The recount after a recovery outlasts"))
 	}
 }

@@ -59,7 +59,7 @@ func (t *table) diskReads() {
 }
 
 func (t *table) jobs() {
-	for _, job := range []string{"Backup", "Recovery", "Slot move", "Next tier"} {
+	for _, job := range []string{"Backup", "Recovery", "Failover", "Slot move", "Next tier"} {
 		t.row(job, func(p *Plan) any { return p.Takes(strings.ToLower(job)) })
 	}
 }

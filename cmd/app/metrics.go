@@ -112,6 +112,14 @@ func gauges(m *telemetry.Metrics, t func() *installation.Tier) {
 		}
 		return float64(t.Sharded())
 	})
+	m.Gauge("likectl_recount_records", "Log records whose counters are still to be recounted after a restart or failover of Postgres.", func() float64 {
+		left, _ := t().Recounts()
+		return float64(left)
+	})
+	m.Gauge("likectl_recount_incomplete", "Databases whose counts may be wrong because the log lacks records for their recount.", func() float64 {
+		_, incomplete := t().Recounts()
+		return float64(incomplete)
+	})
 	filter := func() (keys, bytes int64) {
 		t := t()
 		if t.FilterSize == nil {

@@ -136,8 +136,12 @@ func describeJobs(p *capacity.Plan) string {
 	if p.Tier == tiers.Built {
 		next = "Adding a region"
 	}
-	return fmt.Sprintf("A backup by snapshots takes %s, a recovery %s, and a slot move %s.\n%s takes %s.",
+	text := fmt.Sprintf("A backup by snapshots takes %s, a recovery %s, and a slot move %s.\n%s takes %s.",
 		p.Takes("backup"), p.Takes("recovery"), p.Takes("slot move"), next, p.Takes("next tier"))
+	if p.Tier >= 4 {
+		text += fmt.Sprintf(" The recount after a failover takes %s.", p.Takes("failover"))
+	}
+	return text
 }
 
 func jobRows(jobs []capacity.Job) (rows [][]string) {

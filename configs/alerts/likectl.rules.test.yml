@@ -526,6 +526,18 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 5m
         exp_samples: []
+  - name: "LikectlRecountIncomplete: one alert for all instances"
+    interval: 15s
+    input_series:
+      - {series: 'likectl_recount_incomplete{job="likectl",instance="a"}', values: '0x8 1x80'}
+      - {series: 'likectl_recount_incomplete{job="likectl",instance="b"}', values: '0x8 1x80'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{alertname="LikectlRecountIncomplete"}', value: 1}]
   - name: "LikectlDeadLetters: a record"
     interval: 15s
     input_series:

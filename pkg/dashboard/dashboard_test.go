@@ -54,6 +54,10 @@ func TestEachFaultGivesOneFinding(t *testing.T) {
 		"21 % of likes are repeats":               {func(_ *Instance, s *scrape.Signals) { s.Repeats++ }, false, top},
 		"11 % of requests are rate-limited":       {func(_ *Instance, s *scrape.Signals) { s.RateLimited = 110 }, false, "likectl config print -c file"},
 		"Nothing has arrived from eu for 31 s":    {func(_ *Instance, s *scrape.Signals) { s.MirrorLag["eu"]++ }, true, "likectl regions -c file"},
+		"Log records left to recount: 7":          {func(_ *Instance, s *scrape.Signals) { s.RecountLeft = 7 }, false, doctor},
+		"Counts may be wrong after a restore or failover": {
+			func(_ *Instance, s *scrape.Signals) { s.RecountIncomplete = true }, true, "likectl reconcile --all --restart --admin http://admin --data data",
+		},
 		"Counts differ from those of eu": {
 			func(_ *Instance, s *scrape.Signals) { s.Diverged = map[string]float64{"eu": 1} }, false, "likectl regions verify -c file",
 		},

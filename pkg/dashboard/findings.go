@@ -88,6 +88,14 @@ func findProblems(in *Instance, s *scrape.Signals) []finding {
 		100*s.Drift > maxDriftPercent, fmt.Sprintf("%.3g %% of counters were wrong in the last reconciliation", 100*s.Drift),
 		"The stored likes are correct. Repair the counters; a second run that finds nothing clears this.", "likectl reconcile --all " + online, "Counter drift",
 	})
+	add(s.RecountLeft > 0, finding{
+		false, fmt.Sprintf("Log records left to recount: %.0f", s.RecountLeft),
+		"A database has restarted or failed over. If it lost commits, some counts are wrong until the aggregators finish.", doctor, "",
+	})
+	add(s.RecountIncomplete, finding{
+		true, "Counts may be wrong after a restore or failover",
+		"The log cannot name them all. The likes are in Cassandra.", "likectl reconcile --all --restart " + online, "",
+	})
 	add(s.HotItems > maxHotItems, finding{
 		false, fmt.Sprintf("%.0f items are hot", s.HotItems), "Counts stay exact. So many suggest an attack: lower limits.ip.", top, "Hot items",
 	})

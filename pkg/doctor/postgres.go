@@ -91,6 +91,9 @@ func (r *Report) session(ctx context.Context, cfg config.Config) {
 	db, err := postgres.Open(ctx, c)
 	var types map[string]likes.ItemType
 	if err == nil {
+		if cfg.Needs().Registers {
+			r.recount(ctx, db, cfg.Kafka.Topic)
+		}
 		types, err = db.ItemTypes(ctx)
 		err = errors.Join(err, db.Close())
 	}

@@ -19,6 +19,9 @@ type Signals struct {
 	HotItems float64
 	// Drift is the share of wrong counters in the last full reconciliation.
 	Drift float64
+	// RecountLeft is the number of log records still to recount. RecountIncomplete is true if the log lacks some.
+	RecountLeft       float64
+	RecountIncomplete bool
 	// Waiting is the number of requests that are queued because http.max_in_flight has been reached.
 	Waiting float64
 	// ReplicaLag, ChangesLag and WebhookLag are in seconds.
@@ -38,21 +41,23 @@ func SignalsBetween(old, now *Reading) Signals {
 	like := func(l labels) bool { return l["operation"] == "like" }
 	_, embedded := now.byLabel(backendUp, "backend")["sqlite"]
 	return Signals{
-		View:        Between(old, now),
-		Tier:        int(now.total("likectl_tier", all)),
-		Embedded:    embedded,
-		CacheReads:  rate("likectl_cache_reads_total", counts),
-		CacheHits:   rate("likectl_cache_reads_total", func(l labels) bool { return counts(l) && (l["result"] == "near" || l["result"] == "hit") }),
-		LikesOnly:   rate(outcomes, like),
-		Repeats:     rate(outcomes, func(l labels) bool { return like(l) && l["outcome"] == "unchanged" }),
-		RateLimited: rate("likectl_rate_limited_total", all),
-		HotItems:    now.total("likectl_hot_items", all),
-		Drift:       now.total("likectl_drift_ratio", all),
-		Waiting:     now.total("likectl_waiting_requests", all),
-		ReplicaLag:  now.total("likectl_replica_lag_seconds", all),
-		ChangesLag:  now.total("likectl_changes_lag_seconds", all),
-		WebhookLag:  now.total("likectl_webhook_lag_seconds", all),
-		MirrorLag:   now.byLabel("likectl_mirror_lag_seconds", "from"),
-		Diverged:    now.byLabel("likectl_diverged_counters", "peer"),
+		View:              Between(old, now),
+		Tier:              int(now.total("likectl_tier", all)),
+		Embedded:          embedded,
+		CacheReads:        rate("likectl_cache_reads_total", counts),
+		CacheHits:         rate("likectl_cache_reads_total", func(l labels) bool { return counts(l) && (l["result"] == "near" || l["result"] == "hit") }),
+		LikesOnly:         rate(outcomes, like),
+		Repeats:           rate(outcomes, func(l labels) bool { return like(l) && l["outcome"] == "unchanged" }),
+		RateLimited:       rate("likectl_rate_limited_total", all),
+		HotItems:          now.total("likectl_hot_items", all),
+		Drift:             now.total("likectl_drift_ratio", all),
+		RecountLeft:       now.total("likectl_recount_records", all),
+		RecountIncomplete: now.total("likectl_recount_incomplete", all) > 0,
+		Waiting:           now.total("likectl_waiting_requests", all),
+		ReplicaLag:        now.total("likectl_replica_lag_seconds", all),
+		ChangesLag:        now.total("likectl_changes_lag_seconds", all),
+		WebhookLag:        now.total("likectl_webhook_lag_seconds", all),
+		MirrorLag:         now.byLabel("likectl_mirror_lag_seconds", "from"),
+		Diverged:          now.byLabel("likectl_diverged_counters", "peer"),
 	}
 }

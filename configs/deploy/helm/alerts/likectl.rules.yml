@@ -289,6 +289,13 @@ groups:
           summary: "{{ $labels.instance }} found records missing in the log ({{ $labels.what }})"
           data: "expired: one database lacks acknowledged likes. lost: likes that no database had yet may be lost."
           run: "the log of {{ $labels.instance }} names the partition; check kafka.retention, the topic's replicas and min.insync.replicas"
+      - alert: LikectlRecountIncomplete
+        expr: max by (job) (likectl_recount_incomplete) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "After a restore or failover, the log cannot name all counters that need a recount"
+          data: "Some counts may stay wrong. The likes are in Cassandra."
+          run: "likectl reconcile --all --restart -c FILE"
       - alert: LikectlDeadLetters
         expr: increase(likectl_dead_letters_total[1h]) > 0
         labels: {severity: ticket}
