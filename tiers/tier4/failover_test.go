@@ -53,6 +53,10 @@ func (r recountedRegisters) ByItem(ctx context.Context, k store.Key, after likes
 func startFailing(t *testing.T, databases int, wrap ...func(*tiers.Stores)) *failing {
 	f := &failing{cfg: configWith(t, databases-1), server: containers.StartPostgres(t)}
 	dsn := f.server.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	if databases > 1 {
+		_, err := postgres.Join(t.Context(), f.cfg.Postgres.Clusters[0].DSN.Reveal(), dsn)
+		require.NoError(t, err)
+	}
 	f.cfg.Postgres.Clusters = append(f.cfg.Postgres.Clusters, config.Cluster{DSN: config.Secret(dsn)})
 	f.cfg.Filter.MinKeys = 100_000
 	f.cfg.Aggregate.Life = 3 * time.Second

@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -102,4 +103,18 @@ func TestACorrectionAppliesOnceAndInItsEpoch(t *testing.T) {
 	require.Equal(t, want, read().Counts)
 	require.Equal(t, "2", text(t, r.conn, "select count(*)::text from cache_dirty"))
 	require.Equal(t, "1", text(t, r.conn, "select count(*)::text from change_outbox where id < 0"))
+}
+
+func TestADatabaseWithoutAPlacementNotesItsStarts(t *testing.T) {
+	t.Parallel()
+	for _, sign := range []string{"insert into likectl_redo values ('%s', 0, '')", "insert into likectl_notes values ('recount %s', '{}')"} {
+		r := newRaw(t, containers.SharedPostgres(t))
+		lease(t, r, 2)
+		execute(t, r.conn, fmt.Sprintf(sign, topic)+"; update likectl_log set next = 5; update likectl_meta set server_started = 1")
+		postgres.CloseIdle(r.Store)
+		state, err := r.Recount(t.Context(), topic)
+		require.NoError(t, err)
+		require.Len(t, state.Starts, 1)
+		require.Equal(t, map[int]int64{0: 5, 1: 5}, state.Starts[0].Offsets)
+	}
 }

@@ -15,7 +15,8 @@ import (
 
 const restartNotePrefix = "restart "
 
-// noteRestartSQL wraps putRecordSQL. It keeps the notes of the 32 starts before.
+// noteRestartSQL wraps putRecordSQL. It keeps the notes of the 32 starts before. Only the first database is sure to have a
+// placement, so redo records and recounts show tier 4 too.
 const noteRestartSQL = `
 with recorded as (%[1]s returning 1),
 pruned as (
@@ -23,7 +24,9 @@ pruned as (
 		select name from likectl_notes where starts_with(name, '` + restartNotePrefix + `') and name < %[2]s order by name desc offset 32)),
 topics as (
 	select topic, json_object_agg(partition, next) as offsets from likectl_log
-	where topic in (select topic from likectl_placements where keyspace <> '') group by topic)
+	where topic in (select topic from likectl_placements where keyspace <> '' union select topic from likectl_redo)
+		or '` + recountNotePrefix + `' || topic in (select name from likectl_notes)
+	group by topic)
 insert into likectl_notes
 select %[2]s, json_build_object('before', %[3]d, 'raises', %[5]d, 'recount', true, 'offsets', json_object_agg(topic, offsets))::text
 from topics, recorded where (select epoch from likectl_meta) = %[4]d having count(*) > 0

@@ -166,13 +166,10 @@ func (r *run) judgeCount(k *instance, key store.Key, c likes.Count, tok *simtest
 	db := r.dbs[r.slots.Cluster(key.Item)]
 	r.Say("%s counts item %d: %d @ %d of epoch %d from the %v, token %v", k.Name, key.Item.ID, c.N, c.Version.N, c.Version.Epoch, c.Source, tok != nil)
 	v := store.CellValue{Epoch: c.Version.Epoch, Version: c.Version.N, N: c.N}
-	if c.N < 0 {
-		r.Wrong("a count below zero")
-	}
-	if r.On("rollback") {
+	if r.On("rollback") { // even a negative count is possible, which the API refuses
 		return
 	}
-	if c.N > r.possible(key) {
+	if c.N < 0 || c.N > r.possible(key) {
 		r.Wrong("a count that is impossible")
 	}
 	r.judgeAge(key, c, tok, t0)
