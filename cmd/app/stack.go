@@ -36,6 +36,7 @@ func (s *Server) AddHandlers(ctx context.Context, to *host.Stack) error {
 		return err
 	}
 	to.Health.Tier = to.Tier.Config.Tier
+	to.Ladder.AlsoReport(s.providerStatus(time.Now()))
 	st := &stack{s, to, erase.NewWorker(receipts)}
 	if waiting := to.Tier.Stores.Spool; waiting != nil {
 		st.erasures.Registry = spool.Erasures{Registry: receipts, Spool: waiting}

@@ -5,13 +5,16 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"sync"
+	"time"
 
 	"likectl/migrate/host"
 	"likectl/migrate/installation"
 	"likectl/pkg/auth"
 	"likectl/pkg/config"
 	"likectl/pkg/identity"
+	"likectl/pkg/ladder"
 	"likectl/pkg/telemetry"
 	"likectl/pkg/usage"
 )
@@ -126,4 +129,16 @@ func (s *Server) openTokens(ctx context.Context, t *installation.Tier, adopt boo
 	s.tokens = tokens
 	s.opened.Push("token keys", tokens.Close)
 	return nil
+}
+
+// providerStatus reports the identity providers as down until each has given its keys once. Those then outlast an outage.
+func (s *Server) providerStatus(since time.Time) func() []ladder.BackendStatus {
+	return func() []ladder.BackendStatus {
+		unread := s.tokens.Unread()
+		if len(unread) == 0 {
+			return nil
+		}
+		means := "the tokens of " + strings.Join(unread, " and ") + " get 503 until jwks_url answers; other requests work"
+		return []ladder.BackendStatus{{Name: "identity-provider", Since: since, Means: means}}
+	}
 }

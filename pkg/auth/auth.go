@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -99,7 +100,7 @@ func New(cfg Config) (*Authority, error) {
 	a := &Authority{cfg: cfg, now: time.Now}
 	a.parser = jwt.NewParser(
 		// Reject unknown algorithms early. ring.find checks later that the algorithm matches the key.
-		jwt.WithValidMethods([]string{jwt.SigningMethodHS256.Alg(), EdDSA, ES256, RS256}),
+		jwt.WithValidMethods(algorithms),
 		// The cache is keyed by the token's text, so allow only one encoding.
 		jwt.WithStrictDecoding(),
 		// The key's policy validates the claims.
@@ -144,6 +145,9 @@ func (a *Authority) Verify(token string) (Identity, error) {
 	if errors.Is(err, errNoKey) && a.keys != nil && a.keys.await(issuer) {
 		_, id, err = a.verify(a.state.Load(), token)
 	}
+	if errors.Is(err, errNoKey) && a.keys != nil {
+		return Identity{}, a.keys.missingKey(issuer)
+	}
 	if err != nil {
 		return Identity{}, reason(err)
 	}
@@ -154,8 +158,8 @@ func (a *Authority) Verify(token string) (Identity, error) {
 // verification fails.
 func (a *Authority) verify(s *state, token string) (issuer string, id Identity, err error) {
 	var c claims
-	if _, err := a.parser.ParseWithClaims(token, &c, s.ring.find); err != nil {
-		return c.iss, Identity{}, err
+	if parsed, err := a.parser.ParseWithClaims(token, &c, s.ring.find); err != nil {
+		return c.iss, Identity{}, cmp.Or(formError(token, parsed), err)
 	}
 	id, err = c.key.policy.identity(&c)
 	if err != nil {
@@ -165,37 +169,6 @@ func (a *Authority) verify(s *state, token string) (issuer string, id Identity, 
 		s.cache.put(token, id, c.exp.Add(a.cfg.Leeway).UnixNano())
 	}
 	return c.iss, id, nil
-}
-
-// reason converts a verification error into an error for the client. The values of claims are validated only
-// after the signature, so the sender of a forged token does not learn which claim is invalid.
-func reason(err error) error {
-	if malformed, ok := errors.AsType[malformedClaimError](err); ok {
-		return fmt.Errorf("%w: its %w", ErrToken, malformed)
-	}
-	switch {
-	case errors.Is(err, jwt.ErrTokenExpired):
-		return ErrExpired
-	case errors.Is(err, jwt.ErrTokenRequiredClaimMissing):
-		return fmt.Errorf("%w: it lacks exp, iss or aud", ErrToken)
-	case errors.Is(err, jwt.ErrTokenNotValidYet):
-		return fmt.Errorf("%w: its nbf is in the future", ErrToken)
-	case errors.Is(err, jwt.ErrTokenUsedBeforeIssued):
-		return fmt.Errorf("%w: its iat is in the future", ErrToken)
-	case errors.Is(err, jwt.ErrTokenInvalidIssuer):
-		return fmt.Errorf("%w: its iss is another issuer", ErrToken)
-	case errors.Is(err, jwt.ErrTokenInvalidAudience):
-		return fmt.Errorf("%w: its aud is another audience", ErrToken)
-	case errors.Is(err, errNoKey):
-		return fmt.Errorf("%w: %w", ErrToken, errNoKey)
-	case errors.Is(err, jwt.ErrTokenSignatureInvalid):
-		return fmt.Errorf("%w: it is not signed with the secret or a key of this server; "+
-			"to sign with the secret, use HS256 and its 32 decoded bytes, not its hex or base64 text", ErrToken)
-	case errors.Is(err, ErrToken):
-		return err
-	default:
-		return ErrToken
-	}
 }
 
 // Mint returns a token for the user that is valid for ttl from now, or

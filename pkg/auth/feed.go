@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/bounded"
@@ -26,7 +27,7 @@ type feed struct {
 	wake   chan struct{} // requests a reload; capacity 1
 	// failed is true if the last reload failed. lastProblem describes the problems of
 	// that reload, and is kept so that they are not logged again.
-	failed      bool
+	failed      atomic.Bool
 	lastProblem string
 	// keys are the active keys. loaded is set after the first successful read.
 	keys   []*key
@@ -125,6 +126,13 @@ func (f *feed) requestReload(now time.Time) <-chan struct{} {
 	f.begun, f.reading = now, make(chan struct{})
 	f.wake <- struct{}{} // never blocks: the previous reload emptied the channel when it began
 	return f.reading
+}
+
+// unreachable reports whether the source is a URL that has failed, or has not answered yet.
+func (f *feed) unreachable() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.source.URL != "" && (f.failed.Load() || f.reading != nil)
 }
 
 // begin marks a reload as in progress, and consumes any pending request for

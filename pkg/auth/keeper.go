@@ -47,7 +47,7 @@ type keeper struct {
 
 // Open returns an authority that verifies tokens with the secret and the public keys. It returns
 // ErrInvalid for a bad key file. An unreachable URL is not an error, so that a provider's outage
-// does not prevent startup. That provider's tokens are rejected until the URL responds.
+// does not prevent startup. That provider's tokens get [ErrProviderDown] until the URL responds.
 func Open(ctx context.Context, cfg Config, keys Keys) (*Authority, error) {
 	return open(ctx, cfg, keys, urlPause)
 }
@@ -143,7 +143,7 @@ func (k *keeper) follow(ctx context.Context, f *feed) {
 		every = k.cfg.URLEvery
 	}
 	next := func() time.Duration {
-		if f.failed {
+		if f.failed.Load() {
 			return min(every, f.pause)
 		}
 		return every
@@ -193,7 +193,7 @@ func (k *keeper) refresh(ctx context.Context, f *feed) {
 // log reports a reload's problems, unless they are the same as last time.
 func (k *keeper) log(f *feed, bad []error, err error) {
 	was, lastProblem := f.lastProblem, ""
-	f.failed = err != nil
+	f.failed.Store(err != nil)
 	switch {
 	case err != nil:
 		lastProblem = err.Error()
@@ -246,6 +246,21 @@ func (k *keeper) await(issuer string) bool {
 		}
 	}
 	return true
+}
+
+// Unread returns the names of the sources whose keys have never been read.
+func (a *Authority) Unread() (names []string) {
+	if a.keys == nil {
+		return nil
+	}
+	a.keys.mu.Lock()
+	defer a.keys.mu.Unlock()
+	for _, f := range a.keys.feeds {
+		if !f.loaded {
+			names = append(names, f.source.Name)
+		}
+	}
+	return names
 }
 
 // Close stops reloading. Verification continues with the current keys.

@@ -271,8 +271,11 @@ func TestOpen_StartsWithAProviderThatIsAway(t *testing.T) {
 	token := ec.token(t, time.Now(), nil, nil)
 	_, err := a.Verify(token)
 	require.ErrorIs(t, err, ErrToken)
+	require.ErrorIs(t, err, ErrProviderDown)
+	require.Len(t, a.Unread(), 1)
 	p.says(jwks(ec.jwk()))
 	eventually(t, a, token, true)
+	require.Empty(t, a.Unread())
 }
 
 // A provider cannot shadow another provider's key by publishing the same kid, in either order.

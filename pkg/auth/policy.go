@@ -89,6 +89,9 @@ func (p *policy) identity(c *claims) (Identity, error) {
 		}
 	}
 	members, member := findClaim(c.members, p.user)
+	if members[member] == nil {
+		return Identity{}, fmt.Errorf("%w: it lacks the claim %s, which names the user", ErrToken, p.user)
+	}
 	name, err := text(members, member)
 	if err != nil && !p.exact && members[member][0] >= '0' && members[member][0] <= '9' {
 		name, err = string(members[member]), nil // keep the digits as text, because a float64 would round a large id

@@ -246,7 +246,7 @@ func New(cfg Config) (*API, error) {
 	if cfg.Demo != nil {
 		a.mux.Handle("GET /demo", cfg.Demo)
 	}
-	a.entry = corsHandler(cfg.CORS, a.methods, http.HandlerFunc(a.dispatch))
+	a.entry = corsHandler(cfg.CORS, a.methods, cfg.Logger, http.HandlerFunc(a.dispatch))
 	return a, nil
 }
 

@@ -1,9 +1,12 @@
 package httpapi
 
 import (
+	"fmt"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/rs/cors"
@@ -72,11 +75,11 @@ func isAnyLocalPort(text string) bool {
 // corsHandler adds CORS to a handler. It answers preflights itself, without
 // authentication or rate limits. It allows any request header, because tracing
 // libraries add their own and the API ignores unknown ones.
-func corsHandler(c CORS, methods []string, next http.Handler) http.Handler {
+func corsHandler(c CORS, methods []string, log *slog.Logger, next http.Handler) http.Handler {
 	if len(c.Origins) == 0 {
-		return next
+		return logUnlisted(log, func(*http.Request) bool { return false }, next)
 	}
-	return cors.New(cors.Options{
+	policy := cors.New(cors.Options{
 		AllowedOrigins: c.Origins,
 		AllowedMethods: methods,
 		AllowedHeaders: []string{"*"},
@@ -85,7 +88,39 @@ func corsHandler(c CORS, methods []string, next http.Handler) http.Handler {
 			"RateLimit", "RateLimit-Policy", "Retry-After", "X-Request-Id", "X-Stale-Data",
 		},
 		MaxAge: int(c.MaxAge / time.Second),
-	}).Handler(next)
+	})
+	return logUnlisted(log, policy.OriginAllowed, policy.Handler(next))
+}
+
+// maxUnlisted limits the origins that are logged, because any client can invent them.
+const maxUnlisted = 20
+
+// logUnlisted warns once of each origin whose pages cannot read the responses. Otherwise only the browser would know.
+func logUnlisted(log *slog.Logger, allowed func(*http.Request) bool, next http.Handler) http.Handler {
+	var mu sync.Mutex
+	logged := map[string]bool{}
+	warn := func(origin string) {
+		mu.Lock()
+		defer mu.Unlock()
+		if !logged[origin] && len(logged) < maxUnlisted {
+			logged[origin] = true
+			log.Warn("browsers block a page's requests; if the page is yours, add its origin to http.cors.origins", "origin", origin)
+		}
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isCrossOrigin(r) && !allowed(r) {
+			warn(fmt.Sprintf("%.200s", r.Header.Get("Origin")))
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+func isCrossOrigin(r *http.Request) bool {
+	_, host, sent := strings.Cut(r.Header.Get("Origin"), "://")
+	if !sent || r.Header.Get("Sec-Fetch-Site") == "same-origin" {
+		return false
+	}
+	return !strings.EqualFold(host, r.Host) && !strings.EqualFold(host, r.Header.Get("X-Forwarded-Host"))
 }
 
 // checkOrigin accepts a WebSocket request if its origin is the API's own host, or is allowed by the CORS settings.

@@ -1,6 +1,8 @@
 package httpapi
 
 import (
+	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -168,4 +170,17 @@ func TestCORS_RefusesOriginsThatNoBrowserSends(t *testing.T) {
 	cfg.CORS = CORS{Origins: []string{"null"}, MaxAge: time.Hour}
 	_, err := New(cfg)
 	require.ErrorIs(t, err, likes.ErrInvalid)
+}
+
+func TestCORS_AnUnlistedOriginIsLoggedOnce(t *testing.T) {
+	for _, listed := range [][]string{nil, {pageOrigin}} {
+		var log strings.Builder
+		f := newFixture(t, withOrigins(listed...), func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+		for n := range 100 {
+			preflight(f, pageOrigin, "POST", "/v1/like", "")
+			preflight(f, fmt.Sprint("https://other.example:", n), "POST", "/v1/like", "")
+		}
+		require.Equal(t, 1-len(listed), strings.Count(log.String(), pageOrigin))
+		require.Equal(t, maxUnlisted, strings.Count(log.String(), "http.cors.origins"))
+	}
 }

@@ -38,6 +38,7 @@ var wantTable = []struct {
 	{likes.ErrNotYet, 503, "version_not_reached", true},
 	{auth.ErrNoToken, 401, "unauthorized", false},
 	{auth.ErrExpired, 401, "token_expired", false},
+	{auth.ErrProviderDown, 503, "unavailable", true},
 	{auth.ErrToken, 401, "token_invalid", false},
 	{errScope, 403, "forbidden", false},
 	{abuse.ErrRefused, 403, "refused", false},

@@ -302,4 +302,6 @@ func TestBackend_OneNodeIsNamedAndOpensNoBreaker(t *testing.T) {
 	require.True(t, b.Up())
 	require.True(t, status.Ready())
 	require.Equal(t, ladder.BackendStatus{Name: "kafka-broker-2", Since: since, Means: "its likes are spooled", Opened: 1}, status.Backends[1])
+	status.Full = true
+	require.False(t, status.Ready(), "its likes are refused")
 }

@@ -60,6 +60,8 @@ type Change struct {
 // Ladder tracks a process's backends and degradation mode. It is safe for concurrent use. A nil Ladder has no backends
 // and is in full operation.
 type Ladder struct {
+	others atomic.Pointer[func() []BackendStatus] // see [Ladder.AlsoReport]
+
 	cfg      Config
 	backends []*Backend
 	stop     context.CancelFunc

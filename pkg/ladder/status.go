@@ -19,6 +19,9 @@ type Status struct {
 	Oldest  time.Duration
 	// Full means that the spool has no room. Writes are then rejected in every degraded mode.
 	Full bool
+
+	// brokerDown means that some writes need the spool, whatever the mode.
+	brokerDown bool
 }
 
 // BackendStatus is a snapshot of one backend.
@@ -32,6 +35,13 @@ type BackendStatus struct {
 	Vital bool
 	// Opened counts how often the circuit breaker has opened.
 	Opened uint64
+}
+
+// AlsoReport adds dependencies to the status that have no circuit breaker, and no effect on the mode.
+func (l *Ladder) AlsoReport(others func() []BackendStatus) {
+	if l != nil {
+		l.others.Store(&others)
+	}
 }
 
 // Status returns the present state.
@@ -51,7 +61,14 @@ func (l *Ladder) Status() Status {
 		}
 	}
 	for _, b := range l.backends {
-		s.Backends = append(s.Backends, b.nodesDown()...)
+		down := b.nodesDown()
+		s.Backends = append(s.Backends, down...)
+		if b.cfg.Role == Log && len(down) > 0 {
+			s.brokerDown = true
+		}
+	}
+	if others := l.others.Load(); others != nil {
+		s.Backends = append(s.Backends, (*others)()...)
 	}
 	if l.cfg.Spool != nil {
 		s.Spooled, s.Oldest = l.cfg.Spool.Len(), l.cfg.Spool.Oldest()
@@ -85,11 +102,12 @@ func (b *Backend) means() string {
 // SpoolName identifies the spool in the arguments of [Status.Ready].
 const SpoolName = "spool"
 
-// Ready reports whether the instance should receive traffic. All vital backends must be up. In a degraded mode the
+// Ready reports whether the instance should receive traffic. All vital backends must be up. While writes need the spool, the
 // spool must also have room, so that the load balancer moves writes to an instance that can accept them. The
 // arguments name backends, or [SpoolName], to leave out of the check.
 func (s Status) Ready(except ...string) bool {
-	if s.Full && s.Mode != Full && !slices.Contains(except, SpoolName) {
+	spooling := s.Mode != Full || s.brokerDown
+	if s.Full && spooling && !slices.Contains(except, SpoolName) {
 		return false
 	}
 	return !slices.ContainsFunc(s.Backends, func(b BackendStatus) bool {
