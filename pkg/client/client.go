@@ -75,6 +75,19 @@ type description struct {
 // ([likes.Contract]). It returns ErrInvalid for a bad configuration, and ErrUnavailable if the server is unreachable or
 // is not a compatible likectl.
 func Open(ctx context.Context, cfg Config) (*Client, error) {
+	c, err := NewUntyped(cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.describe(ctx); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// NewUntyped returns a client without asking the server. It knows no item types, so it serves only [Client.Do] and its variants.
+func NewUntyped(cfg Config) (*Client, error) {
 	base, err := baseURL(cfg.URL)
 	if err != nil {
 		return nil, err
@@ -87,18 +100,19 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 	case cfg.Timeout <= 0:
 		return nil, likes.Errorf(likes.ErrInvalid, "timeout %v, want more than 0", cfg.Timeout)
 	}
-	c := &Client{cfg: cfg, base: base, http: newHTTP(cfg)}
+	return &Client{cfg: cfg, base: base, http: newHTTP(cfg)}, nil
+}
+
+func (c *Client) describe(ctx context.Context) (err error) {
 	var d description
 	if _, err := c.call(ctx, request{method: http.MethodGet, path: "/openapi.json", public: true}, &d); err != nil {
-		c.Close()
-		return nil, err
+		return err
 	}
 	if c.types, err = likes.NewItemTypes(d.ItemTypes); err != nil || len(d.ItemTypes) == 0 || d.Contract == nil || d.Contract.Ack == 0 {
-		c.Close()
-		return nil, likes.Errorf(likes.ErrUnavailable, "%s/openapi.json does not describe a likectl that this client knows: it needs x-likectl-contract and x-likectl-item-types", base)
+		return likes.Errorf(likes.ErrUnavailable, "%s/openapi.json does not describe a likectl that this client knows: it needs x-likectl-contract and x-likectl-item-types", c.base)
 	}
 	c.contract, c.text, c.counters = *d.Contract, d.IDs, d.Counters
-	return c, nil
+	return nil
 }
 
 // baseURL returns the URL that paths are appended to.

@@ -44,7 +44,14 @@ type Client struct {
 }
 
 // Dial returns a client of the server at url, such as http://127.0.0.1:8080. It fails if the server does not respond.
-func Dial(ctx context.Context, url string, o Options) (_ *Client, err error) {
+func Dial(ctx context.Context, url string, o Options) (*Client, error) {
+	return newClient(url, o, func(cfg client.Config) (*client.Client, error) { return client.Open(ctx, cfg) })
+}
+
+// New is like [Dial], but does not ask the server, so your program can start during an outage.
+func New(url string, o Options) (*Client, error) { return newClient(url, o, client.NewUntyped) }
+
+func newClient(url string, o Options, open func(client.Config) (*client.Client, error)) (_ *Client, err error) {
 	if len(o.Secret) == 0 && o.Token == "" {
 		if o.Secret, err = secretenv.Read(); o.Secret == nil {
 			return nil, cmp.Or(err, likes.Errorf(ErrInvalid, "likectl.Options needs the server's Secret or a service Token, unless LIKECTL_SECRET is set"))
@@ -62,7 +69,7 @@ func Dial(ctx context.Context, url string, o Options) (_ *Client, err error) {
 	if cfg.HTTP = o.HTTP; o.Token != "" {
 		cfg.Token = client.Static(o.Token)
 	}
-	if c.service, err = client.Open(ctx, cfg); err != nil {
+	if c.service, err = open(cfg); err != nil {
 		return nil, classify(err)
 	}
 	c.public, err = c.service.As(0, nil)

@@ -96,7 +96,8 @@ export class Page {
         }
         catch (cause) {
             const error = asError(cause);
-            if (error.status !== 401 && error.code !== "token")
+            const unchecked = error.temporary && error.message.includes("identity provider");
+            if (error.status !== 401 && error.code !== "token" && !unchecked)
                 throw error;
             if (this.tokenError?.code !== error.code)
                 this.tokenError = error;

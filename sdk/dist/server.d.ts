@@ -25,6 +25,10 @@ export interface ItemSettings {
     /** A locked item stays visible, and refuses new reactions with 403. */
     locked?: boolean;
 }
+export interface PageOptions extends ReadOptions {
+    /** Returns within so many milliseconds. In an outage, each item then has an `error` instead of counts. */
+    within?: number;
+}
 export interface Liker {
     user_id: string;
     liked_at: string | null;
@@ -61,7 +65,7 @@ export declare class Likes {
      */
     views(viewer: Viewer, items: Item[], options?: ViewOptions): Promise<Viewed[]>;
     /** Returns the counts of up to 500 items and the viewer's own reactions, in the items' order. */
-    reactions(viewer: Viewer, items: Item[], counters?: string[], options?: ReadOptions): Promise<ItemReactions[]>;
+    reactions(viewer: Viewer, items: Item[], counters?: string[], options?: PageOptions): Promise<ItemReactions[]>;
     /** Lists the likers whom a signed-in viewer may see. It throws `hidden` if the list is closed to them. */
     likers(viewer: string, item: Item, options?: ListOptions): AsyncGenerator<Liker>;
     /** Lists an item's likers, also of a private item or a closed list. */

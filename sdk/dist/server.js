@@ -6,6 +6,7 @@ import { secretOf, signJwt } from "./signing.js";
 import { resolveToken } from "./token.js";
 import { minVersion, reactionsIncluding, readIncluding, tokensIn, Versions } from "./versions.js";
 import { failedWith, sendViews, viewsQuery } from "./viewbatch.js";
+import { pageWithin } from "./within.js";
 export { verifyWebhook } from "./signing.js";
 export { LikeError };
 const environment = () => globalThis.process?.env;
@@ -98,7 +99,10 @@ export class Likes {
     }
     /** Returns the counts of up to 500 items and the viewer's own reactions, in the items' order. */
     async reactions(viewer, items, counters, options = {}) {
-        checkOptions("reactions", options, ["lenient"]);
+        checkOptions("reactions", options, ["lenient", "within"]);
+        if (options.within !== undefined) {
+            return pageWithin(options.within, items, () => this.reactions(viewer, items, counters, { lenient: true }));
+        }
         const fields = query(items, counters);
         if (items.length === 0)
             return [];

@@ -109,7 +109,8 @@ export class Page implements Host {
       return answer;
     } catch (cause) {
       const error = asError(cause);
-      if (error.status !== 401 && error.code !== "token") throw error;
+      const unchecked = error.temporary && error.message.includes("identity provider");
+      if (error.status !== 401 && error.code !== "token" && !unchecked) throw error;
       if (this.tokenError?.code !== error.code) this.tokenError = error;
       return request(new Client(this.client.url));
     }

@@ -43,6 +43,7 @@ import { secretOf, signJwt } from "./signing.js";
 import { resolveToken } from "./token.js";
 import { minVersion, reactionsIncluding, readIncluding, tokensIn, Versions } from "./versions.js";
 import { failedWith, sendViews, viewsQuery } from "./viewbatch.js";
+import { pageWithin } from "./within.js";
 
 export type {
   Change,
@@ -84,6 +85,11 @@ export interface ItemSettings {
   topic?: string;
   /** A locked item stays visible, and refuses new reactions with 403. */
   locked?: boolean;
+}
+
+export interface PageOptions extends ReadOptions {
+  /** Returns within so many milliseconds. In an outage, each item then has an `error` instead of counts. */
+  within?: number;
 }
 
 export interface Liker {
@@ -205,9 +211,12 @@ export class Likes {
     viewer: Viewer,
     items: Item[],
     counters?: string[],
-    options: ReadOptions = {},
+    options: PageOptions = {},
   ): Promise<ItemReactions[]> {
-    checkOptions("reactions", options, ["lenient"]);
+    checkOptions("reactions", options, ["lenient", "within"]);
+    if (options.within !== undefined) {
+      return pageWithin(options.within, items, () => this.reactions(viewer, items, counters, { lenient: true }));
+    }
     const fields = query(items, counters);
     if (items.length === 0) return [];
     const all = listOf(items, "items", itemOf);

@@ -75,7 +75,12 @@ for (const [major, packages] of Object.entries(versions)) {
       await page.context().addCookies([{ name: "user", value: "bob", url: url.href }]);
       await page.goto(`${url.origin}/votes`);
       await Promise.all([page.waitForResponse("**/v1/like"), page.getByRole("button", { name: "Upvote 0" }).click()]);
-      await page.goto(`${url.origin}/posts/hello`);
+      const restart = await server.kill();
+      expect(await html("/posts/hello")).toContain("❤️ </button>");
+      await restart();
+      const resume = server.freeze();
+      expect((await page.goto(`${url.origin}/posts/hello`))?.status()).toBe(200);
+      await resume();
       await expect(page.getByText("Trending: hello")).toBeVisible();
       await Promise.all([page.waitForResponse("**/v1/like"), page.getByRole("button", { name: "❤️ 1" }).click()]);
       expect(await html("/posts/hello")).toMatch(/aria-pressed="true">❤️ 2<\/button>.*<b>1<\/b>/);

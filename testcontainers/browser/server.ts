@@ -18,6 +18,9 @@ export interface Server {
   admin: string;
   data: string;
   process: ChildProcess;
+  /** Each of these returns a function that ends the outage. */
+  freeze(): () => Promise<unknown>;
+  kill(): Promise<() => Promise<unknown>>;
 }
 
 /** Runs a command of likectl and returns its standard output. */
@@ -58,16 +61,36 @@ export const test = base.extend<{ serve: Serve }>({
     await use(async (args = [], env = {}) => {
       const [api, admin] = [await freeAddress(), await freeAddress()];
       const data = info.outputPath(`data-${started.length}`);
-      const child = spawn(binary, ["serve", "--data", data, "--listen", api, "--admin-listen", admin, ...args], {
-        env: { ...process.env, ...env },
-        stdio: ["ignore", "ignore", "pipe"],
-      });
-      started.push(child);
-      child.stderr.on("data", (text: Buffer) => {
-        log += text;
-      });
-      await likectl("ready", "--admin", `http://${admin}`, "--wait", "2m");
-      return { url: `http://${api}`, admin: `http://${admin}`, data, process: child };
+      const start = async () => {
+        const child = spawn(binary, ["serve", "--data", data, "--listen", api, "--admin-listen", admin, ...args], {
+          env: { ...process.env, ...env },
+          stdio: ["ignore", "ignore", "pipe"],
+        });
+        started.push(child);
+        child.stderr.on("data", (text: Buffer) => {
+          log += text;
+        });
+        await likectl("ready", "--admin", `http://${admin}`, "--wait", "2m");
+        return child;
+      };
+      const server: Server = {
+        url: `http://${api}`,
+        admin: `http://${admin}`,
+        data,
+        process: await start(),
+        freeze() {
+          server.process.kill("SIGSTOP");
+          return async () => server.process.kill("SIGCONT");
+        },
+        async kill() {
+          server.process.kill("SIGKILL");
+          await once(server.process, "exit");
+          return async () => {
+            server.process = await start();
+          };
+        },
+      };
+      return server;
     });
     for (const child of started) child.kill("SIGKILL");
     if (info.status !== info.expectedStatus) console.error(log);

@@ -30,6 +30,11 @@ const nightlyLayouts: Record<string, Layout> = {
   "with a script's token, only for users": (tag, token) => ({
     body: token && `${tag()}<script>likectl.configure({token: "${token}"})</script>`,
   }),
+  "with async": (tag, token) => ({ body: tag(`async ${withToken(token)}`) }),
+  "with async and a script's token": (tag, token) => {
+    const configure = `customElements.whenDefined("like-button").then(() => likectl.configure({token: "${token}"}))`;
+    return { body: tag("async") + (token && `<script>${configure}</script>`) };
+  },
   "as a module": (tag, token) => ({ body: tag(`type="module" ${withToken(token)}`) }),
   "only for users": (tag, token) => ({ body: token && tag(withToken(token)) }),
   "only for users, in the head": (tag, token) => ({ head: token && tag(withToken(token)) }),

@@ -1,4 +1,5 @@
 import base64
+import socket
 
 import httpx
 import jwt
@@ -37,3 +38,12 @@ def test_private_posts_and_own_likes(likectl):
         assert list(likes.reactions({}, nobody, posts)["errors"]) == ["post:diary"]
         with pytest.raises(httpx.HTTPStatusError, match="401"):
             likes.set_like({}, nobody, 1)
+
+
+def test_a_page_outlives_an_outage(monkeypatch):
+    monkeypatch.setenv("LIKECTL_SECRET", "ab" * 32)
+    without_counts = {"counts": {}, "mine": {}, "errors": {"post:1": {"error": "unavailable"}}}
+    with socket.create_server(("127.0.0.1", 0)) as frozen:  # the kernel accepts connections, and nobody reads them
+        monkeypatch.setenv("LIKES_URL", "http://127.0.0.1:%d" % frozen.getsockname()[1])
+        assert likes.reactions({}, "ann", [1]) == without_counts
+    assert likes.reactions({}, "ann", [1]) == without_counts

@@ -16,4 +16,7 @@ if (!customElements.get("like-button")) {
   Object.assign(globalThis, { likectl: { Client, LikeError, configure } });
   visitor.start(script);
   followSwaps(visitor);
+  // The visitor may have signed out while an async tag was loading. Scripts that wait for it run before the timer.
+  const swapsPages = "Turbo" in globalThis || "htmx" in globalThis;
+  if (swapsPages && script?.hasAttribute("async")) setTimeout(() => visitor.recheckToken());
 }

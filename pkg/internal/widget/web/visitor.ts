@@ -15,6 +15,12 @@ export const isTracked = (tag: Element) => tag.matches("head [data-turbo-track=r
 
 const withoutQuery = (url: string) => url.replace(/[?#].*/, "");
 
+/** An inline script that has waited for an async tag is no longer the current one. */
+function isInline(token: Token): boolean {
+  if (typeof token !== "string") return false;
+  return document.currentScript !== null || locateInline(token) !== undefined;
+}
+
 /** Decides who clicks, in a document that outlives a sign-in: the latest script tag, or a call of `configure`. */
 export class Visitor {
   readonly #source: string;
@@ -44,8 +50,7 @@ export class Visitor {
   configure(settings: Settings & { url: string }): Client {
     this.readNewTags(); // the tag before an inline script must not overrule it afterwards
     const restored = this.tags().some((tag) => !this.#read.has(tag));
-    const replayed = restored && document.currentScript !== null && typeof settings.token === "string";
-    if (replayed && this.#client) return this.#client;
+    if (restored && isInline(settings.token) && this.#client) return this.#client;
     this.#url = settings.url;
     this.#origin = "script";
     return this.#apply(settings);
