@@ -20,6 +20,6 @@ func (r *Report) recount(ctx context.Context, db recount.Database, topic string)
 		r.bad(Warn, check, state.Progress(), "if commits were lost, some counts are wrong until it ends; slot moves and migrations wait",
 			"keep the aggregators running; it pauses while they lag behind the log")
 	default:
-		r.ok(check, "none is due", "the aggregators recount by themselves after a restart or failover")
+		r.ok(check, "none is running", "the aggregators recount by themselves after a restart or failover")
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"likectl/pkg/changes"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/longtest"
@@ -21,6 +22,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/recount"
+	"likectl/pkg/store/sqlstore"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/fleet"
 	"likectl/tiers"
@@ -264,4 +266,32 @@ func TestAThousandRepairsEndTheCachesRarely(t *testing.T) {
 	require.Contains(t, []int64{2, 3}, db.outdated.Load(), "at the first repair, and at the end")
 	require.LessOrEqual(t, db.pauses.Load(), int64(cfg.Kafka.Partitions))
 	require.Equal(t, wrong, fleet.Number(t, dsnOf(cfg, post(1)), "select count(*) from edge_counts where count = 1"))
+}
+
+func TestRecoveryFromALostErasureEndsWithAGapInTheFeed(t *testing.T) {
+	longtest.Only(t, "cassandra")
+	ctx, f := t.Context(), startFailing(t, 1)
+	feed := &changes.Feed{Databases: []changes.Database{f.database(0)}, Log: quiet}
+	feedID := func() int64 {
+		end, err := feed.ParseCursor(ctx, "now")
+		require.NoError(t, err)
+		return end.Feed
+	}
+	f.likeEach(t, 3, 1, 3)
+	feedID()
+	standby := f.server.BackUp(t)
+	f.erase(t, 1, 0)
+	require.Equal(t, []int64{2, 2}, f.counts(t, 1, 2))
+	require.NoError(t, f.close(ctx))
+	standby.FailOver(t)
+
+	var duringTheReplay int64
+	p := start(t, f.cfg, tiers.Options{Serve: true}, func(s *tiers.Stores) {
+		feed.Databases[0] = sqlstore.Of(s.Databases[0])
+		require.NoError(t, feed.ReportLoss(ctx, 0, time.Now())) // as when the feed notices the failover itself
+		duringTheReplay = feedID()
+	})
+	p.awaitRecounts(t)
+	require.Equal(t, []int64{2, 2}, p.counts(t, 1, 2))
+	require.NotEqual(t, duringTheReplay, feedID())
 }

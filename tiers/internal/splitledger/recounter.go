@@ -33,7 +33,7 @@ type Recounter struct {
 	Store    *Store
 	Database int
 	Log      *slog.Logger
-	// Lost is called before wrong counts are corrected, with the time of the database's start.
+	// Lost says that the change feed may be wrong up to the given time.
 	Lost func(ctx context.Context, since time.Time) error
 	// Recounted receives counters that are right by now.
 	Recounted func(keys []store.Key)
@@ -44,6 +44,8 @@ type Recounter struct {
 	// right has counters that were recounted during the given run of the server. Popular ones are named many times.
 	right  map[store.Key]bool
 	server int64
+	// replayedAt is when that server was first seen to have applied the lost records again.
+	replayedAt time.Time
 
 	left       atomic.Int64
 	incomplete atomic.Bool

@@ -22,9 +22,13 @@ const (
 
 // advance recounts the counters of the next records, or else the busy ones.
 func (r *Recounter) advance(ctx context.Context, state *recount.State) error {
-	if r.right == nil || r.server != state.Source.Server || len(r.right) > maxRight {
+	if r.right == nil || r.server != state.Source.Server {
 		r.right = map[store.Key]bool{}
 		r.server = state.Source.Server
+		r.replayedAt = time.Now()
+	}
+	if len(r.right) > maxRight {
+		clear(r.right)
 	}
 	if len(state.Ranges) == 0 {
 		return r.retryBusy(ctx, state)
@@ -42,8 +46,18 @@ func (r *Recounter) advance(ctx context.Context, state *recount.State) error {
 			keys.add(k)
 		}
 	}
-	return r.recountAll(ctx, state, keys.list)
+	if err := r.recountAll(ctx, state, keys.list); err != nil {
+		return err
+	}
+	// After a lost erasure, the replay takes its user's likes for new ones, although the edge store refuses them. So the
+	// feed is wrong even after an earlier gap.
+	if state.Repaired > 0 && slices.ContainsFunc(writes, ofErasure) {
+		return r.Lost(ctx, r.replayedAt)
+	}
+	return nil
 }
+
+func ofErasure(w store.Write) bool { return w.Clock == likes.MaxClock }
 
 // takeRecords removes some records from the state, and returns their writes to this database.
 func (r *Recounter) takeRecords(ctx context.Context, state *recount.State) ([]store.Write, error) {
