@@ -70,6 +70,10 @@ one_region() {
   like $LIKECTL_PORT "$token"
   counts $LIKECTL_PORT 1
   await '"user_id":"42"' "http://127.0.0.1:$LIKECTL_PORT/v1/likers?item_id=1&item_type=post" -H "Authorization: Bearer $token"
+  "$compose" stop
+  "$compose" up --detach --no-build
+  like $LIKECTL_PORT "$(token likectl-1 43)"
+  counts $LIKECTL_PORT 2
 }
 
 two_regions() {

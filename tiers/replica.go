@@ -52,7 +52,8 @@ func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
 	var err error
 	r.Breaker, err = t.guard(ladder.BackendConfig{
 		Name: name, Role: ladder.Replica, Policy: t.databasePolicy(), Probe: r.Probe,
-		Means: "no effect while the primary is up; without both, only cached values can be read",
+		Means:   "no effect while the primary is up; without both, only cached values can be read",
+		Instead: messageIf(r.Promoted, "it was promoted, so the database has no standby; build a new one, and point replica_dsn at it"),
 	})
 	if err != nil {
 		return nil, err

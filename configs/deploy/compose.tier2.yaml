@@ -146,7 +146,7 @@ configs:
     content: |
       set -e
       for n in 1 2 3 4 5 6; do until redis-cli -h redis-$$n ping >/dev/null 2>&1; do sleep 0.2; done; done
-      if ! redis-cli -h redis-1 cluster info | grep -q cluster_state:ok; then
+      if redis-cli -h redis-1 cluster info | grep -qw cluster_known_nodes:1; then
         redis-cli --cluster create 172.30.7.11:6379 172.30.7.12:6379 172.30.7.13:6379 \
           172.30.7.14:6379 172.30.7.15:6379 172.30.7.16:6379 --cluster-replicas 1 --cluster-yes
       fi

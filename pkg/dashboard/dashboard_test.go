@@ -25,7 +25,7 @@ func healthy() (Instance, scrape.Signals) {
 			Seconds: 30, Writes: 500, Reads: 500, Errors: 1, LagSeconds: 10, Told: 10,
 			WriteLatency: scrape.Latency{P99: new(100.0)}, ReadLatency: scrape.Latency{P99: new(50.0)},
 		},
-		CacheReads: 100, CacheHits: 90, LikesOnly: 100, Repeats: 20, RateLimited: 100, HotItems: 5000, MirrorLag: map[string]float64{"eu": 30},
+		CacheReads: 1000, CacheHits: 900, LikesOnly: 100, Repeats: 20, RateLimited: 100, HotItems: 5000, MirrorLag: map[string]float64{"eu": 30},
 	}
 }
 
@@ -49,7 +49,7 @@ func TestEachFaultGivesOneFinding(t *testing.T) {
 		"Counts are 12 s behind the log":          {func(_ *Instance, s *scrape.Signals) { s.Told = 12 }, true, doctor},
 		"Writes are slow: P99 is 101 ms":          {func(_ *Instance, s *scrape.Signals) { *s.WriteLatency.P99++ }, false, top},
 		"Reads are slow: P99 is 51 ms":            {func(_ *Instance, s *scrape.Signals) { *s.ReadLatency.P99++ }, false, top},
-		"Only 89 % of counts come from the cache": {func(_ *Instance, s *scrape.Signals) { s.CacheHits-- }, false, doctor},
+		"Only 89 % of counts come from the cache": {func(_ *Instance, s *scrape.Signals) { s.CacheHits -= 10 }, false, doctor},
 		"5001 items are hot":                      {func(_ *Instance, s *scrape.Signals) { s.HotItems++ }, false, top},
 		"21 % of likes are repeats":               {func(_ *Instance, s *scrape.Signals) { s.Repeats++ }, false, top},
 		"11 % of requests are rate-limited":       {func(_ *Instance, s *scrape.Signals) { s.RateLimited = 110 }, false, "likectl config print -c file"},
@@ -77,6 +77,12 @@ func TestEachFaultGivesOneFinding(t *testing.T) {
 		require.Equal(t, finding{c.urgent, what, found[0].Means, c.run, found[0].Panel}, found[0])
 		require.Contains(t, append(titles(), ""), found[0].Panel)
 	}
+}
+
+func TestAQuietSiteMayMissTheCache(t *testing.T) {
+	in, s := healthy()
+	s.CacheReads, s.CacheHits = 20, 5
+	require.Empty(t, findProblems(&in, &s))
 }
 
 func TestAnOutageIsReportedOnce(t *testing.T) {

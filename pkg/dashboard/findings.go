@@ -23,6 +23,9 @@ type finding struct {
 // minEvents is the minimum number of events for a meaningful ratio or quantile.
 const minEvents = 100
 
+// minMisses is the rate of cache misses from which they matter. On a quiet site, most reads are the first of a new post.
+const minMisses = 100
+
 // tooFew reports whether a rate per second amounts to too few events for a ratio or a quantile.
 func tooFew(s *scrape.Signals, rate float64) bool { return rate*s.Seconds < minEvents }
 
@@ -80,7 +83,8 @@ func findProblems(in *Instance, s *scrape.Signals) []finding {
 		false, fmt.Sprintf("Reads are slow: P99 is %.0f ms", read), "No data is at risk. The instance or a backend is overloaded.", top, "Read latency",
 	})
 	missed := sampled(missPercent(s), s.CacheReads)
-	symptom(missed > 100-minHitPercent && !redisDown(s), finding{
+	loadsDatabase := s.CacheReads-s.CacheHits >= minMisses
+	symptom(missed > 100-minHitPercent && loadsDatabase && !redisDown(s), finding{
 		false, fmt.Sprintf("Only %.0f %% of counts come from the cache", 100-missed),
 		"The database serves the rest. Redis has restarted or is too small.", doctor, "Cache hit rate",
 	})

@@ -57,7 +57,7 @@ func (r *Report) keyspace(c cassandra.Config, found cassandra.Found) {
 		r.bad(Warn, commitLog, "the node does not show commitlog_sync", "if it is periodic, a crash loses edges that were counted", "check that it is batch or group")
 	case !found.Durable():
 		r.bad(Warn, commitLog, "commitlog_sync is "+found.CommitLog+", which cassandra.allow_unsafe accepts", "a crash loses edges that were counted",
-			"set it to batch (or group, except on ScyllaDB) on every node")
+			"set it to batch and remove commitlog_sync_period on every node")
 	default:
 		r.ok(commitLog, "commitlog_sync is "+found.CommitLog+" on the node that answered", "an acknowledged write is on disk")
 	}

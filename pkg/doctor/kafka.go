@@ -125,6 +125,8 @@ func (r *Report) topic(k config.Kafka, check string, found *kafka.Inspection) {
 func (r *Report) settings(check string, found *kafka.Inspection) {
 	isr := fmt.Sprint(found.MinISR)
 	switch {
+	case found.MinISR == 0:
+		r.ok(check+" min.insync.replicas", "not reported", "brokers without this setting, such as Redpanda, wait for a majority of the replicas")
 	case found.MinISR > found.InSync:
 		r.bad(Fail, check+" min.insync.replicas", isr, "more than are in sync: appends fail, and likes are spooled on the servers", "start the brokers that are down, or lower it")
 	case found.MinISR < 2 && found.Replicas > 1:

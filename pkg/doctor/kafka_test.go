@@ -109,6 +109,7 @@ func TestReplicatedTopics(t *testing.T) {
 		"two away":       {func(i *kafka.Inspection) { i.InSync = 1 }, map[string]State{"t": Warn, "t min.insync.replicas": Fail}},
 		"no leader":      {func(i *kafka.Inspection) { i.Leaderless = 1 }, map[string]State{"t": Fail}},
 		"one has it":     {func(i *kafka.Inspection) { i.MinISR = 1 }, map[string]State{"t min.insync.replicas": Warn}},
+		"not reported":   {func(i *kafka.Inspection) { i.MinISR = 0 }, map[string]State{}},
 		"for ever":       {func(i *kafka.Inspection) { i.Retention = -1 }, map[string]State{}},
 		"may not look":   {func(i *kafka.Inspection) { i.Hidden = driver.TopicAuthorizationFailed }, map[string]State{"t settings": Warn}},
 		"not there, few": {func(i *kafka.Inspection) { *i = kafka.Inspection{Brokers: 2, Missing: true} }, map[string]State{"t": Fail}},

@@ -1,3 +1,4 @@
+import "./locale";
 import { showHotItems } from "./hot";
 import { startLookup } from "./lookup";
 import { byId, clock, el, fill, format, get, table } from "./page";

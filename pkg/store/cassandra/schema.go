@@ -88,7 +88,7 @@ func (f Found) Refusal(c Config) error {
 		return likes.Errorf(likes.ErrInvalid, "%v refuses the timestamps that order likes; set restrict_future_timestamp: false on every node", c)
 	case !f.Durable() && !c.AllowUnsafe:
 		return likes.Errorf(likes.ErrInvalid, "%v has commitlog_sync: %s, so a crash loses edges that were counted; "+
-			"set it to batch (or group, except on ScyllaDB) on every node, or accept the risk with cassandra.allow_unsafe", c, f.CommitLog)
+			"set it to batch and remove commitlog_sync_period on every node, or accept the risk with cassandra.allow_unsafe", c, f.CommitLog)
 	}
 	return nil
 }

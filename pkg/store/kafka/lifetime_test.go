@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestBrokersThatRefuseTheSegmentSetting still get their topic. Some hosted services have such a policy.
-func TestBrokersThatRefuseTheSegmentSetting(t *testing.T) {
+// TestBrokersThatRefuseSomeSettings still get their topic. Some hosted services have such a policy.
+func TestBrokersThatRefuseSomeSettings(t *testing.T) {
 	t.Parallel()
 	broker := inProcess(t, 1)
 	var refused atomic.Bool
@@ -19,7 +19,10 @@ func TestBrokersThatRefuseTheSegmentSetting(t *testing.T) {
 		broker.KeepControl()
 		request, _ := r.(*kmsg.CreateTopicsRequest)
 		topic := request.Topics[0]
-		if !slices.ContainsFunc(topic.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == "segment.ms" }) {
+		forbidden := func(c kmsg.CreateTopicsRequestTopicConfig) bool {
+			return c.Name == "segment.ms" || c.Name == "unclean.leader.election.enable"
+		}
+		if !slices.ContainsFunc(topic.Configs, forbidden) {
 			return nil, nil, false
 		}
 		refused.Store(true)

@@ -143,9 +143,14 @@ func Remedy(partitions int) string {
 // the topic already exists.
 func (l *Log) create(ctx context.Context, onlyAsk bool) error {
 	segment := driver.ConfigEntry{ConfigName: "segment.ms", ConfigValue: strconv.FormatInt(segmentFor(l.cfg.Retention).Milliseconds(), 10)}
-	err := l.createWith(ctx, onlyAsk, segment)
-	if errors.Is(err, likes.ErrInvalid) { // some hosted services do not allow the setting
-		return l.createWith(ctx, onlyAsk)
+	clean := driver.ConfigEntry{ConfigName: "unclean.leader.election.enable", ConfigValue: "false"} // Kafka's default
+	// Some hosted services refuse these settings, whatever their value.
+	var err error
+	for _, optional := range [][]driver.ConfigEntry{{clean, segment}, {clean}, {segment}, nil} {
+		err = l.createWith(ctx, onlyAsk, optional...)
+		if !errors.Is(err, likes.ErrInvalid) {
+			break
+		}
 	}
 	return err
 }
@@ -157,7 +162,6 @@ func (l *Log) createWith(ctx context.Context, onlyAsk bool, optional ...driver.C
 			{ConfigName: "min.insync.replicas", ConfigValue: strconv.Itoa(l.cfg.MinISR)},
 			{ConfigName: "retention.ms", ConfigValue: strconv.FormatInt(l.cfg.Retention.Milliseconds(), 10)},
 			{ConfigName: "cleanup.policy", ConfigValue: "delete"},
-			{ConfigName: "unclean.leader.election.enable", ConfigValue: "false"},
 			{ConfigName: "message.timestamp.type", ConfigValue: "CreateTime"},
 		}, optional...),
 	}}})

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"time"
@@ -87,7 +88,7 @@ func withRetries(ctx context.Context, retryable func(error) bool, call func() er
 }
 
 // rootCause reduces err to the cause that is worth reporting. For a failure to connect, that is the error of the last
-// try. The driver lists an error for every address, with and without TLS, which would hide a cause such as a wrong
+// try at each address. The driver lists one with and one without TLS, which would hide a cause such as a wrong
 // password. If the server reports that an item belongs to another database, the result is tables.ErrElsewhere.
 func rootCause(err error) error {
 	if pgErr, ok := rolledBack(err); ok && pgErr.Code == elsewhereCode {
@@ -101,8 +102,21 @@ func rootCause(err error) error {
 	if !errors.As(err, &failed) || !errors.As(failed.Unwrap(), &all) {
 		return err
 	}
-	errs := all.Unwrap()
-	return errs[len(errs)-1]
+	tries := all.Unwrap()
+	last := len(tries) - 1
+	var earlier string
+	for i, try := range tries[:last] {
+		if addressOf(try) != addressOf(tries[i+1]) {
+			earlier += try.Error() + "; "
+		}
+	}
+	return fmt.Errorf("%s%w", earlier, tries[last])
+}
+
+// addressOf returns the address with which the driver begins the error of a try to connect.
+func addressOf(try error) string {
+	address, _, _ := strings.Cut(try.Error(), " ")
+	return address
 }
 
 // isDataError reports whether the server rejected a statement's data: SQLSTATE class

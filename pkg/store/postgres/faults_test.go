@@ -319,5 +319,5 @@ func TestDeadlocksAreRetriedInside(t *testing.T) {
 	release()
 	require.NoError(t, <-result)
 	require.NoError(t, holder.Close(t.Context()))
-	require.Positive(t, deadlocks(t, r)) // the retry may be there before the holder wakes up, and meet it again
+	poll(t, "the statistics show a deadlock", func() bool { return deadlocks(t, r) > 0 }) // the retry may be there before the holder wakes up, and meet it again
 }

@@ -1,9 +1,13 @@
 package postgres
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/jackc/pgx/v5"
 
 	"likectl/pkg/store/tables"
 )
@@ -117,4 +121,25 @@ select set_config('likectl.view_options', coalesce(string_agg(format('alter view
 from pg_class where oid in (to_regclass('likectl_counts'), to_regclass('likectl_likes'), to_regclass('likectl_items')) and reloptions is not null;
 ` + replace + `
 ;do $$ begin execute current_setting('likectl.view_options'); end $$`
+}
+
+// missingGrantSQL returns the statement that lets the role create likectl's tables, or no row if it may do so already.
+const missingGrantSQL = `
+select case
+	when space is null then format('grant create on database %I to %I', current_database(), current_user)
+	else format('grant usage, create on schema %s to %I', space, current_user) end
+from to_regnamespace(coalesce(quote_ident(current_schema()), $1::text)) as space
+where space is null or not has_schema_privilege(space, 'create')`
+
+// withGrantAdvice adds the cure to a migration's refusal.
+func withGrantAdvice(ctx context.Context, on session, refusal error) error {
+	first, _, _ := strings.Cut(string(on.path), ",")
+	var grant string
+	err := pgx.BeginFunc(ctx, on, func(pgx.Tx) error {
+		return on.QueryRow(ctx, missingGrantSQL, cmp.Or(first, "public")).Scan(&grant)
+	})
+	if err != nil {
+		return fmt.Errorf("%w; use the role that owns likectl's tables", refusal)
+	}
+	return fmt.Errorf("%w; use the role that owns the schema, or have an administrator run `%s`", refusal, grant)
 }

@@ -47,7 +47,8 @@ func TestInspectorSeesWhatIsThere(t *testing.T) {
 	require.NoError(t, r.Exec(t.Context(), "vacuum analyze edges"))
 	require.NoError(t, r.Exec(t.Context(), "delete from edges where user_id <= 150"))
 	require.NoError(t, r.Exec(t.Context(), "alter table counters set (autovacuum_enabled = false)"))
-	require.NoError(t, r.Exec(t.Context(), "select pg_stat_force_next_flush()")) // not within the transaction below
+	require.NoError(t, r.conn.Close(t.Context())) // which reports its statistics
+	r.conn = connect(t, dsn)
 	other := connect(t, server.DSN("postgres"))
 	tx, err := r.conn.Begin(t.Context())
 	require.NoError(t, err)

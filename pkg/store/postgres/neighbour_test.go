@@ -160,7 +160,11 @@ func TestLaterRelationsIgnoreDefaultPrivileges(t *testing.T) {
 		"; alter default privileges grant all on sequences to "+anon)
 	s := open(t, admin)
 	r.NoError(s.SyncViews(ctx, ids.Text{}))
-	execute(t, conn, "alter view likectl_likes set (security_invoker = true, security_barrier); comment on function likectl_view_parts is 'of another release'")
+	options := "security_invoker=true,security_barrier=true"
+	if text(t, conn, "show server_version_num") < "150000" {
+		options = "security_barrier=true"
+	}
+	execute(t, conn, "alter view likectl_likes set ("+options+"); comment on function likectl_view_parts is 'of another release'")
 	r.NoError(s.SyncViews(ctx, ids.Text{}))
 	_, err := postgres.SchemaUpPartitioned(ctx, admin, 2)
 	r.NoError(err)
@@ -168,7 +172,7 @@ func TestLaterRelationsIgnoreDefaultPrivileges(t *testing.T) {
 
 	r.Empty(text(t, conn, `select coalesce(string_agg(relname, ' '), '') from pg_class where relnamespace = 'public'::regnamespace and case
 		when relkind = 'S' then has_sequence_privilege('`+anon+`', oid, 'update') else has_table_privilege('`+anon+`', oid, 'select') end`))
-	r.Equal("{security_invoker=true,security_barrier=true}", text(t, conn, "select reloptions::text from pg_class where relname = 'likectl_likes'"))
+	r.Equal("{"+options+"}", text(t, conn, "select reloptions::text from pg_class where relname = 'likectl_likes'"))
 	r.NoError(commit(ctx, open(t, dsn), like(1, 7)), "a role that wrote likes goes on")
 }
 

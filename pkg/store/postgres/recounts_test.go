@@ -107,7 +107,7 @@ func TestACorrectionAppliesOnceAndInItsEpoch(t *testing.T) {
 
 func TestADatabaseWithoutAPlacementNotesItsStarts(t *testing.T) {
 	t.Parallel()
-	for _, sign := range []string{"insert into likectl_redo values ('%s', 0, '')", "insert into likectl_notes values ('recount %s', '{}')"} {
+	for _, sign := range []string{"insert into likectl_redo (topic, partition, redo) values ('%s', 0, '')", "insert into likectl_notes values ('recount %s', '{}')"} {
 		r := newRaw(t, containers.SharedPostgres(t))
 		lease(t, r, 2)
 		execute(t, r.conn, fmt.Sprintf(sign, topic)+"; update likectl_log set next = 5; update likectl_meta set server_started = 1")

@@ -121,6 +121,8 @@ func applyPending(ctx context.Context, n int, with func(func(session) error) err
 			case err == nil:
 				m.AppliedAt = time.Now().UTC()
 				done = append(done, m)
+			case pgErr != nil && (pgErr.Code == "42501" || pgErr.Code == "3F000"): // insufficient_privilege, or no usable schema
+				return withGrantAdvice(ctx, on, err)
 			case pgErr == nil || pgErr.Code != "55P03": // lock_not_available
 				return err
 			case time.Since(began) > tableRetryLimit || retry.Sleep(ctx, tablePause) != nil:

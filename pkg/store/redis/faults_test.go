@@ -438,7 +438,7 @@ func TestInspect(t *testing.T) {
 	for _, n := range found.Nodes {
 		require.Contains(t, c.Addrs(), n.Addr)
 		require.Equal(t, 1, n.Replicas)
-		require.True(t, strings.HasPrefix(n.Version, "7."))
+		require.Regexp(t, `^[789]\.`, n.Version)
 		require.False(t, n.Old)
 		require.True(t, n.StaleReads, "the test's cluster has it on")
 		require.Less(t, n.Offset.Abs()-n.OffsetError, time.Second)

@@ -1,11 +1,13 @@
 package redis_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"likectl/pkg/internal/nodes"
 	"likectl/pkg/likes"
@@ -54,6 +56,31 @@ func TestAHungMasterStopsOnlyItsKeys(t *testing.T) {
 	require.Eventually(t, func() bool { return s.ProbeNodes(t.Context()) != nil }, time.Minute, 10*time.Millisecond)
 	require.ErrorContains(t, s.ProbeNodes(t.Context()), "cluster-require-full-coverage")
 	require.Empty(t, s.NodesDown())
+}
+
+// The driver first asks a random node for the topology, so one of many stores asks the silent one.
+func TestAMasterThatDropsPacketsFailsOnlyItsOwnProbe(t *testing.T) {
+	t.Parallel()
+	cluster := containers.StartRedisMasters(t)
+	c := config(cluster.Addrs()...)
+	c.Timeout = 2 * time.Second
+	var probes []func() error
+	for range 16 {
+		s := open(t, c)
+		require.NoError(t, s.ProbeNodes(t.Context()))
+		probes = append(probes, func() error {
+			_ = s.Ping(t.Context()) // uses up the open connections to that master
+			ctx, cancel := context.WithTimeout(t.Context(), 3*c.Timeout)
+			defer cancel()
+			return s.ProbeNodes(ctx)
+		})
+	}
+	cluster.CutNode(t, cluster.Addrs()[0])
+	var all errgroup.Group
+	for _, probe := range probes {
+		all.Go(probe)
+	}
+	require.NoError(t, all.Wait())
 }
 
 func TestBeats_PartialOnesAndCheckpoints(t *testing.T) {

@@ -142,7 +142,12 @@ func (s *Store) each(ctx context.Context, f func(context.Context, *driver.Client
 	var mu sync.Mutex
 	var all []error
 	asked := 0
-	err := s.client.ForEachMaster(ctx, func(ctx context.Context, n *driver.Client) error {
+	reloading := ctx
+	if s.ranges.Load() != nil { // the driver first asks a random node, which may be silent, and else uses the known masters
+		reloading, cancel = context.WithTimeout(ctx, s.cfg.Timeout)
+		defer cancel()
+	}
+	err := s.client.ForEachMaster(reloading, func(_ context.Context, n *driver.Client) error {
 		err := f(ctx, n)
 		mu.Lock()
 		defer mu.Unlock()

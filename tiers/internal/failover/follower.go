@@ -63,6 +63,7 @@ type verdict struct {
 
 var (
 	errUnproven  = refuse("it has not been compared with its primary yet")
+	errPromoted  = refuse("it was promoted, and is now the primary")
 	errSilent    = refuse("it has received nothing for visibility.stale")
 	errForbidden = refuse("the WAL functions are not permitted; grant them to likectl's role, or remove the replica_dsn")
 )
@@ -80,6 +81,9 @@ func (f *Follower) current() *verdict {
 
 // Refusal returns an ErrUnavailable unless the replica may answer.
 func (f *Follower) Refusal() error { return f.current().refusal }
+
+// Promoted reports whether the replica has become the primary.
+func (f *Follower) Promoted() bool { return errors.Is(f.Refusal(), errPromoted) }
 
 // Complete returns the local time up to which the replica has all commits, or zero.
 func (f *Follower) Complete() time.Time { return f.current().reached.at }
@@ -123,6 +127,9 @@ func (f *Follower) compare(ctx context.Context) error {
 	}
 	if f.last.at.IsZero() || f.replica == (postgres.Standing{}) {
 		return errUnproven
+	}
+	if isPrimary := !f.replica.InRecovery && f.replica.Started == f.last.Started; isPrimary && f.last.Place.Timeline > 1 {
+		return errPromoted
 	}
 	if primaryErr != nil && f.tooOld(f.last.at) {
 		if f.tooOld(f.advanced) {

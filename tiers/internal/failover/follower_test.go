@@ -73,6 +73,14 @@ func TestTheLastVerdictStandsThroughAnOutage(t *testing.T) {
 		"an epoch":         {trails: moment, before: func(p *pair) { p.primary.Epoch++ }, refusal: "restart"},
 		"another database": {during: func(p *pair) { p.replica.Database = "other" }, refusal: "not a standby"},
 		"an older copy":    {during: func(p *pair) { p.replica.Place.Bytes = 1 }, refusal: "trails"},
+		"promoted, and now the primary": {
+			during: func(p *pair) {
+				p.promote()
+				p.replica.Place.Timeline++
+				p.primary, p.down = p.replica, false
+			},
+			refusal: "promoted",
+		},
 		"promoted beside a live primary": {
 			trails: 3 * moment, before: func(p *pair) { p.replica.Place = postgres.Place{Timeline: 2, Bytes: 1 << 40} }, refusal: "trails",
 		},
