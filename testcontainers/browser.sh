@@ -1,6 +1,7 @@
 #!/bin/bash
 # Builds and checks the TypeScript: the npm package in sdk, and the scripts that likectl serves.
 #   browser.sh install          installs Node.js, Chromium and the pinned packages where they are missing
+#   browser.sh install-all      also Firefox and WebKit, with their drivers
 #   browser.sh build            compiles sdk/src into sdk/dist, and each pkg/**/web/main.ts into main.js beside it
 #   browser.sh check            the linter, the type checker, and that the built files match their sources
 #   browser.sh test [FILTER]    the tests of testcontainers/browser in Chromium, against bin/likectl
@@ -22,6 +23,10 @@ case ${1:-} in
     [ ${#missing[@]} = 0 ] || testcontainers/images/apt.sh "${missing[@]}"
     packages
     (cd testcontainers/browser/app && packages) ;;
+  install-all)
+    testcontainers/browser.sh install
+    hash firefox-esr WebKitWebDriver xvfb-run 2>/dev/null || testcontainers/images/apt.sh firefox-esr webkit2gtk-driver xvfb xauth fonts-dejavu-core
+    testcontainers/tools.sh geckodriver ;;
   pack) mkdir -p "${2:?name a folder}" && npm pack --silent --pack-destination "$2" ;; # earlier manuals named this
   build)
     rm -rf sdk/dist && compile_sdk sdk/dist
@@ -36,5 +41,5 @@ case ${1:-} in
       bundle "$entry" | cmp -s - "${entry%.ts}.js" || { echo "${entry%.ts}.js is out of date: run $0 build" >&2; exit 1; }
     done ;;
   test) shift; playwright test --config testcontainers/browser/playwright.config.ts "$@" ;;
-  *) sed -n '2,6s/^# //p' "$0" >&2; exit 2 ;;
+  *) sed -n '2,7s/^# //p' "$0" >&2; exit 2 ;;
 esac

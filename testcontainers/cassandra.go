@@ -38,7 +38,7 @@ func StartCassandra(tb testing.TB) *Cassandra {
 func SharedCassandra(tb testing.TB) *Cassandra {
 	tb.Helper()
 	open := func(ctx context.Context) (*Cassandra, error) {
-		return openCassandra(ctx, " -Dcassandra.test.flush_local_schema_changes=false -Dcassandra.unsafesystem=true")
+		return openCassandra(ctx, " -Dcassandra.test.flush_local_schema_changes=false -Dcassandra.unsafesystem=true -Dcassandra.settings.auto_snapshot=false")
 	}
 	return share(tb, kind[*Cassandra]{"cassandra", open, adoptCassandra})
 }
@@ -88,6 +88,17 @@ func openCassandra(ctx context.Context, options string) (*Cassandra, error) {
 	return &Cassandra{Container: c}, nil
 }
 
+// cassandraTuning makes a node small, quick to start, and patient with a busy machine.
+func cassandraTuning() string {
+	options := " -Dcassandra.ring_delay_ms=100 -Dcassandra.skip_wait_for_gossip_to_settle=0 -Dcassandra.superuser_setup_delay_ms=0"
+	settings := []string{
+		"num_tokens=1", "commitlog_segment_size=8MiB", "concurrent_reads=8", "concurrent_writes=64", "concurrent_counter_writes=4",
+		"key_cache_size=0MiB", "counter_cache_size=0MiB", "memtable_heap_space=64MiB", "memtable_offheap_space=64MiB",
+		"read_request_timeout=10s", "write_request_timeout=10s",
+	}
+	return options + " -Dcassandra.settings." + strings.Join(settings, " -Dcassandra.settings.")
+}
+
 func cassandraEnv(host, options string) map[string]string {
 	return map[string]string{
 		"CASSANDRA_BROADCAST_RPC_ADDRESS": host, // the address advertised to clients, who keep their original port
@@ -97,7 +108,7 @@ func cassandraEnv(host, options string) map[string]string {
 		"HEAP_NEWSIZE":   "128M", // the official image wants both
 		// Both images sync their commit log every 10 s, which likectl refuses.
 		"JVM_EXTRA_OPTS": "-Dcassandra.config.allow_system_properties=true -Dcassandra.settings.commitlog_sync=batch " +
-			"-Dcassandra.settings.commitlog_sync_period=0ms -Dcassandra.settings.concurrent_writes=64" + options,
+			"-Dcassandra.settings.commitlog_sync_period=0ms" + cassandraTuning() + options,
 	}
 }
 

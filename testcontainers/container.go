@@ -69,6 +69,9 @@ func run(ctx context.Context, s spec) (*Container, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reach docker (testcontainers/images/setup.sh starts it): %w", err)
 	}
+	if s.image == postgresImage { // from version 18 on, the image has another default
+		s.options = append(s.options, testcontainers.WithEnv(map[string]string{"PGDATA": postgresData}))
+	}
 	// Where the official image cannot be pulled, images/setup.sh builds a substitute.
 	if _, err := docker.ImageInspect(ctx, "likectl/"+s.image); err == nil {
 		s.image = "likectl/" + s.image
@@ -141,7 +144,7 @@ var settleEnvironment = sync.OnceValue(func() error {
 	for name, value := range map[string]string{
 		"TESTCONTAINERS_RYUK_DISABLED": "true",
 		"TESTCONTAINERS_HOST_OVERRIDE": "127.0.0.1",
-		"DOCKER_HOST":                  "unix:///var/run/docker.sock",
+		"DOCKER_HOST":                  dockerHost(),
 	} {
 		if os.Getenv(name) == "" {
 			if err := os.Setenv(name, value); err != nil {

@@ -1,8 +1,11 @@
 package containers
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"os/exec"
+	"strings"
 	"sync"
 	"testing"
 
@@ -21,6 +24,12 @@ func NeedsDocker(tb testing.TB) {
 		tb.Log(err)
 		longtest.Lacks(tb, "Docker")
 	}
+}
+
+// dockerHost returns the engine of the command line's context, which rootless Docker and Docker Desktop change.
+func dockerHost() string {
+	out, _ := exec.CommandContext(context.Background(), "docker", "context", "inspect", "--format", "{{.Endpoints.docker.Host}}").Output()
+	return cmp.Or(strings.TrimSpace(string(out)), client.DefaultDockerHost)
 }
 
 var pingDocker = sync.OnceValue(func() error {

@@ -14,6 +14,9 @@ mkdir "$LIKECTL_TEST_POOL" "$LIKECTL_TEST_BIN"
 
 clean_up() { # the servers that the packages have shared, and those of a package that crashed
   docker ps -aq --filter "label=likectl.pool=$LIKECTL_TEST_POOL" 2>/dev/null | xargs -r docker rm -fv >/dev/null
+  if [ -n "$memory" ] && ! rm -rf "$memory" 2>/dev/null; then # the servers' files belong to their images' users
+    docker run --rm --network none -v "$memory:/files" "$(testcontainers/images/substitute.sh <<<redis:7)" find /files -mindepth 1 -delete
+  fi
   rm -rf "$work" ${memory:+"$memory"}
 }
 

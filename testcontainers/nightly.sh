@@ -54,6 +54,22 @@ shard_failover() { long -run Failover ./tiers/tier5; }
 shard_growing() { long -run Growing ./tiers/tier5; }
 shard_flink() { testcontainers/images/setup.sh likectl/flink:2.2 && long -run Flink ./tiers/tier5; }
 shard_stores() { long_files '' ./pkg/store/... ./testcontainers/...; }
+on_versions() { # POSTGRES REDIS
+  local -x LIKECTL_TEST_POSTGRES=$1 LIKECTL_TEST_REDIS=$2 LIKECTL_TEST_POOL= RAPID_CHECKS=40 # a pool would mix the versions
+  testcontainers/images/setup.sh "$@" || return
+  local code=0 run=(go test -count=1 -vet=off -timeout 30m)
+  "${run[@]}" ./pkg/store/{postgres,redis} || code=1
+  "${run[@]}" -run '^Test(Postgres)?Conformance$' ./tiers/tier{1,2} || code=1
+  return $code
+}
+shard_versions() {
+  local code=0
+  store_in_memory
+  on_versions postgres:14 redis:8 || code=1
+  on_versions postgres:18 valkey/valkey:9 || code=1
+  return $code
+}
+shard_browsers() { make -s build && testcontainers/browser.sh install-all && LIKECTL_TEST_LONG=1 testcontainers/browser.sh test engines provider; }
 shard_ids() { long -run TestTextIDsConform ./cmd/app; }
 shard_walk() { long -parallel 3 -run '^TestWalk' ./cmd/likectl; }
 shard_commands() { long_files "TestTextIDsConform|^TestWalk|$crashes" $(go list ./cmd/... ./pkg/... | grep -v /pkg/store); }

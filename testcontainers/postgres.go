@@ -1,8 +1,10 @@
 package containers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"path"
 	"strconv"
 	"strings"
@@ -19,7 +21,9 @@ import (
 	"likectl/pkg/store"
 )
 
-const postgresImage, postgresData = "postgres:15", "/var/lib/postgresql/data"
+const postgresData = "/var/lib/postgresql/data"
+
+var postgresImage = cmp.Or(os.Getenv("LIKECTL_TEST_POSTGRES"), "postgres:15")
 
 // Postgres is a real Postgres server that keeps its promises: fsync, synchronous_commit and full_page_writes are on.
 type Postgres struct {

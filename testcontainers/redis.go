@@ -1,7 +1,9 @@
 package containers
 
 import (
+	"cmp"
 	"context"
+	"os"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -10,7 +12,7 @@ import (
 	"likectl/pkg/porttest"
 )
 
-const redisImage = "redis:7"
+var redisImage = cmp.Or(os.Getenv("LIKECTL_TEST_REDIS"), "redis:7")
 
 // Redis is one real Redis server. It persists nothing unless told to.
 type Redis struct{ *Container }

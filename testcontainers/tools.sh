@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.."
 home=${LIKECTL_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/likectl-tools}
 declare -A version=([golangci-lint]=2.12.2 [apidiff]=v0.0.0-20261211212107-2c960c75c82f [schemathesis]=4.32.5 [promtool]=debian
   [prometheus]=debian [openapi-python-client]=0.29.1 [pytest]=8.4.2
-  [kube-apiserver]=1.34.3 [kubelet]=1.34.3 [containerd]=debian [docker-compose]=5.5.1)
+  [kube-apiserver]=1.34.3 [kubelet]=1.34.3 [containerd]=debian [docker-compose]=5.5.1 [geckodriver]=0.37.1)
 
 python_packages() { # FOLDER PACKAGE...
   python3 -c 'import ensurepip, venv' 2>/dev/null || testcontainers/images/apt.sh python3 python3-venv
@@ -41,7 +41,7 @@ fetch() { # TOOL FOLDER
     schemathesis) python_packages "$2" "$1==${version[$1]}" ;;
     openapi-python-client) python_packages "$2" "$1==${version[$1]}" PyJWT==2.15.1 ;; # the manual signs tokens with PyJWT
     pytest) python_packages "$2" "$1==${version[$1]}" PyJWT==2.15.1 httpx==0.28.1 ;;
-    docker-compose) conda_packages "$2" "$1=${version[$1]}" ;;
+    docker-compose | geckodriver) conda_packages "$2" "$1=${version[$1]}" ;;
     promtool | prometheus) # taken out of Debian's package, which would start a server if it were installed
       debian_files "$2" "$(first_package "$1" prometheus)" "bin/$1" ;; # before Debian 13, promtool had no package of its own
     kube-apiserver) # with etcd, kubectl and helm beside it
@@ -55,7 +55,7 @@ fetch() { # TOOL FOLDER
 }
 
 if [ "${1:-}" = --path ]; then echo "$home/$2-${version[$2]}/bin/$2"; exit; fi
-[ $# -gt 0 ] || set -- $(printf '%s\n' "${!version[@]}" | grep -vxE 'kube-apiserver|kubelet|containerd|docker-compose')
+[ $# -gt 0 ] || set -- $(printf '%s\n' "${!version[@]}" | grep -vxE 'kube-apiserver|kubelet|containerd|docker-compose|geckodriver')
 mkdir -p "$home"
 exec 9>"$home/lock"
 for tool; do

@@ -29,6 +29,7 @@ dir_of() {
   case $1 in
     postgres:15) echo postgres ;;
     redis:7) echo redis ;;
+    postgres:14 | postgres:18 | redis:8 | valkey/valkey:9) echo version ;;
     haproxy:2.6) echo haproxy ;;
     nginx:1.22) echo nginx ;;
     likectl/pgbouncer:1) echo pgbouncer ;;
@@ -105,14 +106,27 @@ base() { # debian:bookworm: pulled, or made with debootstrap
   rm -rf --one-file-system "$root"
   say "made likectl/debian:bookworm"
 }
-build() { # TAG DIR
+build() { # TAG DIR [OPTION...]
   mkdir -p "$ctx/$2"; cp -r "$here/$2/." "$ctx/$2/"
   "$here/substitute.sh" <"$here/$2/Dockerfile" >"$ctx/$2/Dockerfile"
   local old; old=$(docker images -q "$1")
-  DOCKER_BUILDKIT=0 quiet "build-$2" docker build -q --label likectl.context="$(context_hash "$2")" -t "$1" "$ctx/$2"
+  DOCKER_BUILDKIT=0 quiet "build-$2" docker build -q --label likectl.context="$(context_hash "$2")" -t "$1" "${@:3}" "$ctx/$2"
   # The image that this one replaces goes, unless it has another name or is in use.
   [ -z "$old" ] || [ "$(docker image inspect -f '{{len .RepoTags}}' "$old")" != 0 ] || docker rmi "$old" >/dev/null 2>&1 || true
   say "built $1"
+}
+build_version() { # IMAGE: needs the image of the usual version
+  local base=redis:7 package prefix=$ctx/version/programs
+  case $1 in
+    postgres:*) base=postgres:15 package=postgresql ;;
+    redis:*) package=redis-server ;;
+    *) package=valkey-server ;;
+  esac
+  command -v micromamba >/dev/null || { echo "install micromamba, to get $package from conda-forge" >&2; exit 1; }
+  rm -rf "$prefix"
+  quiet conda micromamba create -q -y -p "$prefix" -c conda-forge "$package=${1#*:}"
+  [ $package != valkey-server ] || ln -sf valkey-server "$prefix/bin/redis-server" # as in the official image
+  build "$(own "$1")" version --build-arg "BASE=$("$here/substitute.sh" <<<$base)" --build-arg "PREFIX=$prefix"
 }
 
 if [ ${#to_build[@]} -gt 0 ]; then
@@ -135,7 +149,7 @@ if [ ${#to_build[@]} -gt 0 ]; then
     esac
     [ "$dir" != flink ] || flink_dist
     [ "$dir" != golang ] || go_dist
-    build "$(own "$image")" "$dir"
+    if [ "$dir" = version ]; then build_version "$image"; else build "$(own "$image")" "$dir"; fi
   done
 fi
 say "all images are there"

@@ -28,7 +28,10 @@ mkdir -p /tmp/%[1]s && cp -r /var/lib/cassandra/data/%[1]s/%[2]s-*/snapshots/%[2
 func (o *oracle4) restoreCassandra() {
 	o.cassandra.CQL(o.t, "DROP KEYSPACE "+o.keyspace)
 	o.run("schema", "up")
-	o.cassandra.Shell(o.t, fmt.Sprintf(`for table in item_likes user_likes; do nodetool import --copy-data %[1]s $table /tmp/%[1]s/$table; done`, o.keyspace))
+	o.cassandra.Shell(o.t, fmt.Sprintf(`nodetool clearsnapshot --all -- %[1]s
+[ -z "$(find /var/lib/cassandra/data/%[1]s -path '*/snapshots/*')" ]
+chown -R cassandra /tmp/%[1]s
+for table in item_likes user_likes; do nodetool import --copy-data %[1]s $table /tmp/%[1]s/$table; done`, o.keyspace))
 }
 
 // recoverFrom runs the steps that follow the restore of the files. It erases some of the users 2 and 3 again.

@@ -12,6 +12,8 @@ RUN mkdir -p /var/lib/kafka/data \
  && ( KAFKA_JVM_PERFORMANCE_OPTS="-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ArchiveClassesAtExit=/opt/kafka/kafka.jsa" \
       kafka-java kafka.Kafka /opt/kafka/config/cds.properties >/tmp/k.log 2>&1 & P=$!; \
       for i in $(seq 300); do grep -q "Kafka Server started" /tmp/k.log && break; sleep 0.1; done; kill $P; wait $P || true ) \
- && rm -rf /tmp/kd /tmp/k.log && ls -l /opt/kafka/*.jsa
+ && rm -rf /tmp/kd /tmp/k.log && ls -l /opt/kafka/*.jsa \
+ && useradd --uid 1000 appuser && chown -R appuser /var/lib/kafka /opt/kafka/config
+USER appuser
 EXPOSE 9092
 CMD ["/etc/kafka/docker/run"]
