@@ -108,7 +108,10 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 // needsNoFile reports whether the data folder alone can open every tier. A recorded path would break when the project is moved.
 func (p planner) needsNoFile(ctx context.Context) bool {
 	earlier, err := migrate.Load(ctx, p.reg)
-	if err != nil || earlier.Exists() && earlier.Open()[0].File != "" { // that file may add rules
+	if err != nil {
+		return false
+	}
+	if earlier.Exists() && earlier.Open()[0].File != "" { // that file may add rules
 		return false
 	}
 	cfg := p.t.Config

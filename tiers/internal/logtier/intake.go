@@ -182,7 +182,8 @@ func (p *applier) forgotten(m likes.Mutation, r *store.Record) bool {
 	if m.Op != likes.Add {
 		return false
 	}
-	return r.Time.Before(p.cfg.CountedBefore) || mirrored(r) && time.Since(r.Time) > p.cfg.Remembered
+	forgotten := mirrored(r) && time.Since(r.Time) > p.cfg.Remembered
+	return forgotten || r.Time.Before(p.cfg.CountedBefore)
 }
 
 // noted updates in.seen with the newest append time in rs. It uses at most the current time, because the producer's clock
