@@ -12,7 +12,7 @@ import (
 type Visibility struct {
 	Cache      time.Duration `mapstructure:"cache" is:"rule" doc:"how long another instance may take to see a change of an item, block or follow"`
 	MaxEntries int           `mapstructure:"max_entries" is:"local" doc:"cached items, viewers and decisions, about 250 bytes each"`
-	Stale      time.Duration `mapstructure:"stale" is:"local" doc:"how old a decision may be that counts on while the database is down; without one, requests are answered 503"`
+	Stale      time.Duration `mapstructure:"stale" is:"local" doc:"how long cached visibility is used while the database is down, before requests get 503; if set, also how long a silent replica answers"`
 	Authorizer Authorizer    `mapstructure:"authorizer" doc:"a service of yours that decides instead of likectl's own tables"`
 
 	staleIsSet bool
