@@ -24,7 +24,7 @@ func TestAbilitiesOfEachEngine(t *testing.T) {
 	file := new(sqlite.Store)
 	server := new(postgres.Store)
 	require.Equal(t, abilities.Database{SQL: file, Sets: file}, abilities.Of(file))
-	require.Equal(t, abilities.Database{SQL: server, Sets: server, Server: server, Pages: server, Moves: server, Turns: server}, abilities.Of(server))
+	require.Equal(t, abilities.Database{SQL: server, Sets: server, Server: server, Pages: server, Moves: server, Turns: server, Recounts: server}, abilities.Of(server))
 }
 
 type atGeneration7 struct{ *postgres.Store }

@@ -67,7 +67,7 @@ var table = [...]row{
 	{likes.ErrOverloaded, 503, "overloaded", "The service is overloaded", "the request was rejected to protect those in progress; nothing was applied", false, 1},
 	{likes.ErrFenced, 503, "fenced", "This instance may not write now", "this instance has lost its lease; nothing was applied; retry, here or on another instance", false, 1},
 	{likes.ErrNotYet, 503, "version_not_reached", "The version is not readable yet", "the write that the version token names is not visible on this instance yet", false, 1},
-	{auth.ErrProviderDown, 503, "unavailable", "The identity provider is unavailable", "", true, 1},
+	{auth.ErrProviderDown, 503, "unavailable", "The identity provider is unavailable", auth.ErrProviderDown.Error(), false, 1},
 	{likes.ErrUnavailable, 503, "unavailable", "A store is unavailable", "a store is not responding; nothing was applied", false, 1},
 
 	{auth.ErrNoToken, 401, "unauthorized", "A token is needed", "send the header Authorization: Bearer TOKEN", false, 0},

@@ -79,7 +79,7 @@ async function open(page: Page, server: Server, library: string, layout: Layout)
       <turbo-frame id="account"></turbo-frame>
       <a href="/post">A post <like-button item-type="post" item-id="${crypto.randomUUID()}"></like-button></a></body></html>`);
   });
-  await page.goto(`${origin}/0`);
+  await page.goto(`${origin}/0`, { waitUntil: "domcontentloaded" });
   await page.evaluate("sameDocument = true");
   const shows = async (visit: number) => {
     await expect(page.locator("h1")).toHaveText(`/${visit}`);
@@ -161,5 +161,15 @@ test("the user changes before the new tag's script has loaded", async ({ page, s
   await site.clickCountsFor("ann");
   await page.route("**/like-button.js", () => {});
   await site.use("form to bob");
+  await site.clickCountsFor("bob");
+});
+
+test("the user changes before the first async tag's script has loaded", async ({ page, serve }) => {
+  const server = await serve([], settings);
+  const resume = server.freeze();
+  const inHead: Layout = (tag, token) => ({ head: tag(`async ${withToken(token)}`) });
+  const site = await open(page, server, libraries["htmx 2"], inHead);
+  await site.use("form to bob");
+  await resume();
   await site.clickCountsFor("bob");
 });

@@ -3,9 +3,11 @@ package redis_test
 import (
 	"context"
 	"errors"
+	"net"
 	"testing"
 	"time"
 
+	driver "github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
@@ -58,16 +60,42 @@ func TestAHungMasterStopsOnlyItsKeys(t *testing.T) {
 	require.Empty(t, s.NodesDown())
 }
 
+// unansweredDials completes a cut, because Docker's proxy would accept the connections.
+type unansweredDials struct{ until <-chan struct{} }
+
+func (d unansweredDials) DialHook(driver.DialHook) driver.DialHook {
+	return func(ctx context.Context, _, _ string) (net.Conn, error) {
+		select {
+		case <-ctx.Done():
+		case <-d.until:
+		}
+		return nil, context.DeadlineExceeded
+	}
+}
+
+func (unansweredDials) ProcessHook(next driver.ProcessHook) driver.ProcessHook { return next }
+
+func (unansweredDials) ProcessPipelineHook(next driver.ProcessPipelineHook) driver.ProcessPipelineHook {
+	return next
+}
+
 // The driver first asks a random node for the topology, so one of many stores asks the silent one.
 func TestAMasterThatDropsPacketsFailsOnlyItsOwnProbe(t *testing.T) {
 	t.Parallel()
 	cluster := containers.StartRedisMasters(t)
 	c := config(cluster.Addrs()...)
 	c.Timeout = 2 * time.Second
+	silenceFirst := func(_ context.Context, n *driver.Client) error {
+		if n.Options().Addr == cluster.Addrs()[0] {
+			n.AddHook(unansweredDials{t.Context().Done()})
+		}
+		return nil
+	}
 	var probes []func() error
 	for range 16 {
 		s := open(t, c)
 		require.NoError(t, s.ProbeNodes(t.Context()))
+		require.NoError(t, s.Client().(*driver.ClusterClient).ForEachMaster(t.Context(), silenceFirst)) //nolint:forcetypeassert // always a cluster's
 		probes = append(probes, func() error {
 			_ = s.Ping(t.Context()) // uses up the open connections to that master
 			ctx, cancel := context.WithTimeout(t.Context(), 3*c.Timeout)
