@@ -85,3 +85,20 @@ func TestHas_ALongHistoryDuringAnOutage(t *testing.T) {
 		require.ErrorIs(t, got[3].Err, likes.ErrUnavailable, "memory has a state from before the like, whose note is gone")
 	})
 }
+
+func TestHas_APageWhoseSetIsGoneDeniesNoLikeDuringAnOutage(t *testing.T) {
+	t.Parallel()
+	onLongHistory(t, func(t *testing.T, reader, writer *rig) {
+		writer.like(t, likeOf(7, 3))
+		reader.primary.set(true)
+		<-time.After(5 * time.Second)
+		reader.world.Mu.Lock()
+		clear(reader.world.Redis.Sets)
+		clear(reader.world.Redis.Cells)
+		reader.world.Mu.Unlock()
+
+		page := []likes.Item{item(3), item(4), item(5), item(6), item(7)}
+		got := reader.Has(t.Context(), likes.Likes, 7, page, nil)
+		require.ErrorIs(t, got[0].Err, likes.ErrUnavailable)
+	})
+}

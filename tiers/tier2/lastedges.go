@@ -25,6 +25,7 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, cause error,
 	}
 	cached := s.cache.Get(ctx, keys)
 	set := s.sets.Last(ctx, keys[0].User)
+	setGone := set == "" && s.isPage(keys)
 	for i := range keys {
 		best, at, ok := s.edges.Last(keys[i])
 		offer := func(v edge) {
@@ -43,7 +44,8 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, cause error,
 		}
 		// A note in the set shows a write that this instance's memory, or an entry that is being updated, may lack.
 		noted := set.Noted(keys[i].Item) && !best.own
-		written := noted || set.MayHideWrite(keys[i].Item, at)
+		notesLost := setGone && cached[i].Err == nil && !best.own
+		written := noted || notesLost || set.MayHideWrite(keys[i].Item, at)
 		updated := cached[i].Err == nil && cached[i].Present && !cached[i].Marked
 		outdated := written && !updated && replicated == nil
 		if !ok || outdated {
@@ -54,6 +56,15 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, cause error,
 		best.stale = true
 		out[i].Value = best
 	}
+}
+
+// isPage reports whether a read of these edges uses their user's set.
+func (s *Service) isPage(keys []likes.Edge) bool {
+	if s.sets == nil {
+		return false
+	}
+	severalCounters := keys[0].Counter != keys[len(keys)-1].Counter
+	return severalCounters || len(keys) >= s.timing.setItems
 }
 
 func (s *Service) replicaRegisters(ctx context.Context, keys []likes.Edge) []edge {
