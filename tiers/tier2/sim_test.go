@@ -98,6 +98,7 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
 			k.close(t)
 		}
 		r.follows.Wait()
+		<-time.After(time.Minute) // a shared read that its callers have abandoned may still be stalled
 	})
 	return r
 }

@@ -48,7 +48,7 @@ func TestSplitRulesAreNeeded(t *testing.T) {
 		{Rule: shardValue, With: "repair", Seed: 3},
 		{Rule: noRecount, With: "rollback"},
 		{Rule: keptProgress, With: "rollback"},
-		{Rule: anyGeneration, With: "rollback+zombie+lost", Seed: 174},
+		{Rule: anyGeneration, With: "rollback+zombie+lost", Seed: 527},
 	})
 }
 
