@@ -79,6 +79,7 @@ func abilitiesOf(t *Tier) []ability {
 		{"the database has every ability of SQLite", is[*sqlite.Store](db), all, none},
 		{"the database has every ability of Postgres", is[*postgres.Store](db), none, all},
 		{"the database preloads pages", t.Sources() != nil, none, all},
+		{"the change feed sees failovers", is[store.SlotMaps](t.NewFeed().Databases[0]), none, all},
 		{"the tables fence a copier", is[tables.Fenced](rows), all, all},
 		{"the tables can be spread", is[tables.LayoutStore](rows), none, all},
 		{"the tables keep recent keys", is[tables.Recent](rows), none, all},

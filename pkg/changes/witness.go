@@ -3,6 +3,7 @@ package changes
 import (
 	"context"
 	"strconv"
+	"sync"
 
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
@@ -33,11 +34,18 @@ type restartWatch struct {
 	feed      *Feed
 	witnessed int64  // see loadWitness
 	epoch     string // "" until the first check has passed
+	warning   sync.Once
 }
 
 func (w *restartWatch) check(ctx context.Context) error {
 	f := w.feed
-	if _, ok := f.Databases[0].(store.SlotMaps); !ok || f.WitnessFile == "" {
+	if f.WitnessFile == "" {
+		return nil
+	}
+	if _, ok := f.Databases[0].(store.SlotMaps); !ok {
+		w.warning.Do(func() {
+			f.Log.Warn("the database does not implement store.SlotMaps, so the change feed may not notice a failover or a restore")
+		})
 		return nil
 	}
 	epoch := strconv.FormatInt(f.epoch.Load(), 10)

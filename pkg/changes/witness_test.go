@@ -1,7 +1,9 @@
 package changes_test
 
 import (
+	"log/slog"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,5 +32,18 @@ func TestAnUnwatchedRestartNeedsAWitness(t *testing.T) {
 		require.NoError(t, start(2, "a"), "the file shows that nothing was lost")
 		require.NoError(t, start(2, "b"), "Postgres has kept running")
 		require.ErrorIs(t, start(3, "c"), changes.ErrExpired)
+	})
+}
+
+func TestAWitnessWithoutEpochsWarnsOnce(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		var log strings.Builder
+		r := recording(t)
+		r.Feed.Log = slog.New(slog.NewTextHandler(&log, nil))
+		r.Feed.WitnessFile = filepath.Join(t.TempDir(), "end")
+		stop := serve(r)
+		time.Sleep(5 * time.Second)
+		stop()
+		require.Equal(t, 1, strings.Count(log.String(), "does not implement store.SlotMaps"))
 	})
 }

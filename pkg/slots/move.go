@@ -377,6 +377,7 @@ func (m *Mover) publishMap(ctx context.Context, newest store.SlotMap, fence map[
 // run continues a move until it is complete.
 func (m *Mover) run(ctx context.Context, r *Record) (Report, error) {
 	defer m.unwatch(ctx, r.databases()...)
+	m.warnOfMissingAbilities(r)
 	if err := m.stepBack(ctx, r); err != nil {
 		return Report{}, err
 	}

@@ -2,6 +2,7 @@ package clusters_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -44,8 +45,11 @@ func TestAnErasureWaitsForASlotSwitch(t *testing.T) {
 		require.ErrorIs(t, err, likes.ErrUnavailable)
 	}}
 	m := slots.Mover{Databases: []slots.Database{first, pg[1], pg[2]}, First: pg[0], Log: onePartition{}, Topic: "likes", Settle: time.Millisecond}
+	var warnings error
+	m.Warn = func(err error) { warnings = errors.Join(warnings, err) }
 	_, err = m.Move(ctx, slots.Want{Slots: shard.Set{true}, Target: 1})
 	require.ErrorIs(t, err, context.Canceled)
+	require.ErrorContains(t, warnings, "does not implement outbox.Store")
 
 	e, err := s.StepErase(ctx, 1, 10)
 	require.NoError(t, err)
