@@ -128,7 +128,7 @@ func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, e
 		return nil, errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}
 	t.exposeStore()
-	t.followHome()
+	t.composeErasures()
 	t.followReplicas(ctx)
 	if o.Serve {
 		t.watchSnapshots(ctx)
@@ -173,12 +173,22 @@ func (t *Tier) exposeStore() {
 	t.Walker = t.Store
 	t.Catalog = t.Store
 	t.People = t.Store
+	if regions := t.stores.Regions; regions != nil {
+		t.Catalog = regions.Catalog(t.Store) // it forwards changes to the home region
+	}
+}
 
+// composeErasures lets a merge wait for the log and follow the rules, and an erasure begin in the home region.
+func (t *Tier) composeErasures() {
 	var erasures erase.Store = t.People
 	if t.cfg.Needs().Log {
 		erasures = t.merges()
 	}
-	t.Erasures = t.Rules().UserMerges(erasures)
+	t.LocalErasures = t.Rules().UserMerges(erasures)
+	t.Erasures = t.LocalErasures
+	if regions := t.stores.Regions; regions != nil {
+		t.Erasures = regions.Erasures(t.LocalErasures)
+	}
 }
 
 // Close drains the write path and stops the tier's workers.

@@ -98,14 +98,6 @@ func (o observers) Committed(writes []store.Write) {
 	o.changes.Committed(writes)
 }
 
-// followHome makes the tier forward erasures and catalog changes to the home region.
-func (t *Tier) followHome() {
-	t.LocalErasures = t.Erasures
-	if r := t.stores.Regions; r != nil {
-		t.Catalog, t.Erasures = r.Catalog(t.Catalog), r.Erasures(t.Erasures)
-	}
-}
-
 // Leads reports whether this process is the leader among the aggregators. The leader holds the lowest-numbered partition
 // that has a lease. While leases change hands, there may be two leaders or none.
 func (t *Tier) Leads(ctx context.Context) bool {

@@ -18,15 +18,12 @@ import (
 // regions and the log. If it gives up, the error says why.
 func (t *Tier) Barrier(ctx context.Context) error { return t.backlogs.AwaitAll(ctx) }
 
-func (t *Tier) newWaiter() backlogs.Waiter {
-	return backlogs.Waiter{
-		Config:       &t.Config,
-		Stores:       &t.Stores,
-		Peers:        &t.peers,
-		Aggregates:   t.Behind != nil,
-		Flush:        t.Flush,
-		Topics:       t.openTopics,
-		SharesFolder: sharesFolder,
+func (t *Tier) newWaiter(upstream *backlogs.Upstream) *backlogs.Waiter {
+	return &backlogs.Waiter{
+		Upstream:   upstream,
+		Aggregates: t.Behind != nil,
+		Flush:      t.Flush,
+		Topics:     t.openTopics,
 		AwaitMirrors: func(ctx context.Context) error {
 			if all := t.embedded.Load(); all != nil {
 				return all.awaitMirrors(ctx)

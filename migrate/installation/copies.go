@@ -1,37 +1,44 @@
 package installation
 
-import "likectl/migrate/internal/derived"
+import (
+	"likectl/migrate/internal/backlogs"
+	"likectl/migrate/internal/derived"
+)
 
-// watchCopies makes the tier's erasures cover the derived copies.
-func (t *Tier) watchCopies() {
+func (t *Tier) newCopies(waiter *backlogs.Waiter) *derived.Copies {
 	cache := &derived.Redis{Config: t.Config.Redis.Store()}
 	cache.Config.Logger = t.log
 	if len(cache.Config.Addrs) == 0 && t.local.redis != "" {
 		cache.Config.Addrs = []string{t.local.redis}
 	}
 	t.opened.Push("redis for erasures", cache.Close)
-	copiesOf := func(other *Tier) *derived.Copies {
-		if other == nil {
-			return nil
-		}
-		return other.derived
-	}
-	t.derived = &derived.Copies{
+	return &derived.Copies{
 		Databases: &t.Databases,
+		Process:   process{t},
 		Side:      t.Side,
 		Serve:     t.options.Serve,
 		Migrated:  t.Record.Exists(),
-		Peers:     &t.peers,
+		Backlogs:  waiter,
 		Redis:     cache,
 		Log:       t.log,
-		Flush:     t.Flush,
-		AwaitLog:  t.backlogs.AwaitLog,
-		NewFeed:   t.NewFeed,
-		FeedRuns:  func() bool { return t.local.feeds.Load() > 0 },
-		Migration: t.Migration,
-		Striped:   func() *derived.Copies { return copiesOf(t.local.striped.Load()) },
-		Embedded:  func(region string) *derived.Copies { return copiesOf(t.embeddedTier(region)) },
 	}
-	t.Erasures = t.derived.Preparing(t.Erasures)
-	t.LocalErasures = t.derived.Preparing(t.LocalErasures)
+}
+
+// process implements [derived.Process].
+type process struct{ *Tier }
+
+// FeedRuns implements [derived.Process].
+func (p process) FeedRuns() bool { return p.local.feeds.Load() > 0 }
+
+// Striped implements [derived.Process].
+func (p process) Striped() *derived.Copies { return copiesOf(p.local.striped.Load()) }
+
+// Embedded implements [derived.Process].
+func (p process) Embedded(region string) *derived.Copies { return copiesOf(p.embeddedTier(region)) }
+
+func copiesOf(t *Tier) *derived.Copies {
+	if t == nil {
+		return nil
+	}
+	return t.derived
 }

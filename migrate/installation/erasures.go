@@ -3,6 +3,7 @@ package installation
 import (
 	"context"
 
+	"likectl/migrate/internal/derived"
 	"likectl/migrate/internal/remains"
 	"likectl/pkg/config"
 	"likectl/pkg/erase"
@@ -29,6 +30,13 @@ func (t *Tier) newRemains() *remains.Service {
 		Migration:    t.Migration,
 		HasFolderLog: func() bool { return hasLog(t.Config.Data) },
 	}
+}
+
+// guardErasures adds what package tiers does not know of: migrations, and the derived copies.
+func (t *Tier) guardErasures(copies *derived.Copies) {
+	checked := checkedErasures{t.Erasures, t}
+	t.Erasures = copies.Preparing(checked)
+	t.LocalErasures = copies.Preparing(t.LocalErasures) // the home region has checked these
 }
 
 // checkedErasures refuses to begin an erasure or a merge that this process could not complete.

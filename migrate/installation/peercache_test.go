@@ -7,6 +7,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/store/postgres"
@@ -32,7 +33,7 @@ func TestVerifySearchesAnotherRegionsRedis(t *testing.T) {
 	own := open("own")
 	own.Tier = new(tiers.Tier) // a search needs only the stores
 	own.addPeers()
-	own.watchCopies()
+	own.derived = own.newCopies(&backlogs.Waiter{Upstream: &backlogs.Upstream{Peers: &own.peers}})
 	there, err := own.derived.InPeer(ctx, &tier5.Peer{Name: "far", Open: func(context.Context) (*tier5.Stores, error) { return far.Region(), nil }})
 	require.NoError(t, err)
 

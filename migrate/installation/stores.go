@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"likectl/migrate/internal/backends"
+	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/internal/storecheck"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
@@ -184,8 +185,36 @@ func (t *Tier) openOthers(ctx context.Context) error {
 
 // assemble starts the tier over the open stores, and then the parts that need it.
 func (t *Tier) assemble(ctx context.Context) error {
+	upstream := &backlogs.Upstream{Config: &t.Config, Stores: &t.Stores, Peers: &t.peers, SharesFolder: sharesFolder}
+	if err := t.startTier(ctx, upstream); err != nil {
+		return err
+	}
+	t.backlogs = t.newWaiter(upstream)
+	t.derived = t.newCopies(t.backlogs)
+	t.guardErasures(t.derived)
+
+	needs := t.Config.Needs()
+	if needs.Regions {
+		if err := t.followTopology(ctx); err != nil {
+			return err
+		}
+	}
+	if err := t.openIDs(ctx); err != nil {
+		return err
+	}
+	if t.options.Serve && needs.Cache && t.onSQLite() {
+		disk, err := backends.Disk(ctx, t.Config.Data)
+		if err != nil {
+			return err
+		}
+		t.Backends = append(t.Backends, disk)
+	}
+	return nil
+}
+
+func (t *Tier) startTier(ctx context.Context, upstream *backlogs.Upstream) error {
 	t.Stores.OtherLog = t.otherLog
-	t.Stores.Upstream = t.backlogs.OfUser
+	t.Stores.Upstream = upstream.OfUser
 	t.Stores.Ends = func(ctx context.Context) ([]store.LogBounds, error) {
 		_, ends, err := t.logEnds(ctx)
 		return ends, err
@@ -201,26 +230,6 @@ func (t *Tier) assemble(ctx context.Context) error {
 	}
 	t.Tier = tier
 	t.opened.Push("tier", tier.Close)
-
-	t.backlogs = t.newWaiter()
-	t.Erasures = checkedErasures{t.Erasures, t}
-	t.watchCopies()
-	needs := t.Config.Needs()
-	if needs.Regions {
-		if err := t.followTopology(ctx); err != nil {
-			return err
-		}
-	}
-	if err := t.openIDs(ctx); err != nil {
-		return err
-	}
-	if o.Serve && needs.Cache && t.onSQLite() {
-		disk, err := backends.Disk(ctx, t.Config.Data)
-		if err != nil {
-			return err
-		}
-		t.Backends = append(t.Backends, disk)
-	}
 	return nil
 }
 

@@ -46,7 +46,7 @@ type Tier struct {
 
 	regional
 	ruleSource
-	backlogs backlogs.Waiter
+	backlogs *backlogs.Waiter
 	derived  *derived.Copies
 	options  Options
 	local    *local

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"likectl/migrate/internal/peers"
-	"likectl/pkg/config"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/backlog"
@@ -24,9 +22,8 @@ type Topic func(context.Context) (name string, ends []store.LogBounds, err error
 
 // Waiter waits for the backlogs of one tier.
 type Waiter struct {
-	Config *config.Config
-	Stores *tiers.Stores
-	Peers  *peers.Set
+	*Upstream
+
 	// Aggregates is set if this process applies the log.
 	Aggregates bool
 	// Flush is [tiers.Tier.Flush].
@@ -35,8 +32,6 @@ type Waiter struct {
 	Topics func() ([]Topic, error)
 	// AwaitMirrors waits for the mirrors between embedded regions, if there are any.
 	AwaitMirrors func(context.Context) error
-	// SharesFolder reports whether the named instance runs on this machine, with the data folder of cfg.
-	SharesFolder func(instance string, cfg config.Config) bool
 }
 
 // AwaitAll waits for the spools of all instances, the other regions and the log.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"likectl/migrate"
+	"likectl/migrate/internal/peers"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/mirror"
@@ -15,55 +16,63 @@ import (
 	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
 	"likectl/pkg/visibility"
+	"likectl/tiers"
 	"likectl/tiers/tier5"
 )
 
-// Acknowledged operations may not have reached this region's log or database yet: they wait in
-// the spool of another instance, or in another region.
+// Upstream waits for acknowledged operations that have not reached this region's log or database yet. They are in the spool
+// of another instance, or in another region. It needs only the stores, so a tier can be started with it.
+type Upstream struct {
+	Config *config.Config
+	Stores *tiers.Stores
+	Peers  *peers.Set
+	// SharesFolder reports whether the named instance runs on this machine, with the data folder of cfg.
+	SharesFolder func(instance string, cfg config.Config) bool
+}
 
 // AwaitUpstream waits until every instance has confirmed an empty spool, and the other regions' records have arrived.
-func (w *Waiter) AwaitUpstream(ctx context.Context) error { return awaitStages(ctx, w.upstream()...) }
+func (u *Upstream) AwaitUpstream(ctx context.Context) error { return awaitStages(ctx, u.upstream()...) }
 
-func (w *Waiter) upstream() []stage { return []stage{{allSpools, w.spooled}, w.unmirrored()} }
+func (u *Upstream) upstream() []stage { return []stage{{allSpools, u.spooled}, u.unmirrored()} }
 
 const allSpools = "the operations in the spools of all instances"
 
 // reportedSpools returns a stage that trusts the size which each instance has last reported.
-func (w *Waiter) reportedSpools() stage {
-	return stage{allSpools, func(ctx context.Context, _ time.Time) (int64, error) { return w.spooled(ctx, time.Time{}) }}
+func (u *Upstream) reportedSpools() stage {
+	return stage{allSpools, func(ctx context.Context, _ time.Time) (int64, error) { return u.spooled(ctx, time.Time{}) }}
 }
 
 // spooled counts the operations in the spools of all regions. A spool counts as empty only if its instance has sent a
 // heartbeat since the given time.
-func (w *Waiter) spooled(ctx context.Context, since time.Time) (int64, error) {
-	own, err := w.spooledIn(ctx, *w.Config, w.Stores.Databases[0], since)
-	others, peerErr := w.Peers.Sum(ctx, func(cfg config.Config, there *tier5.Stores) (int64, error) {
-		return w.spooledIn(ctx, cfg, there.Databases[0], since)
+func (u *Upstream) spooled(ctx context.Context, since time.Time) (int64, error) {
+	own, err := u.spooledIn(ctx, *u.Config, u.Stores.Databases[0], since)
+	others, peerErr := u.Peers.Sum(ctx, func(cfg config.Config, there *tier5.Stores) (int64, error) {
+		return u.spooledIn(ctx, cfg, there.Databases[0], since)
 	})
 	return own + others, errors.Join(err, peerErr)
 }
 
-func (w *Waiter) spooledIn(ctx context.Context, region config.Config, first store.CountLedger, since time.Time) (int64, error) {
+func (u *Upstream) spooledIn(ctx context.Context, region config.Config, first store.CountLedger, since time.Time) (int64, error) {
 	here, err := InSpool(ctx, region.Data)
 	registry, shared := first.(migrate.Registry) // SQLite has no other instances
 	if !shared || err != nil {
 		return here, err
 	}
-	others, err := migrate.Spooled(ctx, registry, since, func(name string) bool { return w.SharesFolder(name, region) })
+	others, err := migrate.Spooled(ctx, registry, since, func(name string) bool { return u.SharesFolder(name, region) })
 	return here + others, err
 }
 
 // unmirrored returns a stage that waits for the records which the other regions have at its first poll.
-func (w *Waiter) unmirrored() stage {
+func (u *Upstream) unmirrored() stage {
 	deliveries := map[string]*mirror.Delivery{}
 	return stage{"the records that MirrorMaker has yet to deliver (see `likectl regions`)", func(ctx context.Context, _ time.Time) (int64, error) {
-		return w.Peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
+		return u.Peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
 			if deliveries[there.Region] == nil {
-				from, err := w.Peers.LogOf(ctx, there)
+				from, err := u.Peers.LogOf(ctx, there)
 				if err != nil {
 					return 0, err
 				}
-				deliveries[there.Region] = &mirror.Delivery{Origin: there.Region, From: from, To: w.Stores.Log, Retention: w.Config.Kafka.Retention}
+				deliveries[there.Region] = &mirror.Delivery{Origin: there.Region, From: from, To: u.Stores.Log, Retention: u.Config.Kafka.Retention}
 			}
 			return deliveries[there.Region].Left(ctx)
 		})
@@ -71,9 +80,9 @@ func (w *Waiter) unmirrored() stage {
 }
 
 // closedEverywhere returns a stage that waits until all other regions reject writes to a merged user or item.
-func (w *Waiter) closedEverywhere(closed func(context.Context, *tier5.Stores) (bool, error)) stage {
+func (u *Upstream) closedEverywhere(closed func(context.Context, *tier5.Stores) (bool, error)) stage {
 	return stage{"the regions that have yet to learn of the merge", func(ctx context.Context, _ time.Time) (int64, error) {
-		return w.Peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
+		return u.Peers.Sum(ctx, func(_ config.Config, there *tier5.Stores) (int64, error) {
 			if is, err := closed(ctx, there); !is {
 				return 1, err
 			}
@@ -83,12 +92,12 @@ func (w *Waiter) closedEverywhere(closed func(context.Context, *tier5.Stores) (b
 }
 
 // OfUser implements [tiers.Stores.Upstream].
-func (w *Waiter) OfUser(user likes.UserID) func(context.Context) (int64, error) {
-	announced := w.closedEverywhere(func(ctx context.Context, there *tier5.Stores) (bool, error) {
+func (u *Upstream) OfUser(user likes.UserID) func(context.Context) (int64, error) {
+	announced := u.closedEverywhere(func(ctx context.Context, there *tier5.Stores) (bool, error) {
 		_, known, err := there.Databases[0].Erasure(ctx, user)
 		return known, err
 	})
-	all := &stages{append([]stage{announced, inFlight(w.Config.HTTP.RequestTimeout)}, w.upstream()...), time.Now()}
+	all := &stages{append([]stage{announced, inFlight(u.Config.HTTP.RequestTimeout)}, u.upstream()...), time.Now()}
 	return func(ctx context.Context) (int64, error) {
 		left, err := all.await(ctx, 0)
 		if left == 0 && err != nil {
@@ -99,20 +108,20 @@ func (w *Waiter) OfUser(user likes.UserID) func(context.Context) (int64, error) 
 }
 
 // DrainItem implements [itemmerge.Stores.Drain].
-func (w *Waiter) DrainItem(ctx context.Context, item likes.Item, settle time.Duration) error {
-	deleted := w.closedEverywhere(func(ctx context.Context, there *tier5.Stores) (bool, error) {
+func (u *Upstream) DrainItem(ctx context.Context, item likes.Item, settle time.Duration) error {
+	deleted := u.closedEverywhere(func(ctx context.Context, there *tier5.Stores) (bool, error) {
 		rows, err := there.CatalogTables().Get(ctx, tables.Items, []tables.Row{{N: [9]int64{int64(item.Type), int64(item.ID)}}})
 		return len(rows) > 0 && rows[0].N[tables.Items.Index("state")] == int64(visibility.Deleted), err
 	})
 	if err := awaitStages(ctx, deleted, inFlight(settle)); err != nil {
 		return err
 	}
-	return w.AwaitUpstream(ctx)
+	return u.AwaitUpstream(ctx)
 }
 
 // CheckUpstream fails if a merge would wait for an instance or a region that is down.
-func (w *Waiter) CheckUpstream(ctx context.Context) error {
-	for _, s := range w.upstream() {
+func (u *Upstream) CheckUpstream(ctx context.Context) error {
+	for _, s := range u.upstream() {
 		if _, err := s.left(ctx, time.Now()); retry.Temporary(err) || ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err())
 		} else if err != nil {

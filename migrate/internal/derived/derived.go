@@ -10,36 +10,39 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
+	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/internal/copies"
-	"likectl/migrate/internal/peers"
 	"likectl/pkg/changes"
 	"likectl/pkg/erase"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
+// Process has the state that changes while a tier is open.
+type Process interface {
+	// NewFeed returns a change feed.
+	NewFeed() *changes.Feed
+	// FeedRuns reports whether this process runs the feed's jobs.
+	FeedRuns() bool
+	// Migration returns the newest migration record.
+	Migration() *migrate.Record
+	// Striped returns the copies of this process's tier that has an edge store, or nil.
+	Striped() *Copies
+	// Embedded returns the copies of a region that runs in this process, or nil.
+	Embedded(region string) *Copies
+}
+
 // Copies is the derived copies of a service, as one open tier reaches them.
 type Copies struct {
 	*profile.Databases
+	Process
+
 	Side migrate.Side
 	// Serve is set in a server. Migrated is set if a migration record has chosen Side.
 	Serve, Migrated bool
-	Peers           *peers.Set
+	Backlogs        *backlogs.Waiter
 	Redis           *Redis
 	Log             *slog.Logger
-
-	// Flush is [tiers.Tier.Flush]. AwaitLog waits until the log is applied.
-	Flush    func(context.Context) ([]int64, error)
-	AwaitLog func(context.Context) error
-	// NewFeed returns a change feed. FeedRuns reports whether this process runs the feed's jobs.
-	NewFeed  func() *changes.Feed
-	FeedRuns func() bool
-	// Migration returns the newest migration record.
-	Migration func() *migrate.Record
-	// Striped returns the copies of this process's tier that has an edge store, or nil.
-	Striped func() *Copies
-	// Embedded returns the copies of a region that runs in this process, or nil.
-	Embedded func(region string) *Copies
 
 	// feeds maps a region's name to its feed, which remembers the leases that it has seen.
 	feeds sync.Map
@@ -80,7 +83,7 @@ func (d *Copies) inAllRegions(ctx context.Context, f func(*copies.Region) error)
 		}
 		return f(r)
 	}
-	peers := d.Peers.All()
+	peers := d.Backlogs.Peers.All()
 	errs := make([]error, len(peers))
 	var all sync.WaitGroup
 	for i, p := range peers {

@@ -45,13 +45,13 @@ func (d *Copies) inOwnRegion(ctx context.Context) (*copies.Region, error) {
 	needs := d.Config.Needs()
 	r := d.InDatabases(d.Region())
 	r.Registers = d.Stores.Registers
-	r.Flush = d.Flush
+	r.Flush = d.Backlogs.Flush
 	r.HasPeers = needs.Regions
 	r.FeedRuns = d.FeedRuns()
 	if standby := d.Striped(); standby != nil && !needs.Registers && d.Migration().BothOpen() {
 		r.Topic = standby.Config.Kafka.Topic
 		r.Registers = standby.Stores.Registers
-		r.Flush = standby.Flush
+		r.Flush = standby.Backlogs.Flush
 	}
 	if m := d.Migration(); m.BothOpen() && m.Exclusive() {
 		r.Followers = append(r.Followers, copies.MigrationFollower)
@@ -90,7 +90,7 @@ func (d *Copies) addCache(r *copies.Region, served config.Needs) {
 func (d *Copies) awaitKnownLog(ctx context.Context) error {
 	configured := d.Config.Needs().Log && len(d.Config.Kafka.Addrs) > 0
 	if d.Stores.Log != nil || d.Side.Embedded || configured {
-		return d.AwaitLog(ctx)
+		return d.Backlogs.AwaitLog(ctx)
 	}
 	return errLogUnknown
 }
@@ -127,7 +127,7 @@ func (d *Copies) InPeer(ctx context.Context, p *tier5.Peer) (*copies.Region, err
 
 // sweepPeer deletes a user's keys in the Redis of another region.
 func (d *Copies) sweepPeer(ctx context.Context, there *tier5.Stores, user likes.UserID) error {
-	cfg, err := d.Peers.ConfigOf(there.Region)
+	cfg, err := d.Backlogs.Peers.ConfigOf(there.Region)
 	if err != nil {
 		return err
 	}
