@@ -99,13 +99,27 @@ func (ts tableStore) SetNote(ctx context.Context, name, text string) error {
 	})
 }
 
+const noteSQL = "select coalesce((select text from likectl_notes where name = $1), '')"
+
+// Note costs one statement once the table is known to exist, because every aggregator polls the store's rules.
 func (ts tableStore) Note(ctx context.Context, name string) (text string, err error) {
+	s := ts.s
+	if s.hasNotes.Load() {
+		err = s.smallRead(ctx, "read the note "+name, func(ctx context.Context) error {
+			return s.pool.QueryRow(ctx, noteSQL, name).Scan(&text)
+		})
+		if err == nil {
+			return text, nil
+		}
+		s.hasNotes.Store(false) // a restore may have dropped the table
+	}
 	err = ts.read(ctx, "read the note "+name, func(tx pgx.Tx) error {
 		exists := false
 		if err := tx.QueryRow(ctx, "select to_regclass('likectl_notes') is not null").Scan(&exists); err != nil || !exists {
 			return err
 		}
-		return tx.QueryRow(ctx, "select coalesce((select text from likectl_notes where name = $1), '')", name).Scan(&text)
+		s.hasNotes.Store(true)
+		return tx.QueryRow(ctx, noteSQL, name).Scan(&text)
 	})
 	return text, err
 }

@@ -57,6 +57,7 @@ type Store struct {
 	lostConn  atomic.Bool  // a connection has broken
 	probeRow  atomic.Bool  // WAL messages are forbidden, so ProbeWrite uses probeRowSQL
 	recording atomic.Bool  // the change feed is known to be on; see CommitCounts
+	hasNotes  atomic.Bool  // likectl_notes existed at the last read
 	hintsFrom atomic.Int64 // store.Write.First is ignored until this time, in Unix nanoseconds
 
 	runChecks func(context.Context) error // runs the startup checks
