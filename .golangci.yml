@@ -280,7 +280,6 @@ linters:
             - '!$test'
             - '!${config-path}/pkg/store/cassandra/**'
             - '!${config-path}/testcontainers/**'
-            - '!${config-path}/benchmarks/tiers/**'
           deny:
             - {pkg: github.com/gocql/gocql, desc: only pkg/store/cassandra knows this driver}
         database-sql:

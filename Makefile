@@ -87,12 +87,12 @@ bench-peers: ## tier 1 beside plain Postgres, Redis and PocketBase, 20 minutes; 
 	go run ./benchmarks/peers $(if $(SHORT),,-full)
 
 .PHONY: bench-tiers
-bench-tiers: ## all five tiers beside each other and their peers, with a product's traffic first; about an hour
-	go run ./benchmarks/tiers
+bench-tiers: ## all tiers beside the SQL service, on a store with years of likes; 30 minutes
+	go run ./benchmarks/tiers -only '^old' -rounds 1 -length 40s -out benchmarks/results/old
 
-.PHONY: bench-size
-bench-size: ## tiers 1, 3 and 4 with one and with ten million likes; 16 to 21 minutes
-	go run ./benchmarks/tiers -only size -out benchmarks/results/size
+.PHONY: bench-costs
+bench-costs: ## peak rates on a million items, and the costs that `bench plan` uses; 25 minutes
+	go run ./benchmarks/tiers -only '^(large|fleet)' -java-warmup 30s -out benchmarks/results/costs
 
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZ_INPUTS (10000) inputs at a time, for at least FUZZ_SECONDS (0)

@@ -73,9 +73,8 @@ const Views = "views"
 // ViewsPerRequest is the size of a batch of views in a plan.
 const ViewsPerRequest = 10
 
-// costs.json is the Table of the machine described in docs/performance.md. The flag -costs of benchmarks/tiers updates
-// "write", "lone write" and "feed", also for [SQLite]. "counts" comes from benchmarks/results/tiers.md.
-// "count" and "has" come from knees.md in the same folder, and were measured without signed-in users.
+// costs.json is the shipped Table; see README.md. The flag -costs of benchmarks/tiers updates "write", "lone write",
+// "counts" and "feed". "count" and "has" come from benchmarks/results/knees.md, and were measured without signed-in users.
 // BenchmarkCosts in benchmarks/features updates the other kinds. Both update "views".
 //
 //go:embed costs.json

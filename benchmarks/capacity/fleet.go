@@ -7,7 +7,7 @@ type step struct{ server, client float64 }
 
 func (s step) total() float64 { return s.server + s.client }
 
-// These costs come from "Fleet costs" in benchmarks/results/tiers.md. They were measured through a connection pooler,
+// These costs come from the cases "fleet" of benchmarks/tiers. They were measured through a connection pooler,
 // because they matter only in a fleet that is large enough to need one.
 var (
 	journalPoll, slotMapPoll, writeProbe = step{490, 238}, step{371, 248}, step{330, 229}

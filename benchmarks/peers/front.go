@@ -38,11 +38,8 @@ func (l *lab) front(ctx context.Context, kind, backend string) (*process.Process
 }
 
 // front is the main function of the child process. It serves likes with plain net/http and no authentication. The
-// backend is "naive=DSN" for Postgres, "redis=ADDRESS" for Redis, or "nothing=" for a server that does no work.
+// backend is "naive=DSN" for Postgres, or "redis=ADDRESS" for Redis.
 func front(ctx context.Context, backend, addr string) error {
-	if backend == "nothing=" {
-		return serveNothing(ctx, addr)
-	}
 	like, end, err := openFront(ctx, backend)
 	if err != nil {
 		return err
@@ -140,7 +137,7 @@ func (l *lab) naive(ctx context.Context, t runner.Traffic, connections int, d ti
 		if err != nil {
 			return out, 0, err
 		}
-		out, unsure, err = drive(ctx, f.Addr, connections, 0, d, map[string]int{runner.Server: f.PID(), runner.Database: l.pg.PID}, frontScript(f.Addr, t))
+		out, unsure, err = drive(ctx, f.Addr, connections, d, map[string]int{runner.Server: f.PID(), runner.Database: l.pg.PID}, frontScript(f.Addr, t))
 		if err = errors.Join(err, f.Stop()); err != nil {
 			return out, 0, fmt.Errorf("%w\n%s", err, f.Tail())
 		}
@@ -156,6 +153,6 @@ func (l *lab) behindFront(ctx context.Context, r *baseline.Redis, t runner.Traff
 			return s, 0, err
 		}
 		defer func() { err = errors.Join(err, f.Stop()) }()
-		return drive(ctx, f.Addr, connections, 0, d, map[string]int{runner.Server: f.PID(), runner.Database: r.PID}, frontScript(f.Addr, t))
+		return drive(ctx, f.Addr, connections, d, map[string]int{runner.Server: f.PID(), runner.Database: r.PID}, frontScript(f.Addr, t))
 	})
 }

@@ -87,7 +87,7 @@ func (l *lab) overHTTP(ctx context.Context, t runner.Traffic, connections, batch
 		if err != nil {
 			return s, 0, err
 		}
-		s, unsure, err = drive(ctx, p.Addr, connections, 0, d, l.pids(p), l.likes(p.Addr, t, batchOf))
+		s, unsure, err = drive(ctx, p.Addr, connections, d, l.pids(p), l.likes(p.Addr, t, batchOf))
 		if err = errors.Join(err, p.Stop()); err != nil {
 			return s, 0, fmt.Errorf("%w\n%s", err, p.Tail())
 		}
@@ -104,9 +104,9 @@ func (l *lab) likes(addr string, t runner.Traffic, batchOf int) func(int) runner
 	return func(int) runner.Script { return runner.Likes(addr, l.Token, batchOf, runner.NewPicker(t).Like) }
 }
 
-// drive sends requests for d at the given rate, or in a closed loop if rate is 0.
-func drive(ctx context.Context, addr string, connections int, rate float64, d time.Duration, pids map[string]int, script func(int) runner.Script) (runner.Sample, int64, error) {
+// drive sends requests for d in a closed loop.
+func drive(ctx context.Context, addr string, connections int, d time.Duration, pids map[string]int, script func(int) runner.Script) (runner.Sample, int64, error) {
 	return runner.Drive(ctx, runner.Load{
-		Address: addr, Connections: connections, Rate: rate, Duration: d, Warmup: time.Duration(runner.Warmup * float64(d)), PIDs: pids, Script: script,
+		Address: addr, Connections: connections, Duration: d, Warmup: time.Duration(runner.Warmup * float64(d)), PIDs: pids, Script: script,
 	})
 }

@@ -37,7 +37,7 @@ func main() {
 		process.Main("peers", func(ctx context.Context) error { return front(ctx, os.Args[2], os.Args[3]) })
 	}
 	var o options
-	only := flag.String("only", "", "measure the cases alone whose names match this `expression`; targets without all of theirs are left out")
+	only := flag.String("only", "", "measure the cases alone whose names match this `expression`")
 	flag.BoolVar(&o.full, "full", false, "measure for some 20 minutes; without it each case runs for a second, to see that it works")
 	flag.StringVar(&o.out, "out", "benchmarks/results", "`folder` of the results")
 	flag.Parse()
@@ -70,7 +70,6 @@ func run(ctx context.Context, o options) (err error) {
 		return fmt.Errorf("nothing is published: %w", err)
 	}
 	r.Took = time.Since(r.Started).Seconds()
-	r.Targets = judge(r.Cases)
 	text := r.markdown()
 	_, err = os.Stdout.WriteString(text)
 	return errors.Join(err, runner.Store(filepath.Join(o.out, r.name()), text, r))

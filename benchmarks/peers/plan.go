@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"regexp"
 	"slices"
@@ -29,15 +28,8 @@ const (
 	Interface     = "likectl interface"
 	HTTP          = "likectl HTTP"
 	Batch         = "likectl likes:batch"
-	Alone         = "likectl one caller"
-	Small         = "likectl few rows"
-	Large         = "likectl many rows"
-	Cycle         = "likectl checkpoint cycle"
 	Count         = "likectl count"
 	Counts        = "likectl counts of 50"
-	Load          = "load generator"
-	LoadAtRate    = "load generator at 20000/s"
-	Raw           = "raw socket client"
 )
 
 // plan says what is measured, and for how long.
@@ -45,22 +37,21 @@ type plan struct {
 	only *regexp.Regexp
 	// length is how long a case runs in each round.
 	// scan is how long a case runs during the search for the best number of clients.
-	// cycle is how long WAL volume is measured after a checkpoint.
-	length, scan, cycle time.Duration
-	rounds              int
-	// few and many are the numbers of likes preloaded into the small and the large database.
-	few, many int64
+	length, scan time.Duration
+	rounds       int
+	// stored is the number of likes in the database whose counts are read.
+	stored int64
 }
 
 // shortPlan is a smoke test. Its numbers are not meaningful.
 func shortPlan() plan {
-	return plan{length: 600 * time.Millisecond, scan: time.Second, cycle: 2 * time.Second, rounds: 1, few: 20_000, many: 200_000}
+	return plan{length: 600 * time.Millisecond, scan: time.Second, rounds: 1, stored: 200_000}
 }
 
 // fullPlan is the plan for real measurements. It has six rounds, because a 95% confidence interval for a median needs
 // at least six samples.
 func fullPlan() plan {
-	return plan{length: 2 * time.Second, scan: 2 * time.Second, cycle: time.Minute, rounds: 6, few: 100_000, many: 10_000_000}
+	return plan{length: 2 * time.Second, scan: 2 * time.Second, rounds: 6, stored: 10_000_000}
 }
 
 // scanned returns cases that run each Postgres scheme with 1, 4, 16 and 64 clients, to find the best number. They run
@@ -89,7 +80,7 @@ func (l *lab) scanned() []*runner.Case {
 }
 
 // fixed returns the cases whose number of clients is chosen in advance. They run in every round.
-func (l *lab) fixed(few, many *preloadedDB) []*runner.Case {
+func (l *lab) fixed(many *preloadedDB) []*runner.Case {
 	var all []*runner.Case
 	add := func(system string, t runner.Traffic, n int, run func(ctx context.Context, d time.Duration) (runner.Sample, error)) {
 		all = append(all, &runner.Case{System: system, Traffic: t, Clients: n, Run: run})
@@ -131,28 +122,12 @@ func (l *lab) fixed(few, many *preloadedDB) []*runner.Case {
 			return l.behindFront(ctx, l.everysec, t, 64, d)
 		})
 	}
-	add(Alone, runner.Uniform, 1, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.singleCaller(ctx, 5*d) // run longer, or only a dozen samples would determine the P99
-	})
-	add(Small, "default", 256, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.measureGrowth(ctx, *few, 256, d)
-	})
-	add(Large, "default", 256, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.measureGrowth(ctx, *many, 256, d)
-	})
 	add(BaseCount, runner.Hot, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.baseCount(ctx, 64, d) })
 	add(Count, runner.Hot, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 		return l.measureCounts(ctx, *many, false, 64, d)
 	})
 	add(Counts, "default", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 		return l.measureCounts(ctx, *many, true, 64, d)
-	})
-	add(Raw, "", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.raw(ctx, 64, d) })
-	add(Load, "", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.measureGenerator(ctx, 64, 0, d)
-	})
-	add(LoadAtRate, "", 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.measureGenerator(ctx, 64, 20_000, d)
 	})
 	return all
 }
@@ -162,8 +137,8 @@ func (p *plan) wanted(all []*runner.Case) []*runner.Case {
 	return slices.DeleteFunc(all, func(c *runner.Case) bool { return !p.only.MatchString(c.Name()) })
 }
 
-// measure runs the whole benchmark. It searches for the best numbers of clients, preloads the databases, runs the
-// rounds, and finally measures WAL volume after a checkpoint.
+// measure runs the whole benchmark. It searches for the best numbers of clients, preloads a database, and runs
+// the rounds.
 func (p *plan) measure(ctx context.Context, l *lab, progress io.Writer) ([]*runner.Case, error) {
 	run := func(cases []*runner.Case, rounds int, d time.Duration) error {
 		return runner.Rounds{N: rounds, Length: d, Timeout: 5 * time.Minute, Progress: progress}.Run(ctx, cases)
@@ -172,42 +147,18 @@ func (p *plan) measure(ctx context.Context, l *lab, progress io.Writer) ([]*runn
 	if err := run(scan, 1, p.scan); err != nil {
 		return nil, err
 	}
-	var few, many preloadedDB
-	rounds := slices.Concat(best(scan), p.wanted(l.fixed(&few, &many)))
-	for _, g := range []struct {
-		into *preloadedDB
-		rows int64
-		uses []string
-	}{{&few, p.few, []string{Small}}, {&many, p.many, []string{Large, Count, Counts}}} {
-		if !slices.ContainsFunc(rounds, func(c *runner.Case) bool { return slices.Contains(g.uses, c.System) }) {
-			continue
-		}
-		began := time.Now()
+	var many preloadedDB
+	rounds := slices.Concat(best(scan), p.wanted(l.fixed(&many)))
+	readsCounts := func(c *runner.Case) bool { return c.System == Count || c.System == Counts }
+	if slices.ContainsFunc(rounds, readsCounts) {
 		var err error
-		if *g.into, err = l.preload(ctx, g.rows); err != nil {
+		many, err = l.preload(ctx, p.stored)
+		if err != nil {
 			return nil, err
 		}
-		_, _ = fmt.Fprintf(progress, "grow %d likes: %.1f s\n", g.rows, time.Since(began).Seconds())
 	}
 	if err := run(rounds, p.rounds, p.length); err != nil {
 		return nil, err
-	}
-	cycle := p.wanted([]*runner.Case{{System: Cycle, Traffic: "default", Clients: 256, Run: func(ctx context.Context, d time.Duration) (runner.Sample, error) {
-		return l.cycle(ctx, many, 256, d)
-	}}})
-	if many.name != "" {
-		if err := run(cycle, 1, p.cycle); err != nil {
-			return nil, err
-		}
-		rounds = append(rounds, cycle...)
-	}
-	for _, g := range []preloadedDB{few, many} {
-		if g.name == "" {
-			continue
-		}
-		if err := l.auditPreloaded(ctx, g); err != nil {
-			return nil, fmt.Errorf("%d likes and what was added: %w", g.rows, err)
-		}
 	}
 	return append(scan, rounds...), nil
 }

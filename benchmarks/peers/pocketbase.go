@@ -71,7 +71,7 @@ func (l *lab) baseLikes(ctx context.Context, synchronous string, t runner.Traffi
 		return s, err
 	}
 	defer func() { err = errors.Join(err, end()) }()
-	s, unsure, err := drive(ctx, p.Addr, connections, 0, d, map[string]int{runner.Server: p.PID()}, func(int) runner.Script {
+	s, unsure, err := drive(ctx, p.Addr, connections, d, map[string]int{runner.Server: p.PID()}, func(int) runner.Script {
 		pick := runner.NewPicker(t)
 		var body []byte
 		return runner.Script{Good: runner.Status200, Next: func(b []byte) ([]byte, int64) {
@@ -123,6 +123,6 @@ func (l *lab) baseCount(ctx context.Context, connections int, d time.Duration) (
 	defer func() { err = errors.Join(err, end()) }()
 	path := "/api/collections/likes/records?perPage=1&fields=id&filter=(item%3D%271%27)"
 	total := `"totalItems":` + strconv.Itoa(hotLikes)
-	s, _, err = drive(ctx, p.Addr, connections, 0, d, map[string]int{runner.Server: p.PID()}, runner.Get(p.Addr, path, total))
+	s, _, err = drive(ctx, p.Addr, connections, d, map[string]int{runner.Server: p.PID()}, runner.Get(p.Addr, path, total))
 	return s, err
 }

@@ -40,7 +40,7 @@ func (r *Report) markdown() string {
 	}
 	fmt.Fprintf(&b, "fdatasync of 8 kB: %.2f ms. Every like is a first one. "+
 		"Counts equalled edges, and edges what was acknowledged, after every round of every case but the recount.\n", r.Fdatasync.Seconds()*1000)
-	b.WriteString(r.Verdicts())
+	b.WriteString("\n    make bench-peers\n" + r.Missing())
 	r.table(&b)
 	r.scan(&b)
 	b.WriteString("\n## Durability, as the servers say\n\n| server | setting | value |\n|---|---|---|\n")
@@ -59,9 +59,7 @@ func (r *Report) markdown() string {
   shipped with NORMAL. Its count is the total of a filtered page, of an item with 100,000 likes.
 - *Redis*: a Lua script that adds to a set and counts; a connection per client, or behind net/http.
 - *likectl interface*: callers of the service in the load's own process; *HTTP*: a real process,
-  tokens verified, limits on callers off; *likes:batch* of 50; *one caller*: by turns through the
-  batcher and with the store's same single statement; *few* and *many rows*: the default workload's
-  writes on a database that has grown.
+  tokens verified, limits on callers off; *likes:batch* of 50.
 `)
 	return b.String()
 }

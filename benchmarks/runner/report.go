@@ -16,11 +16,10 @@ type Report struct {
 	Started time.Time      `json:"started"`
 	Machine result.Machine `json:"machine"`
 	// Seconds is the duration of one case in a round. Took is the duration of the whole run.
-	Seconds float64  `json:"seconds"`
-	Took    float64  `json:"took_s"`
-	Rounds  int      `json:"rounds"`
-	Targets []Target `json:"targets"`
-	Cases   []*Case  `json:"cases"`
+	Seconds float64 `json:"seconds"`
+	Took    float64 `json:"took_s"`
+	Rounds  int     `json:"rounds"`
+	Cases   []*Case `json:"cases"`
 }
 
 // NewReport begins a report.
@@ -32,29 +31,22 @@ func NewReport(rounds int, length time.Duration) Report {
 func (r *Report) Head(title string) string {
 	m := r.Machine
 	return fmt.Sprintf("# %s, %s\n\n%d cores (%s), %.0f GiB, Linux %s, %s. The load generator and all servers share the cores.\n"+
-		"Up to %d interleaved rounds of %.1f s a case, there and back; %.1f minutes in all.\n",
+		"Rounds: %d, in which each case runs for %.1f s. The run took %.1f minutes.\n",
 		title, r.Started.Format("2006-01-02 15:04 MST"), m.CPUs, m.CPU, float64(m.Memory)/(1<<30), m.Kernel, m.Go, r.Rounds, r.Seconds, r.Took/60)
 }
 
-// Verdicts formats two Markdown sections: the result for each target, and the rounds that produced no sample.
-func (r *Report) Verdicts() string {
-	var b, missing strings.Builder
-	if len(r.Targets) > 0 {
-		b.WriteString("\n## Targets\n\nMedians over rounds with 95 % confidence intervals, or the range of fewer than 6 rounds.\n\n" +
-			"| | what | measured | interval | wanted | | of |\n|---|---|--:|---|---|---|---|\n")
-	}
-	for _, t := range r.Targets {
-		b.WriteString(t.verdict())
-	}
+// Missing returns a Markdown section on the rounds that produced no sample, if there are any.
+func (r *Report) Missing() string {
+	var missing strings.Builder
 	for _, c := range r.Cases {
 		for _, why := range c.Missing {
 			fmt.Fprintf(&missing, "- %s, %s\n", c.Name(), why)
 		}
 	}
-	if missing.Len() > 0 {
-		b.WriteString("\n## Missing\n\n" + missing.String())
+	if missing.Len() == 0 {
+		return ""
 	}
-	return b.String()
+	return "\n## Missing\n\n" + missing.String()
 }
 
 // Store writes path.md and path.json.

@@ -86,13 +86,3 @@ func TestWrongCountsEndTheRun(t *testing.T) {
 	require.ErrorIs(t, twoRounds.Run(t.Context(), []*Case{s.with("a", func() error { return nil })}), ErrWrong)
 	require.Equal(t, "(a)", steps)
 }
-
-func TestARatioSkipsRoundsThatAreMissing(t *testing.T) {
-	var j Judge
-	j.Ratio(Target{Bound: 2}, &Case{Samples: []Sample{{Round: 0, Rate: 100}, {Round: 1, Rate: 6}}}, &Case{Samples: []Sample{{Round: 1, Rate: 3}}}, Rate)
-	j.Ratio(Target{Bound: 2}, &Case{Samples: []Sample{{Rate: 1}}}, &Case{}, Rate)
-	require.InDelta(t, 2, j.Targets[0].Value, 0)
-	require.True(t, j.Targets[0].Pass)
-	require.True(t, j.Targets[1].Missing)
-	require.False(t, j.Targets[1].Pass)
-}

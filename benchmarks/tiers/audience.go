@@ -17,16 +17,15 @@ import (
 	"likectl/pkg/ids"
 )
 
-// The kinds of traffic that only the simulated applications receive.
+// The loads that have one kind of request.
 const (
 	feed runner.Traffic = "feed"
+	page runner.Traffic = "page"
 	like runner.Traffic = "like"
-	// feedWithViews is a feed that also shows view counts.
-	feedWithViews runner.Traffic = "feed with views"
 )
 
-// Among reads, one request in 200 is a like. With the dataset "product", one in 2000 adds an item.
-const likeEvery, itemEvery = 200, 2000
+// Among reads, one request in 200 is a like.
+const likeEvery = 200
 
 // audience plays the users of one server, which is likectl or a yardstick, and remembers their reactions.
 type audience struct {
@@ -51,19 +50,12 @@ func newAudience(d *dataset) audience {
 
 func newRand() *rand.Rand { return rand.New(rand.NewPCG(rand.Uint64(), 0)) }
 
-var (
-	feedPath          = "/v1/reactions?counter_types=" + strings.Join(reactions[:], ",") + "&"
-	feedWithViewsPath = "/v1/reactions?counter_types=" + strings.Join(reactions[:], ",") + ",views&"
-)
+var feedPath = "/v1/reactions?counter_types=" + strings.Join(reactions[:], ",") + "&"
 
 func (a *audience) appendPath(b []byte, load runner.Traffic, items []int64) []byte {
-	path := "/v1/counts?"
-	switch load {
-	case feed:
-		path = feedPath
-	case feedWithViews:
-		path = feedWithViewsPath
-	default: // a page
+	path := feedPath
+	if load == page {
+		path = "/v1/counts?"
 	}
 	b = append(append(b, path...), "item_type=post&item_ids="...)
 	for _, item := range items {
@@ -97,11 +89,8 @@ func (a *audience) browse(ctx context.Context, n, size int64) error {
 	return err
 }
 
-// warmCaches gives every active user a feed. Together they read 400,000 items of the large dataset, and all of another.
+// warmCaches gives every active user a feed. Together they read 400,000 items of the large dataset.
 func (a *audience) warmCaches(ctx context.Context) error {
-	if a.setup == product { // a viewer's follows are loaded with the first restricted item, and every page has one
-		return a.browse(ctx, a.active, pageSize)
-	}
 	return a.browse(ctx, a.active, min(workload.FeedSize, 1+a.Items/a.active))
 }
 
@@ -177,16 +166,14 @@ func (a *audience) readLoad(load runner.Traffic, d time.Duration) runner.Load {
 }
 
 func (a *audience) readScript(load runner.Traffic) runner.Script {
-	pick, reader, liker, author := newRand(), a.readerOf(load, a.drawItem), a.likeScript(0), a.author()
+	pick := newRand()
+	reader := a.readerOf(load, a.drawItem)
+	liker := a.likeScript(0)
 	return oneOf(func() runner.Script {
-		switch {
-		case pick.IntN(likeEvery) == 0:
+		if pick.IntN(likeEvery) == 0 {
 			return liker
-		case a.setup == product && pick.IntN(itemEvery) == 0:
-			return author
-		default:
-			return reader
 		}
+		return reader
 	})
 }
 

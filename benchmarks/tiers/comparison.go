@@ -10,22 +10,12 @@ import (
 	"time"
 
 	"likectl/benchmarks/runner"
-	"likectl/benchmarks/workload"
 )
 
-// The cases of a comparison besides feed and like.
-const (
-	itemImport   runner.Traffic = "import"
-	footprint    runner.Traffic = "space"
-	emptyRedis   runner.Traffic = "emptied Redis"
-	newInstance  runner.Traffic = "new instance"
-	twoInstances runner.Traffic = "two instances"
-	longRun      runner.Traffic = "15 minutes"
-)
+// siteTiers omits tier 5, because each of its regions works like tier 4.
+var siteTiers = []int{1, 2, 3, 4}
 
-var comparedDatasets = []string{large, small, history}
-
-// comparison runs the yardsticks and the tiers on one dataset. Its servers stay up through several parts, because
+// comparison runs the SQL service and the tiers on the large dataset. Its servers stay up through several parts, because
 // warming them takes longer than measuring them.
 type comparison struct {
 	*lab
@@ -48,43 +38,27 @@ type contender struct {
 
 func compared(dataset, system string) string { return dataset + ", " + system }
 
-// comparisons returns the parts that compare the tiers with the yardsticks.
-func (l *lab) comparisons() (parts []part) {
-	for _, name := range comparedDatasets {
-		c, d := &comparison{lab: l}, l.dataset(name)
-		all := append(make([]*contender, 0, 3+len(siteTiers)), c.yardstick(inMemory, d), c.yardstick(ownSQL, d))
-		for _, program := range l.programs() {
-			all = append(all, c.tier(l.embeddedSite(d), program))
-		}
+// comparisons returns a part for each load on the large dataset.
+func (l *lab) comparisons() []part {
+	c := &comparison{lab: l}
+	d := l.dataset(large)
+	var all []*contender
+	for _, program := range l.programs() {
+		all = append(all, c.tier(l.embeddedSite(d), program))
 		for _, tier := range siteTiers {
-			for _, program := range l.programs() {
-				all = append(all, c.tier(l.site(tier, d), program))
-			}
-		}
-		add := func(load runner.Traffic, rounds int, about string) {
-			parts = append(parts, c.part(all, part{name: compared(name, string(load)), rounds: rounds, about: about}, load))
-		}
-		const requests = "Closed loop; rates in requests. The CPU time of a yardstick's server is listed under likectl."
-		if name == large {
-			parts = append(parts, c.part(all, restartPart, restart), c.part(all, visitsPart, visits))
-			for _, load := range dayLoads {
-				add(load, someRounds, requests)
-			}
-		}
-		add(feed, someRounds, requests)
-		add(like, someRounds, requests)
-		if name == large {
-			add(twoInstances, 1, "*mixed*, with half of the connections on a second process. The CPU time of both is listed under likectl.")
-			add(itemImport, 1, "`likectl import --kind items` through a running server, and COPY of the same file into the table of *sql*.")
-			add(footprint, 1, "Memory after the four counts of every item were read once.")
-			add(emptyRedis, 1, "Feeds from the moment of a FLUSHALL. Tier 1 and *sql* are warm.")
-			add(newInstance, 1, "Feeds from the moment at which a new process is ready. *sql* is warm.")
-			add(longRun, 1, "*mixed* in 15 runs of 20 times -length. The CPU times are those of the last.")
-			parts[len(parts)-1].optional = true
-			parts = append(parts, c.part(all, viewsPart, singleViews, batchedViews, onlyViews))
+			all = append(all, c.tier(l.site(tier, d), program))
 		}
 	}
-	return parts
+	all = slices.Insert(all, 0, c.yardstick(d))
+	return []part{
+		c.part(all, mixed, "A like for every five feeds, at full load."),
+		c.part(all, quietLike, "Likes over two connections."),
+		c.part(all, feed, "Feeds at full load."),
+		c.part(all, page, "Pages of 50 counts at full load."),
+		c.part(all, like, "Likes at full load, until they are counted."),
+		c.part(all, onlyViews, "Batches of ten views at full load, until they are counted."),
+		c.part(all, space, "A like in Postgres with its indexes, after the runs above."),
+	}
 }
 
 // programs returns the binaries to measure. The empty name stands for the lab's.
@@ -95,45 +69,32 @@ func (l *lab) programs() []string {
 	return []string{"", l.before}
 }
 
-// part adds the contenders' cases for some loads to p.
-func (c *comparison) part(all []*contender, p part, loads ...runner.Traffic) part {
-	p.comparison, p.timeout = c, 30*time.Minute
+// part returns the contenders' cases for a load.
+func (c *comparison) part(all []*contender, load runner.Traffic, about string) part {
+	p := part{name: compared(large, string(load)), about: about, comparison: c}
 	for _, one := range all {
-		for _, load := range loads {
-			if one.cases[load] == nil {
-				continue
-			}
-			p.add(one.name, load, one, one.cases[load])
-			if c.only.MatchString(p.cases[len(p.cases)-1].Name()) && !slices.Contains(c.chosen, one) {
-				c.chosen = append(c.chosen, one)
-			}
+		if one.cases[load] == nil {
+			continue
+		}
+		p.add(one.name, load, one, one.cases[load])
+		added := p.cases[len(p.cases)-1]
+		if c.only.MatchString(added.Name()) && !slices.Contains(c.chosen, one) {
+			c.chosen = append(c.chosen, one)
 		}
 	}
 	return p
 }
 
-func (c *comparison) yardstick(kind string, d *dataset) *contender {
-	y := &yardstick{lab: c.lab, kind: kind, audience: newAudience(d)}
-	cases := map[runner.Traffic]measure{feed: y.feeds, like: y.likes}
-	for _, load := range dayLoads {
-		cases[load] = y.day(load)
-	}
-	if kind == ownSQL {
-		cases[itemImport], cases[emptyRedis], cases[newInstance] = recorded(&y.imported), y.feeds, y.feeds
-		cases[restart] = y.throughRestart
-		cases[visits] = y.visits()
-	}
-	return &contender{comparison: c, name: compared(d.setup, kind), users: &y.audience, up: y.up, down: y.down, cases: cases}
+func (c *comparison) yardstick(d *dataset) *contender {
+	y := &yardstick{lab: c.lab, audience: newAudience(d)}
+	cases := map[runner.Traffic]measure{mixed: y.day(mixed), quietLike: y.day(quietLike), feed: y.feeds, like: y.likes}
+	return &contender{comparison: c, name: compared(d.setup, ownSQL), users: &y.audience, up: y.up, down: y.down, cases: cases}
 }
 
 // tier returns a site's contender. If program is set, it runs that binary instead of the lab's.
 func (c *comparison) tier(s *site, program string) *contender {
 	name := s.useProgram(program)
 	s.coldJava = true
-	up := func(ctx context.Context) error {
-		s.config = "" // with -repeat, the binary may have a newer schema
-		return s.Enter(ctx)
-	}
 	writing := func(run measure) measure {
 		return func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 			if err := s.warmJava(ctx, s.tier); err != nil {
@@ -143,29 +104,19 @@ func (c *comparison) tier(s *site, program string) *contender {
 		}
 	}
 	cases := map[runner.Traffic]measure{
-		feed: s.reads(feed), like: writing(s.likeClosedLoop),
-		itemImport: recorded(&s.imported), footprint: s.footprint, emptyRedis: s.afterFlush, newInstance: s.afterRestart,
+		mixed:     writing(s.day(mixed)),
+		quietLike: writing(s.day(quietLike)),
+		feed:      s.reads(feed),
+		like:      writing(s.likeClosedLoop),
+		onlyViews: writing(s.viewsAlone),
 	}
-	cases[longRun] = writing(s.dayLong)
-	cases[singleViews] = writing(s.amongFeeds(singleViews, 1))
-	cases[batchedViews] = writing(s.amongFeeds(batchedViews, workload.ViewsPerFeed))
-	cases[onlyViews] = writing(s.viewsAlone)
-	if s.embedded {
-		delete(cases, emptyRedis)
-	} else if s.tier <= 2 {
-		cases[twoInstances] = s.onTwoInstances
-		cases[restart] = s.throughRestart
-		cases[visits] = s.visits()
+	if s.tier <= 2 && !s.embedded {
+		cases[page] = s.reads(page)
 	}
-	for _, load := range dayLoads {
-		cases[load] = writing(s.day(load))
+	if s.tier == 1 && !s.embedded {
+		cases[space] = s.likeBytes
 	}
-	return &contender{comparison: c, name: compared(s.setup, name), users: &s.audience, up: up, down: s.end, cases: cases}
-}
-
-// recorded reports a measurement that was taken while the dataset was loaded.
-func recorded(s *runner.Sample) measure {
-	return func(context.Context, time.Duration) (runner.Sample, error) { return *s, nil }
+	return &contender{comparison: c, name: compared(s.setup, name), users: &s.audience, up: s.Enter, down: s.end, cases: cases}
 }
 
 // Enter starts all servers of the comparison, so that no import comes between the cases of a round.

@@ -40,13 +40,14 @@ b as (insert into blocks (blocker_id, blocked_id) select n, n + 1 from k)
 insert into text_ids (key_number, digest, name) select id, id, gen_random_uuid() from k`
 
 // fleetCosts measures the operations whose load cannot be spread over more machines. The capacity model uses the results.
-func (l *lab) fleetCosts(tier4 *system) part {
-	p := part{name: "fleet costs", rounds: fewRounds, timeout: 3 * time.Minute, about: fmt.Sprintf(
+func (l *lab) fleetCosts() part {
+	p := part{name: "fleet costs", about: fmt.Sprintf(
 		`One client repeats a step that every process of a fleet takes; the load generator's CPU time is that process's.
 Postgres is behind PgBouncer, which a large fleet needs.
 Leases are those of %d partitions among %d aggregators, and heartbeats those of %d databases. Lookups come %d in a statement.`,
 		fleetPartitions, fleetAggregators, fleetDatabases, pageSize)}
-	f := &fleet{system: tier4}
+	f := &fleet{site: l.site(4, l.dataset(few))}
+	f.name = "fleet"
 	for _, c := range []struct {
 		name, server string
 		step         func(context.Context) (int, error)
@@ -64,7 +65,7 @@ Leases are those of %d partitions among %d aggregators, and heartbeats those of 
 		p.add("fleet", runner.Traffic(c.name), f, f.repeat(c.server, c.step))
 	}
 	p.add("fleet", "items", f, func(context.Context, time.Duration) (got runner.Sample, _ error) {
-		got.Set(perMillion, f.itemBytes)
+		got.Set(bytesEach, f.itemBytes)
 		return got, nil
 	})
 	return p
@@ -72,7 +73,7 @@ Leases are those of %d partitions among %d aggregators, and heartbeats those of 
 
 // fleet is a [runner.Stage] that connects directly to the backends of tier 4, without a likectl server.
 type fleet struct {
-	*system
+	*site
 
 	opened    *lifecycle.Stack
 	db        *postgres.Store
@@ -91,7 +92,10 @@ var discard = slog.New(slog.DiscardHandler)
 // Enter implements [runner.Stage].
 func (f *fleet) Enter(ctx context.Context) error {
 	f.opened = new(lifecycle.Stack)
-	if err := f.prepare(ctx, f.tier); err != nil {
+	if err := f.site.Enter(ctx); err != nil { // it imports the edges to scan
+		return err
+	}
+	if err := errors.Join(f.endRound(ctx), f.stop(&f.api), f.stop(&f.aggregator)); err != nil {
 		return err
 	}
 	cfg, err := config.Load(f.config, nil)

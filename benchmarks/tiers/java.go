@@ -22,7 +22,7 @@ func (l *lab) warmJava(ctx context.Context, tier int) error {
 		return nil
 	}
 	l.warmTier = tier
-	s := l.system(fmt.Sprint("warm", tier), tier, nil)
+	s := l.system(fmt.Sprint("warm", tier), tier)
 	err := s.Enter(ctx)
 	s.prioritizeCompilers(-15)
 	defer s.prioritizeCompilers(0)

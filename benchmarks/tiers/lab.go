@@ -7,9 +7,8 @@ import (
 	"time"
 
 	"likectl/benchmarks/process"
-	"likectl/pkg/auth"
+	"likectl/benchmarks/runner"
 	"likectl/pkg/datadir"
-	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 )
 
@@ -25,13 +24,15 @@ const (
 
 var processes = []string{api, aggregator, database, cache, broker, edgeStore}
 
-// lab holds the backend servers of all cases. It is also the [runner.Stage] for cases that start no likectl server.
+// servers is the CPU time of all of them.
+var servers = runner.CPU(processes...)
+
+// lab holds the backend servers of all cases.
 type lab struct {
 	process.Lab
 	options
 
 	secret  []byte
-	tokens  []string // an auth token for each active user, starting with user 1
 	servers map[string]server
 	frozen  map[string]bool
 	// warmTier is the highest tier for which warmJava has run.
@@ -50,19 +51,12 @@ func newLab(o options) *lab {
 	return &lab{Lab: process.Lab{Likectl: o.binary}, options: o, servers: map[string]server{}, frozen: map[string]bool{}}
 }
 
-// open builds likectl and creates an auth token for each active user.
+// open builds likectl and creates the secret of its tokens.
 func (l *lab) open(ctx context.Context) (err error) {
 	if err := l.Open(ctx); err != nil {
 		return err
 	}
-	if l.secret, err = datadir.Secret(l.Data); err != nil {
-		return err
-	}
-	authority, err := auth.New(auth.Default(l.secret))
-	l.tokens = make([]string, activeUsers)
-	for i := 0; i < activeUsers && err == nil; i++ {
-		l.tokens[i], err = authority.Mint(likes.UserID(i+1), auth.User, 24*time.Hour)
-	}
+	l.secret, err = datadir.Secret(l.Data)
 	return err
 }
 
@@ -86,9 +80,6 @@ func (l *lab) thaw(ctx context.Context, name string) error {
 	l.frozen[name] = false
 	return l.servers[name].Thaw(ctx)
 }
-
-// Enter implements [runner.Stage].
-func (l *lab) Enter(context.Context) error { return nil }
 
 // Leave pauses all servers, so that their background work does not disturb the next measurement.
 func (l *lab) Leave(ctx context.Context) error {

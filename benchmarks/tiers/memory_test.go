@@ -41,7 +41,7 @@ func TestTier2ServesAMillionItemsIn256MiB(t *testing.T) {
 	s := l.site(2, l.dataset(large))
 	s.program = inContainer(t, l, "256m")
 	require.NoError(t, s.Enter(ctx))
-	visitors, err := l.crowd(&s.audience, 1)
+	visitors, err := l.crowd(&s.audience)
 	require.NoError(t, err)
 
 	var total runner.Sample

@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"likectl/benchmarks/runner"
@@ -13,36 +11,32 @@ import (
 
 // The loads that follow a product's day: busy, and nearly idle.
 const (
-	mixed      runner.Traffic = "mixed"
-	quietMixed runner.Traffic = "quiet mixed"
-	quietLike  runner.Traffic = "quiet like"
+	mixed     runner.Traffic = "mixed"
+	quietLike runner.Traffic = "quiet like"
 )
 
-var dayLoads = []runner.Traffic{mixed, quietMixed, quietLike}
+// median is a key of Sample.Extra.
+const median = "median_ms"
 
 // quietConnections is so few that each request bears the fixed costs of a batch alone.
 const quietConnections = 2
 
-// dayLoad returns the closed loop of mixed, quietMixed or quietLike.
+// dayLoad returns the closed loop of mixed or quietLike.
 func (a *audience) dayLoad(load runner.Traffic, d time.Duration) runner.Load {
-	l := runner.Load{Connections: quietConnections, Duration: d, Script: a.mixedScript}
-	if load == mixed {
-		l.Connections = batches
-	}
 	if load == quietLike {
-		l.Script = a.likeScript
+		return runner.Load{Connections: quietConnections, Duration: d, Script: a.likeScript}
 	}
-	return l
+	return runner.Load{Connections: batches, Duration: d, Script: a.mixedScript}
 }
-
-// mixedScript sends feeds, likes and new items. The newer an item is, the more popular.
-func (a *audience) mixedScript(int) runner.Script { return a.mixedWith(a.readerOf(feed, a.drawNewest)) }
 
 func (a *audience) drawNewest(r *rand.Rand) int64 { return a.arrivals.Ranked(a.drawItem(r)) }
 
-// mixedWith returns the script of mixed, with the given script for its feeds.
-func (a *audience) mixedWith(reader runner.Script) runner.Script {
-	pick, liker, author := newRand(), a.likerOf(a.drawNewest), a.author()
+// mixedScript sends feeds, likes and new items. The newer an item is, the more popular.
+func (a *audience) mixedScript(int) runner.Script {
+	pick := newRand()
+	reader := a.readerOf(feed, a.drawNewest)
+	liker := a.likerOf(a.drawNewest)
+	author := a.author()
 	return oneOf(func() runner.Script {
 		switch n := pick.IntN(workload.MixedFeeds + workload.MixedLikes + workload.MixedItems); {
 		case n < workload.MixedFeeds:
@@ -85,19 +79,6 @@ func (s *site) untilCounted(ctx context.Context, name runner.Traffic, d time.Dur
 			return s.countingRedis(ctx, name, &got, func() error { return run(d) })
 		})
 	}
-	return got, err
-}
-
-// dayLong measures mixed for 15 minutes, to show whether the cost of a request or the memory grows.
-func (s *site) dayLong(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
-	figures := map[string]float64{}
-	for minute := 1; minute <= 15 && err == nil; minute++ {
-		if got, err = s.day(mixed)(ctx, 20*d); err == nil && slices.Contains([]int{1, 6, 10, 15}, minute) {
-			figures[fmt.Sprintf("minute_%02d_CPU", minute)] = servers(got)
-			figures[fmt.Sprintf("minute_%02d_%s", minute, liveHeap)], err = s.liveHeap(ctx)
-		}
-	}
-	got.Extra = figures
 	return got, err
 }
 

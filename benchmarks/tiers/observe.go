@@ -44,20 +44,6 @@ func (m metrics) sum(name string, values ...string) (sum float64) {
 	return sum
 }
 
-// increase runs step and returns how much a value grew meanwhile. The figure function extracts that value from
-// the API's metrics.
-func (s *system) increase(ctx context.Context, figure func(metrics) float64, step func() error) (float64, error) {
-	before, err := s.api.metrics(ctx)
-	if err == nil {
-		err = step()
-	}
-	if err != nil {
-		return 0, err
-	}
-	after, err := s.api.metrics(ctx)
-	return figure(after) - figure(before), err
-}
-
 // profiled runs a step. With -profile, it also stores CPU profiles that start with the step and last for d.
 func (s *system) profiled(ctx context.Context, load runner.Traffic, d time.Duration, step func() error) error {
 	var all errgroup.Group

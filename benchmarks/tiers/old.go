@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -14,8 +15,12 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// The loads on the old store. Both are visits; before the second, 1 % of the rows change.
-const vacuumed, changed runner.Traffic = "vacuumed", "changed"
+// The loads on the old store. All are visits.
+const (
+	light    runner.Traffic = "light" // at a third of the rate
+	vacuumed runner.Traffic = "vacuumed"
+	changed  runner.Traffic = "changed" // after 1 % of the rows have changed
+)
 
 const (
 	// oldMemory is Postgres's 128 MB of buffers, and 250 MB for its processes and the page cache. Between measurements it has ampleMemory.
@@ -25,21 +30,25 @@ const (
 	bufferMisses = "buffer_misses"
 )
 
-// oldStore compares tiers 1 to 3 with the SQL service on a store that is larger than its memory.
+// oldStore compares the tiers with the SQL service on a store that is larger than its memory.
 func (l *lab) oldStore() part {
-	p := part{
-		name: old, optional: true, rounds: fewRounds, timeout: 15 * time.Minute,
-		about: "Visitors with years of likes, at a fixed rate, on a Postgres with little memory and a slow disk. Latencies are those of feeds.",
-	}
+	p := part{name: old, about: fmt.Sprintf(
+		`Visitors with years of likes, at a fixed rate, on a Postgres with little memory and a slow disk. Latencies are those of feeds,
+unless a column names likes. SQLite and tiers 4 and 5 have only %d users, whose likes fit in memory.`, l.scaled(fewUsers))}
 	add := func(name string, s *oldSystem) {
-		p.add(compared(old, name), vacuumed, s, s.visitsAfter(s.vacuum))
-		p.add(compared(old, name), changed, s, s.visitsAfter(s.changeRows))
+		name = compared(old, name)
+		p.add(name, light, s, s.visitsAfter(s.vacuum, l.visitRate/3))
+		p.add(name, vacuumed, s, s.visitsAfter(s.vacuum, l.visitRate))
+		if s.users.setup == old {
+			p.add(name, changed, s, s.visitsAfter(s.changeRows, l.visitRate))
+		}
 	}
-	d := l.dataset(old)
-	add(ownSQL, l.oldYardstick(d))
-	for _, tier := range tiers[:3] {
-		for _, program := range l.programs() {
-			s := l.site(tier, d)
+	whole := l.dataset(old)
+	some := l.dataset(few)
+	add(ownSQL, l.oldYardstick(whole))
+	for _, program := range l.programs() {
+		sites := []*site{l.site(1, whole), l.site(2, whole), l.site(3, whole), l.site(4, some), l.site(5, some), l.embeddedSite(some)}
+		for _, s := range sites {
 			name := s.useProgram(program)
 			add(name, l.oldSite(s))
 		}
@@ -53,18 +62,20 @@ type oldSystem struct {
 
 	users    *audience
 	up, down func(context.Context) error
+	// drain, if set, waits until the likes are counted.
+	drain func(context.Context) error
 	// change is a statement that rewrites the rows of all likes.
 	change     string
 	unvacuumed bool
 
 	// up sets these fields.
-	pg        *baseline.Postgres
+	pg        *baseline.Postgres // nil for SQLite
 	databases []string
 	pids      map[string]int
 }
 
 func (l *lab) oldYardstick(d *dataset) *oldSystem {
-	y := &yardstick{lab: l, kind: ownSQL, audience: newAudience(d)}
+	y := &yardstick{lab: l, audience: newAudience(d)}
 	o := &oldSystem{lab: l, users: &y.audience, down: y.down, change: "update reactions set created_at = created_at"}
 	o.up = func(ctx context.Context) error {
 		err := y.up(ctx)
@@ -78,20 +89,24 @@ func (l *lab) oldYardstick(d *dataset) *oldSystem {
 
 func (l *lab) oldSite(s *site) *oldSystem {
 	s.oneServer = true
-	if s.tier >= 3 {
+	s.coldJava = s.setup == few // the import warms it up
+	if s.tier == 3 {
 		s.databases = 4
 	}
-	o := &oldSystem{lab: l, users: &s.audience, down: s.end, change: "update edges set was = was"}
+	o := &oldSystem{lab: l, users: &s.audience, down: s.end, drain: s.drain, change: "update edges set was = was"}
 	o.up = func(ctx context.Context) error {
 		if err := s.enterWithHistories(ctx); err != nil {
 			return err
+		}
+		o.pids = s.pids
+		if s.embedded {
+			return nil
 		}
 		o.pg = s.pg[0]
 		o.databases = nil
 		for i := range s.databases {
 			o.databases = append(o.databases, s.databaseName(i))
 		}
-		o.pids = s.pids
 		return nil
 	}
 	return o
@@ -99,19 +114,22 @@ func (l *lab) oldSite(s *site) *oldSystem {
 
 // enterWithHistories starts new processes with an empty Redis, so that no visitor is known from an earlier round.
 func (s *site) enterWithHistories(ctx context.Context) error {
-	if s.sent == nil {
-		if err := s.Enter(ctx); err != nil {
-			return err
-		}
-		s.unchecked = false
-		if err := errors.Join(s.stop(&s.api), s.stop(&s.aggregator), s.fillHistories(ctx), s.end(ctx)); err != nil {
-			return err
-		}
-	}
-	if err := s.Enter(ctx); err != nil || s.tier < 2 {
+	isNew := s.sent == nil
+	if err := s.Enter(ctx); err != nil {
 		return err
 	}
-	return s.flushRedis(ctx)
+	s.unchecked = false
+	err := errors.Join(s.stop(&s.api), s.stop(&s.aggregator))
+	if isNew && s.setup == old {
+		err = errors.Join(err, s.fillHistories(ctx))
+	}
+	if s.tier >= 2 {
+		err = errors.Join(err, s.flushRedis(ctx))
+	}
+	if err := errors.Join(err, s.end(ctx)); err != nil {
+		return err
+	}
+	return s.Enter(ctx)
 }
 
 // Enter implements [runner.Stage]. One user reads all items, so the items are warm and the visitors are not.
@@ -134,8 +152,11 @@ func (o *oldSystem) Enter(ctx context.Context) error {
 }
 
 // Leave implements [runner.Stage].
-func (o *oldSystem) Leave(ctx context.Context) error {
-	return errors.Join(o.users.recount(ctx, 1000), o.down(ctx), o.lab.Leave(ctx))
+func (o *oldSystem) Leave(ctx context.Context) (err error) {
+	if o.drain != nil {
+		err = o.drain(ctx)
+	}
+	return errors.Join(err, o.users.recount(ctx, 1000), o.down(ctx), o.lab.Leave(ctx))
 }
 
 func (o *oldSystem) vacuum(ctx context.Context) error {
@@ -163,32 +184,34 @@ func (o *oldSystem) maintain(ctx context.Context, statement string) error {
 	return err
 }
 
-func (o *oldSystem) visitsAfter(prepare func(context.Context) error) measure {
+func (o *oldSystem) visitsAfter(prepare func(context.Context) error, rate float64) measure {
 	return func(ctx context.Context, d time.Duration) (runner.Sample, error) {
+		if o.pg == nil {
+			return o.visits(ctx, rate, d)
+		}
 		err := errors.Join(prepare(ctx), o.pg.Do(ctx, "postgres", "checkpoint"), o.pg.LimitMemory(ctx, oldMemory))
 		if err != nil {
 			return runner.Sample{}, err
 		}
-		return o.visits(ctx, d)
+		return o.visits(ctx, rate, d)
 	}
 }
 
-func (o *oldSystem) visits(ctx context.Context, d time.Duration) (got runner.Sample, err error) {
-	visitors, err := o.crowd(o.users, 1)
+func (o *oldSystem) visits(ctx context.Context, rate float64, d time.Duration) (got runner.Sample, err error) {
+	visitors, err := o.crowd(o.users)
 	if err != nil {
 		return got, err
 	}
-	visitors.population = o.users.Users
 	visitors.online = visitors.online[:oldVisitorsOnline]
 	visitors.keepsFeeds = true
-	if _, err := load.Run(ctx, visitors.at(o.users.address, o.visitRate, pageWarmup)); err != nil {
+	if _, err := load.Run(ctx, visitors.at(o.users.address, rate, pageWarmup)); err != nil {
 		return got, err
 	}
 	before, err := o.misses(ctx)
 	if err != nil {
 		return got, err
 	}
-	got, err = visitors.measure(ctx, o.pids, o.visitRate, d)
+	got, err = visitors.measure(ctx, o.pids, rate, d)
 	if err != nil {
 		return got, err
 	}
@@ -199,6 +222,9 @@ func (o *oldSystem) visits(ctx context.Context, d time.Duration) (got runner.Sam
 
 // misses returns how many pages Postgres has not found in its buffers.
 func (o *oldSystem) misses(ctx context.Context) (n float64, err error) {
+	if o.pg == nil {
+		return 0, nil
+	}
 	err = o.pg.On(ctx, "postgres", func(conn *pgx.Conn) error {
 		return conn.QueryRow(ctx, "select sum(blks_read)::float8 from pg_stat_database").Scan(&n)
 	})

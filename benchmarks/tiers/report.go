@@ -1,14 +1,37 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
 	"likectl/benchmarks/runner"
 )
+
+// results is a report with the command that made it.
+type results struct {
+	runner.Report
+
+	Command string `json:"command"`
+	parts   []part
+}
+
+// publish prints the report, and saves it as the flags say.
+func (r *results) publish(o options) error {
+	text := r.markdown()
+	_, err := os.Stdout.WriteString(text)
+	if o.out != "" {
+		err = errors.Join(err, runner.Store(o.out, text, r))
+	}
+	if o.costs != "" {
+		err = errors.Join(err, updateCosts(o.costs, r.Cases))
+	}
+	return err
+}
 
 // command returns a command that repeats this run. It leaves out the flags that name local files.
 func command() string {
@@ -20,35 +43,26 @@ func command() string {
 		case "redis-cluster":
 			text += " -redis-cluster"
 		case "before":
-			text += " -before EARLIER_BINARY"
-		case "length", "rounds", "scale", "quota", "java-warmup", "visit-rate":
+			text += " -before FILE"
+		case "length", "rounds", "scale", "java-warmup", "visit-rate":
 			text += fmt.Sprintf(" -%s %s", f.Name, f.Value)
 		}
 	})
 	return text
 }
 
-// markdown renders the report: the verdict on each goal, and a table for each part.
-func (r *results) markdown(o options) string {
-	text := r.Head("The tiers beside each other") + "Counts equalled what was acknowledged whenever a system was stopped. Each ratio is from one run.\n\n    " +
-		strings.Join(r.Commands, "\n    ") + "\n" + r.Verdicts()
-	for _, p := range newLab(o).parts() {
-		var cases []*runner.Case
-		rounds := 0
-		for _, c := range r.Cases {
-			if slices.ContainsFunc(p.cases, func(of *runner.Case) bool { return of.Name() == c.Name() }) {
-				cases, rounds = append(cases, c), max(rounds, len(c.Samples))
-			}
-		}
-		if slices.SortStableFunc(cases, bySystem); len(cases) > 0 {
-			text += fmt.Sprintf("\n## %s\n\n%s\n\nRounds: %d. Medians; rates in likes or items, CPU in microseconds for each.\n\n%s",
-				strings.ToUpper(p.name[:1])+p.name[1:], p.about, rounds, table(cases))
-		}
+// markdown renders the report, with a table for each part.
+func (r *results) markdown() string {
+	text := r.Head("The tiers beside the SQL service")
+	text += "Figures are medians of the rounds. A column that names a process has its CPU time for a request, in microseconds.\n"
+	text += "That of the SQL service is listed under likectl. [The method](../README.md) explains the cases.\n"
+	text += "\n    " + r.Command + "\n"
+	for _, p := range r.parts {
+		title := strings.ToUpper(p.name[:1]) + p.name[1:]
+		text += fmt.Sprintf("\n## %s\n\n%s\n\n%s", title, p.about, table(p.cases))
 	}
-	return text
+	return text + r.Missing()
 }
-
-func bySystem(a, b *runner.Case) int { return strings.Compare(a.System, b.System) }
 
 // column describes one column of a result table.
 type column struct {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,7 +16,6 @@ import (
 	"likectl/benchmarks/process"
 	"likectl/benchmarks/runner"
 	"likectl/pkg/datadir"
-	"likectl/pkg/likes"
 	"likectl/pkg/porttest"
 	containers "likectl/testcontainers"
 )
@@ -39,11 +37,9 @@ type system struct {
 	program string
 	// coldJava skips the warm-up of Kafka and Cassandra at the start.
 	coldJava bool
-	// network, if set, stands between likectl and its backends.
-	network *containers.Network
 	// Optional hooks:
 	//   - entered runs at the end of Enter.
-	//   - audit replaces the default check of the counts.
+	//   - audit checks the counts.
 	//   - script replaces the default write requests.
 	entered, audit func(context.Context) error
 	script         func(int) runner.Script
@@ -70,11 +66,6 @@ type contents struct {
 	// newPostgres starts the server of each database or, with oneServer, of all.
 	newPostgres func(context.Context) (*baseline.Postgres, error)
 	oneServer   bool
-	// preload yields the initial edges. It is set to nil once they are stored.
-	preload iter.Seq[likes.Edge]
-	// edges is the number of likes that were preloaded or acknowledged. unsure is the number of likes whose request
-	// failed, and which may or may not be stored.
-	edges, unsure int64
 	// created means that the databases exist. unchecked means that there have been writes since the last check.
 	created, unchecked bool
 }
@@ -88,8 +79,8 @@ type instance struct {
 	due     int64  // number of likes and views acknowledged since this process started
 }
 
-func (l *lab) system(name string, tier int, preload iter.Seq[likes.Edge]) *system {
-	stored := &contents{name: name, databases: 1, newPostgres: baseline.OpenPostgres, preload: preload}
+func (l *lab) system(name string, tier int) *system {
+	stored := &contents{name: name, databases: 1, newPostgres: baseline.OpenPostgres}
 	return &system{lab: l, tier: tier, contents: stored, counted: map[runner.Traffic]float64{}}
 }
 
@@ -116,7 +107,7 @@ func (s *system) Enter(ctx context.Context) error {
 }
 
 func (s *system) start(ctx context.Context) (err error) {
-	if err := s.prepare(ctx, s.tier); err != nil {
+	if err := s.prepare(ctx); err != nil {
 		return err
 	}
 	if s.tier >= 3 {
@@ -124,7 +115,7 @@ func (s *system) start(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := s.startAPI(ctx, "api"); err != nil || s.tier < 3 {
+	if err := s.startAPI(ctx); err != nil || s.tier < 3 {
 		return err
 	}
 	return eventually(ctx, "the API has heartbeats of the aggregator", 100*time.Millisecond, func() (bool, error) {
@@ -148,76 +139,23 @@ func (s *system) end(ctx context.Context) error {
 	return err
 }
 
-// systemGroup is a [runner.Stage] that runs several systems at the same time.
-type systemGroup struct {
-	*lab
-
-	systems []*system
-}
-
-// Enter implements [runner.Stage].
-func (t *systemGroup) Enter(ctx context.Context) error {
-	for _, s := range t.systems {
-		if err := s.Enter(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Check implements [runner.Checker].
-func (t *systemGroup) Check(ctx context.Context) (err error) {
-	for _, s := range t.systems {
-		err = errors.Join(err, s.endRound(ctx))
-	}
-	return err
-}
-
-// Leave implements [runner.Stage].
-func (t *systemGroup) Leave(ctx context.Context) (err error) {
-	for _, s := range t.systems {
-		err = errors.Join(err, s.end(ctx))
-	}
-	return errors.Join(err, t.lab.Leave(ctx))
-}
-
-// apiAlone is a system without its aggregator.
-type apiAlone struct{ *system }
-
-// Enter implements [runner.Stage].
-func (s apiAlone) Enter(ctx context.Context) error {
-	if err := s.prepare(ctx, s.tier); err != nil {
-		return err
-	}
-	return s.startAPI(ctx, "api")
-}
-
-// prepare starts the backends of a tier. The first call also creates the schema and stores the initial edges.
-func (s *system) prepare(ctx context.Context, tier int) (err error) {
+// prepare starts the backends. The first call also creates the schema.
+func (s *system) prepare(ctx context.Context) (err error) {
 	if !s.coldJava {
-		if err := s.warmJava(ctx, tier); err != nil {
+		if err := s.warmJava(ctx, s.tier); err != nil {
 			return err
 		}
 	}
-	began := time.Now()
-	if err := s.startBackends(ctx, tier); err != nil {
+	if err := s.startBackends(ctx); err != nil {
 		return err
 	}
 	if s.config == "" {
-		if s.config, err = s.configure(ctx, s.tier, s.name); err != nil {
-			return err
-		}
+		s.config, err = s.configure(ctx)
 	}
-	if s.preload == nil {
-		return nil
-	}
-	started := time.Since(began)
-	err = s.fill(ctx)
-	fmt.Fprintf(os.Stderr, "%s: started in %.1f s, preloaded %d edges in %.1f s\n", s.name, started.Seconds(), s.edges, (time.Since(began) - started).Seconds())
 	return err
 }
 
-func (s *system) startBackends(ctx context.Context, tier int) (err error) {
+func (s *system) startBackends(ctx context.Context) (err error) {
 	s.pids = map[string]int{}
 	if s.embedded {
 		return nil
@@ -242,33 +180,33 @@ func (s *system) startBackends(ctx context.Context, tier int) (err error) {
 		s.pg, s.pools = append(s.pg, pg), append(s.pools, pool)
 	}
 	s.created, s.pids[database] = true, s.pg[0].PID
-	if tier >= 2 {
+	if s.tier >= 2 {
 		s.redis, err = use(ctx, s.lab, s.name+cache, s.openRedis)
 		watch(cache, s.redis)
 	}
-	if tier >= 3 && err == nil {
+	if s.tier >= 3 && err == nil {
 		s.kafka, err = use(ctx, s.lab, broker, containers.OpenKafka)
 		watch(broker, s.kafka)
 	}
-	if tier >= 4 && err == nil {
+	if s.tier >= 4 && err == nil {
 		s.cassandra, err = use(ctx, s.lab, edgeStore, containers.OpenCassandra)
 		watch(edgeStore, s.cassandra)
 	}
 	return err
 }
 
-// configure writes a configuration file that runs the given tier on the system's backends. It then creates the schema.
-func (s *system) configure(ctx context.Context, tier int, topic string) (path string, err error) {
-	text := fmt.Sprintf("tier: %d\nlimits: {%s}\nlog: {level: warn}\n%s\n", tier, cmp.Or(s.limits, "enabled: false"), s.more)
+// configure writes a configuration file that runs the system on its backends. It then creates the schema.
+func (s *system) configure(ctx context.Context) (path string, err error) {
+	text := fmt.Sprintf("tier: %d\nlimits: {%s}\nlog: {level: warn}\n%s\n", s.tier, cmp.Or(s.limits, "enabled: false"), s.more)
 	clusters := make([]string, len(s.pg))
 	for i, pg := range s.pg {
 		clusters[i] = fmt.Sprintf("{dsn: %q, slots: %d-%d}", pg.DSN(s.databaseName(i)), 256*i/len(s.pg), 256*(i+1)/len(s.pg)-1)
 	}
-	kafka := fmt.Sprintf("topic: %s, dead_letter_topic: dead, replication: 1, min_isr: 1", topic)
+	kafka := fmt.Sprintf("topic: %s, dead_letter_topic: dead, replication: 1, min_isr: 1", s.name)
 	switch {
 	case s.embedded:
 		text += "embedded: true\n"
-	case tier == 5:
+	case s.tier == 5:
 		text += fmt.Sprintf("regions: [{name: home, postgres: [%q], redis: [%q], kafka: [%q], cassandra: [%q], keyspace: %s}]\nkafka: {%s}\ncassandra: {replication: 1}\n",
 			s.pg[0].DSN(s.name), s.redis.Addr(), s.kafka.Addr(), s.cassandra.Addr(), s.name, kafka)
 	case len(s.pg) > 1:
@@ -276,19 +214,16 @@ func (s *system) configure(ctx context.Context, tier int, topic string) (path st
 	default:
 		text += fmt.Sprintf("postgres: {dsn: %q}\n", s.pg[0].DSN(s.name))
 	}
-	if tier >= 2 && tier < 5 {
+	if s.tier >= 2 && s.tier < 5 {
 		text += fmt.Sprintf("redis: {addrs: [%q]}\n", s.redis.Addr())
 	}
-	if tier == 3 || tier == 4 {
+	if s.tier == 3 || s.tier == 4 {
 		text += fmt.Sprintf("kafka: {addrs: [%q], %s}\n", s.kafka.Addr(), kafka)
 	}
-	if tier == 4 {
+	if s.tier == 4 {
 		text += fmt.Sprintf("cassandra: {addrs: [%q], keyspace: %s, replication: 1}\n", s.cassandra.Addr(), s.name)
 	}
-	if text, err = s.routed(ctx, text); err != nil {
-		return "", err
-	}
-	path = filepath.Join(s.Dir, fmt.Sprint(topic, "-", tier, ".yaml"))
+	path = filepath.Join(s.Dir, s.name+".yaml")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		return "", err
 	}
@@ -328,8 +263,8 @@ func (s *system) serve(ctx context.Context, name, roles string) (*instance, erro
 
 // startAPI starts the API process and waits until it reaches all its backends. From tier 4 on, it also waits for
 // the Bloom filter.
-func (s *system) startAPI(ctx context.Context, roles string) (err error) {
-	if s.api, err = s.serve(ctx, api, roles); err != nil {
+func (s *system) startAPI(ctx context.Context) (err error) {
+	if s.api, err = s.serve(ctx, api, "api"); err != nil {
 		return err
 	}
 	return eventually(ctx, "the API is ready", 100*time.Millisecond, func() (bool, error) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -32,12 +33,11 @@ const (
 	countsOnly     = "counts_only"
 )
 
-// crowd is the visitors of one server. By default they come from one half of the users.
+// crowd is the visitors of one server.
 type crowd struct {
 	*audience
 
-	firstUser, population int64
-	tokens                *auth.Authority
+	tokens *auth.Authority
 
 	onlineMu sync.Mutex
 	online   []visitor
@@ -52,9 +52,9 @@ type visitor struct {
 	headers string
 }
 
-func (l *lab) crowd(a *audience, firstUser int64) (*crowd, error) {
+func (l *lab) crowd(a *audience) (*crowd, error) {
 	tokens, err := auth.New(auth.Default(l.secret))
-	return &crowd{audience: a, firstUser: firstUser, population: a.Users / 2, tokens: tokens, online: make([]visitor, visitorsOnline)}, err
+	return &crowd{audience: a, tokens: tokens, online: make([]visitor, visitorsOnline)}, err
 }
 
 // nextVisitor returns the sender of the next request. A new visitor has a new token.
@@ -63,7 +63,7 @@ func (c *crowd) nextVisitor(pick *rand.Rand) visitor {
 	defer c.onlineMu.Unlock()
 	v := &c.online[pick.IntN(len(c.online))]
 	if v.user == 0 || pick.IntN(visitLength) == 0 {
-		v.user = c.firstUser + pick.Int64N(c.population)
+		v.user = 1 + pick.Int64N(c.Users)
 		token, _ := c.tokens.MintText(c.User(v.user), auth.User, time.Hour) // without one, the requests count as failed
 		v.headers = "\r\nPrefer: handling=lenient\r\nAuthorization: Bearer " + token
 	}
@@ -154,10 +154,32 @@ func addShortfalls(to *runner.Sample, run load.Result) {
 	}
 }
 
-// at returns the crowd's load on one address. A rate of 0 is a closed loop.
+// at returns the crowd's load on one address.
 func (c *crowd) at(address string, rate float64, d time.Duration) load.Config {
 	return load.Config{
-		Network: "tcp", Address: address, Connections: batches, Rate: rate, Poisson: rate > 0, Duration: d,
+		Network: "tcp", Address: address, Connections: batches, Rate: rate, Poisson: true, Duration: d,
 		Patience: 10 * time.Second, Timeout: 30 * time.Second, Seed: rand.Uint64(), Kinds: requestKinds, Source: c.source,
 	}
+}
+
+// measure sends visits at a fixed rate. The sample's own latencies are those of feeds.
+func (c *crowd) measure(ctx context.Context, pids map[string]int, rate float64, d time.Duration) (got runner.Sample, err error) {
+	meter := runner.NewMeter(false, pids)
+	run, err := load.Run(ctx, c.at(c.address, rate, d))
+	if err != nil {
+		return got, err
+	}
+	millis := func(kind load.Kind, percentile float64) float64 {
+		return float64(run.Kinds[kind].Latency.ValueAtQuantile(percentile)) / 1000
+	}
+	got.CPU = meter.PerLike(run.Due)
+	got.Done = run.Due
+	got.Rate = float64(run.Due) / run.Took.Seconds()
+	got.P50 = millis(feedRequest, 50)
+	got.P99 = millis(feedRequest, 99)
+	got.Set(median, got.P50)
+	got.Set("like_median_ms", millis(likeRequest, 50))
+	got.Set("like_P99_ms", millis(likeRequest, 99))
+	addShortfalls(&got, run)
+	return got, nil
 }

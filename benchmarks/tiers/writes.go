@@ -8,13 +8,8 @@ import (
 	"likectl/benchmarks/runner"
 )
 
-// The loads besides runner.Hot and runner.Spread.
-const (
-	batch runner.Traffic = "batch"
-	page  runner.Traffic = "page"
-	has   runner.Traffic = "has"
-	count runner.Traffic = "count"
-)
+// batch is a load with pageSize likes in each request.
+const batch runner.Traffic = "batch"
 
 const (
 	// pageSize is the number of likes in a batch, and the number of items on a page.
@@ -22,9 +17,6 @@ const (
 	// The number of client connections when each request has one like (singles), and when it has 50 likes or items
 	// (batches).
 	singles, batches = 256, 64
-	// hotItem is the item that gets all likes of the hot load. It is outside the range that the read benchmarks use,
-	// because tier 4 shards its counter, which would slow those reads.
-	hotItem = runner.SpreadItems + 1
 	// warmup is how long a load runs before its measurement starts.
 	warmup = 500 * time.Millisecond
 )
@@ -40,12 +32,7 @@ func (s *system) writes(load runner.Traffic, d time.Duration) (l runner.Load, si
 	}
 	l.Script = func(int) runner.Script {
 		pick := runner.NewPicker(runner.Spread)
-		return s.likes(size, func() (item, user int64) {
-			if item, user = pick.Like(); load == runner.Hot {
-				item = hotItem
-			}
-			return item, user
-		})
+		return s.likes(size, pick.Like)
 	}
 	return l, size
 }
@@ -68,8 +55,8 @@ func (s *system) write(ctx context.Context, l runner.Load) (runner.Sample, error
 			return s.drain(ctx)
 		}
 	}
-	got, unsure, err := runner.Drive(ctx, l)
-	s.edges, s.unsure, s.unchecked = s.edges+got.Done, s.unsure+unsure, true
+	got, _, err := runner.Drive(ctx, l)
+	s.unchecked = true
 	return got, err
 }
 

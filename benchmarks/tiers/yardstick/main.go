@@ -1,7 +1,8 @@
 // Command yardstick answers GET /v1/reactions, POST /v1/like and PUT /v1/items without likectl, for comparison.
 //
-//	yardstick sql    ADDRESS SECRET_FILE DSN      a team's own service: net/http, a JWT and one statement per request
-//	yardstick memory ADDRESS SECRET_FILE FOLDER   the upper limit: it reads the folder's CSV files and stores nothing
+// It is what a team would write: net/http, a JWT and one statement per request.
+//
+//	yardstick ADDRESS SECRET_FILE DSN
 package main
 
 import (
@@ -47,14 +48,13 @@ func (k signingKey) user(authorization string) (string, error) {
 
 func main() {
 	process.Main("yardstick", func(ctx context.Context) error {
-		servers := map[string]func(ctx context.Context, address string, key signingKey, source string) error{"sql": serveSQL, "memory": serveMemory}
-		if len(os.Args) != 5 || servers[os.Args[1]] == nil {
-			return errors.New("want sql or memory, an address, the secret's file, and a DSN or a folder")
+		if len(os.Args) != 4 {
+			return errors.New("want an address, the secret's file and a DSN")
 		}
-		key, err := os.ReadFile(os.Args[3])
+		key, err := os.ReadFile(os.Args[2])
 		if err != nil {
 			return err
 		}
-		return servers[os.Args[1]](ctx, os.Args[2], key, os.Args[4])
+		return serveSQL(ctx, os.Args[1], key, os.Args[3])
 	})
 }

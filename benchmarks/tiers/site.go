@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"os"
 	"time"
 
@@ -18,17 +17,13 @@ type site struct {
 
 	// warmed is the API process whose caches were last filled. After a restart, the new process must be warmed again.
 	warmed *instance
-	// imported is the measurement of the import of items.
-	imported runner.Sample
 }
 
 func (l *lab) site(tier int, d *dataset) *site {
-	s := &site{system: l.system(fmt.Sprint(d.setup, tier), tier, nil), audience: newAudience(d)}
+	s := &site{system: l.system(fmt.Sprint(d.setup, tier), tier), audience: newAudience(d)}
 	s.more = "counters: {heart: {id: 10, kind: set}, up: {id: 11, kind: set}, down: {id: 12, kind: set}}\n"
-	if d.hasCatalog() {
-		s.more += "ids: {users: text, items: text}\n"
-		s.limits = "ip: [{limit: 100000000, window: 1m}], like: [{limit: 10000, window: 1m}], view: [{limit: 1000000, window: 1m}]"
-	}
+	s.more += "ids: {users: text, items: text}\n"
+	s.limits = "ip: [{limit: 100000000, window: 1m}], like: [{limit: 10000, window: 1m}], view: [{limit: 1000000, window: 1m}]"
 	s.newPostgres = d.openPostgres
 	s.entered, s.script = s.load, s.likeScript
 	s.audit = func(ctx context.Context) error { return s.recount(ctx, s.Items) }
@@ -63,10 +58,6 @@ func (s *site) useProgram(program string) string {
 	return s.systemName() + " before"
 }
 
-func (s *site) title() string { return s.systemName() + " " + s.setup }
-
-func siteName(tier int, setup string) string { return tierName(tier) + " " + setup }
-
 // load imports the dataset into a running site, unless it is there already.
 func (s *site) load(ctx context.Context) error {
 	if s.address, s.serviceToken = s.api.Addr, s.Token; s.sent != nil {
@@ -74,16 +65,8 @@ func (s *site) load(ctx context.Context) error {
 	}
 	err := s.generate(s.lab)
 	kinds := []string{"items", "blocks", "likes"}
-	switch {
-	case s.setup == product:
-		kinds = append(kinds, "follows")
-	case s.setup == old:
+	if s.setup == old {
 		kinds = []string{"items", "blocks"}
-	case !s.hasCatalog():
-		kinds = []string{"likes"}
-	}
-	if s.setup == deleted && err == nil {
-		err = s.call(ctx, http.MethodDelete, "/v1/items", s.Token, `{"item_id":"999999999","item_type":"post"}`, nil)
 	}
 	for _, kind := range kinds {
 		if err == nil {
@@ -108,15 +91,16 @@ func (s *site) importKind(ctx context.Context, kind string) error {
 	if kind == "items" || kind == "likes" {
 		args = append(args, "--item-type", "post")
 	}
-	meter, began := runner.NewMeter(false, s.pids), time.Now()
+	began := time.Now()
 	_, err := s.admin(ctx, args...)
-	fmt.Fprintf(os.Stderr, "%s: the import of %s took %.1f s\n", s.title(), kind, time.Since(began).Seconds())
-	if kind == "items" {
-		s.imported = timed(int(s.Items), began)
-		s.imported.CPU = meter.PerLike(s.Items)
-	}
+	fmt.Fprintf(os.Stderr, "%s: the import of %s took %.1f s\n", s.name, kind, time.Since(began).Seconds())
 	return err
 }
+
+// pageWarmup is how long reads are sent before their measurement starts. A new process is slower for its first 6 s.
+// During that time it assumes that Redis may have failed over, and refreshes every cached count in use, not only the
+// counts that have changed.
+const pageWarmup = 8 * time.Second
 
 // firstWarmup is how long a new process serves feeds before its first measurement.
 const firstWarmup = 4 * time.Second
@@ -135,6 +119,13 @@ func (s *site) warm(ctx context.Context) error {
 		_, err = s.read(ctx, s.readLoad(feed, max(warmup, time.Duration(s.scaled(int(firstWarmup))))))
 	}
 	return err
+}
+
+func (s *site) read(ctx context.Context, l runner.Load) (runner.Sample, error) {
+	l.Address = s.api.Addr
+	l.PIDs = s.pids
+	got, _, err := runner.Drive(ctx, l)
+	return got, err
 }
 
 // reads measures pages or feeds with warm caches.

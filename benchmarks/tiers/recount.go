@@ -80,8 +80,12 @@ func (a *audience) compare(ctx context.Context, last int64) error {
 	for items := range slices.Chunk(all, pageSize) {
 		checks.Go(func() error { return a.compareFeed(ctx, 0, items, want) })
 	}
-	for user, popular := step, consecutive(1); user <= a.active; user += step {
-		checks.Go(func() error { return a.compareFeed(ctx, user, slices.Concat(popular[:], own[user]), want) })
+	popular := make([]int64, pageSize)
+	for i := range popular {
+		popular[i] = int64(1 + i)
+	}
+	for user := step; user <= a.active; user += step {
+		checks.Go(func() error { return a.compareFeed(ctx, user, slices.Concat(popular, own[user]), want) })
 	}
 	return checks.Wait()
 }

@@ -16,11 +16,8 @@ import (
 	"likectl/pkg/datadir"
 )
 
-// The servers of the command in ./yardstick.
-const (
-	ownSQL   = "sql"
-	inMemory = "memory"
-)
+// ownSQL is the name of the service in ./yardstick.
+const ownSQL = "sql"
 
 const (
 	ownSchemaSQL = `
@@ -40,16 +37,14 @@ update items i set (likes, heart, up, down) = (a, b, c, d) from (
 	from reactions group by 1) r(id, a, b, c, d) where item_id = id`
 )
 
-// yardstick is a server that the tiers are compared with.
+// yardstick is the SQL service, which the tiers are compared with.
 type yardstick struct {
 	*lab
 	audience
 
-	kind     string
-	server   *process.Process
-	pg       *baseline.Postgres
-	pids     map[string]int
-	imported runner.Sample
+	server *process.Process
+	pg     *baseline.Postgres
+	pids   map[string]int
 }
 
 func (y *yardstick) up(ctx context.Context) error {
@@ -62,29 +57,24 @@ func (y *yardstick) up(ctx context.Context) error {
 		return err
 	}
 	y.server, err = process.Start(ctx, y.folder, nil, binary, func(address string) []string {
-		return []string{y.kind, address, datadir.SecretIn(y.Data), source}
+		return []string{address, datadir.SecretIn(y.Data), source}
 	})
 	if err != nil {
 		return err
 	}
-	if y.address, y.pids[api] = y.server.Addr, y.server.PID(); y.kind == ownSQL {
-		return nil // it has no cache, and loading has filled that of Postgres
-	}
-	return y.warmCaches(ctx)
+	y.address = y.server.Addr
+	y.pids[api] = y.server.PID()
+	return nil
 }
 
 // load returns where the server finds the dataset.
 func (y *yardstick) load(ctx context.Context) (source string, err error) {
-	if y.pids = map[string]int{}; y.kind == inMemory {
-		y.sent, y.arrivals = maps.Clone(y.first), newAudience(y.dataset).arrivals
-		return y.folder, nil
-	}
-	pg, err := use(ctx, y.lab, y.setup+y.kind, y.openPostgres)
+	pg, err := use(ctx, y.lab, y.setup+ownSQL, y.openPostgres)
 	if err != nil {
 		return "", err
 	}
 	y.pg = pg
-	y.pids[database] = pg.PID
+	y.pids = map[string]int{database: pg.PID}
 	if y.sent == nil {
 		y.sent = maps.Clone(y.first)
 		err = errors.Join(pg.Do(ctx, "postgres", ownSchemaSQL), y.copyFiles(ctx, pg), pg.Do(ctx, "postgres", ownCountsSQL, "vacuum analyze"))
@@ -102,10 +92,7 @@ func (y *yardstick) copyFiles(ctx context.Context, pg *baseline.Postgres) error 
 			_, err = conn.PgConn().CopyFrom(ctx, file, "copy "+table+" from stdin (format csv, header)")
 			return errors.Join(err, file.Close())
 		}
-		meter, began := runner.NewMeter(false, y.pids), time.Now()
 		err := copyTo("items (item_id, owner_id, visibility)", "items")
-		y.imported = timed(int(y.Items), began)
-		y.imported.CPU = meter.PerLike(y.Items)
 		return errors.Join(err, copyTo("blocks", "blocks"), copyTo("reactions (user_id, item_id, counter)", "likes"), y.fillHistories(ctx, conn))
 	})
 }

@@ -2,68 +2,16 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"math"
 	"os"
-	"slices"
 	"strings"
+	"time"
 
 	"likectl/benchmarks/capacity"
 	"likectl/benchmarks/runner"
+	"likectl/benchmarks/workload"
 )
-
-// results is a report with the commands that made it.
-type results struct {
-	runner.Report
-
-	Commands []string `json:"commands"`
-}
-
-// publish prints the report, and saves it as the flags say.
-func (r *results) publish(o options) error {
-	if o.merge {
-		var earlier results
-		if err := readJSON(o.out+".json", &earlier); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		r.merge(earlier)
-	}
-	text := r.markdown(o)
-	_, err := os.Stdout.WriteString(text)
-	if o.out != "" {
-		err = errors.Join(err, runner.Store(o.out, text, r), storePlot(o.out+".png", r.Cases))
-	}
-	if o.costs != "" {
-		err = errors.Join(err, updateCosts(o.costs, r.Cases))
-	}
-	return err
-}
-
-// merge adds the cases and verdicts of earlier runs, unless this run has measured them again. Ratios are not computed
-// again, so each stays that of one run.
-func (r *results) merge(earlier results) {
-	r.Cases = replace(earlier.Cases, r.Cases, (*runner.Case).Name)
-	r.Targets = replace(earlier.Targets, r.Targets, func(t runner.Target) string {
-		notes := strings.Split(t.Note, "; ") // the last one names the cases
-		return t.What + notes[len(notes)-1]
-	})
-	r.Commands = replace(earlier.Commands, r.Commands, strings.Clone)
-	r.Took, r.Rounds = r.Took+earlier.Took, max(r.Rounds, earlier.Rounds)
-}
-
-// replace adds the newer values to a list, each in place of an old one with the same key.
-func replace[T any](list, newer []T, key func(T) string) []T {
-	for _, v := range newer {
-		if i := slices.IndexFunc(list, func(old T) bool { return key(old) == key(v) }); i >= 0 {
-			list[i] = v
-		} else {
-			list = append(list, v)
-		}
-	}
-	return list
-}
 
 // updateCosts writes the CPU times of the large dataset's likes, views and feeds into the capacity model's file. It keeps
 // the costs that were not measured.
@@ -82,13 +30,12 @@ func updateCosts(path string, cases []*runner.Case) error {
 
 // addCosts replaces those costs that the cases have measured.
 func addCosts(costs capacity.Table, cases []*runner.Case) {
-	j := runner.Judge{Cases: cases}
 	update := func(kind string, load runner.Traffic, tier int, of ...string) {
 		system := tierName(tier)
 		if tier == capacity.SQLite {
 			system = onSQLite
 		}
-		c := j.Find(compared(large, system), load, 0)
+		c := find(cases, compared(large, system), load)
 		if c == nil || len(c.Samples) == 0 {
 			return
 		}
@@ -108,7 +55,38 @@ func addCosts(costs capacity.Table, cases []*runner.Case) {
 		update(capacity.LoneWrite, quietLike, tier, processes...)
 		update("views", onlyViews, tier, processes...)
 		update("feed", feed, tier, api, database, cache) // the other processes only idle, or count the few likes
+		update("counts", page, tier, api, database, cache)
 	}
+}
+
+// planOverMeasured is a key of Sample.Extra: the CPU time that `bench plan` predicts, over the measured one.
+const planOverMeasured = "plan_over_measured"
+
+// addPredictions checks the capacity model against mixed, a load from which none of its costs come.
+func addPredictions(cases []*runner.Case) {
+	const likeShare = float64(workload.MixedLikes) / (workload.MixedLikes + workload.MixedFeeds)
+	costs := capacity.Shipped()
+	for _, tier := range siteTiers {
+		c := find(cases, compared(large, tierName(tier)), mixed)
+		if c == nil {
+			continue
+		}
+		for i, s := range c.Samples {
+			load := capacity.Load{Likes: likeShare * s.Rate, Reads: (1 - likeShare) * s.Rate}
+			latency := time.Duration(s.P50 * float64(time.Millisecond))
+			predicted := capacity.Predict(costs, tier, load, latency)
+			c.Samples[i].Set(planOverMeasured, predicted/servers(s))
+		}
+	}
+}
+
+func find(cases []*runner.Case, system string, load runner.Traffic) *runner.Case {
+	for _, c := range cases {
+		if c.System == system && c.Traffic == load {
+			return c
+		}
+	}
+	return nil
 }
 
 func readJSON(path string, into any) error {
