@@ -12,8 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/prometheus/procfs"
-
 	"likectl/pkg/porttest"
 )
 
@@ -89,16 +87,6 @@ func (p *Process) Stop() error {
 
 // PID returns the server's process id.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
-
-// PeakMemory returns the peak resident memory of a process in bytes, or 0 if the process has exited.
-func PeakMemory(pid int) (bytes int64) {
-	p, err := procfs.NewProc(pid)
-	if err != nil {
-		return 0
-	}
-	status, _ := p.NewStatus() // zero if the process has just exited
-	return int64(status.VmHWM)
-}
 
 // Tail returns the last 4000 bytes of the program's output.
 func (p *Process) Tail() string {

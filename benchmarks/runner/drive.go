@@ -17,16 +17,13 @@ type Script struct {
 	Good func(status int, body []byte) bool
 }
 
-// Load is HTTP traffic to one server.
+// Load is HTTP traffic to one server. Each connection sends its next request as soon as it has a response.
 type Load struct {
 	Address     string
 	Connections int
-	// Rate is in requests per second, sent at random (Poisson) intervals. If it is 0, each connection sends its next
-	// request as soon as it has a response.
-	Rate float64
 	// Duration includes Warmup, which is left out of the rate and the latencies.
 	Duration, Warmup time.Duration
-	// Requests ends the run after this many requests. It applies only if Rate is 0. The default is no limit.
+	// Requests ends the run after this many requests. The default is no limit.
 	Requests int64
 	Script   func(connection int) Script
 	// PIDs lists the processes whose CPU time is measured, by name. The current process is always measured too.
@@ -36,24 +33,17 @@ type Load struct {
 	Drain func(ctx context.Context, acknowledged int64) error
 }
 
-// Names in Sample.Extra.
-const (
-	Accepted = "accepted_per_s" // the rate, not counting the time spent in Load.Drain
-	Late     = "late_p99_ms"    // how late the load generator itself sent requests
-	Slowest  = "slowest_ms"
-)
+// Accepted is a key of Sample.Extra: the rate, not counting the time spent in Load.Drain.
+const Accepted = "accepted_per_s"
 
 // Drive sends the load and measures it. Its second result is the number of operations that got a wrong response or
 // none, so that their outcome is unknown. That number and s.Done are valid even if Drive returns an error.
 func Drive(ctx context.Context, l Load) (s Sample, unsure int64, err error) {
 	var to tally
-	threads := 0
-	if l.Rate == 0 {
-		threads = 1 // more threads would take CPU time from the servers just to wake each other
-	}
+	const threads = 1 // more would take CPU time from the servers just to wake each other
 	m := NewMeter(false, l.PIDs)
 	got, err := load.Run(ctx, load.Config{
-		Network: "tcp", Address: l.Address, Connections: l.Connections, Rate: l.Rate, Poisson: l.Rate > 0, Requests: l.Requests,
+		Network: "tcp", Address: l.Address, Connections: l.Connections, Requests: l.Requests,
 		Warmup: l.Warmup, Duration: l.Duration - l.Warmup, Timeout: 30 * time.Second, Seed: 1, Kinds: 1, Threads: threads,
 		Source: func(i int) load.Source { return &source{Script: l.Script(i), to: &to} },
 	})
@@ -72,10 +62,6 @@ func Drive(ctx context.Context, l Load) (s Sample, unsure int64, err error) {
 	s.Rate, s.CPU = measured/took.Seconds(), m.PerLike(s.Done)
 	s.CPU[Own] = PerOne(got.CPU, int64(measured)) // without the cost of the meter
 	s.P50, s.P99 = float64(k.Latency.ValueAtQuantile(50))/1000, float64(k.Latency.ValueAtQuantile(99))/1000
-	if l.Rate > 0 {
-		s.Set(Slowest, float64(k.Latency.Max())/1000)
-		s.Set(Late, float64(got.Late.ValueAtQuantile(99))/1000)
-	}
 	if err == nil && (s.Done == 0 || unsure*1000 > s.Done) {
 		err = fmt.Errorf("%d of %d requests failed: %.500s", k.Sent-k.OK, k.Sent, fmt.Sprint(k.Errors))
 	}

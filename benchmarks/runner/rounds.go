@@ -48,14 +48,6 @@ type Stage interface {
 	Leave(ctx context.Context) error
 }
 
-// Checker is a Stage whose servers can keep running between rounds. They keep running if the last case of one round and
-// the first case of the next both use this Stage.
-type Checker interface {
-	Stage
-	// Check checks the counts against their edges as Leave does, but keeps the servers running.
-	Check(ctx context.Context) error
-}
-
 // Rounds says how cases are run.
 type Rounds struct {
 	N int
@@ -85,13 +77,12 @@ func (r Rounds) Run(ctx context.Context, cases []*Case) error {
 		}
 		slices.Reverse(order)
 	}
-	for up := false; len(rest) > 0; {
+	for len(rest) > 0 {
 		stage, n := rest[0].Stage, 1
 		for n < len(rest) && stage != nil && rest[n].Stage == stage && rest[n].round == rest[0].round {
 			n++
 		}
-		var err error
-		if up, err = r.visit(ctx, rest[:n], up, n < len(rest) && rest[n].Stage == stage); err != nil {
+		if err := r.visit(ctx, rest[:n]); err != nil {
 			return err
 		}
 		rest = rest[n:]
@@ -99,10 +90,8 @@ func (r Rounds) Run(ctx context.Context, cases []*Case) error {
 	return nil
 }
 
-// visit runs consecutive cases that share a Stage. It first starts the stage, unless up is true, which means that the
-// stage is already running. Afterwards, it normally stops the stage. It leaves the stage running and returns true
-// only if the next case needs it (again is true), the stage is a Checker, and nothing has failed.
-func (r Rounds) visit(ctx context.Context, cases []turn, up, again bool) (stays bool, err error) {
+// visit starts a Stage, runs consecutive cases that share it, and stops it.
+func (r Rounds) visit(ctx context.Context, cases []turn) error {
 	stage, samples, errs := cases[0].Stage, make([]Sample, len(cases)), make([]error, len(cases))
 	began := time.Now()
 	say := func(c turn, text string) {
@@ -110,7 +99,7 @@ func (r Rounds) visit(ctx context.Context, cases []turn, up, again bool) (stays 
 		began = time.Now()
 	}
 	var staged error
-	if stage != nil && !up {
+	if stage != nil {
 		staged = r.try(ctx, stage.Enter)
 	}
 	for i, c := range cases {
@@ -125,19 +114,15 @@ func (r Rounds) visit(ctx context.Context, cases []turn, up, again bool) (stays 
 			say(c, samples[i].String())
 		}
 	}
-	if checker, ok := stage.(Checker); ok && again && staged == nil && errors.Join(errs...) == nil {
-		staged = r.try(ctx, checker.Check)
-		stays = staged == nil && ctx.Err() == nil
-	}
-	if stage != nil && !stays {
+	if stage != nil {
 		staged = errors.Join(staged, r.try(ctx, stage.Leave))
 	}
 	for i, c := range cases {
 		switch err := errors.Join(errs[i], staged); {
-		case ctx.Err() != nil && !stays:
-			return false, ctx.Err()
+		case ctx.Err() != nil:
+			return ctx.Err()
 		case errors.Is(err, ErrWrong):
-			return false, fmt.Errorf("%s: %w", c.Name(), err)
+			return fmt.Errorf("%s: %w", c.Name(), err)
 		case err != nil:
 			say(c, "MISSING: "+err.Error())
 			c.Missing = append(c.Missing, fmt.Sprintf("round %d: %.300s", c.round+1, strings.Join(strings.Fields(err.Error()), " ")))
@@ -146,7 +131,7 @@ func (r Rounds) visit(ctx context.Context, cases []turn, up, again bool) (stays 
 			c.Samples = append(c.Samples, samples[i])
 		}
 	}
-	return stays, nil
+	return nil
 }
 
 // try runs a step with the timeout, and converts a panic into an error.

@@ -48,38 +48,6 @@ func TestACaseThatFailsIsMissingAndTheRestRun(t *testing.T) {
 	}
 }
 
-type checker struct {
-	*stage
-
-	check error
-}
-
-func (c checker) Check(context.Context) error { *c.steps += "?"; return c.check }
-
-func TestACheckerStaysUpAndIsCheckedAfterEachRound(t *testing.T) {
-	broken := errors.New("broken")
-	for name, c := range map[string]struct {
-		run, check, want error
-		steps            string
-		samples          int
-	}{
-		"all is well":      {steps: "(ab?ba)", samples: 2},
-		"a case fails":     {run: broken, steps: "(ab)(ba)", samples: 2},
-		"the check fails":  {check: broken, steps: "(ab?)(ba)", samples: 1},
-		"counts are wrong": {check: ErrWrong, want: ErrWrong, steps: "(ab?)"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			var steps string
-			s := checker{&stage{steps: &steps}, c.check}
-			a, b := s.with("a", func() error { return c.run }), s.with("b", func() error { return nil })
-			a.Stage, b.Stage = s, s
-			require.ErrorIs(t, twoRounds.Run(t.Context(), []*Case{a, b}), c.want)
-			require.Equal(t, c.steps, steps)
-			require.Len(t, b.Samples, c.samples)
-		})
-	}
-}
-
 func TestWrongCountsEndTheRun(t *testing.T) {
 	var steps string
 	s := &stage{steps: &steps, leave: Account{Edges: 3, Counted: 4}.Settle(3, 0)}

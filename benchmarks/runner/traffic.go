@@ -33,11 +33,8 @@ type Picker struct {
 }
 
 // NewPicker returns a Picker with a random seed.
-func NewPicker(t Traffic) *Picker { return SeededPicker(t, rand.Uint64()) }
-
-// SeededPicker returns a Picker that always produces the same sequence for the same seed.
-func SeededPicker(t Traffic, seed uint64) *Picker {
-	p := &Picker{Rand: rand.New(rand.NewPCG(seed, 0)), traffic: t}
+func NewPicker(t Traffic) *Picker {
+	p := &Picker{Rand: rand.New(rand.NewPCG(rand.Uint64(), 0)), traffic: t}
 	if t == Zipf {
 		p.zipf = rand.NewZipf(p.Rand, Exponent, 1, Items-1)
 	}
