@@ -145,7 +145,8 @@ func (c *comparison) finish(ctx context.Context) (err error) {
 	for _, one := range c.chosen {
 		err, one.started = errors.Join(err, one.down(ctx)), false
 	}
-	return errors.Join(err, c.Leave(ctx))
+	c.pause(ctx)
+	return err
 }
 
 // addRatios compares each sample with that of the SQL service under the same load and in the same round.

@@ -81,14 +81,13 @@ func (l *lab) thaw(ctx context.Context, name string) error {
 	return l.servers[name].Thaw(ctx)
 }
 
-// Leave pauses all servers, so that their background work does not disturb the next measurement.
-func (l *lab) Leave(ctx context.Context) error {
+// pause freezes all servers, so that their background work does not disturb the next measurement.
+func (l *lab) pause(ctx context.Context) {
 	for name, s := range l.servers {
 		if !l.frozen[name] {
 			l.frozen[name] = s.Freeze(context.WithoutCancel(ctx)) == nil // if a server has died, its own cases will fail
 		}
 	}
-	return nil
 }
 
 // eventually polls until a condition holds or the context ends.

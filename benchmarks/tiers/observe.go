@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -31,15 +30,10 @@ func (p *instance) metrics(ctx context.Context) (metrics, error) {
 	return parser.TextToMetricFamilies(bytes.NewReader(text))
 }
 
-// sum returns the total of the named metric. It includes only the series that have all the given label values.
-func (m metrics) sum(name string, values ...string) (sum float64) {
+// sum returns the total of all series of the named metric.
+func (m metrics) sum(name string) (sum float64) {
 	for _, series := range m[name].GetMetric() {
-		lacks := func(value string) bool {
-			return !slices.ContainsFunc(series.GetLabel(), func(l *dto.LabelPair) bool { return l.GetValue() == value })
-		}
-		if !slices.ContainsFunc(values, lacks) {
-			sum += series.GetCounter().GetValue() + series.GetGauge().GetValue() + series.GetHistogram().GetSampleSum()
-		}
+		sum += series.GetCounter().GetValue() + series.GetGauge().GetValue() + series.GetHistogram().GetSampleSum()
 	}
 	return sum
 }

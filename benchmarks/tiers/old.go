@@ -153,10 +153,11 @@ func (o *oldSystem) Enter(ctx context.Context) error {
 
 // Leave implements [runner.Stage].
 func (o *oldSystem) Leave(ctx context.Context) (err error) {
+	defer o.pause(ctx)
 	if o.drain != nil {
 		err = o.drain(ctx)
 	}
-	return errors.Join(err, o.users.recount(ctx, 1000), o.down(ctx), o.lab.Leave(ctx))
+	return errors.Join(err, o.users.recount(ctx, 1000), o.down(ctx))
 }
 
 func (o *oldSystem) vacuum(ctx context.Context) error {

@@ -127,7 +127,8 @@ func (s *system) start(ctx context.Context) (err error) {
 
 // Leave checks the counts, stops likectl and pauses the backends.
 func (s *system) Leave(ctx context.Context) error {
-	return errors.Join(s.end(ctx), s.lab.Leave(ctx))
+	defer s.pause(ctx)
+	return s.end(ctx)
 }
 
 func (s *system) end(ctx context.Context) error {

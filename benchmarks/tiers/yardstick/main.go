@@ -16,8 +16,6 @@ import (
 	"likectl/benchmarks/process"
 )
 
-var counters = [...]string{"likes", "heart", "up", "down"}
-
 type likeRequest struct {
 	Item string `json:"item_id"`
 }
