@@ -7,8 +7,8 @@ type step struct{ server, client float64 }
 
 func (s step) total() float64 { return s.server + s.client }
 
-// These costs come from the cases "fleet" of benchmarks/tiers. They were measured through a connection pooler,
-// because they matter only in a fleet that is large enough to need one.
+// These costs come from the cases "fleet" of benchmarks/tiers, on an AMD EPYC. They were measured through a connection
+// pooler, because they matter only in a fleet that is large enough to need one.
 var (
 	journalPoll, slotMapPoll, writeProbe = step{490, 238}, step{371, 248}, step{330, 229}
 	// renewal is the average cost of renewing an aggregator's leases when the log has the maximum number of partitions.

@@ -83,7 +83,7 @@ type Plan struct {
 	filtersApart  bool          // whether the Bloom filters have a Redis of their own
 }
 
-// Measured sizes and rates. docs/performance.md has commands that measure the sizes.
+// Measured sizes and rates. See README.md, and "Space" in docs/performance.md.
 const (
 	edgeBytes     = 180
 	counterBytes  = 181 // size of one cached count in Redis
