@@ -46,7 +46,7 @@ func TestARaisedEpochIsNoFailover(t *testing.T) {
 			return s.Counts(ctx, likes.Likes, []likes.Item{item}, make([]store.CountRow, 1))
 		},
 		"write in a transaction": func(ctx context.Context, s *postgres.Store) error {
-			return s.ReplaceTopics(ctx, topic)
+			return s.LeaveInstance(ctx, "holder")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -63,7 +63,7 @@ func seeEpochDuring(t *testing.T, epoch likes.Epoch, call storeCall) error {
 	r := newRaw(t, containers.SharedPostgres(t))
 	tx, err := connect(t, r.dsn).Begin(ctx)
 	require.NoError(t, err)
-	_, err = tx.Exec(ctx, "lock table items, edges, counters, item_topics, likectl_log, tally_events")
+	_, err = tx.Exec(ctx, "lock table items, edges, counters, item_topics, likectl_instances, likectl_log, tally_events")
 	require.NoError(t, err)
 
 	done := make(chan error, 1)
