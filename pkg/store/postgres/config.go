@@ -72,8 +72,6 @@ const (
 	// several hosts, the shorter hostTimeout applies, so that a dead host does
 	// not delay the rest.
 	connectTimeout, hostTimeout = 5 * time.Second, time.Second
-	// pingTimeout limits the ping that the pool sends before it reuses a connection that was idle for a second.
-	pingTimeout = 2 * time.Second
 	// driverConnectTimeout is pgx's default.
 	driverConnectTimeout = 2 * time.Minute
 )
@@ -104,7 +102,7 @@ func poolConfig(c Config) (*pgxpool.Config, error) {
 	}
 	p.MaxConns = int32(min(c.MaxConns, 1<<15)) //nolint:gosec // min limits the value
 	p.MinConns = min(p.MinConns, p.MaxConns)
-	p.PingTimeout = pingTimeout
+	p.PingTimeout = c.StatementTimeout + grace
 	if p.MaxConnLifetimeJitter == 0 { // connections that were opened together must not expire together
 		p.MaxConnLifetimeJitter = p.MaxConnLifetime / 4
 	}

@@ -57,12 +57,6 @@ func StatementSQL(name string) string {
 // Constructing returns how many sessions the pool waits for.
 func (s *Store) Constructing() int32 { return s.pool.driver.Stat().ConstructingConns() }
 
-// ReplaceConnections acts as if all connections had broken, so that the new ones let abandoned reads finish.
-func (s *Store) ReplaceConnections() {
-	s.lostConn.Store(true)
-	s.pool.driver.Reset()
-}
-
 // Opened returns how many connections the pool has tried to open.
 func (s *Store) Opened() int64 { return s.pool.driver.Stat().NewConnsCount() }
 

@@ -92,7 +92,7 @@ func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err
 	// more misses.
 	err = r.s.smallRead(store.Passing(ctx), "read the journal", func(ctx context.Context) error {
 		return r.s.pool.useCurrent(ctx, func(on session) error {
-			ctx, cancel := r.s.lasting(ctx, on)
+			ctx, cancel := r.s.lasting(ctx)
 			defer cancel()
 			if err := r.s.recheckPolicies(ctx, on); err != nil {
 				return err

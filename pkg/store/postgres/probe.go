@@ -34,7 +34,7 @@ func (s *Store) ProbeWrite(ctx context.Context) error {
 	}
 	var wrote bool
 	err := s.pool.useCurrent(ctx, func(on session) error {
-		ctx, cancel := s.lasting(ctx, on)
+		ctx, cancel := s.lasting(ctx)
 		defer cancel()
 		return on.QueryRow(ctx, statement).Scan(&wrote)
 	})

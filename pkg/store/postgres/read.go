@@ -64,21 +64,16 @@ func (s *Store) query(ctx context.Context, what, statement string, encode func(*
 	if begin == nil { // the result does not depend on the epoch
 		with, begin = s.withServer, func(likes.Epoch) {}
 	}
-	delivered := false // once a row is delivered, only begin can take it back
 	again := func(err error) bool {
 		if errors.Is(err, errEpochRaised) {
 			return !unsent(err)
 		}
-		endedEarly := sessionEnded(err) && !delivered
-		return retryable(err) || endedEarly
+		return retryable(err) || sessionEnded(err)
 	}
 	err := withRetries(ctx, again, func() error {
 		return with(ctx, func(on session) error {
 			begin(on.epoch)
-			return s.runRead(ctx, on, statement, p, func(values [][]byte) {
-				delivered = true
-				row(values)
-			})
+			return s.runRead(ctx, on, statement, p, row)
 		})
 	})
 	if err != nil {

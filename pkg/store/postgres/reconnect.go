@@ -1,47 +1,23 @@
 package postgres
 
 import (
-	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"likectl/pkg/retry"
 )
 
 // This file lets a slow server recover. The driver closes a connection whose caller stops waiting. Its replacement costs
-// the server as much as dozens of statements, and is slow at first, so the next caller gives up too. Left alone, that
-// cycle keeps the server overloaded long after the first stall.
-
-// sparedFor is how long the reads on a replacement outlast their callers. An older connection gets no such patience,
-// because its host may have died since.
-const sparedFor = 30 * time.Second
-
-// discard runs when the pool drops a connection.
-func (s *Store) discard(conn *pgx.Conn) {
-	if conn.IsClosed() {
-		s.lostConn.Store(true)
-	}
-	hangUp(conn)
-}
-
-// spare marks a new connection, if it may replace a broken one.
-func (s *Store) spare(l *link) {
-	if s.lostConn.Load() {
-		l.sparedUntil = time.Now().Add(sparedFor)
-	}
-}
-
-func (l *link) spared() bool { return time.Now().Before(l.sparedUntil) }
+// the server as much as a hundred statements, and is slow at first, so the next caller gives up too. Left alone, that
+// cycle keeps the server overloaded long after the first stall. Reads and polls therefore outlast their callers, and only
+// the store's own timeout ends a connection.
 
 // lasting returns the context for a statement whose caller can afford to be late, such as a poll.
-func (s *Store) lasting(ctx context.Context, on session) (context.Context, context.CancelFunc) {
-	if !on.spared() {
-		return ctx, func() {}
-	}
+func (s *Store) lasting(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), s.timeout)
 }
 
@@ -66,43 +42,74 @@ func afterStatement(outcome error, release func()) {
 	}()
 }
 
-// runRead is like [session.run], for a statement that changes nothing. The caller must return its error to [pool.use].
-func (s *Store) runRead(ctx context.Context, on session, statement string, p *params, row func([][]byte)) error {
-	if !on.spared() {
-		return s.runChecked(ctx, on, statement, p, row)
+// outlast returns when the context ends, but lets the statement finish. The caller must return the error to [pool.use],
+// and must not touch the statement's results after an [abandonedError].
+func (s *Store) outlast(ctx context.Context, statement func(context.Context) error) error {
+	if err := ctx.Err(); err != nil {
+		return &unsentError{err}
 	}
-	rows, err := s.runDetached(ctx, on, statement, p.clone())
-	for _, values := range rows {
-		row(values)
-	}
-	return err
-}
-
-// runDetached returns when the context ends, but lets the statement finish.
-func (s *Store) runDetached(ctx context.Context, on session, statement string, p *params) ([][][]byte, error) {
-	var rows [][][]byte
 	var err error
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		ctx, cancel := s.lasting(ctx, on)
+		ctx, cancel := s.lasting(ctx)
 		defer cancel()
-		err = s.runChecked(ctx, on, statement, p, func(values [][]byte) { rows = append(rows, cloneRow(values)) })
+		err = statement(ctx)
 	}()
 	select {
 	case <-done:
-		return rows, err
+		return err
 	case <-ctx.Done():
-		return nil, &abandonedError{ctx.Err(), done}
+		return &abandonedError{ctx.Err(), done}
 	}
 }
 
-func cloneRow(values [][]byte) [][]byte {
-	own := make([][]byte, len(values))
-	for i, v := range values {
-		own[i] = bytes.Clone(v)
+// runRead is like [session.run], for a statement that changes nothing and may [Store.outlast] its caller. A statement
+// that fails delivers no row.
+func (s *Store) runRead(ctx context.Context, on session, statement string, p *params, row func([][]byte)) error {
+	own := p.clone()
+	var rows rowBuffer
+	err := s.outlast(ctx, func(ctx context.Context) error { return s.runChecked(ctx, on, statement, own, rows.add) })
+	if err != nil {
+		return err
 	}
-	return own
+	rows.each(row)
+	return nil
+}
+
+// rowBuffer copies the rows of one result, with few allocations.
+type rowBuffer struct {
+	data    []byte
+	values  [][]byte
+	columns int
+}
+
+func (b *rowBuffer) add(row [][]byte) {
+	b.columns = len(row)
+	for _, value := range row {
+		b.values = append(b.values, b.keep(value))
+	}
+}
+
+// keep returns a copy of a value. Null stays nil, and an empty value does not become nil.
+func (b *rowBuffer) keep(value []byte) []byte {
+	const leastBlock, mostBlock = 256, 64 << 10
+	if value == nil {
+		return nil
+	}
+	if len(value) >= cap(b.data)-len(b.data) {
+		block := min(max(2*cap(b.data), leastBlock), mostBlock)
+		b.data = make([]byte, 0, max(block, len(value)))
+	}
+	start := len(b.data)
+	b.data = append(b.data, value...)
+	return slices.Clip(b.data[start:])
+}
+
+func (b *rowBuffer) each(row func([][]byte)) {
+	for values := range slices.Chunk(b.values, max(b.columns, 1)) {
+		row(values)
+	}
 }
 
 // failedAttempt is a pool's last failure to connect.
@@ -111,12 +118,17 @@ type failedAttempt struct {
 	err   error
 }
 
+// hiddenDeadline ends with its context. The driver would apply that context's deadline to its ping of an idle connection.
+type hiddenDeadline struct{ context.Context }
+
+func (hiddenDeadline) Deadline() (time.Time, bool) { return time.Time{}, false }
+
 func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	if err := p.slowStart(ctx); err != nil {
 		return nil, err
 	}
 	began := time.Now()
-	conn, err := p.driver.Acquire(ctx)
+	conn, err := p.driver.Acquire(hiddenDeadline{ctx})
 	if err != nil && ctx.Err() == nil {
 		p.failed.Store(&failedAttempt{began, err})
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/visibility"
@@ -22,19 +23,28 @@ func readOneCount(ctx context.Context, s *postgres.Store) (int64, error) {
 	return rows[0].N, err
 }
 
-func TestImpatientReadersCostOneConnection(t *testing.T) {
+func TestImpatientReadersCostNoConnection(t *testing.T) {
 	r := newRaw(t, containers.SharedPostgres(t))
 	c := config(r.dsn)
 	c.MaxConns, c.Writers, c.StatementTimeout = 1, 0, time.Minute
 	s := openBy(t, c)
 	require.NoError(t, commit(t.Context(), s, like(1, 1)))
 	holder := connect(t, r.dsn)
-	for range 3 {
-		_, err := holder.Exec(t.Context(), "begin; lock table counters")
+	for _, read := range []func(context.Context) error{
+		func(ctx context.Context) error {
+			_, err := readOneCount(ctx, s)
+			return err
+		},
+		func(ctx context.Context) error {
+			_, _, err := s.SlotMap(ctx)
+			return err
+		},
+	} {
+		_, err := holder.Exec(t.Context(), "begin; lock table counters, likectl_meta")
 		require.NoError(t, err)
 		ctx, giveUp := context.WithCancel(t.Context())
 		var reader sync.WaitGroup
-		reader.Go(func() { _, err = readOneCount(ctx, s) })
+		reader.Go(func() { err = read(ctx) })
 		awaitLocks(t, r, 1)
 		giveUp()
 		reader.Wait()
@@ -46,7 +56,28 @@ func TestImpatientReadersCostOneConnection(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, 1, n)
 	}
-	require.EqualValues(t, 2, s.Opened())
+	require.EqualValues(t, 1, s.Opened())
+}
+
+func TestAnIdleConnectionSurvivesAStall(t *testing.T) {
+	t.Parallel()
+	const pingedAfter, stall = 1100 * time.Millisecond, 2500 * time.Millisecond
+	server := containers.SharedPostgres(t)
+	proxy := containers.NewProxy(t, server.Addr())
+	c := config(strings.Replace(newRaw(t, server).dsn, server.Addr(), proxy.Addr(), 1))
+	c.MaxConns, c.Writers, c.StatementTimeout = 1, 0, time.Minute
+	s := openBy(t, c)
+	proxy.Latency(t, stall)
+	require.NoError(t, retry.Sleep(t.Context(), pingedAfter))
+
+	brief, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	_, err := s.Now(brief)
+	require.ErrorIs(t, err, likes.ErrUnavailable)
+
+	_, err = s.Now(t.Context())
+	require.NoError(t, err)
+	require.EqualValues(t, 1, s.Opened())
 }
 
 func TestLikesCommitBesideAbandonedReads(t *testing.T) {
@@ -66,7 +97,6 @@ func TestLikesCommitBesideAbandonedReads(t *testing.T) {
 			c := config(r.dsn)
 			c.MaxConns, c.Writers, c.StatementTimeout = readSlots+1, 1, 5*time.Minute
 			s := openBy(t, c)
-			s.ReplaceConnections()
 			holder := connect(t, r.dsn)
 			_, err := holder.Exec(t.Context(), "begin; lock table blocks, likectl_log")
 			require.NoError(t, err)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -58,7 +57,6 @@ type link struct {
 	// provisional is true if the server's start could not be recorded. Any process may raise the epoch once that is
 	// possible, so the connection checks before each use.
 	provisional bool
-	sparedUntil time.Time // see reconnect.go
 }
 
 // linkKey is the key under which a pooled connection's CustomData holds its [link].
@@ -160,7 +158,6 @@ func (s *Store) linkConn(ctx context.Context, conn *pgconn.PgConn) error {
 	for _, st := range statements(s.cached) {
 		l.texts[st.name] = st.sql
 	}
-	s.spare(l)
 	conn.CustomData()[linkKey] = l
 	return nil
 }

@@ -44,23 +44,35 @@ select pg_try_advisory_xact_lock(hashtextextended('likectl_move', 0))`
 
 // SlotMap implements [store.SlotMaps]. Like [Store.Now] it skips the read
 // queue, because other queries depend on its result.
-func (s *Store) SlotMap(ctx context.Context) (m store.SlotMap, epoch likes.Epoch, err error) {
+func (s *Store) SlotMap(ctx context.Context) (store.SlotMap, likes.Epoch, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	var home, states []byte
-	var epochs []int64
-	err = withRetries(ctx, func(err error) bool { return retryable(err) || sessionEnded(err) }, func() error {
+	var m store.SlotMap
+	var epoch likes.Epoch
+	err := withRetries(ctx, func(err error) bool { return retryable(err) || sessionEnded(err) }, func() error {
 		return s.withServer(ctx, func(on session) error {
-			var meta, age int64
-			err := on.poll(ctx, slotMapSQL).Scan(&m.Version, &home, &states, &epochs, &age, &m.Cluster, &meta)
-			m.Age = time.Duration(age) * time.Microsecond
-			epoch = on.epochOf(meta)
-			return err
+			return s.outlast(ctx, func(ctx context.Context) (err error) {
+				m, epoch, err = on.slotMap(ctx)
+				return err
+			})
 		})
 	})
 	if err != nil {
 		return store.SlotMap{}, 0, s.readErr("read the map of slots", err)
 	}
+	return m, epoch, nil
+}
+
+func (c session) slotMap(ctx context.Context) (store.SlotMap, likes.Epoch, error) {
+	var m store.SlotMap
+	var home, states []byte
+	var epochs []int64
+	var meta, age int64
+	err := c.poll(ctx, slotMapSQL).Scan(&m.Version, &home, &states, &epochs, &age, &m.Cluster, &meta)
+	if err != nil {
+		return store.SlotMap{}, 0, err
+	}
+	m.Age = time.Duration(age) * time.Microsecond
 	copy(m.Home[:], home)
 	for i, state := range states[:min(len(states), shard.Slots)] {
 		m.States[i] = store.SlotState(state)
@@ -68,7 +80,7 @@ func (s *Store) SlotMap(ctx context.Context) (m store.SlotMap, epoch likes.Epoch
 	for _, e := range epochs {
 		m.Epochs = append(m.Epochs, likes.Epoch(e))
 	}
-	return m, epoch, nil
+	return m, c.epochOf(meta), nil
 }
 
 // PlaceSlots implements [store.SlotMaps].

@@ -54,7 +54,6 @@ type Store struct {
 
 	divided   atomic.Bool  // items and text ids must be assigned to this database; see RequireLayout
 	tested    atomic.Bool  // a connection has prepared every statement
-	lostConn  atomic.Bool  // a connection has broken
 	probeRow  atomic.Bool  // WAL messages are forbidden, so ProbeWrite uses probeRowSQL
 	recording atomic.Bool  // the change feed is known to be on; see CommitCounts
 	hasNotes  atomic.Bool  // likectl_notes existed at the last read
@@ -128,7 +127,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		s.hostRotation.order(c)
 		return nil
 	}
-	config.BeforeClose = s.discard
+	config.BeforeClose = hangUp
 	asked := config.ConnConfig.ValidateConnect // the driver's check of target_session_attrs, if any
 	config.ConnConfig.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
 		if asked != nil {
