@@ -125,6 +125,19 @@ func (l *Ledger) addWriters(of []store.Advance, n int) {
 	}
 }
 
+// noteWritten records that a window's redo records have reached the edge store. An empty one needs no tidying.
+func (l *Ledger) noteWritten(w store.CountWindow) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i, a := range w.Advances {
+		p := &l.held[a.Partition]
+		p.written = position{a.Epoch, a.To}
+		if len(w.Redo[i]) == 0 {
+			p.cleared = p.written
+		}
+	}
+}
+
 // tidyTimeout limits the background cleanup of redo records after a lease renewal.
 const tidyTimeout = 10 * time.Second
 

@@ -39,11 +39,7 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	if err := l.put(ctx, changed); err != nil {
 		return store.Committed{}, registersError{likes.Errorf(likes.ErrUncertain, "a window is counted, and its edges are written later: %v", err)} // %v hides the cause's error kind
 	}
-	l.mu.Lock()
-	for _, a := range w.Advances {
-		l.held[a.Partition].written = position{a.Epoch, a.To}
-	}
-	l.mu.Unlock()
+	l.noteWritten(counts)
 	done.Applied += len(changed)
 	nameStripes(done.Changed, counts.Deltas)
 	return done, nil
