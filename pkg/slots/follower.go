@@ -87,8 +87,21 @@ func (f *Follower) Look(ctx context.Context, cluster int) error {
 }
 
 func (f *Follower) poll(ctx context.Context, cluster int) (store.SlotMap, error) {
-	asked := time.Since(f.began)
+	asked := time.Now()
 	m, epoch, err := f.dbs[cluster].SlotMap(ctx)
+	return m, f.adopt(cluster, asked, m, epoch, err)
+}
+
+// Offer gives the follower a database's map and epoch, which the caller began to read at the given time. That saves the
+// follower its next poll.
+func (f *Follower) Offer(cluster int, asked time.Time, m store.SlotMap, epoch likes.Epoch) {
+	if f.dbs != nil {
+		_ = f.adopt(cluster, asked, m, epoch, nil) // the next poll reports a map that is refused
+	}
+}
+
+// adopt records the outcome of reading a database's map.
+func (f *Follower) adopt(cluster int, asked time.Time, m store.SlotMap, epoch likes.Epoch, err error) error {
 	if err == nil && m.Version > 0 && m.Cluster != cluster {
 		err = likes.Errorf(likes.ErrInvalid, "what is configured as database %d (%v) is number %d in the map of slots: "+
 			"put postgres.clusters into the order in which slots were given to them", cluster, f.dbs[cluster], m.Cluster)
@@ -100,7 +113,7 @@ func (f *Follower) poll(ctx context.Context, cluster int) (store.SlotMap, error)
 	defer f.mu.Unlock()
 	f.errs[cluster] = err
 	if err != nil {
-		return m, err
+		return err
 	}
 	now := f.now.Load()
 	if m.Version > now.Version {
@@ -111,8 +124,8 @@ func (f *Follower) poll(ctx context.Context, cluster int) (store.SlotMap, error)
 	}
 	f.now.Store(now)
 	raise(&f.epoch[cluster], int64(epoch))
-	raise(&f.lastPolled[cluster], int64(max(asked, 1)))
-	return m, nil
+	raise(&f.lastPolled[cluster], int64(max(asked.Sub(f.began), 1)))
+	return nil
 }
 
 func raise(v *atomic.Int64, to int64) {
@@ -129,23 +142,31 @@ func raise(v *atomic.Int64, to int64) {
 func (f *Follower) run(ctx context.Context, report func(cluster int, err error)) {
 	var each sync.WaitGroup
 	for c := range f.dbs {
-		each.Go(func() {
-			tick := time.NewTicker(pollEvery)
-			defer tick.Stop()
-			for {
-				limited, cancel := context.WithTimeout(ctx, Lease)
-				err := f.Look(limited, c)
-				cancel()
-				report(c, err)
-				select {
-				case <-ctx.Done():
-					return
-				case <-tick.C:
-				}
-			}
-		})
+		each.Go(func() { f.follow(ctx, c, report) })
 	}
 	each.Wait()
+}
+
+// follow polls one database, except after an interval in which another caller has read its map.
+func (f *Follower) follow(ctx context.Context, cluster int, report func(cluster int, err error)) {
+	tick := time.NewTicker(pollEvery)
+	defer tick.Stop()
+	last := f.lastPolled[cluster].Load()
+	for {
+		var err error
+		if f.lastPolled[cluster].Load() == last {
+			limited, cancel := context.WithTimeout(ctx, Lease)
+			err = f.Look(limited, cluster)
+			cancel()
+		}
+		last = f.lastPolled[cluster].Load()
+		report(cluster, err)
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
 }
 
 // LookAll returns every database's copy of the slot map. It fails if any database is down.

@@ -25,11 +25,13 @@ type copyOf struct {
 	m     store.SlotMap
 	epoch likes.Epoch
 	err   error
+	reads int
 }
 
 func (c *copyOf) SlotMap(context.Context) (store.SlotMap, likes.Epoch, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.reads++
 	return c.m, c.epoch, c.err
 }
 
@@ -132,6 +134,39 @@ func TestADatabaseThatSaysNothingIsNotSure(t *testing.T) {
 		still := slots.Static(shard.Map{})
 		require.NoError(t, still.Sure(0))
 		require.False(t, still.Behind(0, 1))
+	})
+}
+
+func TestAnOfferedMapSavesAPoll(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		all, ports := copies(1)
+		db := all[0]
+		db.m = store.SlotMap{Version: 1}
+		f := slots.New(ports, db.m)
+		ctx, stop := context.WithCancel(t.Context())
+		var following sync.WaitGroup
+		following.Go(func() { f.Run(ctx, func(int, error) {}) })
+		defer following.Wait()
+		defer stop()
+		time.Sleep(100 * time.Millisecond)
+
+		// pollsBeside offers a map twice a second, for longer than the lease.
+		pollsBeside := func(m store.SlotMap) (polls int) {
+			db.set(func(c *copyOf) { c.reads = 0 })
+			for range 10 {
+				f.Offer(0, time.Now(), m, 7)
+				time.Sleep(500 * time.Millisecond)
+			}
+			db.set(func(c *copyOf) { polls = c.reads })
+			return polls
+		}
+		require.Zero(t, pollsBeside(store.SlotMap{Version: 2}))
+		require.NoError(t, f.Sure(0))
+		require.EqualValues(t, 2, f.Map().Version)
+		require.False(t, f.Behind(0, 7))
+
+		require.Equal(t, 10, pollsBeside(store.SlotMap{Version: 3, Cluster: 1}), "the map of another database")
+		require.EqualValues(t, 2, f.Map().Version)
 	})
 }
 

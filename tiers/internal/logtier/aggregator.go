@@ -406,6 +406,7 @@ func (p *applier) readSlots(ctx context.Context) (epoch likes.Epoch, of *owned, 
 	}
 	newest := *p.backs.follower().Map()
 	var m store.SlotMap
+	asked := time.Now()
 	err = p.guard.Do(ctx, func(ctx context.Context) (err error) {
 		m, epoch, err = p.maps.SlotMap(ctx)
 		return err
@@ -417,6 +418,7 @@ func (p *applier) readSlots(ctx context.Context) (epoch likes.Epoch, of *owned, 
 		err = likes.Errorf(likes.ErrInvalid, "the database is number %d in the map of slots, and %d here", m.Cluster, p.n)
 	}
 	if err == nil {
+		p.backs.follower().Offer(p.n, asked, m, epoch)
 		err = p.regain(ctx, newest, &m)
 	}
 	if p.layout.Stripes > 0 { // never let a slot move's freeze expire: the new database may be writing the same edges

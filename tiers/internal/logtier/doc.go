@@ -55,7 +55,8 @@
 //     in-process cache.
 //
 // Slots may move between databases while the service runs; see pkg/slots. An aggregator reads a database's slots whenever
-// it renews its leases. An instance gets the slot map from the databases that it queries.
+// it renews its leases, which saves its process that poll. An instance gets the slot map from the databases that it
+// queries.
 //
 // # Invariants
 //
