@@ -50,7 +50,7 @@ func TestNodesAtTier4(t *testing.T) {
 	longtest.Only(t, "nodes")
 	f := newFleet(t, 4, fleetItems, 80, containers.SharedKafka(t))
 	f.open(t)
-	f.warmUp(t, 25*time.Second)
+	f.warmUp(t, time.Minute) // Cassandra's compiler takes most of a core during its first two minutes of reads
 	f.logTierFaults(t)
 	t.Run("confined, Postgres stalls", func(t *testing.T) { f.confinedFor(t, 3*time.Second, hangs(f.postgres), rightAnswers) })
 	t.Run("confined, Cassandra hangs", func(t *testing.T) { f.confined(t, hangs(containers.SharedCassandra(t))) })
