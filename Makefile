@@ -91,7 +91,7 @@ bench-tiers: ## all tiers beside the SQL service, on a store with years of likes
 	go run ./benchmarks/tiers -only '^old' -rounds 1 -length 40s -out benchmarks/results/old
 
 .PHONY: bench-costs
-bench-costs: ## peak rates on a million items, and the costs that `bench plan` uses; 25 minutes
+bench-costs: ## peak rates and CPU costs on a million items; 25 minutes
 	go run ./benchmarks/tiers -only '^(large|fleet)' -java-warmup 30s -out benchmarks/results/costs
 
 .PHONY: fuzz
