@@ -128,7 +128,7 @@ func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 		return nil, err
 	}
 	began := time.Now()
-	conn, err := p.driver.Acquire(hiddenDeadline{ctx})
+	conn, err := p.driver.Acquire(hiddenDeadline{ctx}) //nolint:contextcheck // it wraps the given context
 	if err != nil && ctx.Err() == nil {
 		p.failed.Store(&failedAttempt{began, err})
 	}
