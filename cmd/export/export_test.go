@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -128,6 +129,30 @@ func TestInterruptedLeavesNoFile(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, left, 1, "the data folder")
 	require.NoError(t, in.Close(t.Context()))
+}
+
+func TestInterruptedWhileConnecting(t *testing.T) {
+	silent, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer func() { _ = silent.Close() }()
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	go func() {
+		conn, err := silent.Accept()
+		if err != nil {
+			return
+		}
+		interrupt()
+		_ = conn.Close()
+	}()
+	cfg := config.Default()
+	cfg.Postgres.DSN = config.Secret("postgres://likectl@" + silent.Addr().String() + "/likes")
+	o := Options{Path: filepath.Join(t.TempDir(), "x.csv"), Format: "csv", Target: app.Target{Config: cfg}}
+
+	err = run(ctx, io.Discard, io.Discard, o)
+
+	require.ErrorContains(t, err, "interrupted; no file was written")
+	require.Equal(t, cli.Interrupted, cli.CodeOf(err))
 }
 
 // withSecret returns a data folder of a server.

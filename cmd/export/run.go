@@ -20,6 +20,9 @@ import (
 // run exports the edges and prints their number.
 func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	s, err := o.Open(ctx, installation.Options{Replica: o.Replica})
+	if err != nil && ctx.Err() != nil {
+		return explain(ctx, o, export.Summary{}, err)
+	}
 	if err != nil {
 		return fmt.Errorf("nothing was exported: %w", err)
 	}
