@@ -29,7 +29,7 @@ func OpenOn(ctx context.Context, driver *pgxpool.Pool, schema string, c Config) 
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	s := &Store{
-		place: place(config.ConnConfig), hosts: hosts(config.ConnConfig), timeout: c.StatementTimeout + grace,
+		place: place(config.ConnConfig), hosts: hosts(config.ConnConfig), timeout: c.clientTimeout(),
 		reading: make(chan struct{}, max(config.MaxConns/2, 1)), server: serverClock{started: time.Now()},
 		writer: c.Writer, log: c.Logger,
 	}

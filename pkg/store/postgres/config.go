@@ -76,6 +76,9 @@ const (
 	driverConnectTimeout = 2 * time.Minute
 )
 
+// clientTimeout is how long the client waits for a statement.
+func (c Config) clientTimeout() time.Duration { return c.StatementTimeout + grace }
+
 // Check validates the configuration without connecting.
 func (c Config) Check() error {
 	_, err := poolConfig(c)
@@ -102,7 +105,7 @@ func poolConfig(c Config) (*pgxpool.Config, error) {
 	}
 	p.MaxConns = int32(min(c.MaxConns, 1<<15)) //nolint:gosec // min limits the value
 	p.MinConns = min(p.MinConns, p.MaxConns)
-	p.PingTimeout = c.StatementTimeout + grace
+	p.PingTimeout = c.clientTimeout()
 	if p.MaxConnLifetimeJitter == 0 { // connections that were opened together must not expire together
 		p.MaxConnLifetimeJitter = p.MaxConnLifetime / 4
 	}

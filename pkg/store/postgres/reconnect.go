@@ -11,10 +11,10 @@ import (
 	"likectl/pkg/retry"
 )
 
-// This file lets a slow server recover. The driver closes a connection whose caller stops waiting. Its replacement costs
-// the server as much as a hundred statements, and is slow at first, so the next caller gives up too. Left alone, that
-// cycle keeps the server overloaded long after the first stall. Reads and polls therefore outlast their callers, and only
-// the store's own timeout ends a connection.
+// This file lets a slow server recover. The driver closes a connection whose caller stops waiting. Its replacement is a
+// new server process, which must plan every statement again, so the next caller gives up too. Left alone, that cycle
+// keeps the server overloaded long after the first stall. Reads and polls therefore outlast their callers, and only the
+// store's own timeout ends a connection.
 
 // lasting returns the context for a statement whose caller can afford to be late, such as a poll.
 func (s *Store) lasting(ctx context.Context) (context.Context, context.CancelFunc) {

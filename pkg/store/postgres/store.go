@@ -93,7 +93,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		requirePrimary(config.ConnConfig)
 	}
 	s := &Store{
-		place: place(config.ConnConfig), hosts: hosts(config.ConnConfig), replica: replica, cached: c.Cached, timeout: c.StatementTimeout + grace,
+		place: place(config.ConnConfig), hosts: hosts(config.ConnConfig), replica: replica, cached: c.Cached, timeout: c.clientTimeout(),
 		reading: make(chan struct{}, int(config.MaxConns)-c.Writers), server: serverClock{started: time.Now()},
 		path: takePath(config.ConnConfig), passive: c.Passive, writer: c.Writer, log: c.Logger, checking: make(chan struct{}, 1),
 	}
