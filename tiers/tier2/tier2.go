@@ -128,7 +128,8 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the dirty rows have been scanned once
 	s.cleaner.wake = make(chan struct{}, 1)
 	database := usersets.Database{Edges: d.SetSource, Guard: s.primaryGuard.Do}
-	s.sets = usersets.New(d.SetCache, d.CacheGuard, usersets.Source{Whole: database.Read, Items: database.Items, Some: s.readEdges})
+	source := usersets.Source{Whole: database.Read, Items: new(usersets.Lister).In(database), Some: s.readEdges}
+	s.sets = usersets.New(d.SetCache, d.CacheGuard, source)
 	s.setSource = d.SetSource
 	s.edgeReader = d.Primary
 	if direct, ok := d.SetSource.(store.RegisterReader); ok { // a wrapper around Primary would hide its store.MixedReader methods

@@ -89,6 +89,7 @@ type Service struct {
 	countFlights *near.Flights[store.Key, count]
 	edgeFlights  *near.Flights[likes.Edge, edge]
 	sets         *usersets.Cache
+	lister       usersets.Lister
 	trust        atomic.Pointer[trust]
 
 	cache      *cells.Cache

@@ -129,16 +129,13 @@ func (s *Service) setsIn(cluster int) usersets.Database {
 
 // itemsExcept returns a reader of a user's items in all other databases. Rows that a slot move has left behind do no harm.
 func (s *Service) itemsExcept(except []int) func(context.Context, likes.UserID) ([]likes.Item, error) {
-	return func(ctx context.Context, user likes.UserID) ([]likes.Item, error) {
-		parts := make([][]likes.Item, len(s.Clusters))
-		err := s.each(func(cluster int) (err error) {
-			if !slices.Contains(except, cluster) {
-				parts[cluster], err = s.setsIn(cluster).Items(ctx, user)
-			}
-			return err
-		})
-		return slices.Concat(parts...), err
+	var databases []usersets.Database
+	for cluster := range s.Clusters {
+		if !slices.Contains(except, cluster) {
+			databases = append(databases, s.setsIn(cluster))
+		}
 	}
+	return s.lister.In(databases...)
 }
 
 func (s *Service) readUserSetsExcept(ctx context.Context, except []int, users []likes.UserID, limit int) []usersets.Edges {

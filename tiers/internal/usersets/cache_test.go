@@ -52,7 +52,7 @@ func onRig(t *testing.T, length int, delay time.Duration, test func(*testing.T, 
 		r.world.Without.Youth = true
 		db := Database{Edges: simtest.Histories{SetSource: r}, Guard: ladder.Trusted{}.Do}
 		redis := simtest.NotedSets{Sets: simtest.Sets{Node: r.world.NewNode("api", 0, 0, 0)}}
-		r.Cache = New(redis, nil, Source{Whole: db.Read, Items: db.Items})
+		r.Cache = New(redis, nil, Source{Whole: db.Read, Items: new(Lister).In(db)})
 		ctx, stop := context.WithCancel(t.Context())
 		var worker sync.WaitGroup
 		worker.Go(func() { r.Run(ctx) })

@@ -4,24 +4,14 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 
-const (
-	// maxShort is the number of edges above which a history is long. Each edge may cost a disk read. Several databases
-	// divide the number, down to minShort for each.
-	maxShort, minShort = 32, 8
-	// itemsPerStatement keeps a statement's disk reads few, even if every key needs its row.
-	itemsPerStatement = 512
-	// slowStatement is the time from which such a statement has waited for the disk or for other work.
-	slowStatement = 10 * time.Millisecond
-	// slowRest is the rest after a slow statement, as a multiple of its duration.
-	slowRest = 9
-)
+// maxShort is the number of edges above which a history is long. Each edge may cost a disk read. Several databases
+// divide the number, down to minShort for each.
+const maxShort, minShort = 32, 8
 
 // Source reads edges from all databases.
 type Source struct {
@@ -111,37 +101,6 @@ func (d Database) histories(ctx context.Context) HistoryReader {
 	return histories
 }
 
-var (
-	errTooLong = errors.New("the history is too long to cache")
-	errTooSlow = errors.New("the history takes too long to read")
-)
-
-// Items returns all items of a user. It rests after each statement, so it takes at most half of one connection's time, and a
-// tenth while the database is slow. It gives up between statements, because a timeout would cost the connection.
-func (d Database) Items(ctx context.Context, user likes.UserID) ([]likes.Item, error) {
-	var all []likes.Item
-	var after likes.Item
-	var spent time.Duration
-	for len(all) < maxEdges/(1+d.Others) {
-		began := time.Now()
-		page, err := d.itemsAfter(ctx, user, after)
-		took := time.Since(began)
-		if err := errors.Join(err, rest(ctx, took)); err != nil {
-			return nil, err
-		}
-		all = append(all, page...)
-		if len(page) < itemsPerStatement {
-			return all, nil
-		}
-		after = page[len(page)-1]
-		spent += took
-		if spent >= readTimeout {
-			return nil, errTooSlow
-		}
-	}
-	return nil, errTooLong
-}
-
 func (d Database) itemsAfter(ctx context.Context, user likes.UserID, after likes.Item) (page []likes.Item, err error) {
 	err = d.Guard(ctx, func(ctx context.Context) error {
 		histories := d.histories(ctx)
@@ -152,11 +111,4 @@ func (d Database) itemsAfter(ctx context.Context, user likes.UserID, after likes
 		return err
 	})
 	return page, err
-}
-
-func rest(ctx context.Context, took time.Duration) error {
-	if took < slowStatement {
-		return retry.Sleep(ctx, took)
-	}
-	return retry.Sleep(ctx, slowRest*min(took, readTimeout))
 }
