@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"likectl/pkg/likes"
@@ -39,9 +40,13 @@ type Lister struct {
 func (l *Lister) In(databases ...Database) func(context.Context, likes.UserID) ([]likes.Item, error) {
 	return func(ctx context.Context, user likes.UserID) ([]likes.Item, error) {
 		rounds := l.nextRounds(databases)
+		job := &listing{user: user, budget: readTimeout / time.Duration(len(rounds))}
 		var all []likes.Item
 		for _, round := range rounds {
-			items, err := l.listAtOnce(ctx, round, user, readTimeout/time.Duration(len(rounds)))
+			items, err := job.readAtOnce(ctx, round)
+			if job.slow.Load() {
+				l.caution = cautiousUsers
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -61,58 +66,58 @@ func (l *Lister) nextRounds(databases []Database) [][]Database {
 	return slices.Collect(slices.Chunk(databases, size))
 }
 
-func (l *Lister) listAtOnce(ctx context.Context, databases []Database, user likes.UserID, budget time.Duration) ([]likes.Item, error) {
-	parts := make([]listing, len(databases))
+// listing reads one user's items.
+type listing struct {
+	user likes.UserID
+	// budget is the time that the statements of one database may take.
+	budget time.Duration
+	// found counts the items of all databases together, since their shares may differ.
+	found atomic.Int64
+	slow  atomic.Bool
+}
+
+func (l *listing) readAtOnce(ctx context.Context, databases []Database) ([]likes.Item, error) {
+	parts := make([][]likes.Item, len(databases))
 	errs := make([]error, len(databases))
 	var each sync.WaitGroup
 	for i, d := range databases {
-		each.Go(func() { errs[i] = parts[i].read(ctx, d, user, budget) })
+		each.Go(func() { parts[i], errs[i] = l.read(ctx, d) })
 	}
 	each.Wait()
-	var items []likes.Item
-	for _, part := range parts {
-		items = append(items, part.items...)
-		if part.slowest >= slowStatement {
-			l.caution = cautiousUsers
-		}
-	}
-	return items, errors.Join(errs...)
-}
-
-// listing is a user's items in one database.
-type listing struct {
-	items   []likes.Item
-	slowest time.Duration // of its statements
+	return slices.Concat(parts...), errors.Join(errs...)
 }
 
 // read rests after each statement, so it takes at most half of one connection's time, and a tenth while the database is slow.
-// It gives up between statements once they have used the budget, because a timeout would leave one running.
-func (l *listing) read(ctx context.Context, d Database, user likes.UserID, budget time.Duration) error {
+// It gives up between statements, because a timeout would leave one running.
+func (l *listing) read(ctx context.Context, d Database) ([]likes.Item, error) {
+	var all []likes.Item
 	var after likes.Item
-	for len(l.items) < maxEdges/(1+d.Others) {
+	var spent time.Duration
+	for spent < l.budget {
 		began := time.Now()
-		page, err := d.itemsAfter(ctx, user, after)
+		page, err := d.itemsAfter(ctx, l.user, after)
 		took := time.Since(began)
-		l.slowest = max(l.slowest, took)
-		if err := errors.Join(err, rest(ctx, took)); err != nil {
-			return err
+		if err := errors.Join(err, l.rest(ctx, took)); err != nil {
+			return nil, err
 		}
-		l.items = append(l.items, page...)
+		found := l.found.Add(int64(len(page)))
+		if found > maxEdges {
+			return nil, errTooLong
+		}
+		all = append(all, page...)
 		if len(page) < itemsPerStatement {
-			return nil
+			return all, nil
 		}
 		after = page[len(page)-1]
-		budget -= took
-		if budget <= 0 {
-			return errTooSlow
-		}
+		spent += took
 	}
-	return errTooLong
+	return nil, errTooSlow
 }
 
-func rest(ctx context.Context, took time.Duration) error {
+func (l *listing) rest(ctx context.Context, took time.Duration) error {
 	if took < slowStatement {
 		return retry.Sleep(ctx, took)
 	}
+	l.slow.Store(true)
 	return retry.Sleep(ctx, slowRest*min(took, readTimeout))
 }

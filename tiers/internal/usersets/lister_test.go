@@ -30,6 +30,7 @@ type databaseOnDisk struct {
 
 	disk  *disk
 	first int
+	extra int // items beyond the disk's length
 	err   error
 }
 
@@ -47,7 +48,7 @@ func newDisk(databases, length int) *disk {
 
 func (p *databaseOnDisk) UserEdges(context.Context, likes.UserID, int) ([]store.SlotEdge, error) {
 	p.disk.read()
-	edges := make([]store.SlotEdge, p.disk.length)
+	edges := make([]store.SlotEdge, p.disk.length+p.extra)
 	for i := range edges {
 		edges[i].Edge = likes.Edge{Item: post(p.first + i)}
 	}
@@ -115,5 +116,19 @@ func TestRoundsShareOneUsersTime(t *testing.T) {
 		d.listWhole(t, readTimeout/10)
 		_, err := d.list(t.Context(), 1)
 		require.ErrorIs(t, err, errTooSlow)
+	})
+}
+
+func TestTheLongestHistoryMayBeSpreadUnevenly(t *testing.T) {
+	simtest.Bubble(t, func(t *testing.T) {
+		d := newDisk(4, 1000)
+		d.parts[3].extra = maxEdges - 4*d.length
+		items, err := d.list(t.Context(), 1)
+		require.NoError(t, err)
+		require.Len(t, items, maxEdges)
+
+		d.parts[3].extra++
+		_, err = d.list(t.Context(), 1)
+		require.ErrorIs(t, err, errTooLong)
 	})
 }
