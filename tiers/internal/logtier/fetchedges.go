@@ -314,31 +314,3 @@ func lost(recent edge, at *store.EdgeAt, edited, asOf int64) bool {
 	changed := recent.Epoch < at.Count.Version.Epoch || made.UnixMicro() < edited
 	return recent.Version > int64(at.Clock) && changed && made.Add(logged).UnixMicro() < asOf
 }
-
-// lastEdge returns the last known state of an edge while its database is down. If no reliable state is known, it returns
-// an error, never "not liked".
-func (f *edgeFetch) lastEdge(i int, recent edge, set usersets.Set) near.Answer[edge] {
-	e := f.keys[i]
-	if set.Answers(e.Item) && !recent.erased {
-		if stored := edgeOf(set.Register(e)); stored.Version > recent.Version {
-			recent = stored
-		}
-	}
-	// A note in the set shows a write that this instance's memory may lack.
-	_, known, _ := f.edges.Last(e)
-	written := set.Noted(e.Item) || set.MayHideWrite(e.Item, known)
-	outdated := written && !f.inRecents(i)
-	overtaken := recent.N == 0 && f.mayBeOvertaken(e, recent)
-	if recent.Version == 0 || outdated || overtaken {
-		return near.Answer[edge]{Err: likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while its database is down: %w", e.Item, f.out[i].Err)}
-	}
-	recent.stale = true
-	return near.Answer[edge]{Value: recent}
-}
-
-// mayBeOvertaken reports whether a write from another region may have been applied after the operation
-// v. Such writes never appear in recents.
-func (s *Service) mayBeOvertaken(e likes.Edge, v edge) bool {
-	applied := s.beats[s.cluster(e.Item)].applied[s.partition(e)].Load()
-	return s.own.RegionName != "" && (applied == nil || v.time().Add(s.timing.doubt).UnixMicro() < applied.at)
-}

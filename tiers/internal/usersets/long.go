@@ -71,5 +71,10 @@ func (s Set) omits(item likes.Item) bool {
 // MayHideWrite reports whether the item may have been written after the given time, although the set has neither that edge
 // nor a note. A state from that time must then not stand in for the database.
 func (s Set) MayHideWrite(item likes.Item, after time.Time) bool {
-	return s.omits(item) && after.UnixMicro() < s.word(timeAt)
+	return s.omits(item) && !s.HasNotesSince(after)
+}
+
+// HasNotesSince reports whether the set has a note of every write since the given time. Only a long set keeps all its notes.
+func (s Set) HasNotesSince(t time.Time) bool {
+	return s.isLong() && s.word(timeAt) <= t.UnixMicro()
 }
