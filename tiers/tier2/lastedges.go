@@ -42,9 +42,10 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, cause error,
 		if set.Answers(keys[i].Item) {
 			offer(edgeFrom(set.Register(keys[i]), likes.Epoch(s.epoch.Load())))
 		}
+		own := s.trustsOwnWrite(best, at)
 		// A note in the set shows a write that this instance's memory, or an entry that is being updated, may lack.
-		noted := set.Noted(keys[i].Item) && !best.own
-		notesLost := setGone && cached[i].Err == nil && !best.own
+		noted := set.Noted(keys[i].Item) && !own
+		notesLost := setGone && cached[i].Err == nil && !own
 		written := noted || notesLost || set.MayHideWrite(keys[i].Item, at)
 		updated := cached[i].Err == nil && cached[i].Present && !cached[i].Marked
 		outdated := written && !updated && replicated == nil
@@ -56,6 +57,16 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, cause error,
 		best.stale = true
 		out[i].Value = best
 	}
+}
+
+// trustsOwnWrite reports whether this instance's write may count as the last before an outage. An unlike must have been
+// current when the outage began, or it could deny another instance's like.
+func (s *Service) trustsOwnWrite(v edge, known time.Time) bool {
+	if !v.own {
+		return false
+	}
+	ageAtOutage := time.Since(known) - s.sincePass()
+	return v.N != 0 || ageAtOutage <= s.contract.EdgeStaleness
 }
 
 // isPage reports whether a read of these edges uses their user's set.

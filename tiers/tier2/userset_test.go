@@ -134,6 +134,38 @@ func TestHas_ALikeJustBeforeAnOutageIsNotDenied(t *testing.T) {
 	})
 }
 
+func TestHas_AnOldUnlikeDoesNotDenyAnotherInstancesLike(t *testing.T) {
+	t.Parallel()
+	onRig(t, true, func(t *testing.T, old *rig) {
+		first := startRig(t, old.world, 1, noted)
+		defer first.close(t)
+		second := startRig(t, old.world, 2, noted)
+		defer second.close(t)
+		likedAgain, justUnliked := likeOf(7, 3), likeOf(7, 4)
+		<-time.After(10 * time.Second)
+		first.page(t, 1)
+		first.like(t, likedAgain)
+		first.unlike(t, likedAgain)
+		<-time.After(time.Second)
+		second.like(t, likedAgain)
+		<-time.After(10 * time.Second)
+		first.like(t, justUnliked)
+		first.unlike(t, justUnliked)
+		for _, r := range []*rig{old, first, second} {
+			r.primary.set(true)
+		}
+		<-time.After(10 * time.Second)
+		old.world.Mu.Lock()
+		clear(old.world.Redis.Cells) // evicted
+		old.world.Mu.Unlock()
+
+		got := first.Has(t.Context(), likes.Likes, 7, []likes.Item{likedAgain.Item, justUnliked.Item}, nil)
+		require.ErrorIs(t, got[0].Err, likes.ErrUnavailable, "%+v", got[0])
+		require.NoError(t, got[1].Err)
+		require.False(t, got[1].Liked)
+	})
+}
+
 func TestHas_ALikeKeepsALargeSet(t *testing.T) {
 	t.Parallel()
 	onRig(t, true, func(t *testing.T, old *rig) {
