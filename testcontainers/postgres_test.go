@@ -66,7 +66,7 @@ func TestPostgres_DatabasesAreSeparate(t *testing.T) {
 }
 
 func TestPostgres_SyncsEveryCommit(t *testing.T) {
-	p := containers.SharedPostgres(t)
+	p := containers.StartPostgres(t) // on disk: in memory, a flush can take less than the microsecond that Postgres counts
 	conn := connect(t, p.MigratedDatabase(t, "notes", migrateNotes))
 	for _, setting := range []string{"fsync", "synchronous_commit", "full_page_writes"} {
 		var value string
