@@ -65,6 +65,7 @@ test("a read sends up to 16 tokens, and what fails with them is read again witho
     const forwarded = request(url + path, { method, headers }, (answer) =>
       answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
     );
+    forwarded.on("error", () => response.destroy());
     incoming.pipe(forwarded);
   });
   const likes = new Likes({ url: proxy, secret });
