@@ -58,7 +58,7 @@ func (l *Lister) In(databases ...Database) func(context.Context, likes.UserID) (
 
 // nextRounds groups the databases for the next user.
 func (l *Lister) nextRounds(databases []Database) [][]Database {
-	if l.caution == 0 {
+	if l.caution == 0 || len(databases) <= 1 {
 		return [][]Database{databases}
 	}
 	l.caution--

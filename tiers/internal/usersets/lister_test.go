@@ -132,3 +132,10 @@ func TestTheLongestHistoryMayBeSpreadUnevenly(t *testing.T) {
 		require.ErrorIs(t, err, errTooLong)
 	})
 }
+
+func TestAListingMayLeaveOutEveryDatabase(t *testing.T) {
+	lister := Lister{caution: cautiousUsers}
+	items, err := lister.In()(t.Context(), 1)
+	require.NoError(t, err)
+	require.Empty(t, items)
+}
