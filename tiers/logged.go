@@ -210,36 +210,46 @@ func (t *Tier) withoutID() string {
 	return "this instance takes no likes and answers 503, since it has no id until this database gives it one; instances that have theirs go on"
 }
 
-// startAggregator starts an aggregator in this process. It also starts the worker that deletes expired view and share
-// events. At tiers 1 and 2, package writepath runs that worker.
+// startAggregator starts an aggregator that runs until the tier closes.
 func (t *Tier) startAggregator(ctx context.Context, b logtier.Backends, hooks logtier.AggregatorHooks, forgot func(int, time.Duration, error)) error {
+	a, err := t.newAggregator(ctx, b, hooks)
+	if err != nil {
+		return err
+	}
+	t.opened.Push("aggregator", a.Close)
+	t.Behind = a.Behind
+	// At tiers 1 and 2, package writepath deletes the expired view and share events.
+	t.opened.Go(ctx, "memory of events", func(ctx context.Context) {
+		writepath.Forget(ctx, t.stores.All, b.Clock, t.cfg.Events.Retention, forgot)
+	})
+	return nil
+}
+
+// newAggregator starts an aggregator that the caller must close.
+func (t *Tier) newAggregator(ctx context.Context, b logtier.Backends, hooks logtier.AggregatorHooks) (*logtier.Aggregator, error) {
 	cfg := t.cfg
 	b.Clusters = slices.Clone(b.Clusters)
 	for i := range b.Clusters {
 		b.Clusters[i].Database = roleDatabase{b.Clusters[i].Database, &t.role}
 	}
-	hooks = t.withJobLogs(ctx, hooks)
-	host, _ := os.Hostname() // the host name is only for display
-	t.member = fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:6])
 	countedBefore, err := t.countedBefore(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	a, err := logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // the aggregator runs until Close
+	hooks = t.withLogging(t.withJobLogs(ctx, hooks))
+	return logtier.StartAggregator(b, t.stores.Dead, logtier.AggregatorConfig{ //nolint:contextcheck // the aggregator runs until Close
 		Member:        t.member,
 		Life:          cfg.Aggregate.Life,
 		Lanes:         cfg.Aggregate.Lanes,
 		MaxEvents:     cfg.Aggregate.MaxEvents,
 		Remembered:    cfg.Events.Retention,
 		CountedBefore: countedBefore,
-	}, t.withLogging(hooks))
-	if err != nil {
-		return err
-	}
-	t.opened.Push("aggregator", a.Close)
-	t.Behind = a.Behind
-	t.opened.Go(ctx, "memory of events", func(ctx context.Context) { writepath.Forget(ctx, t.stores.All, b.Clock, cfg.Events.Retention, forgot) })
-	return nil
+	}, hooks)
+}
+
+func newMemberName() string {
+	host, _ := os.Hostname() // the host name is only for display
+	return fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:6])
 }
 
 // startInstance starts the service of this process.

@@ -118,6 +118,7 @@ func Open(ctx context.Context, cfg config.Config, s Stores, o Options) (*Tier, e
 		Store:   s.All,
 		Ledgers: s.Ledgers(cfg.Kafka.Topic),
 		cfg:     cfg,
+		member:  newMemberName(),
 		stores:  s,
 		log:     o.Log,
 		late:    lateSteps{log: o.Log},

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"likectl/pkg/clock"
 	"likectl/pkg/config"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
@@ -65,31 +64,6 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	}
 	t.startRecounters(ctx, s.Store)
 	return t.startInstance(b, t.contract(), o.Hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // batches outlive ctx; Close stops them
-}
-
-// startCommand starts the write path for a CLI command, which writes through the log. If no aggregator is running, it
-// starts one in this process.
-func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
-	db := t.stores.Databases[0]
-	b := t.unguarded(t.followClock(ctx, clock.NewUnheld(), db, closeClockEvery))
-	if err := t.spread(ctx, &b); err != nil {
-		return err
-	}
-	t.split(&b, splitledger.Config{}, edgefilter.Config{}, hooks)
-	leases, err := db.Progress(ctx, b.Topic)
-	if err != nil {
-		return err
-	}
-	now, err := db.Now(ctx)
-	if err != nil {
-		return err
-	}
-	if t.stores.Engine == SQLite || !slices.ContainsFunc(leases, func(p store.Progress) bool { return p.Until.After(now) }) {
-		if err := t.startAggregator(ctx, b, hooks.Aggregator, hooks.Forgot); err != nil {
-			return err
-		}
-	}
-	return t.startTier1(ctx, hooks.ofWritePath())
 }
 
 func (t *Tier) guardRegisters(ctx context.Context) (*ladder.Backend, error) {

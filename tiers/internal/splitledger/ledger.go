@@ -47,6 +47,8 @@ type Config struct {
 	// Looked is called after each lookup of edges. It receives the reason for the lookup, the number of edges that the
 	// Bloom filter ruled out, and the number read from the edge store.
 	Looked func(kind string, filtered, read int)
+	// Waiting, if not nil, is called again and again while a [Store] waits for an aggregator. An error ends the wait.
+	Waiting func(context.Context) error
 }
 
 // The reasons to look up edges.

@@ -118,7 +118,11 @@ func (s *Store) leftIn(ctx context.Context, database int, ends []store.LogBounds
 func (s *Store) await(ctx context.Context, ends []store.LogBounds, most time.Duration) (n int64, err error) {
 	began := time.Now()
 	err = backlog.Await(ctx, math.MaxInt64, func() (_ int64, err error) {
-		if n, err = s.left(ctx, ends); time.Since(began) > most {
+		n, err = s.left(ctx, ends)
+		if n > 0 && s.cfg.Waiting != nil {
+			err = s.cfg.Waiting(ctx)
+		}
+		if time.Since(began) > most {
 			return 0, err
 		}
 		return n, err
