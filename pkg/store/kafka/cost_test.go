@@ -64,6 +64,39 @@ func TestReadersAtTheEndShareFetches(t *testing.T) {
 	require.Less(t, requests.Load(), int64(16), "one to each broker, and some for readers that were late")
 }
 
+func TestReadersOfOnePartitionShareAFetchOnlyAtTheSameOffset(t *testing.T) {
+	t.Parallel()
+	const databases = 16
+	l, requests := counted(t, kmsg.Fetch)
+	var all []store.LogReader
+	follow := func() {
+		r, err := l.Read(t.Context(), 0, int64(len(all)/databases))
+		require.NoError(t, err)
+		all = append(all, r)
+	}
+	for range databases {
+		follow()
+	}
+	require.NoError(t, oneByOne(t.Context(), l, 1))
+	follow()
+	require.NoError(t, oneByOne(t.Context(), l, 1))
+
+	var reads errgroup.Group
+	got := make([][]store.Record, len(all))
+	for i, r := range all {
+		reads.Go(func() (err error) {
+			got[i], _, err = r.Next(t.Context())
+			return err
+		})
+	}
+	require.NoError(t, reads.Wait())
+	for _, records := range got[:databases] {
+		require.Len(t, records, 2)
+	}
+	require.Len(t, got[databases], 1)
+	require.Less(t, requests.Load(), int64(databases/2), "one for each offset, and some for readers that were late")
+}
+
 // A caller would mistake an empty read before the partition's end for a gap.
 func TestEveryReaderGetsItsRecordThoughOthersFillTheAnswer(t *testing.T) {
 	t.Parallel()

@@ -26,6 +26,17 @@ type poll struct {
 	done    chan struct{}
 }
 
+// add returns the index of a position in the poll. An aggregator reads a partition once for each database, and those readers
+// share an answer if they are at the same offset. Otherwise add fails, because a fetch can name a partition only once.
+func (p *poll) add(from position) (seat int, ok bool) {
+	seat = slices.IndexFunc(p.from, func(at position) bool { return at.partition == from.partition })
+	if seat >= 0 {
+		return seat, p.from[seat] == from
+	}
+	p.from = append(p.from, from)
+	return len(p.from) - 1, true
+}
+
 // polls coordinates the shared fetches of one log.
 type polls struct {
 	fetch   func(context.Context, []position) []fetched
@@ -59,14 +70,16 @@ func (l *Log) poll(ctx context.Context, from position) fetched {
 }
 
 // join adds a position to an open poll of the given leader, or starts a new poll. It returns the poll and the
-// position's index in it. A fetch can name a partition only once, so two readers of one partition join different polls.
+// position's index in it.
 func (ps *polls) join(leader int, from position) (p *poll, seat int) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	for _, p := range ps.open {
-		if p.leader == leader && !slices.ContainsFunc(p.from, func(at position) bool { return at.partition == from.partition }) {
-			p.from = append(p.from, from)
-			return p, len(p.from) - 1
+		if p.leader != leader {
+			continue
+		}
+		if seat, ok := p.add(from); ok {
+			return p, seat
 		}
 	}
 	p = &poll{leader: leader, from: []position{from}, done: make(chan struct{})}
