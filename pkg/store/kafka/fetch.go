@@ -41,12 +41,12 @@ type fetched struct {
 
 // fetch reads several partitions from one broker. MaxFetch limits the whole response, so the result for a partition may
 // be empty even though it has unread records.
-func (l *Log) fetch(ctx context.Context, from []position) []fetched {
-	return l.fetchUpTo(ctx, from, l.cfg.MaxFetch)
+func (l *Log) fetch(ctx context.Context, from []position, wait time.Duration) []fetched {
+	return l.fetchUpTo(ctx, from, l.cfg.MaxFetch, wait)
 }
 
-func (l *Log) fetchUpTo(ctx context.Context, from []position, size int) []fetched {
-	res, err := l.fetchWithinQuota(ctx, from, size)
+func (l *Log) fetchUpTo(ctx context.Context, from []position, size int, wait time.Duration) []fetched {
+	res, err := l.fetchWithinQuota(ctx, from, size, wait)
 	out := make([]fetched, len(from))
 	for i, at := range from {
 		if out[i].err = err; err == nil {
@@ -57,9 +57,9 @@ func (l *Log) fetchUpTo(ctx context.Context, from []position, size int) []fetche
 }
 
 // fetchWithinQuota waits for as long as a throttling broker asks, and repeats the fetch if the response was empty.
-func (l *Log) fetchWithinQuota(ctx context.Context, from []position, size int) (*fetchResponse, error) {
+func (l *Log) fetchWithinQuota(ctx context.Context, from []position, size int, wait time.Duration) (*fetchResponse, error) {
 	for {
-		res, err := l.fetchOnce(ctx, from, size)
+		res, err := l.fetchOnce(ctx, from, size, wait)
 		var throttled throttledError
 		if !errors.As(err, &throttled) {
 			return res, err
@@ -82,10 +82,11 @@ func (e throttledError) Error() string {
 	return fmt.Sprintf("a quota on the broker delays fetches by %d ms", e.response.ThrottleTimeMs)
 }
 
-func (l *Log) fetchOnce(ctx context.Context, from []position, size int) (*fetchResponse, error) {
+func (l *Log) fetchOnce(ctx context.Context, from []position, size int, wait time.Duration) (*fetchResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout+idle)
 	defer cancel()
-	most := int32(min(size, math.MaxInt32)) //nolint:gosec // min keeps the value within 32 bits
+	most := int32(min(size, math.MaxInt32))  //nolint:gosec // min keeps the value within 32 bits
+	waitMillis := int32(wait.Milliseconds()) //nolint:gosec // it is at most idle
 	asked := make([]fetch.RequestPartition, len(from))
 	for i, at := range from {
 		asked[i] = fetch.RequestPartition{
@@ -94,7 +95,7 @@ func (l *Log) fetchOnce(ctx context.Context, from []position, size int) (*fetchR
 		}
 	}
 	answer, err := l.transport.RoundTrip(ctx, l.client.Addr, &fetchRequest{Request: fetch.Request{
-		ReplicaID: -1, SessionEpoch: -1, MaxWaitTime: int32(idle / time.Millisecond), MinBytes: 1, MaxBytes: most,
+		ReplicaID: -1, SessionEpoch: -1, MaxWaitTime: waitMillis, MinBytes: 1, MaxBytes: most,
 		Topics: []fetch.RequestTopic{{Topic: l.cfg.Topic, Partitions: asked}},
 	}})
 	res, _ := answer.(*fetchResponse) // nil after an error

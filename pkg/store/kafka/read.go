@@ -89,7 +89,7 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 		if r.reserved == 0 {
 			r.reserved = r.log.budget.take(r.log.cfg.MaxFetch)
 		}
-		f := r.log.fetchUpTo(ctx, []position{{r.partition, from}}, r.reserved)[0]
+		f := r.log.fetchUpTo(ctx, []position{{r.partition, from}}, r.reserved, idle)[0]
 		if err = r.decodeFetched(f); err == nil && r.next == from && len(f.batches) > 0 {
 			err = fmt.Errorf("the batch at offset %d of partition %d is damaged", from, r.partition)
 		} else if err == nil && r.next == from && from < r.high {

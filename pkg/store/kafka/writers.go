@@ -47,7 +47,7 @@ func (l *Log) Writers(ctx context.Context) (map[string]time.Time, error) {
 		}
 		sampled++
 		r := reader{log: l, partition: partition, next: max(b.First, b.End-sampledRecords), writers: writers}
-		f := l.fetch(ctx, []position{{partition, r.next}})[0]
+		f := l.fetch(ctx, []position{{partition, r.next}}, idle)[0]
 		if f.err != nil && !errors.Is(f.err, driver.TopicAuthorizationFailed) {
 			return nil, l.readErr("read the newest records", f.err)
 		}
