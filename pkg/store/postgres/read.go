@@ -52,10 +52,9 @@ func (s *Store) releaseReadAfter(ctx context.Context, outcome error) {
 	afterStatement(outcome, func() { s.releaseRead(ctx) })
 }
 
-// query runs a read-only statement without waiting in the read queue. Its errors are classified by readErr.
+// query runs a read-only statement without waiting in the read queue. The caller sets the timeout. Its errors are classified
+// by readErr.
 func (s *Store) query(ctx context.Context, what, statement string, encode func(*params), begin func(likes.Epoch), row func([][]byte)) error {
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
-	defer cancel()
 	p := s.params.Get().(*params) //nolint:forcetypeassert // the pool holds only *params
 	defer s.params.Put(p)
 	p.reset()

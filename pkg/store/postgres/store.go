@@ -220,6 +220,8 @@ func (s *Store) Close() error {
 // Now reads the server's clock. It skips the read queue, because it is also the
 // readiness probe.
 func (s *Store) Now(ctx context.Context) (time.Time, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
 	var now time.Time
 	err := s.query(ctx, "read the clock", nowStatement, func(*params) {}, nil, func(row [][]byte) {
 		now = timestamp(row[0])

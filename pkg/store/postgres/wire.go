@@ -203,7 +203,7 @@ func (c session) run(ctx context.Context, statement string, p *params, row func(
 	if err := c.prepare(ctx, statement); err != nil {
 		return err
 	}
-	rows := c.PgConn().ExecPrepared(ctx, statement, p.all(), binaryFormat(), binaryFormat())
+	rows := c.PgConn().ExecStatement(ctx, c.described(statement), p.all(), binaryFormat(), binaryFormat())
 	for rows.NextRow() {
 		row(rows.Values())
 	}
@@ -221,16 +221,21 @@ func (c session) variantOf(statement string) variant {
 
 // prepare prepares a statement on a direct connection, unless that was done before.
 func (c session) prepare(ctx context.Context, statement string) error {
-	prepared := c.PgConn().CustomData()
-	if prepared[statement] != nil {
+	if c.described(statement) != nil {
 		return nil
 	}
 	v := c.variantOf(statement)
-	_, err := c.PgConn().Prepare(ctx, statement, v.sql, v.types)
+	description, err := c.PgConn().Prepare(ctx, statement, v.sql, v.types)
 	late, failed := errors.AsType[*pgconn.PrepareError](err)
-	kept := failed && late.ParseComplete // the server would refuse the name a second time
-	if err == nil || kept {
-		prepared[statement] = true
+	if failed && late.ParseComplete { // the server would refuse the name a second time
+		description = &pgconn.StatementDescription{Name: statement}
 	}
+	c.PgConn().CustomData()[statement] = description
 	return err
+}
+
+// described returns nil unless the statement is prepared. With its columns known, the server need not send them with each result.
+func (c session) described(statement string) *pgconn.StatementDescription {
+	description, _ := c.PgConn().CustomData()[statement].(*pgconn.StatementDescription)
+	return description
 }
