@@ -296,17 +296,18 @@ func (p *applier) now() time.Time {
 	return p.backs.Clock.Time().Add(-e).Truncate(time.Microsecond)
 }
 
-// keepLeases renews the leases until the context ends.
+// keepLeases renews the leases until the context ends. Each renewal sets off a sweep, heartbeats and a window in every lane.
+// The databases take turns, because all of that at once would delay requests on the servers that they share.
 func (p *applier) keepLeases(ctx context.Context) {
-	every := time.NewTicker(min(p.cfg.Life/4, leaseEvery))
-	defer every.Stop()
+	every := min(p.cfg.Life/4, leaseEvery)
+	turn := every * time.Duration(p.n) / time.Duration(len(p.backs.Clusters))
+	due := time.Now().Add(-turn)
 	for {
 		_ = p.lease(ctx) // the hooks report errors; a lane continues until the database rejects its lease
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, time.Until(due.Add(every))) != nil {
 			return
-		case <-every.C:
 		}
+		due = due.Add(time.Since(due).Truncate(every)) // like a ticker, it skips the times that a slow renewal has missed
 	}
 }
 

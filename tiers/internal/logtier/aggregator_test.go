@@ -478,6 +478,27 @@ func TestLongLeasesSendHeartbeatsToo(t *testing.T) {
 	})
 }
 
+func TestDatabasesTakeTurnsToRenewTheirLeases(t *testing.T) {
+	t.Parallel()
+	const databases, every = 4, life / 4
+	onStage(t, databases, func(s *stage) {
+		var renewed [databases][]time.Time
+		a := s.start(logtier.AggregatorHooks{Leased: func(database, _ int, _ error) {
+			renewed[database] = append(renewed[database], time.Now())
+		}})
+		<-time.After(time.Minute)
+		s.end(a)
+		for database, times := range renewed {
+			require.InDelta(t, int(time.Minute/every), len(times), 2)
+			for i := 1; i < len(times); i++ {
+				require.Less(t, times[i].Sub(times[i-1]), every+every/10, "no turn makes a lease wait")
+			}
+			ahead := renewed[0][100].Sub(times[100])
+			require.InDelta(t, every*time.Duration(database)/databases, ahead, float64(every/10))
+		}
+	})
+}
+
 // holds says whether an aggregator holds something of the first database.
 func (s *stage) holds(w *worker) bool {
 	return slices.ContainsFunc(s.dbs[0].shares, func(r ledgerRow) bool { return r.member == w.Name })
