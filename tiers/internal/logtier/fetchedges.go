@@ -89,7 +89,7 @@ func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, set *trust
 	} else {
 		f.readBesideRecents(ctx, set)
 	}
-	doubtful := f.applyRecents(ctx)
+	doubtful := f.applyRecents(ctx, set)
 	fallback.ForEach(doubtful, func(cluster int, at []int) { f.doubt(ctx, cluster, at) })
 }
 
@@ -214,12 +214,15 @@ func (f *edgeFetch) mayExist(ctx context.Context, filter *fallback.Queue[likes.E
 
 // applyRecents replaces stored edges by newer operations. It returns the indexes of the operations that their databases
 // should have applied by now, by database.
-func (f *edgeFetch) applyRecents(ctx context.Context) [][]int {
+func (f *edgeFetch) applyRecents(ctx context.Context, set *trustedSet) [][]int {
 	doubtful := make([][]int, len(f.Clusters))
 	overdue := f.Clock.Time().Add(-f.timing.doubt)
 	lastSet := sync.OnceValue(func() usersets.Set { return f.sets.Last(context.WithoutCancel(ctx), f.keys[0].User) })
 	for i, e := range f.keys {
 		a := &f.out[i]
+		if set.provesAbsent(e.Item, a) {
+			continue
+		}
 		recent := f.newestRecent(i)
 		switch {
 		case errors.Is(a.Err, fallback.ErrBusy): // an old state would be a guess

@@ -40,14 +40,14 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	} else if set.Set != "" {
 		kind = &from.Hit
 	}
-	now, open := time.Now(), ^near.RecentItems(0) // the items that the set alone does not answer
+	now := time.Now()
 	if set.allCurrent() && len(seen) == 0 && (s.own.Spool == nil || s.own.Spool.Len() == 0) {
 		set.Page(counters, items, out)
-		open = s.edges.Recent(user, now)
+		set.settled = ^s.edges.Recent(user, now)
 	}
 	for i := range len(counters) * len(items) {
 		e := likes.Edge{Counter: counters[i/len(items)], Item: items[i%len(items)], User: user}
-		if !open.Has(e.Item) && set.Answers(e.Item) {
+		if set.settled.Has(e.Item) && set.Answers(e.Item) {
 			*kind++
 			continue
 		}
@@ -74,6 +74,10 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 			})
 		}
 		for i, a := range answers {
+			if set.provesAbsent(keys[i].Item, &a) {
+				from.Miss++
+				continue
+			}
 			out[at[i]] = s.answerEdge(ctx, keys[i], a, seen, &from)
 		}
 	}

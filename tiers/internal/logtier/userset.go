@@ -22,6 +22,8 @@ type trustedSet struct {
 	// trust is nil if the set is current for all items. Heartbeats and their progress are recent if they are after since.
 	trust *trust
 	since int64
+	// settled has the items of which neither memory, nor the spool, nor a version token knows more than the databases.
+	settled near.RecentItems
 }
 
 func (t *trustedSet) allCurrent() bool { return t.Set != "" && t.trust == nil }
@@ -40,6 +42,15 @@ func (t *trustedSet) current(item likes.Item) bool {
 		return true
 	}
 	return !t.distrusts(item) && t.trust.of(item).announced.AsOf > t.since
+}
+
+// skipsMemory reports whether an item is looked up in its database alone. A user without fingerprints needs the databases for
+// every page, and memory would miss for nearly all of its edges.
+func (t *trustedSet) skipsMemory(item likes.Item) bool { return t.IsMarker() && t.settled.Has(item) }
+
+// provesAbsent reports whether a database's answer is enough to show that the user has never reacted.
+func (t *trustedSet) provesAbsent(item likes.Item, stored *near.Answer[edge]) bool {
+	return t.skipsMemory(item) && stored.Err == nil && stored.Value.Version == 0
 }
 
 // lacksOnlyRows reports whether a whole set would have answered for the edges. The databases are then current enough by themselves.
@@ -201,6 +212,9 @@ func (s *Service) readWritten(ctx context.Context, edges []likes.Edge, out []lik
 // inMemory returns an edge from its user's set or the in-process cache, whichever is newer. It reports
 // false if the edge must be fetched.
 func (s *Service) inMemory(e likes.Edge, set *trustedSet, now time.Time) (edge, bool) {
+	if set.skipsMemory(e.Item) {
+		return edge{}, false
+	}
 	v, fresh := s.edges.Fresh(e, now)
 	if set.current(e.Item) {
 		if stored := edgeOf(set.Register(e)); v.Version <= stored.Version && !v.erased {

@@ -36,10 +36,11 @@ type markerQueue struct {
 	waiting chan marked
 	users   sync.Map
 	backoff backoff
+	known   knownMarkers
 }
 
 func newMarkerQueue() *markerQueue {
-	return &markerQueue{waiting: make(chan marked, maxQueued), backoff: newBackoff()}
+	return &markerQueue{waiting: make(chan marked, maxQueued), backoff: newBackoff(), known: newKnownMarkers()}
 }
 
 func (q *markerQueue) offer(m marked) {
@@ -82,7 +83,11 @@ func (q *markerQueue) run(ctx context.Context, handle func(context.Context, mark
 // addFingerprints reads a user's items without a lease, which feeds would take for a miss. The marker does the lease's job: if
 // it is still there afterwards, it has a note of every write that the read may have missed, and no erasure has evicted it.
 func (c *Cache) addFingerprints(ctx context.Context, m marked) error {
-	if time.Since(m.due) > maxWait || !m.isIn(c.Last(ctx, m.user)) {
+	if time.Since(m.due) > maxWait {
+		return nil
+	}
+	defer c.markers.known.forget(m.user)
+	if !m.isIn(c.Last(ctx, m.user)) {
 		return nil
 	}
 	items, err := m.items(ctx, m.user)

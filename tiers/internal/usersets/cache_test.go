@@ -127,6 +127,7 @@ func TestFingerprintsDoNotOutliveAnEviction(t *testing.T) {
 			require.NoError(t, err)
 			var later Set
 			if returns {
+				r.markers.known.forget(1) // as on another instance
 				later = r.feed(t, 1)
 			}
 			<-time.After(time.Minute)
@@ -136,6 +137,41 @@ func TestFingerprintsDoNotOutliveAnEviction(t *testing.T) {
 			require.Empty(t, r.world.Redis.Sets, "no key names the user, who may be erased")
 		})
 	}
+}
+
+// countedGets counts the reads of the shared cache.
+type countedGets struct {
+	Editor
+	gets *atomic.Int64
+}
+
+func (c countedGets) GetSets(ctx context.Context, users []likes.UserID, out []store.CachedSet) {
+	c.gets.Add(1)
+	c.Editor.GetSets(ctx, users, out)
+}
+
+func TestFeedsSkipTheSharedCacheWhileTheyWaitForFingerprints(t *testing.T) {
+	onRig(t, 1000, 0, func(t *testing.T, r *rig) {
+		var gets atomic.Int64
+		behind := New(countedGets{r.shared, &gets}, nil, r.source) // its worker never runs
+		feed := func(generation Generation) Set {
+			set, _ := behind.Get(t.Context(), 1, Terms{Generation: generation}, nil)
+			return set
+		}
+		for range 20 {
+			require.True(t, feed(1).IsMarker())
+		}
+		require.EqualValues(t, 1, gets.Load())
+
+		r.feed(t, 1)
+		<-time.After(time.Second)
+		require.True(t, r.feed(t, 1).Answers(post(5000)), "the instance that adds the fingerprints uses them at once")
+		<-time.After(knownFor)
+		require.True(t, feed(1).Answers(post(5000)), "the other finds them")
+
+		require.True(t, feed(2).isOf(2))
+		require.True(t, feed(3).isOf(3), "a marker is known only in its generation")
+	})
 }
 
 func TestAnIncompleteReadLeavesTheMarker(t *testing.T) {

@@ -117,6 +117,10 @@ type Terms struct {
 	Strained bool
 }
 
+func (t Terms) accepts(set Set) bool {
+	return set.isOf(t.Generation) || t.Partial != nil && set.isOf(t.Partial.Generation)
+}
+
 // Partial describes sets that lack the edges of some databases. They have a generation of their own, so that only a reader
 // who knows that accepts them.
 type Partial struct {
@@ -129,9 +133,16 @@ type Partial struct {
 // Get returns a user's set for a page of items, and whether it had to be read from the database. The caller must look up the
 // items for which [Set.Answers] is false. Get returns "" if the user has too many edges, or if a backend fails or is busy.
 func (c *Cache) Get(ctx context.Context, user likes.UserID, terms Terms, items []likes.Item) (set Set, read bool) {
-	set, read = c.get(ctx, user, terms, items)
-	if !set.IsMarker() {
-		return set, read
+	if c == nil || terms.Generation == 0 || !c.guard.Up() {
+		return "", false
+	}
+	set = c.markers.known.get(user)
+	if !terms.accepts(set) {
+		set, read = c.get(ctx, user, terms, items)
+		if !set.IsMarker() {
+			return set, read
+		}
+		c.markers.known.put(user, set)
 	}
 	m := marked{user: user, marker: set, items: c.source.Items}
 	if !set.isOf(terms.Generation) {
@@ -142,23 +153,19 @@ func (c *Cache) Get(ctx context.Context, user likes.UserID, terms Terms, items [
 }
 
 func (c *Cache) get(ctx context.Context, user likes.UserID, terms Terms, items []likes.Item) (set Set, read bool) {
-	if c == nil || terms.Generation == 0 {
-		return "", false
-	}
 	set, reached := c.cached(ctx, user)
 	if !reached {
+		return "", false
+	}
+	if terms.accepts(set) && set.serves(items) {
+		return set, false
+	}
+	if c.backoff.skips(user) {
 		return "", false
 	}
 	want := wanted{user: user, generation: terms.Generation, partial: terms.Partial}
 	if terms.Partial != nil {
 		want.generation = terms.Partial.Generation
-	}
-	accepted := set.isOf(terms.Generation) || set.isOf(want.generation)
-	if accepted && set.serves(items) {
-		return set, false
-	}
-	if c.backoff.skips(user) {
-		return "", false
 	}
 	var loaded [1]Set // after an error there is no set
 	if terms.Strained {
