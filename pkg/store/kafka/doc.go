@@ -26,7 +26,7 @@
 //
 // Readers that have reached the end of their partitions share one fetch per broker. The fetch waits 50 ms for readers to
 // join, which also makes likes arrive in batches. If there are no records, the broker holds the fetch for 450 ms, so an
-// idle aggregator polls twice a second.
+// idle aggregator polls twice a second. A reader without records sleeps through other partitions' fetches for that long.
 //
 // A lagging reader sends its own fetch, without waiting. Record batches are decoded one at a time, which limits a
 // reader's memory to a few times its fetch. These fetches shrink when many readers lag; see budget.go.

@@ -108,8 +108,8 @@ func (ps *polls) join(leader int, s seat, until time.Time) {
 	ps.running.Go(func() { ps.run(p) })
 }
 
-// run fetches for all readers of a poll. Those without news move on to the next poll while there is time. Waking them would
-// make a single record cost as much as one in every partition.
+// run fetches for all readers of a poll. Those without news move on to the next poll while there is time. Otherwise a
+// record in one partition would wake the readers of all.
 func (ps *polls) run(p *poll) {
 	answers := ps.fetchAfterLinger(p)
 	timeLeft := time.Until(p.until) > linger

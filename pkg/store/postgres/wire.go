@@ -228,7 +228,7 @@ func (c session) prepare(ctx context.Context, statement string) error {
 	description, err := c.PgConn().Prepare(ctx, statement, v.sql, v.types)
 	late, failed := errors.AsType[*pgconn.PrepareError](err)
 	if failed && late.ParseComplete { // the server would refuse the name a second time
-		description = &pgconn.StatementDescription{Name: statement}
+		description = &pgconn.StatementDescription{Name: statement} // the driver then asks for the columns each time
 	}
 	c.PgConn().CustomData()[statement] = description
 	return err

@@ -47,25 +47,37 @@ type note struct {
 // operations reach the databases shortly, or else reads are marked stale.
 func (s *Service) tell(ctx context.Context, c *call, _ []likes.Result) {
 	c.notes, c.lanes = c.notes[:0], c.lanes[:0]
-	now, late := time.Now(), s.Clock.Time().Add(-s.timing.doubt)
 	for i := range c.ops {
 		o := &c.ops[i]
 		if o.Op == likes.Add || o.obsolete {
 			continue
 		}
-		epoch := max(o.known.Count.Version.Epoch, likes.Epoch(s.beats[s.cluster(o.Edge.Item)].epoch.Load()))
-		v := edge{CellValue: store.CellValue{Epoch: epoch, Version: int64(o.Fixed), N: number(o.Op == likes.Set)}}
-		if o.Op == likes.Set {
-			v.since = o.LikedAt.UnixMicro()
-		}
-		// A slow write may have been overtaken on another instance, so its age counts from its clock.
-		s.edges.Offer(o.Edge, v, now.Add(min(0, o.Fixed.Time().Sub(late))))
+		v := s.remember(&o.Mutation, o.known.Count.Version.Epoch)
 		c.notes, c.lanes = append(c.notes, note{o.Edge, v.CellValue}), append(c.lanes, s.partition(o.Edge)%noteLanes)
 	}
 	if len(c.notes) > 0 && s.CacheGuard.Up() {
 		c.noted = size(c.noted, len(c.notes))
 		s.notes.Do(ctx, c.notes, c.lanes, c.noted)
 	}
+}
+
+// remember keeps a durable like or unlike in memory, with the given epoch or a newer one of its database.
+func (s *Service) remember(m *likes.Mutation, epoch likes.Epoch) edge {
+	v := requestedBy(m)
+	v.Epoch = max(epoch, likes.Epoch(s.beats[s.cluster(m.Edge.Item)].epoch.Load()))
+	// A slow write may have been overtaken on another instance, so its age counts from its clock.
+	late := s.Clock.Time().Add(-s.timing.doubt)
+	s.edges.Offer(m.Edge, v, time.Now().Add(min(0, m.Fixed.Time().Sub(late))))
+	return v
+}
+
+// requestedBy returns the state that a like or unlike requests.
+func requestedBy(m *likes.Mutation) edge {
+	v := edge{CellValue: store.CellValue{Version: int64(m.Fixed), N: number(m.Op == likes.Set)}}
+	if m.Op == likes.Set && !m.LikedAt.IsZero() {
+		v.since = m.LikedAt.UnixMicro()
+	}
+	return v
 }
 
 func (s *Service) note(ctx context.Context, _ int, ns []note, _ []struct{}) error {

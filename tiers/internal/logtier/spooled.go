@@ -6,7 +6,6 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/spool"
-	"likectl/pkg/store"
 )
 
 // spool stores operations locally after their append failed. They have fixed clocks, so late or repeated delivery is
@@ -65,6 +64,9 @@ func (s *Service) relog(ctx context.Context, ms []likes.Mutation) []likes.Result
 		if out[i].Err = err; err == nil {
 			out[i].Err = places[i].err
 		}
+		if out[i].Err == nil && ms[i].Op != likes.Add {
+			s.remember(&ms[i], 0) // it leaves the spool before its database has it
+		}
 	}
 	return out
 }
@@ -78,11 +80,7 @@ func (s *Service) waiting(e likes.Edge) (edge, bool) {
 	if !ok {
 		return edge{}, false
 	}
-	v := edge{CellValue: store.CellValue{Version: int64(m.Fixed), N: number(m.Op == likes.Set)}}
-	if m.Op == likes.Set && !m.LikedAt.IsZero() {
-		v.since = m.LikedAt.UnixMicro()
-	}
-	return v, true
+	return requestedBy(&m), true
 }
 
 // errNotYet means that a token's operation is not readable yet.

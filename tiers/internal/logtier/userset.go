@@ -22,7 +22,8 @@ type trustedSet struct {
 	// trust is nil if the set is current for all items. Heartbeats and their progress are recent if they are after since.
 	trust *trust
 	since int64
-	// settled has the items of which neither memory, nor the spool, nor a version token knows more than the databases.
+	// settled has the items that this instance has not cached lately. It is empty if the spool or a version token may be newer
+	// than the databases.
 	settled near.RecentItems
 }
 

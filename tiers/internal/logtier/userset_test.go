@@ -138,11 +138,34 @@ func TestHas_UsesNoSetBeyondTheContract(t *testing.T) {
 	}
 }
 
+func withHistories(b *logtier.Backends, _ *logtier.Own) {
+	b.Clusters[0].Sets = simtest.Histories{SetSource: b.Clusters[0].Sets}
+}
+
+func TestHas_ALikeFromTheSpoolStaysUntilItIsApplied(t *testing.T) {
+	t.Parallel()
+	for name, history := range map[string][]likes.ItemID{"a short history": nil, "a long history": {500, 501, 502}} {
+		t.Run(name, func(t *testing.T) {
+			onBench(t, true, func(t *testing.T, b *bench) {
+				for _, item := range history {
+					b.store(edgeOf(item, 7), likes.Register{Liked: true, Clock: b.clock.Now()})
+				}
+				b.log.set(1_000_000, likes.ErrUnavailable, false)
+				require.Equal(t, likes.Accepted, b.do(likes.Set, edgeOf(50, 7)).Outcome)
+				<-time.After(time.Minute)
+				beforeReplay := time.Now()
+				b.log.set(0, nil, false)
+				<-time.After(time.Second)
+				require.Zero(t, b.spool.Len())
+				b.tellApplied(beforeReplay)
+				require.Equal(t, []likes.ItemID{50}, b.likedOf100(1))
+			}, withHistories)
+		})
+	}
+}
+
 func TestHas_ALongHistoryDuringAnOutage(t *testing.T) {
 	t.Parallel()
-	withHistories := func(b *logtier.Backends, _ *logtier.Own) {
-		b.Clusters[0].Sets = simtest.Histories{SetSource: b.Clusters[0].Sets}
-	}
 	onBench(t, false, func(t *testing.T, b *bench) {
 		unlikedSince, shown, recent := edgeOf(500, 7), edgeOf(50, 7), edgeOf(600, 7)
 		for _, e := range []likes.Edge{unlikedSince, shown} {

@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/likes"
 )
 
-// An instance remembers up to maxKnown markers for knownFor. So long it may overlook fingerprints that another instance has added.
+// An instance remembers up to maxKnown markers for knownFor. Meanwhile it may overlook another instance's fingerprints.
 const maxKnown, knownFor = 1 << 14, 10 * time.Second
 
 // knownMarkers spares a feed the round trip to the shared cache while its user waits for fingerprints. An outdated marker does

@@ -132,6 +132,7 @@ type Partial struct {
 
 // Get returns a user's set for a page of items, and whether it had to be read from the database. The caller must look up the
 // items for which [Set.Answers] is false. Get returns "" if the user has too many edges, or if a backend fails or is busy.
+// A marker may lack recent notes; see [knownMarkers].
 func (c *Cache) Get(ctx context.Context, user likes.UserID, terms Terms, items []likes.Item) (set Set, read bool) {
 	if c == nil || terms.Generation == 0 || !c.guard.Up() {
 		return "", false
