@@ -103,12 +103,19 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant) *run {
 	return r
 }
 
+// storeOldLikes leaves each user's first like in the cache too, where it outlasts a promotion of the primary.
 func (r *run) storeOldLikes() {
 	r.Mu.Lock()
 	defer r.Mu.Unlock()
 	for _, user := range r.users {
-		for _, e := range simtest.OldLikes(user) {
+		for n, e := range simtest.OldLikes(user) {
 			r.edges[e] = likes.Register{Liked: true, Clock: 1}
+			if n == 0 {
+				stored := r.hold(e)
+				cell := r.At(r.Redis, r.Redis.Cells, e)
+				cell.Value = &stored
+				cell.ID = r.Redis.ID
+			}
 		}
 	}
 }

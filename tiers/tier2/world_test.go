@@ -23,7 +23,7 @@ var allFaults = []faults{
 	"none", "crash", "stall", "lost", "cut", "evict", "flush", "failover", "split", "crash+evict",
 	"stall+failover", "lost+stall", "late", "late+evict", "pgloss", "away", "away+crash+lost", "away+late", "all", "all+away", "all+pgloss", "refuse",
 	"bursts+lag", "bursts+slow", "bursts+delay+delete", "bursts+lag+old+full", "bursts+lag+delay+pgloss+flush+crash",
-	"long", "long+stall+refuse", "long+away", "long+all+away", "long+all+pgloss",
+	"long", "long+stall+refuse", "long+away", "long+away+pgloss", "long+all+away", "long+all+pgloss",
 }
 
 // together are the kinds of the fault "all".
