@@ -83,7 +83,7 @@ func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, set *trust
 		keys: keys, out: out, recents: make([]store.Cell, len(keys)), lags: make([]time.Duration, len(keys)),
 	}
 	f.lenient = turn != fallback.Direct && likes.IsLenient(ctx)
-	if set.lacksOnlyRows(keys) {
+	if set.allCurrent() { // then the databases are current enough by themselves
 		f.sparse = set.IsMarker()
 		f.readWithoutRecents(ctx, set)
 	} else {

@@ -10,10 +10,9 @@ import (
 // an error, never "not liked".
 func (f *edgeFetch) lastEdge(i int, recent edge, set usersets.Set) near.Answer[edge] {
 	e := f.keys[i]
-	if set.Answers(e.Item) && !recent.erased {
-		if stored := edgeOf(set.Register(e)); stored.Version > recent.Version {
-			recent = stored
-		}
+	stored := edgeOf(set.Register(e))
+	if stored.Version > recent.Version && !recent.erased {
+		recent = stored
 	}
 	outdated := !f.inRecents(i) && f.mayLackWrite(i, set)
 	overtaken := recent.N == 0 && f.mayBeOvertaken(e, recent)
@@ -32,7 +31,7 @@ func (f *edgeFetch) mayLackWrite(i int, set usersets.Set) bool {
 	if set.Noted(e.Item) || set.MayHideWrite(e.Item, known) {
 		return true
 	}
-	inSet := set.Answers(e.Item) && set.Register(e).Clock != 0
+	inSet := set.Register(e).Clock != 0
 	if inSet || set.HasNotesSince(known) {
 		return false
 	}

@@ -54,11 +54,6 @@ func (t *trustedSet) provesAbsent(item likes.Item, stored *near.Answer[edge]) bo
 	return t.skipsMemory(item) && stored.Err == nil && stored.Value.Version == 0
 }
 
-// lacksOnlyRows reports whether a whole set would have answered for the edges. The databases are then current enough by themselves.
-func (t *trustedSet) lacksOnlyRows(edges []likes.Edge) bool {
-	return t.allCurrent() && !slices.ContainsFunc(edges, func(e likes.Edge) bool { return t.Answers(e.Item) })
-}
-
 // late reports whether the set has an item's stored edges, but those lag behind the log. It also returns their age.
 func (t *trustedSet) late(item likes.Item) (asOf time.Time, late bool) {
 	if !t.Answers(item) || t.trust == nil || t.distrusts(item) {

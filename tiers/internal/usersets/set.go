@@ -105,7 +105,7 @@ func (s Set) bodyLen() int64 {
 }
 
 func (s Set) rows() Set {
-	if s.isLong() {
+	if s == "" || s.isLong() {
 		return ""
 	}
 	return s.body()
