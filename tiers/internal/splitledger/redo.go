@@ -193,40 +193,52 @@ func (l *Ledger) Held() []int {
 // tidy copies the partitions' redo records to the edge store. It then deletes the records, which would otherwise retain
 // user ids forever.
 func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
-	q := store.CountQuery{Topic: l.cfg.Topic, Redo: true}
+	var written, unwritten []store.Share
 	for _, s := range shares {
-		q.Partitions = append(q.Partitions, s.Partition)
+		if l.written(s.Partition, position{s.Epoch, s.Next}) {
+			written = append(written, s)
+		} else {
+			unwritten = append(unwritten, s)
+		}
 	}
-	snap, err := l.Database.ReadCounts(ctx, q)
+	copied, empty, err := l.copyRedos(ctx, unwritten)
 	if err != nil {
 		return err
 	}
-	var unwritten [][]byte
-	for i, s := range shares {
-		if snap.Next[i] == s.Next && !l.written(s.Partition, position{s.Epoch, s.Next}) {
-			unwritten = append(unwritten, snap.Redo[i])
-		}
-	}
-	if err := l.writeRedo(ctx, unwritten); err != nil {
-		return err
-	}
-	var empty, stored []store.Share
-	for i, s := range shares {
-		switch {
-		case snap.Next[i] != s.Next: // a new window has replaced the record
-		case len(snap.Redo[i]) == 0:
-			empty = append(empty, s)
-		default:
-			stored = append(stored, s)
-		}
-	}
-	cleared, err := l.clear(ctx, stored)
+	cleared, err := l.clear(ctx, append(written, copied...))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range append(empty, cleared...) {
 		l.held[s.Partition].cleared = position{s.Epoch, s.Next}
 	}
 	return err
+}
+
+// copyRedos copies the partitions' redo records to the edge store. It returns the partitions that had one, and those that had none.
+func (l *Ledger) copyRedos(ctx context.Context, shares []store.Share) (copied, empty []store.Share, err error) {
+	if len(shares) == 0 {
+		return nil, nil, nil
+	}
+	q := store.CountQuery{Topic: l.cfg.Topic, Redo: true}
+	for _, s := range shares {
+		q.Partitions = append(q.Partitions, s.Partition)
+	}
+	snap, err := l.Database.ReadCounts(ctx, q)
+	if err != nil {
+		return nil, nil, err
+	}
+	var records [][]byte
+	for i, s := range shares {
+		switch {
+		case snap.Next[i] != s.Next: // a new window has replaced the record
+		case len(snap.Redo[i]) == 0:
+			empty = append(empty, s)
+		default:
+			copied = append(copied, s)
+			records = append(records, snap.Redo[i])
+		}
+	}
+	return copied, empty, l.writeRedo(ctx, records)
 }
 
 // clear deletes the redo records of the given leased partitions, and returns the partitions for which it succeeded.

@@ -16,9 +16,11 @@ type leasedPartition struct {
 	Database
 	store.Registers
 
-	next  int64
-	redo  []byte
-	reads int
+	next int64
+	redo []byte
+	// statements counts those that read or clear the redo record.
+	statements int
+	edges      []store.SlotEdge
 }
 
 func (p *leasedPartition) Lease(context.Context, store.LeaseAsk) ([]store.Share, error) {
@@ -26,7 +28,7 @@ func (p *leasedPartition) Lease(context.Context, store.LeaseAsk) ([]store.Share,
 }
 
 func (p *leasedPartition) ReadCounts(_ context.Context, q store.CountQuery) (store.CountSnapshot, error) {
-	p.reads++
+	p.statements++
 	snap := q.NewSnapshot()
 	snap.Next[0] = p.next
 	snap.Redo[0] = p.redo
@@ -40,12 +42,28 @@ func (p *leasedPartition) CommitCounts(_ context.Context, w store.CountWindow) (
 }
 
 func (p *leasedPartition) ClearRedo(context.Context, string, store.Share) error {
+	p.statements++
 	p.redo = nil
 	return nil
 }
 
 func (*leasedPartition) Get(context.Context, []likes.Edge, []likes.Register) error { return nil }
-func (*leasedPartition) Put(context.Context, []store.SlotEdge) error               { return nil }
+
+func (p *leasedPartition) Put(_ context.Context, edges []store.SlotEdge) error {
+	p.edges = append(p.edges, edges...)
+	return nil
+}
+
+func (p *leasedPartition) statementsWhileIdle(t *testing.T, l *Ledger) int {
+	t.Helper()
+	before := p.statements
+	for range 3 {
+		_, err := l.Lease(t.Context(), store.LeaseAsk{})
+		require.NoError(t, err)
+		l.workers.Wait()
+	}
+	return p.statements - before
+}
 
 func TestOnlyAWindowWithEdgesIsTidied(t *testing.T) {
 	db := new(leasedPartition)
@@ -55,22 +73,23 @@ func TestOnlyAWindowWithEdgesIsTidied(t *testing.T) {
 		_, err := l.CommitWindow(t.Context(), store.Window{Topic: "likes", Life: time.Second, Writes: writes, Advances: []store.Advance{advance}})
 		require.NoError(t, err)
 	}
-	readsWhileIdle := func() int {
-		before := db.reads
-		for range 3 {
-			_, err := l.Lease(t.Context(), store.LeaseAsk{})
-			require.NoError(t, err)
-			l.workers.Wait()
-		}
-		return db.reads - before
-	}
 
 	commit(store.Write{Edge: viralEdge(1), Liked: true, Clock: 1})
 	require.NotEmpty(t, db.redo)
-	require.Equal(t, 1, readsWhileIdle())
+	require.Equal(t, 1, db.statementsWhileIdle(t, l), "its own record needs no reading")
 	require.Empty(t, db.redo, "it names a user")
 
 	commit() // only passes records of other databases
-	require.Zero(t, readsWhileIdle())
+	require.Zero(t, db.statementsWhileIdle(t, l))
+	require.NoError(t, l.Close(t.Context()))
+}
+
+func TestAnEarlierHoldersRecordIsCopiedBeforeItIsCleared(t *testing.T) {
+	like := store.SlotEdge{Edge: viralEdge(1), Register: likes.Register{Liked: true, Clock: 1, LikedAt: time.UnixMicro(1).UTC()}}
+	db := &leasedPartition{next: 1, redo: redo(nil).add(like)}
+	l := New(db, Config{Topic: "likes", Layout: onePartition, Registers: db})
+	require.Equal(t, 2, db.statementsWhileIdle(t, l))
+	require.Equal(t, []store.SlotEdge{like}, db.edges)
+	require.Empty(t, db.redo)
 	require.NoError(t, l.Close(t.Context()))
 }
