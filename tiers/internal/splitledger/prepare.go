@@ -11,9 +11,9 @@ import (
 // replace those records. Then, for each write, it reads the user's erasure state and the edge's current register. The
 // caller must call the returned function after the commit succeeds.
 func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Floor, old []likes.Register, committed func(), err error) {
-	q := store.CountQuery{Topic: w.Topic}
+	q := store.CountQuery{Topic: w.Topic, Redo: !l.allWritten(w.Advances)}
 	for _, a := range w.Advances {
-		q.Partitions, q.Redo = append(q.Partitions, a.Partition), q.Redo || !l.written(a.Partition, position{a.Epoch, a.From})
+		q.Partitions = append(q.Partitions, a.Partition)
 	}
 	edges := make([]likes.Edge, len(w.Writes))
 	for i := range w.Writes {

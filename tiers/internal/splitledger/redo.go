@@ -261,3 +261,13 @@ func (l *Ledger) written(partition int, at position) bool {
 	defer l.mu.Unlock()
 	return l.held[partition].written == at || l.held[partition].cleared == at
 }
+
+// allWritten reports whether the redo records that a window would replace are known to be in the edge store.
+func (l *Ledger) allWritten(advances []store.Advance) bool {
+	for _, a := range advances {
+		if !l.written(a.Partition, position{a.Epoch, a.From}) {
+			return false
+		}
+	}
+	return true
+}

@@ -2,13 +2,18 @@ package splitledger
 
 import (
 	"context"
+	"log/slog"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
+	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/storetest"
+	"likectl/tiers/internal/edgefilter"
 )
 
 // leasedPartition is a database and an edge store with one partition, whose lease never changes hands.
@@ -30,6 +35,7 @@ func (p *leasedPartition) Lease(context.Context, store.LeaseAsk) ([]store.Share,
 func (p *leasedPartition) ReadCounts(_ context.Context, q store.CountQuery) (store.CountSnapshot, error) {
 	p.statements++
 	snap := q.NewSnapshot()
+	snap.Epoch = 1
 	snap.Next[0] = p.next
 	snap.Redo[0] = p.redo
 	return snap, nil
@@ -38,7 +44,7 @@ func (p *leasedPartition) ReadCounts(_ context.Context, q store.CountQuery) (sto
 func (p *leasedPartition) CommitCounts(_ context.Context, w store.CountWindow) (store.Committed, error) {
 	p.next = w.Advances[0].To
 	p.redo = w.Redo[0]
-	return store.Committed{}, nil
+	return store.Committed{Epoch: 1}, nil
 }
 
 func (p *leasedPartition) ClearRedo(context.Context, string, store.Share) error {
@@ -49,9 +55,20 @@ func (p *leasedPartition) ClearRedo(context.Context, string, store.Share) error 
 
 func (*leasedPartition) Get(context.Context, []likes.Edge, []likes.Register) error { return nil }
 
+func (p *leasedPartition) Scan(context.Context, []byte, int) ([]store.SlotEdge, []byte, error) {
+	return p.edges, nil, nil
+}
+
 func (p *leasedPartition) Put(_ context.Context, edges []store.SlotEdge) error {
 	p.edges = append(p.edges, edges...)
 	return nil
+}
+
+func (p *leasedPartition) commit(t *testing.T, l *Ledger, writes ...store.Write) {
+	t.Helper()
+	advance := store.Advance{Epoch: 1, From: p.next, To: p.next + 1}
+	_, err := l.CommitWindow(t.Context(), store.Window{Topic: "likes", Life: time.Second, Writes: writes, Advances: []store.Advance{advance}})
+	require.NoError(t, err)
 }
 
 func (p *leasedPartition) statementsWhileIdle(t *testing.T, l *Ledger) int {
@@ -68,28 +85,59 @@ func (p *leasedPartition) statementsWhileIdle(t *testing.T, l *Ledger) int {
 func TestOnlyAWindowWithEdgesIsTidied(t *testing.T) {
 	db := new(leasedPartition)
 	l := New(db, Config{Topic: "likes", Layout: onePartition, Registers: db})
-	commit := func(writes ...store.Write) {
-		advance := store.Advance{Epoch: 1, From: db.next, To: db.next + 1}
-		_, err := l.CommitWindow(t.Context(), store.Window{Topic: "likes", Life: time.Second, Writes: writes, Advances: []store.Advance{advance}})
-		require.NoError(t, err)
-	}
 
-	commit(store.Write{Edge: viralEdge(1), Liked: true, Clock: 1})
+	db.commit(t, l, store.Write{Edge: viralEdge(1), Liked: true, Clock: 1})
 	require.NotEmpty(t, db.redo)
 	require.Equal(t, 1, db.statementsWhileIdle(t, l), "its own record needs no reading")
 	require.Empty(t, db.redo, "it names a user")
 
-	commit() // only passes records of other databases
+	db.commit(t, l) // only passes records of other databases
 	require.Zero(t, db.statementsWhileIdle(t, l))
 	require.NoError(t, l.Close(t.Context()))
 }
 
-func TestAnEarlierHoldersRecordIsCopiedBeforeItIsCleared(t *testing.T) {
+// takenOver returns a partition whose earlier holder has not written a like to the edge store.
+func takenOver() (*leasedPartition, store.SlotEdge) {
 	like := store.SlotEdge{Edge: viralEdge(1), Register: likes.Register{Liked: true, Clock: 1, LikedAt: time.UnixMicro(1).UTC()}}
-	db := &leasedPartition{next: 1, redo: redo(nil).add(like)}
+	return &leasedPartition{next: 1, redo: redo(nil).add(like)}, like
+}
+
+func TestAnEarlierHoldersRecordIsCopiedBeforeItIsCleared(t *testing.T) {
+	db, like := takenOver()
 	l := New(db, Config{Topic: "likes", Layout: onePartition, Registers: db})
 	require.Equal(t, 2, db.statementsWhileIdle(t, l))
 	require.Equal(t, []store.SlotEdge{like}, db.edges)
 	require.Empty(t, db.redo)
 	require.NoError(t, l.Close(t.Context()))
+}
+
+func TestAWindowWithoutEdgesReadsOnlyAnEarlierHoldersRecord(t *testing.T) {
+	db, like := takenOver()
+	l := New(db, Config{Topic: "likes", Layout: onePartition, Registers: db})
+	for range 3 {
+		db.commit(t, l)
+	}
+	require.Equal(t, 1, db.statements)
+	require.Equal(t, []store.SlotEdge{like}, db.edges)
+	require.NoError(t, l.Close(t.Context()))
+}
+
+func TestTheFilterFollowsAWindowWithoutEdges(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		db := new(leasedPartition)
+		filter := edgefilter.New(0, edgefilter.Config{Layout: onePartition, Log: storetest.NewMemoryLog(1), Cache: new(edgefilter.Memory)})
+		l := New(db, Config{Topic: "likes", Layout: onePartition, Registers: db, Filter: filter})
+		builder := edgefilter.Builder{
+			Databases: []edgefilter.Database{l}, Slots: func() *shard.Map { return new(shard.Map) }, Registers: db, MinKeys: 1000, MaxBytes: 1 << 20,
+			Estimate: func(context.Context) (int64, error) { return 0, nil }, Log: slog.New(slog.DiscardHandler),
+		}
+		building, stop := context.WithTimeout(t.Context(), time.Second)
+		defer stop()
+		builder.Run(building, func() []int { return []int{0} })
+
+		db.commit(t, l, store.Write{Edge: viralEdge(1), Liked: true, Clock: 1})
+		db.commit(t, l)
+		require.Equal(t, []bool{false, true}, l.Absent(t.Context(), []likes.Edge{viralEdge(1), viralEdge(2)}))
+		require.NoError(t, l.Close(t.Context()))
+	})
 }

@@ -17,6 +17,9 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	if err := w.Check(); err != nil {
 		return store.Committed{}, err
 	}
+	if len(w.Writes) == 0 && l.allWritten(w.Advances) {
+		return l.commitWithoutEdges(ctx, w)
+	}
 	floors, old, committed, err := l.prepare(ctx, w)
 	if err != nil {
 		return store.Committed{}, err
@@ -42,6 +45,20 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	l.noteWritten(counts)
 	done.Applied += len(changed)
 	nameStripes(done.Changed, counts.Deltas)
+	return done, nil
+}
+
+// commitWithoutEdges commits a window that needs no reading, such as one that only passes the records of other databases. The
+// filters may follow afterwards, since the window adds nothing to them. Until then they rule out nothing.
+func (l *Ledger) commitWithoutEdges(ctx context.Context, w store.Window) (store.Committed, error) {
+	counts := store.CountWindow{Window: w, Redo: make([][]byte, len(w.Advances))}
+	done, err := l.CommitCounts(ctx, counts)
+	if err != nil {
+		return store.Committed{}, err
+	}
+	l.noteWritten(counts)
+	_, committed := l.cfg.Filter.Add(ctx, done.Epoch, w.Advances, nil)
+	committed()
 	return done, nil
 }
 
