@@ -16,7 +16,8 @@ import (
 const (
 	// A node's fault lasts faultLength. Its statements are counted after faultSettles.
 	faultLength, faultSettles = 12 * time.Second, 4 * time.Second
-	// usualLength is the time before a fault in which the usual load is measured.
+	countedLength             = faultLength - faultSettles
+	// usualLength is the time before a fault in which the usual CPU is measured.
 	usualLength = 5 * time.Second
 	// recoveryLength is the time after a fault from which response times should be as before.
 	recoveryLength = 5 * time.Second
@@ -48,10 +49,10 @@ func (f *fleet) counted(t *testing.T, event fault, promised promise, except stri
 	t.Helper()
 	f.readAllItems(t)
 	var usual, during float64
-	event.prepare = func(testing.TB) { usual = f.statementRate(t, usualLength, except) }
+	event.prepare = func(testing.TB) { usual = f.statementRate(t, countedLength, except) }
 	event.observe = func(tb testing.TB) {
 		wait(tb, faultSettles)
-		during = f.statementRate(t, faultLength-faultSettles, except)
+		during = f.statementRate(t, countedLength, except)
 	}
 	f.endure(t, f.rate, event, promised)
 	t.Logf("statements for a request: %.2f before, %.2f during, %.2f times as many", usual, during, during/usual)

@@ -140,7 +140,16 @@ func (o *outage) summary() string {
 	clicks := countOutcomes(o.clicks)
 	return fmt.Sprintf("repair began at %.1f s, recovered at %.1f s; ", o.down.to.Sub(o.onset.from).Seconds(), o.recovered.Sub(o.onset.from).Seconds()) +
 		fmt.Sprintf("feeds: %d whole, %d counts only, %d partial, %d failed; ", feeds[whole], feeds[countsOnly], feeds[partial], feeds[failed]) +
-		fmt.Sprintf("clicks: %d answered, %d accepted, %d failed", clicks[whole], clicks[accepted], clicks[failed])
+		fmt.Sprintf("clicks: %d answered, %d accepted, %d failed; ", clicks[whole], clicks[accepted], clicks[failed]) +
+		fmt.Sprintf("longest pause between feeds: %.2f s", o.longestPause().Seconds())
+}
+
+// longestPause shows whether the machine has stood still, since feeds are sent at a fixed rate.
+func (o *outage) longestPause() (longest time.Duration) {
+	for i := 1; i < len(o.feeds); i++ {
+		longest = max(longest, o.feeds[i].from.Sub(o.feeds[i-1].from))
+	}
+	return longest
 }
 
 // p99 returns the 99th percentile of the response times of the feeds that were sent in a period.
