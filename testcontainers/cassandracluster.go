@@ -49,7 +49,7 @@ func StartSecuredCassandra(tb testing.TB, c Certificate) []*Container {
 		config := fmt.Sprintf(securedNode, host, strings.Join(hosts[:i+1], ","), int64(i-1)*(1<<64/3))
 		addr := net.JoinHostPort(host, strconv.Itoa(ports[0]))
 		nodes[i] = start(tb, func(ctx context.Context) (*Container, error) {
-			return runOnHost(ctx, cassandraImage, ports[:1], func(ctx context.Context) error { return c.handshake(ctx, addr) }, testcontainers.WithEnv(env), c.files(),
+			return spec{}.runOnHost(ctx, cassandraImage, ports[:1], func(ctx context.Context) error { return c.handshake(ctx, addr) }, testcontainers.WithEnv(env), c.files(),
 				testcontainers.WithFiles(testcontainers.ContainerFile{Reader: strings.NewReader(config), ContainerFilePath: "/tmp/node.yaml", FileMode: 0o644}))
 		})
 		nodes[i].addr = addr

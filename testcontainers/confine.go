@@ -27,13 +27,9 @@ func (c *Container) Confine(tb testing.TB, cpus float64, pids ...int) {
 		if err := c.LimitCPU(ctx, cpus); err != nil {
 			return err
 		}
-		group, err := cpuGroup(server)
-		if err != nil {
-			return err
-		}
 		for _, pid := range pids {
-			if err := os.WriteFile(filepath.Join(group, "cgroup.procs"), []byte(strconv.Itoa(pid)), 0); err != nil {
-				return fmt.Errorf("join the server's control group: %w", err)
+			if err := joinGroup("cpu", server, pid); err != nil {
+				return err
 			}
 		}
 		return nil
@@ -51,8 +47,20 @@ func (c *Container) LimitCPU(ctx context.Context, cpus float64) error {
 	return nil
 }
 
-// cpuGroup returns the directory of the cgroup that limits a process's CPU, for cgroups v1 or v2.
-func cpuGroup(pid int) (string, error) {
+// joinGroup moves a process into the server's cgroup for one controller.
+func joinGroup(controller string, server, pid int) error {
+	group, err := groupOf(controller, server)
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(filepath.Join(group, "cgroup.procs"), []byte(strconv.Itoa(pid)), 0); err != nil {
+		return fmt.Errorf("join the server's control group: %w", err)
+	}
+	return nil
+}
+
+// groupOf returns the directory of a process's cgroup for one controller, for cgroups v1 or v2.
+func groupOf(controller string, pid int) (string, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
 	if err != nil {
 		return "", err
@@ -63,7 +71,7 @@ func cpuGroup(pid int) (string, error) {
 		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		controllers, path, _ := strings.Cut(rest, ":")
 		for name := range strings.SplitSeq(controllers, ",") {
-			if name == "cpu" {
+			if name == controller {
 				return filepath.Join(root, controllers, path), nil
 			}
 		}

@@ -35,6 +35,9 @@ const (
 // Container is one running server and the faults that can be done to it.
 // Its methods end the test on error, so call them from the test's own goroutine.
 type Container struct {
+	// Disk is nil unless the server was started on a model disk.
+	Disk *ModelDisk
+
 	addr     string
 	ports    []int
 	shared   bool
@@ -53,6 +56,8 @@ type spec struct {
 	hostPorts []int  // further ones are published under the same number
 	onHost    bool   // run it on the machine's own network, where it listens on hostPorts by itself
 	data      string // the folder in which the server stores, if that may be in memory
+	modelDisk bool   // store on a [ModelDisk]
+	binds     []string
 	limits    container.Resources
 	options   []testcontainers.ContainerCustomizer
 	ready     func(context.Context) error // nil when the server answers; tried until it does
@@ -94,12 +99,16 @@ func run(ctx context.Context, s spec) (*Container, error) {
 	if s.onHost {
 		exposed, bindings, mode = nil, nil, "host"
 	}
-	binds, err := inMemory(s.data)
+	var disk *ModelDisk
+	s.binds, err = inMemory(s.data)
+	if err == nil && s.modelDisk {
+		disk, err = s.addModelDisk(ctx)
+	}
 	if err != nil {
 		return nil, errors.Join(err, docker.Close())
 	}
 	host := func(h *container.HostConfig) {
-		h.NetworkMode, h.PortBindings, h.Binds, h.ShmSize = mode, bindings, binds, sharedMemory
+		h.NetworkMode, h.PortBindings, h.Binds, h.ShmSize = mode, bindings, s.binds, sharedMemory
 		h.Resources = s.limits
 	}
 	options := append([]testcontainers.ContainerCustomizer{
@@ -108,7 +117,7 @@ func run(ctx context.Context, s spec) (*Container, error) {
 		testcontainers.WithLabels(map[string]string{label: strconv.Itoa(os.Getpid()), poolLabel: os.Getenv(poolVariable)}),
 	}, s.options...)
 	tc, err := testcontainers.Run(ctx, s.image, options...)
-	c := &Container{addr: loopback(s.hostPorts[0]), ports: s.hostPorts, onHost: s.onHost, tc: tc, docker: docker, ready: s.ready}
+	c := &Container{Disk: disk, addr: loopback(s.hostPorts[0]), ports: s.hostPorts, onHost: s.onHost, tc: tc, docker: docker, ready: s.ready}
 	if err == nil {
 		live.add(c)
 		err = c.waitReady(ctx)
@@ -232,7 +241,7 @@ func (c *Container) remove() error {
 			err = fmt.Errorf("remove container: %w", err)
 		}
 	}
-	return errors.Join(err, c.disconnect())
+	return errors.Join(err, c.Disk.remove(), c.disconnect())
 }
 
 func (c *Container) disconnect() error {

@@ -32,7 +32,7 @@ func StartDatacenters(tb testing.TB, names ...string) []*Cassandra {
 		env["CASSANDRA_ENDPOINT_SNITCH"], env["CASSANDRA_DC"] = "GossipingPropertyFileSnitch", name
 		env["CASSANDRA_TIER"] = "1" // several optimising compilers would leave the test no processor time
 		nodes[i] = start(tb, func(ctx context.Context) (*Cassandra, error) {
-			c, err := runOnHost(ctx, cassandraImage, ports[:1], cassandraReady(addr), testcontainers.WithEnv(env))
+			c, err := spec{}.runOnHost(ctx, cassandraImage, ports[:1], cassandraReady(addr), testcontainers.WithEnv(env))
 			return &Cassandra{Container: c}, err
 		})
 		nodes[i].addr = addr

@@ -16,18 +16,50 @@ import (
 // OpenPostgresOnSlowDisk is [OpenPostgres] with a limit on the disk reads a second. The limit matters only once
 // [Postgres.LimitMemory] keeps the files from being cached. Docker must run on this machine.
 func OpenPostgresOnSlowDisk(ctx context.Context, reads uint64, settings ...string) (*Postgres, error) {
-	disk, err := dockerDisk(ctx)
+	root, err := exec.CommandContext(ctx, "docker", "info", "--format", "{{.DockerRootDir}}").Output()
+	if err != nil {
+		return nil, fmt.Errorf("find Docker's volumes: %w", err)
+	}
+	disk, err := diskOf(ctx, strings.TrimSpace(string(root)))
 	if err != nil {
 		return nil, fmt.Errorf("find the disk that has Docker's volumes, to limit its reads: %w", err)
 	}
 	limits := container.Resources{BlkioDeviceReadIOps: []*blkiodev.ThrottleDevice{{Path: disk, Rate: reads}}}
-	return openLimitedPostgres(ctx, limits, settings)
+	return openPostgresWith(ctx, spec{limits: limits}, settings)
 }
 
-// dockerDisk returns a whole device, since the kernel does not limit partitions.
-func dockerDisk(ctx context.Context) (string, error) {
-	const script = `findmnt --noheadings --output MAJ:MIN --target "$(docker info --format '{{.DockerRootDir}}')" | tail -n 1`
-	number, err := exec.CommandContext(ctx, "bash", "-o", "pipefail", "-c", script).Output()
+// WriteLimit is a limit on the disk writes a second of local processes, whose files need no server. An idle container
+// provides its cgroup.
+type WriteLimit struct{ *Container }
+
+// OpenWriteLimit creates a limit for the disk that has the folder. The caller must close it after its processes have ended.
+func OpenWriteLimit(ctx context.Context, folder string, writes uint64) (*WriteLimit, error) {
+	disk, err := diskOf(ctx, folder)
+	if err != nil {
+		return nil, fmt.Errorf("find the disk that has %s, to limit its writes: %w", folder, err)
+	}
+
+	limits := container.Resources{BlkioDeviceWriteIOps: []*blkiodev.ThrottleDevice{{Path: disk, Rate: writes}}}
+	idle, err := openRedisWith(ctx, spec{limits: limits})
+	if err != nil {
+		return nil, err
+	}
+	return &WriteLimit{idle.Container}, nil
+}
+
+// Add puts a process under the limit for the rest of its life. It needs root.
+func (l *WriteLimit) Add(ctx context.Context, pid int) error {
+	server, err := l.ProcessID(ctx)
+	if err != nil {
+		return err
+	}
+	return joinGroup("blkio", server, pid)
+}
+
+// diskOf returns the device that has a folder. It is a whole device, since the kernel does not limit partitions.
+func diskOf(ctx context.Context, folder string) (string, error) {
+	const script = `findmnt --noheadings --output MAJ:MIN --target "$0" | tail -n 1`
+	number, err := exec.CommandContext(ctx, "bash", "-o", "pipefail", "-c", script, folder).Output()
 	if err != nil {
 		return "", err
 	}

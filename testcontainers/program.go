@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
 	"github.com/testcontainers/testcontainers-go"
 	"github.com/testcontainers/testcontainers-go/exec"
@@ -21,33 +20,35 @@ import (
 
 // OpenPostgres is [StartPostgres] for a program.
 func OpenPostgres(ctx context.Context, settings ...string) (*Postgres, error) {
-	return openLimitedPostgres(ctx, container.Resources{}, settings)
+	return openPostgresWith(ctx, spec{}, settings)
 }
 
-func openLimitedPostgres(ctx context.Context, limits container.Resources, settings []string) (*Postgres, error) {
+// openPostgresWith completes a spec that has only a server's disk or limits.
+func openPostgresWith(ctx context.Context, s spec, settings []string) (*Postgres, error) {
 	ports, err := porttest.Free(ctx, 1)
 	if err != nil {
 		return nil, err
 	}
+
 	listen := []string{"listen_addresses=127.0.0.1", "port=" + strconv.Itoa(ports[0])}
-	c, err := run(ctx, spec{
-		image: postgresImage, hostPorts: ports, onHost: true, ready: postgresReady(ports[0]), limits: limits,
-		options: []testcontainers.ContainerCustomizer{
-			testcontainers.WithEnv(map[string]string{"POSTGRES_PASSWORD": "likectl"}),
-			testcontainers.WithCmd(postgresCommand(append(listen, settings...))...),
-		},
-	})
+	c, err := s.runOnHost(ctx, postgresImage, ports, postgresReady(ports[0]),
+		testcontainers.WithEnv(map[string]string{"POSTGRES_PASSWORD": "likectl"}),
+		testcontainers.WithCmd(postgresCommand(append(listen, settings...))...))
 	return &Postgres{Container: c, templates: make(map[string]bool)}, err
 }
 
 // OpenRedis is [StartRedis] for a program.
 func OpenRedis(ctx context.Context, args ...string) (*Redis, error) {
+	return openRedisWith(ctx, spec{}, args...)
+}
+
+func openRedisWith(ctx context.Context, s spec, args ...string) (*Redis, error) {
 	ports, err := porttest.Free(ctx, 1)
 	if err != nil {
 		return nil, err
 	}
 	command := append([]string{"redis-server", "--bind", "127.0.0.1", "--port", strconv.Itoa(ports[0]), "--save", ""}, args...)
-	c, err := runOnHost(ctx, redisImage, ports, redisReady(ports[0]), testcontainers.WithCmd(command...))
+	c, err := s.runOnHost(ctx, redisImage, ports, redisReady(ports[0]), testcontainers.WithCmd(command...))
 	return &Redis{c}, err
 }
 
@@ -62,29 +63,38 @@ func OpenKafka(ctx context.Context) (*Kafka, error) {
 	// Kafka's own defaults. Those of the substitute image only make it start fast.
 	env["KAFKA_HEAP_OPTS"] = "-Xmx1G -Xms1G"
 	env["KAFKA_JVM_PERFORMANCE_OPTS"] = "-XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35"
-	c, err := runOnHost(ctx, kafkaImage, ports, func(ctx context.Context) error { return kafkaReady(ctx, addr) }, testcontainers.WithEnv(env))
+	c, err := spec{}.runOnHost(ctx, kafkaImage, ports, func(ctx context.Context) error { return kafkaReady(ctx, addr) }, testcontainers.WithEnv(env))
 	return &Kafka{Container: c}, err
 }
 
 // OpenCassandra is [StartCassandra] for a program. The node has a heap of 2 GB and Java's optimising compiler.
 func OpenCassandra(ctx context.Context) (*Cassandra, error) {
+	// These are Cassandra's defaults for this heap. With the small ones of the substitute image it would compact all the time.
+	return openCassandraWith(ctx, spec{}, "memtable_heap_space=512MiB", "memtable_offheap_space=512MiB", "key_cache_size=100MiB")
+}
+
+// openCassandraWith completes a spec that has only a server's disk. Settings are "name=value" as in cassandra.yaml.
+func openCassandraWith(ctx context.Context, s spec, settings ...string) (*Cassandra, error) {
 	ports, err := porttest.Free(ctx, 3)
 	if err != nil {
 		return nil, err
 	}
+
 	env := cassandraOnHost("127.0.0.1", ports[0], ports[1], ports[2])
 	env["MAX_HEAP_SIZE"], env["CASSANDRA_TIER"] = "2G", "4"
-	// Cassandra's defaults for this heap. With the small ones of the substitute image it would compact all the time.
-	env["JVM_EXTRA_OPTS"] += " -Dcassandra.settings.memtable_heap_space=512MiB -Dcassandra.settings.memtable_offheap_space=512MiB" +
-		" -Dcassandra.settings.key_cache_size=100MiB"
-	// As docs/stores.md#cassandra advises.
-	env["JVM_EXTRA_OPTS"] += " -Dcassandra.settings.commitlog_sync=group -Dcassandra.settings.commitlog_sync_group_window=2ms"
-	c, err := runOnHost(ctx, cassandraImage, ports, cassandraReady(loopback(ports[0])), testcontainers.WithEnv(env))
+	advised := []string{"commitlog_sync=group", "commitlog_sync_group_window=2ms"} // see docs/stores.md#cassandra
+	for _, setting := range append(advised, settings...) {
+		env["JVM_EXTRA_OPTS"] += " -Dcassandra.settings." + setting
+	}
+
+	c, err := s.runOnHost(ctx, cassandraImage, ports, cassandraReady(loopback(ports[0])), testcontainers.WithEnv(env))
 	return &Cassandra{Container: c}, err
 }
 
-func runOnHost(ctx context.Context, image string, ports []int, ready func(context.Context) error, options ...testcontainers.ContainerCustomizer) (*Container, error) {
-	return run(ctx, spec{image: image, hostPorts: ports, onHost: true, ready: ready, options: options})
+// runOnHost starts a server on the machine's own network.
+func (s spec) runOnHost(ctx context.Context, image string, ports []int, ready func(context.Context) error, options ...testcontainers.ContainerCustomizer) (*Container, error) {
+	s.image, s.hostPorts, s.onHost, s.ready, s.options = image, ports, true, ready, options
+	return run(ctx, s)
 }
 
 // StartAgain is [Container.Start] for programs.

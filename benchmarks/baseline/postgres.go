@@ -55,6 +55,16 @@ func OpenSmallPostgres(ctx context.Context) (*Postgres, error) {
 	return withPID(ctx, server)
 }
 
+// OpenPostgresOnModelDisk starts a server on a [containers.ModelDisk]. Its buffers stand for all of its memory.
+func OpenPostgresOnModelDisk(ctx context.Context, megabytes int) (*Postgres, error) {
+	settings := append(slices.Clone(postgresSettings), fmt.Sprintf("shared_buffers=%dMB", megabytes))
+	server, err := containers.OpenPostgresOnModelDisk(ctx, settings...)
+	if err != nil {
+		return nil, err
+	}
+	return withPID(ctx, server)
+}
+
 func withPID(ctx context.Context, server *containers.Postgres) (*Postgres, error) {
 	pid, err := server.ProcessID(ctx)
 	if err != nil {

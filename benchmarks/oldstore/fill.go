@@ -17,14 +17,26 @@ const countSQL = `
 insert into counters (counter, item_type, item_id, count, version)
 select counter, item_type, item_id, count(*), 1 from edges group by 1, 2, 3`
 
+// Times gives the likes of a store distinct times, which end about now. The full size spans two and a half years.
+type Times struct{ first time.Time }
+
+const likeInterval = 10 * time.Second
+
+// NewTimes returns the times of so many likes.
+func NewTimes(likes int) Times {
+	return Times{time.Now().Truncate(time.Hour).Add(-time.Duration(likes) * likeInterval)}
+}
+
+// Of returns the time of the like with an index.
+func (t Times) Of(i int) time.Time { return t.first.Add(time.Duration(i) * likeInterval) }
+
 // Fill stores likes in the given order, with their counts, in a database of tiers 1 to 3 that has none yet. With text ids, the
 // caller first replaces the numbers by their keys.
 func Fill(ctx context.Context, conn *pgx.Conn, all []Like) error {
-	const interval = 10 * time.Second // the full size spans two and a half years
-	first := time.Now().Truncate(time.Hour).Add(-time.Duration(len(all)) * interval)
+	times := NewTimes(len(all))
 	columns := []string{"counter", "item_type", "item_id", "user_id", "clock", "liked_at", "liked", "was"}
 	rows := pgx.CopyFromSlice(len(all), func(i int) ([]any, error) {
-		at := first.Add(time.Duration(i) * interval)
+		at := times.Of(i)
 		return []any{int16(likes.Likes), int16(ItemType), all[i].Item, all[i].User, int64(likes.ClockAt(at, 1)), at, true, false}, nil
 	})
 	if err := Copy(ctx, conn, "edges", columns, rows); err != nil {

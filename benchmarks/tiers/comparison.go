@@ -86,7 +86,7 @@ func (c *comparison) part(all []*contender, load runner.Traffic, about string) p
 }
 
 func (c *comparison) yardstick(d *dataset) *contender {
-	y := &yardstick{lab: c.lab, audience: newAudience(d)}
+	y := c.lab.yardstick(d)
 	cases := map[runner.Traffic]measure{mixed: y.day(mixed), quietLike: y.day(quietLike), feed: y.feeds, like: y.likes}
 	return &contender{comparison: c, name: compared(d.setup, ownSQL), users: &y.audience, up: y.up, down: y.down, cases: cases}
 }

@@ -19,10 +19,16 @@ import (
 const (
 	large = "large"
 	old   = "old"
-	few   = "few" // like old, but with so few users that their likes can be imported
+	// These are like old, but their likes are imported. Two have a twentieth of them, so that this is quick.
+	imported = "imported"
+	few      = "few"   // fewer users
+	short    = "short" // shorter histories
 )
 
-const fewUsers = 400
+const (
+	shrunkBy = 20
+	fewUsers = oldstore.Users / shrunkBy
+)
 
 // reactions lists the counters that a feed request reads.
 var reactions = [...]string{"likes", "heart", "up", "down"}
@@ -57,7 +63,7 @@ func (o options) dataset(setup string) *dataset {
 	case large:
 		d.Users = n(100_000)
 		d.Items = n(1_000_000)
-	case old:
+	case old, imported, short:
 		d.Users = n(oldstore.Users)
 		d.Items = n(oldstore.Items)
 	case few:
@@ -108,7 +114,7 @@ func (d *dataset) generate(l *lab) error {
 		d.userTokens[user], err = authority.MintText(d.User(user), auth.User, 24*time.Hour)
 	}
 	if d.setup != large {
-		d.histories = oldstore.New(oldstore.Lengths(d.Users), d.Items)
+		d.histories = oldstore.New(d.historyLengths(), d.Items)
 	}
 	d.first = map[reaction]bool{}
 	d.folder = filepath.Join(l.Dir, d.setup)
@@ -119,13 +125,23 @@ func (d *dataset) generate(l *lab) error {
 	return err
 }
 
+func (d *dataset) historyLengths() []int {
+	lengths := oldstore.Lengths(d.Users)
+	if d.setup == short {
+		for i := range lengths {
+			lengths[i] /= shrunkBy
+		}
+	}
+	return lengths
+}
+
 // likeRows returns the likes to import. Those of the old store are written to its tables instead.
 func (d *dataset) likeRows() []byte {
 	if d.setup == large {
 		return d.drawReactions()
 	}
 	b := appendRow(nil, "user_id", "item_id", "counter")
-	if d.setup == few {
+	if d.setup != old {
 		for _, l := range d.histories.InOrderOfTime() {
 			b = appendRow(b, d.User(l.User), d.Item(l.Item), reactions[0])
 		}

@@ -45,11 +45,16 @@ unless a column names likes. SQLite and tiers 4 and 5 have only %d users, whose 
 	}
 	whole := l.dataset(old)
 	some := l.dataset(few)
-	add(ownSQL, l.oldYardstick(whole))
+	add(ownSQL, l.oldYardstick(l.yardstick(whole)))
 	for _, program := range l.programs() {
 		sites := []*site{l.site(1, whole), l.site(2, whole), l.site(3, whole), l.site(4, some), l.site(5, some), l.embeddedSite(some)}
 		for _, s := range sites {
 			name := s.useProgram(program)
+			s.oneServer = true
+			s.coldJava = s.setup == few // the import warms it up
+			if s.tier == 3 {
+				s.databases = 4
+			}
 			add(name, l.oldSite(s))
 		}
 	}
@@ -74,8 +79,7 @@ type oldSystem struct {
 	pids      map[string]int
 }
 
-func (l *lab) oldYardstick(d *dataset) *oldSystem {
-	y := &yardstick{lab: l, audience: newAudience(d)}
+func (l *lab) oldYardstick(y *yardstick) *oldSystem {
 	o := &oldSystem{lab: l, users: &y.audience, down: y.down, change: "update reactions set created_at = created_at"}
 	o.up = func(ctx context.Context) error {
 		err := y.up(ctx)
@@ -88,11 +92,6 @@ func (l *lab) oldYardstick(d *dataset) *oldSystem {
 }
 
 func (l *lab) oldSite(s *site) *oldSystem {
-	s.oneServer = true
-	s.coldJava = s.setup == few // the import warms it up
-	if s.tier == 3 {
-		s.databases = 4
-	}
 	o := &oldSystem{lab: l, users: &s.audience, down: s.end, drain: s.drain, change: "update edges set was = was"}
 	o.up = func(ctx context.Context) error {
 		if err := s.enterWithHistories(ctx); err != nil {

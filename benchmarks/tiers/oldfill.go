@@ -70,13 +70,14 @@ func (y *yardstick) fillHistories(ctx context.Context, conn *pgx.Conn) error {
 		return nil
 	}
 	all := y.histories.InOrderOfTime()
+	times := oldstore.NewTimes(len(all))
 	rows := pgx.CopyFromSlice(len(all), func(i int) ([]any, error) {
 		var user, item pgtype.UUID
 		if err := user.Scan(y.User(all[i].User)); err != nil {
 			return nil, err
 		}
 		err := item.Scan(y.Item(all[i].Item))
-		return []any{user, item, reactions[0]}, err
+		return []any{user, item, reactions[0], times.Of(i)}, err
 	})
-	return oldstore.Copy(ctx, conn, "reactions", []string{"user_id", "item_id", "counter"}, rows)
+	return oldstore.Copy(ctx, conn, "reactions", []string{"user_id", "item_id", "counter", "created_at"}, rows)
 }

@@ -35,6 +35,8 @@ type system struct {
 	more, limits string
 	// program, if set, is the binary that runs instead of the lab's.
 	program string
+	// env holds more variables for its servers.
+	env []string
 	// coldJava skips the warm-up of Kafka and Cassandra at the start.
 	coldJava bool
 	// Optional hooks:
@@ -66,6 +68,9 @@ type contents struct {
 	// newPostgres starts the server of each database or, with oneServer, of all.
 	newPostgres func(context.Context) (*baseline.Postgres, error)
 	oneServer   bool
+	// newCassandra starts the server that all systems with the same cassandraName share.
+	newCassandra  func(context.Context) (*containers.Cassandra, error)
+	cassandraName string
 	// created means that the databases exist. unchecked means that there have been writes since the last check.
 	created, unchecked bool
 }
@@ -80,7 +85,7 @@ type instance struct {
 }
 
 func (l *lab) system(name string, tier int) *system {
-	stored := &contents{name: name, databases: 1, newPostgres: baseline.OpenPostgres}
+	stored := &contents{name: name, databases: 1, newPostgres: baseline.OpenPostgres, newCassandra: containers.OpenCassandra, cassandraName: edgeStore}
 	return &system{lab: l, tier: tier, contents: stored, counted: map[runner.Traffic]float64{}}
 }
 
@@ -190,7 +195,7 @@ func (s *system) startBackends(ctx context.Context) (err error) {
 		watch(broker, s.kafka)
 	}
 	if s.tier >= 4 && err == nil {
-		s.cassandra, err = use(ctx, s.lab, edgeStore, containers.OpenCassandra)
+		s.cassandra, err = use(ctx, s.lab, s.cassandraName, s.newCassandra)
 		watch(edgeStore, s.cassandra)
 	}
 	return err
@@ -249,7 +254,8 @@ func (s *system) serve(ctx context.Context, name, roles string) (*instance, erro
 	if err != nil {
 		return nil, err
 	}
-	p, err := process.Start(ctx, dir, []string{"LIKECTL_STOP_DELAY=0s"}, s.likectl().Likectl, func(listen string) []string {
+	env := append([]string{"LIKECTL_STOP_DELAY=0s"}, s.env...)
+	p, err := process.Start(ctx, dir, env, s.likectl().Likectl, func(listen string) []string {
 		if name == aggregator { // an aggregator listens only on its admin address
 			listen, admin = admin, listen
 		}

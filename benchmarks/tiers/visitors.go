@@ -38,6 +38,8 @@ type crowd struct {
 	*audience
 
 	tokens *auth.Authority
+	// feedShare is the number of feeds for workload.MixedLikes likes. visitLength is a visitor's mean number of requests.
+	feedShare, visitLength int
 
 	onlineMu sync.Mutex
 	online   []visitor
@@ -54,7 +56,7 @@ type visitor struct {
 
 func (l *lab) crowd(a *audience) (*crowd, error) {
 	tokens, err := auth.New(auth.Default(l.secret))
-	return &crowd{audience: a, tokens: tokens, online: make([]visitor, visitorsOnline)}, err
+	return &crowd{audience: a, tokens: tokens, feedShare: workload.MixedFeeds, visitLength: visitLength, online: make([]visitor, visitorsOnline)}, err
 }
 
 // nextVisitor returns the sender of the next request. A new visitor has a new token.
@@ -62,7 +64,7 @@ func (c *crowd) nextVisitor(pick *rand.Rand) visitor {
 	c.onlineMu.Lock()
 	defer c.onlineMu.Unlock()
 	v := &c.online[pick.IntN(len(c.online))]
-	if v.user == 0 || pick.IntN(visitLength) == 0 {
+	if v.user == 0 || pick.IntN(c.visitLength) == 0 {
 		v.user = 1 + pick.Int64N(c.Users)
 		token, _ := c.tokens.MintText(c.User(v.user), auth.User, time.Hour) // without one, the requests count as failed
 		v.headers = "\r\nPrefer: handling=lenient\r\nAuthorization: Bearer " + token
@@ -86,10 +88,10 @@ func (c *crowd) source(int) load.Source {
 
 // Next implements [load.Source].
 func (s *visitSource) Next(b []byte) ([]byte, load.Kind) {
-	switch n := s.pick.IntN(workload.MixedFeeds + workload.MixedLikes + workload.MixedItems); {
-	case n < workload.MixedFeeds:
+	switch n := s.pick.IntN(s.feedShare + workload.MixedLikes + workload.MixedItems); {
+	case n < s.feedShare:
 		return s.appendFeed(b, s.nextVisitor(s.pick)), feedRequest
-	case n < workload.MixedFeeds+workload.MixedLikes:
+	case n < s.feedShare+workload.MixedLikes:
 		return s.appendLike(b, s.nextVisitor(s.pick)), likeRequest
 	default:
 		b, _ = s.newItems.Next(b)

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -42,9 +43,19 @@ type yardstick struct {
 	*lab
 	audience
 
+	// name is that of its Postgres, which newPostgres starts.
+	name        string
+	newPostgres func(context.Context) (*baseline.Postgres, error)
+	// connections, if set, is the size of its pool.
+	connections int
+
 	server *process.Process
 	pg     *baseline.Postgres
 	pids   map[string]int
+}
+
+func (l *lab) yardstick(d *dataset) *yardstick {
+	return &yardstick{lab: l, audience: newAudience(d), name: d.setup + ownSQL, newPostgres: d.openPostgres}
 }
 
 func (y *yardstick) up(ctx context.Context) error {
@@ -69,7 +80,7 @@ func (y *yardstick) up(ctx context.Context) error {
 
 // load returns where the server finds the dataset.
 func (y *yardstick) load(ctx context.Context) (source string, err error) {
-	pg, err := use(ctx, y.lab, y.setup+ownSQL, y.openPostgres)
+	pg, err := use(ctx, y.lab, y.name, y.newPostgres)
 	if err != nil {
 		return "", err
 	}
@@ -79,7 +90,11 @@ func (y *yardstick) load(ctx context.Context) (source string, err error) {
 		y.sent = maps.Clone(y.first)
 		err = errors.Join(pg.Do(ctx, "postgres", ownSchemaSQL), y.copyFiles(ctx, pg), pg.Do(ctx, "postgres", ownCountsSQL, "vacuum analyze"))
 	}
-	return pg.DSN("postgres"), err
+	source = pg.DSN("postgres")
+	if y.connections > 0 {
+		source += fmt.Sprint("&pool_max_conns=", y.connections)
+	}
+	return source, err
 }
 
 func (y *yardstick) copyFiles(ctx context.Context, pg *baseline.Postgres) error {

@@ -41,7 +41,9 @@ func serveSQL(ctx context.Context, address string, key signingKey, dsn string) e
 	if err != nil {
 		return err
 	}
-	config.MaxConns *= 2
+	if !strings.Contains(dsn, "pool_max_conns") {
+		config.MaxConns *= 2
+	}
 	config.ConnConfig.RuntimeParams["plan_cache_mode"] = "force_generic_plan" // planning would cost more than running
 	db, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {

@@ -1,0 +1,213 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"likectl/benchmarks/baseline"
+	"likectl/benchmarks/runner"
+	containers "likectl/testcontainers"
+)
+
+// onDisk names the part in which every database has a server and a model disk of its own.
+const onDisk = "disk"
+
+const (
+	// diskBuffers is the megabytes of shared_buffers of all databases together, a sixth of the old store.
+	diskBuffers = 200
+	// manyConnections is the SQL service's pool, and postgres.max_conns of the systems that are named for it.
+	manyConnections = 32
+)
+
+// The disks. Two of them are five times slower than the ones that they stand for, so that two cores can saturate them.
+var (
+	commonDisk       = containers.DiskSpeed{Latency: time.Millisecond, IOPS: 3000}
+	slowedCommonDisk = containers.DiskSpeed{Latency: 5 * time.Millisecond, IOPS: 3000 / 5}
+	slowedFastDisk   = containers.DiskSpeed{Latency: 5 * time.Millisecond, IOPS: 16_000 / 5}
+)
+
+func likesOn(disk containers.DiskSpeed) runner.Traffic {
+	return runner.Traffic(fmt.Sprintf("likes at %d IOPS", disk.IOPS))
+}
+
+// modelDisks compares the tiers with the SQL service while the disks are the limit.
+func (l *lab) modelDisks() part {
+	p := part{name: onDisk, about: `The old store on model disks. A rate of likes includes the time until they are counted, and disk operations are
+for one request. With feeds, latencies are those of feeds, unless a column names likes.`}
+	whole := l.dataset(old)
+
+	sql := l.diskYardstick(whole)
+	sql.addLikes(&p, commonDisk, slowedCommonDisk, slowedFastDisk)
+	sql.addFeeds(&p)
+
+	for tier := 1; tier <= 3; tier++ {
+		s := l.diskSite(tier, 1, whole)
+		for _, program := range l.programs() {
+			usual := s.running(program, 0)
+			usual.addLikes(&p, commonDisk, slowedCommonDisk, slowedFastDisk)
+			usual.addFeeds(&p)
+			s.running(program, manyConnections).addLikes(&p, slowedFastDisk)
+		}
+	}
+	for _, databases := range []int{2, 4} {
+		s := l.diskSite(3, databases, whole)
+		for _, program := range l.programs() {
+			s.running(program, 0).addLikes(&p, slowedCommonDisk)
+		}
+	}
+
+	striped := l.diskSite(4, 1, l.dataset(short))
+	striped.site.newCassandra = containers.OpenCassandraOnModelDisk
+	striped.site.cassandraName = onDisk + edgeStore
+	embedded := l.diskSQLite(l.dataset(imported))
+	for _, program := range l.programs() {
+		striped.running(program, 0).addSteadyLikes(&p)
+		embedded.running(program, 0).addCheckpoints(&p)
+	}
+	return p
+}
+
+// diskSystem is a server on model disks, and the [runner.Stage] of its cases.
+type diskSystem struct {
+	*oldSystem
+
+	name string
+	// Either the site or the yardstick is set.
+	site      *site
+	yardstick *yardstick
+	// program and connections replace the lab's binary and the default of postgres.max_conns, if they are set.
+	program     string
+	connections int
+}
+
+func openOnModelDisk(databases int) func(context.Context) (*baseline.Postgres, error) {
+	return func(ctx context.Context) (*baseline.Postgres, error) {
+		return baseline.OpenPostgresOnModelDisk(ctx, diskBuffers/databases)
+	}
+}
+
+func (l *lab) diskYardstick(d *dataset) *diskSystem {
+	y := l.yardstick(d)
+	y.name = onDisk + ownSQL
+	y.newPostgres = openOnModelDisk(1)
+	y.connections = manyConnections
+	return &diskSystem{oldSystem: l.oldYardstick(y), name: ownSQL, yardstick: y}
+}
+
+func (l *lab) diskSite(tier, databases int, d *dataset) *diskSystem {
+	s := l.site(tier, d)
+	s.name = fmt.Sprintf("%s%d_%d", onDisk, tier, databases)
+	s.databases = databases
+	s.newPostgres = openOnModelDisk(databases)
+	s.coldJava = true // the disks are the limit
+
+	name := tierName(tier)
+	if databases > 1 {
+		name += fmt.Sprintf(", %d databases", databases)
+	}
+	return &diskSystem{oldSystem: l.oldSite(s), name: name, site: s}
+}
+
+func (l *lab) diskSQLite(d *dataset) *diskSystem {
+	s := l.embeddedSite(d)
+	return &diskSystem{oldSystem: l.oldSite(s), name: onSQLite, site: s}
+}
+
+// running returns a system on the same store with another binary or another number of connections.
+func (d diskSystem) running(program string, connections int) *diskSystem {
+	d.program = program
+	d.connections = connections
+	if program != "" {
+		d.name += " before"
+	}
+	if connections > 0 {
+		d.name += fmt.Sprintf(", %d connections", connections)
+	}
+	return &d
+}
+
+func (d *diskSystem) add(p *part, load runner.Traffic, run measure) {
+	p.add(compared(onDisk, d.name), load, d, run)
+}
+
+// Enter implements [runner.Stage].
+func (d *diskSystem) Enter(ctx context.Context) error {
+	if s := d.site; s != nil {
+		s.program = d.program
+		s.env = nil
+		if d.connections > 0 {
+			s.env = []string{fmt.Sprint("LIKECTL_POSTGRES_MAX_CONNS=", d.connections)}
+		}
+	}
+	return d.oldSystem.Enter(ctx)
+}
+
+// postgres returns the server of each database.
+func (d *diskSystem) postgres() []*baseline.Postgres {
+	if d.site == nil {
+		return []*baseline.Postgres{d.yardstick.pg}
+	}
+	return d.site.pg
+}
+
+// disks returns the disks of each kind of server.
+func (d *diskSystem) disks() map[string][]*containers.ModelDisk {
+	all := map[string][]*containers.ModelDisk{}
+	for _, pg := range d.postgres() {
+		all[database] = append(all[database], pg.Disk)
+	}
+	if d.site != nil && d.site.tier >= 4 {
+		all[edgeStore] = []*containers.ModelDisk{d.site.cassandra.Disk}
+	}
+	return all
+}
+
+// at runs a step while all disks have the given speed. They have no limit at other times.
+func (d *diskSystem) at(speed containers.DiskSpeed, step func() error) (err error) {
+	for _, disks := range d.disks() {
+		for _, disk := range disks {
+			if err := disk.SetSpeed(speed); err != nil {
+				return err
+			}
+			defer func() { err = errors.Join(err, disk.SetSpeed(containers.DiskSpeed{})) }()
+		}
+	}
+	return step()
+}
+
+// operations returns the disks' operations so far, by their names in Sample.Extra.
+func (d *diskSystem) operations() (map[string]float64, error) {
+	sums := map[string]float64{}
+	for server, disks := range d.disks() {
+		for _, disk := range disks {
+			counted, err := disk.Operations()
+			if err != nil {
+				return nil, err
+			}
+			sums[server+"_reads"] += float64(counted.Reads)
+			sums[server+"_writes"] += float64(counted.Writes)
+			sums[server+"_flushes"] += float64(counted.Flushes)
+		}
+	}
+	return sums, nil
+}
+
+// counting adds the disks' operations for a request to the sample of a run.
+func (d *diskSystem) counting(run func() (runner.Sample, error)) (got runner.Sample, err error) {
+	before, err := d.operations()
+	if err != nil {
+		return got, err
+	}
+	got, err = run()
+	if err != nil {
+		return got, err
+	}
+
+	after, err := d.operations()
+	for name, n := range after {
+		got.Set(name, (n-before[name])/float64(got.Done))
+	}
+	return got, err
+}

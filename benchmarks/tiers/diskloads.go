@@ -1,0 +1,173 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"likectl/benchmarks/load"
+	"likectl/benchmarks/runner"
+	containers "likectl/testcontainers"
+)
+
+const (
+	// fillTime is how long likes are sent without a limit, which fills the buffers with changed pages. The load then runs
+	// for settleTime on the limited disks before it is measured.
+	fillTime, settleTime = 4 * time.Second, 10 * time.Second
+	// likesInAVisit is the mean number of a visitor's likes.
+	likesInAVisit = 4
+)
+
+// addLikes adds a case for each disk, in which visitors send likes as fast as they are answered.
+func (d *diskSystem) addLikes(p *part, disks ...containers.DiskSpeed) {
+	for _, disk := range disks {
+		d.add(p, likesOn(disk), func(ctx context.Context, length time.Duration) (got runner.Sample, err error) {
+			if _, err := d.likes(ctx, 0, d.warmup(fillTime)); err != nil {
+				return got, err
+			}
+			err = d.at(disk, func() error {
+				if _, err := d.likes(ctx, 0, d.warmup(settleTime)); err != nil {
+					return err
+				}
+				got, err = d.counting(func() (runner.Sample, error) { return d.profiledLikes(ctx, likesOn(disk), length) })
+				return err
+			})
+			return got, err
+		})
+	}
+}
+
+func (d *diskSystem) warmup(full time.Duration) time.Duration {
+	return max(warmup, time.Duration(d.scaled(int(full))))
+}
+
+func (d *diskSystem) profiledLikes(ctx context.Context, name runner.Traffic, length time.Duration) (got runner.Sample, err error) {
+	if d.site == nil {
+		return d.likes(ctx, 0, length)
+	}
+	err = d.site.profiled(ctx, name, length, func() (err error) {
+		got, err = d.likes(ctx, 0, length)
+		return err
+	})
+	return got, err
+}
+
+// likes sends likes and new items, and waits until they are counted. A rate of 0 is a closed loop.
+func (d *diskSystem) likes(ctx context.Context, rate float64, length time.Duration) (got runner.Sample, err error) {
+	visitors, err := d.crowd(d.users)
+	if err != nil {
+		return got, err
+	}
+	visitors.feedShare = 0
+	visitors.visitLength = likesInAVisit
+	config := visitors.at(d.users.address, rate, length)
+	config.Connections = singles
+
+	meter := d.newMeter()
+	began := time.Now()
+	run, err := load.Run(ctx, config)
+	if err != nil {
+		return got, err
+	}
+	liked := run.Kinds[likeRequest]
+	if d.site != nil && d.site.aggregator != nil {
+		d.site.aggregator.due += liked.OK
+		err = d.drain(ctx)
+	}
+
+	got.Done = liked.OK
+	got.Rate = float64(liked.OK) / time.Since(began).Seconds()
+	got.CPU = meter(liked.OK)
+	got.P99 = float64(liked.Latency.ValueAtQuantile(99)) / 1000
+	got.Set(failedRequests, float64(run.Unsent+liked.Sent-liked.OK))
+	return got, err
+}
+
+// newMeter starts to measure CPU time, with the servers of all databases as one. Its result divides by the requests.
+func (d *diskSystem) newMeter() func(requests int64) map[string]float64 {
+	pids := maps.Clone(d.pids)
+	var others []string
+	for i, pg := range d.postgres()[1:] {
+		others = append(others, fmt.Sprint(database, i))
+		pids[others[i]] = pg.PID
+	}
+	meter := runner.NewMeter(false, pids)
+
+	return func(requests int64) map[string]float64 {
+		cpu := meter.PerLike(requests)
+		for _, name := range others {
+			cpu[database] += cpu[name]
+			delete(cpu, name)
+		}
+		return cpu
+	}
+}
+
+// addFeeds adds a case with five times the usual rate of visits.
+func (d *diskSystem) addFeeds(p *part) {
+	name := runner.Traffic(fmt.Sprintf("feeds at %d IOPS", commonDisk.IOPS))
+	d.add(p, name, func(ctx context.Context, length time.Duration) (got runner.Sample, err error) {
+		rate := 5 * d.visitRate
+		visitors, err := d.crowd(d.users)
+		if err != nil {
+			return got, err
+		}
+		if _, err := load.Run(ctx, visitors.at(d.users.address, rate, d.warmup(pageWarmup))); err != nil {
+			return got, err
+		}
+
+		visitors.keepsFeeds = true
+		err = d.at(commonDisk, func() error {
+			if _, err := load.Run(ctx, visitors.at(d.users.address, rate, d.warmup(2*settleTime))); err != nil {
+				return err
+			}
+			got, err = d.counting(func() (runner.Sample, error) { return visitors.measure(ctx, d.pids, rate, length) })
+			return err
+		})
+		return got, errors.Join(err, visitors.checkFeeds())
+	})
+}
+
+// addSteadyLikes adds a case that counts disk operations for nine times the usual length, so that it includes Cassandra's
+// compactions. It begins and ends with a checkpoint of Postgres. The disks have a latency but no limit on their rate.
+func (d *diskSystem) addSteadyLikes(p *part) {
+	const rate = 1000
+	d.add(p, "steady likes", func(ctx context.Context, length time.Duration) (got runner.Sample, err error) {
+		checkpoint := func() error { return d.pg.Do(ctx, "postgres", "checkpoint") }
+		if _, err := d.likes(ctx, rate, d.warmup(2*settleTime)); err != nil {
+			return got, err
+		}
+		if err := checkpoint(); err != nil {
+			return got, err
+		}
+
+		err = d.at(containers.DiskSpeed{Latency: commonDisk.Latency}, func() error {
+			got, err = d.counting(func() (runner.Sample, error) {
+				got, err := d.likes(ctx, rate, 9*length)
+				return got, errors.Join(err, checkpoint())
+			})
+			return err
+		})
+		return got, err
+	})
+}
+
+// addCheckpoints adds a case in which SQLite's real disk takes few writes a second. It runs for six times the usual
+// length, so that the WAL fills several times.
+func (d *diskSystem) addCheckpoints(p *part) {
+	name := runner.Traffic(fmt.Sprintf("visits at %d writes a second", commonDisk.IOPS))
+	d.add(p, name, func(ctx context.Context, length time.Duration) (runner.Sample, error) {
+		limit, err := use(ctx, d.lab, "write limit", func(ctx context.Context) (*containers.WriteLimit, error) {
+			return containers.OpenWriteLimit(ctx, d.Dir, uint64(commonDisk.IOPS)) //nolint:gosec // it is positive
+		})
+		if err != nil {
+			return runner.Sample{}, err
+		}
+		if err := limit.Add(ctx, d.pids[api]); err != nil {
+			return runner.Sample{}, err
+		}
+		return d.visits(ctx, d.visitRate, 6*length)
+	})
+}
