@@ -1,6 +1,7 @@
 package tiers
 
 import (
+	"likectl/pkg/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
@@ -21,6 +22,7 @@ var (
 	_ abilities.Server       = (*postgres.Store)(nil)
 	_ usersets.HistoryReader = (*postgres.Store)(nil)
 	_ preload.Source         = (*postgres.Store)(nil)
+	_ coalesce.SpareSource   = (*postgres.Store)(nil)
 	_ visibility.Lister      = (*clusters.Store)(nil)
 )
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/coalesce"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
@@ -67,6 +68,7 @@ func abilitiesOf(t *Tier) []ability {
 		{"the store reads pages by item", is[pages.Reader](t.Store), "123", "123"},
 		{"the store keeps pages in memory", has(t.Store, "PagesInMemory"), "123", none},
 		{"the store reads several counters at once", is[store.MixedReader](t.Store), "123", "123"},
+		{"the store overlaps slow reads", coalesce.SparesOf(t.Store) != coalesce.Spares{}, none, "123"},
 
 		{"the auditor reads counts", has(t.Auditor, "Counts"), all, all},
 		{"the auditor compares busy counters", has(t.Auditor, "AuditBusy"), "45", "45"},
@@ -79,6 +81,7 @@ func abilitiesOf(t *Tier) []ability {
 		{"the database has every ability of SQLite", is[*sqlite.Store](db), all, none},
 		{"the database has every ability of Postgres", is[*postgres.Store](db), none, all},
 		{"the database preloads pages", t.Sources() != nil, none, all},
+		{"the database overlaps slow preloads", t.Sources() != nil && is[coalesce.SpareSource](t.Sources()[0].Primary), none, all},
 		{"the change feed sees failovers", is[store.SlotMaps](t.NewFeed().Databases[0]), none, all},
 		{"the tables fence a copier", is[tables.Fenced](rows), all, all},
 		{"the tables can be spread", is[tables.LayoutStore](rows), none, all},

@@ -1,6 +1,6 @@
 // Package coalesce merges concurrent reads into one round trip. Up to a concurrency limit, reads run
 // directly in their callers' goroutines, without delay. Further reads are merged into a batch, which
-// starts when a running read ends or the batch is full.
+// starts when a running read ends or the batch is full. A small batch may also overlap slow reads; see [Spares].
 //
 // Unlike in the singleflight pattern (pkg/near), a call never joins a read that has already started. Its result
 // therefore reflects all writes that finished before the call. Unlike a write in pkg/batch, a read is cancelled once
@@ -39,6 +39,7 @@ type Reader[K comparable, V any] struct {
 	busy atomic.Bool
 	// interval is the pace of the reads, or 0.
 	interval time.Duration
+	spares   Spares
 
 	mu   sync.Mutex
 	open *group[K, V] // the group that new calls join, or nil
@@ -157,8 +158,43 @@ func (r *Reader[K, V]) seal(g *group[K, V]) {
 	}
 }
 
-// run performs a group's read. It first waits until the pace and the concurrency limit allow another read, the group is
-// full, or the wait times out.
+// admit waits until a group may start its read, and returns the semaphore that it has acquired. A group that is full or has
+// waited for too long starts without one. The result ok is false if all callers have left.
+func (r *Reader[K, V]) admit(ctx context.Context, g *group[K, V]) (held chan struct{}, ok bool) {
+	tooLong := time.After(maxBatchWait)
+	var slow <-chan time.Time
+	if r.spares.semaphore != nil {
+		slow = time.After(overlapAfter)
+	}
+
+	var spares chan struct{} // nil until the group may overlap
+	for {
+		select {
+		case r.semaphore <- struct{}{}:
+			return r.semaphore, true
+		case spares <- struct{}{}:
+			return spares, true
+		case <-slow:
+			if r.callers(g) < manyCallers {
+				spares = r.spares.semaphore
+			}
+		case <-g.full:
+			return nil, true
+		case <-tooLong:
+			return nil, true
+		case <-ctx.Done():
+			return nil, false
+		}
+	}
+}
+
+func (r *Reader[K, V]) callers(g *group[K, V]) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return g.waiting
+}
+
+// run performs a group's read, once the pace and the concurrency limit allow it.
 func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V], pause time.Duration) {
 	defer g.cancel()
 	if pause > 0 {
@@ -169,14 +205,14 @@ func (r *Reader[K, V]) run(ctx context.Context, g *group[K, V], pause time.Durat
 			return
 		}
 	}
-	select {
-	case r.semaphore <- struct{}{}:
-		defer func() { <-r.semaphore }()
-	case <-g.full:
-	case <-time.After(maxBatchWait):
-	case <-ctx.Done():
+	held, ok := r.admit(ctx, g)
+	if !ok {
 		return
 	}
+	if held != nil {
+		defer func() { <-held }()
+	}
+
 	runtime.Gosched() // let other ready goroutines join the group; this costs nothing if there are none
 	r.mu.Lock()
 	r.seal(g)

@@ -175,3 +175,41 @@ func TestOnlyABusyReaderIsPaced(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyASmallBatchOverlapsASlowRead(t *testing.T) {
+	for callers, reads := range map[int]int{7: 2, 8: 1} {
+		bubbletest.Run(t, func(t *testing.T) {
+			s := newStore()
+			s.Overlap(coalesce.NewSpares(1))
+			s.ask(t.Context(), 1)
+			for range callers {
+				s.ask(t.Context(), 2)
+			}
+			require.Len(t, s.reads, 1, "a quick read is waited for")
+
+			time.Sleep(time.Millisecond)
+			synctest.Wait()
+			require.Len(t, s.reads, reads, "%d callers", callers)
+		})
+	}
+}
+
+func TestReadersShareTheirSpares(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		spares := coalesce.NewSpares(1)
+		first, second := newStore(), newStore()
+		for _, s := range []*store{first, second} {
+			s.Overlap(spares)
+			s.ask(t.Context(), 1)
+			s.ask(t.Context(), 2)
+			time.Sleep(time.Millisecond)
+			synctest.Wait()
+		}
+		require.Len(t, first.reads, 2)
+		require.Len(t, second.reads, 1)
+
+		first.end(nil)
+		first.end(nil)
+		require.Len(t, second.reads, 2, "the spare is free again")
+	})
+}

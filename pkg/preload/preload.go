@@ -149,7 +149,9 @@ func New(cfg Config) *Loader {
 	l := &Loader{cfg: cfg}
 	// A batch costs a statement in each database, so with more databases fewer batches run at once.
 	concurrency := runtime.GOMAXPROCS(0) / 2 / max(len(cfg.Sources), cfg.Databases)
-	l.reads = coalesce.New(max(1, concurrency), maxBatch, l.read)
+	// All databases have the same number of connections, so the spares of the first one stand for all.
+	spares := coalesce.SparesOf(cfg.Sources[0].Primary)
+	l.reads = coalesce.New(max(1, concurrency), maxBatch, l.read).Overlap(spares)
 	return l
 }
 

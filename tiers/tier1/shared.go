@@ -58,7 +58,7 @@ func sharedCounts(db Store) *coalesce.Reader[itemKey, []store.CountRow] {
 			out[i], rows = rows[:n], rows[n:]
 		}
 		return err
-	})
+	}).Overlap(coalesce.SparesOf(db))
 }
 
 // sharedRegisters returns a reader that merges concurrent reads of edges, or nil if the store cannot read for several
@@ -80,7 +80,7 @@ func sharedRegisters(db Store) *coalesce.Reader[*[]likes.Edge, []likes.Register]
 			out[i], rows = rows[:len(*page)], rows[len(*page):]
 		}
 		return err
-	})
+	}).Overlap(coalesce.SparesOf(db))
 }
 
 // readRegisters reads edges of one user.

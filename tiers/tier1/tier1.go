@@ -38,7 +38,7 @@ func Start(db Store, clk *clock.Clock, contract likes.Contract, cfg writepath.Co
 	}
 	s := &Service{Path: path, store: db, clock: clk, contract: contract, counts: sharedCounts(db), registers: sharedRegisters(db)}
 	if byItem, ok := db.(pages.Reader); ok {
-		s.pages = coalesce.New(concurrentReads(), maxSharedPages, byItem.ReadPages)
+		s.pages = coalesce.New(concurrentReads(), maxSharedPages, byItem.ReadPages).Overlap(coalesce.SparesOf(db))
 	}
 	if cached, ok := db.(interface{ PagesInMemory() bool }); ok {
 		s.inMemory = cached.PagesInMemory()

@@ -33,6 +33,7 @@ func OpenOn(ctx context.Context, driver *pgxpool.Pool, schema string, c Config) 
 		reading: make(chan struct{}, max(config.MaxConns/2, 1)), server: serverClock{started: time.Now()},
 		writer: c.Writer, log: c.Logger,
 	}
+	s.spares = sparesAmong(cap(s.reading))
 	s.params.New = func() any { return new(params) }
 	s.pool = pool{driver: driver, borrow: s.borrower()}
 	err := withBorrowed(ctx, driver, schema, func(on session) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"likectl/pkg/coalesce"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
@@ -39,6 +40,13 @@ func (s *Store) acquireRead(ctx context.Context) error {
 		return &unsentError{ctx.Err()}
 	}
 }
+
+// sparesAmong returns the spares for so many read connections. One is for the slow read itself, and one stays free for the
+// reads that are not shared.
+func sparesAmong(connections int) coalesce.Spares { return coalesce.NewSpares(connections - 2) }
+
+// SpareReads implements [coalesce.SpareSource].
+func (s *Store) SpareReads() coalesce.Spares { return s.spares }
 
 func (s *Store) releaseRead(ctx context.Context) {
 	if !store.IsPassing(ctx) {

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"likectl/pkg/coalesce"
 	"likectl/pkg/journal"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -42,7 +43,8 @@ type Store struct {
 	byItem       indexCheck
 	rowSecurity  rowSecurity
 	reading      chan struct{} // semaphore for reads; excludes the connections reserved for writes
-	cursors      atomic.Int32  // read slots that long scans hold
+	spares       coalesce.Spares
+	cursors      atomic.Int32 // read slots that long scans hold
 	scanLimits   scanLimits
 	forgotten    atomic.Pointer[time.Time] // how far Forget has come in a backlog
 	params       sync.Pool                 // reusable *params
@@ -97,6 +99,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		reading: make(chan struct{}, int(config.MaxConns)-c.Writers), server: serverClock{started: time.Now()},
 		path: takePath(config.ConnConfig), passive: c.Passive, writer: c.Writer, log: c.Logger, checking: make(chan struct{}, 1),
 	}
+	s.spares = sparesAmong(cap(s.reading))
 	s.scanLimits = defaultScanLimits
 	s.params.New = func() any { return new(params) }
 	plain := config.ConnConfig.Copy()
