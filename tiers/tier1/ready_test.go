@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -30,10 +28,8 @@ func TestReadyz_EmbeddedOnADiskThatIsFull(t *testing.T) {
 	server := tiertest.StartServer(t, tiertest.Build(t), nil, "--data", data)
 	knowsWrites(t, "sqlite", server, tokens.mint(t, 1, auth.User), func(full bool) {
 		limit := syscall.Rlimit{Cur: ^uint64(0), Max: ^uint64(0)}
-		if full { // no file grows any more
-			wal, err := os.Stat(filepath.Join(data, "likes.db-wal"))
-			require.NoError(t, err)
-			limit.Cur = uint64(wal.Size())
+		if full { // the WAL is reused after each checkpoint, so stopping its growth would not be enough
+			limit.Cur = 1
 		}
 		_, _, errno := syscall.RawSyscall6(syscall.SYS_PRLIMIT64, uintptr(server.PID()), syscall.RLIMIT_FSIZE, uintptr(unsafe.Pointer(&limit)), 0, 0, 0)
 		require.Zero(t, errno)

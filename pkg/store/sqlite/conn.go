@@ -20,8 +20,9 @@ const maxRows = 1024
 
 // Connection settings:
 //
-//   - Checkpointing at 32 MB of WAL, instead of 4 MB, writes hot pages less
-//     often and adds under a second to recovery.
+//   - The writer checkpoints at 32 MB of WAL, instead of 4 MB. That writes hot
+//     pages less often, leaves time for the background checkpoints, and adds
+//     under a second to recovery.
 //   - temp_store keeps statement journals in memory, which makes batches 50%
 //     faster.
 //   - secure_delete zeroes deleted rows, so that an erased user's edges are not

@@ -18,7 +18,7 @@ import (
 	"likectl/pkg/store/sqlite"
 )
 
-var roles = map[string]func(args []string) error{"commit": childCommit, "rlimit": childLimit, "tmpfs": childTmpfs}
+var roles = map[string]func(args []string) error{"commit": childCommit, "rlimit": childLimit, "tmpfs": childTmpfs, "trickle": childTrickle}
 
 // nthBatch is the batch that every process makes of a number.
 func nthBatch(n int) []store.Write {

@@ -44,3 +44,15 @@ func (s *Store) BusyTimeout(ctx context.Context) (millis int64) {
 	})
 	return millis
 }
+
+// DataVersion returns the number by which the write connection notices the commits of other programs.
+func (s *Store) DataVersion(ctx context.Context) (version int64) {
+	_ = s.write(ctx, "test", func(ctx context.Context, w *conn) (err error) {
+		version, err = w.int(ctx, "PRAGMA data_version")
+		return err
+	})
+	return version
+}
+
+// Checkpoint runs a background checkpoint now.
+func (s *Store) Checkpoint(ctx context.Context) { s.checkpoint(ctx) }

@@ -61,6 +61,8 @@ type Store struct {
 	wal   wal
 	file  openedFile
 
+	checkpoints checkpointer
+
 	memory  *memory
 	foreign foreignCommits
 }
@@ -131,7 +133,10 @@ func (s *Store) connect(ctx context.Context, sizes cacheSizes) error {
 	if w.recorder.on, err = s.Recording(ctx); err != nil {
 		return err
 	}
-	return errors.Join(s.wal.open(s.path), s.file.open(s.path))
+	if err := errors.Join(s.wal.open(s.path), s.file.open(s.path)); err != nil {
+		return err
+	}
+	return s.startCheckpoints(ctx)
 }
 
 // createPrivate creates the file if it is missing, with access for its owner only. SQLite gives the WAL the same
@@ -154,6 +159,8 @@ func (s *Store) Close() error {
 	var err error
 	s.once.Do(func() {
 		close(s.closed)
+		s.checkpoints.halt()
+
 		var errs []error
 		// Close the writer last, because the last connection checkpoints the WAL.
 		for _, p := range []pool{s.readers, s.writer} {
@@ -162,7 +169,7 @@ func (s *Store) Close() error {
 				errs = append(errs, c.close())
 			}
 		}
-		err = errors.Join(append(errs, s.wal.file.Close(), s.file.folder.Close())...)
+		err = errors.Join(append(errs, s.wal.file.Close(), s.file.folder.Close(), s.checkpoints.closeFile())...)
 	})
 	if err != nil {
 		return fmt.Errorf("close database %s: %w; what was acknowledged is safe in the file and its WAL", s.path, err)
@@ -232,7 +239,7 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 	}
 	defer func() { s.writer <- c }()
 	ctx = context.WithoutCancel(ctx)
-	if err := s.checkFile(); err != nil {
+	if err := errors.Join(s.checkFile(), s.checkFlushes()); err != nil {
 		return s.refused(op, err)
 	}
 	if err := c.exec(ctx, begin, 1); err != nil {
@@ -261,6 +268,7 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 		return s.failedCommit(op, err)
 	}
 	committed = true
+	s.checkpoints.committed()
 	return s.checkWAL(op)
 }
 

@@ -66,11 +66,23 @@ func (s *Store) tidyWAL(ctx context.Context) {
 // emptyWAL checkpoints and truncates the WAL if it may hold erased data. It returns ErrNotYet while a reader uses the WAL.
 func (s *Store) emptyWAL(ctx context.Context) error {
 	const op = "empty the WAL"
+	// Wait for a background checkpoint before taking the writer, so that commits do not wait for it too.
+	select {
+	case s.checkpoints.lock <- struct{}{}:
+		defer func() { <-s.checkpoints.lock }()
+	case <-ctx.Done():
+		return likes.Errorf(likes.ErrUnavailable, "%s: waiting for a checkpoint: %w", op, ctx.Err())
+	}
+
 	w, err := s.take(ctx, s.writer, op)
 	if err != nil {
 		return err
 	}
 	defer func() { s.writer <- w }()
+	if err := s.checkFlushes(); err != nil {
+		return s.refused(op, err)
+	}
+
 	if s.wal.erased && time.Now().After(s.wal.retryAt) {
 		ctx := context.WithoutCancel(ctx)
 		err := errors.Join(
