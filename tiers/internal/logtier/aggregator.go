@@ -343,7 +343,7 @@ func (p *applier) lease(ctx context.Context) error {
 		case p.in(&of.frozen, s.Partition):
 			frozen = true
 		case p.in(&of.home, s.Partition):
-			l := s.Partition % len(p.lanes)
+			l := p.laneOf(s.Partition)
 			granted[l] = append(granted[l], grant{s, asked, epoch, of})
 		}
 	}
@@ -358,6 +358,12 @@ func (p *applier) lease(ctx context.Context) error {
 		p.mu.Unlock()
 	}
 	return nil
+}
+
+// laneOf returns the lane that applies a partition. It depends on the partition alone, so a lease never changes lanes.
+// An item's stripes are a power of two apart, so the partition's own number would put them all into one lane.
+func (p *applier) laneOf(partition int) int {
+	return (p.layout.GroupOf(partition) + p.layout.StripeOf(partition)) % len(p.lanes)
 }
 
 // in reports whether any of the slots maps to a partition.
