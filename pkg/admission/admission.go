@@ -50,7 +50,10 @@ func New(limit int, maxWait time.Duration) (*Gate, error) {
 
 // Enter waits until the request is admitted. It returns ErrOverloaded if the wait times out or the context ends. If
 // Enter succeeds, the caller must call Leave when the request is done.
-func (g *Gate) Enter(ctx context.Context) error {
+func (g *Gate) Enter(ctx context.Context) error { return g.EnterSince(ctx, time.Now()) }
+
+// EnterSince is like [Gate.Enter] for a request that has been waiting since an earlier time, for example at another gate.
+func (g *Gate) EnterSince(ctx context.Context, since time.Time) error {
 	g.mu.Lock()
 	if g.in < g.limit {
 		g.in++
@@ -58,9 +61,9 @@ func (g *Gate) Enter(ctx context.Context) error {
 		return nil
 	}
 	admitted := make(chan struct{})
-	place := g.queue.PushBack(&waiter{since: time.Now(), admitted: admitted})
+	place := g.queue.PushBack(&waiter{since: since, admitted: admitted})
 	g.mu.Unlock()
-	timeout := time.NewTimer(g.maxWait)
+	timeout := time.NewTimer(g.maxWait - time.Since(since))
 	defer timeout.Stop()
 	select {
 	case <-admitted:

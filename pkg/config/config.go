@@ -126,7 +126,7 @@ type HTTP struct {
 	MaxBody           int64         `mapstructure:"max_body" doc:"bytes of a request body"`
 	MaxHeader         int           `mapstructure:"max_header" doc:"bytes of a request's line and headers, and of each connection's buffer"`
 	MaxConnections    int           `mapstructure:"max_connections" doc:"open connections; more are closed at once"`
-	MaxInFlight       int           `mapstructure:"max_in_flight" doc:"requests in the service at once; more wait"`
+	MaxInFlight       int           `mapstructure:"max_in_flight" doc:"requests in the service at once, of which three quarters may be writes; more wait"`
 	MaxWait           time.Duration `mapstructure:"max_wait" doc:"how long a request queues before it is refused as overloaded"`
 
 	MinVersionWait time.Duration `mapstructure:"min_version_wait" doc:"how long a read waits for the version in Like-Min-Version, at most request_timeout"`

@@ -15,7 +15,6 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"likectl/pkg/abuse"
-	"likectl/pkg/admission"
 	"likectl/pkg/auth"
 	"likectl/pkg/ids"
 	"likectl/pkg/internal/page"
@@ -52,8 +51,8 @@ type Limits struct {
 	// MinVersionWait is how long a read waits for the writes named in Like-Min-Version to become visible. It must not
 	// exceed RequestTimeout.
 	MinVersionWait time.Duration
-	// MaxInFlight limits concurrent service calls. Further authorized requests wait for up to MaxWait, and are then
-	// rejected.
+	// MaxInFlight limits concurrent service calls. Writes get three quarters of them. Further authorized requests wait for
+	// up to MaxWait, and are then rejected.
 	MaxInFlight int
 	MaxWait     time.Duration
 }
@@ -140,7 +139,7 @@ type API struct {
 	methods     []string                    // all methods that routes use
 	zippers     zippers
 	ids         requestIDs
-	gate        *admission.Gate
+	gates       *gates
 	calls       sync.Pool               // holds *call values
 	proxy       sync.Once               // warns once about an untrusted proxy
 	logThrottle [len(table)]logThrottle // a log throttle for each kind of error
@@ -188,7 +187,7 @@ func New(cfg Config) (*API, error) {
 	if err := cfg.CORS.Check(); err != nil {
 		return nil, fmt.Errorf("cors: %w", err)
 	}
-	gate, err := admission.New(cfg.Limits.MaxInFlight, cfg.Limits.MaxWait)
+	gates, err := newGates(cfg.Limits)
 	if err != nil {
 		return nil, fmt.Errorf("requests in flight: %w", err)
 	}
@@ -207,7 +206,7 @@ func New(cfg Config) (*API, error) {
 		return nil, err
 	}
 	cfg.DeviceHeader = http.CanonicalHeaderKey(cfg.DeviceHeader)
-	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), exact: make(map[target]http.HandlerFunc), ids: newRequestIDs(), gate: gate}
+	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), exact: make(map[target]http.HandlerFunc), ids: newRequestIDs(), gates: gates}
 	a.hub = newHub(a)
 	a.loader = page.New(page.Config{Service: cfg.Service, IDs: cfg.IDs, Guard: cfg.Guard, Records: cfg.Preload, Adjust: a.adjustCounts})
 	a.calls.New = func() any { return &call{api: a} }
@@ -332,7 +331,7 @@ func (a *API) Refuse(w http.ResponseWriter, r *http.Request, status int) {
 }
 
 // Waiting returns the number of requests queued for admission.
-func (a *API) Waiting() int { return a.gate.Waiting() }
+func (a *API) Waiting() int { return a.gates.waiting() }
 
 // ServeHTTP answers a request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.entry.ServeHTTP(w, r) }
@@ -405,10 +404,10 @@ func (a *API) run(ctx context.Context, c *call, rt *route) error {
 			return err
 		}
 	}
-	if err := a.gate.Enter(ctx); err != nil {
+	if err := a.gates.enter(ctx, rt); err != nil {
 		return err
 	}
-	defer a.gate.Leave()
+	defer a.gates.leave(rt)
 	// This timeout covers only the service call. ReadTimeout covers receiving the body.
 	ctx, cancel := withRequestTimeout(ctx, a.cfg.Limits.RequestTimeout)
 	defer cancel()

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/auth"
+	"likectl/pkg/bubbletest"
 	"likectl/pkg/likes"
 )
 
@@ -53,4 +54,83 @@ func TestOverload_RequestsWaitAndAreThenRefused(t *testing.T) {
 	}
 	s.release <- struct{}{}
 	require.Equal(t, 200, (<-served).status)
+}
+
+func TestOverload_WritesLeavePlacesForFeeds(t *testing.T) {
+	const places, writes = 4, 6
+	s := &stuck{entered: make(chan struct{}, writes), release: make(chan struct{})}
+	f := newFixture(t, func(c *Config) {
+		s.Service, c.Service = c.Service, s
+		c.Limits.MaxInFlight, c.Limits.MaxWait = places, time.Minute
+	})
+	const item = `{"item_id":"1","item_type":"post"}`
+	served := make(chan answer, writes)
+	for _, route := range [writes][2]string{
+		{"POST", "/v1/like"}, {"DELETE", "/v1/like"}, {"POST", "/v1/save"}, {"DELETE", "/v1/save"}, {"POST", "/v1/view"}, {"POST", "/v1/share"},
+	} {
+		go func() { served <- f.do(f.request(route[0], route[1], item, f.token(1, auth.User))) }()
+	}
+	require.Eventually(t, func() bool { return len(s.entered)+f.api.Waiting() == writes }, time.Minute, time.Millisecond)
+	require.Len(t, s.entered, places-1)
+
+	for path, body := range map[string]string{
+		"/v1/reactions": `{"items":[` + item + `]}`, "/v1/counts": `{"items":[` + item + `]}`, "/v1/has_liked": `{"item_type":"post","item_ids":["1"]}`,
+	} {
+		require.Equal(t, 200, f.do(f.request("POST", path, body, f.token(2, auth.User))).status, path)
+	}
+	require.Equal(t, 200, f.do(f.request("GET", "/v1/reactions?item_ids=1&item_type=post", "", f.token(2, auth.User))).status)
+
+	close(s.release)
+	for range writes {
+		require.Equal(t, 200, (<-served).status)
+	}
+}
+
+func TestOverload_AWriteWaitsOnceForBothGates(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		g, err := newGates(Limits{MaxInFlight: 2, MaxWait: time.Second})
+		require.NoError(t, err)
+		read, write := &route{method: "GET"}, &route{method: "POST"}
+		require.NoError(t, g.enter(t.Context(), read))
+		require.NoError(t, g.enter(t.Context(), write))
+
+		// When the first write leaves, a read takes its place. The second write then gets only through the first gate.
+		time.AfterFunc(600*time.Millisecond, func() { _ = g.enter(t.Context(), read) })
+		time.AfterFunc(700*time.Millisecond, func() { g.leave(write) })
+		began := time.Now()
+		require.ErrorIs(t, g.enter(t.Context(), write), likes.ErrOverloaded)
+		require.Equal(t, time.Second, time.Since(began))
+
+		g.leave(read)
+		require.NoError(t, g.enter(t.Context(), write), "the refused write has left the first gate")
+	})
+}
+
+func TestOverload_ABurstOfWritesGivesWayToSlowReads(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		const places = 256
+		g, err := newGates(Limits{MaxInFlight: places, MaxWait: time.Second})
+		require.NoError(t, err)
+		read, write := &route{method: "GET"}, &route{method: "POST"}
+		enter := func(rt *route, n int) {
+			for range n {
+				require.NoError(t, g.enter(t.Context(), rt))
+			}
+		}
+
+		enter(read, places/8+1)
+		enter(write, places/2+1) // slow reads alone stop no write
+		require.ErrorIs(t, g.enter(t.Context(), write), likes.ErrOverloaded)
+
+		g.leave(read)
+		enter(write, 1) // nor does a burst alone
+		enter(read, 1)
+		for range places / 2 {
+			g.leave(write)
+		}
+		require.ErrorIs(t, g.enter(t.Context(), write), likes.ErrOverloaded)
+
+		<-time.After(burstMemory)
+		enter(write, 1)
+	})
 }

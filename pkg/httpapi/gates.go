@@ -1,0 +1,103 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"likectl/pkg/admission"
+	"likectl/pkg/likes"
+)
+
+var errReadsFirst = likes.Errorf(likes.ErrOverloaded, "a burst of writes is slowing the reads")
+
+// burstMemory is how long writes give way to slow reads after they have held most places. It has an end, so that an overload
+// of reads alone does not shut the writes out.
+const burstMemory = 10 * time.Second
+
+// gates limit the requests in flight. Writes pass a narrower gate first, so that a burst of them leaves places for reads.
+type gates struct {
+	all, writes *admission.Gate
+	places      int64
+
+	// reading and writing count the admitted requests.
+	reading, writing atomic.Int64
+	// lastBurst is when writes last held most places. It may be nil.
+	lastBurst atomic.Pointer[time.Time]
+}
+
+func newGates(limits Limits) (*gates, error) {
+	all, err := admission.New(limits.MaxInFlight, limits.MaxWait)
+	if err != nil {
+		return nil, err
+	}
+	writes, err := admission.New(max(1, limits.MaxInFlight*3/4), limits.MaxWait)
+	if err != nil {
+		return nil, err
+	}
+	return &gates{all: all, writes: writes, places: int64(limits.MaxInFlight)}, nil
+}
+
+// writes reports whether a route changes anything. Some reads use POST, for long lists of items.
+func (rt *route) writes() bool {
+	switch rt.path {
+	case "/v1/counts", "/v1/reactions", "/v1/has_liked", "/v1/stream":
+		return false
+	default:
+		return rt.method == http.MethodPost || rt.method == http.MethodPut || rt.method == http.MethodDelete
+	}
+}
+
+// enter waits until a request is admitted.
+func (g *gates) enter(ctx context.Context, rt *route) error {
+	if rt.writes() {
+		return g.enterWrite(ctx)
+	}
+	if err := g.all.Enter(ctx); err != nil {
+		return err
+	}
+	g.reading.Add(1)
+	return nil
+}
+
+// enterWrite waits at most as long for both gates as a read does for one.
+func (g *gates) enterWrite(ctx context.Context) error {
+	arrived := time.Now()
+	if err := g.writes.EnterSince(ctx, arrived); err != nil {
+		return err
+	}
+	if g.burstSlowsReads() {
+		g.writes.Leave()
+		return errReadsFirst
+	}
+	if err := g.all.EnterSince(ctx, arrived); err != nil {
+		g.writes.Leave()
+		return err
+	}
+
+	if g.writing.Add(1) > g.places/2 {
+		g.lastBurst.Store(new(time.Now()))
+	}
+	return nil
+}
+
+// burstSlowsReads reports whether reads pile up in a burst of writes. Places alone do not protect them then: even a few
+// writes keep all lanes busy, and so take their share of the disk.
+func (g *gates) burstSlowsReads() bool {
+	const fewReads = 16
+	burst := g.lastBurst.Load()
+	return burst != nil && time.Since(*burst) < burstMemory && g.reading.Load() > max(g.places/8, fewReads)
+}
+
+func (g *gates) leave(rt *route) {
+	g.all.Leave()
+	if rt.writes() {
+		g.writing.Add(-1)
+		g.writes.Leave()
+	} else {
+		g.reading.Add(-1)
+	}
+}
+
+func (g *gates) waiting() int { return g.all.Waiting() + g.writes.Waiting() }
