@@ -19,7 +19,8 @@ func (c *call) writerFor(ms []likes.Mutation) *rules.Writer {
 	writer.Next = func(ctx context.Context, all []likes.Mutation) []likes.Result {
 		results := shared.Next(ctx, all)
 		for i, r := range results {
-			if all[i].Op == likes.Clear && r.Err == nil && r.Outcome == likes.Changed {
+			mayHaveChanged := r.Outcome == likes.Changed || r.Logged
+			if all[i].Op == likes.Clear && r.Err == nil && mayHaveChanged {
 				c.cleared = append(c.cleared, r.Version)
 			}
 		}

@@ -150,5 +150,8 @@ type Result struct {
 	// Count is the item's count just after the operation, with the operation included. The counter really had this value
 	// at some moment. Count is not set for a replayed operation.
 	Count Count
-	Err   error
+	// Logged is set with [Accepted] if the operation is in the log. It is then as durable and as ordered as any other, and
+	// only its effect is unknown.
+	Logged bool
+	Err    error
 }

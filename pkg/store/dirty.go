@@ -42,9 +42,9 @@ type DirtyLog interface {
 
 type passing struct{}
 
-// Passing returns a context that lets database queries bypass this process's read queue. It is meant for the scan of
-// dirty rows, of which only one runs at a time. Readers use the cache only if such a scan has finished recently. A scan
-// that waited in the queue would make them stop using the cache, and the queue would grow further.
+// Passing returns a context that lets database queries bypass this process's read queue. It is for work that has a
+// connection reserved: an aggregator's lane, and the scan of dirty rows. Readers use the cache only if such work has
+// finished recently. If it waited in the queue, they would stop using the cache, and the queue would grow further.
 func Passing(ctx context.Context) context.Context { return context.WithValue(ctx, passing{}, true) }
 
 // IsPassing says whether the context is from [Passing].

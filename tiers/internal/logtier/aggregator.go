@@ -92,6 +92,11 @@ type omit struct {
 	lease       bool // if set, heartbeats are sent without a confirmed lease
 	applied     bool // if set, heartbeats claim that the log is fully applied
 	alone       bool // if set, a shard's value is announced as the count
+	windowTime  bool // if set, windows are not sized by their duration
+
+	// These are rules of an instance.
+	lagIsStrain  bool // if set, reads take turns during a backlog
+	lenientInLag bool // if set, a lenient read guesses during a backlog
 }
 
 // Aggregator applies the log to the databases and updates the cache. Any number of aggregators may run. Leases ensure

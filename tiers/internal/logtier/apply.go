@@ -333,6 +333,7 @@ func (s *Service) result(o *operation, bound int64) likes.Result {
 	}
 	r.Version.Mark = s.mark(o.Op == likes.Set, s.markedPartition(o.Edge, o.record.partition), o.offset)
 	if o.offset < 0 || o.known.err != nil { // the operation's effect is unknown
+		r.Logged = o.offset >= 0
 		return r
 	}
 	r.Version.Epoch = o.known.Count.Version.Epoch

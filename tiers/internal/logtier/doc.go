@@ -51,6 +51,10 @@
 //   - pending: A partial heartbeat names the ranges of the sets that lack notes, and readers use none of those.
 //   - shared: A count that was read from the cache is no fresher than the last heartbeat that was not partial.
 //   - repeat: A SetRun outlives a takeover only once the notes and announcements since its checkpoint are repeated.
+//   - skip: A new operation does not queue behind a slow read. It is accepted without its snapshot, until its database is five
+//     minutes behind (skip.go).
+//   - backlog: Lag alone makes no read take turns, and a lenient read still does not guess.
+//   - brief: A window is sized for half a second, so that it does not outlast its heartbeat.
 //   - monotone: An instance never returns a count older than one still in its
 //     in-process cache.
 //

@@ -16,7 +16,14 @@ type Omit struct {
 	Redo, Unite, Lease, Applied, Alone bool // of an aggregator
 	Latest, Wait, After                bool // of an instance
 	Demand                             bool // a single item is enough for a user's set
+	WindowTime                         bool // of an aggregator
+	Skip, SkipLimit, Backlog, NoGuess  bool // of an instance
 }
+
+// MaxSkipLag replaces the five minutes in simulations, which are shorter.
+const MaxSkipLag = 6 * time.Second
+
+const MaxFetchesInLag = maxFetchesInLag
 
 // omitted has the Omit of each Service that lacks a rule.
 var omitted sync.Map
@@ -27,7 +34,13 @@ func StartWithout(b Backends, own Own, contract likes.Contract, cfg Config, o Om
 	if o.Demand {
 		std.setItems = 1
 	}
-	s, err := start(b, own, contract, cfg, Hooks{}, std)
+	if o.Skip {
+		std.skipAfter = time.Hour
+	}
+	if !o.SkipLimit {
+		std.maxSkipLag = MaxSkipLag
+	}
+	s, err := start(b, own, contract, cfg, Hooks{}, std, omit{lagIsStrain: o.Backlog, lenientInLag: o.NoGuess})
 	if o.Latest || o.Wait || o.After { // an entry keeps its service in memory
 		omitted.Store(s, o)
 	}
@@ -60,7 +73,7 @@ func init() {
 
 // StartAggregatorWithout is StartAggregator with rules taken away.
 func StartAggregatorWithout(b Backends, dead store.Log, cfg AggregatorConfig, hooks AggregatorHooks, o Omit) (*Aggregator, error) {
-	return startAggregator(b, dead, cfg, hooks, omit{redo: o.Redo, unite: o.Unite, lease: o.Lease, applied: o.Applied, alone: o.Alone})
+	return startAggregator(b, dead, cfg, hooks, omit{redo: o.Redo, unite: o.Unite, lease: o.Lease, applied: o.Applied, alone: o.Alone, windowTime: o.WindowTime})
 }
 
 // The records of the log.
@@ -99,5 +112,5 @@ func StartTimed(b Backends, own Own, contract likes.Contract, cfg Config, hooks 
 	if t.Learn != 0 {
 		std.learn = t.Learn
 	}
-	return start(b, own, contract, cfg, hooks, std)
+	return start(b, own, contract, cfg, hooks, std, omit{})
 }

@@ -90,6 +90,7 @@ func (l ledger) CommitWindow(ctx context.Context, w store.Window) (store.Committ
 	for i := range w.Advances {
 		w.Advances[i].Unpublished = slices.Clone(w.Advances[i].Unpublished)
 	}
+	l.waitForDisk(ctx, len(w.Writes), diskWriteTime)
 	var done store.Committed // read only if the step has answered: else it may land later
 	err := l.step(ctx, l.database, "write", func() (err error) {
 		done, err = l.window(w)
@@ -210,6 +211,7 @@ func (l ledger) row(k store.Key) store.CountRow {
 }
 
 func (l ledger) EdgesAt(ctx context.Context, _ string, edges []likes.Edge, at []int, out []store.EdgeAt) error {
+	l.waitForDisk(ctx, len(edges), diskReadTime)
 	if l.broken == noSnap {
 		defer func() {
 			<-time.After(300 * time.Millisecond)

@@ -57,13 +57,19 @@ func (s *Service) newEdgeQueues(cluster int) (q edgeQueues, workers []func(conte
 	return q, append(workers, q.registers.Run, q.snapshots.Run)
 }
 
+// edgeTerms says how a fetch waits, and what it may answer.
+type edgeTerms struct {
+	// turn is for the stored edges, and recentsTurn for recents.
+	turn, recentsTurn fallback.Turn
+	// lenient means that the only caller prefers no answer to a guess.
+	lenient bool
+}
+
 // edgeFetch reads some edges of one user. Its slices are parallel.
 type edgeFetch struct {
 	*Service
-	turn  fallback.Turn
+	edgeTerms
 	began time.Time
-	// lenient means that the only caller prefers no answer to a guess.
-	lenient bool
 	// sparse means that absent edges are not cached. The pages of a user without fingerprints would flood the cache with them.
 	sparse bool
 
@@ -75,14 +81,13 @@ type edgeFetch struct {
 }
 
 // fetchEdges combines the stored edges with recents. It has its own timeout, because other callers may share the fetch.
-func (s *Service) fetchEdges(ctx context.Context, turn fallback.Turn, set *trustedSet, keys []likes.Edge, out []near.Answer[edge]) {
+func (s *Service) fetchEdges(ctx context.Context, terms edgeTerms, set *trustedSet, keys []likes.Edge, out []near.Answer[edge]) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout)
 	defer cancel()
 	f := &edgeFetch{
-		Service: s, turn: turn, began: time.Now(),
+		Service: s, edgeTerms: terms, began: time.Now(),
 		keys: keys, out: out, recents: make([]store.Cell, len(keys)), lags: make([]time.Duration, len(keys)),
 	}
-	f.lenient = turn != fallback.Direct && likes.IsLenient(ctx)
 	if set.allCurrent() { // then the databases are current enough by themselves
 		f.sparse = set.IsMarker()
 		f.readWithoutRecents(ctx, set)
@@ -113,7 +118,7 @@ func (f *edgeFetch) readWithoutRecents(ctx context.Context, set *trustedSet) {
 
 // readRecents takes a turn too, because a page's recents cost a round trip to every node of the cache.
 func (f *edgeFetch) readRecents(ctx context.Context) {
-	if err := f.recentReads.Read(ctx, f.turn, f.keys, f.recents); err != nil {
+	if err := f.recentReads.Read(ctx, f.recentsTurn, f.keys, f.recents); err != nil {
 		for i := range f.recents {
 			f.recents[i].Err = err
 		}

@@ -30,9 +30,9 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	var keys []likes.Edge
 	var at []int
 	var set trustedSet
-	strained := s.strained()
+	state := s.cacheState()
 	if len(counters) > 1 || len(items) >= s.timing.setItems {
-		set = s.userSet(ctx, user, items, strained)
+		set = s.userSet(ctx, user, items, state == cachesStrained)
 	}
 	kind := &from.Near
 	if set.read {
@@ -62,17 +62,7 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	}
 	if len(keys) > 0 {
 		answers := make([]near.Answer[edge], len(keys))
-		switch {
-		case strained:
-			s.fetchEdges(ctx, fallback.TurnOfEdges(ctx, keys, seen, s.justWritten), &set, keys, answers)
-			s.hooks.degraded(Edges, fallback.CountBusy(answers))
-		case set.IsMarker(): // one user's pages seldom overlap in time, so sharing would cost more than it saves
-			s.fetchEdges(ctx, fallback.Direct, &set, keys, answers)
-		default:
-			s.edgeFlights.Do(ctx, keys, answers, func(keys []likes.Edge, out []near.Answer[edge]) {
-				s.fetchEdges(ctx, fallback.Direct, &set, keys, out)
-			})
-		}
+		s.readEdges(ctx, state, &set, seen, keys, answers)
 		for i, a := range answers {
 			if set.provesAbsent(keys[i].Item, &a) {
 				from.Miss++
@@ -82,6 +72,36 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 		}
 	}
 	s.hooks.read(Edges, from)
+}
+
+// maxFetchesInLag limits an instance's direct fetches for each database while the log has a backlog. The disks are then
+// busy, and a longer queue for connections would only hold up the reads that every request needs, such as permissions.
+const maxFetchesInLag = 8
+
+// readEdges reads the edges that memory and the user's set do not answer, in the way that suits the state of the caches.
+func (s *Service) readEdges(ctx context.Context, state cacheState, set *trustedSet, seen []likes.Version, keys []likes.Edge, out []near.Answer[edge]) {
+	if state == cachesLagging && !s.fetchesInLag.TryAcquire(1) {
+		state = cachesStrained
+	}
+
+	direct := edgeTerms{turn: fallback.Direct, recentsTurn: fallback.Direct}
+	switch {
+	case state == cachesStrained:
+		turn := fallback.TurnOfEdges(ctx, keys, seen, s.justWritten)
+		s.fetchEdges(ctx, edgeTerms{turn: turn, recentsTurn: turn, lenient: likes.IsLenient(ctx)}, set, keys, out)
+		s.hooks.degraded(Edges, fallback.CountBusy(out))
+	case state == cachesLagging:
+		// Every page needs recents now, so pages share those reads. A fetch is not shared, since its caller may be lenient.
+		defer s.fetchesInLag.Release(1)
+		lenient := likes.IsLenient(ctx) && !s.without.lenientInLag
+		s.fetchEdges(ctx, edgeTerms{turn: fallback.Direct, recentsTurn: fallback.Wait, lenient: lenient}, set, keys, out)
+	case set.IsMarker(): // one user's pages seldom overlap in time, so sharing would cost more than it saves
+		s.fetchEdges(ctx, direct, set, keys, out)
+	default:
+		s.edgeFlights.Do(ctx, keys, out, func(keys []likes.Edge, out []near.Answer[edge]) {
+			s.fetchEdges(ctx, direct, set, keys, out)
+		})
+	}
 }
 
 // justWritten reports whether this instance knows of a write that others may not show yet.

@@ -28,7 +28,9 @@ type lane struct {
 	shares []*share // the state of each leased partition, sorted by partition
 	of     []*share // the same states, indexed by partition; an entry may outlive its lease
 	from   int      // rotates the partition that each window starts with
-	most   int      // maximum events in the next window; lowered after a window fails
+	most   int      // maximum events in the next window; lowered after a window fails or is slow
+	// eventCost is the highest recent time for an event in a window.
+	eventCost time.Duration
 	// passing allows the next window to be committed even if it has no events. Such a window only advances the offsets
 	// past records that belong to other databases.
 	passing bool
@@ -94,7 +96,7 @@ func newLane(p *applier) *lane {
 	return &lane{
 		applier:       p,
 		ready:         make(chan struct{}, 1),
-		most:          p.cfg.MaxEvents,
+		most:          min(smallWindow, p.cfg.MaxEvents),
 		of:            make([]*share, p.parts),
 		wait:          newPause(),
 		leftWait:      newPause(),

@@ -17,7 +17,7 @@ import (
 func (*Service) ChecksAdmission() {}
 
 // learn reads each operation's edge and count, which are needed for the response. An operation can proceed even if the
-// database is down. learn also rejects operations of erased users. If it misses an erasure, the database drops the
+// database is down or busy. learn also rejects operations of erased users. If it misses an erasure, the database drops the
 // operation later.
 func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 	limited, cancel := s.within(ctx, s.timing.learn)
@@ -75,7 +75,15 @@ func (s *Service) readFor(ctx context.Context, c *call, screen bool, wanted func
 		}
 	}
 	c.known = size(c.known, len(c.edges))
-	s.reads.DoWhile(ctx, c.edges, c.lanes, c.known, func() { _ = admission.Check(ctx) }) // learn asks for the result
+
+	if s.skipsRead(c) {
+		for i := range c.known {
+			c.known[i].Err = errReadSkipped
+		}
+	} else {
+		s.reads.DoWhile(ctx, c.edges, c.lanes, c.known, func() { _ = admission.Check(ctx) }) // learn asks for the result
+	}
+
 	answers := c.known
 	for i := range c.ops {
 		if o := &c.ops[i]; wanted(o) {
@@ -104,15 +112,16 @@ type known struct {
 	recent likes.Clock // clock of the newest operation in recents
 	liked  bool        // whether the newest operation in recents was a like
 	asOf   int64       // time up to which the count is current, in microseconds since 1970
-	err    error       // non-nil if the database read failed
+	err    error       // non-nil if the database read failed or was skipped
 	// refused means that the read was rejected because of overload.
 	refused bool
 	// mayExist means that a screened read could not rule the edge out, so its state is still unknown.
 	mayExist bool
 }
 
-// snapshots holds one read lane's reusable buffers.
+// snapshots holds one read lane's timer and reusable buffers.
 type snapshots struct {
+	timer    readTimer
 	cells    []store.Cell
 	parts    []int
 	at       []store.EdgeAt
@@ -124,6 +133,9 @@ type snapshots struct {
 // database outage is not an error, because the operation can still be appended.
 func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edge, out []known) error {
 	m, n := &s.snapshots[lane], len(edges)
+	m.timer.start()
+	defer m.timer.stop(n, s.timing.skipAfter)
+
 	m.cells, m.parts, m.at, m.seen = size(m.cells, n), size(m.parts, n), size(m.at, n), size(m.seen, n)
 	clear(m.cells)
 	clear(m.at)

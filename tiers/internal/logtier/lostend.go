@@ -190,6 +190,15 @@ func (p *applier) lookUp(ctx context.Context, n int, query func(ctx context.Cont
 	return nil
 }
 
+// grown returns the new limit on a query's size after a success. The limit normally doubles. After a slow query it grows
+// only slightly, because one of twice the size would probably time out and waste the store's work.
+func grown(most int, took time.Duration) int {
+	if took > time.Second {
+		return most + 1 + most/16
+	}
+	return 2 * most
+}
+
 // each reads the records in a half-open offset range.
 func (p *applier) each(ctx context.Context, partition int, from, to int64, do func(*store.Record)) error {
 	reader, err := p.backs.Log.Read(ctx, partition, from)

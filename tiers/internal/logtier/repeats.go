@@ -24,7 +24,8 @@ func (l *lane) keepLikedAt(ctx context.Context, writes []store.Write) error {
 	if len(l.mayRepeat) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	// The read uses the connection that is reserved for this lane. In a burst, it would otherwise take one from the feeds.
+	ctx, cancel := context.WithTimeout(store.Passing(ctx), commitTimeout)
 	defer cancel()
 	times, err := repeats.Times(l.ops, l.mayRepeat, func(edges []likes.Edge, out []store.EdgeAt) error {
 		return l.guard.Do(ctx, func(ctx context.Context) error {

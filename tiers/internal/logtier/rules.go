@@ -21,6 +21,9 @@ type timing struct {
 	// learn is the timeout for the database read before an append, so that a hung database does not block appends. If
 	// the read times out, the response has no count.
 	learn time.Duration
+	// skipAfter is the age of a running read from which new operations skip theirs, instead of queuing behind it. They do so
+	// only while their database is less than maxSkipLag behind the log.
+	skipAfter, maxSkipLag time.Duration
 	// maxCommitWait limits how long a write waits for its timestamp to pass. The wait is twice the clock's error, and the
 	// write is rejected if that exceeds the limit. The error grows so large only after more than an hour without the
 	// reference clock.
@@ -50,6 +53,7 @@ func standard() timing {
 	return timing{
 		watchEvery: 250 * time.Millisecond, blind: 2 * time.Second, nearFresh: time.Second,
 		readTimeout: 2 * time.Second, learn: time.Second, maxCommitWait: 2 * time.Second, askEvery: 20 * time.Millisecond,
+		skipAfter: 200 * time.Millisecond, maxSkipLag: 5 * time.Minute,
 		tries: 2, lastTries: 6, retryFrom: 100 * time.Millisecond,
 		spoolReserve: time.Second, recoverEvery: 200 * time.Millisecond, doubt: 1500 * time.Millisecond,
 		setItems: usersets.MinItems,

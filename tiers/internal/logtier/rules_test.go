@@ -27,5 +27,10 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{Rule: noGaps, With: "cut", Seed: 69},
 		{Rule: anyBeat, With: "cut", Seed: 47},
 		{Rule: zeroEnd, With: "leader", Seed: 11},
+		{Rule: noSkip, With: "burst"},
+		{Rule: endlessSkips, With: "burst", Seed: 3},
+		{Rule: pacedBacklog, With: "burst", Seed: 3},
+		{Rule: guessInLag, With: "burst+blackout", Seed: 2},
+		{Rule: longWindows, With: "burst"},
 	})
 }

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"likectl/pkg/batch"
 	"likectl/pkg/cells"
 	"likectl/pkg/ladder"
@@ -65,6 +67,7 @@ type Service struct {
 	contract likes.Contract
 	hooks    Hooks
 	timing   timing
+	without  omit
 	layout   shard.Layout
 	parts    int     // the log's partition count
 	topicSum [4]byte // checksum that identifies the log in version tokens
@@ -73,14 +76,15 @@ type Service struct {
 	scratch sync.Pool // reusable *call buffers for Apply
 	steps   *steps
 
-	reads       *batch.Batcher[likes.Edge, known]
-	readLanes   int         // number of read lanes for each database
-	screens     bool        // whether as many lanes again serve the reads that a Bloom filter answers
-	snapshots   []snapshots // reusable buffers for each read lane
-	appends     *batch.Batcher[record, place]
-	appendLanes int
-	feeds       atomic.Int64 // calls of PageHas in progress
-	notes       *batch.Batcher[note, struct{}]
+	reads        *batch.Batcher[likes.Edge, known]
+	readLanes    int         // number of read lanes for each database
+	screens      bool        // whether as many lanes again serve the reads that a Bloom filter answers
+	snapshots    []snapshots // reusable buffers for each read lane
+	appends      *batch.Batcher[record, place]
+	appendLanes  int
+	feeds        atomic.Int64 // calls of PageHas in progress
+	fetchesInLag *semaphore.Weighted
+	notes        *batch.Batcher[note, struct{}]
 
 	counts       *near.Counts
 	changes      *changelog.Log
@@ -109,17 +113,18 @@ var _ likes.Service = (*Service)(nil)
 
 // Start returns a service whose batchers and workers run until Close.
 func Start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks) (*Service, error) {
-	return start(b, own, contract, cfg, hooks, standard())
+	return start(b, own, contract, cfg, hooks, standard(), omit{})
 }
 
-func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks, t timing) (*Service, error) {
+func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks, t timing, without omit) (*Service, error) {
 	fresh, err := near.FreshFor(cfg.NearFresh, t.nearFresh)
 	if err != nil {
 		return nil, err
 	}
 	t.readTimeout = max(t.readTimeout, b.ReadTimeout)
-	s := &Service{Backends: b, slots: b.follower(), own: own, contract: contract, hooks: hooks, timing: t, parts: b.Log.Partitions(), calls: newGate()}
+	s := &Service{Backends: b, slots: b.follower(), own: own, contract: contract, hooks: hooks, timing: t, without: without, parts: b.Log.Partitions(), calls: newGate()}
 	s.layout = b.logLayout()
+	s.fetchesInLag = semaphore.NewWeighted(int64(maxFetchesInLag * len(b.Clusters)))
 	binary.BigEndian.PutUint32(s.topicSum[:], crc32.ChecksumIEEE([]byte(b.Topic+own.RegionName)))
 	s.countFlights, s.edgeFlights = near.NewFlights[store.Key, count](fresh), near.NewFlights[likes.Edge, edge](fresh)
 	if n := s.slots.Map().Home.Clusters(); n > len(s.Clusters) || len(s.Clusters) == 0 {

@@ -89,7 +89,7 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant, tier int) *ru
 	simtest.Bubble(t, func(t *testing.T) {
 		r.world = newWorld(seed, f, broken, 1+r.rng.IntN(2))
 		r.sets = slices.Contains([]variant{noSetLease, missedDrop, oneSetRun, unannounced, noGaps, shardValue}, broken) ||
-			slices.Contains(nodeVariants, broken) || broken == intact && (seed%4 >= 2 || r.On("delay") || r.On("node") || r.On("leader") || r.On("long"))
+			slices.Contains(nodeVariants, broken) || broken == intact && (seed%4 >= 2 || r.On("delay") || r.On("node") || r.On("leader") || r.On("long")) || r.On("burst")
 		r.Without.Youth = (r.On("clicks") || r.On("long")) && !r.On("failover") // a new cache is quick to forget
 		if r.On("long") {
 			r.storeOldLikes()
@@ -104,6 +104,9 @@ func simulate(t *testing.T, seed uint64, f faults, broken variant, tier int) *ru
 			r.hire(t, n)
 		}
 		<-time.After(time.Duration(r.calmness) * 100 * time.Millisecond)
+		if r.On("burst") {
+			<-time.After(rest) // a burst meets caches that are in use
+		}
 		for range 10 + r.rng.IntN(40) {
 			r.turn(t)
 		}
@@ -157,7 +160,10 @@ func (r *run) hire(t *testing.T, n int) {
 	r.lives++
 	k := r.node("worker", n, r.lives)
 	cfg := logtier.AggregatorConfig{Member: k.Name, Life: life, Lanes: 1 + int(r.Seed%2), MaxEvents: 1 + r.rng.IntN(8), Remembered: time.Hour}
-	r.aggs[n] = start(t, k, cfg, logtier.AggregatorHooks{}, &r.ends)
+	if r.On("burst") {
+		cfg.MaxEvents = 4096
+	}
+	r.aggs[n] = start(t, k, cfg, logtier.AggregatorHooks{Window: r.judgeWindow}, &r.ends)
 }
 
 // start starts an aggregator on a simulated node.
@@ -208,6 +214,9 @@ func (r *run) turn(t *testing.T) {
 	}
 	if r.On("clicks") {
 		r.click(t.Context())
+	}
+	if r.On("burst") {
+		r.burst(t.Context())
 	}
 	k := r.apis[r.rng.IntN(simInstances)]
 	e := likes.Edge{Counter: likes.Likes, User: r.users[r.rng.IntN(len(r.users))], Item: r.items[r.rng.IntN(len(r.items))]}
@@ -465,6 +474,9 @@ func (r *run) settle(t *testing.T) {
 	}
 	r.Mu.Unlock()
 	r.Say("calm")
+	if r.On("burst") {
+		r.awaitBacklog()
+	}
 	<-time.After(wait)
 }
 
@@ -487,7 +499,7 @@ func TestOneRun(t *testing.T) { simtest.Run[variant](simulated).One(t) }
 
 // TestSimulation injects faults at random steps and expects no violations. LIKECTL_RUNS adds runs of each kind.
 func TestSimulation(t *testing.T) {
-	simtest.Run[variant](simulated).All(t, slices.Concat(allFaults, longFaults), 8)
+	simtest.Run[variant](simulated).All(t, slices.Concat(allFaults, longFaults, burstFaults), 8)
 }
 
 func parse(r store.Record) likes.Mutation {

@@ -28,7 +28,7 @@ func TestSplitSimulation(t *testing.T) {
 	simtest.Run[variant](simulatedSplit).All(t, []faults{
 		"none", "crash", "zombie", "produce", "away", "lost", "repair", "failover+zombie", "cut+crash", "away+zombie", "lost+crash", "repair+evict+stall", "repair+cut+crash", "all",
 		"clicks+zombie", "clicks+failover", "clicks+all", "repair+delay", "node+repair", "node+leader+all",
-		"rollback", "rollback+crash", "rollback+zombie+lost", "rollback+repair+stall", "rollback+all",
+		"rollback", "rollback+crash", "rollback+zombie+lost", "rollback+repair+stall", "rollback+all", "burst+all",
 	}, 10)
 }
 

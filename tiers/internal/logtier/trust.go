@@ -24,9 +24,10 @@ type trust struct {
 	groups             [][]groupTrust // by database and group of partitions
 	// all has the oldest times of all groups.
 	all vouched
-	// whole means that every group is trusted and keeps up with the log, and that no write to the cache is pending.
-	whole       bool
-	pendingSets store.SetSlots
+	// whole means that every group is trusted and keeps up with the log, and that no write to the cache is pending. partial
+	// means that one is.
+	whole, partial bool
+	pendingSets    store.SetSlots
 	// withoutDown, if not nil, describes sets that leave out the databases that are down.
 	withoutDown *usersets.Partial
 }
@@ -95,7 +96,7 @@ func (s *Service) epochs() (g usersets.Generation) {
 // judgeTrust combines the heartbeats. It returns nil unless every partition has had a heartbeat of the current epoch with
 // a SetRun, however long ago. Only the watch goroutine calls it.
 func (s *Service) judgeTrust() *trust {
-	t := &trust{epochs: s.epochs(), home: &s.slots.Map().Home, layout: s.layout, all: vouchedForAll(), whole: true}
+	t := &trust{epochs: s.epochs(), home: &s.slots.Map().Home, layout: s.layout, all: vouchedForAll()}
 	t.generation = t.epochs
 	for c := range s.Clusters {
 		if !s.addRuns(t, c) {
@@ -109,7 +110,7 @@ func (s *Service) judgeTrust() *trust {
 		}
 		t.groups = append(t.groups, groups)
 	}
-	t.whole = t.whole && s.keepsUp(t.all)
+	t.whole = !t.partial && s.keepsUp(t.all)
 	t.withoutDown = s.setsWithoutDown(t)
 	return t
 }
@@ -127,7 +128,7 @@ func (s *Service) addRuns(t *trust, cluster int) bool {
 		}
 		t.generation = t.generation.With(b.SetRun)
 		if b.Partial {
-			t.whole = false
+			t.partial = true
 			t.pendingSets.Join(b.PendingSets)
 		}
 	}
@@ -188,11 +189,47 @@ func (s *Service) generation() int64 {
 	return 0
 }
 
-// strained reports whether any cache is distrusted or refilling, so that reads of the databases must take turns.
-func (s *Service) strained() bool {
+// cacheState says how the databases are read for what the caches lack.
+type cacheState int
+
+const (
+	// cachesCurrent means that the caches are trusted, and that the databases keep up with the log.
+	cachesCurrent cacheState = iota
+	// cachesLagging means that the log has a backlog, and nothing else is wrong. The caches then save as many reads as on any
+	// other day, so pacing the rest would only degrade feeds.
+	cachesLagging
+	// cachesStrained means that a cache is distrusted or refilling, so that reads of the databases must take turns.
+	cachesStrained
+)
+
+func (s *Service) cacheState() cacheState {
 	t := s.currentTrust()
-	if t == nil || !t.whole || !s.keepsUp(t.all) || !s.CacheGuard.Up() {
-		return true
+	switch {
+	case t == nil || t.partial || !s.CacheGuard.Up():
+		return cachesStrained
+	case s.watches && s.counts.Strained(int64(t.generation)):
+		return cachesStrained
+	case t.whole && s.keepsUp(t.all):
+		return cachesCurrent
+	case s.onlyLags(t):
+		return cachesLagging
+	default:
+		return cachesStrained
 	}
-	return s.watches && s.counts.Strained(int64(t.generation))
+}
+
+func (s *Service) strained() bool { return s.cacheState() == cachesStrained }
+
+// onlyLags reports whether all heartbeats are recent and know their progress, and all stores are up.
+func (s *Service) onlyLags(t *trust) bool {
+	if !s.ageOf(t.all).Trusted || s.without.lagIsStrain {
+		return false
+	}
+	for cluster := range s.Clusters {
+		if !s.isUp(cluster) {
+			return false
+		}
+	}
+	ledger := splitOf(s.Clusters[0].Database)
+	return ledger == nil || ledger.EdgeStoreUp()
 }

@@ -27,5 +27,6 @@ func (v variant) omit() logtier.Omit {
 	return logtier.Omit{
 		Redo: v == noRedo, Unite: v == noUnite, Lease: v == noLease, Applied: v == noApplied, Alone: v == shardValue,
 		Latest: v == notLatest, Wait: v == noWait, After: v == notAfter,
+		Skip: v == noSkip, SkipLimit: v == endlessSkips, Backlog: v == pacedBacklog, NoGuess: v == guessInLag, WindowTime: v == longWindows,
 	}
 }

@@ -51,7 +51,7 @@ func (l *lane) window(ctx context.Context) bool {
 		return false
 	}
 	l.wait.Reset()
-	l.most = min(grown(l.most, time.Since(began)), l.cfg.MaxEvents)
+	l.resize(stats.Events, time.Since(began))
 	l.passing = false
 	l.history(done.Epoch)
 	for _, a := range w.Advances {
@@ -82,13 +82,27 @@ func linger(events int) time.Duration {
 	return min(time.Duration(events-1)*perEvent, most)
 }
 
-// grown returns the new limit on a window's size after a successful commit. The limit normally doubles. After a slow
-// commit it grows only slightly, because a window of twice the size would probably time out and waste the store's work.
-func grown(most int, took time.Duration) int {
-	if took > time.Second {
-		return most + 1 + most/16
+const (
+	// windowTime is how long a window should take. A heartbeat carries the start of a window and must last until the end of the
+	// next one, so windows of a second would make instances distrust the caches.
+	windowTime = 500 * time.Millisecond
+	// smallWindow limits a lane's windows until their cost is known. No slow window lowers the limit further, since the fixed
+	// cost of a transaction would then dominate.
+	smallWindow = 64
+)
+
+// resize sets the limit on the next window from the duration of a committed one. The limit at most doubles. A high cost is
+// forgotten slowly, because in a burst, events whose pages were just read alternate with events that wait for the disk.
+func (l *lane) resize(events int, took time.Duration) {
+	if events == 0 {
+		return
 	}
-	return 2 * most
+	l.eventCost = max(took/time.Duration(events), l.eventCost*7/8)
+
+	l.most = min(2*l.most, l.cfg.MaxEvents)
+	if l.eventCost > 0 && !l.without.windowTime {
+		l.most = min(l.most, max(int(windowTime/l.eventCost), smallWindow))
+	}
 }
 
 // commit runs step with its own timeout. It ignores the cancellation of ctx, because an interrupted commit would have

@@ -121,6 +121,8 @@ type node struct {
 	hang     time.Time // until then reads of databases stand still, while their context lasts
 	// Until slowBeats, reads of heartbeats leave out those of the first database.
 	slowBeats time.Time
+	// This is the time of its last statement for a crowd; see burst_test.go.
+	crowdReadFrom, crowdReadTo time.Time
 }
 
 func (w *world) node(name string, n, life int) *node {
