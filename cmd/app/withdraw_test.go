@@ -120,13 +120,37 @@ func TestWritesFollowMerges(t *testing.T) {
 func TestASpooledUnlikeOfAnInvisibleItemIsOnlyAccepted(t *testing.T) {
 	t.Parallel()
 	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
-	backend := caller{t, serveText(t, "2", map[string]any{"postgres.dsn": dsn, "postgres.statement_timeout": "2s"})[0], "backend"}
+	settings := map[string]any{"postgres.dsn": dsn, "postgres.statement_timeout": "2s", "items.registered": true}
+	backend := caller{t, serveText(t, "2", settings)[0], "backend"}
+	backend.write("PUT", "/v1/items", post("a"))
 	backend.as("ann").write("POST", "/v1/like", post("a"))
 	backend.write("PUT", "/v1/items", post("a", `"visibility":"private"`))
 	db := openSQL(t, backend.s)
 	db.exec("begin; lock table edges in exclusive mode")
 	answer := backend.as("ann").call("DELETE", "/v1/like", post("a"))
+	unknown := backend.as("ann").call("DELETE", "/v1/like", post("unknown"))
 	db.exec("rollback")
 	require.Equal(t, `202 {"status":"accepted","user_liked":false}`, strings.TrimSpace(answer))
+	require.Equal(t, answer, unknown)
+	backend.until(`"likes":0`, "GET", "/v1/count?item_type=post&item_id=a", "")
+}
+
+func TestAnUnlikeWhoseReadTimesOutHidesItsItem(t *testing.T) {
+	t.Parallel()
+	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	backend := caller{t, serveText(t, "3", map[string]any{"postgres.dsn": dsn, "items.registered": true})[0], "backend"}
+	ann := backend.as("ann")
+	backend.write("PUT", "/v1/items", post("a"))
+	ann.write("POST", "/v1/like", post("a"))
+	backend.until(`"likes":1`, "GET", "/v1/count?item_type=post&item_id=a", "")
+	backend.write("PUT", "/v1/items", post("a", `"visibility":"private"`))
+
+	db := openSQL(t, backend.s)
+	db.exec("begin; lock table edges")
+	hidden := ann.call("DELETE", "/v1/like", post("a"))
+	unknown := ann.call("DELETE", "/v1/like", post("unknown"))
+	db.exec("rollback")
+	require.Equal(t, `200 {"status":"unliked","user_liked":false}`, strings.TrimSpace(hidden))
+	require.Equal(t, hidden, unknown)
 	backend.until(`"likes":0`, "GET", "/v1/count?item_type=post&item_id=a", "")
 }

@@ -26,6 +26,9 @@ func NewHealth(log *slog.Logger, l *ladder.Ladder) *Health { return &Health{log:
 // Mode returns the current degradation mode.
 func (h *Health) Mode() ladder.Mode { return h.ladder.Mode() }
 
+// spools reports whether writes may go to the spool: a backend is down, or some are there already.
+func (h *Health) spools() bool { return h.Mode() > ladder.Full || h.ladder.Status().Spooled > 0 }
+
 // NewAdmin returns the mux of the admin listener with the health checks on it.
 // The caller adds metrics and profiles.
 func NewAdmin(h *Health) *http.ServeMux {

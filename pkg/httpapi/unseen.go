@@ -6,7 +6,6 @@ import (
 	"errors"
 
 	"likectl/pkg/ids"
-	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 )
 
@@ -59,14 +58,16 @@ func (c *call) skipUnknownItems(ctx context.Context, ws []write) {
 	}
 }
 
-// concealUnseen gives the same result to all unseen unlikes that leave no like behind. During an outage that result is
-// Accepted even if there was nothing to write, which would otherwise show that the item does not exist.
+// concealUnseen gives the same result to all unseen unlikes that leave no like behind, whether or not there was anything to
+// write. Otherwise the result would show whether the item exists. It is Accepted during an outage, and else Changed. That
+// includes an unlike that is in the log without its read, because the response says nothing about the item anyway.
 func (c *call) concealUnseen(ws []write) {
 	for i := range ws {
 		r := &ws[i].result
+		spooled := r.Outcome == likes.Accepted && !r.Logged
 		switch {
 		case !ws[i].unseen || r.Err != nil && !errors.Is(r.Err, likes.ErrNotFound) && !errors.Is(r.Err, likes.ErrErased):
-		case r.Outcome == likes.Accepted || c.api.cfg.Health.Mode() > ladder.Full:
+		case spooled || c.api.cfg.Health.spools():
 			*r = likes.Result{Outcome: likes.Accepted}
 		default:
 			*r = likes.Result{Outcome: likes.Changed}
