@@ -39,6 +39,8 @@ export declare class Entry {
     loaded(counts: Counts, mine: string[] | "unknown" | undefined, locked?: boolean): void;
     /** Takes live counts, or undefined when the stream is lost. */
     live(counts: Counts | undefined): void;
+    /** Takes the stream's word on whether its counts lag. */
+    setStale(stale: boolean): void;
     unavailable(): void;
     toggle(counter: string): void;
     /** Keeps live counts back until they can be expected to include a write. */

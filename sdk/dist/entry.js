@@ -2,8 +2,8 @@ import { lastToken, setWith } from "./client.js";
 import { leaveListeners } from "./lifecycle.js";
 import { Mine } from "./mine.js";
 import { asError, backoff, LikeError } from "./protocol.js";
-/** How long live counts may lack a write: the longest lag that a tier allows. */
-const lag = 3000;
+/** How long live counts may lack a write without saying so: the longest lag that a tier allows, and two messages. */
+const lag = 4000;
 const attempts = 3;
 /** Lays live counts over older ones. They may lack a counter that was only just added to the page. */
 function merge(older, live) {
@@ -26,7 +26,11 @@ export class Entry {
     #wanted = new Map();
     /** The last live counts. They are held back while they may lack the visitor's own write. */
     #live;
-    #held;
+    #held = false;
+    /** Runs for the usual lag after a write. */
+    #lagTimer;
+    /** Whether the stream says that its counts lag more than usual, as in a burst of likes. */
+    #stale = false;
     #sending = false;
     #current;
     /** The counters that an unconfirmed request may have changed. */
@@ -89,6 +93,11 @@ export class Entry {
         if (counts?.hidden || !(this.#sending || this.#held))
             this.#showLive();
     }
+    /** Takes the stream's word on whether its counts lag. */
+    setStale(stale) {
+        this.#stale = stale;
+        this.#release();
+    }
     unavailable() {
         this.state = "unavailable";
         this.#live = undefined;
@@ -110,12 +119,19 @@ export class Entry {
     }
     /** Keeps live counts back until they can be expected to include a write. */
     hold() {
-        clearTimeout(this.#held);
-        this.#held = setTimeout(() => {
-            this.#held = undefined;
-            if (!this.#sending)
-                this.#showLive();
+        this.#held = true;
+        clearTimeout(this.#lagTimer);
+        this.#lagTimer = setTimeout(() => {
+            this.#lagTimer = undefined;
+            this.#release();
         }, lag);
+    }
+    #release() {
+        if (!this.#held || this.#lagTimer || this.#stale)
+            return;
+        this.#held = false;
+        if (!this.#sending)
+            this.#showLive();
     }
     #rivals(counter) {
         const { groups } = this.host;

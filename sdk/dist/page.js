@@ -243,13 +243,14 @@ export class Page {
         else if (counters.length > 0)
             this.#stream.watch(items, counters);
     }
-    #update({ counts, errors }) {
+    #update({ counts, errors, stale = false }) {
         for (const entry of this.#watched) {
             const key = keyOf(entry.item);
             if (errors?.[key]?.error === "not_found")
                 entry.unavailable();
             else if (errors?.[key] || counts[key])
                 entry.live(counts[key] && foldKeys(counts[key]));
+            entry.setStale(stale);
         }
     }
 }

@@ -13,6 +13,8 @@ export interface Update {
         error: string;
         detail: string;
     }>;
+    /** In a stream: true while some of the watched counts are older than the tier guarantees. */
+    stale?: boolean;
 }
 export interface Reactions extends Update {
     mine?: Record<string, string[]>;

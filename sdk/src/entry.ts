@@ -3,8 +3,8 @@ import { leaveListeners } from "./lifecycle.js";
 import { Mine } from "./mine.js";
 import { asError, backoff, type Counts, type Item, LikeError, type Written } from "./protocol.js";
 
-/** How long live counts may lack a write: the longest lag that a tier allows. */
-const lag = 3000;
+/** How long live counts may lack a write without saying so: the longest lag that a tier allows, and two messages. */
+const lag = 4000;
 const attempts = 3;
 
 export interface View {
@@ -57,7 +57,11 @@ export class Entry {
   readonly #wanted = new Map<string, boolean>();
   /** The last live counts. They are held back while they may lack the visitor's own write. */
   #live: Counts | undefined;
-  #held: ReturnType<typeof setTimeout> | undefined;
+  #held = false;
+  /** Runs for the usual lag after a write. */
+  #lagTimer: ReturnType<typeof setTimeout> | undefined;
+  /** Whether the stream says that its counts lag more than usual, as in a burst of likes. */
+  #stale = false;
   #sending = false;
   #current: Write | undefined;
   /** The counters that an unconfirmed request may have changed. */
@@ -125,6 +129,12 @@ export class Entry {
     if (counts?.hidden || !(this.#sending || this.#held)) this.#showLive();
   }
 
+  /** Takes the stream's word on whether its counts lag. */
+  setStale(stale: boolean) {
+    this.#stale = stale;
+    this.#release();
+  }
+
   unavailable() {
     this.state = "unavailable";
     this.#live = undefined;
@@ -144,11 +154,18 @@ export class Entry {
 
   /** Keeps live counts back until they can be expected to include a write. */
   hold() {
-    clearTimeout(this.#held);
-    this.#held = setTimeout(() => {
-      this.#held = undefined;
-      if (!this.#sending) this.#showLive();
+    this.#held = true;
+    clearTimeout(this.#lagTimer);
+    this.#lagTimer = setTimeout(() => {
+      this.#lagTimer = undefined;
+      this.#release();
     }, lag);
+  }
+
+  #release() {
+    if (!this.#held || this.#lagTimer || this.#stale) return;
+    this.#held = false;
+    if (!this.#sending) this.#showLive();
   }
 
   #rivals(counter: string): string[] {

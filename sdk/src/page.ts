@@ -240,11 +240,12 @@ export class Page implements Host {
     else if (counters.length > 0) this.#stream.watch(items, counters);
   }
 
-  #update({ counts, errors }: Update) {
+  #update({ counts, errors, stale = false }: Update) {
     for (const entry of this.#watched) {
       const key = keyOf(entry.item);
       if (errors?.[key]?.error === "not_found") entry.unavailable();
       else if (errors?.[key] || counts[key]) entry.live(counts[key] && foldKeys(counts[key]));
+      entry.setStale(stale);
     }
   }
 }

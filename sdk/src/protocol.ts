@@ -13,6 +13,8 @@ export type Counts = Record<string, number | true>;
 export interface Update {
   counts: Record<string, Counts>;
   errors?: Record<string, { error: string; detail: string }>;
+  /** In a stream: true while some of the watched counts are older than the tier guarantees. */
+  stale?: boolean;
 }
 
 export interface Reactions extends Update {

@@ -3,7 +3,7 @@ import { request } from "node:http";
 import { expect } from "@playwright/test";
 import { Client } from "likectl";
 import { Likes } from "likectl/server";
-import { test as base, listen } from "./server";
+import { test as base, listen, site } from "./server";
 
 const config = `embedded: true
 ids: {users: text, items: text}
@@ -100,4 +100,24 @@ test("the token of an accepted write goes only with its user's reads", async () 
   await likes.like("ann", post(1));
   for (const viewer of ["ann", "bob", undefined]) await likes.reactions(viewer, [post(1)]);
   expect(sent).toEqual(["late", undefined, undefined]);
+});
+
+test("a live count that lags does not take a click back", async ({ page, serve }, info) => {
+  const file = info.outputPath("likectl.yaml");
+  writeFileSync(file, `${config}\nhttp: {cors: {origins: ["*"]}}`);
+  const { url, data } = await serve(["-c", file, "--tier", "3", "--roles", "api"]); // nothing counts the likes
+  const token = await new Likes({ url, secret: readFileSync(`${data}/secret`) }).signToken("ann");
+  const origin = await site(
+    () => `<script src="${url}/like-button.js" data-token="${token}"></script>
+      <like-button item-type="post" item-id="a"></like-button>`,
+  );
+  const button = page.getByRole("button");
+  const live = page.waitForEvent("websocket").then((socket) => socket.waitForEvent("framereceived"));
+  await Promise.all([live, page.goto(origin)]);
+  await expect(button).toHaveAttribute("aria-pressed", "false");
+
+  await Promise.all([page.waitForResponse("**/v1/like"), button.click()]);
+  await page.waitForTimeout(6000); // longer than the usual lag, during which live counts are ignored anyway
+  await expect(button).toHaveAttribute("aria-pressed", "true");
+  expect(await button.innerText()).toBe("1");
 });

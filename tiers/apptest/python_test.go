@@ -23,6 +23,6 @@ func TestThePythonExamples(t *testing.T) {
 		p.write(name, example(t, name))
 	}
 	p.add("test_mistakes.py")
-	require.Contains(t, p.run(strings.TrimSpace(string(pytest))), " 5 passed")
+	require.Contains(t, p.run(strings.TrimSpace(string(pytest))), " 6 passed")
 	require.Empty(t, p.services())
 }

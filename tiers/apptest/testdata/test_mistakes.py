@@ -47,3 +47,23 @@ def test_a_page_outlives_an_outage(monkeypatch):
         monkeypatch.setenv("LIKES_URL", "http://127.0.0.1:%d" % frozen.getsockname()[1])
         assert likes.reactions({}, "ann", [1]) == without_counts
     assert likes.reactions({}, "ann", [1]) == without_counts
+
+
+def test_the_version_of_an_accepted_like_is_kept(monkeypatch):
+    sent = []
+
+    def in_an_outage(request):
+        if request.url.path == "/v1/like":
+            return httpx.Response(202, headers={"Like-Version": "late"}, json={"status": "accepted"})
+        sent.append(request.headers.get("Like-Min-Version"))
+        if sent[-1]:
+            return httpx.Response(200, json={"counts": {}, "errors": {"post:1": {"error": "version_not_reached"}}})
+        return httpx.Response(200, json={"counts": {"post:1": {"likes": 7}}})
+
+    monkeypatch.setenv("LIKECTL_SECRET", "ab" * 32)
+    monkeypatch.setenv("LIKES_URL", "http://127.0.0.1")
+    monkeypatch.setattr(likes, "http", httpx.Client(transport=httpx.MockTransport(in_an_outage)))
+    session = {}
+    likes.set_like(session, "ann", 1)
+    assert likes.reactions(session, "ann", [1])["counts"] == {"post:1": {"likes": 7}}
+    assert sent == ["late", None]
