@@ -38,6 +38,7 @@ shard_outages3() { long -run '^TestTier3' -skip UnderOverload ./tiers/balancetes
 shard_outages4() { long -run '^TestTier4' ./tiers/balancetest; }
 shard_drill() { long -run '^TestDrill' ./tiers/drilltest; }
 shard_nodes() { long -run '^TestNodes' ./tiers/drilltest; }
+shard_bursts() { long -run '^TestBursts' ./tiers/drilltest; }
 shard_events() { long -run '^TestEvent' -skip LongSnapshot ./tiers/drilltest; }
 shard_snapshot() { long -run '^TestEventALongSnapshot$' ./tiers/drilltest; }
 shard_scans() { long -run '^TestOldStore' -skip 'Jobs|Copies' ./tiers/drilltest; }
@@ -114,7 +115,7 @@ if [ $# = 1 ]; then
 fi
 
 # These judge response times or availability, or use every core, so they get the machine to themselves.
-alone='timing|outages.|drill|nodes|events|snapshot|scans|copies|jobs.|climb|pods|growing|failover|million|memory|fuzz|flink'
+alone='timing|outages.|drill|nodes|bursts|events|snapshot|scans|copies|jobs.|climb|pods|growing|failover|million|memory|fuzz|flink'
 # Each shard is a run of its own, so that its servers end with it.
 run_shard() {
   local result=ok log=.cache/nightly/$1.log

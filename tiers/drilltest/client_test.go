@@ -12,7 +12,7 @@ import (
 
 // The client closes idle connections before the server does, which would fail a request.
 var client = &http.Client{Timeout: patience, Transport: &http.Transport{
-	MaxIdleConnsPerHost: 64, IdleConnTimeout: 2 * time.Second, DisableCompression: true,
+	MaxIdleConnsPerHost: 2048, IdleConnTimeout: 2 * time.Second, DisableCompression: true,
 }}
 
 // span is a period of time.
@@ -28,6 +28,7 @@ type response struct {
 	// status is 0 if no JSON arrived.
 	status           int
 	stale, versioned bool
+	hasRetryAfter    bool
 	text             string
 
 	Error       string
@@ -62,6 +63,7 @@ func (r *response) receive(ctx context.Context, method, url, token, body string)
 	r.status = got.Status
 	r.stale = got.Stale()
 	r.versioned = got.Version() != ""
+	r.hasRetryAfter = got.Header.Get("Retry-After") != ""
 	r.text = got.Body
 	if method == http.MethodPut {
 		return nil // an item's member "counts" has another type

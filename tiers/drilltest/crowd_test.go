@@ -13,7 +13,7 @@ const visitorsOnline, visitLength = 30, 20
 
 // crowd chooses the visitors and their items.
 type crowd struct {
-	// forgetsHistory makes visitors meet their old likes only by chance. Otherwise each feed has two, at a disk read each.
+	// forgetsHistory gives only one feed in ten personal items, and no old likes. Otherwise each has two, at a disk read each.
 	forgetsHistory bool
 
 	data     *dataset
@@ -21,6 +21,7 @@ type crowd struct {
 	arrivals workload.Arrivals
 	online   []int64
 	clicked  map[int64][]edge // by user
+	newUsers int64
 }
 
 func newCrowd(data *dataset, online int) *crowd {
@@ -66,6 +67,9 @@ func (c *crowd) personalItems(user int64) []int64 {
 func (c *crowd) nextPage(user int64) []int64 {
 	personal := c.personalItems(user)
 	items := slices.Compact([]int64{oneOf(c.random, personal), oneOf(c.random, personal)})
+	if c.forgetsHistory && c.random.IntN(10) != 0 {
+		items = []int64{c.popularItem()}
+	}
 	for len(items) < workload.FeedSize {
 		item := c.popularItem()
 		if !slices.Contains(items, item) {
@@ -87,6 +91,29 @@ func (c *crowd) nextClick(user int64) edge {
 		if !hiddenUnlike && !slices.Contains(c.clicked[user], e) {
 			c.clicked[user] = append(c.clicked[user], e)
 			return e
+		}
+	}
+}
+
+// nextUnlike returns an imported reaction to withdraw. If the one that it draws is not suitable, it is like nextClick.
+func (c *crowd) nextUnlike(user int64) edge {
+	if len(c.data.reactions[user]) == 0 {
+		return c.nextClick(user)
+	}
+	e := oneOf(c.random, c.data.reactions[user])
+	if !c.data.sees(user, e.item) || slices.Contains(c.clicked[user], e) {
+		return c.nextClick(user)
+	}
+	c.clicked[user] = append(c.clicked[user], e)
+	return e
+}
+
+// newUser returns a user whom the store has never seen. It skips the numbers to which the dataset's rules would give blocks.
+func (c *crowd) newUser() int64 {
+	for {
+		c.newUsers++
+		if user := c.data.users + c.newUsers; !c.data.blockMayApply(user) {
+			return user
 		}
 	}
 }

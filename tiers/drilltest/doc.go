@@ -14,6 +14,9 @@
 // The drill of nodes has a Redis Cluster, four databases and up to three brokers, and breaks one node at a time. It limits
 // the statements that a fault adds. With Postgres confined to twice its usual CPU, no lenient feed and no like may fail.
 //
+// The drill of bursts multiplies the clicks for 15 seconds, beyond what a model disk takes. No feed may fail, and from tier 3
+// on no click or vote.
+//
 // Other events must not disturb visitors at all: an item with millions of likes, a long snapshot, and the work that follows
 // a restart. Their tests check counted work, and log response times.
 //

@@ -66,8 +66,7 @@ func (o *oracle) dueStatus(c *click) int {
 
 // mustApply reports whether a click has to take effect in the end. A forbidden one may be accepted before it is checked.
 func (o *oracle) mustApply(c *click) bool {
-	acknowledged := c.status == http.StatusOK || c.status == http.StatusAccepted
-	return acknowledged && o.dueStatus(c) == http.StatusOK
+	return c.acknowledged() && o.dueStatus(c) == http.StatusOK
 }
 
 func (o *oracle) mayApply(c *click) bool {

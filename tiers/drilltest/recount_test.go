@@ -15,8 +15,9 @@ import (
 	harness "likectl/testcontainers/fleet"
 )
 
-// recount wants the stored edges to be the imported and the acknowledged ones, and the counts to equal their number.
-func (s *service) recount(t *testing.T) {
+// recount wants the stored edges to be the imported and the acknowledged ones, and the counts to equal their number. It
+// returns all stored edges, and leaves those of votes to its caller.
+func (s *service) recount(t *testing.T) map[exportRow]bool {
 	t.Helper()
 	s.awaitHealth(t)
 	stored := s.exportEdges(t)
@@ -32,7 +33,13 @@ func (s *service) recount(t *testing.T) {
 			total++
 		}
 	}
-	require.Zero(t, len(stored)-total, "edges that nobody sent")
+	votes := 0
+	for row := range stored {
+		if slices.Contains(directions[:], row[2]) {
+			votes++
+		}
+	}
+	require.Zero(t, len(stored)-votes-total, "edges that nobody sent")
 	for item := int64(1); item <= s.items; item += 101 { // a sample of those without reactions
 		items[item] = true
 	}
@@ -42,6 +49,7 @@ func (s *service) recount(t *testing.T) {
 		}
 	}
 	t.Logf("on each instance, the counts of %d items equal a recount of all %d edges", len(items), total)
+	return stored
 }
 
 // exportRow is the user, the item and the counter of an exported edge.

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,6 +40,8 @@ type service struct {
 	tokens    *auth.Authority
 	instances []*harness.Server
 	visitors  *crowd
+	// burst is nil unless one is running.
+	burst atomic.Pointer[burst]
 }
 
 // newService starts a tier's backends other than Postgres, and creates the schema.

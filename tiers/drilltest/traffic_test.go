@@ -60,6 +60,9 @@ func (s *service) startTraffic(ctx context.Context, rate int) *traffic {
 				request()
 				answered()
 			})
+			for _, extra := range tr.burstRequests(ctx) {
+				running.Go(extra)
+			}
 			<-tick.C
 		}
 	})
@@ -95,12 +98,17 @@ func (tr *traffic) nextRequest(ctx context.Context, instance string) func() {
 		tr.feeds = append(tr.feeds, f)
 		return func() { f.response = readFeed(ctx, instance, s.token(user, auth.User), f.items) }
 	case n < workload.MixedFeeds+workload.MixedLikes:
-		c := &click{instance: instance, edge: s.visitors.nextClick(user)}
-		tr.clicks = append(tr.clicks, c)
-		return func() { c.response = s.toggle(ctx, instance, c.edge) }
+		return tr.click(ctx, instance, s.visitors.nextClick(user))
 	default:
 		return func() { s.addItem(ctx, instance) }
 	}
+}
+
+// click records a click, and returns the function that sends it.
+func (tr *traffic) click(ctx context.Context, instance string, e edge) func() {
+	c := &click{instance: instance, edge: e}
+	tr.clicks = append(tr.clicks, c)
+	return func() { c.response = tr.service.toggle(ctx, instance, e) }
 }
 
 func (s *service) toggle(ctx context.Context, instance string, e edge) response {
