@@ -23,8 +23,8 @@ const (
 	// An instance keeps up to so many records. They live for an hour. It renews those in use after renewalAge seconds, in
 	// batches; see packages records and preload.
 	instanceRecords, renewalAge, renewalBatch = 1e6, 3600 - 130, 250
-	// windowLanes is the default of aggregate.lanes. A window reads once and commits once.
-	windowLanes, windowStatements = 2, 2
+	// A window reads once and commits once.
+	windowStatements = 2
 )
 
 // Batches returns how many batches a second some lanes send, if they share a rate of random arrivals evenly. A lane has one batch
@@ -62,7 +62,7 @@ func (p *Plan) statements(f fleet) (s statements) {
 	}
 	// A renewal saves a later feed the same rows, so only its statements count.
 	s.lookups += min(cold, f.instances*instanceRecords/renewalAge) / renewalBatch * databases(renewalBatch)
-	s.windows = windowStatements * (Batches(p.Load.records(), p.aggregatorLanes(f), windowTrip) - Batches(p.Load.records(), windowLanes, windowTrip))
+	s.windows = windowStatements * (Batches(p.Load.records(), p.aggregatorLanes(f), windowTrip) - Batches(p.Load.records(), defaultLanes, windowTrip))
 	return s
 }
 
@@ -106,7 +106,7 @@ func Predict(costs Table, tier int, l Load, latency time.Duration) (cpu float64)
 func (p *Plan) feedLanes(f fleet) float64 { return max(1, math.Floor(p.Machine.Cores/2/f.databases)) }
 
 func (p *Plan) aggregatorLanes(f fleet) float64 {
-	return min(windowLanes*f.aggregators*f.databases, max(f.databases, float64(p.partitions(f))))
+	return min(defaultLanes*f.aggregators*f.databases, max(f.databases, float64(p.partitions(f))))
 }
 
 func (p *Plan) fleet() fleet {

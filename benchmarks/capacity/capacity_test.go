@@ -8,10 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/benchmarks/result"
-	"likectl/pkg/scrape"
 )
 
-var machine = Machine{Cores: 16, Memory: 64e9, Disk: 4e12}
+var machine = Machine{Cores: 16, Memory: 64e9, Disk: 4e12, IOPS: DefaultIOPS}
 
 func TestLowestTier(t *testing.T) {
 	const several = 2
@@ -132,46 +131,6 @@ func TestPacedWorkLeavesRoomOnSharedServers(t *testing.T) {
 	}
 	require.InDelta(t, 0.4, used["cores of the first database for blocks, follows and polls"], 0.3)
 	require.InDelta(t, 0.2, used["% of a Redis core for the log of changed counts"], 0.15)
-}
-
-func TestTriggers(t *testing.T) {
-	type signals = scrape.Signals
-	for name, c := range map[string]struct {
-		tier    int
-		change  func(*Observation, *signals)
-		reached string
-		command string
-	}{
-		"calm":        {1, func(*Observation, *signals) {}, "", ""},
-		"slow":        {1, func(_ *Observation, s *signals) { *s.WriteLatency.P99 = 101 }, "write latency", "init --tier 2"},
-		"slow, idle":  {1, func(_ *Observation, s *signals) { *s.WriteLatency.P99, s.Writes = 900, 1 }, "", ""},
-		"embedded":    {1, func(_ *Observation, s *signals) { *s.WriteLatency.P99, s.Embedded = 101, true }, "write latency", "init --tier 1"},
-		"CPU":         {1, func(o *Observation, _ *signals) { o.DatabaseCPU = new(71.0) }, "database CPU", "init --tier 2"},
-		"replica":     {1, func(_ *Observation, s *signals) { s.ReplicaLag = 2 }, "replica lag", "init --tier 2"},
-		"fleet":       {1, func(o *Observation, _ *signals) { o.Instances = 11 }, "rule of thumb", "init --tier 2"},
-		"timeouts":    {2, func(_ *Observation, s *signals) { s.FailedCommits = 0.1 }, "timed out", "init --tier 3"},
-		"hot, fast":   {2, func(_ *Observation, s *signals) { s.HotItems = 1 }, "", ""},
-		"hot, slow":   {2, func(_ *Observation, s *signals) { s.HotItems, *s.WriteLatency.P99 = 1, 101 }, "is hot", "init --tier 3"},
-		"queue":       {2, func(_ *Observation, s *signals) { s.Queued = 513 }, "waiting", "init --tier 3"},
-		"viral":       {3, func(o *Observation, _ *signals) { o.Hottest, o.Instances = new(2000.0), 10 }, "busiest item", "schema up"},
-		"lag":         {3, func(_ *Observation, s *signals) { s.LagSeconds = 5 }, "", ""},
-		"hot and lag": {3, func(_ *Observation, s *signals) { s.HotItems, s.Told = 1, 2.1 }, "delay of counts", "init --tier 4"},
-		"tier 4":      {4, func(_ *Observation, s *signals) { s.Likes = 2e7 }, "rule of thumb", ""},
-		"tier 5":      {5, func(_ *Observation, s *signals) { s.Likes = 2e8 }, "", ""},
-	} {
-		o := Observation{Instances: 1, Now: signals{Tier: c.tier, View: scrape.View{Seconds: 10, Likes: 1000, Writes: 1000, WriteLatency: scrape.Latency{P99: new(100.0)}}}}
-		c.change(&o, &o.Now)
-		o.Before = o.Now
-		a := Advise(&o, "--admin URL")
-		for _, trigger := range a.Triggers {
-			require.Equal(t, c.reached != "" && strings.Contains(trigger.Name, c.reached), trigger.Reached, "%s: %s", name, trigger.Name)
-		}
-		require.Equal(t, c.reached != "", a.Reached, name)
-		require.Equal(t, c.command != "", len(a.Commands) > 0, name)
-		require.Contains(t, strings.Join(a.Commands, "\n"), c.command, name)
-	}
-	spike := Observation{Instances: 1, Now: signals{Tier: 2, View: scrape.View{Queued: 9000}}}
-	require.False(t, Advise(&spike, "").Reached, "the queue was empty when the window began")
 }
 
 func TestFiltersGetTheirOwnRedisIfOneClusterIsTooSmall(t *testing.T) {

@@ -90,30 +90,22 @@ func (p *Plan) historyStatements(f fleet) float64 {
 // edgePages returns how many pages of edges are needed each second that no recent request has read.
 func (p *Plan) edgePages(f fleet) float64 {
 	ofHistory := math.Ceil(p.history() / likesPerRead)
+	ofLikes := p.Load.Likes * pagesPerLike(f.databases)
 	switch {
 	case p.Tier >= 4:
 		return p.setLoads()*ofHistory + p.Load.Likes*unfilteredShare
 	case p.Tier == 1:
-		return min(p.visits(), p.Load.Reads)*ofHistory + p.likedItems() + p.Load.Likes
+		return min(p.visits(), p.Load.Reads)*ofHistory + p.likedItems() + ofLikes
 	default:
 		perLoad := max(ofHistory, f.databases) + p.wholeLikes()
-		return p.setLoads()*perLoad + p.likedItems()*p.longShare() + p.Load.Likes
-	}
-}
-
-// addDiskReads sets the disk reads of the part that stores the edges.
-func (p *Plan) addDiskReads(edges *Part, f fleet) {
-	stored := edges.Disk * headroom
-	if stored > edges.Memory {
-		uncached := 1 - edges.Memory/stored
-		edges.DiskReads = math.Ceil(p.edgePages(f) * uncached / headroom)
+		return p.setLoads()*perLoad + p.likedItems()*p.longShare() + ofLikes
 	}
 }
 
 func historyBasis() []string {
 	return []string{
 		fmt.Sprintf("Redis keeps a visitor's set for an hour. A like takes %d B in it, or %d B in a long history at tiers 2 and 3.", setEdgeBytes, fingerprintBytes),
-		fmt.Sprintf("A user has reacted to %.0f %% of a feed's items. Up to tier 3, each of them and each like needs a page. A page has %d likes of a history, if vacuum keeps up.",
+		fmt.Sprintf("A user has reacted to %.0f %% of a feed's items. Up to tier 3, each of them needs a page. A page has %d likes of a history, if vacuum keeps up.",
 			100*likedShare, likesPerRead),
 		"The users' histories are distributed exponentially. The same likes in shorter histories mean more users, whose sets are loaded more often.",
 		"Pages of likes are read at random, and come from disk unless the part's memory has them. Items and counts are in memory.",

@@ -16,7 +16,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the plans in docs/bench.md and README.md")
 
-var large = Machine{Cores: 64, Memory: 256e9, Disk: 4e12}
+var large = Machine{Cores: 64, Memory: 256e9, Disk: 4e12, IOPS: DefaultIOPS}
 
 // designLoad returns a load with the feeds and the stored likes of the system design.
 func designLoad(likes float64, regions int) Load {
@@ -51,9 +51,10 @@ func (t *table) machines(name, part string) {
 	t.row(name, func(p *Plan) any { return p.of(part).Machines })
 }
 
-func (t *table) diskReads() {
-	t.row("Disk reads a second", func(p *Plan) any {
-		rough, _ := strconv.ParseFloat(fmt.Sprintf("%.2g", p.of(postgres).DiskReads+p.of(cassandra).DiskReads), 64)
+func (t *table) diskOperations() {
+	t.row("Disk operations a second", func(p *Plan) any {
+		db, edges := p.of(postgres), p.of(cassandra)
+		rough, _ := strconv.ParseFloat(fmt.Sprintf("%.2g", db.diskOperations()+edges.diskOperations()), 64)
 		return inWords(rough)
 	})
 }
@@ -73,10 +74,10 @@ func commonPlans() string {
 	t.row("Likes stored", func(p *Plan) any { return inWords(p.Load.Edges) })
 	t.row("Tier", func(p *Plan) any { return fmt.Sprintf("**%d**", p.Tier) })
 	t.row("Machines", func(p *Plan) any {
-		switch p.Headlines {
-		case 2:
+		switch notes := strings.Join(p.Notes, " "); {
+		case strings.Contains(notes, "SQLite is enough"):
 			return "1, with SQLite"
-		case 1:
+		case strings.Contains(notes, "One machine can"):
 			return 1
 		}
 		sum := 0
@@ -85,7 +86,7 @@ func commonPlans() string {
 		}
 		return sum
 	})
-	t.diskReads()
+	t.diskOperations()
 	t.jobs()
 	return t.text
 }
@@ -113,7 +114,7 @@ func largePlans() string {
 	t.machines("MirrorMaker machines", mirrorMaker)
 	t.row("Redis masters", func(p *Plan) any { return masters(p.of(redis)) })
 	t.row("Masters of a [Redis for the filters](../../docs/scaling.md#bloom-filters)", func(p *Plan) any { return masters(p.of(FilterRedis)) })
-	t.diskReads()
+	t.diskOperations()
 	t.jobs()
 	return t.text
 }

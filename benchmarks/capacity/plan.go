@@ -32,6 +32,8 @@ type Machine struct {
 	Cores  float64 `json:"cores"`
 	Memory float64 `json:"memory_bytes"`
 	Disk   float64 `json:"disk_bytes"`
+	// IOPS is the random reads and writes a second that its disk carries. With 0, they are no limit.
+	IOPS float64 `json:"disk_iops"`
 }
 
 // Part holds one component's requirements in one region.
@@ -44,8 +46,11 @@ type Part struct {
 	Partitions int     `json:"partitions"`
 	Memory     float64 `json:"memory_bytes"`
 	Disk       float64 `json:"disk_bytes"`
-	// DiskReads is the rate of random reads that the disks of all its machines must carry together.
-	DiskReads float64 `json:"disk_reads_per_s"`
+	// DiskReads and DiskWrites are the rates of operations that the disks of all its machines must carry together.
+	DiskReads  float64 `json:"disk_reads_per_s"`
+	DiskWrites float64 `json:"disk_writes_per_s"`
+
+	addedForDisks bool // whether those operations decide the number of machines
 }
 
 // Plan is a tier sized for a load.
@@ -91,7 +96,8 @@ const (
 	recordBytes   = 240 // size of one log record in Kafka
 	filterBytes   = 10.0 / 8
 	instanceBytes = 256e6
-	// partitionRate is the number of likes per second that an aggregator can apply from one log partition.
+	// partitionRate is the number of likes per second that an aggregator can apply from one log partition, if the pages are
+	// in memory. That holds for a hot item. For other likes, see disks.go.
 	partitionRate = 33_744
 )
 
@@ -134,9 +140,9 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("A like costs the global store %.0f µs. A row for another region costs Postgres %.0f µs.", globalCount.server, copiedRow.server),
 	}
 	extrapolated = []string{
-		"Throughput grows in proportion to cores and machines, if the disks carry the reads that the plan lists.",
+		"Throughput grows in proportion to cores and machines.",
 		fmt.Sprintf("Cores, memory and disks are %.0f %% used at the peak. The day's average is 1/%d of the peak.", 100*headroom, peakToAverage),
-		fmt.Sprintf("An item has %d likes, %.0f %% of the counts are cached, and databases cache a day's likes.", edgesPerItem, 100*cachedShare),
+		fmt.Sprintf("An item has %d likes, %.0f %% of the counts are cached, and databases cache a day's likes, or more if their disks need it.", edgesPerItem, 100*cachedShare),
 		fmt.Sprintf("Kafka (for %d days) and Cassandra keep %d copies, each at the full cost. A like in Cassandra is as large as in Postgres.", logDays, copies),
 		fmt.Sprintf("A statement takes %v and an aggregator's window %v, which decides how large batches get. Splitting a batch among Redis masters, brokers or Cassandra nodes is free.",
 			statementTrip, windowTrip),
@@ -152,8 +158,9 @@ func Basis() (measured, extrapolated []string) {
 	}
 	jobsMeasured, jobsAssumed := jobBasis()
 	viewsMeasured, viewsAssumed := viewBasis()
-	measured = slices.Concat(measured, jobsMeasured, []string{viewsMeasured})
-	extrapolated = slices.Concat(extrapolated, historyBasis(), jobsAssumed, []string{viewsAssumed})
+	disksMeasured, disksAssumed := diskBasis()
+	measured = slices.Concat(measured, jobsMeasured, []string{viewsMeasured, disksMeasured})
+	extrapolated = slices.Concat(extrapolated, historyBasis(), jobsAssumed, []string{viewsAssumed, disksAssumed})
 	return measured, extrapolated
 }
 
@@ -243,7 +250,7 @@ func (p *Plan) part(name string, extra, memory, disk float64) Part {
 	return Part{Name: name, Cores: math.Ceil(10*cores) / 10, Machines: max(least, machines), Memory: math.Round(memory), Disk: math.Round(disk)}
 }
 
-// store sizes a database. It uses memory only as a cache, so the number of machines depends on CPU and disk space alone.
+// store sizes a database. It uses memory only as a cache, so its machines depend on CPU and disk space. [Plan.fitDisks] may add some.
 func (p *Plan) store(name string, extra, cache, disk float64) Part {
 	part := p.part(name, extra, 0, disk)
 	part.Memory = math.Round(min(float64(part.Machines)*p.Machine.Memory, 1e9*float64(part.Machines)+min(cache, disk)))
@@ -264,24 +271,31 @@ func (p *Plan) addParts() {
 	}
 }
 
-func (p *Plan) sizeFor(f fleet) {
+// postgresDisk returns the bytes that all databases store.
+func (p *Plan) postgresDisk() float64 {
 	l := p.Load
-	daily, disk := l.Likes/peakToAverage*day, l.Edges/edgesPerItem*edgeBytes+l.events()*eventBytes
+	disk := l.Edges/edgesPerItem*edgeBytes + l.events()*eventBytes
 	if p.Tier < 4 {
 		disk += l.Edges * edgeBytes
 	}
 	if p.Tier >= 3 {
 		disk += p.itemsDisk()
 	}
-	databases := p.store(postgres, p.overhead(postgres, f), daily*edgeBytes, disk)
+	return disk
+}
+
+func (p *Plan) sizeFor(f fleet) {
+	l := p.Load
+	daily := l.Likes / peakToAverage * day
+	databases := p.store(postgres, p.overhead(postgres, f), daily*edgeBytes, p.postgresDisk())
 	if p.Tier >= 3 {
 		databases.Machines = max(databases.Machines, ceil(p.databasesForCopier()))
 		p.addPolls(&databases, f)
 	}
-	databases.Partitions = databases.Machines
 	if p.Tier < 4 {
-		p.addDiskReads(&databases, f)
+		p.fitDisks(&databases, f)
 	}
+	databases.Partitions = databases.Machines
 	p.Parts = []Part{p.process(api, p.overhead(api, f)), databases}
 	if p.Tier >= 2 {
 		cache, _ := p.cache(f)
@@ -298,7 +312,7 @@ func (p *Plan) sizeFor(f fleet) {
 	}
 	if p.Tier >= 4 {
 		edges := p.store(cassandra, copies*p.overhead(cassandra, f), daily*edgeBytes*copies, l.Edges*edgeBytes)
-		p.addDiskReads(&edges, f)
+		p.fitDisks(&edges, f)
 		p.Parts = append(p.Parts, edges)
 	}
 	if p.peers() > 0 {

@@ -52,6 +52,7 @@ func (p *Plan) addHeadlines() {
 	p.note(small && p.otherServices > 0, "One machine can run each service.")
 	p.note(small && p.Tier == 1 && p.fitsSQLite(),
 		"SQLite is enough if you need no second instance: `likectl serve` needs nothing else installed.")
+	p.noteLanes()
 	p.noteEventIDs()
 	p.Headlines = len(p.Notes)
 }
@@ -109,6 +110,9 @@ func (p *Plan) checkLimits() {
 	}
 	db := p.of(postgres)
 	p.ceiling("Postgres machines", max(db.Cores/p.Machine.Cores, db.Disk/p.Machine.Disk, p.databasesForCopier()), databases)
+	if p.Tier < 4 && p.Machine.IOPS > 0 {
+		p.ceiling("Postgres machines for disk operations", p.databasesForDisks(), databases)
+	}
 	if p.Tier >= 2 {
 		p.ceiling("masters of one Redis Cluster", float64(p.of(redis).Partitions), maxMasters)
 		p.ceiling("% of a Redis core for the log of changed counts", 100*p.changeLogCores(p.fleet()), 100*headroom)

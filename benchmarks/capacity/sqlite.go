@@ -15,8 +15,9 @@ func (t Table) sqliteCores(l Load) float64 {
 	return costs.cores(api, l.Likes, l.Reads) + costs.viewCores(api, l.Views/ViewsPerRequest)
 }
 
-// fitsSQLite reports whether SQLite carries the load. It counts on only one core, because SQLite has one writer.
+// fitsSQLite reports whether SQLite carries the load. It counts on only one core and one lane, because SQLite has one writer.
 func (p *Plan) fitsSQLite() bool {
 	l := p.Load
-	return shippedCosts().sqliteCores(l) <= headroom && l.Edges+l.events() <= sqliteEdges
+	waitsForDisk := p.lanesForDisks() > 1
+	return shippedCosts().sqliteCores(l) <= headroom && !waitsForDisk && l.Edges+l.events() <= sqliteEdges
 }

@@ -88,6 +88,16 @@ func gauges(m *telemetry.Metrics, t func() *installation.Tier) {
 		behind(func(b tier3.Behind) float64 { return float64(b.Records) }))
 	m.Gauge("likectl_log_lag_seconds", "Age of the oldest unapplied log record, or how long the aggregator has been stalled.",
 		behind(func(b tier3.Behind) float64 { return b.Oldest.Seconds() }))
+	m.Gauge("likectl_log_applied_age_seconds", "How far the slowest database is behind the log, according to the aggregators' heartbeats.", func() float64 {
+		return appliedAge(t()).Seconds()
+	})
+	m.Gauge("likectl_lanes", "Lanes for likes in each database: write.lanes, or from tier 3 on aggregate.lanes.", func() float64 {
+		cfg := &t().Config
+		if cfg.Needs().Log {
+			return float64(cfg.Aggregate.Lanes)
+		}
+		return float64(cfg.Write.Lanes)
+	})
 	m.Gauge("likectl_cache_backlog_seconds", "While Redis is down, the age of the oldest row in cache_dirty.", func() float64 {
 		return cacheBacklog(t()).Seconds()
 	})
@@ -148,4 +158,16 @@ func (s *Server) feedGauges() {
 		func() float64 { lag, _ := s.host.Serving().Feed.Lag(); return lag.Seconds() })
 	s.metrics.Gauge("likectl_webhook_lag_seconds", "Age of the oldest change that a webhook of this instance has not accepted.",
 		func() float64 { _, lag := s.host.Serving().Feed.Lag(); return lag.Seconds() })
+}
+
+// appliedAge returns the age of the databases' progress through the log. It is 0 if there is no log, or if that is unknown.
+func appliedAge(t *installation.Tier) time.Duration {
+	if t.Applied == nil {
+		return 0
+	}
+	applied := t.Applied()
+	if applied.IsZero() {
+		return 0
+	}
+	return max(time.Since(applied), 0)
 }

@@ -22,7 +22,7 @@ func newPlanCmd() *cobra.Command {
 		Use:   "plan",
 		Short: "Estimate the lowest tier for a load, and its machines",
 		Long: `Estimate the lowest tier that carries a load, and its machines, partitions, memory, disk
-space and disk reads, and how long a backup, a recovery, a slot move and the move to the
+space and disk operations, and how long a backup, a recovery, a slot move and the move to the
 next tier take.
 The estimate multiplies the measured CPU time of a request by its rate. --explain says
 which figures are measured and which are extrapolated. No server is contacted.
@@ -35,13 +35,14 @@ and with --watch NAME=PID for the server and each backend. The names are likectl
 aggregator, postgres, redis, kafka and cassandra. They determine the tier whose costs
 the runs replace.`,
 		Example: `  likectl bench plan --likes 5K --reads 50K --edges 1B
+  likectl bench plan --likes 5K --reads 50K --edges 1B --iops 3K
   likectl bench plan --likes 5K --reads 50K --edges 1B --views 300K --event-retention 1d
   likectl bench plan --likes 500K --reads 10M --edges 500B --regions 3 --cores 32 --explain
   likectl bench plan --likes 5K --reads 50K --edges 1B --from write.json --from reads.json`,
 		Args: cobra.NoArgs,
 	}
 	load := capacity.Load{History: capacity.DefaultHistory}
-	machine := capacity.Machine{Cores: 16, Memory: 64e9, Disk: 4e12}
+	machine := capacity.Machine{Cores: 16, Memory: 64e9, Disk: 4e12, IOPS: capacity.DefaultIOPS}
 	set := cmd.Flags()
 	set.Var((*quantity)(&load.Likes), "likes", "likes per second, up to 100M")
 	set.Var((*quantity)(&load.Reads), "reads", "read requests per second")
@@ -55,6 +56,7 @@ the runs replace.`,
 	set.Var((*quantity)(&machine.Cores), "cores", "cores of a machine; if omitted, up to 64 are tried when one service is too small")
 	set.Var((*quantity)(&machine.Memory), "memory", "bytes of memory of a machine")
 	set.Var((*quantity)(&machine.Disk), "disk", "bytes of disk of a machine")
+	set.Var((*quantity)(&machine.IOPS), "iops", "random reads and writes per second that a machine's disk carries")
 	set.BoolVar(&load.Sticky, "sticky", false, "the balancer routes each user to one instance")
 	tier := set.Int("tier", 0, "size this tier instead of the lowest")
 	from := set.StringArray("from", nil, "take the costs from the runs in this `FILE`; repeatable")
@@ -81,6 +83,8 @@ the runs replace.`,
 			return cli.Usagef("--regions is %d, want 1 to %d", load.Regions, config.MaxRegions)
 		case machine.Cores < 0.1 || machine.Memory < 1e9 || machine.Disk < 1e9:
 			return cli.Usagef("want --cores of 0.1 or more, and --memory and --disk of 1G or more")
+		case machine.IOPS < 100:
+			return cli.Usagef("want --iops of 100 or more, such as 3K for a common cloud volume")
 		case set.Changed("tier") && (*tier < 1 || *tier > tiers.Built):
 			return cli.Usagef("--tier is %d, want 1 to %d", *tier, tiers.Built)
 		}

@@ -92,8 +92,9 @@ func (t *planText) parts(p *capacity.Plan) {
 		where = ", in each region"
 	}
 	m := p.Machine
-	title := fmt.Sprintf("On machines with %s cores, %s of memory and %s of disk%s:", short(m.Cores), size(m.Memory), size(m.Disk), where)
-	t.table(title, "part machines cores memory disk disk-reads/s partitions", partRows(p))
+	title := fmt.Sprintf("On machines with %s cores, %s of memory and %s of disk at %s IOPS%s:",
+		short(m.Cores), size(m.Memory), size(m.Disk), short(m.IOPS), where)
+	t.table(title, "part machines cores memory disk disk-reads/s writes/s partitions", partRows(p))
 }
 
 // explanation adds everything else. If the load needs several services, the figures are those of one of them.
@@ -171,13 +172,19 @@ func partRows(p *capacity.Plan) [][]string {
 		if part.Partitions > 0 {
 			partitions = cli.Count(int64(part.Partitions), names[part.Name])
 		}
-		reads := "-"
-		if part.DiskReads > 0 {
-			reads = short(part.DiskReads)
-		}
-		rows = append(rows, []string{part.Name, strconv.Itoa(part.Machines), short(part.Cores), size(part.Memory), size(part.Disk), reads, partitions})
+		rows = append(rows, []string{
+			part.Name, strconv.Itoa(part.Machines), short(part.Cores), size(part.Memory), size(part.Disk),
+			rateOrDash(part.DiskReads), rateOrDash(part.DiskWrites), partitions,
+		})
 	}
 	return rows
+}
+
+func rateOrDash(rate float64) string {
+	if rate == 0 {
+		return "-"
+	}
+	return short(rate)
 }
 
 func referenceRows(tier int) [][]string {

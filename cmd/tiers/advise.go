@@ -24,10 +24,10 @@ import (
 func newAdviseCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "advise",
-		Short: "Watch a running server, and say whether to move to the next tier",
-		Long: `Watch one API instance for --window, and compare its figures with the triggers for
-moving to the next tier. If one is reached, print the commands that move the service,
-and exit with 3. Nothing is changed.
+		Short: "Watch a running server, and say whether it needs a setting or another tier",
+		Long: `Watch one API instance for --window, and compare its figures with the signs that a
+service needs more capacity. If one is reached, print the cure and exit with 3. That is
+a setting, more databases, or the commands for a migration. Nothing is changed.
 
 Run it at the peak of your load. During an outage it gives no advice, and exits with 1.`,
 		Example: "  likectl tiers advise\n  likectl tiers advise --window 5m --instances 4 --database-cpu 80",
@@ -123,7 +123,8 @@ func printAdvice(w io.Writer, output cli.Output, a *capacity.Advice, s *scrape.S
 	if len(a.Triggers) > 0 {
 		_ = cli.PrintTable(&b, append(rows, nil)) // writing to memory cannot fail
 	}
-	fmt.Fprintln(&b, strings.Join(append([]string{a.Advice}, a.Commands...), "\n  "))
+	advice := strings.Join(cli.Wrap(a.Advice, cli.Columns), "\n")
+	fmt.Fprintln(&b, strings.Join(append([]string{advice}, a.Commands...), "\n  "))
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -1,0 +1,101 @@
+package capacity
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"likectl/pkg/scrape"
+)
+
+// observed returns a healthy instance, after the changes.
+func observed(tier int, changes ...func(*Observation)) *Observation {
+	view := scrape.View{Seconds: 10, Likes: 1000, Writes: 1000, Reads: 5000}
+	view.WriteLatency.P99 = new(100.0)
+	view.CommitLatency.P99 = new(50.0)
+	o := &Observation{Instances: 1, Now: scrape.Signals{Tier: tier, View: view, Lanes: defaultLanes, Transactions: 0.5}}
+	for _, change := range changes {
+		change(o)
+	}
+	o.Before = o.Now
+	return o
+}
+
+func TestAdvice(t *testing.T) {
+	slow := func(o *Observation) { *o.Now.WriteLatency.P99 = 101 }
+	fullLanes := func(o *Observation) { o.Now.Transactions = o.Now.Lanes }
+	manyLanes := func(o *Observation) { o.Now.Lanes = advisedLanes }
+	busyCPU := func(o *Observation) { o.DatabaseCPU = new(71.0) }
+	viral := func(o *Observation) { o.Now.HotItems, o.Hottest = 1, new(900.0) }
+	popular := func(o *Observation) { o.Now.HotItems, o.Hottest = 1, new(100.0) }
+	lag := func(o *Observation) { o.Now.LagSeconds = 5 }
+	const lanes, bothLanes = "set write.lanes to 16, and postgres.max_conns to 32", "write.lanes and aggregate.lanes to 16"
+
+	for name, c := range map[string]struct {
+		*Observation
+		// reached lists the triggers. command is empty if no migration helps.
+		reached, advice, command string
+	}{
+		"calm":       {observed(1), "", "stay at tier 1", ""},
+		"slow, idle": {observed(1, slow, func(o *Observation) { o.Now.Writes = 1 }), "", "stay", ""},
+		"embedded":   {observed(1, slow, func(o *Observation) { o.Now.Embedded = true }), slowWrites, "SQLite", "init --tier 1"},
+		"replica":    {observed(1, func(o *Observation) { o.Now.ReplicaLag = 2 }), "replica lag", "add databases", "init --tier 3"},
+		"fleet": {
+			observed(1, func(o *Observation) { o.Instances = 11 }), "likes, against tier 1's rule of thumb", "add databases", "init --tier 3",
+		},
+
+		"reads use the CPU": {observed(1, busyCPU), databaseCPU, "takes reads off", "init --tier 2"},
+		"likes use the CPU": {observed(1, busyCPU, func(o *Observation) { o.Now.Reads = 0 }), databaseCPU, "add databases", "init --tier 3"},
+
+		"slow disk":             {observed(1, slow, fullLanes), slowWrites, lanes, ""},
+		"slow disk at tier 2":   {observed(2, slow, fullLanes, popular), slowHotWrites + ";" + slowWrites, lanes, ""},
+		"slow disk, many lanes": {observed(1, slow, manyLanes, fullLanes), slowWrites, "add databases", "init --tier 3"},
+		"slow disk, no CPU":     {observed(2, slow, fullLanes, busyCPU), slowWrites, "add databases", "init --tier 3"},
+		"slow flushes":          {observed(1, slow), slowWrites, "from Kafka", "init --tier 3"},
+		"quick commits": {
+			observed(1, slow, fullLanes, func(o *Observation) { *o.Now.CommitLatency.P99 = 10 }), slowWrites, "add instances", "",
+		},
+
+		"timeouts":    {observed(2, func(o *Observation) { o.Now.FailedCommits = 0.1 }), failedCommits, "tier 3", "init --tier 3"},
+		"queue":       {observed(2, fullLanes, func(o *Observation) { o.Now.Queued = 513 }), longQueue, lanes, ""},
+		"viral, fast": {observed(2, viral), "", "stay", ""},
+		"viral, slow": {observed(2, viral, slow, fullLanes), slowHotWrites + ";" + slowWrites, "tier 3", "init --tier 3"},
+
+		"lag":                 {observed(3, lag), lateCounts, bothLanes, ""},
+		"lag in heartbeats":   {observed(3, func(o *Observation) { o.Now.AppliedAge = 2.1 }), lateCounts, bothLanes, ""},
+		"lag, many lanes":     {observed(3, lag, manyLanes), lateCounts, "add databases", ""},
+		"lag, a popular item": {observed(3, lag, popular), lateHotCounts + ";" + lateCounts, bothLanes, ""},
+		"lag, a viral item": {
+			observed(3, viral, func(o *Observation) { o.Now.Told = 2.1 }), lateHotCounts + ";" + lateCounts, "tier 4", "init --tier 4",
+		},
+		"a million a minute": {
+			observed(3, func(o *Observation) { o.Hottest, o.Instances = new(2000.0), 10 }), "likes of the busiest item", "tier 4", "schema up",
+		},
+
+		"lag at tier 4":             {observed(4, lag, viral), lateCounts, bothLanes, ""},
+		"lag at tier 4, many lanes": {observed(4, lag, manyLanes), lateCounts, "Add machines", ""},
+		"tier 4": {
+			observed(4, func(o *Observation) { o.Now.Likes = 2e7 }), "likes, against tier 4's rule of thumb", "no write capacity", "",
+		},
+		"tier 5": {observed(5, func(o *Observation) { o.Now.Likes = 2e8 }), "", "the highest", ""},
+	} {
+		a := Advise(c.Observation, "--admin URL")
+		var reached []string
+		for _, trigger := range a.Triggers {
+			if trigger.Reached {
+				reached = append(reached, trigger.Name)
+			}
+		}
+		require.Equal(t, c.reached, strings.Join(reached, ";"), name)
+		require.Equal(t, c.reached != "", a.Reached, name)
+		require.Contains(t, a.Advice, c.advice, name)
+		require.Equal(t, c.command != "", len(a.Commands) > 0, name)
+		require.Contains(t, strings.Join(a.Commands, "\n"), c.command, name)
+	}
+}
+
+func TestASpikeIsNoTrigger(t *testing.T) {
+	spike := Observation{Instances: 1, Now: scrape.Signals{Tier: 2, View: scrape.View{Queued: 9000}}}
+	require.False(t, Advise(&spike, "").Reached, "the queue was empty when the window began")
+}
