@@ -90,6 +90,10 @@ bench-peers: ## tier 1 beside plain Postgres, Redis and PocketBase, 20 minutes; 
 bench-tiers: ## all tiers beside the SQL service, on a store with years of likes; 30 minutes
 	go run ./benchmarks/tiers -only '^old' -rounds 1 -length 40s -out benchmarks/results/old
 
+.PHONY: bench-disk
+bench-disk: ## what each tier carries when the disks are the limit; 30 minutes
+	go run ./benchmarks/tiers -only '^disk' -rounds 1 -length 12s -out benchmarks/results/disk
+
 .PHONY: bench-costs
 bench-costs: ## peak rates and CPU costs on a million items; 25 minutes
 	go run ./benchmarks/tiers -only '^(large|fleet)' -java-warmup 30s -out benchmarks/results/costs

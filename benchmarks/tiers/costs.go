@@ -59,7 +59,7 @@ func addCosts(costs capacity.Table, cases []*runner.Case) {
 	}
 }
 
-// planOverMeasured is a key of Sample.Extra: the CPU time that `bench plan` predicts, over the measured one.
+// planOverMeasured is a key of Sample.Extra: the CPU time or the rate that `bench plan` predicts, over the measured one.
 const planOverMeasured = "plan_over_measured"
 
 // addPredictions checks the capacity model against mixed, a load from which none of its costs come.

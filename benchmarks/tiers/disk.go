@@ -17,8 +17,8 @@ const onDisk = "disk"
 const (
 	// diskBuffers is the megabytes of shared_buffers of all databases together, a sixth of the old store.
 	diskBuffers = 200
-	// manyConnections is the SQL service's pool, and postgres.max_conns of the systems that are named for it.
-	manyConnections = 32
+	// manyConnections is the SQL service's pool, and that of the systems with manyLanes.
+	manyConnections, manyLanes = 32, 16
 )
 
 // The disks. Two of them are five times slower than the ones that they stand for, so that two cores can saturate them.
@@ -48,7 +48,7 @@ for one request. With feeds, latencies are those of feeds, unless a column names
 			usual := s.running(program, 0)
 			usual.addLikes(&p, commonDisk, slowedCommonDisk, slowedFastDisk)
 			usual.addFeeds(&p)
-			s.running(program, manyConnections).addLikes(&p, slowedFastDisk)
+			s.running(program, manyLanes).addLikes(&p, slowedFastDisk)
 		}
 	}
 	for _, databases := range []int{2, 4} {
@@ -77,9 +77,11 @@ type diskSystem struct {
 	// Either the site or the yardstick is set.
 	site      *site
 	yardstick *yardstick
-	// program and connections replace the lab's binary and the default of postgres.max_conns, if they are set.
-	program     string
-	connections int
+	// program and lanes replace the lab's binary and the default lanes, if they are set.
+	program string
+	lanes   int
+	// speed is the disks' current limit.
+	speed containers.DiskSpeed
 }
 
 func openOnModelDisk(databases int) func(context.Context) (*baseline.Postgres, error) {
@@ -115,15 +117,15 @@ func (l *lab) diskSQLite(d *dataset) *diskSystem {
 	return &diskSystem{oldSystem: l.oldSite(s), name: onSQLite, site: s}
 }
 
-// running returns a system on the same store with another binary or another number of connections.
-func (d diskSystem) running(program string, connections int) *diskSystem {
+// running returns a system on the same store with another binary or another number of lanes.
+func (d diskSystem) running(program string, lanes int) *diskSystem {
 	d.program = program
-	d.connections = connections
+	d.lanes = lanes
 	if program != "" {
 		d.name += " before"
 	}
-	if connections > 0 {
-		d.name += fmt.Sprintf(", %d connections", connections)
+	if lanes > 0 {
+		d.name += fmt.Sprintf(", %d lanes", lanes)
 	}
 	return &d
 }
@@ -137,8 +139,12 @@ func (d *diskSystem) Enter(ctx context.Context) error {
 	if s := d.site; s != nil {
 		s.program = d.program
 		s.env = nil
-		if d.connections > 0 {
-			s.env = []string{fmt.Sprint("LIKECTL_POSTGRES_MAX_CONNS=", d.connections)}
+		if d.lanes > 0 {
+			s.env = []string{
+				fmt.Sprint("LIKECTL_WRITE_LANES=", d.lanes),
+				fmt.Sprint("LIKECTL_AGGREGATE_LANES=", d.lanes),
+				fmt.Sprint("LIKECTL_POSTGRES_MAX_CONNS=", manyConnections),
+			}
 		}
 	}
 	return d.oldSystem.Enter(ctx)
@@ -166,6 +172,9 @@ func (d *diskSystem) disks() map[string][]*containers.ModelDisk {
 
 // at runs a step while all disks have the given speed. They have no limit at other times.
 func (d *diskSystem) at(speed containers.DiskSpeed, step func() error) (err error) {
+	d.speed = speed
+	defer func() { d.speed = containers.DiskSpeed{} }()
+
 	for _, disks := range d.disks() {
 		for _, disk := range disks {
 			if err := disk.SetSpeed(speed); err != nil {

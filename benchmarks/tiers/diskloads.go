@@ -1,14 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"time"
 
+	"likectl/benchmarks/capacity"
 	"likectl/benchmarks/load"
 	"likectl/benchmarks/runner"
+	"likectl/pkg/config"
 	containers "likectl/testcontainers"
 )
 
@@ -34,9 +37,28 @@ func (d *diskSystem) addLikes(p *part, disks ...containers.DiskSpeed) {
 				got, err = d.counting(func() (runner.Sample, error) { return d.profiledLikes(ctx, likesOn(disk), length) })
 				return err
 			})
+			if err == nil && d.site != nil {
+				got.Set(planOverMeasured, d.predictLikes(disk)/got.Rate)
+			}
 			return got, err
 		})
 	}
+}
+
+// predictLikes returns the rate that the model of `bench plan` gives the site.
+func (d *diskSystem) predictLikes(disk containers.DiskSpeed) float64 {
+	var edges float64
+	for _, length := range d.site.historyLengths() {
+		edges += float64(length)
+	}
+
+	databases := d.site.databases
+	return capacity.PredictLikes(d.site.tier, edges, capacity.Disks{
+		Databases: databases,
+		Machine:   capacity.Machine{Memory: diskBuffers << 20 / float64(databases), IOPS: float64(disk.IOPS)},
+		Lanes:     cmp.Or(d.lanes, config.Default().Write.Lanes),
+		Latency:   disk.Latency,
+	})
 }
 
 func (d *diskSystem) warmup(full time.Duration) time.Duration {
@@ -62,12 +84,13 @@ func (d *diskSystem) likes(ctx context.Context, rate float64, length time.Durati
 	}
 	visitors.feedShare = 0
 	visitors.visitLength = likesInAVisit
-	config := visitors.at(d.users.address, rate, length)
-	config.Connections = singles
+	traffic := visitors.at(d.users.address, rate, length)
+	traffic.Connections = singles
+	traffic.Requests = d.mostLikes(length)
 
 	meter := d.newMeter()
 	began := time.Now()
-	run, err := load.Run(ctx, config)
+	run, err := load.Run(ctx, traffic)
 	if err != nil {
 		return got, err
 	}
@@ -85,10 +108,19 @@ func (d *diskSystem) likes(ctx context.Context, rate float64, length time.Durati
 	return got, err
 }
 
+// mostLikes limits a closed loop from tier 3 on, where the log would take many times the likes that the disks can count in
+// that time. It is 0 if there is no limit.
+func (d *diskSystem) mostLikes(length time.Duration) int64 {
+	if d.site == nil || d.site.tier < 3 || d.speed.IOPS == 0 {
+		return 0
+	}
+	return int64(d.predictLikes(d.speed) * length.Seconds())
+}
+
 // newMeter starts to measure CPU time, with the servers of all databases as one. Its result divides by the requests.
 func (d *diskSystem) newMeter() func(requests int64) map[string]float64 {
 	pids := maps.Clone(d.pids)
-	var others []string
+	others := make([]string, 0, len(d.postgres()))
 	for i, pg := range d.postgres()[1:] {
 		others = append(others, fmt.Sprint(database, i))
 		pids[others[i]] = pg.PID

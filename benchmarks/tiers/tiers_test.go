@@ -129,3 +129,20 @@ func TestTheOldStoreIsFilledAndChecked(t *testing.T) {
 	visitors := crowd{audience: s.users, feeds: []keptFeed{denial}}
 	require.ErrorIs(t, visitors.checkFeeds(), runner.ErrWrong)
 }
+
+func TestModelDisksAreCounted(t *testing.T) {
+	longtest.Only(t, "benchmarks")
+	o := testOptions("^disk, (sql|tier 3, 2 databases), likes at 600")
+	o.scale = 0.01
+	l := newLab(o)
+	defer func() { require.NoError(t, l.Close()) }()
+	require.NoError(t, l.open(t.Context()))
+
+	r, err := measureAll(t.Context(), selected(l.parts(), o.only), o)
+	require.NoError(t, err)
+	require.Len(t, r.Cases, 2)
+	for _, c := range r.Cases {
+		require.Empty(t, c.Missing, c.Name())
+		require.Positive(t, c.Samples[0].Extra[database+"_flushes"], c.Name())
+	}
+}
