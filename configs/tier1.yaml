@@ -139,7 +139,8 @@ postgres:
 
 # Batching of likes and unlikes.
 write:
-  # Transactions in flight at once.
+  # Transactions in flight at once. Each waits for one disk read at a time, so a large
+  # store on a fast disk needs more: see docs/stores.md#slow-disks.
   lanes: 2
   # Operations in one transaction.
   max_batch: 512
@@ -198,8 +199,8 @@ http:
   max_header: 16384
   # Open connections; more are closed at once. Each needs a file descriptor.
   max_connections: 16384
-  # Concurrent requests; enough to fill one transaction per lane is sufficient. Others
-  # queue for up to max_wait and then get 503 overloaded.
+  # Concurrent requests, of which three quarters may be writes. Others queue for up to
+  # max_wait and then get 503 overloaded.
   max_in_flight: 1024
   max_wait: 1s
   # How long a read waits for the version in Like-Min-Version before it returns 503; at

@@ -68,7 +68,8 @@ aggregate:
   # Lease TTL: how long a dead aggregator's partitions wait for another one.
   life: 2s
   # Concurrent transactions per database and instance, and operations in each.
-  # Add lanes if the lag grows while the database has idle cores.
+  # Add lanes if the lag grows while the database's cores and disk have room: see
+  # docs/stores.md#slow-disks.
   lanes: 2
   max_events: 4096
 
