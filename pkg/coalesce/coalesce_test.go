@@ -19,6 +19,7 @@ import (
 // store returns ten times each key, once the test releases it; calls wait for one read, and share 4 keys.
 type store struct {
 	*coalesce.Reader[int, int]
+	mu    sync.Mutex // for a read that a timer starts
 	reads [][]int
 	ends  chan error
 }
@@ -26,7 +27,10 @@ type store struct {
 func newStore() *store {
 	s := &store{ends: make(chan error)}
 	s.Reader = coalesce.New(1, 4, func(ctx context.Context, keys, out []int) error {
+		s.mu.Lock()
 		s.reads = append(s.reads, slices.Clone(keys))
+		s.mu.Unlock()
+
 		for i, k := range keys {
 			if k < 0 {
 				panic("no such key")
@@ -41,6 +45,12 @@ func newStore() *store {
 		}
 	})
 	return s
+}
+
+func (s *store) started() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.reads)
 }
 
 type answer struct {
@@ -185,11 +195,11 @@ func TestOnlyASmallBatchOverlapsASlowRead(t *testing.T) {
 			for range callers {
 				s.ask(t.Context(), 2)
 			}
-			require.Len(t, s.reads, 1, "a quick read is waited for")
+			require.Equal(t, 1, s.started(), "a quick read is waited for")
 
 			time.Sleep(time.Millisecond)
 			synctest.Wait()
-			require.Len(t, s.reads, reads, "%d callers", callers)
+			require.Equal(t, reads, s.started(), "%d callers", callers)
 		})
 	}
 }

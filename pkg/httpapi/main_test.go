@@ -61,9 +61,12 @@ func (s *asked) count() {
 
 func (s *asked) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	s.count()
+	s.mu.Lock()
 	for _, m := range ms {
 		s.after = append(s.after, m.After)
 	}
+	s.mu.Unlock()
+
 	rs := s.Service.Apply(ctx, ms)
 	for i := range rs {
 		if s.fault == nil {
