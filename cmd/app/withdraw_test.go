@@ -119,38 +119,54 @@ func TestWritesFollowMerges(t *testing.T) {
 
 func TestASpooledUnlikeOfAnInvisibleItemIsOnlyAccepted(t *testing.T) {
 	t.Parallel()
-	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
-	settings := map[string]any{"postgres.dsn": dsn, "postgres.statement_timeout": "2s", "items.registered": true}
-	backend := caller{t, serveText(t, "2", settings)[0], "backend"}
-	backend.write("PUT", "/v1/items", post("a"))
-	backend.as("ann").write("POST", "/v1/like", post("a"))
-	backend.write("PUT", "/v1/items", post("a", `"visibility":"private"`))
+	for _, first := range []string{"hidden", "unknown"} {
+		backend := withHiddenItem(t, "2")
+		db := openSQL(t, backend.s)
+		db.exec("begin; lock table edges in exclusive mode")
+		for _, item := range []string{first, "hidden", "unknown"} {
+			answer := backend.as("ann").call("DELETE", "/v1/like", post(item))
+			require.Equal(t, `202 {"status":"accepted","user_liked":false}`, strings.TrimSpace(answer), item)
+		}
+		db.exec("rollback")
+		backend.until(`"likes":0`, "GET", "/v1/count?item_type=post&item_id=hidden", "")
+	}
+}
+
+func TestAnUnlikeThatFailsHidesItsItem(t *testing.T) {
+	t.Parallel()
+	backend := withHiddenItem(t, "1")
 	db := openSQL(t, backend.s)
 	db.exec("begin; lock table edges in exclusive mode")
-	answer := backend.as("ann").call("DELETE", "/v1/like", post("a"))
-	unknown := backend.as("ann").call("DELETE", "/v1/like", post("unknown"))
-	db.exec("rollback")
-	require.Equal(t, `202 {"status":"accepted","user_liked":false}`, strings.TrimSpace(answer))
-	require.Equal(t, answer, unknown)
-	backend.until(`"likes":0`, "GET", "/v1/count?item_type=post&item_id=a", "")
+	defer db.exec("rollback")
+	for _, item := range []string{"unknown", "hidden"} {
+		require.Regexp(t, "^503 ", backend.as("ann").call("DELETE", "/v1/like", post(item)), item)
+	}
+}
+
+// withHiddenItem serves a tier on Postgres. Ann likes the item "hidden", which she can no longer see.
+func withHiddenItem(t *testing.T, tier string) caller {
+	t.Helper()
+	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	settings := map[string]any{"postgres.dsn": dsn, "postgres.statement_timeout": "2s", "items.registered": true}
+	backend := caller{t, serveText(t, tier, settings)[0], "backend"}
+	backend.write("PUT", "/v1/items", post("hidden"))
+	backend.as("ann").write("POST", "/v1/like", post("hidden"))
+	backend.until(`"likes":1`, "GET", "/v1/count?item_type=post&item_id=hidden", "")
+	backend.write("PUT", "/v1/items", post("hidden", `"visibility":"private"`))
+	return backend
 }
 
 func TestAnUnlikeWhoseReadTimesOutHidesItsItem(t *testing.T) {
 	t.Parallel()
-	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
-	backend := caller{t, serveText(t, "3", map[string]any{"postgres.dsn": dsn, "items.registered": true})[0], "backend"}
+	backend := withHiddenItem(t, "3")
 	ann := backend.as("ann")
-	backend.write("PUT", "/v1/items", post("a"))
-	ann.write("POST", "/v1/like", post("a"))
-	backend.until(`"likes":1`, "GET", "/v1/count?item_type=post&item_id=a", "")
-	backend.write("PUT", "/v1/items", post("a", `"visibility":"private"`))
 
 	db := openSQL(t, backend.s)
 	db.exec("begin; lock table edges")
-	hidden := ann.call("DELETE", "/v1/like", post("a"))
+	hidden := ann.call("DELETE", "/v1/like", post("hidden"))
 	unknown := ann.call("DELETE", "/v1/like", post("unknown"))
 	db.exec("rollback")
 	require.Equal(t, `200 {"status":"unliked","user_liked":false}`, strings.TrimSpace(hidden))
 	require.Equal(t, hidden, unknown)
-	backend.until(`"likes":0`, "GET", "/v1/count?item_type=post&item_id=a", "")
+	backend.until(`"likes":0`, "GET", "/v1/count?item_type=post&item_id=hidden", "")
 }

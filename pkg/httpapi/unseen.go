@@ -37,23 +37,31 @@ func (c *call) followMerges(ctx context.Context, ws []write) {
 	}
 }
 
-// skipUnknownItems drops each unseen unlike whose item has no stored text id, and therefore no likes. It bypasses the
-// cache, because another instance may just have stored the id.
-func (c *call) skipUnknownItems(ctx context.Context, ws []write) {
+// unknownItem is the text id of an item that nobody likes. It is stored with the first unlike that needs it.
+const unknownItem = "likectl-unknown-item-6f1c0b52"
+
+// redirectUnknownItems turns each unseen unlike whose item has no stored text id into an unlike of [unknownItem]. It then
+// takes as long as the unlike of a hidden item, and fails when that would, without storing the client's id. The lookup
+// bypasses the cache, because another instance may just have stored the id.
+func (c *call) redirectUnknownItems(ctx context.Context, ws []write) {
 	var unknown []*write
 	var items []likes.Item
-	for i := range ws {
-		if w := &ws[i]; w.unseen && w.result.Err == nil && c.isNewItem(w.Edge.Item) {
-			unknown, items = append(unknown, w), append(items, w.Edge.Item)
+	for _, w := range remaining(ws) {
+		if w.unseen && c.isNewItem(w.Edge.Item) {
+			unknown = append(unknown, w)
+			items = append(items, w.Edge.Item)
 		}
 	}
 	if len(items) == 0 {
 		return
 	}
+
 	err := c.resolve(ctx, ids.Fresh, nil, items)
 	for i, w := range unknown {
-		if w.Edge.Item = items[i]; c.isNewItem(items[i]) {
-			w.result.Err = cmp.Or(err, likes.ErrNotFound)
+		w.Edge.Item = items[i]
+		if c.isNewItem(items[i]) {
+			w.Edge.Item.ID = likes.ItemID(c.names.handle(ids.Items, unknownItem))
+			w.result.Err = err
 		}
 	}
 }
@@ -65,8 +73,9 @@ func (c *call) concealUnseen(ws []write) {
 	for i := range ws {
 		r := &ws[i].result
 		spooled := r.Outcome == likes.Accepted && !r.Logged
+		failed := r.Err != nil && !errors.Is(r.Err, likes.ErrErased)
 		switch {
-		case !ws[i].unseen || r.Err != nil && !errors.Is(r.Err, likes.ErrNotFound) && !errors.Is(r.Err, likes.ErrErased):
+		case !ws[i].unseen || failed:
 		case spooled || c.api.cfg.Health.spools():
 			*r = likes.Result{Outcome: likes.Accepted}
 		default:

@@ -36,7 +36,7 @@ func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch
 	c.checkAbuse(ctx, ws, device, batch)
 	c.limitNewItems(ctx, ws)
 	c.followMerges(ctx, ws)
-	c.skipUnknownItems(ctx, ws)
+	c.redirectUnknownItems(ctx, ws)
 	c.createIDs(ctx, ws) // last, so that a refused write stores nothing
 	c.apply(ctx, ws)
 	c.applyDeferred(ctx, ws)
