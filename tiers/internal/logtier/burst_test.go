@@ -15,15 +15,18 @@ import (
 )
 
 // With the fault "burst", each edge costs the databases time, and crowds like one item faster than it is counted. Reads are
-// then skipped, and the log has a long backlog. With "blackout", both instances also lose the cache for a moment.
-var burstFaults = []faults{"burst", "burst+blackout", "burst+clicks", "burst+all"}
+// then skipped, and the log has a long backlog. With "blackout", both instances also lose the cache for a moment. With
+// "feeds", a whole crowd returns at once.
+var burstFaults = []faults{"burst", "burst+blackout", "burst+feeds", "burst+clicks", "burst+all"}
 
 const (
-	noSkip       variant = "a like queues behind a slow read"
-	endlessSkips variant = "reads are skipped however long the backlog is"
-	pacedBacklog variant = "reads take turns during a backlog"
-	guessInLag   variant = "a lenient read guesses during a backlog"
-	longWindows  variant = "windows grow however long they take"
+	noSkip         variant = "a like queues behind a slow read"
+	endlessSkips   variant = "reads are skipped however long the backlog is"
+	pacedBacklog   variant = "reads take turns during a backlog"
+	guessInLag     variant = "a lenient read guesses during a backlog"
+	longWindows    variant = "windows grow however long they take"
+	noRest         variant = "a lane reads again at once after a burst"
+	endlessFetches variant = "any number of feeds read the database during a backlog"
 )
 
 const (
@@ -59,7 +62,7 @@ func (r *run) judgeWindow(_ int, _ logtier.WindowStats, took time.Duration, _ er
 	}
 }
 
-// burst starts a crowd, and a user who comes while its read runs.
+// burst starts a crowd, a user who comes while its read runs, and one who comes just after.
 func (r *run) burst(ctx context.Context) {
 	a, b := r.apis[0], r.apis[1]
 	if r.rng.IntN(2) == 0 {
@@ -82,11 +85,22 @@ func (r *run) burst(ctx context.Context) {
 			r.likeBehindCrowd(ctx, a, latecomer)
 		}
 	})
+	if r.onlyBurst() {
+		r.clickers++
+		straggler := edgeOf(crowdItem, r.clickers)
+		r.calls.Go(func() {
+			<-time.After(crowdSize*diskReadTime + 100*time.Millisecond)
+			r.likeBehindCrowd(ctx, a, straggler)
+		})
+	}
 }
 
 // likeAndReturn sends a crowd's likes. Some of its users later look for theirs on the other instance.
 func (r *run) likeAndReturn(ctx context.Context, a, b *instance, crowd []likes.Mutation) {
 	results := a.service.Apply(ctx, crowd)
+	if r.Faults == "burst+feeds" {
+		r.returnAtOnce(ctx, b, crowd)
+	}
 	if !r.onlyBurst() {
 		return
 	}
@@ -103,6 +117,33 @@ func (r *run) likeAndReturn(ctx context.Context, a, b *instance, crowd []likes.M
 	}
 }
 
+// returnAtOnce lets all users of a crowd look for their likes. While the log has a backlog, only a few may reach the database.
+func (r *run) returnAtOnce(ctx context.Context, k *instance, crowd []likes.Mutation) {
+	<-time.After(4 * time.Second)
+	r.Mu.Lock()
+	lagging := r.backlogOf(crowd[0].Edge) > bound+time.Second
+	r.Mu.Unlock()
+	if !lagging {
+		return
+	}
+
+	for _, m := range crowd {
+		r.calls.Go(func() { k.ownLike(ctx, m.Edge) })
+	}
+}
+
+// readForFeed takes the time of a feed's statement for the crowd's item, and judges how many of them run at once.
+func (k *node) readForFeed(ctx context.Context, items []likes.Item) {
+	if k.Faults != "burst+feeds" || items[0].ID != crowdItem {
+		return
+	}
+	defer k.feedReads.Add(-1)
+	if k.feedReads.Add(1) > crowdSize/4 {
+		k.Wrong("feeds pile up at a database in a backlog")
+	}
+	k.waitForDisk(ctx, len(items), diskReadTime)
+}
+
 func (k *instance) ownLike(ctx context.Context, e likes.Edge) likes.Membership {
 	return k.service.Has(likes.Lenient(ctx), e.Counter, e.User, []likes.Item{e.Item}, nil)[0]
 }
@@ -112,6 +153,7 @@ func (r *run) likeBehindCrowd(ctx context.Context, k *instance, e likes.Edge) {
 	const margin = 1500 * time.Millisecond // for the age of the heartbeats
 	r.Mu.Lock()
 	behindSlowRead := time.Since(k.crowdReadFrom) > 210*time.Millisecond && time.Now().Before(k.crowdReadTo)
+	afterSlowRead := time.Now().After(k.crowdReadTo) && time.Since(k.crowdReadTo) < time.Second
 	lag := r.backlogOf(e)
 	r.Mu.Unlock()
 
@@ -126,6 +168,8 @@ func (r *run) likeBehindCrowd(ctx context.Context, k *instance, e likes.Edge) {
 	case !r.onlyBurst():
 	case behindSlowRead && lag < logtier.MaxSkipLag-margin && !skipped:
 		r.Wrong("a like waits behind a slow read")
+	case afterSlowRead && lag > time.Second+margin && lag < logtier.MaxSkipLag-margin && !skipped:
+		r.Wrong("a lane does not rest after a slow read")
 	case skipped && lag > logtier.MaxSkipLag+margin:
 		r.Wrong("a read is skipped despite a long backlog")
 	}

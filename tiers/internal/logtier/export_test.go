@@ -18,6 +18,7 @@ type Omit struct {
 	Demand                             bool // a single item is enough for a user's set
 	WindowTime                         bool // of an aggregator
 	Skip, SkipLimit, Backlog, NoGuess  bool // of an instance
+	ReadPause, FetchLimit              bool // of an instance
 }
 
 // MaxSkipLag replaces the five minutes in simulations, which are shorter.
@@ -36,6 +37,12 @@ func StartWithout(b Backends, own Own, contract likes.Contract, cfg Config, o Om
 	}
 	if o.Skip {
 		std.skipAfter = time.Hour
+	}
+	if o.ReadPause {
+		std.maxReadPause = 0
+	}
+	if o.FetchLimit {
+		std.fetchesInLag = 1 << 20
 	}
 	if !o.SkipLimit {
 		std.maxSkipLag = MaxSkipLag

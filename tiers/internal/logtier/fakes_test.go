@@ -259,6 +259,7 @@ func (l ledger) EventsAt(ctx context.Context, _ string, adds []store.Add, at []i
 }
 
 func (l ledger) Registers(ctx context.Context, c likes.Counter, u likes.UserID, items []likes.Item, out []likes.Register) error {
+	l.readForFeed(ctx, items)
 	return l.step(ctx, l.database, "read", func() error {
 		for i, item := range items {
 			out[i] = l.edges[likes.Edge{Counter: c, Item: item, User: u}]

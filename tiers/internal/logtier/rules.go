@@ -24,6 +24,10 @@ type timing struct {
 	// skipAfter is the age of a running read from which new operations skip theirs, instead of queuing behind it. They do so
 	// only while their database is less than maxSkipLag behind the log.
 	skipAfter, maxSkipLag time.Duration
+	// maxReadPause limits the time for which a lane rests after the slow read of a burst.
+	maxReadPause time.Duration
+	// fetchesInLag limits an instance's direct fetches for each database while the log has a backlog.
+	fetchesInLag int
 	// maxCommitWait limits how long a write waits for its timestamp to pass. The wait is twice the clock's error, and the
 	// write is rejected if that exceeds the limit. The error grows so large only after more than an hour without the
 	// reference clock.
@@ -53,8 +57,9 @@ func standard() timing {
 	return timing{
 		watchEvery: 250 * time.Millisecond, blind: 2 * time.Second, nearFresh: time.Second,
 		readTimeout: 2 * time.Second, learn: time.Second, maxCommitWait: 2 * time.Second, askEvery: 20 * time.Millisecond,
-		skipAfter: 200 * time.Millisecond, maxSkipLag: 5 * time.Minute,
-		tries: 2, lastTries: 6, retryFrom: 100 * time.Millisecond,
+		skipAfter: 200 * time.Millisecond, maxSkipLag: 5 * time.Minute, maxReadPause: 5 * time.Second,
+		fetchesInLag: maxFetchesInLag,
+		tries:        2, lastTries: 6, retryFrom: 100 * time.Millisecond,
 		spoolReserve: time.Second, recoverEvery: 200 * time.Millisecond, doubt: 1500 * time.Millisecond,
 		setItems: usersets.MinItems,
 	}

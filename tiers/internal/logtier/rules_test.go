@@ -32,5 +32,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{Rule: pacedBacklog, With: "burst", Seed: 3},
 		{Rule: guessInLag, With: "burst+blackout", Seed: 2},
 		{Rule: longWindows, With: "burst"},
+		{Rule: noRest, With: "burst"},
+		{Rule: endlessFetches, With: "burst+feeds"},
 	})
 }

@@ -122,50 +122,74 @@ func start(b Backends, own Own, contract likes.Contract, cfg Config, hooks Hooks
 		return nil, err
 	}
 	t.readTimeout = max(t.readTimeout, b.ReadTimeout)
-	s := &Service{Backends: b, slots: b.follower(), own: own, contract: contract, hooks: hooks, timing: t, without: without, parts: b.Log.Partitions(), calls: newGate()}
-	s.layout = b.logLayout()
-	s.fetchesInLag = semaphore.NewWeighted(int64(maxFetchesInLag * len(b.Clusters)))
-	binary.BigEndian.PutUint32(s.topicSum[:], crc32.ChecksumIEEE([]byte(b.Topic+own.RegionName)))
-	s.countFlights, s.edgeFlights = near.NewFlights[store.Key, count](fresh), near.NewFlights[likes.Edge, edge](fresh)
+
+	s := &Service{
+		Backends: b, own: own, contract: contract, hooks: hooks, timing: t, without: without,
+		slots: b.follower(), layout: b.logLayout(), parts: b.Log.Partitions(), calls: newGate(),
+	}
 	if n := s.slots.Map().Home.Clusters(); n > len(s.Clusters) || len(s.Clusters) == 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "the slots name %d databases, and there are %d", n, len(s.Clusters))
 	}
 	if err := s.layout.Check(); err != nil {
 		return nil, err
 	}
-	s.Clusters = slices.Clone(s.Clusters)
-	for i := range s.Clusters {
-		s.Clusters[i].Guard = ladder.OrTrusted(s.Clusters[i].Guard)
-	}
-	s.LogGuard, s.CacheGuard = ladder.OrTrusted(s.LogGuard), ladder.OrTrusted(s.CacheGuard)
-	s.cache = cells.New(s.Cells, s.CacheGuard, nil)
-	s.beats = make([]beats, len(s.Clusters))
-	for i := range s.beats {
-		s.beats[i].init(s.parts)
-	}
-	s.slots.Tell(s.placed)
+
+	binary.BigEndian.PutUint32(s.topicSum[:], crc32.ChecksumIEEE([]byte(b.Topic+own.RegionName)))
 	s.scratch.New = func() any { return new(call) }
 	if s.steps, err = newSteps(); err != nil {
 		return nil, err
 	}
-	s.sets = usersets.New(s.SetCache, s.CacheGuard, usersets.Source{Whole: s.readUserSets, Items: s.itemsExcept(nil), Some: s.readWritten})
-	recent, edges, err := near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, near.OlderCount, olderEdge)
-	if err != nil {
+
+	s.prepareBackends()
+	if err := s.openCaches(cfg, fresh); err != nil {
 		return nil, err
 	}
-	s.counts, s.edges = near.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters)), edges
-	s.counts.UseValues(s.Clock.Time)
-	s.changes = changelog.Of(s.Cells, s.CacheGuard)
-	s.watches = s.changes != nil && s.sets != nil && fresh == t.nearFresh
 	if err := s.openBatchers(cfg); err != nil {
 		return nil, err
 	}
+
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers belong to no request; Close stops them
 	s.stop = stop
 	for _, work := range append(s.openFallbacks(), s.watch, s.watchLog, s.replaySpool) {
 		s.workers.Go(func() { work(ctx) })
 	}
 	return s, nil
+}
+
+// prepareBackends gives each backend a circuit breaker, and each database its record of heartbeats.
+func (s *Service) prepareBackends() {
+	s.LogGuard = ladder.OrTrusted(s.LogGuard)
+	s.CacheGuard = ladder.OrTrusted(s.CacheGuard)
+
+	s.Clusters = slices.Clone(s.Clusters)
+	s.beats = make([]beats, len(s.Clusters))
+	for i := range s.Clusters {
+		s.Clusters[i].Guard = ladder.OrTrusted(s.Clusters[i].Guard)
+		s.beats[i].init(s.parts)
+	}
+
+	s.fetchesInLag = semaphore.NewWeighted(int64(s.timing.fetchesInLag * len(s.Clusters)))
+	s.slots.Tell(s.placed)
+}
+
+// openCaches creates the readers of Redis, and the in-process caches, whose entries are used for the time fresh.
+func (s *Service) openCaches(cfg Config, fresh time.Duration) error {
+	s.cache = cells.New(s.Cells, s.CacheGuard, nil)
+	s.sets = usersets.New(s.SetCache, s.CacheGuard, usersets.Source{Whole: s.readUserSets, Items: s.itemsExcept(nil), Some: s.readWritten})
+	s.changes = changelog.Of(s.Cells, s.CacheGuard)
+	s.watches = s.changes != nil && s.sets != nil && fresh == s.timing.nearFresh
+
+	recent, edges, err := near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, near.OlderCount, olderEdge)
+	if err != nil {
+		return err
+	}
+	s.edges = edges
+	s.counts = near.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters))
+	s.counts.UseValues(s.Clock.Time)
+
+	s.countFlights = near.NewFlights[store.Key, count](fresh)
+	s.edgeFlights = near.NewFlights[likes.Edge, edge](fresh)
+	return nil
 }
 
 // openFallbacks creates the readers for what the caches lack, and returns their workers.

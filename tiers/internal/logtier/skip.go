@@ -13,12 +13,8 @@ import (
 
 var errReadSkipped = likes.Errorf(likes.ErrUnavailable, "the read before the append was skipped, because the database is busy")
 
-const (
-	// A slow statement shows a burst if it reads at least burstEdges edges.
-	burstEdges = 16
-	// maxReadPause limits the time for which a lane rests after such a statement.
-	maxReadPause = 5 * time.Second
-)
+// A slow statement shows a burst if it reads at least burstEdges edges.
+const burstEdges = 16
 
 // readTimer tracks the statements of a read lane.
 type readTimer struct {
@@ -50,7 +46,7 @@ func (s *Service) skipsRead(c *call) bool {
 	isBusy := func(pause time.Duration) bool {
 		return slices.ContainsFunc(c.lanes, func(lane int) bool { return s.snapshots[lane].timer.isBusy(s.timing.skipAfter, pause) })
 	}
-	if !isBusy(maxReadPause) {
+	if !isBusy(s.timing.maxReadPause) {
 		return false
 	}
 
@@ -64,5 +60,5 @@ func (s *Service) skipsRead(c *call) bool {
 	}
 
 	// Far behind, waiting for the reads slows the clients down, before records could expire from the log.
-	return lag < s.timing.maxSkipLag && isBusy(min(lag, maxReadPause))
+	return lag < s.timing.maxSkipLag && isBusy(min(lag, s.timing.maxReadPause))
 }

@@ -28,5 +28,6 @@ func (v variant) omit() logtier.Omit {
 		Redo: v == noRedo, Unite: v == noUnite, Lease: v == noLease, Applied: v == noApplied, Alone: v == shardValue,
 		Latest: v == notLatest, Wait: v == noWait, After: v == notAfter,
 		Skip: v == noSkip, SkipLimit: v == endlessSkips, Backlog: v == pacedBacklog, NoGuess: v == guessInLag, WindowTime: v == longWindows,
+		ReadPause: v == noRest, FetchLimit: v == endlessFetches,
 	}
 }

@@ -123,6 +123,7 @@ type node struct {
 	slowBeats time.Time
 	// This is the time of its last statement for a crowd; see burst_test.go.
 	crowdReadFrom, crowdReadTo time.Time
+	feedReads                  atomic.Int64
 }
 
 func (w *world) node(name string, n, life int) *node {
