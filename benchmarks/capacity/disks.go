@@ -108,8 +108,10 @@ func (p *Plan) lanesForDisks() float64 {
 	if p.Tier >= 3 {
 		writers = f.aggregators
 	}
-	reads := p.Load.Likes * pagesPerLike(f.databases) * db.uncached()
-	return reads * readLatency.Seconds() / headroom / max(1, f.databases*writers)
+
+	readsPerSecond := p.Load.Likes * pagesPerLike(f.databases) * db.uncached()
+	lanes := readsPerSecond * readLatency.Seconds() / headroom
+	return lanes / max(1, f.databases*writers)
 }
 
 // noteLanes names the settings without which likectl would leave the disks idle.

@@ -284,9 +284,11 @@ func (p *Plan) postgresDisk() float64 {
 	return disk
 }
 
+// sizeFor sets the parts that the load needs, given the overhead of a fleet of that size.
 func (p *Plan) sizeFor(f fleet) {
 	l := p.Load
 	daily := l.Likes / peakToAverage * day
+
 	databases := p.store(postgres, p.overhead(postgres, f), daily*edgeBytes, p.postgresDisk())
 	if p.Tier >= 3 {
 		databases.Machines = max(databases.Machines, ceil(p.databasesForCopier()))
@@ -297,6 +299,7 @@ func (p *Plan) sizeFor(f fleet) {
 	}
 	databases.Partitions = databases.Machines
 	p.Parts = []Part{p.process(api, p.overhead(api, f)), databases}
+
 	if p.Tier >= 2 {
 		cache, _ := p.cache(f)
 		p.Parts = append(p.Parts, cache)
@@ -304,12 +307,16 @@ func (p *Plan) sizeFor(f fleet) {
 	if p.filtersApart {
 		p.Parts = append(p.Parts, p.filterCache())
 	}
+
 	if p.Tier >= 3 {
 		logged := l.records() / peakToAverage * day * logDays
-		aggregators, log := p.process(aggregator, p.overhead(aggregator, f)), p.store(kafka, copies*p.overhead(kafka, f), 0, logged*recordBytes)
-		aggregators.Partitions, log.Partitions = p.stripes(), p.partitions(f)
+		log := p.store(kafka, copies*p.overhead(kafka, f), 0, logged*recordBytes)
+		log.Partitions = p.partitions(f)
+		aggregators := p.process(aggregator, p.overhead(aggregator, f))
+		aggregators.Partitions = p.stripes()
 		p.Parts = append(p.Parts, log, aggregators)
 	}
+
 	if p.Tier >= 4 {
 		edges := p.store(cassandra, copies*p.overhead(cassandra, f), daily*edgeBytes*copies, l.Edges*edgeBytes)
 		p.fitDisks(&edges, f)

@@ -113,17 +113,8 @@ func TestARunWritesItsReportAndTheCosts(t *testing.T) {
 
 func TestTheOldStoreIsFilledAndChecked(t *testing.T) {
 	longtest.Only(t, "benchmarks")
-	o := testOptions("^old, (sql|tier 3), changed|^old, (SQLite|tier [45]), light")
-	o.scale = 0.01
-	l := newLab(o)
-	defer func() { require.NoError(t, l.Close()) }()
-	require.NoError(t, l.open(t.Context()))
-	r, err := measureAll(t.Context(), selected(l.parts(), o.only), o)
-	require.NoError(t, err)
-	require.Len(t, r.Cases, 5)
-	for _, c := range r.Cases {
-		require.Empty(t, c.Missing, c.Name())
-	}
+	r := measureSmall(t, "^old, (sql|tier 3), changed|^old, (SQLite|tier [45]), light", 5)
+
 	s, _ := r.Cases[0].Stage.(*oldSystem)
 	denial := keptFeed{user: 1, items: s.users.histories.Of(1), body: []byte(`{"mine":{}}`)}
 	visitors := crowd{audience: s.users, feeds: []keptFeed{denial}}
@@ -132,17 +123,25 @@ func TestTheOldStoreIsFilledAndChecked(t *testing.T) {
 
 func TestModelDisksAreCounted(t *testing.T) {
 	longtest.Only(t, "benchmarks")
-	o := testOptions("^disk, (sql|tier 3, 2 databases), likes at 600")
+	for _, c := range measureSmall(t, "^disk, (sql|tier 3, 2 databases), likes at 600", 2).Cases {
+		require.Positive(t, c.Samples[0].Extra[database+"_flushes"], c.Name())
+	}
+}
+
+// measureSmall runs the selected cases on a hundredth of their data, and requires a result of each.
+func measureSmall(t *testing.T, only string, cases int) results {
+	t.Helper()
+	o := testOptions(only)
 	o.scale = 0.01
 	l := newLab(o)
-	defer func() { require.NoError(t, l.Close()) }()
+	t.Cleanup(func() { require.NoError(t, l.Close()) })
 	require.NoError(t, l.open(t.Context()))
 
 	r, err := measureAll(t.Context(), selected(l.parts(), o.only), o)
 	require.NoError(t, err)
-	require.Len(t, r.Cases, 2)
+	require.Len(t, r.Cases, cases)
 	for _, c := range r.Cases {
 		require.Empty(t, c.Missing, c.Name())
-		require.Positive(t, c.Samples[0].Extra[database+"_flushes"], c.Name())
 	}
+	return r
 }

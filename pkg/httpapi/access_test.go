@@ -174,7 +174,7 @@ func routesInTheSource(t *testing.T) []string {
 	source, err := os.ReadFile("api.go")
 	require.NoError(t, err)
 	var routes []string
-	for _, m := range regexp.MustCompile(`\{"([A-Z]+)", "(/[^"]+)", (?:public|anyone|caller|service),`).FindAllStringSubmatch(string(source), -1) {
+	for _, m := range regexp.MustCompile(`\{"([A-Z]+)", "(/[^"]+)", \w+, (?:public|anyone|caller|service),`).FindAllStringSubmatch(string(source), -1) {
 		routes = append(routes, m[1]+" "+m[2])
 	}
 	require.Contains(t, routes, "POST /v1/likes:batch", "routes are written in another way now")

@@ -168,6 +168,7 @@ type target struct{ method, path string }
 // route is one method of one path.
 type route struct {
 	method, path string
+	effect       effect
 	access       access
 	input        input
 	serve        func(context.Context, *call) error
@@ -211,32 +212,32 @@ func New(cfg Config) (*API, error) {
 	a.loader = page.New(page.Config{Service: cfg.Service, IDs: cfg.IDs, Guard: cfg.Guard, Records: cfg.Preload, Adjust: a.adjustCounts})
 	a.calls.New = func() any { return &call{api: a} }
 	routes := []route{
-		{"POST", "/v1/like", caller, jsonBody, a.mutate(likes.Likes, likes.Set)},
-		{"DELETE", "/v1/like", caller, bodyOrQuery, a.mutate(likes.Likes, likes.Clear)},
-		{"POST", "/v1/save", caller, jsonBody, a.mutate(likes.Saves, likes.Set)},
-		{"DELETE", "/v1/save", caller, bodyOrQuery, a.mutate(likes.Saves, likes.Clear)},
-		{"POST", "/v1/view", anyone, beacon, a.tally(likes.Views)},
-		{"POST", "/v1/views", anyone, beacon, a.views},
-		{"POST", "/v1/share", caller, jsonBody, a.tally(likes.Shares)},
-		{"GET", "/v1/count", anyone, noBody, a.count},
-		{"GET", "/v1/counts", anyone, noBody, a.counts(false)},
-		{"POST", "/v1/counts", anyone, jsonBody, a.counts(false)},
-		{"GET", "/v1/reactions", anyone, noBody, a.counts(true)},
-		{"POST", "/v1/reactions", anyone, jsonBody, a.counts(true)},
-		{"GET", "/v1/stream", anyone, noBody, a.stream},
-		{"POST", "/v1/stream", anyone, jsonBody, a.stream},
-		{"GET", "/v1/ws", anyone, noBody, a.webSocket},
-		{"GET", "/v1/has_liked", caller, noBody, a.hasLiked},
-		{"POST", "/v1/has_liked", caller, jsonBody, a.hasLiked},
-		{"GET", "/v1/likers", caller, noBody, a.likers},
-		{"GET", "/v1/me/likes", caller, noBody, a.likedBy},
-		{"GET", "/v1/followed_likers", caller, noBody, a.followedLikers},
-		{"GET", "/v1/top", anyone, noBody, a.top},
-		{"GET", "/v1/history", anyone, noBody, a.history},
-		{"GET", "/v1/changes", service, noBody, a.changes},
-		{"POST", "/v1/likes:batch", service, jsonBody, a.batch},
-		{"GET", "/openapi.json", public, noBody, a.serveDocument(doc, jsonType)},
-		{"GET", "/like-button.js", public, noBody, a.serveDocument(documentOf(widget.Script), scriptType)},
+		{"POST", "/v1/like", mutating, caller, jsonBody, a.mutate(likes.Likes, likes.Set)},
+		{"DELETE", "/v1/like", mutating, caller, bodyOrQuery, a.mutate(likes.Likes, likes.Clear)},
+		{"POST", "/v1/save", mutating, caller, jsonBody, a.mutate(likes.Saves, likes.Set)},
+		{"DELETE", "/v1/save", mutating, caller, bodyOrQuery, a.mutate(likes.Saves, likes.Clear)},
+		{"POST", "/v1/view", mutating, anyone, beacon, a.tally(likes.Views)},
+		{"POST", "/v1/views", mutating, anyone, beacon, a.views},
+		{"POST", "/v1/share", mutating, caller, jsonBody, a.tally(likes.Shares)},
+		{"GET", "/v1/count", readOnly, anyone, noBody, a.count},
+		{"GET", "/v1/counts", readOnly, anyone, noBody, a.counts(false)},
+		{"POST", "/v1/counts", readOnly, anyone, jsonBody, a.counts(false)},
+		{"GET", "/v1/reactions", readOnly, anyone, noBody, a.counts(true)},
+		{"POST", "/v1/reactions", readOnly, anyone, jsonBody, a.counts(true)},
+		{"GET", "/v1/stream", readOnly, anyone, noBody, a.stream},
+		{"POST", "/v1/stream", readOnly, anyone, jsonBody, a.stream},
+		{"GET", "/v1/ws", readOnly, anyone, noBody, a.webSocket},
+		{"GET", "/v1/has_liked", readOnly, caller, noBody, a.hasLiked},
+		{"POST", "/v1/has_liked", readOnly, caller, jsonBody, a.hasLiked},
+		{"GET", "/v1/likers", readOnly, caller, noBody, a.likers},
+		{"GET", "/v1/me/likes", readOnly, caller, noBody, a.likedBy},
+		{"GET", "/v1/followed_likers", readOnly, caller, noBody, a.followedLikers},
+		{"GET", "/v1/top", readOnly, anyone, noBody, a.top},
+		{"GET", "/v1/history", readOnly, anyone, noBody, a.history},
+		{"GET", "/v1/changes", readOnly, service, noBody, a.changes},
+		{"POST", "/v1/likes:batch", mutating, service, jsonBody, a.batch},
+		{"GET", "/openapi.json", readOnly, public, noBody, a.serveDocument(doc, jsonType)},
+		{"GET", "/like-button.js", readOnly, public, noBody, a.serveDocument(documentOf(widget.Script), scriptType)},
 	}
 	if cfg.Catalog != nil {
 		routes = append(routes, a.catalogRoutes()...)
@@ -252,17 +253,17 @@ func New(cfg Config) (*API, error) {
 // catalogRoutes returns the routes that exist only if Config.Catalog is set.
 func (a *API) catalogRoutes() []route {
 	return []route{
-		{"PUT", "/v1/items", service, jsonBody, a.putItem},
-		{"DELETE", "/v1/items", service, bodyOrQuery, a.deleteItem},
-		{"PUT", "/v1/blocks", service, jsonBody, a.relation(bulk.Blocks, true)},
-		{"DELETE", "/v1/blocks", service, bodyOrQuery, a.relation(bulk.Blocks, false)},
-		{"PUT", "/v1/follows", service, jsonBody, a.relation(bulk.Follows, true)},
-		{"DELETE", "/v1/follows", service, bodyOrQuery, a.relation(bulk.Follows, false)},
-		{"POST", "/v1/items:batch", service, jsonBody, a.catalogBatch(bulk.Items)},
-		{"POST", "/v1/blocks:batch", service, jsonBody, a.catalogBatch(bulk.Blocks)},
-		{"POST", "/v1/follows:batch", service, jsonBody, a.catalogBatch(bulk.Follows)},
-		{"GET", "/v1/users/{id}/totals", service, noBody, a.userTotals},
-		{"DELETE", "/v1/users/{id}", service, noBody, a.eraseUser},
+		{"PUT", "/v1/items", mutating, service, jsonBody, a.putItem},
+		{"DELETE", "/v1/items", mutating, service, bodyOrQuery, a.deleteItem},
+		{"PUT", "/v1/blocks", mutating, service, jsonBody, a.relation(bulk.Blocks, true)},
+		{"DELETE", "/v1/blocks", mutating, service, bodyOrQuery, a.relation(bulk.Blocks, false)},
+		{"PUT", "/v1/follows", mutating, service, jsonBody, a.relation(bulk.Follows, true)},
+		{"DELETE", "/v1/follows", mutating, service, bodyOrQuery, a.relation(bulk.Follows, false)},
+		{"POST", "/v1/items:batch", mutating, service, jsonBody, a.catalogBatch(bulk.Items)},
+		{"POST", "/v1/blocks:batch", mutating, service, jsonBody, a.catalogBatch(bulk.Blocks)},
+		{"POST", "/v1/follows:batch", mutating, service, jsonBody, a.catalogBatch(bulk.Follows)},
+		{"GET", "/v1/users/{id}/totals", readOnly, service, noBody, a.userTotals},
+		{"DELETE", "/v1/users/{id}", mutating, service, noBody, a.eraseUser},
 	}
 }
 

@@ -90,7 +90,11 @@ func (a *API) changesReader(ctx context.Context, q *query, limit int) (func(curs
 // delay queued requests or a migration. idle returns false as soon as either is waiting, or the context ends.
 func (a *API) idle(ctx context.Context) bool {
 	for range 10 {
-		if a.gates.all.Waiting() > 0 || a.cfg.Draining != nil && a.cfg.Draining() || retry.Sleep(ctx, 10*time.Millisecond) != nil {
+		draining := a.cfg.Draining != nil && a.cfg.Draining()
+		if draining || a.gates.all.Waiting() > 0 {
+			return false
+		}
+		if err := retry.Sleep(ctx, 10*time.Millisecond); err != nil {
 			return false
 		}
 	}

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +14,14 @@ var errReadsFirst = likes.Errorf(likes.ErrOverloaded, "a burst of writes is slow
 // burstMemory is how long writes give way to slow reads after they have held most places. It has an end, so that an overload
 // of reads alone does not shut the writes out.
 const burstMemory = 10 * time.Second
+
+// effect says whether a route changes anything. The method does not, since reads of many items use POST.
+type effect int
+
+const (
+	readOnly effect = iota
+	mutating
+)
 
 // gates limit the requests in flight. Writes pass a narrower gate first, so that a burst of them leaves places for reads.
 type gates struct {
@@ -39,19 +46,9 @@ func newGates(limits Limits) (*gates, error) {
 	return &gates{all: all, writes: writes, places: int64(limits.MaxInFlight)}, nil
 }
 
-// writes reports whether a route changes anything. Some reads use POST, for long lists of items.
-func (rt *route) writes() bool {
-	switch rt.path {
-	case "/v1/counts", "/v1/reactions", "/v1/has_liked", "/v1/stream":
-		return false
-	default:
-		return rt.method == http.MethodPost || rt.method == http.MethodPut || rt.method == http.MethodDelete
-	}
-}
-
 // enter waits until a request is admitted.
 func (g *gates) enter(ctx context.Context, rt *route) error {
-	if rt.writes() {
+	if rt.effect == mutating {
 		return g.enterWrite(ctx)
 	}
 	if err := g.all.Enter(ctx); err != nil {
@@ -92,7 +89,7 @@ func (g *gates) burstSlowsReads() bool {
 
 func (g *gates) leave(rt *route) {
 	g.all.Leave()
-	if rt.writes() {
+	if rt.effect == mutating {
 		g.writing.Add(-1)
 		g.writes.Leave()
 	} else {

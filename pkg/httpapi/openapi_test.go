@@ -212,7 +212,7 @@ func TestOpenAPI_HasTheAccessOfTheAPI(t *testing.T) {
 	}
 	source, err := os.ReadFile("api.go")
 	require.NoError(t, err)
-	rows := regexp.MustCompile(`\{"([A-Z]+)", "(/[^"]+)", (\w+), (\w+),`).FindAllStringSubmatch(string(source), -1)
+	rows := regexp.MustCompile(`\{"([A-Z]+)", "(/[^"]+)", \w+, (\w+), (\w+),`).FindAllStringSubmatch(string(source), -1)
 	require.GreaterOrEqual(t, len(rows), 15)
 	for _, m := range rows {
 		op := operations(spec())[m[1]+" "+m[2]]

@@ -90,7 +90,7 @@ func TestOverload_AWriteWaitsOnceForBothGates(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		g, err := newGates(Limits{MaxInFlight: 2, MaxWait: time.Second})
 		require.NoError(t, err)
-		read, write := &route{method: "GET"}, &route{method: "POST"}
+		read, write := &route{effect: readOnly}, &route{effect: mutating}
 		require.NoError(t, g.enter(t.Context(), read))
 		require.NoError(t, g.enter(t.Context(), write))
 
@@ -111,7 +111,7 @@ func TestOverload_ABurstOfWritesGivesWayToSlowReads(t *testing.T) {
 		const places = 256
 		g, err := newGates(Limits{MaxInFlight: places, MaxWait: time.Second})
 		require.NoError(t, err)
-		read, write := &route{method: "GET"}, &route{method: "POST"}
+		read, write := &route{effect: readOnly}, &route{effect: mutating}
 		enter := func(rt *route, n int) {
 			for range n {
 				require.NoError(t, g.enter(t.Context(), rt))
