@@ -50,6 +50,9 @@ type Config struct {
 	Linger func(calls int) time.Duration
 	// Gather, if set, returns how long a lane waits for more operations before it flushes. A full batch ends the wait.
 	Gather func() time.Duration
+	// Check, if set, receives a call's context once, just before the first of its operations would be flushed. If it
+	// returns an error, all operations of that call fail with it, and none is flushed.
+	Check func(ctx context.Context) error
 	// Observe, if set, is called by Do once for each flush that included operations of that
 	// call. It receives Do's context, the time at which the operations were queued, and a
 	// description of the flush. Flushes that end after Do has returned are not reported.
@@ -139,7 +142,7 @@ func (b *Batcher[Op, Res]) Do(ctx context.Context, ops []Op, lanes []int, out []
 // DoWhile is like Do, and calls meanwhile between submitting the operations and waiting for them.
 func (b *Batcher[Op, Res]) DoWhile(ctx context.Context, ops []Op, lanes []int, out []Answer[Res], meanwhile func()) {
 	c := b.calls.Get().(*call[Op, Res]) //nolint:forcetypeassert // the pool holds nothing else
-	c.reset(ops)
+	c.reset(ctx, ops)
 	var queued time.Time
 	if b.cfg.Observe != nil {
 		queued = time.Now()
@@ -162,6 +165,7 @@ func (b *Batcher[Op, Res]) DoWhile(ctx context.Context, ops []Op, lanes []int, o
 		out[i] = c.entries[i].answer
 	}
 	b.observe(ctx, queued, c)
+	c.ctx = nil
 	b.calls.Put(c)
 }
 

@@ -86,6 +86,32 @@ func TestABatchIsWhatArrivedWhileTheLastWasInFlight(t *testing.T) {
 	})
 }
 
+func TestARefusedCallIsDroppedWholeWhileItQueues(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		s := &store{hold: make(chan struct{})}
+		cfg := roomy
+		cfg.MaxBatch = 2
+		cfg.Check = func(ctx context.Context) error { return ctx.Err() }
+		b := start(t, cfg, s)
+
+		ctx, leave := context.WithCancel(t.Context())
+		var calls sync.WaitGroup
+		submit := func(ctx context.Context, ops ...int) {
+			calls.Go(func() { b.Do(ctx, ops, make([]int, len(ops)), make([]batch.Answer[int], len(ops))) })
+			synctest.Wait()
+		}
+		submit(ctx, 1, 2, 3) // its first batch is in flight when the caller leaves
+		submit(ctx, 4, 5)
+		submit(t.Context(), 6)
+		leave()
+		close(s.hold)
+
+		calls.Wait()
+		require.NoError(t, b.Close(t.Context()))
+		require.Equal(t, [][]int{{1, 2}, {3}, {6}}, s.seen())
+	})
+}
+
 func TestOnlyABusyLaneLingers(t *testing.T) {
 	const flush = time.Millisecond
 	for name, c := range map[string]struct {

@@ -2,6 +2,7 @@ package batch
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +16,11 @@ type call[Op, Res any] struct {
 	entries []entry[Op, Res]
 	pending atomic.Int32
 	done    chan struct{} // buffered; receives one value when pending reaches 0
+
+	// The first lane that reaches the call asks Config.Check for all of them.
+	ctx     context.Context //nolint:containedctx // a lane checks it while Do waits
+	checked sync.Once
+	refusal error
 }
 
 type entry[Op, Res any] struct {
@@ -27,7 +33,11 @@ type entry[Op, Res any] struct {
 	done   atomic.Bool // set once the answer, due and flight fields are safe to read
 }
 
-func (c *call[Op, Res]) reset(ops []Op) {
+func (c *call[Op, Res]) reset(ctx context.Context, ops []Op) {
+	c.ctx = ctx
+	c.checked = sync.Once{}
+	c.refusal = nil
+
 	if cap(c.entries) < len(ops) {
 		c.entries = make([]entry[Op, Res], len(ops))
 	}

@@ -2,6 +2,7 @@ package batch
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -187,9 +188,33 @@ func (l *lane[Op, Res]) take() {
 	l.queue = l.queue[:rest]
 }
 
+// dropRefused fails the entries of l.taken whose calls Config.Check refuses, and removes them.
+func (l *lane[Op, Res]) dropRefused() {
+	check := l.batcher.cfg.Check
+	if check == nil {
+		return
+	}
+
+	l.taken = slices.DeleteFunc(l.taken, func(e *entry[Op, Res]) bool {
+		c := e.call
+		c.checked.Do(func() { c.refusal = check(c.ctx) })
+		if c.refusal == nil {
+			return false
+		}
+		e.answer.Err = c.refusal
+		e.finish()
+		return true
+	})
+}
+
 // flush runs the flush function on l.taken with the given deadline, and
 // delivers the results.
 func (l *lane[Op, Res]) flush(by time.Time) {
+	l.dropRefused()
+	if len(l.taken) == 0 {
+		return
+	}
+
 	taken, ops, out := l.taken, l.ops[:len(l.taken)], l.out[:len(l.taken)]
 	var flight *Flight
 	if l.batcher.cfg.Observe != nil {

@@ -58,7 +58,11 @@ func (c *call) applyDeferred(ctx context.Context, ws []write) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.api.cfg.Limits.RequestTimeout)
 	defer cancel()
 	writer := rules.Writer{Groups: c.api.cfg.Writer.Groups, Next: func(ctx context.Context, ms []likes.Mutation) []likes.Result {
-		return slices.Repeat([]likes.Result{{Outcome: likes.Accepted, Err: c.api.cfg.Deferrer.Defer(ctx, ms, c.names.known)}}, len(ms))
+		err := admission.Abandoned(ctx)
+		if err == nil {
+			err = c.api.cfg.Deferrer.Defer(ctx, ms, c.names.known)
+		}
+		return slices.Repeat([]likes.Result{{Outcome: likes.Accepted, Err: err}}, len(ms))
 	}}
 	results := writer.Apply(ctx, ms)
 	for _, w := range remaining(ws) {

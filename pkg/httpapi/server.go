@@ -78,7 +78,7 @@ func (c ServerConfig) withinFileLimit(log *slog.Logger) (ServerConfig, error) {
 }
 
 // Server serves the API with fasthttp, which has a third of the per-request overhead of net/http. The drawback is that
-// a request's context is not cancelled when the client disconnects.
+// a request's context is not cancelled when the client disconnects; see [call.watchClient].
 type Server struct {
 	fast    fasthttp.Server
 	handler http.Handler

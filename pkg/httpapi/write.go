@@ -26,7 +26,11 @@ type write struct {
 
 // write checks and applies a request's mutations, and stores each result in ws. Each mutation succeeds or fails on its own.
 func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch bool) {
+	if ws[0].Op != likes.Add { // a view is counted even if its page has gone
+		ctx = c.watchClient(ctx)
+	}
 	ctx = c.limitRate(ctx, ws)
+
 	// Check access before abuse. Otherwise an abuse error would reveal that a private item exists.
 	if len(ws) == 1 || ws[0].Op == likes.Add { // events have one viewer
 		c.checkAccess(ctx, ws)
@@ -35,14 +39,17 @@ func (c *call) write(ctx context.Context, ws []write, device abuse.Device, batch
 	}
 	c.checkAbuse(ctx, ws, device, batch)
 	c.limitNewItems(ctx, ws)
+
 	c.followMerges(ctx, ws)
 	c.redirectUnknownItems(ctx, ws)
 	c.createIDs(ctx, ws) // last, so that a refused write stores nothing
+
 	c.apply(ctx, ws)
 	c.applyDeferred(ctx, ws)
 	if err := admission.Check(ctx); err != nil { // a postponed limit comes before every other result
 		ws[0].result = likes.Result{Err: err}
 	}
+
 	c.api.addStartingTotalsToResults(ctx, ws)
 	c.concealUnseen(ws)
 }

@@ -66,16 +66,27 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 			all[i].Cause = likes.ByImport
 		}
 	}
-	applied := make([]likes.Result, 0, len(all))
-	for part := range slices.Chunk(all, likes.MaxApply) {
-		applied = append(applied, w.Next(ctx, part)...)
-	}
+	applied := w.applyInParts(ctx, all, first)
 	for i := range results {
 		if results[i].Err == nil {
 			results[i] = combine(applied[first[i]:first[i+1]])
 		}
 	}
 	return results
+}
+
+// applyInParts passes on as many mutations at a time as a call may have. It cuts only at the given ascending indexes, of which
+// the last is len(all). A vote then shares its call with its Clears, so a client that leaves cannot separate them.
+func (w *Writer) applyInParts(ctx context.Context, all []likes.Mutation, cuts []int) []likes.Result {
+	applied := make([]likes.Result, 0, len(all))
+	for i, cut := range cuts {
+		from := len(applied)
+		isLast := i == len(cuts)-1
+		if cut > from && (isLast || cuts[i+1]-from > likes.MaxApply) {
+			applied = append(applied, w.Next(ctx, all[from:cut])...)
+		}
+	}
+	return applied
 }
 
 func (w *Writer) concerns(m likes.Mutation) bool {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"likectl/pkg/admission"
 	"likectl/pkg/batch"
 	"likectl/pkg/clock"
 	"likectl/pkg/fold"
@@ -85,6 +86,8 @@ func Start(db Store, clk *clock.Clock, cfg Config, hooks Hooks) (*Path, error) {
 		issueLanes:   newLanes(cfg.Issue.Lanes, cfg.Issue.MaxBatch, cfg.Spread),
 	}
 	p.scratch.New = func() any { return new(scratch) }
+
+	cfg.Issue.Check = admission.Abandoned // replays have their order already, and events have none
 	for _, b := range []struct {
 		kind    string
 		batcher **batch.Batcher[likes.Mutation, likes.Result]

@@ -44,10 +44,7 @@ type call struct {
 	notes   []note
 	noted   []batch.Answer[struct{}]
 
-	// Service.order uses these maps only if a call has several operations.
-	registers map[likes.Edge]likes.Register
-	counts    map[store.Key]int64
-	events    map[eventOf]struct{}
+	ordering
 }
 
 // eventOf is the deduplication key of an Add.
@@ -138,129 +135,6 @@ func (c *call) refuse(of func(*operation) error, out []likes.Result) {
 		left = append(left, c.ops[i])
 	}
 	c.ops = left
-}
-
-// order assigns timestamps to new operations; replays keep theirs. It also computes the count after each operation. If a
-// call has several operations on the same edge or item, each sees the effect of the earlier ones.
-func (s *Service) order(_ context.Context, c *call, out []likes.Result) {
-	e, sure := s.Clock.Bound()
-	if !sure {
-		c.refuse(func(*operation) error {
-			return likes.Errorf(likes.ErrUnavailable, "the operation was not taken: this instance has not reached the first database yet, whose clock orders operations")
-		}, out)
-		return
-	}
-	if 2*e > s.timing.maxCommitWait {
-		c.refuse(func(*operation) error {
-			return likes.Errorf(likes.ErrUnavailable,
-				"the operation was not taken: the error of this instance's clock is too large (%v), so it cannot be ordered", e)
-		}, out)
-		return
-	}
-	if s.Clock.Held() == 0 { // without an instance id, accept only replays, views and shares
-		c.refuse(func(o *operation) error {
-			if !o.issued || o.Op == likes.Add {
-				return nil
-			}
-			return likes.Errorf(likes.ErrUnavailable, "the operation was not taken: this instance holds no id, "+
-				"so another one could give an operation the same clock; it asks the first database for one")
-		}, out)
-		if len(c.ops) == 0 {
-			return
-		}
-	}
-	newest, several := s.Clock.Ahead(e), len(c.ops) > 1
-	if several && c.registers == nil {
-		c.registers, c.counts, c.events = make(map[likes.Edge]likes.Register), make(map[store.Key]int64), make(map[eventOf]struct{})
-	}
-	clear(c.registers)
-	clear(c.counts)
-	clear(c.events)
-	var vote likes.Mutation // the last Set whose timestamp had to be raised
-	c.refuse(func(o *operation) error {
-		key, count, stored := store.KeyOf(o.Edge), o.known.Count.N, o.known.Register
-		if several {
-			if n, ok := c.counts[key]; ok {
-				count = n
-			}
-			if r, ok := c.registers[o.Edge]; ok {
-				stored = r
-			}
-		}
-		if o.Op == likes.Add {
-			// Only duplicates within this call can be detected here. The database
-			// detects the others.
-			id := eventOf{key, o.Event}
-			if _, again := c.events[id]; !again {
-				count++
-				o.changed = true
-			}
-			if several {
-				c.events[id] = struct{}{}
-			}
-		} else {
-			// The Clears of a vote must not be older than its Set, or two concurrent votes could both stand.
-			if o.issued && o.Op == likes.Clear && o.Edge.Item == vote.Edge.Item && o.Edge.User == vote.Edge.User {
-				o.After = max(o.After, vote.Fixed)
-			}
-			if err := s.orderOne(o, newest, stored); err != nil {
-				return err
-			}
-			if o.issued && o.Op == likes.Set && o.Fixed > newest {
-				vote = o.Mutation
-			}
-			if r, newer := stored.Replay(o.Op == likes.Set, o.Fixed, o.LikedAt); newer {
-				count += number(r.Liked) - number(stored.Liked)
-				stored = r
-			}
-		}
-		if o.count = count; several {
-			c.counts[key] = count
-			if o.Op != likes.Add {
-				c.registers[o.Edge] = stored
-			}
-		}
-		return nil
-	}, out)
-}
-
-// orderOne predicts an operation's effect. Unless the operation is a replay, orderOne first gives it a timestamp above
-// every known timestamp of its edge. A repeated like keeps the original LikedAt.
-func (s *Service) orderOne(o *operation, clock likes.Clock, stored likes.Register) error {
-	now, liked := s.newest(o, stored), o.Op == likes.Set
-	if o.issued {
-		o.Fixed = s.steps.clock(o.Edge, clock, max(now.Clock, o.After), s.Clock.Instance())
-		if o.Fixed > likes.MaxClock {
-			return likes.Errorf(likes.ErrUnavailable, "the operation on %v was not taken: its clock would be at the end of time", o.Edge.Item)
-		}
-		if liked && now.Liked {
-			if o.LikedAt = now.LikedAt; o.LikedAt.IsZero() { // recents do not store LikedAt
-				o.LikedAt = now.Clock.Time()
-			}
-		}
-	}
-	if liked && o.LikedAt.IsZero() {
-		o.LikedAt = o.Fixed.Time()
-	}
-	_, newer := now.Replay(liked, o.Fixed, o.LikedAt)
-	o.changed, o.obsolete, o.first = now.Liked != liked, !newer, now.Clock == 0 && o.known.err == nil
-	return nil
-}
-
-// newest returns an edge's newest known state, from the database, earlier
-// operations in this call, local and shared recents, and the spool.
-func (s *Service) newest(o *operation, stored likes.Register) likes.Register {
-	now := stored
-	if o.known.recent > now.Clock {
-		now = likes.Register{Liked: o.known.liked, Clock: o.known.recent}
-	}
-	if v, _, ok := s.edges.Last(o.Edge); ok && likes.Clock(v.Version) >= now.Clock && v.Version > int64(stored.Clock) {
-		now = v.register()
-	}
-	if v, ok := s.waiting(o.Edge); ok && likes.Clock(v.Version) > now.Clock {
-		now = v.register()
-	}
-	return now
 }
 
 // outwait performs the commit wait: it blocks until the timestamps of the new operations are certainly in the past.

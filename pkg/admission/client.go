@@ -1,0 +1,35 @@
+package admission
+
+import (
+	"context"
+	"fmt"
+
+	"likectl/pkg/likes"
+)
+
+var errAbandoned = likes.Errorf(likes.ErrUnavailable, "the client has stopped waiting for this write; nothing was applied")
+
+// Client is the sender of a write.
+type Client interface {
+	// Gone reports whether the client has given up on the write, or may have. It must be safe for concurrent use.
+	Gone() bool
+}
+
+type clientKey struct{}
+
+// WithClient lets [Abandoned] ask a client whose leaving does not cancel the context.
+func WithClient(ctx context.Context, c Client) context.Context {
+	return context.WithValue(ctx, clientKey{}, c)
+}
+
+// Abandoned returns ErrUnavailable if nobody waits for a write any more. Call it just before a like or an unlike is
+// ordered: its user may have clicked again since, on another instance, and that later click must win.
+func Abandoned(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return fmt.Errorf("%w: %w", errAbandoned, context.Cause(ctx))
+	}
+	if c, ok := ctx.Value(clientKey{}).(Client); ok && c.Gone() {
+		return errAbandoned
+	}
+	return nil
+}
