@@ -245,14 +245,20 @@ func lookUpOwners(ctx context.Context, items []likes.Item, owners OwnerFunc) ([]
 func (g *Guard) checkLimits(ctx context.Context, keys []key) error {
 	var refused LimitError
 	for _, k := range keys {
-		d, err := k.limiter.Look(ctx, k.key)
-		if err != nil {
-			return fmt.Errorf("limit %s: %w", k.name, err)
+		if k.isRepeat(ctx) {
+			continue
 		}
-		if !d.Allowed && d.RetryAfter > refused.RetryAfter {
-			refused = LimitError{k.name, d.RetryAfter}
+		for limiter := range k.limiters() {
+			d, err := limiter.Look(ctx, k.text)
+			if err != nil {
+				return fmt.Errorf("limit %s: %w", k.name, err)
+			}
+			if !d.Allowed && d.RetryAfter > refused.RetryAfter {
+				refused = LimitError{k.name, d.RetryAfter}
+			}
 		}
 	}
+
 	if refused.Limit != "" {
 		return g.refuse(refused.Limit, &refused)
 	}
@@ -271,7 +277,7 @@ func (g *Guard) take(ctx context.Context, keys []key) error {
 		return err
 	}
 	for _, k := range keys {
-		if _, err := k.limiter.Take(ctx, k.key); err != nil {
+		if err := k.charge(ctx); err != nil {
 			return fmt.Errorf("limit %s: %w", k.name, err)
 		}
 	}

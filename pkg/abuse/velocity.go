@@ -1,8 +1,11 @@
 package abuse
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
+	"iter"
+	"slices"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -32,6 +35,8 @@ func (v Velocity) empty() bool {
 type bucket struct {
 	name      string
 	all, slow *limit.Limiter
+	// charged remembers each like that has been counted, for the longest window. It is nil for a limit that users do not share.
+	charged *limit.Limiter
 }
 
 // newBucket returns a bucket that enforces the limits, or nil if there are none.
@@ -43,12 +48,22 @@ func newBucket(name string, maxKeys, factor int, limits []limit.Limit) (*bucket,
 	if err != nil {
 		return nil, err
 	}
+
 	lower := make([]limit.Limit, len(limits))
 	for i, l := range limits {
 		lower[i] = limit.Limit{Max: max(1, l.Max/factor), Window: l.Window, Burst: max(1, l.AtOnce()/factor)}
 	}
 	slow, err := limit.New(name, maxKeys, lower...)
-	return &bucket{name, all, slow}, err
+	if err != nil {
+		return nil, err
+	}
+
+	b := &bucket{name: name, all: all, slow: slow}
+	if name != reasonUserOwner {
+		longest := slices.MaxFunc(limits, func(a, b limit.Limit) int { return cmp.Compare(a.Window, b.Window) })
+		b.charged, err = limit.New(name, maxKeys, limit.Limit{Max: 1, Window: longest.Window})
+	}
+	return b, err
 }
 
 // buckets holds one bucket for each velocity limit. A bucket is nil if its limit is not configured.
@@ -72,33 +87,73 @@ func newBuckets(v Velocity, factor int) (b buckets, err error) {
 	return b, nil
 }
 
-// key pairs a limiter with the key under which that limiter counts an attempt.
+// key is an attempt's entry in one velocity limit.
 type key struct {
-	name    string
-	limiter *limit.Limiter
-	key     string
+	*bucket
+	// text identifies the item, address, device, or user and owner. like extends it by the user and the item.
+	text, like string
+	slowed     bool
 }
 
-// keys returns each limiter that applies to an attempt, with the attempt's key in that limiter.
-func (b *buckets) keys(ctx context.Context, a Attempt, owner likes.UserID, slow bool) []key {
-	const most = 8 // four limits, each with a normal and a stricter limiter
-	keys := make([]key, 0, most)
-	counter := byte(a.Edge.Counter) // likes and saves are counted separately
-	add := func(b *bucket, text []byte) {
-		k := key{b.name, b.all, string(text)}
-		if keys = append(keys, k); slow {
-			k.limiter = b.slow
-			keys = append(keys, k)
+// limiters returns the limiters that count the attempt.
+func (k *key) limiters() iter.Seq[*limit.Limiter] {
+	return func(yield func(*limit.Limiter) bool) {
+		if yield(k.all) && k.slowed {
+			yield(k.slow)
 		}
 	}
-	var buf [64]byte
-	begin := append(buf[:0], counter)
+}
+
+// isRepeat reports whether the limit has counted this like already. Repeats are free, so that one client in a retry loop
+// cannot use up a limit for everybody else.
+func (k *key) isRepeat(ctx context.Context) bool {
+	if k.charged == nil {
+		return false
+	}
+	d, err := k.charged.Look(ctx, k.like)
+	return err == nil && !d.Allowed
+}
+
+// charge counts the attempt, unless it is a repeat.
+func (k *key) charge(ctx context.Context) error {
+	if k.charged != nil {
+		first, err := k.charged.Take(ctx, k.like)
+		if err != nil || !first.Allowed {
+			return err
+		}
+	}
+
+	for limiter := range k.limiters() {
+		if _, err := limiter.Take(ctx, k.text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keys returns the attempt's key in each limit that applies to it.
+func (b *buckets) keys(ctx context.Context, a Attempt, owner likes.UserID, slowed bool) []key {
+	if *b == (buckets{}) {
+		return nil
+	}
 	be := binary.BigEndian
+	var userBuf, itemBuf, textBuf [96]byte
+	user := be.AppendUint64(userBuf[:0], stableID(ctx, ids.Users, int64(a.Edge.User)))
+	item := be.AppendUint16(itemBuf[:0], uint16(a.Edge.Item.Type))
+	item = be.AppendUint64(item, stableID(ctx, ids.Items, int64(a.Edge.Item.ID)))
+
+	keys := make([]key, 0, 4)
+	add := func(b *bucket, text []byte) {
+		like := string(append(append(text, user...), item...))
+		keys = append(keys, key{bucket: b, text: like[:len(text)], like: like, slowed: slowed})
+	}
+
+	begin := append(textBuf[:0], byte(a.Edge.Counter)) // likes and saves are counted separately
 	if b.userOwner != nil && owner != 0 {
-		add(b.userOwner, be.AppendUint64(be.AppendUint64(begin, stableID(ctx, ids.Users, int64(a.Edge.User))), uint64(owner)))
+		add(b.userOwner, be.AppendUint64(append(begin, user...), uint64(owner)))
 	}
 	if b.item != nil {
-		add(b.item, be.AppendUint64(be.AppendUint16(begin, uint16(a.Edge.Item.Type)), stableID(ctx, ids.Items, int64(a.Edge.Item.ID))))
+		add(b.item, append(begin, item...))
 	}
 	if b.ip != nil && a.Network != "" {
 		add(b.ip, append(begin, a.Network...))

@@ -116,8 +116,15 @@ func (m model) decide(a Attempt, v Velocity, factor int, now time.Time) (why str
 	}
 	var all []taking
 	add := func(name string, limits []limit.Limit, on bool, of ...any) {
-		if !on {
+		if !on || len(limits) == 0 {
 			return
+		}
+		if name != "user_owner" { // a shared limit counts a like once in its longest window
+			once := taking{fmt.Sprint("charged", name, a.Edge, of), limit.Limit{Max: 1, Window: limits[len(limits)-1].Window}}
+			if m.wait(once.key, once.limit, now) > 0 {
+				return
+			}
+			all = append(all, once)
 		}
 		for _, slowed := range []bool{false, true} {
 			if slowed && !slow {
@@ -147,11 +154,31 @@ func (m model) decide(a Attempt, v Velocity, factor int, now time.Time) (why str
 	return why, wait
 }
 
+func TestRepeatsCostOtherUsersNothing(t *testing.T) {
+	two := []limit.Limit{{Max: 2, Window: time.Hour}}
+	for name, v := range map[string]Velocity{"item": {Item: two}, "ip": {IP: two}, "device": {Device: two}} {
+		g, _ := open(t, Config{Velocity: v})
+		check := func(user likes.UserID) error {
+			a := like(user, 1, "192.0.2.1")
+			a.Device, _ = ParseDevice("kiosk")
+			return g.Check(t.Context(), a, nil)
+		}
+
+		for range 20 {
+			require.NoError(t, check(1), name)
+		}
+		require.NoError(t, check(2), name)
+		require.ErrorContains(t, check(3), name)
+		require.NoError(t, check(1), "a like that has passed may be repeated")
+		require.NoError(t, g.Close(t.Context()))
+	}
+}
+
 func TestARefusedAttemptCostsNothingOfTheOtherLimits(t *testing.T) {
 	g, _ := guard(t, Config{Velocity: Velocity{Item: perMinute(3), IP: perMinute(1)}})
 	require.NoError(t, g.Check(t.Context(), like(1, 1, "192.0.2.1"), nil))
-	for range 100 { // one address alone does not use up the item for the others
-		require.Equal(t, "ip", usedUp(g.Check(t.Context(), like(1, 1, "192.0.2.1"), nil)))
+	for user := range likes.UserID(100) { // one address alone does not use up the item for the others
+		require.Equal(t, "ip", usedUp(g.Check(t.Context(), like(10+user, 1, "192.0.2.1"), nil)))
 	}
 	require.NoError(t, g.Check(t.Context(), like(2, 1, "192.0.2.2"), nil))
 	require.NoError(t, g.Check(t.Context(), like(3, 1, "192.0.2.3"), nil))

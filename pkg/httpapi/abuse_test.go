@@ -249,8 +249,10 @@ func TestAbuse_TheAddressIsTheClientsOwn(t *testing.T) {
 	f, _ := guarded(t, "ip 198.51.100.0/24 deny\nip 2606:4700::/32 deny", abuse.Config{Velocity: abuse.Velocity{IP: perMinute(1)}}, func(c *Config) {
 		c.Rates.Proxies = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
 	})
+	var user likes.UserID
 	from := func(peer, forwarded string) answer {
-		r := f.request("POST", "/v1/like", goodLike, f.token(1, auth.User), "X-Forwarded-For", forwarded)
+		user++ // a repeated like is free
+		r := f.request("POST", "/v1/like", goodLike, f.token(user, auth.User), "X-Forwarded-For", forwarded)
 		r.RemoteAddr = peer
 		return f.do(r)
 	}
