@@ -107,6 +107,16 @@ func TestWrongCountersAreRefused(t *testing.T) {
 	}
 }
 
+func TestTheAdviceForTotalsFitsTheirCounter(t *testing.T) {
+	const totals, counter = "item_id,counter,count\nx,saves,40\n", "old_saves: {id: 63, kind: tally, adds_to: saves}"
+	file, data := write(t, "likectl.yaml", textIDs+"counters: {"+counter+"}"), t.TempDir()
+	require.Contains(t, refusal(t, data, textIDs, totals), counter+" and add --map counter:saves=old_saves")
+
+	imported(t, data, totals, "-c", file, "--item-type", "post", "--map", "counter:saves=old_saves")
+	_, call := serve(t, file, data)
+	require.Contains(t, call("POST", "/v1/like", react("u1", "saves")), `"count":41`)
+}
+
 func TestStartingTotalsOfLikes(t *testing.T) {
 	const totals, counter = "item_id,counter,count\nx,likes,40\n", "old_likes: {id: 63, kind: tally, adds_to: likes}"
 	file, data := write(t, "likectl.yaml", textIDs+"counters: {"+counter+"}"), t.TempDir()

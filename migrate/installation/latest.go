@@ -2,8 +2,14 @@ package installation
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"time"
 
+	"likectl/migrate"
 	"likectl/migrate/internal/backends"
+	"likectl/pkg/config"
+	"likectl/pkg/doctor"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/store/cassandra"
@@ -42,4 +48,32 @@ type byDatabase struct{ t *Tier }
 func (b byDatabase) LatestLikers(ctx context.Context, c likes.Counter, item likes.Item, after likes.Member, limit int) ([]likes.Member, error) {
 	slots := b.t.Stores.Ledgers("").Slots
 	return sqlstore.Of(b.t.Stores.Databases[slots.Cluster(item)]).LatestLikers(ctx, c, item, after, limit)
+}
+
+// DiagnoseLatestLikers warns if an item will soon have too many likers for order=latest without its index.
+func DiagnoseLatestLikers(ctx context.Context, cfg config.Config) (findings []doctor.Finding) {
+	const nearLimit = listing.MaxScanned * 4 / 5
+	if cfg.Lists.LatestLikers {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+
+	_ = peek(ctx, cfg, func(_ migrate.Registry, all []peeked) error {
+		hasLargeItem := func(db peeked) bool {
+			found, _ := db.HasLikers(ctx, nearLimit) // other checks report a database that fails
+			return found
+		}
+		if slices.ContainsFunc(all, hasLargeItem) {
+			findings = append(findings, doctor.Finding{
+				Check: "latest likers",
+				State: doctor.Warn,
+				Found: fmt.Sprintf("an item has %d likers or more, and lists.latest_likers is off", nearLimit),
+				Means: fmt.Sprintf("/v1/likers with order=latest gets 400 for an item with more than %d", listing.MaxScanned),
+				Do:    "if you list likers by time, set lists.latest_likers; with Postgres or Cassandra, then run `likectl schema up`",
+			})
+		}
+		return nil
+	})
+	return findings
 }

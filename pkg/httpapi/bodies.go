@@ -190,8 +190,9 @@ func (d *decoder) items(limit int) ([]likes.Item, error) {
 	return items, err
 }
 
-// maxCounterTypes is the maximum number of names in the counter_types parameter.
-const maxCounterTypes = 16
+// maxCounterTypes is the maximum number of names in the counter_types parameter. It leaves room for all
+// counters and groups that a service can have.
+const maxCounterTypes = 128
 
 // hasBody is the body of POST /v1/has_liked.
 type hasBody struct {

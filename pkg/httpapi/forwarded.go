@@ -31,9 +31,14 @@ func (c *call) client() netip.Addr {
 			if !addr.IsValid() {
 				return peer // the proxy sent something like "unknown", so use the proxy's own address
 			}
-			if peer = addr; !within(proxies, peer) {
-				return peer
+			peer = addr
+			if within(proxies, peer) {
+				continue
 			}
+			if forwardsForOthers := rest != "" || i > 0; forwardsForOthers {
+				c.warnOfProxy(peer)
+			}
+			return peer
 		}
 	}
 	return peer

@@ -8,9 +8,6 @@ import (
 	pages "likectl/pkg/listing"
 )
 
-// maxScanned is the maximum number of likers that order=latest scans if there is no index by time.
-const maxScanned = 10_000
-
 // pager returns one page of a list, and the cursor of the next page.
 type pager func(from likes.Cursor, limit int) ([]likes.Member, likes.Cursor, error)
 
@@ -47,8 +44,8 @@ func (a *API) latestLikers(ctx context.Context, l *listing, item likes.Item) pag
 		scanned := 0
 		return pages.ScanLatest(after, limit, func(from likes.Cursor) ([]likes.Member, likes.Cursor, error) {
 			page, next, err := a.cfg.Service.Likers(ctx, l.counter, item, from, likes.MaxPage)
-			if scanned += len(page); err == nil && scanned > maxScanned {
-				err = likes.Errorf(likes.ErrInvalid, "order: latest needs the server's setting lists.latest_likers for an item with more than %d likers", maxScanned)
+			if scanned += len(page); err == nil && scanned > pages.MaxScanned {
+				err = likes.Errorf(likes.ErrInvalid, "order: latest needs the server's setting lists.latest_likers for an item with more than %d likers", pages.MaxScanned)
 			}
 			return page, next, err
 		})

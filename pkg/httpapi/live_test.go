@@ -17,6 +17,7 @@ import (
 
 	"likectl/pkg/auth"
 	"likectl/pkg/likes"
+	pages "likectl/pkg/listing"
 	"likectl/pkg/memory"
 	"likectl/pkg/store"
 	"likectl/pkg/visibility"
@@ -182,7 +183,7 @@ func TestLive_LimitsOriginsAndExpiry(t *testing.T) {
 
 func TestLatest_WithoutAnIndex(t *testing.T) {
 	f := newFixture(t)
-	for user := range likes.UserID(maxScanned + 1) {
+	for user := range likes.UserID(pages.MaxScanned + 1) {
 		m := likes.Mutation{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: user + 1}, LikedAt: time.Unix(1.7e9-int64(user), 0)}
 		require.NoError(t, f.catalog.Apply(t.Context(), []likes.Mutation{m})[0].Err)
 	}

@@ -264,6 +264,17 @@ func TestRates_AProxyThatMayBeMissingIsToldOnce(t *testing.T) {
 	require.NotContains(t, f.log.String(), "203.0.113.1")
 }
 
+func TestRates_ASecondProxyThatMayBeMissingIsTold(t *testing.T) {
+	f, _ := limited(t, 1)
+	f.api.cfg.Rates.Proxies = []netip.Prefix{netip.MustParsePrefix("10.0.0.1/32")}
+	for _, hops := range []string{"10.9.9.9", "192.0.2.1, 203.0.113.1", "203.0.113.1, 10.1.1.1"} {
+		r := f.request("GET", "/v1/count?item_id=1&item_type=post", "", "", "X-Forwarded-For", hops)
+		r.RemoteAddr = "10.0.0.1:1"
+		require.Equal(t, 200, f.do(r).status)
+	}
+	require.Regexp(t, `limits.trusted_proxies" peer=10.1.1.1 `, f.log.String())
+}
+
 // The headers are lists of RFC 9651, as the draft wants them.
 func TestRates_HeadersAreStructuredFields(t *testing.T) {
 	f, _ := limited(t, 1)

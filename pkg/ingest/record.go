@@ -54,6 +54,13 @@ func parseID(text []byte) (int64, error) {
 	}
 }
 
+// errTotalOf tells how to import totals for the named set counter, which takes only rows with users.
+func errTotalOf(name string) error {
+	return fmt.Errorf("it has a count and no user_id; %[1]s are imported one row per user, "+
+		"and a total needs views or shares in the column counter or in --counter; for totals of %[1]s, configure the counter "+
+		"old_%[1]s: {id: 63, kind: tally, adds_to: %[1]s} and add --map counter:%[1]s=old_%[1]s, or --counter old_%[1]s", name)
+}
+
 // mutation converts the current record to a mutation without a clock. For a row that gives a starting total, it
 // returns an Add without an event id, and stores the count in r.total.
 func (r *Reader) mutation() (m likes.Mutation, err error) {
@@ -63,9 +70,7 @@ func (r *Reader) mutation() (m likes.Mutation, err error) {
 	}
 	if !m.Edge.Counter.IsTally() {
 		if len(f[userID]) == 0 && len(f[count]) > 0 {
-			return m, errors.New("it has a count and no user_id; likes and saves are imported one row per user, " +
-				"and a total needs views or shares in the column counter or in --counter; for totals of likes, configure the counter " +
-				"old_likes: {id: 63, kind: tally, adds_to: likes} and add --map counter:likes=old_likes, or --counter old_likes")
+			return m, errTotalOf(r.types.Counters.Name(m.Edge.Counter))
 		}
 		user, err := r.id(userID)
 		if err != nil {

@@ -23,6 +23,9 @@ func Newest(a, b likes.Member) int {
 	return cmp.Or(b.LikedAt.Compare(a.LikedAt), b.Edge.Compare(a.Edge))
 }
 
+// MaxScanned is the maximum number of likers that order=latest scans if there is no index by time.
+const MaxScanned = 10_000
+
 // ScanLatest returns up to limit likes that follow the given like, newest first and with undated likes last. It
 // needs no index by time, because it reads every page of the listing.
 func ScanLatest(after likes.Member, limit int, page func(likes.Cursor) ([]likes.Member, likes.Cursor, error)) (best []likes.Member, err error) {
