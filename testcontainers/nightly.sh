@@ -70,7 +70,7 @@ shard_versions() {
   on_versions postgres:18 valkey/valkey:9 || code=1
   return $code
 }
-shard_browsers() { make -s build && testcontainers/browser.sh install-all && LIKECTL_TEST_LONG=1 testcontainers/browser.sh test engines provider; }
+shard_browsers() { make -s build && testcontainers/browser.sh install-all && LIKECTL_TEST_LONG=1 testcontainers/browser.sh test engines provider released; }
 shard_ids() { long -run TestTextIDsConform ./cmd/app; }
 shard_walk() { long -parallel 3 -run '^TestWalk' ./cmd/likectl; }
 shard_commands() { long_files "TestTextIDsConform|^TestWalk|$crashes" $(go list ./cmd/... ./pkg/... | grep -v /pkg/store); }

@@ -1,4 +1,5 @@
 import { ItemElement, part, reflect, sheet } from "./element.js";
+import { formatsFor } from "./numbers.js";
 const style = sheet(`
 button { display: inline-flex; align-items: center; gap: .4em; min-height: 2.25em; padding: 0 .85em; font: inherit;
   color: inherit; background: none; border: 1px solid #8888; border-radius: 2em; cursor: pointer }
@@ -22,6 +23,13 @@ const messages = {
     404: "This is no longer available.",
     429: "Too many clicks. Try again shortly.",
 };
+/** Finds the limits that other visitors may have used up, in the message of a 429. */
+const sharedLimit = /\blimit (item|ip|device)\b/;
+function messageFor({ status, message }) {
+    if (status === 429 && sharedLimit.test(message))
+        return "It is busy right now. Try again later.";
+    return messages[status] ?? "Not saved. Try again.";
+}
 function heart() {
     const create = (name) => document.createElementNS("http://www.w3.org/2000/svg", name);
     const [svg, path] = [create("svg"), create("path")];
@@ -61,7 +69,7 @@ export class LikeButton extends ItemElement {
         const pressed = this.entry ? this.entry.isOn(this.counterName) : false;
         const locked = this.entry?.locked;
         const attributes = {
-            "aria-label": count === undefined ? this.#name : `${this.#name} ${count.toLocaleString()}`,
+            "aria-label": count === undefined ? this.#name : `${this.#name} ${formatsFor(this).exact.format(count)}`,
             "aria-pressed": String(pressed ?? "mixed"),
             "aria-disabled": String(!this.#enabled),
             part: ["button", pressed === undefined && "unknown", locked && "locked"].filter(Boolean).join(" "),
@@ -69,7 +77,7 @@ export class LikeButton extends ItemElement {
         };
         for (const [name, value] of Object.entries(attributes))
             this.#button.setAttribute(name, value);
-        const message = error ? (messages[error.status] ?? "Not saved. Try again.") : "";
+        const message = error ? messageFor(error) : "";
         if (this.#status.textContent !== message)
             this.#status.textContent = message; // or it is announced again
         this.#status.title = error?.status === 400 ? error.message : "";

@@ -18,9 +18,12 @@ export declare abstract class ItemElement extends Base implements View {
     itemType: string;
     itemId: string;
     counter: string;
+    onScreen: boolean;
     protected readonly number: HTMLSpanElement;
     protected entry: Entry | undefined;
     constructor(style: CSSStyleSheet);
+    /** Called when the element comes on screen. */
+    protected appeared(): void;
     get counterName(): string;
     connectedCallback(): void;
     disconnectedCallback(): void;

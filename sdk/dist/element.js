@@ -1,8 +1,8 @@
 import { page, pageListeners } from "./current.js";
+import { formatsFor } from "./numbers.js";
 import { fold } from "./protocol.js";
 /** Server-side rendering imports this module without a DOM. */
 const Base = globalThis.HTMLElement ?? Object;
-const compact = new Intl.NumberFormat(undefined, { notation: "compact", roundingMode: "trunc" });
 const commonStyle = `
 :host { display: inline-flex; align-items: center; gap: .5em; vertical-align: middle }
 :host([hidden]) { display: none }
@@ -48,6 +48,7 @@ export function reflect(type, defaults) {
 }
 /** An element that shows one live count of an item. Ids and labels are only ever set as text. */
 export class ItemElement extends Base {
+    onScreen = false;
     number = part("span", "count");
     entry;
     /** The errors that were dispatched, and whether their message is to be shown. */
@@ -55,6 +56,18 @@ export class ItemElement extends Base {
     constructor(style) {
         super();
         this.attachShadow({ mode: "open", delegatesFocus: true }).adoptedStyleSheets = [style];
+        if (!globalThis.IntersectionObserver)
+            return; // jsdom has no screen
+        new IntersectionObserver((changes) => {
+            this.onScreen = changes.at(-1)?.isIntersecting ?? false;
+            if (this.onScreen)
+                this.appeared();
+        }).observe(this);
+    }
+    /** Called when the element comes on screen. */
+    appeared() {
+        if (this.entry)
+            page?.appeared(this.entry);
     }
     get counterName() {
         return fold(this.counter);
@@ -84,8 +97,19 @@ export class ItemElement extends Base {
         this.report(page?.readError);
         this.report(this.#error);
         const [count, error] = [this.entry?.count(this.counterName), this.#error];
-        this.number.textContent = count === undefined ? "" : compact.format(count);
+        this.#showNumber(count);
         this.show(count, error && this.#reported.get(error) ? error : undefined);
+    }
+    /** Shows a count in its short form, with the exact one as a tooltip. */
+    #showNumber(count) {
+        const { compact, exact } = formatsFor(this);
+        const short = count === undefined ? "" : compact.format(count);
+        const full = count === undefined ? "" : exact.format(count);
+        this.number.textContent = short;
+        if (full === short)
+            this.number.removeAttribute("title");
+        else
+            this.number.title = full;
     }
     /** Why the server refuses this element's attributes. */
     get mistake() {

@@ -2,6 +2,8 @@ import { type Client } from "./client.js";
 import { type Counts, type Item, LikeError } from "./protocol.js";
 export interface View {
     readonly counterName: string;
+    /** Undefined for a view that has no element. */
+    readonly onScreen?: boolean;
     render(): void;
 }
 /** What an entry needs of its page. */
@@ -11,6 +13,8 @@ export interface Host {
     readonly weights: Record<string, number>;
     readonly signedIn: boolean | undefined;
     load(entry: Entry): void;
+    /** Called with the counters that a click decides. */
+    clicked(entry: Entry, counters: string[], time: number): void;
     wrote(entry: Entry): void;
 }
 /** One item, shared by its buttons: what the server has confirmed, and what the visitor has clicked since. */
@@ -43,6 +47,8 @@ export declare class Entry {
     setStale(stale: boolean): void;
     unavailable(): void;
     toggle(counter: string): void;
+    /** Gives up the unconfirmed clicks that a later one in another window has replaced. A retry would undo that one. */
+    clickedElsewhere(counters: string[], time: number): void;
     /** Keeps live counts back until they can be expected to include a write. */
     hold(): void;
     render(): void;

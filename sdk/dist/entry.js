@@ -24,6 +24,8 @@ export class Entry {
     #counts = {};
     #mine = new Mine();
     #wanted = new Map();
+    /** When each counter was last decided by a click in this window. */
+    #clickedAt = new Map();
     /** The last live counts. They are held back while they may lack the visitor's own write. */
     #live;
     #held = false;
@@ -107,15 +109,30 @@ export class Entry {
         const on = !this.isOn(counter);
         if (on && this.locked)
             return;
-        if (on)
-            for (const rival of this.#rivals(counter))
-                this.#wanted.set(rival, false);
-        this.#wanted.set(counter, on);
+        const decided = on ? [...this.#rivals(counter), counter] : [counter];
+        const now = Date.now();
+        for (const name of decided) {
+            this.#wanted.set(name, on && name === counter);
+            this.#clickedAt.set(name, now);
+        }
+        this.host.clicked(this, decided, now);
         this.#flushToken = undefined;
         this.#failure = undefined;
         this.render();
         if (!this.#sending)
             void this.#send();
+    }
+    /** Gives up the unconfirmed clicks that a later one in another window has replaced. A retry would undo that one. */
+    clickedElsewhere(counters, time) {
+        for (const counter of counters) {
+            const replaced = this.#wanted.has(counter) && time > (this.#clickedAt.get(counter) ?? 0);
+            if (!replaced)
+                continue;
+            this.#wanted.delete(counter);
+            if (this.#current?.counter === counter)
+                this.#current.stop.abort();
+            this.host.load(this);
+        }
     }
     /** Keeps live counts back until they can be expected to include a write. */
     hold() {
@@ -126,12 +143,15 @@ export class Entry {
             this.#release();
         }, lag);
     }
+    /** Ends a hold. Its live counts may be from before the write, if the line has died since, so a read settles a difference. */
     #release() {
-        if (!this.#held || this.#lagTimer || this.#stale)
+        if (!this.#held || this.#lagTimer || this.#stale || this.#sending)
             return;
+        const live = Object.entries(this.#live ?? {});
         this.#held = false;
-        if (!this.#sending)
-            this.#showLive();
+        this.#live = undefined;
+        if (live.some(([counter, count]) => count !== this.#counts[counter]))
+            this.host.load(this);
     }
     #rivals(counter) {
         const { groups } = this.host;
@@ -189,6 +209,7 @@ export class Entry {
     async #write(write, attempt = 1) {
         const { counter, on, stop } = write;
         const dropped = () => stop.signal.aborted || !this.#wanted.has(counter);
+        const replaced = () => dropped() || this.#wanted.get(counter) !== on; // the later click is sent instead of a retry
         try {
             await this.#flushed;
             const token = this.#flushToken ?? (await this.host.client.token());
@@ -197,8 +218,8 @@ export class Entry {
             if (!token && !this.host.signedIn)
                 throw new LikeError(401, "unauthorized", "Sign in first.");
             write.sentWith = token;
-            // An unlike has its own URL, and so waits for its own CORS preflight. It must not arrive after a later like.
-            const { count } = await this.#request(write, token, on ? undefined : stop.signal);
+            // With a signal, giving up closes the connection. The server then drops the write, so it cannot undo a later click.
+            const { count } = await this.#request(write, token, stop.signal);
             if (dropped())
                 return;
             if (on)
@@ -210,12 +231,13 @@ export class Entry {
         }
         catch (error) {
             write.sentWith = undefined;
-            if (dropped())
+            if (replaced())
                 return;
             if (!(error instanceof LikeError && error.temporary) || attempt === attempts)
                 throw error;
             await new Promise((resolve) => setTimeout(resolve, backoff(attempt)));
-            return this.#write(write, attempt + 1);
+            if (!replaced())
+                await this.#write(write, attempt + 1);
         }
     }
     async #request({ counter, on }, token, signal) {
@@ -231,24 +253,21 @@ export class Entry {
         if (how === "left")
             this.#wanted.clear(); // the page may be restored much later, and for another user
     };
-    /** Sends all open clicks at once. They may overtake the write in flight, so a page that lives on sends them again. */
+    /** Sends all open clicks at once, in requests that outlive the page. A page that lives on sends them again. */
     #flush() {
         const write = this.#current;
         const token = this.host.client[lastToken];
         if (!write || this.#flushToken)
             return;
-        const stillWanted = Boolean(write.sentWith) && this.#wanted.get(write.counter) === write.on;
         if (!token) {
             // Only the write in flight has a known user.
-            if (stillWanted && !write.on)
+            const stillWanted = write.sentWith && this.#wanted.get(write.counter) === write.on;
+            if (stillWanted)
                 this.#flushed = Promise.allSettled([this.#request(write, write.sentWith)]);
             return;
         }
-        const keep = stillWanted && write.on; // a like outlives the page
-        if (!keep)
-            write.stop.abort();
-        const due = this.#open().filter(({ counter }) => !keep || counter !== write.counter);
-        this.#flushed = Promise.allSettled(due.map((click) => this.#request(click, token)));
+        write.stop.abort();
+        this.#flushed = Promise.allSettled(this.#open().map((click) => this.#request(click, token)));
         this.#flushToken = token;
     }
     #confirm(counter, on) {

@@ -19,6 +19,9 @@ export declare class Page implements Host {
     add(item: Item, view: View): Entry;
     remove(entry: Entry, view: View): void;
     load(entry: Entry): void;
+    /** Makes an entry live that has come on screen. */
+    appeared(entry: Entry): void;
+    clicked({ item }: Entry, counters: string[], time: number): void;
     wrote({ item }: Entry): void;
     close(): void;
     /** Makes a request as the visitor, or without a token if theirs is refused or cannot be had. */

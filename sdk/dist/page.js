@@ -1,5 +1,6 @@
 import { Client } from "./client.js";
 import { Entry } from "./entry.js";
+import { leaveListeners, returnListeners } from "./lifecycle.js";
 import { Mistakes } from "./mistakes.js";
 import { asError, backoff, fold, foldKeys, keyOf, LikeError, maxItems, } from "./protocol.js";
 import { openChannel } from "./runtime.js";
@@ -8,6 +9,17 @@ import { Stream } from "./stream.js";
 const gather = 20;
 /** How often locked items are read again. The stream does not report locks. */
 const lockPoll = 4000;
+/** A test DOM that is not visual calls itself hidden too. */
+const isHidden = () => document.hidden && String(document.visibilityState) !== "prerender";
+const isOnScreen = (entry) => [...entry.views].some((view) => view.onScreen);
+/** Returns as many entries as a stream can watch, in their order: those on screen, and then the newest. */
+function mostWanted(entries) {
+    if (entries.length <= maxItems)
+        return entries;
+    const byPriority = [...entries.filter((entry) => !isOnScreen(entry)), ...entries.filter(isOnScreen)];
+    const chosen = new Set(byPriority.slice(-maxItems));
+    return entries.filter((entry) => chosen.has(entry));
+}
 /** The items of a page: one request loads them all, and one stream keeps them up to date. */
 export class Page {
     client;
@@ -22,7 +34,7 @@ export class Page {
     mistakes = new Mistakes();
     #entries = new Map();
     #due = new Set();
-    /** Tells the visitor's other windows of a write. Each reads the item again with its own token. */
+    /** Carries {@link News}. After a write, each window reads the item again with its own token. */
     #windows = openChannel("likectl");
     #timer;
     #lockTimer;
@@ -52,14 +64,21 @@ export class Page {
                     this.#loadAll();
             },
         });
-        this.#windows?.addEventListener("message", this.#wroteElsewhere);
+        this.#windows?.addEventListener("message", this.#takeNews);
+        leaveListeners.add(this.#watch);
+        returnListeners.add(this.#watch);
     }
-    #wroteElsewhere = ({ data }) => {
+    #takeNews = ({ data }) => {
         const entry = this.#entries.get(keyOf(data.item));
         if (!entry)
             return;
+        if (data.click) {
+            entry.clickedElsewhere(data.click.counters, data.click.time);
+            return;
+        }
         if (data.version)
             this.client.remember(entry.item, data.version);
+        entry.hold();
         this.load(entry);
     };
     add(item, view) {
@@ -77,6 +96,15 @@ export class Page {
         this.#due.add(entry);
         this.#schedule(gather);
     }
+    /** Makes an entry live that has come on screen. */
+    appeared(entry) {
+        if (this.#watched.size === maxItems && !this.#watched.has(entry))
+            this.#schedule(gather);
+    }
+    clicked({ item }, counters, time) {
+        if (this.signedIn)
+            this.#windows?.postMessage({ item, click: { counters, time } });
+    }
     wrote({ item }) {
         this.#windows?.postMessage({ item, version: this.client.version(item) });
         if (!this.signedIn)
@@ -85,7 +113,9 @@ export class Page {
     close() {
         this.#entries.clear();
         this.#stream.close();
-        this.#windows?.removeEventListener("message", this.#wroteElsewhere); // it stays open for a write in flight
+        leaveListeners.delete(this.#watch);
+        returnListeners.delete(this.#watch);
+        this.#windows?.removeEventListener("message", this.#takeNews); // it stays open for a write in flight
     }
     /** Makes a request as the visitor, or without a token if theirs is refused or cannot be had. */
     async orPublic(request, visitor = this.client) {
@@ -197,10 +227,9 @@ export class Page {
             entry.render();
     }
     #setSignedIn(signedIn) {
-        if (signedIn === this.signedIn)
-            return;
+        const before = this.signedIn;
         this.signedIn = signedIn;
-        if (this.#watched.size === 0)
+        if (before === undefined || before === signedIn)
             return;
         this.#loadAll();
         if (signedIn || !this.#stream.tokenRefused)
@@ -228,21 +257,23 @@ export class Page {
         for (const entry of this.#entries.values())
             entry.render();
     }
-    #watch() {
-        const shown = [...this.#entries.values()].filter((entry) => this.#counters([entry]).length > 0);
-        const loaded = shown.filter((entry) => entry.state !== "loading").slice(-maxItems);
-        const counters = this.#counters(loaded).filter((counter) => this.#accepted.has(counter));
+    /** Points the stream at the loaded entries. A hidden page has no stream, so that its connection is free for others. */
+    #watch = () => {
+        const all = isHidden() ? [] : [...this.#entries.values()];
+        const shown = all.filter((entry) => this.#counters([entry]).length > 0);
+        const loaded = mostWanted(shown.filter((entry) => entry.state !== "loading"));
         const before = this.#watched;
         this.#watched = new Set(loaded);
         for (const entry of before)
             if (!this.#watched.has(entry))
                 entry.live(undefined);
         const items = loaded.map((entry) => entry.item);
+        const counters = this.#counters(loaded).filter((counter) => this.#accepted.has(counter));
         if (shown.length === 0)
             this.#stream.close();
         else if (counters.length > 0)
             this.#stream.watch(items, counters);
-    }
+    };
     #update({ counts, errors, stale = false }) {
         for (const entry of this.#watched) {
             const key = keyOf(entry.item);

@@ -138,7 +138,7 @@ export declare class LikeError extends Error {
     status: number, code: string, detail: string, 
     /** Seconds until a retry can help. */
     retryAfter?: number | undefined);
-    /** Whether repeating the request may help. Repeating a like or an unlike is always safe. */
+    /** Whether repeating the request may help. Repeat a like or an unlike only if the user has not clicked since. */
     get temporary(): boolean;
 }
 export declare const mineUnknownError: () => LikeError;

@@ -13,7 +13,7 @@ export class LikeError extends Error {
         this.retryAfter = retryAfter;
         this.name = "LikeError";
     }
-    /** Whether repeating the request may help. Repeating a like or an unlike is always safe. */
+    /** Whether repeating the request may help. Repeat a like or an unlike only if the user has not clicked since. */
     get temporary() {
         return this.status === 0 || this.status >= 500;
     }

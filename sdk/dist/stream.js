@@ -1,4 +1,5 @@
 import { query } from "./check.js";
+import { Fallback } from "./fallback.js";
 import { backoff, headersWith } from "./protocol.js";
 import { fetchApi } from "./runtime.js";
 /** Three of the server's heartbeats. */
@@ -7,6 +8,8 @@ const silence = 45_000;
 const handshake = 10_000;
 /** How often the page is asked for a new token, after one was refused. */
 const tokenPoll = 5000;
+/** How often a stream that may not keep its connection fetches the counts. */
+const countPoll = 5000;
 /** One connection for live counts: a WebSocket, or server-sent events where that fails. It reconnects by itself. */
 export class Stream {
     source;
@@ -18,6 +21,8 @@ export class Stream {
     /** Whether a message has arrived since the items were last sent. */
     #answered = false;
     #useEvents = false;
+    /** Set from the first message by events until a WebSocket works. */
+    #fallback;
     #failures = 0;
     /** Set while the stream is public because this token was refused, or none could be had. */
     #refused;
@@ -45,6 +50,15 @@ export class Stream {
             void this.#connect();
     }
     close() {
+        this.#endFallback();
+        this.#disconnect();
+    }
+    #endFallback() {
+        this.#fallback?.end();
+        this.#fallback = undefined;
+        this.#useEvents = false;
+    }
+    #disconnect() {
         clearTimeout(this.#timer);
         this.#connection?.abort();
         this.#connection = this.#socket = undefined;
@@ -69,7 +83,7 @@ export class Stream {
         this.#timer = setTimeout(step, ms);
     }
     async #connect() {
-        this.close();
+        this.#disconnect();
         this.#connection = new AbortController();
         const { signal } = this.#connection;
         this.#after(this.#useEvents ? silence : handshake, () => this.#retry());
@@ -111,10 +125,33 @@ export class Stream {
         }, tokenPoll);
         signal.addEventListener("abort", () => clearInterval(poll));
     }
-    #readSocket(token, signal) {
+    #openSocket(token, signal) {
         const protocols = token ? ["likectl", `bearer.${token}`] : ["likectl"];
         const socket = new WebSocket(`${this.source.url.replace(/^http/, "ws")}/v1/ws`, protocols);
         signal.addEventListener("abort", () => socket.close());
+        return socket;
+    }
+    /** Returns from events to WebSockets, once one has delivered counts. */
+    async #probe(signal) {
+        const token = this.#refused ? undefined : await this.source.token();
+        if (signal.aborted)
+            return;
+        const socket = this.#openSocket(token, signal);
+        socket.onopen = () => socket.send(this.#wanted);
+        socket.onmessage = ({ data }) => {
+            if (signal.aborted || !JSON.parse(data).counts)
+                return;
+            this.#endFallback();
+            void this.#connect();
+        };
+    }
+    /** Frees the connection, and fetches the counts again later. */
+    #pause() {
+        this.#connection?.abort();
+        this.#after(countPoll, () => this.#connect());
+    }
+    #readSocket(token, signal) {
+        const socket = this.#openSocket(token, signal);
         socket.onopen = () => {
             this.#after(silence, () => this.#retry());
             socket.send(this.#request());
@@ -150,10 +187,22 @@ export class Stream {
         this.#failures = 0;
         this.#answered = true;
         this.#after(silence, () => this.#retry());
+        if (this.#useEvents)
+            this.#beginFallback();
+        else
+            this.#endFallback();
         if (!this.#opened)
             this.listener.opened?.();
         this.#opened = true;
         this.listener.update({ ...message, counts: message.counts });
+        if (this.#fallback?.displaced)
+            this.#pause();
         this.#sendChange();
+    }
+    #beginFallback() {
+        this.#fallback ??= new Fallback({
+            probe: (signal) => this.#probe(signal).catch(() => { }), // there is no token, or no WebSocket in this runtime
+            displaced: () => this.#pause(),
+        });
     }
 }

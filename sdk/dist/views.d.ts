@@ -6,6 +6,7 @@ export declare class LikeViews extends ItemElement {
     /** Shows the count without adding to it. */
     readonly: boolean;
     constructor();
+    protected appeared(): void;
     connectedCallback(): void;
     disconnectedCallback(): void;
     protected show(): void;

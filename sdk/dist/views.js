@@ -10,16 +10,13 @@ const connected = new Set();
 /** `<like-views item-type="post" item-id="42">` shows an item's views, and counts one when it comes on screen. */
 export class LikeViews extends ItemElement {
     static observedAttributes = reflect(this, { counter: "views", readonly: false });
-    #onScreen = false;
     constructor() {
         super(style());
         this.shadowRoot?.append(this.number, document.createElement("slot"));
-        if (!globalThis.IntersectionObserver)
-            return; // jsdom has no screen
-        new IntersectionObserver((changes) => {
-            this.#onScreen = changes.at(-1)?.isIntersecting ?? false;
-            this.#countIfLoaded();
-        }).observe(this);
+    }
+    appeared() {
+        super.appeared();
+        this.#countIfLoaded();
     }
     connectedCallback() {
         super.connectedCallback();
@@ -48,7 +45,7 @@ export class LikeViews extends ItemElement {
             this.#count((error) => this.report(error));
     }
     #count(failed) {
-        if (!page || !this.entry || !this.#onScreen || this.readonly || this.mistake)
+        if (!page || !this.entry || !this.onScreen || this.readonly || this.mistake)
             return;
         const [item, counter] = [this.entry.item, this.counterName];
         const key = `${counter} ${keyOf(item)}`;

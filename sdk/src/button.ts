@@ -1,4 +1,5 @@
 import { ItemElement, part, reflect, sheet } from "./element.js";
+import { formatsFor } from "./numbers.js";
 import type { LikeError } from "./protocol.js";
 
 const style = sheet(`
@@ -25,6 +26,14 @@ const messages: Record<number, string> = {
   404: "This is no longer available.",
   429: "Too many clicks. Try again shortly.",
 };
+
+/** Finds the limits that other visitors may have used up, in the message of a 429. */
+const sharedLimit = /\blimit (item|ip|device)\b/;
+
+function messageFor({ status, message }: LikeError): string {
+  if (status === 429 && sharedLimit.test(message)) return "It is busy right now. Try again later.";
+  return messages[status] ?? "Not saved. Try again.";
+}
 
 function heart(): SVGElement {
   const create = (name: string) => document.createElementNS("http://www.w3.org/2000/svg", name);
@@ -70,14 +79,14 @@ export class LikeButton extends ItemElement {
     const pressed = this.entry ? this.entry.isOn(this.counterName) : false;
     const locked = this.entry?.locked;
     const attributes = {
-      "aria-label": count === undefined ? this.#name : `${this.#name} ${count.toLocaleString()}`,
+      "aria-label": count === undefined ? this.#name : `${this.#name} ${formatsFor(this).exact.format(count)}`,
       "aria-pressed": String(pressed ?? "mixed"),
       "aria-disabled": String(!this.#enabled),
       part: ["button", pressed === undefined && "unknown", locked && "locked"].filter(Boolean).join(" "),
       title: locked ? "Locked" : "",
     };
     for (const [name, value] of Object.entries(attributes)) this.#button.setAttribute(name, value);
-    const message = error ? (messages[error.status] ?? "Not saved. Try again.") : "";
+    const message = error ? messageFor(error) : "";
     if (this.#status.textContent !== message) this.#status.textContent = message; // or it is announced again
     this.#status.title = error?.status === 400 ? error.message : "";
   }

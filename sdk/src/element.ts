@@ -1,11 +1,11 @@
 import { page, pageListeners } from "./current.js";
 import type { Entry, View } from "./entry.js";
+import { formatsFor } from "./numbers.js";
 import { fold, type LikeError } from "./protocol.js";
 
 /** Server-side rendering imports this module without a DOM. */
 const Base: typeof HTMLElement = globalThis.HTMLElement ?? Object;
 
-const compact = new Intl.NumberFormat(undefined, { notation: "compact", roundingMode: "trunc" });
 const commonStyle = `
 :host { display: inline-flex; align-items: center; gap: .5em; vertical-align: middle }
 :host([hidden]) { display: none }
@@ -57,6 +57,8 @@ export abstract class ItemElement extends Base implements View {
   declare itemId: string;
   declare counter: string;
 
+  onScreen = false;
+
   protected readonly number = part("span", "count");
   protected entry: Entry | undefined;
   /** The errors that were dispatched, and whether their message is to be shown. */
@@ -65,6 +67,17 @@ export abstract class ItemElement extends Base implements View {
   constructor(style: CSSStyleSheet) {
     super();
     this.attachShadow({ mode: "open", delegatesFocus: true }).adoptedStyleSheets = [style];
+
+    if (!globalThis.IntersectionObserver) return; // jsdom has no screen
+    new IntersectionObserver((changes) => {
+      this.onScreen = changes.at(-1)?.isIntersecting ?? false;
+      if (this.onScreen) this.appeared();
+    }).observe(this);
+  }
+
+  /** Called when the element comes on screen. */
+  protected appeared() {
+    if (this.entry) page?.appeared(this.entry);
   }
 
   get counterName(): string {
@@ -97,8 +110,18 @@ export abstract class ItemElement extends Base implements View {
     this.report(page?.readError);
     this.report(this.#error);
     const [count, error] = [this.entry?.count(this.counterName), this.#error];
-    this.number.textContent = count === undefined ? "" : compact.format(count);
+    this.#showNumber(count);
     this.show(count, error && this.#reported.get(error) ? error : undefined);
+  }
+
+  /** Shows a count in its short form, with the exact one as a tooltip. */
+  #showNumber(count: number | undefined) {
+    const { compact, exact } = formatsFor(this);
+    const short = count === undefined ? "" : compact.format(count);
+    const full = count === undefined ? "" : exact.format(count);
+    this.number.textContent = short;
+    if (full === short) this.number.removeAttribute("title");
+    else this.number.title = full;
   }
 
   protected abstract show(count: number | undefined, error: LikeError | undefined): void;

@@ -1,5 +1,6 @@
 import { Client } from "./client.js";
 import { Entry, type Host, type View } from "./entry.js";
+import { leaveListeners, returnListeners } from "./lifecycle.js";
 import { Mistakes } from "./mistakes.js";
 import {
   asError,
@@ -21,6 +22,26 @@ const gather = 20;
 /** How often locked items are read again. The stream does not report locks. */
 const lockPoll = 4000;
 
+/** Tells the visitor's other windows of a click when it is made, and of its write when that is confirmed. */
+interface News {
+  item: Item;
+  click?: { counters: string[]; time: number };
+  version?: string;
+}
+
+/** A test DOM that is not visual calls itself hidden too. */
+const isHidden = () => document.hidden && String(document.visibilityState) !== "prerender";
+
+const isOnScreen = (entry: Entry) => [...entry.views].some((view) => view.onScreen);
+
+/** Returns as many entries as a stream can watch, in their order: those on screen, and then the newest. */
+function mostWanted(entries: Entry[]): Entry[] {
+  if (entries.length <= maxItems) return entries;
+  const byPriority = [...entries.filter((entry) => !isOnScreen(entry)), ...entries.filter(isOnScreen)];
+  const chosen = new Set(byPriority.slice(-maxItems));
+  return entries.filter((entry) => chosen.has(entry));
+}
+
 /** The items of a page: one request loads them all, and one stream keeps them up to date. */
 export class Page implements Host {
   groups: Record<string, string> = {};
@@ -35,7 +56,7 @@ export class Page implements Host {
 
   readonly #entries = new Map<string, Entry>();
   readonly #due = new Set<Entry>();
-  /** Tells the visitor's other windows of a write. Each reads the item again with its own token. */
+  /** Carries {@link News}. After a write, each window reads the item again with its own token. */
   readonly #windows = openChannel("likectl");
   #timer: ReturnType<typeof setTimeout> | undefined;
   #lockTimer: ReturnType<typeof setTimeout> | undefined;
@@ -62,13 +83,21 @@ export class Page implements Host {
         if (this.#stream.tokenRefused !== Boolean(this.tokenError)) this.#loadAll();
       },
     });
-    this.#windows?.addEventListener("message", this.#wroteElsewhere);
+    this.#windows?.addEventListener("message", this.#takeNews);
+    leaveListeners.add(this.#watch);
+    returnListeners.add(this.#watch);
   }
 
-  readonly #wroteElsewhere = ({ data }: MessageEvent<{ item: Item; version?: string }>) => {
+  readonly #takeNews = ({ data }: MessageEvent<News>) => {
     const entry = this.#entries.get(keyOf(data.item));
     if (!entry) return;
+    if (data.click) {
+      entry.clickedElsewhere(data.click.counters, data.click.time);
+      return;
+    }
+
     if (data.version) this.client.remember(entry.item, data.version);
+    entry.hold();
     this.load(entry);
   };
 
@@ -90,6 +119,15 @@ export class Page implements Host {
     this.#schedule(gather);
   }
 
+  /** Makes an entry live that has come on screen. */
+  appeared(entry: Entry) {
+    if (this.#watched.size === maxItems && !this.#watched.has(entry)) this.#schedule(gather);
+  }
+
+  clicked({ item }: Entry, counters: string[], time: number) {
+    if (this.signedIn) this.#windows?.postMessage({ item, click: { counters, time } });
+  }
+
   wrote({ item }: Entry) {
     this.#windows?.postMessage({ item, version: this.client.version(item) });
     if (!this.signedIn) this.#loadAll(); // the token function has a valid token by now
@@ -98,7 +136,9 @@ export class Page implements Host {
   close() {
     this.#entries.clear();
     this.#stream.close();
-    this.#windows?.removeEventListener("message", this.#wroteElsewhere); // it stays open for a write in flight
+    leaveListeners.delete(this.#watch);
+    returnListeners.delete(this.#watch);
+    this.#windows?.removeEventListener("message", this.#takeNews); // it stays open for a write in flight
   }
 
   /** Makes a request as the visitor, or without a token if theirs is refused or cannot be had. */
@@ -202,9 +242,9 @@ export class Page implements Host {
   }
 
   #setSignedIn(signedIn: boolean) {
-    if (signedIn === this.signedIn) return;
+    const before = this.signedIn;
     this.signedIn = signedIn;
-    if (this.#watched.size === 0) return;
+    if (before === undefined || before === signedIn) return;
     this.#loadAll();
     if (signedIn || !this.#stream.tokenRefused) this.#stream.renew();
   }
@@ -228,17 +268,21 @@ export class Page implements Host {
     for (const entry of this.#entries.values()) entry.render();
   }
 
-  #watch() {
-    const shown = [...this.#entries.values()].filter((entry) => this.#counters([entry]).length > 0);
-    const loaded = shown.filter((entry) => entry.state !== "loading").slice(-maxItems);
-    const counters = this.#counters(loaded).filter((counter) => this.#accepted.has(counter));
+  /** Points the stream at the loaded entries. A hidden page has no stream, so that its connection is free for others. */
+  readonly #watch = () => {
+    const all = isHidden() ? [] : [...this.#entries.values()];
+    const shown = all.filter((entry) => this.#counters([entry]).length > 0);
+    const loaded = mostWanted(shown.filter((entry) => entry.state !== "loading"));
+
     const before = this.#watched;
     this.#watched = new Set(loaded);
     for (const entry of before) if (!this.#watched.has(entry)) entry.live(undefined);
+
     const items = loaded.map((entry) => entry.item);
+    const counters = this.#counters(loaded).filter((counter) => this.#accepted.has(counter));
     if (shown.length === 0) this.#stream.close();
     else if (counters.length > 0) this.#stream.watch(items, counters);
-  }
+  };
 
   #update({ counts, errors, stale = false }: Update) {
     for (const entry of this.#watched) {

@@ -1,4 +1,5 @@
 import { query } from "./check.js";
+import { Fallback } from "./fallback.js";
 import { backoff, headersWith, type Item, type Update } from "./protocol.js";
 import { fetchApi } from "./runtime.js";
 
@@ -8,6 +9,8 @@ const silence = 45_000;
 const handshake = 10_000;
 /** How often the page is asked for a new token, after one was refused. */
 const tokenPoll = 5000;
+/** How often a stream that may not keep its connection fetches the counts. */
+const countPoll = 5000;
 
 interface Source {
   readonly url: string;
@@ -30,6 +33,8 @@ export class Stream {
   /** Whether a message has arrived since the items were last sent. */
   #answered = false;
   #useEvents = false;
+  /** Set from the first message by events until a WebSocket works. */
+  #fallback: Fallback | undefined;
   #failures = 0;
   /** Set while the stream is public because this token was refused, or none could be had. */
   #refused: { token?: string } | undefined;
@@ -59,6 +64,17 @@ export class Stream {
   }
 
   close() {
+    this.#endFallback();
+    this.#disconnect();
+  }
+
+  #endFallback() {
+    this.#fallback?.end();
+    this.#fallback = undefined;
+    this.#useEvents = false;
+  }
+
+  #disconnect() {
     clearTimeout(this.#timer);
     this.#connection?.abort();
     this.#connection = this.#socket = undefined;
@@ -84,7 +100,7 @@ export class Stream {
   }
 
   async #connect() {
-    this.close();
+    this.#disconnect();
     this.#connection = new AbortController();
     const { signal } = this.#connection;
     this.#after(this.#useEvents ? silence : handshake, () => this.#retry());
@@ -124,10 +140,35 @@ export class Stream {
     signal.addEventListener("abort", () => clearInterval(poll));
   }
 
-  #readSocket(token: string | undefined, signal: AbortSignal): Promise<unknown> {
+  #openSocket(token: string | undefined, signal: AbortSignal): WebSocket {
     const protocols = token ? ["likectl", `bearer.${token}`] : ["likectl"];
     const socket = new WebSocket(`${this.source.url.replace(/^http/, "ws")}/v1/ws`, protocols);
     signal.addEventListener("abort", () => socket.close());
+    return socket;
+  }
+
+  /** Returns from events to WebSockets, once one has delivered counts. */
+  async #probe(signal: AbortSignal) {
+    const token = this.#refused ? undefined : await this.source.token();
+    if (signal.aborted) return;
+
+    const socket = this.#openSocket(token, signal);
+    socket.onopen = () => socket.send(this.#wanted);
+    socket.onmessage = ({ data }) => {
+      if (signal.aborted || !JSON.parse(data).counts) return;
+      this.#endFallback();
+      void this.#connect();
+    };
+  }
+
+  /** Frees the connection, and fetches the counts again later. */
+  #pause() {
+    this.#connection?.abort();
+    this.#after(countPoll, () => this.#connect());
+  }
+
+  #readSocket(token: string | undefined, signal: AbortSignal): Promise<unknown> {
+    const socket = this.#openSocket(token, signal);
     socket.onopen = () => {
       this.#after(silence, () => this.#retry());
       socket.send(this.#request());
@@ -157,12 +198,25 @@ export class Stream {
   #receive(data: string) {
     const message: Partial<Update> = JSON.parse(data);
     if (!message.counts) return; // it says why the server is about to close
+
     this.#failures = 0;
     this.#answered = true;
     this.#after(silence, () => this.#retry());
+    if (this.#useEvents) this.#beginFallback();
+    else this.#endFallback();
+
     if (!this.#opened) this.listener.opened?.();
     this.#opened = true;
     this.listener.update({ ...message, counts: message.counts });
+
+    if (this.#fallback?.displaced) this.#pause();
     this.#sendChange();
+  }
+
+  #beginFallback() {
+    this.#fallback ??= new Fallback({
+      probe: (signal) => this.#probe(signal).catch(() => {}), // there is no token, or no WebSocket in this runtime
+      displaced: () => this.#pause(),
+    });
   }
 }

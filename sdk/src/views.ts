@@ -15,16 +15,14 @@ export class LikeViews extends ItemElement {
   /** Shows the count without adding to it. */
   declare readonly: boolean;
 
-  #onScreen = false;
-
   constructor() {
     super(style());
     this.shadowRoot?.append(this.number, document.createElement("slot"));
-    if (!globalThis.IntersectionObserver) return; // jsdom has no screen
-    new IntersectionObserver((changes) => {
-      this.#onScreen = changes.at(-1)?.isIntersecting ?? false;
-      this.#countIfLoaded();
-    }).observe(this);
+  }
+
+  protected override appeared() {
+    super.appeared();
+    this.#countIfLoaded();
   }
 
   override connectedCallback() {
@@ -55,7 +53,7 @@ export class LikeViews extends ItemElement {
   }
 
   #count(failed?: View["failed"]) {
-    if (!page || !this.entry || !this.#onScreen || this.readonly || this.mistake) return;
+    if (!page || !this.entry || !this.onScreen || this.readonly || this.mistake) return;
     const [item, counter] = [this.entry.item, this.counterName];
     const key = `${counter} ${keyOf(item)}`;
     if (counted.has(key) || this.entry.weights(counter).length > 0) return;

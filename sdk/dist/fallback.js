@@ -1,0 +1,43 @@
+import { openChannel } from "./runtime.js";
+/** How many event streams of a site stay open. Over HTTP/1.1, all tabs share six connections to a host. */
+const maxOpen = 3;
+/** The pauses before each try of a WebSocket. The last one repeats. */
+const probePauses = [1000, 10_000, 30_000, 60_000];
+/** The time for which a stream uses server-sent events. It leaves connections for clicks, and looks for a way back. */
+export class Fallback {
+    owner;
+    /** Whether the stream must hang up after each message. */
+    displaced = false;
+    #tabs = openChannel("likectl streams");
+    #probe;
+    #timer;
+    constructor(owner) {
+        this.owner = owner;
+        const began = Date.now() + Math.random();
+        let newer = 0;
+        this.#tabs?.addEventListener("message", ({ data: otherBegan }) => {
+            if (otherBegan > began)
+                newer++;
+            if (newer < maxOpen || this.displaced)
+                return;
+            this.displaced = true;
+            owner.displaced();
+        });
+        this.#tabs?.postMessage(began);
+        this.#probeLater(0);
+    }
+    end() {
+        clearTimeout(this.#timer);
+        this.#probe?.abort();
+        this.#tabs?.close();
+    }
+    #probeLater(tries) {
+        const pause = probePauses[Math.min(tries, probePauses.length - 1)];
+        this.#timer = setTimeout(() => {
+            this.#probe?.abort();
+            this.#probe = new AbortController();
+            this.#probeLater(tries + 1);
+            this.owner.probe(this.#probe.signal);
+        }, pause);
+    }
+}
