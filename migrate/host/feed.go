@@ -19,7 +19,8 @@ import (
 func (s *Stack) openFeed(ctx context.Context) error {
 	t := s.Tier
 	s.Feed = t.NewFeed()
-	s.Feed.Instance, s.Feed.Retention = installation.InstanceName(s.host.Config), s.host.Config.Changes.Retention
+	s.Feed.Instance = installation.InstanceName(s.host.Config)
+	s.Feed.Retention = t.Config.Changes.Retention // a worker has the recorded one there
 	for _, h := range s.webhooks() {
 		_, err := h.Secrets()
 		if err == nil {

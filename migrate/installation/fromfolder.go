@@ -3,6 +3,7 @@ package installation
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -27,6 +28,8 @@ func (f *Folder) ForCommand(e *config.Explained) config.Config {
 	}
 	if f.refusesDefaultTypes(e) {
 		cfg.Items.Types = f.itemTypes()
+	} else if cfg.File() == "" && !e.Sets("items.types") {
+		cfg.Items.Types = f.itemTypesBeside(cfg.Items.Types)
 	}
 	return cfg
 }
@@ -63,7 +66,8 @@ func (f *Folder) KeepRules(cfg config.Config) (config.Config, error) {
 func keepRules(cfg config.Config, p stored.Profile) (config.Config, error) {
 	if p.Policy.Authorizer && !cfg.Policy().Authorizer {
 		return cfg, usage.Errorf("an authorizer decides who sees this store's items, but this configuration names none; nothing was changed; " +
-			"give the service's configuration with -c FILE")
+			"give the service's configuration with -c FILE, or set LIKECTL_VISIBILITY_AUTHORIZER_URL; " +
+			"to do without it, start once with a file that has your other settings, if only `embedded: true`")
 	}
 	return cfg.CompletedBy(p.Rules()), nil
 }
@@ -84,6 +88,18 @@ func (f *Folder) itemTypes() map[string]int {
 	types := map[string]int{}
 	for name, number := range f.types {
 		types[cmp.Or(spellings[name], name)] = int(number)
+	}
+	return types
+}
+
+// itemTypesBeside returns the stored item types, and those defaults whose numbers they leave free.
+func (f *Folder) itemTypesBeside(defaults map[string]int) map[string]int {
+	types := f.itemTypes()
+	taken := slices.Collect(maps.Values(types))
+	for name, number := range defaults {
+		if !slices.Contains(taken, number) {
+			types[name] = number
+		}
 	}
 	return types
 }

@@ -58,14 +58,16 @@ func (rec recorded) forCommand(cfg config.Config) config.Config {
 }
 
 // forWorker is like forCommand. But a worker runs on while the API servers change, so it also takes the recorded names
-// of counters and kinds of ids.
+// of counters, kinds of ids and retention of changes.
 func (rec recorded) forWorker(cfg config.Config) config.Config {
 	if !rec.HasRules() {
 		return cfg
 	}
 	rules := rec.forCommand(cfg).Rules()
 	maps.DeleteFunc(rules.Counters, func(_ string, c stored.Counter) bool { return rec.known[c.Stored()] != "" })
-	rules.IDs, rules.Counters = rec.IDs, rec.Counters.Or(rules.Counters)
+	rules.IDs = rec.IDs
+	rules.Counters = rec.Counters.Or(rules.Counters)
+	rules.Features.ChangeRetention = rec.Features.Retention()
 	return cfg.WithRules(rules)
 }
 
@@ -190,7 +192,8 @@ func (t *Tier) CheckRules(ctx context.Context) error {
 	}
 	want := next.Rules()
 	want.Policy.Authorizer = have.Policy().Authorizer // forServer has checked it
-	if len(want.Differences(have.Rules())) > 0 || len(have.Lacks(have.WithRules(want))) > 0 {
+	differs := len(want.Differences(have.Rules())) > 0 || next.Changes.Retention != have.Changes.Retention
+	if differs || len(have.Lacks(have.WithRules(want))) > 0 {
 		return ErrRulesChanged
 	}
 	return nil

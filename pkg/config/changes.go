@@ -19,7 +19,7 @@ import (
 // Changes configures the change feed.
 type Changes struct {
 	Enabled   bool          `mapstructure:"enabled" is:"schema" doc:"record likes and unlikes for GET /v1/changes and for webhooks"`
-	Retention time.Duration `mapstructure:"retention" is:"local" doc:"how long a change is kept; a consumer that is further behind has to start over"`
+	Retention time.Duration `mapstructure:"retention" is:"schema" doc:"how long a change is kept; a consumer that is further behind has to start over"`
 
 	Webhooks       []Webhook     `mapstructure:"webhooks" is:"local" doc:"URLs that receive the changes"`
 	WebhookBatch   int           `mapstructure:"webhook_batch" is:"local" doc:"changes in one message, up to 1000"`

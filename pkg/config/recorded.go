@@ -1,12 +1,14 @@
 package config
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
 	"os"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/spf13/viper"
 
@@ -15,20 +17,38 @@ import (
 
 // Rules returns the settings that a store records for its API servers.
 func (c Config) Rules() profile.Rules {
-	features := profile.Features{Changes: c.Changes.Enabled, Top: c.Top.Enabled, LatestLikers: c.Lists.LatestLikers}
+	features := profile.Features{
+		Changes: c.Changes.Enabled, ChangeRetention: c.Changes.Retention, Top: c.Top.Enabled, LatestLikers: c.Lists.LatestLikers,
+	}
 	if !maps.Equal(c.Items.Types, Default().Items.Types) {
 		features.ItemTypes = c.Items.Types
 	}
 	return profile.Rules{IDs: c.IDs.Text(), Counters: c.Counters.Recorded(), Policy: c.Policy(), Features: &features}
 }
 
+// untilKnown is the retention of a change feed whose own retention was never recorded.
+const untilKnown = 3650 * 24 * time.Hour
+
 // RulesOr returns the rules of c together with the recorded ones that c lacks.
 func (c Config) RulesOr(recorded profile.Rules) profile.Rules {
-	if f := recorded.Features; f != nil && len(f.ItemTypes) == 0 {
-		recorded.Features = new(*f)
-		recorded.Features.ItemTypes = Default().Items.Types
+	if recorded.Features == nil {
+		return c.Rules().Or(recorded)
 	}
-	return c.Rules().Or(recorded)
+
+	f := *recorded.Features
+	if len(f.ItemTypes) == 0 {
+		f.ItemTypes = Default().Items.Types
+	}
+	if f.Changes && f.ChangeRetention == 0 && !c.Changes.Enabled {
+		f.ChangeRetention = untilKnown
+	}
+	recorded.Features = &f
+
+	rules := c.Rules().Or(recorded)
+	if c.Changes.Retention == Default().Changes.Retention { // the recorded one may be shorter too
+		rules.Features.ChangeRetention = cmp.Or(f.ChangeRetention, c.Changes.Retention)
+	}
+	return rules
 }
 
 // KeepingRules marks the configuration of a server that must not lift a recorded rule by leaving it out.
@@ -65,6 +85,7 @@ func (c Config) WithRules(r profile.Rules) Config {
 	}
 	if f := r.Features; f != nil {
 		c.Changes.Enabled, c.Top.Enabled, c.Lists.LatestLikers = f.Changes, f.Top, f.LatestLikers
+		c.Changes.Retention = cmp.Or(f.ChangeRetention, c.Changes.Retention)
 		if len(f.ItemTypes) > 0 {
 			c.Items.Types = f.ItemTypes
 		}
@@ -87,7 +108,7 @@ func (c Config) WithKeysOf(own Config, isSet func(key string) bool) Config {
 	for _, tag := range []string{rule, schema} {
 		given := own.keysThatAre(tag)
 		for key, value := range c.keysThatAre(tag) {
-			isFeature := value.Kind() == reflect.Bool && !strings.HasPrefix(key, "ids.") // the data fixes the ids
+			isFeature := value.Kind() != reflect.Map && !strings.HasPrefix(key, "ids.") // the data fixes the ids
 			if isSet(key) && (tag == rule || isFeature) {
 				value.Set(given[key])
 			}
@@ -110,6 +131,10 @@ func (c Config) RulesDigest() string {
 	}
 	keys := c.keysThatAre(rule)
 	maps.Copy(keys, c.keysThatAre(schema))
+	// A migration of an earlier release may have stored a digest without these.
+	delete(keys, "changes.retention")
+	delete(keys, "visibility.stale")
+
 	written := map[string]any{"likers.everyone": v.Get("likers.everyone")}
 	for key := range keys {
 		if v.InConfig(key) {

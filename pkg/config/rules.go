@@ -16,7 +16,8 @@ const (
 	// A rule restricts access or sets a retention. The store records it in the field of [profile.Policy] that names the key.
 	// An API server replaces the rules, and a migration's target can add to them.
 	rule = "rule"
-	// A schema key is a rule for the form of the stored data. The store records it in a table, an index or a trigger.
+	// A schema key is a rule for the form of the stored data. The store records it in a table, an index, a trigger or
+	// [profile.Features].
 	schema = "schema"
 	// A backend key names or tunes the servers of a tier. A migration takes it from the target's file.
 	backend = "backend"

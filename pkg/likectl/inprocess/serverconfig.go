@@ -60,11 +60,11 @@ func (w *wiring) serverSettings() section {
 		"counters":   p.Counters,
 		"likers":     section{"owner": names(ownersOnly), "service": names(policy.ServiceLikers)},
 		"lists":      section{"latest_likers": w.ByTime != nil},
-		"changes":    section{"enabled": w.options.Changes},
+		"changes":    section{"enabled": w.options.Changes, "retention": duration(p.Features.Retention())},
 		"top":        section{"enabled": w.options.Top, "private_owners": policy.PrivateOwners},
 		"erase":      section{"api": true, "log_retention": duration(policy.LogRetention), "backup_retention": duration(policy.BackupRetention)},
 		"events":     section{"retention": duration(policy.EventRetention)},
-		"visibility": section{"cache": duration(policy.VisibilityCache)},
+		"visibility": section{"cache": duration(policy.VisibilityCache), "stale": duration(policy.VisibilityStale)},
 		"limits":     section{"trusted_proxies": w.options.TrustedProxies},
 	}.trimmed()
 }

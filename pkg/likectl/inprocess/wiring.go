@@ -89,6 +89,7 @@ func (w *wiring) startCaches(ctx context.Context) (err error) {
 	}
 	v := defaults.Visibility()
 	v.Registered, v.Cache = w.profile.Policy.Registered, min(v.Cache, cmp.Or(w.profile.Policy.VisibilityCache, v.Cache))
+	v.Stale = cmp.Or(w.profile.Policy.VisibilityStale, v.Stale)
 	v.Source, v.Relations, v.Rows, v.Journal = w.Store, w.Store, w.Store, follower
 	follower.PollAll(ctx, readers)
 	w.opened.Go(ctx, "journal", func(ctx context.Context) { follower.FollowAll(ctx, readers, v.Cache, w.log) })
@@ -99,7 +100,7 @@ func (w *wiring) startCaches(ctx context.Context) (err error) {
 func (w *wiring) startFeed(ctx context.Context) error {
 	feed := &changes.Feed{
 		Databases: []changes.Database{w.Store}, Registers: func() bool { return false }, Instance: w.name, Alone: w.Folder != "",
-		Retention: defaults.ChangeRetention, Log: w.log,
+		Retention: cmp.Or(w.profile.Features.Retention(), defaults.ChangeRetention), Log: w.log,
 		Edges: w.Store, StartingTotals: map[likes.Counter]likes.Counter{}, Catalog: w.Store, IDs: w.http.IDs, Types: w.http.Types,
 	}
 	if w.Folder != "" {

@@ -24,6 +24,7 @@ type Policy struct {
 	PrivateOwners bool `json:"private_owners,omitzero" key:"top.private_owners"`
 
 	VisibilityCache time.Duration `json:"visibility_cache,omitzero" key:"visibility.cache"`
+	VisibilityStale time.Duration `json:"visibility_stale,omitzero" key:"visibility.stale"`
 	EventRetention  time.Duration `json:"event_retention,omitzero"  key:"events.retention"`
 	LogRetention    time.Duration `json:"log_retention,omitzero"    key:"erase.log_retention"`
 	BackupRetention time.Duration `json:"backup_retention,omitzero" key:"erase.backup_retention"`

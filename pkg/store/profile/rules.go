@@ -5,6 +5,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"time"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -25,6 +26,8 @@ type Features struct {
 	Changes      bool           `json:"changes,omitzero"`
 	Top          bool           `json:"top,omitzero"`
 	LatestLikers bool           `json:"latest_likers,omitzero"`
+	// ChangeRetention is how long the change feed keeps a change. It is 0 if an earlier release recorded the features.
+	ChangeRetention time.Duration `json:"change_retention,omitzero"`
 }
 
 // Rules returns the profile's rules.
@@ -54,6 +57,14 @@ func (r Rules) Or(other Rules) Rules {
 	}
 }
 
+// Retention returns the recorded retention of the change feed, or 0 if it is unknown.
+func (f *Features) Retention() time.Duration {
+	if f == nil {
+		return 0
+	}
+	return f.ChangeRetention
+}
+
 func (f *Features) or(other *Features) *Features {
 	if f == nil || other == nil {
 		return cmp.Or(f, other)
@@ -66,7 +77,14 @@ func (f *Features) or(other *Features) *Features {
 			types[name] = n
 		}
 	}
-	return &Features{types, f.Changes || other.Changes, f.Top || other.Top, f.LatestLikers || other.LatestLikers}
+
+	return &Features{
+		ItemTypes:       types,
+		Changes:         f.Changes || other.Changes,
+		Top:             f.Top || other.Top,
+		LatestLikers:    f.LatestLikers || other.LatestLikers,
+		ChangeRetention: max(f.ChangeRetention, other.ChangeRetention),
+	}
 }
 
 // Differences returns the configuration keys of the ids, counters and policy in which two sets of rules differ.
