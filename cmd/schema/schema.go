@@ -55,6 +55,9 @@ func NewCmd() *cobra.Command {
 					nameStore(cmd, output, cfg)
 				}
 				err = errors.Join(err, Print(cmd.OutOrStdout(), output, migrations))
+				if err == nil && creates {
+					err = warnUntuned(cmd, cfg)
+				}
 				return errors.Join(err, warnPartitions(cmd, cfg))
 			},
 		}
@@ -195,6 +198,24 @@ func eachDatabase(cfg config.Config, do func(dsn string) ([]store.Migration, err
 		}
 	}
 	return all, nil
+}
+
+// warnUntuned warns of the optional settings that `schema up` had to skip.
+func warnUntuned(cmd *cobra.Command, cfg config.Config) error {
+	if cfg.Postgres.DSN == "" {
+		return nil
+	}
+	for n, dsn := range cfg.Postgres.DSNs() {
+		names, err := postgres.UntunedTables(cmd.Context(), dsn.Reveal())
+		if err != nil {
+			return err
+		}
+		if names != "" {
+			cmd.PrintErrf("warning: database %d lacks likectl's settings for vacuum on %s; the service works without them; "+
+				"run this again as the tables' owner when no vacuum is running\n", n, names)
+		}
+	}
+	return nil
 }
 
 // warnPartitions warns if the edges table has a different number of partitions than postgres.partitions.

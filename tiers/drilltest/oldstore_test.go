@@ -195,6 +195,13 @@ func TestScansReadATableOnce(t *testing.T) {
 
 	source = postgres.StartStandby(t, "shared_preload_libraries=pg_stat_statements").Standby.DSN("postgres")
 	s.config["postgres"] = keys{"dsn": s.dsn, "replica_dsn": source}
+	query(t, source, "select pg_stat_statements_reset()::text")
+	require.Len(t, s.exported(t, "--replica"), 1+int(s.likes))
+	require.Zero(t, number(t, source, "select count(*) from pg_stat_statements where query ~ 'likectl_scan'"),
+		"a long snapshot would stop this standby's replay")
+
+	query(t, source, "alter system set hot_standby_feedback = on")
+	query(t, source, "select pg_reload_conf()::text")
 	counted("export from a replica", func() { require.Len(t, s.exported(t, "--replica"), 1+int(s.likes)) })
 }
 

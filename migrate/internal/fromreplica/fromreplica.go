@@ -67,6 +67,11 @@ func Open(ctx context.Context, o *backends.Opener, primaries []*postgres.Store) 
 		}
 		o.Opened.Push("replica", func(ctx context.Context) error { return backends.CloseWithin(ctx, replica.Close) })
 		f.pairs = append(f.pairs, pair{primaries[i], replica})
+
+		if primaries[i].WaitsForReplay(ctx) {
+			o.Log.Warn("synchronous_commit is remote_apply, so all likes wait whenever this read delays a synchronous replica; "+
+				"prefer an asynchronous replica, or leave out --replica", "replica", replica.String())
+		}
 	}
 	return f, f.catchUp(ctx)
 }

@@ -47,24 +47,48 @@ func interruptAutovacuum(ctx context.Context, tx transaction, sql string) error 
 	return err
 }
 
-// earlyVacuumSQL returns the statements that make autovacuum visit the edges after 2 % of new rows, instead of 20 %. It leaves
-// out tables that have a setting of their own.
-const earlyVacuumSQL = `
-select coalesce(string_agg(format('alter table %s set (autovacuum_vacuum_insert_scale_factor = 0.02)', oid::regclass), ';'), '')
-from pg_class
-where relkind = 'r' and oid = any(to_regclass('edges')::oid || array(select inhrelid from pg_inherits where inhparent = to_regclass('edges')))
-and not exists (select from pg_options_to_table(reloptions) where option_name = 'autovacuum_vacuum_insert_scale_factor')`
+// vacuumSettingsSQL returns the statements that give tables likectl's settings for vacuum, and the names of those tables. It
+// leaves alone what the operator has set.
+//
+//   - Until a vacuum has seen a row of edges, reading its key in [Store.UserItems] costs a page of the table.
+//   - Pruning tally_events passes all its dead index entries every minute.
+//   - A vacuum that truncates a table cancels a backup on a replica, even with hot_standby_feedback.
+const vacuumSettingsSQL = `
+select coalesce(string_agg(format('alter table %s set (%s = %s)', oid::regclass, setting, value), ';'), ''),
+	coalesce(string_agg(distinct name, ', '), '')
+from (values
+	('edges', 'autovacuum_vacuum_insert_scale_factor', '0.02'),
+	('tally_events', 'autovacuum_vacuum_scale_factor', '0.02'),
+	('tally_events', 'vacuum_truncate', 'false'),
+	('top_days', 'vacuum_truncate', 'false')) as wanted (name, setting, value)
+join pg_class on relkind = 'r' and oid = any(to_regclass(name)::oid || array(select inhrelid from pg_inherits where inhparent = to_regclass(name)))
+where not exists (select from pg_options_to_table(reloptions) where option_name = setting)`
 
-// vacuumEdgesEarly keeps [Store.UserItems] cheap: until a vacuum has seen a row, reading its key costs a page of the table.
-// The change blocks neither reads nor writes.
-func vacuumEdgesEarly(ctx context.Context, tx transaction) error {
-	var alter string
-	if err := tx.QueryRow(ctx, earlyVacuumSQL).Scan(&alter); err != nil || alter == "" {
+// tuneVacuum applies vacuumSettingsSQL, which blocks neither reads nor writes. The settings are optional, so it skips them
+// if a table is locked, as by a vacuum against wraparound; see [UntunedTables].
+func tuneVacuum(ctx context.Context, tx transaction) error {
+	var alter, names string
+	if err := tx.QueryRow(ctx, vacuumSettingsSQL).Scan(&alter, &names); err != nil || alter == "" {
 		return err
 	}
-	if err := interruptAutovacuum(ctx, tx, "edges"); err != nil {
+	if _, err := tx.Exec(ctx, "savepoint tuning"); err != nil {
 		return err
 	}
-	_, err := tx.Exec(ctx, alter)
+
+	err := interruptAutovacuum(ctx, tx, names)
+	if err == nil {
+		_, err = tx.Exec(ctx, alter)
+	}
+	if pgErr, ok := rolledBack(err); ok && pgErr.Code == "55P03" { // lock_not_available
+		_, err = tx.Exec(ctx, "rollback to tuning")
+	}
 	return err
+}
+
+// UntunedTables names the tables that lack a setting for vacuum which [SchemaUp] would make. It returns "" if there are none.
+func UntunedTables(ctx context.Context, dsn string) (names string, err error) {
+	err = withSchema(ctx, dsn, func(on session) error {
+		return on.QueryRow(ctx, vacuumSettingsSQL).Scan(new(string), &names)
+	})
+	return names, err
 }

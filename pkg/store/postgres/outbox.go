@@ -35,10 +35,10 @@ drop trigger likectl_record_insert on tally_events; drop trigger likectl_record_
 	// emptyTablesSQL returns the statements that empty the tables in $1. Likes wait meanwhile, so a large table is truncated,
 	// which takes the same time at any size. A migration that follows a table sees only deletions.
 	emptyTablesSQL = `
-select string_agg(case
+select coalesce(string_agg(case
 	when pg_table_size(name) > 1 << 20 and has_table_privilege(name, 'truncate')
 		and not exists (select from pg_trigger where tgrelid = name::regclass and tgname = 'likectl_feed')
-	then 'truncate ' else 'delete from ' end || name, ';')
+	then 'truncate ' else 'delete from ' end || name, ';'), '')
 from unnest($1::text[]) as name`
 
 	// skipCopiedIDsSQL advances the id sequence, so that new outbox rows get higher ids than the rows that a migration
@@ -73,13 +73,11 @@ func (s *Store) Record(ctx context.Context, on, keep bool) error {
 		change = startRecordingSQL
 	}
 	return tableStore{s: s}.withLockRetries(ctx, "change the triggers of the change feed", func(tx pgx.Tx) error {
-		var empty string
-		if !keep {
-			names := tables.Map(tables.Derived(), func(t *tables.Table) string { return t.Name })
-			if err := tx.QueryRow(ctx, emptyTablesSQL, names).Scan(&empty); err != nil {
-				return err
-			}
+		empty, err := emptyingSQL(ctx, tx, !was, keep)
+		if err != nil {
+			return err
 		}
+
 		if err := interruptAutovacuum(ctx, tx, "edges, tally_events; "+empty); err != nil {
 			return err
 		}
@@ -89,13 +87,38 @@ func (s *Store) Record(ctx context.Context, on, keep bool) error {
 		if err := tx.QueryRow(ctx, "select "+recordingSQL).Scan(&was); err != nil || was == on {
 			return err
 		}
-		_, err := tx.Exec(ctx, change+empty)
+
+		_, err = tx.Exec(ctx, change+empty)
 		if pgErr, ok := rolledBack(err); ok && pgErr.Code == "42501" { // insufficient_privilege
 			return &refusedError{likes.Errorf(likes.ErrInvalid, "%s: %w; nothing was changed; the change feed and the top lists need triggers, "+
 				"so start one server with the role that owns the tables", s.place, err)}
 		}
 		return err
 	})
+}
+
+// emptyingSQL returns the statements that empty the feed's tables, unless they are to be kept. While the feed is off, a table
+// without rows gets none, and is left out: truncating it would wait for a running dump.
+func emptyingSQL(ctx context.Context, tx pgx.Tx, feedIsOff, keep bool) (sql string, _ error) {
+	if keep {
+		return "", nil
+	}
+
+	var names []string
+	for _, t := range tables.Derived() {
+		used := true
+		if feedIsOff {
+			if err := tx.QueryRow(ctx, "select exists (table "+t.Name+")").Scan(&used); err != nil {
+				return "", err
+			}
+		}
+		if used {
+			names = append(names, t.Name)
+		}
+	}
+
+	err := tx.QueryRow(ctx, emptyTablesSQL, names).Scan(&sql)
+	return sql, err
 }
 
 // Mark implements [outbox.Store].

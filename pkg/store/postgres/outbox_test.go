@@ -1,10 +1,12 @@
 package postgres_test
 
 import (
+	"context"
 	"os"
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/likes"
@@ -62,4 +64,24 @@ func TestALargeFeedIsRemovedWithoutVisitingItsRows(t *testing.T) {
 		require.True(t, r.holds(t, "not exists (table change_pages union all table top_lists)"))
 		require.True(t, r.holds(t, "not exists (table visited)"))
 	}
+}
+
+func TestTheFeedStartsBesideADumpOfLargeEmptyTables(t *testing.T) {
+	t.Parallel()
+	r := newRaw(t, containers.SharedPostgres(t))
+	r.run(t, "alter table change_pages set (autovacuum_enabled = false)",
+		"insert into change_pages select n, repeat('x', 1000)::bytea from generate_series(1, 2000) n", "delete from change_pages")
+	holdLock(t, r.dsn, "change_pages in access share mode")
+
+	require.NoError(t, r.Record(t.Context(), true, false))
+}
+
+// holdLock locks a table until the test ends.
+func holdLock(t *testing.T, dsn, tableAndMode string) {
+	t.Helper()
+	conn, err := pgx.Connect(t.Context(), dsn)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, conn.Close(context.WithoutCancel(t.Context()))) })
+	_, err = conn.Exec(t.Context(), "begin; lock table "+tableAndMode)
+	require.NoError(t, err)
 }

@@ -46,8 +46,20 @@ func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) readahead.Sca
 	return s.readAhead(ctx, sortedScan{s: s, snapshot: snapshot, only: only}, s.WalkEdges)
 }
 
-// ReadAheadOn is like ReadAhead, but sorts and reads the edges on a replica that has reached m.
+// ReadAheadOn is like ReadAhead, but sorts and reads the edges on a replica that has reached m. It returns nil without
+// hot_standby_feedback, because the scan's long snapshot would then stop the replica's replay.
 func (s *Store) ReadAheadOn(ctx context.Context, r *Replica, m Moment, only likes.Counter) readahead.Scan {
+	scan := s.readAheadOn(ctx, r, m, only)
+	if scan != nil && r.s.setting(ctx, "hot_standby_feedback") != "on" {
+		s.log.WarnContext(ctx, "the replica is read key by key, which is slow on a large store; to read it in sequence, turn its hot_standby_feedback on",
+			"replica", r.String())
+		scan.Close()
+		return nil
+	}
+	return scan
+}
+
+func (s *Store) readAheadOn(ctx context.Context, r *Replica, m Moment, only likes.Counter) readahead.Scan {
 	snapshot := func(ctx context.Context, f func(snapshotReader) error) error { return r.snapshot(ctx, m, f) }
 	byKey := func(ctx context.Context, after likes.Edge, limit int) (store.EdgePage, error) {
 		return r.WalkEdgesSince(ctx, m, after, limit)
@@ -71,6 +83,7 @@ func (s *Store) readAhead(ctx context.Context, source sortedScan, byKey walkFunc
 	a.edges.query = sortedEdgesSQL
 	a.counts.result = recounts
 	a.counts.query = recountSQL()
+	a.counts.sortsCounters = true
 	return a
 }
 

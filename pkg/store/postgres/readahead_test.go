@@ -269,3 +269,13 @@ func TestAStreamNeedsNoTemporarySpace(t *testing.T) {
 	require.Len(t, rowsBy(t, tables.Stream, s.Tables(), tables.ChangePages), pages)
 	require.Contains(t, s.log.String(), "read unsorted")
 }
+
+func TestARecountAnnouncesTheSpaceForItsCountersToo(t *testing.T) {
+	t.Parallel()
+	s := newScanned(t, oneSort)
+	s.run(t, `insert into counters (counter, item_type, item_id, count, version) select 1, 2, n, 1, 1 from generate_series(1, 50000) n`)
+
+	_, err := beginScan(t, s.Store, 0).Audit(t.Context(), store.Key{}, 10)
+	require.NoError(t, err)
+	require.Regexp(t, `up_to_mb=[4-9]`, s.log.String())
+}

@@ -34,6 +34,20 @@ func (s *Store) Moment(ctx context.Context) (Moment, error) {
 	return readMoment(ctx, s.tableStore().tableReader)
 }
 
+// WaitsForReplay reports whether commits wait until a replica has replayed them. A read that delays the replica then
+// delays all likes.
+func (s *Store) WaitsForReplay(ctx context.Context) bool {
+	return s.setting(ctx, "synchronous_commit") == "remote_apply" && s.setting(ctx, "synchronous_standby_names") != ""
+}
+
+// setting returns the value of a setting in likectl's sessions, or "" if it cannot be read.
+func (s *Store) setting(ctx context.Context, name string) (value string) {
+	_ = s.tableStore().read(ctx, "read "+name, func(tx pgx.Tx) error { // the caller's next read reports a failure
+		return tx.QueryRow(ctx, "select current_setting($1)", name).Scan(&value)
+	})
+	return value
+}
+
 // Missing returns how many bytes of WAL the replica has yet to replay to reach m. It returns ErrInvalid unless the
 // replica is a standby of the database of m.
 func (r *Replica) Missing(ctx context.Context, m Moment) (int64, error) {

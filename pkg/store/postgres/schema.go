@@ -197,7 +197,7 @@ func finishSchema(ctx context.Context, on session) error {
 	if _, err := on.Exec(ctx, createNotesSQL()+";"+grantFunctionsSQL()); err != nil {
 		return err
 	}
-	if err := vacuumEdgesEarly(ctx, on); err != nil {
+	if err := tuneVacuum(ctx, on); err != nil {
 		return err
 	}
 	return indexEmptyTables(ctx, on)

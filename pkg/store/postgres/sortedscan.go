@@ -18,7 +18,7 @@ const (
 	// sliceTimeout ends the snapshot of a slow reader, because it keeps vacuum from working.
 	sliceTimeout = 30 * time.Minute
 	// sampledKeys is the size of the sample that tells how many edges a scan has before it.
-	sampledKeys = 20_000
+	sampledKeys = 50_000
 	// rowsOnPage is about how many edges share a page. If fewer than one of them is wanted, the index is cheaper.
 	rowsOnPage = 100
 )
@@ -34,6 +34,8 @@ type sortedScan struct {
 	// query takes a condition on the key.
 	query string
 	only  likes.Counter
+	// sortsCounters is set if the query sorts the counters together with the edges.
+	sortsCounters bool
 
 	after  tables.Row
 	buffer []tables.Row
@@ -145,6 +147,7 @@ func (c *sortedScan) plan(ctx context.Context, from tables.Row) (ends []tables.R
 	if err != nil {
 		return nil, err
 	}
+
 	sampled := len(keys)
 	keys = slices.DeleteFunc(keys, func(key tables.Row) bool {
 		otherCounter := c.only != 0 && tables.EdgeOf(key).Counter != c.only
@@ -153,6 +156,15 @@ func (c *sortedScan) plan(ctx context.Context, from tables.Row) (ends []tables.R
 	if len(keys)*rowsOnPage <= sampled {
 		return nil, errNoGain
 	}
+
+	if c.sortsCounters {
+		counters, err := db.size(ctx, tables.Counters)
+		if err != nil {
+			return nil, err
+		}
+		size += counters
+	}
+
 	slices.SortFunc(keys, c.result.Compare)
 	wanted := size * int64(len(keys)) / int64(sampled)
 	count := int(1 + wanted/c.s.scanLimits.sorted)

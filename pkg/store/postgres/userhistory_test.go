@@ -96,3 +96,17 @@ func TestSchemaUpMakesAutovacuumVisitNewEdges(t *testing.T) {
 	require.True(t, has(r, "edges_0", "0.02"))
 	require.True(t, has(r, "edges_1", "0.5"), "the operator's own value")
 }
+
+func TestSchemaUpSkipsTheSettingsOfALockedTable(t *testing.T) {
+	t.Parallel()
+	r := newRaw(t, containers.SharedPostgres(t))
+	require.True(t, r.holds(t, "select bool_and('vacuum_truncate=false' = any(reloptions)) from pg_class where relname in ('tally_events', 'top_days')"))
+	r.run(t, "alter table edges reset (autovacuum_vacuum_insert_scale_factor)")
+	holdLock(t, r.dsn, "edges in share update exclusive mode") // as a vacuum that does not give way
+
+	_, err := postgres.SchemaUp(t.Context(), r.dsn)
+	require.NoError(t, err)
+	untuned, err := postgres.UntunedTables(t.Context(), r.dsn)
+	require.NoError(t, err)
+	require.Equal(t, "edges", untuned)
+}
