@@ -14,15 +14,18 @@ import (
 	"likectl/pkg/porttest"
 )
 
-// securedNode is the configuration of a node, given its address, the seeds and its token.
-const securedNode = `
+// plainNode is the configuration of a node, given its address, the seeds and its token.
+const plainNode = `
 listen_address: %s
 seed_provider: [{class_name: org.apache.cassandra.locator.SimpleSeedProvider, parameters: [{seeds: '%s'}]}]
 num_tokens: 1
 initial_token: %d
 partitioner: org.apache.cassandra.dht.Murmur3Partitioner
 endpoint_snitch: SimpleSnitch
-default_keyspace_rf: 3 # so that logins survive a node too
+`
+
+// securedNode adds logins and TLS.
+const securedNode = plainNode + `default_keyspace_rf: 3 # so that logins survive a node too
 authenticator: PasswordAuthenticator
 authorizer: CassandraAuthorizer
 client_encryption_options:
@@ -53,6 +56,31 @@ func StartSecuredCassandra(tb testing.TB, c Certificate) []*Container {
 				testcontainers.WithFiles(testcontainers.ContainerFile{Reader: strings.NewReader(config), ContainerFilePath: "/tmp/node.yaml", FileMode: 0o644}))
 		})
 		nodes[i].addr = addr
+	}
+	return nodes
+}
+
+// StartCassandraPair starts two nodes of one data centre at 127.0.0.1 and 127.0.0.2.
+func StartCassandraPair(tb testing.TB) []*Cassandra {
+	tb.Helper()
+	hosts := []string{"127.0.0.1", "127.0.0.2"}
+	ports, err := porttest.Free(tb.Context(), 2+len(hosts))
+	require.NoError(tb, err)
+
+	var nodes []*Cassandra
+	for i, host := range hosts {
+		env := cassandraOnHost(host, ports[0], ports[1], ports[2+i])
+		env["JVM_EXTRA_OPTS"] += " -Dcassandra.config=file:///tmp/node.yaml"
+		env["CASSANDRA_TIER"] = "1"
+		config := fmt.Sprintf(plainNode, host, strings.Join(hosts[:i+1], ","), int64(i)*(1<<62))
+		file := testcontainers.ContainerFile{Reader: strings.NewReader(config), ContainerFilePath: "/tmp/node.yaml", FileMode: 0o644}
+		addr := net.JoinHostPort(host, strconv.Itoa(ports[0]))
+
+		node := start(tb, func(ctx context.Context) (*Container, error) {
+			return spec{}.runOnHost(ctx, cassandraImage, ports[:1], cassandraReady(addr), testcontainers.WithEnv(env), testcontainers.WithFiles(file))
+		})
+		node.addr = addr
+		nodes = append(nodes, &Cassandra{Container: node})
 	}
 	return nodes
 }

@@ -32,8 +32,8 @@ type Registers interface {
 	ByItem(ctx context.Context, k Key, after likes.UserID, limit int) (rs []SlotEdge, more bool, err error)
 	// ByUser returns up to limit registers of a user in the order of [Edges.LikedBy].
 	ByUser(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]SlotEdge, error)
-	// DropUser permanently deletes the user's registers of counter c, in ByUser order, up to and including the given
-	// item. Pass the zero Item to delete all of them.
+	// DropUser deletes the user's registers of counter c, in ByUser order, up to and including the given
+	// item. Pass the zero Item to delete all of them. It does not hide registers that are newer than those.
 	DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item) error
 
 	// Scan returns a page of about limit registers, in no particular order. Pass a nil cursor for the first page. The

@@ -295,3 +295,27 @@ func TestRecoveryFromALostErasureEndsWithAGapInTheFeed(t *testing.T) {
 	require.Equal(t, []int64{2, 2}, p.counts(t, 1, 2))
 	require.NotEqual(t, duringTheReplay, feedID())
 }
+
+func TestARepeatedErasureFindsTheLikesSinceAFailover(t *testing.T) {
+	t.Parallel()
+	ctx, f := t.Context(), startFailing(t, 1)
+	f.likeEach(t, 2, 10, 12)
+	standby := f.server.BackUp(t)
+	f.erase(t, 1, 0)
+	standby.FailOver(t)
+	f.awaitRecounts(t)
+
+	posts := []int{5, 20} // before and after the erased ones
+	for _, id := range posts {
+		require.NoError(t, f.apply(ctx, op(likes.Set, 1, id)))
+	}
+	require.Equal(t, []int64{1, 1}, f.counts(t, posts...))
+
+	f.erase(t, 1, 0)
+	for _, id := range posts {
+		left, _, err := f.stores.Registers.ByItem(ctx, key(id), 0, 10)
+		require.NoError(t, err)
+		require.Empty(t, left)
+	}
+	require.Equal(t, []int64{0, 0}, f.counts(t, posts...))
+}

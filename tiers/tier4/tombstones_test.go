@@ -14,6 +14,7 @@ import (
 	"likectl/pkg/longtest"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
+	containers "likectl/testcontainers"
 	"likectl/tiers"
 )
 
@@ -101,4 +102,44 @@ func TestTheLatestLikersBehindTombstones(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, finalError(t, read), "a refill leaves no tombstones")
 	require.Len(t, page, 1)
+}
+
+// The recipe is that of docs/stores.md#tombstones. An incremental repair has set the user's rows apart from their tombstones.
+func TestTombstonesLeaveTheFilesOfTwoReplicas(t *testing.T) {
+	longtest.Only(t, "cassandra")
+	const user, userInBytes = 0x4552415345444d45, "ERASEDME"
+	ctx, nodes := t.Context(), containers.StartCassandraPair(t)
+	cfg := config.Default()
+	cfg.Cassandra.Addrs, cfg.Cassandra.Replication, cfg.Cassandra.Timeout = []string{nodes[0].Addr()}, 2, patience
+	c, err := cfg.CassandraStore()
+	require.NoError(t, err)
+	require.NoError(t, until(ctx, func() error { _, err := cassandra.SchemaUp(ctx, c); return err }))
+	for _, table := range []string{"item_likes", "user_likes"} {
+		nodes[0].CQL(t, "ALTER TABLE likectl."+table+" WITH gc_grace_seconds = 0 AND compression = {'enabled': false}")
+	}
+	edges, err := cassandra.Open(ctx, c)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, edges.Close()) }()
+
+	everywhere := func(script string) {
+		for _, node := range nodes {
+			node.Shell(t, script)
+		}
+	}
+	const search = "grep -rlF " + userInBytes + " /var/lib/cassandra/data/likectl"
+
+	like := store.SlotEdge{Edge: op(likes.Set, user, 1).Edge, Register: likes.Register{Liked: true, Clock: 5, LikedAt: time.Now()}}
+	other := like
+	other.User = 7
+	require.NoError(t, until(ctx, func() error { return edges.Put(ctx, []store.SlotEdge{like, other}) }))
+	nodes[0].Shell(t, "nodetool repair likectl")
+
+	like.Register = likes.Register{Clock: store.Gone}
+	require.NoError(t, edges.Put(ctx, []store.SlotEdge{like}))
+	require.NoError(t, edges.DropUser(ctx, likes.Likes, user, likes.Item{}))
+	everywhere("nodetool flush likectl; nodetool compact likectl; " + search)
+
+	everywhere("nodetool flush likectl")
+	everywhere("nodetool repair likectl")
+	everywhere("nodetool compact likectl; test -z \"$(" + search + ")\"")
 }

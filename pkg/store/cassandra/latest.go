@@ -79,7 +79,7 @@ func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, item likes.It
 	}
 	err = s.readLikers(ctx, "read the latest likers", func(ctx context.Context, on *gocql.Session) error {
 		rows := on.Query("SELECT liked_at, user_id FROM item_latest"+ofItem+" AND stripe IN ? AND (liked_at, user_id) < (?, ?) PER PARTITION LIMIT ?",
-			itemArgs(store.Key{Counter: c, Item: item}, stripes, after.LikedAt.UnixMicro(), int64(after.Edge.User), limit)...).WithContext(ctx).Iter()
+			itemArgs(store.Key{Counter: c, Item: item}, stripes, after.LikedAt.UnixMicro(), int64(after.Edge.User), limit)...).PageSize(0).WithContext(ctx).Iter()
 		page = nil
 		for at, user := int64(0), int64(0); rows.Scan(&at, &user); {
 			page = append(page, likes.Member{Edge: likes.Edge{Counter: c, Item: item, User: likes.UserID(user)}, LikedAt: time.UnixMicro(at).UTC()})

@@ -145,6 +145,7 @@ const usingMaxTimestamp = " USING TIMESTAMP 9223372036854775806"
 // ByItem implements [store.Registers] with one statement over all stripes of the item. Users are spread evenly over the
 // stripes, so each stripe is asked for a little more than an equal share of the limit. A stripe that returns its full
 // share may have more rows. The page then ends at that stripe's last returned row, so that no user is skipped.
+// Without paging, Cassandra reads the stripes at the same time.
 func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, limit int) (rs []store.SlotEdge, more bool, err error) {
 	stripes := make([]int, max(1, s.cfg.Stripes))
 	for i := range stripes {
@@ -153,7 +154,7 @@ func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, lim
 	each := limit*5/4/len(stripes) + 8
 	err = s.readLikers(ctx, "read likers", func(ctx context.Context, on *gocql.Session) (err error) {
 		const cql = registerColumns + "item_likes" + ofItem + " AND stripe IN ? AND user_id > ? PER PARTITION LIMIT ?"
-		rs, err = collect(on.Query(cql, itemArgs(k, stripes, int64(after), each)...).WithContext(ctx).Iter())
+		rs, err = collect(on.Query(cql, itemArgs(k, stripes, int64(after), each)...).PageSize(0).WithContext(ctx).Iter())
 		return err
 	})
 	slices.SortFunc(rs, func(a, b store.SlotEdge) int { return cmp.Compare(a.User, b.User) })
@@ -182,15 +183,30 @@ func (s *Store) ByUser(ctx context.Context, c likes.Counter, user likes.UserID, 
 
 // DropUser implements [store.Registers] with range deletions, because a tombstone for each row would make
 // Cassandra refuse to read a user who had many likes.
+//
+// The deletions have the timestamp of the newest row, and so hide no later like. After a failover has lost the erasure,
+// the user can like again, and the repeated erasure must find those likes here.
 func (s *Store) DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item) error {
 	if through == (likes.Item{}) {
 		through = likes.Item{Type: math.MaxInt16}
 	}
-	return s.do(ctx, "erase a user's likes", likes.ErrUncertain, 1, func(ctx context.Context, on *gocql.Session, _ int) error {
-		const from = "DELETE FROM user_likes" + usingMaxTimestamp + ofUser
-		batch := on.NewBatch(gocql.UnloggedBatch).WithContext(ctx)
-		batch.Query(from+" AND item_type < ?", int64(user), int16(c), int16(through.Type))
-		batch.Query(from+" AND item_type = ? AND item_id >= ?", int64(user), int16(c), int16(through.Type), int64(through.ID))
-		return on.ExecuteBatch(batch)
+	ranges := []struct {
+		where string
+		args  []any
+	}{
+		{ofUser + " AND item_type < ?", []any{int64(user), int16(c), int16(through.Type)}},
+		{ofUser + " AND item_type = ? AND item_id >= ?", []any{int64(user), int16(c), int16(through.Type), int64(through.ID)}},
+	}
+
+	return s.do(ctx, "erase a user's likes", likes.ErrUncertain, len(ranges), func(ctx context.Context, on *gocql.Session, i int) error {
+		r := ranges[i]
+		rows, err := collect(on.Query(registerColumns+"user_likes"+r.where, r.args...).WithContext(ctx).Iter())
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+
+		newest := slices.MaxFunc(rows, func(a, b store.SlotEdge) int { return cmp.Compare(a.Clock, b.Clock) })
+		args := append([]any{int64(newest.Clock)}, r.args...)
+		return on.Query("DELETE FROM user_likes USING TIMESTAMP ?"+r.where, args...).WithContext(ctx).Exec()
 	})
 }
