@@ -24,7 +24,8 @@ type Notes interface {
 }
 
 // Steady gives the time to a job that deletes by age. After the clock has jumped ahead, that time stands still for
-// the [Probation]. A long stop of the service looks the same, and only delays the deletions.
+// the [Probation]. A long stop of the service looks the same, and only delays the deletions. Similar long stops
+// in a row are believed, or a service that runs once a week would never delete anything.
 //
 // The zero value is ready, and safe for concurrent use.
 type Steady struct {
@@ -36,6 +37,8 @@ type Steady struct {
 type readings struct {
 	Last  int64  `json:"last"`
 	Jumps []jump `json:"jumps,omitempty"`
+	// Pause is the latest jump, even if it is believed.
+	Pause jump `json:"pause,omitzero"`
 }
 
 type jump struct {
@@ -86,10 +89,24 @@ func (r *readings) add(now int64) {
 	for i := range r.Jumps { // the clock may have been set back only part of the way
 		r.Jumps[i].To = min(r.Jumps[i].To, now)
 	}
-	if between(r.Last, now) > MaxGap {
-		r.Jumps = append(r.Jumps, jump{From: r.Last, To: now})
+
+	if latest := (jump{From: r.Last, To: now}); latest.length() > MaxGap {
+		r.Jumps = append(r.Jumps, latest)
+		if latest.repeats(r.Pause) {
+			r.Jumps = nil
+		}
+		r.Pause = latest
 	}
 	r.Last = now
+}
+
+func (j jump) length() time.Duration { return between(j.From, j.To) }
+
+// repeats reports whether two jumps are the pauses of a service that runs now and then, such as once a week. They are of
+// similar length, close together, and together outlast the [Probation].
+func (j jump) repeats(earlier jump) bool {
+	shorter, longer := min(j.length(), earlier.length()), max(j.length(), earlier.length())
+	return shorter >= Probation/2 && longer/2 <= shorter && between(earlier.To, j.From).Abs() < Probation
 }
 
 func between(from, to int64) time.Duration { return time.Unix(to, 0).Sub(time.Unix(from, 0)) }

@@ -28,6 +28,7 @@ func TestSteadyTimeOutlastsRestarts(t *testing.T) {
 		"a start in the past":       {{-9000, -9000}, {1, -9000}, {73, -9000}, {74, 1}},
 		"corrected on the next day": {{9000, 0}, {24, 0}, {96, 0}, {97, 24}},
 		"stopped every night":       {{24, 0}, {48, 0}, {72, 0}, {96, 0}, {120, 24}, {144, 48}},
+		"started once a week":       {{168, 0}, {336, 336}, {504, 504}, {9000, 504}},
 		"wrong after a long stop":   {{500, 0}, {9000, 0}, {9001, 500}},
 	} {
 		stored := notes{}

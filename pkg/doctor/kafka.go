@@ -154,6 +154,11 @@ func (r *Report) settings(check string, found *kafka.Inspection) {
 		r.bad(Warn, check+" segment.ms", found.Segment.String(), "an erased user's likes can outlive retention.ms by this long, and receipts name the later date",
 			"set it to 86400000 for the topic")
 	}
+	if found.Postdated > 0 {
+		r.bad(Warn, check+" dates", fmt.Sprintf("%d partitions have a record that is dated in the future", found.Postdated),
+			"Kafka deletes nothing after such a record until that has expired, so erased users stay in the log",
+			"correct the clocks; then move to a new topic with `likectl migrate`, and delete this one")
+	}
 	if found.AppendTime {
 		r.bad(Warn, check+" message.timestamp.type", "LogAppendTime", "lag is measured by the brokers' clocks; nothing is lost", "set it to CreateTime for the topic")
 	}

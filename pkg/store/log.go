@@ -69,6 +69,12 @@ type LogReader interface {
 	Close() error
 }
 
+// PositionedReader is a [LogReader] of a log in which some offsets hold no record, such as those of transaction markers.
+type PositionedReader interface {
+	// Position returns the offset below which Next has returned every record.
+	Position() int64
+}
+
 // OutOfLogError reports an offset outside a partition: either the records have
 // expired or the log was truncated.
 type OutOfLogError struct {

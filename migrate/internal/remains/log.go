@@ -2,6 +2,7 @@ package remains
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -61,7 +62,9 @@ func (s *Service) addLifetime(ctx context.Context, all *erase.LogLifetime, cfg c
 		lifetime = assumed
 		addRemains(all, "Kafka records with the user's numeric id, in a topic that has no time limit")
 	}
-	if err != nil {
+	if errors.Is(err, kafka.ErrPostdated) {
+		addRemains(all, "Kafka records with the user's numeric id, in a topic whose deletion a record with a future date holds up")
+	} else if err != nil {
 		lifetime = max(lifetime, assumed)
 		addRemains(all, unknownLifetime)
 	}

@@ -78,6 +78,9 @@ func (l *Log) appendErr(partition, n int, err error) error {
 	switch {
 	case errors.Is(err, driver.MessageSizeTooLarge), errors.Is(err, driver.RecordListTooLarge), errors.Is(err, driver.InvalidRecord):
 		return store.Refusedf("append %d records to partition %d of %s: refused, nothing was appended: %w", n, partition, &l.cfg, err)
+	case errors.Is(err, driver.InvalidTimestamp):
+		return likes.Errorf(likes.ErrUnavailable, "append %d records to partition %d of %s: refused, nothing was appended, "+
+			"because the clocks of the brokers and of the first database differ; correct the wrong one: %w", n, partition, &l.cfg, err)
 	case errors.As(err, &code) && refusals[code]:
 		return likes.Errorf(likes.ErrUnavailable, "append %d records to partition %d of %s: refused, nothing was appended: %w", n, partition, &l.cfg, err)
 	case unsent(err):

@@ -60,6 +60,8 @@ type Inspection struct {
 	Refused error
 	// NoRead and NoWrite mean that the user lacks permission to read or write the topic.
 	NoRead, NoWrite bool
+	// Postdated is the number of partitions that have a record from a clock that was ahead; see [ErrPostdated].
+	Postdated int
 }
 
 // Inspect reads the settings of the topic and brokers. It does not create a
@@ -114,6 +116,8 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 	i.Hidden = noteSettings(i, ctx, l, driver.ResourceTypeTopic, l.cfg.Topic, "min.insync.replicas", "unclean.leader.election.enable",
 		"retention.ms", "segment.ms", "retention.bytes", "cleanup.policy", "message.timestamp.type", "max.message.bytes")
 	i.checkPermissions(ctx, l)
+	stuck, _ := l.postdated(ctx, l.cfg.Topic) // the other fields show why offsets cannot be read
+	i.Postdated = len(stuck)
 	return i, nil
 }
 

@@ -7,6 +7,8 @@ import (
 	"math"
 	"time"
 
+	"likectl/pkg/clock"
+
 	driver "github.com/segmentio/kafka-go"
 )
 
@@ -34,7 +36,32 @@ func (i *Inspection) Lifetime() time.Duration {
 	return i.Retention + segment + deletionDelay
 }
 
-// Lifetime returns the longest [Inspection.Lifetime] of those topics that exist.
+// ErrPostdated means that a topic has a record from a clock that was ahead. Kafka deletes no later record of that partition
+// before this one has expired.
+var ErrPostdated = errors.New("a record is dated in the future")
+
+// postdated lists the partitions that have a record from more than the [clock.MaxGap] ahead.
+func (l *Log) postdated(ctx context.Context, topic string) (partitions []int, _ error) {
+	m, err := l.client.Metadata(ctx, &driver.MetadataRequest{Topics: []string{topic}})
+	if err != nil || len(m.Topics) != 1 {
+		return nil, err
+	}
+	all := make([]int, len(m.Topics[0].Partitions))
+	for p := range all {
+		all[p] = p
+	}
+
+	offsets, err := l.offsetsIn(ctx, topic, all, time.Now().Add(clock.MaxGap).UnixMilli())
+	for p, offset := range offsets {
+		if offset >= 0 {
+			partitions = append(partitions, p)
+		}
+	}
+	return partitions, err
+}
+
+// Lifetime returns the longest [Inspection.Lifetime] of those topics that exist. With [ErrPostdated], records can
+// stay longer than that.
 func Lifetime(ctx context.Context, c Config, topics ...string) (longest time.Duration, err error) {
 	l, err := newLog(ctx, c)
 	if err != nil {
@@ -51,8 +78,11 @@ func Lifetime(ctx context.Context, c Config, topics ...string) (longest time.Dur
 		failed := noteSettings(&found, ctx, l, driver.ResourceTypeTopic, topic, "retention.ms", "segment.ms", "cleanup.policy")
 		if failed == nil {
 			longest = max(longest, found.Lifetime())
+			if stuck, _ := l.postdated(ctx, topic); len(stuck) > 0 {
+				err = errors.Join(err, ErrPostdated)
+			}
 		} else if !errors.Is(failed, driver.UnknownTopicOrPartition) {
-			err = failed
+			err = errors.Join(err, failed)
 		}
 	}
 	return longest, err

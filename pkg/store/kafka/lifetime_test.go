@@ -4,10 +4,15 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"likectl/pkg/likes"
+	"likectl/pkg/store"
+	containers "likectl/testcontainers"
 )
 
 // TestBrokersThatRefuseSomeSettings still get their topic. Some hosted services have such a policy.
@@ -32,4 +37,16 @@ func TestBrokersThatRefuseSomeSettings(t *testing.T) {
 	c := config(t, broker.ListenAddrs()[0])
 	require.Equal(t, c.Partitions, open(t, c).Partitions())
 	require.True(t, refused.Load())
+}
+
+func TestARecordFromAWrongClockIsRefusedForThatReason(t *testing.T) {
+	t.Parallel()
+	l := open(t, config(t, containers.SharedKafka(t).Addr()))
+	ahead := record("k", "v")
+	ahead.Time = time.Now().AddDate(1, 0, 0)
+
+	parts := []store.Part{{Records: []store.Record{ahead}}}
+	l.Append(t.Context(), parts)
+	require.ErrorIs(t, parts[0].Err, likes.ErrUnavailable)
+	require.ErrorContains(t, parts[0].Err, "clocks")
 }

@@ -77,9 +77,13 @@ func (l *Log) offsets(ctx context.Context, at int64) ([]int64, error) {
 
 // offsetsOf is like offsets for some partitions, which must be in order.
 func (l *Log) offsetsOf(ctx context.Context, partitions []int, at int64) ([]int64, error) {
+	return l.offsetsIn(ctx, l.cfg.Topic, partitions, at)
+}
+
+func (l *Log) offsetsIn(ctx context.Context, topic string, partitions []int, at int64) ([]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
 	defer cancel()
-	answer, err := l.transport.RoundTrip(ctx, l.client.Addr, &offsetsRequest{l.cfg.Topic, partitions, at})
+	answer, err := l.transport.RoundTrip(ctx, l.client.Addr, &offsetsRequest{topic, partitions, at})
 	if err != nil {
 		return nil, l.readErr("ask for offsets", err)
 	}

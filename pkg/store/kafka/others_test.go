@@ -32,7 +32,7 @@ func TestAMarkOfATransactionIsPassed(t *testing.T) {
 		return parts[0].First
 	}
 	add("a")
-	transaction(t, addr, c.Topic)
+	containers.SharedKafka(t).CommitEmptyTransaction(t, c.Topic)
 	require.Eventually(t, func() bool {
 		bounds, err := l.Bounds(t.Context())
 		return err == nil && bounds[0].End == 2
@@ -65,31 +65,6 @@ func TestAMarkOfATransactionIsPassed(t *testing.T) {
 	require.Len(t, rs, 1)
 	require.EqualValues(t, 2, rs[0].Offset)
 	require.NoError(t, r.Close())
-}
-
-// transaction commits one that has nothing but its mark in partition 0.
-func transaction(t *testing.T, addr, topic string) {
-	t.Helper()
-	transport := &driver.Transport{}
-	defer transport.CloseIdleConnections()
-	client := &driver.Client{Addr: driver.TCP(addr), Transport: transport}
-	id := "tx-" + topic
-	var begun *driver.InitProducerIDResponse
-	require.Eventually(t, func() bool { // the first one makes the coordinator's topic
-		var err error
-		begun, err = client.InitProducerID(t.Context(), &driver.InitProducerIDRequest{TransactionalID: id, TransactionTimeoutMs: 60_000})
-		return err == nil && begun.Error == nil
-	}, time.Minute, 100*time.Millisecond)
-	with := begun.Producer
-	added, err := client.AddPartitionsToTxn(t.Context(), &driver.AddPartitionsToTxnRequest{
-		TransactionalID: id, ProducerID: with.ProducerID, ProducerEpoch: with.ProducerEpoch,
-		Topics: map[string][]driver.AddPartitionToTxn{topic: {{Partition: 0}}},
-	})
-	require.NoError(t, err)
-	require.NoError(t, added.Topics[topic][0].Error)
-	ended, err := client.EndTxn(t.Context(), &driver.EndTxnRequest{TransactionalID: id, ProducerID: with.ProducerID, ProducerEpoch: with.ProducerEpoch, Committed: true})
-	require.NoError(t, err)
-	require.NoError(t, ended.Error)
 }
 
 func TestPackedRecords(t *testing.T) {

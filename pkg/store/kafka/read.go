@@ -54,6 +54,9 @@ func (r *reader) checkBounds(ctx context.Context) error {
 	return nil
 }
 
+// Position implements [store.PositionedReader].
+func (r *reader) Position() int64 { return r.next }
+
 // Close implements [store.LogReader].
 func (r *reader) Close() error {
 	r.release()

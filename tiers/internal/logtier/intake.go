@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -106,13 +107,15 @@ func (in *intake) follow(ctx context.Context, r store.LogReader, wait *retry.Pau
 		}
 		wait.Reset()
 		in.looked(end)
-		for len(rs) > 0 {
-			n := min(len(rs), chunk)
-			if err := in.take(ctx, rs[:n]); err != nil {
+
+		for some := range slices.Chunk(rs, chunk) {
+			if err := in.take(ctx, some); err != nil {
 				return err
 			}
-			in.noted(rs[:n])
-			rs = rs[n:]
+			in.noted(some)
+		}
+		if positioned, ok := r.(store.PositionedReader); ok && positioned.Position() > in.at() {
+			in.skip(positioned.Position()) // past transaction markers
 		}
 	}
 }
@@ -348,7 +351,7 @@ func (in *intake) ended(at time.Time, end int64) {
 	}
 }
 
-// skip advances past records that expired from the log before they were read.
+// skip advances past offsets that have no record, or whose records expired before they were read.
 func (in *intake) skip(first int64) {
 	in.mu.Lock()
 	in.upTo = max(in.upTo, first)

@@ -10,3 +10,5 @@ const (
 
 // Sweep runs the periodic retention check now.
 func (b *Broker) Sweep() { b.sweep(context.Background()) }
+
+type NoteFile = noteFile

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"likectl/pkg/clock"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/kafka/standin"
@@ -227,6 +228,24 @@ func TestAJumpOfTheClockExpiresNothing(t *testing.T) {
 	appendAged(t, l, 1, year, 1)
 	b.Sweep()
 	require.Len(t, values(t, l, 1), 1)
+}
+
+func TestALogThatRunsOnceAWeekExpiresItsRecords(t *testing.T) {
+	const week = 7 * 24 * time.Hour
+	dir := t.TempDir()
+	var earlier clock.Steady
+	for weeks := 3; weeks > 0; weeks-- {
+		_, err := earlier.At(t.Context(), standin.NoteFile(filepath.Join(dir, "clock")), "the log", time.Now().Add(-week*time.Duration(weeks)))
+		require.NoError(t, err)
+	}
+
+	b := start(t, dir)
+	defer b.Close()
+	l := open(t, b.Addr())
+	defer func() { require.NoError(t, l.Close()) }()
+	appendAged(t, l, 1, 2*week, 1)
+	b.Sweep()
+	require.Empty(t, values(t, l, 1))
 }
 
 func TestAFullResponseFailsNoReader(t *testing.T) {
