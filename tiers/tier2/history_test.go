@@ -89,6 +89,7 @@ func TestHas_ALongHistoryDuringAnOutage(t *testing.T) {
 func TestHas_APageWhoseSetIsGoneDeniesNoLikeDuringAnOutage(t *testing.T) {
 	t.Parallel()
 	onLongHistory(t, func(t *testing.T, reader, writer *rig) {
+		require.False(t, reader.Has(t.Context(), likes.Likes, 7, []likes.Item{item(3)}, nil)[0].Liked)
 		writer.like(t, likeOf(7, 3))
 		reader.primary.set(true)
 		<-time.After(5 * time.Second)
@@ -100,5 +101,7 @@ func TestHas_APageWhoseSetIsGoneDeniesNoLikeDuringAnOutage(t *testing.T) {
 		page := []likes.Item{item(3), item(4), item(5), item(6), item(7)}
 		got := reader.Has(t.Context(), likes.Likes, 7, page, nil)
 		require.ErrorIs(t, got[0].Err, likes.ErrUnavailable)
+		alone := reader.Has(t.Context(), likes.Likes, 7, page[:1], nil)
+		require.ErrorIs(t, alone[0].Err, likes.ErrUnavailable)
 	})
 }

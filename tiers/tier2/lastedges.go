@@ -25,7 +25,7 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, cause error,
 	}
 	cached := s.cache.Get(ctx, keys)
 	set := s.sets.Last(ctx, keys[0].User)
-	setGone := set == "" && s.isPage(keys)
+	setGone := s.sets != nil && set == ""
 	for i := range keys {
 		best, at, ok := s.edges.Last(keys[i])
 		offer := func(v edge) {
@@ -45,7 +45,8 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, cause error,
 		own := s.trustsOwnWrite(best, at)
 		// A note in the set shows a write that this instance's memory, or an entry that is being updated, may lack.
 		noted := set.Noted(keys[i].Item) && !own
-		notesLost := setGone && cached[i].Err == nil && !own
+		needsNotes := best.N == 0 || s.isPage(keys) // a single read may keep an old like, but never an old denial
+		notesLost := setGone && needsNotes && cached[i].Err == nil && !own
 		written := noted || notesLost || set.MayHideWrite(keys[i].Item, at)
 		updated := cached[i].Err == nil && cached[i].Present && !cached[i].Marked
 		outdated := written && !updated && replicated == nil
@@ -71,9 +72,6 @@ func (s *Service) trustsOwnWrite(v edge, known time.Time) bool {
 
 // isPage reports whether a read of these edges uses their user's set.
 func (s *Service) isPage(keys []likes.Edge) bool {
-	if s.sets == nil {
-		return false
-	}
 	severalCounters := keys[0].Counter != keys[len(keys)-1].Counter
 	return severalCounters || len(keys) >= s.timing.setItems
 }
