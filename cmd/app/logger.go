@@ -8,18 +8,20 @@ import (
 	"likectl/pkg/config"
 )
 
-// Logger returns the logger that the configuration asks for.
+// Logger returns the logger that the configuration asks for. It does not block if w does.
 func Logger(cfg config.Log, w io.Writer) (*slog.Logger, error) {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(cfg.Level)); err != nil {
 		return nil, fmt.Errorf("log.level: %w", err)
 	}
-	opts := &slog.HandlerOptions{Level: level}
+
+	out := &logWriter{out: w}
+	log := slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level}))
 	if cfg.Format == "json" {
-		opts.ReplaceAttr = readableTimes
-		return slog.New(slog.NewJSONHandler(w, opts)), nil
+		log = slog.New(slog.NewJSONHandler(out, &slog.HandlerOptions{Level: level, ReplaceAttr: readableTimes}))
 	}
-	return slog.New(slog.NewTextHandler(w, opts)), nil
+	out.lost = func(lines int) { log.Warn("the log's output had stalled, and some lines were dropped", "lines", lines) }
+	return log, nil
 }
 
 // readableTimes formats durations as text. JSON logs would otherwise show nanoseconds.
