@@ -183,6 +183,9 @@ func (n *Node) follow(ctx context.Context, r Record) bool {
 	if r.Sequence < last.Sequence && r.Started.Before(last.Started) {
 		n.log.Error("the database has lost the record of a migration, as after a failover; acknowledged likes may wait in a topic that nobody reads; "+
 			"see docs/migrate.md#when-something-goes-wrong", "source_topic", last.Side(Source).Topic, "target_topic", last.Side(Target).Topic)
+	} else if r.Sequence < last.Sequence {
+		n.log.Warn("the database has lost a step of the migration, as after a failover, and the earlier step applies again; "+
+			"repeat the lost one, as `likectl migrate status` shows it", "step", r.Step, "lost_step", last.Step)
 	}
 	if r.Sequence == n.self.Confirmed {
 		return true

@@ -27,7 +27,8 @@ func (t *Tier) startCommand(ctx context.Context, hooks Hooks) error {
 	}
 	if running {
 		spare := &spareAggregator{tier: t, backends: &b, hooks: hooks.Aggregator}
-		t.split(&b, splitledger.Config{Waiting: spare.startIfNeeded}, edgefilter.Config{}, hooks)
+		t.Waiting = spare.startIfNeeded
+		t.split(&b, splitledger.Config{Waiting: t.Waiting}, edgefilter.Config{}, hooks)
 		t.opened.Push("spare aggregator", spare.close)
 	} else {
 		t.split(&b, splitledger.Config{}, edgefilter.Config{}, hooks)

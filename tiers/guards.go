@@ -99,23 +99,35 @@ type flushed = func(kind string, n int, took time.Duration, err error)
 func (t *Tier) watch(name, means string, probe func(context.Context) error) error {
 	policy := ladder.CounterDBPolicy()
 	policy.TripAfter = 1 // this breaker only affects the reported status
-	b, err := ladder.NewBackend(ladder.BackendConfig{
-		Name: name, Role: ladder.Primary, Means: means, Vital: true, Policy: policy, Probe: probe,
-	})
-	if err != nil {
-		return err
-	}
-	t.Backends = append(t.Backends, b)
-	return nil
+	_, err := t.guard(ladder.BackendConfig{Name: name, Role: ladder.Primary, Means: means, Vital: true, Policy: policy, Probe: probe})
+	return err
 }
 
-// guard adds a circuit breaker for a backend that the tier can do without for a while.
+// guard adds a circuit breaker for a backend.
 func (t *Tier) guard(c ladder.BackendConfig) (*ladder.Backend, error) {
+	if c.Role == ladder.Primary {
+		c.Instead = t.rescueOr(c.Instead)
+	}
 	b, err := ladder.NewBackend(c)
 	if err == nil {
 		t.Backends = append(t.Backends, b)
 	}
 	return b, err
+}
+
+// rescueOr puts the rescue of a deleted SQLite file before a database's other message, which calls its data safe.
+func (t *Tier) rescueOr(other func() string) func() string {
+	return func() string {
+		for _, db := range t.stores.Databases {
+			if file, ok := db.(interface{ Rescue() string }); ok && file.Rescue() != "" {
+				return file.Rescue()
+			}
+		}
+		if other == nil {
+			return ""
+		}
+		return other()
+	}
 }
 
 // markHealthy records a first success for a backend that has just been opened.

@@ -88,6 +88,9 @@ type Tier struct {
 	// Flush copies pending committed edges from the databases to the edge store. It returns the log offsets up to which
 	// the edge store is complete.
 	Flush func(context.Context) ([]int64, error)
+	// Waiting, if not nil, must be called again and again while a command waits for the log. The command then applies the
+	// log itself once no aggregator is left.
+	Waiting func(context.Context) error
 	// Store combines all of the tier's stores. From tier 4 on, replays that are committed to it go through the log.
 	Store Store
 	// Changes collects the counters that this process's aggregator has changed, and the users who liked hot items. Only

@@ -165,7 +165,7 @@ It first waits until acknowledged writes in spools, other regions and the log ar
 
 // RateFlag adds --max-rate.
 func RateFlag(set *pflag.FlagSet, perSecond *int) {
-	set.IntVar(perSecond, "max-rate", erase.DefaultPerSecond, fmt.Sprintf("maximum rows erased per second, 1 to %d", erase.MaxPerSecond))
+	set.IntVar(perSecond, "max-rate", erase.DefaultPerSecond, fmt.Sprintf("maximum rows erased per second, 1 to %d; a server that starts meanwhile adds its erase.max_rate", erase.MaxPerSecond))
 }
 
 // CheckRate returns a usage error if n is out of range for --max-rate.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -24,6 +25,8 @@ func TestInterruptedWhileItOpensWhatItWorksOn(t *testing.T) {
 	} {
 		cmd := exec.CommandContext(t.Context(), "likectl", append(args, "--dsn", "postgres://likectl@"+silent.Addr().String()+"/x")...)
 		cmd.Dir = data
+		var message strings.Builder
+		cmd.Stderr = &message
 		require.NoError(t, cmd.Start(), "%v", args)
 		conn, err := silent.Accept() // it blocks forever
 		require.NoError(t, err)
@@ -31,6 +34,8 @@ func TestInterruptedWhileItOpensWhatItWorksOn(t *testing.T) {
 		failed := new(exec.ExitError)
 		require.ErrorAs(t, cmd.Wait(), &failed, "%v", args)
 		require.Equal(t, cli.Interrupted, failed.ExitCode(), "%v", args)
+		require.Contains(t, message.String(), "interrupted", "%v", args)
+		require.NotContains(t, message.String(), "password", "%v", args)
 		require.NoError(t, conn.Close())
 	}
 }

@@ -148,6 +148,8 @@ func TestAServerNoticesThatItsDatabaseIsDeleted(t *testing.T) {
 	s.shell("mv moved data; rm data/likes.db")
 	s.answers("503", "POST", "/v1/like", bodyOf(edge{"bob", "a", "likes"}))
 	s.awaitLog(s.log, "likes.db was deleted")
+	s.in(s.admin, func() { s.until("backup FILE --no-wait", "GET", "/readyz", "") })
+	s.in(s.admin, func() { require.NotContains(t, s.request(t, "GET", "/readyz", ""), "are safe") })
 	require.Contains(t, s.bare("backup", "rescued", "--no-wait"), "likes 1,")
 	require.NoFileExists(t, s.path("likes.db"))
 }

@@ -14,6 +14,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/cmd/root"
 	"likectl/pkg/config"
+	"likectl/pkg/likes"
 	"likectl/pkg/usage"
 )
 
@@ -24,13 +25,24 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	err := root.NewCmd().ExecuteContext(ctx)
-	if ctx.Err() != nil && errors.Is(err, context.Canceled) && cli.CodeOf(err) == cli.Failure {
-		// Report a cancellation that a signal caused as an interrupt, even during startup.
-		err = cli.WithCode(cli.Interrupted, err)
+	if ctx.Err() != nil {
+		err = asInterruption(err)
 	}
 	stop()
 	if err != nil && !cli.IsReported(err) {
 		fmt.Fprintln(os.Stderr, "likectl:", usage.RedactArguments(err.Error(), os.Args[1:]))
 	}
 	os.Exit(cli.CodeOf(err))
+}
+
+// asInterruption reports a failure that a signal has caused as an interrupt. If a connection was cut short, it replaces the
+// message, which would blame the server or the password.
+func asInterruption(err error) error {
+	if !errors.Is(err, context.Canceled) || cli.CodeOf(err) != cli.Failure {
+		return err
+	}
+	if errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain) {
+		err = errors.New("interrupted while it waited for a server; no like is lost; run the command again")
+	}
+	return cli.WithCode(cli.Interrupted, err)
 }

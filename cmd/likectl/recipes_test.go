@@ -16,7 +16,13 @@ import (
 // follow runs the commands under a heading of docs/backup.md.
 func (s *service) follow(heading string) {
 	s.t.Helper()
-	page, err := os.ReadFile("../../docs/backup.md")
+	s.followIn("backup.md", heading)
+}
+
+// followIn runs the commands under a heading of a page of the manual.
+func (s *service) followIn(name, heading string) {
+	s.t.Helper()
+	page, err := os.ReadFile("../../docs/" + name)
 	require.NoError(s.t, err)
 	block := regexp.MustCompile("(?s)### " + heading + "\n.*?```sh\n(.*?)```").FindSubmatch(page)
 	require.NotNil(s.t, block, heading)
@@ -112,7 +118,12 @@ func (s *service) keepLiking() (stop func() int) {
 func TestViewsWithoutColumnNamesAreImportedAsAdvised(t *testing.T) {
 	t.Parallel()
 	longtest.Program(t, "jq")
-	for _, text := range []string{"{\n  \"/tea/\": 31,\n  \"/jam/\": 4\n}\n", `{"total": 2, "top pages": [["/tea/", "31"], ["/jam/", "4"]]}`} {
+	for _, text := range []string{
+		"{\n  \"/tea/\": 31,\n  \"/jam/\": 4\n}\n",
+		`{"total": 2, "top pages": [["/tea/", "31"], ["/jam/", "4"]]}`,
+		`{"views": {"/tea/": 31, "/jam/": 4}}`,
+		`[["/tea/", 31], ["/jam/", 4]]`,
+	} {
 		s := newService(t, 1)
 		s.writeFile("views.json", text)
 		refusal := s.fails(2, "import", "views.json", "--create", "--item-type", "post", "--counter", "views")

@@ -58,7 +58,8 @@ func (s *service) awaitLog(log *logtest.Buffer, text string) {
 
 func TestOnKafka(t *testing.T) {
 	t.Parallel()
-	broker := containers.StartKafka(t).Addr()
+	server := containers.StartKafka(t)
+	broker := server.Addr()
 	for name, test := range map[string]func(*testing.T, string){
 		"a restore to before more partitions":          restoreBeforeMorePartitions,
 		"a restore that loses text ids":                restoreLosesTextIDs,
@@ -67,6 +68,8 @@ func TestOnKafka(t *testing.T) {
 		"the staging recipe":                           stagingRecipe,
 		"two stores on one topic":                      twoStoresOnOneTopic,
 		"a failover that loses a migration":            failoverLosesAMigration,
+		"a failover that loses a cutover":              failoverLosesACutover,
+		"markers and wrong dates in the log":           func(t *testing.T, _ string) { logWithOddRecords(t, server) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

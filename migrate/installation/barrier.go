@@ -23,6 +23,7 @@ func (t *Tier) newWaiter(upstream *backlogs.Upstream) *backlogs.Waiter {
 		Upstream:   upstream,
 		Aggregates: t.Behind != nil,
 		Flush:      t.Flush,
+		Waiting:    t.Waiting,
 		Topics:     t.openTopics,
 		AwaitMirrors: func(ctx context.Context) error {
 			if all := t.embedded.Load(); all != nil {

@@ -57,7 +57,9 @@ func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 	}
 	side := sides.Open(cfg, &t.Record)[0]
 	if !sides.Matches(cfg, &t.Record, side) {
-		if err := t.forwardRecord(ctx, cfg); err != nil {
+		if err := t.forwardRecord(ctx, cfg); errors.Is(err, errLostHandover) {
+			return err
+		} else if err != nil {
 			// The error shows again when the other store is opened.
 			t.log.Debug("the record of the migration was not passed on", "error", err)
 		}
@@ -122,7 +124,29 @@ func (t *Tier) forwardRecord(ctx context.Context, own config.Config) (err error)
 	if note, err := next.Tables()[0].Note(ctx, tables.Closed); err != nil || note == "" {
 		return err
 	}
+	if err := t.refuseLostHandover(ctx, next); err != nil {
+		return err
+	}
 	return migrate.HandOver(ctx, t.Record, next.Registry())
+}
+
+// errLostHandover marks the error of [Tier.refuseLostHandover].
+var errLostHandover = errors.New("it is an incomplete copy, and is not served")
+
+// refuseLostHandover fails if the next store has gone back to before its handover, as after a failover or a restore. This
+// store is closed only once the next one has the record, so no crash leads to that state.
+func (t *Tier) refuseLostHandover(ctx context.Context, next *Tier) error {
+	closed, err := t.Tables()[0].Note(ctx, tables.Closed)
+	if err != nil || closed == "" {
+		return err
+	}
+	there, err := migrate.Load(ctx, next.Registry())
+	if err != nil || there.Sequence >= t.Record.Sequence {
+		return err
+	}
+	return usage.Errorf("%s has lost the end of the migration, as after a failover or a restore, so %w; nothing was changed; "+
+		"the old store (%s, likes.db in a data folder) has all likes up to the cutover; see docs/migrate.md#a-target-that-lost-its-cutover",
+		next.Backend, errLostHandover, t.Backend)
 }
 
 // InstanceName returns a name that stays the same across restarts and is unique among running instances.

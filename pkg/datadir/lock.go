@@ -38,7 +38,7 @@ func (e *LockedError) Error() string {
 func acquire(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("lock data folder: %w", forOwner(err))
+		return nil, fmt.Errorf("lock data folder: %w", ForOwner(err))
 	}
 	if err := flock(f); err != nil {
 		if errors.Is(err, syscall.EWOULDBLOCK) {
@@ -54,8 +54,8 @@ func acquire(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// forOwner adds advice about the owner of the file or its folder to a permission error.
-func forOwner(err error) error {
+// ForOwner adds advice about the owner of the file or its folder to a permission error.
+func ForOwner(err error) error {
 	var denied *fs.PathError
 	if !errors.Is(err, fs.ErrPermission) || !errors.As(err, &denied) {
 		return err

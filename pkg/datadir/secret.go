@@ -100,7 +100,7 @@ func loadSecret(path string) ([]byte, error) {
 	// O_NONBLOCK avoids blocking on a FIFO. The file type is checked below.
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
-		return nil, fmt.Errorf("load secret: %w", forOwner(err))
+		return nil, fmt.Errorf("load secret: %w", ForOwner(err))
 	}
 	secret, err := readSecret(f)
 	if err := errors.Join(err, f.Close()); err != nil {

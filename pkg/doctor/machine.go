@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/datadir"
 	"likectl/pkg/identity"
 	"likectl/pkg/store/sqlite"
+	"likectl/pkg/store/sqlite/folderfile"
 )
 
 const (
@@ -117,14 +118,32 @@ func (r *Report) openFiles(cfg config.Config) {
 	r.ok(check, found, "enough for all connections")
 }
 
+// noDatabase tells a new folder from one whose store has moved to Postgres. A lost database has a finding of its own.
+func (r *Report) noDatabase(folder string) {
+	const check = "sqlite"
+	last, _ := identity.LastServed(folder) // CheckDatabase fails for a damaged record
+	_, secretErr := os.Stat(datadir.SecretIn(folder))
+	switch {
+	case identity.CheckDatabase(folder) != nil:
+	case last.Postgres != "":
+		r.bad(Warn, check, "no database; the folder last served "+last.Postgres, "that store was not checked", "give doctor its configuration with -c")
+	case secretErr == nil:
+		r.bad(Warn, check, "no database, although the folder has a secret", "likectl serve creates an empty one",
+			"if the folder has had likes, put likes.db back, or give doctor the configuration of their store with -c")
+	default:
+		r.ok(check, "no database yet", "likectl serve creates it in the data folder")
+	}
+}
+
 // sqlite checks the embedded database, including the integrity of every page.
 func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.Info) {
 	const check = "sqlite"
 	if !identity.HasDatabase(info.Path) {
-		if identity.CheckDatabase(info.Path) == nil { // a loss has a finding of its own
-			r.ok(check, "no database yet", "likectl serve creates it in the data folder")
-		}
+		r.noDatabase(info.Path)
 		return
+	}
+	if err := folderfile.CheckWAL(info.Path); err != nil {
+		r.bad(Warn, check+" WAL", err.Error(), "likes may be lost", "if you have moved the file, put it back before the next start")
 	}
 	if mode := info.File.Mode().Perm(); mode&others != 0 && !config.InPod() { // fsGroup would undo a chmod
 		r.bad(Warn, check+" file", fmt.Sprintf("%s has the mode %04o", info.Database, mode),

@@ -42,10 +42,10 @@ func LastServed(folder string) (s Served, err error) {
 		return s, nil //nolint:nilerr // whoever needs a folder that is out of reach reports that, with better advice
 	}
 	text, err := os.ReadFile(RecordIn(folder))
-	if err == nil {
-		err = json.Unmarshal(text, &s)
-	}
 	if err != nil {
+		return s, datadir.ForOwner(err)
+	}
+	if err := json.Unmarshal(text, &s); err != nil {
 		return s, fmt.Errorf("read %s: %w; it holds no data, so delete it if it is damaged", RecordIn(folder), err)
 	}
 	return s, nil

@@ -104,15 +104,30 @@ func findCounts(text []byte) (filter string, found bool) {
 	if err := json.Unmarshal(text, &members); err != nil {
 		return "", false
 	}
+	return findCountsIn(members)
+}
+
+func findCountsIn(members map[string]any) (filter string, found bool) {
 	byID := len(members) > 0
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		list, _ := members[name].([]any)
-		if len(list) > 0 && isIDAndCount(list[0]) {
-			return fmt.Sprintf(".%q[]", name), true
+		switch member := members[name].(type) {
+		case []any:
+			if len(member) > 0 && isIDAndCount(member[0]) {
+				return fmt.Sprintf(".%q[]", name), true
+			}
+		case map[string]any:
+			if inner, found := findCountsIn(member); found && len(members) == 1 {
+				return fmt.Sprintf(".%q | %s", name, inner), true
+			}
 		}
 		byID = byID && isCount(members[name])
 	}
 	return "to_entries[] | [.key, .value]", byID
+}
+
+// rowOfPair returns a filter that turns a pair of an id and a count into a row.
+func (s *schema) rowOfPair() string {
+	return fmt.Sprintf("{%q: .[0], %q: .[1]}", s.column(itemID), s.column(count))
 }
 
 func isIDAndCount(value any) bool {

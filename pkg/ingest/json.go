@@ -54,7 +54,7 @@ func (t *jsonTable) next(r *record) error {
 		return err
 	}
 	if err := t.parse(text, r); err != nil {
-		return t.at(err)
+		return t.at(t.explainPair(text, err))
 	}
 	for f := range r {
 		t.seen[f] = t.seen[f] || r[f] != nil

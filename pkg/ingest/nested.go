@@ -78,6 +78,15 @@ func (t *jsonTable) errList() error {
 	return fmt.Errorf("%s %s; make one row of each entry with %s", t.list, problem, t.jq(filter))
 }
 
+// explainPair adds advice to the error for a row that is no object, if it is a pair of an id and a count.
+func (t *jsonTable) explainPair(text []byte, err error) error {
+	var value any
+	if !t.schema.tally || json.Unmarshal(text, &value) != nil || !isIDAndCount(value) {
+		return err
+	}
+	return fmt.Errorf("%w; if it is a pair of an id and a count, make a row of each with %s", err, t.jq(t.schema.rowOfPair()))
+}
+
 // explainMissing adds advice to an error about missing fields, if the rows seem to be nested inside the current
 // object.
 func (t *jsonTable) explainMissing(err error) error {
@@ -89,8 +98,7 @@ func (t *jsonTable) explainMissing(err error) error {
 			"if they are users, swap the two names in that command", t.jq(prefix+t.schema.rowPerLiker()))
 	}
 	if entries, found := findCounts(t.text); found && t.schema.tally {
-		row := fmt.Sprintf("{%q: .[0], %q: .[1]}", t.schema.column(itemID), t.schema.column(count))
-		return fmt.Errorf("%w; if it has pairs of an id and a count instead, make one row of each with %s", err, t.jq(entries+" | "+row))
+		return fmt.Errorf("%w; if it has pairs of an id and a count instead, make one row of each with %s", err, t.jq(entries+" | "+t.schema.rowOfPair()))
 	}
 	first := map[field]string{} // for each id field, the key of the first inner object that has it
 	for _, name := range t.names {

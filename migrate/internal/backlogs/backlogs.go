@@ -28,6 +28,8 @@ type Waiter struct {
 	Aggregates bool
 	// Flush is [tiers.Tier.Flush].
 	Flush func(context.Context) ([]int64, error)
+	// Waiting is [tiers.Tier.Waiting].
+	Waiting func(context.Context) error
 	// Topics returns the topics that may have unapplied operations. A migration can have two.
 	Topics func() ([]Topic, error)
 	// AwaitMirrors waits for the mirrors between embedded regions, if there are any.
@@ -90,7 +92,15 @@ func (w *Waiter) awaitTopic(ctx context.Context, read Topic) error {
 	if err != nil {
 		return fmt.Errorf("cannot tell whether acknowledged operations wait in the log: %w", err)
 	}
-	if err := w.await(ctx, w.Aggregates, func() (int64, error) { return w.InLog(ctx, topic, ends) }); err != nil {
+
+	unapplied := func() (int64, error) {
+		n, err := w.InLog(ctx, topic, ends)
+		if err == nil && n > 0 && w.Waiting != nil {
+			err = w.Waiting(ctx)
+		}
+		return n, err
+	}
+	if err := w.await(ctx, w.Aggregates, unapplied); err != nil {
 		return fmt.Errorf("acknowledged operations wait in the log (%w): a server of tier 3 or higher with the aggregator role must be running", err)
 	}
 	return nil

@@ -45,6 +45,14 @@ func (f *openedFile) lost() bool {
 	return info.Ino != f.inode || info.Size == 0
 }
 
+// Rescue tells how to save the likes if the file has been deleted or replaced, and is otherwise "".
+func (s *Store) Rescue() string {
+	if err := s.checkFile(); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
 // checkFile fails if a commit would not outlast this process.
 func (s *Store) checkFile() error {
 	if !s.file.lost() {
