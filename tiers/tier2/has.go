@@ -8,6 +8,7 @@ import (
 	"likectl/pkg/near"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
+	"likectl/tiers/internal/ownedges"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -25,62 +26,67 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	if !likes.ValidHasPage(counters, user, items, out) {
 		return
 	}
-	var from Reads
-	var keys []likes.Edge
-	var at []int
+	page := ownedges.Page{Counters: counters, User: user, Items: items, Out: out}
 	epoch := likes.Epoch(s.epoch.Load())
 	strained := s.strained()
+
 	var set usersets.Set
-	kind, read := &from.Near, false
-	if len(counters) > 1 || len(items) >= s.timing.setItems {
-		set, read = s.sets.Get(ctx, user, usersets.Terms{Generation: s.setGeneration(epoch), Strained: strained}, items)
+	var loaded bool
+	if page.NeedsSet(s.timing.setItems) {
+		set, loaded = s.sets.Get(ctx, user, usersets.Terms{Generation: s.setGeneration(epoch), Strained: strained}, items)
 	}
-	if read {
-		kind = &from.Miss
-	} else if set != "" {
-		kind = &from.Hit
+
+	// The set is final unless a version token or the spool may be newer.
+	now := time.Now()
+	nothingSpooled := s.spool == nil || s.spool.Len() == 0
+	if set != "" && len(seen) == 0 && nothingSpooled && s.current(store.CellValue{Epoch: epoch}) {
+		page.AnswerFromSet(set, s.edges.Recent(user, now))
 	}
-	now, open := time.Now(), ^near.RecentItems(0) // the items that the set alone does not answer
-	if set != "" && len(seen) == 0 && (s.spool == nil || s.spool.Len() == 0) && s.current(store.CellValue{Epoch: epoch}) {
-		set.Page(counters, items, out)
-		open = s.edges.Recent(user, now)
-	}
-	for i := range len(counters) * len(items) {
-		e := likes.Edge{Counter: counters[i/len(items)], Item: items[i%len(items)], User: user}
+
+	var from Reads
+	for i, e := range page.Open() {
 		if set != "" && !set.Answers(e.Item) {
-			keys = append(keys, e)
-			at = append(at, i)
-			continue
-		}
-		if !open.Has(e.Item) {
-			*kind++
+			page.Miss(i, e)
 			continue
 		}
 		after, lost := s.clockOfToken(seen, e)
 		v, ok := s.inMemory(e, set, epoch, now)
 		switch {
 		case ok && s.current(v.CellValue) && clockOf(v.CellValue) >= after:
-			out[i] = s.overlay(e, v).answer()
-			*kind++
+			page.AnswerFromMemory(i, s.overlay(e, v).answer())
 		case after != 0:
 			out[i] = s.edgeAfter(ctx, e, after, lost, &from)
 		default:
-			keys, at = append(keys, e), append(at, i)
+			page.Miss(i, e)
 		}
 	}
-	if len(keys) > 0 {
-		turn := fallback.Direct
-		if strained {
-			turn = fallback.TurnOfEdges(ctx, keys, seen, s.justWritten)
-		}
-		for i, a := range s.lookUp(ctx, turn, set, keys, &from) {
-			out[at[i]] = s.edgeOf(keys[i], a, &from)
-			if after, lost := s.clockOfToken(seen, keys[i]); out[at[i]].Clock < after {
-				out[at[i]] = s.edgeAfter(ctx, keys[i], after, lost, &from)
-			}
-		}
+
+	if len(page.Missing) > 0 {
+		s.answerMissing(ctx, &page, set, seen, strained, &from)
 	}
+
+	memory, redis, database := page.Local(set, loaded)
+	from.Near += memory
+	from.Hit += redis
+	from.Miss += database
 	s.hooks.read(Edges, from)
+}
+
+// answerMissing fetches the edges that memory could not answer. It reads an edge again if a version token is newer.
+func (s *Service) answerMissing(ctx context.Context, page *ownedges.Page, set usersets.Set, seen []likes.Version, strained bool, from *Reads) {
+	turn := fallback.Direct
+	if strained {
+		turn = fallback.TurnOfEdges(ctx, page.Missing, seen, s.justWritten)
+	}
+
+	for n, fetched := range s.lookUp(ctx, turn, set, page.Missing, from) {
+		e := page.Missing[n]
+		m := s.edgeOf(e, fetched, from)
+		if after, lost := s.clockOfToken(seen, e); m.Clock < after {
+			m = s.edgeAfter(ctx, e, after, lost, from)
+		}
+		page.AnswerMissing(n, m)
+	}
 }
 
 // lookUp fetches the edges that memory cannot answer. A set shows another instance's like at once, so the edges that it leaves

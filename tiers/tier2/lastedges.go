@@ -9,6 +9,7 @@ import (
 	"likectl/pkg/near"
 	"likectl/pkg/store"
 	"likectl/tiers/internal/fallback"
+	"likectl/tiers/internal/ownedges"
 )
 
 // lastEdges returns the last known states while the primary is down. An unknown
@@ -23,38 +24,44 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, cause error,
 		}
 		return
 	}
+
 	cached := s.cache.Get(ctx, keys)
 	set := s.sets.Last(ctx, keys[0].User)
 	setGone := s.sets != nil && set == ""
-	for i := range keys {
-		best, at, ok := s.edges.Last(keys[i])
+	for i, e := range keys {
+		entry := cached[i]
+		inRedis := entry.Err == nil && entry.Present
+
+		// Take the newest state from memory, Redis, the replica and the user's set.
+		best, at, found := s.edges.Last(e)
 		offer := func(v edge) {
-			if !ok || best.Before(v.CellValue) {
-				best, at, ok = v, time.Time{}, true
+			if !found || best.Before(v.CellValue) {
+				best, at, found = v, time.Time{}, true
 			}
 		}
-		if v := cached[i]; v.Err == nil && v.Present {
-			offer(edge{CellValue: v.CellValue})
+		if inRedis {
+			offer(edge{CellValue: entry.CellValue})
 		}
 		if replicated != nil {
 			offer(replicated[i])
 		}
-		if set.Answers(keys[i].Item) {
-			offer(edgeFrom(set.Register(keys[i]), likes.Epoch(s.epoch.Load())))
+		if set.Answers(e.Item) {
+			offer(edgeFrom(set.Register(e), likes.Epoch(s.epoch.Load())))
 		}
-		own := s.trustsOwnWrite(best, at)
-		// A note in the set shows a write that this instance's memory, or an entry that is being updated, may lack.
-		noted := set.Noted(keys[i].Item) && !own
-		needsNotes := best.N == 0 || s.isPage(keys) // a single read may keep an old like, but never an old denial
-		notesLost := setGone && needsNotes && cached[i].Err == nil && !own
-		written := noted || notesLost || set.MayHideWrite(keys[i].Item, at)
-		updated := cached[i].Err == nil && cached[i].Present && !cached[i].Marked
-		outdated := written && !updated && replicated == nil
-		if !ok || outdated {
-			out[i].Err = likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while the database is down: %w", keys[i].Item, cause)
+
+		needsSet := best.N == 0 || s.isPage(keys) // a single read may keep an old like, but never an old denial
+		last := ownedges.LastKnown{
+			Confirmed: replicated != nil || (inRedis && !entry.Marked),
+			At:        at,
+			Own:       s.trustsOwnWrite(best, at),
+			Unwatched: setGone && needsSet && entry.Err == nil,
+		}
+		if !found || last.Outdated(set, e.Item) {
+			out[i].Err = ownedges.Unknown(e.Item, cause)
 			continue
 		}
-		s.edges.Offer(keys[i], best, at) // keep the edge as a stale fallback, in case Redis fails too
+
+		s.edges.Offer(e, best, at) // keep the edge as a stale fallback, in case Redis fails too
 		best.stale = true
 		out[i].Value = best
 	}

@@ -7,6 +7,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
 	"likectl/tiers/internal/fallback"
+	"likectl/tiers/internal/ownedges"
 )
 
 // Has implements [likes.Service]. It returns the state with the highest clock
@@ -26,52 +27,51 @@ func (s *Service) PageHas(ctx context.Context, counters []likes.Counter, user li
 	}
 	s.feeds.Add(1)
 	defer s.feeds.Add(-1)
-	var from Reads
-	var keys []likes.Edge
-	var at []int
-	var set trustedSet
+
+	page := ownedges.Page{Counters: counters, User: user, Items: items, Out: out}
 	state := s.cacheState()
-	if len(counters) > 1 || len(items) >= s.timing.setItems {
+	var set trustedSet
+	if page.NeedsSet(s.timing.setItems) {
 		set = s.userSet(ctx, user, items, state == cachesStrained)
 	}
-	kind := &from.Near
-	if set.read {
-		kind = &from.Miss
-	} else if set.Set != "" {
-		kind = &from.Hit
-	}
+
+	// The set is final unless a version token or the spool may be newer.
 	now := time.Now()
-	if set.allCurrent() && len(seen) == 0 && (s.own.Spool == nil || s.own.Spool.Len() == 0) {
-		set.Page(counters, items, out)
-		set.settled = ^s.edges.Recent(user, now)
+	nothingSpooled := s.own.Spool == nil || s.own.Spool.Len() == 0
+	if set.allCurrent() && len(seen) == 0 && nothingSpooled {
+		set.settled = page.AnswerFromSet(set.Set, s.edges.Recent(user, now))
 	}
-	for i := range len(counters) * len(items) {
-		e := likes.Edge{Counter: counters[i/len(items)], Item: items[i%len(items)], User: user}
-		if set.settled.Has(e.Item) && set.Answers(e.Item) {
-			*kind++
-			continue
-		}
+
+	for i, e := range page.Open() {
 		if v, ok := s.inMemory(e, &set, now); ok {
 			if m := s.checked(ctx, e, v, seen); m.Err == nil {
-				out[i] = m
-				*kind++
+				page.AnswerFromMemory(i, m)
 				continue
 			}
 		}
-		keys, at = append(keys, e), append(at, i)
+		page.Miss(i, e)
 	}
-	if len(keys) > 0 {
-		answers := make([]near.Answer[edge], len(keys))
-		s.readEdges(ctx, state, &set, seen, keys, answers)
-		for i, a := range answers {
-			if set.provesAbsent(keys[i].Item, &a) {
-				from.Miss++
-				continue
-			}
-			out[at[i]] = s.answerEdge(ctx, keys[i], a, seen, &from)
-		}
+
+	var from Reads
+	from.Near, from.Hit, from.Miss = page.Local(set.Set, set.read)
+	if len(page.Missing) > 0 {
+		s.answerMissing(ctx, &page, state, &set, seen, &from)
 	}
 	s.hooks.read(Edges, from)
+}
+
+// answerMissing fetches the edges that memory could not answer. An edge that is proven absent keeps the set's answer.
+func (s *Service) answerMissing(ctx context.Context, page *ownedges.Page, state cacheState, set *trustedSet, seen []likes.Version, from *Reads) {
+	fetched := make([]near.Answer[edge], len(page.Missing))
+	s.readEdges(ctx, state, set, seen, page.Missing, fetched)
+
+	for n, e := range page.Missing {
+		if set.provesAbsent(e.Item, &fetched[n]) {
+			from.Miss++
+			continue
+		}
+		page.AnswerMissing(n, s.answerEdge(ctx, e, fetched[n], seen, from))
+	}
 }
 
 // maxFetchesInLag limits an instance's direct fetches for each database while the log has a backlog. The disks are then

@@ -1,8 +1,11 @@
 package logtier
 
 import (
+	"time"
+
 	"likectl/pkg/likes"
 	"likectl/pkg/near"
+	"likectl/tiers/internal/ownedges"
 	"likectl/tiers/internal/usersets"
 )
 
@@ -14,29 +17,27 @@ func (f *edgeFetch) lastEdge(i int, recent edge, set usersets.Set) near.Answer[e
 	if stored.Version > recent.Version && !recent.erased {
 		recent = stored
 	}
-	outdated := !f.inRecents(i) && f.mayLackWrite(i, set)
+
+	_, remembered, _ := f.edges.Last(e)
+	last := ownedges.LastKnown{Confirmed: f.inRecents(i), At: remembered, Unwatched: f.isUnwatched(i, set, remembered)}
 	overtaken := recent.N == 0 && f.mayBeOvertaken(e, recent)
-	if recent.Version == 0 || outdated || overtaken {
-		return near.Answer[edge]{Err: likes.Errorf(likes.ErrUnavailable, "whether the user likes %v is not known while its database is down: %w", e.Item, f.out[i].Err)}
+	if recent.Version == 0 || last.Outdated(set, e.Item) || overtaken {
+		return near.Answer[edge]{Err: ownedges.Unknown(e.Item, f.out[i].Err)}
 	}
+
 	recent.stale = true
 	return near.Answer[edge]{Value: recent}
 }
 
-// mayLackWrite reports whether the database may have a write that neither the user's set nor this instance's memory has.
-// Memory can be of any age. A set without the edge proves nothing, since it may leave out the database that is down.
-func (f *edgeFetch) mayLackWrite(i int, set usersets.Set) bool {
-	e := f.keys[i]
-	_, known, _ := f.edges.Last(e)
-	if set.Noted(e.Item) || set.MayHideWrite(e.Item, known) {
-		return true
-	}
-	inSet := set.Register(e).Clock != 0
-	if inSet || set.HasNotesSince(known) {
+// isUnwatched reports whether the database may have applied a write since the edge was remembered, without a trace in the
+// user's set. A set without the edge proves nothing, since it may leave out the database that is down.
+func (f *edgeFetch) isUnwatched(i int, set usersets.Set, remembered time.Time) bool {
+	inSet := set.Register(f.keys[i]).Clock != 0
+	if inSet || set.HasNotesSince(remembered) {
 		return false
 	}
 	applied := f.began.Add(-f.lags[i])
-	return applied.Sub(known) > f.contract.EdgeStaleness
+	return applied.Sub(remembered) > f.contract.EdgeStaleness
 }
 
 // mayBeOvertaken reports whether a write from another region may have been applied after the operation
