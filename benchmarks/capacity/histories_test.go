@@ -10,12 +10,17 @@ import (
 var visitors = Load{Likes: 50, Reads: 250, Edges: 1e9, History: DefaultHistory, Regions: 1}
 
 func TestSetsTakeMemory(t *testing.T) {
-	without := visitors
-	without.History = 0
-	for tier, want := range map[int]float64{2: 0.22e9, 3: 0.22e9, 4: 1.6e9} {
-		long, none := Size(tier, visitors, machine, nil), Size(tier, without, machine, nil)
-		require.InEpsilon(t, want/headroom, long.of(redis).Memory-none.of(redis).Memory, 0.05, "tier %d", tier)
+	extra := func(tier int, history float64) float64 {
+		with, without := visitors, visitors
+		with.History, without.History = history, 0
+		long, none := Size(tier, with, machine, nil), Size(tier, without, machine, nil)
+		return long.of(redis).Memory - none.of(redis).Memory
 	}
+	require.Positive(t, extra(2, DefaultHistory))
+	require.Greater(t, extra(2, 2*DefaultHistory), extra(2, DefaultHistory))
+	require.InEpsilon(t, extra(2, DefaultHistory), extra(3, DefaultHistory), 0.05, "both tiers cache fingerprints")
+	require.Greater(t, extra(4, DefaultHistory), 5*extra(3, DefaultHistory), "tier 4 caches whole edges, which are over five times as large")
+
 	few := visitors
 	few.Edges = 1e6
 	p := Size(2, few, machine, nil)

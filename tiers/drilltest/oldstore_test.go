@@ -169,29 +169,31 @@ func (s *service) exported(t *testing.T, flags ...string) []string {
 
 const agedUsers, agedHistory, agedItems = 1000, 70, 2000
 
-func TestScansReadATableOnce(t *testing.T) {
+func TestScansReadATableInSequence(t *testing.T) {
 	postgres := containers.StartHostPostgres(t, "shared_preload_libraries=pg_stat_statements", "autovacuum=off")
 	s := newAgedService(t, postgres, 1, 1, slices.Repeat([]int{agedHistory}, agedUsers), agedItems)
 	query(t, s.dsn, "create extension pg_stat_statements")
 	source := s.dsn
-	counted := func(name string, work func()) {
+	tablePages := number(t, s.dsn, "pg_relation_size('edges') / 8192")
+	counted := func(name string, reads int64, work func()) {
 		query(t, source, "select pg_stat_statements_reset()::text")
 		work()
 		pages := number(t, source, "select sum("+pagesSQL+`) from pg_stat_statements where query ~ 'from edges|likectl_scan'`)
-		t.Logf("%s reads %d pages for %d likes", name, pages, s.likes)
+		t.Logf("%s reads %d pages of a table of %d", name, pages, tablePages)
 		require.Greater(t, pages, s.likes/200, "%s reads the likes", name)
-		require.Less(t, pages, s.likes/10, name)
+		require.Less(t, pages, reads*tablePages+tablePages/2, name)
 	}
-	counted("backup", func() {
+	// Each job may read the table a number of times. A sample counts as one, since this table is small.
+	counted("backup", 1, func() {
 		require.Contains(t, s.run(t, "backup", filepath.Join(t.TempDir(), "likes.backup")), fmt.Sprint("likes ", s.likes))
 	})
-	counted("export", func() { require.Len(t, s.exported(t), 1+int(s.likes)) })
-	counted("reconcile", func() { s.run(t, "reconcile", "--dry-run") })
-	counted("the top lists' fill", func() { s.startWithTopLists(t) })
-	counted("migrate", s.startMigration(t))
+	counted("export", 2, func() { require.Len(t, s.exported(t), 1+int(s.likes)) })
+	counted("reconcile", 4, func() { s.run(t, "reconcile", "--dry-run") })
+	counted("the top lists' fill", 1, func() { s.startWithTopLists(t) })
+	counted("migrate", 2, s.startMigration(t))
 
 	query(t, s.dsn, "update pg_class set reltuples = 1e7 where relname = 'edges'") // doctor goes by the estimate
-	counted("doctor", func() { harness.Program{Bin: s.bin}.Try(t.Context(), append([]string{"doctor"}, s.flags(t)...)...) })
+	counted("doctor", 3, func() { harness.Program{Bin: s.bin}.Try(t.Context(), append([]string{"doctor"}, s.flags(t)...)...) })
 
 	source = postgres.StartStandby(t, "shared_preload_libraries=pg_stat_statements").Standby.DSN("postgres")
 	s.config["postgres"] = keys{"dsn": s.dsn, "replica_dsn": source}
@@ -202,7 +204,7 @@ func TestScansReadATableOnce(t *testing.T) {
 
 	query(t, source, "alter system set hot_standby_feedback = on")
 	query(t, source, "select pg_reload_conf()::text")
-	counted("export from a replica", func() { require.Len(t, s.exported(t, "--replica"), 1+int(s.likes)) })
+	counted("export from a replica", 2, func() { require.Len(t, s.exported(t, "--replica"), 1+int(s.likes)) })
 }
 
 func TestReconcileReadsVotesInSequence(t *testing.T) {

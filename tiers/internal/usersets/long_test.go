@@ -31,7 +31,8 @@ func TestALongSetAnswersOnlyForOtherItems(t *testing.T) {
 	}
 }
 
-func TestEarlierReleasesTakeALongSetForAMiss(t *testing.T) {
+// Releases up to 226aa07a take a negative size for a miss.
+func TestALongSetHasANegativeSize(t *testing.T) {
 	marker := newMarker(5)
 	for _, set := range []Set{marker, marker.withFingerprints(nil), marker.withFingerprints([]likes.Item{post(1)})} {
 		require.Equal(t, set, parse(string(set)))
