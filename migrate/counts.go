@@ -77,9 +77,13 @@ func compareCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification
 	return j.Compare(ctx, v, w)
 }
 
-// readAhead returns nil if the user has lowered the rate, because a read of a whole table cannot be paced.
+// MayReadAhead reports whether a migration at a rate may read whole tables in sequence. Such a read cannot be paced, so a user
+// who lowers the rate gets reads by key instead.
+func MayReadAhead(maxRate int) bool { return maxRate >= DefaultMaxRate }
+
+// readAhead begins a sequential scan, or returns nil if the store or the rate allows none.
 func readAhead(ctx context.Context, a store.Auditor, maxRate int) readahead.Scan {
-	if maxRate < DefaultMaxRate {
+	if !MayReadAhead(maxRate) {
 		return nil
 	}
 	return readahead.Begin(ctx, a, 0)

@@ -74,7 +74,7 @@ at the same path. An embedded service needs neither, and may be stopped.`,
 	flags.IntVar(&o.Request.To, "to", 0, "tier to move to (default: that of --target)")
 	flags.StringVar(&o.Request.Target, "target", "", "configuration file of the tier to move to")
 	flags.BoolVar(&o.Request.Execute, "execute", false, "carry the command out; without it, it is only checked")
-	flags.IntVar(&o.Request.MaxRate, "max-rate", 0, fmt.Sprintf("rows a second that are copied or compared (default %d)", migrate.DefaultMaxRate))
+	flags.IntVar(&o.Request.MaxRate, "max-rate", 0, fmt.Sprintf("rows a second that are copied or compared; below the default, counts are read by key (default %d)", migrate.DefaultMaxRate))
 	cli.OutputFlag(cmd, &o.Output)
 	runWithoutSubcommand(cmd, &o)
 	sub := func(action migrate.Action, short, example string) *cobra.Command {

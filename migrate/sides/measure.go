@@ -76,7 +76,7 @@ func (p planner) readsAhead(ctx context.Context) bool {
 		return false
 	}
 	scan.Close()
-	return p.MaxRate >= migrate.DefaultMaxRate
+	return migrate.MayReadAhead(p.MaxRate)
 }
 
 func (p planner) timeLookups(ctx context.Context, get func([]likes.Edge) error) (time.Duration, error) {

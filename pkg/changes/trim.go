@@ -55,25 +55,36 @@ func (t *trimmer) trim(ctx context.Context) error {
 	if fromWrongClock(t.skipped.stamp) { // otherwise it was this clock that was wrong
 		rest.From = t.skipped.end + 1
 	}
-	for limit := 1; ; limit = min(8*limit, cleanStep) {
-		began := time.Now()
-		rows, err := f.Databases[0].ReadRows(ctx, rest, limit)
+
+	// Most calls find nothing expired, so the first step reads a single page.
+	for limit, more := 1, true; more; limit = min(8*limit, cleanStep) {
+		err := t.share.Do(ctx, func() (err error) {
+			more, err = t.deleteExpired(ctx, &rest, limit, oldest)
+			return err
+		})
 		if err != nil {
 			return err
 		}
-		expired, passed := t.lastExpired(rows, oldest)
-		if expired > 0 {
-			err = t.job.Save(ctx, outbox.Edit{Delete: []outbox.Range{{Table: tables.ChangePages, To: expired}}})
-		}
-		if err != nil || passed < limit {
-			return err
-		}
-		rest.From = rows[limit-1].ID + 1
-		t.share.Charge(time.Since(began))
-		if err := t.share.Rest(ctx); err != nil {
-			return err
-		}
 	}
+	return nil
+}
+
+// deleteExpired deletes the expired ones of the first pages in rest. If more may follow, it advances rest and reports true.
+func (t *trimmer) deleteExpired(ctx context.Context, rest *outbox.Range, limit int, oldest int64) (more bool, _ error) {
+	rows, err := t.job.feed.Databases[0].ReadRows(ctx, *rest, limit)
+	if err != nil {
+		return false, err
+	}
+
+	expired, passed := t.lastExpired(rows, oldest)
+	if expired > 0 {
+		err = t.job.Save(ctx, outbox.Edit{Delete: []outbox.Range{{Table: tables.ChangePages, To: expired}}})
+	}
+	if err != nil || passed < limit {
+		return false, err
+	}
+	rest.From = rows[limit-1].ID + 1
+	return true, nil
 }
 
 // lastExpired returns the id of the last expired page or 0, and the number of pages before the first that must stay.
@@ -109,20 +120,16 @@ func (j *Job[S]) Empty(ctx context.Context, all ...*tables.Table) error {
 // inSteps visits a range of the first database within a share of the time.
 func (f *Feed) inSteps(ctx context.Context, share *pace.Share, r outbox.Range, visit func([]outbox.Row) error) error {
 	for {
-		if err := share.Rest(ctx); err != nil {
+		var rows []outbox.Row
+		err := share.Do(ctx, func() (err error) {
+			rows, err = f.Databases[0].ReadRows(ctx, r, cleanStep)
+			if err != nil || len(rows) == 0 {
+				return err
+			}
+			return visit(rows)
+		})
+		if err != nil || len(rows) < cleanStep {
 			return err
-		}
-		began := time.Now()
-		rows, err := f.Databases[0].ReadRows(ctx, r, cleanStep)
-		if err != nil || len(rows) == 0 {
-			return err
-		}
-		if err := visit(rows); err != nil {
-			return err
-		}
-		share.Charge(time.Since(began))
-		if len(rows) < cleanStep {
-			return nil
 		}
 		r.From = rows[len(rows)-1].ID + 1
 	}

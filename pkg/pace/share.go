@@ -27,6 +27,22 @@ func (s *Share) Charge(took time.Duration) {
 	s.restedAt = s.restedAt.Add(time.Duration(s.OneIn) * took)
 }
 
+// Time runs a step and charges it. It does not rest.
+func (s *Share) Time(step func() error) error {
+	began := time.Now()
+	err := step()
+	s.Charge(time.Since(began))
+	return err
+}
+
+// Do rests, and then runs a step and charges it.
+func (s *Share) Do(ctx context.Context, step func() error) error {
+	if err := s.Rest(ctx); err != nil {
+		return err
+	}
+	return s.Time(step)
+}
+
 // Owed returns the rest that is due before the next step.
 func (s *Share) Owed() time.Duration { return max(0, time.Until(s.restedAt)) }
 

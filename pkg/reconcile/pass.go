@@ -33,10 +33,14 @@ type pass struct {
 	pacer    *pace.Pacer
 }
 
+// limitsTime reports whether a scheduled pass keeps to its share of the time and to recountTimeout. The highest rate is the
+// documented way to lift both, as for a test or a maintenance window.
+func limitsTime(perSecond int) bool { return perSecond < MaxPerSecond }
+
 func newPass(interval time.Duration, perSecond int) *pass {
 	p := &pass{began: time.Now(), interval: interval, pacer: pace.New(perSecond)}
 	p.share = pace.Share{OneIn: busyOneIn, Burst: burst}
-	if perSecond == MaxPerSecond {
+	if !limitsTime(perSecond) {
 		p.share.OneIn = 1
 	}
 	return p

@@ -228,7 +228,7 @@ func (w *Walk) runKeys(ctx context.Context) error {
 }
 
 func (w *Walk) auditKeys(ctx context.Context) (store.Audit, error) {
-	if !w.scheduled || w.config.PerSecond == MaxPerSecond {
+	if !w.scheduled || !limitsTime(w.config.PerSecond) {
 		return w.auditor.AuditItem(ctx, w.config.Keys)
 	}
 	limited, cancel := context.WithTimeout(ctx, recountTimeout)

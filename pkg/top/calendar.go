@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
@@ -120,19 +119,23 @@ func (w *worker) walkDays(ctx context.Context, first, last int64, visit func(ite
 func (w *worker) deleteOldDays(ctx context.Context) error {
 	first := w.firstKeptDay()
 	for w.deletedUpTo.day < first && w.chores.Owed() == 0 {
-		began := time.Now()
-		keys, err := w.reader().ScanDays(ctx, w.deletedUpTo.row(0), first-1, w.pageSize())
-		if err != nil {
+		if err := w.chores.Time(func() error { return w.deletePageBefore(ctx, first) }); err != nil {
 			return err
 		}
-		w.deletedUpTo = itemDay{day: first}
-		if len(keys) > 0 {
-			w.deletedUpTo, _ = itemDayOf(keys[len(keys)-1])
-		}
-		if err := w.save(ctx, tables.Batch{Table: tables.TopDays, Delete: keys}); err != nil {
-			return err
-		}
-		w.chores.Charge(time.Since(began))
 	}
 	return nil
+}
+
+// deletePageBefore deletes the next page of the daily counts from before a day.
+func (w *worker) deletePageBefore(ctx context.Context, first int64) error {
+	keys, err := w.reader().ScanDays(ctx, w.deletedUpTo.row(0), first-1, w.pageSize())
+	if err != nil {
+		return err
+	}
+
+	w.deletedUpTo = itemDay{day: first}
+	if len(keys) > 0 {
+		w.deletedUpTo, _ = itemDayOf(keys[len(keys)-1])
+	}
+	return w.save(ctx, tables.Batch{Table: tables.TopDays, Delete: keys})
 }

@@ -76,17 +76,17 @@ func (w *worker) rebuildSome(ctx context.Context) {
 		if !due && w.rebuilding == nil {
 			return
 		}
-		began := time.Now()
-		var err error
-		switch {
-		case w.rebuilding == nil:
-			err = w.beginRebuild(ctx, q)
-		case len(w.rebuilding.left) > 0:
-			err = w.rebuildPage(ctx)
-		default:
-			err = w.finishRebuild(ctx)
-		}
-		w.chores.Charge(time.Since(began))
+
+		err := w.chores.Time(func() error {
+			switch {
+			case w.rebuilding == nil:
+				return w.beginRebuild(ctx, q)
+			case len(w.rebuilding.left) > 0:
+				return w.rebuildPage(ctx)
+			default:
+				return w.finishRebuild(ctx)
+			}
+		})
 		w.rebuildLog.Report(ctx, err)
 		if err != nil {
 			w.rebuilding = nil

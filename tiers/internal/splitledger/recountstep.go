@@ -85,22 +85,13 @@ func (r *Recounter) takeRecords(ctx context.Context, state *recount.State) ([]st
 // mendEdges completes the edges of a window whose aggregator died together with its redo record. They may be only in the
 // table by item, where an erasure would not find them.
 func (r *Recounter) mendEdges(ctx context.Context, writes []store.Write) error {
-	return r.paced(ctx, func() error {
+	return r.share.Do(ctx, func() error {
 		torn, err := r.Store.FindLeftovers(ctx, writes)
 		if err != nil {
 			return err
 		}
 		return r.Store.MendLeftovers(ctx, torn)
 	})
-}
-
-func (r *Recounter) paced(ctx context.Context, work func() error) error {
-	if err := r.share.Rest(ctx); err != nil {
-		return err
-	}
-	began := time.Now()
-	defer func() { r.share.Charge(time.Since(began)) }()
-	return work()
 }
 
 // retryBusy recounts the busy counters again. During a change of topics, it hands them to the topic that has the turn,
@@ -141,7 +132,7 @@ func (r *Recounter) recountBatch(ctx context.Context, state *recount.State, keys
 			small = append(small, c.Key)
 		}
 	}
-	err = r.paced(ctx, func() error {
+	err = r.share.Do(ctx, func() error {
 		all, err := r.ledger.recount(ctx, small)
 		if err != nil {
 			return err
@@ -155,7 +146,7 @@ func (r *Recounter) recountBatch(ctx context.Context, state *recount.State, keys
 		if r.right[c.Key] {
 			continue
 		}
-		if err := r.paced(ctx, func() error { return r.recountAlone(ctx, state, c) }); err != nil {
+		if err := r.share.Do(ctx, func() error { return r.recountAlone(ctx, state, c) }); err != nil {
 			return err
 		}
 		if !r.right[c.Key] {

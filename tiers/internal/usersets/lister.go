@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
+	"likectl/pkg/pace"
 )
 
 const (
@@ -17,8 +17,8 @@ const (
 	itemsPerStatement = 512
 	// slowStatement is the time from which such a statement has waited for the disk or for other work.
 	slowStatement = 10 * time.Millisecond
-	// slowRest is the rest after a slow statement, as a multiple of its duration.
-	slowRest = 9
+	// A listing takes half of a connection's time, and a tenth after a slow statement.
+	quickOneIn, slowOneIn = 2, 10
 	// After a slow statement, the next cautiousUsers users are listed in up to cautiousRounds rounds, each in a part of the
 	// databases. One quick user proves little, because a small history is quick on a slow disk too.
 	cautiousUsers, cautiousRounds = 16, 4
@@ -114,10 +114,13 @@ func (l *listing) read(ctx context.Context, d Database) ([]likes.Item, error) {
 	return nil, errTooSlow
 }
 
+// rest pauses after a statement, and for much longer after a slow one.
 func (l *listing) rest(ctx context.Context, took time.Duration) error {
-	if took < slowStatement {
-		return retry.Sleep(ctx, took)
+	share := pace.Share{OneIn: quickOneIn}
+	if took >= slowStatement {
+		l.slow.Store(true)
+		share.OneIn = slowOneIn
 	}
-	l.slow.Store(true)
-	return retry.Sleep(ctx, slowRest*min(took, readTimeout))
+	share.Charge(min(took, readTimeout))
+	return share.Rest(ctx)
 }
