@@ -14,8 +14,8 @@ const (
 	maxHeldLog = 1 << 20
 )
 
-// logWriter keeps a stalled output, such as a full pipe, from blocking the server. While the output keeps up, Write returns
-// once the line is written, so that a crash loses none.
+// logWriter queues log lines and writes them from another goroutine, so that a stalled output, such as a full pipe, does not
+// block the server. While the output keeps up, Write returns once the line is written, so that a crash loses none.
 type logWriter struct {
 	out io.Writer
 	// lost is called with the number of dropped lines, when the output works again.
@@ -28,7 +28,7 @@ type logWriter struct {
 	emptied chan struct{} // closed when nothing is left to write; nil until there is something
 }
 
-// Write implements [io.Writer]. It never fails.
+// Write queues a line, and waits up to logPatience for it to be written unless the output has stalled. It never fails.
 func (w *logWriter) Write(line []byte) (int, error) {
 	if emptied := w.hold(line); emptied != nil {
 		select {
@@ -62,7 +62,7 @@ func (w *logWriter) hold(line []byte) chan struct{} {
 	return w.emptied
 }
 
-// drain writes until nothing is held.
+// drain writes until the queue is empty, and then reports the dropped lines.
 func (w *logWriter) drain() {
 	w.mu.Lock()
 	for len(w.held) > 0 {

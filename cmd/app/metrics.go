@@ -71,10 +71,11 @@ func countReads(m *telemetry.Metrics, kind string, from tier2.Reads) {
 }
 
 // gauges registers the gauges for lag and queue lengths.
-func gauges(m *telemetry.Metrics, t func() *installation.Tier) {
+func gauges(m *telemetry.Metrics, tier func() *installation.Tier) {
+	// The log and the lanes.
 	behind := func(of func(tier3.Behind) float64) func() float64 {
 		return func() (worst float64) {
-			t := t()
+			t := tier()
 			if t.Behind == nil {
 				return 0
 			}
@@ -89,56 +90,70 @@ func gauges(m *telemetry.Metrics, t func() *installation.Tier) {
 	m.Gauge("likectl_log_lag_seconds", "Age of the oldest unapplied log record, or how long the aggregator has been stalled.",
 		behind(func(b tier3.Behind) float64 { return b.Oldest.Seconds() }))
 	m.Gauge("likectl_log_applied_age_seconds", "How far the slowest database is behind the log, according to the aggregators' heartbeats.", func() float64 {
-		return appliedAge(t()).Seconds()
+		return appliedAge(tier()).Seconds()
 	})
 	m.Gauge("likectl_lanes", "Lanes for likes in each database: write.lanes, or from tier 3 on aggregate.lanes.", func() float64 {
-		cfg := &t().Config
+		cfg := &tier().Config
 		if cfg.Needs().Log {
 			return float64(cfg.Aggregate.Lanes)
 		}
 		return float64(cfg.Write.Lanes)
 	})
+
+	// Redis and Postgres.
 	m.Gauge("likectl_cache_backlog_seconds", "While Redis is down, the age of the oldest row in cache_dirty.", func() float64 {
-		return cacheBacklog(t()).Seconds()
+		return cacheBacklog(tier()).Seconds()
 	})
 	m.Gauge("likectl_replica_lag_seconds", "Age of the last commit that the replica has replayed; it also grows while nothing is written.", func() float64 {
-		return t().ReplicaLag().Seconds()
+		return tier().ReplicaLag().Seconds()
 	})
 	m.Gauge("likectl_oldest_snapshot_seconds", "How long a transaction or a replica has kept Postgres from removing old row versions.", func() float64 {
-		return t().OldestSnapshot().Seconds()
+		return tier().OldestSnapshot().Seconds()
 	})
+
+	// This instance.
 	m.Gauge("likectl_instance_lease_seconds", "Time left on the lease of this instance's id.", func() float64 {
-		t := t()
+		t := tier()
 		if t.Held == nil {
 			return 0
 		}
 		return t.Held().Seconds()
 	})
-	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return float64(t().Queued()) })
+	m.Gauge("likectl_queued_operations", "Operations that wait for a transaction.", func() float64 { return float64(tier().Queued()) })
 	m.Gauge("likectl_sharded_counters", "Hot counters that have shards, as this aggregator last saw them.", func() float64 {
-		t := t()
+		t := tier()
 		if t.Sharded == nil {
 			return 0
 		}
 		return float64(t.Sharded())
 	})
+
+	// Recounts after a restart or failover.
 	m.Gauge("likectl_recount_records", "Log records whose counters are still to be recounted after a restart or failover of Postgres.", func() float64 {
-		left, _ := t().Recounts()
+		left, _ := tier().Recounts()
 		return float64(left)
 	})
 	m.Gauge("likectl_recount_incomplete", "Databases whose counts may be wrong because the log lacks records for their recount.", func() float64 {
-		_, incomplete := t().Recounts()
+		_, incomplete := tier().Recounts()
 		return float64(incomplete)
 	})
+
+	// Bloom filters.
 	filter := func() (keys, bytes int64) {
-		t := t()
+		t := tier()
 		if t.FilterSize == nil {
 			return 0, 0
 		}
 		return t.FilterSize()
 	}
-	m.Gauge("likectl_filter_edges", "Edges in the service's Bloom filters.", func() float64 { keys, _ := filter(); return float64(keys) })
-	m.Gauge("likectl_filter_bytes", "Size of the service's Bloom filters; 0 while one is missing.", func() float64 { _, bytes := filter(); return float64(bytes) })
+	m.Gauge("likectl_filter_edges", "Edges in the service's Bloom filters.", func() float64 {
+		keys, _ := filter()
+		return float64(keys)
+	})
+	m.Gauge("likectl_filter_bytes", "Size of the service's Bloom filters; 0 while one is missing.", func() float64 {
+		_, bytes := filter()
+		return float64(bytes)
+	})
 }
 
 // cacheBacklog returns the age of the oldest change that waits for Redis to come back. It asks the database, because the

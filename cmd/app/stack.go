@@ -225,9 +225,10 @@ func (s *stack) adminHandler() http.Handler {
 		Drifted:     s.metrics.Drifted,
 		Reconciled:  s.metrics.Reconciled,
 	}
-	if waiting := s.Tier.Stores.Spool; waiting != nil {
-		config.Spool = waiting
+	if s.Tier.Stores.Spool != nil {
+		config.Spool = s.Tier.Stores.Spool
 	}
+
 	backup := func(ctx context.Context, w io.Writer, noWait bool) error {
 		return s.Tier.BackupSource(ctx, noWait).Write(ctx, w)
 	}

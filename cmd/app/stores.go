@@ -138,6 +138,7 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 	checked := cfg
 	checked.Items.Types = served.Items.Types
 	report := doctor.Run(ctx, checked, instances)
+
 	report.Findings = append(report.Findings, rules...)
 	report.Findings = append(report.Findings, installation.DiagnoseIDs(ctx, cfg)...)
 	report.Findings = append(report.Findings, installation.DiagnoseRestrictions(ctx, cfg)...)
@@ -146,6 +147,7 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 	report.Findings = append(report.Findings, installation.DiagnoseLatestLikers(ctx, served)...)
 	report.CheckLikers(served)
 	report.CheckSignIn(cfg)
+
 	if err := installation.RedisConflict(ctx, cfg); err != nil {
 		report.Findings = append(report.Findings, doctor.Finding{
 			Check: "redis owner", State: doctor.Warn, Found: err.Error(), Means: "reads go to the database; nothing is lost",
@@ -153,6 +155,8 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 		})
 	}
 	report.Findings = append(report.Findings, diagnoseSubstitutes(served)...)
+
+	// The remaining findings are failures: lost files, and reasons for which the service does not start.
 	if err := installation.LostFiles(ctx, cfg); err != nil {
 		report.Findings = append(report.Findings, doctor.Finding{
 			Check: "files", State: doctor.Fail, Found: err.Error(), Means: "likes may be lost", Do: "copy the folder, and then do as the message says",

@@ -36,32 +36,42 @@ func (s *Server) openAuthorizer(ctx context.Context, c config.Authorizer) (*visi
 func (s *stack) openVisibility(ctx context.Context) (*visibility.Guard, error) {
 	cfg, t := s.Tier.Config, s.Tier
 	s.followJournal(ctx)
-	v := visibility.Config{Registered: cfg.Items.Registered, Cache: cfg.Visibility.Cache, MaxEntries: cfg.Visibility.MaxEntries, Stale: cfg.Visibility.Stale}
-	v.Log = s.log
+	guardConfig := visibility.Config{
+		Registered: cfg.Items.Registered,
+		Cache:      cfg.Visibility.Cache,
+		MaxEntries: cfg.Visibility.MaxEntries,
+		Stale:      cfg.Visibility.Stale,
+		Log:        s.log,
+	}
+
 	if cfg.Visibility.Authorizer.URL != "" {
 		authorizer, err := s.openAuthorizer(ctx, cfg.Visibility.Authorizer)
 		if err != nil {
 			return nil, err
 		}
 		s.Opened.Push("authorizer", authorizer.Close)
-		v.Authorizer = authorizer
-		return visibility.New(v)
+		guardConfig.Authorizer = authorizer
+		return visibility.New(guardConfig)
 	}
+
 	// t.Catalog reads the same databases, but its wrappers hide their other abilities.
 	databases := sqlstore.JoinedOf(t.Stores.All)
-	v.Source = databases
-	v.Relations = databases
-	v.Rows = databases
-	v.Do = t.Guarded
-	v.Journal = t.Journal
-	v.Records = t.Records()
-	v.Sharing = t.Sharing()
+	guardConfig.Source = databases
+	guardConfig.Relations = databases
+	guardConfig.Rows = databases
+	guardConfig.Do = t.Guarded
+	guardConfig.Journal = t.Journal
+	guardConfig.Records = t.Records()
+	guardConfig.Sharing = t.Sharing()
 	if len(t.Postgres) > 0 {
-		v.Blocking = t.Postgres[0].Blocking
+		guardConfig.Blocking = t.Postgres[0].Blocking
 	}
-	v.Home = t.Stores.HomeOf
-	v.Standby, v.StandbyDo, v.StandbyComplete = t.Standby, t.StandbyGuarded, t.StandbyComplete
-	g, err := visibility.New(v)
+	guardConfig.Home = t.Stores.HomeOf
+	guardConfig.Standby = t.Standby
+	guardConfig.StandbyDo = t.StandbyGuarded
+	guardConfig.StandbyComplete = t.StandbyComplete
+
+	g, err := visibility.New(guardConfig)
 	if err == nil && t.Guarded != nil { // this tier keeps serving while its database is down
 		t.UseGuard(g)
 		s.Opened.Go(ctx, "look for restrictions", g.Watch)

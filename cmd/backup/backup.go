@@ -148,10 +148,12 @@ func save(ctx context.Context, out, errOut io.Writer, o options) (sum backup.Sum
 		}()
 		out = file
 	}
+
 	var unknown []migrate.Member
 	defer func() { warnOfSpools(errOut, unknown) }() // after the progress line
 	var p backup.Progress
 	defer progress.Start(errOut, "rows", p.Sample).Stop()
+
 	err = o.With(ctx, installation.Options{AnyIDs: true, Replica: o.replica}, func(in *app.Service) error {
 		from = in.Name
 		unknown, _ = in.UnknownSpools(ctx) // the backup reports a store that cannot be read

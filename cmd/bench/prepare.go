@@ -27,6 +27,7 @@ func prepare(ctx context.Context, errOut io.Writer, c *bench.Config, cfg config.
 	if err := checkItemIDs(c); err != nil {
 		return cli.Usagef("--item-id: %w", err)
 	}
+
 	tokens, err := installation.Minter(cfg)
 	if err != nil {
 		return err
@@ -41,6 +42,8 @@ func prepare(ctx context.Context, errOut io.Writer, c *bench.Config, cfg config.
 	if err != nil || !c.Writes() {
 		return err
 	}
+
+	// Warn if the store already has likes.
 	items := "items of its own"
 	if len(c.ItemIDs) > 0 {
 		items = "the items of --item-id"

@@ -206,31 +206,37 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 			_ = admin.Close(ctx) // closing a client cannot lose data
 		}
 	}()
+
 	c = o.Bench
 	if err := checkAPI(ctx, c.URL.String()); err != nil {
 		return c, nil, err
 	}
-	kind, ok := admin.Types.Type(c.ItemType)
+	itemType, ok := admin.Types.Type(c.ItemType)
 	if !ok {
 		return c, nil, cli.Usagef("--item-type %s: the server at %s has no such item type", c.ItemType, o.Admin)
 	}
 	if err := prepare(ctx, errOut, &c, o.Config, admin, tokenTTL(c, runs)); err != nil {
 		return c, nil, fmt.Errorf("nothing was sent: %w", err)
 	}
-	c.Admin, c.ItemNumber, c.Metrics = admin, kind, scrape.NewClient(o.Admin)
+
+	c.Admin = admin
+	c.ItemNumber = itemType
+	c.Metrics = scrape.NewClient(o.Admin)
 	build := telemetry.ReadBuild()
 	c.Version = build.Version + " " + build.Revision
-	closeLog := func() {}
+
+	closeWAL := func() {}
 	if dsn := o.Config.Postgres.DSN.Reveal(); dsn != "" {
 		wal, err := app.OpenWAL(ctx, dsn)
 		if err != nil {
 			return c, nil, fmt.Errorf("nothing was sent: %w", err)
 		}
 		c.Log = wal.Read
-		closeLog = func() { _ = wal.Close(context.WithoutCancel(ctx)) } // read-only, so a close error loses nothing
+		closeWAL = func() { _ = wal.Close(context.WithoutCancel(ctx)) } // read-only, so a close error loses nothing
 	}
+
 	return c, func() {
-		closeLog()
+		closeWAL()
 		c.Metrics.Close()
 		_ = admin.Close(ctx)
 	}, nil

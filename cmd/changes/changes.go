@@ -41,6 +41,7 @@ changes.enabled. The cursor to continue from goes to standard error, or to --cur
   likectl changes --cursor-file changes.cursor -c likectl.yaml >> changes.jsonl`,
 		Args: cobra.NoArgs,
 	}
+
 	app.UseTarget(cmd, &o.Target)
 	set := cmd.Flags()
 	set.BoolVarP(&o.follow, "follow", "f", false, "keep printing new changes until interrupted")
@@ -48,12 +49,14 @@ changes.enabled. The cursor to continue from goes to standard error, or to --cur
 	set.StringVar(&o.cursorFile, "cursor-file", "", "keep the cursor in this `FILE`; if it exists, it overrides --cursor")
 	set.StringSliceVar(&o.counters, "counter", nil, "print only the changes of these counters or groups, as `NAME,NAME`")
 	set.StringSliceVar(&o.causes, "cause", nil, "print only changes with these `CAUSES`: request, import, merge, erasure")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if saved, err := os.ReadFile(o.cursorFile); err == nil {
 			o.cursor = strings.TrimSpace(string(saved))
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return cli.Usagef("--cursor-file: %w", err)
 		}
+
 		ctx := cmd.Context()
 		err := o.With(ctx, installation.Options{}, func(in *app.Service) error {
 			return o.print(ctx, in, cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -61,6 +64,7 @@ changes.enabled. The cursor to continue from goes to standard error, or to --cur
 		if errors.Is(err, likes.ErrInvalid) {
 			return cli.WithCode(cli.Usage, err)
 		}
+
 		if o.cursorFile == "" && o.cursor != "" {
 			cmd.PrintErrln("Continue with --cursor", o.cursor)
 		}
@@ -82,6 +86,7 @@ func (o *options) print(ctx context.Context, in *app.Service, out, messages io.W
 			_, _ = fmt.Fprintln(messages, "Retrying:", err)
 			continue
 		}
+
 		for i := 0; err == nil && i < len(page.Changes); i++ {
 			err = lines.Encode(page.Changes[i])
 		}
@@ -91,14 +96,15 @@ func (o *options) print(ctx context.Context, in *app.Service, out, messages io.W
 		if err == nil && o.follow && !page.More {
 			err = retry.Sleep(ctx, 200*time.Millisecond)
 		}
-		if err != nil || !o.follow && !page.More {
+		if err != nil || (!o.follow && !page.More) {
 			return err
 		}
 	}
 }
 
 func (o *options) advance(cursor string) error {
-	if o.cursor = cursor; o.cursorFile == "" {
+	o.cursor = cursor
+	if o.cursorFile == "" {
 		return nil
 	}
 	if err := os.WriteFile(o.cursorFile+".tmp", []byte(cursor+"\n"), 0o600); err != nil {

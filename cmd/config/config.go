@@ -28,7 +28,8 @@ and no backend is contacted: likectl doctor checks those.`,
 	}
 	app.AddStoreFlags(cmd)
 	app.AddServeFlags(cmd)
-	sub := func(use, short, example string, run func(io.Writer, cli.Output, *config.Explained) error) {
+
+	addSubcommand := func(use, short, example string, run func(io.Writer, cli.Output, *config.Explained) error) {
 		var output cli.Output
 		c := &cobra.Command{
 			Use: use, Short: short, Example: example, Args: cobra.NoArgs,
@@ -37,14 +38,8 @@ and no backend is contacted: likectl doctor checks those.`,
 				if err != nil {
 					return err
 				}
-				if use == "validate" && len(e.Problems) == 0 { // also run the startup checks that need no backend
-					if err := app.CheckStores(cmd, e.Config); err != nil {
-						e.Problems = append(e.Problems, config.Problem{Key: "tier", Text: err.Error()})
-					}
-					e.Problems = append(e.Problems, e.Config.Preflight(cmd.Context())...)
-					if warning := e.Config.StoreWarning(); warning != "" && len(e.Problems) == 0 {
-						cmd.PrintErrln("warning:", warning)
-					}
+				if use == "validate" && len(e.Problems) == 0 {
+					checkStartup(cmd, e)
 				}
 				return run(cmd.OutOrStdout(), output, e.Explained)
 			},
@@ -52,12 +47,24 @@ and no backend is contacted: likectl doctor checks those.`,
 		cli.OutputFlag(c, &output)
 		cmd.AddCommand(c)
 	}
-	sub("print", "Print every key with its value and its origin; secrets are redacted",
+
+	addSubcommand("print", "Print every key with its value and its origin; secrets are redacted",
 		"  likectl config print -c configs/tier1.yaml\n  LIKECTL_WRITE_LANES=4 likectl config print --output json", Print)
-	sub("validate", "List all that serve would refuse in the configuration and its files (exit code 2)",
+	addSubcommand("validate", "List all that serve would refuse in the configuration and its files (exit code 2)",
 		"  likectl config validate -c configs/tier1.yaml", Validate)
 	cmd.AddCommand(newInitCmd())
 	return cmd
+}
+
+// checkStartup runs the startup checks that need no backend, and adds their findings to e.Problems.
+func checkStartup(cmd *cobra.Command, e *app.Startup) {
+	if err := app.CheckStores(cmd, e.Config); err != nil {
+		e.Problems = append(e.Problems, config.Problem{Key: "tier", Text: err.Error()})
+	}
+	e.Problems = append(e.Problems, e.Config.Preflight(cmd.Context())...)
+	if warning := e.Config.StoreWarning(); warning != "" && len(e.Problems) == 0 {
+		cmd.PrintErrln("warning:", warning)
+	}
 }
 
 // Print prints every setting, even if the configuration is invalid.

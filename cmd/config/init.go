@@ -48,7 +48,7 @@ Backends that you have not named get example addresses: put in yours.`,
 	flags := cmd.Flags()
 	brief := flags.Bool("short", false, "print only the keys that an app needs")
 	from := flags.String("from", "", "keep the settings of the configuration in this `FILE`")
-	set := flags.StringArray("set", nil, "`KEY=VALUE` to put into the result; repeatable")
+	overrides := flags.StringArray("set", nil, "`KEY=VALUE` to put into the result; repeatable")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		tier, err := cmd.Flags().GetInt("tier")
 		if err != nil {
@@ -59,7 +59,7 @@ Backends that you have not named get example addresses: put in yours.`,
 		}
 		switch {
 		case cmd.Flags().Changed("from") || cmd.Flags().Changed("set"):
-			return printTarget(cmd, *from, tier, *set)
+			return printTarget(cmd, *from, tier, *overrides)
 		case *brief:
 			return printShort(cmd.OutOrStdout(), tier)
 		default:
@@ -95,8 +95,8 @@ func checkInitFlags(flags *pflag.FlagSet, tier int) error {
 }
 
 // printTarget prints a file's configuration for another tier, and says what is left to do.
-func printTarget(cmd *cobra.Command, from string, tier int, set []string) error {
-	target, err := config.ForTier(from, tier, set)
+func printTarget(cmd *cobra.Command, from string, tier int, overrides []string) error {
+	target, err := config.ForTier(from, tier, overrides)
 	if err != nil {
 		return usage.Mark(err)
 	}
@@ -144,7 +144,8 @@ func printExample(w io.Writer, tier int) error {
 	// The example for tier 5 leaves the region key empty. Fill it in, so that the printed file is valid.
 	pairs := []string{"configs/" + name, "likectl.yaml", "\nregion: \"\"", "\nregion: us-west"}
 	for other := 1; other <= tiers.Built; other++ {
-		file, command := fmt.Sprintf("tier%d.yaml", other), fmt.Sprintf("`likectl config init --tier %d`", other)
+		file := fmt.Sprintf("tier%d.yaml", other)
+		command := fmt.Sprintf("`likectl config init --tier %d`", other)
 		pairs = append(pairs, "configs/"+file, command, file, command)
 	}
 	_, err = strings.NewReplacer(pairs...).WriteString(w, string(text))

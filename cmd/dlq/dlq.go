@@ -74,11 +74,13 @@ value. Nothing is changed.`,
   likectl dlq list -c configs/tier3.yaml --reason version --since 24h --limit 20`,
 		Args: cobra.NoArgs,
 	}
+
 	app.UseConfig(cmd, &o.Config, nil)
 	chosen := filterFlags(cmd, &o.Filter)
 	cmd.Flags().StringVar(&after, "after", "", "start after this `POSITION`, as printed by the previous page")
 	cmd.Flags().IntVar(&o.Limit, "limit", 100, "maximum number of entries to list")
 	cli.OutputFlag(cmd, &o.Output)
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if o.Limit < 1 || o.Limit > maxLimit {
 			return cli.Usagef("--limit is %d, want 1 to %d", o.Limit, maxLimit)

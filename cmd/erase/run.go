@@ -93,14 +93,16 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Service)
 	if err != nil {
 		return erase.Receipt{}, cli.WithCode(cli.Usage, err)
 	}
+
 	began := time.Now()
 	bar := progress.Start(errOut, "rows", func() progress.Sample {
 		rows, _ := work.Progress()
 		s := progress.Sample{Done: rows, Total: left.Edges + left.Tombstones + left.Relations}
-		if n := work.Waits(); n > 0 && o.Into == 0 {
+		waiting := work.Waits()
+		if waiting > 0 && o.Into == 0 {
 			s.Waits = "the aggregators to apply the log, and at tier 5 for all regions to erase the user"
-		} else if n > 0 {
-			s.Waits = cli.Count(n, "operation") + " accepted before the merge, to be applied by a server with the aggregator role"
+		} else if waiting > 0 {
+			s.Waits = cli.Count(waiting, "operation") + " accepted before the merge, to be applied by a server with the aggregator role"
 		}
 		return s
 	})
@@ -109,6 +111,7 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Service)
 	if err != nil {
 		return erase.Receipt{}, explainFailure(ctx, sum, err)
 	}
+
 	took := time.Since(began).Seconds()
 	text := fmt.Sprintf("erased %s of user %s in %s, in %.3f s", cli.Count(sum.Rows(), "row"), cli.Word(o.Name), e.Name, took)
 	switch {
@@ -122,6 +125,7 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Service)
 	if _, err := fmt.Fprintln(errOut, text); err != nil {
 		return erase.Receipt{}, err
 	}
+
 	receipt, err := e.Receipt(ctx, o.User)
 	if err != nil {
 		return receipt, fmt.Errorf("the user's rows are erased, but there is no receipt yet; run the command again to get it: %w", err)

@@ -42,14 +42,17 @@ export as personal data. It cannot be imported.
 func addPseudonymise(cmd *cobra.Command) func(o Options) (Pseudonymise, error) {
 	set := cmd.Flags()
 	const month = 30 * 24 * time.Hour
-	p, rotate, on := Pseudonymise{}, cli.Days(month), false
-	set.BoolVar(&on, "pseudonymise", false, "write pseudonyms in place of user ids; needs --salt-file")
+	var p Pseudonymise
+	var enabled bool
+	rotate := cli.Days(month)
+	set.BoolVar(&enabled, "pseudonymise", false, "write pseudonyms in place of user ids; needs --salt-file")
 	set.StringVar(&p.SaltFile, "salt-file", "", "`FILE` with the salt of pseudonyms and its date; made if it is missing")
 	set.Var(&rotate, "rotate-after", "age at which the salt is replaced, 1h to 3650d")
 	set.BoolVar(&p.ExactTime, "exact-time", false, "with --pseudonymise, keep liked_at to the microsecond instead of the day")
+
 	return func(o Options) (Pseudonymise, error) {
 		p.RotateAfter = time.Duration(rotate)
-		if !on {
+		if !enabled {
 			for _, name := range []string{"salt-file", "rotate-after", "exact-time"} {
 				if set.Changed(name) {
 					return p, cli.Usagef("--%s goes with --pseudonymise", name)
@@ -57,6 +60,7 @@ func addPseudonymise(cmd *cobra.Command) func(o Options) (Pseudonymise, error) {
 			}
 			return Pseudonymise{}, nil
 		}
+
 		switch {
 		case o.User != "":
 			return p, cli.Usagef("--pseudonymise and --user exclude each other: a file of one known user hides nobody")

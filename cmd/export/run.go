@@ -27,9 +27,11 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 		return fmt.Errorf("nothing was exported: %w", err)
 	}
 	defer func() { err = errors.Join(err, s.Close(context.WithoutCancel(ctx))) }()
+
 	began := time.Now()
 	if !o.NoWait && o.Kind == "" { // the catalog does not go through the log
-		switch err := s.Barrier(ctx); {
+		err := s.Barrier(ctx)
+		switch {
 		case ctx.Err() != nil:
 			return explain(ctx, o, export.Summary{}, ctx.Err())
 		case errors.Is(err, errors.ErrUnsupported):
@@ -38,6 +40,7 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 			return fmt.Errorf("nothing was exported: %w; --no-wait exports without them", err)
 		}
 	}
+
 	sum, err := exportTo(ctx, out, errOut, o, s)
 	if errors.Is(err, export.ErrLostIDs) {
 		return fmt.Errorf("%w; %s has the rest. A failover has lost those ids, or this region has not copied them yet. "+
@@ -46,16 +49,17 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 	if err != nil {
 		return explain(ctx, o, sum, err)
 	}
+
 	if o.Kind != "" {
 		_, err = fmt.Fprintf(errOut, "exported %s of %s to %s from %s in %.3f s\n", cli.Count(sum.Edges, "row"), o.Kind, o.name(), s.Name, time.Since(began).Seconds())
 		return err
 	}
-	more := ""
+	others := ""
 	if n := sum.Edges - sum.ByCounter[likes.Likes] - sum.ByCounter[likes.Saves]; n > 0 {
-		more = " and " + cli.Count(n, "other reaction")
+		others = " and " + cli.Count(n, "other reaction")
 	}
 	_, err = fmt.Fprintf(errOut, "exported %s and %s%s to %s from %s in %.3f s\n%s",
-		cli.Count(sum.ByCounter[likes.Likes], "like"), cli.Count(sum.ByCounter[likes.Saves], "save"), more, o.name(), s.Name, time.Since(began).Seconds(),
+		cli.Count(sum.ByCounter[likes.Likes], "like"), cli.Count(sum.ByCounter[likes.Saves], "save"), others, o.name(), s.Name, time.Since(began).Seconds(),
 		omitted(ctx, s))
 	return err
 }
@@ -76,11 +80,13 @@ func exportTo(ctx context.Context, out, errOut io.Writer, o Options, s *app.Serv
 	return sum, cmp.Or(file.Commit(), err)
 }
 
+// write exports the catalog rows or the edges that o selects to out.
 func write(ctx context.Context, out, errOut io.Writer, o Options, s *app.Service) (export.Summary, error) {
 	if o.Kind != "" {
 		n, err := export.Catalog(ctx, s.CatalogPage, o.Kind, out, export.Config{Format: o.Format, Types: s.Types, IDs: s.IDs})
 		return export.Summary{Edges: n}, err
 	}
+
 	counter, err := s.Types.Counters.ParseSet(o.Counter)
 	if err != nil && o.Counter != "" {
 		return export.Summary{}, cli.Usagef("--counter: %w", err)
@@ -91,6 +97,7 @@ func write(ctx context.Context, out, errOut io.Writer, o Options, s *app.Service
 			return export.Summary{}, err
 		}
 	}
+
 	pseudonyms, err := o.Pseudonymise.open(errOut)
 	if err != nil {
 		return export.Summary{}, err
@@ -101,6 +108,7 @@ func write(ctx context.Context, out, errOut io.Writer, o Options, s *app.Service
 	if err != nil {
 		return export.Summary{}, err
 	}
+
 	bar := progress.Start(errOut, "edges", func() progress.Sample {
 		done, total := work.Progress()
 		return progress.Sample{Done: done, Total: total}

@@ -35,28 +35,23 @@ promote and fold do it by hand. A count is exact either way.`,
   likectl hot fold post:123 -c configs/tier4.yaml`,
 		Args: cobra.NoArgs,
 	}
+
 	var at app.Target
 	app.UseTarget(cmd, &at)
 	cli.OutputFlag(cmd, &output)
-	with := func(ctx context.Context, do func(*app.Service) error) error {
-		return at.With(ctx, installation.Options{}, func(in *app.Service) error {
-			if in.Shards == nil {
-				return cli.Usagef("tiers 1 to 3 keep every counter in one row; give the configuration of a tier 4 service with -c, or a running server with --admin URL")
-			}
-			return do(in)
-		})
-	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return with(cmd.Context(), func(in *app.Service) error {
+		return withShards(cmd.Context(), &at, func(in *app.Service) error {
 			return list(cmd.Context(), cmd.OutOrStdout(), in, output)
 		})
 	}
+
 	listCmd := &cobra.Command{
 		Use: "list", Short: "List the sharded counters, as likectl hot does", Example: "  likectl hot list -c configs/tier4.yaml",
 		Args: cobra.NoArgs, RunE: cmd.RunE,
 	}
 	cli.OutputFlag(listCmd, &output)
 	cmd.AddCommand(listCmd)
+
 	for _, sub := range []struct {
 		use, short string
 		sharded    bool
@@ -69,8 +64,9 @@ promote and fold do it by hand. A count is exact either way.`,
 		c.Example = "  likectl hot " + c.Name() + " post:123 -c configs/tier4.yaml"
 		counter := c.Flags().String("counter", likes.Likes.String(), "likes, saves or a set from counter_types")
 		c.RunE = func(c *cobra.Command, args []string) error {
-			return with(c.Context(), func(in *app.Service) (err error) {
+			return withShards(c.Context(), &at, func(in *app.Service) (err error) {
 				cli.NameStore(c.ErrOrStderr(), output, in.Name)
+
 				var k store.Key
 				if k.Counter, err = in.Types.Counters.ParseSet(*counter); err != nil {
 					return cli.WithCode(cli.Usage, err)
@@ -78,6 +74,7 @@ promote and fold do it by hand. A count is exact either way.`,
 				if k.Item, err = in.Item(c.Context(), sub.mode, args[0]); err != nil {
 					return err
 				}
+
 				changed, err := in.Shards.Reshard(c.Context(), k, sub.sharded)
 				if err == nil {
 					_, err = fmt.Fprintf(c.OutOrStdout(), "%s of %s: %s\n", in.Types.Counters.Name(k.Counter), args[0], outcome(sub.sharded, changed))
@@ -88,6 +85,16 @@ promote and fold do it by hand. A count is exact either way.`,
 		cmd.AddCommand(c)
 	}
 	return cmd
+}
+
+// withShards opens the service and calls do. It refuses a tier that does not shard counters.
+func withShards(ctx context.Context, at *app.Target, do func(*app.Service) error) error {
+	return at.With(ctx, installation.Options{}, func(in *app.Service) error {
+		if in.Shards == nil {
+			return cli.Usagef("tiers 1 to 3 keep every counter in one row; give the configuration of a tier 4 service with -c, or a running server with --admin URL")
+		}
+		return do(in)
+	})
 }
 
 func outcome(sharded, changed bool) string {
@@ -121,13 +128,18 @@ func list(ctx context.Context, w io.Writer, in *app.Service, output cli.Output) 
 		return err
 	}
 	slices.SortStableFunc(all, func(a, b store.Shape) int { return cmp.Compare(b.Rate, a.Rate) })
-	rows, table := []row{}, [][]string{{"ITEM", "COUNTER", "COUNT", "SHARDS", "CAUSE", "WRITES/S", "LAST BUSY"}}
+
+	rows := make([]row, 0, len(all))
+	table := make([][]string, 0, 1+len(all))
+	table = append(table, []string{"ITEM", "COUNTER", "COUNT", "SHARDS", "CAUSE", "WRITES/S", "LAST BUSY"})
 	for _, s := range all {
 		r := row{in.Types.Counters.Name(s.Counter), in.Types.Name(s.Item.Type), adminapi.ItemName(ctx, in.IDs, s.Item.ID), s.N, s.Shards, s.Cause, s.Rate, s.BusyAt.UTC()}
-		rows, table = append(rows, r), append(table, []string{
+		rows = append(rows, r)
+		table = append(table, []string{
 			r.ItemType + ":" + r.ItemID, r.Counter, fmt.Sprint(r.Count), fmt.Sprint(r.Shards), r.Cause, fmt.Sprint(r.PerSecond), r.BusyAt.Format(time.RFC3339),
 		})
 	}
+
 	switch {
 	case output == cli.JSON:
 		return json.NewEncoder(w).Encode(rows)

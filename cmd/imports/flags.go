@@ -49,6 +49,7 @@ func addReadingFlags(cmd *cobra.Command, counter *string) func() (ingest.ReaderC
 	set.StringVar(&zone, "timezone", "", "`ZONE` of times without a UTC offset, such as Europe/Berlin or +05:30; default: UTC")
 	set.StringVar(&timeFormat, "time-format", "", "how to read ambiguous times {dmy|mdy|unix|excel}")
 	set.StringVar(&defaultTime, "default-time", "", "`TIME` of rows without a liked_at, or now; default: unknown, and older than all others")
+
 	return func() (c ingest.ReaderConfig, err error) {
 		c.ItemType = itemType
 		if c.Layout, err = layout(); err != nil {
@@ -57,12 +58,14 @@ func addReadingFlags(cmd *cobra.Command, counter *string) func() (ingest.ReaderC
 		if c.Table, err = ingest.ParseTable(kind); err != nil {
 			return c, cli.Usagef("--kind: %w", err)
 		}
-		if c.Table != "" && *counter+zone+timeFormat+defaultTime != "" {
+		hasLikeFlags := *counter+zone+timeFormat+defaultTime != ""
+		if c.Table != "" && hasLikeFlags {
 			return c, cli.Usagef("%s have no counter and no time; leave out --counter, --timezone, --time-format and --default-time", kind)
 		}
 		if c.Rules, err = parseRules(where, mappings, constants); err != nil {
 			return c, err
 		}
+
 		if zone != "" {
 			if c.Zone, err = ingest.ParseZone(zone); err != nil {
 				return c, cli.Usagef("--timezone: %w", err)

@@ -75,6 +75,7 @@ func (r report) print(w io.Writer, output cli.Output) error {
 	if output == cli.JSON {
 		return json.NewEncoder(w).Encode(r)
 	}
+
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	if _, err := io.WriteString(tw, r.table()); err != nil {
 		return err
@@ -82,6 +83,7 @@ func (r report) print(w io.Writer, output cli.Output) error {
 	if err := tw.Flush(); err != nil {
 		return err
 	}
+
 	for _, b := range r.Bad {
 		if _, err := fmt.Fprintf(w, "  %s: %s\n", b.place, b.Error); err != nil {
 			return err
@@ -92,6 +94,7 @@ func (r report) print(w io.Writer, output cli.Output) error {
 			return err
 		}
 	}
+
 	if r.UndatedSuperseded > 0 {
 		text := fmt.Sprintf("%s without a liked_at changed nothing, which is normal when a file is imported again or names erased users. "+
 			"Such rows have no order among files: if this file is newer than what the store has, add --default-time now.",
@@ -153,6 +156,8 @@ func ignoredAdvice(table bulk.Table) string {
 func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 	found := reader.Findings()
 	var b strings.Builder
+
+	// The header and the columns.
 	if found.AboveHeader > 0 {
 		fmt.Fprintf(&b, "note: skipped %s above the header\n", cli.Count(int64(found.AboveHeader), "line"))
 	}
@@ -163,6 +168,8 @@ func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 		fmt.Fprintf(&b, "note: took %q as the header; if it is a row, import again with --no-header\n", found.DoubtfulHeader)
 	}
 	b.WriteString(catalogNotices(o, sum, found))
+
+	// Ids that look wrong.
 	if mangled := reader.Mangled(); mangled.N > 0 {
 		fmt.Fprintf(&b, "warning: %s may have been damaged by the export, such as %q; ids are taken as they are written, "+
 			"so export the column again as text, or leave out missing ids with --where COLUMN!=\n", cli.Count(mangled.N, "id"), mangled.First)
@@ -175,6 +182,8 @@ func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 		fmt.Fprintf(&b, "warning: %q in %s seems to be the sum of the other rows, but counts as an item; leave it out with --where %s; "+
 			"once it is imported, a count of 0 removes it\n", found.SumItem, reader.Place(found.SumLine), usage.Quoted("COLUMN!="+found.SumItem))
 	}
+
+	// Rows that were left out or changed.
 	if found.Filtered > 0 && sum.Lines+sum.Skipped == 0 {
 		b.WriteString("warning: --where left out every row\n")
 	}
@@ -187,6 +196,8 @@ func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 	if sum.Merged > 0 {
 		fmt.Fprintf(&b, "note: kept %s deleted; PUT /v1/items restores one\n", cli.Count(sum.Merged, "merged item"))
 	}
+
+	// Times.
 	if found.Zoneless > 0 && o.Reading.Zone == nil {
 		fmt.Fprintf(&b, "note: read %s without a zone as UTC; --timezone ZONE says otherwise\n", cli.Count(found.Zoneless, "time"))
 	}

@@ -73,10 +73,15 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 	return importInto(ctx, s, o, in, t)
 }
 
+// importInto imports the input into t, and prints the report. A dry run only reads the input.
 func importInto(ctx context.Context, s streams, o Options, in *input, t *target) (err error) {
 	var apply ingest.ApplyFunc // nil in a dry run
-	to, reading := new(app.Service), o.Reading
-	reading.Format, reading.Types, reading.Totals, reading.Text = o.Format, t.types, true, t.text
+	to := new(app.Service)
+	reading := o.Reading
+	reading.Format = o.Format
+	reading.Types = t.types
+	reading.Totals = true
+	reading.Text = t.text
 	reader, err := in.open(ctx, s.err, reading, o.Skip)
 	switch {
 	case err != nil && ctx.Err() != nil:
@@ -90,14 +95,19 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 		defer func() { err = errors.Join(err, to.Close(context.WithoutCancel(ctx))) }()
 		apply = to.Apply
 	}
+
 	c := ingest.DefaultConfig()
-	c.Batch, c.Skip, c.Lanes, c.ConcurrentItems = o.Batch, o.Skip, cmp.Or(t.lanes, c.Lanes), true
+	c.Batch = o.Batch
+	c.Skip = o.Skip
+	c.Lanes = cmp.Or(t.lanes, c.Lanes)
+	c.ConcurrentItems = true
 	isPipe := in.file == nil && in.rows == nil // if it paused, rows would wait in the sort buffer
 	// A run stores its text ids before its rows. Postgres is faster if it gets both at once.
 	gainsBySorting := !t.text.Any() || to.OnSQLite
 	if gainsBySorting && !isPipe {
 		c.Run = ingest.MaxRun
 	}
+
 	work, err := ingest.NewImport(reader, apply, c)
 	if err != nil {
 		return err
@@ -107,6 +117,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 		work.SetCatalogWith(to)
 		work.SetKeysWith(to.IDs.Resolver)
 	}
+
 	began := time.Now()
 	bar := progress.Start(s.err, "lines", func() progress.Sample {
 		sample := in.sample(work.Done())
@@ -115,13 +126,14 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	})
 	sum, err := work.Run(ctx)
 	bar.Stop()
+
 	// Skip the text report if the import failed before it processed any row.
 	if err == nil || o.Output == cli.JSON || o.DryRun || sum.Applied()+sum.Skipped > 0 {
 		found := reader.Findings()
-		_, nerr := io.WriteString(s.err, wrapNotices(notices(o, sum, reader)))
+		_, noticesErr := io.WriteString(s.err, wrapNotices(notices(o, sum, reader)))
 		r := newReport(o, to.Name, sum, found, time.Since(began))
 		r.UndatedSuperseded = work.UndatedSuperseded()
-		err = cmp.Or(err, r.print(s.out, o.Output), nerr)
+		err = cmp.Or(err, r.print(s.out, o.Output), noticesErr)
 	}
 	return explain(o, sum, reader.Place(sum.Through), err)
 }

@@ -33,6 +33,7 @@ reconcile --item takes either form.`,
   likectl key --number 3120754219856331977 -c likectl.yaml`,
 		Args: cobra.NoArgs,
 	}
+
 	app.AddStoreFlags(cmd)
 	app.UseTargetConfig(cmd, &at)
 	cmd.AddCommand(newCollectCmd(&at.Config))
@@ -41,8 +42,11 @@ reconcile --item takes either form.`,
 	set.StringVar(&item, "item", "", "the text `ID` of an item, without its type")
 	set.StringVar(&key, "number", "", "a stored `KEY`")
 	set.StringVar(&at.Admin, "admin", "", app.AdminUsage)
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if given := user + item + key; given == "" || given != user && given != item && given != key {
+		given := user + item + key
+		several := given != user && given != item && given != key
+		if given == "" || several {
 			return cli.Usagef("give one of --user, --item and --number")
 		}
 		return at.With(cmd.Context(), installation.Options{}, func(in *app.Service) error {

@@ -35,6 +35,7 @@ func printItem(w io.Writer, item moderation.Item) error {
 	if item.MergedInto != "" {
 		rows = append(rows, []string{"merged into", cli.Word(item.MergedInto)})
 	}
+
 	rows = append(rows, nil, []string{"COUNTER", "COUNT"})
 	for _, c := range item.Counters {
 		count := fmt.Sprint(c.Count)
@@ -43,12 +44,14 @@ func printItem(w io.Writer, item moderation.Item) error {
 		}
 		rows = append(rows, []string{c.Counter, count})
 	}
+
 	user := func(r moderation.Reaction) string { return r.UserID }
 	return cli.PrintTable(w, slices.Concat(rows, recent(item.Recent, "USER", user), notes(item.Findings, "lists.latest_likers finds the newest of all")))
 }
 
 func printUser(w io.Writer, user moderation.User) error {
-	head, rows := [][]string{{"user", cli.Word(user.UserID)}, {"state", user.State}, nil, {"COUNTER", "GIVEN", "RECEIVED"}}, make([][]string, len(user.Counters))
+	head := [][]string{{"user", cli.Word(user.UserID)}, {"state", user.State}, nil, {"COUNTER", "GIVEN", "RECEIVED"}}
+	rows := make([][]string, len(user.Counters))
 	for i, c := range user.Counters {
 		given := "-"
 		if c.Given != nil {
@@ -56,6 +59,7 @@ func printUser(w io.Writer, user moderation.User) error {
 		}
 		rows[i] = []string{c.Counter, given, fmt.Sprint(c.Received)}
 	}
+
 	item := func(r moderation.Reaction) string { return r.ItemType + ":" + r.ItemID }
 	return cli.PrintTable(w, slices.Concat(head, rows, recent(user.Recent, "ITEM", item), notes(user.Findings, "likectl export --user lists all")))
 }

@@ -152,25 +152,27 @@ func executingCommand(cmd *cobra.Command) string {
 	return cli.CommandLine(words, append(cli.FlagsExcept(cmd, "execute"), "--execute"))
 }
 
-// Run executes o.Request. It writes the result to w, and progress messages to the notes writer.
-func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
+// Run executes o.Request. It writes the result to w, and progress messages to errOut.
+func Run(ctx context.Context, w, errOut io.Writer, o Options) (err error) {
 	q := o.Request
 	if q.Action == migrate.ActionVerify && !q.Repair {
 		q.Execute = true // a verification without --repair changes no data
 	}
 	q.Execute = q.Execute && q.Action != migrate.ActionPlan && q.Action != migrate.ActionStatus
 	waits := q.Execute && q.Action != migrate.ActionPause && q.Action != migrate.ActionEvict
+
 	service, err := o.Open(ctx, installation.Options{Migrate: true, KeepBacklog: true, AnyIDs: true})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, service.Close(context.WithoutCancel(ctx))) }()
 	if waits {
-		cli.NameStore(notes, o.Output, service.Name)
+		cli.NameStore(errOut, o.Output, service.Name)
 		if o.alone, err = service.StandIn(ctx); err != nil {
 			return err
 		}
 	}
+
 	s, err := service.Migrate(ctx, q)
 	if err != nil {
 		return usage.Mark(err)
@@ -180,20 +182,22 @@ func Run(ctx context.Context, w, notes io.Writer, o Options) (err error) {
 		return printPlan(w, o, &s)
 	}
 	if plan != nil {
-		printWarnings(notes, plan)
+		printWarnings(errOut, plan)
 	}
+
 	// After `migrate resume`, wait only if no server is running and this process does the work itself. Otherwise,
 	// the command that started the migration is already waiting, and the copy may take hours.
 	if o.Watch || (waits && (q.Action != migrate.ActionResume || o.alone)) {
-		if s, err = wait(ctx, notes, service, s, o.alone); err != nil {
+		if s, err = wait(ctx, errOut, service, s, o.alone); err != nil {
 			return err
 		}
 	}
+
 	if err := printStatus(w, o, &s); err != nil || q.Action == migrate.ActionStatus {
 		return err
 	}
 	if !q.Execute {
-		_, err = fmt.Fprintf(notes, "Nothing was changed. Add --execute to %s.\n", q.Action)
+		_, err = fmt.Fprintf(errOut, "Nothing was changed. Add --execute to %s.\n", q.Action)
 		return err
 	}
 	return outcome(q, goal, &s)
@@ -206,8 +210,8 @@ const (
 )
 
 // wait prints the progress until the migration reaches its goal.
-func wait(ctx context.Context, notes io.Writer, service *app.Service, s migrate.Status, alone bool) (migrate.Status, error) {
-	watcher := watcher{out: notes, terminal: progress.IsTerminal(notes)}
+func wait(ctx context.Context, errOut io.Writer, service *app.Service, s migrate.Status, alone bool) (migrate.Status, error) {
+	watcher := watcher{out: errOut, terminal: progress.IsTerminal(errOut)}
 	defer watcher.erase()
 	for read := time.Now(); !s.Arrived(); {
 		watcher.show(&s, time.Now())
@@ -244,7 +248,7 @@ func outcome(q migrate.Request, goal migrate.Goal, s *migrate.Status) error {
 	case r.Active() && v != nil && v.Left() > 0 && (q.Action == migrate.ActionVerify || r.Goal != goal):
 		return cli.WithCode(cli.Difference, fmt.Errorf("verification found %s, and tier %d keeps serving; correct that with `likectl migrate verify --repair --execute`",
 			cli.Count(v.Left(), "difference"), s.Tier))
-	case r.Step == migrate.RolledBack || r.Returning && !r.Active():
+	case r.Step == migrate.RolledBack || (r.Returning && !r.Active()):
 		return fmt.Errorf("the migration was rolled back meanwhile; tier %d serves", s.Tier)
 	default:
 		return nil

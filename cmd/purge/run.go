@@ -32,11 +32,13 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 	if err != nil {
 		return err
 	}
+
 	e, err := o.Open(ctx, installation.Options{Erase: true})
 	if err != nil {
 		return cli.Unchanged(err)
 	}
 	defer func() { err = errors.Join(err, e.Close(context.WithoutCancel(ctx))) }()
+
 	began := time.Now()
 	if err := resolve(ctx, e.IDs, list, o.DryRun); err != nil {
 		return cli.Unchanged(err)
@@ -50,9 +52,10 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 		}
 	}
 	r.Seconds = math.Round(time.Since(began).Seconds()*1000) / 1000
+
 	err = explain(ctx, o, r.Sum, err)
-	if perr := r.print(s.out, o.Output); perr != nil && err == nil {
-		err = perr
+	if printErr := r.print(s.out, o.Output); printErr != nil && err == nil {
+		err = printErr
 	}
 	return err
 }
@@ -99,15 +102,18 @@ func preview(ctx context.Context, errOut io.Writer, users []likes.UserID, e *app
 		return progress.Sample{Done: done.Load(), Total: int64(len(users))}
 	})
 	defer bar.Stop()
+
 	for _, u := range users {
 		at, begun, err := e.Erasure(ctx, u)
 		if err != nil {
 			return sum, err
 		}
-		if done.Add(1); begun && !at.Finished.IsZero() {
+		done.Add(1)
+		if begun && !at.Finished.IsZero() {
 			sum.Already++
 			continue
 		}
+
 		left, err := e.Remains(ctx, u)
 		if err != nil {
 			return sum, err
@@ -182,11 +188,15 @@ func newReport(o Options, target string, list ingest.Users) *report {
 }
 
 func (r *report) print(w io.Writer, output cli.Output) error {
-	left := r.Sum.Removed
-	r.Erased, r.Already, r.Edges, r.Tombstones, r.Relations = r.Sum.Users, r.Sum.Already, left.Edges, left.Tombstones, left.Relations
+	r.Erased = r.Sum.Users
+	r.Already = r.Sum.Already
+	r.Edges = r.Sum.Removed.Edges
+	r.Tombstones = r.Sum.Removed.Tombstones
+	r.Relations = r.Sum.Removed.Relations
 	if output == cli.JSON {
 		return json.NewEncoder(w).Encode(r)
 	}
+
 	erased := "erased"
 	if r.DryRun {
 		erased = "to erase"
@@ -205,6 +215,7 @@ func (r *report) print(w io.Writer, output cli.Output) error {
 		{"relations", number(r.Relations)},
 		{"seconds", strconv.FormatFloat(r.Seconds, 'f', 3, 64)},
 	})
+
 	for _, b := range r.Bad {
 		if err == nil {
 			_, err = fmt.Fprintf(w, "  %s: %s\n", b.place, b.Error)

@@ -87,25 +87,28 @@ is not ready or does not respond.`,
 func Run(ctx context.Context, w io.Writer, o Options) error {
 	client := &http.Client{Transport: &http.Transport{Proxy: nil}, Timeout: requestTimeout}
 	defer client.CloseIdleConnections()
-	up := time.NewTimer(o.Wait)
-	defer up.Stop()
+	deadline := time.NewTimer(o.Wait)
+	defer deadline.Stop()
+
 	for {
 		if server, ok := datadir.Running(o.Data); ok && o.Data != "" {
 			o.URL = "http://" + server.Admin
 		}
 		s, err := fetchStatus(ctx, client, o.URL)
-		over := o.Wait == 0
-		if (err != nil || !s.ready) && !over {
+		ready := err == nil && s.ready
+		if !ready && o.Wait != 0 {
 			next := time.NewTimer(pollEvery)
 			select {
 			case <-next.C:
 				continue
-			case <-up.C:
+			case <-deadline.C:
 				next.Stop()
 			case <-ctx.Done():
 				next.Stop()
 			}
 		}
+
+		// The server is ready, or the wait is over.
 		switch {
 		case ctx.Err() != nil:
 			return cli.WithCode(cli.Interrupted, errors.New("interrupted"))

@@ -27,6 +27,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err erro
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
 	defer func() { err = errors.Join(err, t.Close(context.WithoutCancel(ctx))) }()
+
 	o.Config = t.Config // a migration may have changed the tier
 	switch {
 	case !o.Config.Needs().Log:
@@ -34,6 +35,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err erro
 	case !o.Config.Embedded && !t.Embedded && len(o.Config.Kafka.Addrs) == 0:
 		return cli.Usagef("nothing was compared: the service runs tier %d, but kafka.addrs is not set; pass its configuration with -c", o.Config.Tier)
 	}
+
 	stores, err := t.WithLog(ctx)
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
@@ -48,6 +50,7 @@ func runFromLog(ctx context.Context, out, errOut io.Writer, o Options) (err erro
 	if walk.MayLack(o.Config.Kafka.Retention) {
 		_, _ = fmt.Fprintln(errOut, "warning: records after --since may have left the log; only `likectl reconcile --all` checks their items")
 	}
+
 	if o.Log.Rewind {
 		return rewind(ctx, p, errOut, o, walk)
 	}
@@ -120,10 +123,16 @@ func rewind(ctx context.Context, p *logPrinter, errOut io.Writer, o Options, wal
 	if err != nil {
 		return usage.Mark(err)
 	}
+
 	began := time.Now()
 	var r rewinding
-	if !o.DryRun {
-		err = walk.Rewind(ctx, all, func(one fromlog.Rewound) error { r.rewound = append(r.rewound, one); return nil })
+	if o.DryRun {
+		r.rewound = all
+	} else {
+		err = walk.Rewind(ctx, all, func(one fromlog.Rewound) error {
+			r.rewound = append(r.rewound, one)
+			return nil
+		})
 		if err == nil && !o.Log.NoWait && len(all) > 0 {
 			var done atomic.Int64
 			bar := progress.Start(errOut, "records applied again", func() progress.Sample {
@@ -131,14 +140,15 @@ func rewind(ctx context.Context, p *logPrinter, errOut io.Writer, o Options, wal
 			})
 			err = walk.Await(ctx, all, &done)
 			bar.Stop()
-			r.applied, r.waited = done.Load(), err == nil
+			r.applied = done.Load()
+			r.waited = err == nil
 		}
-	} else {
-		r.rewound = all
 	}
 	r.took = time.Since(began)
-	if e := p.rewound(r, err == nil); err == nil {
-		err = e
+
+	printErr := p.rewound(r, err == nil)
+	if err == nil {
+		err = printErr
 	}
 	switch {
 	case errors.Is(err, context.Canceled):

@@ -50,6 +50,7 @@ func (g *given) complete(o *Options, now time.Time) (err error) {
 			return cli.Usagef("--%s goes with --from-log", name)
 		}
 	}
+
 	if o.Log.Since, err = cli.ParseTime("--since", g.since, now); err != nil {
 		return err
 	}
@@ -61,6 +62,7 @@ func (g *given) complete(o *Options, now time.Time) (err error) {
 			return err
 		}
 	}
+
 	switch {
 	case set.Changed("closed-topic") && o.Log.ClosedTopic == "":
 		return cli.Usagef("--closed-topic is empty, want the name of a topic")

@@ -86,8 +86,10 @@ func (p *logPrinter) differenceLine(d fromlog.Difference) differenceLine {
 	}
 	switch d.Kind {
 	case fromlog.Edge:
-		l.UserID, l.Offset = strconv.FormatInt(int64(d.Edge.User), 10), &d.Offset
-		l.Log, l.Stored = newRegisterLine(d.Log), newRegisterLine(d.Stored)
+		l.UserID = strconv.FormatInt(int64(d.Edge.User), 10)
+		l.Offset = &d.Offset
+		l.Log = newRegisterLine(d.Log)
+		l.Stored = newRegisterLine(d.Stored)
 	case fromlog.Event:
 		l.EventID, l.Offset = d.Event.String(), &d.Offset
 	case fromlog.Counter:
@@ -109,6 +111,7 @@ func (p *logPrinter) found(d fromlog.Difference) error {
 			return err
 		}
 	}
+
 	user := "-"
 	log := ""
 	stored := "none"
@@ -131,6 +134,7 @@ func (p *logPrinter) found(d fromlog.Difference) error {
 	if d.Err != nil {
 		state += ": " + d.Err.Error()
 	}
+
 	_, err := fmt.Fprintf(p.w, logRow, d.Kind, p.types.Counters.Name(d.Edge.Counter),
 		p.texts.item(p.types, d.Edge.Item), user, log, stored, where, state)
 	return err
@@ -179,20 +183,9 @@ type summaryLine struct {
 // summary prints the totals after the list of differences. If the scan stopped early, complete is false.
 func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete bool) error {
 	if p.json() {
-		before := "\n],"
-		if p.n == 0 {
-			before = `{"differences":[],`
-		}
-		text, err := json.Marshal(summaryLine{
-			p.target, p.o.DryRun, complete, sum.Records, sum.Unreadable, sum.Edges, sum.Events, sum.Counters, sum.Differences, sum.Repaired,
-			sum.Ahead, sum.Lost, sum.Erased, sum.Forgotten, sum.Expired, sum.Gaps, sum.Missed, sum.LostIDs, sum.ContinuedIn, took.Seconds(), sum.Busy,
-		})
-		if err != nil {
-			return err
-		}
-		_, err = fmt.Fprintf(p.w, "%s%s\n", before, text[1:])
-		return err
+		return p.summaryJSON(sum, took, complete)
 	}
+
 	text := "all of it is there"
 	switch {
 	case sum.Records == 0 && complete:
@@ -208,9 +201,10 @@ func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete b
 	}
 	err := p.line("%s read in %.3f s (%.0f/s), %s, %s and %s compared: %s", cli.Count(sum.Records, "record"), took.Seconds(),
 		float64(sum.Records)/took.Seconds(), cli.Count(sum.Edges, "edge"), cli.Count(sum.Events, "event"), cli.Count(sum.Counters, "counter"), text)
+
 	for _, note := range []struct {
-		n            int64
-		one, what, s string
+		n                   int64
+		unit, what, meaning string
 	}{
 		{sum.Ahead, "record", "beyond what a database has applied", "nothing is expected of these yet"},
 		{sum.Busy, "counter", "that changed too fast to be compared", "run this again when they are quiet"},
@@ -224,9 +218,26 @@ func (p *logPrinter) summary(sum fromlog.Summary, took time.Duration, complete b
 		{sum.Lost, "record", "that databases have applied and the log has lost", "aggregators go on from its new end"},
 	} {
 		if note.n > 0 && err == nil {
-			err = p.line("  %s %s: %s", cli.Count(note.n, note.one), note.what, note.s)
+			err = p.line("  %s %s: %s", cli.Count(note.n, note.unit), note.what, note.meaning)
 		}
 	}
+	return err
+}
+
+// summaryJSON ends the list of differences, and prints the totals as further members of the same JSON object.
+func (p *logPrinter) summaryJSON(sum fromlog.Summary, took time.Duration, complete bool) error {
+	before := "\n],"
+	if p.n == 0 {
+		before = `{"differences":[],`
+	}
+	text, err := json.Marshal(summaryLine{
+		p.target, p.o.DryRun, complete, sum.Records, sum.Unreadable, sum.Edges, sum.Events, sum.Counters, sum.Differences, sum.Repaired,
+		sum.Ahead, sum.Lost, sum.Erased, sum.Forgotten, sum.Expired, sum.Gaps, sum.Missed, sum.LostIDs, sum.ContinuedIn, took.Seconds(), sum.Busy,
+	})
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(p.w, "%s%s\n", before, text[1:]) // without the opening brace
 	return err
 }
 
@@ -266,18 +277,23 @@ func (p *logPrinter) rewound(r rewinding, complete bool) error {
 			Seconds  float64       `json:"seconds"`
 		}{lines, p.target, p.o.DryRun, complete, r.waited, records, r.applied, r.took.Seconds()})
 	}
+
 	if err := p.begin(); err != nil {
 		return err
 	}
 	if len(lines) > 0 {
 		table := [][]string{{"DATABASE", "PARTITION", "APPLIED TO", "AGAIN FROM", "RECORDS"}}
 		for _, l := range lines {
-			table = append(table, []string{strconv.Itoa(l.Database), strconv.Itoa(l.Partition), strconv.FormatInt(l.From, 10), strconv.FormatInt(l.To, 10), strconv.FormatInt(l.Records, 10)})
+			table = append(table, []string{
+				strconv.Itoa(l.Database), strconv.Itoa(l.Partition),
+				strconv.FormatInt(l.From, 10), strconv.FormatInt(l.To, 10), strconv.FormatInt(l.Records, 10),
+			})
 		}
 		if err := cli.PrintTable(p.w, table); err != nil {
 			return err
 		}
 	}
+
 	what := fmt.Sprintf("%s of %s", cli.Count(records, "record"), cli.Count(int64(len(lines)), "partition"))
 	switch {
 	case len(lines) == 0 && complete:

@@ -137,30 +137,9 @@ func (p *printer) printLargest() error {
 func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bool) error {
 	seconds := took.Seconds()
 	if p.output == cli.JSON {
-		before := "\n]"
-		if p.n == 0 {
-			before = `{"drifts":[]`
-		}
-		target, err := json.Marshal(p.store)
-		if err != nil {
-			return err
-		}
-		lines := make([]driftLine, len(p.largest))
-		for i, f := range p.largest {
-			lines[i] = p.driftLine(f)
-		}
-		top, err := json.Marshal(lines)
-		if err != nil {
-			return err
-		}
-		cache, err := json.Marshal(p.cacheLine(sum.Cache))
-		if err != nil {
-			return err
-		}
-		_, err = fmt.Fprintf(p.w, "%s,\"largest\":%s,\"cache\":%s,\"target\":%s,\"dry_run\":%t,\"complete\":%t,\"checked\":%d,\"busy\":%d,\"drifted\":%d,\"repaired\":%d,\"magnitude\":%d,\"extra_votes\":%d,\"lost_ids\":%d,\"seconds\":%.3f}\n",
-			before, top, cache, target, p.dryRun, complete, sum.Checked, sum.Busy, sum.Drifted, sum.Repaired, sum.Magnitude, sum.ExtraVotes, sum.LostIDs, seconds)
-		return err
+		return p.summaryJSON(sum, seconds, complete)
 	}
+
 	if err := p.printLargest(); err != nil {
 		return err
 	}
@@ -168,8 +147,11 @@ func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bo
 		return err
 	}
 	if sum.ExtraVotes > 0 {
-		did := map[bool]string{true: "found", false: "cleared"}[p.dryRun]
-		if err := p.line("%s %s beside a later one of the same user, item and group", did, cli.Count(sum.ExtraVotes, "vote")); err != nil {
+		verb := "cleared"
+		if p.dryRun {
+			verb = "found"
+		}
+		if err := p.line("%s %s beside a later one of the same user, item and group", verb, cli.Count(sum.ExtraVotes, "vote")); err != nil {
 			return err
 		}
 	}
@@ -179,6 +161,35 @@ func (p *printer) summary(sum reconcile.Summary, took time.Duration, complete bo
 		}
 	}
 	return p.cache(sum.Cache)
+}
+
+// summaryJSON ends the list of differences, and prints the totals as further members of the same JSON object.
+func (p *printer) summaryJSON(sum reconcile.Summary, seconds float64, complete bool) error {
+	before := "\n]"
+	if p.n == 0 {
+		before = `{"drifts":[]`
+	}
+
+	target, err := json.Marshal(p.store)
+	if err != nil {
+		return err
+	}
+	lines := make([]driftLine, len(p.largest))
+	for i, f := range p.largest {
+		lines[i] = p.driftLine(f)
+	}
+	largest, err := json.Marshal(lines)
+	if err != nil {
+		return err
+	}
+	cache, err := json.Marshal(p.cacheLine(sum.Cache))
+	if err != nil {
+		return err
+	}
+
+	_, err = fmt.Fprintf(p.w, "%s,\"largest\":%s,\"cache\":%s,\"target\":%s,\"dry_run\":%t,\"complete\":%t,\"checked\":%d,\"busy\":%d,\"drifted\":%d,\"repaired\":%d,\"magnitude\":%d,\"extra_votes\":%d,\"lost_ids\":%d,\"seconds\":%.3f}\n",
+		before, largest, cache, target, p.dryRun, complete, sum.Checked, sum.Busy, sum.Drifted, sum.Repaired, sum.Magnitude, sum.ExtraVotes, sum.LostIDs, seconds)
+	return err
 }
 
 // counters prints how many counters were compared, how many differed, and how many were repaired.

@@ -39,6 +39,7 @@ func isID(item string) bool {
 	return err != nil || n <= ids.FirstItem
 }
 
+// walkAndPrint compares the counters that o selects with their edges, and prints the differences and the totals.
 func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *app.Service) error {
 	counters := t.Types.Counters.Sets()
 	if o.Counter != "" {
@@ -48,6 +49,7 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *app.
 		}
 		counters = []likes.Counter{counter}
 	}
+
 	shown := &display{out: errOut}
 	config := reconcile.Config{DryRun: o.DryRun, PerSecond: o.PerSecond, Start: o.Start, Report: shown.show, Notify: shown.notify}
 	for _, text := range o.Items {
@@ -62,6 +64,7 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *app.
 			config.Keys = append(config.Keys, store.Key{Counter: counter, Item: k.Item})
 		}
 	}
+
 	began := time.Now()
 	p := newPrinter(out, o, t)
 	p.texts = textIDsOf(ctx, t.IDs)
@@ -70,8 +73,8 @@ func walkAndPrint(ctx context.Context, out, errOut io.Writer, o Options, t *app.
 	}
 	sum, err := reconcileInParts(ctx, t, config, len(counters), p.found)
 	shown.stop()
-	if perr := p.summary(sum, time.Since(began), err == nil); perr != nil && err == nil {
-		err = perr
+	if printErr := p.summary(sum, time.Since(began), err == nil); printErr != nil && err == nil {
+		err = printErr
 	}
 	return verdict(o, sum, err)
 }

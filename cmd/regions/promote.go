@@ -58,6 +58,7 @@ finished, those changes get 503. Likes go on.`,
 	return cmd
 }
 
+// promotionText describes the result of a promotion or of its dry run, including the data that is lost.
 func promotionText(p regionsync.Promoted, epochBefore int64) string {
 	var b strings.Builder
 	if p.Epoch == epochBefore {
@@ -73,7 +74,8 @@ func promotionText(p regionsync.Promoted, epochBefore int64) string {
 		}
 		return b.String()
 	}
-	verb, flags := "would replace", "--execute"
+
+	verb := "would replace"
 	if p.Executed {
 		verb = "has replaced"
 	}
@@ -81,8 +83,10 @@ func promotionText(p regionsync.Promoted, epochBefore int64) string {
 	if len(p.Unreachable) > 0 {
 		fmt.Fprintf(&b, "Out of reach: %s. Erasures get no receipt until they are back or removed with `likectl regions leave`.\n", strings.Join(p.Unreachable, ", "))
 	}
-	if since := "that no region in reach has copied"; p.Lost {
-		if flags = "--lost --execute"; !p.LostAfter.IsZero() {
+
+	if p.Lost {
+		since := "that no region in reach has copied"
+		if !p.LostAfter.IsZero() {
 			since = "after " + p.LostAfter.UTC().Format(time.RFC3339) + ", at most"
 		}
 		fmt.Fprintf(&b, "Lost: changes of items, blocks and follows made in %s %s. Send them again.\n"+
@@ -91,7 +95,12 @@ func promotionText(p regionsync.Promoted, epochBefore int64) string {
 	} else {
 		fmt.Fprintf(&b, "No data is lost, since %s is in reach.\n", p.From)
 	}
+
 	if !p.Executed {
+		flags := "--execute"
+		if p.Lost {
+			flags = "--lost --execute"
+		}
 		fmt.Fprintf(&b, "Nothing was changed. Add %s to promote.\n", flags)
 	}
 	return b.String()

@@ -39,10 +39,12 @@ type pair struct {
 
 // status measures the replication lag between all regions. It then compares a sample of counts for each pair of regions.
 func status(ctx context.Context, cfg config.Config, timeout time.Duration, sample int) []pair {
+	// Probe the flows while the regions are opened.
 	var flows []mirror.Flow
 	var all sync.WaitGroup
 	all.Go(func() { flows = cfg.Mesh().Probe(ctx, timeout) })
-	regions, errs := make([]*app.Region, len(cfg.Regions)), make([]error, len(cfg.Regions))
+	regions := make([]*app.Region, len(cfg.Regions))
+	errs := make([]error, len(cfg.Regions))
 	for i, r := range cfg.Regions {
 		all.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -51,30 +53,39 @@ func status(ctx context.Context, cfg config.Config, timeout time.Duration, sampl
 		})
 	}
 	all.Wait()
-	pairs, home := make([]pair, len(flows)), homeOf(ctx, regions)
+
+	pairs := make([]pair, len(flows))
+	home := homeOf(ctx, regions)
 	for i, f := range flows {
-		if pairs[i] = (pair{From: f.From, To: f.To, Problems: []string{}, Home: home}); f.Err != nil {
+		pairs[i] = pair{From: f.From, To: f.To, Problems: []string{}, Home: home}
+		if f.Err != nil {
 			pairs[i].Problems = append(pairs[i].Problems, f.Err.Error())
 		} else {
 			pairs[i].LagSeconds = new(f.Lag.Round(time.Millisecond).Seconds())
 		}
 	}
+
+	// Compare each pair of regions once, and record the result for both directions.
 	for a := range regions {
 		for b := range a {
 			all.Go(func() {
 				ctx, cancel := context.WithTimeout(ctx, timeout+settle)
 				defer cancel()
-				d, err := tier5.Divergence{}, errors.Join(errs[a], errs[b])
+				var d tier5.Divergence
+				err := errors.Join(errs[a], errs[b])
 				if err == nil {
 					d, err = tier5.Diverge(ctx, regions[a].Stores, regions[b].Stores, sample, settle)
 				}
+
 				both := []string{cfg.Regions[a].Name, cfg.Regions[b].Name}
 				for i, f := range flows {
-					switch p := &pairs[i]; {
-					case !slices.Contains(both, f.From) || !slices.Contains(both, f.To):
-					case err != nil:
+					if !slices.Contains(both, f.From) || !slices.Contains(both, f.To) {
+						continue
+					}
+					p := &pairs[i]
+					if err != nil {
 						p.Problems = append(p.Problems, "counts not compared: "+err.Error())
-					default:
+					} else {
 						p.Compared, p.Diverged, p.Likes = &d.Compared, &d.Diverged, &d.Likes
 					}
 				}
@@ -82,6 +93,7 @@ func status(ctx context.Context, cfg config.Config, timeout time.Duration, sampl
 		}
 	}
 	all.Wait()
+
 	for _, r := range regions {
 		if r != nil {
 			_ = r.Close(context.WithoutCancel(ctx)) // read-only, so a close error loses nothing
@@ -103,8 +115,11 @@ func homeOf(ctx context.Context, regions []*app.Region) string {
 	return newest.Home
 }
 
+// printStatus prints the pairs. It returns an error if a measurement failed or if counts differ.
 func printStatus(w io.Writer, output cli.Output, pairs []pair) (err error) {
-	table, diverged := append(make([][]string, 0, 1+len(pairs)), []string{"FROM", "TO", "LAG", "DIVERGED COUNTERS"}), false
+	table := make([][]string, 0, 1+len(pairs))
+	table = append(table, []string{"FROM", "TO", "LAG", "DIVERGED COUNTERS"})
+	diverged := false
 	var problems []string
 	for _, p := range pairs {
 		lag, counters := "?", "?"
@@ -112,8 +127,10 @@ func printStatus(w io.Writer, output cli.Output, pairs []pair) (err error) {
 			lag = fmt.Sprintf("%.0f ms", *p.LagSeconds*1000)
 		}
 		if p.Compared != nil {
-			if counters = fmt.Sprintf("%d of %d", *p.Diverged, *p.Compared); *p.Diverged > 0 {
-				counters, diverged = counters+", by "+cli.Count(*p.Likes, "like"), true
+			counters = fmt.Sprintf("%d of %d", *p.Diverged, *p.Compared)
+			if *p.Diverged > 0 {
+				counters += ", by " + cli.Count(*p.Likes, "like")
+				diverged = true
 			}
 		}
 		for _, problem := range p.Problems {
@@ -121,16 +138,19 @@ func printStatus(w io.Writer, output cli.Output, pairs []pair) (err error) {
 		}
 		table = append(table, []string{p.From, p.To, lag, counters})
 	}
+
 	switch {
 	case output == cli.JSON:
 		err = json.NewEncoder(w).Encode(pairs)
 	case len(pairs) == 0:
 		_, err = fmt.Fprintln(w, "there is only one region")
 	default:
-		if err = cli.PrintTable(w, table); err == nil && pairs[0].Home != "" {
+		err = cli.PrintTable(w, table)
+		if err == nil && pairs[0].Home != "" {
 			_, err = fmt.Fprintf(w, "The home region is %s.\n", pairs[0].Home)
 		}
 	}
+
 	switch {
 	case err != nil:
 		return err

@@ -53,6 +53,7 @@ servers and other commands refuse the store.`,
   likectl restore likes.backup --check`,
 		Args: cobra.ExactArgs(1),
 	}
+
 	app.UseStores(cmd, &o.config)
 	load := cmd.PersistentPreRunE
 	cmd.PersistentPreRunE = nil // --check needs no configuration
@@ -60,8 +61,10 @@ servers and other commands refuse the store.`,
 	cmd.Flags().BoolVar(&o.check, "check", false, "only check the file and list what it holds; needs no store")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the file and the store, and write nothing")
 	cli.OutputFlag(cmd, &o.output)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		if o.path = args[0]; !o.check {
+		o.path = args[0]
+		if !o.check {
 			if err := load(cmd, args); err != nil {
 				return err
 			}
@@ -71,6 +74,7 @@ servers and other commands refuse the store.`,
 	return cmd
 }
 
+// run checks the backup, restores it unless --check is set, and prints a summary.
 func run(ctx context.Context, in io.Reader, out, errOut io.Writer, o options) error {
 	began := time.Now()
 	file, sum, err := check(ctx, in, errOut, o.path)
@@ -80,6 +84,7 @@ func run(ctx context.Context, in io.Reader, out, errOut io.Writer, o options) er
 	if err != nil {
 		return unchanged(ctx, fmt.Errorf("%s: %w", o.path, err))
 	}
+
 	what := fmt.Sprintf("the backup of %s (tier %d)", sum.Header.CreatedAt.Format("2006-01-02 15:04:05 UTC"), sum.Header.Tier)
 	result := what + " is intact"
 	if !o.check {
@@ -93,23 +98,29 @@ func run(ctx context.Context, in io.Reader, out, errOut io.Writer, o options) er
 			result = fmt.Sprintf("restored %s into %s in %.1f s", what, into, time.Since(began).Seconds())
 			_, _ = fmt.Fprintln(errOut, "note: erasures and changes of visibility since the backup are undone; follow docs/backup.md#after-any-restore")
 		}
-		if config.NeedsOf(sum.Header.Tier).Registers && !o.config.Needs().Registers {
-			_, _ = fmt.Fprintln(errOut, "note: this store is for tiers 1 to 3; for tier 4, restore with its -c, or with --tier 4 --embedded")
-		}
-		for _, key := range profile.PolicyOf(o.config).Lifts(sum.Header.Policy) {
-			_, _ = fmt.Fprintf(errOut, "warning: the backup's service restricted access with %s; give the new servers the same setting\n", key)
-		}
-		for _, name := range slices.Sorted(maps.Keys(sum.Header.ItemTypes)) {
-			if _, ok := o.config.Items.Types[name]; !ok {
-				_, _ = fmt.Fprintf(errOut, "warning: add `%s: %d` to items.types, or the likes of that item type cannot be read\n", name, sum.Header.ItemTypes[name])
-			}
-		}
+		warnOfMismatches(errOut, sum, o.config)
 	}
+
 	if o.output == cli.JSON {
 		return json.NewEncoder(out).Encode(sum)
 	}
 	_, err = fmt.Fprintf(out, "%s: %v\n", result, sum)
 	return err
+}
+
+// warnOfMismatches prints where cfg does not fit the backup: in the tier, the access policy or the item types.
+func warnOfMismatches(errOut io.Writer, sum backup.Summary, cfg config.Config) {
+	if config.NeedsOf(sum.Header.Tier).Registers && !cfg.Needs().Registers {
+		_, _ = fmt.Fprintln(errOut, "note: this store is for tiers 1 to 3; for tier 4, restore with its -c, or with --tier 4 --embedded")
+	}
+	for _, key := range profile.PolicyOf(cfg).Lifts(sum.Header.Policy) {
+		_, _ = fmt.Fprintf(errOut, "warning: the backup's service restricted access with %s; give the new servers the same setting\n", key)
+	}
+	for _, name := range slices.Sorted(maps.Keys(sum.Header.ItemTypes)) {
+		if _, ok := cfg.Items.Types[name]; !ok {
+			_, _ = fmt.Fprintf(errOut, "warning: add `%s: %d` to items.types, or the likes of that item type cannot be read\n", name, sum.Header.ItemTypes[name])
+		}
+	}
 }
 
 // unchanged wraps an error that occurred before the first write, to say that nothing was restored.
@@ -135,12 +146,14 @@ func check(ctx context.Context, in io.Reader, errOut io.Writer, path string) (fi
 		if info.IsDir() {
 			return nil, sum, fmt.Errorf("%w: it is a folder", backup.ErrBadFile)
 		}
-		if open = func() (io.ReadCloser, error) { return os.Open(path) }; info.Mode().IsRegular() {
+		open = func() (io.ReadCloser, error) { return os.Open(path) }
+		if info.Mode().IsRegular() {
 			if file, err = os.Open(path); err != nil {
 				return nil, sum, err
 			}
 		}
 	}
+
 	pipe := cli.Interruptible(ctx, open)
 	defer func() { _ = pipe.Close() }()
 	r := io.Reader(pipe)
@@ -153,6 +166,7 @@ func check(ctx context.Context, in io.Reader, errOut io.Writer, path string) (fi
 		}
 		r = io.TeeReader(r, file)
 	}
+
 	var p backup.Progress
 	defer progress.Start(errOut, "rows checked", p.Sample).Stop()
 	if sum, err = backup.Check(r, &p); err == nil {
@@ -172,6 +186,8 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	if o.dryRun && installation.RequireStore(o.config) != nil {
 		return "a new data folder, " + o.config.Data, nil
 	}
+
+	// Open the store, and check that it accepts the backup.
 	tier, err := app.OpenStores(ctx, o.config, installation.Options{Create: true, Restore: true, KeepBacklog: true})
 	if err != nil {
 		return "", unchanged(ctx, err)
@@ -188,29 +204,32 @@ func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.
 	if o.dryRun {
 		return tier.Name, nil
 	}
-	h := sum.Header
+
+	// Record the backup's rules before its rows.
+	header := sum.Header
 	counters := o.config.Counters.Recorded()
-	if len(h.Counters) > 0 { // an outdated file must not regroup the backup's reactions
+	if len(header.Counters) > 0 { // an outdated file must not regroup the backup's reactions
 		known := likes.CounterNames{}
 		for _, row := range sum.CounterTypes {
 			known[likes.Counter(row.N[0])] = row.Bytes
 		}
-		counters = h.Counters.WithNew(counters, known)
+		counters = header.Counters.WithNew(counters, known)
 	}
-	if err := tier.RecordRules(ctx, h.IDs, counters, h.Policy.Or(o.config.Policy())); err != nil {
+	if err := tier.RecordRules(ctx, header.IDs, counters, header.Policy.Or(o.config.Policy())); err != nil {
 		return "", unchanged(ctx, err)
 	}
+
 	if resumes {
 		_, _ = fmt.Fprintln(errOut, "resuming an interrupted restore of this backup")
 	}
 	var p backup.Progress
 	defer progress.Start(errOut, "rows restored", p.Sample).Stop()
-	const left = "holds only part of the backup and cannot be served yet; run the same command again to finish the restore"
+	const partial = "holds only part of the backup and cannot be served yet; run the same command again to finish the restore"
 	switch err := target.Restore(ctx, file, sum, &p); {
 	case err != nil && ctx.Err() != nil:
-		return "", cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s %s", tier.Name, left))
+		return "", cli.WithCode(cli.Interrupted, fmt.Errorf("interrupted; %s %s", tier.Name, partial))
 	case err != nil:
-		return "", fmt.Errorf("%w; %s %s", err, tier.Name, left)
+		return "", fmt.Errorf("%w; %s %s", err, tier.Name, partial)
 	}
 	return tier.Name, tier.ClaimFolder(ctx)
 }

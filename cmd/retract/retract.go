@@ -69,13 +69,15 @@ It cannot be undone, so check with --dry-run first. If it is interrupted, run it
 
 // complete checks the flags and reads the list of users.
 func (o *options) complete(cmd *cobra.Command) (err error) {
-	switch o.selection.Since, err = cli.ParseTime("--since", o.since, time.Now()); {
+	o.selection.Since, err = cli.ParseTime("--since", o.since, time.Now())
+	switch {
 	case err != nil:
 		return err
 	case o.since == "" && cmd.Flags().Changed("since"): // an unset shell variable must not select everything
 		return cli.Usagef("--since is empty, want a time such as 24h")
 	case len(o.users) == 0 && !cmd.Flags().Changed("users") && len(o.selection.Items) > 0:
-		o.selection.AllUsers, o.users = true, []string{""}
+		o.selection.AllUsers = true
+		o.users = []string{""}
 		return nil
 	case (len(o.users) == 0) == (o.file == ""):
 		return cli.Usagef("want either --user ID or --users FILE, or --item TYPE:ID for all of an item's users")
@@ -84,6 +86,8 @@ func (o *options) complete(cmd *cobra.Command) (err error) {
 		o.users = slices.Compact(o.users)
 		return nil
 	}
+
+	// The users are in a file.
 	layout, err := o.layout()
 	if err != nil {
 		return err
@@ -93,7 +97,8 @@ func (o *options) complete(cmd *cobra.Command) (err error) {
 		return err
 	}
 	list, err := cli.ReadUsers(cmd.Context(), cmd.InOrStdin(), o.file, layout, text.Users, false)
-	if o.users = list.Texts; !text.Users {
+	o.users = list.Texts
+	if !text.Users {
 		for _, id := range list.IDs {
 			o.users = append(o.users, strconv.FormatInt(int64(id), 10))
 		}

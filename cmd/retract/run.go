@@ -68,10 +68,14 @@ func (o *options) checkIDs(ctx context.Context, in *app.Service) (err error) {
 	return err
 }
 
+// retract removes the selected reactions while it shows progress. It returns the report even on failure.
 func (o *options) retract(ctx context.Context, m moderation.Moderator, errOut io.Writer) (*report, error) {
-	r, affected := &report{DryRun: o.selection.DryRun, Listed: len(o.users), Counters: map[string]int64{}}, map[int64]bool{}
+	r := &report{DryRun: o.selection.DryRun, Listed: len(o.users), Counters: map[string]int64{}}
+	affected := map[int64]bool{}
 	var mu sync.Mutex
 	var finished int64
+
+	// Progress counts the finished users, or the reactions if only one user is listed.
 	unit, done, total := "users", &finished, int64(r.Listed)
 	if r.Listed == 1 {
 		unit, done, total = "reactions", &r.Retracted, 0
@@ -84,6 +88,7 @@ func (o *options) retract(ctx context.Context, m moderation.Moderator, errOut io
 		defer mu.Unlock()
 		return progress.Sample{Done: *done, Total: total}
 	}).Stop()
+
 	return r, moderation.RetractAll(ctx, m, o.users, o.selection, func(user int, step moderation.Retracted) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -98,7 +103,8 @@ func (o *options) retract(ctx context.Context, m moderation.Moderator, errOut io
 		if len(step.Counters) > 0 && !o.selection.AllUsers {
 			affected[int64(user)] = true
 		}
-		if r.Users = len(affected); step.Next.Counter == 0 {
+		r.Users = len(affected)
+		if step.Next.Counter == 0 {
 			finished++
 		}
 	})

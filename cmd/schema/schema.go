@@ -34,7 +34,8 @@ func NewCmd() *cobra.Command {
 	}
 	var cfg config.Config
 	app.UseStores(cmd, &cfg)
-	sub := func(use, short, example string, run func(context.Context, config.Config) ([]store.Migration, error), creates bool) {
+
+	addSubcommand := func(use, short, example string, run func(context.Context, config.Config) ([]store.Migration, error), creates bool) {
 		var output cli.Output
 		c := &cobra.Command{
 			Use: use, Short: short, Example: example, Args: cobra.NoArgs,
@@ -47,6 +48,7 @@ func NewCmd() *cobra.Command {
 						return err
 					}
 				}
+
 				migrations, err := run(cmd.Context(), cfg)
 				if err != nil && len(migrations) == 0 {
 					return err
@@ -64,23 +66,29 @@ func NewCmd() *cobra.Command {
 		cli.OutputFlag(c, &output)
 		cmd.AddCommand(c)
 	}
-	sub("up", "Apply pending schema migrations; safe to run concurrently",
+
+	addSubcommand("up", "Apply pending schema migrations; safe to run concurrently",
 		"  likectl schema up -c configs/tier1.yaml\n  likectl schema up --data likectl-data", Up, true)
-	sub("status", "List the migrations and when each was applied",
+	addSubcommand("status", "List the migrations and when each was applied",
 		"  likectl schema status -c configs/tier1.yaml --output json", Status, false)
-	cmd.AddCommand(identityCmd(&cfg), &cobra.Command{
+	cmd.AddCommand(identityCmd(&cfg), renameTypeCmd(&cfg))
+	return cmd
+}
+
+// renameTypeCmd returns `schema rename-type`. The parent command fills in cfg before it runs.
+func renameTypeCmd(cfg *config.Config) *cobra.Command {
+	return &cobra.Command{
 		Use: "rename-type OLD NEW", Short: "Rename an item type in the store, keeping its likes", Args: cobra.ExactArgs(2),
 		Example: "  likectl schema rename-type post article -c configs/tier1.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opened := func(store string) { cli.NameStore(cmd.ErrOrStderr(), cli.Table, store) }
-			err := installation.RenameType(cmd.Context(), cfg, args[0], args[1], opened)
+			err := installation.RenameType(cmd.Context(), *cfg, args[0], args[1], opened)
 			if err == nil {
 				_, err = fmt.Fprintf(cmd.OutOrStdout(), "renamed %s to %s; put the new name into items.types and restart the servers\n", args[0], args[1])
 			}
 			return err
 		},
-	})
-	return cmd
+	}
 }
 
 // Up applies the pending migrations and returns them. On error, it returns the migrations applied so far.
@@ -93,10 +101,12 @@ func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 		if done, err = withKeyspace(ctx, cfg, done, true); err != nil {
 			return done, err
 		}
+
 		indexes, err := eachDatabase(cfg, func(dsn string) ([]store.Migration, error) {
 			return listedAs("indexes by item")(postgres.IndexByItem(ctx, dsn))
 		})
-		if done = append(done, indexes...); err == nil && !cfg.Needs().Log {
+		done = append(done, indexes...)
+		if err == nil && !cfg.Needs().Log {
 			indexes, err = listedAs("index of text ids")(postgres.CreateViews(ctx, cfg.Postgres.DSN.Reveal(), cfg.IDs.Text()))
 			done = append(done, indexes...)
 		}
@@ -106,6 +116,7 @@ func Up(ctx context.Context, cfg config.Config) ([]store.Migration, error) {
 		indexes, err = indexByTime(ctx, cfg)
 		return append(done, indexes...), err
 	}
+
 	dir, err := openFolder(ctx, cfg)
 	if err != nil {
 		return nil, err
@@ -256,6 +267,7 @@ func Print(w io.Writer, output cli.Output, migrations []store.Migration) error {
 			rows[i].AppliedAt = &migrations[i].AppliedAt
 		}
 	}
+
 	if output == cli.JSON {
 		return json.NewEncoder(w).Encode(rows)
 	}
@@ -263,6 +275,7 @@ func Print(w io.Writer, output cli.Output, migrations []store.Migration) error {
 		_, err := fmt.Fprintln(w, "nothing to do: the schema is up to date")
 		return err
 	}
+
 	table := [][]string{{"VERSION", "MIGRATION", "APPLIED"}}
 	for _, r := range rows {
 		applied := "pending"

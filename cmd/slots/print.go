@@ -51,7 +51,8 @@ func count(ctx context.Context, m *slots.Mover) (s sizes, err error) {
 		if err != nil {
 			return s, fmt.Errorf("database %d: %w", c, err)
 		}
-		s.each, s.bytes = append(s.each, each), append(s.bytes, bytes)
+		s.each = append(s.each, each)
+		s.bytes = append(s.bytes, bytes)
 	}
 	return s, nil
 }
@@ -223,20 +224,25 @@ var doing = map[slots.Phase]string{
 	slots.Switch:   "finish the switch",
 }
 
+// plan prints the moves that want requires, each with its size. It changes nothing.
 func plan(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, want slots.Want, o Options) error {
 	moves, err := slots.Plan(now, want, len(m.Databases))
 	if err != nil {
 		return err
 	}
+
 	s, err := count(ctx, m)
 	if err != nil {
 		return err
 	}
-	for c := 0; m.Stripes > 0 && c < len(s.each); c++ { // from tier 4 on, the edges stay in Cassandra
-		for slot := range s.each[c] {
-			s.each[c][slot].Edges = 0
+	if m.Stripes > 0 { // from tier 4 on, the edges stay in Cassandra
+		for db := range s.each {
+			for slot := range s.each[db] {
+				s.each[db][slot].Edges = 0
+			}
 		}
 	}
+
 	all := make([]planned, 0, len(moves))
 	for _, r := range moves {
 		set, err := shard.ParseSet(r.Slots)
@@ -246,6 +252,7 @@ func plan(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, 
 		size, bytes := s.of(r.Source, &set)
 		all = append(all, planned{Slots: r.Slots, Source: r.Source, Target: r.Target, Counters: size.Counters, Edges: size.Edges, Bytes: bytes})
 	}
+
 	if o.Output == cli.JSON {
 		return json.NewEncoder(w).Encode(all)
 	}
@@ -253,6 +260,7 @@ func plan(ctx context.Context, w io.Writer, m *slots.Mover, now *store.SlotMap, 
 		_, err := fmt.Fprintf(w, "nothing to move: database %d has these slots\n", want.Target)
 		return err
 	}
+
 	table := [][]string{{"SLOTS", "FROM", "TO", "COUNTERS", "EDGES", "BYTES"}}
 	for _, p := range all {
 		table = append(table, []string{

@@ -95,7 +95,7 @@ million rows. Nothing is changed.`,
 
 func newMoveCmd(open open) *cobra.Command {
 	var o Options
-	var set string
+	var slotList string
 	cmd := &cobra.Command{
 		Use:   "move",
 		Short: "Move slots to another database while the service runs",
@@ -116,7 +116,7 @@ The exit code is 4 if the copy differs from the original. The slots then stay wh
 		Args: cobra.NoArgs,
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&set, "slots", "", "slots to move, such as 0-63, 0-9,20, or 1-255/2 for every second one; those already in the target are skipped")
+	flags.StringVar(&slotList, "slots", "", "slots to move, such as 0-63, 0-9,20, or 1-255/2 for every second one; those already in the target are skipped")
 	flags.StringVar(&o.To, "to", "", "target database: its number, or HOST:PORT/NAME as listed")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would be moved and its size, change nothing")
 	flags.BoolVar(&o.Abort, "abort", false, "cancel the move in progress; its slots stay where they are")
@@ -125,17 +125,17 @@ The exit code is 4 if the copy differs from the original. The slots then stay wh
 	app.UseConfig(cmd, &o.Config, nil)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		switch {
-		case o.Abort && (set != "" || o.To != ""):
+		case o.Abort && (slotList != "" || o.To != ""):
 			return cli.Usagef("--abort cancels the whole move in progress: leave out --slots and --to")
 		case o.Abort && o.DryRun:
 			return cli.Usagef("--abort has no dry run, and nothing was changed; `likectl slots list` shows the move that it would cancel")
 		case o.Abort:
-		case set == "" || o.To == "":
+		case slotList == "" || o.To == "":
 			return cli.Usagef("say what to move with --slots, and to which database with --to; likectl slots list shows both")
 		case o.MaxFrozen < 0:
 			return cli.Usagef("--max-frozen is %d, want 0 or more", o.MaxFrozen)
 		default:
-			if o.Slots, err = shard.ParseSet(set); err != nil {
+			if o.Slots, err = shard.ParseSet(slotList); err != nil {
 				return cli.Usagef("--slots: %w", err)
 			}
 		}

@@ -53,10 +53,12 @@ lists, or all of them. Operations that still wait to be applied are never delete
 				}
 				d.ids = append(d.ids, id)
 			}
+
 			cli.NameStore(cmd.ErrOrStderr(), d.output, "the spool of "+cmp.Or(usage.Redact(d.admin), d.cfg.Data))
 			return d.run(cmd.Context(), cmd.OutOrStdout())
 		},
 	}
+
 	cmd.Flags().BoolVar(&d.all, "all", false, "discard all rejected operations")
 	cmd.Flags().StringVar(&d.admin, "admin", "", app.AdminUsage)
 	app.UseConfig(cmd, &d.cfg, nil)

@@ -89,10 +89,11 @@ Latencies are interpolated from histogram buckets, up to a maximum of 5 s.`,
 func Run(ctx context.Context, w io.Writer, o Options) error {
 	client := scrape.NewClient(o.Admin)
 	defer client.Close()
-	old, err := client.Read(ctx)
+	previous, err := client.Read(ctx)
 	if err != nil {
 		return fmt.Errorf("nothing to show: %w; name the server's admin listener with --admin", err)
 	}
+
 	p := printer{w: w, o: o}
 	tick := time.NewTicker(o.Interval)
 	defer tick.Stop()
@@ -105,7 +106,8 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 			return nil
 		case <-tick.C:
 		}
-		now, err := client.Read(ctx)
+
+		current, err := client.Read(ctx)
 		switch {
 		case ctx.Err() != nil:
 			continue
@@ -114,12 +116,12 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 		case err != nil:
 			err = p.printError(err)
 		default:
-			v := view{View: scrape.Between(old, now)}
+			v := view{View: scrape.Between(previous, current)}
 			if p.hot() {
 				v.addHot(ctx, o.Target)
 			}
 			err = p.view(v)
-			old = now
+			previous = current
 		}
 		if err != nil || o.Once {
 			return err

@@ -59,12 +59,15 @@ func (p Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.Activity.serveChanges(w, r, p.posts())
 		return
 	}
+
+	// Redirect a client without a valid visitor number to a random one.
 	visitor, err := strconv.Atoi(r.URL.Query().Get("visitor"))
 	if err != nil || visitor < 1 || visitor > visitors {
 		h.Set("Location", "?visitor="+strconv.Itoa(1+rand.IntN(visitors))) //nolint:gosec // the visitor number is not a secret
 		w.WriteHeader(http.StatusFound)
 		return
 	}
+
 	user := p.id(ids.Users, "demo-visitor-"+strconv.Itoa(visitor), visitor)
 	_ = p.Activity.introduce(r.Context(), user) // ignore errors, so that the page also works during an outage
 	token, err := p.Tokens.MintText(user, auth.User, 24*time.Hour)
@@ -72,6 +75,7 @@ func (p Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
+
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	data := map[string]any{
 		"Tier": p.Tier, "Architecture": p.Architecture, "Token": token, "Visitor": visitor, "User": user,
