@@ -45,10 +45,7 @@ func (p *Page) Copy(e *Entry, counted bool) {
 	if counted && s.Tag > 1 {
 		s.Tag--
 	}
-	unused := s.Value.Loaded() && s.Value.loaded&wanted == 0
-	if unused && p.from.second(p.Copied) > s.Value.loaded {
-		s.Value.loaded |= wanted
-	}
+	p.markUsed(&s.Value)
 }
 
 // Of returns an item's entry, or nil unless the page has copied it from the table. A nil page has no entries.

@@ -29,7 +29,7 @@ type Record struct {
 	Name   Name
 	Facts  Facts
 	Counts Counts
-	// loaded is the table's second at which all parts were last read together, or 0.
+	// loaded holds the second at which all parts were last read together, and usedBit. It is 0 if they never were.
 	loaded uint32
 }
 
