@@ -75,49 +75,53 @@ func parseList(doc []byte, textUsers bool) (*list, error) {
 	return l, nil
 }
 
+// add adds one line of the list, which has been split into words.
 func (l *list) add(fields []string) error {
 	const parts = 3
 	if len(fields) != parts {
 		return fmt.Errorf("%d words, want 3, such as: user 42 deny", len(fields))
 	}
-	what, which := fields[0], fields[1]
-	var s reputation
+
+	var verdict reputation
 	switch fields[2] {
 	case "deny":
-		s = denied
+		verdict = denied
 	case "slow":
-		s = slowed
+		verdict = slowed
 	default:
 		return fmt.Errorf("%.40q, want deny or slow", fields[2])
 	}
-	switch what {
+
+	kind, subject := fields[0], fields[1]
+	switch kind {
 	case "user":
-		id, err := likes.ParseID(which)
+		id, err := likes.ParseID(subject)
 		if l.textUsers {
-			id, err = ids.Handle(which), ids.Check(which)
+			id = ids.Handle(subject)
+			err = ids.Check(subject)
 		}
 		if err != nil {
 			return err
 		}
-		return put(l.users, likes.UserID(id), s)
+		return put(l.users, likes.UserID(id), verdict)
 	case "device":
-		d, err := listedDevice(which)
+		d, err := listedDevice(subject)
 		if err != nil {
 			return fmt.Errorf("device: %w", err)
 		}
-		return put(l.devices, d, s)
+		return put(l.devices, d, verdict)
 	case "ip":
-		net, err := parseNet(which)
+		net, err := parseNet(subject)
 		if err != nil {
 			return err
 		}
 		if _, twice := l.nets.Get(net); twice {
 			return errTwice
 		}
-		l.nets.Insert(net, s)
+		l.nets.Insert(net, verdict)
 		return nil
 	default:
-		return fmt.Errorf("%.40q, want user, ip or device", what)
+		return fmt.Errorf("%.40q, want user, ip or device", kind)
 	}
 }
 

@@ -17,7 +17,8 @@ type Client interface {
 
 type clientKey struct{}
 
-// WithClient lets [Abandoned] ask a client whose leaving does not cancel the context.
+// WithClient returns a context that carries the client, for [Abandoned] to check. Use it if the client's disconnect does
+// not cancel the context.
 func WithClient(ctx context.Context, c Client) context.Context {
 	return context.WithValue(ctx, clientKey{}, c)
 }

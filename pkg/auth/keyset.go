@@ -37,21 +37,23 @@ func parseKeys(doc []byte, s *Source, p *policy) (keys []*key, bad []error, err 
 		}
 		return []*key{k}, nil, nil
 	}
+
 	members, err := object(doc)
 	if err != nil {
 		return nil, nil, err
 	}
-	var set []json.RawMessage
-	switch list, isSet := members["keys"]; {
-	case !isSet:
-		set = []json.RawMessage{doc}
+	var jwks []json.RawMessage
+	switch list, isJWKS := members["keys"]; {
+	case !isJWKS:
+		jwks = []json.RawMessage{doc}
 		if _, isKey := members["kty"]; !isKey {
 			return parseCertificates(members, s, p)
 		}
-	case list[0] != '[' || json.Unmarshal(list, &set) != nil:
+	case list[0] != '[' || json.Unmarshal(list, &jwks) != nil:
 		return nil, nil, errors.New("keys is not a list")
 	}
-	for i, raw := range set {
+
+	for i, raw := range jwks {
 		k, err := parseJWK(raw, s, p)
 		switch {
 		case err == nil && k == nil: // a key for another purpose
@@ -155,8 +157,6 @@ func parseJWK(raw json.RawMessage, s *Source, p *policy) (*key, error) {
 		return nil, err
 	}
 	value := make(map[string]string)
-	kty := map[string]string{EdDSA: "OKP", ES256: "EC", RS256: "RSA"}
-	crv := map[string]string{EdDSA: "Ed25519", ES256: "P-256"}
 	for _, name := range []string{"kty", "kid", "alg", "use", "crv", "x", "y", "n", "e"} {
 		if value[name], err = text(members, name); err != nil {
 			return nil, err
@@ -170,14 +170,20 @@ func parseJWK(raw json.RawMessage, s *Source, p *policy) (*key, error) {
 	if kid == "" {
 		kid = s.KID
 	}
+
+	// Skip a key that is not meant for this source.
+	kty := map[string]string{EdDSA: "OKP", ES256: "EC", RS256: "RSA"}
+	crv := map[string]string{EdDSA: "Ed25519", ES256: "P-256"}
 	switch {
-	case value["kty"] != kty[s.Alg], value["crv"] != crv[s.Alg] && s.Alg != RS256,
+	case value["kty"] != kty[s.Alg],
+		value["crv"] != crv[s.Alg] && s.Alg != RS256,
 		value["alg"] != "" && value["alg"] != s.Alg,
 		value["use"] != "" && value["use"] != "sig",
 		ops != nil && !slices.Contains(ops, "verify"),
 		s.KID != "" && kid != s.KID:
 		return nil, nil
 	}
+
 	if _, private := members["d"]; private {
 		return nil, errors.New("it is a private key: anyone who reads it can sign tokens; publish the public one")
 	}

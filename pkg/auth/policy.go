@@ -88,6 +88,7 @@ func (p *policy) identity(c *claims) (Identity, error) {
 			return Identity{}, fmt.Errorf("%w: its %s is missing, or has a value that this server does not accept", ErrToken, r.claim)
 		}
 	}
+
 	members, member := findClaim(c.members, p.user)
 	if members[member] == nil {
 		return Identity{}, fmt.Errorf("%w: it lacks the claim %s, which names the user", ErrToken, p.user)
@@ -104,6 +105,7 @@ func (p *policy) identity(c *claims) (Identity, error) {
 		// Do not wrap err. It is an ErrInvalid, which would blame the request instead of the token.
 		return Identity{}, fmt.Errorf("%w: %s: %s", ErrToken, p.user, err.Error())
 	}
+
 	if id.Scope, err = p.scopeOf(c); err != nil {
 		return Identity{}, fmt.Errorf("%w: %s", ErrToken, err.Error())
 	}

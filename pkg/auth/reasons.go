@@ -25,7 +25,7 @@ func (providerDownError) Error() string {
 
 func (providerDownError) Unwrap() []error { return []error{likes.ErrUnavailable, ErrToken} }
 
-// formError explains a token that no configuration could accept, or returns nil.
+// formError returns an error if a token has a format or an algorithm that no configuration could accept.
 func formError(text string, parsed *jwt.Token) error {
 	if strings.Count(text, ".") != 2 {
 		return fmt.Errorf("%w: it is not a signed JWT; if it is opaque or encrypted, have the provider issue JWT access tokens", ErrToken)
@@ -39,7 +39,7 @@ func formError(text string, parsed *jwt.Token) error {
 	return nil
 }
 
-// missingKey explains why there is no key for a token of an issuer.
+// missingKey returns the error for a token whose key was not found. The error names the likely cause.
 func (k *keeper) missingKey(issuer string) error {
 	cause := "its iss is not an issuer of auth.keys"
 	known := issuer == k.a.cfg.Issuer

@@ -69,6 +69,7 @@ func (s *Source) Check() error {
 	case s.ScopeClaim == "" && len(s.ScopeValues) > 0:
 		return likes.Errorf(likes.ErrInvalid, "scope_values: read only with scope_claim")
 	}
+
 	for _, scope := range s.Scopes {
 		if !slices.Contains(scopes[:], scope) {
 			return likes.Errorf(likes.ErrInvalid, "scopes: %v is unknown", scope)
@@ -82,6 +83,7 @@ func (s *Source) Check() error {
 	if err := s.checkValues(); err != nil {
 		return err
 	}
+
 	if s.URL != "" { // require HTTPS, since an attacker who alters the response could forge tokens
 		if err := outside.CheckURL(s.URL); err != nil {
 			return likes.Errorf(likes.ErrInvalid, "jwks_url: %w", err)

@@ -58,6 +58,7 @@ func (l *lane[Op, Res]) submit(c *call[Op, Res], first int, lanes []int) {
 			n++
 		}
 	}
+
 	l.mu.Lock()
 	if err := l.refusal(n); err != nil {
 		l.mu.Unlock()
@@ -69,14 +70,15 @@ func (l *lane[Op, Res]) submit(c *call[Op, Res], first int, lanes []int) {
 		}
 		return
 	}
-	wakes := len(l.queue) == 0 || len(l.queue)+n >= l.batcher.cfg.MaxBatch
+	mustWake := len(l.queue) == 0 || len(l.queue)+n >= l.batcher.cfg.MaxBatch
 	for i := first; i < len(c.entries); i++ {
 		if lanes[i] == l.id {
 			l.queue = append(l.queue, &c.entries[i])
 		}
 	}
 	l.mu.Unlock()
-	if wakes {
+
+	if mustWake {
 		select {
 		case l.wake <- struct{}{}:
 		default:

@@ -5,8 +5,8 @@ import "time"
 const (
 	// overlapAfter is how long a batch waits before it may take a spare. A read that takes longer probably waits for a disk.
 	overlapAfter = 500 * time.Microsecond
-	// A batch that has manyCallers by then takes no spare. At such a rate the processors are the limit, and smaller batches
-	// would lower it.
+	// manyCallers is the number of callers from which a batch takes no spare. If that many arrive within overlapAfter, the
+	// processors are the bottleneck, and smaller batches would lower the throughput.
 	manyCallers = 8
 )
 
@@ -27,7 +27,7 @@ func NewSpares(n int) Spares {
 // SpareSource is a database that has connections for overlapping reads.
 type SpareSource interface{ SpareReads() Spares }
 
-// SparesOf returns a database's Spares, or none if it is no [SpareSource].
+// SparesOf returns a database's Spares, or none if it is not a [SpareSource].
 func SparesOf(database any) Spares {
 	if source, ok := database.(SpareSource); ok {
 		return source.SpareReads()

@@ -34,11 +34,14 @@ func (f *Tally) Fold(ms []likes.Mutation, at time.Time) []store.Add {
 		}
 		return int(a - b)
 	})
+
+	// Repeats of an event are now adjacent, and so are the events of an item.
 	f.addOf = slices.Grow(f.addOf[:0], len(ms))[:len(ms)]
 	f.adds, f.itemOf = f.adds[:0], f.itemOf[:0]
 	items := int32(-1)
 	for _, i := range f.order {
-		add, last := addOf(&ms[i], at), len(f.adds)-1
+		add := addOf(&ms[i], at)
+		last := len(f.adds) - 1
 		if last < 0 || f.adds[last] != add {
 			if last < 0 || f.adds[last].Key != add.Key {
 				items++
@@ -71,6 +74,8 @@ func (f *Tally) Added() []store.Added {
 func (f *Tally) Results(ms []likes.Mutation, added []store.Added, asOf time.Time, out []likes.Result) {
 	f.taken = slices.Grow(f.taken[:0], len(f.adds))[:len(f.adds)]
 	clear(f.taken)
+
+	// Find each item's count before the batch: its final count minus its new events.
 	for a := range f.adds {
 		if added[a].Err == nil { // if the batch was stored in several parts, the last part has the final count
 			f.running[f.itemOf[a]] = added[a].Count
@@ -81,6 +86,8 @@ func (f *Tally) Results(ms []likes.Mutation, added []store.Added, asOf time.Time
 			f.running[f.itemOf[a]]--
 		}
 	}
+
+	// Count up again in the order of the mutations.
 	for i := range ms {
 		a := f.addOf[i]
 		item, version := f.itemOf[a], added[a].Version
@@ -92,6 +99,7 @@ func (f *Tally) Results(ms []likes.Mutation, added []store.Added, asOf time.Time
 			out[i] = accepted(ms[i].Edge, 0)
 			continue
 		}
+
 		out[i] = likes.Result{Outcome: likes.Unchanged, Version: likes.Version{Edge: ms[i].Edge, Epoch: version.Epoch}}
 		if added[a].New && !f.taken[a] {
 			f.taken[a] = true

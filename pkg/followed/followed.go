@@ -44,13 +44,16 @@ func (f Finder) Find(ctx context.Context, c likes.Counter, viewer likes.UserID, 
 	if err := f.Edges.Counts(ctx, c, items, counts); err != nil {
 		return nil, false, err
 	}
-	has := map[likes.Item]int{}
+
+	perItem := map[likes.Item]int{}
 	add := func(m likes.Member) {
-		if _, follows := slices.BinarySearch(users, m.Edge.User); follows && has[m.Edge.Item] < PerItem {
-			has[m.Edge.Item]++
+		if _, follows := slices.BinarySearch(users, m.Edge.User); follows && perItem[m.Edge.Item] < PerItem {
+			perItem[m.Edge.Item]++
 			found = append(found, m)
 		}
 	}
+
+	// Read the likers of each item that has few, and put the other items aside.
 	var popular []likes.Item
 	for i, item := range items {
 		switch n := counts[i].N; {
@@ -67,11 +70,13 @@ func (f Finder) Find(ctx context.Context, c likes.Counter, viewer likes.UserID, 
 			}
 		}
 	}
-	for some := range slices.Chunk(users, step) {
+
+	// For the popular items, look up the followed users' edges, one chunk of users at a time.
+	for chunk := range slices.Chunk(users, step) {
 		var edges []likes.Edge
 		for _, item := range popular {
-			for i := 0; i < len(some) && has[item] < PerItem; i++ {
-				edges = append(edges, likes.Edge{Counter: c, Item: item, User: some[i]})
+			for i := 0; i < len(chunk) && perItem[item] < PerItem; i++ {
+				edges = append(edges, likes.Edge{Counter: c, Item: item, User: chunk[i]})
 			}
 		}
 		stored, err := f.get(ctx, edges)
@@ -96,10 +101,12 @@ func (f Finder) follows(ctx context.Context, viewer likes.UserID) (users []likes
 		if rows, err = f.Databases().Stores[0].Scan(ctx, tables.Follows, &tables.Row{N: [9]int64{int64(viewer)}}, limit); err != nil {
 			return nil, false, err
 		}
-		if rows = slices.DeleteFunc(rows, func(r tables.Row) bool { return r.N[0] != int64(viewer) }); len(rows) < limit {
+		rows = slices.DeleteFunc(rows, func(r tables.Row) bool { return r.N[0] != int64(viewer) })
+		if len(rows) < limit {
 			break
 		}
 	}
+
 	all := tables.Map(rows[:min(len(rows), MaxFollows)], func(r tables.Row) likes.UserID { return likes.UserID(r.N[1]) })
 	blocked := make([]bool, len(all))
 	if len(all) > 0 {
@@ -123,7 +130,9 @@ func (f Finder) get(ctx context.Context, edges []likes.Edge) (stored []store.Slo
 		}
 		return stored, err
 	}
-	dbs, keys := f.Databases(), map[int][]tables.Row{}
+
+	dbs := f.Databases()
+	keys := map[int][]tables.Row{}
 	for _, e := range edges {
 		n := dbs.Slots.Cluster(e.Item)
 		keys[n] = append(keys[n], tables.EdgeRow(store.SlotEdge{Edge: e}))

@@ -192,6 +192,7 @@ func New(cfg Config) (*API, error) {
 	if err != nil {
 		return nil, fmt.Errorf("requests in flight: %w", err)
 	}
+
 	contract := cfg.Service.Contract()
 	for _, c := range cfg.Counters {
 		likes.DeclareCounter(c.Counter, c.Name)
@@ -207,10 +208,12 @@ func New(cfg Config) (*API, error) {
 		return nil, err
 	}
 	cfg.DeviceHeader = http.CanonicalHeaderKey(cfg.DeviceHeader)
+
 	a := &API{cfg: cfg, contract: contract, mux: http.NewServeMux(), exact: make(map[target]http.HandlerFunc), ids: newRequestIDs(), gates: gates}
 	a.hub = newHub(a)
 	a.loader = page.New(page.Config{Service: cfg.Service, IDs: cfg.IDs, Guard: cfg.Guard, Records: cfg.Preload, Adjust: a.adjustCounts})
 	a.calls.New = func() any { return &call{api: a} }
+
 	routes := []route{
 		{"POST", "/v1/like", mutating, caller, jsonBody, a.mutate(likes.Likes, likes.Set)},
 		{"DELETE", "/v1/like", mutating, caller, bodyOrQuery, a.mutate(likes.Likes, likes.Clear)},

@@ -120,17 +120,21 @@ func (c *call) authorise(a access) error {
 	if err != nil {
 		return err
 	}
-	if c.identify(caller); a == service && c.caller.Scope < auth.Service {
+	c.identify(caller)
+	if a == service && c.caller.Scope < auth.Service {
 		return errScope
 	}
 	return nil
 }
 
 func (c *call) identify(caller auth.Identity) {
-	if c.caller = caller; caller.Scope < auth.Service {
-		if c.user = caller.User; caller.Name != "" {
-			c.names.remember(ids.Users, int64(caller.User), caller.Name)
-		}
+	c.caller = caller
+	if caller.Scope >= auth.Service {
+		return
+	}
+	c.user = caller.User
+	if caller.Name != "" {
+		c.names.remember(ids.Users, int64(caller.User), caller.Name)
 	}
 }
 
@@ -202,7 +206,8 @@ func (c *call) versions(headers ...string) ([]likes.Version, error) {
 				if err != nil {
 					return nil, likes.Errorf(likes.ErrInvalid, "header %s: %w", name, err)
 				}
-				if seen = append(seen, v); len(seen) > maxVersions {
+				seen = append(seen, v)
+				if len(seen) > maxVersions {
 					return nil, likes.Errorf(likes.ErrInvalid, "header %s: more than %d version tokens", name, maxVersions)
 				}
 			}
@@ -232,6 +237,7 @@ func (c *call) answer(ctx context.Context, err error) {
 		mediaType = problemType
 		c.problem(ctx, h, err)
 	}
+
 	values := new([4]string) // one allocation for all header values of this response
 	values[0] = c.id
 	h["X-Request-Id"] = values[0:1:1]
@@ -242,7 +248,8 @@ func (c *call) answer(ctx context.Context, err error) {
 	defer release()
 	if c.status != http.StatusNotModified { // a 304 has no body
 		values[1] = strconv.Itoa(len(body))
-		h["Content-Type"], h["Content-Length"] = mediaType, values[1:2:2]
+		h["Content-Type"] = mediaType
+		h["Content-Length"] = values[1:2:2]
 	}
 	if c.etag != "" {
 		values[3] = c.etag
@@ -252,7 +259,10 @@ func (c *call) answer(ctx context.Context, err error) {
 		values[2] = c.like
 		h["Like-Version"] = values[2:3:3]
 	}
-	h["X-Content-Type-Options"], h["Cache-Control"] = noSniff, c.cache
+	h["X-Content-Type-Options"] = noSniff
+	h["Cache-Control"] = c.cache
+
+	// Report the rate limits and any degradation.
 	c.rateHeaders(h)
 	if c.stale {
 		h["X-Stale-Data"] = staleData
@@ -265,6 +275,7 @@ func (c *call) answer(ctx context.Context, err error) {
 	if mode := c.api.cfg.Health.Mode(); mode > ladder.Full {
 		h["Like-Mode"] = likeModes[mode]
 	}
+
 	c.w.WriteHeader(c.status)
 	if c.status == http.StatusNotModified {
 		return

@@ -38,37 +38,43 @@ func (a *API) deleteItem(ctx context.Context, c *call) error {
 	return a.changeItem(ctx, c, store.ItemChange{Item: e.item, State: visibility.Deleted}, nil)
 }
 
+// changeItem stores a change of an item and of its topic, and responds with the item as it is now.
 func (a *API) changeItem(ctx context.Context, c *call, change store.ItemChange, topic *string) error {
 	if _, ok := a.cfg.Catalog.(bulk.Writer); topic != nil && !ok {
 		return likes.Errorf(likes.ErrInvalid, "topic: this service stores no topics")
 	}
-	now, changed, added, err := a.storeItem(ctx, c, change)
+	current, changed, added, err := a.storeItem(ctx, c, change)
 	if err != nil {
 		return err
 	}
-	b := c.appendItem(append(c.out, `{"item_id":`...), now.Item.ID)
-	b = append(append(append(b, `,"item_type":"`...), a.cfg.Types.Name(now.Item.Type)...), '"')
-	stored, topicChanged, err := a.changeTopic(ctx, now.Item, topic, added)
+
+	b := c.appendItem(append(c.out, `{"item_id":`...), current.Item.ID)
+	b = append(append(append(b, `,"item_type":"`...), a.cfg.Types.Name(current.Item.Type)...), '"')
+	storedTopic, topicChanged, err := a.changeTopic(ctx, current.Item, topic, added)
 	if err != nil {
 		return likes.Errorf(likes.ErrUncertain, "the item is stored, but its topic is not confirmed: %s", err.Error())
-	} else if stored != "" {
-		b = appendString(append(b, `,"topic":`...), stored)
 	}
-	if given := c.names.known[ids.Users][int64(now.Owner)]; given != "" && change.Owner != nil {
+	if storedTopic != "" {
+		b = appendString(append(b, `,"topic":`...), storedTopic)
+	}
+
+	// Use the owner's text id from the request if there is one, and otherwise look it up.
+	if given := c.names.known[ids.Users][int64(current.Owner)]; given != "" && change.Owner != nil {
 		b = appendString(append(b, `,"owner_id":`...), c.names.text.Normalize(given))
-	} else if now.Owner != 0 {
-		owners, err := c.loadTextIDs(ctx, ids.Users, []likes.Member{{Edge: likes.Edge{User: now.Owner}}})
+	} else if current.Owner != 0 {
+		owners, err := c.loadTextIDs(ctx, ids.Users, []likes.Member{{Edge: likes.Edge{User: current.Owner}}})
 		if err != nil {
 			return likes.Errorf(likes.ErrUncertain, "the item is stored, but its owner's id was not read: %w", err)
 		}
 		if len(owners) > 0 {
-			b = c.appendUser(append(b, `,"owner_id":`...), now.Owner)
+			b = c.appendUser(append(b, `,"owner_id":`...), current.Owner)
 		}
 	}
-	b = append(append(append(b, `,"visibility":"`...), now.Level.String()...), '"')
-	b = append(append(append(b, `,"state":"`...), now.State.String()...), '"')
-	b = append(append(append(b, `,"counts":"`...), countsName(now.HideCounts)...), `",`...)
-	if now.Locked {
+
+	b = append(append(append(b, `,"visibility":"`...), current.Level.String()...), '"')
+	b = append(append(append(b, `,"state":"`...), current.State.String()...), '"')
+	b = append(append(append(b, `,"counts":"`...), countsName(current.HideCounts)...), `",`...)
+	if current.Locked {
 		b = append(b, `"locked":true,`...)
 	}
 	c.out = append(appendBool(b, "changed", changed || topicChanged), '}')
@@ -130,10 +136,12 @@ func (a *API) changeTopic(ctx context.Context, item likes.Item, topic *string, a
 // resolveRelation replaces the text ids of an item and of the given users with their stored keys. The argument "on" is
 // true if a row is being added, and false if it is being removed. Missing keys are created only for an added row.
 func (c *call) resolveRelation(ctx context.Context, on bool, item *likes.Item, users ...*likes.UserID) error {
-	mode, items, keys := ids.Fresh, []likes.Item{*item}, make([]likes.UserID, len(users))
+	mode := ids.Fresh
 	if on {
 		mode = ids.Create
 	}
+	items := []likes.Item{*item}
+	keys := make([]likes.UserID, len(users))
 	for i, u := range users {
 		keys[i] = *u
 	}
@@ -197,11 +205,12 @@ func (a *API) userTotals(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	t, err := a.cfg.Catalog.Totals(ctx, user)
+
+	totals, err := a.cfg.Catalog.Totals(ctx, user)
 	if err != nil {
 		return err
 	}
-	for _, sums := range []map[likes.Counter]int64{t.Received, t.ReceivedHidden} {
+	for _, sums := range []map[likes.Counter]int64{totals.Received, totals.ReceivedHidden} {
 		for _, counter := range a.cfg.Counters {
 			sums[counter.Counter] += sums[counter.StartingTotals]
 		}
@@ -211,11 +220,12 @@ func (a *API) userTotals(ctx context.Context, c *call) error {
 			}
 		}
 	}
+
 	cs := counters(a.cfg.Counters)
 	b := c.appendUser(append(c.out, `{"user_id":`...), user)
-	b = cs.appendTotals(append(b, `,"given":`...), t.Given, cs.sets())
-	b = cs.appendTotals(append(b, `,"received":`...), t.Received, cs.all())
-	b = append(cs.appendTotals(append(b, `,"received_hidden":`...), t.ReceivedHidden, cs.all()), '}')
+	b = cs.appendTotals(append(b, `,"given":`...), totals.Given, cs.sets())
+	b = cs.appendTotals(append(b, `,"received":`...), totals.Received, cs.all())
+	b = append(cs.appendTotals(append(b, `,"received_hidden":`...), totals.ReceivedHidden, cs.all()), '}')
 	c.out = b
 	return nil
 }

@@ -52,6 +52,7 @@ func (d *decoder) catalogRow(table bulk.Table) (r bulk.Row, err error) {
 	if d.list != 0 && table != bulk.Items {
 		want.optional |= fAction
 	}
+
 	err = d.members(want.required|want.optional, want.required, func(f fields) (err error) {
 		var id int64
 		switch f {
@@ -83,6 +84,7 @@ func (d *decoder) catalogRow(table bulk.Table) (r bulk.Row, err error) {
 		}
 		return err
 	})
+
 	if err == nil && table == bulk.Blocks {
 		err = d.checkBlock(r)
 	}

@@ -57,16 +57,20 @@ func (a *API) changes(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+
 	// Keep the wait below the request timeout. Proxies and graceful shutdown assume that no request takes longer.
-	began, wait := time.Now(), min(time.Duration(seconds)*time.Second, a.cfg.Limits.RequestTimeout*4/5)
+	began := time.Now()
+	wait := min(time.Duration(seconds)*time.Second, a.cfg.Limits.RequestTimeout*4/5)
 	page, err := read(string(from))
 	for err == nil && len(page.Changes) == 0 && !page.More && time.Since(began) < wait && a.idle(ctx) {
 		c.waited = time.Since(began)
 		page, err = read(page.NextCursor)
 	}
-	if err == nil {
-		c.out, err = json.Marshal(page)
+	if err != nil {
+		return err
 	}
+
+	c.out, err = json.Marshal(page)
 	return err
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // writerFor returns the writer for a request's mutations. For a single reaction of an exclusive group, that writer also
-// notes the versions of the reactions that it clears. Without them, a read could count both votes.
+// records the versions of the reactions that it clears. Without them, a read could count both votes.
 func (c *call) writerFor(ms []likes.Mutation) *rules.Writer {
 	shared := c.api.cfg.Writer
 	if len(ms) > 1 || ms[0].Op != likes.Set || len(shared.Groups[ms[0].Edge.Counter]) == 0 {

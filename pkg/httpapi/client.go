@@ -14,15 +14,15 @@ type sender struct {
 	patience time.Duration
 }
 
-// Gone implements [admission.Client]. The request's age covers a process that was paused before it read the request,
-// behind a proxy that does not pass on the client's leaving.
+// Gone reports whether the connection is closed, or the request is too old; see [admission.Client]. The age matters if
+// the process was paused before it read the request, and a proxy does not pass on the client's disconnect.
 func (s *sender) Gone() bool {
 	open, silentFor := s.conn.state()
 	return !open || silentFor > s.patience
 }
 
-// watchClient lets the service drop the request's writes once its client has gone. Under net/http, the request's own
-// context tells that.
+// watchClient returns a context with which the service drops the request's writes once its client has gone. Under
+// net/http it returns ctx unchanged, because a disconnect cancels that context.
 func (c *call) watchClient(ctx context.Context) context.Context {
 	x, ok := c.w.(*exchange)
 	if !ok {

@@ -129,12 +129,15 @@ func (r *row) detailOf(err error) string {
 func (c *call) problem(ctx context.Context, h http.Header, err error) {
 	row := find(err)
 	c.log(ctx, "request failed", row.status, row, err)
+
 	// A "not found" response for an item stays cacheable if a successful response would have been. It then replaces the
 	// item's old count in shared caches. Other errors are never cacheable.
 	if row.code != "not_found" || !c.isShared() {
 		c.cache, c.vary = noStore, nil
 	}
-	c.status, c.like, c.etag, c.stale = row.status, "", "", false
+	c.status = row.status
+	c.like, c.etag, c.stale = "", "", false
+
 	if row.status == http.StatusUnauthorized {
 		challenge := `Bearer realm="likectl"`
 		if row.code != "unauthorized" { // RFC 6750, 3.1: omit the error code if the client sent no token
@@ -151,6 +154,7 @@ func (c *call) problem(ctx context.Context, h http.Header, err error) {
 			retry = p.retry
 		}
 	}
+
 	b := c.out[:0]
 	b = append(b, `{"type":"urn:likectl:error:`...)
 	b = append(append(b, row.code...), `","title":`...)
@@ -195,7 +199,8 @@ func (f *failures) add(err error) {
 		return
 	}
 	fault := find(err).status >= 500
-	if f.n++; f.n == 1 {
+	f.n++
+	if f.n == 1 {
 		f.first, f.fault = err, true
 	}
 	f.fault = f.fault && fault

@@ -64,13 +64,15 @@ func (x *exchange) begin(fast *fasthttp.RequestCtx, c *conn, base *http.Request,
 	x.blank(fast, c, base)
 	c.unread.Store(false)
 	h, r := &fast.Request.Header, &x.request
+
+	// Copy the method, the target, the host and all header values into one string.
 	text := x.text[:0]
 	text = append(text, h.Method()...)
-	method := len(text)
+	methodEnd := len(text)
 	text = append(text, h.RequestURI()...)
-	target := len(text)
+	targetEnd := len(text)
 	text = append(text, h.Host()...)
-	host := len(text)
+	hostEnd := len(text)
 	x.fields = x.fields[:0]
 	for name, value := range h.All() {
 		if string(name) != "Host" { // net/http keeps it in Request.Host
@@ -80,8 +82,10 @@ func (x *exchange) begin(fast *fasthttp.RequestCtx, c *conn, base *http.Request,
 	}
 	x.text = text
 	all := string(text)
+
+	// Fill the request with slices of that string.
 	x.values = x.values[:0]
-	start := host
+	start := hostEnd
 	for _, f := range x.fields {
 		x.values = append(x.values, all[start:f.end])
 		start = f.end
@@ -91,14 +95,18 @@ func (x *exchange) begin(fast *fasthttp.RequestCtx, c *conn, base *http.Request,
 			x.header[f.name] = append(x.header[f.name], x.values[n-1])
 		}
 	}
-	r.Method, r.RequestURI, r.Host = all[:method], all[method:target], all[target:host]
+	r.Method = all[:methodEnd]
+	r.RequestURI = all[methodEnd:targetEnd]
+	r.Host = all[targetEnd:hostEnd]
 	r.Proto, r.ProtoMajor, r.ProtoMinor = "HTTP/1.1", 1, 1
 	if !h.IsHTTP11() {
 		r.Proto, r.ProtoMinor = "HTTP/1.0", 0
 	}
+
 	if stream := fast.RequestBodyStream(); stream != nil {
 		x.body = body{stream: stream, conn: c, time: bodyTime}
-		r.Body, r.ContentLength = &x.body, int64(max(-1, h.ContentLength()))
+		r.Body = &x.body
+		r.ContentLength = int64(max(-1, h.ContentLength()))
 	}
 	return x.target(r.RequestURI)
 }

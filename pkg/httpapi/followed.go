@@ -25,8 +25,10 @@ func (a *API) followedLikers(ctx context.Context, c *call) error {
 	if a.cfg.Followed == nil {
 		return errRoute
 	}
-	items, users := unique(body.items), []likes.UserID{user}
-	asked := c.names.spellings(items)
+
+	items := unique(body.items)
+	users := []likes.UserID{user}
+	spelled := c.names.spellings(items)
 	if err := c.resolve(ctx, c.lookupMode(), users, items); err != nil {
 		return err
 	}
@@ -41,10 +43,11 @@ func (a *API) followedLikers(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+
 	b := c.out
 	b = append(b, `{"likers":{`...)
 	for i, item := range items {
-		b = append(c.appendItem(separate(b), asked[i].ID), ":["...)
+		b = append(c.appendItem(separate(b), spelled[i].ID), ":["...)
 		for _, m := range found {
 			if m.Edge.Item == item {
 				b = c.appendUser(separate(b), m.Edge.User)

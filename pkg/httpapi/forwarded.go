@@ -20,14 +20,18 @@ func (c *call) client() netip.Addr {
 		}
 		return peer
 	}
+
+	// Go through the hops from the last to the first. A header may have several lines, each with a list of hops.
 	for i := len(lines) - 1; i >= 0; i-- {
 		for rest := lines[i]; rest != ""; {
-			at := strings.LastIndexByte(rest, ',')
-			last := strings.TrimSpace(rest[at+1:])
-			if rest = rest[:max(at, 0)]; last == "" {
+			comma := strings.LastIndexByte(rest, ',')
+			hop := strings.TrimSpace(rest[comma+1:])
+			rest = rest[:max(comma, 0)]
+			if hop == "" {
 				continue
 			}
-			addr := parseHop(last)
+
+			addr := parseHop(hop)
 			if !addr.IsValid() {
 				return peer // the proxy sent something like "unknown", so use the proxy's own address
 			}

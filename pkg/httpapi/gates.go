@@ -11,7 +11,7 @@ import (
 
 var errReadsFirst = likes.Errorf(likes.ErrOverloaded, "a burst of writes is slowing the reads")
 
-// burstMemory is how long writes give way to slow reads after they have held most places. It has an end, so that an overload
+// burstMemory is how long writes give way to slow reads after they have held most places. It is limited, so that an overload
 // of reads alone does not shut the writes out.
 const burstMemory = 10 * time.Second
 
@@ -58,7 +58,8 @@ func (g *gates) enter(ctx context.Context, rt *route) error {
 	return nil
 }
 
-// enterWrite waits at most as long for both gates as a read does for one.
+// enterWrite admits a write through both gates, unless it must give way to reads. It waits at most as long for both as a
+// read does for one.
 func (g *gates) enterWrite(ctx context.Context) error {
 	arrived := time.Now()
 	if err := g.writes.EnterSince(ctx, arrived); err != nil {
@@ -79,8 +80,8 @@ func (g *gates) enterWrite(ctx context.Context) error {
 	return nil
 }
 
-// burstSlowsReads reports whether reads pile up in a burst of writes. Places alone do not protect them then: even a few
-// writes keep all lanes busy, and so take their share of the disk.
+// burstSlowsReads reports whether reads pile up in a burst of writes. Reserved places do not protect them then: even a few
+// writes keep all lanes busy, and so compete with the reads for the disk.
 func (g *gates) burstSlowsReads() bool {
 	const fewReads = 16
 	burst := g.lastBurst.Load()

@@ -64,6 +64,7 @@ func (h *Health) readyz(w http.ResponseWriter, r *http.Request) {
 	if h.Tier != 0 {
 		w.Header().Set("Like-Tier", strconv.Itoa(h.Tier))
 	}
+
 	s := h.ladder.Status()
 	status, b := http.StatusOK, []byte(`{"status":"ready"`)
 	if h.stopping.Load() || h.warming.Load() || !s.Ready(r.URL.Query()["exclude"]...) {
@@ -76,19 +77,21 @@ func (h *Health) readyz(w http.ResponseWriter, r *http.Request) {
 	if h.ladder != nil {
 		b = appendTime(append(b, `,"since":`...), s.Since)
 	}
+
 	b = append(b, `,"dependencies":{`...)
-	for i, d := range s.Backends {
+	for i, backend := range s.Backends {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = append(appendString(b, d.Name), `:{"ok":`...)
-		b = appendTime(append(strconv.AppendBool(b, d.Up), `,"since":`...), d.Since)
-		if !d.Up {
-			b = appendString(append(b, `,"means":`...), d.Means)
+		b = append(appendString(b, backend.Name), `:{"ok":`...)
+		b = appendTime(append(strconv.AppendBool(b, backend.Up), `,"since":`...), backend.Since)
+		if !backend.Up {
+			b = appendString(append(b, `,"means":`...), backend.Means)
 		}
 		b = append(b, '}')
 	}
 	b = append(b, '}')
+
 	if s.Spooled > 0 || s.Full {
 		b = strconv.AppendInt(append(b, `,"spool":{"operations":`...), int64(s.Spooled), 10)
 		b = strconv.AppendInt(append(b, `,"oldest_seconds":`...), int64(s.Oldest.Seconds()), 10)

@@ -25,7 +25,7 @@ func (a *API) history(ctx context.Context, c *call) error {
 	if key.Counter, err = q.counterOrScore(); err != nil {
 		return err
 	}
-	n, err := q.number("days", 1, top.MaxDays, defaultDays)
+	dayCount, err := q.number("days", 1, top.MaxDays, defaultDays)
 	if err != nil {
 		return err
 	}
@@ -36,6 +36,7 @@ func (a *API) history(ctx context.Context, c *call) error {
 	if a.cfg.History == nil {
 		return disabled("top.enabled")
 	}
+
 	if viewer == visibility.Anonymous {
 		c.cache, c.vary = shared, varyCount
 	}
@@ -47,10 +48,12 @@ func (a *API) history(ctx context.Context, c *call) error {
 		c.out = append(c.out, `{"hidden":true,"days":[]}`...)
 		return nil
 	}
-	days, err := a.cfg.History(ctx, key, n)
+
+	days, err := a.cfg.History(ctx, key, dayCount)
 	if err != nil {
 		return explainWait(err)
 	}
+
 	b := c.out
 	b = append(b, `{"days":[`...)
 	for _, day := range days {

@@ -103,7 +103,8 @@ type watcher struct {
 
 func newHub(a *API) *hub {
 	h := &hub{api: a, watchers: map[*watcher]struct{}{}, topics: map[topic]map[likes.Counter]int{}, viewers: map[string]int{}}
-	h.clients, h.largeMessages = map[streamClient]int{}, make(chan struct{}, maxLargeMessages)
+	h.clients = map[streamClient]int{}
+	h.largeMessages = make(chan struct{}, maxLargeMessages)
 	h.ended = make(chan struct{}, 1)
 	h.latest.Store(&round{superseded: make(chan struct{})})
 	return h
@@ -212,7 +213,8 @@ func (h *hub) count(client streamClient, in *interest, n int) {
 }
 
 func adjust[K comparable](m map[K]int, key K, n int) {
-	if m[key] += n; m[key] == 0 {
+	m[key] += n
+	if m[key] == 0 {
 		delete(m, key)
 	}
 }
@@ -239,7 +241,8 @@ func (h *hub) run(ctx context.Context) {
 func (h *hub) begin() (*round, []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.running = len(h.watchers) > 0; !h.running {
+	h.running = len(h.watchers) > 0
+	if !h.running {
 		return nil, nil
 	}
 	h.begun++
@@ -265,6 +268,7 @@ func (h *hub) read(ctx context.Context, r *round, viewers []string) {
 			byCounter[c] = append(byCounter[c], one)
 		}
 	}
+
 	if cfg.IDs.Items {
 		h.findItems(ctx, r)
 	}
@@ -281,9 +285,13 @@ func (h *hub) read(ctx context.Context, r *round, viewers []string) {
 			}
 		}
 	}
-	audiences, personal := cfg.Guard.Audiences(ctx, itemsOf(all)), false
+
+	// Look the viewers up only if some item's visibility depends on the viewer.
+	audiences := cfg.Guard.Audiences(ctx, itemsOf(all))
+	personal := false
 	for i, one := range all {
-		one.audience, personal = &audiences[i], personal || audiences[i].Personal()
+		one.audience = &audiences[i]
+		personal = personal || audiences[i].Personal()
 	}
 	if personal && len(viewers) > 0 {
 		r.viewers, r.viewersErr = h.findViewers(ctx, viewers)

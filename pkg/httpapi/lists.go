@@ -47,7 +47,8 @@ func (c *call) listing(q *query) (l listing, err error) {
 		return l, err
 	}
 	order, given := q.get("order")
-	if l.latest = order == "latest"; given && !l.latest && order != "id" {
+	l.latest = order == "latest"
+	if given && !l.latest && order != "id" {
 		return l, likes.Errorf(likes.ErrInvalid, "order: %q is unknown, want id or latest", clip([]byte(order)))
 	}
 	l.seen, err = c.seen()
@@ -85,6 +86,7 @@ func (a *API) likers(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+
 	decision, err := c.resolveVisible(ctx, &viewer, &item)
 	if err != nil {
 		return err
@@ -97,6 +99,7 @@ func (a *API) likers(ctx context.Context, c *call) error {
 		c.out = append(c.out, `{"hidden":true,"likers":[],"next_cursor":""}`...)
 		return nil
 	}
+
 	var page []likes.Member
 	var next likes.Cursor
 	err = c.page(ctx, &l, func(ctx context.Context) (err error) {
@@ -109,6 +112,7 @@ func (a *API) likers(ctx context.Context, c *call) error {
 	if page, err = c.loadTextIDs(ctx, ids.Users, page); err != nil {
 		return err
 	}
+
 	c.appendPage(`{"likers":[`, page, next, func(b []byte, m likes.Member) []byte {
 		return c.appendUser(append(b, `"user_id":`...), m.Edge.User)
 	})
@@ -125,6 +129,7 @@ func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, view
 	if l.latest {
 		read = a.latestLikers(ctx, l, item)
 	}
+
 	for from, limit := l.from, l.limit; ; {
 		page, more, err := read(from, limit)
 		if err != nil {
@@ -137,8 +142,11 @@ func (a *API) shownLikers(ctx context.Context, l *listing, item likes.Item, view
 		if from == l.from && len(page) == all {
 			return page, more, nil
 		}
-		if shown = append(shown, page...); len(shown) > l.limit {
-			if shown = shown[:l.limit]; l.latest {
+
+		shown = append(shown, page...)
+		if len(shown) > l.limit {
+			shown = shown[:l.limit]
+			if l.latest {
 				return shown, cursor.Latest(likes.Edge{Counter: l.counter, Item: item}, shown[l.limit-1]), nil
 			}
 			return shown, cursor.Likers(l.counter, item, shown[l.limit-1].Edge.User), nil
@@ -168,6 +176,7 @@ func (a *API) likedBy(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+
 	if user, err = c.findUser(ctx, user); err != nil {
 		return err
 	}
@@ -175,6 +184,7 @@ func (a *API) likedBy(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+
 	c.appendPage(`{"likes":[`, page, next, func(b []byte, m likes.Member) []byte {
 		b = c.appendItem(append(b, `"item_id":`...), m.Edge.Item.ID)
 		b = append(append(b, `,"item_type":"`...), a.cfg.Types.Name(m.Edge.Item.Type)...)
@@ -241,7 +251,8 @@ func (c *call) appendPage(head string, page []likes.Member, next likes.Cursor, n
 			b = append(b, ',')
 		}
 		b = name(append(b, '{'), m)
-		if b = append(b, `,"liked_at":`...); m.Dated() {
+		b = append(b, `,"liked_at":`...)
+		if m.Dated() {
 			b = appendTime(b, m.LikedAt)
 		} else {
 			b = append(b, "null"...)

@@ -29,12 +29,14 @@ func (a *API) mutate(counter likes.Counter, op likes.Op) func(context.Context, *
 		if err != nil {
 			return err
 		}
+
 		m := likes.Mutation{Op: op, Edge: likes.Edge{Counter: cmp.Or(e.counter, counter), Item: e.item, User: user}, After: after}
 		w := c.writeOne(ctx, m, user, device)
 		r := w.result
 		if r.Err != nil {
 			return r.Err
 		}
+
 		if r.Outcome == likes.Accepted {
 			c.status = http.StatusAccepted
 		}
@@ -78,7 +80,7 @@ func (a *API) batch(ctx context.Context, c *call) error {
 		return err
 	}
 	d := c.decoder()
-	ms, err := d.batch(after)
+	mutations, err := d.batch(after)
 	if err != nil {
 		return err
 	}
@@ -86,26 +88,29 @@ func (a *API) batch(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	ws := make([]write, len(ms))
-	for i, m := range ms {
+
+	ws := make([]write, len(mutations))
+	for i, m := range mutations {
 		ws[i] = write{Mutation: m, viewer: m.Edge.User}
 	}
 	c.write(ctx, ws, device, true)
+
 	var failed failures
 	b := c.out
 	b = append(b, `{"results":[`...)
 	for i := range ws {
-		r := ws[i].result
 		if i > 0 {
 			b = append(b, ',')
 		}
-		switch failed.add(r.Err); {
+		r := ws[i].result
+		failed.add(r.Err)
+		switch {
 		case r.Err != nil:
 			b = appendEntryError(b, r.Err)
 		case ws[i].unseen:
-			b = appendUnseen(b, ms[i].Edge.Counter, r.Outcome)
+			b = appendUnseen(b, mutations[i].Edge.Counter, r.Outcome)
 		default:
-			b = a.appendResult(b, ms[i], r, !ws[i].countsHidden)
+			b = a.appendResult(b, mutations[i], r, !ws[i].countsHidden)
 		}
 	}
 	b = append(b, "]}"...)

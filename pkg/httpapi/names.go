@@ -127,7 +127,9 @@ func (c *call) resolve(ctx context.Context, mode ids.Mode, users []likes.UserID,
 	if !n.text.Any() {
 		return nil
 	}
-	each := func(replace func(ids.Kind, int64) int64) {
+
+	// eachHandle replaces every handle, always in the same order.
+	eachHandle := func(replace func(ids.Kind, int64) int64) {
 		for i, u := range users {
 			if n.isHandle(ids.Users, int64(u)) {
 				users[i] = likes.UserID(replace(ids.Users, int64(u)))
@@ -139,24 +141,30 @@ func (c *call) resolve(ctx context.Context, mode ids.Mode, users []likes.UserID,
 			}
 		}
 	}
+
 	asked := make([]ids.Name, 0, len(users)+1)
-	each(func(kind ids.Kind, handle int64) int64 {
+	eachHandle(func(kind ids.Kind, handle int64) int64 {
 		asked = append(asked, ids.Name{Kind: kind, Text: n.known[kind][handle]})
 		return handle
 	})
 	if len(asked) == 0 {
 		return nil
 	}
+
+	// Apply the keys that were found, even if the lookup failed for others.
 	keys, err := c.api.cfg.IDs.Keys(ctx, asked, mode)
 	next := -1
-	each(func(kind ids.Kind, handle int64) int64 {
-		if next++; keys[next] == 0 {
+	eachHandle(func(kind ids.Kind, handle int64) int64 {
+		next++
+		key := keys[next]
+		if key == 0 {
 			return handle
 		}
-		if n.remember(kind, keys[next], asked[next].Text); kind == ids.Users && c.user == likes.UserID(handle) {
-			c.user = likes.UserID(keys[next])
+		n.remember(kind, key, asked[next].Text)
+		if kind == ids.Users && c.user == likes.UserID(handle) {
+			c.user = likes.UserID(key)
 		}
-		return keys[next]
+		return key
 	})
 	return err
 }
@@ -185,7 +193,8 @@ func (c *call) loadTextIDs(ctx context.Context, kind ids.Kind, page []likes.Memb
 	}
 	keys := make([]int64, len(page))
 	for i, m := range page {
-		if keys[i] = int64(m.Edge.User); kind == ids.Items {
+		keys[i] = int64(m.Edge.User)
+		if kind == ids.Items {
 			keys[i] = int64(m.Edge.Item.ID)
 		}
 	}

@@ -45,6 +45,7 @@ func newDocument(cfg *Config, contract likes.Contract) (document, error) {
 	if len(names) == 0 {
 		return document{}, likes.Errorf(likes.ErrInvalid, "no item types, want at least one")
 	}
+
 	// Replace the example item types and counters with this server's own. likes.NewItemTypes allows only names that
 	// need no JSON escaping. The colons in the patterns keep them from matching the HTTP method "post".
 	cs := counters(cfg.Counters)
@@ -64,21 +65,25 @@ func newDocument(cfg *Config, contract likes.Contract) (document, error) {
 	if err := json.Compact(&b, []byte(text)); err != nil {
 		return document{}, fmt.Errorf("openapi.json: %w", err)
 	}
+
 	own := extensions{Contract: contract, ItemTypes: make(map[string]likes.ItemType, len(names))}
-	own.IDs, own.Counters = cfg.IDs.Text, map[string]likes.Counter{}
+	own.IDs = cfg.IDs.Text
+	own.Counters = map[string]likes.Counter{}
 	for _, c := range cfg.Counters {
 		own.Counters[c.Name] = c.Counter
 	}
 	for _, name := range names {
 		own.ItemTypes[name], _ = types.Type(name)
 	}
-	more, err := json.Marshal(own)
+	ownJSON, err := json.Marshal(own)
 	if err != nil {
 		return document{}, fmt.Errorf("openapi.json: contract: %w", err)
 	}
+
+	// Join the two JSON objects into one.
 	b.Truncate(b.Len() - len("}"))
 	b.WriteByte(',')
-	b.Write(more[len("{"):])
+	b.Write(ownJSON[len("{"):])
 	return documentOf(b.Bytes()), nil
 }
 
@@ -90,10 +95,12 @@ func documentOf(body []byte) document {
 // enum returns the members of a schema that lists counters. Generators name a constant by its position if its value is
 // not a word, so that adding a counter would change its meaning. x-enum-varnames gives them lasting names.
 func (cs counters) enum(list []likes.Counter, more ...string) string {
-	values, constants := []byte(`"enum": [`), []byte(`"x-enum-varnames": [`)
+	values := []byte(`"enum": [`)
+	constants := []byte(`"x-enum-varnames": [`)
 	words := true
 	for _, name := range append(tables.Map(list, cs.name), more...) {
-		values, constants = appendString(separate(values), name), appendString(separate(constants), constantName(name))
+		values = appendString(separate(values), name)
+		constants = appendString(separate(constants), constantName(name))
 		words = words && strings.IndexFunc(name, unicode.IsLetter) == 0
 	}
 	if words {

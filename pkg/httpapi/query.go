@@ -57,6 +57,8 @@ func parseQuery(raw string, names ...string) (query, error) {
 			return q, likes.Errorf(likes.ErrInvalid, "%s: given twice", name)
 		}
 	}
+
+	// Join the values of each parameter, and unescape them.
 	for i, name := range names {
 		value := q.values[i] + string(repeated[i])
 		if name == "item_ids" {
@@ -153,12 +155,13 @@ func (q *query) items(types *likes.ItemTypes) ([]likes.Item, error) {
 	if !ok {
 		return nil, likes.Errorf(likes.ErrInvalid, "item_ids: missing")
 	}
-	t, err := q.itemType(types)
+	itemType, err := q.itemType(types)
 	if err != nil {
 		return nil, err
 	}
-	text := q.ids.isText(ids.Items)
-	if text {
+
+	isText := q.ids.isText(ids.Items)
+	if isText {
 		list = q.rawIDs
 		q.ids.beginPage()
 	}
@@ -166,16 +169,17 @@ func (q *query) items(types *likes.ItemTypes) ([]likes.Item, error) {
 	if list == "" || n > likes.MaxRead {
 		return nil, likes.Errorf(likes.ErrInvalid, "item_ids: want 1 to %d ids", likes.MaxRead)
 	}
+
 	items := make([]likes.Item, 0, n)
 	for s := range strings.SplitSeq(list, ",") {
-		if text {
+		if isText {
 			s, _ = unescape(s) // parseQuery has checked the escapes
 		}
 		id, err := q.ids.parseInPage(s)
 		if err != nil {
 			return nil, likes.Errorf(likes.ErrInvalid, "item_ids[%d]: %w", len(items), err)
 		}
-		items = append(items, likes.Item{Type: t, ID: likes.ItemID(id)})
+		items = append(items, likes.Item{Type: itemType, ID: likes.ItemID(id)})
 	}
 	return items, nil
 }

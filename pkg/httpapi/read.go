@@ -35,6 +35,7 @@ func (a *API) count(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+
 	if viewer == visibility.Anonymous {
 		// Responses to anonymous requests are cacheable. Set this before the visibility check, so that a 404 is
 		// cacheable too. Otherwise a cache could keep serving the old count of an item that is now hidden.
@@ -45,6 +46,7 @@ func (a *API) count(ctx context.Context, c *call) error {
 	if err := p.Items[0].Err; err != nil {
 		return err
 	}
+
 	b := c.appendItem(append(c.out, `{"item_id":`...), item.ID)
 	b = append(append(b, `,"item_type":"`...), a.cfg.Types.Name(item.Type)...)
 	if !p.Items[0].CountsShown {
@@ -82,6 +84,7 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 		if err != nil {
 			return err
 		}
+
 		items := unique(body.items)
 		r := page.Request{Viewer: viewer, Items: items, Counters: orLikes(body.counters), Seen: seen}
 		if reactions && viewer > 0 {
@@ -94,6 +97,7 @@ func (a *API) counts(reactions bool) func(context.Context, *call) error {
 				return err
 			}
 		}
+
 		totals := totals{p, a.cfg.Counters, r.Counters}
 		b, err := appendKeyed(ctx, c, `{"counts":{`, len(items),
 			func(b []byte, i int) []byte { return c.appendItemKey(b, items[i]) },
@@ -150,11 +154,13 @@ func (a *API) hasLiked(ctx context.Context, c *call) error {
 	if body.counter == 0 {
 		body.counter = likes.Likes
 	}
+
 	items := unique(body.items)
 	p := c.read(ctx, page.Request{Viewer: user, Items: items, Own: []likes.Counter{body.counter}, Seen: seen})
 	if err := requireOwn(p); err != nil {
 		return err
 	}
+
 	b, err := appendKeyed(ctx, c, `{"liked":{`, len(items),
 		func(b []byte, i int) []byte { return c.appendItem(b, items[i].ID) },
 		func(b []byte, i int) []byte { return strconv.AppendBool(b, p.Reacted(i, 0)) },
@@ -201,7 +207,7 @@ func appendKeyed(
 			failed.add(err)
 			continue
 		}
-		if i > failed.n {
+		if i > failed.n { // an earlier entry was appended
 			b = append(b, ',')
 		}
 		b = value(append(key(b, i), ':'), i)
@@ -210,6 +216,7 @@ func appendKeyed(
 	if failed.n == 0 {
 		return b, nil
 	}
+
 	b = append(b, `,"errors":{`...)
 	first := true
 	for i := range n {
@@ -231,15 +238,19 @@ func unique(items []likes.Item) []likes.Item {
 	if len(items) <= few {
 		var seen [256]bool // indexed by the id's low byte; this filter avoids most searches
 		for _, item := range items {
-			if last := &seen[item.ID&0xff]; !*last || !slices.Contains(out, item) {
-				*last, out = true, append(out, item)
+			maybeSeen := &seen[item.ID&0xff]
+			if !*maybeSeen || !slices.Contains(out, item) {
+				*maybeSeen = true
+				out = append(out, item)
 			}
 		}
 		return out
 	}
+
 	known := make(map[likes.Item]struct{}, len(items))
 	for _, item := range items {
-		if known[item] = struct{}{}; len(known) > len(out) {
+		known[item] = struct{}{}
+		if len(known) > len(out) { // the item is new
 			out = append(out, item)
 		}
 	}

@@ -27,7 +27,9 @@ func (a *API) stream(_ context.Context, c *call) error {
 	}
 	h := c.w.Header()
 	return c.watch(body, func() { //nolint:contextcheck // a stream outlives its request
-		h["Content-Type"], h["Connection"], h["X-Accel-Buffering"] = []string{"text/event-stream"}, closing, []string{"no"}
+		h["Content-Type"] = []string{"text/event-stream"}
+		h["Connection"] = closing
+		h["X-Accel-Buffering"] = []string{"no"}
 	}, func(ctx context.Context, f *feed, out *wire) {
 		out.WriteHeader(http.StatusOK)
 		go func() { // the client sends nothing, so Read returns only when it disconnects
@@ -83,7 +85,10 @@ func (a *API) webSocket(ctx context.Context, c *call) (err error) {
 	if err := c.checkOrigin(); err != nil {
 		return err
 	}
-	request, caller := c.r.Clone(context.WithoutCancel(ctx)), c.caller
+
+	// Copy the request and the caller, because c is reused while the stream runs.
+	request := c.r.Clone(context.WithoutCancel(ctx))
+	caller := c.caller
 	// checkOrigin has already verified the origin.
 	options := &websocket.AcceptOptions{Subprotocols: []string{protocol}, InsecureSkipVerify: true}
 	//nolint:contextcheck // a stream outlives its request
@@ -94,13 +99,16 @@ func (a *API) webSocket(ctx context.Context, c *call) (err error) {
 		}
 		defer func() { _ = socket.CloseNow() }() // the client may be gone
 		socket.SetReadLimit(a.cfg.Limits.MaxBody)
+
 		running, stop := context.WithCancelCause(ctx)
 		changes := make(chan interest)
 		go func() { stop(a.readInterests(ctx, socket, caller, changes)) }()
 		send := func(message []byte) error { return socket.Write(ctx, websocket.MessageText, message) }
-		if err = f.run(running, changes, send); running.Err() != nil {
+		err = f.run(running, changes, send)
+		if running.Err() != nil {
 			err = context.Cause(running)
 		}
+
 		if last := finalMessage(err); last != nil && send(last) == nil {
 			_ = socket.Close(websocket.StatusPolicyViolation, find(err).code) // the stream ends anyway
 		}
@@ -175,11 +183,15 @@ func (c *call) watch(body countsBody, accepted func(), serve func(context.Contex
 	if err != nil {
 		return err
 	}
+
 	accepted()
 	f := &feed{api: c.api, watcher: w}
 	f.token, _ = c.bearer()
 	out := &wire{header: c.w.Header().Clone(), timeout: c.api.cfg.Live.WriteTimeout}
-	out.header["X-Request-Id"], out.header["Cache-Control"], out.header["X-Content-Type-Options"] = []string{c.id}, private, noSniff
+	out.header["X-Request-Id"] = []string{c.id}
+	out.header["Cache-Control"] = private
+	out.header["X-Content-Type-Options"] = noSniff
+
 	// If the connection fails before the hijack, the server never runs the callback below. This timer then ends the stream.
 	abandoned := time.AfterFunc(time.Minute, w.end)
 	err = takeOver(c.w, func(conn net.Conn) {
@@ -189,7 +201,8 @@ func (c *call) watch(body countsBody, accepted func(), serve func(context.Contex
 		out.Conn = conn
 		serve(ctx, f, out)
 	})
-	if c.detached = err == nil; err != nil {
+	c.detached = err == nil
+	if err != nil {
 		w.end()
 	}
 	return err

@@ -43,6 +43,7 @@ func (a *API) top(ctx context.Context, c *call) error {
 	if a.cfg.Top == nil {
 		return disabled("top.enabled")
 	}
+
 	if viewer == visibility.Anonymous {
 		c.cache, c.vary = shared, varyCount
 	}
@@ -57,6 +58,7 @@ func (a *API) top(ctx context.Context, c *call) error {
 	if which.Owner, err = c.findOwner(ctx, viewer, which.Owner); err != nil {
 		return err
 	}
+
 	list, err := a.cfg.Top(ctx, which)
 	// The offset counts only shown items. Otherwise a short page would reveal the rank of a private one.
 	var shown []top.Item
@@ -69,9 +71,11 @@ func (a *API) top(ctx context.Context, c *call) error {
 	if err != nil {
 		return explainWait(err)
 	}
-	if shown = shown[min(offset, len(shown)):min(end, len(shown))]; !which.Trending {
+	shown = shown[min(offset, len(shown)):min(end, len(shown))]
+	if !which.Trending {
 		slices.SortFunc(shown, top.Item.Compare)
 	}
+
 	b := c.out
 	b = append(b, `{"items":[`...)
 	for _, item := range shown {
@@ -79,7 +83,8 @@ func (a *API) top(ctx context.Context, c *call) error {
 		b = appendString(append(b, `,"item_type":`...), a.cfg.Types.Name(which.Type))
 		b = append(strconv.AppendInt(append(b, `,"count":`...), item.Count, 10), '}')
 	}
-	if b = append(b, ']'); which.Window != top.AllTime {
+	b = append(b, ']')
+	if which.Window != top.AllTime {
 		b = appendTime(append(b, `,"since":`...), list.Since)
 	}
 	b = append(b, '}')
@@ -106,6 +111,7 @@ func explainWait(err error) error {
 	return err
 }
 
+// top parses the parameters that select a top list.
 func (q *query) top(types *likes.ItemTypes) (which top.Query, err error) {
 	which.Window = top.AllTime
 	if which.Type, err = q.itemType(types); err != nil {
@@ -114,6 +120,7 @@ func (q *query) top(types *likes.ItemTypes) (which top.Query, err error) {
 	if which.Counter, err = q.counterOrScore(); err != nil {
 		return which, err
 	}
+
 	if name, ok := q.get("window"); ok {
 		if which.Window, ok = top.ParseWindow(name); !ok {
 			return which, likes.Errorf(likes.ErrInvalid, "window: want all, 1h, 24h, 7d, 30d or 365d")
@@ -127,6 +134,7 @@ func (q *query) top(types *likes.ItemTypes) (which top.Query, err error) {
 	case given && order != "count":
 		return which, likes.Errorf(likes.ErrInvalid, "order: want count or trending")
 	}
+
 	owner, err := q.id(ids.Users, "owner_id", false)
 	if err != nil {
 		return which, err
@@ -161,9 +169,11 @@ func (q *query) counterOrScore() (likes.Counter, error) {
 // appendShown appends the items whose counts the viewer may see. It omits the other items, because their
 // rank would reveal their count.
 func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.UserID, which top.Query, ranked []top.Item) ([]top.Item, error) {
-	members, counts := make([]likes.Member, len(ranked)), make(map[likes.ItemID]int64, len(ranked))
+	members := make([]likes.Member, len(ranked))
+	counts := make(map[likes.ItemID]int64, len(ranked))
 	for i, r := range ranked {
-		members[i].Edge.Item, counts[r.ID] = likes.Item{Type: which.Type, ID: r.ID}, r.Count
+		members[i].Edge.Item = likes.Item{Type: which.Type, ID: r.ID}
+		counts[r.ID] = r.Count
 	}
 	members, err := c.loadTextIDs(ctx, ids.Items, members)
 	if err != nil || len(members) == 0 {
@@ -173,8 +183,10 @@ func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.U
 	for i, m := range members {
 		items[i] = m.Edge.Item
 	}
+
+	// For an all-time list, read the current counts too, so that they match those of /v1/count.
 	var weights top.Weights
-	if which.Window == top.AllTime { // match the counts of /v1/count
+	if which.Window == top.AllTime {
 		weights = ScoresOf(c.api.cfg.Counters)[which.Counter]
 		if weights == nil {
 			weights = top.Weights{which.Counter: 1}
@@ -182,6 +194,7 @@ func (c *call) appendShown(ctx context.Context, shown []top.Item, viewer likes.U
 	}
 	parts := slices.Sorted(maps.Keys(weights))
 	p := c.read(ctx, page.Request{Viewer: viewer, Items: items, Counters: parts})
+
 	for i, item := range items {
 		found := &p.Items[i]
 		if found.Undecided != nil {

@@ -77,8 +77,11 @@ func (f *feed) run(ctx context.Context, changes <-chan interest, send func([]byt
 // returns nil, unless a heartbeat is due.
 func (f *feed) message(ctx context.Context, r *round, due bool) []byte {
 	if f.sent == nil {
-		f.sent, due = make([][]byte, len(f.topics)), true
+		f.sent = make([][]byte, len(f.topics))
+		due = true
 	}
+
+	// Encode each item, and keep those that differ from the last message.
 	var counts, errs []byte
 	var scratch [128]byte
 	stale := false
@@ -88,12 +91,14 @@ func (f *feed) message(ctx context.Context, r *round, due bool) []byte {
 		if one == nil { // the stream has just ended
 			return nil
 		}
-		value, old, err := f.appendCounts(scratch[:0], one, decisions[i])
+		value, itemStale, err := f.appendCounts(scratch[:0], one, decisions[i])
 		to := &counts
-		if err = cmp.Or(one.err, failed[i], err); err != nil {
-			value, to = appendEntryError(scratch[:0], err), &errs
+		err = cmp.Or(one.err, failed[i], err)
+		if err != nil {
+			value = appendEntryError(scratch[:0], err)
+			to = &errs
 		}
-		stale = stale || old || errors.Is(err, likes.ErrUnavailable)
+		stale = stale || itemStale || errors.Is(err, likes.ErrUnavailable)
 		if !bytes.Equal(value, f.sent[i]) {
 			f.sent[i] = append(f.sent[i][:0], value...)
 			*to = append(append(f.appendKey(*to, t), ':'), value...)
@@ -102,11 +107,13 @@ func (f *feed) message(ctx context.Context, r *round, due bool) []byte {
 	if counts == nil && errs == nil && stale == f.stale && !due {
 		return nil
 	}
+
 	b := append(append([]byte(`{"counts":{`), counts...), '}')
 	if errs != nil {
 		b = append(append(append(b, `,"errors":{`...), errs...), '}')
 	}
-	if f.stale = stale; stale {
+	f.stale = stale
+	if stale {
 		b = append(b, `,"stale":true`...)
 	}
 	return append(b, '}')
@@ -130,7 +137,8 @@ func (f *feed) appendCounts(b []byte, one *reading, d visibility.Decision) (_ []
 	for _, c := range f.counters {
 		n := one.counts[c]
 		b = strconv.AppendInt(append(appendString(separate(b), counters(f.api.cfg.Counters).name(c)), ':'), n.N, 10)
-		stale, err = stale || n.Source == likes.FromStale, cmp.Or(err, n.Err)
+		stale = stale || n.Source == likes.FromStale
+		err = cmp.Or(err, n.Err)
 	}
 	b = counters(f.api.cfg.Counters).appendScores(b, f.counters, func(i int) int64 { return one.counts[f.counters[i]].N })
 	return append(b, '}'), stale, err
@@ -139,13 +147,15 @@ func (f *feed) appendCounts(b []byte, one *reading, d visibility.Decision) (_ []
 // decideVisibility decides whether the viewer may see each watched item. It uses the poll results in r where possible, and
 // otherwise reads a page. In an outage, only the items without a last known decision fail.
 func (f *feed) decideVisibility(ctx context.Context, r *round) (decisions []visibility.Decision, failed []error) {
-	decisions, failed = make([]visibility.Decision, len(f.topics)), make([]error, len(f.topics))
+	decisions = make([]visibility.Decision, len(f.topics))
+	failed = make([]error, len(f.topics))
 	viewer, found := r.viewers[f.viewerText]
 	if !found {
 		viewer = f.viewer
 	}
 	unresolved := !found && f.viewerText != "" && r.viewersErr != nil
-	var topics []topic
+
+	var undecided []topic
 	var at []int
 	for i, t := range f.topics {
 		one := r.items[t]
@@ -155,26 +165,28 @@ func (f *feed) decideVisibility(ctx context.Context, r *round) (decisions []visi
 		var decided bool
 		decisions[i], decided = one.audience.Decide(viewer)
 		if !decided || (unresolved && one.audience.Personal()) {
-			topics = append(topics, t)
+			undecided = append(undecided, t)
 			at = append(at, i)
 		}
 	}
-	if len(topics) == 0 {
+	if len(undecided) == 0 {
 		return decisions, failed
 	}
-	request := requestFor(topics)
+
+	request := requestFor(undecided)
 	request.Viewer = f.viewer
 	request.Texts[ids.Users][int64(f.viewer)] = f.viewerText
 	ctx, cancel := context.WithTimeout(f.api.cfg.IDs.WithKnown(ctx, request.Texts), f.api.cfg.Limits.RequestTimeout)
 	defer cancel()
 	var p page.Page
 	f.api.loader.Read(ctx, &p, request)
+
 	for n, i := range at {
 		item := &p.Items[n]
 		decisions[i] = item.Decision
 		failed[i] = cmp.Or(item.ID.Err, item.Undecided)
-		counted := r.items[topics[n]].item.ID
-		if counted != topics[n].ID && int64(counted) != item.ID.Key() {
+		counted := r.items[undecided[n]].item.ID
+		if counted != undecided[n].ID && int64(counted) != item.ID.Key() {
 			failed[i] = likes.Errorf(likes.ErrUnavailable, "the item's text id was lost after its count was read")
 		}
 	}

@@ -67,11 +67,11 @@ func DefaultShared() SharedConfig {
 }
 
 // The circuit breaker opens when at least tripAfter calls fail within the period tripWithin, and these failures make
-// up at least 1/tripShare of all calls. The failures need not be consecutive, so the breaker also opens when only
+// up at least 1/tripRatio of all calls. The failures need not be consecutive, so the breaker also opens when only
 // one node of the store is down.
 const (
 	tripAfter  = 3
-	tripShare  = 10
+	tripRatio  = 10
 	tripWithin = time.Second
 	// warnEvery is the minimum interval between outage warnings.
 	warnEvery = time.Minute
@@ -104,7 +104,7 @@ func NewShared(store Store, cfg SharedConfig) (*Shared, error) {
 	s.breaker = gobreaker.NewCircuitBreaker[Usage](gobreaker.Settings{
 		Interval: tripWithin, Timeout: cfg.OpenFor,
 		ReadyToTrip: func(c gobreaker.Counts) bool {
-			return c.TotalFailures >= tripAfter && c.TotalFailures*tripShare >= c.Requests
+			return c.TotalFailures >= tripAfter && c.TotalFailures*tripRatio >= c.Requests
 		},
 		IsExcluded:    func(err error) bool { return errors.Is(err, errGone) },
 		OnStateChange: s.changed,

@@ -58,8 +58,8 @@ func (c *Counts) becomesPopular(readsLeft uint8) bool {
 	return readsLeft == 1 && len(c.popular) < cap(c.popular)
 }
 
-// noteRead counts down the reads until an item is popular, and then queues it as soon as there is room.
-func (c *Counts) noteRead(left *uint8, counters []likes.Counter, item likes.Item) {
+// countRead counts down the reads until an item is popular, and then queues it as soon as there is room.
+func (c *Counts) countRead(left *uint8, counters []likes.Counter, item likes.Item) {
 	if *left > 1 {
 		*left--
 	} else if c.becomesPopular(*left) {

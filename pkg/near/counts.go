@@ -97,21 +97,24 @@ func (c *Counts) put(k store.Key, v Count, at time.Time, truth bool, popularAfte
 	if cached != v {
 		return cached
 	}
+
 	slot := p.Make()
 	r := &slot.Value.Counts
 	now := c.now()
-	// A load begins a new life, unless it only adds a counter to a young record.
+	// A load restarts the age of the counts, unless it only adds a counter to a young record.
 	reloaded := popularAfter > 0 && r.Expires < seconds(now+c.records.MaxAge()/2)
 	if reloaded || !w.covers(r, now) {
 		r.Era = w.era
 		r.Expires = seconds(c.records.Expiry(now))
 		r.Unchanged = 0
 	}
+
+	// If a change may have been reported since the read began, the value must be ordered against the record's own.
 	began := at.Sub(c.recent.origin)
 	last := c.reports(&p)
 	unchanged := began > w.since && began > last.any
 	if unchanged {
-		noteSource(r, bit, v.CellValue, truth)
+		markSource(r, bit, v.CellValue, truth)
 	} else {
 		old, ordered := w.ordered(r, bit, last, v.CellValue, began)
 		if ordered && v.Before(old) {
@@ -119,13 +122,14 @@ func (c *Counts) put(k store.Key, v Count, at time.Time, truth bool, popularAfte
 		}
 		unchanged = ordered
 	}
-	set(r, bit, v.CellValue, unchanged)
+
+	storeCount(r, bit, v.CellValue, unchanged)
 	slot.Tag = max(slot.Tag, popularAfter)
 	return v
 }
 
-// noteSource records where a record's n-th count is about to come from. The shared cache changes nothing by confirming it.
-func noteSource(r *records.Counts, n uint32, v store.CellValue, fromDatabase bool) {
+// markSource records where a record's n-th count is about to come from. The shared cache changes nothing by confirming it.
+func markSource(r *records.Counts, n uint32, v store.CellValue, fromDatabase bool) {
 	if fromDatabase {
 		r.Shared &^= 1 << n
 	} else if r.Unchanged&(1<<n) == 0 || countIn(r, n) != v {

@@ -158,6 +158,8 @@ func (c *Cache[K, V]) due(keys []K) []K {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
+
+		// Take the renewals that are old enough out of the queue.
 		kept := s.renewals[:0]
 		old = old[:0]
 		for _, r := range s.renewals {
@@ -167,6 +169,8 @@ func (c *Cache[K, V]) due(keys []K) []K {
 				kept = append(kept, r)
 			}
 		}
+
+		// Renew their keys, and queue them again while they have renewals left.
 		for _, r := range old {
 			_, hash := c.shard(r.key)
 			known := s.Get(hash, r.key)
@@ -175,13 +179,15 @@ func (c *Cache[K, V]) due(keys []K) []K {
 			}
 			r.at = known.Value.at
 			if r.at <= before { // skip keys that were updated after they were queued
-				r.at, keys = now, append(keys, r.key)
+				r.at = now
+				keys = append(keys, r.key)
 				known.Tag--
 			}
 			if known.Tag > 0 {
 				kept = append(kept, r)
 			}
 		}
+
 		s.renewals = kept
 		s.mu.Unlock()
 	}

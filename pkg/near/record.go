@@ -34,8 +34,8 @@ func countIn(r *records.Counts, n uint32) store.CellValue {
 	return all[n]
 }
 
-// set stores the n-th count. It drops the counts of other epochs, and those that no longer fit.
-func set(r *records.Counts, n uint32, v store.CellValue, unchanged bool) {
+// storeCount stores the n-th count. It drops the counts of other epochs, and those that no longer fit.
+func storeCount(r *records.Counts, n uint32, v store.CellValue, unchanged bool) {
 	var all unpacked
 	unpack(r, &all)
 	all[n] = v

@@ -21,6 +21,7 @@ func (c *Counts) Serve(
 	if copies != nil && copies.Copied.Sub(c.recent.origin) <= w.applied {
 		copies = nil // they may lack the changes of the last poll
 	}
+
 	positions, selections := c.selections(counters)
 	var values unpacked
 	var v Count
@@ -32,11 +33,14 @@ func (c *Counts) Serve(
 				ages = w.ages.of(item)
 				unpack(&record, &values)
 			}
+
 			for n, position := range positions {
 				bit := position - s.first
 				if bit >= recordCounters {
 					continue // another record has this counter
 				}
+
+				// Use the record's count if it is trusted, and otherwise one that was read within the TTL.
 				k := store.Key{Counter: counters[n], Item: item}
 				age := ages.count(&record, bit)
 				fresh := age.Trusted
@@ -46,6 +50,7 @@ func (c *Counts) Serve(
 					v, fresh = c.recent.Fresh(k, c.recent.origin.Add(now))
 				}
 				v.Stored = readsLeft == popularReads
+
 				index := n*len(items) + i
 				served := fresh && accept(index, k, &v)
 				if !served {
@@ -71,6 +76,6 @@ func (c *Counts) use(copies *Copies, item likes.Item, first uint32, counters []l
 		return records.Counts{}, 0
 	}
 	readsLeft := slot.Tag
-	c.noteRead(&slot.Tag, counters, item)
+	c.countRead(&slot.Tag, counters, item)
 	return slot.Value.Counts, readsLeft
 }

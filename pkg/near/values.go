@@ -111,6 +111,6 @@ func (c *Counts) report(w *watch, change Change, now time.Duration, clock time.T
 	if old.Before(change.Value) {
 		v := Count{CellValue: change.Value, AsOf: w.lastAge(change.Item, r, bit).AsOf}
 		cached := c.recent.put(change.Key, v, time.Time{}, false)
-		set(r, bit, change.Value, cached == v)
+		storeCount(r, bit, change.Value, cached == v)
 	}
 }

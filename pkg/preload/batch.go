@@ -95,7 +95,7 @@ func (b *batch) addItem(w *Want, asked parts) parts {
 
 // run runs the statements concurrently, and caches the primaries' rows.
 func (b *batch) run(ctx context.Context, read func(Database, context.Context, Query, time.Duration) answer) {
-	// Each cache notes its state before the statement, so that it notices changes during the statement.
+	// Each cache records its state before the statement, so that it notices changes during the statement.
 	keepCounts := b.expectCounts()
 	for n := range b.statements {
 		b.expectRows(&b.statements[n])

@@ -47,7 +47,7 @@ func (a *answer) outage() bool {
 	return down && !errors.Is(a.err, tables.ErrElsewhere)
 }
 
-// limit returns the share of a request's time that a source gets. A tier with a breaker needs the rest for its last known values.
+// limit returns the part of a request's time that a source gets. A tier with a breaker needs the rest for its last known values.
 func (d Database) limit(timeout time.Duration) time.Duration {
 	if d.Breaker == nil {
 		return timeout

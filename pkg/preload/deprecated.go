@@ -17,6 +17,8 @@ func (l *Loader) Page(ctx context.Context, texts *ids.Known, viewer likes.UserID
 	if l == nil {
 		return
 	}
+
+	// Replace the handles with the keys that are cached, and ask for those that may be outdated.
 	var wants []Want
 	keyOf := func(kind ids.Kind, id int64) int64 {
 		name, known := l.recall(texts, kind, id)
@@ -30,6 +32,7 @@ func (l *Loader) Page(ctx context.Context, texts *ids.Known, viewer likes.UserID
 		keys[i].ID = likes.ItemID(keyOf(ids.Items, int64(keys[i].ID)))
 	}
 	viewer = likes.UserID(keyOf(ids.Users, int64(viewer)))
+
 	check := l.cfg.Guard.Begin(nil)
 	if blocks, _ := check.LacksTies(viewer); blocks {
 		wants = append(wants, Want{BlocksOf: viewer}, Want{FollowsOf: viewer})
@@ -39,6 +42,7 @@ func (l *Loader) Page(ctx context.Context, texts *ids.Known, viewer likes.UserID
 			wants = append(wants, Want{Item: item, Facts: true})
 		}
 	}
+
 	if l.cfg.Counts != nil {
 		for _, item := range l.cfg.Counts.ColdItems(counters, keys) {
 			wants = append(wants, Want{Item: item, Counts: true})
@@ -47,6 +51,7 @@ func (l *Loader) Page(ctx context.Context, texts *ids.Known, viewer likes.UserID
 	for _, counter := range counters {
 		wants = append(wants, Want{Counter: counter})
 	}
+
 	l.Load(ctx, wants)
 }
 

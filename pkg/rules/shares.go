@@ -24,29 +24,32 @@ func (s Shares) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	if !slices.ContainsFunc(ms, isUsersShare) {
 		return s.Next(ctx, ms)
 	}
+
 	results := make([]likes.Result, len(ms))
 	var passed []likes.Mutation
-	var places []int
-	var failed error // after one check fails, skip the others, so that their timeouts do not add up
+	var passedAt []int // for each element of passed, its index in ms
+	var checkErr error // after one check fails, skip the others, so that their timeouts do not add up
 	for i, m := range ms {
 		erased := false
-		if isUsersShare(m) && failed == nil {
-			erased, failed = s.Erased(ctx, m.Edge.User)
+		if isUsersShare(m) && checkErr == nil {
+			erased, checkErr = s.Erased(ctx, m.Edge.User)
 		}
 		switch {
-		case !isUsersShare(m) || failed == nil && !erased:
-			passed, places = append(passed, m), append(places, i)
-		case failed == nil:
+		case !isUsersShare(m), checkErr == nil && !erased:
+			passed = append(passed, m)
+			passedAt = append(passedAt, i)
+		case checkErr == nil:
 			results[i].Err = likes.ErasedError(m.Edge.User)
 		case s.Defer != nil:
 			results[i] = likes.Result{Outcome: likes.Accepted, Err: s.Defer(ctx, ms[i:i+1])}
 		default:
-			results[i].Err = likes.Errorf(likes.ErrUnavailable, "cannot check whether the user is erased: %s", failed.Error())
+			results[i].Err = likes.Errorf(likes.ErrUnavailable, "cannot check whether the user is erased: %s", checkErr.Error())
 		}
 	}
+
 	if len(passed) > 0 {
 		for i, r := range s.Next(ctx, passed) {
-			results[places[i]] = r
+			results[passedAt[i]] = r
 		}
 	}
 	return results

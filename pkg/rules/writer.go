@@ -46,14 +46,18 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	if err != nil {
 		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 	}
-	// ms[i] becomes all[first[i]:first[i+1]].
-	results, first, all := make([]likes.Result, len(ms)), make([]int, len(ms)+1), make([]likes.Mutation, 0, len(ms))
+
+	// Expand each mutation by the rules: ms[i] becomes all[first[i]:first[i+1]].
+	results := make([]likes.Result, len(ms))
+	first := make([]int, len(ms)+1)
+	all := make([]likes.Mutation, 0, len(ms))
 	now := time.Now()
 	for i, m := range ms {
 		if into := targets[m.Edge.User]; into != 0 && isReplay(m) {
 			m.Edge.User = into
 		}
-		path, postdated := merged[m.Edge.Item], w.Edges != nil && m.LikedAt.After(now)
+		path := merged[m.Edge.Item]
+		postdated := w.Edges != nil && m.LikedAt.After(now)
 		if isReplay(m) && (path != nil || postdated) {
 			all, results[i].Err = w.appendChecked(ctx, all, m, path, postdated)
 		} else {
@@ -61,11 +65,14 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 		}
 		first[i+1] = len(all)
 	}
+
+	// A replay that names no other cause is an import.
 	for i, m := range all {
 		if isReplay(m) && m.Cause == likes.ByRequest {
 			all[i].Cause = likes.ByImport
 		}
 	}
+
 	applied := w.applyInParts(ctx, all, first)
 	for i := range results {
 		if results[i].Err == nil {
@@ -76,7 +83,7 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 }
 
 // applyInParts passes on as many mutations at a time as a call may have. It cuts only at the given ascending indexes, of which
-// the last is len(all). A vote then shares its call with its Clears, so a client that leaves cannot separate them.
+// the last is len(all). A vote then stays in one call with its Clears, so a client that leaves cannot separate them.
 func (w *Writer) applyInParts(ctx context.Context, all []likes.Mutation, cuts []int) []likes.Result {
 	applied := make([]likes.Result, 0, len(all))
 	for i, cut := range cuts {
@@ -90,7 +97,7 @@ func (w *Writer) applyInParts(ctx context.Context, all []likes.Mutation, cuts []
 }
 
 func (w *Writer) concerns(m likes.Mutation) bool {
-	return isReplay(m) || m.Op == likes.Set && len(w.Groups[m.Edge.Counter]) > 0
+	return isReplay(m) || (m.Op == likes.Set && len(w.Groups[m.Edge.Counter]) > 0)
 }
 
 func isReplay(m likes.Mutation) bool { return m.Fixed != 0 && m.Op != likes.Add }
@@ -100,7 +107,8 @@ func (w *Writer) mergedIDs(ctx context.Context, ms []likes.Mutation) (merged map
 	var users []likes.UserID
 	for _, m := range ms {
 		if isReplay(m) {
-			items, users = append(items, m.Edge.Item), append(users, m.Edge.User)
+			items = append(items, m.Edge.Item)
+			users = append(users, m.Edge.User)
 		}
 	}
 	if w.Merged != nil && len(items) > 0 {
@@ -123,14 +131,19 @@ func (w *Writer) appendChecked(ctx context.Context, all []likes.Mutation, m like
 	if path == nil {
 		path = []likes.Item{m.Edge.Item}
 	}
-	last, stored := len(path)-1, make([]likes.Register, len(path))
+	last := len(path) - 1
+
+	stored := make([]likes.Register, len(path))
 	counters := []likes.Counter{m.Edge.Counter}
 	if postdated {
 		counters = slices.Concat(w.Groups[m.Edge.Counter], counters)
 	}
 	for _, c := range counters { // m's own counter is read last
-		if err := w.Edges.Registers(ctx, c, m.Edge.User, path, stored); err != nil || postdated && slices.ContainsFunc(stored, byRequest) {
+		if err := w.Edges.Registers(ctx, c, m.Edge.User, path, stored); err != nil {
 			return all, err
+		}
+		if postdated && slices.ContainsFunc(stored, byRequest) {
+			return all, nil
 		}
 	}
 	stored = stored[:last]
@@ -139,11 +152,13 @@ func (w *Writer) appendChecked(ctx context.Context, all []likes.Mutation, m like
 			return all, nil
 		}
 	}
+
 	m.Edge.Item = path[last]
 	all = w.Groups.AppendExclusive(all, m)
 	for i, r := range stored {
 		// Apply an unlike to the merged item too. Otherwise an unfinished merge would still move the like.
-		if m.Edge.Item = path[i]; r.Liked && m.Op == likes.Clear {
+		if r.Liked && m.Op == likes.Clear {
+			m.Edge.Item = path[i]
 			all = append(all, m)
 		}
 	}

@@ -145,12 +145,13 @@ func (c *Codec) Decode(token string) (likes.Version, error) {
 	}
 	s, _ := c.scratch.Get().(*scratch)
 	defer c.scratch.Put(s)
-	r, err := encoding.AppendDecode(s.raw[:0], []byte(token))
+	raw, err := encoding.AppendDecode(s.raw[:0], []byte(token))
 	// The decoder skips line breaks, so check the length to reject them.
-	if err != nil || len(r) != n || r[0] != format {
+	if err != nil || len(raw) != n || raw[0] != format {
 		return likes.Version{}, errToken()
 	}
-	body, tag := r[:n-tagLen], r[n-tagLen:]
+
+	body, tag := raw[:n-tagLen], raw[n-tagLen:]
 	s.veil(body[bodyLen:], tag)
 	if !hmac.Equal(tag, s.tag(body)) {
 		s.veil(body[bodyLen:], tag) // undo the decryption: earlier releases did not encrypt the mark
@@ -158,6 +159,7 @@ func (c *Codec) Decode(token string) (likes.Version, error) {
 			return likes.Version{}, errToken()
 		}
 	}
+
 	v := likes.Version{
 		Edge: likes.Edge{
 			Counter: likes.Counter(binary.BigEndian.Uint16(body[1:])),

@@ -161,20 +161,22 @@ func (c *factCache) read(ctx context.Context, subjects []subject, out []fact) er
 			q.BlocksOf = append(q.BlocksOf, s.user)
 		}
 	}
+
 	from := origin{Stamp: c.cfg.Journal.View().Stamp}
 	var items []Item
-	var found []Tie
+	var tieRows []Tie
 	complete := c.cfg.StandbyComplete()
-	standby, ok := c.cfg.Standby.(RowSource)
-	err := withStandby(ctx, &c.cfg, c.cfg.Rows, standby, ok, func(ctx context.Context, s RowSource, isStandby bool) (err error) {
+	standby, hasStandby := c.cfg.Standby.(RowSource)
+	err := withStandby(ctx, &c.cfg, c.cfg.Rows, standby, hasStandby, func(ctx context.Context, s RowSource, isStandby bool) (err error) {
 		from.standby = isStandby
-		items, found, err = s.CatalogRows(ctx, q)
+		items, tieRows, err = s.CatalogRows(ctx, q)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	assign(from, subjects, items, found, out)
+
+	assign(from, subjects, items, tieRows, out)
 	if from.standby {
 		for i, s := range subjects {
 			out[i].err = checkReplicated(c.cfg.Journal, complete, s, out[i].item.Known)
@@ -199,7 +201,8 @@ func assign(from origin, subjects []subject, items []Item, found []Tie, out []fa
 	}
 	for i := range out {
 		t := &out[i].ties
-		if t.tooMany = len(t.others) >= maxTies; t.tooMany {
+		t.tooMany = len(t.others) >= maxTies
+		if t.tooMany {
 			t.others = nil
 		}
 		slices.SortFunc(t.others, compareKeys)

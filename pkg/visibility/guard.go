@@ -149,6 +149,8 @@ func New(cfg Config) (*Guard, error) {
 	case cfg.Source != nil && cfg.Stale < cfg.Cache:
 		return nil, likes.Errorf(likes.ErrInvalid, "stale %v, want at least what is cached, %v", cfg.Stale, cfg.Cache)
 	}
+
+	// If rows are cached, they get most of the entries.
 	decisions := cfg.MaxEntries
 	if cfg.Rows != nil {
 		decisions = max(decisions/8, 1)
@@ -157,6 +159,7 @@ func New(cfg Config) (*Guard, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if cfg.Do == nil {
 		cfg.Do = callDirectly
 	}
@@ -169,30 +172,33 @@ func New(cfg Config) (*Guard, error) {
 	if cfg.Journal == nil {
 		cfg.Journal = journal.New()
 	}
+
 	g := &Guard{keep: cfg.Cache, journal: cfg.Journal, cache: cache, log: cfg.Log}
-	switch {
-	case cfg.Authorizer != nil:
+	if cfg.Authorizer != nil {
 		g.ask = cfg.Authorizer.Decide
 		g.external = true
-	default:
-		g.stale = cfg.Stale - cfg.Cache
-		source := guarded{&cfg}
-		g.ask = source.decide
-		if cfg.Rows != nil {
-			g.facts = newFactCache(cfg, cfg.MaxEntries-decisions)
-		}
-		if cfg.Relations != nil {
-			g.audiences = cfg.readAudiences
-		}
-		if !cfg.Registered {
-			g.restricts = source.Restricts
-		}
-		if lister, ok := cfg.Source.(Lister); ok && g.stale > 0 {
-			g.listing = &listing{from: lister.Restricted, wake: make(chan struct{}, 1), registered: cfg.Registered}
-		}
-		if cfg.Blocking != nil && g.stale > 0 {
-			g.blocks = &listing{from: cfg.Blocking, wake: make(chan struct{}, 1)}
-		}
+		return g, nil
+	}
+
+	g.stale = cfg.Stale - cfg.Cache
+	source := guarded{&cfg}
+	g.ask = source.decide
+	if cfg.Rows != nil {
+		g.facts = newFactCache(cfg, cfg.MaxEntries-decisions)
+	}
+	if cfg.Relations != nil {
+		g.audiences = cfg.readAudiences
+	}
+	if !cfg.Registered {
+		g.restricts = source.Restricts
+	}
+
+	// The listings serve only during an outage, so they need a stale period.
+	if lister, ok := cfg.Source.(Lister); ok && g.stale > 0 {
+		g.listing = &listing{from: lister.Restricted, wake: make(chan struct{}, 1), registered: cfg.Registered}
+	}
+	if cfg.Blocking != nil && g.stale > 0 {
+		g.blocks = &listing{from: cfg.Blocking, wake: make(chan struct{}, 1)}
 	}
 	return g, nil
 }
@@ -225,34 +231,38 @@ func (g *Guard) restricted(ctx context.Context) (restriction, error) {
 	case g.backingOff():
 		return g.lastRestricted(), nil
 	}
+
 	g.mu.Lock()
 	rows := g.rows
 	g.mu.Unlock()
 	// Use the number of item changes as the singleflight key, so that a caller never joins a query that began before
 	// a change. The query outlives its first caller, since other callers may be waiting for it.
-	shared := g.flight.DoChan(strconv.FormatUint(rows, 10), func() (any, error) {
+	result := g.flight.DoChan(strconv.FormatUint(rows, 10), func() (any, error) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTimeout)
 		defer cancel()
-		until, is := g.now()+int64(g.keep), unrestricted
-		some, err := g.restricts(ctx)
+		until := g.now() + int64(g.keep)
+		anyRestricted, err := g.restricts(ctx)
 		if err != nil {
 			g.failed()
 			return nil, err
 		}
-		if some {
-			until, is = -until, restricted
+		state := unrestricted
+		if anyRestricted {
+			until, state = -until, restricted
 		}
+
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		if g.rows == rows {
 			g.until.Store(until)
 		}
-		return is, nil
+		return state, nil
 	})
+
 	select {
-	case r := <-shared:
-		if is, ok := r.Val.(restriction); r.Err == nil && ok {
-			return is, nil
+	case r := <-result:
+		if state, ok := r.Val.(restriction); r.Err == nil && ok {
+			return state, nil
 		}
 		return g.lastRestricted(), unavailable(r.Err)
 	case <-ctx.Done():
@@ -269,7 +279,8 @@ func (g *Guard) ForgetItem(item likes.Item) {
 	if g == nil {
 		return
 	}
-	if g.journal.Touch(journal.Inserted(journal.OfItem(item))); g.facts != nil { // other rows of the bucket stay
+	g.journal.Touch(journal.Inserted(journal.OfItem(item))) // other rows of the bucket stay
+	if g.facts != nil {
 		g.facts.forget(item)
 	}
 	g.mu.Lock()

@@ -72,10 +72,11 @@ func (g *Guard) lookAtAll(ctx context.Context, q request) (Decisions, error) {
 
 // look decides each item from memory, else from the source, else from what was last known. See [Check.Decide].
 func (g *Guard) look(ctx context.Context, l *lookup, q request) (Decisions, []error) {
-	is, err := g.restricted(ctx)
-	if is != restricted {
-		return is.all(len(q.items)), nil
+	state, err := g.restricted(ctx)
+	if state != restricted {
+		return state.all(len(q.items)), nil
 	}
+
 	q.out = make(Decisions, len(q.items))
 	missing := make([]int, 0, 64) // large enough to keep a typical page on the stack
 	for i := range q.items {
@@ -84,10 +85,13 @@ func (g *Guard) look(ctx context.Context, l *lookup, q request) (Decisions, []er
 	if q.viewer.Unresolved != nil && !g.external {
 		return q.out, g.lastKnown(*l, &q, missing, q.viewer.Unresolved)
 	}
+
 	missing = g.fromMemory(l, &q, missing)
 	if len(missing) == 0 {
 		return q.out, nil
 	}
+
+	// After a recent failure, query the source only if the last known decisions are not enough.
 	if g.backingOff() {
 		errs := g.lastKnown(*l, &q, missing, likes.ErrUnavailable)
 		if errs == nil {
@@ -177,7 +181,8 @@ func (g *Guard) askByViewer(ctx context.Context, q request, at []int) error {
 	for viewer, all := range positions {
 		for part := range slices.Chunk(all, likes.MaxRead) {
 			calls.Go(func() error {
-				items, found := make([]likes.Item, len(part)), make([]Decision, len(part))
+				items := make([]likes.Item, len(part))
+				found := make([]Decision, len(part))
 				for j, i := range part {
 					items[j] = q.items[i]
 				}

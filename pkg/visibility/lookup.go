@@ -130,7 +130,7 @@ func (l *lookup) tiesOf(s subject) (ties, bool) {
 // decide computes a decision from the cache. It returns false if data is missing, or if the viewer has too many blocks
 // or follows to cache. The caller must hold the read lock.
 func (l *lookup) decide(viewer likes.UserID, item likes.Item) (ruling, bool) {
-	f, ok := l.item(item)
+	f, cached := l.item(item)
 	if viewer > 0 && viewer != l.viewer {
 		blocks, found := l.tiesOf(subject{user: viewer})
 		if !found {
@@ -138,9 +138,10 @@ func (l *lookup) decide(viewer likes.UserID, item likes.Item) (ruling, bool) {
 		}
 		l.viewer, l.blocks = viewer, blocks
 	}
-	if !ok {
+	if !cached {
 		return ruling{}, false
 	}
+
 	owner := itemKey{0, int64(f.Owner)}
 	var r ruling
 	l.uses(&r, f.origin, item)
@@ -151,6 +152,7 @@ func (l *lookup) decide(viewer likes.UserID, item likes.Item) (ruling, bool) {
 	}
 	r.public = !f.Blocked && l.public(f.Facts)
 	d := Decide(f.Facts, viewer, l.cfg.Registered)
+
 	// Load the viewer's follows before every denial, even if they cannot matter. Otherwise the response time would
 	// reveal whether an item is followers-only or deleted.
 	if viewer > 0 && !d.Visible {
@@ -163,12 +165,13 @@ func (l *lookup) decide(viewer likes.UserID, item likes.Item) (ruling, bool) {
 		l.uses(&r, follows.origin, likes.Item{})
 		d = Decide(f.Facts, viewer, l.cfg.Registered)
 	}
+
 	d.Stale = r.Stale
 	r.Decision = d
 	return r, true
 }
 
-// uses notes that a ruling depends on a row.
+// uses records that a ruling depends on a row.
 func (l *lookup) uses(r *ruling, o origin, item likes.Item) {
 	r.age = max(r.age, l.age(o, item))
 	r.Stale = r.Stale || o.standby

@@ -58,16 +58,16 @@ func (l *lanes) wrote(lane int, ms []likes.Mutation) {
 	case w == nil && len(ms) >= l.spreadFrom:
 		// If one item dominates the batch, the middle mutation probably belongs to it. Count that item's mutations
 		// to be sure.
-		if item := ms[len(ms)/2].Edge.Item; 2*share(ms, item) > len(ms) && shard.Lane(item, len(l.wide)) == lane {
+		if item := ms[len(ms)/2].Edge.Item; 2*countOf(ms, item) > len(ms) && shard.Lane(item, len(l.wide)) == lane {
 			l.wide[lane].Store(&item)
 		}
-	case w != nil && share(ms, *w) < l.stopBelow:
+	case w != nil && countOf(ms, *w) < l.stopBelow:
 		l.wide[lane].Store(nil)
 	}
 }
 
-// share returns the number of mutations that belong to the item.
-func share(ms []likes.Mutation, item likes.Item) (n int) {
+// countOf returns the number of mutations that belong to the item.
+func countOf(ms []likes.Mutation, item likes.Item) (n int) {
 	for i := range ms {
 		if ms[i].Edge.Item == item {
 			n++

@@ -160,6 +160,8 @@ func (p *Path) applyRun(ctx context.Context, sc *scratch, ms []likes.Mutation, f
 	case Add:
 		batcher, lanes = p.adds, len(p.tallyFolders)
 	}
+
+	// Collect the run's valid mutations, and choose a lane for each.
 	sc.ops, sc.at, sc.lanes = sc.ops[:0], sc.at[:0], sc.lanes[:0]
 	end := from
 	for ; end < len(ms) && kindOf(&ms[end]) == kind; end++ {
@@ -176,14 +178,18 @@ func (p *Path) applyRun(ctx context.Context, sc *scratch, ms []likes.Mutation, f
 			sc.lanes = append(sc.lanes, shard.Lane(e.Item, lanes))
 		}
 	}
+
 	if cap(sc.answers) < len(sc.ops) {
 		sc.answers = make([]batch.Answer[likes.Result], len(sc.ops))
 	}
 	sc.answers = sc.answers[:len(sc.ops)]
 	batcher.Do(ctx, sc.ops, sc.lanes, sc.answers)
+
 	for i, a := range sc.answers {
-		if out[sc.at[i]] = a.Res; a.Err != nil {
+		if a.Err != nil {
 			out[sc.at[i]] = likes.Result{Err: a.Err}
+		} else {
+			out[sc.at[i]] = a.Res
 		}
 	}
 	return end

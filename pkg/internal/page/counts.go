@@ -49,6 +49,7 @@ func (l *Loader) readCounts(ctx context.Context, p *Page, service likes.PageRead
 	if len(keys) == 0 {
 		return
 	}
+
 	read := func(items []likes.Item, out []likes.Count) {
 		if cached, ok := service.(recordReader); ok {
 			cached.CountsFrom(ctx, &p.copies, r.Counters, items, r.Seen, out)
@@ -63,6 +64,8 @@ func (l *Loader) readCounts(ctx context.Context, p *Page, service likes.PageRead
 			l.cfg.Adjust(ctx, counter, keys, p.counts[n*len(keys):][:len(keys)])
 		}
 	}
+
+	// Give each item its position in p.counts, which holds all items of one counter before those of the next.
 	next := 0
 	for i := range p.Items {
 		item := &p.Items[i]
@@ -73,7 +76,7 @@ func (l *Loader) readCounts(ctx context.Context, p *Page, service likes.PageRead
 		next++
 		for at := item.countsAt; at < len(p.counts) && item.Err == nil; at += len(keys) {
 			item.Err = p.counts[at].Err
-			p.note(p.counts[at].Source == likes.FromStale, item.Err)
+			p.markIfStale(p.counts[at].Source == likes.FromStale, item.Err)
 		}
 	}
 }
@@ -97,6 +100,7 @@ func (l *Loader) readOwn(ctx context.Context, p *Page, service likes.PageReader)
 	if len(keys) == 0 {
 		return
 	}
+
 	if r.Lenient {
 		ctx = likes.Lenient(ctx)
 	}
@@ -105,6 +109,8 @@ func (l *Loader) readOwn(ctx context.Context, p *Page, service likes.PageReader)
 	}
 	p.own = resized(p.own, len(r.Own)*len(keys))
 	readSeen(ctx, r, keys, p.own, read, func(m *likes.Membership) error { return m.Err })
+
+	// Give each item its position in p.own, which has the same layout as p.counts.
 	next := 0
 	for i := range p.Items {
 		item := &p.Items[i]
@@ -118,7 +124,7 @@ func (l *Loader) readOwn(ctx context.Context, p *Page, service likes.PageReader)
 		}
 		for at := item.ownAt; at < len(p.own) && item.OwnErr == nil; at += len(keys) {
 			item.OwnErr = p.own[at].Err
-			p.note(p.own[at].Stale, item.OwnErr)
+			p.markIfStale(p.own[at].Stale, item.OwnErr)
 		}
 	}
 }

@@ -96,7 +96,7 @@ func (l *Loader) decide(ctx context.Context, p *Page, outage preload.Outage) {
 		if item.Err == nil && !item.Visible {
 			item.Err = likes.ErrNotFound
 		}
-		p.note(item.Stale, item.Err)
+		p.markIfStale(item.Stale, item.Err)
 	}
 }
 

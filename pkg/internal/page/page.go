@@ -98,8 +98,8 @@ func (l *Loader) begin(p *Page, r Request) {
 // counted reports whether the request counts towards its items' popularity.
 func (p *Page) counted() bool { return len(p.request.Counters) > 0 }
 
-// note marks the page as stale if a part of it is stale, or has failed in an outage.
-func (p *Page) note(stale bool, err error) {
+// markIfStale marks the page as stale if a part of it is stale, or has failed in an outage.
+func (p *Page) markIfStale(stale bool, err error) {
 	if stale || errors.Is(err, likes.ErrUnavailable) {
 		p.Stale = true
 	}
