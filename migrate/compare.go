@@ -85,7 +85,9 @@ func (m *Relayed) recheckSuspects(ctx context.Context, j *Job, repair bool, t *r
 	if len(before) == 0 {
 		return nil
 	}
-	var own, repairs []store.SlotEdge
+
+	// Read the edges from the serving tier.
+	var own []store.SlotEdge
 	serving := j.Record.Serving()
 	edges := tables.Map(slices.SortedFunc(maps.Keys(before), likes.Edge.Compare), func(e likes.Edge) store.SlotEdge { return store.SlotEdge{Edge: e} })
 	err := cmp.Or(m.Drain(ctx, j, serving), m.Drain(ctx, j, serving.Other()), m.lookup(ctx, serving, edges, func(r store.SlotEdge, has likes.Register) {
@@ -94,6 +96,9 @@ func (m *Relayed) recheckSuspects(ctx context.Context, j *Job, repair bool, t *r
 	if err != nil {
 		return err
 	}
+
+	// Compare them with the other tier.
+	var repairs []store.SlotEdge
 	err = m.lookup(ctx, serving.Other(), own, func(a store.SlotEdge, b likes.Register) {
 		lagging := b.Clock >= before[a.Edge][serving] && a.Clock >= before[a.Edge][serving.Other()] && a.Clock != b.Clock
 		if a.Clock == store.Gone || equal(a.Register, b) || lagging {
@@ -105,14 +110,19 @@ func (m *Relayed) recheckSuspects(ctx context.Context, j *Job, repair bool, t *r
 		}
 		repairs = append(repairs, a)
 	})
+	if err != nil || !repair || len(repairs) == 0 {
+		return err
+	}
+
 	for _, e := range []End{serving, serving.Other()} {
-		if err == nil && repair && len(repairs) > 0 {
-			if err = m.send(ctx, e, tables.Map(repairs, tables.Replay)); err == nil {
-				err = AwaitApplied(ctx, j, m.Ends[e])
-			}
+		if err := m.send(ctx, e, tables.Map(repairs, tables.Replay)); err != nil {
+			return err
+		}
+		if err := AwaitApplied(ctx, j, m.Ends[e]); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // difference describes how the standby's register differs from the serving tier's.

@@ -121,6 +121,7 @@ func (c Control) Do(ctx context.Context, q Request) (Status, error) {
 	if err != nil {
 		return s, err
 	}
+
 	r := &s.Record
 	begins := q.Action == ActionPlan || q.Action == ActionStart || q.Action == ActionRun
 	switch {
@@ -145,6 +146,7 @@ func (c Control) Do(ctx context.Context, q Request) (Status, error) {
 	if err != nil && !errors.Is(err, errDryRun) {
 		return s, err
 	}
+
 	return c.status(ctx)
 }
 
@@ -169,9 +171,8 @@ func (c Control) serving(r *Record) Side {
 // begin plans a migration and, if asked to, starts it.
 func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error) {
 	from := c.serving(&s.Record)
-	if i := slices.IndexFunc(s.Instances, func(m Member) bool {
-		return m.Alive() && m.Confirmed == s.Record.Sequence && m.Tier != from.Tier
-	}); i >= 0 {
+	servesOtherTier := func(m Member) bool { return m.Alive() && m.Confirmed == s.Record.Sequence && m.Tier != from.Tier }
+	if i := slices.IndexFunc(s.Instances, servesOtherTier); i >= 0 {
 		return s, refuse("instance %s serves tier %d, not %d; give the running service's configuration with -c and the new one with --target",
 			s.Instances[i].Name, s.Instances[i].Tier, from.Tier)
 	}
@@ -179,6 +180,7 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 		return s, refuse("instance %s runs inside another program, and cannot follow a migration; switch that program to likectl.Dial, "+
 			"or if it has just ended wait %v", s.Instances[i].Name, silentAfter)
 	}
+
 	plan, err := c.Plan(ctx, from, q)
 	if err == nil {
 		err = cmp.Or(requireRepartitions(plan.Route, s.Instances), requireUpgraded(plan.Route, s.Instances))
@@ -187,51 +189,66 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 		return s, err
 	}
 	plan.requireBackends()
-	if s.Plan = plan; !plan.Feasible() || len(plan.Route) < 2 || !q.Execute || q.Action == ActionPlan {
+	s.Plan = plan
+	if !plan.Feasible() || len(plan.Route) < 2 || !q.Execute || q.Action == ActionPlan {
 		return s, nil
 	}
+
 	err = update(ctx, c.Registry, func(r *Record) error {
 		if r.Sequence != s.Record.Sequence {
 			return refuse("another migration has begun meanwhile")
 		}
-		r.Route, r.Goal, r.Returning, r.Paused = slices.Clone(plan.Route), Prepared, false, false
+		r.Route = slices.Clone(plan.Route)
+		r.Returning, r.Paused = false, false
 		r.Rules = plan.Rules
-		if r.MaxRate, r.Started = plan.MaxRate, time.Now().UTC(); q.Action == ActionRun {
+		r.MaxRate = plan.MaxRate
+		r.Started = time.Now().UTC()
+		r.Goal = Prepared
+		if q.Action == ActionRun {
 			r.Goal = Finished
 		}
 		r.begin(0)
 		return nil
 	})
-	if err == nil {
-		s, err = c.status(ctx)
-		s.Plan = plan
+	if err != nil {
+		return s, err
 	}
+
+	s, err = c.status(ctx)
+	s.Plan = plan
 	return s, err
 }
 
 // applyRequest applies a request to an existing migration. Repeating a request is harmless.
 func (r *Record) applyRequest(q Request) error {
 	undoing := r.Goal == RolledBack || r.Returning
+	advances := q.Action == ActionFinish || q.Action == ActionCutover
+	sameDirection := (undoing && q.Action == ActionRollback) || (!undoing && advances)
 	switch {
-	case !r.Active() && r.Exists() && (q.Action == ActionRollback && undoing || !undoing && (q.Action == ActionFinish || q.Action == ActionCutover)):
+	case !r.Active() && r.Exists() && sameDirection:
 		return errDryRun // already done, so there is nothing to save
 	case r.Step == Finished && q.Action == ActionRollback:
 		return refuse("the migration has finished; to go back, run `likectl migrate run --to %d --execute`", r.Route[0].Tier)
 	case !r.Active():
 		return refuse("no migration is under way; begin one with `likectl migrate start --to N --execute`")
 	}
+
 	last := r.Route[len(r.Route)-1]
-	if q.Action == ActionPlan || !undoing && (q.To != 0 && q.To != last.Tier || q.Target != "" && q.Target != last.File) {
+	otherTarget := (q.To != 0 && q.To != last.Tier) || (q.Target != "" && q.Target != last.File)
+	if q.Action == ActionPlan || (!undoing && otherTarget) {
 		return refuse("a migration from %v to %v is under way (%s); see `likectl migrate status`, and finish it or roll it back first", r.Route[0], last, r.Phase())
 	}
+
 	if q.MaxRate > 0 && q.MaxRate != r.MaxRate {
 		r.MaxRate = q.MaxRate
 		r.Progress.Waiting, r.Progress.Rate, r.Progress.Left = "", 0, 0
 		r.Orders++
 	}
-	if r.Paused = q.Action == ActionPause; r.Paused || q.Action == ActionResume {
+	r.Paused = q.Action == ActionPause
+	if r.Paused || q.Action == ActionResume {
 		return nil
 	}
+
 	if undoing && q.Action != ActionRollback && (q.Action != ActionVerify || r.Goal == RolledBack) {
 		return refuse("the migration is being rolled back; wait for that with `likectl migrate rollback --execute`")
 	}
@@ -280,9 +297,10 @@ func (r *Record) goalOf(q Request) (Goal, error) {
 		case r.Step == Closing:
 			return r.Goal, refuse("%v is being closed; let this move finish, then migrate back", r.Side(Source))
 		}
+		r.Asked = nil
 		// In these steps no instance serves the target yet. Abort at once, without waiting for an instance that may be
 		// unable to open the target.
-		if r.Asked = nil; r.Step == Starting || r.Step == Copying || r.Step == Prepared {
+		if r.Step == Starting || r.Step == Copying || r.Step == Prepared {
 			r.enter(Aborting)
 		}
 		return RolledBack, nil

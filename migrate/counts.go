@@ -41,6 +41,7 @@ func compareCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification
 	before := v.Checked
 	defer func() { v.Counts += v.Checked - before }()
 	v.audits++
+
 	split, isSplit := a.(splitAuditor)
 	nextPage := a.Audit
 	scan := readAhead(ctx, a, j.Record.MaxRate)
@@ -48,17 +49,21 @@ func compareCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification
 		defer scan.Close()
 		nextPage = scan.Audit
 	}
+
 	counts := auditing(fmt.Sprint("counts ", v.audits), a, v.Repair, func(ctx context.Context, k ranges.Keys, done int64) (store.Audit, error) {
 		limit := auditPage
 		if k.Last != nil {
 			limit = min(limit, firstAuditPage+int(done/4))
 		}
 		page, err := nextPage(ctx, keyOf(k.After), limit)
+
+		// Cut the page at the end of the range.
 		beyond := func(key store.Key) bool { return k.Last != nil && key.Compare(keyOf(k.Last)) > 0 }
 		if i := slices.IndexFunc(page.Keys, beyond); i >= 0 {
-			page.Checked, page.Drifts = i, slices.DeleteFunc(page.Drifts, func(d store.Drift) bool { return beyond(d.Key) })
+			page.Checked = i
+			page.Drifts = slices.DeleteFunc(page.Drifts, func(d store.Drift) bool { return beyond(d.Key) })
 		}
-		if beyond(page.Next) || isSplit && page.Next.Counter < 0 {
+		if beyond(page.Next) || (isSplit && page.Next.Counter < 0) {
 			page.Next = store.Key{}
 		}
 		return page, err
@@ -69,12 +74,15 @@ func compareCounts(ctx context.Context, j *Job, a store.Auditor, v *Verification
 	if err := j.Compare(ctx, v, counts); err != nil || !isSplit {
 		return err
 	}
+
+	// Look for items that have edges but no count.
 	j.Begin(ctx, workComparingCounts, 0, 0)
-	w := auditing(fmt.Sprint("uncounted items ", v.audits), a, v.Repair, func(ctx context.Context, k ranges.Keys, _ int64) (store.Audit, error) {
+	name := fmt.Sprint("uncounted items ", v.audits)
+	uncounted := auditing(name, a, v.Repair, func(ctx context.Context, k ranges.Keys, _ int64) (store.Audit, error) {
 		return split.AuditUncounted(ctx, ranges.PartOf(split.EdgeRegisters(), k.Range), keyOf(k.After), auditPage)
 	})
-	w.Divide = ranges.ByToken(split.EdgeRegisters())
-	return j.Compare(ctx, v, w)
+	uncounted.Divide = ranges.ByToken(split.EdgeRegisters())
+	return j.Compare(ctx, v, uncounted)
 }
 
 // MayReadAhead reports whether a migration at a rate may read whole tables in sequence. Such a read cannot be paced, so a user
@@ -118,7 +126,8 @@ func auditing(name string, a store.Auditor, repair bool, audit func(ctx context.
 			t.Found(repair, "%s: the count is %d, but there are %d edges (%s)", Describe(likes.Edge{Counter: d.Counter, Item: d.Item}),
 				d.Stored, d.Edges, reconcile.Found{Drift: d}.Cause())
 		}
-		if t.Rows += int64(page.Checked); page.Next != (store.Key{}) {
+		t.Rows += int64(page.Checked)
+		if page.Next != (store.Key{}) {
 			next = new(rowOf(page.Next))
 		}
 		return next, nil

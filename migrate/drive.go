@@ -83,12 +83,14 @@ func (d *driver) step(ctx context.Context) error {
 		d.job.stopWaiting(ctx)
 		return nil
 	}
+
 	if err := d.job.Await(ctx, func() (string, error) { return d.blocker(ctx) }); err != nil {
 		return err
 	}
 	if err := d.awaitRecounts(ctx); err != nil {
 		return err
 	}
+
 	d.job.restartPasses()
 	if r.Asked != nil && (r.Step == Prepared || r.Step == Switched) {
 		return d.verify(ctx, r.Asked.Repair, false)
@@ -260,7 +262,7 @@ func (r *Record) blocker(all []Member) string {
 	alive := 0
 	for _, m := range all {
 		switch {
-		case !m.Alive() && (logged && !m.InProcess || m.Spooled > 0):
+		case !m.Alive() && ((logged && !m.InProcess) || m.Spooled > 0):
 			return fmt.Sprintf("instance %s has stopped reporting; start it again or, if it is gone for good, run `likectl migrate evict '%[1]s' --execute`", m.Name)
 		case !m.Alive():
 			continue

@@ -7,7 +7,7 @@ const (
 	rateWindow = 30 * time.Second
 	// minMeasured is how long a rate must have been measured before an estimate relies on it.
 	minMeasured = 2 * time.Second
-	// unknownTail is the share of a total by which it may be too low. Totals come from statistics, and traffic adds rows.
+	// unknownTail is the fraction of a total by which it may be too low. Totals come from statistics, and traffic adds rows.
 	unknownTail = 0.05
 	// minRecountEstimate is the shortest estimate for a recount. A count takes as long as its edges do, so one popular
 	// item can outlast all the others that are left.

@@ -124,7 +124,8 @@ func (n *Node) Run(ctx context.Context) {
 		case <-n.wake:
 		}
 		job.Report(ctx, n.sync(ctx))
-		if timer.Reset(idlePoll); n.Record().Active() {
+		timer.Reset(idlePoll)
+		if n.Record().Active() {
 			timer.Reset(activePoll)
 		}
 	}
@@ -187,6 +188,7 @@ func (n *Node) follow(ctx context.Context, r Record) bool {
 		n.log.Warn("the database has lost a step of the migration, as after a failover, and the earlier step applies again; "+
 			"repeat the lost one, as `likectl migrate status` shows it", "step", r.Step, "lost_step", last.Step)
 	}
+
 	if r.Sequence == n.self.Confirmed {
 		return true
 	}
@@ -194,6 +196,7 @@ func (n *Node) follow(ctx context.Context, r Record) bool {
 	if time.Now().Before(n.retryAt) {
 		return false
 	}
+
 	if r.Exists() {
 		killpoint.Here("migrate: before following " + string(r.Step))
 		if err := n.followWithHeartbeats(ctx, r); err != nil {

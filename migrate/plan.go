@@ -98,11 +98,11 @@ func Route(from, to Side) []Side {
 	if from.Needs().Regions && from.Tier == to.Tier && from.Embedded == to.Embedded && len(from.RegionsBeyond(to))+len(to.RegionsBeyond(from)) > 0 {
 		return append(route, to)
 	}
-	turn := min(from.Tier, to.Tier)
+	lowest := min(from.Tier, to.Tier)
 	if from.Embedded != to.Embedded {
-		turn = 1
+		lowest = 1
 	}
-	for tier := from.Tier - 1; tier >= turn; tier-- {
+	for tier := from.Tier - 1; tier >= lowest; tier-- {
 		if tier == to.Tier && from.Embedded == to.Embedded {
 			add(tier, to)
 		} else {
@@ -112,7 +112,7 @@ func Route(from, to Side) []Side {
 	if from.Embedded != to.Embedded {
 		add(1, to)
 	}
-	for tier := turn + 1; tier <= to.Tier; tier++ {
+	for tier := lowest + 1; tier <= to.Tier; tier++ {
 		add(tier, to)
 	}
 	return route

@@ -114,8 +114,10 @@ func (m *Relayed) Help(ctx context.Context, j *Job) error {
 	unchecked := 0
 	sent, err := j.Runner("").Run(ctx, m.scanning(j, backfillCheckpoint, Source, func(ctx context.Context, rs []store.SlotEdge) error {
 		err := m.send(ctx, Target, tables.Map(rs, tables.Replay))
-		if unchecked += len(rs); err == nil && unchecked >= maxBacklog/4 {
-			err, unchecked = j.Await(ctx, func() (string, error) { return m.backlog(ctx, j) }), 0
+		unchecked += len(rs)
+		if err == nil && unchecked >= maxBacklog/4 {
+			err = j.Await(ctx, func() (string, error) { return m.backlog(ctx, j) })
+			unchecked = 0
 		}
 		return err
 	}))
@@ -245,6 +247,7 @@ func (m *Relayed) read(ctx context.Context, e End, partition int, from int64, ou
 		return err
 	}
 	defer func() { _ = reader.Close() }() // read-only, so a close error loses nothing
+
 	for {
 		rs, _, err := reader.Next(ctx)
 		if err != nil || ctx.Err() != nil {
@@ -253,6 +256,7 @@ func (m *Relayed) read(ctx context.Context, e End, partition int, from int64, ou
 		if len(rs) == 0 {
 			continue
 		}
+
 		b := batch{partition: partition, next: rs[len(rs)-1].Offset + 1}
 		for _, r := range rs {
 			item, err := event.ParseKey(r.Key)
@@ -264,6 +268,7 @@ func (m *Relayed) read(ctx context.Context, e End, partition int, from int64, ou
 				b.ms = append(b.ms, op)
 			}
 		}
+
 		select {
 		case out <- b:
 		case <-ctx.Done():
@@ -319,7 +324,8 @@ func (m *Relayed) merge(saved [2][]int64) (now [2][]int64, ahead bool) {
 		for p, offset := range saved[e] {
 			m.relayed[e][p] = max(m.relayed[e][p], offset)
 		}
-		now[e], ahead = slices.Clone(m.relayed[e]), ahead || !slices.Equal(m.relayed[e], saved[e])
+		now[e] = slices.Clone(m.relayed[e])
+		ahead = ahead || !slices.Equal(m.relayed[e], saved[e])
 	}
 	return now, ahead
 }

@@ -83,7 +83,8 @@ func (a *Regions) runEmbedded(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	if a.opened.Push("regions", t.Close); t.EmbeddedRegions() == nil {
+	a.opened.Push("regions", t.Close)
+	if t.EmbeddedRegions() == nil {
 		return ErrNoRegions
 	}
 	a.cfg, a.Topology = t.Config, t.Stores.Regions.View().Topology
@@ -121,7 +122,8 @@ func (a *Regions) reach(ctx context.Context, name string) error {
 	if err != nil {
 		return fmt.Errorf("region %s: %w", name, err)
 	}
-	if a.reached[name] = r; t.After(a.Topology) {
+	a.reached[name] = r
+	if t.After(a.Topology) {
 		a.Topology = t
 	}
 	return nil
@@ -167,7 +169,7 @@ func (a *Regions) home(ctx context.Context) (*tier5.Stores, error) {
 // while all other regions are down.
 func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsync.Joined, err error) {
 	name := a.cfg.Region
-	if name == "" || name == a.Home && a.Epoch == 0 {
+	if name == "" || (name == a.Home && a.Epoch == 0) {
 		return j, usage.Errorf("name the region that joins with --region; %s is the home region, which the others join", a.Home)
 	}
 	if t := a.reached[name]; t != nil {
@@ -175,12 +177,18 @@ func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsy
 			return j, err
 		}
 	}
+
 	if _, err := a.home(ctx); err != nil {
 		return j, err
 	}
-	if r, err := migrate.Load(ctx, a.reached[a.Home].Registry()); err != nil || r.Regional && !r.Open()[0].Needs().Regions {
-		return j, cmp.Or(err, usage.Errorf("the service has been migrated away from tier 5; add regions with `likectl migrate`; nothing was changed"))
+	r, err := migrate.Load(ctx, a.reached[a.Home].Registry())
+	if err != nil {
+		return j, err
 	}
+	if r.Regional && !r.Open()[0].Needs().Regions {
+		return j, usage.Errorf("the service has been migrated away from tier 5; add regions with `likectl migrate`; nothing was changed")
+	}
+
 	for _, name := range []string{a.Home, name} {
 		if _, err := a.Whole(ctx, name); err != nil {
 			return j, err
@@ -190,6 +198,7 @@ func (a *Regions) Join(ctx context.Context, progress func(rows int)) (j regionsy
 			return j, fmt.Errorf("all regions need the same secret; copy it from an instance in %s, or set LIKECTL_SECRET: %w", a.Home, err)
 		}
 	}
+
 	joining := a.reached[name]
 	if err := joining.AddDeadLetters(ctx); err != nil {
 		return j, err

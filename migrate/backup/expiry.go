@@ -13,10 +13,10 @@ import (
 	"likectl/pkg/datadir"
 )
 
-// maxPause is by how much the time between two backups may exceed their retention, before the clock is doubted.
+// maxPause is how far the time between two backups may exceed their retention. A longer pause counts as a jump of the clock.
 const maxPause = 30 * 24 * time.Hour
 
-// Expiry sorts the paths of a folder's dated files that are outside the retention.
+// Expiry lists the paths of a folder's dated files that are outside the retention, grouped by why they are deleted or kept.
 type Expiry struct {
 	Expired []string
 	// LastOfOthers has the newest backup of each other store, which may be all that is left of it.
@@ -38,7 +38,8 @@ type datedFile struct {
 	began       time.Time
 }
 
-// FindExpired decides what a backup of a store, made now, replaces. An empty store means that of the newest file.
+// FindExpired finds the files in a folder that a backup of store, made now, replaces. If store is empty, FindExpired uses the
+// store of the newest backup.
 func FindExpired(folder, store string, now time.Time, keep time.Duration) (e Expiry, _ error) {
 	paths, err := DatedBefore(folder, now.AddDate(10_000, 0, 0))
 	if err != nil {
@@ -68,6 +69,7 @@ func FindExpired(folder, store string, now time.Time, keep time.Duration) (e Exp
 	return e, nil
 }
 
+// lastOfOthers returns the path of the newest backup of each store other than the given one.
 func lastOfOthers(backups []datedFile, store string) []string {
 	last := map[string]string{}
 	var newest string
@@ -79,7 +81,8 @@ func lastOfOthers(backups []datedFile, store string) []string {
 	return slices.Collect(maps.Values(last))
 }
 
-// steadyTime is like [clock.Steady], with the backups as the readings of the clock.
+// steadyTime returns now or, if the clock has jumped recently, the time of the last backup before the jump. It is like
+// [clock.Steady], with the backups as the readings of the clock.
 func steadyTime(backups []datedFile, now time.Time, keep time.Duration) time.Time {
 	next := now
 	for _, f := range slices.Backward(backups) {
@@ -96,7 +99,8 @@ func steadyTime(backups []datedFile, now time.Time, keep time.Duration) time.Tim
 	return now
 }
 
-// storeOf returns "" for a partial file, or one that is no backup. A backup that cannot be read counts as a store of its own.
+// storeOf returns the identity of the store in a backup file, or "" for a partial file or one that is no backup. A backup that
+// cannot be read counts as a store of its own.
 func storeOf(path string, began time.Time) string {
 	if filepath.Base(path) != DatedName(began) {
 		return ""

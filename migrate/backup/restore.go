@@ -51,44 +51,53 @@ const unfinishedPrefix = "the store holds only part of a backup"
 // Accepts returns ErrInvalid unless the target is empty or holds an interrupted restore of the same backup. The boolean result
 // is true in the second case. Accepts changes nothing.
 func (t Target) Accepts(ctx context.Context, s Summary) (resumes bool, err error) {
-	note, err := t.Databases[0].Note(ctx, tables.Closed)
+	whyClosed, err := t.Databases[0].Note(ctx, tables.Closed)
 	switch {
 	case err != nil:
 		return false, err
-	case note == unfinished(s):
+	case whyClosed == unfinished(s):
 		return true, nil
-	case strings.HasPrefix(note, unfinishedPrefix):
-		return false, likes.Errorf(likes.ErrInvalid, "this is another backup: %s; or restore into a new store", note)
-	case note != "":
-		return false, likes.Errorf(likes.ErrInvalid, "%s", note)
+	case strings.HasPrefix(whyClosed, unfinishedPrefix):
+		return false, likes.Errorf(likes.ErrInvalid, "this is another backup: %s; or restore into a new store", whyClosed)
+	case whyClosed != "":
+		return false, likes.Errorf(likes.ErrInvalid, "%s", whyClosed)
 	case t.LogOwner != "" && t.LogOwner != s.Header.Store():
 		return false, likes.Errorf(likes.ErrInvalid, "the data folder's kafka/ has the likes of store %s, and this is a backup of store %s; "+
 			"restore into a new folder with --data", t.LogOwner, s.Header.Store())
 	}
-	const advice = "a backup is restored only into a new data folder, or new databases and from tier 4 on a new keyspace"
-	for n, db := range t.Databases {
-		if used, err := tables.FirstUsed(ctx, db); err != nil {
-			return false, err
-		} else if used != nil {
-			return false, likes.Errorf(likes.ErrInvalid, "the store is not empty (database %d has rows in %s); %s", n, used.Name, advice)
-		}
-	}
-	if t.Registers != nil {
-		err := tables.WalkEdges(ctx, t.Registers, nil, tables.Page, func(rs []store.SlotEdge, _ []byte) error {
-			if len(rs) == 0 {
-				return nil
-			}
-			return likes.Errorf(likes.ErrInvalid, "the store is not empty (its keyspace has likes or saves); %s", advice)
-		})
-		if err != nil {
-			return false, err
-		}
+
+	if err := t.requireEmpty(ctx); err != nil {
+		return false, err
 	}
 	registered, err := t.ItemTypes.ItemTypes(ctx)
 	if err != nil {
 		return false, err
 	}
 	return false, SameTypes(s.Header.ItemTypes, registered, "the store")
+}
+
+// requireEmpty returns ErrInvalid if a database or the keyspace of the target has data.
+func (t Target) requireEmpty(ctx context.Context) error {
+	const advice = "a backup is restored only into a new data folder, or new databases and from tier 4 on a new keyspace"
+	for n, db := range t.Databases {
+		used, err := tables.FirstUsed(ctx, db)
+		if err != nil {
+			return err
+		}
+		if used != nil {
+			return likes.Errorf(likes.ErrInvalid, "the store is not empty (database %d has rows in %s); %s", n, used.Name, advice)
+		}
+	}
+
+	if t.Registers == nil {
+		return nil
+	}
+	return tables.WalkEdges(ctx, t.Registers, nil, tables.Page, func(rs []store.SlotEdge, _ []byte) error {
+		if len(rs) == 0 {
+			return nil
+		}
+		return likes.Errorf(likes.ErrInvalid, "the store is not empty (its keyspace has likes or saves); %s", advice)
+	})
 }
 
 // SameTypes returns ErrInvalid if the two maps disagree on the name or number of an item type. The last
@@ -115,6 +124,7 @@ func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress
 	if err := t.begin(ctx, s, key); err != nil {
 		return err
 	}
+
 	replays, replayCtx := errgroup.WithContext(ctx)
 	replays.SetLimit(replaysInFlight)
 	read, err := decode(r, p, func(table *tables.Table, rows []tables.Row) error {
@@ -123,13 +133,15 @@ func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress
 				rows = slices.DeleteFunc(rows, func(r tables.Row) bool { return s.justErased[key.Hash(likes.UserID(r.N[i]))] })
 			}
 		}
+
 		if table == tables.Edges || table == laterVotes {
 			for batch := range slices.Chunk(tables.Map(tables.Map(rows, tables.EdgeOf), tables.Replay), likes.MaxApply) {
 				replays.Go(func() error { return t.replay(replayCtx, batch) })
 			}
 			return context.Cause(replayCtx)
 		}
-		// This table holds merges or erasures. Finish restoring the edges first. Once the store has these rows, it would
+
+		// Finish restoring the edges before a table of merges or erasures. Once the store has those rows, it would
 		// reassign or drop any edge that arrives for a merged or erased user or item.
 		if table.Merge != nil {
 			if err := replays.Wait(); err != nil {
@@ -142,6 +154,8 @@ func (t Target) Restore(ctx context.Context, r io.Reader, s Summary, p *Progress
 		_ = replays.Wait() // err is the root cause
 		return err
 	}
+
+	// Put the store into service once the file has proved unchanged and all edges are written.
 	if read.SHA256 != s.SHA256 {
 		return errors.Join(errors.New("the file was replaced while it was read"), replays.Wait())
 	}

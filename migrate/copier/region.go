@@ -57,17 +57,17 @@ func (c *Copier) copyRound(ctx context.Context, source region) ([][]tables.Chang
 	if err != nil {
 		return nil, err
 	}
-	shares := map[int][]tables.Change{}
+	byWorker := map[int][]tables.Change{}
 	for _, change := range slices.Concat(pages...) {
 		worker := 0
 		if slices.Contains(tables.Spreadable(), change.Table) {
 			worker = shard.Slot(tables.SlotItem(change.Table, change.Key)) % len(pages)
 		}
-		shares[worker] = append(shares[worker], change)
+		byWorker[worker] = append(byWorker[worker], change)
 	}
 	var workers errgroup.Group
-	for _, share := range shares {
-		workers.Go(func() error { return c.copyRows(ctx, share) })
+	for _, changes := range byWorker {
+		workers.Go(func() error { return c.copyRows(ctx, changes) })
 	}
 	return pages, workers.Wait()
 }

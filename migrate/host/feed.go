@@ -20,7 +20,8 @@ func (s *Stack) openFeed(ctx context.Context) error {
 	t := s.Tier
 	s.Feed = t.NewFeed()
 	s.Feed.Instance = installation.InstanceName(s.host.Config)
-	s.Feed.Retention = t.Config.Changes.Retention // a worker has the recorded one there
+	s.Feed.Retention = t.Config.Changes.Retention // in a worker, the tier's configuration has the recorded retention
+
 	for _, h := range s.webhooks() {
 		_, err := h.Secrets()
 		if err == nil {
@@ -30,15 +31,18 @@ func (s *Stack) openFeed(ctx context.Context) error {
 			return usage.Errorf("changes.webhooks: %w", err)
 		}
 	}
+
 	if t.Placed && t.Side.Embedded == s.host.Serving().Tier.Side.Embedded {
 		return nil
-	} else if t.Placed { // in a migration, the second store records changes if the serving store does
+	}
+	if t.Placed { // in a migration, the second store records changes if the serving store does
 		on, err := s.host.Serving().Feed.Databases[0].Recording(ctx)
 		if err != nil {
 			return err
 		}
 		return s.Feed.Databases[0].Record(ctx, on, true)
 	}
+
 	if !installation.RecordsChanges(s.host.Config) || !t.Stores.Answered() {
 		return nil
 	}

@@ -84,6 +84,7 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	if err != nil {
 		return err
 	}
+
 	cached := slices.ContainsFunc(wanted, func(s migrate.Side) bool { return s.Needs().Cache && (r.Mixed() || s == wanted[0]) })
 	if err := serving.Tier.SetCached(ctx, cached); err != nil {
 		return err
@@ -95,6 +96,7 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	if err := h.serve(ctx, serving); err != nil {
 		return err
 	}
+
 	h.closeUnwanted(ctx, wanted)
 	if !wanted[0].Embedded {
 		serving.Tier.SaveHints(&r)
@@ -102,6 +104,8 @@ func (h *Host) Follow(ctx context.Context, r migrate.Record) error {
 	if err := h.commitRules(ctx, &r, serving.Tier); err != nil {
 		return err
 	}
+
+	// Open the standby if the step has one. Otherwise record the serving tier in the store.
 	switch {
 	case len(wanted) > 1:
 		_, err = h.open(ctx, &r, wanted[1])
@@ -156,7 +160,8 @@ func (h *Host) serve(ctx context.Context, to *Stack) error {
 	if h.Stopping.Load() {
 		to.Health.Stopping()
 	}
-	if to.startFeed(ctx); to.StartWorkers == nil {
+	to.startFeed(ctx)
+	if to.StartWorkers == nil {
 		return nil
 	}
 	return to.StartWorkers(ctx)

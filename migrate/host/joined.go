@@ -48,18 +48,21 @@ func (c *joinCheck) step(ctx context.Context) error {
 	if isNew {
 		c.holdBack()
 	}
+
 	left, err := regionsync.Uncounted(ctx, t.Region())
-	if errors.Is(err, regionsync.ErrGap) && !c.reportedGap {
-		c.holdBack()
-		c.stack.host.Log.Error("not ready until this region is repaired", "error", err)
-		c.reportedGap = true
-	}
 	if errors.Is(err, regionsync.ErrGap) {
+		if !c.reportedGap {
+			c.holdBack()
+			c.stack.host.Log.Error("not ready until this region is repaired", "error", err)
+			c.reportedGap = true
+		}
 		return nil // the check itself works
 	}
 	if left > 0 || err != nil {
 		return err
 	}
+
+	// The region has counted everything. An instance that was held back also waits for its filters.
 	if !c.heldBack {
 		return lifecycle.ErrDone
 	}

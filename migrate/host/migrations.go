@@ -61,6 +61,8 @@ func StandIn(ctx context.Context, cfg config.Config, in *installation.Installati
 	if err != nil || len(status.Instances) > 0 {
 		return false, err
 	}
+
+	// Close the tier, in order to open it again as an aggregator.
 	if err := in.Close(ctx); err != nil {
 		return false, err
 	}
@@ -69,6 +71,7 @@ func StandIn(ctx context.Context, cfg config.Config, in *installation.Installati
 			return false, fmt.Errorf("the data folder's backlog cannot be applied; it is kept, and no migration was started: %w", err)
 		}
 	}
+
 	// Use the recorded rules. The tier and the regions, too, may have come from the data folder.
 	serving := in.Tier.Config
 	if !in.Tier.Side.Embedded && !serving.Needs().Regions {
@@ -79,12 +82,14 @@ func StandIn(ctx context.Context, cfg config.Config, in *installation.Installati
 	if err != nil {
 		return false, err
 	}
+
+	// Start a host, which takes over the installation's Migrate and Close.
 	h := &Host{Config: serving, Log: installation.Quiet(), RegionMetrics: sync.OnceValue(telemetry.New().Regions)}
 	if t.Side.Embedded {
 		h.Config = t.MigrationConfig(cfg)
 	}
-	if waiting := t.Stores.Spool; waiting != nil {
-		waiting.ResolveWith(t.Codec.Resolver)
+	if t.Stores.Spool != nil {
+		t.Stores.Spool.ResolveWith(t.Codec.Resolver)
 	}
 	opened := new(lifecycle.Stack)
 	in.Migrate = h.Migrate

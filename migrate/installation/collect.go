@@ -22,6 +22,7 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 	if o.Opened != nil {
 		o.Opened(t.StoreName())
 	}
+
 	switch err := t.CheckIDs(ctx, false); {
 	case err != nil:
 		return sum, err
@@ -30,7 +31,9 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 	case t.Record.Active():
 		return sum, usage.Errorf("ids cannot be collected during a migration; finish it or roll it back first")
 	}
-	if len(t.Postgres) > 1 { // block slot moves: the scan could miss a row that moves between databases
+
+	// Block slot moves in every region: the scan could miss a row that moves between databases.
+	if len(t.Postgres) > 1 {
 		release, err := t.shared.LockMove(ctx)
 		if err != nil {
 			return sum, err
@@ -38,32 +41,39 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 		defer release()
 	}
 	for _, p := range t.Stores.Regions.Peers() {
-		there, err := p.Open(ctx)
+		region, err := p.Open(ctx)
 		if err != nil {
 			return sum, err
 		}
-		release, err := there.HoldSlots(ctx)
+		release, err := region.HoldSlots(ctx)
 		if err != nil {
 			return sum, usage.Mark(err)
 		}
 		defer release()
 	}
+
 	if t.onSQLite() { // SQLite has no statistics
 		o.Expect = nil
 	}
-	c := collect.Collector{Options: o, Names: t.Stores.SpreadRows(), Dictionary: ids.Config{Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide}}
-	c.Copies = t.derived
-	add := func(_ config.Config, region *tier5.Stores) (int64, error) {
+	c := collect.Collector{
+		Options:    o,
+		Names:      t.Stores.SpreadRows(),
+		Dictionary: ids.Config{Secret: func() [16]byte { return t.Stores.All.HashUser(0) }, Collide: Collide},
+		Copies:     t.derived,
+	}
+	addDatabases := func(_ config.Config, region *tier5.Stores) (int64, error) {
 		for _, db := range region.Databases {
 			c.Databases = append(c.Databases, db)
 		}
 		return 0, nil
 	}
-	_, _ = add(t.Config, t.Region())
-	if _, err := t.peers.Sum(ctx, add); err != nil {
+	_, _ = addDatabases(t.Config, t.Region())
+	if _, err := t.peers.Sum(ctx, addDatabases); err != nil {
 		return sum, err
 	}
-	if c.Stopped = func(ctx context.Context) error { return requireStopped(ctx, c.Databases) }; !o.DryRun {
+
+	c.Stopped = func(ctx context.Context) error { return requireStopped(ctx, c.Databases) }
+	if !o.DryRun {
 		if err := c.Stopped(ctx); err != nil {
 			return sum, err
 		}
@@ -73,6 +83,7 @@ func CollectIDs(ctx context.Context, cfg config.Config, o collect.Options) (sum 
 			return sum, err
 		}
 	}
+
 	if err := t.Barrier(ctx); err != nil {
 		return sum, err
 	}

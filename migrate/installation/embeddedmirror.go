@@ -44,11 +44,15 @@ func (e *embeddedRegions) mirror(ctx context.Context, t *Tier) error {
 	targets := fmt.Sprint(e.first.Stores.Regions.View().Revision)
 	for _, r := range *e.running.Load() {
 		if r.Tier != t {
-			logs, probes, targets = append(logs, r.Stores.Log), append(probes, r.probes), targets+" "+r.Config.Region
+			logs = append(logs, r.Stores.Log)
+			probes = append(probes, r.probes)
+			targets += " " + r.Config.Region
 		}
 	}
-	notes := t.Tables()[0]
-	saved, err := notes.Note(ctx, mirrorNote)
+
+	// Resume at the saved offsets, unless the targets have changed.
+	db := t.Tables()[0]
+	saved, err := db.Note(ctx, mirrorNote)
 	if err != nil {
 		return err
 	}
@@ -56,14 +60,17 @@ func (e *embeddedRegions) mirror(ctx context.Context, t *Tier) error {
 	if json.Unmarshal([]byte(saved), &from) != nil || from.Targets != targets {
 		from = mirrorOffsets{}
 	}
-	events, beats := mirror.NewForwarder(t.Config.Region, t.Stores.Log, from.Events, logs...), mirror.NewForwarder(t.Config.Region, t.probes, from.Beats, probes...)
+
+	events := mirror.NewForwarder(t.Config.Region, t.Stores.Log, from.Events, logs...)
+	beats := mirror.NewForwarder(t.Config.Region, t.probes, from.Beats, probes...)
 	e.forwarders = append(e.forwarders, events)
 	e.mirrors.Go(ctx, "mirror of likes", events.Run)
 	e.mirrors.Go(ctx, "mirror of heartbeats", beats.Run)
+
 	// Save the offsets one round late, so that the targets have had time to write the copied records to disk.
 	previous := saved
 	save := func(ctx context.Context) error {
-		err := notes.SetNote(ctx, mirrorNote, previous)
+		err := db.SetNote(ctx, mirrorNote, previous)
 		now, _ := json.Marshal(mirrorOffsets{targets, events.Offsets(), beats.Offsets()})
 		previous = string(now)
 		return err

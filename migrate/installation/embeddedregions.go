@@ -200,8 +200,8 @@ func (e *embeddedRegions) close(ctx context.Context) error {
 	return err
 }
 
-// shareSecret creates a region's folder, and gives it the first region's secret.
-func shareSecret(data string, secret []byte) error {
+// copySecret creates a region's folder, and gives it the first region's secret.
+func copySecret(data string, secret []byte) error {
 	has, err := datadir.Secret(data)
 	if err == nil && !bytes.Equal(has, secret) {
 		err = os.WriteFile(datadir.SecretIn(data), secret, 0o600)

@@ -19,7 +19,7 @@ import (
 	"likectl/pkg/usage"
 )
 
-// RecordFolder notes in the data folder that it serves this store. A read-only folder is no reason not to serve.
+// RecordFolder records in the data folder that it serves this store. A read-only folder is no reason not to serve.
 func (t *Tier) RecordFolder(ctx context.Context) {
 	err := t.WhenAnswered(ctx, func(ctx context.Context) error {
 		if err := t.identify(ctx); err != nil { // the database may have responded only just now

@@ -82,7 +82,8 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 	if at.Admin != "" {
 		return at.connect(ctx)
 	}
-	if o.Erase && at.Config.Postgres.DSN == "" { // before opening the folder makes a secret
+
+	if o.Erase && at.Config.Postgres.DSN == "" { // check first, because opening the folder creates a secret
 		if err := identity.RequireSameSecret(at.Config.Data); err != nil {
 			return nil, err
 		}
@@ -95,8 +96,11 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	in := &Installation{Access: t, Walker: t.Walker, Name: t.Backend, Types: t.Types(), IDs: t.Codec, Shards: t.Shards, Close: t.Close, Tier: t}
-	in.CatalogPage, in.SelectChanges, in.Moderator = t.CatalogPage, t.settleAndSelect, t.Moderator()
+	in.CatalogPage = t.CatalogPage
+	in.SelectChanges = t.settleAndSelect
+	in.Moderator = t.Moderator()
 	if o.Migrate {
 		if t.onSQLite() { // a migration starts its own substitutes, on other ports
 			in.Name = t.StoreName()
@@ -104,6 +108,8 @@ func (at Target) Open(ctx context.Context, o Options) (*Installation, error) {
 		control := sides.Control(t.MigrationConfig(at.Config), t.Registry(), t.AsSide())
 		in.Migrate = sides.ThroughServer(at.Config, control).Do
 	}
+
+	// Check and add what the options ask for. The first error closes the tier.
 	if o.Erase {
 		err = t.RequireSecret(ctx)
 	}

@@ -72,6 +72,7 @@ func CheckAppend(ctx context.Context, cfg config.Config) error {
 	if cfg.Postgres.DSN == "" {
 		return nil
 	}
+
 	c := cfg.Postgres.Store(cfg.Postgres.DSNs()[0])
 	c.Passive, c.AllowUnsafe, c.SchemaUp = true, true, backends.SchemaUp(cfg)
 	db, err := postgres.Open(ctx, c)
@@ -79,6 +80,8 @@ func CheckAppend(ctx context.Context, cfg config.Config) error {
 		return Unreached(cfg, err)
 	}
 	defer func() { _ = db.Close() }() // read-only, so a close error loses nothing
+
+	// The topic must stay in use.
 	r, err := migrate.Load(ctx, db)
 	if err != nil {
 		return err
@@ -89,6 +92,8 @@ func CheckAppend(ctx context.Context, cfg config.Config) error {
 	if err := refuseRetired(&r, cfg.Kafka.Topic); err != nil {
 		return err
 	}
+
+	// The topic must belong to this store.
 	id, err := identity.Of(ctx, db.Tables())
 	if err != nil {
 		return err
@@ -132,7 +137,9 @@ func (l *local) logEnds(ctx context.Context, topic string) ([]store.LogBounds, e
 	l.logMu.Lock()
 	defer l.logMu.Unlock()
 	c := config.Default().Kafka.Store() // use the defaults, because the in-process Kafka takes no credentials
-	if c.Addrs, c.Topic = []string{l.kafka}, topic; l.kafka == "" {
+	c.Addrs = []string{l.kafka}
+	c.Topic = topic
+	if l.kafka == "" {
 		broker, err := kafkastandin.Start(ctx, dir)
 		if err != nil {
 			return nil, err
@@ -158,6 +165,7 @@ func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 	} else {
 		topics.WarnLost(ctx, t.Config, t.shared, t.log)
 	}
+
 	log, err := kafka.Open(ctx, c)
 	if err != nil {
 		return s, usage.Mark(err)
@@ -166,8 +174,10 @@ func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 	if t.Stores.Log == nil { // otherwise the backend's name already includes the log
 		t.Backend = fmt.Sprintf("%v, %s", log, t.Backend)
 	}
+
 	s = t.Ledgers
-	s.Log, s.Topic, s.Closed = log, c.Topic, t.options.ClosedTopic != ""
+	s.Log, s.Topic = log, c.Topic
+	s.Closed = t.options.ClosedTopic != ""
 	if s.IDs, err = t.lostIDs(ctx); err != nil {
 		return s, err
 	}

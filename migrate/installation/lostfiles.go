@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/store/sqlite/folderfile"
 )
 
-// needsOwnFile is false after a move to Postgres, when the SQLite file may be deleted.
+// needsOwnFile reports whether the data folder must have its SQLite file. After a move to Postgres, that file may be deleted.
 func needsOwnFile(cfg config.Config) bool {
 	return cfg.Postgres.DSN == "" && !recordedFolder(cfg.Data).MovedToPostgres()
 }
@@ -46,7 +46,7 @@ func (t *Tier) leftLogOwner() string {
 	return last.ID
 }
 
-// ClaimFolder records an embedded store that a command has created, restored or given a new identity.
+// ClaimFolder records, in the data folder, an embedded store that a command has created, restored or given a new identity.
 func (t *Tier) ClaimFolder(ctx context.Context) error {
 	if !t.onSQLite() {
 		return nil

@@ -17,8 +17,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// lostIDs goes by the recorded kinds of ids, which a command need not be given. Only the home region checks them, because
-// another region may receive a like before its ids.
+// lostIDs returns the check for lost text ids. It uses the recorded kinds of ids, which a command need not be given. Only the
+// home region checks them, because another region may receive a like before its ids.
 func (t *Tier) lostIDs(ctx context.Context) (reconcile.LostIDs, error) {
 	if !t.Stores.Regions.IsHome() {
 		return reconcile.LostIDs{}, nil
@@ -61,6 +61,7 @@ func DiagnoseIDs(ctx context.Context, cfg config.Config) (findings []doctor.Find
 	return findings
 }
 
+// sampleIDs checks the first likes of each database for lost text ids.
 func sampleIDs(ctx context.Context, text ids.Text, all []peeked) doctor.Finding {
 	check := reconcile.LostIDs{Text: text, Names: func(ctx context.Context, keys []int64) (entries []ids.Entry, _ error) {
 		for _, db := range all { // text ids may be spread by slot
@@ -72,6 +73,7 @@ func sampleIDs(ctx context.Context, text ids.Text, all []peeked) doctor.Finding 
 		}
 		return entries, nil
 	}}
+
 	var lost, checked int64
 	scope := ""
 	for _, db := range all {
@@ -90,6 +92,7 @@ func sampleIDs(ctx context.Context, text ids.Text, all []peeked) doctor.Finding 
 			return doctor.Finding{Check: "text ids", State: doctor.Warn, Found: err.Error(), Means: "they were not checked", Do: "run `likectl reconcile --dry-run`"}
 		}
 	}
+
 	found := fmt.Sprintf("lost for %d of %d likes%s", lost, checked, scope)
 	if lost == 0 {
 		return doctor.Finding{Check: "text ids", State: doctor.OK, Found: found, Means: "each of them has its user and its item"}

@@ -80,12 +80,18 @@ func (t *Tier) applyBacklog(ctx context.Context) (*Tier, error) {
 	if !t.Config.Needs().Regions && t.Barrier(ctx) == nil {
 		return t, nil
 	}
+
+	// Choose a tier that can apply the spool and, if there is one, the log.
 	served := t.Config
-	served.Tier, served.Embedded = max(served.Tier, 2), true
+	served.Tier = max(served.Tier, 2)
+	served.Embedded = true
 	// An error from logEnds is reported by Barrier below.
 	if topic, ends, _ := t.logEnds(ctx); len(ends) > 0 && !served.Needs().Registers {
-		served.Tier, served.Kafka.Topic, served.Kafka.Partitions = logTier, topic, len(ends)
+		served.Tier = logTier
+		served.Kafka.Topic = topic
+		served.Kafka.Partitions = len(ends)
 	}
+
 	if err := t.Close(ctx); err != nil {
 		return nil, err
 	}
@@ -96,6 +102,8 @@ func (t *Tier) applyBacklog(ctx context.Context) (*Tier, error) {
 	if err := running.Barrier(ctx); err != nil {
 		t.log.Warn("the data folder's backlog was not applied", "error", err)
 	}
+
+	// Regions keep running. Any other tier is reopened as it was configured.
 	if served.Needs().Regions {
 		return running, nil
 	}

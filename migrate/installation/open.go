@@ -66,6 +66,7 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 	if first.Postgres.DSN == "" {
 		identity.WarnOfLostSecret(cfg.Data, cmp.Or(o.Log, Quiet()))
 	}
+
 	if o.Serve && o.Register {
 		if err := applyStranded(ctx, cfg, o.Log); err != nil {
 			return nil, err
@@ -81,6 +82,8 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 	if err != nil || o.Serve || !o.Register {
 		return t, err
 	}
+
+	// Record the rules of a command that registers. A server records its own later.
 	err = t.RecordRules(ctx, cfg.IDs.Text(), t.Config.Counters.Recorded(), profile.PolicyOf(t.Config))
 	if err == nil && RecordsChanges(cfg) {
 		err = t.NewFeed().Record(ctx)

@@ -19,6 +19,7 @@ func RedisConflict(ctx context.Context, cfg config.Config) error {
 	if !cfg.Needs().Cache || len(cfg.Redis.Addrs) == 0 {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	err := peek(ctx, cfg, func(registry migrate.Registry, all []peeked) error {
@@ -30,6 +31,7 @@ func RedisConflict(ctx context.Context, cfg config.Config) error {
 		if err != nil {
 			return err
 		}
+
 		check := func(c redis.Config) error {
 			if record.Exists() {
 				c.Prefix += record.Open()[0].CachePrefix()
@@ -46,6 +48,7 @@ func RedisConflict(ctx context.Context, cfg config.Config) error {
 		}
 		return nil
 	})
+
 	if errors.Is(err, redis.ErrOtherStore) {
 		return err
 	}

@@ -39,7 +39,7 @@ func (t *Tier) openOther(ctx context.Context, cfg config.Config, stores sides.Re
 		return running.Region(), func() {}, nil
 	}
 	if cfg.Embedded {
-		if err := shareSecret(cfg.Data, t.Secret); err != nil {
+		if err := copySecret(cfg.Data, t.Secret); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/visibility"
 )
 
-// DiagnoseRestrictions warns if the servers cannot list what is restricted. Other checks report a store that cannot be read.
+// DiagnoseRestrictions warns if the servers cannot list all restricted items. Other checks report a store that cannot be read.
 func DiagnoseRestrictions(ctx context.Context, cfg config.Config) (findings []doctor.Finding) {
 	if cfg.Postgres.DSN == "" || !cfg.Needs().Cache {
 		return nil
@@ -39,7 +39,8 @@ func DiagnoseRestrictions(ctx context.Context, cfg config.Config) (findings []do
 	return findings
 }
 
-// mayOverflow spares smaller stores the listing. A block names two users.
+// mayOverflow reports whether the estimated row counts could exceed [visibility.MaxListed]. This spares smaller stores the
+// listing. Rows count twice, because a block names two users.
 func mayOverflow(ctx context.Context, all []peeked) bool {
 	var rows int64
 	for _, db := range all {
@@ -51,6 +52,7 @@ func mayOverflow(ctx context.Context, all []peeked) bool {
 	return 2*rows > visibility.MaxListed
 }
 
+// restrictionsOverflow lists the restrictions of all databases, and reports whether they exceed [visibility.MaxListed].
 func restrictionsOverflow(ctx context.Context, all []peeked) (bool, error) {
 	room := visibility.MaxListed
 	for _, db := range all {

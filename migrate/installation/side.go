@@ -39,7 +39,7 @@ func (t *Tier) Registry() migrate.Registry {
 // findSide reads the migration record and sets t.Side to the tier that serves requests. It returns a [reopenError] if that tier
 // needs another configuration. The databases must be open.
 func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
-	cfg, serve := t.Config, t.options.Serve
+	cfg := t.Config
 	if t.Stores.Answered() {
 		t.Record, err = migrate.Load(ctx, t.Registry())
 	} else {
@@ -55,6 +55,7 @@ func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 	if err != nil || !t.Record.Exists() {
 		return err
 	}
+
 	side := sides.Open(cfg, &t.Record)[0]
 	if !sides.Matches(cfg, &t.Record, side) {
 		if err := t.forwardRecord(ctx, cfg); errors.Is(err, errLostHandover) {
@@ -66,7 +67,9 @@ func (t *Tier) findSide(ctx context.Context, own config.Config) (err error) {
 		moved, err := t.movedConfig(ctx, own)
 		return cmp.Or[error](usage.Mark(err), &reopenError{moved})
 	}
-	if !serve && t.Record.Active() && (t.Record.Copies() || t.Record.Repartitions()) && !t.options.Migrate {
+
+	missesDirectWrites := t.Record.Active() && (t.Record.Copies() || t.Record.Repartitions())
+	if missesDirectWrites && !t.options.Serve && !t.options.Migrate {
 		return usage.Errorf("a migration to %v is under way, and would miss what a command writes to the store directly; "+
 			"go through a running server with --admin URL, or end it first: see `likectl migrate status`; nothing was changed", t.Record.Side(migrate.Target))
 	}
@@ -81,7 +84,8 @@ func (t *Tier) confirmSide(ctx context.Context) error {
 	if err != nil || !r.Exists() {
 		return err
 	}
-	if !slices.ContainsFunc(sides.Open(t.Config, &r), t.Side.Same) || r.Active() && !r.Started.Equal(t.Migration().Started) {
+	closed := !slices.ContainsFunc(sides.Open(t.Config, &r), t.Side.Same)
+	if closed || (r.Active() && !r.Started.Equal(t.Migration().Started)) {
 		return likes.Errorf(likes.ErrUnavailable, "this instance has not followed the latest migration yet")
 	}
 	return nil
@@ -92,7 +96,9 @@ func (t *Tier) WarnMoved(own config.Config) {
 	if t.Side.Embedded && t.Side.File == "" && own.Postgres.DSN == "" { // the data folder has all that a start needs
 		return
 	}
-	if was := sides.Of(own); !t.Record.Active() && (was.Tier != t.Side.Tier || was.Embedded != t.Side.Embedded || was.Topic != t.Side.Topic && !was.Embedded) {
+	was := sides.Of(own)
+	otherTopic := was.Topic != t.Side.Topic && !was.Embedded
+	if !t.Record.Active() && (was.Tier != t.Side.Tier || was.Embedded != t.Side.Embedded || otherTopic) {
 		t.log.Warn(fmt.Sprintf("this service has been migrated and is served as %v, but the configuration does not match; %s", t.Side, sides.RestartAdvice(sides.Relocated(own, t.Side))))
 	}
 }

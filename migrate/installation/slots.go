@@ -28,7 +28,9 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 	if !cfg.Needs().Log || cfg.Postgres.DSN == "" {
 		return nil, nil, nil, usage.Errorf("slots exist only from tier 3 on: pass the configuration of the service, as in -c configs/tier3.yaml")
 	}
-	t, m := newTier(cfg, Options{}), &slots.Mover{Topic: cfg.Kafka.Topic, Stripes: cfg.Layout().Stripes}
+
+	t := newTier(cfg, Options{})
+	m = &slots.Mover{Topic: cfg.Kafka.Topic, Stripes: cfg.Layout().Stripes}
 	defer func() { _, err = t.OrClose(ctx, err) }()
 	var first *postgres.Store
 	for i, dsn := range cfg.Postgres.DSNs() {
@@ -44,26 +46,15 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 		if i == 0 {
 			m.First, first = db, db
 		}
-		m.Databases, names = append(m.Databases, db), append(names, db.String())
+		m.Databases = append(m.Databases, db)
+		names = append(names, db.String())
 	}
 	if !log {
 		return m, names, t.Close, nil
 	}
-	if r, err := migrate.Load(ctx, first); err != nil {
+
+	if err := checkMayMoveSlots(ctx, cfg, first, m); err != nil {
 		return nil, nil, nil, err
-	} else if r.Active() {
-		return nil, nil, nil, usage.Errorf("slots cannot be moved during a migration; nothing was changed; finish it or roll it back first")
-	} else if err := refuseRetired(&r, m.Topic); err != nil { // the move would miss the likes in the topic that serves
-		return nil, nil, nil, err
-	}
-	// Moving slots with the configuration of another tier would lose the counts.
-	if _, err := placement.Check(ctx, cfg, first, first, false); err != nil {
-		return nil, nil, nil, usage.Mark(err)
-	}
-	if m.Stripes > 0 {
-		if err := migrate.RequireGrowth(ctx, first); err != nil {
-			return nil, nil, nil, usage.Mark(err)
-		}
 	}
 	l, err := kafka.Open(ctx, cfg.Kafka.Store())
 	if err != nil {
@@ -72,6 +63,31 @@ func OpenSlots(ctx context.Context, cfg config.Config, log bool) (m *slots.Mover
 	t.opened.Push("kafka", func(context.Context) error { return l.Close() })
 	m.Log = l
 	return m, names, t.Close, nil
+}
+
+// checkMayMoveSlots fails if the service is not in a state in which m can safely move slots.
+func checkMayMoveSlots(ctx context.Context, cfg config.Config, first *postgres.Store, m *slots.Mover) error {
+	r, err := migrate.Load(ctx, first)
+	if err != nil {
+		return err
+	}
+	if r.Active() {
+		return usage.Errorf("slots cannot be moved during a migration; nothing was changed; finish it or roll it back first")
+	}
+	if err := refuseRetired(&r, m.Topic); err != nil { // the move would miss the likes in the topic that serves
+		return err
+	}
+
+	// Moving slots with the configuration of another tier would lose the counts.
+	if _, err := placement.Check(ctx, cfg, first, first, false); err != nil {
+		return usage.Mark(err)
+	}
+	if m.Stripes > 0 {
+		if err := migrate.RequireGrowth(ctx, first); err != nil {
+			return usage.Mark(err)
+		}
+	}
+	return nil
 }
 
 // CheckSpread fails if items and text ids cannot be spread over the databases: during a migration,

@@ -159,6 +159,8 @@ func (t *Tier) openOthers(ctx context.Context) error {
 			return err
 		}
 	}
+
+	// Open the backends that only a server uses.
 	if serve && needs.Regions {
 		if err := t.openProbes(ctx); err != nil {
 			return err
@@ -176,6 +178,7 @@ func (t *Tier) openOthers(ctx context.Context) error {
 		t.Stores.Replicas = t.opener().Replicas(ctx)
 		t.Stores.Replica = t.Stores.Replicas[0]
 	}
+
 	if needs.Regions {
 		t.addPeers()
 	}

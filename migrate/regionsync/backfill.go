@@ -63,7 +63,7 @@ func (b *backfill) save(ctx context.Context) error {
 	return writeNote(ctx, b.own, backfillNote, b.backfillState)
 }
 
-// nameOf returns the name of a work's checkpoint. The first round has the names of earlier releases, which may share it.
+// nameOf returns the name of a work's checkpoint. The first round has the names of earlier releases, which may take part in it.
 func (b *backfill) nameOf(work string) string {
 	if b.Round <= 1 {
 		return work
@@ -115,6 +115,7 @@ func (b *backfill) begin(ctx context.Context) error {
 			b.Round++
 		}
 	}
+
 	ownLog, err1 := b.own.Log.Bounds(ctx)
 	applied, err2 := appliedOffsets(ctx, b.own)
 	homeLog, err3 := b.home.Log.Bounds(ctx)
@@ -128,6 +129,7 @@ func (b *backfill) begin(ctx context.Context) error {
 	if b.Needed == nil || b.lostUnapplied(ownLog, applied) || b.lostUnforwarded(homeLog) {
 		b.backfillState = backfillState{Round: b.Round + 1, Needed: endsOf(ownLog), Forwarded: endsOf(homeLog)}
 	}
+
 	// The copy must include all records that are not forwarded.
 	if err := awaitApplied(ctx, b.home); err != nil {
 		return err
@@ -178,6 +180,7 @@ func (b *backfill) copyTallies(ctx context.Context) (int64, error) {
 	return copyAs(ctx, b.runner, b.nameOf(talliesWork), seedingSlots(b.own, b.home))
 }
 
+// copyEdges replays the home region's edges into the region's log, and applies that log meanwhile.
 func (b *backfill) copyEdges(ctx context.Context) (rows int64, err error) {
 	work := ranges.Edges("", b.home.Registers, scanPage, func(ctx context.Context, rs []store.SlotEdge) error {
 		return replay(ctx, b.own, b.home.Region, rs)
@@ -185,13 +188,16 @@ func (b *backfill) copyEdges(ctx context.Context) (rows int64, err error) {
 	if b.Round == 0 {
 		return copyAs(ctx, b.runner, "edges", work)
 	}
+
 	a, err := b.startApplier(ctx)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, a.stop(context.WithoutCancel(ctx))) }()
+
 	// The runner also calls Pace while it waits for other instances.
-	paced, pages := b.runner, 0
+	paced := b.runner
+	pages := 0
 	paced.Pace = func(ctx context.Context, done, charged int) error {
 		pages++
 		if pages%pagesPerStep == 0 {
@@ -205,6 +211,8 @@ func (b *backfill) copyEdges(ctx context.Context) (rows int64, err error) {
 	if err != nil || b.runner.Helps {
 		return rows, err
 	}
+
+	// The leading process catches up once more, and waits until the log is applied.
 	if err := b.step(ctx, a); err != nil {
 		return rows, err
 	}
@@ -214,18 +222,21 @@ func (b *backfill) copyEdges(ctx context.Context) (rows int64, err error) {
 // step waits for the region's log. In the leading process, it also copies what has changed in the home region.
 func (b *backfill) step(ctx context.Context, a *applier) error {
 	if b.runner.Helps {
-		var now backfillState
-		if err := readNote(ctx, b.own, backfillNote, &now); err != nil {
+		var stored backfillState
+		if err := readNote(ctx, b.own, backfillNote, &stored); err != nil {
 			return err
 		}
-		if now.Round != b.Round {
+		if stored.Round != b.Round {
 			return likes.Errorf(likes.ErrFenced, "the copy to %s has started over or ended", b.own.Region)
 		}
 		return a.keepUp(ctx)
 	}
+
 	if _, err := catalogCopier(b.own, b.home, tier5.Topology{}).Drain(ctx); err != nil {
 		return err
 	}
+
+	// Forward the home region's log up to its current ends.
 	log, err := b.home.Log.Bounds(ctx)
 	if err != nil {
 		return err
@@ -233,15 +244,18 @@ func (b *backfill) step(ctx context.Context, a *applier) error {
 	if b.lostUnforwarded(log) {
 		return b.expiredIn(b.home)
 	}
-	for ends, more := endsOf(log), true; more; more = !slices.Equal(b.Forwarded, ends) {
+	ends := endsOf(log)
+	for {
 		if err := b.forward(ctx, ends); err != nil {
 			return err
 		}
 		if err := a.keepUp(ctx); err != nil {
 			return err
 		}
+		if slices.Equal(b.Forwarded, ends) {
+			return nil
+		}
 	}
-	return nil
 }
 
 // forward copies up to forwardSpan records of each partition from the home region's log to the region's.

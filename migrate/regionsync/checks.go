@@ -89,22 +89,9 @@ func (p pair) erasures() ranges.Work {
 
 // catalog compares a table with the home region's.
 func (p pair) catalog(t *tables.Table) ranges.Work {
-	differences := func(ctx context.Context, keys []tables.Row) (tables.Batch, error) {
-		source, err1 := tables.ByKey(ctx, p.from.CatalogTables(), t, keys)
-		target, err2 := tables.ByKey(ctx, p.to.CatalogTables(), t, keys)
-		b := tables.Batch{Table: t}
-		for _, key := range slices.SortedFunc(slices.Values(tables.Map(keys, t.Key)), t.Compare) {
-			if want, has := source[key], target[key]; !sameRow(want, has) {
-				b.Repair(want, has)
-			}
-		}
-		put, err3 := withoutErased(ctx, p.to, t, b.Put)
-		b.Put = slices.DeleteFunc(put, func(r tables.Row) bool { has := target[t.Key(r)]; return has != nil && *has == r })
-		return b, errors.Join(err1, err2, err3)
-	}
 	s := &suspects[tables.Row]{pair: p, describe: t.Describe}
 	s.lacking = func(ctx context.Context, keys []tables.Row) ([]tables.Row, error) {
-		b, err := differences(ctx, keys)
+		b, err := p.differences(ctx, t, keys)
 		return slices.Concat(b.Put, b.Delete), err
 	}
 	// The region's [follower] may copy a newer row between the read and the write below, and the write would undo that. So
@@ -112,22 +99,47 @@ func (p pair) catalog(t *tables.Table) ranges.Work {
 	s.repair = func(ctx context.Context, keys []tables.Row) error {
 		for len(keys) > 0 {
 			n := min(len(keys), scanPage)
-			b, err := differences(ctx, keys[:n])
-			if keys = slices.Concat(b.Put, b.Delete, keys[n:]); err == nil {
-				err = replicaOf(p.to, p.from, p.topology).Write(ctx, b)
-			}
+			b, err := p.differences(ctx, t, keys[:n])
 			if err != nil {
+				return err
+			}
+			keys = slices.Concat(b.Put, b.Delete, keys[n:])
+			if err := replicaOf(p.to, p.from, p.topology).Write(ctx, b); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	return s.settling(ranges.Keyed(t.Name, []ranges.Sample{ranges.SampleOf(p.from.CatalogTables(), t)}, func(ctx context.Context, k ranges.Keys, sum *ranges.Totals) (*tables.Row, error) {
+
+	comparePage := func(ctx context.Context, k ranges.Keys, sum *ranges.Totals) (*tables.Row, error) {
+		sourcePages := t.Pages(p.from.CatalogTables(), k.Last, tables.Page)
+		targetPages := t.Pages(p.to.CatalogTables(), k.Last, tables.Page)
 		var keys []tables.Row
-		n, next, err := tables.Diff(ctx, t.Pages(p.from.CatalogTables(), k.Last, tables.Page), t.Pages(p.to.CatalogTables(), k.Last, tables.Page), t, k.After, func(source, target *tables.Row) {
+		n, next, err := tables.Diff(ctx, sourcePages, targetPages, t, k.After, func(source, target *tables.Row) {
 			keys = append(keys, *cmp.Or(source, target))
 		})
 		sum.Rows += int64(n)
 		return next, cmp.Or(err, s.add(ctx, keys))
-	}))
+	}
+	return s.settling(ranges.Keyed(t.Name, []ranges.Sample{ranges.SampleOf(p.from.CatalogTables(), t)}, comparePage))
+}
+
+// differences returns the writes that would make the given rows of p.to equal to those of p.from. It drops or anonymizes
+// the rows of erased users.
+func (p pair) differences(ctx context.Context, t *tables.Table, keys []tables.Row) (tables.Batch, error) {
+	source, err1 := tables.ByKey(ctx, p.from.CatalogTables(), t, keys)
+	target, err2 := tables.ByKey(ctx, p.to.CatalogTables(), t, keys)
+	b := tables.Batch{Table: t}
+	for _, key := range slices.SortedFunc(slices.Values(tables.Map(keys, t.Key)), t.Compare) {
+		if want, has := source[key], target[key]; !sameRow(want, has) {
+			b.Repair(want, has)
+		}
+	}
+
+	put, err3 := withoutErased(ctx, p.to, t, b.Put)
+	b.Put = slices.DeleteFunc(put, func(r tables.Row) bool {
+		has := target[t.Key(r)]
+		return has != nil && *has == r
+	})
+	return b, errors.Join(err1, err2, err3)
 }

@@ -154,6 +154,7 @@ func (f *follower) start(ctx context.Context, home *tier5.Stores) (err error) {
 	case !f.topology.TakesChanges(home.Region):
 		return errTopologyChanged
 	}
+
 	// If this region was home before, stop recording changes for the other regions.
 	if f.topology.Epoch > 0 && !f.copied.in(f.topology) {
 		for _, name := range f.topology.Regions {
@@ -161,10 +162,12 @@ func (f *follower) start(ctx context.Context, home *tier5.Stores) (err error) {
 				err = errors.Join(err, f.own.CatalogTables().Unfollow(ctx, tier5.FollowerName(name)))
 			}
 		}
-		if err = errors.Join(err, recordDropped(ctx, f.own, home, f.topology.Epoch)); err == nil {
+		err = errors.Join(err, recordDropped(ctx, f.own, home, f.topology.Epoch))
+		if err == nil {
 			err = f.own.CatalogTables().Unfollow(ctx, tier5.FollowerName(home.Region))
 		}
 	}
+
 	c := catalogCopier(f.own, home, f.topology)
 	if err := errors.Join(err, c.Start(ctx)); err != nil {
 		return err
@@ -200,13 +203,15 @@ func (f *follower) compare(ctx context.Context) error {
 		return nil
 	}
 	err := f.catalog.Copy(ctx, f.at, func(p copier.Page) error {
-		if f.at = p.Next; time.Since(began) > compareFor {
+		f.at = p.Next
+		if time.Since(began) > compareFor {
 			return errLater
 		}
 		return nil
 	})
 	if err == nil {
-		f.at, f.due = copier.Position{}, time.Now().Add(compareEvery)
+		f.at = copier.Position{}
+		f.due = time.Now().Add(compareEvery)
 	}
 	if errors.Is(err, errLater) {
 		return nil

@@ -34,8 +34,8 @@ func MissedPromotion(ctx context.Context, s *tier5.Stores, t tier5.Topology) (bo
 	return t.Home != s.Region && attended < t.Epoch && !copied.in(t), err
 }
 
-// noteAttendance lets the reachable regions go on serving through the promotion.
-func (p Promotion) noteAttendance(ctx context.Context, epoch int64) error {
+// recordAttendance stores the epoch in the reachable regions, so that they go on serving through the promotion.
+func (p Promotion) recordAttendance(ctx context.Context, epoch int64) error {
 	for _, s := range p.Regions {
 		missed, err := MissedPromotion(ctx, s, p.Topology)
 		if err == nil && !missed && p.Execute {

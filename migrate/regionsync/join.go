@@ -80,6 +80,7 @@ func join(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) (j Join
 	return j, own.Tables().SetNote(ctx, backfillNote, "")
 }
 
+// fill copies the home region's catalog, totals and edges to a joining region.
 func fill(ctx context.Context, own, home *tier5.Stores, epoch int64, r ranges.Runner) (j Joined, err error) {
 	catalog := catalogCopier(own, home, tier5.Topology{})
 	if err := errors.Join(catalog.Start(ctx), startFeed(ctx, own, home)); err != nil {
@@ -93,6 +94,7 @@ func fill(ctx context.Context, own, home *tier5.Stores, epoch int64, r ranges.Ru
 	if _, err := catalog.Drain(ctx); err != nil {
 		return j, err
 	}
+
 	b, err := loadBackfill(ctx, own, home, r)
 	if err != nil {
 		return j, err
@@ -101,6 +103,8 @@ func fill(ctx context.Context, own, home *tier5.Stores, epoch int64, r ranges.Ru
 	if err != nil {
 		return j, err
 	}
+
+	// Record the time up to which the catalog is current. The clock is read before the last changes are copied.
 	now, err := clockOf(ctx, own)
 	if err != nil {
 		return j, err
@@ -126,7 +130,7 @@ func startFeed(ctx context.Context, own, home *tier5.Stores) error {
 	return err
 }
 
-// helpJoin does an instance's share of a join that another one leads.
+// helpJoin does an instance's part of a join that another one leads.
 func helpJoin(ctx context.Context, own, home *tier5.Stores, r ranges.Runner) error {
 	if _, _, err := copyCatalog(ctx, own, home, r); err != nil {
 		return err
@@ -176,7 +180,8 @@ func editTopology(ctx context.Context, home *tier5.Stores, edit func(*tier5.Topo
 		return t, likes.Errorf(likes.ErrInvalid, "%s has been promoted to home meanwhile, or that promotion is unfinished; the regions were not changed", t.Home)
 	}
 	before := t.Text()
-	if edit(&t); t.Text() != before {
+	edit(&t)
+	if t.Text() != before {
 		t.Revision++
 	}
 	return home.Adopt(ctx, t)
@@ -223,7 +228,7 @@ func CheckEmpty(ctx context.Context, own, home *tier5.Stores) error {
 		if err := errors.Join(err1, err2); err != nil {
 			return err
 		}
-		if len(counts) > 0 || used != nil && db.HashUser(1) != home.Databases[0].HashUser(1) {
+		if len(counts) > 0 || (used != nil && db.HashUser(1) != home.Databases[0].HashUser(1)) {
 			return likes.Errorf(likes.ErrInvalid, "region %s has data of its own, and only an empty region can join; nothing was changed", own.Region)
 		}
 	}

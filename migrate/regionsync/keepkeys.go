@@ -16,8 +16,8 @@ import (
 const (
 	// keepFor is how long a region goes on keeping recent keys while no leader renews that.
 	keepFor = 24 * time.Hour
-	// erasuresSharedNote has the [tables.Kept.Began] of a recording whose keys include every erasure that a peer lacks.
-	erasuresSharedNote = "erasures shared"
+	// erasureKeysNote has the [tables.Kept.Began] of a recording whose keys include every erasure that a peer lacks.
+	erasureKeysNote = "erasures shared"
 )
 
 // tendKeys makes a region keep recent keys, and drops those that no promotion can need. While a region is out of reach
@@ -35,6 +35,7 @@ func tendKeys(ctx context.Context, own *tier5.Stores, others []*tier5.Peer) erro
 			return err
 		}
 	}
+
 	var peers []*tier5.Stores
 	for _, p := range others {
 		s, err := p.Open(ctx)
@@ -46,6 +47,8 @@ func tendKeys(ctx context.Context, own *tier5.Stores, others []*tier5.Peer) erro
 		}
 		peers = append(peers, s)
 	}
+
+	// Drop the keys that all regions have copied, but renew those of erasures that a peer lacks.
 	copied, err := copiedByAll(ctx, own, peers)
 	if err != nil || copied.IsZero() {
 		return err
@@ -103,7 +106,7 @@ func renewErasureKeys(ctx context.Context, own *tier5.Stores, peers []*tier5.Sto
 	}
 	missed := map[tables.Row]bool{}
 	for _, peer := range peers {
-		rows, err := unsharedErasures(ctx, own, peer, before)
+		rows, err := missedErasuresByKeys(ctx, own, peer, before)
 		if err != nil {
 			return err
 		}
@@ -116,23 +119,25 @@ func renewErasureKeys(ctx context.Context, own *tier5.Stores, peers []*tier5.Sto
 			return err
 		}
 	}
-	return writeNote(ctx, own, erasuresSharedNote, kept.Began)
+	return writeNote(ctx, own, erasureKeysNote, kept.Began)
 }
 
-// unsharedErasures is like [missedErasures]. If it can, it reads only the recent keys from before a time.
-func unsharedErasures(ctx context.Context, from, to *tier5.Stores, before time.Time) ([]tables.Row, error) {
+// missedErasuresByKeys is like [missedErasures]. If it can, it reads only the recent keys from before a time.
+func missedErasuresByKeys(ctx context.Context, from, to *tier5.Stores, before time.Time) ([]tables.Row, error) {
 	keepers := keepersOf(from)
 	if keepers == nil {
 		return missedErasures(ctx, from, to)
 	}
-	var shared time.Time
+	var renewed time.Time
 	kept, err := keepers[0].KeptKeys(ctx, keepers[0].watched)
-	if err := errors.Join(err, readNote(ctx, from, erasuresSharedNote, &shared)); err != nil {
+	if err := errors.Join(err, readNote(ctx, from, erasureKeysNote, &renewed)); err != nil {
 		return nil, err
 	}
-	if kept.Began.IsZero() || !kept.Began.Equal(shared) {
+	if kept.Began.IsZero() || !kept.Began.Equal(renewed) {
 		return missedErasures(ctx, from, to)
 	}
+
+	// List the erasures that have recent keys, with their users.
 	users := map[tables.Row]likes.UserID{}
 	list := keyList{db: keepers[0], table: tables.Erasures, before: before}
 	for more := true; more; {
@@ -146,6 +151,7 @@ func unsharedErasures(ctx context.Context, from, to *tier5.Stores, before time.T
 			return nil, err
 		}
 	}
+
 	var missed []tables.Row
 	for keys := range slices.Chunk(slices.Collect(maps.Keys(users)), recentPage) {
 		rows, err := from.Tables().Get(ctx, tables.Erasures, keys)

@@ -99,6 +99,7 @@ func (m Move) Copy(ctx context.Context, j *migrate.Job) error {
 	if err != nil || len(joining) == 0 {
 		return err
 	}
+
 	for _, name := range joining {
 		j.Begin(ctx, "filling "+name, 0, rows)
 		err := m.withRegions(ctx, []string{name}, func(s ...*tier5.Stores) error {
@@ -109,6 +110,8 @@ func (m Move) Copy(ctx context.Context, j *migrate.Job) error {
 			return err
 		}
 	}
+
+	// Wait for the new regions' servers and for the mirror.
 	j.Begin(ctx, "", 0, 0)
 	for _, name := range joining {
 		if err := await(ctx, j, func() (string, error) { return m.Operator.Start(ctx, name) }); err != nil {
@@ -118,6 +121,8 @@ func (m Move) Copy(ctx context.Context, j *migrate.Job) error {
 	if err := await(ctx, j, func() (string, error) { return m.Operator.Mirror(ctx) }); err != nil {
 		return err
 	}
+
+	// Wait until the new regions have counted what they were given.
 	return m.withRegions(ctx, joining, func(all ...*tier5.Stores) error {
 		return await(ctx, j, func() (string, error) {
 			for _, s := range all {
@@ -187,14 +192,17 @@ func (m Move) Verify(ctx context.Context, j *migrate.Job, v *migrate.Verificatio
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	joining, leaving := regionsOnlyIn(j, migrate.Target), regionsOnlyIn(j, migrate.Source)
+	joining := regionsOnlyIn(j, migrate.Target)
+	leaving := regionsOnlyIn(j, migrate.Source)
 	run := func(ctx context.Context, w ranges.Work) (ranges.Totals, error) { //nolint:unparam // the totals go into v
 		return ranges.Totals{}, j.Compare(ctx, v, w)
 	}
 	return m.withRegions(ctx, t.Regions, func(all ...*tier5.Stores) error {
 		for _, p := range (Verification{Regions: all, Grace: moveGrace, Repair: v.Repair, EventRetention: m.EventRetention}).pairs() {
 			from, to := p.from.Region, p.to.Region
-			if p.from == m.Home && slices.Contains(joining, to) || slices.Contains(leaving, from) && !slices.Contains(leaving, to) {
+			homeToJoining := p.from == m.Home && slices.Contains(joining, to)
+			leavingToRemaining := slices.Contains(leaving, from) && !slices.Contains(leaving, to)
+			if homeToJoining || leavingToRemaining {
 				j.Begin(ctx, fmt.Sprintf("comparing %s with %s", to, from), 0, rows)
 				if _, err := p.compare(ctx, run); err != nil {
 					return err

@@ -75,7 +75,10 @@ func resumable(ctx context.Context, regions []*tier5.Stores, note string, progre
 		}
 		defer release()
 	}
-	s, slots := regions[0], tables.Map(regions, func(s *tier5.Stores) shard.Map { return s.Slots })
+
+	// Load the checkpoints, and discard them if they are old or slots have moved since.
+	s := regions[0]
+	slots := tables.Map(regions, func(s *tier5.Stores) shard.Map { return s.Slots })
 	c := &checkpoints{region: s, note: note}
 	if err := readNote(ctx, s, note, c); err != nil {
 		return err
@@ -83,6 +86,7 @@ func resumable(ctx context.Context, regions []*tier5.Stores, note string, progre
 	if time.Since(c.Saved) > resumeWithin || !slices.Equal(c.Slots, slots) {
 		c.Ranges, c.Slots = map[string]json.RawMessage{}, slots
 	}
+
 	// Measure progress in rows. A saved checkpoint proves nothing, because every attempt saves one when it claims a range.
 	var rows, most int64
 	runner := ranges.Runner{Checkpoints: c, Team: ranges.Alone, Resumed: func(n int64) { rows += n }, Pace: func(ctx context.Context, n, _ int) error {
@@ -90,6 +94,7 @@ func resumable(ctx context.Context, regions []*tier5.Stores, note string, progre
 		progress(n)
 		return ctx.Err()
 	}}
+
 	for advanced := time.Now(); ; rows = 0 {
 		err := work(runner)
 		if rows > most {

@@ -72,7 +72,7 @@ func (p Promotion) Run(ctx context.Context) (Promoted, error) {
 		return out, likes.Errorf(likes.ErrInvalid, "the home region, %s, is out of reach; nothing was changed; "+
 			"run this without --execute to see what would be lost, and add --lost to accept that", out.From)
 	}
-	if err := p.noteAttendance(ctx, next.Epoch); err != nil {
+	if err := p.recordAttendance(ctx, next.Epoch); err != nil {
 		return out, err
 	}
 	if err := p.publish(ctx, next); err != nil {
@@ -163,7 +163,7 @@ func (p Promotion) catchUp(ctx context.Context, old *tier5.Stores, next tier5.To
 }
 
 func (p Promotion) adoptErasures(ctx context.Context, from *tier5.Stores, out *Promoted) error {
-	missed, err := unsharedErasures(ctx, from, p.Home, likes.MaxClock.Time())
+	missed, err := missedErasuresByKeys(ctx, from, p.Home, likes.MaxClock.Time())
 	if out.Erasures += len(missed); err != nil || !p.Execute {
 		return err
 	}

@@ -92,15 +92,17 @@ type recentPass struct {
 	lists    []keyList
 }
 
-// newRecentPass returns nil if the recent keys do not reach back far enough, or cannot be trusted.
+// newRecentPass prepares a pass over the recent keys of two regions. It returns nil if those keys do not reach back far
+// enough, or cannot be trusted.
 func newRecentPass(ctx context.Context, from, to *tier5.Stores) (*recentPass, error) {
 	common, err := lastInCommon(ctx, from, to)
 	if err != nil || common.IsZero() {
 		return nil, err
 	}
 	since := common.Add(-clockMargin)
+
 	p := &recentPass{from: from, to: to}
-	var offsets []time.Duration
+	var clockOffsets []time.Duration
 	for _, s := range []*tier5.Stores{from, to} {
 		keepers := keepersOf(s)
 		if keepers == nil {
@@ -115,7 +117,7 @@ func newRecentPass(ctx context.Context, from, to *tier5.Stores) (*recentPass, er
 			if err != nil || kept.Since.IsZero() || kept.Since.After(since) {
 				return nil, err
 			}
-			offsets = append(offsets, time.Until(kept.Now))
+			clockOffsets = append(clockOffsets, time.Until(kept.Now))
 			for _, t := range db.watched {
 				if t != tables.Erasures {
 					p.lists = append(p.lists, keyList{db: db, table: t, after: tables.RecentKey{At: since}, before: kept.Now})
@@ -123,9 +125,10 @@ func newRecentPass(ctx context.Context, from, to *tier5.Stores) (*recentPass, er
 			}
 		}
 	}
-	if slices.Max(offsets)-slices.Min(offsets) > maxClockOffset {
+	if slices.Max(clockOffsets)-slices.Min(clockOffsets) > maxClockOffset {
 		return nil, nil
 	}
+
 	// Text ids come before the rows that refer to them.
 	order := followedTables()
 	slices.SortStableFunc(p.lists, func(a, b keyList) int { return slices.Index(order, a.table) - slices.Index(order, b.table) })

@@ -19,10 +19,12 @@ func (p Promotion) salvage(ctx context.Context, from *tier5.Stores, out *Promote
 	if fresher {
 		out.LostAfter = theirs.At
 	}
+
 	seen := map[*tables.Table]map[tables.Row]bool{} // a row can have several recent keys
 	merge := func(b *tables.Batch, other, own *tables.Row) {
 		t := b.Table
-		keep, key := survivor(t, own, other, fresher), t.Key(*cmp.Or(own, other))
+		keep := survivor(t, own, other, fresher)
+		key := t.Key(*cmp.Or(own, other))
 		if sameRow(keep, own) || seen[t][key] {
 			return
 		}
@@ -32,6 +34,7 @@ func (p Promotion) salvage(ctx context.Context, from *tier5.Stores, out *Promote
 		seen[t][key] = true
 		b.Repair(keep, own)
 	}
+
 	return p.compare(ctx, from, merge, func(b tables.Batch) (err error) {
 		b.Put, err = withoutErased(ctx, p.Home, b.Table, b.Put)
 		changed := len(b.Put) + len(b.Delete)

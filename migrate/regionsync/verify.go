@@ -63,6 +63,8 @@ func (v Verification) Run(ctx context.Context) (all []Comparison, err error) {
 			return nil, err
 		}
 	}
+
+	// Name the checkpoints so that only a run of the same kind resumes them.
 	prefix := fmt.Sprintf("repair=%t ", v.Repair)
 	var gaps []*tier5.Stores
 	if v.Repair {
@@ -71,25 +73,31 @@ func (v Verification) Run(ctx context.Context) (all []Comparison, err error) {
 			return nil, err
 		}
 	}
-	for _, s := range gaps { // what was compared before a gap says nothing about it
+	for _, s := range gaps { // a comparison from before a gap does not cover it
 		prefix += "gap=" + s.Region + " "
 	}
+
 	err = resumable(ctx, v.Regions, note, v.Progress, func(r ranges.Runner) error {
 		all, r.Prefix = nil, prefix
 		for _, p := range v.pairs() {
 			c, err := p.compare(ctx, r.Run)
-			if all = append(all, c); err != nil {
+			all = append(all, c)
+			if err != nil {
 				return err
 			}
 		}
 		return nil
 	})
+	if err != nil {
+		return all, err
+	}
+
 	for _, s := range gaps {
-		if err == nil {
-			err = clearMarks(ctx, s)
+		if err := clearMarks(ctx, s); err != nil {
+			return all, err
 		}
 	}
-	return all, err
+	return all, nil
 }
 
 // pair is the comparison of one region with another.
@@ -120,13 +128,17 @@ func (p pair) compare(ctx context.Context, run func(context.Context, ranges.Work
 	if p.topology, err = p.to.Topology(ctx); err == nil {
 		err = awaitApplied(ctx, p.from)
 	}
+
+	// After the first error, check does nothing.
 	check := func(w ranges.Work) (t ranges.Totals) {
-		if w.Name = fmt.Sprintf("%s %s %s", c.From, c.To, w.Name); err == nil {
+		w.Name = fmt.Sprintf("%s %s %s", c.From, c.To, w.Name)
+		if err == nil {
 			t, err = run(ctx, w)
 		}
 		return t
 	}
-	if c.Erasures = check(p.erasures()).Differences; p.fromHome() {
+	c.Erasures = check(p.erasures()).Differences
+	if p.fromHome() {
 		for _, t := range followedTables() {
 			c.Catalog += check(p.catalog(t)).Differences
 		}
@@ -172,11 +184,14 @@ func (s *suspects[T]) settle(ctx context.Context, t *ranges.Totals) error {
 			return err
 		}
 	}
-	rows, repair := s.rows, s.Repair && s.repair != nil
+
+	rows := s.rows
+	repair := s.Repair && s.repair != nil
 	for _, r := range rows {
 		t.Found(repair, "%s differs from %s: %s", s.to.Region, s.from.Region, s.describe(r))
 	}
-	if s.rows = nil; !repair || len(rows) == 0 {
+	s.rows = nil
+	if !repair || len(rows) == 0 {
 		return nil
 	}
 	return cmp.Or(s.repair(ctx, rows), awaitApplied(ctx, s.to))

@@ -73,18 +73,20 @@ func (w *Workers) standby() bool { return w.Standby != nil && w.Standby() }
 
 // Run works until the context ends.
 func (w *Workers) Run(ctx context.Context) {
-	names := make([]string, len(w.Peers))
-	for i, p := range w.Peers {
-		names[i] = p.Name
-	}
 	var all sync.WaitGroup
 	defer all.Wait()
+
 	monitor := w.Monitor
 	if monitor == nil {
+		names := make([]string, len(w.Peers))
+		for i, p := range w.Peers {
+			names[i] = p.Name
+		}
 		monitor = mirror.NewMonitor(w.Probes, names)
 		all.Go(func() { monitor.Run(ctx) })
 	}
 	all.Go(func() { w.reportLag(ctx, monitor) })
+
 	all.Go(func() {
 		w.repeat(ctx, publishEvery, "sketches", "the estimates of hot items miss likers; counts are not affected", w.Publisher.Sketch)
 	})
@@ -93,6 +95,8 @@ func (w *Workers) Run(ctx context.Context) {
 			w.repeat(ctx, publishEvery, "global counters", "the global counter store is not updated; the service is not affected", w.Publisher.Flush)
 		})
 	}
+
+	// Lead whenever this process is chosen. On a standby topic, the leader only sends heartbeats.
 	w.repeat(ctx, stepEvery, "standby heartbeats", "heartbeat not sent on the standby topic; its mirror will seem to lag", func(ctx context.Context) error {
 		switch {
 		case !w.Leads(ctx):
@@ -152,6 +156,7 @@ func (w *Workers) lead(ctx context.Context) {
 	repeat := func(pause time.Duration, name, warning string, step func(context.Context) error) {
 		all.Go(func() { w.repeat(ctx, pause, name, warning, step) })
 	}
+
 	repeat(publishEvery, "seeds of sketches", "the estimates of hot items lack earlier likers", w.Publisher.Seed)
 	if w.Publisher.Global != nil && !w.Publisher.AuditOnly {
 		repeat(divergeEvery, "scan of counters", "the scan that completes the global counter store has failed; it starts again", hourly(w.Publisher.Scan))
@@ -167,6 +172,7 @@ func (w *Workers) lead(ctx context.Context) {
 	repeat(divergePause, "recent keys", "the keys of recent changes are not kept or not dropped; a promotion may take longer", func(ctx context.Context) error {
 		return tendKeys(ctx, w.Own, w.Peers)
 	})
+
 	for _, p := range w.Peers {
 		repeat(divergeEvery, "counts of region "+p.Name, "counts not compared with region "+p.Name, func(ctx context.Context) error {
 			return w.diverge(ctx, p)
@@ -176,6 +182,7 @@ func (w *Workers) lead(ctx context.Context) {
 			repeat(divergePause, "erasures of region "+p.Name, "erasures not compared with region "+p.Name, compareErasures)
 		}
 	}
+
 	var copied atomic.Int64 // when the last complete copy began
 	copied.Store(time.Now().UnixNano())
 	if w.Home != nil {
@@ -192,6 +199,8 @@ func (w *Workers) lead(ctx context.Context) {
 			return err
 		})
 	}
+
+	// Report the catalog's lag until the leadership ends.
 	for retry.Sleep(ctx, stepEvery) == nil && !w.standby() && w.Leads(ctx) {
 		if w.Home != nil {
 			w.Metrics.CatalogLag(time.Since(time.Unix(0, copied.Load())))
@@ -209,7 +218,8 @@ func (w *Workers) erase(ctx context.Context) (failed error) {
 	if err != nil {
 		return err
 	}
-	pacer, limit := pace.New(w.EraseRate), min(eraseStep, w.EraseRate)
+	pacer := pace.New(w.EraseRate)
+	limit := min(eraseStep, w.EraseRate)
 	for _, u := range users {
 		for ctx.Err() == nil {
 			at, err := w.Erasures.StepErase(ctx, u, limit)

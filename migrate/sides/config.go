@@ -24,7 +24,8 @@ func RecordIn(data string) string { return filepath.Join(data, "migration.json")
 // Matches reports whether cfg describes the given source or target of a migration.
 func Matches(cfg config.Config, r *migrate.Record, side migrate.Side) bool {
 	own := Of(cfg)
-	return own.Tier == r.Running(side, own.Tier).Tier && own.Embedded == side.Embedded && (own.Topic == side.Topic || !r.Active() && !slices.Contains(r.Retired, own.Topic))
+	topicFits := own.Topic == side.Topic || (!r.Active() && !slices.Contains(r.Retired, own.Topic))
+	return own.Tier == r.Running(side, own.Tier).Tier && own.Embedded == side.Embedded && topicFits
 }
 
 // RegionTier is the tier that each region of tier 5 runs.
@@ -119,27 +120,37 @@ func Relocated(own config.Config, side migrate.Side) migrate.Side {
 func Load(own config.Config, side migrate.Side) (cfg config.Config, err error) {
 	side = Relocated(own, side)
 	// Prefer the process's configuration, which includes flag values. Reload its file only if a region has been added since.
-	lacks := slices.ContainsFunc(side.RegionNames(), func(name string) bool { return !side.Embedded && !slices.Contains(own.RegionNames(), name) })
-	if cfg = own; side.File != "" && (side.File != Of(own).File || lacks) {
+	lacksRegion := slices.ContainsFunc(side.RegionNames(), func(name string) bool {
+		return !side.Embedded && !slices.Contains(own.RegionNames(), name)
+	})
+	cfg = own
+	if side.File != "" && (side.File != Of(own).File || lacksRegion) {
 		if cfg, err = loadFile(side.File); err != nil {
 			return cfg, err
 		}
 	}
 	cfg = inRegion(cfg, side, cmp.Or(side.Region, own.Region))
+
 	// If the process is configured for a tier without a log, its roles do not say whether it should aggregate. In that
 	// case the side's configuration file decides. Without a file, the process aggregates.
-	aggregates := own.Has(config.RoleAggregator) || !own.Needs().Log && (side.File == "" || cfg.Has(config.RoleAggregator))
+	aggregates := own.Has(config.RoleAggregator) || (!own.Needs().Log && (side.File == "" || cfg.Has(config.RoleAggregator)))
+
+	// Combine the process's settings with the side's backends and rules.
 	if !own.Policy().Authorizer {
 		own.Visibility.Authorizer = cfg.Visibility.Authorizer
 	}
 	cfg = own.WithBackends(cfg).WithPolicy(own.Policy().Or(cfg.Policy()))
-	cfg.Tier, cfg.Roles = side.Tier, slices.DeleteFunc(slices.Clone(own.Roles), func(role string) bool { return role == config.RoleAggregator })
+	cfg.Tier = side.Tier
+	cfg.Roles = slices.DeleteFunc(slices.Clone(own.Roles), func(role string) bool { return role == config.RoleAggregator })
 	if aggregates {
 		cfg.Roles = append(cfg.Roles, config.RoleAggregator)
 	}
+
 	// The trackers of hot and recent items were sized for the original number of lanes, so do not exceed that number.
 	cfg.Write.Lanes = min(cfg.Write.Lanes, own.Write.Lanes)
-	if cfg.Embedded = side.Embedded; cfg.Embedded {
+
+	cfg.Embedded = side.Embedded
+	if cfg.Embedded {
 		cfg.Postgres.DSN, cfg.Postgres.Clusters = "", nil
 	}
 	if side.Topic != "" {

@@ -46,6 +46,7 @@ func invalid(format string, args ...any) error {
 	return likes.Errorf(likes.ErrInvalid, format+"; nothing was changed", args...)
 }
 
+// run fills in the plan: the route, the findings about its tiers, and the expected costs.
 func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) error {
 	// The configuration in use may have changed since the record was written.
 	now := Of(p.t.Config)
@@ -60,6 +61,7 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 	if err != nil {
 		return err
 	}
+
 	p.Route = migrate.Route(from, to)
 	if err := errors.Join(p.checkSlotMove(ctx), p.addRepartition(ctx, to, q)); err != nil {
 		return err
@@ -73,6 +75,8 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 	if err := p.avoidRetiredTopics(ctx); err != nil {
 		return err
 	}
+
+	// Check each tier of the route.
 	for i := 1; i < len(p.Route); i++ {
 		if err := p.checkSide(ctx, p.Route[i-1], &p.Route[i]); err != nil {
 			return err
@@ -86,6 +90,8 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 	if err := p.planRules(ctx, q.Target); err != nil {
 		return err
 	}
+
+	// Estimate the work.
 	if p.Edges, err = p.t.Walker.EstimateEdges(ctx, 0); err != nil {
 		return err
 	}
@@ -127,7 +133,8 @@ func (p planner) target(from migrate.Side, q migrate.Request) (migrate.Side, err
 	names := from.RegionNames()
 	if q.Target != "" {
 		cfg, err := loadFile(q.Target)
-		if names = cfg.RegionNames(); err == nil {
+		names = cfg.RegionNames()
+		if err == nil {
 			cfg = inRegion(cfg, migrate.Side{Tier: cfg.Tier}, from.Region)
 			err = CheckBackends(cfg, true)
 		}
@@ -216,6 +223,7 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 		return invalid("the configuration does not suit tier %d: %v", side.Tier, err)
 	}
 	side.Fingerprint = Fingerprint(cfg)
+
 	if side.Embedded { // embedded backends run in this process and need no check
 		return nil
 	}
@@ -230,6 +238,7 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 	if regional {
 		return p.checkRegions(ctx, cfg, before, *side)
 	}
+
 	// Skip an intermediate tier without a log. The last tier of the route has the same backends, or is embedded.
 	if *side != p.Route[len(p.Route)-1] && !side.Needs().Log {
 		return nil
@@ -240,10 +249,12 @@ func (p planner) checkSide(ctx context.Context, before migrate.Side, side *migra
 	}
 	for _, f := range doctor.Run(ctx, cfg, 2*max(len(running), 1)).Findings { // each instance has two tiers open
 		// Ignore the finding that Postgres does not know the topic. The migration will register the topic.
-		if !slices.Contains(p.Findings, f) && (!strings.Contains(f.Check, "postgres") || !strings.HasSuffix(f.Check, " topic")) {
+		unknownTopic := strings.Contains(f.Check, "postgres") && strings.HasSuffix(f.Check, " topic")
+		if !unknownTopic && !slices.Contains(p.Findings, f) {
 			p.Findings = append(p.Findings, f)
 		}
 	}
+
 	if side.Needs().Log && p.Feasible() {
 		err = p.checkTopic(ctx, cfg)
 	}
@@ -276,14 +287,19 @@ func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error
 	if err != nil {
 		return invalid("%v", err)
 	}
-	if l, err := tables.LayoutOf(ctx, p.t.Postgres[0].Tables()); err != nil {
+
+	// The data must fit the target's number of databases.
+	layout, err := tables.LayoutOf(ctx, p.t.Postgres[0].Tables())
+	if err != nil {
 		return err
-	} else if l.InUse() && !to.Needs().Log {
+	}
+	if layout.InUse() && !to.Needs().Log {
 		p.Fail("items", "items and text ids are spread by slot", fmt.Sprintf("tier %d needs them in the first database", to.Tier), "run `likectl slots spread --undo`")
 	}
 	want := len(p.t.Postgres)
 	if !to.Needs().Log {
-		if want = 1; p.t.Stores.Follow != nil && p.t.Stores.Follow.Map().Home.Clusters() > 1 {
+		want = 1
+		if p.t.Stores.Follow != nil && p.t.Stores.Follow.Map().Home.Clusters() > 1 {
 			p.Fail("databases", "the slots are spread over several databases", fmt.Sprintf("tier %d has only one", to.Tier),
 				"move all slots to database 0 with `likectl slots move`")
 		}
@@ -292,15 +308,19 @@ func (p planner) checkDatabase(ctx context.Context, from, to migrate.Side) error
 			"a migration does not move slots", "migrate with the same databases, then add others with `likectl slots move`")
 		return nil
 	}
+
+	// Each of them must be the service's own database.
 	for i, dsn := range cfg.Postgres.DSNs()[:want] {
 		c := cfg.Postgres.Store(dsn)
-		c.AllowUnsafe, c.Passive, c.Cached, c.Writer, c.SchemaUp = true, true, true, to.Writer(true), Command("likectl schema up", cfg)
+		c.AllowUnsafe, c.Passive, c.Cached = true, true, true
+		c.Writer = to.Writer(true)
+		c.SchemaUp = Command("likectl schema up", cfg)
 		db, err := postgres.Open(ctx, c)
 		if err != nil {
 			p.Fail("target database", err.Error(), "the target cannot be opened", "name the database that the service uses now")
 			return nil
 		}
-		if db.HashUser(1) != p.t.Postgres[i].HashUser(1) || i == 0 && p.isCopy(ctx, db) {
+		if db.HashUser(1) != p.t.Postgres[i].HashUser(1) || (i == 0 && p.isCopy(ctx, db)) {
 			p.Fail("target database", fmt.Sprintf("%v is not the service's database", db), "tiers on Postgres share their database; likes would be missing in another",
 				"name the database that the service uses now; to change databases, use likectl backup and likectl restore")
 		}

@@ -68,6 +68,7 @@ func Region(own config.Config, t tier5.Topology, name string) (config.Config, er
 	return own, fmt.Errorf("the service has the region %s, but the configuration does not; add it or, if it is gone for good, run `likectl regions leave %[1]s`", name)
 }
 
+// regionsMove returns the move that adds or removes regions.
 func (t *Tier) regionsMove(own config.Config, r *migrate.Record) migrate.Move {
 	source, target := r.Side(migrate.Source), r.Side(migrate.Target)
 	open := func(ctx context.Context, name string, stores RegionStores) (*tier5.Stores, func(), error) {
@@ -77,13 +78,17 @@ func (t *Tier) regionsMove(own config.Config, r *migrate.Record) migrate.Move {
 		}
 		return t.OpenRegion(ctx, cfg, stores)
 	}
+
 	m := regionsync.Move{
 		Home: t.Stores.Region(t.Config), Operator: t.Embedded, EventRetention: t.Config.Events.Retention, Estimate: logged{t}.Estimate,
 		Open: func(ctx context.Context, name string) (*tier5.Stores, func(), error) { return open(ctx, name, WithLog) },
 	}
-	if m.Home.Region = cmp.Or(m.Home.Region, target.Region); m.Operator != nil {
+	m.Home.Region = cmp.Or(m.Home.Region, target.Region)
+	if m.Operator != nil {
 		return m
 	}
+
+	// The regions are not embedded, so an operator must start their servers and the mirror.
 	m.Operator = regionsync.Manual{
 		File: target.File,
 		Mesh: func() (mirror.Mesh, error) {

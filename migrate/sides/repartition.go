@@ -99,7 +99,7 @@ type topicStores struct {
 
 // add registers the target's topic, after it has given the serving topic the right to write.
 func (s topicStores) add(ctx context.Context, target config.Config) error {
-	err := s.takeTurn(ctx)
+	err := s.makeSoleWriter(ctx)
 	for _, db := range s.databases {
 		if err == nil {
 			err = db.Place(ctx, store.Placement{Topic: target.Kafka.Topic, Layout: target.Layout(), Keyspace: s.serving.Keyspace})
@@ -111,9 +111,9 @@ func (s topicStores) add(ctx context.Context, target config.Config) error {
 	return err
 }
 
-// takeTurn gives the serving topic the exclusive right to write to each database. It then writes the other topic's
+// makeSoleWriter gives the serving topic the exclusive right to write to each database. It then writes the other topic's
 // pending edges to Cassandra.
-func (s topicStores) takeTurn(ctx context.Context) error {
+func (s topicStores) makeSoleWriter(ctx context.Context) error {
 	for _, db := range s.databases {
 		if err := db.Place(ctx, s.serving); err != nil {
 			return err
@@ -131,7 +131,7 @@ func (m repartition) Drain(ctx context.Context, j *migrate.Job, from migrate.End
 	if err := m.InPlace.Drain(ctx, j, from); err != nil {
 		return err
 	}
-	return m.stores().takeTurn(ctx)
+	return m.stores().makeSoleWriter(ctx)
 }
 
 // Retire implements [migrate.Move]. It unregisters the closed topic from the databases, so that the topic is never
@@ -141,7 +141,7 @@ func (m repartition) Retire(ctx context.Context, j *migrate.Job, closed migrate.
 }
 
 func (s topicStores) drop(ctx context.Context, topic string) error {
-	err := s.takeTurn(ctx)
+	err := s.makeSoleWriter(ctx)
 	for _, db := range s.databases {
 		if err == nil {
 			err = recount.Inherit(ctx, db, s.serving.Topic, topic)

@@ -106,7 +106,7 @@ func (m regionalRepartition) Drain(ctx context.Context, j *migrate.Job, from mig
 	if err != nil {
 		return err
 	}
-	return m.inEachRegion(ctx, func(s topicStores) error { return s.takeTurn(ctx) })
+	return m.inEachRegion(ctx, func(s topicStores) error { return s.makeSoleWriter(ctx) })
 }
 
 // Retire implements [migrate.Move].

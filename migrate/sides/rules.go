@@ -136,7 +136,7 @@ func (p planner) checkAdded(target config.Config, recorded profile.Policy) {
 	}
 }
 
-// checkLacking reports the rules that the target lacks, and notes the file as partial.
+// checkLacking reports the rules that the target lacks, and marks the file as partial.
 func (p planner) checkLacking(target config.Config, service profile.Rules) {
 	kept := target.RulesOr(service)
 	keys := slices.Concat(target.Lacks(target.WithRules(kept)), kept.Differences(target.Rules()))

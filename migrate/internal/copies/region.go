@@ -78,7 +78,7 @@ func (r *Region) eraseRedo(ctx context.Context, user likes.UserID) error {
 	return nil
 }
 
-// redoOf returns the partitions whose redo record may name the user.
+// redoOf returns the leases of the partitions whose redo record may name the user.
 func (r *Region) redoOf(ctx context.Context, db Database, user likes.UserID) (held []store.Share, err error) {
 	leases, err := db.Progress(ctx, r.Topic)
 	if err != nil {
