@@ -24,13 +24,13 @@ func (f *Feed) clean(ctx context.Context, j *Job[cleaner]) error {
 	if err := f.reportTotals(ctx); err != nil {
 		return err
 	}
-	t := trimmer{job: j, share: newCleanShare()}
-	share := newCleanShare()
+	t := trimmer{job: j, budget: newCleanBudget()}
+	budget := newCleanBudget()
 	for {
 		if err := t.trim(ctx); err != nil {
 			return err
 		}
-		if err := f.scrub(ctx, j, share, t.trim); err != nil {
+		if err := f.scrub(ctx, j, budget, t.trim); err != nil {
 			return err
 		}
 		f.behind.Delete(j.id)
@@ -46,14 +46,14 @@ func (f *Feed) clean(ctx context.Context, j *Job[cleaner]) error {
 // entries are thus anonymized last, and still identify the user if scrub is interrupted and has to start again.
 //
 // A pass over a large feed takes minutes, so scrub calls trim after each step. It holds no page then that it could write back.
-func (f *Feed) scrub(ctx context.Context, j *Job[cleaner], share *pace.Share, trim func(context.Context) error) error {
+func (f *Feed) scrub(ctx context.Context, j *Job[cleaner], budget *pace.Share, trim func(context.Context) error) error {
 	h, err := f.head(ctx)
 	if err != nil || h.LastErased <= j.State.Scrubbed {
 		return err
 	}
 	pages := outbox.Range{Table: tables.ChangePages, From: j.State.Scrubbed + 1, To: h.LastErased}
 	erased := map[likes.UserID]bool{}
-	err = f.inSteps(ctx, share, pages, func(rows []outbox.Row) error {
+	err = f.inSteps(ctx, budget, pages, func(rows []outbox.Row) error {
 		for _, row := range rows {
 			pageOf(row).addErasedUsers(erased)
 		}
@@ -63,7 +63,7 @@ func (f *Feed) scrub(ctx context.Context, j *Job[cleaner], share *pace.Share, tr
 		return err
 	}
 	pages.From = 0
-	err = f.inSteps(ctx, share, pages, func(rows []outbox.Row) error {
+	err = f.inSteps(ctx, budget, pages, func(rows []outbox.Row) error {
 		if err := f.anonymize(ctx, j, rows, erased); err != nil {
 			return err
 		}

@@ -40,8 +40,11 @@ func (f *Feed) ParseCursor(ctx context.Context, text string) (c Cursor, err erro
 		h, err := f.head(ctx)
 		return h.End, err
 	}
-	b, _ := base64.RawURLEncoding.DecodeString(text) // the comparison below catches invalid input
-	if _, _ = binary.Decode(b, binary.BigEndian, &c); text != "" && c.String() != text {
+
+	// Invalid input needs no check of its own, because it does not encode back to the same text.
+	b, _ := base64.RawURLEncoding.DecodeString(text)
+	_, _ = binary.Decode(b, binary.BigEndian, &c)
+	if text != "" && c.String() != text {
 		return c, likes.Errorf(likes.ErrInvalid, "cursor: want the next_cursor of an earlier response, or now")
 	}
 	return c, nil
@@ -95,18 +98,24 @@ func (f *Feed) scan(ctx context.Context, c Cursor, limit int, visit func(served)
 	if c.Feed != h.End.Feed || c.Position >= h.End.Position {
 		return c, false, ErrExpired
 	}
+
+	// A page's id is the position of its last entry, so the page that contains last may have an id up to a page further.
 	last := min(h.End.Position, c.Position+int64(limit))
 	rows, err := f.Databases[0].ReadRows(ctx, outbox.Range{Table: tables.ChangePages, From: c.Position, To: last + pageSize}, limit+1)
 	if err != nil {
 		return c, false, err
 	}
+
 	for _, row := range rows {
 		p := pageOf(row)
-		if p.start() > c.Position || p.start() < c.Position && p.stamp != c.Stamp {
+		trimmed := p.start() > c.Position
+		replaced := p.start() < c.Position && p.stamp != c.Stamp // see [Cursor.Stamp]
+		if trimmed || replaced {
 			break
 		}
 		for _, e := range p.entries[c.Position-p.start():] {
-			c.Position, c.Stamp = c.Position+1, p.stamp
+			c.Position++
+			c.Stamp = p.stamp
 			goOn := visit(served{e, time.UnixMicro(p.stamp).UTC(), h.saltAt(c.Position)})
 			if !goOn || c.Position == last {
 				return c, c != h.End, nil

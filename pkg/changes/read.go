@@ -114,8 +114,11 @@ func (f *Feed) describe(ctx context.Context, entries []served) ([]Change, error)
 	keys := tables.Map(entries, func(e served) store.Key { return store.KeyOf(e.Edge) })
 	slices.SortFunc(keys, store.Key.Compare)
 	keys = slices.Compact(keys)
+	items := tables.Map(keys, func(k store.Key) likes.Item { return k.Item })
+
+	// Read each key's count, and its item's owner and visibility settings.
 	counts, err := f.Counts(ctx, keys)
-	items, facts := tables.Map(keys, func(k store.Key) likes.Item { return k.Item }), make([]visibility.Facts, len(keys))
+	facts := make([]visibility.Facts, len(keys))
 	for i := 0; err == nil && i < len(items); i += likes.MaxRead {
 		end := min(i+likes.MaxRead, len(items))
 		err = f.Catalog.Facts(ctx, visibility.Anonymous, items[i:end], facts[i:end])
@@ -123,15 +126,19 @@ func (f *Feed) describe(ctx context.Context, entries []served) ([]Change, error)
 	if err != nil {
 		return nil, err
 	}
+
 	itemNames, err := f.names(ctx, ids.Items, tables.Map(items, func(i likes.Item) int64 { return int64(i.ID) }))
 	if err != nil {
 		return nil, err
 	}
-	userNames, err := f.userNames(ctx, append(tables.Map(entries, userOf), tables.Map(facts, func(f visibility.Facts) int64 { return int64(f.Owner) })...))
+	owners := tables.Map(facts, func(f visibility.Facts) int64 { return int64(f.Owner) })
+	userNames, err := f.userNames(ctx, append(tables.Map(entries, userOf), owners...))
 	if err != nil {
 		return nil, err
 	}
-	all, hash := make([]Change, len(entries)), f.Hasher()
+
+	all := make([]Change, len(entries))
+	hash := f.Hasher()
 	for i, e := range entries {
 		k, _ := slices.BinarySearchFunc(keys, store.KeyOf(e.Edge), store.Key.Compare)
 		op := likes.Clear
@@ -140,9 +147,16 @@ func (f *Feed) describe(ctx context.Context, entries []served) ([]Change, error)
 		}
 		edge := fmt.Sprintf("%016x%016x", hash(outbox.Entry{Edge: store.CellOf(keys[k])}), hash(e.Entry))
 		all[i] = Change{
-			ID: fmt.Sprintf("%s-%016x%d", edge, int64(e.Clock)^e.salt, op), EdgeID: edge, UserID: orNil(userNames[userOf(e)]),
-			ItemID: itemNames[int64(e.Item.ID)], ItemType: f.Types.Name(e.Item.Type), Counter: f.Types.Counters.Name(e.Counter), Action: op.String(),
-			OwnerID: orNil(userNames[int64(facts[k].Owner)]), Time: timeOf(e.Entry, e.entered), Cause: e.Cause.String(),
+			ID:        fmt.Sprintf("%s-%016x%d", edge, int64(e.Clock)^e.salt, op),
+			EdgeID:    edge,
+			UserID:    orNil(userNames[userOf(e)]),
+			ItemID:    itemNames[int64(e.Item.ID)],
+			ItemType:  f.Types.Name(e.Item.Type),
+			Counter:   f.Types.Counters.Name(e.Counter),
+			Action:    op.String(),
+			OwnerID:   orNil(userNames[int64(facts[k].Owner)]),
+			Time:      timeOf(e.Entry, e.entered),
+			Cause:     e.Cause.String(),
 			Retracted: e.Cause == likes.ByRetraction,
 		}
 		if e.Ordinal != 0 {

@@ -165,13 +165,15 @@ func (f *Feed) sequenceAll(ctx context.Context, j *Job[head]) (more bool, down e
 
 // move appends the entries of a database's outbox rows to the feed.
 func (f *Feed) move(ctx context.Context, j *Job[head], n int, rows []outbox.Row) error {
-	h, s := &j.State, &j.State.Sources[n]
+	h := &j.State
+	s := &h.Sources[n]
 	var edit outbox.Edit
 	entries, byHand, err := s.admit(ctx, f, n, rows, &edit)
 	if err != nil {
 		return err
 	}
 	entries = slices.DeleteFunc(entries, func(e outbox.Entry) bool { return e.Before == e.After && !e.Erased() && !e.Repaired() })
+
 	for part := range slices.Chunk(f.withTotals(entries), pageSize) {
 		h.End.Position += int64(len(part))
 		h.End.Stamp = nextStamp(h.End.Stamp)
@@ -183,18 +185,26 @@ func (f *Feed) move(ctx context.Context, j *Job[head], n int, rows []outbox.Row)
 	if byHand || slices.ContainsFunc(entries, outbox.Entry.Repaired) { // without a trigger, only a repair shows a deletion
 		h.LastOrphan = h.End.Position
 	}
-	s.Taken = nil
-	for _, r := range rows {
-		if last := len(s.Taken) - 1; last >= 0 && s.Taken[last][1]+1 == r.ID {
-			s.Taken[last][1] = r.ID
-		} else {
-			s.Taken = append(s.Taken, [2]int64{r.ID, r.ID})
-		}
-	}
+
+	// The first database's rows are deleted in the transaction that saves the pages. The others' are deleted in the next pass.
+	s.Taken = idRanges(rows)
 	if n == 0 {
-		edit.Delete, s.Taken = append(edit.Delete, s.takenRows()...), nil
+		edit.Delete = append(edit.Delete, s.takenRows()...)
+		s.Taken = nil
 	}
 	return j.Save(ctx, edit)
+}
+
+// idRanges returns the first and last id of each run of consecutive ids.
+func idRanges(rows []outbox.Row) (ranges [][2]int64) {
+	for _, r := range rows {
+		if last := len(ranges) - 1; last >= 0 && ranges[last][1]+1 == r.ID {
+			ranges[last][1] = r.ID
+		} else {
+			ranges = append(ranges, [2]int64{r.ID, r.ID})
+		}
+	}
+	return ranges
 }
 
 func (s *source) takenRows() []outbox.Range {

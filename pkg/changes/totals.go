@@ -57,7 +57,7 @@ func (f *Feed) add(ctx context.Context, kind outbox.Kind, entries ...outbox.Entr
 type totals struct {
 	// Setting is the last known [Feed.StartingTotals].
 	Setting map[likes.Counter]likes.Counter
-	// Unreported holds pairs of a set and a tally that has begun or ceased to add to it.
+	// Unreported holds pairs of a set counter, such as likes, and a tally that has begun or ceased to add to it.
 	Unreported [][2]likes.Counter
 }
 
@@ -105,7 +105,7 @@ func (f *Feed) reportTotals(ctx context.Context) error {
 	return j.Save(ctx, outbox.Edit{})
 }
 
-// reportItems reports the count of a set for each item that has a tally.
+// reportItems reports the count of a set counter for each item that has a tally.
 func (f *Feed) reportItems(ctx context.Context, db tables.Reader, set, tally likes.Counter) error {
 	for after := tables.CountRow(store.Counted{Key: store.Key{Counter: tally}}); ; {
 		rows, err := db.Scan(ctx, tables.Counters, &after, tables.Page)

@@ -11,13 +11,14 @@ import (
 )
 
 const (
-	// Deleting and anonymizing take a fifth of the time, once they have worked for a second.
+	// cleanOneIn and cleanBurst limit deleting and anonymizing to a fifth of the time, once they have worked for a second.
 	cleanOneIn, cleanBurst = 5, time.Second
 	// cleanStep is the number of rows in a step. They have up to 25 kB each, and on SQLite likes wait for the step.
 	cleanStep = 100
 )
 
-func newCleanShare() *pace.Share { return &pace.Share{OneIn: cleanOneIn, Burst: cleanBurst} }
+// newCleanBudget returns the time budget for one kind of cleanup.
+func newCleanBudget() *pace.Share { return &pace.Share{OneIn: cleanOneIn, Burst: cleanBurst} }
 
 // oldestKept returns the stamp before which a page has expired.
 func (f *Feed) oldestKept(ctx context.Context) (int64, error) {
@@ -39,8 +40,8 @@ func nextStamp(last int64) int64 {
 
 // trimmer deletes the pages that are older than the retention. A page from a wrong clock goes with the next expired one.
 type trimmer struct {
-	job   *Job[cleaner]
-	share *pace.Share
+	job    *Job[cleaner]
+	budget *pace.Share
 	// skipped is the last page from a wrong clock, without its entries.
 	skipped page
 }
@@ -58,7 +59,7 @@ func (t *trimmer) trim(ctx context.Context) error {
 
 	// Most calls find nothing expired, so the first step reads a single page.
 	for limit, more := 1, true; more; limit = min(8*limit, cleanStep) {
-		err := t.share.Do(ctx, func() (err error) {
+		err := t.budget.Do(ctx, func() (err error) {
 			more, err = t.deleteExpired(ctx, &rest, limit, oldest)
 			return err
 		})
@@ -69,7 +70,8 @@ func (t *trimmer) trim(ctx context.Context) error {
 	return nil
 }
 
-// deleteExpired deletes the expired ones of the first pages in rest. If more may follow, it advances rest and reports true.
+// deleteExpired reads the first pages in rest, and deletes the expired ones. If more may follow, it advances rest and
+// reports true.
 func (t *trimmer) deleteExpired(ctx context.Context, rest *outbox.Range, limit int, oldest int64) (more bool, _ error) {
 	rows, err := t.job.feed.Databases[0].ReadRows(ctx, *rest, limit)
 	if err != nil {
@@ -104,9 +106,9 @@ func (t *trimmer) lastExpired(rows []outbox.Row, oldest int64) (id int64, passed
 
 // Empty deletes all rows of derived tables in paced steps, from the lowest id on. Each step also saves the job's state.
 func (j *Job[S]) Empty(ctx context.Context, all ...*tables.Table) error {
-	share := newCleanShare()
+	budget := newCleanBudget()
 	for _, table := range all {
-		err := j.feed.inSteps(ctx, share, outbox.All(table), func(rows []outbox.Row) error {
+		err := j.feed.inSteps(ctx, budget, outbox.All(table), func(rows []outbox.Row) error {
 			step := outbox.Range{Table: table, From: rows[0].ID, To: rows[len(rows)-1].ID}
 			return j.Save(ctx, outbox.Edit{Delete: []outbox.Range{step}})
 		})
@@ -117,11 +119,11 @@ func (j *Job[S]) Empty(ctx context.Context, all ...*tables.Table) error {
 	return nil
 }
 
-// inSteps visits a range of the first database within a share of the time.
-func (f *Feed) inSteps(ctx context.Context, share *pace.Share, r outbox.Range, visit func([]outbox.Row) error) error {
+// inSteps visits a range of the first database, cleanStep rows at a time. It rests between steps to keep to the time budget.
+func (f *Feed) inSteps(ctx context.Context, budget *pace.Share, r outbox.Range, visit func([]outbox.Row) error) error {
 	for {
 		var rows []outbox.Row
-		err := share.Do(ctx, func() (err error) {
+		err := budget.Do(ctx, func() (err error) {
 			rows, err = f.Databases[0].ReadRows(ctx, r, cleanStep)
 			if err != nil || len(rows) == 0 {
 				return err

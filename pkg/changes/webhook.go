@@ -122,15 +122,21 @@ func (h Webhook) newClient() *http.Client {
 
 // deliver sends one batch at a time, and repeats it until the receiver accepts it.
 func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
-	client := h.newClient()
-	defer client.CloseIdleConnections()
-	f, limit := j.feed, h.MaxBatch
-	backoff := retry.Pause{Base: firstRetry, Max: lastRetry}
-	sending := lifecycle.Job{
-		Name:    "webhook " + h.host(),
-		Warning: "a webhook failed; its changes are kept and sent again",
-		Log:     f.Log.With("webhook", h.host()),
+	d := delivery{
+		hook:   h,
+		job:    j,
+		client: h.newClient(),
+		sending: lifecycle.Job{
+			Name:    "webhook " + h.host(),
+			Warning: "a webhook failed; its changes are kept and sent again",
+			Log:     j.feed.Log.With("webhook", h.host()),
+		},
+		backoff: retry.Pause{Base: firstRetry, Max: lastRetry},
+		limit:   h.MaxBatch,
+		gapID:   newGapID(),
 	}
+	defer d.client.CloseIdleConnections()
+
 	err := startAtEnd(ctx, j)
 	for err == nil && h.Standby {
 		err = trail(ctx, j)
@@ -138,56 +144,99 @@ func (h Webhook) deliver(ctx context.Context, j *Job[subscription]) error {
 	if err == nil {
 		err = checkSender(ctx, j)
 	}
-	for gapID := rand.Int64() | 1; err == nil; {
-		if j.State.Timeline != f.timeline.Load() {
+
+	for err == nil {
+		if j.State.Timeline != j.feed.timeline.Load() {
 			err = checkSender(ctx, j)
-			continue
-		}
-		var b batch
-		// Read the batch again for every retry, so that the message names no user who was erased meanwhile.
-		if b, err = f.read(ctx, j.State.Sent, limit, h.Filter); errors.Is(err, ErrExpired) {
-			f.Log.Error("a webhook may have missed changes; it continues with those that are left, and gets gap: true", "webhook", h.host())
-			j.State.Gap = true
-			gapID = rand.Int64() | 1
-			j.State.Sent, err = f.resume(ctx, j.State.Sent)
-			continue
-		} else if err != nil {
-			break
-		}
-		if len(b.changes) > 0 {
-			j.Behind(b.entered[0])
-		} else if !j.State.Gap {
-			f.behind.Delete(j.id)
-		}
-		if !j.State.Gap {
-			gapID = 0
-		}
-		if asked, failed := h.send(ctx, client, b, gapID); errors.Is(failed, errTooLarge) && len(b.changes) > 1 {
-			h.MaxBatch, limit = len(b.changes)/2, len(b.changes)/2
-			f.Log.Warn("a webhook answered 413, and gets smaller batches; lower changes.webhook_batch", "webhook", h.host(), "batch", limit)
-			continue
-		} else if failed != nil && ctx.Err() == nil {
-			sending.Report(ctx, failed)
-			limit = max(1, len(b.changes))
-			pause := backoff.Next()
-			pause -= rand.N(pause / 4)
-			err = retry.Sleep(ctx, min(max(pause, asked), lastRetry))
-			continue
-		}
-		sending.Report(ctx, nil)
-		backoff.Reset()
-		limit = h.MaxBatch
-		err = ctx.Err()
-		if err == nil && (b.next != j.State.Sent || j.State.Gap) {
-			j.State.Sent, j.State.Gap = b.next, false
-			err = j.Save(ctx, outbox.Edit{})
-		}
-		if err == nil && !b.more {
-			j.Succeeded(ctx)
-			err = retry.Sleep(ctx, pollEvery)
+		} else {
+			err = d.attempt(ctx)
 		}
 	}
 	return err
+}
+
+// delivery is the state that [Webhook.deliver] keeps in memory between attempts.
+type delivery struct {
+	hook    Webhook // a copy, whose MaxBatch is lowered if the receiver answers 413
+	job     *Job[subscription]
+	client  *http.Client
+	sending lifecycle.Job // reports failures and the recovery
+	backoff retry.Pause
+	limit   int   // the maximum size of the next batch
+	gapID   int64 // identifies the gap that the receiver has yet to be told of
+}
+
+// newGapID returns a random id that is not 0.
+func newGapID() int64 { return rand.Int64() | 1 }
+
+// attempt reads the next batch and sends it once. A failure to send is not an error: the next attempt repeats the batch.
+func (d *delivery) attempt(ctx context.Context) error {
+	j, f := d.job, d.job.feed
+
+	// Read the batch again for every retry, so that the message names no user who was erased meanwhile.
+	b, err := f.read(ctx, j.State.Sent, d.limit, d.hook.Filter)
+	if errors.Is(err, ErrExpired) {
+		f.Log.Error("a webhook may have missed changes; it continues with those that are left, and gets gap: true", "webhook", d.hook.host())
+		j.State.Gap = true
+		d.gapID = newGapID()
+		j.State.Sent, err = f.resume(ctx, j.State.Sent)
+		return err
+	}
+	if err != nil {
+		return err
+	}
+
+	if len(b.changes) > 0 {
+		j.Behind(b.entered[0])
+	} else if !j.State.Gap {
+		f.behind.Delete(j.id)
+	}
+
+	if !j.State.Gap {
+		d.gapID = 0
+	}
+	retryAfter, err := d.hook.send(ctx, d.client, b, d.gapID)
+	switch {
+	case errors.Is(err, errTooLarge) && len(b.changes) > 1:
+		d.limit = len(b.changes) / 2
+		d.hook.MaxBatch = d.limit
+		f.Log.Warn("a webhook answered 413, and gets smaller batches; lower changes.webhook_batch",
+			"webhook", d.hook.host(), "batch", d.limit)
+		return nil
+	case err != nil && ctx.Err() == nil:
+		d.sending.Report(ctx, err)
+		d.limit = max(1, len(b.changes)) // the retry carries the same changes
+		pause := d.backoff.Next()
+		pause -= rand.N(pause / 4)
+		return retry.Sleep(ctx, min(max(pause, retryAfter), lastRetry))
+	default:
+		return d.advance(ctx, b)
+	}
+}
+
+// advance saves the cursor after a batch, unless the context has ended. At the end of the feed it waits for the next poll.
+func (d *delivery) advance(ctx context.Context, b batch) error {
+	d.sending.Report(ctx, nil)
+	d.backoff.Reset()
+	d.limit = d.hook.MaxBatch
+	if err := ctx.Err(); err != nil { // the batch may not have arrived
+		return err
+	}
+
+	j := d.job
+	if b.next != j.State.Sent || j.State.Gap {
+		j.State.Sent = b.next
+		j.State.Gap = false
+		if err := j.Save(ctx, outbox.Edit{}); err != nil {
+			return err
+		}
+	}
+
+	if b.more {
+		return nil
+	}
+	j.Succeeded(ctx)
+	return retry.Sleep(ctx, pollEvery)
 }
 
 // send posts a batch, unless there is nothing to report. On failure it also returns the receiver's
@@ -209,13 +258,16 @@ func (h Webhook) send(ctx context.Context, client *http.Client, b batch, gapID i
 	if resp.StatusCode/100 == 2 {
 		return 0, nil
 	}
+
 	seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
-	if err = errTooLarge; resp.StatusCode != http.StatusRequestEntityTooLarge {
+	err = errTooLarge
+	if resp.StatusCode != http.StatusRequestEntityTooLarge {
 		err = fmt.Errorf("status %d", resp.StatusCode)
 	}
 	return time.Duration(seconds) * time.Second, err
 }
 
+// request builds the signed message for a batch.
 func (h Webhook) request(ctx context.Context, b batch, gapID int64) (*http.Request, error) {
 	keys, err := h.Secrets()
 	if err != nil {
@@ -225,14 +277,21 @@ func (h Webhook) request(ctx context.Context, b batch, gapID int64) (*http.Reque
 	if err != nil {
 		return nil, err
 	}
-	at, content := time.Now().UTC(), b.next.String()
+
+	// The message's id is derived from its content, so that a retry has the same id.
+	at := time.Now().UTC()
+	content := b.next.String()
 	if n := len(b.changes); n > 0 {
-		at, content = b.entered[n-1], b.changes[0].ID+b.changes[n-1].ID
+		at = b.entered[n-1]
+		content = b.changes[0].ID + b.changes[n-1].ID
 	}
 	if gapID != 0 { // the receiver may have had the same changes in a message without the gap
 		content += strconv.FormatInt(gapID, 10)
 	}
-	body, err := json.Marshal(map[string]any{"type": "likes.changed", "timestamp": at, "data": map[string]any{"changes": b.changes, "gap": gapID != 0}})
+	id := fmt.Sprintf("msg_%.16x", sha256.Sum256([]byte(content)))
+
+	data := map[string]any{"changes": b.changes, "gap": gapID != 0}
+	body, err := json.Marshal(map[string]any{"type": "likes.changed", "timestamp": at, "data": data})
 	if err != nil {
 		return nil, err
 	}
@@ -240,7 +299,8 @@ func (h Webhook) request(ctx context.Context, b batch, gapID int64) (*http.Reque
 	if err != nil {
 		return nil, err
 	}
-	id, now := fmt.Sprintf("msg_%.16x", sha256.Sum256([]byte(content))), strconv.FormatInt(time.Now().Unix(), 10)
+
+	now := strconv.FormatInt(time.Now().Unix(), 10)
 	signatures := make([]string, len(keys))
 	for i, key := range keys {
 		signatures[i] = websign.Signature(key, id, now, body)

@@ -12,7 +12,8 @@ import (
 // A restored base backup or disk snapshot keeps its timeline, and looks like a restart of Postgres. A server that was
 // stopped meanwhile tells the two apart by [Feed.WitnessFile]. Without that file, a loss cannot be ruled out.
 
-// epochNote holds the first database's epoch as a server last saw it. Every start of Postgres raises the epoch.
+// epochNote is the key of the stored note that holds the first database's epoch as a server last saw it.
+// Every start of Postgres raises the epoch.
 const epochNote = "feed epoch"
 
 // loadWitness has the feed compared with the end that this instance saw before it stopped. It returns the id of that feed,
