@@ -77,6 +77,7 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 	if limit < 1 {
 		return nil, false, likes.Errorf(likes.ErrInvalid, "a list of %d dead letters, want at least 1", limit)
 	}
+
 	var last *Cursor // last letter of the page once it is full; later letters can be skipped
 	shrink := func() {
 		slices.SortFunc(letters, func(a, b Letter) int { return a.Cursor().compare(b.Cursor()) })
@@ -89,6 +90,7 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 			last = &c
 		}
 	}
+
 	err = forEachPending(ctx, log, func(l *Letter, _ fingerprint) error {
 		at := l.Cursor()
 		switch {
@@ -97,7 +99,8 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 		case last != nil && at.compare(*last) > 0: // shrink has already set more = true
 			return nil
 		}
-		if letters = append(letters, l.clone()); len(letters) >= 2*limit {
+		letters = append(letters, l.clone())
+		if len(letters) >= 2*limit {
 			shrink()
 		}
 		return nil
@@ -105,6 +108,7 @@ func List(ctx context.Context, log store.Log, f Filter, after Cursor, limit int)
 	if err != nil {
 		return nil, false, err
 	}
+
 	shrink()
 	return letters, more, nil
 }

@@ -40,7 +40,7 @@ const (
 	// A merge waits until the operations that were accepted before it have been applied. It checks this backlog once
 	// per pollInterval, and gives up if the size of the backlog does not change for stallTimeout.
 	pollInterval, stallTimeout = 200 * time.Millisecond, 90 * time.Second
-	// busyOneIn is the inverse of the share of the time that steps take.
+	// busyOneIn is the time budget: steps take one part in busyOneIn of the time.
 	busyOneIn = 3
 )
 
@@ -174,11 +174,12 @@ func (w *Work) user(ctx context.Context, u likes.UserID) error {
 		w.sum.Already++
 		return w.ended(u, at)
 	}
-	share := pace.Share{OneIn: busyOneIn}
+
+	budget := pace.Share{OneIn: busyOneIn}
 	for at.Finished.IsZero() {
 		now, took, err := w.step(ctx, u)
 		if w.config.PerSecond < MaxPerSecond {
-			share.Charge(took)
+			budget.Charge(took)
 		}
 		if err == nil && now.Waits > 0 {
 			now, err = w.wait(ctx, u, now)
@@ -186,16 +187,18 @@ func (w *Work) user(ctx context.Context, u likes.UserID) error {
 		if err != nil {
 			return fmt.Errorf("erase user %v: %w", at.User, err)
 		}
+
 		n := w.count(at, now)
 		at = now
 		// Count at least one row, because even an empty step costs a transaction.
 		if err := w.pacer.Wait(ctx, max(1, n)); err != nil {
 			return err
 		}
-		if err := share.Rest(ctx); err != nil {
+		if err := budget.Rest(ctx); err != nil {
 			return err
 		}
 	}
+
 	w.sum.Users++
 	return w.ended(u, at)
 }

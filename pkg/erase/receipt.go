@@ -82,6 +82,7 @@ func ReadReceipt(r io.Reader) (Receipt, error) {
 // encoding/json does not enforce this. Without the check, a receipt could pass verification here while another JSON
 // parser shows a value that was never signed.
 func checkNames(text []byte, r Receipt) error {
+	// Encode an empty receipt to learn the names of its fields.
 	whole, err := json.Marshal(Receipt{Remains: r.Remains})
 	if err != nil {
 		return err
@@ -90,6 +91,7 @@ func checkNames(text []byte, r Receipt) error {
 	if err := json.Unmarshal(whole, &missing); err != nil {
 		return err
 	}
+
 	d := json.NewDecoder(bytes.NewReader(text))
 	if _, err := d.Token(); err != nil { // skip the opening brace
 		return err
@@ -109,6 +111,7 @@ func checkNames(text []byte, r Receipt) error {
 		}
 		delete(missing, name)
 	}
+
 	for name := range missing {
 		return fmt.Errorf("the field %q is missing", name)
 	}

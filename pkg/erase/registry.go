@@ -74,6 +74,7 @@ func (l *Local) Verify(ctx context.Context, user likes.UserID, r *Receipt) ([]Fi
 	if err != nil {
 		return nil, fmt.Errorf("read an erasure: %w", err)
 	}
+
 	var found []Finding
 	add := func(what, format string, args ...any) {
 		found = append(found, Finding{what, fmt.Sprintf(format, args...)})
@@ -86,8 +87,13 @@ func (l *Local) Verify(ctx context.Context, user likes.UserID, r *Receipt) ([]Fi
 	case e.Finished.IsZero():
 		add("unfinished", "the erasure has begun at %s and is not finished", e.Begun.UTC().Format(time.RFC3339))
 	}
+
 	var left store.Remains
-	if err := retry.Do(ctx, func() (err error) { left, err = l.Remains(ctx, user); return err }); err != nil {
+	err = retry.Do(ctx, func() (err error) {
+		left, err = l.Remains(ctx, user)
+		return err
+	})
+	if err != nil {
 		return nil, fmt.Errorf("count what remains: %w", err)
 	}
 	for _, row := range []struct {
@@ -102,6 +108,7 @@ func (l *Local) Verify(ctx context.Context, user likes.UserID, r *Receipt) ([]Fi
 			add(row.what, "%d %s remain", row.n, row.text)
 		}
 	}
+
 	if len(found) == 0 {
 		if found, err = l.verifyCopies(ctx, user); err != nil {
 			return nil, fmt.Errorf("check the copies: %w", err)

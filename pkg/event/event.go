@@ -65,6 +65,7 @@ func Of(m likes.Mutation, id likes.EventID, typeName string, region uint8) Event
 
 // Append appends the event to b as JSON. It does not allocate if b has room for about 300 more bytes.
 func Append(b []byte, e Event) []byte {
+	// The closing quote of a string value is written with the name of the next member.
 	b = append(b, `{"v":1,"event_id":"`...)
 	b = appendUUID(b, e.ID)
 	if e.Edge.User != 0 {
@@ -79,6 +80,7 @@ func Append(b []byte, e Event) []byte {
 	}
 	b = append(b, `","type":`...)
 	b = strconv.AppendInt(b, int64(e.Edge.Item.Type), 10)
+
 	b = append(b, `,"action":"`...)
 	switch e.Op {
 	case likes.Set:
@@ -94,6 +96,7 @@ func Append(b []byte, e Event) []byte {
 	} else {
 		b = append(b, e.Edge.Counter.String()...)
 	}
+
 	at := e.LikedAt
 	if at.IsZero() && e.Fixed != 0 {
 		at = e.Fixed.Time()
@@ -108,8 +111,11 @@ func Append(b []byte, e Event) []byte {
 	}
 	b = append(b, `","region":`...)
 	b = strconv.AppendUint(b, uint64(e.Region), 10)
+
 	if e.Cause != likes.ByRequest {
-		b = append(append(append(b, `,"cause":"`...), e.Cause.String()...), '"')
+		b = append(b, `,"cause":"`...)
+		b = append(b, e.Cause.String()...)
+		b = append(b, '"')
 	}
 	if e.Cause == likes.ByRetraction {
 		b = append(b, `,"retracted":true`...)

@@ -49,8 +49,9 @@ func parse(value []byte) (Event, error) {
 	s := scanner{b: value}
 	var e Event
 	var at time.Time
-	have := 0
+	have := 0 // a bit for each member that has been read
 	e.Edge.Counter = likes.Likes
+
 	if !s.take('{') {
 		return Event{}, poison("it is not a JSON object: %.60q", value)
 	}
@@ -71,9 +72,11 @@ func parse(value []byte) (Event, error) {
 		}
 		have |= bit
 	}
-	if s.space(); s.i != len(s.b) {
+	s.space()
+	if s.i != len(s.b) {
 		return Event{}, poison("something follows the JSON object: %.40q", s.b[s.i:])
 	}
+
 	for i, name := range [...]string{"v", "item_id", "type", "action"} {
 		if have&[...]int{hasV, hasItem, hasType, hasAction}[i] == 0 {
 			return Event{}, poison("%s is missing: %.200q", name, value)

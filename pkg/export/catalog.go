@@ -32,40 +32,41 @@ type CatalogPages = func(ctx context.Context, table string, after *tables.Row) (
 // Types and IDs of c. After an error other than [ErrLostIDs], the output is unusable.
 func Catalog(ctx context.Context, pages CatalogPages, kind bulk.Table, out io.Writer, c Config) (n int64, err error) {
 	catalog, ok := catalogs[kind]
-	if !ok || c.Format != CSV && c.Format != JSONL {
+	if !ok || (c.Format != CSV && c.Format != JSONL) {
 		return 0, likes.Errorf(likes.ErrInvalid, "%s cannot be written as %s", kind, c.Format)
 	}
+
 	e := catalogEncoder{Config: c, columns: catalog.columns}
 	if kind == bulk.Items {
-		if e.topics, err = openTopics(ctx, pages); err != nil {
+		if err := e.addItemColumns(ctx, pages); err != nil {
 			return 0, err
-		} else if len(e.topics.rows) > 0 {
-			e.columns = append(slices.Clip(e.columns), "topic")
-		}
-		locks, err := anyLocked(ctx, pages)
-		if err != nil {
-			return 0, err
-		}
-		if locks {
-			e.columns = append(slices.Clip(e.columns), "locked")
 		}
 	}
 	if c.Format == CSV {
 		e.text = []byte(strings.Join(e.columns, ",") + "\n")
 	}
+
 	for _, t := range catalog.tables {
 		for after := (*tables.Row)(nil); ; {
 			var rows []tables.Row
-			if err := retry.Do(ctx, func() (err error) { rows, err = pages(ctx, t.Name, after); return err }); err != nil {
+			err := retry.Do(ctx, func() (err error) {
+				rows, err = pages(ctx, t.Name, after)
+				return err
+			})
+			if err != nil {
 				return n, err
 			}
+
 			if err := e.add(ctx, t, rows); err != nil {
 				return n, err
 			}
 			if _, err := out.Write(e.text); err != nil {
 				return n, writeError(err)
 			}
-			if n, e.text = e.lines, e.text[:0]; len(rows) == 0 {
+			n = e.lines
+			e.text = e.text[:0]
+
+			if len(rows) == 0 {
 				break
 			}
 			after = &rows[len(rows)-1]
@@ -121,11 +122,33 @@ func (e *catalogEncoder) add(ctx context.Context, t *tables.Table, all []tables.
 	return nil
 }
 
+// addItemColumns adds the optional columns topic and locked, each only if some item needs it.
+func (e *catalogEncoder) addItemColumns(ctx context.Context, pages CatalogPages) (err error) {
+	e.topics, err = openTopics(ctx, pages)
+	if err != nil {
+		return err
+	}
+	if len(e.topics.rows) > 0 {
+		e.columns = append(slices.Clip(e.columns), "topic")
+	}
+
+	locked, err := anyLocked(ctx, pages)
+	if err != nil {
+		return err
+	}
+	if locked {
+		e.columns = append(slices.Clip(e.columns), "locked")
+	}
+	return nil
+}
+
 func (e *catalogEncoder) addRow(ctx context.Context, t *tables.Table, r tables.Row, texts map[int64]string) error {
-	cells, id := map[string]string{}, jsonID
+	id := jsonID
 	if e.Format == CSV {
 		id = csvID
 	}
+
+	cells := map[string]string{}
 	for i, c := range t.Columns {
 		switch n := r.N[i]; {
 		case c.Name == "item_type":
@@ -147,14 +170,19 @@ func (e *catalogEncoder) addRow(ctx context.Context, t *tables.Table, r tables.R
 		case texts[n] != "":
 			cells[c.Name] = string(id(nil, n, texts[n]))
 		default: // the id is lost, or the user was erased after the page was read
-			if e.lost.lacks(texts, n); i < t.Keys { // an item without its owner stays, so that an import keeps it private
+			e.lost.lacks(texts, n) // counts a lost id
+			// A row without its key is left out. An item without its owner stays, so that an import keeps it private.
+			if i < t.Keys {
 				return nil
 			}
 		}
 	}
-	if topic, err := e.topics.of(ctx, r); err != nil {
+
+	topic, err := e.topics.of(ctx, r)
+	if err != nil {
 		return err
-	} else if topic != "" {
+	}
+	if topic != "" {
 		cells["topic"] = string(id(nil, 0, topic))
 	}
 	e.addLine(cells)

@@ -102,11 +102,13 @@ func (e *Export) walk(ctx context.Context) error {
 	if n, err := e.walker.EstimateEdges(ctx, c); err == nil {
 		e.estimate.Store(n)
 	}
+
 	nextPage := e.walker.WalkEdges
 	if scan := readahead.Begin(ctx, e.walker, c); scan != nil {
 		defer scan.Close()
 		nextPage = scan.WalkEdges
 	}
+
 	after := likes.Edge{Counter: c}
 	for {
 		var page store.EdgePage
@@ -120,6 +122,8 @@ func (e *Export) walk(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("read on behind %v: %w", after, err)
 		}
+
+		// The walk continues into the next counter, which an export of one counter must leave out.
 		beyond := func(counter likes.Counter) bool { return c != 0 && counter != c }
 		for i, m := range page.Members {
 			if beyond(m.Edge.Counter) {
@@ -188,11 +192,13 @@ func textsOf(ctx context.Context, codec ids.Codec, keys []int64) (texts map[int6
 	return texts, nil
 }
 
+// write writes a page of edges, and adds them to the summary. It skips an edge whose item or user has no text id.
 func (e *Export) write(ctx context.Context, page []likes.Member) error {
 	texts, err := e.texts(ctx, page)
 	if err != nil {
 		return err
 	}
+
 	e.rows = e.rows[:0]
 	for _, m := range page {
 		name := e.config.Types.Name(m.Edge.Item.Type)
@@ -201,15 +207,20 @@ func (e *Export) write(ctx context.Context, page []likes.Member) error {
 				"%v: the configuration has no name for item type %d, without which the line could not be imported; add it to items.types",
 				m.Edge, m.Edge.Item.Type)
 		}
-		r := row{edge: m.Edge, itemType: name, counter: e.config.Types.Counters.Name(m.Edge.Counter)}
-		if e.config.IDs.Items && e.lost.lacks(texts, int64(m.Edge.Item.ID)) || e.config.IDs.Users && e.lost.lacks(texts, int64(m.Edge.User)) {
+		if e.config.IDs.Items && e.lost.lacks(texts, int64(m.Edge.Item.ID)) {
 			continue
 		}
+		if e.config.IDs.Users && e.lost.lacks(texts, int64(m.Edge.User)) {
+			continue
+		}
+
+		r := row{edge: m.Edge, itemType: name, counter: e.config.Types.Counters.Name(m.Edge.Counter)}
 		if e.config.IDs.Items {
 			r.item = texts[int64(m.Edge.Item.ID)]
 		}
 		if e.config.IDs.Users {
-			if r.user = texts[int64(m.Edge.User)]; r.user == "" {
+			r.user = texts[int64(m.Edge.User)]
+			if r.user == "" {
 				continue // the user was erased after the page was read
 			}
 		}
@@ -218,6 +229,7 @@ func (e *Export) write(ctx context.Context, page []likes.Member) error {
 		}
 		e.rows = append(e.rows, r)
 	}
+
 	if err := e.out.add(e.rows); err != nil {
 		return writeError(err)
 	}

@@ -33,6 +33,7 @@ func Create(path string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create %s: %w", path, err)
 	}
+
 	f := &File{path: target}
 	info, err := os.Stat(target)
 	switch {
@@ -47,6 +48,7 @@ func Create(path string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create %s: %w", path, err)
 	}
+
 	if strings.HasSuffix(path, ".gz") {
 		// The rows are repetitive: the fastest level compresses them to a fifth,
 		// and higher levels gain little.

@@ -20,13 +20,13 @@ type pass struct {
 	ops    [][]op // records of the current offset range, indexed by database
 	listed map[likes.Edge]struct{}
 
-	sets, tallies []likes.Mutation
-	folder        fold.Folder
-	tally         fold.Tally
-	edges         []likes.Edge
-	partitions    []int // the partition number, repeated because queries take a number for each edge or event
-	at            []store.EdgeAt
-	events        []store.EventAt
+	edgeOps, tallies []likes.Mutation
+	folder           fold.Folder
+	tally            fold.Tally
+	edges            []likes.Edge
+	partitions       []int // the partition number, repeated because queries take a number for each edge or event
+	at               []store.EdgeAt
+	events           []store.EventAt
 }
 
 // step compares the log records at offsets [from, to) with the databases.
@@ -34,7 +34,8 @@ func (p *pass) step(ctx context.Context, from, to int64) error {
 	if p.ops == nil {
 		p.ops = make([][]op, len(p.Databases))
 		p.partitions = slices.Repeat([]int{p.partition}, queryBatch)
-		p.at, p.events = make([]store.EdgeAt, queryBatch), make([]store.EventAt, queryBatch)
+		p.at = make([]store.EdgeAt, queryBatch)
+		p.events = make([]store.EventAt, queryBatch)
 	}
 	if err := p.read(ctx, from, to); err != nil {
 		return err
@@ -53,15 +54,17 @@ func (p *pass) step(ctx context.Context, from, to int64) error {
 // database compares log records with database c. It restores missing edges and
 // events, and then checks the counters that the edges belong to.
 func (p *pass) database(ctx context.Context, c int, ops []op) error {
-	p.sets, p.tallies = p.sets[:0], p.tallies[:0]
+	p.edgeOps = p.edgeOps[:0]
+	p.tallies = p.tallies[:0]
 	for i := range ops {
 		if ops[i].Op == likes.Add {
 			p.tallies = append(p.tallies, ops[i].Mutation)
 		} else {
-			p.sets = append(p.sets, ops[i].Mutation)
+			p.edgeOps = append(p.edgeOps, ops[i].Mutation)
 		}
 	}
-	writes := p.folder.Replay(p.sets)
+
+	writes := p.folder.Replay(p.edgeOps)
 	lost, err := p.lostEdges(ctx, c, ops, writes)
 	if err == nil {
 		err = p.moved()
@@ -75,6 +78,7 @@ func (p *pass) database(ctx context.Context, c int, ops []op) error {
 	if err != nil {
 		return err
 	}
+
 	adds := p.tally.Fold(p.tallies, p.now())
 	missing, err := p.lostEvents(ctx, c, ops, adds)
 	if err == nil {
@@ -86,6 +90,7 @@ func (p *pass) database(ctx context.Context, c int, ops []op) error {
 	if err != nil {
 		return err
 	}
+
 	return p.counters(ctx, c, writes)
 }
 
@@ -189,12 +194,14 @@ type lostEvent struct {
 
 // lostEvents returns the unexpired events that are missing from the database.
 func (p *pass) lostEvents(ctx context.Context, c int, ops []op, adds []store.Add) (lost []lostEvent, err error) {
+	if len(adds) == 0 {
+		return nil, nil
+	}
+
+	// Find each event's first record in the log.
 	type first struct {
 		offset int64
 		at     time.Time
-	}
-	if len(adds) == 0 {
-		return nil, nil
 	}
 	firsts := make(map[store.Add]first, len(adds))
 	for i := range ops {
@@ -205,6 +212,7 @@ func (p *pass) lostEvents(ctx context.Context, c int, ops []op, adds []store.Add
 			}
 		}
 	}
+
 	for some := range slices.Chunk(adds, queryBatch) {
 		err := retry.Do(ctx, func() error {
 			return p.Databases[c].EventsAt(ctx, p.Topic, some, p.partitions[:len(some)], p.events[:len(some)])
@@ -212,7 +220,9 @@ func (p *pass) lostEvents(ctx context.Context, c int, ops []op, adds []store.Add
 		if err != nil {
 			return nil, err
 		}
-		forgotten, since := 0, p.now().Add(slack-p.config.Remembered)
+
+		forgotten := 0
+		rememberedSince := p.now().Add(slack - p.config.Remembered)
 		for i := range some {
 			a := some[i]
 			a.At = time.Time{}
@@ -221,13 +231,16 @@ func (p *pass) lostEvents(ctx context.Context, c int, ops []op, adds []store.Add
 			awaitsAggregator := !p.Closed && logged.offset >= stored.Next
 			switch {
 			case stored.Known, awaitsAggregator:
-			case !logged.at.After(since):
+			case !logged.at.After(rememberedSince):
 				forgotten++
 			default:
 				lost = append(lost, lostEvent{some[i], logged.offset})
 			}
 		}
-		p.add(func(sum *Summary) { sum.Events += int64(len(some)); sum.Forgotten += int64(forgotten) })
+		p.add(func(sum *Summary) {
+			sum.Events += int64(len(some))
+			sum.Forgotten += int64(forgotten)
+		})
 	}
 	return lost, nil
 }
@@ -251,9 +264,10 @@ func (p *pass) counters(ctx context.Context, c int, writes []store.Write) error 
 		keys = append(keys, k)
 	}
 	p.mu.Unlock()
+
 	for some := range slices.Chunk(keys, reconcile.MaxKeys/2) {
-		walk, err := reconcile.New(p.Databases[c], reconcile.Config{Keys: some, DryRun: p.config.DryRun, PerSecond: reconcile.MaxPerSecond, MoreFollow: true},
-			func(f reconcile.Found) error { return p.reportDifference(p.counter(c, f)) })
+		config := reconcile.Config{Keys: some, DryRun: p.config.DryRun, PerSecond: reconcile.MaxPerSecond, MoreFollow: true}
+		walk, err := reconcile.New(p.Databases[c], config, func(f reconcile.Found) error { return p.reportDifference(p.counter(c, f)) })
 		if err != nil {
 			return err
 		}

@@ -234,6 +234,7 @@ func (w *Walk) plan(ctx context.Context) error {
 		return err
 	}
 	w.skew = time.Until(now)
+
 	bounds, err := w.Log.Bounds(ctx)
 	if err != nil {
 		return err
@@ -245,6 +246,7 @@ func (w *Walk) plan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	chosen := w.config.Partitions
 	if len(chosen) == 0 {
 		for p := range w.Log.Partitions() {
@@ -252,36 +254,46 @@ func (w *Walk) plan(ctx context.Context) error {
 		}
 	}
 	for _, p := range chosen {
-		s := span{partition: p, from: bounds[p].First, next: make([]int64, len(w.Databases))}
-		end, least := bounds[p].End, bounds[p].End
+		from, end := bounds[p].First, bounds[p].End
 		if since != nil {
-			s.from = max(s.from, since[p])
-			w.cutOff = w.cutOff || (s.from == bounds[p].First && s.from > 0)
+			from = max(from, since[p])
+			w.cutOff = w.cutOff || (from == bounds[p].First && from > 0)
 		}
 		if until != nil {
 			end = min(end, until[p])
 		}
-		for c := range w.Databases {
-			if w.layout(w.Log.Partitions()).Holds(&w.Slots, c, p) {
-				if next[c][p] > 0 { // a new database need not start with the first record
-					w.sum.Missed += max(0, bounds[p].First-next[c][p])
-				}
-				if w.Closed {
-					next[c][p] = bounds[p].End
-				}
-				s.next[c] = next[c][p]
-				s.to, least = max(s.to, next[c][p]), min(least, next[c][p])
-				w.sum.Lost += max(0, next[c][p]-bounds[p].End)
-			}
-		}
-		s.to = min(s.to, end)
-		w.sum.Ahead += max(0, end-max(s.from, least))
-		if s.from < s.to {
-			w.total += s.to - s.from
-		}
-		w.spans = append(w.spans, s)
+		w.planSpan(p, from, end, bounds[p], next)
 	}
 	return nil
+}
+
+// planSpan adds the span of partition p: the offsets in [from, end) that at least one database has applied. next holds each
+// database's first unapplied offset in each partition. The offsets that cannot be compared are counted in the summary.
+func (w *Walk) planSpan(p int, from, end int64, kept store.LogBounds, next [][]int64) {
+	s := span{partition: p, from: from, next: make([]int64, len(w.Databases))}
+	appliedByAll := kept.End
+	for c := range w.Databases {
+		if !w.layout(w.Log.Partitions()).Holds(&w.Slots, c, p) {
+			continue
+		}
+		if next[c][p] > 0 { // a new database need not start with the first record
+			w.sum.Missed += max(0, kept.First-next[c][p])
+		}
+		if w.Closed {
+			next[c][p] = kept.End
+		}
+		s.next[c] = next[c][p]
+		s.to = max(s.to, s.next[c])
+		appliedByAll = min(appliedByAll, s.next[c])
+		w.sum.Lost += max(0, s.next[c]-kept.End)
+	}
+	s.to = min(s.to, end)
+
+	w.sum.Ahead += max(0, end-max(s.from, appliedByAll))
+	if s.from < s.to {
+		w.total += s.to - s.from
+	}
+	w.spans = append(w.spans, s)
 }
 
 // MayLack reports whether records after Config.Since may have expired, given the log's retention.
@@ -356,6 +368,7 @@ func (w *Walk) Progress() (done, total int64) { return w.done.Load(), w.total }
 func (w *Walk) Run(ctx context.Context) (Summary, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+
 	spans := make(chan *span)
 	var all sync.WaitGroup
 	for range min(workers, len(w.spans)) {
@@ -367,16 +380,18 @@ func (w *Walk) Run(ctx context.Context) (Summary, error) {
 			}
 		})
 	}
+
+dispatch:
 	for i := range w.spans {
 		select {
 		case spans <- &w.spans[i]:
-			continue
 		case <-ctx.Done():
+			break dispatch
 		}
-		break
 	}
 	close(spans)
 	all.Wait()
+
 	for _, db := range w.Databases {
 		if err := reconcile.FinishRepairs(ctx, db); err != nil {
 			stop(err)

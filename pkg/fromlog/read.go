@@ -61,26 +61,37 @@ func (p *pass) follow(ctx context.Context, at, to int64) (int64, error) {
 		return at, err
 	}
 	defer func() { _ = r.Close() }() // read-only, so a close error loses nothing
-	for nothing := 0; at < to; {
+
+	for emptyReads := 0; at < to; {
 		var rs []store.Record
-		if err := retry.Do(ctx, func() (err error) { rs, err = nextRecords(ctx, r, to); return err }); err != nil {
+		err := retry.Do(ctx, func() (err error) {
+			rs, err = nextRecords(ctx, r, to)
+			return err
+		})
+		if err != nil {
 			return at, err
 		}
-		if nothing++; len(rs) == 0 && nothing == maxEmptyReads {
+		emptyReads++
+		if len(rs) == 0 && emptyReads == maxEmptyReads {
 			p.add(func(sum *Summary) { sum.Gaps += to - at })
 			return to, nil
 		}
+
 		n := 0
 		for n < len(rs) && rs[n].Offset < to {
 			p.take(&rs[n])
 			n++
 		}
 		if len(rs) > 0 {
-			nothing = 0
+			emptyReads = 0
 			last := min(rs[len(rs)-1].Offset+1, to)
-			p.add(func(sum *Summary) { sum.Records += int64(n); sum.Gaps += last - at - int64(n) })
+			p.add(func(sum *Summary) {
+				sum.Records += int64(n)
+				sum.Gaps += last - at - int64(n)
+			})
 			at = last
 		}
+
 		if err := p.throttle(ctx, n); err != nil {
 			return at, err
 		}

@@ -25,16 +25,18 @@ func (i *Import) applyAll(ctx context.Context, b *batch) error {
 	if err := i.resolve(ctx, b); err != nil {
 		return err
 	}
+
 	whole := len(b.replays)
 	pause := retry.Pause{Base: minPause, Max: maxPause}
-	since := time.Now()
+	progressAt := time.Now()
 	for {
 		before := len(b.replays)
 		err := i.replaysSize.try(whole, func(rows int) error { return i.applyOnce(ctx, b, min(rows, before)) })
 		if len(b.replays) < before {
 			pause.Reset()
-			since = time.Now()
+			progressAt = time.Now()
 		}
+
 		switch {
 		case len(b.replays) == 0:
 			return nil
@@ -44,11 +46,12 @@ func (i *Import) applyAll(ctx context.Context, b *batch) error {
 			continue
 		case !retry.Temporary(err):
 			return err
-		case time.Since(since) > i.config.RetryFor:
+		case time.Since(progressAt) > i.config.RetryFor:
 			return fmt.Errorf("gave up after %v: %w", i.config.RetryFor, err)
 		case len(b.replays) == before:
 			i.stalled.Store(new(err.Error()))
 		}
+
 		half := pause.Next() / 2
 		if retry.Sleep(ctx, half+rand.N(half)) != nil {
 			return err
@@ -66,6 +69,8 @@ func (i *Import) applyOnce(ctx context.Context, b *batch, rows int) error {
 	if len(results) != rows {
 		return fmt.Errorf("%d answers to %d replays", len(results), rows)
 	}
+
+	// Count the outcomes, and move the failed rows to the front of the batch.
 	var err error
 	var sum Summary
 	uncertain := false
@@ -87,10 +92,12 @@ func (i *Import) applyOnce(ctx context.Context, b *batch, rows int) error {
 	}
 	b.replays = slices.Delete(b.replays, failed, rows)
 	b.lines = slices.Delete(b.lines, failed, rows)
+
 	i.done.Add(sum.Applied())
 	if sum.Applied() > 0 {
 		i.stalled.Store(nil)
 	}
+
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.sum.Changed += sum.Changed

@@ -36,7 +36,8 @@ func (w *catalogWrite) wait() error {
 
 // precede waits for w unless the later batch has none of its items. It returns w's error if w has ended.
 func (w *catalogWrite) precede(later bulk.Batch) error {
-	if <-w.resolved; w.items == nil || slices.ContainsFunc(later.Rows, func(r bulk.Row) bool { return w.items[r.Item] }) {
+	<-w.resolved
+	if w.items == nil || slices.ContainsFunc(later.Rows, func(r bulk.Row) bool { return w.items[r.Item] }) {
 		return w.wait()
 	}
 	select {
@@ -58,7 +59,8 @@ func (i *Import) addCatalogRow(ctx context.Context) error {
 	if len(c.rows) == 0 {
 		c.line = i.reader.Line()
 	}
-	if c.rows = append(c.rows, i.reader.row); len(c.rows) < i.config.Batch {
+	c.rows = append(c.rows, i.reader.row)
+	if len(c.rows) < i.config.Batch {
 		return nil
 	}
 	return i.flushCatalog(ctx, i.config.Lanes-1)
@@ -69,12 +71,14 @@ func (i *Import) addCatalogRow(ctx context.Context) error {
 func (i *Import) flushCatalog(ctx context.Context, unfinished int) (err error) {
 	c := &i.catalog
 	if rows, line := c.rows, c.line; len(rows) > 0 {
-		w, earlier := &catalogWrite{resolved: make(chan struct{}), done: make(chan struct{})}, c.pending
+		w := &catalogWrite{resolved: make(chan struct{}), done: make(chan struct{})}
+		earlier := c.pending
 		go func() {
 			defer close(w.done)
 			w.err = i.writeCatalog(ctx, w, earlier, rows, line)
 		}()
-		c.rows, c.pending = make([]catalogRow, 0, len(rows)), append(c.pending, w)
+		c.rows = make([]catalogRow, 0, len(rows))
+		c.pending = append(c.pending, w)
 	}
 	for ; len(c.pending) > unfinished; c.pending = c.pending[1:] {
 		err = c.pending[0].wait()
@@ -82,6 +86,7 @@ func (i *Import) flushCatalog(ctx context.Context, unfinished int) (err error) {
 	return err
 }
 
+// writeCatalog stores one batch, after the earlier batches with which it may have a key in common, and adds it to the summary.
 func (i *Import) writeCatalog(ctx context.Context, w *catalogWrite, earlier []*catalogWrite, rows []catalogRow, line int64) error {
 	b, err := i.resolveCatalog(ctx, rows)
 	// The first batch goes alone, so that an import which is refused changes nothing.
@@ -92,6 +97,7 @@ func (i *Import) writeCatalog(ctx context.Context, w *catalogWrite, earlier []*c
 		}
 	}
 	close(w.resolved)
+
 	for _, e := range earlier {
 		err = cmp.Or(e.precede(b), err)
 	}
@@ -99,6 +105,7 @@ func (i *Import) writeCatalog(ctx context.Context, w *catalogWrite, earlier []*c
 	if err == nil {
 		result, err = i.storeCatalog(ctx, b)
 	}
+
 	// Batches end in order, so the summary covers no line after a failure.
 	if len(earlier) > 0 {
 		if err := earlier[len(earlier)-1].wait(); err != nil {
@@ -110,6 +117,7 @@ func (i *Import) writeCatalog(ctx context.Context, w *catalogWrite, earlier []*c
 		i.sum.Uncertain = !errors.Is(err, likes.ErrInvalid)
 		return err
 	}
+
 	i.done.Add(int64(len(rows)))
 	i.sum.Changed += result.Changed
 	i.sum.Merged += result.Merged

@@ -34,6 +34,7 @@ func ParseColumns(text string) (Columns, error) {
 	if text == "" {
 		return c, nil
 	}
+
 	for pair := range strings.SplitSeq(text, ",") {
 		name, source, ok := strings.Cut(pair, "=")
 		f := fieldNamed(name)
@@ -46,8 +47,11 @@ func ParseColumns(text string) (Columns, error) {
 		case c.given[f]:
 			return c, likes.Errorf(likes.ErrInvalid, "%v is given twice", f)
 		}
-		c.source[f], c.given[f] = strings.TrimSpace(source), true
+		c.source[f] = strings.TrimSpace(source)
+		c.given[f] = true
 	}
+
+	// Find the fields that use the same column as an earlier field.
 	for f := range firstFilter {
 		first := field(slices.IndexFunc(c.source[:], func(s string) bool { return fold(s) == fold(c.source[f]) }))
 		switch {
@@ -232,17 +236,21 @@ func (s *schema) required(have [numFields]bool) []field {
 	}
 }
 
+// checkRequired returns an error if a required field has neither a column nor a constant. The error suggests the flags to add.
 func (s *schema) checkRequired(have [numFields]bool, names []string) error {
 	for f := range s.rules.constants {
 		have[f] = true
 	}
+
 	var missing, flags []string
 	required := s.required(have)
 	for _, f := range required {
 		if !have[f] {
-			missing, flags = append(missing, f.String()), append(flags, f.String()+"=COLUMN")
+			missing = append(missing, f.String())
+			flags = append(flags, f.String()+"=COLUMN")
 		}
 	}
+
 	advice := ""
 	if len(flags) > 0 {
 		advice = " --columns " + strings.Join(flags, ",")
@@ -251,9 +259,11 @@ func (s *schema) checkRequired(have [numFields]bool, names []string) error {
 		missing = append(missing, itemType.String())
 		advice += " --item-type " + strings.Join(s.types.Names(), "|")
 	}
-	if whose := tableFields[s.table].all[0]; (whose == blockerID || whose == followerID) && slices.Contains(missing, whose.String()) {
+	whose := tableFields[s.table].all[0]
+	if (whose == blockerID || whose == followerID) && slices.Contains(missing, whose.String()) {
 		advice += fmt.Sprintf("; for one user's list, name that user with --set %v=ID instead of a column", whose)
 	}
+
 	switch {
 	case len(missing) == 0:
 		return nil

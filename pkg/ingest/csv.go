@@ -134,13 +134,20 @@ func (d *delimited) readMultiline(first []byte) error {
 			return err
 		}
 		ahead = append(ahead, slices.Clone(line))
-		if row = append(append(row, '\n'), line...); bytes.Count(line, []byte{'"'})%2 == 0 && bytes.Count(line, escapedQuote)%2 == 0 {
+		row = append(row, '\n')
+		row = append(row, line...)
+
+		// Split the row again only if this line can close the quote.
+		quotesPaired := bytes.Count(line, []byte{'"'})%2 == 0 && bytes.Count(line, escapedQuote)%2 == 0
+		if quotesPaired {
 			continue
 		}
-		if state = d.split(row); state == closed {
+		state = d.split(row)
+		if state == closed {
 			return d.checkNotRows(row)
 		}
 	}
+
 	d.lines.unread(ahead...)
 	switch {
 	case len(row) >= d.lines.buf.Size():

@@ -59,7 +59,9 @@ func (l Layout) separators() []string {
 func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 	d := &delimited{lines: in, list: s.usersOnly, text: s.text, catalog: s.table != "", noQuotes: l.NoQuotes}
 	var best *LineError // why the best candidate for a header was rejected
-	bestScore, content := 0, false
+	bestScore := 0
+	hasContent := false
+
 	for d.above <= maxAbove {
 		line, err := in.next()
 		d.line = in.n
@@ -72,7 +74,9 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read the header: %w", err)
 		}
-		content = true
+		hasContent = true
+
+		// Some lines name the separator, or show that the input has another format.
 		if sep, ok := bytes.CutPrefix(bytes.Trim(line, `"`), []byte("sep=")); ok && len(sep) == 1 { // Excel's "sep=;" line
 			l.Separator = string(sep)
 			continue
@@ -84,8 +88,11 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 		if d.line == 1 && assignment.Match(line) {
 			return nil, d.at(errScript)
 		}
+
+		// Skip decoration. The first row of data ends the search for a header.
 		comment := isComment(line)
-		switch data := isData(line, l, s) && !s.text.Any(); {
+		data := isData(line, l, s) && !s.text.Any()
+		switch {
 		case isDecoration(line), comment && (l.NoHeader || s.usersOnly), len(bytes.Trim(line, ",;\t \"")) == 0:
 			continue
 		case l.NoHeader, data && s.usersOnly && best == nil && !s.given[userID]:
@@ -95,6 +102,8 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 		case data:
 			return nil, best
 		}
+
+		// Try the line as a header, with each separator.
 		for _, sep := range l.separators() {
 			names := headerNames(line, sep)
 			fields, err := s.match(names)
@@ -108,10 +117,13 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 			}
 			// Of equally good lines, the last one above the data is the header. With text ids the later lines are data.
 			score := 100*known + len(names) - countOf(names, "")
-			if err != nil && !comment && (best == nil || score > bestScore || score == bestScore && !s.text.Any()) {
-				best, bestScore = d.at(err), score
+			better := best == nil || score > bestScore || (score == bestScore && !s.text.Any())
+			if err != nil && !comment && better {
+				best = d.at(err)
+				bestScore = score
 			}
 		}
+
 		if s.usersOnly && s.text.Users { // any line could be a text id, so do not skip it as a title
 			if best != nil && (s.given[userID] || headerLine.Match(line)) {
 				return nil, best
@@ -123,10 +135,11 @@ func openDelimited(in *lines, l Layout, s *schema) (table, error) {
 			d.above++
 		}
 	}
+
 	switch {
 	case best != nil:
 		return nil, best
-	case content:
+	case hasContent:
 		return nil, errors.New("the input has no rows, only comments or separators")
 	default:
 		return nil, errEmpty
@@ -237,6 +250,8 @@ func (d *delimited) hasCell(name string) bool {
 // usePositions sets d up to read a table without a header. The given line is the table's first row.
 func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 	d.lines.unread(slices.Clone(line))
+
+	// Without --columns, assume the usual order of the fields.
 	assumed := s.Columns == Columns{}
 	if assumed && (s.table != "" || s.tally) {
 		_, positions := s.example()
@@ -258,6 +273,7 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 			return fmt.Errorf("with --no-header, --columns takes positions from 1, not the name in %v=%s", field(f), source)
 		}
 	}
+
 	// Choose the separator that puts the most valid ids in the id columns.
 	var problem error
 	bestScore := -1
@@ -275,21 +291,28 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 			}
 		}
 		if s.text.Any() { // take the first separator that gives the required columns; text ids may contain the others
-			if score = 0; err == nil {
+			score = 0
+			if err == nil {
 				score = 1
 			}
 		}
 		if score > bestScore {
-			d.separator, d.fields, d.minCells, bestScore, problem = sep, fields, len(fields), score, err
+			d.separator = sep
+			d.fields = fields
+			d.minCells = len(fields)
+			bestScore = score
+			problem = err
 		}
 	}
+
 	if problem != nil && (s.table != "" || s.tally || len(s.rules.conditions)+len(s.rules.mappings) > 0) {
 		return d.at(problem)
 	}
-	if problem != nil || assumed && !s.usersOnly && slices.Contains(d.fields, noField) {
+	if problem != nil || (assumed && !s.usersOnly && slices.Contains(d.fields, noField)) {
 		return d.at(fmt.Errorf("it has %d columns; give the positions of user_id and the other fields, "+
 			"as in --columns user_id=1,item_id=2,liked_at=4 --item-type post", len(d.fields)))
 	}
+
 	for i, f := range d.fields {
 		if f == noField {
 			s.ignore("column " + strconv.Itoa(i+1))

@@ -167,9 +167,12 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 	for n := range i.lanes {
 		l := &i.lanes[n]
 		// The queue holds one batch, so that the worker stays busy while the next batch is being filled.
-		l.queue, l.free = make(chan *batch, 1), make(chan *batch, 3)
+		l.queue = make(chan *batch, 1)
+		l.free = make(chan *batch, 3)
 		workers.Go(func() { i.work(stop, cancel, l) })
 	}
+
+	// Read the input, hand over all buffered rows, and wait for the workers.
 	err := i.read(stop)
 	_ = i.flushTotals(stop) // a failure is kept in i.failed
 	_ = i.flushItemRun(stop)
@@ -182,17 +185,22 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 		close(i.lanes[n].queue)
 	}
 	workers.Wait()
-	i.sum.Lines, i.sum.Through = i.Lines(), i.reader.Line()
+
+	// Find the line up to which everything has been applied.
+	i.sum.Lines = i.Lines()
+	i.sum.Through = i.reader.Line()
 	var bad *LineError
 	if errors.As(err, &bad) {
 		i.sum.Through = bad.Line - 1
 	}
-	if refused := (refusalError{}); errors.As(err, &refused) {
+	var refused refusalError
+	if errors.As(err, &refused) {
 		i.sum.Through = refused.line - 1
 	}
 	if i.lost > 0 {
 		i.sum.Through = i.lost - 1
 	}
+
 	switch {
 	case err == nil && i.failed == nil: // success, even if the context has just ended
 		return i.sum, nil
@@ -290,7 +298,7 @@ func (i *Import) work(ctx context.Context, cancel context.CancelFunc, l *lane) {
 	}
 }
 
-// recordFailure notes the lowest line that an error has kept from being applied.
+// recordFailure records the lowest line that an error has kept from being applied.
 func (i *Import) recordFailure(line int64, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()

@@ -38,6 +38,7 @@ func detectJSON(buf *bufio.Reader) jsonShape {
 			indented = true
 		}
 	}
+
 	switch start := string(marks[:]); {
 	case commented && start != `[{` && (start != `{"` || !indented):
 		return notJSON // the apparent comment may be a CSV header; openDelimited still detects JSON Lines after it

@@ -16,7 +16,8 @@ const wrappedAdvice = "if the rows are inside one object, take them out first, a
 // {"$oid":…} and {"$date":{"$numberLong":…}}.
 func unwrap(d *json.Decoder, f field, path string) ([]byte, error) {
 	var value []byte
-	member, members := "id", 0
+	member := "id" // the name of the only member, or of the one that an error should suggest
+	members := 0
 	for ; d.More(); members++ {
 		key, err := d.Token()
 		if err != nil {
@@ -26,9 +27,11 @@ func unwrap(d *json.Decoder, f field, path string) ([]byte, error) {
 		if members == 0 || fold(name) == "id" {
 			member = name
 		}
+
 		t, err := d.Token()
 		var ok bool
-		switch value, ok = scalar(t); {
+		value, ok = scalar(t)
+		switch {
 		case err != nil || ok:
 		case t == json.Delim('{') && name == "$date" && !strings.HasSuffix(path, name):
 			if value, err = unwrap(d, f, path+"."+name); err != nil {
@@ -44,6 +47,7 @@ func unwrap(d *json.Decoder, f field, path string) ([]byte, error) {
 	if _, err := d.Token(); err != nil {
 		return nil, errJSON(err)
 	}
+
 	if members != 1 || value == nil || !strings.HasPrefix(member, "$") {
 		return nil, fmt.Errorf("%v is not a string or a number; name a member inside it as in --columns '%[1]v=%s.%s'", f, path, member)
 	}
@@ -93,6 +97,7 @@ func (t *jsonTable) explainMissing(err error) error {
 	if t.seen[userID] || t.seen[itemID] {
 		return err
 	}
+
 	if prefix, found := findListsOfIDs(t.text); found && t.schema.hasLikes() {
 		return fmt.Errorf("it has a list of ids under each key; if the keys are items, make one row of each liker with %s; "+
 			"if they are users, swap the two names in that command", t.jq(prefix+t.schema.rowPerLiker()))
@@ -100,6 +105,8 @@ func (t *jsonTable) explainMissing(err error) error {
 	if entries, found := findCounts(t.text); found && t.schema.tally {
 		return fmt.Errorf("%w; if it has pairs of an id and a count instead, make one row of each with %s", err, t.jq(entries+" | "+t.schema.rowOfPair()))
 	}
+
+	// Two inner objects with the same id field suggest that each inner object is a row.
 	first := map[field]string{} // for each id field, the key of the first inner object that has it
 	for _, name := range t.names {
 		path := strings.Split(name, ".")
@@ -111,6 +118,7 @@ func (t *jsonTable) explainMissing(err error) error {
 			first[f] = path[len(path)-2]
 		}
 	}
+
 	switch lists := t.ignoredLists; len(lists) {
 	case 0:
 		return err

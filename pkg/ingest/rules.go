@@ -64,12 +64,14 @@ func (r *Rules) Map(text string) error {
 	if f == noField {
 		return malformed
 	}
+
 	if r.mappings == nil {
 		r.mappings = map[field]map[string][]byte{}
 	}
 	if r.mappings[f] == nil {
 		r.mappings[f] = map[string][]byte{}
 	}
+
 	var forNull []byte
 	for pair := range strings.SplitSeq(pairs, ",") {
 		from, to, ok := strings.Cut(pair, "=")
@@ -81,10 +83,12 @@ func (r *Rules) Map(text string) error {
 		if _, twice := r.mappings[f][from]; twice {
 			return likes.Errorf(likes.ErrInvalid, "the value %q of %v is given twice", from, f)
 		}
-		if r.mappings[f][from] = []byte(strings.TrimSpace(to)); null {
+		r.mappings[f][from] = []byte(strings.TrimSpace(to))
+		if null {
 			forNull = r.mappings[f][from]
 		}
 	}
+
 	if forNull != nil && r.mappings[f][""] == nil { // one spelling of null stands for all
 		r.mappings[f][""] = forNull
 	}

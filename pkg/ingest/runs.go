@@ -79,6 +79,7 @@ func (i *Import) flushRun(ctx context.Context) error {
 	}
 	lines := i.run.lines
 	i.run = run{rows[:0], lines[:0]}
+
 	keys, err := i.storeRunNames(ctx)
 	if err != nil {
 		i.recordFailure(lines[0], err)
@@ -87,26 +88,28 @@ func (i *Import) flushRun(ctx context.Context) error {
 	for n := range rows {
 		i.setKeys(&rows[n].edge.User, &rows[n].edge.Item.ID, keys)
 	}
+
 	slices.SortFunc(rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.edge.User, b.edge.User), int(a.place-b.place)) })
 	stripes := max(1, stripesFor(len(rows), size*len(i.lanes))/2)
-	turn, sent := 0, 0
+	sentBatches, sentRows := 0, 0
 	for stripe := range slices.Chunk(rows, (len(rows)+stripes-1)/stripes) {
 		slices.SortFunc(stripe, func(a, b row) int { return cmp.Or(a.edge.Compare(b.edge), int(a.place-b.place)) })
 		for part := range slices.Chunk(stripe, size) {
 			if err := ctx.Err(); err != nil {
-				first := slices.MinFunc(rows[sent:], func(a, b row) int { return int(a.place - b.place) })
+				first := slices.MinFunc(rows[sentRows:], func(a, b row) int { return int(a.place - b.place) })
 				i.recordFailure(lines[first.place], err)
 				return err
 			}
-			l := &i.lanes[turn%len(i.lanes)]
+
+			l := &i.lanes[sentBatches%len(i.lanes)]
 			b := l.empty(size)
 			for _, r := range part {
 				b.replays = append(b.replays, likes.Mutation{Op: r.op, Edge: r.edge, Fixed: r.clock, LikedAt: time.UnixMicro(r.likedAt).UTC()})
 				b.lines = append(b.lines, lines[r.place])
 			}
 			l.queue <- b
-			turn++
-			sent += len(part)
+			sentBatches++
+			sentRows += len(part)
 		}
 	}
 	return nil

@@ -106,6 +106,7 @@ func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error)
 	if err != nil {
 		return nil, err
 	}
+
 	if format == Parquet || startsWith(buf, "PAR1") {
 		if buf != raw {
 			src = nil
@@ -116,15 +117,20 @@ func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error)
 		}
 		return openRows(rows, s)
 	}
-	if buf = decode(buf); s.table == bulk.Items {
+
+	buf = decode(buf)
+	if s.table == bulk.Items {
 		buf = bufio.NewReaderSize(buf, maxItemRow)
 	}
 	if err := checkNotSQL(buf); err != nil {
 		return nil, err
 	}
-	if shape := detectJSON(buf); format == JSON || format == JSONL || format == Auto && shape != notJSON {
+
+	shape := detectJSON(buf)
+	if format == JSON || format == JSONL || (format == Auto && shape != notJSON) {
 		return openJSON(&lines{buf: buf}, shape, s), nil
 	}
+
 	if format == TSV && l.Separator == "" {
 		l.Separator = "\t"
 	}

@@ -150,6 +150,7 @@ func (t *times) parseNumber(text string) (time.Time, error) {
 	if text[0] == '-' {
 		nanos = -nanos
 	}
+
 	switch {
 	case t.format == UnixSeconds:
 		return time.Unix(max(min(n, last), -1<<40), nanos), nil
@@ -158,11 +159,14 @@ func (t *times) parseNumber(text string) (time.Time, error) {
 		day := (24 * 60 * 60 * time.Duration(nanos)).Round(time.Millisecond)
 		return time.Date(1899, 12, 30+int(n), 0, 0, int(day/time.Second), int(day%time.Second), t.zone), nil
 	}
+
+	// Try seconds, milliseconds, microseconds and nanoseconds.
 	for unit := int64(1); unit <= 1e9; unit *= 1000 {
 		if seconds := n / unit; seconds >= first && seconds < last {
 			return time.Unix(seconds, n%unit*(1e9/unit)+nanos/unit), nil
 		}
 	}
+
 	const compact = "20060102150405"
 	if size := len(whole); size == 8 || size == 12 || size == 14 {
 		if at, err := time.ParseInLocation(compact[:size], text, t.zone); err == nil && at.Year() >= 1970 {

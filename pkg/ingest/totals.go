@@ -16,7 +16,7 @@ type TotalsFunc func(context.Context, []store.StartingTotal) (changed []bool, er
 // one per item and counter, so they need no concurrent writers. The goroutine that reads the input writes them
 // itself.
 type totals struct {
-	set   TotalsFunc
+	write TotalsFunc
 	batch []store.StartingTotal
 	names []ids.Name
 	size  partSize
@@ -24,7 +24,7 @@ type totals struct {
 }
 
 // SetTotalsWith sets the function that stores starting totals. Call it before Run.
-func (i *Import) SetTotalsWith(set TotalsFunc) { i.totals.set = set }
+func (i *Import) SetTotalsWith(set TotalsFunc) { i.totals.write = set }
 
 func (i *Import) addTotal(ctx context.Context, m *likes.Mutation) error {
 	t, e := &i.totals, m.Edge
@@ -39,12 +39,14 @@ func (i *Import) addTotal(ctx context.Context, m *likes.Mutation) error {
 	return i.flushTotals(ctx)
 }
 
+// flushTotals stores the collected starting totals, and adds them to the summary.
 func (i *Import) flushTotals(ctx context.Context) error {
 	t := &i.totals
 	if len(t.batch) == 0 {
 		return nil
 	}
 	defer func() { t.batch, t.names = t.batch[:0], t.names[:0] }()
+
 	var changed []bool
 	keys, err := i.keys(ctx, t.names, ids.Create)
 	if err == nil {
@@ -52,10 +54,10 @@ func (i *Import) flushTotals(ctx context.Context) error {
 			t.batch[n].Item.ID = likes.ItemID(key)
 		}
 		err = inParts(ctx, &t.size, i.config.CallTimeout, t.batch, func(ctx context.Context, part []store.StartingTotal) error {
-			if t.set == nil {
+			if t.write == nil {
 				return errors.New("this import takes no starting totals")
 			}
-			stored, err := t.set(ctx, part)
+			stored, err := t.write(ctx, part)
 			if err == nil {
 				changed = append(changed, stored...)
 			}
@@ -65,6 +67,7 @@ func (i *Import) flushTotals(ctx context.Context) error {
 	if err != nil {
 		i.recordFailure(t.line, fromLine(t.line, err))
 	}
+
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if err != nil {

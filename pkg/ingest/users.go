@@ -50,13 +50,15 @@ func readUsers(src io.Reader, l Layout, limit int, skip, text bool) (Users, erro
 	if err != nil {
 		return Users{}, err
 	}
+
 	var out Users
 	doubt := ambiguityCheck{declared: l.Columns.given[userID], layout: l}
 	seen := make(map[likes.UserID]struct{})
 	for {
 		user, name, err := nextUser(t, &doubt, text)
 		var bad *LineError
-		switch _, repeated := seen[user]; {
+		_, repeated := seen[user]
+		switch {
 		case errors.Is(err, io.EOF) && len(out.IDs) > 0:
 			return out, nil
 		case errors.Is(err, io.EOF) && out.Skipped > 0:
@@ -64,7 +66,8 @@ func readUsers(src io.Reader, l Layout, limit int, skip, text bool) (Users, erro
 		case errors.Is(err, io.EOF):
 			return Users{}, likes.Errorf(likes.ErrInvalid, "the list names no user")
 		case errors.As(err, &bad) && skip:
-			if out.Skipped++; len(out.Bad) < MaxBad {
+			out.Skipped++
+			if len(out.Bad) < MaxBad {
 				out.Bad = append(out.Bad, bad)
 			}
 		case err != nil:
@@ -75,7 +78,8 @@ func readUsers(src io.Reader, l Layout, limit int, skip, text bool) (Users, erro
 			return Users{}, refuse(t.at(fmt.Errorf("there are more than %d users: divide the list", limit)))
 		default:
 			seen[user] = struct{}{}
-			if out.IDs = append(out.IDs, user); text {
+			out.IDs = append(out.IDs, user)
+			if text {
 				out.Texts = append(out.Texts, name)
 			}
 		}

@@ -20,21 +20,26 @@ func (s Stores) check(ctx context.Context, r Request) (into likes.Item, err erro
 	if r.From.Validate() != nil || r.Into.Validate() != nil || r.From == r.Into {
 		return refuse("a merge needs two different items")
 	}
+
 	source, err := s.state(ctx, r.From)
 	if err != nil {
 		return into, err
 	}
 	if source.merged() {
 		if source.into != r.Into {
-			if path, err := s.follow(ctx, r.From); err != nil {
+			path, err := s.follow(ctx, r.From)
+			if err != nil {
 				return into, err
-			} else if !slices.Contains(path, r.Into) {
+			}
+			if !slices.Contains(path, r.Into) {
 				return into, errMergedElsewhere
 			}
 		}
 		return source.into, nil
 	}
-	switch target, err := s.state(ctx, r.Into); {
+
+	target, err := s.state(ctx, r.Into)
+	switch {
 	case err != nil:
 		return into, err
 	case target.State == visibility.Deleted || target.merged():

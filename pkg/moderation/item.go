@@ -59,33 +59,37 @@ func (s Stores) LookUpItem(ctx context.Context, q Query) (found Item, err error)
 	if err != nil {
 		return found, err
 	}
+
 	found.ItemType, found.ItemID, _ = strings.Cut(q.ID, ":")
 	if err := s.readCatalog(ctx, item, &found); err != nil {
 		return found, err
 	}
+
 	var index listing.ByTime
 	if s.ByTime != nil {
 		if index, err = s.ByTime(ctx); err != nil {
 			return found, err
 		}
 	}
-	var sets []store.Key
+	var withEdges []store.Key
 	recent := newest{limit: q.Limit}
 	for _, c := range s.shownCounters() {
 		k := store.Key{Counter: c, Item: item}
 		count, err := s.count(ctx, k)
 		if err == nil && c.IsSet() {
-			sets, err = append(sets, k), s.addLikers(ctx, index, k, &recent)
+			withEdges = append(withEdges, k)
+			err = s.addLikers(ctx, index, k, &recent)
 		}
 		if err != nil {
 			return found, err
 		}
 		if q.Days > 0 && count.Count != 0 && found.NoHistory == "" {
-			count.Days, found.NoHistory = s.history(ctx, k, q.Days)
+			count.Days, found.NoHistory = s.dailyCounts(ctx, k, q.Days)
 		}
 		found.Counters = append(found.Counters, count)
 	}
-	found.Findings, err = s.findings(ctx, recent, sets)
+
+	found.Findings, err = s.findings(ctx, recent, withEdges)
 	return found, err
 }
 
@@ -131,8 +135,9 @@ func (s Stores) count(ctx context.Context, k store.Key) (ItemCount, error) {
 	return ItemCount{Counter: s.Types().Counters.Name(k.Counter), Count: own[0].N + start[0].N, StartingTotal: start[0].N}, err
 }
 
-// history returns a reason instead of an error, since the rest of a look-up is useful without it.
-func (s Stores) history(ctx context.Context, k store.Key, days int) (_ []Day, whyNot string) {
+// dailyCounts returns a counter's value for each of the last days. On failure it returns a reason instead of an error, since
+// the rest of a look-up is useful without them.
+func (s Stores) dailyCounts(ctx context.Context, k store.Key, days int) (_ []Day, whyNot string) {
 	if s.History == nil {
 		return nil, "it needs top.enabled"
 	}

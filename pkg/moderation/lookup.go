@@ -102,7 +102,8 @@ func (n *newest) scan(read func(after likes.Edge) ([]likes.Member, error)) (tota
 
 // findings names the recent edges, and compares the given counters with their edges.
 func (s Stores) findings(ctx context.Context, recent newest, keys []store.Key) (Findings, error) {
-	f, types := Findings{Recent: []Reaction{}, Partial: recent.partial, Differences: []Difference{}}, s.Types()
+	f := Findings{Recent: []Reaction{}, Partial: recent.partial, Differences: []Difference{}}
+	types := s.Types()
 	users, err := s.names(ctx, ids.Users, tables.Map(recent.members, func(m likes.Member) int64 { return int64(m.Edge.User) })...)
 	if err != nil {
 		return f, err
@@ -111,21 +112,31 @@ func (s Stores) findings(ctx context.Context, recent newest, keys []store.Key) (
 	if err != nil {
 		return f, err
 	}
+
 	for _, m := range recent.members {
 		e := m.Edge
-		r := Reaction{UserID: users[int64(e.User)], ItemType: types.Name(e.Item.Type), ItemID: items[int64(e.Item.ID)], Counter: types.Counters.Name(e.Counter)}
+		r := Reaction{
+			UserID:   users[int64(e.User)],
+			ItemType: types.Name(e.Item.Type),
+			ItemID:   items[int64(e.Item.ID)],
+			Counter:  types.Counters.Name(e.Counter),
+		}
 		if m.Dated() {
 			r.LikedAt = new(m.LikedAt.UTC())
 		}
 		f.Recent = append(f.Recent, r)
 	}
+
 	limited, cancel := context.WithTimeout(ctx, auditTime)
 	defer cancel()
 	slices.SortFunc(keys, store.Key.Compare)
 	audit, err := s.Auditor.AuditItem(limited, keys)
 	for _, d := range audit.Drifts {
-		f.Differences = append(f.Differences, Difference{types.Name(d.Item.Type), items[int64(d.Item.ID)], types.Counters.Name(d.Counter), d.Stored, d.Edges})
+		f.Differences = append(f.Differences, Difference{
+			types.Name(d.Item.Type), items[int64(d.Item.ID)], types.Counters.Name(d.Counter), d.Stored, d.Edges,
+		})
 	}
+
 	switch {
 	case len(audit.Drifts) > 0, err == nil && len(audit.Busy) == 0:
 		f.CountsEqualEdges = new(len(audit.Drifts) == 0)

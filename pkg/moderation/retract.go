@@ -57,6 +57,7 @@ func (s Stores) Retract(ctx context.Context, r Retraction) (Retracted, error) {
 	if err != nil {
 		return done, err
 	}
+
 	step := s.unlikesOfUser
 	if r.AllUsers {
 		step = s.unlikesOfAll
@@ -69,6 +70,7 @@ func (s Stores) Retract(ctx context.Context, r Retraction) (Retracted, error) {
 	if err != nil || r.DryRun {
 		return done, err
 	}
+
 	for part := range slices.Chunk(unlikes, likes.MaxApply) {
 		for _, result := range s.Apply(ctx, part) {
 			err = cmp.Or(err, result.Err)
@@ -133,7 +135,7 @@ func (s Stores) unlikesOfAll(ctx context.Context, r Retraction, counters []likes
 	return nil, nil
 }
 
-// selectedCounters returns the named sets in ascending order, or all sets if none is named.
+// selectedCounters returns the named set counters (those with edges) in ascending order, or all of them if none is named.
 func (s Stores) selectedCounters(texts []string) ([]likes.Counter, error) {
 	names, counters := s.Types().Counters, make([]likes.Counter, len(texts))
 	for i, text := range texts {

@@ -37,7 +37,9 @@ func (s Stores) LookUpUser(ctx context.Context, q Query) (User, error) {
 	if err != nil {
 		return found, err
 	}
-	switch erasure, erased, err := s.Erasure(ctx, user); {
+
+	erasure, erased, err := s.Erasure(ctx, user)
+	switch {
 	case err != nil:
 		return found, err
 	case s.IDs.Of(ids.Users) && user >= ids.FirstHandle:
@@ -47,12 +49,14 @@ func (s Stores) LookUpUser(ctx context.Context, q Query) (User, error) {
 	case erased:
 		found.State = "erased"
 	}
+
 	totals, err := s.Catalog.Totals(ctx, user)
 	if err != nil {
 		return found, err
 	}
 	received := func(c likes.Counter) int64 { return totals.Received[c] + totals.ReceivedHidden[c] }
-	recent, names := newest{limit: q.Limit}, s.Types().Counters
+	recent := newest{limit: q.Limit}
+	names := s.Types().Counters
 	for _, c := range s.shownCounters() {
 		count := UserCount{Counter: names.Name(c), Received: received(c) + received(s.StartingTotals[c])}
 		if c.IsSet() {
@@ -66,6 +70,8 @@ func (s Stores) LookUpUser(ctx context.Context, q Query) (User, error) {
 		}
 		found.Counters = append(found.Counters, count)
 	}
-	found.Findings, err = s.findings(ctx, recent, tables.Map(recent.members, func(m likes.Member) store.Key { return store.KeyOf(m.Edge) }))
+
+	keys := tables.Map(recent.members, func(m likes.Member) store.Key { return store.KeyOf(m.Edge) })
+	found.Findings, err = s.findings(ctx, recent, keys)
 	return found, err
 }

@@ -7,8 +7,8 @@ import (
 	"likectl/pkg/retry"
 )
 
-// Share limits work to a part of the time. A rate cannot protect a database, because a row on disk costs a thousand times
-// as much as one in memory. It is not safe for concurrent use.
+// Share is a time budget: it limits work to a part of the time. A limit on rows per second cannot protect a database,
+// because a row on disk costs a thousand times as much as one in memory. A Share is not safe for concurrent use.
 type Share struct {
 	// OneIn is the inverse of the share: with 100, a step is followed by a rest that is 99 times as long.
 	OneIn int

@@ -66,11 +66,13 @@ func (c Cells) Compare(ctx context.Context, keys []store.Key, dryRun bool) (sum 
 	for i, k := range keys {
 		ask[i] = store.CellOf(k)
 	}
-	found, truth := c.Cache.Get(ctx, ask), make([]store.CellValue, len(ask))
+	found := c.Cache.Get(ctx, ask)
+	truth := make([]store.CellValue, len(ask))
 	if err := c.Truth(ctx, ask, truth); err != nil {
 		return Cached{Skipped: len(keys)}, err
 	}
-	var old, bad cells.Batch
+
+	var outdated, wrong cells.Batch
 	for i, f := range found {
 		switch {
 		case f.Err != nil:
@@ -79,28 +81,31 @@ func (c Cells) Compare(ctx context.Context, keys []store.Key, dryRun bool) (sum 
 		case !f.Present:
 			continue
 		case f.Before(truth[i]):
-			old.Add(ask[i], truth[i])
+			outdated.Add(ask[i], truth[i])
 		case f.CellValue != truth[i] && f.Epoch <= truth[i].Epoch:
-			bad.Keys = append(bad.Keys, ask[i])
+			wrong.Keys = append(wrong.Keys, ask[i])
 			sum.Wrong = append(sum.Wrong, Wrong{Key: keys[i], Cached: f.N, Stored: truth[i].N})
 		}
 		sum.Present++
 	}
-	if sum.Behind = len(old.Keys); dryRun {
+	sum.Behind = len(outdated.Keys)
+	if dryRun {
 		return sum, nil
 	}
-	c.Cache.Offer(ctx, &old)
-	if len(bad.Keys) == 0 {
+
+	c.Cache.Offer(ctx, &outdated)
+	if len(wrong.Keys) == 0 {
 		return sum, nil
 	}
-	for _, k := range bad.Keys {
+
+	for _, k := range wrong.Keys {
 		c.Forget(k)
 	}
-	if failed := c.Cache.Drop(ctx, &bad); failed > 0 {
+	if failed := c.Cache.Drop(ctx, &wrong); failed > 0 {
 		err = likes.Errorf(likes.ErrUnavailable, "%d wrong counts are still in the cache; the next comparison evicts them", failed)
 	}
 	for i := range sum.Wrong {
-		sum.Wrong[i].Removed = bad.Errs[i] == nil
+		sum.Wrong[i].Removed = wrong.Errs[i] == nil
 	}
 	return sum, err
 }

@@ -11,6 +11,7 @@ import (
 )
 
 const (
+	// checkpointNote is the key of the stored note that holds the checkpoint.
 	checkpointNote = "reconcile checkpoint"
 	// saveEvery is how much work a killed scan loses. saveTimeout limits one save.
 	saveEvery, saveTimeout = 10 * time.Second, 5 * time.Second
@@ -73,6 +74,7 @@ func (w *Walk) resume(ctx context.Context) error {
 	if c == nil || w.config.DryRun {
 		return nil
 	}
+
 	epochs, err := c.Epochs(ctx)
 	if err != nil {
 		return err
@@ -81,24 +83,28 @@ func (w *Walk) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	w.at.Tier = c.Tier
 	w.at.Epochs = fmt.Sprint(epochs)
 	w.saver = saver{Checkpoints: c, due: time.Now().Add(saveEvery), stored: text != ""}
 	if w.config.Start == Restart { // at once, or a rerun after a kill would resume the earlier scan
 		return w.clearCheckpoint(ctx)
 	}
+
 	var old checkpoint
 	err = json.Unmarshal([]byte(text), &old)
 	usable := err == nil && old.Tier == c.Tier && old.Step < steps
 	if !usable {
 		return nil
 	}
+
 	run := fmt.Sprintf("the run of %s, which had compared %d counters", old.Began.Format(time.RFC3339), old.Summary.Checked)
 	if doubt := w.doubt(old); doubt != "" {
 		w.saver.notBefore = time.Now().Add(keepSkipped)
 		w.notify("not resuming %s:\n  %s; to resume it anyway, interrupt now and add --resume", run, doubt)
 		return nil
 	}
+
 	old.Epochs = w.at.Epochs
 	old.Outdated = false
 	w.at = old

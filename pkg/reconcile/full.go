@@ -160,6 +160,7 @@ func (f *fullScan) compareCounters(ctx context.Context) error {
 		defer scan.Close()
 		nextPage = scan.Audit
 	}
+
 	for size := chunk; f.at.Step < stepVotes; size = min(chunk, 2*size) {
 		var audit store.Audit
 		err := retry.Do(ctx, func() (err error) {
@@ -175,6 +176,7 @@ func (f *fullScan) compareCounters(ctx context.Context) error {
 		if err := f.handleAudit(ctx, &audit); err != nil {
 			return err
 		}
+
 		if audit.Next == (store.Key{}) {
 			f.enter(stepVotes)
 			f.pageDone(ctx)
@@ -189,6 +191,7 @@ func (f *fullScan) compareCounters(ctx context.Context) error {
 		if twoPass != nil && twoPass.InSecondPass(audit.Next) {
 			f.enter(stepUncounted)
 		}
+
 		if err := f.pacer.Wait(ctx, audit.Checked); err != nil {
 			return err
 		}

@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	// A scheduled pass keeps the database busy for one part in busyOneIn of the time. A small store is done within the burst.
+	// busyOneIn and burst are the time budget of a scheduled pass: it keeps the database busy for one part in busyOneIn
+	// of the time. A small store is done within the burst.
 	busyOneIn, burst = 100, 100 * time.Millisecond
-	// stepTime is the aim for one statement. A limited disk stalls all its readers after a longer one.
+	// stepTime is how long one statement should take. After a longer one, a rate-limited disk stalls all its readers.
 	stepTime = 25 * time.Millisecond
 	// firstStep is the number of rows that fit into stepTime even if all are on disk.
 	firstStep = 100
@@ -27,21 +28,21 @@ var errTooSlow = errors.New("the recount takes too long for a scheduled pass")
 
 // pass paces the work of one scheduled pass.
 type pass struct {
-	began    time.Time
-	interval time.Duration
-	share    pace.Share
-	pacer    *pace.Pacer
+	began      time.Time
+	interval   time.Duration
+	timeBudget pace.Share
+	pacer      *pace.Pacer
 }
 
-// limitsTime reports whether a scheduled pass keeps to its share of the time and to recountTimeout. The highest rate is the
+// limitsTime reports whether a scheduled pass keeps to its time budget and to recountTimeout. The highest rate is the
 // documented way to lift both, as for a test or a maintenance window.
 func limitsTime(perSecond int) bool { return perSecond < MaxPerSecond }
 
 func newPass(interval time.Duration, perSecond int) *pass {
 	p := &pass{began: time.Now(), interval: interval, pacer: pace.New(perSecond)}
-	p.share = pace.Share{OneIn: busyOneIn, Burst: burst}
+	p.timeBudget = pace.Share{OneIn: busyOneIn, Burst: burst}
 	if !limitsTime(perSecond) {
-		p.share.OneIn = 1
+		p.timeBudget.OneIn = 1
 	}
 	return p
 }
@@ -52,7 +53,7 @@ type phase struct {
 	untilPercent int
 	// rows predicts how many rows each counter costs. The default is one.
 	rows map[store.Key]int64
-	// do returns the time for which it has kept the database busy.
+	// do handles the keys of one step, and returns the time for which it has kept the database busy.
 	do func(context.Context, []store.Key) (time.Duration, error)
 }
 
@@ -60,20 +61,20 @@ type phase struct {
 func (p *pass) run(ctx context.Context, ph phase, keys []store.Key) (left, tooSlow []store.Key, _ error) {
 	deadline := p.began.Add(p.interval / 100 * time.Duration(ph.untilPercent))
 	size := firstStep
-	// The first step is always taken. With a short interval, a phase might otherwise never get its turn.
+	// The first step is always taken. With a short interval, a phase might otherwise never run.
 	for first := true; len(keys) > 0; first = false {
-		late := p.share.Owed() > max(0, time.Until(deadline))
+		late := p.timeBudget.Owed() > max(0, time.Until(deadline))
 		if late && !first {
 			break
 		}
-		if err := retry.Sleep(ctx, min(p.share.Owed(), time.Until(deadline))); err != nil {
+		if err := retry.Sleep(ctx, min(p.timeBudget.Owed(), time.Until(deadline))); err != nil {
 			return nil, nil, err
 		}
 		n, rows := ph.fitting(keys, size)
 		some := distinct(slices.Clone(keys[:n]))
 		keys = keys[n:]
 		took, err := ph.do(ctx, some)
-		p.share.Charge(took)
+		p.timeBudget.Charge(took)
 		if errors.Is(err, errTooSlow) {
 			var asLarge []store.Key
 			asLarge, keys = partition(keys, func(k store.Key) bool { return ph.rows[k] > max(rows/2, firstStep) })
@@ -89,7 +90,8 @@ func (p *pass) run(ctx context.Context, ph phase, keys []store.Key) (left, tooSl
 	return keys, tooSlow, nil
 }
 
-// nextSize does not shrink below firstStep, because a distant database is slow for any size.
+// nextSize returns the number of rows for the next step, so that it takes about stepTime. The result is at least firstStep,
+// because a distant database is slow for any size.
 func nextSize(size int, rows int64, took time.Duration) int {
 	fit := pace.Fit(int(min(rows, math.MaxInt32)), took, stepTime)
 	if took <= stepTime { // the step may have ended early, before a large counter

@@ -26,7 +26,7 @@ func RepairAll(ctx context.Context, a store.Auditor, wrong []store.Drift) error 
 	return nil
 }
 
-// FinishRepairs ends a series of repairs, also a failed one.
+// FinishRepairs ends a series of repairs. Call it even if a repair has failed.
 func FinishRepairs(ctx context.Context, a store.Auditor) error {
 	if batches, ok := a.(store.BatchRepairer); ok {
 		return batches.FinishRepairs(ctx)
@@ -87,7 +87,7 @@ type recountingAuditor interface {
 	CheckedAll(ctx context.Context, began time.Time) error
 }
 
-// recordFullScan tells the auditor if all counters are right.
+// recordFullScan tells the auditor that a full scan has ended, if that scan has left all counters right.
 func (w *Walk) recordFullScan(ctx context.Context) error {
 	a, ok := w.auditor.(recountingAuditor)
 	allRight := w.sum.Drifted == w.sum.Repaired && w.sum.Busy == 0

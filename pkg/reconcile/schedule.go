@@ -54,8 +54,8 @@ type Schedule struct {
 	running sync.WaitGroup
 }
 
-// turnSample names the job lock for checking a sample.
-const turnSample = "reconcile"
+// sampleLock names the job lock for checking a sample.
+const sampleLock = "reconcile"
 
 // StartSchedule runs periodic passes until Close. It returns ErrInvalid for a bad configuration.
 func StartSchedule(c ScheduleConfig, d Deps) (*Schedule, error) {
@@ -97,7 +97,7 @@ func (s *Schedule) every(ctx context.Context, name string, interval time.Duratio
 // checkSample recounts as much of a sample as the budget allows, and checks the cache entries of all of it.
 func (s *Schedule) checkSample(ctx context.Context) error {
 	// Hold the lock for slightly less than the interval, so that an early timer does not skip a pass.
-	mine, err := s.deps.Turns.Turn(ctx, turnSample, s.config.Every*9/10)
+	mine, err := s.deps.Turns.Turn(ctx, sampleLock, s.config.Every*9/10)
 	if err != nil || !mine {
 		return err
 	}
@@ -106,7 +106,7 @@ func (s *Schedule) checkSample(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.share.Charge(time.Since(p.began))
+	p.timeBudget.Charge(time.Since(p.began))
 	costs := make(map[store.Key]int64, len(keys))
 	predict := func(ctx context.Context, keys []store.Key) error { return addCosts(ctx, s.deps.Auditor, keys, costs) }
 	unknown, _, err := p.run(ctx, phase{untilPercent: 30, do: timed(predict)}, keys)
@@ -203,13 +203,13 @@ func (s *Schedule) found(ctx context.Context, f Found) {
 	if s.deps.Drifted != nil {
 		s.deps.Drifted(f)
 	}
-	share := math.Abs(float64(f.Difference())) / math.Max(float64(f.Edges), 1)
+	relative := math.Abs(float64(f.Difference())) / math.Max(float64(f.Edges), 1)
 	tolerance := s.config.Tolerance
 	if f.Edges >= s.deps.Recent.bigFrom {
 		tolerance = s.config.BigTolerance
 	}
 	level := slog.LevelWarn
-	if share > tolerance {
+	if relative > tolerance {
 		level = slog.LevelError
 	}
 	s.deps.Log.Log(ctx, level, "a counter differed from its edges",

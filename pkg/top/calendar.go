@@ -12,11 +12,12 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// The windows follow the clock at once. Rows expire only by the steady time, so the lists can return from a wrong clock.
+// The windows follow the clock at once. Rows expire by the steady time, which ignores jumps of the clock, so the lists
+// recover once a wrong clock is corrected.
 
 var errClockSetBack = errors.New("the clock was set back")
 
-// readClock returns the current minute, and updates the steady one.
+// readClock returns the current minute, and updates steadyMinute.
 func (w *worker) readClock(ctx context.Context) (int64, error) {
 	now := w.Now()
 	steady, err := w.steady.At(ctx, w.db.Tables(), "the top lists", now)
@@ -30,7 +31,8 @@ func (w *worker) firstKeptDay() int64 { return Year.firstDay(min(w.today, w.stea
 // firstKeptMinute returns the oldest minute that has buckets.
 func (w *worker) firstKeptMinute() int64 { return min(w.windows.now, w.steadyMinute) - minutes[Week] }
 
-// followClock moves all windows to the current time. It waits out a small step back, as between two instances.
+// followClock moves all windows to the current time. If the clock is slightly behind them, as when the job has moved to
+// another instance, they stay where they are until it catches up.
 func (w *worker) followClock(ctx context.Context) error {
 	now, err := w.readClock(ctx)
 	if err != nil {
@@ -115,7 +117,7 @@ func (w *worker) walkDays(ctx context.Context, first, last int64, visit func(ite
 	}
 }
 
-// deleteOldDays deletes expired daily counts for as long as the share allows.
+// deleteOldDays deletes expired daily counts for as long as the time budget allows.
 func (w *worker) deleteOldDays(ctx context.Context) error {
 	first := w.firstKeptDay()
 	for w.deletedUpTo.day < first && w.chores.Owed() == 0 {

@@ -44,7 +44,7 @@ func (w *worker) currentCounts(ctx context.Context, keys []store.Key, window Win
 	return counts, nil
 }
 
-// settlePending moves the step's changes into the remembered sums, as they are stored.
+// settlePending adds the step's changes to the remembered sums, so that those keep matching the stored daily counts.
 func (w *worker) settlePending() {
 	for k, change := range w.pending {
 		w.addToDaySum(k, change)

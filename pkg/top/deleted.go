@@ -23,12 +23,13 @@ const minLive = Depth / 5
 func (l *Lists) notLive(ctx context.Context, b Board, ids []likes.ItemID) (map[likes.ItemID]bool, error) {
 	found := map[likes.ItemID]bool{}
 	for part := range slices.Chunk(ids, likes.MaxRead) {
-		items, facts := tables.Map(part, func(id likes.ItemID) likes.Item { return likes.Item{Type: b.Type, ID: id} }), make([]visibility.Facts, len(part))
+		items := tables.Map(part, func(id likes.ItemID) likes.Item { return likes.Item{Type: b.Type, ID: id} })
+		facts := make([]visibility.Facts, len(part))
 		if err := l.Feed.Catalog.Facts(ctx, visibility.Anonymous, items, facts); err != nil {
 			return nil, err
 		}
 		for i, f := range facts {
-			if f.Known && f.State != visibility.Live || !f.Known && l.Registered {
+			if (f.Known && f.State != visibility.Live) || (!f.Known && l.Registered) {
 				found[part[i]] = true
 			}
 		}
@@ -57,7 +58,8 @@ func (w *worker) crowded(ctx context.Context, b Board, items []Item) (bool, erro
 	live := 0
 	for part := range slices.Chunk(items[:Depth], minLive) {
 		found, err := w.notLive(ctx, b, idsOf(part))
-		if live += len(part) - len(found); err != nil || live >= minLive {
+		live += len(part) - len(found)
+		if err != nil || live >= minLive {
 			return false, err
 		}
 	}
@@ -89,11 +91,23 @@ func (w *worker) sweep(ctx context.Context) error {
 		return nil
 	}
 	defer func() { w.nextSweep = began.Add(max(2*time.Second, 100*time.Since(began))) }()
-	var revived []store.Key
+
+	revived, err := w.readmitLive(ctx)
+	if err != nil {
+		return err
+	}
+	if err := w.clearCrowded(ctx); err != nil {
+		return err
+	}
+	return w.recount(ctx, revived)
+}
+
+// readmitLive stops omitting the items that are live again, and returns them.
+func (w *worker) readmitLive(ctx context.Context) (revived []store.Key, _ error) {
 	for b, was := range w.omitted {
 		still, err := w.notLive(ctx, b, slices.Collect(maps.Keys(was)))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for id := range was {
 			if !still[id] {
@@ -102,19 +116,30 @@ func (w *worker) sweep(ctx context.Context) error {
 		}
 		w.omitted[b] = still
 	}
+	return revived, nil
+}
+
+// clearCrowded clears each board that has a crowded list.
+func (w *worker) clearCrowded(ctx context.Context) error {
 	cleared := map[Board]bool{}
 	for id, data := range w.stored {
-		var err error
-		if b := queryOf(id).Board; !cleared[b] {
-			if cleared[b], err = w.crowded(ctx, b, decodeRanking(data).items); cleared[b] {
-				err = w.clearBoard(ctx, b)
-			}
+		b := queryOf(id).Board
+		if cleared[b] {
+			continue
 		}
+		crowded, err := w.crowded(ctx, b, decodeRanking(data).items)
 		if err != nil {
 			return err
 		}
+		if !crowded {
+			continue
+		}
+		if err := w.clearBoard(ctx, b); err != nil {
+			return err
+		}
+		cleared[b] = true
 	}
-	return w.recount(ctx, revived)
+	return nil
 }
 
 // Forget removes items whose counts are deleted from the stored lists and buckets. No server may be running.

@@ -31,7 +31,7 @@ type Stores struct {
 // with the hash of its edge.
 var staged = outbox.Range{Table: tables.TopBuckets, From: math.MinInt64, To: -1}
 
-// fill builds the buckets, the daily counts and the lists from scratch. It notes the current position in the change feed,
+// fill builds the buckets, the daily counts and the lists from scratch. It records the current position in the change feed,
 // and then scans all edges. The result must reflect exactly that position, but Cassandra has no snapshots, so the
 // scan may see later writes. For each edge that changed during the scan, fill therefore uses the previous state that
 // the feed has recorded.
@@ -73,8 +73,8 @@ func (w *worker) beginFill(ctx context.Context) (start changes.Cursor, _ error) 
 		return start, err
 	}
 	err := tables.Walk(ctx, w.db.Tables(), tables.TopDays, func(rows []tables.Row) error {
-		sets := slices.DeleteFunc(rows, func(r tables.Row) bool { d, _ := itemDayOf(r); return d.Counter.IsTally() })
-		return w.save(ctx, tables.Batch{Table: tables.TopDays, Delete: sets})
+		edgeDays := slices.DeleteFunc(rows, func(r tables.Row) bool { d, _ := itemDayOf(r); return d.Counter.IsTally() })
+		return w.save(ctx, tables.Batch{Table: tables.TopDays, Delete: edgeDays})
 	})
 	if err != nil {
 		return start, err
@@ -104,7 +104,10 @@ func (w *worker) stage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	hash, id, logged := w.Feed.Hasher(), int64(0), time.Now()
+
+	hash := w.Feed.Hasher()
+	id := int64(0)
+	logged := time.Now()
 	return w.scan(ctx, s, func(entries []outbox.Entry) error {
 		if err := scan.Add(len(entries)); err != nil {
 			return err
@@ -119,7 +122,8 @@ func (w *worker) stage(ctx context.Context) error {
 				data = b.append(data, int64(hash(e)))
 			}
 		}
-		if id--; data == nil {
+		id--
+		if data == nil {
 			return nil
 		}
 		return w.job.Save(ctx, outbox.Edit{Put: []outbox.Row{{Table: staged.Table, ID: id, Data: data}}})
@@ -129,25 +133,31 @@ func (w *worker) stage(ctx context.Context) error {
 // unstage sums the likes in the temporary rows by item and minute, and then deletes those rows. If an edge has
 // changed since the given position in the change feed, unstage uses the state that the edge had at that position.
 func (w *worker) unstage(ctx context.Context, start changes.Cursor) error {
-	hash, written, deltas := w.Feed.Hasher(), map[uint64]bool{}, map[bucket]int64{}
+	hash := w.Feed.Hasher()
+	changed := map[uint64]bool{} // the edges that have changed since start
+	deltas := map[bucket]int64{}
+
+	// Count each changed edge in the state that it had before its first change.
 	end, err := w.Feed.Sync(ctx)
 	for at := start; err == nil && at.Position < end.Position; {
 		at, _, err = w.Feed.Scan(ctx, at, maxStep, func(e outbox.Entry, _ time.Time) bool {
 			edge := hash(e)
-			if b, ok := w.bucketOf(e.Edge, e.Before); ok && !written[edge] {
+			if b, ok := w.bucketOf(e.Edge, e.Before); ok && !changed[edge] {
 				deltas[b]++
 			}
-			written[edge] = true
+			changed[edge] = true
 			return true
 		})
 	}
 	if err != nil {
 		return err
 	}
+
+	// Count the other edges as the scan found them, and save the counts in parts.
 	tallies := map[itemDay]int64{}
 	err = outbox.Walk(ctx, w.db, staged, func(row outbox.Row) error {
 		eachBucket(row.Data, func(b bucket, edge int64) {
-			if !written[uint64(edge)] {
+			if !changed[uint64(edge)] {
 				deltas[b]++
 			}
 		})
@@ -163,6 +173,7 @@ func (w *worker) unstage(ctx context.Context, start changes.Cursor) error {
 	if err := w.saveFound(ctx, deltas, tallies); err != nil {
 		return err
 	}
+
 	if err := w.editDays(ctx, tallies, raise, w.save); err != nil {
 		return err
 	}
@@ -172,15 +183,15 @@ func (w *worker) unstage(ctx context.Context, start changes.Cursor) error {
 // saveFound stores a part of the likes that fill has found. It only adds up the days of tallies, which can be compared
 // with the stored ones once they are complete.
 func (w *worker) saveFound(ctx context.Context, found map[bucket]int64, tallies map[itemDay]int64) error {
-	sets := map[itemDay]int64{}
+	edgeDays := map[itemDay]int64{}
 	for b, n := range found {
 		if b.Counter.IsTally() {
 			tallies[b.itemDay()] += n
 		} else {
-			sets[b.itemDay()] += n
+			edgeDays[b.itemDay()] += n
 		}
 	}
-	if err := w.editDays(ctx, sets, add, w.save); err != nil || w.hasBuckets() {
+	if err := w.editDays(ctx, edgeDays, add, w.save); err != nil || w.hasBuckets() {
 		return err
 	}
 	return w.job.Save(ctx, outbox.Edit{Put: w.bucketRows(found)})

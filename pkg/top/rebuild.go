@@ -18,7 +18,7 @@ import (
 // and are served, and every change is also ranked among the new ones.
 
 const (
-	// Rebuilds and deletions take a tenth of the time, once they have worked for a second.
+	// choresOneIn and choresBurst limit rebuilds and deletions to a tenth of the time, once they have worked for a second.
 	choresOneIn, choresBurst = 10, time.Second
 	// rebuildStep is how long a page of a rebuild should take. The first has firstRebuildPage keys.
 	rebuildStep, firstRebuildPage = 100 * time.Millisecond, 16
@@ -26,6 +26,7 @@ const (
 
 var errSlotsMoved = errors.New("slots were moved while the top lists were filled")
 
+// rebuild is the state of the scan that finds one list's leaders anew.
 type rebuild struct {
 	Query
 	found    ranking
@@ -40,7 +41,7 @@ type keyScan struct {
 	after store.Key
 }
 
-// next returns sorted ids. The scan has ended if they are fewer than limit.
+// next returns the next item ids, in order. The scan has ended if there are fewer than limit.
 func (s *keyScan) next(ctx context.Context, limit int) (ids []likes.ItemID, _ error) {
 	keys, err := s.read(ctx, s.after, limit)
 	for _, k := range keys {
@@ -69,7 +70,7 @@ func (w *worker) dueForRebuild() (Query, bool) {
 	return Query{}, false
 }
 
-// rebuildSome works on the rebuilds for as long as the share allows. Their failure does not stop the other lists.
+// rebuildSome works on the rebuilds for as long as the time budget allows. Their failure does not stop the other lists.
 func (w *worker) rebuildSome(ctx context.Context) {
 	for w.chores.Owed() == 0 {
 		q, due := w.dueForRebuild()

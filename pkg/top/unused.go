@@ -13,8 +13,8 @@ import (
 
 const checkUnusedEvery = 10 * time.Minute
 
-// RemoveIfUnused runs on servers that have the change feed without the lists. It deletes stored lists once they have
-// missed changes for good, because they would then be filled anew anyway. The daily counts stay.
+// RemoveIfUnused deletes the stored lists once they have missed changes for good, because they would then be filled anew
+// anyway. The daily counts stay. It runs on servers that have the change feed without the lists.
 func RemoveIfUnused(ctx context.Context, f *changes.Feed) {
 	job := lifecycle.Job{
 		Name:    "unused top lists",
@@ -35,7 +35,8 @@ func RemoveIfUnused(ctx context.Context, f *changes.Feed) {
 				}
 			}
 			j.State = progress{}
-			return j.Empty(ctx, tables.TopBuckets, tables.TopSums, tables.TopLists) // the last shows that work is left
+			// TopLists goes last: while it has rows, an interrupted removal is retried.
+			return j.Empty(ctx, tables.TopBuckets, tables.TopSums, tables.TopLists)
 		})
 	})
 }

@@ -61,6 +61,7 @@ type worker struct {
 	steadyMinute int64
 	deletedUpTo  itemDay
 
+	// chores is the time budget of rebuilds and deletions.
 	chores     pace.Share
 	rebuilding *rebuild
 	rebuildLog lifecycle.Job
@@ -140,6 +141,7 @@ func (w *worker) run(ctx context.Context) error {
 	}
 }
 
+// load restores the worker from the stored lists. It fills them from scratch if they are missing, or are ahead of the clock.
 func (w *worker) load(ctx context.Context) error {
 	now, err := w.readClock(ctx)
 	if err != nil {
@@ -148,11 +150,13 @@ func (w *worker) load(ctx context.Context) error {
 	if err := w.loadLists(ctx); err != nil {
 		return err
 	}
+
 	clockWasAhead := w.today > (now+spanMinutes)/dayMinutes
 	if !w.hasBuckets() || w.today == 0 || clockWasAhead {
 		w.stepDays = w.fullStep() // a fill has no steps in which to grow
 		return w.fill(ctx)
 	}
+
 	if err := w.loadWindows(ctx, now); err != nil {
 		return err
 	}
@@ -164,6 +168,7 @@ func (w *worker) load(ctx context.Context) error {
 			w.unsure[Query{Board: b, Window: window}] = true
 		}
 	}
+
 	if w.sameSettings() {
 		return nil
 	}
