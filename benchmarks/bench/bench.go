@@ -131,6 +131,7 @@ func Run(ctx context.Context, c Config) (r result.Run, err error) {
 	if err := c.Validate(); err != nil {
 		return r, err
 	}
+
 	r = result.Run{
 		Started: time.Now().UTC(), Machine: result.ThisMachine(), Target: result.Target{URL: c.URL.Redacted(), Version: c.Version},
 		Format: result.Format, Wanted: c.Rate, Invalid: []string{},
@@ -142,6 +143,7 @@ func Run(ctx context.Context, c Config) (r result.Run, err error) {
 	if c.Product {
 		r.Workload.Name += " (product)"
 	}
+
 	c.written = workload.NewWritten()
 	if c.Product && !c.loaded {
 		c.phase("catalog")
@@ -156,10 +158,11 @@ func Run(ctx context.Context, c Config) (r result.Run, err error) {
 		}
 	}
 	if c.Mix.HasViews() && !c.Unchecked {
-		if err := c.noteViews(ctx); err != nil {
+		if err := c.readViewsBefore(ctx); err != nil {
 			return r, fmt.Errorf("no view was sent: %w", err)
 		}
 	}
+
 	c.phase("measure")
 	err = c.measure(ctx, &r)
 	if c.Measured != nil && (err == nil || len(r.Kinds) > 0) {
@@ -168,6 +171,7 @@ func Run(ctx context.Context, c Config) (r result.Run, err error) {
 	if err != nil {
 		return r, err
 	}
+
 	if !c.Unchecked {
 		c.phase("check")
 		if err := c.check(ctx, &r); err != nil {
@@ -192,57 +196,73 @@ func (c *Config) progress(done, total int64) {
 // measure generates the load and records the results. If it is interrupted, it records those so far.
 func (c *Config) measure(ctx context.Context, r *result.Run) error {
 	l := c.Load()
-	watch, wal := newWatch(c.Watch), newLogWatch(ctx, c.Log)
+	watch := newWatch(c.Watch)
+	wal := newLogWatch(ctx, c.Log)
 	before := c.readMetrics(ctx, c.Warmup)
 	watch.start(ctx, c.Warmup)
 	wal.start(c.Warmup)
-	ticks := l.Tick
+
+	callerTick := l.Tick
 	l.Tick = func(in load.Interval) {
 		log, flushes := wal.step()
 		r.Series = append(r.Series, result.Point{
 			At: in.At.Seconds(), OK: in.OK, Failed: in.Failed, P50: ms(in.P50), P99: ms(in.P99), CPU: watch.step(), Log: log, Flushes: flushes,
 		})
-		if ticks != nil {
-			ticks(in)
+		if callerTick != nil {
+			callerTick(in)
 		}
 	}
+
 	got, err := load.Run(ctx, l)
 	r.Interrupted = errors.Is(err, context.Canceled) && got.Took > 0
 	if err != nil && !r.Interrupted {
 		return fmt.Errorf("load: %w", err)
 	}
+
 	r.Seconds = got.Took.Seconds()
-	var ok, sent int64
-	for k, stats := range got.Kinds {
-		ok, sent = ok+stats.OK, sent+stats.Sent
-		if stats.Sent == 0 {
-			continue
-		}
-		kind := result.Kind{
-			Name: workload.KindName(load.Kind(k)), Sent: stats.Sent, OK: stats.OK, Errors: stats.Errors, Rate: float64(stats.OK) / r.Seconds, //nolint:gosec // the number of kinds fits in a uint8
-		}
-		var e1, e2 error
-		kind.Latency, e1 = result.NewLatency(stats.Latency)
-		kind.Service, e2 = result.NewLatency(stats.Service)
-		if err := errors.Join(e1, e2); err != nil {
-			return err
-		}
-		r.Kinds = append(r.Kinds, kind)
+	ok, sent, err := addKinds(r, got)
+	if err != nil {
+		return err
 	}
 	r.Achieved = float64(ok) / r.Seconds
 	if r.Late, err = result.NewLatency(got.Late); err != nil {
 		return err
 	}
+
 	r.Processes = append(watch.stop(ok), result.Process{Name: "bench", CPU: got.CPU.Seconds(), PerRequest: perRequest(got.CPU, ok)})
 	r.Busy = watch.busy()
 	c.readServer(context.WithoutCancel(ctx), r, <-before)
 	r.Server.Log, r.Server.Flushes = wal.stop()
+
 	judge(r, got, sent, ok)
 	r.Judge(c.Limits)
 	if r.Interrupted {
 		return ctx.Err()
 	}
 	return nil
+}
+
+// addKinds adds each kind of request that was sent to r. It returns how many requests succeeded, and how many were sent.
+func addKinds(r *result.Run, got load.Result) (ok, sent int64, err error) {
+	for k, stats := range got.Kinds {
+		ok += stats.OK
+		sent += stats.Sent
+		if stats.Sent == 0 {
+			continue
+		}
+
+		kind := result.Kind{
+			Name: workload.KindName(load.Kind(k)), Sent: stats.Sent, OK: stats.OK, Errors: stats.Errors, Rate: float64(stats.OK) / r.Seconds, //nolint:gosec // the number of kinds fits in a uint8
+		}
+		var latencyErr, serviceErr error
+		kind.Latency, latencyErr = result.NewLatency(stats.Latency)
+		kind.Service, serviceErr = result.NewLatency(stats.Service)
+		if err := errors.Join(latencyErr, serviceErr); err != nil {
+			return 0, 0, err
+		}
+		r.Kinds = append(r.Kinds, kind)
+	}
+	return ok, sent, nil
 }
 
 // judge finds the reasons why a run is invalid whatever its limits are.
@@ -260,7 +280,9 @@ func judge(r *result.Run, got load.Result, sent, ok int64) {
 		add("%d requests were due and never sent: the backlog was full", got.Unsent)
 	}
 	for k, s := range got.Kinds { // check each kind of request separately, so that failures of a rare kind are noticed
-		if failed := s.Sent - s.OK; s.Sent > 0 && (s.OK == 0 || failed > 1 && float64(failed) > (1-minAchieved)*float64(s.Sent)) {
+		failed := s.Sent - s.OK
+		tooMany := failed > 1 && float64(failed) > (1-minAchieved)*float64(s.Sent)
+		if s.Sent > 0 && (s.OK == 0 || tooMany) {
 			add("%d of %d requests of the kind %s failed", failed, s.Sent, workload.KindName(load.Kind(k))) //nolint:gosec // the number of kinds fits in a uint8
 		}
 	}

@@ -59,7 +59,9 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 	if s.run == nil {
 		s.run = Run
 	}
+
 	began := time.Now().UTC()
+	// try runs a rate until it holds, or the tries are used up. It returns why the last run failed, or "" if it held.
 	try := func(rate float64) (string, error) {
 		c.Rate = rate
 		var missed string
@@ -82,6 +84,7 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 				limited++
 			}
 		}
+
 		// Blame the load generator only if no run has succeeded yet. If it falls behind only at higher rates, the
 		// likely cause is an overloaded server that leaves it too little CPU time. A quick search begins at a high rate.
 		if limited == tries && out.Knee == 0 && !s.quick() {
@@ -89,6 +92,7 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 		}
 		return missed, nil
 	}
+
 	for rate := s.From; ; {
 		missed, err := try(rate)
 		if err != nil {
@@ -99,6 +103,7 @@ func Find(ctx context.Context, c Config, s Search) (out Capacity, err error) {
 		} else {
 			out.Missed, out.Why = rate, missed
 		}
+
 		switch {
 		case s.overdue(), out.Missed == 0 && rate >= s.To:
 			return out, nil

@@ -12,6 +12,7 @@ func FindQuickly(ctx context.Context, c Config, s Search, deadline time.Time) (C
 	if s.run == nil {
 		s.run = Run
 	}
+
 	first := c
 	first.Rate = 0
 	first.Warmup = c.Duration
@@ -22,6 +23,7 @@ func FindQuickly(ctx context.Context, c Config, s Search, deadline time.Time) (C
 	s.Tried(&peak)
 	c.loaded = true
 	c.Seed++
+
 	const (
 		// usualKnee is the share of the peak at which a server that shares its cores with the generator nears its limits.
 		usualKnee = 0.4
@@ -35,6 +37,7 @@ func FindQuickly(ctx context.Context, c Config, s Search, deadline time.Time) (C
 	if err != nil {
 		return Capacity{}, err
 	}
+
 	peak.Search = found.Runs[0].Search
 	found.Runs = slices.Insert(found.Runs, 0, peak)
 	return found, nil

@@ -23,8 +23,8 @@ const (
 	staleness = 3 * time.Second
 )
 
-// noteViews reads the view counts that the run will raise.
-func (c *Config) noteViews(ctx context.Context) (err error) {
+// readViewsBefore reads the view counts that the run will raise.
+func (c *Config) readViewsBefore(ctx context.Context) (err error) {
 	if !c.loaded { // otherwise the check of the previous run has waited
 		if err := c.settle(ctx); err != nil {
 			return err

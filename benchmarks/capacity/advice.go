@@ -17,17 +17,18 @@ type Advice struct {
 }
 
 const (
-	// advisedLanes kept a fast cloud volume busy. More lanes cost CPU time, because their batches are smaller.
+	// advisedLanes is the number of lanes to recommend. It keeps a fast cloud volume busy, and more lanes cost CPU time,
+	// because their batches are smaller.
 	advisedLanes = 16
-	// busyLanes is the share of the time from which lanes are the limit.
+	// busyLanes is the fraction of the time for which the lanes must be busy to count as the limit.
 	busyLanes = 0.7
 	// quickCommit is the P99 of commits, in milliseconds, below which they cannot explain slow writes.
 	quickCommit = maxWriteP99 / 4
-	// viralShare is the share of the likes from which one item is the load.
+	// viralShare is the fraction of all likes that one item must get to count as viral.
 	viralShare = 0.25
 )
 
-// cure is what helps against the triggers that are reached. If that is a migration, tier is its target.
+// cure is the remedy for the triggers that are reached. If it is a migration, tier is its target.
 type cure struct {
 	text string
 	tier int
@@ -85,18 +86,18 @@ func (d diagnosis) databaseIsBusy() bool {
 	return d.DatabaseCPU != nil && *d.DatabaseCPU > maxDatabaseCPU
 }
 
-// viral reports whether one item is the load. An ordinary load has hot items too.
+// viral reports whether one item causes much of the load. Hot items alone do not show that: an ordinary load has them too.
 func (d diagnosis) viral() bool {
 	return d.Now.HotItems > 0 && (d.Hottest == nil || *d.Hottest >= viralShare*d.Now.Likes)
 }
 
-// lanes returns the instance's lanes. An earlier release does not report them.
+// lanes returns the instance's number of lanes, or the default if its release does not report it.
 func (d diagnosis) lanes() float64 { return cmp.Or(d.Now.Lanes, defaultLanes) }
 
 // lanesCouldHelp reports whether there is room for more lanes. They do not help a database that has no CPU time for them.
 func (d diagnosis) lanesCouldHelp() bool { return d.lanes() < advisedLanes && !d.databaseIsBusy() }
 
-// cureForOneDatabase is for tiers 1 and 2, which take the same number of likes.
+// cureForOneDatabase chooses the cure at tiers 1 and 2, which have the same write capacity.
 func (d diagnosis) cureForOneDatabase() cure {
 	s := &d.Now
 	readsAreTheLoad := s.Tier == 1 && d.databaseIsBusy() && s.Reads > s.Writes
@@ -122,7 +123,7 @@ func (d diagnosis) cureForOneDatabase() cure {
 	}
 }
 
-// cureForLog is for tiers 3 and 4.
+// cureForLog chooses the cure at tiers 3 and 4.
 func (d diagnosis) cureForLog() cure {
 	s := &d.Now
 	const checkAggregators = "A trigger is reached: counting falls behind. Check that the aggregators run, and have CPU time to spare. "

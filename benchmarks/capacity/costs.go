@@ -102,7 +102,8 @@ func (t Table) of(tier int) (costs Costs) {
 		if kind == "has" && tier >= 4 {
 			cpu[cassandra], cpu[postgres] = cpu[postgres], 0
 		}
-		if costs[i] = (Cost{Kind: kind, CPU: cpu, Basis: basis}); kind == "write" {
+		costs[i] = Cost{Kind: kind, CPU: cpu, Basis: basis}
+		if kind == "write" {
 			costs[i].batch = map[string]float64{}
 			for part, alone := range t[LoneWrite][from] {
 				costs[i].batch[part] = max(0, alone-cpu[part])
@@ -136,6 +137,7 @@ func FromRuns(runs []result.Run) (*Measured, error) {
 		if _, hasViews := r.Kind(Views); hasViews && len(r.Kinds) > 1 {
 			continue // nor is this one's
 		}
+
 		cpu, tier, err := watched(r)
 		if err != nil {
 			return nil, err
@@ -144,14 +146,18 @@ func FromRuns(runs []result.Run) (*Measured, error) {
 			return nil, fmt.Errorf("the watched processes are those of tier %d in one run and of tier %d in another; give runs of one tier", m.tier, tier)
 		}
 		m.tier = tier
+
 		for _, k := range r.Kinds {
 			// A run records only the average CPU time of all its requests. In the default workload nearly all requests
 			// are reads, so that average can serve as the cost of a read, but not of a write.
-			if n := slices.Index(kinds[:], k.Name); n >= 0 && (n > 0 || len(r.Kinds) == 1) && r.Achieved > fastest[n] {
+			n := slices.Index(kinds[:], k.Name)
+			usable := n > 0 || (n == 0 && len(r.Kinds) == 1)
+			if usable && r.Achieved > fastest[n] {
 				m.cpu[n], fastest[n] = cpu, r.Achieved
 			}
 		}
 	}
+
 	if fastest == [len(kinds)]float64{} {
 		return nil, errors.New("there is no valid run of single likes or of reads")
 	}
@@ -215,7 +221,8 @@ func (c *Costs) read(part string) float64 {
 	mix, _ := workload.Named("default") // cannot fail: the default workload is built in
 	var cpu, weight float64
 	for i, k := range []int{int(workload.Count), int(workload.Counts), int(workload.Has)} {
-		cpu, weight = cpu+mix.Weights[k]*c[i+1].CPU[part], weight+mix.Weights[k]
+		cpu += mix.Weights[k] * c[i+1].CPU[part]
+		weight += mix.Weights[k]
 	}
 	return cpu / weight
 }

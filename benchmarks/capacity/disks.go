@@ -32,8 +32,8 @@ const (
 // defaultLanes is the default of write.lanes and aggregate.lanes, and maxLanes their limit.
 const defaultLanes, maxLanes = 2, 64
 
-// pagesPerLike returns how many pages a like changes that no recent request has used. Besides its item's page, it has its
-// user's, which the likes of a visit share if they are in one database.
+// pagesPerLike returns how many pages a like changes that no recent request has used. It changes a page of its item and
+// one of its user. The likes of a visit use the same page of the user if they are in one database.
 func pagesPerLike(databases float64) float64 {
 	return itemPages + databases*reached(databases, likesPerVisit)/likesPerVisit
 }
@@ -91,8 +91,8 @@ func (p *Plan) fitDisks(edges *Part, f fleet) {
 	p.countDiskOperations(edges, f)
 }
 
-// databasesForDisks returns how many databases the disk operations need. More machines also bring more memory, so if some
-// were added, the operations that remain do not show that.
+// databasesForDisks returns how many databases the disk operations need. If fitDisks has added machines, that is
+// their number: their memory saves reads, so the remaining operations would suggest too few.
 func (p *Plan) databasesForDisks() float64 {
 	db := p.of(postgres)
 	if db.addedForDisks {
@@ -114,7 +114,7 @@ func (p *Plan) lanesForDisks() float64 {
 	return lanes / max(1, f.databases*writers)
 }
 
-// noteLanes names the settings without which likectl would leave the disks idle.
+// noteLanes adds a note to the plan if the default number of lanes would leave the disks idle.
 func (p *Plan) noteLanes() {
 	if p.Tier >= 4 {
 		return
@@ -123,8 +123,8 @@ func (p *Plan) noteLanes() {
 	p.note(lanes > defaultLanes, "The likes wait for disk reads: %s.", laneSettings(p.Tier, lanes))
 }
 
-// laneSettings says how to configure a number of lanes. As many connections again are left for the other writes, and for
-// reads, but at least the six of the defaults.
+// laneSettings says how to configure a number of lanes. For other writes and for reads, it adds one more connection
+// for each lane, and at least the six that the defaults leave.
 func laneSettings(tier, lanes int) string {
 	keys := "write.lanes"
 	if tier >= 3 {

@@ -108,34 +108,43 @@ func (p *Plan) filterSize() float64 {
 
 // checkShared checks the limits on work that a single machine does for the whole service. It applies from tier 3 on.
 func (p *Plan) checkShared() {
-	l, databases, partitions := p.Load, float64(p.of(postgres).Machines), float64(p.of(kafka).Partitions)
-	aggregators, usable, spare := float64(p.of(aggregator).Machines), p.Machine.Cores*headroom, p.Machine.Cores*(1-headroom)
+	databases := float64(p.of(postgres).Machines)
+	partitions := float64(p.of(kafka).Partitions)
+	aggregators := float64(p.of(aggregator).Machines)
+	usable := p.Machine.Cores * headroom
+	spare := p.Machine.Cores * (1 - headroom)
+
 	polled := p.pollCores(p.fleet())
 	p.ceiling("cores of each database for polls and leases", polled, usable/2)
+
 	// An aggregator searches for unowned partitions while it has fewer than its quota. Quotas are rounded up, so
 	// there are not enough partitions to fill them all, and up to this many aggregators never stop searching.
 	searching := min(aggregators, aggregators*aggregators/partitions)
 	p.ceiling("% of each database's lock on leases", 100*2*searching*rebalanceTime*min(1, partitions/maxPartitions)/1e6, 100*headroom)
+
 	// Each process also polls the first database for the migration state, the current time and the change feed. The cost
 	// of storing likes is left out, because an operator can move all of that work to the other databases.
 	const extraPolls = 5 // per second
 	f := p.fleet()
 	first := polled + ((extraPolls*p.processes()+p.blockStatements(f))*statement.server+p.blockLookups(f)*lookup.server)/1e6
 	p.ceiling("cores of the first database for blocks, follows and polls", first, usable)
+
 	if p.peers() > 0 {
 		p.ceiling("cores of one aggregator for copying items from the home region", p.copiedRows()*copiedRow.client/1e6, spare)
 	}
-	beats := max(partitions, min(maxDatabases, databases*partitions)) + databases
-	inOneKey := beats
+
+	heartbeats := max(partitions, min(maxDatabases, databases*partitions)) + databases
+	inOneKey := heartbeats
 	if p.Tier >= 4 {
 		inOneKey = max(partitions/databases, float64(p.of(aggregator).Partitions)) + 1
-		p.ceiling("GB of Bloom filters", l.Edges*filterBytes/1e9, maxPartitions*maxFilterBytes/1e9)
+		p.ceiling("GB of Bloom filters", p.Load.Edges*filterBytes/1e9, maxPartitions*maxFilterBytes/1e9)
 		// Each process probes Cassandra in two ways. Its circuit breaker reads a fixed row twice a second, so all of
 		// these reads can hit one node. The process also probes up to eight nodes, five times a second.
 		p.ceiling("cores of one Cassandra node for probes", p.processes()*(2+5*min(1, 8/float64(p.of(cassandra).Machines)))*probe.server/1e6, spare)
 	}
+
 	p.ceiling("% of a Redis core for one key of heartbeats", 100*4*p.processes()*inOneKey*heartbeat.server/1e6, 100*headroom)
 	p.ceiling("cores of each broker for end offsets", 4*aggregators*partitions/float64(p.of(kafka).Machines)*logEnd.server/1e6, spare)
 	p.ceiling("cores of each process for polls and heartbeats",
-		(databases*(polls().client+2*renewal.client)+4*beats*heartbeat.client+4*partitions*logEnd.client)/1e6, spare)
+		(databases*(polls().client+2*renewal.client)+4*heartbeats*heartbeat.client+4*partitions*logEnd.client)/1e6, spare)
 }

@@ -5,6 +5,8 @@ import (
 	"math"
 )
 
+// A history is all likes of one user. A user's set is the copy of that history in Redis; see package usersets.
+
 // DefaultHistory is the number of an average user's likes in a product that has run for years.
 const DefaultHistory = 1000
 
@@ -25,7 +27,7 @@ const (
 const (
 	// likedShare is the share of a feed's items to which its user has reacted.
 	likedShare = 0.01
-	// One disk read gets so many of a user's likes from Postgres's index, or from a Cassandra partition.
+	// likesPerRead is how many of a user's likes one disk read gets from Postgres's index, or from a Cassandra partition.
 	likesPerRead = 200
 	// unfilteredShare is the share of likes for which the Bloom filter saves no read.
 	unfilteredShare = 0.1
@@ -34,7 +36,7 @@ const (
 // history returns the number of a user's likes in one service.
 func (p *Plan) history() float64 { return p.Load.History / float64(1+p.otherServices) }
 
-// longShare returns the share of users whose sets have fingerprints. It takes the histories to be distributed exponentially.
+// longShare returns the fraction of users whose sets have fingerprints. It assumes an exponential distribution of histories.
 func (p *Plan) longShare() float64 {
 	if p.Tier != 2 && p.Tier != 3 {
 		return 0

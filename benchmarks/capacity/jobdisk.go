@@ -5,7 +5,8 @@ import "math"
 // This file estimates how long jobs wait for Postgres's disk. All results are seconds.
 
 const (
-	// A job has a common cloud volume to itself: so many reads, or bytes in sequence, each second.
+	// diskReads and diskBytes are the random reads and the sequential bytes per second of a common cloud volume, which a
+	// job has to itself.
 	diskReads, diskBytes = 3000, 125e6
 	// rowBytes is the size of a like in its table, without the indexes.
 	rowBytes = 72
@@ -25,10 +26,10 @@ func (p *Plan) edgesOnDisk() float64 {
 	return p.Load.Edges / float64(db.Machines) * (1 - db.Memory/stored)
 }
 
-// readByKey is one pass over all databases at once.
+// readByKey returns the time to read every like by its key, in all databases at once.
 func (p *Plan) readByKey() float64 { return p.edgesOnDisk() / diskReads }
 
-// readInSequence is one pass over one database after the other.
+// readInSequence returns the time to scan the likes of one database after the other.
 func (p *Plan) readInSequence() float64 {
 	return p.edgesOnDisk() * float64(p.of(postgres).Machines) * rowBytes / diskBytes
 }
@@ -38,6 +39,7 @@ func (p *Plan) sorts() float64 {
 	return math.Ceil(p.Load.Edges / float64(p.of(postgres).Machines) * rowBytes / sortBytes)
 }
 
+// recountReads returns the time for which a recount reads one database.
 func (p *Plan) recountReads() float64 {
 	if p.sorts() > maxSorts {
 		return p.readByKey()

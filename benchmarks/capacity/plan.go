@@ -139,6 +139,7 @@ func Basis() (measured, extrapolated []string) {
 		fmt.Sprintf("The Bloom filters take %.0f %% of a like's time in Redis.", 100*filterShare()),
 		fmt.Sprintf("A like costs the global store %.0f µs. A row for another region costs Postgres %.0f µs.", globalCount.server, copiedRow.server),
 	}
+
 	extrapolated = []string{
 		"Throughput grows in proportion to cores and machines.",
 		fmt.Sprintf("Cores, memory and disks are %.0f %% used at the peak. The day's average is 1/%d of the peak.", 100*headroom, peakToAverage),
@@ -156,6 +157,7 @@ func Basis() (measured, extrapolated []string) {
 		"Standbys, load balancers, registering items, and Cassandra's CPU time for long histories are not counted.",
 		"Several services divide the items at random, and each is sized for the busiest item. A feed is a request to each service that has one of its items, at the CPU time of a whole feed.",
 	}
+
 	jobsMeasured, jobsAssumed := jobBasis()
 	viewsMeasured, viewsAssumed := viewBasis()
 	disksMeasured, disksAssumed := diskBasis()
@@ -170,7 +172,8 @@ func Lowest(l Load, m Machine, own *Measured) Plan {
 	lower := []string{}
 	for tier := 1; ; tier++ {
 		p := Size(tier, l, m, own)
-		if len(p.Exceeds) == 0 || tier == topTier || tier == topTier-1 && l.Regions == 1 { // regions add no write capacity
+		highestUseful := tier == topTier || (tier == topTier-1 && l.Regions == 1) // regions add no write capacity
+		if len(p.Exceeds) == 0 || highestUseful {
 			p.Lower = lower
 			return p
 		}
@@ -243,9 +246,15 @@ func (p *Plan) part(name string, extra, memory, disk float64) Part {
 	}
 	least, forViews := 1, p.viewCores(name)
 	if name == kafka || name == cassandra {
-		likes, forViews, disk, least = likes*copies, forViews*copies, disk*copies, copies
+		likes *= copies
+		forViews *= copies
+		disk *= copies
+		least = copies
 	}
-	cores, memory, disk := (p.Costs.cores(name, likes, reads)+forViews+extra/1e6)/headroom, memory/headroom, disk/headroom
+
+	cores := (p.Costs.cores(name, likes, reads) + forViews + extra/1e6) / headroom
+	memory /= headroom
+	disk /= headroom
 	machines := ceil(max(cores/p.Machine.Cores, memory/p.Machine.Memory, disk/p.Machine.Disk))
 	return Part{Name: name, Cores: math.Ceil(10*cores) / 10, Machines: max(least, machines), Memory: math.Round(memory), Disk: math.Round(disk)}
 }
@@ -340,7 +349,8 @@ func (p *Plan) partitions(f fleet) int {
 		return n
 	}
 	// Give each database its own partitions, so that it does not read the records of other databases.
-	forDatabases, forFilters := p.stripes()*powerOfTwo(f.databases), powerOfTwo(p.filterSize()/maxFilterBytes)
+	forDatabases := p.stripes() * powerOfTwo(f.databases)
+	forFilters := powerOfTwo(p.filterSize() / maxFilterBytes)
 	return max(n, min(max(forDatabases, forFilters), maxPartitions))
 }
 

@@ -44,7 +44,9 @@ func (p *Plan) processes() float64 { return float64(p.of(api).Machines + p.of(ag
 func (p *Plan) addHeadlines() {
 	var sum Part
 	for _, part := range p.Parts {
-		sum.Cores, sum.Memory, sum.Disk = sum.Cores+part.Cores, sum.Memory+part.Memory, sum.Disk+part.Disk
+		sum.Cores += part.Cores
+		sum.Memory += part.Memory
+		sum.Disk += part.Disk
 	}
 	fitsOneMachine := sum.Cores <= p.Machine.Cores && sum.Memory <= p.Machine.Memory && sum.Disk <= p.Machine.Disk
 	small := p.Tier < 3 && len(p.Exceeds) == 0 && fitsOneMachine
@@ -108,11 +110,13 @@ func (p *Plan) checkLimits() {
 	if p.Tier == topTier {
 		regions = p.Load.Regions
 	}
+
 	db := p.of(postgres)
 	p.ceiling("Postgres machines", max(db.Cores/p.Machine.Cores, db.Disk/p.Machine.Disk, p.databasesForCopier()), databases)
 	if p.Tier < 4 && p.Machine.IOPS > 0 {
 		p.ceiling("Postgres machines for disk operations", p.databasesForDisks(), databases)
 	}
+
 	if p.Tier >= 2 {
 		p.ceiling("masters of one Redis Cluster", float64(p.of(redis).Partitions), maxMasters)
 		p.ceiling("% of a Redis core for the log of changed counts", 100*p.changeLogCores(p.fleet()), 100*headroom)
@@ -120,13 +124,17 @@ func (p *Plan) checkLimits() {
 	if p.filtersApart {
 		p.ceiling("masters of the filters' Redis Cluster", float64(p.of(FilterRedis).Partitions), maxMasters)
 	}
+
 	if p.Tier >= 3 {
 		p.ceiling("Kafka partitions", p.Load.records()/partitionRate/headroom, partitions)
 		p.ceiling("instances", float64(p.of(api).Machines), p.instanceIDs())
 		p.checkShared()
 	}
+
+	// More services do not help with the remaining limits.
 	if p.Load.Regions > regions {
-		p.Exceeds, p.Services = append(p.Exceeds, fmt.Sprintf("it needs %d regions, and can have %d", p.Load.Regions, regions)), 0
+		p.Exceeds = append(p.Exceeds, fmt.Sprintf("it needs %d regions, and can have %d", p.Load.Regions, regions))
+		p.Services = 0
 	}
 	// Below tier 3 there is no log, and the bottleneck for one item is its counter row. That row sustains about the
 	// same write rate as a log partition, so partitionRate is used for all tiers.

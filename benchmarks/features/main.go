@@ -163,8 +163,9 @@ func (s *server) measureWatchers(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var messages, liked atomic.Int64
+
 	// hot sends 20 likes a second for one item. It returns the server's CPU usage, in percent of a core.
-	hot := func() (share float64, err error) {
+	hot := func() (percent float64, err error) {
 		before, _ := s.usage()
 		began := time.Now()
 		for err == nil && time.Since(began) < *window {
@@ -175,11 +176,13 @@ func (s *server) measureWatchers(ctx context.Context) error {
 		after, _ := s.usage()
 		return 100 * float64(after-before) / float64(time.Since(began)), err
 	}
+
 	alone, err := hot()
 	if err != nil {
 		return err
 	}
 	_, empty := s.usage()
+
 	for range *watchers {
 		response, err := s.send(ctx, http.MethodGet, "/v1/stream?item_type=post&item_ids=1", "") //nolint:bodyclose // the goroutine below closes the body
 		if err != nil {
@@ -194,12 +197,14 @@ func (s *server) measureWatchers(ctx context.Context) error {
 			}
 		}()
 	}
+
 	messages.Store(0)
 	began := time.Now()
-	share, err := hot()
+	watched, err := hot()
 	_, resident := s.usage()
 	rate := float64(messages.Load()) / time.Since(began).Seconds()
+
 	_, _ = fmt.Fprintf(os.Stdout, "no watchers: %.1f %% of a core, %d MB\n", alone, empty>>20)
-	_, _ = fmt.Fprintf(os.Stdout, "%d watchers: %.1f %% of a core, %d MB, %.0f messages a second, %.2f for each\n", *watchers, share, resident>>20, rate, rate/float64(*watchers))
+	_, _ = fmt.Fprintf(os.Stdout, "%d watchers: %.1f %% of a core, %d MB, %.0f messages a second, %.2f for each\n", *watchers, watched, resident>>20, rate, rate/float64(*watchers))
 	return err
 }

@@ -67,7 +67,8 @@ func (c *conn) answer() (status int, body []byte, err error) {
 			return 0, nil, fmt.Errorf("receive: %w", err)
 		}
 		if head < 0 {
-			if head = bytes.Index(in, headerEnd); head < 0 {
+			head = bytes.Index(in, headerEnd)
+			if head < 0 {
 				continue
 			}
 			var length int
@@ -75,7 +76,8 @@ func (c *conn) answer() (status int, body []byte, err error) {
 				return 0, nil, err
 			}
 			head += len(headerEnd)
-			if want = head + length; want > maxAnswer {
+			want = head + length
+			if want > maxAnswer {
 				return 0, nil, fmt.Errorf("an answer of %d bytes, more than %d", want, maxAnswer)
 			}
 		}
@@ -102,6 +104,7 @@ func parseHead(head []byte) (status, length int, err error) {
 		}
 		status = status*10 + int(d-'0')
 	}
+
 	length = -1
 	for line := range bytes.Lines(head) {
 		if len(line) < len(lengthName) || !bytes.EqualFold(line[:len(lengthName)], lengthName) {
@@ -115,6 +118,7 @@ func parseHead(head []byte) (status, length int, err error) {
 			length = length*10 + int(d-'0')
 		}
 	}
+
 	if length < 0 {
 		if status == 204 || status == 304 {
 			return status, 0, nil

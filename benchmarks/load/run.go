@@ -117,8 +117,10 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err := cfg.Validate(); err != nil {
 		return Result{}, err
 	}
+
 	// By default, add one to GOMAXPROCS, because the dispatching thread holds a Go processor (P) even while it sleeps.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(cmp.Or(cfg.Threads, runtime.NumCPU()+1)))
+
 	r := &run{cfg: cfg, start: time.Now(), shards: make([]*shard, min(cfg.Connections, 4))}
 	for i := range r.shards {
 		r.shards[i] = newShard(cfg.Kinds)
@@ -130,6 +132,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if cfg.Rate > 0 {
 		r.due = make(chan time.Duration, maxBacklog)
 	}
+
 	var conns, watch sync.WaitGroup
 	for i := range cfg.Connections {
 		conns.Go(func() { r.connection(ctx, i) })
@@ -138,12 +141,14 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	done := make(chan struct{})
 	watch.Go(func() { out.Intervals = r.intervals(done) })
 	cpu := cpuAt(ctx, cfg.Warmup)
+
 	var err error
 	if cfg.Rate > 0 {
 		err = r.dispatch(ctx, end)
 		close(r.due)
 	}
 	conns.Wait()
+
 	out.Took = time.Since(r.start) - cfg.Warmup
 	out.CPU = cpuTime() - <-cpu
 	close(done)
@@ -187,6 +192,7 @@ func (r *run) connection(ctx context.Context, i int) {
 	c := &conn{network: r.cfg.Network, addr: r.cfg.Address, timeout: r.cfg.Timeout, in: make([]byte, 0, 4096)}
 	defer c.close()
 	source, shard := r.cfg.Source(i), r.shards[i%len(r.shards)]
+
 	var request []byte
 	for {
 		at, idle, ok := r.take(ctx)
@@ -199,6 +205,7 @@ func (r *run) connection(ctx context.Context, i int) {
 			}
 			continue
 		}
+
 		var kind Kind
 		request, kind = source.Next(request[:0])
 		sent := time.Since(r.start)
@@ -210,9 +217,11 @@ func (r *run) connection(ctx context.Context, i int) {
 		if err != nil && ctx.Err() != nil {
 			return // the interrupt may have caused the error
 		}
+
 		fault := "connection"
 		if err == nil {
-			if fault = source.Answered(kind, status, body); fault != "" {
+			fault = source.Answered(kind, status, body)
+			if fault != "" {
 				fault = strconv.Itoa(status) + " " + fault
 			}
 		}
@@ -243,6 +252,7 @@ func (r *run) intervals(done <-chan struct{}) (all []Interval) {
 	defer tick.Stop()
 	h := histogram(intervalDigits)
 	begun := r.start
+
 	for {
 		last := false
 		select {
@@ -250,17 +260,21 @@ func (r *run) intervals(done <-chan struct{}) (all []Interval) {
 			last = true
 		case <-tick.C:
 		}
+
 		now := time.Now()
 		in := Interval{At: now.Sub(r.start) - r.cfg.Warmup}
 		partial := last && now.Sub(begun) < time.Second*9/10 && len(all) > 0
 		begun = now
 		for _, s := range r.shards {
 			ok, bad := s.drain(h)
-			in.OK, in.Failed = in.OK+ok, in.Failed+bad
+			in.OK += ok
+			in.Failed += bad
 		}
 		in.P50, in.P99 = quantile(h, 50), quantile(h, 99)
 		h.Reset()
-		if !partial && (in.OK+in.Failed > 0 || in.At > time.Second/2 && !last) {
+
+		keepIfEmpty := in.At > time.Second/2 && !last
+		if !partial && (in.OK+in.Failed > 0 || keepIfEmpty) {
 			all = append(all, in)
 			if r.cfg.Tick != nil {
 				r.cfg.Tick(in)
@@ -279,7 +293,8 @@ func (r *run) sum(out *Result) {
 		all.late.Merge(s.late)
 		for k := range s.kinds {
 			from, to := &s.kinds[k], &all.kinds[k]
-			to.Sent, to.OK = to.Sent+from.Sent, to.OK+from.OK
+			to.Sent += from.Sent
+			to.OK += from.OK
 			to.Latency.Merge(from.Latency)
 			to.Service.Merge(from.Service)
 			for fault, n := range from.Errors {

@@ -22,7 +22,7 @@ type Times struct{ first time.Time }
 
 const likeInterval = 10 * time.Second
 
-// NewTimes returns the times of so many likes.
+// NewTimes returns the times for the given number of likes.
 func NewTimes(likes int) Times {
 	return Times{time.Now().Truncate(time.Hour).Add(-time.Duration(likes) * likeInterval)}
 }

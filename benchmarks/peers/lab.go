@@ -40,12 +40,14 @@ func openLab(ctx context.Context) (l *lab, err error) {
 			err = errors.Join(err, l.Close())
 		}
 	}()
+
 	if err := l.Open(ctx); err != nil {
 		return l, err
 	}
 	if err := l.buildBase(ctx); err != nil {
 		return l, err
 	}
+
 	if l.pg, err = baseline.OpenPostgres(ctx); err != nil {
 		return l, err
 	}
@@ -53,6 +55,7 @@ func openLab(ctx context.Context) (l *lab, err error) {
 	if l.settings, err = l.pg.Durability(ctx); err != nil {
 		return l, err
 	}
+
 	for _, r := range []struct {
 		server *(*baseline.Redis)
 		fsync  string
@@ -61,17 +64,18 @@ func openLab(ctx context.Context) (l *lab, err error) {
 			return l, err
 		}
 		l.Opened((*r.server).Close)
-		said, err := (*r.server).Durability(ctx, r.fsync)
+		durability, err := (*r.server).Durability(ctx, r.fsync)
 		if err != nil {
 			return l, err
 		}
-		l.settings = append(l.settings, said...)
+		l.settings = append(l.settings, durability...)
 	}
-	said, err := l.baseSettings(ctx)
+
+	ofBase, err := l.baseSettings(ctx)
 	if err != nil {
 		return l, err
 	}
-	l.settings = append(l.settings, said...)
+	l.settings = append(l.settings, ofBase...)
 	l.fdatasync, err = measureFdatasync(l.Dir)
 	return l, err
 }

@@ -85,6 +85,8 @@ func (l *lab) fixed(many *preloadedDB) []*runner.Case {
 	add := func(system string, t runner.Traffic, n int, run func(ctx context.Context, d time.Duration) (runner.Sample, error)) {
 		all = append(all, &runner.Case{System: system, Traffic: t, Clients: n, Run: run})
 	}
+
+	// Single likes through likectl.
 	for _, t := range []runner.Traffic{runner.Hot, runner.Uniform, runner.Zipf} {
 		for _, n := range []int{256, 1024} {
 			add(Interface, t, n, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.inProcess(ctx, t, n, d) })
@@ -93,6 +95,8 @@ func (l *lab) fixed(many *preloadedDB) []*runner.Case {
 			add(HTTP, t, n, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.overHTTP(ctx, t, n, 1, d) })
 		}
 	}
+
+	// Batches, and the systems that likectl is compared with.
 	for _, t := range []runner.Traffic{runner.Hot, runner.Uniform} {
 		add(Batch, t, 16, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 			return l.overHTTP(ctx, t, 16, 50, d)
@@ -122,6 +126,8 @@ func (l *lab) fixed(many *preloadedDB) []*runner.Case {
 			return l.behindFront(ctx, l.everysec, t, 64, d)
 		})
 	}
+
+	// Reads.
 	add(BaseCount, runner.Hot, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) { return l.baseCount(ctx, 64, d) })
 	add(Count, runner.Hot, 64, func(ctx context.Context, d time.Duration) (runner.Sample, error) {
 		return l.measureCounts(ctx, *many, false, 64, d)

@@ -150,6 +150,7 @@ func (c chart) draw() drawing {
 	if c.xLabel != nil {
 		xLabel = c.xLabel
 	}
+
 	d := drawing{Title: c.title, X: c.x}
 	for _, tick := range x.ticks {
 		d.XTicks = append(d.XTicks, mark{x.percent(tick), xLabel(tick)})
@@ -157,12 +158,14 @@ func (c chart) draw() drawing {
 	for _, tick := range y.ticks {
 		d.YTicks = append(d.YTicks, mark{100 - y.percent(tick), c.yLabel(tick)})
 	}
+
 	for _, limit := range c.limits {
 		d.Limits = append(d.Limits, mark{100 - y.percent(limit), "limit " + c.yLabel(limit)})
 	}
 	if c.held > 0 {
 		d.Held = &mark{min(100, x.percent(c.held)), "holds " + result.Rate(c.held) + "/s"}
 	}
+
 	for i, l := range c.lines {
 		drawn := curve{Name: l.name, Color: i % colors}
 		points := c.drawable(l)

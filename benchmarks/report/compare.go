@@ -82,32 +82,27 @@ func Compare(old, now []result.Run) (c Comparison, err error) {
 	if err := comparable(old, now); err != nil {
 		return c, err
 	}
+
 	c.Samples = "seconds"
 	of := seconds
 	if len(old) >= minRuns && len(now) >= minRuns {
 		c.Samples, of = "runs", perRun
 	}
+
 	was, is := of(old), of(now)
-	thresholds := benchmath.DefaultThresholds
 	for i, a := range was {
 		j := slices.IndexFunc(is, func(b series) bool { return b.name == a.name })
 		if j < 0 {
 			continue
 		}
-		x, y := benchmath.NewSample(slices.Clone(a.values), &thresholds), benchmath.NewSample(slices.Clone(is[j].values), &thresholds)
-		s1, s2 := benchmath.AssumeNothing.Summary(x, confidence), benchmath.AssumeNothing.Summary(y, confidence)
-		d := Difference{
-			Measure: a.name, Unit: a.unit, Old: s1.Center, OldLow: Bound(s1.Lo), OldHigh: Bound(s1.Hi), New: s2.Center, NewLow: Bound(s2.Lo), NewHigh: Bound(s2.Hi),
-			P: benchmath.AssumeNothing.Compare(x, y).P,
-		}
-		if s1.Center != 0 {
-			d.Change = s2.Center/s1.Center - 1
-		}
+		b := is[j]
 		if i == 0 {
-			c.N1, c.N2 = len(a.values), len(is[j].values)
+			c.N1, c.N2 = len(a.values), len(b.values)
 		}
-		c.Differences = append(c.Differences, d)
+		c.Differences = append(c.Differences, difference(a, b))
 	}
+
+	// Divide alpha among the metrics, so that it bounds the chance of any false alarm.
 	if p := minPValue(c.N1, c.N2); p >= alpha/float64(len(c.Differences)) {
 		return c, fmt.Errorf("%d and %d %s are too few for any difference to show in %d measures: let the runs take longer, or make %d of each",
 			c.N1, c.N2, c.Samples, len(c.Differences), minRuns)
@@ -117,6 +112,26 @@ func Compare(old, now []result.Run) (c Comparison, err error) {
 		d.Differs = d.P < alpha/float64(len(c.Differences)) && math.Abs(d.Change) >= minChange
 	}
 	return c, nil
+}
+
+// difference compares the old and the new values of one metric. It leaves Differs unset.
+func difference(old, now series) Difference {
+	thresholds := benchmath.DefaultThresholds
+	oldSample := benchmath.NewSample(slices.Clone(old.values), &thresholds)
+	newSample := benchmath.NewSample(slices.Clone(now.values), &thresholds)
+	before := benchmath.AssumeNothing.Summary(oldSample, confidence)
+	after := benchmath.AssumeNothing.Summary(newSample, confidence)
+
+	d := Difference{
+		Measure: old.name, Unit: old.unit,
+		Old: before.Center, OldLow: Bound(before.Lo), OldHigh: Bound(before.Hi),
+		New: after.Center, NewLow: Bound(after.Lo), NewHigh: Bound(after.Hi),
+		P: benchmath.AssumeNothing.Compare(oldSample, newSample).P,
+	}
+	if before.Center != 0 {
+		d.Change = after.Center/before.Center - 1
+	}
+	return d
 }
 
 // minPValue returns the smallest p-value possible for these sample sizes. It occurs when the samples do not overlap.
@@ -166,56 +181,56 @@ func comparable(old, now []result.Run) error {
 
 // perRun returns a series for each metric, with one value per run.
 func perRun(runs []result.Run) []series {
-	set := newSet()
+	metrics := newCollector()
 	for i := range runs {
 		r := &runs[i]
-		set.add("rate", "/s", r.Achieved)
+		metrics.add("rate", "/s", r.Achieved)
 		for _, k := range r.Kinds {
-			set.add(k.Name+" p50", "ms", k.Latency.P50)
-			set.add(k.Name+" p99", "ms", k.Latency.P99)
-			set.add(k.Name+" mean", "ms", k.Latency.Mean)
+			metrics.add(k.Name+" p50", "ms", k.Latency.P50)
+			metrics.add(k.Name+" p99", "ms", k.Latency.P99)
+			metrics.add(k.Name+" mean", "ms", k.Latency.Mean)
 		}
 		for _, p := range r.Processes {
-			set.add("cpu of "+p.Name, "us/request", p.PerRequest)
+			metrics.add("cpu of "+p.Name, "us/request", p.PerRequest)
 		}
 	}
-	return set.all
+	return metrics.all
 }
 
 // seconds returns a series for each metric, with one value per second of each run.
 func seconds(runs []result.Run) []series {
-	set := newSet()
+	metrics := newCollector()
 	for i := range runs {
 		for _, p := range runs[i].Series {
 			if runs[i].Wanted == 0 {
-				set.add("rate", "/s", float64(p.OK))
+				metrics.add("rate", "/s", float64(p.OK))
 			}
-			set.add("p50", "ms", p.P50)
-			set.add("p99", "ms", p.P99)
+			metrics.add("p50", "ms", p.P50)
+			metrics.add("p99", "ms", p.P99)
 			for name, cpu := range p.CPU {
-				set.add("cpu of "+name, "us/request", cpu*1e6/max(1, float64(p.OK)))
+				metrics.add("cpu of "+name, "us/request", cpu*1e6/max(1, float64(p.OK)))
 			}
 		}
 	}
-	return set.all
+	return metrics.all
 }
 
-// set collects values by name, in the order in which names appear.
-type set struct {
+// collector groups values by name, in the order in which names appear.
+type collector struct {
 	all []series
 	at  map[string]int
 }
 
-func newSet() *set { return &set{at: map[string]int{}} }
+func newCollector() *collector { return &collector{at: map[string]int{}} }
 
-func (s *set) add(name, unit string, v float64) {
-	i, ok := s.at[name]
+func (c *collector) add(name, unit string, v float64) {
+	i, ok := c.at[name]
 	if !ok {
-		i = len(s.all)
-		s.at[name] = i
-		s.all = append(s.all, series{name: name, unit: unit})
+		i = len(c.all)
+		c.at[name] = i
+		c.all = append(c.all, series{name: name, unit: unit})
 	}
-	s.all[i].values = append(s.all[i].values, v)
+	c.all[i].values = append(c.all[i].values, v)
 }
 
 // Different reports whether any metric changed significantly.

@@ -126,6 +126,7 @@ func overTime(r *result.Run) []chart {
 		}
 		return l
 	}
+
 	const seconds = "seconds"
 	charts := []chart{
 		{title: "Latency", x: seconds, unit: "ms", logY: true, lines: []line{
@@ -137,6 +138,7 @@ func overTime(r *result.Run) []chart {
 			series("failed", func(p result.Point) float64 { return float64(p.Failed) }),
 		}},
 	}
+
 	cpu := chart{title: "CPU cores", x: seconds}
 	for _, name := range slices.Sorted(maps.Keys(r.Series[0].CPU)) {
 		cpu.lines = append(cpu.lines, series(name, func(p result.Point) float64 { return p.CPU[name] }))
@@ -144,6 +146,7 @@ func overTime(r *result.Run) []chart {
 	if len(cpu.lines) > 0 {
 		charts = append(charts, cpu)
 	}
+
 	if r.Server.Log > 0 {
 		charts = append(charts, chart{title: "WAL per second", x: seconds, logY: true, lines: []line{
 			series("bytes", func(p result.Point) float64 { return float64(p.Log) }),

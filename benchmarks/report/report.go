@@ -55,10 +55,21 @@ func markdown(out io.Writer, entries []Entry) error {
 		}
 		b.WriteByte('\n')
 	}
+
 	runs := allRuns(entries)
 	fmt.Fprintf(&b, "%s, %s; likectl %s\n\n", runs[0].Machine, runs[0].Machine.Go, runs[0].Target.Version)
-	fmt.Fprintln(&b, "| workload | wanted/s | achieved/s | kind | p50 ms | p99 ms | p99.9 ms | max ms | failed | counts | |")
-	fmt.Fprintln(&b, "|---|--:|--:|---|--:|--:|--:|--:|--:|---|---|")
+	latencyTable(&b, runs)
+	cpuTable(&b, runs)
+	commitTable(&b, runs)
+
+	_, err := io.WriteString(out, b.String())
+	return err
+}
+
+// latencyTable writes a Markdown table with a row for each run and kind of request.
+func latencyTable(b *strings.Builder, runs []result.Run) {
+	fmt.Fprintln(b, "| workload | wanted/s | achieved/s | kind | p50 ms | p99 ms | p99.9 ms | max ms | failed | counts | |")
+	fmt.Fprintln(b, "|---|--:|--:|---|--:|--:|--:|--:|--:|---|---|")
 	for i := range runs {
 		r := &runs[i]
 		verdict, counts := r.Outcome(), "not compared"
@@ -69,26 +80,32 @@ func markdown(out io.Writer, entries []Entry) error {
 			counts = fmt.Sprintf("%d of %d differ", r.Check.Different, r.Check.Counters)
 		}
 		for _, k := range r.Kinds {
-			fmt.Fprintf(&b, "| %s | %.0f | %.0f | %s | %.2f | %.2f | %.2f | %.2f | %d | %s | %s |\n",
+			fmt.Fprintf(b, "| %s | %.0f | %.0f | %s | %.2f | %.2f | %.2f | %.2f | %d | %s | %s |\n",
 				r.Workload.Name, r.Wanted, k.Rate, k.Name, k.Latency.P50, k.Latency.P99, k.Latency.P999, k.Latency.Max, k.Failed(), counts, verdict)
 		}
 	}
-	fmt.Fprintln(&b, "\n| workload | wanted/s | process | cores | us/request |\n|---|--:|---|--:|--:|")
+}
+
+// cpuTable writes a Markdown table with a row for each run and process.
+func cpuTable(b *strings.Builder, runs []result.Run) {
+	fmt.Fprintln(b, "\n| workload | wanted/s | process | cores | us/request |\n|---|--:|---|--:|--:|")
 	for i := range runs {
 		for _, p := range runs[i].Processes {
-			fmt.Fprintf(&b, "| %s | %.0f | %s | %.2f | %.1f |\n", runs[i].Workload.Name, runs[i].Wanted, p.Name, p.CPU/max(runs[i].Seconds, 1e-9), p.PerRequest)
+			fmt.Fprintf(b, "| %s | %.0f | %s | %.2f | %.1f |\n", runs[i].Workload.Name, runs[i].Wanted, p.Name, p.CPU/max(runs[i].Seconds, 1e-9), p.PerRequest)
 		}
 	}
-	fmt.Fprintln(&b, "\n| workload | wanted/s | log bytes a like | likes a flush | likes a transaction |\n|---|--:|--:|--:|--:|")
+}
+
+// commitTable writes a Markdown table with a row for each run that committed likes.
+func commitTable(b *strings.Builder, runs []result.Run) {
+	fmt.Fprintln(b, "\n| workload | wanted/s | log bytes a like | likes a flush | likes a transaction |\n|---|--:|--:|--:|--:|")
 	for i := range runs {
 		s := runs[i].Server
 		if s.Commits > 0 && s.Operations > 0 {
-			fmt.Fprintf(&b, "| %s | %.0f | %s | %s | %s |\n", runs[i].Workload.Name, runs[i].Wanted,
+			fmt.Fprintf(b, "| %s | %.0f | %s | %s | %s |\n", runs[i].Workload.Name, runs[i].Wanted,
 				ratio(float64(s.Log), s.Operations), ratio(s.Operations, float64(s.Flushes)), ratio(s.Operations, s.Commits))
 		}
 	}
-	_, err := io.WriteString(out, b.String())
-	return err
 }
 
 // ratio formats a/b, or returns "" if one of them was not measured.

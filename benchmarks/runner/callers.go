@@ -17,11 +17,13 @@ const Warmup = 0.15
 func Callers(ctx context.Context, n int, d time.Duration, do func(ctx context.Context, caller int) error) (Sample, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+
 	start := time.Now()
-	from := time.Duration(Warmup * float64(d))
+	warmup := time.Duration(Warmup * float64(d))
 	var all, measured atomic.Int64
 	latency := hdrhistogram.New(1, int64(time.Minute/time.Microsecond), 3)
 	var mu sync.Mutex
+
 	var work sync.WaitGroup
 	for i := range n {
 		work.Go(func() {
@@ -37,18 +39,20 @@ func Callers(ctx context.Context, n int, d time.Duration, do func(ctx context.Co
 				}
 				got := time.Since(start)
 				all.Add(1)
-				if sent >= from {
+				if sent >= warmup {
 					measured.Add(1)
 					_ = h.RecordValue(max(1, (got - sent).Microseconds())) // fails only for a call that takes over a minute
 				}
 			}
+
 			mu.Lock()
 			defer mu.Unlock()
 			latency.Merge(h)
 		})
 	}
 	work.Wait()
-	took := time.Since(start) - from
+
+	took := time.Since(start) - warmup
 	if err := context.Cause(ctx); err != nil {
 		return Sample{}, err
 	}

@@ -58,8 +58,8 @@ type Rounds struct {
 	Progress io.Writer
 }
 
-// turn is one run of a case, in a given round.
-type turn struct {
+// caseRun is one run of a case, in a given round.
+type caseRun struct {
 	*Case
 
 	round int
@@ -70,10 +70,10 @@ type turn struct {
 // counts (ErrWrong), or if the context ends.
 func (r Rounds) Run(ctx context.Context, cases []*Case) error {
 	order := slices.Clone(cases)
-	rest := make([]turn, 0, r.N*len(cases))
+	rest := make([]caseRun, 0, r.N*len(cases))
 	for round := range r.N {
 		for _, c := range order {
-			rest = append(rest, turn{c, round})
+			rest = append(rest, caseRun{c, round})
 		}
 		slices.Reverse(order)
 	}
@@ -91,19 +91,23 @@ func (r Rounds) Run(ctx context.Context, cases []*Case) error {
 }
 
 // visit starts a Stage, runs consecutive cases that share it, and stops it.
-func (r Rounds) visit(ctx context.Context, cases []turn) error {
-	stage, samples, errs := cases[0].Stage, make([]Sample, len(cases)), make([]error, len(cases))
+func (r Rounds) visit(ctx context.Context, cases []caseRun) error {
 	began := time.Now()
-	say := func(c turn, text string) {
+	say := func(c caseRun, text string) {
 		_, _ = fmt.Fprintf(r.Progress, "%d/%d %5.1f s  %-38s %s\n", c.round+1, r.N, time.Since(began).Seconds(), c.Name(), text)
 		began = time.Now()
 	}
-	var staged error
+
+	stage := cases[0].Stage
+	var stageErr error
 	if stage != nil {
-		staged = r.try(ctx, stage.Enter)
+		stageErr = r.try(ctx, stage.Enter)
 	}
+
+	samples := make([]Sample, len(cases))
+	errs := make([]error, len(cases))
 	for i, c := range cases {
-		if staged != nil || ctx.Err() != nil {
+		if stageErr != nil || ctx.Err() != nil {
 			break
 		}
 		errs[i] = r.try(ctx, func(ctx context.Context) (err error) {
@@ -114,11 +118,13 @@ func (r Rounds) visit(ctx context.Context, cases []turn) error {
 			say(c, samples[i].String())
 		}
 	}
+
+	// Leave verifies the counts, so no sample is kept before it has succeeded.
 	if stage != nil {
-		staged = errors.Join(staged, r.try(ctx, stage.Leave))
+		stageErr = errors.Join(stageErr, r.try(ctx, stage.Leave))
 	}
 	for i, c := range cases {
-		switch err := errors.Join(errs[i], staged); {
+		switch err := errors.Join(errs[i], stageErr); {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.Is(err, ErrWrong):

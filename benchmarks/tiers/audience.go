@@ -105,13 +105,13 @@ func (a *audience) likerOf(draw func(*rand.Rand) int64) runner.Script {
 			for r.item = 0; r.item == 0 || !a.sees(r.user, r.item); {
 				r = reaction{user: 1 + pick.Int64N(a.active), item: draw(pick)}
 			}
-			a.note(r, false)
+			a.remember(r, false)
 			body = a.appendItem(body[:0], r.item, "")
 			return runner.Post(b, a.address, "/v1/like", "\r\nAuthorization: Bearer "+a.userTokens[r.user], body), 1
 		},
 		Good: func(status int, _ []byte) bool {
 			if status == http.StatusOK {
-				a.note(r, true)
+				a.remember(r, true)
 				a.written.Add(1)
 			}
 			return status == http.StatusOK
@@ -119,8 +119,8 @@ func (a *audience) likerOf(draw func(*rand.Rand) int64) runner.Script {
 	}
 }
 
-// note records a reaction for the recount.
-func (a *audience) note(r reaction, acknowledged bool) {
+// remember records a reaction for the recount.
+func (a *audience) remember(r reaction, acknowledged bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.sent[r] = acknowledged || a.sent[r]

@@ -17,7 +17,7 @@ const onDisk = "disk"
 const (
 	// diskBuffers is the megabytes of shared_buffers of all databases together, a sixth of the old store.
 	diskBuffers = 200
-	// manyConnections is the SQL service's pool, and that of the systems with manyLanes.
+	// manyConnections is the pool size of the SQL service, and of the systems with manyLanes.
 	manyConnections, manyLanes = 32, 16
 )
 
@@ -203,7 +203,7 @@ func (d *diskSystem) operations() (map[string]float64, error) {
 	return sums, nil
 }
 
-// counting adds the disks' operations for a request to the sample of a run.
+// counting calls run, and adds the disk operations per request to its sample.
 func (d *diskSystem) counting(run func() (runner.Sample, error)) (got runner.Sample, err error) {
 	before, err := d.operations()
 	if err != nil {

@@ -82,7 +82,7 @@ func (d *diskSystem) likes(ctx context.Context, rate float64, length time.Durati
 	if err != nil {
 		return got, err
 	}
-	visitors.feedShare = 0
+	visitors.feedWeight = 0
 	visitors.visitLength = likesInAVisit
 	traffic := visitors.at(d.users.address, rate, length)
 	traffic.Connections = singles
@@ -108,8 +108,8 @@ func (d *diskSystem) likes(ctx context.Context, rate float64, length time.Durati
 	return got, err
 }
 
-// mostLikes limits a closed loop from tier 3 on, where the log would take many times the likes that the disks can count in
-// that time. It is 0 if there is no limit.
+// mostLikes returns how many likes a closed loop may send, or 0 for no limit. From tier 3 on, the log would otherwise accept
+// many times the likes that the disks can count in that time.
 func (d *diskSystem) mostLikes(length time.Duration) int64 {
 	if d.site == nil || d.site.tier < 3 || d.speed.IOPS == 0 {
 		return 0
@@ -117,7 +117,8 @@ func (d *diskSystem) mostLikes(length time.Duration) int64 {
 	return int64(d.predictLikes(d.speed) * length.Seconds())
 }
 
-// newMeter starts to measure CPU time, with the servers of all databases as one. Its result divides by the requests.
+// newMeter starts to measure CPU time, with the servers of all databases as one. The function that it returns
+// gives the time per request.
 func (d *diskSystem) newMeter() func(requests int64) map[string]float64 {
 	pids := maps.Clone(d.pids)
 	others := make([]string, 0, len(d.postgres()))

@@ -115,13 +115,15 @@ func (f *fleet) closeOnLeave(c io.Closer) {
 }
 
 func (f *fleet) openDatabase(ctx context.Context) (err error) {
-	name, pg := fmt.Sprint("fleet", f.renewals), f.pg[0]
+	name := fmt.Sprint("fleet", f.renewals)
+	pg := f.pg[0]
 	if err = pg.Do(ctx, "postgres", "create database "+name); err == nil {
 		_, err = postgres.SchemaUp(ctx, pg.DSN(name))
 	}
 	if err := cmp.Or(err, pg.Do(ctx, name, fmt.Sprintf(fleetCatalogSQL, fleetItems))); err != nil {
 		return err
 	}
+
 	pooler, err := containers.OpenPgBouncer(ctx, pg.Addr(), 4)
 	if err != nil {
 		return err
@@ -133,11 +135,14 @@ func (f *fleet) openDatabase(ctx context.Context) (err error) {
 	}
 	f.closeOnLeave(f.db)
 	f.journal = f.db.FollowJournal()
+
 	for range 3 * fleetAggregators { // each aggregator renews three times: to join, to release leases, and to take over
 		if _, err := f.renew(ctx); err != nil {
 			return err
 		}
 	}
+
+	// Measure the size of an item.
 	conn, err := pgx.Connect(ctx, pg.DSN(name))
 	if err != nil {
 		return err
@@ -166,7 +171,8 @@ func (f *fleet) openBeats(ctx context.Context, c redis.Config) error {
 
 func (f *fleet) openLog(ctx context.Context, c kafka.Config) error {
 	log, err := kafka.OpenLate(ctx, c, discard)
-	if f.log = log; err == nil {
+	f.log = log
+	if err == nil {
 		f.opened.Push("log", log.Close)
 	}
 	return err
@@ -186,10 +192,13 @@ func (f *fleet) openRegisters(ctx context.Context, cfg *config.Config) error {
 // repeat returns a measurement that calls step in a loop. Each call returns how many units of work it did.
 func (f *fleet) repeat(server string, step func(context.Context) (int, error)) measure {
 	return func(ctx context.Context, d time.Duration) (got runner.Sample, _ error) {
-		theirs, own, began := bench.CPU(f.pids[server]), bench.CPU(os.Getpid()), time.Now()
+		theirs := bench.CPU(f.pids[server])
+		own := bench.CPU(os.Getpid())
+		began := time.Now()
 		for time.Since(began) < d/2 {
 			n, err := step(ctx)
-			if got.Done += int64(n); err != nil {
+			got.Done += int64(n)
+			if err != nil {
 				return got, err
 			}
 		}

@@ -23,10 +23,11 @@ const (
 )
 
 const (
-	// oldMemory is Postgres's 128 MB of buffers, and 250 MB for its processes and the page cache. Between measurements it has ampleMemory.
+	// oldMemory is Postgres's memory limit during a measurement: 128 MB of buffers, and 250 MB for its processes and the page
+	// cache. Between measurements it has ampleMemory.
 	oldMemory, ampleMemory = (128 + 250) << 20, 8 << 30
 	oldVisitorsOnline      = 50
-	// bufferMisses is a key of Sample.Extra, for each request.
+	// bufferMisses is the key of Sample.Extra for Postgres's buffer misses per request.
 	bufferMisses = "buffer_misses"
 )
 
@@ -167,7 +168,8 @@ func (o *oldSystem) vacuum(ctx context.Context) error {
 	return o.maintain(ctx, "vacuum (index_cleanup off)")
 }
 
-// changeRows clears about two thirds of the visibility map, as unlikes do between two runs of autovacuum.
+// changeRows rewrites 1 % of the likes. That clears about two thirds of the visibility map, as unlikes do between two runs
+// of autovacuum.
 func (o *oldSystem) changeRows(ctx context.Context) error {
 	if o.unvacuumed {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/shard"
 )
 
-// fillHistories stores the old likes of a site that has its items, and so the text ids of all users.
+// fillHistories stores the old likes. The site must have its items already, since they bring the text ids of all users.
 func (s *site) fillHistories(ctx context.Context) error {
 	users, err := s.keysOf(ctx, ids.Users, s.Users)
 	if err != nil {

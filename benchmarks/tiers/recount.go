@@ -50,8 +50,11 @@ type bounds struct{ least, most [len(reactions)]int32 }
 // Beyond the first alwaysChecked items, a recount reads all that have reactions, and one in emptyEvery of the others.
 const alwaysChecked, emptyEvery = 30_000, 101
 
+// compare makes one attempt of [audience.recount].
 func (a *audience) compare(ctx context.Context, last int64) error {
-	want, own, step := map[int64]bounds{}, map[int64][]int64{}, max(1, a.active/100)
+	step := max(1, a.active/100) // the feeds of every step-th user are read
+	own := map[int64][]int64{}   // by user, the items that the feed has besides the popular ones
+	want := map[int64]bounds{}   // by item
 	for r, acknowledged := range a.sent {
 		if r.user%step == 0 && len(own[r.user]) < 10 {
 			own[r.user] = append(own[r.user], r.item)
@@ -60,11 +63,14 @@ func (a *audience) compare(ctx context.Context, last int64) error {
 			continue
 		}
 		b := want[r.item]
-		if b.most[r.counter]++; acknowledged {
+		b.most[r.counter]++
+		if acknowledged {
 			b.least[r.counter]++
 		}
 		want[r.item] = b
 	}
+
+	// Choose the items whose counts are read.
 	all := slices.Clone(a.arrivals.All())
 	for item := int64(1); item <= min(last, a.Items); item++ {
 		if item <= alwaysChecked || item%emptyEvery == 0 || want[item] != (bounds{}) {
@@ -74,12 +80,14 @@ func (a *audience) compare(ctx context.Context, last int64) error {
 			own[user] = append(own[user], item) // the block must hide it
 		}
 	}
+
 	checks, ctx := errgroup.WithContext(ctx)
 	checks.SetLimit(http.DefaultMaxIdleConnsPerHost)
 	checks.Go(func() error { return a.compareViews(ctx, last) })
 	for items := range slices.Chunk(all, pageSize) {
 		checks.Go(func() error { return a.compareFeed(ctx, 0, items, want) })
 	}
+
 	popular := make([]int64, pageSize)
 	for i := range popular {
 		popular[i] = int64(1 + i)

@@ -72,28 +72,13 @@ type column struct {
 
 // table returns a Markdown table with a row for each case. It omits columns for which no case has a value.
 func table(cases []*runner.Case) string {
-	columns := []column{{"per s", runner.Rate}, {"P99 ms", runner.P99}}
-	for _, name := range processes {
-		columns = append(columns, column{name, runner.CPU(name)})
-	}
-	columns = append(columns, column{"all servers", servers}, column{"generator", runner.CPU(runner.Own)})
-	extras := map[string]float64{}
-	for _, c := range cases {
-		for _, s := range c.Samples {
-			maps.Copy(extras, s.Extra)
-		}
-	}
-	columns = slices.DeleteFunc(columns, func(col column) bool {
-		return !slices.ContainsFunc(cases, func(c *runner.Case) bool { return c.Median(col.of) != 0 })
-	})
-	for _, name := range slices.Sorted(maps.Keys(extras)) {
-		columns = append(columns, column{name, runner.Extra(name)})
-	}
+	columns := columnsOf(cases)
 	text := "| |"
 	for _, col := range columns {
 		text += " " + col.title + " |"
 	}
 	text += "\n|---|" + strings.Repeat("--:|", len(columns)) + "\n"
+
 	for _, c := range cases {
 		text += "| " + c.Name() + " |"
 		for _, col := range columns {
@@ -108,4 +93,27 @@ func table(cases []*runner.Case) string {
 		text += "\n"
 	}
 	return text
+}
+
+// columnsOf returns the usual columns for which a case has a value, and then one for each key of Sample.Extra.
+func columnsOf(cases []*runner.Case) []column {
+	columns := []column{{"per s", runner.Rate}, {"P99 ms", runner.P99}}
+	for _, name := range processes {
+		columns = append(columns, column{name, runner.CPU(name)})
+	}
+	columns = append(columns, column{"all servers", servers}, column{"generator", runner.CPU(runner.Own)})
+	columns = slices.DeleteFunc(columns, func(col column) bool {
+		return !slices.ContainsFunc(cases, func(c *runner.Case) bool { return c.Median(col.of) != 0 })
+	})
+
+	extras := map[string]float64{}
+	for _, c := range cases {
+		for _, s := range c.Samples {
+			maps.Copy(extras, s.Extra)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(extras)) {
+		columns = append(columns, column{name, runner.Extra(name)})
+	}
+	return columns
 }

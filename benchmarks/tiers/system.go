@@ -166,11 +166,7 @@ func (s *system) startBackends(ctx context.Context) (err error) {
 	if s.embedded {
 		return nil
 	}
-	watch := func(name string, of server) {
-		if err == nil {
-			s.pids[name], err = of.ProcessID(ctx)
-		}
-	}
+
 	for i := range s.databases {
 		pg, err := use(ctx, s.lab, s.serverName(i), s.newPostgres)
 		if err == nil && !s.created {
@@ -183,9 +179,17 @@ func (s *system) startBackends(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		s.pg, s.pools = append(s.pg, pg), append(s.pools, pool)
+		s.pg = append(s.pg, pg)
+		s.pools = append(s.pools, pool)
 	}
-	s.created, s.pids[database] = true, s.pg[0].PID
+	s.created = true
+	s.pids[database] = s.pg[0].PID
+
+	watch := func(name string, of server) {
+		if err == nil {
+			s.pids[name], err = of.ProcessID(ctx)
+		}
+	}
 	if s.tier >= 2 {
 		s.redis, err = use(ctx, s.lab, s.name+cache, s.openRedis)
 		watch(cache, s.redis)
@@ -203,12 +207,29 @@ func (s *system) startBackends(ctx context.Context) (err error) {
 
 // configure writes a configuration file that runs the system on its backends. It then creates the schema.
 func (s *system) configure(ctx context.Context) (path string, err error) {
+	path = filepath.Join(s.Dir, s.name+".yaml")
+	if err := os.WriteFile(path, []byte(s.configText()), 0o600); err != nil {
+		return "", err
+	}
+
+	if s.embedded {
+		return path, nil // the server creates its schema
+	}
+	if _, err := s.likectl().Command(ctx, nil, "schema", "up", "-c", path, "--data", s.Data); err != nil {
+		return "", err
+	}
+	return path, nil
+}
+
+// configText returns the content of the system's configuration file.
+func (s *system) configText() string {
 	text := fmt.Sprintf("tier: %d\nlimits: {%s}\nlog: {level: warn}\n%s\n", s.tier, cmp.Or(s.limits, "enabled: false"), s.more)
 	clusters := make([]string, len(s.pg))
 	for i, pg := range s.pg {
 		clusters[i] = fmt.Sprintf("{dsn: %q, slots: %d-%d}", pg.DSN(s.databaseName(i)), 256*i/len(s.pg), 256*(i+1)/len(s.pg)-1)
 	}
 	kafka := fmt.Sprintf("topic: %s, dead_letter_topic: dead, replication: 1, min_isr: 1", s.name)
+
 	switch {
 	case s.embedded:
 		text += "embedded: true\n"
@@ -220,6 +241,7 @@ func (s *system) configure(ctx context.Context) (path string, err error) {
 	default:
 		text += fmt.Sprintf("postgres: {dsn: %q}\n", s.pg[0].DSN(s.name))
 	}
+
 	if s.tier >= 2 && s.tier < 5 {
 		text += fmt.Sprintf("redis: {addrs: [%q]}\n", s.redis.Addr())
 	}
@@ -229,17 +251,7 @@ func (s *system) configure(ctx context.Context) (path string, err error) {
 	if s.tier == 4 {
 		text += fmt.Sprintf("cassandra: {addrs: [%q], keyspace: %s, replication: 1}\n", s.cassandra.Addr(), s.name)
 	}
-	path = filepath.Join(s.Dir, s.name+".yaml")
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		return "", err
-	}
-	if s.embedded {
-		return path, nil // the server creates its schema
-	}
-	if _, err := s.likectl().Command(ctx, nil, "schema", "up", "-c", path, "--data", s.Data); err != nil {
-		return "", err
-	}
-	return path, nil
+	return text
 }
 
 func (s *system) likectl() *process.Lab { return &process.Lab{Likectl: cmp.Or(s.program, s.Likectl)} }

@@ -38,8 +38,8 @@ type crowd struct {
 	*audience
 
 	tokens *auth.Authority
-	// feedShare is the number of feeds for workload.MixedLikes likes. visitLength is a visitor's mean number of requests.
-	feedShare, visitLength int
+	// feedWeight is the number of feeds for workload.MixedLikes likes. visitLength is a visitor's mean number of requests.
+	feedWeight, visitLength int
 
 	onlineMu sync.Mutex
 	online   []visitor
@@ -56,7 +56,7 @@ type visitor struct {
 
 func (l *lab) crowd(a *audience) (*crowd, error) {
 	tokens, err := auth.New(auth.Default(l.secret))
-	return &crowd{audience: a, tokens: tokens, feedShare: workload.MixedFeeds, visitLength: visitLength, online: make([]visitor, visitorsOnline)}, err
+	return &crowd{audience: a, tokens: tokens, feedWeight: workload.MixedFeeds, visitLength: visitLength, online: make([]visitor, visitorsOnline)}, err
 }
 
 // nextVisitor returns the sender of the next request. A new visitor has a new token.
@@ -88,10 +88,10 @@ func (c *crowd) source(int) load.Source {
 
 // Next implements [load.Source].
 func (s *visitSource) Next(b []byte) ([]byte, load.Kind) {
-	switch n := s.pick.IntN(s.feedShare + workload.MixedLikes + workload.MixedItems); {
-	case n < s.feedShare:
+	switch n := s.pick.IntN(s.feedWeight + workload.MixedLikes + workload.MixedItems); {
+	case n < s.feedWeight:
 		return s.appendFeed(b, s.nextVisitor(s.pick)), feedRequest
-	case n < s.feedShare+workload.MixedLikes:
+	case n < s.feedWeight+workload.MixedLikes:
 		return s.appendLike(b, s.nextVisitor(s.pick)), likeRequest
 	default:
 		b, _ = s.newItems.Next(b)
@@ -120,7 +120,7 @@ func (s *visitSource) appendLike(b []byte, v visitor) []byte {
 		item = s.popularItem()
 	}
 	s.lastLike = reaction{user: v.user, item: item}
-	s.note(s.lastLike, false)
+	s.remember(s.lastLike, false)
 	return runner.Post(b, s.address, "/v1/like", v.headers, s.appendItem(nil, item, ""))
 }
 
@@ -130,7 +130,7 @@ func (s *visitSource) Answered(kind load.Kind, status int, body []byte) string {
 	case status != http.StatusOK && status != http.StatusAccepted:
 		return failedRequests
 	case kind == likeRequest:
-		s.note(s.lastLike, true)
+		s.remember(s.lastLike, true)
 	case kind == itemRequest:
 		s.newItems.Good(status, body)
 	case !workload.OnlyHidden(body):
