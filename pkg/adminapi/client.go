@@ -39,7 +39,7 @@ func NewClient(base string, token func() (string, error)) (*Client, error) {
 // BaseURL validates the URL of an admin listener and removes any trailing slash. It returns ErrInvalid for a bad URL.
 func BaseURL(text string) (string, error) {
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
+	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
 		return "", likes.Errorf(likes.ErrInvalid, "%q is not the address of an admin listener: want http://127.0.0.1:9090", text)
 	}
 	return u.Scheme + "://" + u.Host, nil
@@ -117,6 +117,7 @@ func (c *Client) Reconcile(ctx context.Context, config reconcile.Config, at func
 	for _, k := range config.Keys {
 		request.Keys = append(request.Keys, newKey(k))
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	response, err := c.send(ctx, http.MethodPost, pathReconcile, request)
@@ -124,6 +125,7 @@ func (c *Client) Reconcile(ctx context.Context, config reconcile.Config, at func
 		return reconcile.Summary{}, err
 	}
 	defer func() { _ = response.Body.Close() }()
+
 	var sum reconcile.Summary
 	events := json.NewDecoder(bufio.NewReader(response.Body))
 	for {

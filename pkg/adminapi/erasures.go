@@ -129,6 +129,7 @@ func (h *Handler) handleErasures() {
 		}
 		return beginAnswer{}, h.config.Erasures.BeginErase(ctx, usersOf(r.Users), likes.UserID(r.Into))
 	})
+
 	handle(h, callStep, func(ctx context.Context, r erasureRequest) (erasure, error) {
 		if r.Limit < 1 || r.Limit > store.MaxErase {
 			return erasure{}, likes.Errorf(likes.ErrInvalid, "a step of %d rows, want 1 to %d", r.Limit, store.MaxErase)
@@ -136,6 +137,7 @@ func (h *Handler) handleErasures() {
 		e, err := h.config.Erasures.StepErase(ctx, r.user(), r.Limit)
 		return newErasure(e), err
 	})
+
 	handle(h, callRecord, func(ctx context.Context, r erasureRequest) (recordAnswer, error) {
 		e, begun, err := h.config.Erasures.Erasure(ctx, r.user())
 		if err != nil || !begun {
@@ -144,6 +146,7 @@ func (h *Handler) handleErasures() {
 		record := newErasure(e)
 		return recordAnswer{&record}, nil
 	})
+
 	handle(h, callUnfinished, func(ctx context.Context, r unfinishedRequest) (unfinishedAnswer, error) {
 		if r.Limit < 1 || r.Limit > store.MaxErase {
 			return unfinishedAnswer{}, likes.Errorf(likes.ErrInvalid, "%d users, want 1 to %d", r.Limit, store.MaxErase)
@@ -151,10 +154,12 @@ func (h *Handler) handleErasures() {
 		users, err := h.config.Erasures.Unfinished(ctx, r.Limit)
 		return unfinishedAnswer{userIDs(users)}, err
 	})
+
 	handle(h, callRemains, func(ctx context.Context, r erasureRequest) (remainsAnswer, error) {
 		left, err := h.config.Erasures.Remains(ctx, r.user())
 		return remainsAnswer(left), err
 	})
+
 	handle(h, callReceipt, func(ctx context.Context, r erasureRequest) (receiptAnswer, error) {
 		receipt, err := h.config.Erasures.Receipt(ctx, r.user())
 		if errors.Is(err, likes.ErrNotFound) || errors.Is(err, likes.ErrNotYet) {
@@ -162,6 +167,7 @@ func (h *Handler) handleErasures() {
 		}
 		return receiptAnswer{Receipt: receipt}, err
 	})
+
 	handle(h, callVerify, func(ctx context.Context, r erasureRequest) (verifyAnswer, error) {
 		found, err := h.config.Erasures.Verify(ctx, r.user(), r.Receipt)
 		return verifyAnswer{found}, err

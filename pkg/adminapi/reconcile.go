@@ -35,16 +35,23 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 		h.refuse(w, http.StatusBadRequest, "%v", err)
 		return
 	}
+
+	// Only one scan runs at a time.
 	select {
 	case h.reconciling <- struct{}{}:
 	default:
 		h.refuse(w, http.StatusConflict, "a reconcile is running already; wait for it to end")
 		return
 	}
-	c.RightAt, c.Cache, c.Votes = h.rightAt, h.config.Cache, h.config.Votes
+
+	c.RightAt = h.rightAt
+	c.Cache = h.config.Cache
+	c.Votes = h.config.Votes
 	c.Uncache = h.config.Uncache
 	c.IDs = h.config.ScanIDs
 	c.Checkpoints = h.config.Checkpoints
+
+	// The scan sends its events to this goroutine, which alone writes the response.
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	events := make(chan event)
@@ -68,6 +75,7 @@ func (h *Handler) reconcile(w http.ResponseWriter, r *http.Request) {
 		h.refuse(w, http.StatusBadRequest, "%v", err)
 		return
 	}
+
 	go func() {
 		defer close(events)
 		sum, err := h.run(ctx, walk, c)

@@ -74,6 +74,7 @@ func (c *Client) Top(ctx context.Context, q TopQuery) ([]Ranked, error) {
 	if q.Trending {
 		query.Set("order", "trending")
 	}
+
 	var answer struct {
 		Items []struct {
 			ID    string `json:"item_id"`
@@ -83,6 +84,7 @@ func (c *Client) Top(ctx context.Context, q TopQuery) ([]Ranked, error) {
 	if err := c.get(ctx, "/v1/top", query, &answer); err != nil {
 		return nil, err
 	}
+
 	list := make([]Ranked, len(answer.Items))
 	for i, item := range answer.Items {
 		id, err := c.parse(ids.Items, item.ID)

@@ -41,10 +41,10 @@ type batchAnswer struct {
 // The later mutations of that edge or tally are then not sent, because the server could apply them out of order.
 func (c *Client) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	out := make([]likes.Result, len(ms))
-	whole := likes.CheckApply(len(ms))
+	sizeErr := likes.CheckApply(len(ms))
 	var operations, events []int
 	for i, m := range ms {
-		err := whole
+		err := sizeErr
 		if err == nil {
 			err = c.check(m)
 		}
@@ -57,19 +57,22 @@ func (c *Client) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 			operations = append(operations, i)
 		}
 	}
+
+	// Each group holds indexes into ms. Groups are sent concurrently.
 	batch := c.cfg.User == 0 && len(operations) > 1
-	var rows [][]int
+	var groups [][]int
 	if batch {
-		rows = append(rows, operations)
+		groups = append(groups, operations)
 	} else {
-		rows = groupByEdge(ms, operations)
+		groups = groupByEdge(ms, operations)
 	}
-	rows = append(rows, groupByEdge(ms, events)...)
-	each(len(rows), func(n int) {
+	groups = append(groups, groupByEdge(ms, events)...)
+
+	each(len(groups), func(n int) {
 		if batch && n == 0 {
-			c.batch(ctx, ms, rows[n], out)
+			c.batch(ctx, ms, groups[n], out)
 		} else {
-			c.oneByOne(ctx, ms, rows[n], out)
+			c.oneByOne(ctx, ms, groups[n], out)
 		}
 	})
 	return out

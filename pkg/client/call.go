@@ -76,6 +76,7 @@ func (c *Client) call(ctx context.Context, q request, into any) (http.Header, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()
+
 	var a attempt
 	r, err := c.newRequest(httptrace.WithClientTrace(ctx, a.trace()), &q)
 	if err != nil {
@@ -89,6 +90,7 @@ func (c *Client) call(ctx context.Context, q request, into any) (http.Header, er
 		return nil, q.unsent(err)
 	}
 	defer func() { _ = response.Body.Close() }()
+
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
 	switch {
 	case err != nil:
@@ -117,6 +119,7 @@ func (c *Client) newRequest(ctx context.Context, q *request) (*http.Request, err
 	if err != nil {
 		return nil, q.unsent(err)
 	}
+
 	if in != nil {
 		r.Header.Set("Content-Type", "application/json")
 	}
@@ -126,6 +129,7 @@ func (c *Client) newRequest(ctx context.Context, q *request) (*http.Request, err
 	if len(q.tokens) > 0 {
 		r.Header.Set(q.header, strings.Join(q.tokens, ", "))
 	}
+
 	if q.public || c.cfg.Token == nil {
 		return r, nil
 	}

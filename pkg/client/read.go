@@ -81,6 +81,7 @@ func (c *Client) countPart(ctx context.Context, counter likes.Counter, items []l
 	q := request{method: http.MethodPost, path: "/v1/counts", body: body, header: "Like-Min-Version", tokens: p.tokens}
 	var a countsAnswer
 	header, err := c.call(ctx, q, &a)
+
 	source := likes.FromStore
 	switch {
 	case err == nil && header.Get("X-Stale-Data") != "":
@@ -88,10 +89,12 @@ func (c *Client) countPart(ctx context.Context, counter likes.Counter, items []l
 	case a.Cached:
 		source = likes.FromCache
 	}
+
 	for _, i := range p.at {
 		key := c.keyOf(items[i])
 		entry, failed := a.Counts[key], a.Errors[key]
-		switch n := entry.of(body.Counters[0]); {
+		n := entry.of(body.Counters[0])
+		switch {
 		case err != nil:
 			out[i].Err = err
 		case failed.Code != "":
@@ -221,6 +224,7 @@ func (c *Client) LikedBy(ctx context.Context, counter likes.Counter, user likes.
 			return nil, "", err
 		}
 	}
+
 	p, q, err := c.page(ctx, "/v1/me/likes", query, counter, cur, limit)
 	switch {
 	case err != nil:
@@ -228,6 +232,7 @@ func (c *Client) LikedBy(ctx context.Context, counter likes.Counter, user likes.
 	case p.Likes == nil:
 		return nil, "", q.unclear("the response has no likes")
 	}
+
 	members := make([]likes.Member, len(p.Likes))
 	for i, l := range p.Likes {
 		id, err := c.parse(ids.Items, l.ItemID)

@@ -139,7 +139,7 @@ func (c *Clock) Time() time.Time {
 	return t
 }
 
-// KeepIn gives [Clock.SteadyTime] a place for its note. Call it before the clock is shared.
+// KeepIn gives [Clock.SteadyTime] a place to store its readings. Call it before the clock is shared.
 func (c *Clock) KeepIn(notes Notes) {
 	c.notes = notes
 	c.steady = new(Steady)

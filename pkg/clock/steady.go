@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// MaxGap is the longest time between two readings of a clock that is not taken for a jump.
+	// MaxGap is the longest time between two readings of a clock that does not count as a jump.
 	MaxGap = 2 * time.Hour
-	// Probation is how long a clock must run on after a jump before it is believed. It outlasts a weekend.
+	// Probation is how long a clock must keep running after a jump before it is trusted. It outlasts a weekend.
 	Probation = 72 * time.Hour
 
 	saveEvery = 10 * time.Minute
@@ -25,7 +25,7 @@ type Notes interface {
 
 // Steady gives the time to a job that deletes by age. After the clock has jumped ahead, that time stands still for
 // the [Probation]. A long stop of the service looks the same, and only delays the deletions. Similar long stops
-// in a row are believed, or a service that runs once a week would never delete anything.
+// in a row are trusted, or a service that runs once a week would never delete anything.
 //
 // The zero value is ready, and safe for concurrent use.
 type Steady struct {
@@ -33,11 +33,12 @@ type Steady struct {
 	seen readings
 }
 
-// readings is stored as a note. Its times are Unix seconds.
+// readings holds the last reading of a clock, and its jumps that are not trusted yet. It is stored in [Notes] as JSON.
+// Its times are Unix seconds.
 type readings struct {
 	Last  int64  `json:"last"`
 	Jumps []jump `json:"jumps,omitempty"`
-	// Pause is the latest jump, even if it is believed.
+	// Pause is the latest jump, even if it is trusted.
 	Pause jump `json:"pause,omitzero"`
 }
 
@@ -46,8 +47,8 @@ type jump struct {
 	To   int64 `json:"to"`
 }
 
-// At returns now, or the time before a jump that is not believed yet. Each job has a note of its own, because jobs may
-// go by different clocks.
+// At returns now, or the time before a jump that is not trusted yet. Each job has its own stored note, because jobs may
+// use different clocks.
 func (s *Steady) At(ctx context.Context, notes Notes, job string, now time.Time) (time.Time, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,6 +63,7 @@ func (s *Steady) At(ctx context.Context, notes Notes, job string, now time.Time)
 	return now, nil
 }
 
+// record adds a reading to the stored note with the given name. The caller holds s.mu.
 func (s *Steady) record(ctx context.Context, notes Notes, name string, now int64) error {
 	text, err := notes.Note(ctx, name)
 	if err != nil {
@@ -81,6 +83,7 @@ func (s *Steady) record(ctx context.Context, notes Notes, name string, now int64
 	return nil
 }
 
+// add drops the jumps that are undone or past their probation, and records a new jump if now is one.
 func (r *readings) add(now int64) {
 	r.Jumps = slices.DeleteFunc(r.Jumps, func(j jump) bool {
 		undone := between(j.From, now) <= MaxGap

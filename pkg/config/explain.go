@@ -83,6 +83,7 @@ func Explain(file string, overrides map[string]any) (*Explained, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	e := &Explained{File: file, Config: cfg, Problems: problems}
 	for _, p := range cfg.problems() {
 		// Skip keys for which a decoding problem has already been reported.
@@ -90,6 +91,7 @@ func Explain(file string, overrides map[string]any) (*Explained, error) {
 			e.Problems = append(e.Problems, p)
 		}
 	}
+
 	docs := docsOf(reflect.TypeFor[Config](), "")
 	walk(reflect.ValueOf(cfg), "", func(key string, value reflect.Value) {
 		variable := variableOf(key)

@@ -63,21 +63,26 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 			return nil, Config{}, nil, likes.Errorf(likes.ErrInvalid, "read configuration file %s: %w", file, err)
 		}
 	}
+
 	if fmt.Sprint(overrides["embedded"]) == "true" {
 		tree.dropBackends()
 	}
 	for key, value := range overrides {
 		v.Set(key, value)
 	}
+
 	cfg := Default()
 	cfg.fitCaches(MemoryBudget())
 	cfg.file = file
-	types := cfg.Items.Types
-	cfg.Items.Types = nil // configured types replace the defaults instead of being merged with them
-	defaults := cfg.Limits
-	for _, b := range cfg.Limits.buckets() { // configured limits also replace the defaults
+
+	// Take the default item types and limits out, so that configured ones replace them instead of being merged with them.
+	defaultTypes, defaultLimits := cfg.Items.Types, cfg.Limits
+	cfg.Items.Types = nil
+	for _, b := range cfg.Limits.buckets() {
 		*b.limits = nil
 	}
+
+	// Decode, and then derive the keys that follow from others.
 	problems := append(textProblems(v, tree.root), decodeProblems(v.UnmarshalExact(&cfg, strictTypes))...)
 	problems = append(problems, cfg.followPlatform(overrides)...)
 	problems = append(problems, cfg.Redis.applyURL()...)
@@ -91,12 +96,14 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 	if !hasVariable("items.types") {
 		tree.restoreCase(cfg.Items.Types)
 	}
+
+	// Put back the defaults that nothing has replaced.
 	if cfg.Items.Types == nil {
-		cfg.Items.Types = types
+		cfg.Items.Types = defaultTypes
 	}
 	for i, b := range cfg.Limits.buckets() {
 		if *b.limits == nil {
-			*b.limits = *defaults.buckets()[i].limits
+			*b.limits = *defaultLimits.buckets()[i].limits
 		}
 	}
 	return v, cfg, problems, nil
@@ -212,6 +219,7 @@ func (c Config) problems() (bad []Problem) {
 			bad = append(bad, Problem{key, want})
 		}
 	}
+
 	check(c.Tier >= 1 && c.Tier <= 5, "tier", "want 1 to 5")
 	check(isAddress(c.Listen), "listen", fmt.Sprintf("%q is not an address, want HOST:PORT, such as 127.0.0.1:8080", c.Listen))
 	check(isAddress(c.AdminListen) && isLoopback(c.AdminListen), "admin_listen", "want HOST:PORT on this machine only, such as 127.0.0.1:9090")
@@ -220,8 +228,10 @@ func (c Config) problems() (bad []Problem) {
 		check(isAddress(at), "metrics.listen", "want HOST:PORT or :PORT, such as :9464")
 		check(!oneOf(at, c.Listen, c.AdminListen) || strings.HasSuffix(at, ":0"), "metrics.listen", "is the same address as listen or admin_listen, want another port")
 	}
+
 	check(!c.Embedded || c.Postgres.DSN == "", "embedded", "and postgres.dsn exclude each other: leave out one of them")
 	check(c.Data != "", "data", "want a folder")
+
 	check(c.Auth.Issuer != "", "auth.issuer", "must not be empty")
 	check(c.Auth.Audience != "", "auth.audience", "must not be empty")
 	check(c.Auth.FileRefresh <= maxRefresh, "auth.file_refresh", fmt.Sprintf("want at most %v", maxRefresh))
@@ -229,13 +239,16 @@ func (c Config) problems() (bad []Problem) {
 	if _, err := c.Auth.Sources(); err != nil {
 		check(false, "auth.keys", err.Error())
 	}
+
 	check(c.Erase.MaxRate <= erase.MaxPerSecond, "erase.max_rate", fmt.Sprintf("want at most %d", erase.MaxPerSecond))
 	check(c.Limits.MaxKeys <= maxKeys, "limits.max_keys", fmt.Sprintf("want at most %d", maxKeys))
 	c.Limits.check(check)
 	c.Abuse.check(check, c.HTTP.RequestTimeout)
 	c.Visibility.check(check, c.HTTP.RequestTimeout)
+
 	check(c.Log.Format == "text" || c.Log.Format == "json", "log.format", "want text or json")
 	check(oneOf(c.Log.Level, "debug", "info", "warn", "error"), "log.level", "want debug, info, warn or error")
+
 	for section, b := range map[string]Batch{"write": c.Write, "replay": c.Replay} {
 		check(b.Lanes <= maxLanes, section+".lanes", fmt.Sprintf("want at most %d", maxLanes))
 		check(b.MaxBatch <= maxBatch, section+".max_batch", fmt.Sprintf("want at most %d", maxBatch))
@@ -245,11 +258,13 @@ func (c Config) problems() (bad []Problem) {
 	check(c.Replay.MaxQueue >= likes.MaxApply, "replay.max_queue", fmt.Sprintf("want at least %d, the largest call", likes.MaxApply))
 	check(c.Write.MaxQueue >= likes.MaxApply, "write.max_queue", fmt.Sprintf("want at least %d, the largest call", likes.MaxApply))
 	check(c.Tally.MaxQueue >= likes.MaxApply, "tally.max_queue", fmt.Sprintf("want at least %d, the largest call", likes.MaxApply))
+
 	check(c.Postgres.StatementTimeout < min(c.Write.Timeout, c.Replay.Timeout, c.Tally.Timeout),
 		"postgres.statement_timeout", "want less than write.timeout, replay.timeout and tally.timeout")
 	check(c.Postgres.DSN == "" || c.Postgres.MaxConns > c.Write.Lanes+c.Replay.Lanes+c.Tally.Lanes, "postgres.max_conns",
 		"want more than write.lanes, replay.lanes and tally.lanes together: each lane needs one, reads use the rest")
 	check(c.Postgres.Partitions <= maxPartitions, "postgres.partitions", fmt.Sprintf("want at most %d", maxPartitions))
+
 	check(c.HTTP.WriteTimeout > c.HTTP.ReadTimeout+c.HTTP.RequestTimeout, "http.write_timeout",
 		"want more than http.read_timeout and http.request_timeout together")
 	check(c.HTTP.MinVersionWait <= c.HTTP.RequestTimeout, "http.min_version_wait", "want at most http.request_timeout")
@@ -257,6 +272,7 @@ func (c Config) problems() (bad []Problem) {
 		check(false, "http.cors", err.Error())
 	}
 	check(basePath.MatchString(c.HTTP.BasePath), "http.base_path", "want a path without a trailing slash, such as /likes")
+
 	check(c.Postgres.Schema == "" || schemaName.MatchString(c.Postgres.Schema), "postgres.schema", "want up to 63 of a-z, 0-9 and _, such as likectl")
 	check(c.StopDelay >= 0 && c.StopDelay <= maxStopDelay, "stop_delay", fmt.Sprintf("want 0s to %v", maxStopDelay))
 	c.Telemetry.check(check)
@@ -269,10 +285,12 @@ func (c Config) problems() (bad []Problem) {
 	if _, err := c.ItemTypes(); err != nil {
 		check(false, "items.types", err.Error())
 	}
+
 	walk(reflect.ValueOf(c), "", func(key string, v reflect.Value) {
 		switch v.Kind() {
 		case reflect.Int, reflect.Int64:
-			check(v.Int() > 0 || key == "stop_delay" || key == "redis.applied_ttl" || strings.HasSuffix(key, ".burst"), key, "is a limit and must be above 0")
+			exempt := key == "stop_delay" || key == "redis.applied_ttl" || strings.HasSuffix(key, ".burst")
+			check(v.Int() > 0 || exempt, key, "is a limit and must be above 0")
 		default:
 		}
 	})
@@ -371,7 +389,7 @@ func isLoopback(address string) bool {
 		return false
 	}
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
 func oneOf(s string, of ...string) bool {

@@ -102,7 +102,8 @@ func (p Postgres) Slots() (shard.Map, error) {
 	}
 	ranges, given := make([]string, len(p.Clusters)), 0
 	for i, c := range p.Clusters {
-		if ranges[i] = c.Slots; c.Slots != "" {
+		ranges[i] = c.Slots
+		if c.Slots != "" {
 			given++
 		}
 	}
@@ -136,22 +137,30 @@ func (c Config) checkTier3(report func(ok bool, key, want string)) {
 	report(slices.Contains(compressions, c.Kafka.Compression), "kafka.compression", "want "+strings.Join(compressions, ", "))
 	report(c.Kafka.Mechanism != "plain" || c.Kafka.Username == "" || c.Kafka.TLS, "kafka.mechanism", "plain sends the password as it is: set kafka.tls, or use another one")
 	report(c.Kafka.Topic != c.Kafka.DeadLetterTopic, "kafka.dead_letter_topic", "is kafka.topic, want another one")
+
 	report(c.Aggregate.Life >= 100*time.Millisecond && c.Aggregate.Life <= time.Minute, "aggregate.life", "want 100ms to 1m")
 	report(c.Aggregate.Lanes <= maxLanes, "aggregate.lanes", fmt.Sprintf("want at most %d", maxLanes))
 	report(c.Aggregate.MaxEvents <= maxWindow, "aggregate.max_events", fmt.Sprintf("want at most %d", maxWindow))
+
 	report(!c.Postgres.ReplicaReads || c.Tier > 1 || c.Postgres.ReplicaDSN != "", "postgres.replica_reads", "needs postgres.replica_dsn")
-	if len(c.Postgres.Clusters) == 0 {
-		return
+	if len(c.Postgres.Clusters) > 0 {
+		c.checkClusters(report)
 	}
+}
+
+// checkClusters checks postgres.clusters, which must not be empty.
+func (c Config) checkClusters(report func(ok bool, key, want string)) {
 	report(c.Needs().Log, "postgres.clusters", "are for tier 3 and above")
 	report(c.Postgres.DSN == "" || c.Postgres.DSN == c.Postgres.Clusters[0].DSN, "postgres.clusters", "and postgres.dsn exclude each other: leave out one of them")
+
 	seen := make(map[Secret]int)
-	for i, of := range c.Postgres.Clusters {
-		report(of.DSN != "", "postgres.clusters", fmt.Sprintf("[%d] has no dsn", i))
-		other, twice := seen[of.DSN]
-		report(!twice || of.DSN == "", "postgres.clusters", fmt.Sprintf("[%d] has the dsn of [%d]: what is in both would be counted twice", i, other))
-		seen[of.DSN] = i
+	for i, cluster := range c.Postgres.Clusters {
+		report(cluster.DSN != "", "postgres.clusters", fmt.Sprintf("[%d] has no dsn", i))
+		other, twice := seen[cluster.DSN]
+		report(!twice || cluster.DSN == "", "postgres.clusters", fmt.Sprintf("[%d] has the dsn of [%d]: what is in both would be counted twice", i, other))
+		seen[cluster.DSN] = i
 	}
+
 	if _, err := c.Postgres.Slots(); err != nil {
 		report(false, "postgres.clusters", err.Error())
 	}

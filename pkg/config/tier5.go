@@ -44,7 +44,7 @@ const (
 func (c Config) checkGlobal(report func(ok bool, key, want string)) {
 	g := c.Global
 	used := g.DSN != "" || g.Keyspace != ""
-	report(!used || c.Needs().Regions && !c.Embedded, "global", "is for tier 5 on real backends")
+	report(!used || (c.Needs().Regions && !c.Embedded), "global", "is for tier 5 on real backends")
 	report(g.DSN == "" || g.Keyspace == "", "global.dsn", "and global.keyspace exclude each other: leave out one of them")
 	report(g.Writer == WriterAggregators || g.Writer == WriterFlink, "global.writer", "want aggregators or flink")
 	report(g.Writer != WriterFlink || g.DSN != "", "global.writer", "flink needs global.dsn")
@@ -101,7 +101,8 @@ func (c Config) In(r Region) Config {
 	c.Postgres.applySchema()
 	c.Redis.Addrs, c.Kafka.Addrs, c.Cassandra.Addrs = r.Redis, r.Kafka, r.Cassandra
 	c.Redis.FilterAddrs = r.FilterRedis
-	c.Cassandra.Keyspace, c.Cassandra.Datacenter = cmp.Or(r.Keyspace, c.Cassandra.Keyspace), cmp.Or(r.Datacenter, c.Cassandra.Datacenter)
+	c.Cassandra.Keyspace = cmp.Or(r.Keyspace, c.Cassandra.Keyspace)
+	c.Cassandra.Datacenter = cmp.Or(r.Datacenter, c.Cassandra.Datacenter)
 	return c
 }
 
@@ -127,9 +128,10 @@ func (c *Config) enterRegion() (bad []Problem) {
 			c.Regions = append(c.Regions, Region{Name: name})
 		}
 	}
+
 	for _, key := range []struct {
-		name string
-		set  bool
+		name  string
+		given bool
 	}{
 		{"postgres.dsn", c.Postgres.DSN != ""},
 		{"redis.addrs", len(c.Redis.Addrs) > 0},
@@ -137,13 +139,15 @@ func (c *Config) enterRegion() (bad []Problem) {
 		{"kafka.addrs", len(c.Kafka.Addrs) > 0},
 		{"cassandra.addrs", len(c.Cassandra.Addrs) > 0},
 	} {
-		if key.set {
+		if key.given {
 			bad = append(bad, Problem{key.name, "at tier 5 each entry of regions names its own; configs/tier5.yaml shows how"})
 		}
 	}
+
 	for i := range c.Regions {
 		c.Regions[i].Datacenter = cmp.Or(c.Regions[i].Datacenter, c.Cassandra.Datacenter)
 	}
+
 	name := c.Region
 	if name == "" && (c.Embedded || len(c.Regions) == 1) {
 		name = c.Home()
@@ -173,45 +177,58 @@ func (c Config) checkTier5(report func(ok bool, key, want string)) {
 	}
 	report(len(c.Regions) <= MaxRegions, "regions", fmt.Sprintf("want at most %d", MaxRegions))
 	report(c.Region == "" || len(c.Regions) == 0 || slices.Contains(c.RegionNames(), c.Region), "region", fmt.Sprintf("%q is not one of %v", c.Region, c.RegionNames()))
+
 	owners := map[[2]string]int{}
-	for i, r := range c.Regions {
-		key := func(name string) string { return fmt.Sprintf("regions[%d].%s", i, name) }
-		ownAs := func(name, kind, value string) {
-			if other, taken := owners[[2]string{kind, value}]; taken {
-				report(false, key(name), fmt.Sprintf("is also in regions[%d]; each region needs its own", other))
-			}
-			owners[[2]string{kind, value}] = i
-		}
-		own := func(name, value string) { ownAs(name, name, value) }
-		report(regionName.MatchString(r.Name), key("name"), "want up to 30 of a-z, 0-9 and -, such as us-west")
-		own("name", r.Name)
-		if c.Embedded {
-			report(len(r.Postgres)+len(r.Redis)+len(r.Kafka)+len(r.Cassandra) == 0, "embedded", "and the backends of "+key("name")+" exclude each other")
-			continue
-		}
-		report(len(r.Postgres) > 0 && !slices.Contains(r.Postgres, ""), key("postgres"), "want a list of connection strings")
-		report(len(r.PostgresReplicas) <= len(r.Postgres), key("postgres_replicas"), "want at most one for each entry of postgres")
-		for _, dsn := range r.Postgres {
-			own("postgres", dsn.Reveal())
-		}
-		for _, list := range []struct {
-			name, port string
-			addrs      []string
-		}{{"redis", "6379", r.Redis}, {"kafka", "9092", r.Kafka}, {"cassandra", "9042", r.Cassandra}} {
-			report(len(list.addrs) > 0, key(list.name), "want a list of HOST:PORT")
-			for n, a := range list.addrs {
-				if report(isAddress(a), key(list.name), notAnAddress(n, a, list.port)); list.name != "cassandra" { // regions may share Cassandra, with separate keyspaces
-					own(list.name, a)
-				}
-			}
-		}
-		for n, a := range r.FilterRedis { // regions share an identity and a topic's name, so they would share filters
-			report(isAddress(a), key("filter_redis"), notAnAddress(n, a, "6379"))
-			ownAs("filter_redis", "redis", a)
-		}
-		if err := cassandra.CheckNames(r.Keyspace, cmp.Or(r.Datacenter, c.Cassandra.Datacenter)); err != nil {
-			report(false, key("keyspace"), err.Error())
-		}
-		own("keyspace", r.Keyspace)
+	for i := range c.Regions {
+		c.checkRegion(i, owners, report)
 	}
+}
+
+// checkRegion checks regions[i]. No two regions may have the same name or backend, so it adds this region's to owners,
+// which maps a kind and a value to the index of a region.
+func (c Config) checkRegion(i int, owners map[[2]string]int, report func(ok bool, key, want string)) {
+	r := c.Regions[i]
+	key := func(name string) string { return fmt.Sprintf("regions[%d].%s", i, name) }
+	ownAs := func(name, kind, value string) {
+		if other, taken := owners[[2]string{kind, value}]; taken {
+			report(false, key(name), fmt.Sprintf("is also in regions[%d]; each region needs its own", other))
+		}
+		owners[[2]string{kind, value}] = i
+	}
+	own := func(name, value string) { ownAs(name, name, value) }
+
+	report(regionName.MatchString(r.Name), key("name"), "want up to 30 of a-z, 0-9 and -, such as us-west")
+	own("name", r.Name)
+	if c.Embedded {
+		report(len(r.Postgres)+len(r.Redis)+len(r.Kafka)+len(r.Cassandra) == 0, "embedded", "and the backends of "+key("name")+" exclude each other")
+		return
+	}
+
+	report(len(r.Postgres) > 0 && !slices.Contains(r.Postgres, ""), key("postgres"), "want a list of connection strings")
+	report(len(r.PostgresReplicas) <= len(r.Postgres), key("postgres_replicas"), "want at most one for each entry of postgres")
+	for _, dsn := range r.Postgres {
+		own("postgres", dsn.Reveal())
+	}
+
+	for _, list := range []struct {
+		name, port string
+		addrs      []string
+	}{{"redis", "6379", r.Redis}, {"kafka", "9092", r.Kafka}, {"cassandra", "9042", r.Cassandra}} {
+		report(len(list.addrs) > 0, key(list.name), "want a list of HOST:PORT")
+		for n, a := range list.addrs {
+			report(isAddress(a), key(list.name), notAnAddress(n, a, list.port))
+			if list.name != "cassandra" { // regions may share Cassandra, with separate keyspaces
+				own(list.name, a)
+			}
+		}
+	}
+	for n, a := range r.FilterRedis { // regions share an identity and a topic's name, so they would share filters
+		report(isAddress(a), key("filter_redis"), notAnAddress(n, a, "6379"))
+		ownAs("filter_redis", "redis", a)
+	}
+
+	if err := cassandra.CheckNames(r.Keyspace, cmp.Or(r.Datacenter, c.Cassandra.Datacenter)); err != nil {
+		report(false, key("keyspace"), err.Error())
+	}
+	own("keyspace", r.Keyspace)
 }

@@ -56,6 +56,7 @@ func Run(ctx context.Context, cfg config.Config, instances int) *Report {
 	}
 	r.openFiles(cfg)
 	r.configuration(ctx, cfg)
+
 	switch {
 	case len(cfg.Postgres.Clusters) > 0:
 		r.clusters(ctx, cfg, instances)
@@ -64,6 +65,7 @@ func Run(ctx context.Context, cfg config.Config, instances int) *Report {
 	case info != nil:
 		r.sqlite(ctx, cfg, info)
 	}
+
 	if cfg.Needs().Log && len(cfg.Kafka.Addrs) > 0 {
 		r.kafka(ctx, cfg)
 	}

@@ -78,25 +78,17 @@ func (r *Report) brokers(k config.Kafka, found *kafka.Inspection) {
 
 func (r *Report) topic(k config.Kafka, check string, found *kafka.Inspection) {
 	if found.Missing {
-		switch {
-		case found.Brokers < k.Replication:
-			r.bad(Fail, check, "does not exist", fmt.Sprintf("it cannot be created with %d replicas on %d brokers", k.Replication, found.Brokers),
-				"start more brokers, or set kafka.replication and kafka.min_isr")
-		case errors.Is(found.Refused, likes.ErrInvalid):
-			r.bad(Fail, check, found.Refused.Error(), noStart, "have the topic created, or grant this user Create")
-		case found.Refused != nil:
-			r.bad(Fail, check, found.Refused.Error(), spooling, "see the brokers' logs")
-		default:
-			r.ok(check, "does not exist", "the first server creates it with kafka.replication, kafka.min_isr and kafka.retention")
-		}
+		r.missingTopic(k, check, found)
 		return
 	}
+
 	if found.NoWrite {
 		r.bad(Fail, check+" write", "not authorised", "nothing can be appended; "+spooling, "grant this user Write on the topic")
 	}
 	if found.NoRead {
 		r.bad(Fail, check+" read", "not authorised", "what is appended is never counted", "grant this user Read on the topic")
 	}
+
 	text := fmt.Sprintf("%d partitions of %d replicas, at least %d of them in sync", found.Partitions, found.Replicas, found.InSync)
 	if found.OutOfSync != "" {
 		text += " (not " + found.OutOfSync + ")"
@@ -114,11 +106,27 @@ func (r *Report) topic(k config.Kafka, check string, found *kafka.Inspection) {
 	default:
 		r.ok(check, text, "an acknowledged like is on several disks")
 	}
+
 	if found.Hidden != nil {
 		r.bad(Warn, check+" settings", found.Hidden.Error(), "compaction, unclean leader election and retention cannot be checked", "give the user DescribeConfigs on the topic")
 		return
 	}
 	r.settings(check, found)
+}
+
+// missingTopic checks whether a server could create a topic that does not exist.
+func (r *Report) missingTopic(k config.Kafka, check string, found *kafka.Inspection) {
+	switch {
+	case found.Brokers < k.Replication:
+		r.bad(Fail, check, "does not exist", fmt.Sprintf("it cannot be created with %d replicas on %d brokers", k.Replication, found.Brokers),
+			"start more brokers, or set kafka.replication and kafka.min_isr")
+	case errors.Is(found.Refused, likes.ErrInvalid):
+		r.bad(Fail, check, found.Refused.Error(), noStart, "have the topic created, or grant this user Create")
+	case found.Refused != nil:
+		r.bad(Fail, check, found.Refused.Error(), spooling, "see the brokers' logs")
+	default:
+		r.ok(check, "does not exist", "the first server creates it with kafka.replication, kafka.min_isr and kafka.retention")
+	}
 }
 
 // settings checks for topic settings that can lose acknowledged writes.
@@ -134,12 +142,14 @@ func (r *Report) settings(check string, found *kafka.Inspection) {
 	default:
 		r.ok(check+" min.insync.replicas", isr, "this many brokers have a like before it is acknowledged")
 	}
+
 	if found.Unclean {
 		r.bad(Fail, check+" unclean.leader.election.enable", "true", "a lagging broker may become the leader, which loses acknowledged likes", "set it to false for the topic")
 	}
 	if found.Compacted {
 		r.bad(Fail, check+" cleanup.policy", "compact", "of all likes of an item only the last one is kept: the others are lost unless applied before", "set it to delete for the topic")
 	}
+
 	switch {
 	case found.Retention >= 0 && found.Retention < minRetention:
 		r.bad(Warn, check+" retention.ms", found.Retention.String(), "a database or an aggregator that is down for longer loses the likes of that time", "set it to 7 days or more, longer than a repair may take")
@@ -150,6 +160,8 @@ func (r *Report) settings(check string, found *kafka.Inspection) {
 	default:
 		r.ok(check+" retention", found.Retention.String(), "a database may be down for this long")
 	}
+
+	// Check how long the log keeps the likes of erased users.
 	if found.Retention >= 0 && found.Segment > 24*time.Hour {
 		r.bad(Warn, check+" segment.ms", found.Segment.String(), "an erased user's likes can outlive retention.ms by this long, and receipts name the later date",
 			"set it to 86400000 for the topic")
@@ -159,6 +171,7 @@ func (r *Report) settings(check string, found *kafka.Inspection) {
 			"Kafka deletes nothing after such a record until that has expired, so erased users stay in the log",
 			"correct the clocks; then move to a new topic with `likectl migrate`, and delete this one")
 	}
+
 	if found.AppendTime {
 		r.bad(Warn, check+" message.timestamp.type", "LogAppendTime", "lag is measured by the brokers' clocks; nothing is lost", "set it to CreateTime for the topic")
 	}

@@ -142,6 +142,7 @@ func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.In
 		r.noDatabase(info.Path)
 		return
 	}
+
 	if err := folderfile.CheckWAL(info.Path); err != nil {
 		r.bad(Warn, check+" WAL", err.Error(), "likes may be lost", "if you have moved the file, put it back before the next start")
 	}
@@ -153,6 +154,7 @@ func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.In
 		r.bad(Fail, check, info.Database+": "+err.Error(), noStart, "run this as the user that runs the service, or give the file to that user")
 		return
 	}
+
 	found, err := sqlite.Inspect(ctx, info.Database)
 	if err != nil {
 		r.bad(Fail, check, err.Error(), noStart, "stop anything that uses the file, and restore a backup if it is damaged")
@@ -165,7 +167,9 @@ func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.In
 	if pid := datadir.Holder(info.Path); pid != 0 {
 		summary = fmt.Sprintf("open in process %d, %s", pid, summary)
 	}
-	switch types, err := sqlite.Verify(ctx, info.Database); {
+
+	types, err := sqlite.Verify(ctx, info.Database)
+	switch {
 	case found.Schema == 0: // the database has no tables yet
 	case err != nil:
 		r.bad(Fail, check, err.Error(), "requests that touch the damaged pages fail, and likes there may be lost", "restore a backup, or recover the file as the message says")
@@ -173,6 +177,8 @@ func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.In
 	default:
 		r.itemTypes(cfg, types)
 	}
+
+	// The summary comes last in the report, after the schema.
 	defer r.ok(check, summary, "every commit is flushed to this disk before it is acknowledged; losing the disk loses everything since the last backup")
 	text := fmt.Sprintf("version %d, this program knows %d", found.Schema, found.Known)
 	switch {

@@ -42,18 +42,21 @@ func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int)
 	const check = "postgres"
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
+
 	i, err := postgres.Inspect(ctx, cfg.Postgres.Store(cfg.Postgres.DSN))
 	if err != nil {
 		r.bad(Fail, check, err.Error(), noDatabase(cfg.Tier), "check its dsn, the password (in the dsn, PGPASSWORD or ~/.pgpass), the network, and that the server runs")
 		return nil
 	}
 	defer func() { _ = i.Close(context.WithoutCancel(ctx)) }()
+
 	found, err := i.Look(ctx)
 	if err != nil {
 		r.bad(Fail, check, err.Error(), "it accepts connections, but queries fail", "see the server's log")
 		return nil
 	}
 	r.ok(check, i.String()+", version "+found.Version, "reachable")
+
 	if found.ReadOnly {
 		r.bad(Fail, check+" role", "read-only", "every like is refused; a standby, or default_transaction_read_only",
 			"point postgres.dsn at the primary (target_session_attrs=read-write finds it)")
@@ -71,6 +74,7 @@ func (r *Report) postgres(ctx context.Context, cfg config.Config, instances int)
 	if found.Schema == nil && !found.ReadOnly {
 		r.session(ctx, cfg)
 	}
+
 	r.access(cfg, found)
 	r.indexes(cfg, found)
 	r.sharedSecret(cfg, found)

@@ -26,6 +26,7 @@ func (r *Report) redis(ctx context.Context, cfg config.Config) {
 	const check = "redis"
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
+
 	c := cfg.Redis.Store()
 	c.Passive = true
 	s, err := redis.Open(ctx, c)
@@ -34,11 +35,13 @@ func (r *Report) redis(ctx context.Context, cfg config.Config) {
 		return
 	}
 	defer func() { _ = s.Close() }()
+
 	found, err := s.Inspect(ctx)
 	if err == nil {
 		err = s.Ping(ctx)
 	}
-	if cell := make([]store.Cell, 1); err == nil && found.Covered {
+	if err == nil && found.Covered {
+		cell := make([]store.Cell, 1)
 		s.Get(ctx, []store.CellKey{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}}}, cell)
 		err = cell[0].Err
 	}
@@ -46,6 +49,7 @@ func (r *Report) redis(ctx context.Context, cfg config.Config) {
 		r.bad(Warn, check, err.Error(), noRedis(cfg.Tier), "check redis.addrs, the network, the user's ACL, and that every node runs")
 		return
 	}
+
 	if _, separate := cfg.FilterRedis(); cfg.Needs().Registers && cfg.Filter.Enabled && !separate {
 		r.filterCommands(ctx, s)
 	}

@@ -54,7 +54,7 @@ func outageCost(cfg config.Config, key string) string {
 	return "while the primary is down, feeds have only the public items that are cached; " + key + " avoids that"
 }
 
-// follows returns nil if the replica reaches the primary's present position as soon as servers require.
+// follows returns nil if the replica reaches the primary's current position within the lag that servers tolerate.
 func follows(ctx context.Context, cfg config.Config, replica *postgres.Replica) error {
 	lag, err := replica.Lag(ctx)
 	if err != nil {
@@ -63,6 +63,7 @@ func follows(ctx context.Context, cfg config.Config, replica *postgres.Replica) 
 	if lag.Promoted {
 		return errors.New("it is not a standby, but a primary of its own")
 	}
+
 	primary, err := postgres.OpenReplica(ctx, cfg.Postgres.Store(cfg.Postgres.DSN)) // such a connection changes nothing
 	if err != nil {
 		return err
@@ -72,6 +73,7 @@ func follows(ctx context.Context, cfg config.Config, replica *postgres.Replica) 
 	if err != nil {
 		return err
 	}
+
 	limit := min(max(cfg.Visibility.Cache, time.Second), inspectTimeout/3)
 	deadline := time.Now().Add(limit)
 	for {

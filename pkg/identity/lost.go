@@ -15,7 +15,8 @@ import (
 
 // This file notices that a folder no longer has the database or the secret that it was served with.
 
-// embeddedTraces are made only beside an SQLite database. The first releases wrote no record.
+// embeddedTraces names the files that exist only beside an SQLite database. They identify the folders of the first
+// releases, which have no [Served] record.
 var embeddedTraces = []string{"kafka", "feed-end.json", "likes.db-wal"}
 
 // HasDatabase reports whether a folder's SQLite file is neither missing nor empty.
@@ -48,6 +49,7 @@ func CheckDatabase(folder string) error {
 
 func (s Served) embedded() bool { return s.ID != "" && s.Postgres == "" }
 
+// traceOfDatabase returns the path of a file that shows that the folder has had an SQLite database, or "".
 func (s Served) traceOfDatabase(folder string) string {
 	if s.embedded() {
 		return RecordIn(folder)
@@ -101,7 +103,7 @@ func SecretLost(folder string) bool {
 	return errors.Is(err, fs.ErrNotExist) && HasDatabase(folder) && last.Secret == "" // otherwise [CheckSecret] applies
 }
 
-// WarnOfLostSecret must be called before the folder is opened, which makes a new secret.
+// WarnOfLostSecret logs a warning if [SecretLost] is true. Call it before the folder is opened, which makes a new secret.
 func WarnOfLostSecret(folder string, log *slog.Logger) {
 	if SecretLost(folder) {
 		log.Warn("the data folder has a database but no secret, so a new one is made; earlier tokens get 401, and earlier receipts "+

@@ -191,7 +191,7 @@ func (l *Ladder) move(to Mode) {
 	switch now := l.Mode(); {
 	case to > now:
 		l.cancelRecovery()
-		l.set(to)
+		l.setMode(to)
 	case to == now:
 		l.cancelRecovery()
 	case l.waiting == nil:
@@ -203,7 +203,7 @@ func (l *Ladder) move(to Mode) {
 			if l.waiting == t { // otherwise the timer was cancelled after it fired
 				due := l.due
 				l.cancelRecovery()
-				l.set(due)
+				l.setMode(due)
 				l.move(l.wanted())
 			}
 		})
@@ -220,7 +220,7 @@ func (l *Ladder) cancelRecovery() {
 	l.waiting, l.due = nil, 0
 }
 
-func (l *Ladder) set(to Mode) {
+func (l *Ladder) setMode(to Mode) {
 	now := time.Now()
 	c := Change{From: l.Mode(), To: to, Lasted: now.Sub(l.since)}
 	for i, b := range l.backends {

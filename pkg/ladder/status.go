@@ -49,10 +49,12 @@ func (l *Ladder) Status() Status {
 	if l == nil {
 		return Status{Mode: Full}
 	}
+
 	l.mu.Lock()
 	s := Status{Mode: l.Mode(), Since: l.since, Spent: l.spent, Backends: make([]BackendStatus, len(l.backends))}
 	l.mu.Unlock()
 	s.Spent[s.Mode] += time.Since(s.Since)
+
 	for i, b := range l.backends {
 		state := b.state.Load()
 		s.Backends[i] = BackendStatus{Name: b.cfg.Name, Up: state.err == nil, Since: state.since, Vital: b.cfg.Vital, Opened: b.opened.Load()}
@@ -70,6 +72,7 @@ func (l *Ladder) Status() Status {
 	if others := l.others.Load(); others != nil {
 		s.Backends = append(s.Backends, (*others)()...)
 	}
+
 	if l.cfg.Spool != nil {
 		s.Spooled, s.Oldest = l.cfg.Spool.Len(), l.cfg.Spool.Oldest()
 		s.Full = l.cfg.Spool.Full()

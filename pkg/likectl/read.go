@@ -91,9 +91,11 @@ func readReactions(ctx context.Context, via *client.Client, viewer string, items
 	if err := send(ctx, via, http.MethodPost, "reactions", f, &response); err != nil {
 		return nil, err
 	}
+
 	page := make([]Reactions, len(items))
 	for i, item := range items {
-		key, r := item.Type+":"+item.ID, Reactions{Item: item, Counts: map[string]int64{}, Mine: map[string]bool{}}
+		key := item.Type + ":" + item.ID
+		r := Reactions{Item: item, Counts: map[string]int64{}, Mine: map[string]bool{}}
 		r.Locked = slices.Contains(response.Locked, key)
 		if e, failed := response.Errors[key]; failed {
 			r.Err = e.of(item)
@@ -103,6 +105,7 @@ func readReactions(ctx context.Context, via *client.Client, viewer string, items
 			r.MineUnknown = true
 			r.Err = errMineUnknown
 		}
+
 		for name, value := range response.Counts[key] {
 			if n, err := json.Number(value).Int64(); err == nil { // skips "hidden"
 				r.Counts[asRequested(name, counters)] = n

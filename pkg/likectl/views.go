@@ -76,6 +76,7 @@ func (c *Client) countBeyondLimit(ctx context.Context, viewed []Viewed, o ViewOp
 			limited = append(limited, &viewed[i])
 		}
 	}
+
 	page, err := c.Reactions(ctx, "", itemsOf(limited), o.Counter)
 	if err != nil {
 		return // the items keep their refusal
@@ -93,6 +94,7 @@ func (c *Client) countBeyondLimit(ctx context.Context, viewed []Viewed, o ViewOp
 	if len(visible) == 0 {
 		return
 	}
+
 	counted, _ := sendViews(ctx, c.service, "", itemsOf(visible), o) // each item has the error too
 	for i, v := range counted {
 		*visible[i] = v

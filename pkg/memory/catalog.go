@@ -169,7 +169,8 @@ func (c *catalog) give(user, to likes.UserID) (n int64) {
 			n++
 		}
 	}
-	other := func(u likes.UserID) likes.UserID {
+
+	replace := func(u likes.UserID) likes.UserID {
 		if u == user {
 			return to
 		}
@@ -181,17 +182,20 @@ func (c *catalog) give(user, to likes.UserID) (n int64) {
 		}
 		delete(c.blocks, b)
 		n++
-		if b.Blocker, b.Blocked = other(b.Blocker), other(b.Blocked); to != 0 && b.Blocker != b.Blocked {
+		b.Blocker, b.Blocked = replace(b.Blocker), replace(b.Blocked)
+		if to != 0 && b.Blocker != b.Blocked {
 			c.blocks[b] = struct{}{}
 		}
 	}
+
 	for f := range c.follows {
 		if f.Follower != user && f.Followee != user {
 			continue
 		}
 		delete(c.follows, f)
 		n++
-		if f.Follower, f.Followee = other(f.Follower), other(f.Followee); to != 0 && f.Follower != f.Followee {
+		f.Follower, f.Followee = replace(f.Follower), replace(f.Followee)
+		if to != 0 && f.Follower != f.Followee {
 			c.follows[f] = struct{}{}
 		}
 	}

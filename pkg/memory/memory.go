@@ -71,7 +71,8 @@ func (s *Service) Apply(_ context.Context, ms []likes.Mutation) []likes.Result {
 // add applies a valid Add mutation. Its event id is kept forever for deduplication. The caller holds s.mu.
 func (s *Service) add(m likes.Mutation) likes.Result {
 	r := likes.Result{Outcome: likes.Unchanged, Version: likes.Version{Edge: m.Edge, Epoch: epoch}}
-	key, of := likes.Edge{Counter: m.Edge.Counter, Item: m.Edge.Item}, event{m.Edge.Counter, m.Edge.Item, m.Event}
+	key := likes.Edge{Counter: m.Edge.Counter, Item: m.Edge.Item}
+	of := event{m.Edge.Counter, m.Edge.Item, m.Event}
 	if _, ok := s.events[of]; !ok {
 		s.events[of] = struct{}{}
 		s.step(key, 1)
@@ -99,7 +100,10 @@ func (s *Service) apply(m likes.Mutation) likes.Result {
 	case erased:
 		return likes.Result{Outcome: likes.Superseded, Version: likes.Version{Edge: m.Edge, Clock: m.Fixed}}
 	}
-	was, liked, fresh := s.edges[m.Edge], m.Op == likes.Set, true
+
+	was := s.edges[m.Edge]
+	liked := m.Op == likes.Set
+	fresh := true
 	var now likes.Register
 	if m.Fixed == 0 {
 		clock := max(likes.ClockAt(time.Now(), 0), m.After.Next())
@@ -108,6 +112,7 @@ func (s *Service) apply(m likes.Mutation) likes.Result {
 		now, fresh = was.Replay(liked, m.Fixed, begun(m, m.Fixed))
 	}
 	s.edges[m.Edge] = now
+
 	key := likes.Edge{Counter: m.Edge.Counter, Item: m.Edge.Item}
 	switch {
 	case now.Liked && !was.Liked:
@@ -115,6 +120,7 @@ func (s *Service) apply(m likes.Mutation) likes.Result {
 	case was.Liked && !now.Liked:
 		s.step(key, -1)
 	}
+
 	r := likes.Result{Outcome: likes.Unchanged, Version: likes.Version{Edge: m.Edge, Epoch: epoch, Clock: now.Clock}}
 	switch {
 	case !fresh:

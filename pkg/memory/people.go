@@ -75,6 +75,7 @@ func (s *Service) StepErase(ctx context.Context, user likes.UserID, limit int) (
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e, begun := s.erased[user]
@@ -84,26 +85,32 @@ func (s *Service) StepErase(ctx context.Context, user likes.UserID, limit int) (
 	case !e.Finished.IsZero():
 		return e.Erasure, nil
 	}
-	of := s.edgesOf(user)
-	for _, g := range of[:min(limit, len(of))] {
-		r := s.edges[g]
-		if r.Liked {
+
+	edges := s.edgesOf(user)
+	for _, edge := range edges[:min(limit, len(edges))] {
+		removed := s.edges[edge]
+		if removed.Liked {
 			e.Edges++
 		} else {
 			e.Tombstones++
 		}
-		delete(s.edges, g)
-		key, was := likes.Edge{Counter: g.Counter, Item: g.Item}, int64(0)
+		delete(s.edges, edge)
+		change := -number01(removed.Liked)
+
+		// A merge gives the edge to the other user, who may have liked the item too.
 		if e.Into != 0 {
-			g.User = e.Into
-			was = number01(s.edges[g].Liked)
-			s.edges[g] = store.Union(ctx, g.Counter, s.edges[g], r)
+			edge.User = e.Into
+			before := s.edges[edge]
+			merged := store.Union(ctx, edge.Counter, before, removed)
+			s.edges[edge] = merged
+			change += number01(merged.Liked) - number01(before.Liked)
 		}
-		if by := number01(s.edges[g].Liked) - was - number01(r.Liked); by != 0 {
-			s.step(key, by)
+		if change != 0 {
+			s.step(likes.Edge{Counter: edge.Counter, Item: edge.Item}, change)
 		}
 	}
-	if len(of) < limit {
+
+	if len(edges) < limit {
 		e.Relations = s.catalog.give(user, e.Into)
 		e.Finished, e.Into = now(), 0
 	}

@@ -83,43 +83,70 @@ func (d *Delivery) Left(ctx context.Context) (left int64, err error) {
 	return left, err
 }
 
+// advance searches the next span of partition p. After an error, the partition's search stays as it was.
 func (d *Delivery) advance(ctx context.Context, p int, from, to store.LogBounds) error {
 	s := d.searches[p]
 	if !s.done && s.last == nil {
-		start, seen := max(from.First, s.top-s.span), map[[sha256.Size]byte]bool{}
-		err := Scan(ctx, d.From, p, start, s.top, func(r store.Record) error {
-			if _, copied := r.Headers[store.Mirrored]; copied || time.Since(r.Time) >= d.Retention {
-				return nil
+		if err := d.searchSource(ctx, p, &s, from); err != nil {
+			return err
+		}
+	}
+	if !s.done && s.last != nil {
+		if err := d.searchTarget(ctx, p, &s, to); err != nil {
+			return err
+		}
+	}
+
+	s.span = min(2*s.span, maxSpan)
+	d.searches[p] = s
+	return nil
+}
+
+// searchSource looks in the next span of the source log for the last record that the origin accepted. If the whole log has
+// none, the search is done.
+func (d *Delivery) searchSource(ctx context.Context, p int, s *search, from store.LogBounds) error {
+	start := max(from.First, s.top-s.span)
+	seen := map[[sha256.Size]byte]bool{}
+	err := Scan(ctx, d.From, p, start, s.top, func(r store.Record) error {
+		if _, copied := r.Headers[store.Mirrored]; copied || time.Since(r.Time) >= d.Retention {
+			return nil
+		}
+		if sum := sha256.Sum256(r.Value); !seen[sum] {
+			seen[sum] = true
+			s.last = &store.Record{Time: r.Time, Value: bytes.Clone(r.Value)}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	s.top = start
+	s.done = s.last == nil && start == from.First
+	return nil
+}
+
+// searchTarget looks for the copy of s.last in the next span of the target log, and among the records that are new there.
+func (d *Delivery) searchTarget(ctx context.Context, p int, s *search, to store.LogBounds) error {
+	start := max(to.First, s.low-s.span)
+	for _, part := range [][2]int64{{start, s.low}, {max(to.First, s.high), to.End}} {
+		err := Scan(ctx, d.To, p, part[0], part[1], func(r store.Record) error {
+			by := r.Headers[store.Mirrored]
+			if by == d.Origin && bytes.Equal(r.Value, s.last.Value) && !r.Time.Before(s.last.Time) {
+				s.done = true
 			}
-			if sum := sha256.Sum256(r.Value); !seen[sum] {
-				seen[sum], s.last = true, &store.Record{Time: r.Time, Value: bytes.Clone(r.Value)}
+			if (by == "" || by == d.Origin) && s.last.Time.Sub(r.Time) > maxDisorder && r.Offset < s.low {
+				start = 0 // the copy cannot be before this record
 			}
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		s.top, s.done = start, s.last == nil && start == from.First
 	}
-	if !s.done && s.last != nil {
-		start := max(to.First, s.low-s.span)
-		for _, part := range [][2]int64{{start, s.low}, {max(to.First, s.high), to.End}} {
-			err := Scan(ctx, d.To, p, part[0], part[1], func(r store.Record) error {
-				by := r.Headers[store.Mirrored]
-				s.done = s.done || by == d.Origin && bytes.Equal(r.Value, s.last.Value) && !r.Time.Before(s.last.Time)
-				if (by == "" || by == d.Origin) && s.last.Time.Sub(r.Time) > maxDisorder && r.Offset < s.low {
-					start = 0 // the copy cannot be before this record
-				}
-				return nil
-			})
-			if err != nil {
-				return err
-			}
-		}
-		s.top, s.low, s.high = 0, start, to.End
-	}
-	s.span = min(2*s.span, maxSpan)
-	d.searches[p] = s
+
+	s.top = 0
+	s.low, s.high = start, to.End
 	return nil
 }
 
@@ -143,7 +170,8 @@ func Scan(ctx context.Context, log store.Log, partition int, from, to int64, f f
 			return err
 		}
 		for _, r := range records {
-			if from = r.Offset + 1; r.Offset >= to {
+			from = r.Offset + 1
+			if r.Offset >= to {
 				break
 			}
 			if err := f(r); err != nil {

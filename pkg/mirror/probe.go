@@ -71,15 +71,20 @@ func Probe(ctx context.Context, topics []Topic, timeout time.Duration) []Flow {
 	defer cancel()
 	p := &probe{id: rand.Text(), seen: map[[2]string]*arrival{}}
 	topics = slices.Clone(topics)
+
+	// Follow each topic from its current end before anything is sent.
 	var readers sync.WaitGroup
 	each(topics, func(t *Topic) error {
 		from, err := ends(ctx, t.Log)
 		if err == nil {
 			region, log := t.Region, t.Log
-			readers.Go(func() { tail(ctx, log, from, func(partition int, rs []store.Record) { p.note(region, partition, rs) }) })
+			readers.Go(func() {
+				tail(ctx, log, from, func(partition int, rs []store.Record) { p.observe(region, partition, rs) })
+			})
 		}
 		return err
 	})
+
 	p.sent = time.Now()
 	each(topics, func(t *Topic) error { return send(ctx, t.Region, t.Log, p.id) })
 	waiting := func(f Flow) bool { return errors.Is(f.Err, errNotArrived) }
@@ -89,6 +94,7 @@ func Probe(ctx context.Context, topics []Topic, timeout time.Duration) []Flow {
 	_ = retry.Sleep(ctx, echoWait)
 	cancel()
 	readers.Wait()
+
 	flows := p.flows(topics)
 	for i, f := range flows {
 		if waiting(f) {
@@ -129,7 +135,8 @@ type arrival struct {
 	via      string
 }
 
-func (p *probe) note(region string, partition int, rs []store.Record) {
+// observe records the arrival of this probe's test records in a region.
+func (p *probe) observe(region string, partition int, rs []store.Record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range rs {

@@ -80,7 +80,6 @@ status.storage.partitions=1
 
 // Properties returns the file for connect-mirror-maker.sh. It contains no password.
 func (m Mesh) Properties() string {
-	var b strings.Builder
 	if m.From != "" && m.To != "" {
 		m.Clusters = slices.DeleteFunc(slices.Clone(m.Clusters), func(c Cluster) bool { return c.Region != m.From && c.Region != m.To })
 	}
@@ -88,6 +87,8 @@ func (m Mesh) Properties() string {
 	for i, c := range m.Clusters {
 		names[i] = c.Region
 	}
+
+	var b strings.Builder
 	fmt.Fprintf(&b, "# MirrorMaker 2, as `likectl regions mirror-config` printed it.\nclusters=%s\n", strings.Join(names, ","))
 	for _, c := range m.Clusters {
 		prefix(&b, c.Region+".", "bootstrap.servers="+strings.Join(c.Addrs, ",")+"\n"+m.security()+workerProperties)
@@ -98,6 +99,7 @@ func (m Mesh) Properties() string {
 	if m.Kafka.CertFile != "" {
 		b.WriteString("# Add each cluster's ssl.keystore.type=PEM and ssl.keystore.location, a file with both certificate and key.\n")
 	}
+
 	topics := m.Kafka.Topic + "," + Probes(m.Kafka).Topic
 	if m.NextTopic != "" {
 		topics += "," + m.NextTopic + "," + Probes(kafka.Config{Topic: m.NextTopic}).Topic
@@ -105,12 +107,14 @@ func (m Mesh) Properties() string {
 	topics = strings.ReplaceAll(topics, ".", "[.]") // topic names are regular expressions here
 	for _, from := range names {
 		for _, to := range names {
-			if from != to && cmp.Or(m.From, from) == from && cmp.Or(m.To, to) == to {
+			selected := cmp.Or(m.From, from) == from && cmp.Or(m.To, to) == to
+			if from != to && selected {
 				b.WriteString("\n")
 				prefix(&b, from+"->"+to+".", fmt.Sprintf(flowProperties, topics, store.Mirrored, from))
 			}
 		}
 	}
+
 	fmt.Fprintf(&b, commonProperties, m.Tasks, m.Kafka.Replication)
 	return b.String()
 }

@@ -57,7 +57,7 @@ const (
 type Service struct {
 	cfg       Config
 	client    *http.Client
-	turns     chan struct{}
+	inFlight  chan struct{} // a semaphore with one token for each running request
 	breaker   *gobreaker.CircuitBreaker[struct{}]
 	tokenFile *reload.File           // may be nil
 	token     atomic.Pointer[string] // the Authorization header, or nil
@@ -70,8 +70,9 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 	if err := cfg.Check(); err != nil {
 		return nil, err
 	}
+
 	cfg.Log = cfg.Log.With("service", cfg.Name)
-	s := &Service{cfg: cfg, turns: make(chan struct{}, cfg.MaxInFlight)}
+	s := &Service{cfg: cfg, inFlight: make(chan struct{}, cfg.MaxInFlight)}
 	s.client = &http.Client{
 		Transport: &http.Transport{
 			Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, DisableCompression: true,
@@ -86,6 +87,7 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 		IsExcluded:    func(err error) bool { return errors.Is(err, ErrGone) },
 		OnStateChange: s.changed,
 	})
+
 	if cfg.TokenFile != "" {
 		var err error
 		s.tokenFile, err = reload.Open(ctx, reload.Config{
@@ -132,15 +134,17 @@ func (s *Service) Close() {
 func (s *Service) Ask(parent context.Context, question, answer any, check func() error) error {
 	ctx, cancel := context.WithTimeout(parent, s.cfg.Timeout)
 	defer cancel()
+
 	select {
-	case s.turns <- struct{}{}:
-		defer func() { <-s.turns }()
+	case s.inFlight <- struct{}{}:
+		defer func() { <-s.inFlight }()
 	case <-ctx.Done():
 		if parent.Err() != nil {
 			return gone(parent)
 		}
 		return fmt.Errorf("%w: all %d are in use", ErrBusy, s.cfg.MaxInFlight)
 	}
+
 	_, err := s.breaker.Execute(func() (struct{}, error) {
 		err := s.post(ctx, question, answer)
 		if err == nil {

@@ -240,7 +240,7 @@ func TestAsk_NoMoreQuestionsAtOnceThanConfigured(t *testing.T) {
 	for range turns {
 		<-slow.in
 	}
-	require.Len(t, s.turns, turns)
+	require.Len(t, s.inFlight, turns)
 	close(slow.free)
 	all.Wait()
 	require.EqualValues(t, askers, answered.Load())
@@ -284,7 +284,7 @@ func TestAsk_ATurnIsNotWaitedForLongerThanTheTimeout(t *testing.T) {
 	cfg := at(slow.url)
 	cfg.MaxInFlight, cfg.Timeout = 1, 10*time.Millisecond
 	s, _ := open(t, cfg)
-	s.turns <- struct{}{} // somebody else's question
+	s.inFlight <- struct{}{} // somebody else's question
 	for range tripAfter + 1 {
 		require.ErrorIs(t, ask(t.Context(), s), ErrBusy)
 	}
@@ -292,7 +292,7 @@ func TestAsk_ATurnIsNotWaitedForLongerThanTheTimeout(t *testing.T) {
 	cancel()
 	require.ErrorIs(t, ask(gone, s), ErrGone)
 	require.Empty(t, slow.in)
-	<-s.turns
+	<-s.inFlight
 	close(slow.free)
 	s.cfg.Timeout = time.Minute
 	require.NoError(t, ask(t.Context(), s), "being busy is no failure")

@@ -14,8 +14,9 @@ import (
 // The first call is never cancelled, because that would cost a slow server its connection. It must limit its own time,
 // and share no memory with the caller.
 func Hedge[T any](ctx context.Context, patience time.Duration, first, second func(context.Context) (T, error)) (T, error) {
-	needed, stop := context.WithCancel(ctx)
+	needed, stop := context.WithCancel(ctx) // ends as soon as the second call is of no use
 	defer stop()
+
 	var value T
 	var err error
 	done := make(chan struct{})
@@ -26,6 +27,7 @@ func Hedge[T any](ctx context.Context, patience time.Duration, first, second fun
 			stop()
 		}
 	}()
+
 	select {
 	case <-done:
 	case <-ctx.Done():
@@ -36,6 +38,8 @@ func Hedge[T any](ctx context.Context, patience time.Duration, first, second fun
 			return other, nil
 		}
 	}
+
+	// Only the first call can still give a result.
 	select {
 	case <-done:
 		return value, err

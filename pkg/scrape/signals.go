@@ -46,6 +46,7 @@ func SignalsBetween(old, now *Reading) Signals {
 	counts := func(l labels) bool { return l["kind"] == "counters" }
 	like := func(l labels) bool { return l["operation"] == "like" }
 	_, embedded := now.byLabel(backendUp, "backend")["sqlite"]
+
 	return Signals{
 		View:              Between(old, now),
 		Tier:              int(now.total("likectl_tier", all)),

@@ -80,16 +80,19 @@ func Between(old, now *Reading) View {
 		return now.histogram(name, choose).since(old.histogram(name, choose))
 	}
 	rate := func(n float64) float64 { return round(n / period) }
+
 	writes := delta(requests, func(l labels) bool { return !isRead(l["route"]) })
 	reads := delta(requests, func(l labels) bool { return isRead(l["route"]) })
 	v.Writes, v.WriteLatency = rate(writes.count), latency(writes)
 	v.Reads, v.ReadLatency = rate(reads.count), latency(reads)
 	v.Errors = rate(delta(requests, func(l labels) bool { return strings.HasPrefix(l["status"], "5") }).count)
 	v.Refused = rate(delta(requests, func(l labels) bool { return strings.HasPrefix(l["status"], "4") }).count)
+
 	v.Likes = rate(now.increase(old, outcomes, func(l labels) bool {
 		return l["operation"] != "view" && l["operation"] != "share" && l["outcome"] != "refused"
 	}))
 	v.Replays = rate(delta(operations, func(l labels) bool { return l["kind"] == "replay" }).sum)
+
 	all := func(labels) bool { return true }
 	transaction := func(l labels) bool { return l["kind"] != appends }
 	batches := delta(operations, transaction).plus(delta(events, all))
@@ -98,13 +101,19 @@ func Between(old, now *Reading) View {
 	}
 	flushes := delta(commits, transaction).plus(delta(windows, all))
 	v.Commits, v.CommitLatency = rate(flushes.count), latency(flushes)
+
 	// Do not count transactions that were rejected because the partition's lease moved. The new holder commits
 	// their records.
 	unfenced := func(l labels) bool { return l["reason"] != "fenced" }
 	v.FailedCommits = rate(now.increase(old, failures, transaction) + now.increase(old, windowFailures, unfenced))
+
 	v.Queued = now.total(queued, all)
-	v.Mode, v.Away, v.Spooled = int(now.total(mode, all)), now.labelsAtZero(backendUp, "backend"), now.total(spooled, all)
-	v.Lag, v.LagSeconds, v.Told = now.total(behind, all), now.total(behindFor, all), now.total(heartbeatAge, all)
+	v.Mode = int(now.total(mode, all))
+	v.Away = now.labelsAtZero(backendUp, "backend")
+	v.Spooled = now.total(spooled, all)
+	v.Lag = now.total(behind, all)
+	v.LagSeconds = now.total(behindFor, all)
+	v.Told = now.total(heartbeatAge, all)
 	return v
 }
 

@@ -7,8 +7,8 @@ import (
 	"likectl/pkg/store/recount"
 )
 
-// warnOfMissingAbilities names the steps that a handover must leave out. A wrapper of a [Database] hides the methods that
-// this released interface cannot gain.
+// warnOfMissingAbilities warns of the steps that a handover must skip because the source lacks an optional interface.
+// A wrapper of a [Database] hides those methods. They cannot be added to Database, which is a released interface.
 func (m *Mover) warnOfMissingAbilities(r *Record) {
 	source := m.Databases[r.Source]
 	if _, ok := source.(outbox.Store); !ok {

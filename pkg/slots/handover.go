@@ -102,6 +102,7 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	if r.watch != nil && h.version != r.watch.version+1 { // the slots may have been settled, and so not watched
 		return Report{}, errOvertaken
 	}
+
 	// Check after freezing: an erasure that begins later sees the freeze, and waits until it ends.
 	users, err := m.Databases[0].Unfinished(ctx, 1)
 	if err != nil {
@@ -114,6 +115,7 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 		return Report{}, fmt.Errorf("%w; repeat the move", err)
 	}
 	killpoint.Here("slots frozen")
+
 	if _, err := m.catchUp(ctx, r, h.next); err != nil {
 		return Report{}, err
 	}
@@ -124,6 +126,7 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 	if err != nil {
 		return report, err
 	}
+
 	// The change feed must receive the source database's pending changes before the target database adds newer changes.
 	if source, ok := m.Databases[r.Source].(outbox.Store); ok {
 		if err := outbox.Drain(ctx, source, h.freeze); err != nil {
@@ -131,45 +134,60 @@ func (h *hold) complete(ctx context.Context) (Report, error) {
 		}
 	}
 	killpoint.Here("slots verified")
+
+	moved, err := h.assign(ctx)
+	if err != nil {
+		return report, err
+	}
+	killpoint.Here("slots switched")
+
+	ended, err := m.end(ctx, r, moved)
+	ended.Counters, ended.Registers, ended.Rechecked = report.Counters, report.Registers, report.Rechecked
+	return ended, err
+}
+
+// assign enters the Switch phase, and gives the frozen slots to the target database. It returns the new slot map.
+func (h *hold) assign(ctx context.Context) (store.SlotMap, error) {
+	m, r := h.Mover, h.r
 	newest, _, err := Newest(ctx, m.maps())
 	if err != nil {
-		return report, err
+		return store.SlotMap{}, err
 	}
-	frozen, above, err := m.Databases[r.Source].SlotMap(ctx)
+	frozen, leastEpoch, err := m.Databases[r.Source].SlotMap(ctx)
 	if err != nil {
-		return report, err
+		return store.SlotMap{}, err
 	}
+
 	was := newest.Home
 	moved := r.marked(newest, store.SlotSettled)
 	if r.striped() {
 		if newest.Version != h.version || !r.in(&frozen, store.SlotFrozen) {
-			return report, errOvertaken
+			return store.SlotMap{}, errOvertaken
 		}
-		_, own, err := m.Databases[r.Target].SlotMap(ctx)
+		_, targetEpoch, err := m.Databases[r.Target].SlotMap(ctx)
 		if err != nil {
-			return report, err
+			return store.SlotMap{}, err
 		}
 		// Always raise the epoch of the target database. This invalidates its Bloom filters, which lack the latest edges
 		// of the moved slots.
-		moved, above = r.marked(newest, store.SlotFrozen), max(above, own)
+		leastEpoch = max(leastEpoch, targetEpoch)
+		moved = r.marked(newest, store.SlotFrozen)
 	}
-	moved.Home, moved.Cluster = was.With(r.set, r.Target), r.Target
+	moved.Home = was.With(r.set, r.Target)
+	moved.Cluster = r.Target
+
 	r.Phase = Switch
 	if err := m.saveRecord(ctx, r); err != nil {
-		return report, err
+		return store.SlotMap{}, err
 	}
-	placing := store.Placing{Map: moved, Topic: r.Topic, Partitions: r.Partitions, LeastEpoch: above, Fence: r.fence(h.next, func(p int) bool {
-		return !r.layout().Holds(&was, r.Target, p)
-	})}
+	ahead := func(p int) bool { return !r.layout().Holds(&was, r.Target, p) }
+	placing := store.Placing{Map: moved, Topic: r.Topic, Partitions: r.Partitions, LeastEpoch: leastEpoch, Fence: r.fence(h.next, ahead)}
 	limited, cancel := context.WithDeadline(ctx, h.since.Add(switchBefore))
 	defer cancel()
 	if err := m.decide(limited, r, placing); err != nil {
-		return report, err
+		return store.SlotMap{}, err
 	}
-	killpoint.Here("slots switched")
-	ended, err := m.end(ctx, r, moved)
-	ended.Counters, ended.Registers, ended.Rechecked = report.Counters, report.Registers, report.Rechecked
-	return ended, err
+	return moved, nil
 }
 
 // end writes the new slot map to all databases, and deletes the record of the move. The source database gets the map
@@ -257,6 +275,7 @@ func (m *Mover) Clean(ctx context.Context, dry bool) (all []Cleaned, err error) 
 		return nil, err
 	}
 	defer release()
+
 	r, err := m.Pending(ctx)
 	if err != nil {
 		return nil, err
@@ -264,6 +283,8 @@ func (m *Mover) Clean(ctx context.Context, dry bool) (all []Cleaned, err error) 
 	if r != nil {
 		return nil, likes.Errorf(likes.ErrNotYet, "a move of slots %s is under way (%s): finish it first", r.Slots, r.Phase)
 	}
+
+	// Every database must have had the newest map for long enough that all instances know it.
 	newest, _, err := Newest(ctx, m.maps())
 	if err != nil {
 		return nil, err
@@ -275,12 +296,13 @@ func (m *Mover) Clean(ctx context.Context, dry bool) (all []Cleaned, err error) 
 	if err != nil {
 		return nil, err
 	}
-	for c, of := range copies {
-		if left := CleanAfter - of.Age; left > 0 && !dry {
+	for c, stored := range copies {
+		if left := CleanAfter - stored.Age; left > 0 && !dry {
 			return nil, likes.Errorf(likes.ErrNotYet, "database %d has had the map for %v, and instances may not know it: repeat it in %v",
-				c, of.Age.Round(time.Second), left.Round(time.Second)+time.Second)
+				c, stored.Age.Round(time.Second), left.Round(time.Second)+time.Second)
 		}
 	}
+
 	for c, db := range m.Databases {
 		if !dry {
 			m.unwatch(ctx, c)
@@ -292,13 +314,14 @@ func (m *Mover) Clean(ctx context.Context, dry bool) (all []Cleaned, err error) 
 		if others.Len() == 0 {
 			continue
 		}
-		of := Cleaned{Database: c, Slots: others.String()}
+
+		cleaned := Cleaned{Database: c, Slots: others.String()}
 		if !dry {
-			if of.Rows, _, err = drop(ctx, db, others); err != nil {
+			if cleaned.Rows, _, err = drop(ctx, db, others); err != nil {
 				return all, fmt.Errorf("database %d: %w", c, err)
 			}
 		}
-		all = append(all, of)
+		all = append(all, cleaned)
 	}
 	return all, nil
 }

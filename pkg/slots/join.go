@@ -26,6 +26,7 @@ func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool
 	} else {
 		_, err = f.LookAll(ctx)
 	}
+
 	late := serve && errors.Is(err, likes.ErrUnavailable) && !errors.Is(err, likes.ErrInvalid)
 	switch {
 	case late:
@@ -36,12 +37,14 @@ func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool
 	case err != nil || f.Map().Version == 0:
 		return nil, nil, err
 	}
+
 	return f, func(ctx context.Context) {
-		var giving sync.WaitGroup
+		var installing sync.WaitGroup
 		if late {
-			giving.Go(func() { f.beginLate(ctx, log) })
+			installing.Go(func() { f.beginLate(ctx, log) })
 		}
-		defer giving.Wait()
+		defer installing.Wait()
+
 		jobs := make([]lifecycle.Job, len(dbs))
 		for c := range jobs {
 			jobs[c] = lifecycle.Job{

@@ -43,31 +43,34 @@ func (m *Mover) readPart(ctx context.Context, r *Record, partition int, to int64
 		return 0, err
 	}
 	defer func() { _ = reader.Close() }() // read-only, so a close error loses nothing
-	a := logBatch{to: m.Databases[r.Target]}
+
+	batch := logBatch{to: m.Databases[r.Target]}
 	for r.Offsets[partition] < to {
-		var rs []store.Record
+		var records []store.Record
 		var end int64
 		err := try(ctx, func() (err error) {
-			rs, end, err = reader.Next(ctx)
+			records, end, err = reader.Next(ctx)
 			return err
 		})
 		if err != nil {
 			return n, err
 		}
+
 		next := r.Offsets[partition]
-		for i := range rs {
-			if rs[i].Offset >= to {
+		for i := range records {
+			if records[i].Offset >= to {
 				next = to
 				break
 			}
-			a.take(r, &rs[i])
-			next = rs[i].Offset + 1
+			batch.take(r, &records[i])
+			next = records[i].Offset + 1
 			n++
 		}
-		if len(rs) == 0 && end >= to { // the remaining offsets have no records
+		if len(records) == 0 && end >= to { // the remaining offsets have no records
 			next = to
 		}
-		if err := a.apply(ctx); err != nil {
+
+		if err := batch.apply(ctx); err != nil {
 			return n, err
 		}
 		r.Offsets[partition] = next
@@ -99,7 +102,7 @@ func (a *logBatch) take(r *Record, rec *store.Record) {
 		a.adds = append(a.adds, e.Mutation)
 	case e.Fixed != 0 && !r.striped():
 		a.ops = append(a.ops, e.Mutation)
-		r.watch.noteLogged(e.Edge)
+		r.watch.recordLogged(e.Edge)
 	}
 }
 

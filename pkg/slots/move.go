@@ -121,7 +121,8 @@ func (e *DifferenceError) add(b *tables.Batch, source, target *tables.Row) {
 	slot := shard.Slot(b.Table.ItemOf(row))
 	i := slices.IndexFunc(e.Differences, func(d Difference) bool { return d.Slot == slot && d.What == what })
 	if i < 0 {
-		i, e.Differences = len(e.Differences), append(e.Differences, Difference{Slot: slot, What: what, First: b.Table.Describe(row)})
+		i = len(e.Differences)
+		e.Differences = append(e.Differences, Difference{Slot: slot, What: what, First: b.Table.Describe(row)})
 	}
 	if source != nil {
 		e.Differences[i].SourceRows++
@@ -209,7 +210,7 @@ func (m *Mover) Move(ctx context.Context, want Want) (done []Report, err error) 
 		}
 		if r != nil {
 			for s, in := range r.set {
-				if in && !want.Slots[s] || r.Target != want.Target || r.Topic != m.Topic || r.Stripes != m.Stripes || r.Partitions != m.Log.Partitions() {
+				if (in && !want.Slots[s]) || r.Target != want.Target || r.Topic != m.Topic || r.Stripes != m.Stripes || r.Partitions != m.Log.Partitions() {
 					return done, likes.Errorf(likes.ErrInvalid, "a move of slots %s of database %d to %d is under way (%s, since %s): resume it with the same command, or cancel it with "+
 						"--abort", r.Slots, r.Source, r.Target, r.Phase, r.Started.Format(time.RFC3339))
 				}
@@ -231,7 +232,10 @@ func (m *Mover) Move(ctx context.Context, want Want) (done []Report, err error) 
 				return done, err
 			}
 			r = &moves[0]
-			r.Topic, r.Partitions, r.Stripes, r.Started = m.Topic, m.Log.Partitions(), m.Stripes, time.Now().UTC()
+			r.Topic = m.Topic
+			r.Partitions = m.Log.Partitions()
+			r.Stripes = m.Stripes
+			r.Started = time.Now().UTC()
 			if err := m.saveRecord(ctx, r); err != nil {
 				return done, err
 			}
@@ -252,6 +256,7 @@ func (m *Mover) Abort(ctx context.Context) (*Record, error) {
 		return nil, err
 	}
 	defer release()
+
 	r, err := m.Pending(ctx)
 	if err == nil && r == nil {
 		_, err = CatalogOf(m.Databases).settle(ctx)
@@ -259,6 +264,7 @@ func (m *Mover) Abort(ctx context.Context) (*Record, error) {
 	if err != nil || r == nil {
 		return nil, err
 	}
+
 	newest, _, err := Newest(ctx, m.maps())
 	if err != nil {
 		return nil, err
@@ -268,6 +274,7 @@ func (m *Mover) Abort(ctx context.Context) (*Record, error) {
 		_, err := m.end(ctx, r, newest)
 		return r, err
 	}
+
 	if err := m.thaw(ctx, r); err != nil {
 		return nil, err
 	}
@@ -527,10 +534,12 @@ func (m *Mover) copy(ctx context.Context, r *Record) error {
 	from, to, checkpoint := m.Databases[r.Source], m.Databases[r.Target], m.checkpoint(r)
 	if !r.Edges {
 		err := walk(ctx, from.SlotEdges, &r.set, &r.Edge, checkpoint, func(rows []store.SlotEdge) error {
-			r.Copied.Edges, r.Rows = r.Copied.Edges+int64(len(rows)), r.Rows+step
+			r.Copied.Edges += int64(len(rows))
+			r.Rows += step
 			return put(ctx, to, rows)
 		})
-		if r.Edges = err == nil; err != nil {
+		r.Edges = err == nil
+		if err != nil {
 			return err
 		}
 	}
@@ -582,7 +591,8 @@ func (m *Mover) compare(ctx context.Context, r *Record) error {
 		newer, err := tables.Newer(ctx, rows, func(edges []likes.Edge, at []store.EdgeAt) error {
 			return to.EdgesAt(ctx, r.Topic, edges, tables.Map(edges, func(e likes.Edge) int { return shard.Partition(e.Item, r.Partitions) }), at)
 		})
-		if r.Copied.Rewritten += int64(len(newer)); err != nil {
+		r.Copied.Rewritten += int64(len(newer))
+		if err != nil {
 			return err
 		}
 		return put(ctx, to, newer)

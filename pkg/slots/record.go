@@ -46,8 +46,8 @@ type Record struct {
 	Rows   int64  `json:"rows"`
 	Copied Copied `json:"copied"`
 
-	set   shard.Set
-	watch *watch // nil unless this process has compared the rows ahead of the freeze
+	set   shard.Set // Slots, parsed
+	watch *watch    // nil unless this process has compared the rows ahead of the freeze
 }
 
 // Copied is how much a move has copied.

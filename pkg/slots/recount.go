@@ -11,9 +11,9 @@ import (
 	"likectl/pkg/store/recount"
 )
 
-// A recount repairs only the counters in its own database, so slots must not leave that before it has ended.
+// A recount repairs only the counters in its own database, so slots must stay in that database until it has ended.
 
-// checkRecount returns ErrNotYet while the source has a recount.
+// checkRecount returns ErrNotYet while a recount runs in the source database.
 func (m *Mover) checkRecount(ctx context.Context, r *Record) error {
 	source, ok := m.Databases[r.Source].(recount.Database)
 	if !ok || !r.striped() {
@@ -26,6 +26,7 @@ func (m *Mover) checkRecount(ctx context.Context, r *Record) error {
 	return likes.Errorf(likes.ErrNotYet, "database %d keeps its slots for now: %s", r.Source, state.Progress())
 }
 
+// awaitRecount waits until no recount runs in the source database.
 func (m *Mover) awaitRecount(ctx context.Context, r *Record) error {
 	const pollsPerWarning = 30
 	for polls := 0; ; polls++ {

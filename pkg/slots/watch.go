@@ -120,10 +120,10 @@ func (w *watch) readStates(ctx context.Context) ([]string, error) {
 
 // marking returns a comparison that keeps the rows that differ for a later one.
 func (w *watch) marking() comparison {
-	return comparison{Mover: w.Mover, r: w.r, differ: w.noteDifference, tick: w.markDiffering}
+	return comparison{Mover: w.Mover, r: w.r, differ: w.recordDifference, tick: w.markDiffering}
 }
 
-func (w *watch) noteDifference(b *tables.Batch, source, target *tables.Row) {
+func (w *watch) recordDifference(b *tables.Batch, source, target *tables.Row) {
 	row := *cmp.Or(source, target)
 	if b.Table == tables.Edges {
 		w.unsure[tables.EdgeOf(row).Edge] = struct{}{}
@@ -141,8 +141,8 @@ func (w *watch) markDiffering(ctx context.Context) error {
 	return try(ctx, func() error { return w.watchedOf(w.r.Source).MarkCounters(ctx, keys) })
 }
 
-// noteLogged notes an edge that the log has named, if edges are being watched.
-func (w *watch) noteLogged(e likes.Edge) {
+// recordLogged adds an edge that the log has named to the next comparison, if edges are being watched.
+func (w *watch) recordLogged(e likes.Edge) {
 	if w != nil && w.comparesEdges(w.r) {
 		w.unsure[e] = struct{}{}
 	}

@@ -82,6 +82,7 @@ func (s *Spool) drain(ctx context.Context, max int, apply ApplyFunc) (int, error
 	if s.Len() == 0 {
 		return 0, nil
 	}
+
 	batch, err := entries(ctx, s.db, s.after, max)
 	if err == nil && len(batch) == 0 {
 		batch, err = entries(ctx, s.db, 0, max)
@@ -89,19 +90,21 @@ func (s *Spool) drain(ctx context.Context, max int, apply ApplyFunc) (int, error
 	if err != nil {
 		return 0, likes.Errorf(likes.ErrUnavailable, "drain the spool: nothing was applied: %w", sqlite.Explain(s.path, err))
 	}
+
 	var v verdict
-	var whole []Entry
+	var intact []Entry
 	for _, e := range batch {
 		if e.Err != nil {
 			v.reject(e, e.Err)
 			continue
 		}
-		whole = append(whole, e)
+		intact = append(intact, e)
 	}
-	whole, ms, failed := s.resolve(ctx, whole)
+	ready, ms, failed := s.resolve(ctx, intact)
 	if len(ms) > 0 {
-		failed = cmp.Or(v.judge(whole, apply(ctx, ms)), failed)
+		failed = cmp.Or(v.judge(ready, apply(ctx, ms)), failed)
 	}
+
 	s.after = 0
 	if failed != nil && len(batch) == max {
 		s.after = batch[max-1].ID // skip the failed entries next time, since later ones may succeed
@@ -109,12 +112,13 @@ func (s *Spool) drain(ctx context.Context, max int, apply ApplyFunc) (int, error
 	if len(v.all) == 0 {
 		return 0, failed
 	}
+
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	if err := s.settle(ctx, v); err != nil {
 		return 0, errors.Join(failed, err)
 	}
-	if slices.ContainsFunc(whole, func(e Entry) bool { return e.texts != texts{} }) {
+	if slices.ContainsFunc(ready, func(e Entry) bool { return e.texts != texts{} }) {
 		failed = cmp.Or(failed, s.emptyWAL(ctx)) // the WAL must not keep text ids: erasures elsewhere cannot clear it
 	}
 	return len(v.all), failed
@@ -167,6 +171,7 @@ func (v *verdict) judge(es []Entry, results []likes.Result) error {
 // deleted an entry, settle does not copy it to the rejected list. The caller holds s.writing.
 func (s *Spool) settle(ctx context.Context, v verdict) error {
 	ctx = context.WithoutCancel(ctx) // the entries are already applied, so remove them even after cancellation
+
 	var gone []judged
 	var oldest time.Time
 	err := s.write(ctx, "remove entries from the spool", func(tx *sql.Tx) (err error) {
@@ -181,9 +186,11 @@ func (s *Spool) settle(ctx context.Context, v verdict) error {
 			if err != nil {
 				return err
 			}
-			if n, err := done.RowsAffected(); err != nil {
+			n, err := done.RowsAffected()
+			if err != nil {
 				return err
-			} else if n > 0 {
+			}
+			if n > 0 {
 				gone = append(gone, j)
 			}
 		}
@@ -193,12 +200,14 @@ func (s *Spool) settle(ctx context.Context, v verdict) error {
 	if err != nil {
 		return err
 	}
+
 	s.state.mu.Lock()
 	for _, j := range gone {
 		s.state.left(j.Entry, j.reason != "")
 	}
 	s.state.oldest = oldest
 	s.state.mu.Unlock()
+
 	s.report(gone, v.erased)
 	return nil
 }
@@ -210,7 +219,8 @@ func (s *Spool) report(gone []judged, erased int) {
 		if j.reason == "" {
 			continue
 		}
-		if n++; n == 1 {
+		n++
+		if n == 1 {
 			reason = j.reason
 		}
 	}

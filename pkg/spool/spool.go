@@ -241,7 +241,9 @@ func check(m likes.Mutation) error {
 func (s *Spool) flush(ctx context.Context, _ int, rs []request, out []error) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	room, fits := s.state.room(s.cfg), rs[:0:0]
+
+	room := s.state.room(s.cfg)
+	fits := rs[:0:0]
 	for i, r := range rs {
 		if !room.take(r) {
 			out[i] = likes.Errorf(likes.ErrOverloaded, "the spool %s is full: it has %s, and its limits are %d operations and %d bytes; nothing was kept; it drains by itself when "+
@@ -254,6 +256,7 @@ func (s *Spool) flush(ctx context.Context, _ int, rs []request, out []error) err
 	if len(fits) == 0 {
 		return nil
 	}
+
 	first := s.state.nextID()
 	err := s.write(ctx, "spool", func(tx *sql.Tx) error { return insertAll(ctx, tx, first, fits) })
 	if err == nil {
@@ -261,6 +264,7 @@ func (s *Spool) flush(ctx context.Context, _ int, rs []request, out []error) err
 		s.state.append(first, fits)
 		return nil
 	}
+
 	s.failed.Store(new(time.Now()))
 	for i := range rs {
 		if out[i] == nil {

@@ -25,6 +25,7 @@ func newCache(r prometheus.Registerer) *cache {
 		r.MustRegister(c)
 		return c
 	}
+
 	c := &cache{
 		reads:    counters("likectl_cache_reads_total", "Count and membership reads, by the source of the result.", "kind", "result"),
 		degraded: counters("likectl_degraded_reads_total", "Counts and memberships that were not read, because the caches were out of order and the database was busy.", "kind"),
@@ -43,6 +44,8 @@ func newCache(r prometheus.Registerer) *cache {
 		}),
 	}
 	r.MustRegister(c.took, c.dirty)
+
+	// Create the series at 0, so that the first event shows as an increase.
 	for _, kind := range []string{"counters", "edges"} {
 		c.degraded.WithLabelValues(kind)
 		for _, result := range []string{"near", "hit", "miss", "stale", "failed"} {
@@ -77,7 +80,7 @@ func (m *Metrics) CacheRead(kind, result string, n int) {
 	}
 }
 
-// ReadsDegraded records n reads that got no turn at a busy database. The kind is as in [Metrics.CacheRead].
+// ReadsDegraded records n reads that were skipped because the database was busy. The kind is as in [Metrics.CacheRead].
 func (m *Metrics) ReadsDegraded(kind string, n int) {
 	m.cache.degraded.WithLabelValues(kind).Add(float64(n))
 }

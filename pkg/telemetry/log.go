@@ -29,6 +29,7 @@ func newLogs(r prometheus.Registerer) *logs {
 		r.MustRegister(h)
 		return h
 	}
+
 	l := &logs{
 		took:      histogram("likectl_window_duration_seconds", "Duration of the transaction that applies one window of the log.", latencyBuckets),
 		events:    histogram("likectl_window_events", "Log records per window.", prometheus.ExponentialBuckets(1, 4, 9)),
@@ -46,6 +47,8 @@ func newLogs(r prometheus.Registerer) *logs {
 		}),
 	}
 	r.MustRegister(l.watchFailed, l.age)
+
+	// Create the series at 0, so that the first event shows as an increase.
 	for _, v := range []*prometheus.CounterVec{l.published, l.noted, l.letters} {
 		v.WithLabelValues("ok")
 		v.WithLabelValues("failed")

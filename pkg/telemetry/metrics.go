@@ -68,10 +68,16 @@ func New() *Metrics {
 	}
 	m.registry.MustRegister(m.requests, m.flushes, m.batches, m.failed, m.events, m.keys, m.limited,
 		buildInfo(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	m.operations, m.drift, m.shared = newOperations(m.registry), newDrift(m.registry), newSharedLimits(m.registry)
+
+	m.operations = newOperations(m.registry)
+	m.drift = newDrift(m.registry)
+	m.shared = newSharedLimits(m.registry)
 	m.cache = newCache(m.registry)
-	m.logs, m.edges = newLogs(m.registry), newEdgeStore(m.registry)
-	for _, kind := range []string{"write", "replay", "add", "forget", "append"} { // start at 0, so that the first failure shows as an increase
+	m.logs = newLogs(m.registry)
+	m.edges = newEdgeStore(m.registry)
+
+	// Create the series at 0, so that the first failure shows as an increase.
+	for _, kind := range []string{"write", "replay", "add", "forget", "append"} {
 		for _, reason := range []string{"unavailable", "uncertain", "other"} {
 			m.failed.WithLabelValues(kind, reason)
 		}

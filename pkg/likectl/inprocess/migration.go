@@ -32,7 +32,8 @@ type record struct {
 
 func (r record) restsAtTier1() bool {
 	serving, ended := map[string]int{"finished": r.Rung + 1, "rolled-back": r.Rung}[r.Step]
-	return r.Step == "" || ended && serving >= 0 && serving < len(r.Route) && r.Route[serving].Tier == 1
+	endedAtTier1 := ended && serving >= 0 && serving < len(r.Route) && r.Route[serving].Tier == 1
+	return r.Step == "" || endedAtTier1
 }
 
 // checkMigration returns ErrInvalid if a migration or a restore has taken the database from tier 1.
@@ -46,7 +47,10 @@ func (w *wiring) checkMigration(ctx context.Context) (r record, err error) {
 	if err != nil {
 		return r, err
 	}
-	if len(text) > 0 && json.Unmarshal(text, &r) != nil || !r.restsAtTier1() {
+	if len(text) > 0 && json.Unmarshal(text, &r) != nil {
+		return r, errMoved
+	}
+	if !r.restsAtTier1() {
 		return r, errMoved
 	}
 	why, err := w.Store.Tables().Note(ctx, tables.Closed)
@@ -62,6 +66,7 @@ func (w *wiring) join(ctx context.Context) error {
 	if err != nil || w.Registry == nil {
 		return err
 	}
+
 	host, _ := os.Hostname()
 	w.name = host + ",in-process," + rand.Text()[:8]
 	// The record is read after the heartbeat: either a new migration sees this process, or this process sees the migration.
@@ -76,6 +81,7 @@ func (w *wiring) join(ctx context.Context) error {
 	if err := heartbeat(ctx); err != nil {
 		return err
 	}
+
 	job := lifecycle.Job{
 		Name:    "heartbeats",
 		Warning: "heartbeat not sent; a migration may overlook this process",

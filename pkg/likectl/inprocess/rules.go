@@ -52,14 +52,14 @@ func (w *wiring) applyOptions(check func(ok bool, key, want string)) {
 	}
 	p.Tier, p.Counters = 1, own.Or(p.Counters)
 	p.Counters.Validate(check)
-	set := func(name string) likes.Counter {
+	setCounter := func(name string) likes.Counter {
 		c := p.Counters.Set(name)
 		check(c.IsSet(), "RefuseOwn, PrivateLikers or OwnerLikers", fmt.Sprintf("%q is unknown; want likes, saves or a configured set", name))
 		return c
 	}
 	p.Policy = profile.Policy{
-		OwnerLikers: tables.Map(o.OwnerLikers, set), ServiceLikers: tables.Map(o.PrivateLikers, set), RefuseOwn: tables.Map(o.RefuseOwn, set), Registered: o.Registered,
-		PrivateOwners: o.PrivateOwners,
+		OwnerLikers: tables.Map(o.OwnerLikers, setCounter), ServiceLikers: tables.Map(o.PrivateLikers, setCounter),
+		RefuseOwn: tables.Map(o.RefuseOwn, setCounter), Registered: o.Registered, PrivateOwners: o.PrivateOwners,
 	}.Or(p.Policy)
 
 	if w.types = map[string]likes.ItemType{}; len(o.ItemTypes) == 0 {

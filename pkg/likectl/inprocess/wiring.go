@@ -46,7 +46,8 @@ type wiring struct {
 }
 
 func (w *wiring) startTier(ctx context.Context) error {
-	clk, embedded := clock.New(tier1.InstanceID()), w.Folder != ""
+	embedded := w.Folder != ""
+	clk := clock.New(tier1.InstanceID())
 	clk.KeepIn(w.Store.Tables())
 	job := lifecycle.Job{
 		Name:    "clock",
@@ -77,8 +78,10 @@ func (w *wiring) startTier(ctx context.Context) error {
 
 // startCaches starts the caches of text ids and of visibility, and the journal that keeps them current.
 func (w *wiring) startCaches(ctx context.Context) (err error) {
-	follower, readers := journal.New(), []journal.Reader{w.Store.FollowJournal()}
-	if w.http.IDs.Text = w.profile.IDs; w.profile.IDs.Any() {
+	follower := journal.New()
+	readers := []journal.Reader{w.Store.FollowJournal()}
+	w.http.IDs.Text = w.profile.IDs
+	if w.profile.IDs.Any() {
 		c := ids.Config{Store: w.Store, Copy: w.Store, Secret: func() [16]byte { return w.Store.HashUser(0) }, Journal: follower, Log: w.log}
 		dictionary, err := ids.Start(c) //nolint:contextcheck // its workers outlive ctx; Close stops them
 		if err != nil {
@@ -111,10 +114,13 @@ func (w *wiring) startFeed(ctx context.Context) error {
 			feed.StartingTotals[c.Counter] = c.StartingTotals
 		}
 	}
-	if w.eraser = (changes.Eraser{Feed: feed, Runs: w.options.Changes || w.options.Top}); !w.eraser.Runs {
+
+	w.eraser = changes.Eraser{Feed: feed, Runs: w.options.Changes || w.options.Top}
+	if !w.eraser.Runs {
 		w.opened.Go(ctx, "unused change feed", feed.RemoveIfUnused)
 		return nil
 	}
+
 	if err := feed.Record(ctx); err != nil {
 		return err
 	}
@@ -125,6 +131,7 @@ func (w *wiring) startFeed(ctx context.Context) error {
 	if w.options.Changes {
 		w.http.Changes, w.http.FilteredChanges = feed.Read, feed.ReadFiltered
 	}
+
 	if w.options.Top {
 		lists := top.New(feed, func(context.Context) (top.Stores, error) { return top.Stores{}, nil })
 		lists.Scores, lists.Owners, lists.Registered = httpapi.ScoresOf(w.http.Counters), w.Store, w.profile.Policy.Registered
@@ -171,7 +178,11 @@ func (w *wiring) startAPI(context.Context) (err error) {
 	c.Followed = followed.Finder{Databases: databases, Edges: w.Store, Catalog: w.Store}.Find
 	c.MergeTargets = catalog{w.Store}.merges().Targets
 	c.Draining = func() bool { return w.stopped.Load() != nil }
-	c.Catalog, c.ByTime, c.Health, c.Limits, c.Logger = catalog{w.Store}, w.ByTime, httpapi.NewHealth(w.log, nil), httpapi.DefaultLimits(), w.log
+	c.Catalog = catalog{w.Store}
+	c.ByTime = w.ByTime
+	c.Health = httpapi.NewHealth(w.log, nil)
+	c.Limits = httpapi.DefaultLimits()
+	c.Logger = w.log
 	if w.api, err = httpapi.New(*c); err == nil {
 		w.opened.Push("streams", func(context.Context) error { w.api.EndStreams(); return nil })
 	}
