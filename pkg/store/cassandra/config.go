@@ -75,22 +75,31 @@ func clusterConfig(c Config, keyspace string) (*gocql.ClusterConfig, error) {
 	if len(c.Addrs) == 0 || c.Timeout <= 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "want the address of a node and a timeout")
 	}
+
 	cluster := gocql.NewCluster(c.Addrs...)
 	if _, port, err := net.SplitHostPort(c.Addrs[0]); err == nil {
 		cluster.Port, _ = strconv.Atoi(port) // the driver rejects an invalid port
 	}
-	cluster.Keyspace, cluster.Consistency, cluster.ProtoVersion = keyspace, gocql.LocalQuorum, 4
-	cluster.Timeout, cluster.ConnectTimeout, cluster.ReconnectInterval = c.Timeout, c.Timeout, time.Second
+	cluster.Keyspace = keyspace
+	cluster.Consistency = gocql.LocalQuorum
+	cluster.ProtoVersion = 4
+	cluster.Timeout = c.Timeout
+	cluster.ConnectTimeout = c.Timeout
+	cluster.ReconnectInterval = time.Second
 	cluster.ReconnectionPolicy = &gocql.ConstantReconnectionPolicy{MaxRetries: 1}
+
 	// Without this filter, the host selection policy would fall back to other data centres.
 	cluster.HostFilter = gocql.DataCentreHostFilter(c.Datacenter)
-	cluster.PoolConfig.HostSelectionPolicy = gocql.DCAwareRoundRobinPolicy(c.Datacenter)
+	policy := gocql.DCAwareRoundRobinPolicy(c.Datacenter)
 	if keyspace != "" && !c.anyNode {
-		cluster.PoolConfig.HostSelectionPolicy = ownKeyspace{gocql.TokenAwareHostPolicy(noHostIsRemote{cluster.PoolConfig.HostSelectionPolicy}), keyspace}
+		policy = ownKeyspace{gocql.TokenAwareHostPolicy(noHostIsRemote{policy}), keyspace}
 	}
+	cluster.PoolConfig.HostSelectionPolicy = policy
+
 	// By default the driver waits 200 µs to coalesce writes. In an idle process that adds a millisecond to every round trip.
 	cluster.WriteCoalesceWaitTime = 0
 	cluster.Logger = slog.NewLogLogger(c.logger().Handler(), slog.LevelDebug)
+
 	if c.Username != "" {
 		cluster.Authenticator = gocql.PasswordAuthenticator{Username: c.Username, Password: c.Password}
 	}

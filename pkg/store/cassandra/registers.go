@@ -56,7 +56,7 @@ func (s *Store) Get(ctx context.Context, edges []likes.Edge, out []likes.Registe
 		stripe
 		node *gocql.HostInfo
 	}
-	groups := share(byPartition(len(edges), perStatement, func(i int) stripe { return s.stripeOf(edges[i]) }), sharedPartitions, func(i int) common {
+	groups := combine(byPartition(len(edges), perStatement, func(i int) stripe { return s.stripeOf(edges[i]) }), sharedPartitions, func(i int) common {
 		of := s.stripeOf(edges[i])
 		node := s.nodeOf(of.routingKey())
 		of.Item.ID = 0
@@ -65,7 +65,8 @@ func (s *Store) Get(ctx context.Context, edges []likes.Edge, out []likes.Registe
 	return s.get(ctx, edges, groups, out, func(on *gocql.Session, group []int) *gocql.Query {
 		items, users := make([]int64, len(group)), make([]int64, len(group))
 		for n, i := range group {
-			items[n], users[n] = int64(edges[i].Item.ID), int64(edges[i].User)
+			items[n] = int64(edges[i].Item.ID)
+			users[n] = int64(edges[i].User)
 		}
 		of := s.stripeOf(edges[group[0]])
 		// Without paging, Cassandra reads the partitions at the same time.
@@ -97,20 +98,24 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 	if err != nil {
 		return err
 	}
+
 	live := slices.DeleteFunc(slices.Clone(rs), func(r store.SlotEdge) bool { return r.Clock == store.Gone })
 	items := byPartition(len(rs), perStatement, func(i int) stripe { return s.stripeOf(rs[i].Edge) })
 	users := byPartition(len(live), perStatement, func(i int) likes.UserID { return live[i].User })
+
 	// A request costs Cassandra several times as much as a row, so combine the rows into a few requests. Do not combine
 	// them into just one: each partition in a request may wait for a separate sync of the commit log.
 	const requests = 4
-	each := min((len(items)+len(users)+requests-1)/requests, sharedPartitions)
-	items = share(items, each, func(i int) *gocql.HostInfo { return s.nodeOf(s.stripeOf(rs[i].Edge).routingKey()) })
-	users = share(users, each, func(i int) *gocql.HostInfo { return s.nodeOf(userRoutingKey(live[i].User)) })
+	perRequest := min((len(items)+len(users)+requests-1)/requests, sharedPartitions)
+	items = combine(items, perRequest, func(i int) *gocql.HostInfo { return s.nodeOf(s.stripeOf(rs[i].Edge).routingKey()) })
+	users = combine(users, perRequest, func(i int) *gocql.HostInfo { return s.nodeOf(userRoutingKey(live[i].User)) })
+
 	return s.do(ctx, "write edges", likes.ErrUncertain, len(items)+len(users), func(ctx context.Context, on *gocql.Session, g int) error {
 		batch := on.NewBatch(gocql.UnloggedBatch).WithContext(ctx)
 		if g < len(items) {
 			for _, i := range items[g] {
-				if s.putByItem(batch, rs[i]); old != nil {
+				s.putByItem(batch, rs[i])
+				if old != nil {
 					s.putByTime(batch, rs[i], old[i])
 				}
 			}
@@ -121,6 +126,7 @@ func (s *Store) Put(ctx context.Context, rs []store.SlotEdge) error {
 					itemArgs(s.stripeOf(r.Edge).Key, int64(r.User), stateOf(r.Register), int64(r.Clock))...)
 			}
 		}
+
 		if only := batch.Entries[0]; batch.Size() == 1 { // a plain statement is cheaper than a batch of one
 			return on.Query(only.Stmt, only.Args...).WithContext(ctx).Exec()
 		}
@@ -161,7 +167,9 @@ func (s *Store) ByItem(ctx context.Context, k store.Key, after likes.UserID, lim
 	clear(stripes) // reuse the slice to count the rows of each stripe
 	for i, r := range rs {
 		n := s.stripeOf(r.Edge).n
-		if stripes[n]++; stripes[n] == each || i+1 == limit && len(rs) > limit {
+		stripes[n]++
+		cutAtLimit := i+1 == limit && len(rs) > limit
+		if stripes[n] == each || cutAtLimit {
 			return rs[:i+1], true, err
 		}
 	}

@@ -45,9 +45,9 @@ func (s *Store) nodeOf(routingKey []byte) *gocql.HostInfo {
 	return nil
 }
 
-// share combines the groups that [byPartition] returns into fewer requests. It combines groups only if the key function
+// combine packs the groups that [byPartition] returns into fewer requests. It combines groups only if the key function
 // returns the same value for them. A combined request has at most the given number of partitions and sharedRows rows.
-func share[K comparable](groups [][]int, partitions int, key func(int) K) (requests [][]int) {
+func combine[K comparable](groups [][]int, partitions int, key func(int) K) (requests [][]int) {
 	if len(groups) < 2 || partitions < 2 {
 		return groups
 	}

@@ -24,7 +24,7 @@ func TestRequestsAreSharedWithinANodeAndTheLimits(t *testing.T) {
 		partition := func(i int) int { return i / c.perPartition }
 		node := func(i int) int { return partition(i) % c.nodes }
 		groups := byPartition(c.rows, perStatement, partition)
-		requests := share(groups, sharedPartitions, node)
+		requests := combine(groups, sharedPartitions, node)
 		require.ElementsMatch(t, slices.Concat(groups...), slices.Concat(requests...), name)
 		require.Len(t, requests, len(c.want), name)
 		for n, r := range requests {

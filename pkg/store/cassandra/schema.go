@@ -107,6 +107,7 @@ func inspect(ctx context.Context, s *gocql.Session, c Config) (f Found, err erro
 	query := func(cql string, args ...any) *gocql.Query {
 		return s.Query(cql, args...).WithContext(ctx).Consistency(gocql.One)
 	}
+	// column returns the values of a query's only column, and keeps the first failure in err.
 	column := func(cql string, args ...any) (all []string) {
 		rows := query(cql, args...).Iter()
 		for v := ""; rows.Scan(&v); {
@@ -115,25 +116,29 @@ func inspect(ctx context.Context, s *gocql.Session, c Config) (f Found, err erro
 		err = cmp.Or(err, rows.Close())
 		return all
 	}
+
 	f.Version = strings.Join(column("SELECT release_version FROM system.local"), "")
 	for _, dc := range append(column("SELECT data_center FROM system.peers"), c.Datacenter) {
 		if dc == c.Datacenter {
 			f.Nodes++
 		}
 	}
-	there := column("SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?", c.Keyspace)
-	f.byTime = slices.Contains(there, latestTable)
+
+	existing := column("SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?", c.Keyspace)
+	f.byTime = slices.Contains(existing, latestTable)
 	for _, t := range tables {
-		if !slices.Contains(there, t.name) {
+		if !slices.Contains(existing, t.name) {
 			f.Missing = append(f.Missing, t.name)
 		}
 	}
-	if e := query("SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?", c.Keyspace).Scan(&f.Replication); !errors.Is(e, gocql.ErrNotFound) {
-		err = cmp.Or(err, e)
+	keyspaceErr := query("SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?", c.Keyspace).Scan(&f.Replication)
+	if !errors.Is(keyspaceErr, gocql.ErrNotFound) {
+		err = cmp.Or(err, keyspaceErr)
 	}
 	if err != nil {
 		return f, likes.Errorf(likes.ErrUnavailable, "inspect %v: %w", c, err)
 	}
+
 	// Cassandra and ScyllaDB show their settings in different tables. Hosted services do not show them.
 	setting := func(name string) (value string) {
 		for _, table := range []string{"system_views.settings", "system.config"} {
@@ -144,7 +149,8 @@ func inspect(ctx context.Context, s *gocql.Session, c Config) (f Found, err erro
 		}
 		return strings.Trim(value, `"`)
 	}
-	f.CommitLog, f.RestrictsTimestamps = setting("commitlog_sync"), setting("restrict_future_timestamp") == "true"
+	f.CommitLog = setting("commitlog_sync")
+	f.RestrictsTimestamps = setting("restrict_future_timestamp") == "true"
 	f.ConcurrentWrites, _ = strconv.Atoi(setting("concurrent_writes"))
 	return f, nil
 }
@@ -161,6 +167,7 @@ func SchemaUp(ctx context.Context, c Config) (made []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var statements []string
 	if found.Replication == nil {
 		if c.Replication > found.Nodes {
@@ -175,6 +182,7 @@ func SchemaUp(ctx context.Context, c Config) (made []string, err error) {
 			statements = append(statements, fmt.Sprintf(t.create, c.Keyspace))
 		}
 	}
+
 	for _, cql := range statements { // after each statement, the driver waits for schema agreement
 		if err := s.Query(cql).WithContext(ctx).Exec(); err != nil {
 			return nil, likes.Errorf(likes.ErrUncertain, "make the schema of %v; it is safe to run the command again: %w", c, err)

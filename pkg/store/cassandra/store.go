@@ -94,6 +94,8 @@ func (s *Store) dial(ctx context.Context, old *gocql.Session) error {
 	if s.closed || s.session.Load() != old {
 		return nil
 	}
+
+	// Check the schema and settings before the first session only.
 	if old == nil {
 		found, err := Inspect(ctx, s.cfg)
 		if err != nil {
@@ -104,6 +106,7 @@ func (s *Store) dial(ctx context.Context, old *gocql.Session) error {
 		}
 		s.byTime.Store(found.byTime)
 	}
+
 	cluster, err := clusterConfig(s.cfg, s.cfg.Keyspace)
 	if err != nil {
 		return err
@@ -113,8 +116,10 @@ func (s *Store) dial(ctx context.Context, old *gocql.Session) error {
 	if err != nil {
 		return err
 	}
+
 	s.policy.Store(&cluster.PoolConfig.HostSelectionPolicy)
-	if s.session.Store(session); old != nil {
+	s.session.Store(session)
+	if old != nil {
 		old.Close()
 	}
 	return nil

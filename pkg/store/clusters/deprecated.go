@@ -45,20 +45,7 @@ func ErrorOf(err error, item likes.Item) error {
 //
 // Deprecated: set preload.Config.Sources, so that each database fails by itself.
 func (s *Store) Preload(ctx context.Context, q preload.Query) (all preload.Rows, err error) {
-	each := slices.Repeat([]preload.Query{{Counters: q.Counters, Topic: q.Topic, Striped: q.Striped}}, len(s.dbs))
-	each[0].RowQuery = visibility.RowQuery{BlocksOf: q.BlocksOf, FollowsOf: q.FollowsOf, Limit: q.Limit}
-	home := &s.layout.Load().Home
-	for _, key := range q.Names {
-		own := &each[home.Cluster(tables.NameItem(key))]
-		own.Names = append(own.Names, key)
-	}
-	for _, item := range q.Items {
-		own := &each[home.Cluster(item)]
-		own.Items = append(own.Items, item)
-	}
-	for _, c := range q.Counted {
-		each[c.Database].Counted = append(each[c.Database].Counted, c)
-	}
+	each := s.splitPreload(q)
 	found := make([]preload.Rows, len(each))
 	err = cmp.Or(runConcurrently(len(each), func(c int) (err error) {
 		db, ok := s.dbs[c].(preload.Source)
@@ -71,10 +58,31 @@ func (s *Store) Preload(ctx context.Context, q preload.Query) (all preload.Rows,
 		}
 		return err
 	})...)
+
 	for _, rows := range found {
 		all.Names = append(all.Names, rows.Names...)
 		all.Items = append(all.Items, rows.Items...)
 		all.Ties = append(all.Ties, rows.Ties...)
 	}
 	return all, err
+}
+
+// splitPreload returns the part of q that each database answers. Database 0 has all blocks and follows.
+func (s *Store) splitPreload(q preload.Query) []preload.Query {
+	each := slices.Repeat([]preload.Query{{Counters: q.Counters, Topic: q.Topic, Striped: q.Striped}}, len(s.dbs))
+	each[0].RowQuery = visibility.RowQuery{BlocksOf: q.BlocksOf, FollowsOf: q.FollowsOf, Limit: q.Limit}
+
+	home := &s.layout.Load().Home
+	for _, key := range q.Names {
+		own := &each[home.Cluster(tables.NameItem(key))]
+		own.Names = append(own.Names, key)
+	}
+	for _, item := range q.Items {
+		own := &each[home.Cluster(item)]
+		own.Items = append(own.Items, item)
+	}
+	for _, c := range q.Counted {
+		each[c.Database].Counted = append(each[c.Database].Counted, c)
+	}
+	return each
 }

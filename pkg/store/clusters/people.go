@@ -88,7 +88,9 @@ func (s *Store) records(ctx context.Context, user likes.UserID) ([]record, error
 func sum(all []record) store.Erasure {
 	e := all[0].Erasure
 	for _, r := range all[1:] {
-		e.Edges, e.Tombstones, e.Relations = e.Edges+r.Edges, e.Tombstones+r.Tombstones, e.Relations+r.Relations
+		e.Edges += r.Edges
+		e.Tombstones += r.Tombstones
+		e.Relations += r.Relations
 	}
 	for _, r := range all {
 		if !r.finished() {
@@ -121,6 +123,7 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	if !all[0].there || all[0].Begun.IsZero() {
 		return store.Erasure{}, store.ErrNotBegun(user)
 	}
+
 	for c := range all {
 		if err := s.begin(ctx, c, user, all); err != nil {
 			return store.Erasure{}, err
@@ -129,11 +132,13 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	if err := s.checkNotFrozen(ctx); err != nil {
 		return store.Erasure{}, err
 	}
+
 	// A database with an unfinished erasure refuses to hand over items and text ids to another database, so no new
 	// handover can start now. A handover may have started just before the erasure began. Finish it before erasing rows.
 	if err := s.catalog.FinishHandover(ctx); err != nil {
 		return store.Erasure{}, err
 	}
+
 	for i := range all {
 		c := (i + 1) % len(all)
 		if all[c].finished() {
@@ -229,7 +234,9 @@ func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, 
 	}
 	var rest store.Remains
 	for _, r := range each {
-		rest.Edges, rest.Tombstones, rest.Relations = rest.Edges+r.Edges, rest.Tombstones+r.Tombstones, rest.Relations+r.Relations
+		rest.Edges += r.Edges
+		rest.Tombstones += r.Tombstones
+		rest.Relations += r.Relations
 	}
 	return rest, nil
 }

@@ -25,13 +25,15 @@ func (s *Store) ReadAhead(ctx context.Context, only likes.Counter) readahead.Sca
 	return joined
 }
 
+// joinedScan reads through ahead, whose databases serve pages from their scans, and falls back to plain.
 type joinedScan struct {
 	plain, ahead *Store
 	scans        []readahead.Scan
 	version      int64 // of the slot map when the scan began
 }
 
-// nextPage gives the snapshots up once slots have moved, because the new owner's snapshot lacks their rows.
+// nextPage reads a page from the snapshots. Once slots have moved, it closes them and reads the databases directly, because
+// the new owner's snapshot lacks the moved rows.
 func nextPage[P any](j *joinedScan, read func(*Store) (P, error)) (P, error) {
 	if !j.moved() {
 		page, err := read(j.ahead)
@@ -60,6 +62,7 @@ func (j *joinedScan) Close() {
 	j.scans = nil
 }
 
+// scannedDB is a database that serves its pages from a scan.
 type scannedDB struct {
 	DB
 	scan readahead.Scan

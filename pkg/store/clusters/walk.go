@@ -22,7 +22,8 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (sto
 	if err := store.CheckWalk(limit); err != nil {
 		return store.EdgePage{}, err
 	}
-	scans, share := make([]edgeScan, len(s.dbs)), s.limitPerDB(limit)
+	scans := make([]edgeScan, len(s.dbs))
+	share := s.limitPerDB(limit)
 	err := s.forEachDB(func(c int, _ DB) error { return s.extend(ctx, &scans[c], c, after, share) })
 	if err != nil {
 		return store.EdgePage{}, err
@@ -129,35 +130,39 @@ func (s *Store) LikedBy(ctx context.Context, c likes.Counter, user likes.UserID,
 	if limit < 1 {
 		return s.dbs[0].LikedBy(ctx, c, user, after, limit)
 	}
+
 	sources := make([]source, len(s.dbs))
+	// fill reads a database's next page, and drops the rows of items that the database does not own.
 	fill := func(cluster int) error {
-		of := &sources[cluster]
-		page, err := s.dbs[cluster].LikedBy(ctx, c, user, of.read, limit)
+		src := &sources[cluster]
+		page, err := s.dbs[cluster].LikedBy(ctx, c, user, src.read, limit)
 		if err != nil {
 			return err
 		}
-		of.done = len(page) < limit
-		of.page = page[:0]
+		src.done = len(page) < limit
+		src.page = page[:0]
 		for _, m := range page {
-			of.read = m.Edge.Item
+			src.read = m.Edge.Item
 			if s.owns(cluster, m.Edge.Item) {
-				of.page = append(of.page, m)
+				src.page = append(src.page, m)
 			}
 		}
 		return nil
 	}
-	for c := range sources {
-		sources[c].read = after
+
+	for cluster := range sources {
+		sources[cluster].read = after
 	}
-	if err := s.forEachDB(func(c int, _ DB) error { return fill(c) }); err != nil {
+	if err := s.forEachDB(func(cluster int, _ DB) error { return fill(cluster) }); err != nil {
 		return nil, err
 	}
+
 	merged := make([]likes.Member, 0, limit)
 	for len(merged) < limit {
-		for c := range sources { // refill empty pages first, since any database may have the next item
-			for len(sources[c].page) == 0 && !sources[c].done {
-				if err := fill(c); err != nil {
-					return nil, s.wrapDBError(c, err)
+		for cluster := range sources { // refill empty pages first, since any database may have the next item
+			for len(sources[cluster].page) == 0 && !sources[cluster].done {
+				if err := fill(cluster); err != nil {
+					return nil, s.wrapDBError(cluster, err)
 				}
 			}
 		}

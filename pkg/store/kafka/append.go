@@ -76,17 +76,19 @@ const acksAll = -1
 func (l *Log) Append(ctx context.Context, parts []store.Part) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
 	defer cancel()
+
+	// Group the parts into one request for each leader.
 	leaders := *l.leaders.Load()
 	var all []*request
-	ended := ctx.Err()
+	ctxErr := ctx.Err()
 	for i := range parts {
 		parts[i].Err = nil
 		if len(parts[i].Records) == 0 {
 			continue
 		}
-		if ended != nil { // the driver would send despite the cancellation
+		if ctxErr != nil { // the driver would send despite the cancellation
 			parts[i].Err = likes.Errorf(likes.ErrUnavailable, "append %d records to partition %d of %s: not sent: %w",
-				len(parts[i].Records), parts[i].Partition, &l.cfg, ended)
+				len(parts[i].Records), parts[i].Partition, &l.cfg, ctxErr)
 			continue
 		}
 		leader := leaders[parts[i].Partition]
@@ -94,9 +96,11 @@ func (l *Log) Append(ctx context.Context, parts []store.Part) {
 			parts[i].Err = l.appendErr(parts[i].Partition, len(parts[i].Records), nodes.ErrDown)
 			continue
 		}
-		of := l.request(&all, leader)
-		of.at = append(of.at, i)
+		r := l.request(&all, leader)
+		r.at = append(r.at, i)
 	}
+
+	// Send the requests concurrently, the first one on this goroutine.
 	var rest sync.WaitGroup
 	for _, r := range all[min(1, len(all)):] {
 		rest.Go(func() { l.send(ctx, r, parts) })
@@ -105,6 +109,7 @@ func (l *Log) Append(ctx context.Context, parts []store.Part) {
 		l.send(ctx, all[0], parts)
 	}
 	rest.Wait()
+
 	for _, r := range all {
 		if !r.lost { // do not reuse a request that the driver may still be sending
 			l.requests.Put(r)
@@ -128,7 +133,9 @@ func (l *Log) request(all *[]*request, leader int) *request {
 // send makes one produce request and stores the results in parts.
 func (l *Log) send(ctx context.Context, r *request, parts []store.Part) {
 	t := &r.topics[0]
-	t.Topic, t.Partitions, r.reads = l.cfg.Topic, t.Partitions[:0], r.reads[:0]
+	t.Topic = l.cfg.Topic
+	t.Partitions = t.Partitions[:0]
+	r.reads = r.reads[:0]
 	first := l.batchHeaders()
 	for _, i := range r.at {
 		r.reads = append(r.reads, records{rs: parts[i].Records, first: first})
@@ -141,6 +148,7 @@ func (l *Log) send(ctx context.Context, r *request, parts []store.Part) {
 	}
 	deadline, _ := ctx.Deadline()
 	r.msg = produce.Request{Acks: acksAll, Timeout: int32(max(time.Until(deadline).Milliseconds(), 1)), Topics: r.topics[:]} //nolint:gosec // a timeout of seconds fits in 32 bits
+
 	answer, err := l.transport.RoundTrip(ctx, l.client.Addr, &r.msg)
 	if err != nil {
 		r.lost = true
@@ -152,7 +160,8 @@ func (l *Log) send(ctx context.Context, r *request, parts []store.Part) {
 		l.failAll(ctx, r, parts, errResponseMismatch)
 		return
 	}
-	var moved error
+
+	staleLeaders := false
 	for _, p := range res.Topics[0].Partitions {
 		for _, i := range r.at {
 			if parts[i].Partition != int(p.Partition) {
@@ -165,11 +174,11 @@ func (l *Log) send(ctx context.Context, r *request, parts []store.Part) {
 			code := driver.Error(p.ErrorCode)
 			parts[i].Err = l.appendErr(parts[i].Partition, len(parts[i].Records), code)
 			if stale(code) {
-				moved = code
+				staleLeaders = true
 			}
 		}
 	}
-	if moved != nil {
+	if staleLeaders {
 		l.tryRefresh(ctx)
 	}
 }

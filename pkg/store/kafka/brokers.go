@@ -91,6 +91,7 @@ func (l *Log) askLeaders(ctx context.Context, ask func(ctx context.Context, brok
 	for partition, leader := range *l.leaders.Load() {
 		led[leader] = append(led[leader], partition)
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type answer struct {
@@ -102,22 +103,24 @@ func (l *Log) askLeaders(ctx context.Context, ask func(ctx context.Context, brok
 		broker := brokerName(leader)
 		go func() { answers <- answer{broker, ask(ctx, broker, partitions)} }()
 	}
+
+	// After the first success, the other brokers have stragglerWait to respond.
 	failed := map[string]error{}
 	var lastErr error
-	var limit *time.Timer
+	var cutoff *time.Timer
 	for range len(led) {
 		a := <-answers
 		if a.err != nil {
 			failed[a.broker] = a.err
 			lastErr = a.err
-		} else if limit == nil {
-			limit = time.AfterFunc(stragglerWait, cancel)
+		} else if cutoff == nil {
+			cutoff = time.AfterFunc(stragglerWait, cancel)
 		}
 	}
-	if limit == nil {
+	if cutoff == nil {
 		return nil, lastErr
 	}
-	limit.Stop()
+	cutoff.Stop()
 	return failed, nil
 }
 

@@ -83,6 +83,7 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 		return nil, likes.Errorf(kindOf(err), "inspect %s: %w", &l.cfg, trimDriverPrefix(err))
 	}
 	i := &Inspection{Brokers: len(m.Brokers)}
+
 	versions, err := l.client.ApiVersions(ctx, &driver.ApiVersionsRequest{})
 	if err != nil {
 		return nil, likes.Errorf(kindOf(err), "inspect %s: %w", &l.cfg, trimDriverPrefix(err))
@@ -92,28 +93,31 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 			i.Old = v.MinVersion < 4 // Kafka 4 dropped the older versions (KIP-896)
 		}
 	}
+
 	for _, t := range m.Topics {
 		if t.Name == l.cfg.Topic && !errors.Is(t.Error, driver.UnknownTopicOrPartition) {
 			if t.Error != nil {
 				return nil, likes.Errorf(kindOf(t.Error), "inspect %s: %w", &l.cfg, t.Error)
 			}
-			noteReplicas(i, t)
+			countReplicas(i, t)
 		}
 	}
 	i.Missing = i.Partitions == 0
 	if i.InSync < i.Replicas {
 		i.OutOfSync = l.outOfSync(ctx)
 	}
+
 	for _, b := range m.Brokers { // errors are ignored, because most users may not read broker settings
-		_ = noteSettings(i, ctx, l, driver.ResourceTypeBroker, strconv.Itoa(b.ID), "auto.create.topics.enable")
+		_ = readSettings(i, ctx, l, driver.ResourceTypeBroker, strconv.Itoa(b.ID), "auto.create.topics.enable")
 	}
+
 	if i.Missing {
 		if l.cfg.Create {
 			i.Refused = l.create(ctx, true)
 		}
 		return i, nil
 	}
-	i.Hidden = noteSettings(i, ctx, l, driver.ResourceTypeTopic, l.cfg.Topic, "min.insync.replicas", "unclean.leader.election.enable",
+	i.Hidden = readSettings(i, ctx, l, driver.ResourceTypeTopic, l.cfg.Topic, "min.insync.replicas", "unclean.leader.election.enable",
 		"retention.ms", "segment.ms", "retention.bytes", "cleanup.policy", "message.timestamp.type", "max.message.bytes")
 	i.checkPermissions(ctx, l)
 	stuck, _ := l.postdated(ctx, l.cfg.Topic) // the other fields show why offsets cannot be read
@@ -121,13 +125,16 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 	return i, nil
 }
 
-func noteReplicas(i *Inspection, t driver.Topic) {
+// countReplicas adds the number and state of a topic's partitions and replicas to i.
+func countReplicas(i *Inspection, t driver.Topic) {
 	i.Partitions = len(t.Partitions)
 	for n, p := range t.Partitions {
 		if n == 0 {
-			i.Replicas, i.InSync = len(p.Replicas), len(p.Isr)
+			i.Replicas = len(p.Replicas)
+			i.InSync = len(p.Isr)
 		}
-		i.Replicas, i.InSync = min(i.Replicas, len(p.Replicas)), min(i.InSync, len(p.Isr))
+		i.Replicas = min(i.Replicas, len(p.Replicas))
+		i.InSync = min(i.InSync, len(p.Isr))
 		if p.Error != nil || p.Leader.ID < 0 {
 			i.Leaderless++
 		}
@@ -167,8 +174,8 @@ func (i *Inspection) checkPermissions(ctx context.Context, l *Log) {
 	}
 }
 
-// noteSettings reads the configuration of a topic or broker.
-func noteSettings(i *Inspection, ctx context.Context, l *Log, kind driver.ResourceType, name string, keys ...string) error {
+// readSettings reads the configuration of a topic or broker.
+func readSettings(i *Inspection, ctx context.Context, l *Log, kind driver.ResourceType, name string, keys ...string) error {
 	r, err := l.client.DescribeConfigs(ctx, &driver.DescribeConfigsRequest{
 		Resources: []driver.DescribeConfigRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: keys}},
 	})
@@ -195,7 +202,8 @@ func (i *Inspection) set(name, value string) {
 	case "unclean.leader.election.enable":
 		i.Unclean = value == "true"
 	case "retention.ms":
-		if i.Retention = time.Duration(n) * time.Millisecond; n > maxMilliseconds {
+		i.Retention = time.Duration(n) * time.Millisecond
+		if n > maxMilliseconds {
 			i.Retention = -1
 		}
 	case "segment.ms":

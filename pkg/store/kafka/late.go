@@ -113,30 +113,34 @@ func (l *Late) try(ctx context.Context) *openAttempt {
 	if l.openAttempt != nil {
 		return l.openAttempt
 	}
-	try := &openAttempt{done: make(chan struct{})}
+
+	attempt := &openAttempt{done: make(chan struct{})}
 	if l.ended {
-		try.err = likes.Errorf(likes.ErrUnavailable, "%s is closed", &l.cfg)
-		close(try.done)
-		return try
+		attempt.err = likes.Errorf(likes.ErrUnavailable, "%s is closed", &l.cfg)
+		close(attempt.done)
+		return attempt
 	}
 	if l.found.Load() != nil { // opened since the caller checked
-		close(try.done)
-		return try
+		close(attempt.done)
+		return attempt
 	}
-	l.openAttempt = try
-	ctx, try.cancel = context.WithTimeout(context.WithoutCancel(ctx), openTimeout)
+
+	l.openAttempt = attempt
+	ctx, attempt.cancel = context.WithTimeout(context.WithoutCancel(ctx), openTimeout)
 	go func() {
-		defer try.cancel()
+		defer attempt.cancel()
 		found, err := openAdmitted(ctx, l.cfg)
+
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if err == nil {
 			l.found.Store(found)
 		}
-		try.err, l.openAttempt = err, nil
-		close(try.done)
+		attempt.err = err
+		l.openAttempt = nil
+		close(attempt.done)
 	}()
-	return try
+	return attempt
 }
 
 // Close cancels a running attempt, and closes the connections.

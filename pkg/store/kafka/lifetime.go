@@ -75,7 +75,7 @@ func Lifetime(ctx context.Context, c Config, topics ...string) (longest time.Dur
 	}
 	for _, topic := range topics {
 		found := Inspection{Retention: c.Retention}
-		failed := noteSettings(&found, ctx, l, driver.ResourceTypeTopic, topic, "retention.ms", "segment.ms", "cleanup.policy")
+		failed := readSettings(&found, ctx, l, driver.ResourceTypeTopic, topic, "retention.ms", "segment.ms", "cleanup.policy")
 		if failed == nil {
 			longest = max(longest, found.Lifetime())
 			if stuck, _ := l.postdated(ctx, topic); len(stuck) > 0 {

@@ -79,11 +79,13 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 	if err := ctx.Err(); err != nil { // the driver may ignore a cancelled context
 		return nil, 0, r.log.readErr("read", err)
 	}
+
 	r.release()
 	var err error
 	if r.next >= r.high {
 		err = r.decodeFetched(r.log.poll(ctx, position{r.partition, r.next}))
 	}
+
 	// If the partition has unread records and none were received above, send a fetch for this partition alone. Either the
 	// reader is lagging, or other partitions used up the size limit of the shared fetch. Repeat while the response holds
 	// only transaction markers, because callers take an empty result to mean that the reader has caught up.
@@ -93,12 +95,15 @@ func (r *reader) Next(ctx context.Context) ([]store.Record, int64, error) {
 			r.reserved = r.log.budget.take(r.log.cfg.MaxFetch)
 		}
 		f := r.log.fetchUpTo(ctx, []position{{r.partition, from}}, r.reserved, idle)[0]
-		if err = r.decodeFetched(f); err == nil && r.next == from && len(f.batches) > 0 {
+		err = r.decodeFetched(f)
+		stuck := err == nil && r.next == from
+		if stuck && len(f.batches) > 0 {
 			err = fmt.Errorf("the batch at offset %d of partition %d is damaged", from, r.partition)
-		} else if err == nil && r.next == from && from < r.high {
+		} else if stuck && from < r.high {
 			err = fmt.Errorf("the broker sent nothing from offset %d of partition %d, which ends at %d", from, r.partition, r.high)
 		}
 	}
+
 	if errors.Is(err, driver.OffsetOutOfRange) {
 		if err := r.checkBounds(ctx); err != nil {
 			return nil, 0, err
@@ -155,6 +160,7 @@ func (r *reader) decode(batch []byte) error {
 	if _, err := set.ReadFrom(&r.batch); err != nil || set.Records == nil {
 		return err
 	}
+
 	for {
 		rec, err := set.Records.ReadRecord()
 		if errors.Is(err, io.EOF) {
@@ -164,14 +170,17 @@ func (r *reader) decode(batch []byte) error {
 		if err != nil {
 			return err
 		}
+
 		if err := errors.Join(r.copy(rec.Key), r.copy(rec.Value)); err != nil {
 			return err
 		}
 		if r.writers != nil {
-			r.noteWriter(rec)
+			r.addWriter(rec)
 		}
 		if rec.Offset < r.next { // a batch is sent whole, so it may begin before the requested offset
-			r.text, r.ends = r.text[:r.end(len(r.ends)-2)], r.ends[:len(r.ends)-2]
+			kept := len(r.ends) - 2 // drop the record's key and value
+			r.text = r.text[:r.end(kept)]
+			r.ends = r.ends[:kept]
 			continue
 		}
 		r.rs = append(r.rs, store.Record{Offset: rec.Offset, Time: rec.Time.UTC(), Headers: headers(rec.Headers)})

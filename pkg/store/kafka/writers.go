@@ -56,8 +56,8 @@ func (l *Log) Writers(ctx context.Context) (map[string]time.Time, error) {
 	return writers, nil
 }
 
-// noteWriter adds a record's store to r.writers.
-func (r *reader) noteWriter(record *protocol.Record) {
+// addWriter adds a record's store to r.writers.
+func (r *reader) addWriter(record *protocol.Record) {
 	var identity string
 	for _, h := range record.Headers {
 		switch h.Key {

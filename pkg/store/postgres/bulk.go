@@ -92,6 +92,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 	if err != nil {
 		return bulk.Result{}, err
 	}
+
 	var changed int
 	var erased []likes.UserID
 	users := b.Users()
@@ -114,8 +115,10 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 		}
 		writes := bulkSQL[b.Table]
 		if b.HasTopics() {
-			writes, args = bulkWithTopicsSQL[b.Table], append(args, columnOf(rows, func(r bulk.Row) *string { return r.Topic }))
+			writes = bulkWithTopicsSQL[b.Table]
+			args = append(args, columnOf(rows, func(r bulk.Row) *string { return r.Topic }))
 		}
+
 		err := s.pool.QueryRow(ctx, bulkRowsSQL+writes+bulkResultSQL, args...).Scan(&changed, &erased)
 		if overdue(err) {
 			return s.late(ctx)

@@ -44,13 +44,16 @@ var _ pages.Reader = (*Store)(nil)
 // ReadPages implements [pages.Reader] with one statement.
 func (s *Store) ReadPages(ctx context.Context, queries []*pages.Query, out []pages.Result) error {
 	counted, positions := distinctItems(queries)
-	reacted, starts := make([]likes.Item, 0, len(positions)), make([]int64, len(queries)+1)
+	reacted := make([]likes.Item, 0, len(positions))
+	starts := make([]int64, len(queries)+1) // query i asks for the edges of reacted[starts[i]:starts[i+1]]
 	for i, q := range queries {
 		reacted = append(reacted, q.EdgesOf...)
 		starts[i+1] = int64(len(reacted))
 	}
+
 	var epoch likes.Epoch
-	rows, counts := make([]pages.Count, 0, 2*len(counted)), make([][]pages.Count, len(counted))
+	rows := make([]pages.Count, 0, 2*len(counted))
+	counts := make([][]pages.Count, len(counted))
 	err := s.readIn(ctx, "read counts and edges", pagesStatement, func(p *params) {
 		encodeItems(p, counted)
 		p.int8s(len(queries), func(i int) int64 { return int64(queries[i].User) })
@@ -62,18 +65,24 @@ func (s *Store) ReadPages(ctx context.Context, queries []*pages.Query, out []pag
 		clear(counts)
 		clear(out[:len(queries)])
 	}, func(v [][]byte) {
-		n, counter := bigint(v[0])-1, likes.Counter(smallint(v[1]))
-		if v[4] == nil {
-			rows = append(rows, pages.Count{Counter: counter, CountRow: store.CountRow{N: bigint(v[2]), Version: likes.CountVersion{Epoch: epoch, N: bigint(v[3])}}})
+		n := bigint(v[0]) - 1
+		counter := likes.Counter(smallint(v[1]))
+		if v[4] == nil { // the row is a count, not an edge
+			count := store.CountRow{N: bigint(v[2]), Version: likes.CountVersion{Epoch: epoch, N: bigint(v[3])}}
+			rows = append(rows, pages.Count{Counter: counter, CountRow: count})
 			counts[n] = rows[len(rows)-1-len(counts[n]):] // a lateral join returns the rows of an item together
 			return
 		}
-		q, edge := bigint(v[3])-1, likes.Register{Clock: likes.Clock(bigint(v[2])), Liked: boolean(v[4]), LikedAt: timestamp(v[5])}
+		q := bigint(v[3]) - 1
+		edge := likes.Register{Clock: likes.Clock(bigint(v[2])), Liked: boolean(v[4]), LikedAt: timestamp(v[5])}
 		out[q].Edges = append(out[q].Edges, pages.Edge{Register: edge, Counter: counter, At: int(n - starts[q])})
 	})
+
+	// Each item's counts were read once. Hand them to every query that asked for them.
 	all := columnOf(positions, func(n int) []pages.Count { return counts[n] })
 	for i, q := range queries {
-		out[i].Counts, all = all[:len(q.CountsOf)], all[len(q.CountsOf):]
+		out[i].Counts = all[:len(q.CountsOf)]
+		all = all[len(q.CountsOf):]
 	}
 	return err
 }
@@ -84,7 +93,8 @@ func distinctItems(queries []*pages.Query) (items []likes.Item, positions []int)
 	for _, q := range queries {
 		total += len(q.CountsOf)
 	}
-	items, positions = make([]likes.Item, 0, total), make([]int, 0, total)
+	items = make([]likes.Item, 0, total)
+	positions = make([]int, 0, total)
 	known := make(map[likes.Item]int, total)
 	for _, q := range queries {
 		for _, item := range q.CountsOf {

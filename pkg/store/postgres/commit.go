@@ -22,22 +22,26 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 	if err := check(c.Writes); err != nil {
 		return err
 	}
+
 	if len(c.Writes) == 1 && !c.Replay {
 		if applied, err := s.commitOne(ctx, c, &out[0]); applied || err != nil {
 			return err
 		}
 	}
+
 	statement := issueStatement
 	if c.Replay {
 		statement = replayStatement
 	}
-	var fixed int
+	var fixed int // the end of the parameters that are the same in every attempt
 	encode := func(p *params) {
-		if s.encode(p, c); c.Replay {
+		s.encode(p, c)
+		if c.Replay {
 			encodeCauses(p, c.Writes)
 		}
 		fixed = p.mark()
 	}
+
 	return s.write(ctx, fmt.Sprintf("write %d edges", len(c.Writes)), encode,
 		func(ctx context.Context, p *params) error {
 			a := commitResults{writes: c.Writes, out: out[:len(c.Writes)]}
@@ -46,11 +50,12 @@ func (s *Store) Commit(ctx context.Context, c store.Commit, out []store.Written)
 				p.back(fixed)
 				p.int8(s.serverDeadline(ctx))
 			}
+
 			err := s.with(ctx, func(on session) error {
 				a.epoch = on.epoch
 				return on.run(ctx, statement, p, a.row)
 			})
-			if overdue(err) || err == nil && !c.Replay && a.late() {
+			if overdue(err) || (err == nil && !c.Replay && a.late()) {
 				return s.late(ctx)
 			}
 			if err == nil && c.Dirty != nil {
@@ -147,7 +152,9 @@ func (a *commitResults) row(v [][]byte) {
 		i = a.find(e)
 	}
 	a.next = i + 1
-	a.out[i].Applied, a.out[i].Was, a.out[i].Clock = true, boolean(v[4]), likes.Clock(bigint(v[5]))
+	a.out[i].Applied = true
+	a.out[i].Was = boolean(v[4])
+	a.out[i].Clock = likes.Clock(bigint(v[5]))
 }
 
 // late reports whether a batch of new operations missed its deadline. Such a batch returns no edges. A batch that met

@@ -35,6 +35,7 @@ func (s *Store) commitCounts(ctx context.Context, w store.CountWindow) (done sto
 	if err := w.Check(); err != nil {
 		return done, err
 	}
+
 	var deltas, adds, removed params
 	encodeDeltas(&deltas, w)
 	switch {
@@ -47,6 +48,7 @@ func (s *Store) commitCounts(ctx context.Context, w store.CountWindow) (done sto
 	}
 	encodeAdds(&adds, w.Adds)
 	s.encodeRemoved(&removed, w.Removed)
+
 	err = s.write(ctx, fmt.Sprintf("apply %d deltas and %d events of the log", len(w.Deltas), len(w.Adds)),
 		func(p *params) { encodeAdvances(p, w.Window) },
 		func(ctx context.Context, p *params) error {
@@ -64,6 +66,7 @@ func (s *Store) commitCounts(ctx context.Context, w store.CountWindow) (done sto
 				return on.window(ctx, batch, &done, countedOf)
 			})
 		})
+
 	if refused := (*pgconn.PgError)(nil); errors.As(err, &refused) && refused.Code == fencedCode {
 		return store.Committed{}, likes.Errorf(likes.ErrFenced, "apply a window of topic %s to %s: the lease has passed, nothing was applied: %w", w.Topic, s.place, refused)
 	}
@@ -124,13 +127,16 @@ func (s *Store) ReadCounts(ctx context.Context, q store.CountQuery) (store.Count
 		}
 		switch i := bigint(v[1]) - 1; smallint(v[0]) {
 		case 0:
-			out.Epoch, out.Turn = on.epochOf(bigint(v[2])), string(v[4])
+			out.Epoch = on.epochOf(bigint(v[2]))
+			out.Turn = string(v[4])
 		case 1:
-			out.Counts[i].N, out.Counts[i].Version = bigint(v[2]), bigint(v[3])
+			out.Counts[i].N = bigint(v[2])
+			out.Counts[i].Version = bigint(v[3])
 		case 2:
 			out.Floors[i] = store.MergeAnnounced + store.Floor(bigint(v[2])) //nolint:gosec // the column is 0 or 1
 		default:
-			out.Next[i], out.Redo[i] = bigint(v[2]), bytes.Clone(v[4])
+			out.Next[i] = bigint(v[2])
+			out.Redo[i] = bytes.Clone(v[4])
 		}
 	})
 	return out, err

@@ -40,34 +40,42 @@ func durability(ctx context.Context, conn querier) ([]Finding, error) {
 	if err != nil {
 		return nil, fmt.Errorf("server_version_num: %w", err)
 	}
-	found := []Finding{
-		{"fsync", fsync, fsync != "on", "commits are flushed to disk before they are acknowledged"},
-		{"full_page_writes", pages, pages != "on", "a page torn by a crash is restored"},
-		{"synchronous_commit", commit, false, "the server's default; likectl's sessions wait for the flush whatever it is"},
-		{"synchronous_standby_names", cmp.Or(standbys, "none"), false, "commits wait for these replicas: one of them that is promoted has every acknowledged like"},
-		{"server_version_num", version, number < oldestVersion, "new enough for likectl's statements"},
+
+	flushes := Finding{"fsync", fsync, fsync != "on", "commits are flushed to disk before they are acknowledged"}
+	if flushes.Unsafe {
+		flushes.Means = "a crash of the server's machine loses acknowledged likes and can ruin the database"
+	}
+
+	fullPages := Finding{"full_page_writes", pages, pages != "on", "a page torn by a crash is restored"}
+	if fullPages.Unsafe {
+		fullPages.Means = "a crash of the server's machine can ruin the database, unless the file system never tears a page"
+	}
+
+	commits := Finding{"synchronous_commit", commit, false, "the server's default; likectl's sessions wait for the flush whatever it is"}
+	if commit == "remote_apply" {
+		commits.Means = "likectl's sessions wait as this default says: a synchronous replica shows a like when it is acknowledged"
+	}
+
+	replicas := Finding{
+		"synchronous_standby_names", cmp.Or(standbys, "none"), false,
+		"commits wait for these replicas: one of them that is promoted has every acknowledged like",
 	}
 	if standbys == "" {
-		found[3].Means = "commits wait for this server's disk alone: its loss, or the promotion of a replica, loses the last moments before it"
+		replicas.Means = "commits wait for this server's disk alone: its loss, or the promotion of a replica, loses the last moments before it"
 	}
-	if commit == "remote_apply" {
-		found[2].Means = "likectl's sessions wait as this default says: a synchronous replica shows a like when it is acknowledged"
+
+	release := Finding{"server_version_num", version, number < oldestVersion, "new enough for likectl's statements"}
+	if release.Unsafe {
+		release.Means = "older than 14, the oldest version that likectl is written for"
 	}
-	if fsync != "on" {
-		found[0].Means = "a crash of the server's machine loses acknowledged likes and can ruin the database"
-	}
-	if pages != "on" {
-		found[1].Means = "a crash of the server's machine can ruin the database, unless the file system never tears a page"
-	}
+
 	if service != "" {
-		for _, i := range []int{0, 1, 3} {
-			found[i].Unsafe, found[i].Means = false, "does not decide durability on "+service+", whose storage service keeps each commit on several machines"
+		for _, f := range []*Finding{&flushes, &fullPages, &replicas} {
+			f.Unsafe = false
+			f.Means = "does not decide durability on " + service + ", whose storage service keeps each commit on several machines"
 		}
 	}
-	if number < oldestVersion {
-		found[4].Means = "older than 14, the oldest version that likectl is written for"
-	}
-	return found, nil
+	return []Finding{flushes, fullPages, commits, replicas, release}, nil
 }
 
 // refuseUnsafe returns an error for the first unsafe setting. With AllowUnsafe, it logs a warning for each one instead.

@@ -31,14 +31,18 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 	if n == 0 {
 		return nil
 	}
-	var epoch likes.Epoch
-	wants, counts, next := wanted(qs, partitions), map[store.Key]int64{}, map[int]int64{}
+
 	// Sort by user, as the index of edges by user does, so that successive lookups share the upper pages of that index.
 	order := make([]int, n)
 	for i := range order {
 		order[i] = i
 	}
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(qs[a].User, qs[b].User) })
+
+	var epoch likes.Epoch
+	wants := wanted(qs, partitions)
+	counts := map[store.Key]int64{}
+	next := map[int]int64{} // the next offset of each partition
 	err := s.at(ctx, fmt.Sprintf("read %d edges and counts", n), edgesAtStatement, func(p *params) {
 		p.text(topic)
 		encodeKeys(p, n, func(i int) store.Key { return store.KeyOf(qs[order[i]].Edge) })
@@ -47,13 +51,15 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 		p.int2s(n, func(i int) int16 { return wants[order[i]] })
 		p.uuids(n, func(i int) [16]byte { return s.hash(qs[order[i]].User) })
 	}, func(on session, v [][]byte) {
-		i, clock, erased, count, offset := order[bigint(v[0])-1], v[2], v[5], v[6], v[7]
+		i := order[bigint(v[0])-1]
+		clock, erased, count, offset := v[2], v[5], v[6], v[7]
 		if i == order[0] { // the first row of an attempt, so discard earlier results
 			epoch = on.epochOf(bigint(v[1]))
 			clear(out[:n])
 			clear(counts)
 			clear(next)
 		}
+
 		if erased != nil {
 			out[i].Erased = qs[i].User != 0
 		} else if clock != nil {
@@ -66,9 +72,12 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 			next[partitions[i]] = bigint(offset)
 		}
 	})
+
+	// Queries of the same counter get the same count, and those of the same partition the same offset.
 	for i := range qs {
 		count, read := counts[store.KeyOf(qs[i].Edge)]
-		out[i].Count, out[i].NoCount = store.CountRow{N: count, Version: likes.CountVersion{Epoch: epoch}}, !read
+		out[i].Count = store.CountRow{N: count, Version: likes.CountVersion{Epoch: epoch}}
+		out[i].NoCount = !read
 		if read {
 			out[i].Count.Version.N = next[partitions[i]]
 		}
@@ -79,7 +88,9 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 // wanted returns, for each query, whether edgesAtSQL should also read the item's count and the partition's offset.
 // Each count and each offset is requested only once. Queries with Cached set need neither.
 func wanted(qs []store.EdgeQuery, partitions []int) []int16 {
-	wants, counts, offsets := make([]int16, len(qs)), map[store.Key]bool{}, map[int]bool{}
+	wants := make([]int16, len(qs))
+	counts := map[store.Key]bool{}
+	offsets := map[int]bool{}
 	for i, q := range qs {
 		switch k := store.KeyOf(q.Edge); {
 		case q.Cached:

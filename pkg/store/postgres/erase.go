@@ -152,7 +152,9 @@ func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, set
 		if err != nil {
 			return err
 		}
-		e.Edges, e.Tombstones, e.Relations = e.Edges+done.Edges, e.Tombstones+done.Tombstones, e.Relations+done.Relations
+		e.Edges += done.Edges
+		e.Tombstones += done.Tombstones
+		e.Relations += done.Relations
 		hash := [16]byte(e.User)
 		if done.Any() {
 			if _, err := tx.Exec(ctx, addToErasureSQL, hash, done.Edges, done.Tombstones, done.Relations); err != nil {
@@ -179,7 +181,7 @@ func (s *Store) stepErase(ctx context.Context, user likes.UserID, limit int, set
 		if _, err := tx.Exec(ctx, eraseNameSQL, user, int64(ids.FirstItem)); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(ctx, noteErasureSQL); err != nil {
+		if _, err := tx.Exec(ctx, saveErasureTimeSQL); err != nil {
 			return err
 		}
 		e, _, err = s.erasure(ctx, tx, user, "")
@@ -203,13 +205,17 @@ func (s *Store) take(ctx context.Context, tx pgx.Tx, user, into likes.UserID, li
 	if !ok {
 		at = eraseCursor{Type: math.MinInt16, ID: math.MaxInt64}
 	}
-	query, mark, args := eraseSQL, markErasedSQL, []any{user, limit, int16(at.Type), int64(at.ID)}
+
+	query, mark := eraseSQL, markErasedSQL
+	args := []any{user, limit, int16(at.Type), int64(at.ID)}
 	if into != 0 {
-		query, mark, args = mergeSQL, markMergedSQL, append(args, into, columnOf(store.Votes(ctx), func(c likes.Counter) int16 { return int16(c) }))
+		query, mark = mergeSQL, markMergedSQL
+		args = append(args, into, columnOf(store.Votes(ctx), func(c likes.Counter) int16 { return int16(c) }))
 	}
 	if s.cached {
 		query += mark
 	}
+
 	var deleted int64
 	if err := tx.QueryRow(ctx, query+takenSQL, args...).Scan(&done.Edges, &done.Tombstones, &deleted, (*int16)(&at.Type), (*int64)(&at.ID)); err != nil {
 		return done, err
@@ -218,6 +224,8 @@ func (s *Store) take(ctx context.Context, tx pgx.Tx, user, into likes.UserID, li
 	if left == 0 {
 		s.erasing.Store(user, at)
 	}
+
+	// Spend the rest of the limit on the user's relations.
 	for _, r := range tables.Relations() {
 		if left == 0 {
 			break

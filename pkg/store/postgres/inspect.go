@@ -166,42 +166,65 @@ func (i *Inspector) CheckTopic(ctx context.Context, topic string) error {
 // Look runs the full inspection.
 func (i *Inspector) Look(ctx context.Context) (*Inspection, error) {
 	var found Inspection
+	for _, step := range []func(context.Context, *Inspection) error{i.server, i.schema, i.tableHealth} {
+		if err := step(ctx, &found); err != nil {
+			return nil, fmt.Errorf("inspect %s: %w", i.place, err)
+		}
+	}
+	return &found, nil
+}
+
+// server reads the server's state, replicas, oldest snapshot and durability settings.
+func (i *Inspector) server(ctx context.Context, found *Inspection) error {
 	var longest float64
 	err := i.conn.QueryRow(ctx, serverSQL).Scan(&found.Version, &found.ReadOnly, &found.Connections, &found.Others,
 		&found.Standbys, &found.Archiving, &found.Autovacuum, &longest)
 	if err != nil {
-		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
-	}
-	err = i.conn.QueryRow(ctx, replicasSQL).Scan(&found.Replicas, &found.Synchronous, &found.Visible)
-	if found.ReplicasHidden = forbidden(err); err != nil && !found.ReplicasHidden {
-		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
+		return err
 	}
 	found.Longest = time.Duration(longest * float64(time.Second))
+
+	err = i.conn.QueryRow(ctx, replicasSQL).Scan(&found.Replicas, &found.Synchronous, &found.Visible)
+	found.ReplicasHidden = forbidden(err)
+	if err != nil && !found.ReplicasHidden {
+		return err
+	}
+
 	var oldest oldestSnapshot
 	if _, err := noRow(i.conn.QueryRow(ctx, oldestSnapshotSQL).Scan(oldest.columns()...)); err != nil {
-		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
+		return err
 	}
 	found.SnapshotAge = oldest.transactions
-	if found.Durability, err = durability(ctx, i.conn); err != nil {
-		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
-	}
+
+	found.Durability, err = durability(ctx, i.conn)
+	return err
+}
+
+// schema checks the schema and the role's access to it, and reads the store's state if both allow that.
+func (i *Inspector) schema(ctx context.Context, found *Inspection) error {
 	found.Schema = checkSchema(ctx, i.conn, "likectl schema up")
-	if err := i.access(ctx, &found); err != nil {
-		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
+	if err := i.access(ctx, found); err != nil {
+		return err
 	}
-	if found.Schema == nil && !slices.ContainsFunc(found.Denied, func(p string) bool { return strings.HasPrefix(p, "select") }) {
+
+	selectDenied := slices.ContainsFunc(found.Denied, func(p string) bool { return strings.HasPrefix(p, "select") })
+	if found.Schema == nil && !selectDenied {
 		var key userhash.Key
-		if err := i.conn.QueryRow(ctx, stateOfStoreSQL).Scan((*[16]byte)(&key), &found.Erased, &found.Secret, &found.MovingSlots, &found.MovingItems); err != nil {
-			return nil, fmt.Errorf("inspect %s: %w", i.place, err)
+		err := i.conn.QueryRow(ctx, stateOfStoreSQL).Scan((*[16]byte)(&key), &found.Erased, &found.Secret, &found.MovingSlots, &found.MovingItems)
+		if err != nil {
+			return err
 		}
 		found.UserHash = key.Hash(0)
 	}
-	if err := i.conn.QueryRow(ctx, partitionsSQL).Scan(&found.Partitions); err != nil {
-		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
-	}
+
+	return i.conn.QueryRow(ctx, partitionsSQL).Scan(&found.Partitions)
+}
+
+// tableHealth reads each table's size and vacuum statistics.
+func (i *Inspector) tableHealth(ctx context.Context, found *Inspection) error {
 	rows, err := i.conn.Query(ctx, tablesSQL)
 	if err != nil {
-		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
+		return err
 	}
 	var t TableHealth
 	var vacuumed *time.Time
@@ -213,10 +236,7 @@ func (i *Inspector) Look(ctx context.Context) (*Inspection, error) {
 		found.Tables = append(found.Tables, t)
 		return nil
 	})
-	if err != nil {
-		return nil, fmt.Errorf("inspect %s: %w", i.place, err)
-	}
-	return &found, nil
+	return err
 }
 
 // access detects a pooler or a hosted service, and inspects the privileges of the roles.

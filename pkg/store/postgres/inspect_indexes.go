@@ -17,11 +17,20 @@ const textViewsSQL = "exists (select from pg_attribute where attrelid = to_regcl
 
 // indexes finds the indexes that are missing or invalid.
 func (i *Inspector) indexes(ctx context.Context, found *Inspection) error {
+	if err := i.unbuiltIndexes(ctx, found); err != nil {
+		return err
+	}
+	return i.damagedIndexes(ctx, found)
+}
+
+// unbuiltIndexes finds the incomplete indexes among those that are built apart from the migrations.
+func (i *Inspector) unbuiltIndexes(ctx context.Context, found *Inspection) error {
 	for _, x := range append(slices.Clone(laterIndexes), edgesByTime, namesByText) {
-		complete, query := false, indexedSQL(x)
+		query := indexedSQL(x)
 		if x == namesByText {
 			query += " or not " + textViewsSQL
 		}
+		var complete bool
 		if err := i.conn.QueryRow(ctx, query).Scan(&complete); err != nil {
 			return err
 		}
@@ -29,6 +38,11 @@ func (i *Inspector) indexes(ctx context.Context, found *Inspection) error {
 			found.Unbuilt = append(found.Unbuilt, x.table+x.suffix)
 		}
 	}
+	return nil
+}
+
+// damagedIndexes finds the migrations' indexes that are missing or invalid, and the statements that repair them.
+func (i *Inspector) damagedIndexes(ctx context.Context, found *Inspection) error {
 	rows, err := i.conn.Query(ctx, "select relname::text, indisvalid from pg_index join pg_class c on c.oid = indexrelid where indrelid = any(array("+relationsSQL()+"))")
 	if err != nil {
 		return err
@@ -39,17 +53,19 @@ func (i *Inspector) indexes(ctx context.Context, found *Inspection) error {
 	if _, err := pgx.ForEachRow(rows, []any{&name, &valid}, func() error { existing[name] = valid; return nil }); err != nil {
 		return err
 	}
+
 	var repairs []string
 	for _, s := range steps() {
 		for _, m := range createIndex.FindAllStringSubmatch(s.sql, -1) {
-			switch valid, exists := existing[m[2]]; {
-			case valid, m[2] == "edges_by_user": // see edgesByUser
+			create, indexName, table, definition := m[1], m[2], m[3], m[4]
+			switch valid, exists := existing[indexName]; {
+			case valid, indexName == "edges_by_user": // see edgesByUser
 			case exists:
-				found.Damaged = append(found.Damaged, m[2]+" is invalid")
-				repairs = append(repairs, "reindex index concurrently "+found.Namespace+"."+m[2])
+				found.Damaged = append(found.Damaged, indexName+" is invalid")
+				repairs = append(repairs, "reindex index concurrently "+found.Namespace+"."+indexName)
 			default:
-				found.Damaged = append(found.Damaged, m[2]+" is missing")
-				repairs = append(repairs, m[1]+" concurrently "+m[2]+" on "+found.Namespace+"."+m[3]+m[4])
+				found.Damaged = append(found.Damaged, indexName+" is missing")
+				repairs = append(repairs, create+" concurrently "+indexName+" on "+found.Namespace+"."+table+definition)
 			}
 		}
 	}

@@ -18,7 +18,7 @@ cross join lateral (
 	where user_id = $1::bigint and item_type = i.t and item_id = i.id ` + indexScan + `) e`
 )
 
-// registersByItem reads edges with at most one index probe for each pair of user and item, however long the histories are.
+// registersByItem reads edges with at most one index probe for each pair of user and item, however many edges a user has.
 func (s *Store) registersByItem(ctx context.Context, edges []likes.Edge, out []likes.Register) (err error) {
 	queries := queriesByUser(edges)
 	stored := map[likes.Edge]likes.Register{}
@@ -52,7 +52,8 @@ func queriesByUser(edges []likes.Edge) []*pages.Query {
 	return queries
 }
 
-// edgesOfOne probes every item. A lone lookup is usually for a long history, because a short one is cached whole.
+// edgesOfOne reads one user's edges with an index probe for each item. A lone lookup is usually for a user with many edges,
+// because a user with few is cached whole.
 func (s *Store) edgesOfOne(ctx context.Context, q *pages.Query, stored map[likes.Edge]likes.Register) error {
 	return s.read(ctx, "read edges", itemEdgesStatement, func(p *params) {
 		p.int8(int64(q.User))
@@ -63,7 +64,8 @@ func (s *Store) edgesOfOne(ctx context.Context, q *pages.Query, stored map[likes
 	})
 }
 
-// edgesOfSeveral serves all visitors while the cache is down, so it uses the shortcut of pagesSQL for short histories.
+// edgesOfSeveral reads several users' edges with pagesSQL. It serves all visitors while the cache is down, so it needs that
+// statement's shortcut for users with few edges.
 func (s *Store) edgesOfSeveral(ctx context.Context, queries []*pages.Query, stored map[likes.Edge]likes.Register) error {
 	results := make([]pages.Result, len(queries))
 	if err := s.ReadPages(ctx, queries, results); err != nil {

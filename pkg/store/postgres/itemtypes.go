@@ -29,6 +29,7 @@ func (s *Store) ItemTypes(ctx context.Context) (map[string]likes.ItemType, error
 func (s *Store) RegisterItemTypes(ctx context.Context, types map[string]likes.ItemType) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
+
 	err := s.pool.transact(ctx, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, "select pg_advisory_xact_lock(hashtextextended('likectl item types', 0))"); err != nil {
 			return err
@@ -41,6 +42,7 @@ func (s *Store) RegisterItemTypes(ctx context.Context, types map[string]likes.It
 		if err != nil {
 			return err
 		}
+
 		added, err := store.NewItemTypes(registered, types)
 		if err != nil {
 			return err

@@ -60,10 +60,11 @@ type journalPosition struct {
 	at       time.Time // local time just before the snapshot was taken
 }
 
-// shared returns the position in a form that other processes can compare. A snapshot is written as "xmin:xmax:running,…".
+// portable returns the position in a form that other processes can compare. A snapshot is written as "xmin:xmax:running,…".
 // Whenever a transaction ends, either xmax rises or the list of running transactions gets shorter.
-func (p journalPosition) shared() (at journal.Position) {
-	run, fields := sha256.Sum256([]byte(p.server)), strings.Split(*p.snapshot, ":")
+func (p journalPosition) portable() (at journal.Position) {
+	run := sha256.Sum256([]byte(p.server))
+	fields := strings.Split(*p.snapshot, ":")
 	xmax, _ := strconv.ParseUint(fields[1], 10, 64) // Postgres has printed it
 	copy(at[:8], run[:])
 	binary.BigEndian.PutUint64(at[8:], xmax)
@@ -108,13 +109,16 @@ func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err
 	if err != nil {
 		return nil, err
 	}
+
+	// Invalidate everything if the journal may lack a change.
 	refusals := r.s.rowSecurity.refusals.Load() // a cache may have been filled while rows were hidden
 	unreported := now.server != r.last.server || now.triggers.version != r.last.triggers.version || refusals != r.refusals
 	if unreported || time.Since(r.last.at) > journalKept/2 || len(buckets) == maxChanges {
 		buckets = []journal.Bucket{journal.All}
 	}
+
 	r.last, r.refusals = now, refusals
-	r.s.polls.Add(now.shared(), now.at)
+	r.s.polls.Add(now.portable(), now.at)
 	r.trim(ctx)
 	return buckets, nil
 }

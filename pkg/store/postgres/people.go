@@ -72,12 +72,16 @@ func (s *Store) beginErase(ctx context.Context, tx pgx.Tx, users []likes.UserID,
 		return fmt.Errorf("wait for others: %w", err)
 	}
 	if into != 0 {
-		if _, there, err := s.erasure(ctx, tx, into, ""); err != nil {
+		_, gone, err := s.erasure(ctx, tx, into, "")
+		if err != nil {
 			return err
-		} else if there {
+		}
+		if gone {
 			return &refusedError{store.ErrGone(into)}
 		}
 	}
+
+	// Refuse the whole call if one of the users has a conflicting erasure or receives a merge.
 	hashes := make([][16]byte, len(users))
 	for i, user := range users {
 		hashes[i] = s.HashUser(user)
@@ -100,6 +104,7 @@ func (s *Store) beginErase(ctx context.Context, tx pgx.Tx, users []likes.UserID,
 			return &refusedError{store.ErrReceives(a.User)}
 		}
 	}
+
 	_, err = tx.Exec(ctx, beginEraseSQL, users, hashes, into, announced)
 	return err
 }

@@ -13,7 +13,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// sortedEdgesSQL keeps unlikes, which count against the limit of a page.
+// sortedEdgesSQL returns edges in key order. It includes unlikes, which count against the limit of a page.
 const sortedEdgesSQL = "select counter, item_type, item_id, user_id, liked, clock, liked_at from edges where %s order by 1, 2, 3, 4"
 
 // recountSQL compares all counters with their edges in one statement. A union needs no join, and also finds the keys that
@@ -87,6 +87,7 @@ func (s *Store) readAhead(ctx context.Context, source sortedScan, byKey walkFunc
 	return a
 }
 
+// aheadScan serves edges and audits from sorted snapshots, and falls back to reads by key.
 type aheadScan struct {
 	s             *Store
 	byKey         walkFunc
@@ -148,6 +149,8 @@ func edgePage(rows []tables.Row, limit int, erased map[likes.UserID]bool) (page 
 	return page
 }
 
+// dropSnapshot releases the snapshot of the edges. After a merge of users, the next page takes a new one, up to maxRestarts
+// times. Otherwise the scan continues by key.
 func (a *aheadScan) dropSnapshot(ctx context.Context, cause error) {
 	if !errors.Is(cause, errMerged) || a.restarts == maxRestarts {
 		a.edges.giveUp(ctx, cause)

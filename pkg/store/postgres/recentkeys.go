@@ -64,7 +64,8 @@ func recentColumns(t *tables.Table) (columns, values string) {
 			users = append(users, "r."+c.Name)
 		}
 	}
-	columns, values = keySlots(t), tables.Names("r.", t.KeyColumns())
+	columns = keySlots(t)
+	values = tables.Names("r.", t.KeyColumns())
 	if users == nil {
 		return columns, values
 	}
@@ -95,7 +96,7 @@ func (ts tableStore) KeepKeys(ctx context.Context, watched []*tables.Table, life
 		return err
 	}
 	if !kept.Began.IsZero() {
-		return ts.noteTimes(ctx, map[string]time.Time{"until": kept.Now.Add(life)})
+		return ts.saveTimes(ctx, map[string]time.Time{"until": kept.Now.Add(life)})
 	}
 	// The times of an earlier recording must not pass for those of this one.
 	err = ts.withLockRetries(ctx, "create the table of recent keys", func(tx pgx.Tx) error {
@@ -114,12 +115,12 @@ func (ts tableStore) KeepKeys(ctx context.Context, watched []*tables.Table, life
 	if err != nil {
 		return err
 	}
-	return ts.noteTimes(ctx, map[string]time.Time{"began": now, "since": now, "until": now.Add(life)})
+	return ts.saveTimes(ctx, map[string]time.Time{"began": now, "since": now, "until": now.Add(life)})
 }
 
 const endRecordingSQL = "delete from likectl_notes where name like 'recent keys %'"
 
-func (ts tableStore) noteTimes(ctx context.Context, times map[string]time.Time) error {
+func (ts tableStore) saveTimes(ctx context.Context, times map[string]time.Time) error {
 	return ts.s.transact(ctx, "note which recent keys are kept", func(tx pgx.Tx) error {
 		for _, name := range slices.Sorted(maps.Keys(times)) {
 			if _, err := tx.Exec(ctx, setTimeSQL, name, times[name]); err != nil {
@@ -172,6 +173,8 @@ func (ts tableStore) StopKeepingKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	// Remove each table's recorded keys and triggers in a transaction of its own.
 	for _, name := range watched {
 		err := ts.withLockRetries(ctx, "stop keeping the recent keys of "+name, func(tx pgx.Tx) error {
 			if err := interruptAutovacuum(ctx, tx, name); err != nil {

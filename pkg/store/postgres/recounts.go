@@ -54,7 +54,7 @@ func (s *Store) Recount(ctx context.Context, topic string) (state recount.State,
 	return state, err
 }
 
-// startsBetween returns the starts that have led from one epoch to another. The first is 0 if no state was stored yet.
+// startsBetween returns the server starts that have led from one epoch to another. from is 0 if no state was stored yet.
 func (s *Store) startsBetween(ctx context.Context, topic string, from, to likes.Epoch) (starts []recount.Start, _ error) {
 	type row struct {
 		epoch likes.Epoch

@@ -143,6 +143,8 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	if err := createSchema(ctx, on); err != nil {
 		return store.Migration{}, err
 	}
+
+	// If steps are pending, take goose's lock too, and read again what has been applied.
 	applied, err := appliedSteps(ctx, on)
 	if err == nil && len(pendingSteps(applied)) > 0 {
 		if _, err = on.Exec(ctx, fmt.Sprintf(migrationLockSQL, lock.DefaultLockID)); err == nil {
@@ -155,6 +157,7 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	if isNewer(applied) {
 		return store.Migration{}, nil // rebuilding a table would undo a later release's changes
 	}
+
 	pending := pendingSteps(applied)
 	if len(pending) == 0 {
 		divided, err := partition(ctx, on, partitions)
@@ -169,6 +172,7 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	if err := refuseClashes(ctx, on, pending); err != nil {
 		return store.Migration{}, err
 	}
+
 	next := pending[0]
 	sql := next.sql + fmt.Sprintf("\n;insert into likectl_schema (version_id, is_applied) values (%d, true)", next.Version)
 	if applied == nil {
@@ -178,6 +182,7 @@ func applyNext(ctx context.Context, on session, partitions int) (store.Migration
 	if next.OldestCompatible > 0 {
 		sql += ";" + createNotesSQL() + ";" + compat.RecordSQL(next.Migration)
 	}
+
 	if err := interruptAutovacuum(ctx, on, next.sql); err != nil {
 		return store.Migration{}, err
 	}

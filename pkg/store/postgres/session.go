@@ -126,7 +126,9 @@ func (s *Store) linkConn(ctx context.Context, conn *pgconn.PgConn) error {
 	if err != nil {
 		return err
 	}
-	r, err := loadHistory(ctx, conn, s.path.scope(), !s.replica && !s.passive)
+
+	mayWrite := !s.replica && !s.passive
+	r, err := loadHistory(ctx, conn, s.path.scope(), mayWrite)
 	switch {
 	case err != nil:
 		return err
@@ -135,9 +137,10 @@ func (s *Store) linkConn(ctx context.Context, conn *pgconn.PgConn) error {
 	case s.hosts > 1 && !s.replica && r.readOnly:
 		return errReadOnly
 	}
+
 	l := &link{epoch: r.epoch(), path: s.path, policies: policies}
-	l.provisional = !r.recorded() && !s.replica && !s.passive
-	if raised, lost := s.history.lost(l.epoch); lost && !s.replica && !s.passive {
+	l.provisional = !r.recorded() && mayWrite
+	if raised, lost := s.history.lost(l.epoch); lost && mayWrite {
 		raise := fmt.Sprintf("update likectl_meta set epoch = greatest(epoch, %d)", raised)
 		if _, err := conn.Exec(ctx, s.path.scope()+raise).ReadAll(); err != nil {
 			return fmt.Errorf("raise the epoch to what it was before the promotion: %w", err)
@@ -147,6 +150,7 @@ func (s *Store) linkConn(ctx context.Context, conn *pgconn.PgConn) error {
 	if err := s.history.see(l.epoch); err != nil {
 		return err
 	}
+
 	behindPooler, err := pooled(ctx, conn)
 	if err != nil {
 		return err
@@ -154,6 +158,7 @@ func (s *Store) linkConn(ctx context.Context, conn *pgconn.PgConn) error {
 	if behindPooler || s.pool.borrow != nil {
 		l.local = settingsSQL(s.timeout-grace, true) + s.path.column(true) + s.writerColumn(true) + l.rowSecurityColumn(true) + ", " + sameServerSQL(r.started)
 	}
+
 	l.texts = map[string]string{checkStatement: checkSQL}
 	for _, st := range statements(s.cached) {
 		l.texts[st.name] = st.sql

@@ -75,7 +75,7 @@ func hangUp(conn *pgx.Conn) {
 }
 
 // hostRotation decides which of the DSN's hosts is dialled first.
-type hostRotation struct{ turns atomic.Int64 }
+type hostRotation struct{ rotations atomic.Int64 }
 
 // order sets the host order for one connection. If the first host times out and
 // a later one responds, future connections start with the next host.
@@ -84,14 +84,14 @@ func (r *hostRotation) order(c *pgx.ConnConfig) {
 	if n == 1 {
 		return
 	}
-	turns, began, validate := r.turns.Load(), time.Now(), c.ValidateConnect
+	rotations, began, validate := r.rotations.Load(), time.Now(), c.ValidateConnect
 	c.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
 		if time.Since(began) >= c.ConnectTimeout {
-			r.turns.CompareAndSwap(turns, turns+1)
+			r.rotations.CompareAndSwap(rotations, rotations+1)
 		}
 		return validate(ctx, conn)
 	}
-	first := addresses(c)[turns%int64(n)]
+	first := addresses(c)[rotations%int64(n)]
 	all := append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
 	at := slices.IndexFunc(all, func(f *pgconn.FallbackConfig) bool { return address(f.Host, f.Port) == first })
 	all = slices.Concat(all[at:], all[:at])

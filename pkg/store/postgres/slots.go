@@ -85,18 +85,23 @@ func (c session) slotMap(ctx context.Context) (store.SlotMap, likes.Epoch, error
 
 // PlaceSlots implements [store.SlotMaps].
 func (s *Store) PlaceSlots(ctx context.Context, p store.Placing) (placed store.Placed, err error) {
-	states, epochs := make([]byte, shard.Slots), make([]int64, len(p.Map.Epochs))
+	states := make([]byte, shard.Slots)
 	for i, state := range p.Map.States {
 		states[i] = byte(state)
 	}
+	epochs := make([]int64, len(p.Map.Epochs))
 	for i, e := range p.Map.Epochs {
 		epochs[i] = int64(e)
 	}
+
 	n := len(p.Fence)
 	parts, tos, ahead := make([]int16, n), make([]int64, n), make([]bool, n)
 	for i, f := range p.Fence {
-		parts[i], tos[i], ahead[i] = int16(f.Partition), f.To, f.Ahead //nolint:gosec // partition numbers fit in 16 bits
+		parts[i] = int16(f.Partition) //nolint:gosec // partition numbers fit in 16 bits
+		tos[i] = f.To
+		ahead[i] = f.Ahead
 	}
+
 	raised := int64(0)
 	if p.NewEpoch {
 		raised = -1
@@ -104,6 +109,7 @@ func (s *Store) PlaceSlots(ctx context.Context, p store.Placing) (placed store.P
 	if p.LeastEpoch != 0 {
 		raised = metaEpoch(p.LeastEpoch) + epochMargin
 	}
+
 	err = s.write(ctx, fmt.Sprintf("place version %d of the map of slots", p.Map.Version), func(*params) {}, func(ctx context.Context, _ *params) error {
 		return s.withServer(ctx, func(on session) error {
 			var meta int64
@@ -113,8 +119,9 @@ func (s *Store) PlaceSlots(ctx context.Context, p store.Placing) (placed store.P
 			return err
 		})
 	})
-	var refused *pgconn.PgError
-	switch errors.As(err, &refused); {
+
+	refused, _ := errors.AsType[*pgconn.PgError](err)
+	switch {
 	case err == nil:
 		return placed, nil
 	case refused != nil && refused.Code == fencedCode:
@@ -168,7 +175,8 @@ func (s *Store) Move(ctx context.Context) (record []byte, err error) {
 	err = s.smallRead(ctx, "read the move of slots", func(ctx context.Context) error {
 		var text string
 		none, err := noRow(s.pool.QueryRow(ctx, "select record::text from likectl_move").Scan(&text))
-		if record = nil; !none && err == nil {
+		record = nil
+		if !none && err == nil {
 			record = []byte(text)
 		}
 		return err

@@ -15,9 +15,9 @@ import (
 const (
 	// maxSlices limits the ranges of keys into which a sort is cut, since each costs a read of the whole table.
 	maxSlices = 16
-	// sliceTimeout ends the snapshot of a slow reader, because it keeps vacuum from working.
+	// sliceTimeout limits how long a slow reader holds a snapshot, because the snapshot keeps vacuum from working.
 	sliceTimeout = 30 * time.Minute
-	// sampledKeys is the size of the sample that tells how many edges a scan has before it.
+	// sampledKeys is the size of the sample from which a scan estimates how many edges it has to read.
 	sampledKeys = 50_000
 	// rowsOnPage is about how many edges share a page. If fewer than one of them is wanted, the index is cheaper.
 	rowsOnPage = 100
@@ -62,7 +62,8 @@ func (c *sortedScan) next(ctx context.Context, after tables.Row, limit int) ([]t
 	return c.buffer[:min(limit, len(c.buffer))], true
 }
 
-// fill keeps the rows that it has already served, because a merge of several databases asks for some of them again.
+// fill buffers at least limit rows after c.after, or all that are left. Served rows stay until c.after passes them, because
+// a merge of several databases asks for some of them again.
 func (c *sortedScan) fill(ctx context.Context, limit int) error {
 	for {
 		passed, found := slices.BinarySearchFunc(c.buffer, c.after, c.result.Compare)
@@ -106,7 +107,8 @@ func (c *sortedScan) stop() {
 	c.buffer = nil
 }
 
-// start reads in the background. The context ends the snapshot even while the caller is stuck, as on a full pipe.
+// start begins to read pages in the background. Cancelling ctx ends the snapshot even while the caller is stuck, as on a
+// full pipe.
 func (c *sortedScan) start(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	c.cancel = cancel
@@ -175,7 +177,8 @@ func (c *sortedScan) plan(ctx context.Context, from tables.Row) (ends []tables.R
 	return ends, nil
 }
 
-// sampleEdges goes by the table's size, since a store that was just restored has no statistics.
+// sampleEdges returns about sampledKeys keys of edges. It derives the sampling rate from the table's size, since a store that
+// was just restored has no statistics.
 func (r tableReader) sampleEdges(ctx context.Context, size int64) ([]tables.Row, error) {
 	const pageSize = 8 << 10
 	percent := min(100, 100*sampledKeys/rowsOnPage*pageSize/float32(max(size, 1)))
@@ -183,7 +186,8 @@ func (r tableReader) sampleEdges(ctx context.Context, size int64) ([]tables.Row,
 	return r.rows(ctx, "sample edges", query, []any{percent})
 }
 
-// keyIs returns a condition with literals, because a cursor is declared without parameters.
+// keyIs returns a condition that compares a row's key with key. It uses literals, because a cursor is declared without
+// parameters.
 func (c *sortedScan) keyIs(operator string, key tables.Row) string {
 	columns := c.result.KeyColumns()
 	values := tables.Join(columns, ", ", func(i int, _ tables.Column) string { return strconv.FormatInt(key.N[i], 10) })

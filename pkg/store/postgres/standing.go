@@ -23,8 +23,8 @@ type Standing struct {
 }
 
 const (
-	// noteErasureSQL keeps the time of the last erasure where a poll finds it without a scan.
-	noteErasureSQL = `
+	// saveErasureTimeSQL keeps the time of the last erasure where a poll finds it without a scan.
+	saveErasureTimeSQL = `
 insert into likectl_turns as t (name, taken_at) values ('last erasure', clock_timestamp())
 on conflict (name) do update set taken_at = greatest(excluded.taken_at, t.taken_at + interval '1 microsecond')`
 	lastErasureSQL = "coalesce((select (extract(epoch from taken_at) * 1000000)::bigint from likectl_turns where name = 'last erasure'), 0)"

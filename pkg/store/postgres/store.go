@@ -94,6 +94,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	if !replica {
 		requirePrimary(config.ConnConfig)
 	}
+
 	s := &Store{
 		place: place(config.ConnConfig), hosts: hosts(config.ConnConfig), replica: replica, cached: c.Cached, timeout: c.clientTimeout(),
 		reading: make(chan struct{}, int(config.MaxConns)-c.Writers), server: serverClock{started: time.Now()},
@@ -102,6 +103,8 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	s.spares = sparesAmong(cap(s.reading))
 	s.scanLimits = defaultScanLimits
 	s.params.New = func() any { return new(params) }
+
+	// Check the database on a connection of its own, which lacks the pool's hooks.
 	plain := config.ConnConfig.Copy()
 	renewCredentials := connstring.Renewing(c.DSN, &plain.Config)
 	s.runChecks = func(ctx context.Context) error {
@@ -120,38 +123,13 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 	if checkErr != nil && (!c.Late || !errors.Is(checkErr, likes.ErrUnavailable)) {
 		return nil, fmt.Errorf("open %s: %w", s.place, checkErr)
 	}
-	config.BeforeConnect = func(ctx context.Context, c *pgx.ConnConfig) error {
-		if err := s.ready(ctx); err != nil {
-			return err
-		}
-		renewCredentials(&c.Config)
-		allowHangUp(ctx, c)
-		withholdCancels(ctx, c)
-		s.hostRotation.order(c)
-		return nil
-	}
-	config.BeforeClose = hangUp
-	asked := config.ConnConfig.ValidateConnect // the driver's check of target_session_attrs, if any
-	config.ConnConfig.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
-		if asked != nil {
-			if err := asked(ctx, conn); err != nil {
-				return err
-			}
-		}
-		return s.validateConn(ctx, conn)
-	}
-	setup := sessionSQL(c.StatementTimeout) + s.path.column(false) + s.writerColumn(false)
-	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-		if err := s.prepare(ctx, conn, setup+sessionOf(conn).rowSecurityColumn(false)); err != nil {
-			return err
-		}
-		return s.withSetupTimeout(ctx, func(ctx context.Context) error { return s.syncClock(ctx, conn) })
-	}
-	config.PrepareConn = s.current
+
+	s.setPoolHooks(config, c.StatementTimeout, renewCredentials)
 	s.pool.driver, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", s.place, err)
 	}
+
 	if inBackground {
 		return s, nil
 	}
@@ -164,6 +142,40 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		return nil, fmt.Errorf("open %w", s.readErr("a session", err))
 	}
 	return s, nil
+}
+
+// setPoolHooks sets the functions with which the pool dials, validates, prepares and closes its connections.
+func (s *Store) setPoolHooks(config *pgxpool.Config, statementTimeout time.Duration, renewCredentials func(*pgconn.Config)) {
+	config.BeforeConnect = func(ctx context.Context, c *pgx.ConnConfig) error {
+		if err := s.ready(ctx); err != nil {
+			return err
+		}
+		renewCredentials(&c.Config)
+		allowHangUp(ctx, c)
+		withholdCancels(ctx, c)
+		s.hostRotation.order(c)
+		return nil
+	}
+	config.BeforeClose = hangUp
+
+	driverCheck := config.ConnConfig.ValidateConnect // checks target_session_attrs, if the DSN has it
+	config.ConnConfig.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
+		if driverCheck != nil {
+			if err := driverCheck(ctx, conn); err != nil {
+				return err
+			}
+		}
+		return s.validateConn(ctx, conn)
+	}
+
+	setup := sessionSQL(statementTimeout) + s.path.column(false) + s.writerColumn(false)
+	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		if err := s.prepare(ctx, conn, setup+sessionOf(conn).rowSecurityColumn(false)); err != nil {
+			return err
+		}
+		return s.withSetupTimeout(ctx, func(ctx context.Context) error { return s.syncClock(ctx, conn) })
+	}
+	config.PrepareConn = s.current
 }
 
 // inspect runs the startup checks on a plain connection, before any pooled session exists.
@@ -185,6 +197,7 @@ func (s *Store) inspectOn(ctx context.Context, c Config, conn session) error {
 		}
 		return err
 	}
+
 	var key userhash.Key
 	if err := conn.QueryRow(ctx, "select user_hash_key from likectl_meta").Scan((*[16]byte)(&key)); err != nil {
 		return fmt.Errorf("read likectl_meta: %w", err)
@@ -197,6 +210,7 @@ func (s *Store) inspectOn(ctx context.Context, c Config, conn session) error {
 	if err := checkTopic(ctx, conn, c.Topic); err != nil {
 		return err
 	}
+
 	found, err := durability(ctx, conn)
 	if err != nil {
 		return fmt.Errorf("check durability: %w", err)
@@ -207,6 +221,7 @@ func (s *Store) inspectOn(ctx context.Context, c Config, conn session) error {
 	if err := c.refuseUnsafe(ctx, found); err != nil {
 		return err
 	}
+
 	s.byItem.refresh(conn.QueryRow(ctx, indexedSQL(itemIndexes...)))
 	s.key.Store(&key)
 	return nil

@@ -15,7 +15,7 @@ import (
 
 // scanLimits holds sizes of tables, in bytes. A sort needs about as much temporary space as its rows have in the table.
 type scanLimits struct {
-	// small tables are read by key.
+	// small is the size below which a table is read by key.
 	small int64
 	// announced is the size from which a sort is logged.
 	announced int64
@@ -29,13 +29,14 @@ const (
 	tableSizeSQL = `select coalesce(sum(pg_relation_size(oid)), 0)::bigint from pg_class
 		where oid = any(to_regclass($1::text)::oid || array(select inhrelid from pg_inherits where inhparent = to_regclass($1::text)))`
 
-	// declareSQL restores the planner's settings at once, because lookups share the transaction.
+	// declareSQL opens a cursor that reads in sequence. It restores the planner's settings at once, because lookups run in
+	// the same transaction.
 	declareSQL = `savepoint likectl_scan; set local work_mem = '32MB'; set local cursor_tuple_fraction = 1;
 set local enable_seqscan = on; set local enable_indexscan = off; set local enable_bitmapscan = off;
 declare likectl_scan no scroll cursor for %s;
 set local enable_seqscan = off; set local enable_indexscan = default; set local enable_bitmapscan = default`
 
-	// closeCursorSQL also frees the temporary files, and ends the failure of a sort.
+	// closeCursorSQL closes the cursor and frees its temporary files. After a failed sort, it makes the transaction usable again.
 	closeCursorSQL = "rollback to likectl_scan; release likectl_scan"
 )
 
@@ -57,7 +58,8 @@ func (ts tableStore) Stream(ctx context.Context, t *tables.Table, f func([]table
 	return ts.snapshot(ctx, ts.s.withServer, func(r snapshotReader) error { return r.Stream(ctx, t, f) })
 }
 
-// reserveCursor leaves half of the read slots to requests, and to the statements that a cursor's own caller makes.
+// reserveCursor reserves a read slot for a cursor, and reports whether one was free. It leaves half of the slots to requests,
+// and to the statements that a cursor's own caller makes.
 func (s *Store) reserveCursor() bool {
 	if int(s.cursors.Add(1)) > cap(s.reading)/2 {
 		s.releaseCursor()
@@ -74,7 +76,7 @@ type snapshotReader struct {
 	s *Store
 }
 
-// Stream implements [tables.Streamer]. It sorts if it can, because whoever stores the rows again is then much faster.
+// Stream implements [tables.Streamer]. It sorts if it can, because sorted rows are much faster to store again.
 func (r snapshotReader) Stream(ctx context.Context, t *tables.Table, f func([]tables.Row) error) error {
 	size, err := r.size(ctx, t)
 	if err != nil {
@@ -142,7 +144,8 @@ func (r snapshotReader) fetchAll(ctx context.Context, t *tables.Table, query str
 	}
 }
 
-// fetch bypasses the driver's cache of descriptions, because the same text has other columns for each table.
+// fetch reads the cursor's next page. It bypasses the driver's cache of descriptions, because the same statement has other
+// columns for each table.
 func (r snapshotReader) fetch(ctx context.Context, t *tables.Table) ([]tables.Row, error) {
 	rows := make([]tables.Row, 0, tables.Page)
 	err := r.read(ctx, "scan "+t.Name, func(tx pgx.Tx) error {

@@ -60,28 +60,37 @@ func (s *Store) SetStartingTotals(ctx context.Context, totals []store.StartingTo
 	if err := store.CheckStartingTotals(totals); err != nil {
 		return nil, err
 	}
+
 	n := len(totals)
-	counters, types, items, times := make([]int16, n), make([]int16, n), make([]int64, n), make([]time.Time, n)
+	counters := make([]int16, n)
+	types := make([]int16, n)
+	items := make([]int64, n)
+	times := make([]time.Time, n)
 	events := make([][16]byte, n)
 	for i, t := range totals {
 		events[i] = t.Event()
-		counters[i], types[i], items[i], times[i] = int16(t.Counter), int16(t.Item.Type), int64(t.Item.ID), t.At()
+		counters[i] = int16(t.Counter)
+		types[i] = int16(t.Item.Type)
+		items[i] = int64(t.Item.ID)
+		times[i] = t.At()
 	}
-	var positions []int64
+
+	var positions []int64 // of the changed totals, counting from 1
 	err := s.transact(ctx, fmt.Sprintf("set %d starting totals", n), func(tx pgx.Tx) error {
 		// Without this lock, two concurrent imports would both add the same difference to a counter.
 		if _, err := tx.Exec(ctx, "select pg_advisory_xact_lock(hashtextextended('likectl starting totals', 0))"); err != nil {
 			return err
 		}
-		set := startingTotalsSQL
+		query := startingTotalsSQL
 		if s.cached {
-			set += markStartingTotalsSQL
+			query += markStartingTotalsSQL
 		}
-		return tx.QueryRow(ctx, set+changedTotalsSQL, counters, types, items, times, events, store.StartingTotal{}.At()).Scan(&positions)
+		return tx.QueryRow(ctx, query+changedTotalsSQL, counters, types, items, times, events, store.StartingTotal{}.At()).Scan(&positions)
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	changed := make([]bool, n)
 	for _, p := range positions {
 		changed[p-1] = true

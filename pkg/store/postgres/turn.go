@@ -14,9 +14,9 @@ var (
 	_ store.Sampler = (*Store)(nil)
 )
 
-// turnSQL takes a job lock, unless the lock was taken within the interval $2. Only one of several concurrent callers
+// jobLockSQL takes a job lock, unless the lock was taken within the interval $2. Only one of several concurrent callers
 // gets a row. The others wait for that caller's commit, see its new timestamp, and update nothing.
-const turnSQL = `
+const jobLockSQL = `
 insert into likectl_turns as t (name, taken_at) values ($1, clock_timestamp())
 on conflict (name) do update set taken_at = excluded.taken_at where t.taken_at <= excluded.taken_at - $2::interval
 returning true`
@@ -24,7 +24,7 @@ returning true`
 // Turn implements [store.Turns] by the server's clock.
 func (s *Store) Turn(ctx context.Context, name string, every time.Duration) (taken bool, err error) {
 	err = s.transact(ctx, "take a job lock", func(tx pgx.Tx) error {
-		none, err := noRow(tx.QueryRow(ctx, turnSQL, name, every).Scan(&taken))
+		none, err := noRow(tx.QueryRow(ctx, jobLockSQL, name, every).Scan(&taken))
 		taken = taken && !none
 		return err
 	})

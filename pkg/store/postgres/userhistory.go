@@ -7,8 +7,9 @@ import (
 	"likectl/pkg/store"
 )
 
-// Rows lie in the order of time, so each edge of a user costs a page of the table. The statements in this file read a long
-// history only from the index by user, which has hundreds of edges on a page. They need [Store.IndexedByItem].
+// A user's history is all edges of that user. Rows lie in the order of time, so each of them costs a page of the table. The
+// statements in this file read a long history only from the index by user, which has hundreds of edges on a page. They need
+// [Store.IndexedByItem].
 
 const (
 	shortHistoriesStatement = "likectl_short_histories"
@@ -25,7 +26,8 @@ left join lateral (
 	where user_id = w.u and not own.long order by item_type, item_id desc ` + indexScan + `) e on true
 where own.long or e.liked is not null or (select true from erasures where user_hash = w.hash)`
 
-	// userItemsSQL needs two ranges, because the index sorts types and ids in opposite directions.
+	// userItemsSQL returns the items of up to $4 edges of the user $1, after the item ($2, $3). It needs two ranges, because
+	// the index sorts types and ids in opposite directions.
 	userItemsSQL = `
 (select item_type, item_id from edges where user_id = $1::bigint and item_type = $2::smallint and item_id < $3::bigint
  order by item_type, item_id desc limit (select $4::bigint))

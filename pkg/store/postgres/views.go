@@ -71,6 +71,7 @@ func syncViews(ctx context.Context, tx transaction, text ids.Text, retype bool) 
 	if _, err := tx.Exec(ctx, "select pg_advisory_xact_lock(hashtextextended('likectl views', 0)); set local lock_timeout = '"+tableWait+"'"); err != nil {
 		return text, err
 	}
+
 	var schema, stored, drop string
 	had := text
 	if err := tx.QueryRow(ctx, viewStateSQL, text.Users, text.Items).Scan(&schema, &stored, &had.Users, &had.Items); err != nil {
@@ -81,6 +82,8 @@ func syncViews(ctx context.Context, tx transaction, text ids.Text, retype bool) 
 	} else if text != had {
 		drop = "drop view if exists likectl_counts, likectl_likes, likectl_items;"
 	}
+
+	// Keep views that are up to date, or that a later release has made.
 	create := viewsSQL(schema, text)
 	checksum := fmt.Sprint(crc32.ChecksumIEEE([]byte(create)))
 	if checksum == stored {
@@ -93,6 +96,7 @@ func syncViews(ctx context.Context, tx transaction, text ids.Text, retype bool) 
 	if newer && stored != "" && text == had {
 		return text, nil // a later release's views may have more columns
 	}
+
 	var unused bool // a filled table must be indexed concurrently
 	err := tx.QueryRow(ctx, "select pg_relation_size('text_ids') = 0").Scan(&unused)
 	if unused && text.Any() {

@@ -24,6 +24,7 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (sto
 	if err := store.CheckWalk(limit); err != nil {
 		return store.EdgePage{}, err
 	}
+
 	var page store.EdgePage
 	var last likes.Edge
 	seen := 0
@@ -46,6 +47,7 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (sto
 	if err != nil {
 		return store.EdgePage{}, err
 	}
+
 	if seen == limit {
 		page.Next = last
 	}

@@ -79,7 +79,12 @@ func (s *Store) commitWindow(ctx context.Context, w store.Window, first, rest []
 		all[i].reset()
 	}
 	inserts, writes, adds := all[0], all[1], all[2]
-	defer func() { s.params.Put(inserts); s.params.Put(writes); s.params.Put(adds) }()
+	defer func() {
+		s.params.Put(inserts)
+		s.params.Put(writes)
+		s.params.Put(adds)
+	}()
+
 	s.encode(inserts, store.Commit{Replay: true, Writes: first})
 	counting := firstCountsStatement
 	if len(rest) > 0 {
@@ -88,6 +93,7 @@ func (s *Store) commitWindow(ctx context.Context, w store.Window, first, rest []
 	}
 	encodeSums(writes, first)
 	encodeAdds(adds, w.Adds)
+
 	err = s.write(ctx, fmt.Sprintf("apply %d edges and %d events of the log", len(w.Writes), len(w.Adds)),
 		func(p *params) { encodeAdvances(p, w) },
 		func(ctx context.Context, p *params) error {

@@ -29,28 +29,33 @@ func (c IDCheck) Run(ctx context.Context, db tables.Store) error {
 	if c.Uses == nil {
 		c.Uses = func(ctx context.Context, kind ids.Kind) (bool, error) { return UsesIDs(ctx, db, kind) }
 	}
+
 	p, err := readNotes(ctx, db)
 	if err != nil {
 		return err
 	}
 	for _, kind := range []ids.Kind{ids.Users, ids.Items} {
-		text, used := c.Want.Of(kind), false
+		wantText := c.Want.Of(kind)
+		storedText := p.IDs.Of(kind)
+
 		// Find out whether the store has data with integer ids. A text id is stored before any row that uses it. So if we
 		// first find data and then find no text ids, the data must use integers.
-		if text && !p.IDs.Of(kind) {
+		used := false
+		if wantText && !storedText {
 			if used, err = c.Uses(ctx, kind); err != nil {
 				return err
 			}
 		}
-		var names tables.Reader = db
+
 		// Read all databases only if the setting has changed, so that a normal start needs only the first.
-		if text != p.IDs.Of(kind) {
+		var names tables.Reader = db
+		if wantText != storedText {
 			names = c.Names()
 		}
 		switch named, err := HasNames(ctx, names, kind); {
 		case err != nil:
 			return err
-		case !text && (named || p.IDs.Of(kind) && !c.Starting):
+		case !wantText && (named || (storedText && !c.Starting)):
 			return usage.Errorf("the store has text ids for %v, but ids.%[1]v is integer; nothing was changed; "+
 				"give a file with -c that has it and all of the service's other rules, or set LIKECTL_IDS_%s=text",
 				kind, strings.ToUpper(kind.String()))
@@ -103,7 +108,7 @@ func (c IDCheck) checkNormalization(ctx context.Context, stored ids.Text) error 
 	if want.NFC == stored.NFC && want.LowercaseUUIDs == stored.LowercaseUUIDs {
 		return nil
 	}
-	switchedOff := stored.NFC && !want.NFC || stored.LowercaseUUIDs && !want.LowercaseUUIDs
+	switchedOff := (stored.NFC && !want.NFC) || (stored.LowercaseUUIDs && !want.LowercaseUUIDs)
 	return tables.Walk(ctx, c.Names(), tables.TextIDs, func(rows []tables.Row) error {
 		for _, row := range rows {
 			if switchedOff {

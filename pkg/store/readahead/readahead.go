@@ -28,7 +28,7 @@ type Store interface {
 	ReadAhead(ctx context.Context, only likes.Counter) Scan
 }
 
-// Begin returns nil unless db is a [Store] that offers a scan.
+// Begin starts a scan of db. It returns nil unless db is a [Store] that offers one.
 func Begin(ctx context.Context, db any, only likes.Counter) Scan {
 	if s, ok := db.(Store); ok {
 		return s.ReadAhead(ctx, only)

@@ -2,7 +2,7 @@
 //
 // Every lost commit has applied records between the offsets that the database came back with and the log's end at that
 // time. So only the counters that those records name can be wrong. The state is stored beside the counters, and a second
-// failover takes back both the progress and the repairs.
+// failover rolls back both the progress and the repairs.
 package recount
 
 import (

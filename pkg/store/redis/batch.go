@@ -36,9 +36,9 @@ type group[T any] struct {
 // namer appends the Redis key of the i-th entry to b.
 type namer func(b []byte, i int) []byte
 
-// splitNamed groups keys by the node that owns them. For each key, it calls the set callback to prepare the commands, or
-// the fail callback if the node is unknown or the cache is another store's.
-func (b *batch[T]) splitNamed(ctx context.Context, s *Store, keys int, name namer, set func(c *T, i int, key string), fail func(i int, err error)) {
+// splitNamed groups keys by the node that owns them. For each key, it calls prepare to set up the commands, or fail if
+// the node is unknown or the cache is another store's.
+func (b *batch[T]) splitNamed(ctx context.Context, s *Store, keys int, name namer, prepare func(c *T, i int, key string), fail func(i int, err error)) {
 	if err := s.gate.refusal(); err != nil {
 		b.used = 0
 		for i := range keys {
@@ -46,18 +46,23 @@ func (b *batch[T]) splitNamed(ctx context.Context, s *Store, keys int, name name
 		}
 		return
 	}
-	b.splitUnchecked(ctx, s, keys, name, set, fail)
+	b.splitUnchecked(ctx, s, keys, name, prepare, fail)
 }
 
 // splitUnchecked is splitNamed for deletions, which are safe whoever owns the cache.
-func (b *batch[T]) splitUnchecked(ctx context.Context, s *Store, keys int, name namer, set func(c *T, i int, key string), fail func(i int, err error)) {
-	b.text, b.ends, b.used = b.text[:0], b.ends[:0], 0
+func (b *batch[T]) splitUnchecked(ctx context.Context, s *Store, keys int, name namer, prepare func(c *T, i int, key string), fail func(i int, err error)) {
+	// Build all keys in one string, so that they cost one allocation.
+	b.text = b.text[:0]
+	b.ends = b.ends[:0]
+	b.used = 0
 	for i := range keys {
 		b.text = name(b.text, i)
 		b.ends = append(b.ends, len(b.text))
 	}
-	all, from := string(b.text), 0
-	var broken error
+	all := string(b.text)
+
+	from := 0
+	var broken error // once a lookup has failed, all remaining keys fail
 	var client *driver.Client
 	var last string
 	for i, end := range b.ends {
@@ -65,7 +70,8 @@ func (b *batch[T]) splitUnchecked(ctx context.Context, s *Store, keys int, name 
 		from = end
 		if broken == nil && key != last {
 			last = key
-			if client, broken = s.client.MasterForKey(ctx, key); broken != nil {
+			client, broken = s.client.MasterForKey(ctx, key)
+			if broken != nil {
 				s.failed(ctx, nil, broken)
 			}
 		}
@@ -73,13 +79,14 @@ func (b *batch[T]) splitUnchecked(ctx context.Context, s *Store, keys int, name 
 			fail(i, broken)
 			continue
 		}
+
 		g := b.group(s, client)
 		n := len(g.at)
 		g.at = append(g.at, i)
 		if n == len(g.cells) {
 			g.cells = append(g.cells, b.fresh())
 		}
-		set(g.cells[n], i, key)
+		prepare(g.cells[n], i, key)
 	}
 }
 
@@ -115,11 +122,11 @@ func (b *batch[T]) run(f func(*group[T])) {
 	}
 }
 
-// shared remembers the last driver error and its translation. When many entries fail with the same error, it is
+// errorCache remembers the last driver error and its translation. When many entries fail with the same error, it is
 // translated only once.
-type shared struct{ from, to error }
+type errorCache struct{ from, to error }
 
-func (s *shared) of(err error, translate func(error) error) error {
+func (s *errorCache) of(err error, translate func(error) error) error {
 	if s.from == nil || s.from.Error() != err.Error() {
 		s.from, s.to = err, translate(err)
 	}

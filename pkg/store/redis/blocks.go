@@ -100,7 +100,8 @@ func (s *Store) ReadBlocks(ctx context.Context, reads []store.BlockRead) {
 	}
 	s.runOnKeys(ctx, readBlocksScript, runs)
 	for i, r := range left {
-		if r.Err = runs[i].err; r.Err == nil {
+		r.Err = runs[i].err
+		if r.Err == nil {
 			setBlocks(r, runs[i].result)
 		}
 	}
@@ -133,7 +134,8 @@ func (s *Store) readRanges(ctx context.Context, reads []store.BlockRead) (left [
 		}
 		key := s.blocksKey(r.Name)
 		get := func(block int64) {
-			keys, cmds = append(keys, key), append(cmds, driver.NewStringCmd(ctx, "getrange", key, block*store.BlockSize, (block+1)*store.BlockSize-1))
+			keys = append(keys, key)
+			cmds = append(cmds, driver.NewStringCmd(ctx, "getrange", key, block*store.BlockSize, (block+1)*store.BlockSize-1))
 		}
 		get(0)
 		for _, at := range r.At {
@@ -142,14 +144,19 @@ func (s *Store) readRanges(ctx context.Context, reads []store.BlockRead) (left [
 		get(0)
 		plain = append(plain, r)
 	}
+
 	s.Send(ctx, keys, cmds)
+
 	for _, r := range plain {
 		var text []byte
 		var err error
 		for _, c := range cmds[:2+len(r.At)] {
-			text, err = append(text, c.(*driver.StringCmd).Val()...), cmp.Or(err, c.Err()) //nolint:forcetypeassert // as made above
+			text = append(text, c.(*driver.StringCmd).Val()...) //nolint:forcetypeassert // as made above
+			err = cmp.Or(err, c.Err())
 		}
 		cmds = cmds[2+len(r.At):]
+
+		// The second copy of the header begins at end.
 		switch end := len(text) - store.BlockSize; {
 		case err != nil:
 			r.Err = readErr(r.Name, err)
@@ -177,7 +184,8 @@ func (s *Store) WriteBlocks(ctx context.Context, writes []store.BlockWrite) {
 func (s *Store) runOnKeys(ctx context.Context, script *driver.Script, runs []keyScript) {
 	from, size := 0, 0
 	for i := range runs {
-		if size += len(runs[i].args); size >= tripBlocks || i == len(runs)-1 {
+		size += len(runs[i].args)
+		if size >= tripBlocks || i == len(runs)-1 {
 			s.scriptTrip(ctx, script, runs[from:i+1])
 			from, size = i+1, 0
 		}
@@ -198,9 +206,10 @@ func (s *Store) scriptTrip(ctx context.Context, script *driver.Script, runs []ke
 			g.cmds = append(g.cmds, *c)
 		}
 		g.execScripts(ctx, script)
-		var errs shared
+		var errs errorCache
 		for n, i := range g.at {
-			if runs[i].result, runs[i].err = (*g.cells[n]).Result(); runs[i].err != nil {
+			runs[i].result, runs[i].err = (*g.cells[n]).Result()
+			if runs[i].err != nil {
 				runs[i].err = s.readFailed(ctx, g.node, runs[i].err, &errs)
 			}
 		}

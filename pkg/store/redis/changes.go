@@ -168,6 +168,7 @@ func (s *Store) Changes(ctx context.Context, cursor string) (keys []store.Key, n
 	if err := s.gate.refusal(); err != nil {
 		return nil, "", false, readErr("cluster", err)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, dialFactor*s.cfg.Timeout)
 	defer cancel()
 	reply, err := s.readLog(ctx, cursor)
@@ -180,6 +181,7 @@ func (s *Store) Changes(ctx context.Context, cursor string) (keys []store.Key, n
 		return nil, "", false, likes.Errorf(likes.ErrUnavailable, "read changed counts in %s: %w", s, err)
 	}
 	s.failedPolls.Store(0)
+
 	// A new process knows only the log's age. After a flush, a running process knows that the servers are older.
 	age, _ := time.ParseDuration(reply[1])
 	servers := s.servers.Load()
@@ -190,18 +192,20 @@ func (s *Store) Changes(ctx context.Context, cursor string) (keys []store.Key, n
 	if time.Since(servers.since) < unsettledFor {
 		return nil, "", false, nil
 	}
+
 	if len(reply) < 4 {
 		return nil, reply[2], false, nil
 	}
-	s.polled.add(time.Now(), len(reply[3]))
-	for b := range slices.Chunk([]byte(reply[3]), changeLen) {
+	next, changes := reply[2], reply[3]
+	s.polled.add(time.Now(), len(changes))
+	for b := range slices.Chunk([]byte(changes), changeLen) {
 		if len(b) < changeLen {
-			return nil, reply[2], false, nil
+			return nil, next, false, nil
 		}
 		item := likes.Item{Type: likes.ItemType(binary.BigEndian.Uint16(b[2:])), ID: likes.ItemID(binary.BigEndian.Uint64(b[4:]))}
 		keys = append(keys, store.Key{Counter: likes.Counter(binary.BigEndian.Uint16(b)), Item: item})
 	}
-	return keys, reply[2], true, nil
+	return keys, next, true, nil
 }
 
 // readLog runs changesScript, and returns a reply that is of the current servers. INFO goes in the same pipeline, because
@@ -211,6 +215,7 @@ func (s *Store) readLog(ctx context.Context, cursor string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	asking, servers := false, ""
 	for range 3 { // a redirection, a log of other servers, and the new log
 		p := n.Pipeline()
@@ -220,6 +225,7 @@ func (s *Store) readLog(ctx context.Context, cursor string) ([]string, error) {
 		}
 		script := p.Eval(ctx, changesScript, s.changesKey(), cursor, servers, rand.Text())
 		execPipeline(ctx, p)
+
 		reply, err := script.StringSlice()
 		if to := s.askedNode(ctx, err); to != nil {
 			n, asking = to, true
@@ -228,6 +234,8 @@ func (s *Store) readLog(ctx context.Context, cursor string) ([]string, error) {
 		if err := cmp.Or(info.Err(), err); err != nil {
 			return nil, err
 		}
+
+		// Accept the reply only if the log belongs to the current servers.
 		if infoField(info.Val(), "role") != "master" {
 			return nil, errReplica
 		}

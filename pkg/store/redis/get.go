@@ -57,7 +57,9 @@ func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKe
 	l := s.layout()
 	b.splitNamed(limited, s, len(keys), l.names(prefix, keys),
 		func(c *getCell, i int, key string) {
-			c.key, c.edge, c.shared = key, keys[i].User != 0, l.sharedCounter(keys[i])
+			c.key = key
+			c.edge = keys[i].User != 0
+			c.shared = l.sharedCounter(keys[i])
 		},
 		func(i int, err error) { out[i].Err = readErr("cluster", err) })
 	b.run(func(g *group[getCell]) { s.get(limited, g, out) })
@@ -73,14 +75,15 @@ func readInHistory[T any](ctx context.Context, s *Store, g *group[T], command fu
 	}
 	info := g.send(ctx, g.cmds, true)
 	if info.Err() == nil {
-		if h = g.node.observe(info.Val(), time.Now()); h == nil {
+		h = g.node.observe(info.Val(), time.Now())
+		if h == nil {
 			s.failed(ctx, g.node, errReplica)
 		}
 	}
 	return h, info.Err()
 }
 
-func (s *Store) readFailed(ctx context.Context, n *node, err error, errs *shared) error {
+func (s *Store) readFailed(ctx context.Context, n *node, err error, errs *errorCache) error {
 	return errs.of(err, func(err error) error {
 		s.failed(ctx, n, err)
 		return readErr(n.name, err)
@@ -93,14 +96,15 @@ func (s *Store) get(ctx context.Context, g *group[getCell], out []store.Cell) {
 	h, infoErr := readInHistory(ctx, s, g, func(n int) driver.Cmder {
 		c := g.cells[n]
 		if c.shared != 0 {
-			if c.first = items[c.key]; c.first != nil {
+			c.first = items[c.key]
+			if c.first != nil {
 				return nil
 			}
 			c.first, items[c.key] = c, c
 		}
 		return c.cmd()
 	})
-	var errs shared
+	var errs errorCache
 	var malformed []string
 	for n, i := range g.at {
 		c := g.cells[n]
@@ -128,6 +132,7 @@ func (c *getCell) read(h *history) (cell store.Cell, ok bool, err error) {
 		cell, ok = parseItem(fields, c.shared, h)
 		return cell, ok, nil
 	}
+
 	text, found := "", false
 	if c.edge {
 		fields, err := c.fields.Result()
@@ -151,6 +156,7 @@ func (c *getCell) read(h *history) (cell store.Cell, ok bool, err error) {
 	if !found {
 		return cell, true, nil
 	}
+
 	label, value, ok := parseValue(text)
 	if ok && h != nil && label == h.label {
 		cell.CellValue, cell.Present = value, true

@@ -78,21 +78,27 @@ func inspect(ctx context.Context, n *driver.Client) (h NodeHealth, cluster, cove
 	h.Version = serverVersion(info)
 	h.Old = checkVersion(infoField(info, "redis_version")) != nil
 	h.Replicas = int(infoInt(info, "connected_slaves"))
-	h.Memory, h.MaxMemory = infoInt(info, "used_memory"), infoInt(info, "maxmemory")
-	h.Policy, h.Evicted = infoField(info, "maxmemory_policy"), infoInt(info, "evicted_keys")
+	h.Memory = infoInt(info, "used_memory")
+	h.MaxMemory = infoInt(info, "maxmemory")
+	h.Policy = infoField(info, "maxmemory_policy")
+	h.Evicted = infoInt(info, "evicted_keys")
 	if infoField(info, "aof_enabled") == "0" {
 		settings, _ := n.ConfigGet(ctx, "save").Result() // this fails for users without the CONFIG permission
 		schedule, known := settings["save"]
 		h.Volatile = known && schedule == ""
 	}
+
+	// Compare the server's clock with the local time halfway through the round trip.
 	before := time.Now()
 	now, err := n.Time(ctx).Result()
 	if err != nil {
 		return h, false, false, err
 	}
 	trip := time.Since(before)
-	h.Offset, h.OffsetError = now.Sub(before.Add(trip/2)), trip/2
-	if cluster = infoField(info, "cluster_enabled") == "1"; !cluster {
+	h.Offset = now.Sub(before.Add(trip / 2))
+	h.OffsetError = trip / 2
+
+	if infoField(info, "cluster_enabled") != "1" {
 		return h, false, true, nil
 	}
 	state, err := n.ClusterInfo(ctx).Result()
@@ -104,7 +110,8 @@ func inspect(ctx context.Context, n *driver.Client) (h NodeHealth, cluster, cove
 		h.StaleReads = m["cluster-allow-reads-when-down"] == "yes"
 		h.FullCoverage = m["cluster-require-full-coverage"] == "yes"
 	}
-	return h, true, infoField(state, "cluster_state") == "ok" && infoInt(state, "cluster_slots_ok") == slots, nil
+	covered = infoField(state, "cluster_state") == "ok" && infoInt(state, "cluster_slots_ok") == slots
+	return h, true, covered, nil
 }
 
 // serverVersion returns the version to display. Valkey always reports redis_version 7.2.4.

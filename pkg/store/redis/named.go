@@ -48,7 +48,7 @@ func (s *Store) writeNamed(ctx context.Context, keys int, name namer, out []erro
 			return
 		}
 		write(ctx, g, h)
-		var errs shared
+		var errs errorCache
 		for _, i := range g.at {
 			if out[i] != nil {
 				out[i] = s.writeFailed(ctx, "put", g.node, out[i], &errs)

@@ -144,7 +144,7 @@ func (s *Store) Send(ctx context.Context, keys []string, cmds []driver.Cmder) {
 			g.cmds = append(g.cmds, cmds[i])
 		}
 		g.exec(ctx)
-		var errs shared
+		var errs errorCache
 		for _, c := range g.cmds {
 			if err := unlessMissing(c.Err()); err != nil && !noScript(err) {
 				_ = s.readFailed(ctx, g.node, err, &errs) // reloads the topology

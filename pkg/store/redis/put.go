@@ -54,18 +54,24 @@ func (s *Store) Put(ctx context.Context, id store.MarkID, keys []store.CellKey, 
 	if id != (store.MarkID{}) {
 		field = markField(id)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
 	b := s.puts.Get().(*batch[putCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.puts.Put(b)
+
 	l := s.layout()
 	l.write(s.cfg.Prefix, keys, out, func(name namer, out []error) {
 		b.splitNamed(ctx, s, len(out), name,
 			func(c *putCell, i int, key string) {
-				if c.key, c.baseTTL, c.kind = key, s.cfg.RecentTTL, "d"; i >= len(keys) {
+				c.key = key
+				c.baseTTL = s.cfg.RecentTTL
+				if i >= len(keys) { // the layout adds keys to delete after the entries
+					c.kind = "d"
 					return
 				}
-				if c.kind = counterField(l.sharedCounter(keys[i])); keys[i].User != 0 && values[i].N == 0 {
+				c.kind = counterField(l.sharedCounter(keys[i]))
+				if keys[i].User != 0 && values[i].N == 0 {
 					c.kind = "u"
 				}
 				if keys[i].User == 0 {
@@ -100,14 +106,14 @@ func (s *Store) skipMissing(ctx context.Context, g *group[putCell], out []error)
 		g.at = g.at[:0]
 		return
 	}
-	var errs shared
+	var errs errorCache
 	left := 0
 	for n, i := range g.at {
 		fields, _ := g.cmds[n].(*driver.StringSliceCmd)
 		switch err := g.cmds[n].Err(); {
 		case err != nil && !wrongType(err):
 			out[i] = s.writeFailed(ctx, "put", g.node, err, &errs)
-		case err != nil || fields != nil && len(fields.Val()) > 0:
+		case err != nil || (fields != nil && len(fields.Val()) > 0):
 			g.at[left], g.cells[left], g.cells[n] = i, g.cells[n], g.cells[left]
 			left++
 		}
@@ -128,7 +134,8 @@ func (s *Store) put(ctx context.Context, g *group[putCell], field string, values
 		}
 		g.ends = append(g.ends, len(g.text))
 	}
-	all, from, young := string(g.text), 0, h.young(time.Now())
+	all, from := string(g.text), 0
+	young := h.young(time.Now())
 	for n, end := range g.ends {
 		c := g.cells[n]
 		c.text, from = all[from:end], end
@@ -136,7 +143,7 @@ func (s *Store) put(ctx context.Context, g *group[putCell], field string, values
 	}
 	mode := &putMode{field: field, label: h.label}
 	s.inBatches(g.node, len(g.at), func(keys int) bool { return s.runScripts(ctx, g, mode, keys) })
-	var errs shared
+	var errs errorCache
 	for n, i := range g.at {
 		if err := g.cells[n].err; err != nil {
 			out[i] = s.writeFailed(ctx, "put", g.node, err, &errs)
@@ -167,7 +174,9 @@ func (s *Store) runScripts(ctx context.Context, g *group[putCell], mode *putMode
 	g.execScripts(ctx, putScript)
 	for i, c := range cells {
 		c.err = g.cmds[i/keys].Err()
-		anyRefused = anyRefused || c.err != nil && refused(c.err)
+		if c.err != nil && refused(c.err) {
+			anyRefused = true
+		}
 	}
 	return anyRefused
 }

@@ -42,7 +42,8 @@ func (l *largeSets) get(user likes.UserID) string {
 func (l *largeSets) put(user likes.UserID, text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.texts.Delete(user); len(text) > largeSet {
+	l.texts.Delete(user)
+	if len(text) > largeSet {
 		l.texts.Put(user, text)
 	}
 }
@@ -57,8 +58,8 @@ for i, key in ipairs(KEYS) do
   if redis.pcall('GET', key) == ARGV[#KEYS + 1] then redis.call('SET', key, ARGV[i], 'PX', ARGV[#KEYS + 2]) end
 end
 return 1`)
-	// noteScript appends to each set that is below the size limit. It deletes anything else, including a lease.
-	noteScript = driver.NewScript(`
+	// appendToSetsScript appends to each set that is below the size limit. It deletes anything else, including a lease.
+	appendToSetsScript = driver.NewScript(`
 for i, key in ipairs(KEYS) do
   local kind = redis.pcall('GETRANGE', key, '12', '12')
   local size = kind == '` + setKind + `' and redis.pcall('APPEND', key, ARGV[i])
@@ -96,10 +97,11 @@ func (s *Store) GetSets(ctx context.Context, users []likes.UserID, out []store.C
 	})
 }
 
-// getSets reads the sets of one node. Of a known set it reads only new notes, and then the header, whose lease id shows
-// whether it is still the same set. It leaves in g the sets that must be read whole.
+// getSets reads the sets of one node. Of a known set it reads only the appended changes, and then the header, whose lease id
+// shows whether it is still the same set. It leaves in g the sets that must be read whole.
 func (s *Store) getSets(ctx context.Context, g *group[string], users []likes.UserID, known []string, out []store.CachedSet) {
-	rests, headers := make([]*driver.StringCmd, len(g.at)), make([]*driver.StringCmd, len(g.at))
+	rests := make([]*driver.StringCmd, len(g.at))
+	headers := make([]*driver.StringCmd, len(g.at))
 	g.cmds = g.cmds[:0]
 	h, infoErr := readInHistory(ctx, s, g, func(n int) driver.Cmder {
 		if known[g.at[n]] == "" {
@@ -107,10 +109,12 @@ func (s *Store) getSets(ctx context.Context, g *group[string], users []likes.Use
 			return rests[n]
 		}
 		rests[n] = driver.NewStringCmd(ctx, "getrange", g.cells[n], len(known[g.at[n]]), maxSetBytes)
-		g.cmds, headers[n] = append(g.cmds, rests[n]), driver.NewStringCmd(ctx, "getrange", g.cells[n], 0, setHeaderLen-1)
+		g.cmds = append(g.cmds, rests[n])
+		headers[n] = driver.NewStringCmd(ctx, "getrange", g.cells[n], 0, setHeaderLen-1)
 		return headers[n]
 	})
-	var errs shared
+
+	var errs errorCache
 	left := 0
 	for n, i := range g.at {
 		switch err := cmp.Or(unlessMissing(rests[n].Err()), infoErr); {
@@ -121,7 +125,8 @@ func (s *Store) getSets(ctx context.Context, g *group[string], users []likes.Use
 			out[i].Err = s.readFailed(ctx, g.node, err, &errs)
 		default:
 			text := known[i] + rests[n].Val()
-			if out[i].Data = setData(text, h, setKind+youngSetKind); out[i].Data == "" {
+			out[i].Data = setData(text, h, setKind+youngSetKind)
+			if out[i].Data == "" {
 				text = ""
 			}
 			s.large.put(users[i], text)
@@ -160,7 +165,8 @@ func (s *Store) TakeSets(ctx context.Context, users []likes.UserID, lease store.
 			if err := swaps[n].Err(); err != nil && wrongType(err) {
 				s.remove(ctx, g.client, []string{*g.cells[n]})
 			}
-			out[i].Data, errs[i] = setData(swaps[n].Val(), now, setKind), unlessMissing(swaps[n].Err())
+			out[i].Data = setData(swaps[n].Val(), now, setKind)
+			errs[i] = unlessMissing(swaps[n].Err())
 		}
 	})
 	for i, err := range errs {
@@ -191,7 +197,7 @@ func (s *Store) PutSets(ctx context.Context, users []likes.UserID, lease store.M
 // NoteInSets appends a note to the data of each user's entry, or else removes the entry or lease.
 func (s *Store) NoteInSets(ctx context.Context, users []likes.UserID, notes []string, out []error) {
 	s.writeNamed(ctx, len(users), s.setNames(users), out, func(ctx context.Context, g *group[string], _ *history) {
-		s.runOnEach(ctx, g, out, noteScript, func(i int) string { return notes[i] }, maxSetBytes)
+		s.runOnEach(ctx, g, out, appendToSetsScript, func(i int) string { return notes[i] }, maxSetBytes)
 	})
 }
 

@@ -53,7 +53,7 @@ func (b splitBeats) Beats(ctx context.Context) (all []store.Beat, _ error) {
 		g.exec(ctx)
 		for _, i := range g.at {
 			if err := reads[i].Err(); err != nil {
-				errs[i] = b.s.readFailed(ctx, g.node, err, new(shared))
+				errs[i] = b.s.readFailed(ctx, g.node, err, new(errorCache))
 			}
 		}
 	})

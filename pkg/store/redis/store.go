@@ -75,6 +75,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	driver.SetLogger(driverLog{c.Logger})
+
 	d, err := c.dialer()
 	if err != nil {
 		return nil, err
@@ -85,6 +86,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 		nodes: make(map[string]*node),
 		large: largeSets{texts: capped.New[likes.UserID](maxLargeSets, func(text string) int { return len(text) })},
 	}
+
 	options := clusterOptions(c, d)
 	if c.SentinelMaster != "" {
 		s.standalone.Store(true)
@@ -96,11 +98,13 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 		n.AddHook(singleHook{client: n, singleAddr: len(c.Addrs) == 1, standalone: &s.standalone, masters: &s.masters, ranges: &s.ranges})
 		n.AddHook(downHook{node: name(n), health: &s.health})
 	})
+
 	s.logDeletions = s.newLogDeletions()
 	s.gets.New = func() any { return &batch[getCell]{fresh: s.newGet} }
 	s.marks.New = func() any { return &batch[markCell]{fresh: s.newMark} }
 	s.puts.New = func() any { return &batch[putCell]{fresh: func() *putCell { return new(putCell) }} }
 	s.drops.New = func() any { return &batch[dropCell]{fresh: s.newDrop} }
+
 	switch err := s.start(ctx); {
 	case err == nil:
 	case isTemporary(err):

@@ -60,7 +60,7 @@ func (s *Store) mark(ctx context.Context, g *group[markCell], out []error) {
 	}
 	g.exec(ctx)
 	var malformed []string
-	var errs shared
+	var errs errorCache
 	for n, i := range g.at {
 		c := g.cells[n]
 		if err := c.set.Err(); err != nil {
@@ -91,7 +91,7 @@ func (s *Store) history(ctx context.Context, client *driver.Client, n *node) (*h
 }
 
 // writeFailed translates one entry's error. If a node is down, all its entries share one error.
-func (s *Store) writeFailed(ctx context.Context, what string, n *node, err error, errs *shared) error {
+func (s *Store) writeFailed(ctx context.Context, what string, n *node, err error, errs *errorCache) error {
 	return errs.of(err, func(err error) error {
 		if !isKeyError(err) {
 			s.failed(ctx, n, err)
@@ -101,7 +101,7 @@ func (s *Store) writeFailed(ctx context.Context, what string, n *node, err error
 }
 
 func (s *Store) failAll(ctx context.Context, what string, n *node, at []int, out []error, err error) {
-	var errs shared
+	var errs errorCache
 	for _, i := range at {
 		out[i] = s.writeFailed(ctx, what, n, err, &errs)
 	}
@@ -142,7 +142,7 @@ func (s *Store) unlink(ctx context.Context, keys int, name namer, out []error) {
 			g.cmds = append(g.cmds, c.unlink)
 		}
 		g.exec(ctx)
-		var errs shared
+		var errs errorCache
 		for n, i := range g.at {
 			if err := g.cells[n].unlink.Err(); err != nil {
 				out[i] = s.writeFailed(ctx, "drop", g.node, err, &errs)

@@ -205,6 +205,7 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 	if err != nil {
 		return store.Totals{}, err
 	}
+
 	t := store.NewTotals()
 	err = s.snapshot(ctx, "add up a user's totals", func(r *conn) error {
 		r.bind(int64(user))
@@ -212,6 +213,7 @@ func (s *Store) Totals(ctx context.Context, user likes.UserID) (store.Totals, er
 		if err != nil {
 			return err
 		}
+
 		for _, c := range counters {
 			r.bind(int64(c), int64(user))
 			err := r.query(ctx, selectReceived, 1, func(v []driver.Value) {

@@ -124,6 +124,7 @@ func (b *batch) updateCounters(ctx context.Context, w *conn, replay bool, out []
 		}
 		b.items = b.items[:n]
 	}
+
 	b.keys, b.count = b.keys[:0], b.count[:0]
 	for _, item := range b.items {
 		b.keys = append(b.keys, item.Key)
@@ -133,6 +134,7 @@ func (b *batch) updateCounters(ctx context.Context, w *conn, replay bool, out []
 	if err != nil {
 		return err
 	}
+
 	changed := b.applyDeltas(epoch, func(item itemRow, row store.CountRow) {
 		if replay {
 			return

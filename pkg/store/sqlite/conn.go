@@ -199,6 +199,7 @@ func (c *conn) query(ctx context.Context, s statement, n int, fn func([]driver.V
 	if !ok {
 		return errors.New("the driver cannot query with a context")
 	}
+
 	rows, err := q.QueryContext(ctx, c.args)
 	if err != nil {
 		return err
@@ -209,15 +210,18 @@ func (c *conn) query(ctx context.Context, s statement, n int, fn func([]driver.V
 			err = e
 		}
 	}()
-	n = len(rows.Columns())
-	c.row = append(c.row[:0], make([]driver.Value, n)...)
+
+	columns := len(rows.Columns())
+	c.row = append(c.row[:0], make([]driver.Value, columns)...)
 	for {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := rows.Next(c.row); errors.Is(err, io.EOF) {
+		err := rows.Next(c.row)
+		if errors.Is(err, io.EOF) {
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
 		fn(c.row)

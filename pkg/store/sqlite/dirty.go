@@ -111,7 +111,9 @@ func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.Cel
 	if len(keys) == 0 {
 		return nil
 	}
-	counters, edges := make([]store.Key, 0, len(keys)), make([]likes.Edge, 0, len(keys))
+
+	counters := make([]store.Key, 0, len(keys))
+	edges := make([]likes.Edge, 0, len(keys))
 	for _, k := range keys {
 		if k.User == 0 {
 			counters = append(counters, store.KeyOf(k))
@@ -120,12 +122,15 @@ func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.Cel
 		}
 	}
 	counters = append(counters, store.Key{}) // a dummy key, so that the epoch is always read
-	counts, registers := make([]store.CountRow, len(counters)), make([]likes.Register, len(edges))
-	hashes, erased := make([]store.UserHash, len(edges)), make([]bool, len(edges))
+	hashes := make([]store.UserHash, len(edges))
 	for i, e := range edges {
 		hashes[i] = s.HashUser(e.User)
 	}
+
 	var epoch likes.Epoch
+	counts := make([]store.CountRow, len(counters))
+	registers := make([]likes.Register, len(edges))
+	erased := make([]bool, len(edges))
 	err := s.snapshot(ctx, "read values for the cache", func(r *conn) (err error) {
 		if epoch, err = r.counts(ctx, counters, counts); err != nil {
 			return err
@@ -138,15 +143,19 @@ func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.Cel
 	if err != nil {
 		return err
 	}
+
+	// Merge the counts and the edges back into the order of the keys.
 	c, e := 0, 0
 	for i, k := range keys {
 		out[i] = store.CellValue{Epoch: epoch}
 		if k.User == 0 {
-			out[i].Version, out[i].N = counts[c].Version.N, counts[c].N
+			out[i].Version = counts[c].Version.N
+			out[i].N = counts[c].N
 			c++
 			continue
 		}
-		out[i].Version, out[i].N = int64(registers[e].Clock), number01(registers[e].Liked)
+		out[i].Version = int64(registers[e].Clock)
+		out[i].N = number01(registers[e].Liked)
 		if erased[e] && registers[e].Clock == 0 {
 			out[i].Version = math.MaxInt64
 		}

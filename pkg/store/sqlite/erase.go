@@ -40,38 +40,49 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	if err := store.CheckStep(limit); err != nil {
 		return store.Erasure{}, err
 	}
+
 	hash := s.HashUser(user)
 	var e store.Erasure
 	begun := true
 	err := s.writeWithDirtyRow(ctx, "erase a user's likes", nil, func(ctx context.Context, w *conn) (err error) {
-		if e, begun, err = w.erasure(ctx, hash); err != nil || !begun || !e.Finished.IsZero() {
+		e, begun, err = w.erasure(ctx, hash)
+		if err != nil || !begun || !e.Finished.IsZero() {
 			return err
 		}
-		if begun = !e.Begun.IsZero(); !begun {
+		begun = !e.Begun.IsZero()
+		if !begun {
 			return nil
 		}
+
 		s.wal.erased = true
 		w.written.users = append(w.written.users, user) // even an entry without edges names the user
 		done, err := s.batch.erase(ctx, w, &s.dirty, user, e.Into, limit)
 		if err != nil {
 			return err
 		}
-		e.Edges, e.Tombstones, e.Relations = e.Edges+done.Edges, e.Tombstones+done.Tombstones, e.Relations+done.Relations
+		e.Edges += done.Edges
+		e.Tombstones += done.Tombstones
+		e.Relations += done.Relations
 		w.bind(done.Edges, done.Tombstones, done.Relations)
 		w.bindBytes(hash[:])
-		if err := w.exec(ctx, addToErasure, 1); err != nil || done.Edges+done.Tombstones+done.Relations >= int64(limit) {
+		limitReached := done.Edges+done.Tombstones+done.Relations >= int64(limit)
+		if err := w.exec(ctx, addToErasure, 1); err != nil || limitReached {
 			return err
 		}
+
+		// No rows are left, so finish the erasure.
 		w.bind(int64(user), ids.FirstItem)
 		if err := w.exec(ctx, eraseName, 1); err != nil {
 			return err
 		}
 		if e.Into != 0 {
-			if err := w.insertRows(ctx, tables.UserMerges, []tables.Row{{Bytes: string(hash[:]), N: [9]int64{0, int64(e.Into)}}}, "IGNORE"); err != nil {
+			merge := tables.Row{Bytes: string(hash[:]), N: [9]int64{0, int64(e.Into)}}
+			if err := w.insertRows(ctx, tables.UserMerges, []tables.Row{merge}, "IGNORE"); err != nil {
 				return err
 			}
 		}
-		e.Finished, e.Into = time.UnixMicro(time.Now().UnixMicro()).UTC(), 0
+		e.Finished = time.UnixMicro(time.Now().UnixMicro()).UTC()
+		e.Into = 0
 		w.bind(e.Finished.UnixMicro())
 		w.bindBytes(hash[:])
 		return w.exec(ctx, finishErasure, 1)
@@ -79,6 +90,7 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 	if err != nil {
 		return store.Erasure{}, err
 	}
+
 	if !begun {
 		return store.Erasure{}, store.ErrNotBegun(user)
 	}
@@ -185,7 +197,8 @@ func (c *conn) takeRelations(ctx context.Context, user, into likes.UserID, limit
 		}
 		c.bind(int64(user), limit-n)
 		err = c.query(ctx, takeRelation(r), 1, func(v []driver.Value) { rows = append(rows, rowOf(v)) })
-		if n += int64(len(rows)); err == nil && inKey {
+		n += int64(len(rows))
+		if err == nil && inKey {
 			err = c.insertRows(ctx, r.Table, r.Give(rows, int64(into)), "IGNORE")
 		}
 		if err != nil || n == limit {

@@ -44,6 +44,7 @@ func (s *Store) EraseDirty(ctx context.Context, user likes.UserID, evict func([]
 	if err := s.read(ctx, "read a user's dirty rows", func(r *conn) error { return find(ctx, r) }); err != nil || len(rows) == 0 {
 		return err
 	}
+
 	evicted := map[int64]bool{}
 	for _, row := range rows {
 		if err := evict(slices.DeleteFunc(row.Keys, func(k store.CellKey) bool { return k.User != user })); err != nil {
@@ -51,6 +52,7 @@ func (s *Store) EraseDirty(ctx context.Context, user likes.UserID, evict func([]
 		}
 		evicted[row.ID] = true
 	}
+
 	defer s.tidyWAL(ctx)
 	return s.write(ctx, "erase a user in the dirty rows", func(ctx context.Context, w *conn) error {
 		s.wal.erased = true

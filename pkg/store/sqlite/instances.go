@@ -24,6 +24,7 @@ func (s *Store) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (id ui
 	if err := ask.Check(); err != nil {
 		return 0, err
 	}
+
 	full := false
 	err = s.write(ctx, "lease an instance id", func(ctx context.Context, w *conn) error {
 		now := time.Now()
@@ -31,23 +32,29 @@ func (s *Store) LeaseInstance(ctx context.Context, ask store.InstanceAsk) (id ui
 		mine := int64(-1)
 		err := w.query(ctx, selectInstances, 1, func(v []driver.Value) {
 			holder, _ := v[1].(string)
-			if until[number(v[0])] = number(v[2]); holder == ask.Holder {
+			until[number(v[0])] = number(v[2])
+			if holder == ask.Holder {
 				mine = number(v[0])
 			}
 		})
 		if err != nil {
 			return err
 		}
-		if free := now.Add(-ask.Rest).UnixMicro(); mine < 0 {
+
+		// A holder without an id takes the one that has been free the longest.
+		if mine < 0 {
+			free := now.Add(-ask.Rest).UnixMicro()
 			for n, u := range until {
 				if u < free && (mine <= 0 || u < until[mine]) { // id 0 is taken last, because pkg/rules recognizes imported rows by it
 					mine = int64(n)
 				}
 			}
 		}
-		if full = mine < 0; full {
+		full = mine < 0
+		if full {
 			return nil
 		}
+
 		id = uint16(mine) //nolint:gosec // instance ids are below 512
 		w.bind(mine)
 		w.bindText(ask.Holder)

@@ -98,19 +98,20 @@ func (c *conn) rebalance(ctx context.Context, ask store.LeaseAsk, all []store.Pr
 			held++
 		}
 	}
-	shares := make([]store.Share, 0, fair)
+
+	leases := make([]store.Share, 0, fair)
 	for i := range all {
 		p := &all[i]
 		switch {
-		case p.Member == ask.Member && len(shares) == fair:
+		case p.Member == ask.Member && len(leases) == fair: // release
 			c.bindText(ask.Topic)
 			c.bind(int64(p.Partition))
 			if err := c.exec(ctx, freePartition, 1); err != nil {
 				return nil, err
 			}
 			continue
-		case p.Member == ask.Member:
-		case held < fair && p.Partition < ask.Partitions && (p.Member == "" || p.Until.Before(now)):
+		case p.Member == ask.Member: // keep
+		case held < fair && p.Partition < ask.Partitions && (p.Member == "" || p.Until.Before(now)): // take
 			held++
 			p.Epoch++
 			c.bindText(ask.Member)
@@ -123,9 +124,9 @@ func (c *conn) rebalance(ctx context.Context, ask store.LeaseAsk, all []store.Pr
 		default:
 			continue
 		}
-		shares = append(shares, p.Share)
+		leases = append(leases, p.Share)
 	}
-	return shares, nil
+	return leases, nil
 }
 
 // progress reads all partitions of a topic.

@@ -45,7 +45,7 @@ func (f *openedFile) lost() bool {
 	return info.Ino != f.inode || info.Size == 0
 }
 
-// Rescue tells how to save the likes if the file has been deleted or replaced, and is otherwise "".
+// Rescue returns instructions for saving the likes if the file has been deleted or replaced, and otherwise "".
 func (s *Store) Rescue() string {
 	if err := s.checkFile(); err != nil {
 		return err.Error()

@@ -137,17 +137,21 @@ func (s *Store) beginErase(ctx context.Context, users []likes.UserID, into likes
 
 func (s *Store) recordErasures(ctx context.Context, w *conn, users []likes.UserID, into likes.UserID, at int64) (refused, err error) {
 	if into != 0 {
-		if _, there, err := w.erasure(ctx, s.HashUser(into)); err != nil {
+		_, gone, err := w.erasure(ctx, s.HashUser(into))
+		if err != nil {
 			return nil, err
-		} else if there {
+		}
+		if gone {
 			return store.ErrGone(into), nil
 		}
 	}
+
 	receivers := make(map[likes.UserID]bool)
 	err = w.query(ctx, selectReceivers, 1, func(v []driver.Value) { receivers[likes.UserID(number(v[0]))] = true })
 	if err != nil {
 		return nil, err
 	}
+
 	for _, user := range users {
 		hash := s.HashUser(user)
 		e, there, err := w.erasure(ctx, hash)
@@ -164,6 +168,7 @@ func (s *Store) recordErasures(ctx context.Context, w *conn, users []likes.UserI
 		case receivers[user]:
 			return store.ErrReceives(user), nil
 		}
+
 		s.erasedFilter.add(hash)
 		w.bindBytes(hash[:])
 		w.bind(at, int64(user), int64(into), number01(into != 0))
@@ -186,7 +191,9 @@ func (c *conn) erasure(ctx context.Context, hash store.UserHash) (e store.Erasur
 			e.Finished = instant(v[1])
 		}
 		e.Merged = number(v[2]) != 0
-		e.Edges, e.Tombstones, e.Relations = number(v[3]), number(v[4]), number(v[5])
+		e.Edges = number(v[3])
+		e.Tombstones = number(v[4])
+		e.Relations = number(v[5])
 		e.Into = likes.UserID(number(v[6]))
 	})
 	return e, there, err

@@ -111,6 +111,7 @@ func withSchema(ctx context.Context, file string, fn func(schema) error) (err er
 	}
 	db := sql.OpenDB(connector)
 	defer func() { err = errors.Join(err, db.Close()) }()
+
 	steps, err := fs.Sub(migrations, "migrations")
 	if err != nil {
 		return err
@@ -120,6 +121,7 @@ func withSchema(ctx context.Context, file string, fn func(schema) error) (err er
 	if err != nil {
 		return fmt.Errorf("read the schema's steps: %w", err)
 	}
+
 	current, known, err := p.GetVersions(ctx)
 	var later []store.Migration
 	if err == nil && current > known {
@@ -130,6 +132,7 @@ func withSchema(ctx context.Context, file string, fn func(schema) error) (err er
 			"a newer version has written it; nothing was changed and its data is safe; run a version that knows schema %d or later",
 			file, current, known, oldest)
 	}
+
 	if err == nil {
 		err = fn(schema{Provider: p, db: db, version: current, later: later})
 	}

@@ -41,7 +41,7 @@ const minReaders = 4
 
 // Store is an open database.
 type Store struct {
-	turns   turns
+	jobRuns jobRuns
 	path    string
 	writer  pool
 	readers pool
@@ -238,6 +238,7 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 		return err
 	}
 	defer func() { s.writer <- c }()
+
 	ctx = context.WithoutCancel(ctx)
 	if err := errors.Join(s.checkFile(), s.checkFlushes()); err != nil {
 		return s.refused(op, err)
@@ -254,6 +255,7 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 		c.written.reset()
 		s.memory.advance()
 	}()
+
 	if err := s.checkForeignCommits(ctx, c); err != nil {
 		return s.refused(op, err)
 	}
@@ -263,6 +265,7 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 	if err := c.record(ctx, outbox.SQL, c.recorder.entries); err != nil {
 		return s.refused(op, err)
 	}
+
 	s.memory.evict(c.written)
 	if err := c.exec(ctx, commit, 1); err != nil {
 		return s.failedCommit(op, err)

@@ -15,25 +15,25 @@ var (
 	_ store.Sampler = (*Store)(nil)
 )
 
-// turns holds the time at which each periodic job last ran. The times are kept in memory, since no other process has
+// jobRuns holds the time at which each periodic job last ran. The times are kept in memory, since no other process has
 // the file open. A restart loses them, so each job may then run once before it is due.
-type turns struct {
+type jobRuns struct {
 	mu    sync.Mutex
 	taken map[string]time.Time
 }
 
 // Turn implements [store.Turns].
 func (s *Store) Turn(_ context.Context, name string, every time.Duration) (bool, error) {
-	s.turns.mu.Lock()
-	defer s.turns.mu.Unlock()
+	s.jobRuns.mu.Lock()
+	defer s.jobRuns.mu.Unlock()
 	now := time.Now()
-	if last, ok := s.turns.taken[name]; ok && now.Sub(last) < every {
+	if last, ok := s.jobRuns.taken[name]; ok && now.Sub(last) < every {
 		return false, nil
 	}
-	if s.turns.taken == nil {
-		s.turns.taken = make(map[string]time.Time)
+	if s.jobRuns.taken == nil {
+		s.jobRuns.taken = make(map[string]time.Time)
 	}
-	s.turns.taken[name] = now
+	s.jobRuns.taken[name] = now
 	return true, nil
 }
 

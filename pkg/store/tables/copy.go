@@ -24,6 +24,7 @@ func (d Databases) Put(ctx context.Context, t *Table, rows []Row) (err error) {
 			return err
 		}
 	}
+
 	parts := make([][]Row, len(d.Stores))
 	for _, r := range rows {
 		n := 0
@@ -37,6 +38,7 @@ func (d Databases) Put(ctx context.Context, t *Table, rows []Row) (err error) {
 			parts[n] = append(parts[n], t.Replica(r))
 		}
 	}
+
 	for n, part := range parts {
 		if len(part) == 0 {
 			continue
@@ -65,6 +67,7 @@ func (d Databases) Snapshot(ctx context.Context, f func(Snapshot) error) error {
 	if err != nil {
 		return err
 	}
+
 	var paused []func() error
 	resume := func() (err error) {
 		for ; len(paused) > 0; paused = paused[1:] {
@@ -82,6 +85,7 @@ func (d Databases) Snapshot(ctx context.Context, f func(Snapshot) error) error {
 			paused = append(paused, end)
 		}
 	}
+
 	return snapshots(ctx, d.Stores, func(all []Reader) error {
 		if err := resume(); err != nil {
 			return err
@@ -128,10 +132,11 @@ func (s Snapshot) read(ctx context.Context, walk func(context.Context, Reader, *
 				}
 			}
 			return f(slices.DeleteFunc(rows, func(r Row) bool {
-				return spread && s.layout.Of(t, r) != n || t.Home == BySlot && s.slots.Cluster(t.ItemOf(r)) != n || t == Counters && !CountOf(r).Counter.IsTally()
+				misplaced := (spread && s.layout.Of(t, r) != n) || (t.Home == BySlot && s.slots.Cluster(t.ItemOf(r)) != n)
+				return misplaced || (t == Counters && !CountOf(r).Counter.IsTally())
 			}))
 		})
-		if err != nil || t.Home != BySlot && !spread {
+		if err != nil || (t.Home != BySlot && !spread) {
 			return err
 		}
 	}

@@ -16,10 +16,12 @@ func WithoutErased(ctx context.Context, db Reader, hash func(likes.UserID) store
 		h := hash(likes.UserID(user))
 		return Row{Bytes: string(h[:])}
 	}
+
+	// Find the columns that hold user ids, and the users in them.
 	var columns []int
 	users := map[Row]bool{}
 	for i, c := range t.Columns {
-		if c.IsUser() || t == TextIDs && i == 0 {
+		if c.IsUser() || (t == TextIDs && i == 0) {
 			columns = append(columns, i)
 			for _, r := range rows {
 				users[key(r.N[i])] = true
@@ -29,6 +31,7 @@ func WithoutErased(ctx context.Context, db Reader, hash func(likes.UserID) store
 	if len(users) == 0 {
 		return rows, nil
 	}
+
 	erased, err := ByKey(ctx, db, Erasures, slices.Collect(maps.Keys(users)))
 	for _, r := range rows {
 		keep := true

@@ -17,7 +17,7 @@ import (
 
 const (
 	snapshotName = "snapshot.json"
-	// expiredName is likectl's own. It has the offset at which an empty partition continues.
+	// expiredName is the file with the offset at which an empty partition continues. likectl writes it, not kfake.
 	expiredName = "expired"
 )
 
@@ -77,7 +77,8 @@ func (p partition) expiredAt() (offset int64) {
 	return offset
 }
 
-// keepOffset gives an empty partition an empty segment, because kfake reads a snapshot only beside one.
+// keepOffset makes an empty partition continue at its saved offset. It writes a snapshot and an empty segment, because kfake
+// ignores a snapshot without a segment.
 func (p partition) keepOffset() error {
 	offset := p.expiredAt()
 	if offset == 0 {
@@ -103,6 +104,7 @@ func Check(dir string) error {
 		"put the file back, or delete the folder %s to go on without them", lost, dir)
 }
 
+// lostFile returns the path of a needed file that is missing or damaged, or "".
 func lostFile(dir string) string {
 	partitions := partitionsIn(dir)
 	required := []string{"meta.json", "topics.json"}

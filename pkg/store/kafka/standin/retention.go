@@ -43,13 +43,14 @@ func (b *Broker) info(p partition) kfake.PartitionInfo {
 	return kfake.PartitionInfo{}
 }
 
+// doubtsClock reports whether the clock may have jumped ahead. It also saves a reading of the clock for the next run.
 func (b *Broker) doubtsClock(ctx context.Context) bool {
 	now := time.Now()
 	steady, err := b.steady.At(ctx, noteFile(filepath.Join(b.dir, "clock")), "the log", now)
 	return err != nil || now.Sub(steady) > maxDoubt
 }
 
-// noteFile holds a single note.
+// noteFile is the path of a file that stores a single note, whatever its name.
 type noteFile string
 
 func (f noteFile) Note(context.Context, string) (string, error) {

@@ -50,24 +50,28 @@ func Start(ctx context.Context, dir string) (*Broker, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start the stand-in for kafka: %w", err)
 	}
+
 	b := &Broker{kafka: cluster, dir: dir}
 	if dir != "" {
 		_ = b.doubtsClock(ctx) // even a short run leaves a reading for the next
 	}
 	ctx, b.stop = context.WithCancel(context.WithoutCancel(ctx))
-	b.swept.Go(func() {
-		ticker := time.NewTicker(sweepEvery)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-ticker.C:
-				b.sweep(ctx)
-			}
-		}
-	})
+	b.swept.Go(func() { b.sweepPeriodically(ctx) })
 	return b, nil
+}
+
+// sweepPeriodically deletes expired records until ctx ends.
+func (b *Broker) sweepPeriodically(ctx context.Context) {
+	ticker := time.NewTicker(sweepEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			b.sweep(ctx)
+		}
+	}
 }
 
 func prepare(dir string) error {
