@@ -143,6 +143,15 @@ func TestAnUnlikeThatFailsHidesItsItem(t *testing.T) {
 	}
 }
 
+func TestTheItemForUnknownUnlikesCannotBeLiked(t *testing.T) {
+	t.Parallel()
+	backend := caller{t, serveText(t, "1", nil)[0], "backend"}
+	reserved := post("likectl-unknown-item-6f1c0b52")
+
+	require.Regexp(t, "^400 .*is reserved", backend.call("PUT", "/v1/items", reserved))
+	require.Regexp(t, "^400 .*is reserved", backend.as("ann").call("POST", "/v1/like", reserved))
+}
+
 // withHiddenItem serves a tier on Postgres. Ann likes the item "hidden", which she can no longer see.
 func withHiddenItem(t *testing.T, tier string) caller {
 	t.Helper()

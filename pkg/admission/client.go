@@ -7,7 +7,8 @@ import (
 	"likectl/pkg/likes"
 )
 
-var errAbandoned = likes.Errorf(likes.ErrUnavailable, "the client has stopped waiting for this write; nothing was applied")
+// ErrAbandoned is the error for a write that nobody waits for any more. It also matches [likes.ErrUnavailable].
+var ErrAbandoned = likes.Errorf(likes.ErrUnavailable, "the client has stopped waiting for this write; nothing was applied")
 
 // Client is the sender of a write.
 type Client interface {
@@ -23,14 +24,14 @@ func WithClient(ctx context.Context, c Client) context.Context {
 	return context.WithValue(ctx, clientKey{}, c)
 }
 
-// Abandoned returns ErrUnavailable if nobody waits for a write any more. Call it just before a like or an unlike is
+// Abandoned returns [ErrAbandoned] if nobody waits for a write any more. Call it just before a like or an unlike is
 // ordered: its user may have clicked again since, on another instance, and that later click must win.
 func Abandoned(ctx context.Context) error {
 	if ctx.Err() != nil {
-		return fmt.Errorf("%w: %w", errAbandoned, context.Cause(ctx))
+		return fmt.Errorf("%w: %w", ErrAbandoned, context.Cause(ctx))
 	}
 	if c, ok := ctx.Value(clientKey{}).(Client); ok && c.Gone() {
-		return errAbandoned
+		return ErrAbandoned
 	}
 	return nil
 }

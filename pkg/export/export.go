@@ -120,7 +120,7 @@ func (e *Export) walk(ctx context.Context) error {
 			return fmt.Errorf("read the first edges: %w", err)
 		}
 		if err != nil {
-			return fmt.Errorf("read on behind %v: %w", after, err)
+			return fmt.Errorf("read the edges after %v: %w", after, err)
 		}
 
 		// The walk continues into the next counter, which an export of one counter must leave out.

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/abuse"
+	"likectl/pkg/admission"
 	"likectl/pkg/auth"
 	"likectl/pkg/changes"
 	"likectl/pkg/likes"
@@ -33,6 +34,7 @@ var wantTable = []struct {
 	{likes.ErrErased, 403, "erased", false},
 	{likes.ErrOverloaded, 503, "overloaded", true},
 	{likes.ErrUnavailable, 503, "unavailable", true},
+	{admission.ErrAbandoned, 503, "unavailable", true},
 	{likes.ErrUncertain, 503, "uncertain", true},
 	{likes.ErrFenced, 503, "fenced", true},
 	{likes.ErrNotYet, 503, "version_not_reached", true},

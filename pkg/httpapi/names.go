@@ -50,6 +50,9 @@ func (n *names) parse(kind ids.Kind, text string) (int64, error) {
 	if err := ids.Check(text); err != nil {
 		return 0, err
 	}
+	if kind == ids.Items && text == unknownItem {
+		return 0, errReservedItem
+	}
 	return n.handle(kind, text), nil
 }
 

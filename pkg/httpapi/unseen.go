@@ -40,6 +40,8 @@ func (c *call) followMerges(ctx context.Context, ws []write) {
 // unknownItem is the text id of an item that nobody likes. It is stored with the first unlike that needs it.
 const unknownItem = "likectl-unknown-item-6f1c0b52"
 
+var errReservedItem = likes.Errorf(likes.ErrInvalid, "the item id %s is reserved", unknownItem)
+
 // redirectUnknownItems turns each unseen unlike whose item has no stored text id into an unlike of [unknownItem]. It then
 // takes as long as the unlike of a hidden item, and fails when that would, without storing the client's id. The lookup
 // bypasses the cache, because another instance may just have stored the id.
