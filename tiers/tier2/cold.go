@@ -25,7 +25,8 @@ func (s *Service) Near() (*near.Counts, int64) {
 
 // ExpectCounts implements [preload.Counts].
 func (s *Service) ExpectCounts(q *preload.Query) (keep func()) {
-	began, asOf := time.Now(), s.clock.Time().UnixMicro()
+	began := time.Now()
+	asOf := s.clock.Time().UnixMicro()
 	return func() {
 		for _, c := range q.Counted {
 			for n, v := range c.Values {

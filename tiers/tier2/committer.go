@@ -25,6 +25,7 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	if tx.Replay {
 		return s.commitReplay(ctx, tx, out)
 	}
+
 	if s.spool != nil {
 		// Wait for earlier commits with an unknown outcome. Apply has checked for them too, but a commit may have failed
 		// while these writes were queued.
@@ -38,7 +39,9 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 			return s.spoolAfter(ctx, err, tx.Writes, out, time.Time{})
 		}
 	}
-	began, asOf := time.Now(), s.clock.Time()
+
+	began := time.Now()
+	asOf := s.clock.Time()
 	var row int64
 	tx.Dirty = &row
 	killpoint.Here("before commit")
@@ -46,6 +49,7 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	if err != nil {
 		return s.spoolAfter(ctx, err, tx.Writes, out, until)
 	}
+
 	killpoint.Here("before puts")
 	written := make([]store.Write, 0, len(out))
 	for i := range tx.Writes {
@@ -152,7 +156,8 @@ func (c committer) Add(ctx context.Context, adds []store.Add, _ *int64, out []st
 
 // add commits the events to the primary, and starts to update the cache.
 func (s *Service) add(ctx context.Context, adds []store.Add, out []store.Added) error {
-	began, asOf := time.Now(), s.clock.Time()
+	began := time.Now()
+	asOf := s.clock.Time()
 	var row int64
 	if _, err := s.commit(ctx, func(ctx context.Context) error { return s.primary.Add(ctx, adds, &row, out) }); err != nil {
 		return err

@@ -50,12 +50,12 @@ func (d *uncertainCommits) outwait(ctx context.Context, n int, edge func(i int) 
 		}
 	}
 	d.mu.RUnlock()
-	return behind(ctx, wait)
+	return awaitEarlier(ctx, wait)
 }
 
-// behind sleeps for the given duration, which the caller chooses so that an earlier operation can no longer override a
+// awaitEarlier sleeps for the given duration, which the caller chooses so that an earlier operation can no longer override a
 // later one. It returns ErrUnavailable if the context ends first.
-func behind(ctx context.Context, wait time.Duration) error {
+func awaitEarlier(ctx context.Context, wait time.Duration) error {
 	if wait > 0 && retry.Sleep(ctx, wait) != nil {
 		return likes.Errorf(likes.ErrUnavailable, "an earlier operation on the edge was not over in time; nothing was applied: %w", ctx.Err())
 	}

@@ -12,8 +12,8 @@ import (
 	"likectl/tiers/internal/ownedges"
 )
 
-// lastEdges returns the last known states while the primary is down. An unknown
-// edge is an error, never "not liked". For a primary that is only busy, nothing but a replica stands in.
+// lastEdges returns the last known states while the primary is down. An unknown edge is an error, never "not liked". If the
+// primary is only busy, the read fails unless a replica answers.
 func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, cause error, out []near.Answer[edge]) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout) // the primary may have used it up
 	defer cancel()
@@ -46,7 +46,7 @@ func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, cause error,
 			offer(replicated[i])
 		}
 		if set.Answers(e.Item) {
-			offer(edgeFrom(set.Register(e), likes.Epoch(s.epoch.Load())))
+			offer(edgeOf(set.Register(e), likes.Epoch(s.epoch.Load())))
 		}
 
 		needsSet := best.N == 0 || s.isPage(keys) // a single read may keep an old like, but never an old denial
@@ -83,6 +83,7 @@ func (s *Service) isPage(keys []likes.Edge) bool {
 	return severalCounters || len(keys) >= s.timing.setItems
 }
 
+// replicaRegisters reads edges from the replica. It returns nil if there is none or the read fails.
 func (s *Service) replicaRegisters(ctx context.Context, keys []likes.Edge) []edge {
 	if s.replica == nil {
 		return nil

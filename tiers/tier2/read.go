@@ -29,9 +29,14 @@ func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters 
 	if !likes.ValidCountsPage(counters, items, out) {
 		return
 	}
+
+	// Serve the counts that the in-process cache has, if they are new enough.
 	var from Reads
 	missing, places := s.counts.Serve(copies, s.generation(), counters, items, func(i int, k store.Key, v *count) bool {
-		if !s.current(v.CellValue) || len(seen) > 0 && !floorOf(seen, k).satisfiedBy(v.CellValue) {
+		if !s.current(v.CellValue) {
+			return false
+		}
+		if len(seen) > 0 && !floorOf(seen, k).satisfiedBy(v.CellValue) {
 			return false
 		}
 		out[i] = answer(v, likes.FromCache)
@@ -42,14 +47,19 @@ func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters 
 		}
 		return true
 	})
+
+	// A counter with a version token needs a read of its own.
 	keys, at := missing[:0], places[:0]
 	for n, k := range missing {
 		if f := floorOf(seen, k); f.asked {
 			out[places[n]] = s.countAbove(ctx, k, f, &from)
 		} else {
-			keys, at = append(keys, k), append(at, places[n])
+			keys = append(keys, k)
+			at = append(at, places[n])
 		}
 	}
+
+	// Fetch the others together, or join fetches that are already running.
 	if len(keys) > 0 {
 		answers := make([]near.Answer[count], len(keys))
 		s.countFlights.Do(ctx, keys, answers, func(keys []store.Key, out []near.Answer[count]) { s.countReads.Fetch(ctx, keys, out) })
@@ -86,7 +96,8 @@ func (s *Service) countOf(k store.Key, a near.Answer[count], now time.Time, from
 
 // cached reads counts from Redis into out, and returns the indexes of the misses.
 func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) []int {
-	began, asOf := time.Now(), s.clock.Time()
+	began := time.Now()
+	asOf := s.clock.Time()
 	missing := make([]int, 0, len(keys))
 	ask := make([]store.CellKey, len(keys))
 	for i, k := range keys {
@@ -122,10 +133,13 @@ func (s *Service) fill(ctx context.Context, keys []store.Key, out []count) error
 	if s.cacheTrusted() {
 		lease = s.cache.Mark(ctx, &b)
 	}
-	began, asOf := time.Now(), s.clock.Time()
+
+	began := time.Now()
+	asOf := s.clock.Time()
 	if err := s.state(ctx, b.Keys, b.Values); err != nil {
 		return err
 	}
+
 	for i, k := range keys {
 		out[i] = s.counts.Truth(k, count{CellValue: b.Values[i], AsOf: asOf.UnixMicro()}, began)
 		out[i].Stored = true
@@ -144,11 +158,14 @@ func (s *Service) countUsable(k store.Key, v store.Cell, at time.Time) bool {
 
 // countAbove reads a count that satisfies the version tokens. It tries Redis first, then the primary.
 func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Reads) likes.Count {
-	began, asOf := time.Now(), s.clock.Time()
+	began := time.Now()
+	asOf := s.clock.Time()
 	if v, ok := s.cachedAbove(ctx, k, f); ok {
 		from.Hit++
 		return answer(&v, likes.FromCache)
 	}
+
+	// Read the count and the tokens' edges together.
 	keys := []store.CellKey{store.CellOf(k)}
 	for _, v := range f.edges {
 		if v.Clock != 0 { // views and shares have no clock
@@ -165,14 +182,17 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, f floor, from *Re
 		from.Failed++
 		return likes.Count{Err: likes.Errorf(likes.ErrNotYet, "no count as new as the version token can be read: %w", err)}
 	}
+
+	// The count includes a token's operation if its edge does.
 	for _, v := range f.edges {
-		n, asked := slices.BinarySearchFunc(edges, v.Edge, likes.Edge.Compare)
+		n, found := slices.BinarySearchFunc(edges, v.Edge, likes.Edge.Compare)
 		lost := v.Epoch != 0 && v.Epoch < values[0].Epoch // the token is from an outdated epoch
-		if asked && values[n+1].Version < int64(v.Clock) && !lost {
+		if found && values[n+1].Version < int64(v.Clock) && !lost {
 			from.Failed++
 			return likes.Count{Err: errNotYet(v)}
 		}
 	}
+
 	from.Miss++
 	v := s.counts.Truth(k, count{CellValue: values[0], AsOf: asOf.UnixMicro()}, began)
 	return answer(&v, likes.FromStore)
@@ -183,7 +203,8 @@ func (s *Service) cachedAbove(ctx context.Context, k store.Key, f floor) (count,
 	if len(f.edges) > 0 || !s.cacheTrusted() || !s.cache.Up() {
 		return count{}, false
 	}
-	began, asOf := time.Now(), s.clock.Time().Add(-s.sincePass()-s.timing.drainAge)
+	began := time.Now()
+	asOf := s.clock.Time().Add(-s.sincePass() - s.timing.drainAge)
 	v := s.cache.Get(ctx, []store.CellKey{store.CellOf(k)})[0]
 	if !s.countUsable(k, v, began) || !f.satisfiedBy(v.CellValue) {
 		return count{}, false

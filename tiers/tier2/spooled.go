@@ -40,20 +40,23 @@ func spoolable(err error) bool {
 // raise advances the timestamps of new writes to an upper bound of the true time. If the local clock's error may be too
 // large, raise first synchronizes that clock with the primary.
 func (s *Service) raise(ctx context.Context, writes []store.Write) error {
-	if err := behind(ctx, s.orderAfterSpool(writes)); err != nil {
+	if err := awaitEarlier(ctx, s.orderAfterSpool(writes)); err != nil {
 		return err
 	}
+
 	e, ok := s.clock.Bound()
 	if !ok || e > s.timing.clockError {
 		err := s.primaryGuard.Do(ctx, func(ctx context.Context) error { return s.clock.Measure(ctx, s.primary.Now) })
 		if err != nil {
 			return likes.Errorf(likes.ErrUnavailable, "the clock is not known well enough to order operations: %w", err)
 		}
-		if e, _ = s.clock.Bound(); e > s.timing.clockError {
+		e, _ = s.clock.Bound()
+		if e > s.timing.clockError {
 			return likes.Errorf(likes.ErrUnavailable, "the clock's error is %v, more than %v, so operations cannot be ordered; the primary responds too slowly",
 				e, s.timing.clockError)
 		}
 	}
+
 	upper := likes.ClockAt(s.clock.Time().Add(e), s.clock.Instance())
 	for i := range writes {
 		writes[i].Clock = max(writes[i].Clock, upper)
@@ -71,7 +74,8 @@ func (s *Service) orderAfterSpool(writes []store.Write) (wait time.Duration) {
 	}
 	for i := range writes {
 		if m, ok := s.spool.Latest(writes[i].Edge); ok {
-			writes[i].Clock, wait = max(writes[i].Clock, m.Fixed.Next()), max(wait, s.ahead(m.Fixed))
+			writes[i].Clock = max(writes[i].Clock, m.Fixed.Next())
+			wait = max(wait, s.ahead(m.Fixed))
 		}
 	}
 	return wait
@@ -118,12 +122,16 @@ func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Writ
 func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []store.Written, until time.Time) (err error) {
 	kept := len(writes)
 	defer func() { s.spooled(kept, err) }()
+
 	e, ok := s.clock.Bound()
 	if !ok || 2*e+s.timing.spoolMargin > s.timing.spoolWait {
 		return likes.Errorf(likes.ErrUnavailable,
 			"the database is down, and operations cannot be spooled: the error of this instance's clock is not known or too large (%v)", e)
 	}
-	ms, at := make([]likes.Mutation, 0, len(writes)), make([]int, 0, len(writes))
+
+	// Give each write its final timestamp, above every known one of its edge.
+	ms := make([]likes.Mutation, 0, len(writes))
+	at := make([]int, 0, len(writes)) // the index of each mutation in writes
 	fixed := likes.ClockAt(s.clock.Time().Add(e+s.timing.spoolMargin), s.clock.Instance())
 	known := s.newestClocks(ctx, writes)
 	for i, w := range writes {
@@ -137,14 +145,19 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 				"the database is down, and an operation on %v cannot be spooled: its clock is at the end of time", w.Edge.Item)}
 			continue
 		}
-		ms, at = append(ms, m), append(at, i)
+		ms = append(ms, m)
+		at = append(at, i)
 	}
-	if kept = len(ms); kept == 0 {
+
+	kept = len(ms)
+	if kept == 0 {
 		return nil
 	}
 	if err := s.spool.Append(ctx, ms); err != nil {
 		return err
 	}
+
+	// Hold each response until its timestamp and the deadline of the uncertain commit have passed.
 	hold, _ := s.clock.Until(fixed) // cannot fail: s.clock.Bound succeeded above
 	hold = max(hold, time.Until(until))
 	for n, i := range at {
@@ -155,11 +168,13 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 
 // newestClocks returns each edge's newest clock in the caches or the spool, or 0 for an edge that is in neither.
 func (s *Service) newestClocks(ctx context.Context, writes []store.Write) []likes.Clock {
-	known, keys := make([]likes.Clock, len(writes)), make([]store.CellKey, len(writes))
+	keys := make([]store.CellKey, len(writes))
 	for i := range writes {
 		keys[i] = writes[i].Edge
 	}
 	cached := s.cache.Get(ctx, keys)
+
+	known := make([]likes.Clock, len(writes))
 	for i, k := range keys {
 		if v := cached[i]; v.Err == nil && v.Present {
 			known[i] = clockOf(v.CellValue)
@@ -213,16 +228,21 @@ func (s *Service) replay(ctx context.Context, ms []likes.Mutation) []likes.Resul
 	var wait time.Duration
 	for i, m := range ms {
 		if m.Op == likes.Add {
-			events, eventAt = append(events, m), append(eventAt, i)
+			events = append(events, m)
+			eventAt = append(eventAt, i)
 		} else {
-			ops, opAt, wait = append(ops, m), append(opAt, i), max(wait, s.ahead(m.Fixed))
+			ops = append(ops, m)
+			opAt = append(opAt, i)
+			wait = max(wait, s.ahead(m.Fixed))
 		}
 	}
+
 	// Wait until the timestamps have passed. If the primary stored a future timestamp, it would give later writes an even
 	// higher one, and those writes would be acknowledged before their timestamps had passed.
-	if err := behind(ctx, wait); err != nil {
+	if err := awaitEarlier(ctx, wait); err != nil {
 		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 	}
+
 	if len(ops) > 0 {
 		if err := s.keepLikedAt(ctx, ops); err != nil {
 			return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
@@ -232,18 +252,24 @@ func (s *Service) replay(ctx context.Context, ms []likes.Mutation) []likes.Resul
 		}
 	}
 	if len(events) > 0 {
-		var f fold.Tally
-		adds := f.Fold(events, s.clock.Time())
-		added, results := f.Added(), make([]likes.Result, len(events))
-		err := writepath.AddApart(adds, added, func(adds []store.Add, added []store.Added) error { return s.add(ctx, adds, added) })
-		if err == nil {
-			f.Results(events, added, s.clock.Time(), results)
-		}
-		for n, r := range results {
-			if out[eventAt[n]] = r; err != nil {
-				out[eventAt[n]] = likes.Result{Err: err}
-			}
+		for n, r := range s.replayEvents(ctx, events) {
+			out[eventAt[n]] = r
 		}
 	}
 	return out
+}
+
+// replayEvents applies spooled views and shares to the primary.
+func (s *Service) replayEvents(ctx context.Context, events []likes.Mutation) []likes.Result {
+	var tally fold.Tally
+	adds := tally.Fold(events, s.clock.Time())
+	added := tally.Added()
+	err := writepath.AddApart(adds, added, func(adds []store.Add, added []store.Added) error { return s.add(ctx, adds, added) })
+	if err != nil {
+		return slices.Repeat([]likes.Result{{Err: err}}, len(events))
+	}
+
+	results := make([]likes.Result, len(events))
+	tally.Results(events, added, s.clock.Time(), results)
+	return results
 }

@@ -118,35 +118,46 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 	if err != nil {
 		return nil, err
 	}
-	board := cmp.Or(t.board, fresh)
+
+	joinFor := cmp.Or(t.board, fresh) // how long a running fetch may be joined
 	s := &Service{
-		contract: contract, hooks: hooks, timing: t, started: time.Now(),
-		primary: d.Primary, stored: d.Stored, cache: cells.New(d.Cells, d.CacheGuard, hooks.Told), clock: d.Clock, spool: d.Spool, replica: d.Replica, replicaAsOf: d.ReplicaAsOf,
-		countFlights: near.NewFlights[store.Key, count](board), edgeFlights: near.NewFlights[likes.Edge, edge](board),
-		primaryGuard: ladder.OrTrusted(d.PrimaryGuard), kicked: make(chan struct{}, 1),
+		contract: contract, hooks: hooks, timing: t, started: time.Now(), clock: d.Clock, spool: d.Spool,
+		primary: d.Primary, stored: d.Stored, replica: d.Replica, replicaAsOf: d.ReplicaAsOf,
+		cache:        cells.New(d.Cells, d.CacheGuard, hooks.Told),
+		countFlights: near.NewFlights[store.Key, count](joinFor),
+		edgeFlights:  near.NewFlights[likes.Edge, edge](joinFor),
+		primaryGuard: ladder.OrTrusted(d.PrimaryGuard),
+		kicked:       make(chan struct{}, 1),
 	}
 	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the dirty rows have been scanned once
 	s.cleaner.wake = make(chan struct{}, 1)
+
+	// Open the readers of users' edges.
 	database := usersets.Database{Edges: d.SetSource, Guard: s.primaryGuard.Do}
-	source := usersets.Source{Whole: database.Read, Items: new(usersets.Lister).In(database), Some: s.readEdges}
+	source := usersets.Source{Whole: database.Read, Items: new(usersets.Lister).In(database), Some: s.queryEdges}
 	s.sets = usersets.New(d.SetCache, d.CacheGuard, source)
 	s.setSource = d.SetSource
 	s.edgeReader = d.Primary
 	if direct, ok := d.SetSource.(store.RegisterReader); ok { // a wrapper around Primary would hide its store.MixedReader methods
 		s.edgeReader = direct
 	}
+
+	// Open the in-process caches.
 	recent, edges, err := near.Pair[store.Key, likes.Edge](cfg.NearCounters, cfg.NearBytes, fresh, near.OlderCount, olderEdge)
 	if err != nil {
 		return nil, err
 	}
-	s.counts, s.edges = near.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters)), edges
+	s.edges = edges
+	s.counts = near.NewCounts(recent, cmp.Or(cfg.NearItems, cfg.NearCounters))
 	s.counts.UseValues(d.Clock.Time)
 	s.changes = changelog.Of(d.Cells, d.CacheGuard)
 	s.watches = s.changes != nil && s.sets != nil && fresh == t.nearFresh
+
 	s.openFallbacks()
 	if s.path, err = writepath.Start(committer{s}, d.Clock, cfg.Writes, hooks.Hooks); err != nil {
 		return nil, err
 	}
+
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // the workers belong to no request; Close stops them
 	s.stop = stop
 	for _, work := range []func(context.Context){s.drain, s.clean, s.replaySpool, s.countReads.Run, s.edgeReads.Run, s.sets.Run} {
@@ -166,7 +177,7 @@ func (s *Service) openFallbacks() {
 		Strained: s.strained, Staleness: s.contract.CountStaleness, Timeout: s.timing.readTimeout,
 		Degraded: func(n int) { s.hooks.degraded(Counters, n) },
 	})
-	s.edgeReads = fallback.NewQueue(fallback.Lookups(s.timing.readTimeout), s.readEdges)
+	s.edgeReads = fallback.NewQueue(fallback.Lookups(s.timing.readTimeout), s.queryEdges)
 }
 
 // Close refuses new mutations and returns when all accepted ones are durable, or when the context ends. Any instance

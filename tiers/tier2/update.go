@@ -83,7 +83,8 @@ func (s *Service) clean(ctx context.Context) {
 			return
 		case <-s.cleaner.wake:
 		}
-		if s.cleanQueued(ctx); retry.Sleep(ctx, s.timing.cleanEvery) != nil {
+		s.cleanQueued(ctx)
+		if retry.Sleep(ctx, s.timing.cleanEvery) != nil {
 			return
 		}
 	}
@@ -96,27 +97,24 @@ func (s *Service) cleanQueued(ctx context.Context) {
 	b := s.cleaner.bulk
 	s.cleaner.bulk = bulk{}
 	s.cleaner.mu.Unlock()
-	newest := make(map[store.Key]store.CellValue, len(b.counts))
-	for _, c := range b.counts {
-		if old, ok := newest[c.Key]; !ok || old.Before(c.Value) {
-			newest[c.Key] = c.Value
-		}
-	}
-	var counts cells.Batch
-	for _, k := range slices.SortedFunc(maps.Keys(newest), store.Key.Compare) {
-		counts.Add(store.CellOf(k), newest[k])
-	}
+
+	counts := newestCounts(b.counts)
 	confirmed := true
 	for from := 0; from < len(counts.Keys); from += stateKeys {
 		to := min(from+stateKeys, len(counts.Keys))
-		confirmed = s.cache.Offer(ctx, &cells.Batch{Keys: counts.Keys[from:to], Values: counts.Values[from:to]}) && confirmed
+		if !s.cache.Offer(ctx, &cells.Batch{Keys: counts.Keys[from:to], Values: counts.Values[from:to]}) {
+			confirmed = false
+		}
 	}
 	for edges := range slices.Chunk(b.edges, 4*stateKeys) {
-		confirmed = s.cache.Drop(ctx, &cells.Batch{Keys: edges}) == 0 && confirmed
+		if s.cache.Drop(ctx, &cells.Batch{Keys: edges}) != 0 {
+			confirmed = false
+		}
 	}
 	if !confirmed {
 		return
 	}
+
 	// A busy instance fills nothing: that would cost as much as the likes, and most entries are never read.
 	if max(len(counts.Keys), len(b.edges)) < s.timing.bulk {
 		s.fillWritten(ctx, slices.Concat(counts.Keys, b.edges)) // first, because other instances read what is announced
@@ -124,6 +122,21 @@ func (s *Service) cleanQueued(ctx context.Context) {
 	if s.changes.Announce(ctx, near.Announcement(b.counts)) == nil {
 		_ = s.remove(ctx, b.rows)
 	}
+}
+
+// newestCounts returns the newest value of each changed counter, in key order.
+func newestCounts(changes []near.Change) (counts cells.Batch) {
+	newest := make(map[store.Key]store.CellValue, len(changes))
+	for _, c := range changes {
+		if old, ok := newest[c.Key]; !ok || old.Before(c.Value) {
+			newest[c.Key] = c.Value
+		}
+	}
+
+	for _, k := range slices.SortedFunc(maps.Keys(newest), store.Key.Compare) {
+		counts.Add(store.CellOf(k), newest[k])
+	}
+	return counts
 }
 
 // fillWritten adds written counts and edges to the cache, for other instances and for an outage of the primary.

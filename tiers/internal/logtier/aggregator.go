@@ -255,8 +255,8 @@ type grant struct {
 	// asked is the reference time just before the lease request, so the lease was still valid at that time or later.
 	// The field is zero if the clock is not synchronized.
 	asked time.Time
-	// history is the database's epoch, read after the lease request.
-	history likes.Epoch
+	// dbEpoch is the database's epoch, read after the lease request.
+	dbEpoch likes.Epoch
 	// owned holds the slots assigned to the database, read after the lease request. Any change to these slots also
 	// changes Share.Epoch.
 	owned *owned
@@ -302,11 +302,11 @@ func (p *applier) now() time.Time {
 }
 
 // keepLeases renews the leases until the context ends. Each renewal sets off a sweep, heartbeats and a window in every lane.
-// The databases take turns, because all of that at once would delay requests on the servers that they share.
+// The databases are staggered, because all of that at once would delay requests on the servers that they share.
 func (p *applier) keepLeases(ctx context.Context) {
 	every := min(p.cfg.Life/4, leaseEvery)
-	turn := every * time.Duration(p.n) / time.Duration(len(p.backs.Clusters))
-	due := time.Now().Add(-turn)
+	stagger := every * time.Duration(p.n) / time.Duration(len(p.backs.Clusters))
+	due := time.Now().Add(-stagger)
 	for {
 		_ = p.lease(ctx) // the hooks report errors; a lane continues until the database rejects its lease
 		if retry.Sleep(ctx, time.Until(due.Add(every))) != nil {
@@ -324,34 +324,39 @@ func (p *applier) lease(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	var shares []store.Share
-	asked, blind := p.now(), p.blind()
+
+	var leases []store.Share
+	asked := p.now()
+	blind := p.blind()
 	err := p.guard.Do(ctx, func(ctx context.Context) (err error) {
-		shares, err = p.db.Lease(ctx, store.LeaseAsk{Topic: p.topic, Partitions: p.parts + 1, Member: p.cfg.Member, Life: p.cfg.Life, Blind: blind})
+		leases, err = p.db.Lease(ctx, store.LeaseAsk{Topic: p.topic, Partitions: p.parts + 1, Member: p.cfg.Member, Life: p.cfg.Life, Blind: blind})
 		return err
 	})
 	var epoch likes.Epoch
-	of := &p.always
+	ownSlots := &p.always
 	if err == nil {
-		epoch, of, err = p.readSlots(ctx)
+		epoch, ownSlots, err = p.readSlots(ctx)
 	}
-	p.hooks.leased(p.n, len(shares), err)
+	p.hooks.leased(p.n, len(leases), err)
 	if err != nil {
 		return err
 	}
+
+	// Divide the leases among the lanes. The one beyond the log's partitions is for the sweeper of dirty rows.
 	granted := make([][]grant, len(p.lanes))
 	dirty, frozen := false, false
-	for _, s := range shares {
+	for _, lease := range leases {
 		switch {
-		case s.Partition >= p.parts:
+		case lease.Partition >= p.parts:
 			dirty = true
-		case p.in(&of.frozen, s.Partition):
+		case p.in(&ownSlots.frozen, lease.Partition):
 			frozen = true
-		case p.in(&of.home, s.Partition):
-			l := p.laneOf(s.Partition)
-			granted[l] = append(granted[l], grant{s, asked, epoch, of})
+		case p.in(&ownSlots.home, lease.Partition):
+			l := p.laneOf(lease.Partition)
+			granted[l] = append(granted[l], grant{lease, asked, epoch, ownSlots})
 		}
 	}
+
 	for i, l := range p.lanes {
 		slices.SortFunc(granted[i], func(a, b grant) int { return a.Partition - b.Partition })
 		l.grant(granted[i])

@@ -41,9 +41,9 @@ type WindowStats struct {
 	Events, Writes, Adds, Applied, Partitions int
 }
 
-func (h *AggregatorHooks) leased(cluster, shares int, err error) {
+func (h *AggregatorHooks) leased(cluster, leases int, err error) {
 	if h.Leased != nil {
-		h.Leased(cluster, shares, err)
+		h.Leased(cluster, leases, err)
 	}
 }
 

@@ -41,8 +41,8 @@ type call struct {
 	known   []batch.Answer[known]
 	records []record
 	places  []batch.Answer[place]
-	notes   []note
-	noted   []batch.Answer[struct{}]
+	recents []recentOp
+	cached  []batch.Answer[struct{}]
 
 	ordering
 }
@@ -77,6 +77,7 @@ func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
 		return out
 	}
 	defer s.calls.leave()
+
 	c := s.scratch.Get().(*call) //nolint:forcetypeassert // the pool holds only this type
 	c.ops = c.ops[:0]
 	for i := range ms {
@@ -86,6 +87,7 @@ func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
 		}
 		c.ops = append(c.ops, operation{Mutation: ms[i], at: i, issued: ms[i].Fixed == 0, offset: -1})
 	}
+
 	for _, stage := range stages {
 		if len(c.ops) > 0 {
 			stage(s, ctx, c, out)
@@ -95,6 +97,7 @@ func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
 	for i := range c.ops {
 		out[c.ops[i].at] = s.result(&c.ops[i], bound)
 	}
+
 	clear(c.ops[:cap(c.ops)]) // release the references
 	s.scratch.Put(c)
 	s.answered(ms, out)
@@ -104,7 +107,11 @@ func (s *Service) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result
 // stages lists the steps of the write pipeline. If an operation fails in one step, that step stores the error as its
 // result, and later steps skip the operation.
 var stages = [...]func(*Service, context.Context, *call, []likes.Result){
-	(*Service).learn, (*Service).order, (*Service).keep, (*Service).tell, (*Service).outwait,
+	(*Service).readState,
+	(*Service).order,
+	(*Service).makeDurable,
+	(*Service).cacheRecents,
+	(*Service).commitWait,
 }
 
 // answered passes the acknowledged operations and those of erased users to the Answered hook. As at the lower tiers, it
@@ -113,10 +120,13 @@ func (s *Service) answered(ms []likes.Mutation, out []likes.Result) {
 	if s.hooks.Answered == nil {
 		return
 	}
-	decided, results := make([]likes.Mutation, 0, len(ms)), make([]likes.Result, 0, len(ms))
+
+	decided := make([]likes.Mutation, 0, len(ms))
+	results := make([]likes.Result, 0, len(ms))
 	for i := range out {
 		if (out[i].Err == nil || errors.Is(out[i].Err, likes.ErrErased)) && ms[i].Fixed == 0 {
-			decided, results = append(decided, ms[i]), append(results, out[i])
+			decided = append(decided, ms[i])
+			results = append(results, out[i])
 		}
 	}
 	if len(decided) > 0 {
@@ -137,12 +147,12 @@ func (c *call) refuse(of func(*operation) error, out []likes.Result) {
 	c.ops = left
 }
 
-// outwait performs the commit wait: it blocks until the timestamps of the new operations are certainly in the past.
+// commitWait blocks until the timestamps of the new operations are certainly in the past.
 //
 // An import or a write in another region can push an edge's timestamp too far into the future to wait for. In that case
-// outwait waits until the database has the operation. Other instances then find the timestamp there, and assign a higher
+// commitWait waits until the database has the operation. Other instances then find the timestamp there, and assign a higher
 // one to their next write.
-func (s *Service) outwait(ctx context.Context, c *call, out []likes.Result) {
+func (s *Service) commitWait(ctx context.Context, c *call, out []likes.Result) {
 	newest, ahead := likes.Clock(0), false
 	far := likes.ClockAt(s.Clock.Time().Add(s.timing.maxCommitWait), 0)
 	for i := range c.ops {
@@ -154,6 +164,7 @@ func (s *Service) outwait(ctx context.Context, c *call, out []likes.Result) {
 			newest = max(newest, o.Fixed)
 		}
 	}
+
 	err := s.Clock.Outwait(ctx, newest)
 	if err != nil {
 		err = likes.Errorf(likes.ErrUncertain, "the operation is stored and will be applied, but its order could not be confirmed in time: %w", err)
@@ -210,6 +221,7 @@ func (s *Service) result(o *operation, bound int64) likes.Result {
 		r.Logged = o.offset >= 0
 		return r
 	}
+
 	r.Version.Epoch = o.known.Count.Version.Epoch
 	switch {
 	case o.obsolete:

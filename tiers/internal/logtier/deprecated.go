@@ -35,6 +35,7 @@ func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 		l.Spooled = s.own.Spool.Len()
 	}
 	l.Told = s.Clock.Time().Add(-s.oldest(nil))
+
 	var ends []store.LogBounds
 	err = s.LogGuard.Do(ctx, func(ctx context.Context) error {
 		ends, err = s.Log.Bounds(ctx)
@@ -43,6 +44,7 @@ func (s *Service) Lag(ctx context.Context) (l Lag, err error) {
 	if err != nil {
 		return l, fmt.Errorf("ask where the log ends: %w", err)
 	}
+
 	home := &s.slots.Map().Home
 	for c := range s.Clusters {
 		err := s.on(ctx, c, func(ctx context.Context, db Database) error {

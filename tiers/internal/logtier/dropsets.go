@@ -46,7 +46,7 @@ func (l *lane) announce(ctx context.Context) {
 // endRun gives up the pending evictions and announcements.
 func (l *lane) endRun() {
 	l.unnoted, l.unannounced = nil, nil
-	for _, s := range l.shares {
+	for _, s := range l.leased {
 		s.setRun = 0
 		s.handover = nil
 	}
@@ -57,14 +57,14 @@ func (l *lane) endRun() {
 type lateWriter interface{ Written(store.Share) bool }
 
 // edgesStored reports whether the edges of a partition's last window can be read.
-func (l *lane) edgesStored(s *share) bool {
+func (l *lane) edgesStored(s *partitionState) bool {
 	split, ok := l.setSource.(lateWriter)
 	return !ok || split.Written(store.Share{Partition: s.partition, Epoch: s.epoch, Next: s.next})
 }
 
 // setRunOf returns the [store.Beat.SetRun] value for a partition's heartbeat. It returns 0 if a committed write may be
 // unannounced, or missing from the set of a user who is not in l.unnoted.
-func (l *lane) setRunOf(s *share) int64 {
+func (l *lane) setRunOf(s *partitionState) int64 {
 	if l.sets == nil || len(l.unannounced) > 0 || s.handover != nil {
 		return 0
 	}

@@ -20,7 +20,7 @@ type writtenUpTo struct {
 func (w *writtenUpTo) Written(s store.Share) bool { return s.Next == w.next }
 
 func TestARunOfSetsWaitsForTheRedoRecord(t *testing.T) {
-	edges, s := &writtenUpTo{next: 4}, &share{next: 5}
+	edges, s := &writtenUpTo{next: 4}, &partitionState{next: 5}
 	l := lane{applier: &applier{sets: new(usersets.Cache), setSource: edges}}
 	require.Zero(t, l.setRunOf(s))
 	edges.next = 5

@@ -58,15 +58,15 @@ func StartWithout(b Backends, own Own, contract likes.Contract, cfg Config, o Om
 func init() {
 	for i, stage := range stages {
 		is := func(other any) bool { return reflect.ValueOf(stage).Pointer() == reflect.ValueOf(other).Pointer() }
-		keep, outwait := is((*Service).keep), is((*Service).outwait)
+		makeDurable, commitWait := is((*Service).makeDurable), is((*Service).commitWait)
 		stages[i] = func(s *Service, ctx context.Context, c *call, out []likes.Result) {
 			found, _ := omitted.Load(s)
 			switch o, _ := found.(Omit); {
-			case o.Wait && outwait:
+			case o.Wait && commitWait:
 				return
-			case o.After && keep:
-				s.tell(ctx, c, out)
-			case o.Latest && keep:
+			case o.After && makeDurable:
+				s.cacheRecents(ctx, c, out)
+			case o.Latest && makeDurable:
 				for n := range c.ops {
 					if op := &c.ops[n]; op.issued && op.Op != likes.Add {
 						op.Fixed = max(likes.ClockAt(s.Clock.Time(), s.Clock.Instance()), s.newest(op, op.known.Register).Clock.Next())

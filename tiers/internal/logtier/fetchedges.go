@@ -35,6 +35,7 @@ func (s *Service) newEdgeQueues(cluster int) (q edgeQueues, workers []func(conte
 		})
 		workers = append(workers, q.absent.Run)
 	}
+
 	if s.Stripes > 0 {
 		limits.PerKey = time.Millisecond // the edge store needs a query for each user
 		limits.MaxKeys = 256
@@ -47,6 +48,7 @@ func (s *Service) newEdgeQueues(cluster int) (q edgeQueues, workers []func(conte
 			return fallback.ReadEdges(ctx, db, edges, out)
 		})
 	})
+
 	q.snapshots = fallback.NewQueue(limits, func(ctx context.Context, edges []likes.Edge, out []store.EdgeAt) error {
 		parts := make([]int, len(edges))
 		for i, e := range edges {
@@ -59,7 +61,7 @@ func (s *Service) newEdgeQueues(cluster int) (q edgeQueues, workers []func(conte
 
 // edgeTerms says how a fetch waits, and what it may answer.
 type edgeTerms struct {
-	// turn is for the stored edges, and recentsTurn for recents.
+	// turn says how the reads of the stored edges wait in their queues, and recentsTurn how those of recents do.
 	turn, recentsTurn fallback.Turn
 	// lenient means that the only caller prefers no answer to a guess.
 	lenient bool
@@ -88,16 +90,19 @@ func (s *Service) fetchEdges(ctx context.Context, terms edgeTerms, set *trustedS
 		Service: s, edgeTerms: terms, began: time.Now(),
 		keys: keys, out: out, recents: make([]store.Cell, len(keys)), lags: make([]time.Duration, len(keys)),
 	}
+
 	if set.allCurrent() { // then the databases are current enough by themselves
 		f.sparse = set.IsMarker()
 		f.readWithoutRecents(ctx, set)
 	} else {
 		f.readBesideRecents(ctx, set)
 	}
+
 	doubtful := f.applyRecents(ctx, set)
 	fallback.ForEach(doubtful, func(cluster int, at []int) { f.doubt(ctx, cluster, at) })
 }
 
+// readBesideRecents reads the stored edges and recents concurrently.
 func (f *edgeFetch) readBesideRecents(ctx context.Context, set *trustedSet) {
 	var recents sync.WaitGroup
 	if f.CacheGuard.Up() {
@@ -116,7 +121,7 @@ func (f *edgeFetch) readWithoutRecents(ctx context.Context, set *trustedSet) {
 	}
 }
 
-// readRecents takes a turn too, because a page's recents cost a round trip to every node of the cache.
+// readRecents reads the recent operations. It goes through a queue too, because a page costs a round trip to every cache node.
 func (f *edgeFetch) readRecents(ctx context.Context) {
 	if err := f.recentReads.Read(ctx, f.recentsTurn, f.keys, f.recents); err != nil {
 		for i := range f.recents {

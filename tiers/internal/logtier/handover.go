@@ -31,22 +31,22 @@ type handover struct {
 }
 
 // doubtRun withholds the partition's SetRun until its handover has ended.
-func (s *share) doubtRun() {
+func (s *partitionState) doubtRun() {
 	s.setRun = 0
 	s.handover = new(handover)
 }
 
-func (s *share) needsCheckpoint() bool { return s.handover != nil && s.handover.missed == nil }
+func (s *partitionState) needsCheckpoint() bool { return s.handover != nil && s.handover.missed == nil }
 
 // continueRuns takes each handover as far as it can without waiting. One that fails leaves no SetRun, so a new one is drawn.
 func (l *lane) continueRuns(ctx context.Context) {
 	if l.sets == nil || l.epoch == 0 || l.over || !l.cacheGuard.Up() {
 		return
 	}
-	if slices.ContainsFunc(l.shares, (*share).needsCheckpoint) {
+	if slices.ContainsFunc(l.leased, (*partitionState).needsCheckpoint) {
 		l.beginHandovers(ctx)
 	}
-	for _, s := range l.shares {
+	for _, s := range l.leased {
 		// A note must follow its edge into the edge store, or a reader could cache the old state after it.
 		if s.handover != nil && l.edgesStored(s) {
 			l.endHandover(ctx, s)
@@ -67,7 +67,7 @@ func (l *lane) beginHandovers(ctx context.Context) {
 	if err != nil || !l.hasOwnBeats(beats, now) {
 		return
 	}
-	for _, s := range l.shares {
+	for _, s := range l.leased {
 		if !s.needsCheckpoint() {
 			continue
 		}
@@ -98,7 +98,7 @@ func lastCheckpoint(beats []store.Beat, cluster, partition int) (last store.Chec
 	return last
 }
 
-func (l *lane) canContinue(s *share, c store.Checkpoint, now time.Time) bool {
+func (l *lane) canContinue(s *partitionState, c store.Checkpoint, now time.Time) bool {
 	records := s.next - c.Next
 	recent := now.Sub(c.At).Abs() < maxCheckpointAge && records >= 0 && records <= maxRepeated
 	return recent && c.Epoch == l.epoch && l.alone()
@@ -108,7 +108,7 @@ func (l *lane) canContinue(s *share, c store.Checkpoint, now time.Time) bool {
 func (p *applier) alone() bool { return p.backs.Migrating == nil || !p.backs.Migrating() }
 
 // readMissed reads a partition from the checkpoint to its applied offset, in the background.
-func (l *lane) readMissed(ctx context.Context, s *share, c store.Checkpoint) {
+func (l *lane) readMissed(ctx context.Context, s *partitionState, c store.Checkpoint) {
 	missed := make(chan []likes.Mutation, 1)
 	s.handover = &handover{setRun: c.SetRun, missed: missed}
 	to := s.next
@@ -143,7 +143,7 @@ func (p *applier) operations(ctx context.Context, of *shard.Set, partition int, 
 	return ms, complete && err == nil
 }
 
-func (l *lane) endHandover(ctx context.Context, s *share) {
+func (l *lane) endHandover(ctx context.Context, s *partitionState) {
 	h := s.handover
 	select {
 	case ms, read := <-h.missed:

@@ -25,7 +25,7 @@ func (l *lane) beat(ctx context.Context) {
 	}
 	pendingSets := l.pendingSets()
 	l.beats = l.beats[:0]
-	for _, s := range l.shares {
+	for _, s := range l.leased {
 		if b, due := l.heartbeat(s, pendingSets); due {
 			l.beats = append(l.beats, b)
 		}
@@ -47,7 +47,7 @@ func (l *lane) beat(ctx context.Context) {
 
 // heartbeat returns a partition's heartbeat, and whether to send it. While writes to one of the cache's nodes are pending,
 // it is partial, so that readers go on with their memory and with the other nodes' sets.
-func (l *lane) heartbeat(s *share, pendingSets store.SetSlots) (_ store.Beat, due bool) {
+func (l *lane) heartbeat(s *partitionState, pendingSets store.SetSlots) (_ store.Beat, due bool) {
 	b := store.Beat{Cluster: l.n, Partition: s.partition, At: s.asked, Epoch: l.epoch}
 	if l.without.lease {
 		b.At = l.now()
@@ -72,7 +72,7 @@ func (l *lane) heartbeat(s *share, pendingSets store.SetSlots) (_ store.Beat, du
 	return b, true
 }
 
-func (s *share) allAnnounced() bool {
+func (s *partitionState) allAnnounced() bool {
 	for _, announced := range s.left {
 		if !announced {
 			return false

@@ -112,7 +112,7 @@ func (in *intake) follow(ctx context.Context, r store.LogReader, wait *retry.Pau
 			if err := in.take(ctx, some); err != nil {
 				return err
 			}
-			in.noted(some)
+			in.updateSeen(some)
 		}
 		if positioned, ok := r.(store.PositionedReader); ok && positioned.Position() > in.at() {
 			in.skip(positioned.Position()) // past transaction markers
@@ -189,9 +189,9 @@ func (p *applier) forgotten(m likes.Mutation, r *store.Record) bool {
 	return forgotten || r.Time.Before(p.cfg.CountedBefore)
 }
 
-// noted updates in.seen with the newest append time in rs. It uses at most the current time, because the producer's clock
+// updateSeen sets in.seen to the newest append time in rs. It uses at most the current time, because the producer's clock
 // may be ahead.
-func (in *intake) noted(rs []store.Record) {
+func (in *intake) updateSeen(rs []store.Record) {
 	newest, now := time.Time{}, in.p.now()
 	for i := range rs {
 		if !mirrored(&rs[i]) {

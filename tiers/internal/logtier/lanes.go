@@ -16,7 +16,7 @@ import (
 
 // lane applies a subset of the partitions to one database, one window at a time. Records that arrive during a commit form
 // the next window. Only the lane's goroutine accesses the state of its partitions, except that other goroutines also use
-// each partition's log reader (share.intake).
+// each partition's log reader (partitionState.intake).
 type lane struct {
 	*applier
 	ready chan struct{} // signals new records or new leases
@@ -25,10 +25,10 @@ type lane struct {
 	granted []grant // the latest leases, sorted by partition
 	fresh   bool    // true until lane.adopt has processed the latest leases
 
-	shares []*share // the state of each leased partition, sorted by partition
-	of     []*share // the same states, indexed by partition; an entry may outlive its lease
-	from   int      // rotates the partition that each window starts with
-	most   int      // maximum events in the next window; lowered after a window fails or is slow
+	leased []*partitionState // the state of each leased partition, sorted by partition
+	of     []*partitionState // the same states, indexed by partition; an entry may outlive its lease
+	from   int               // rotates the partition that each window starts with
+	most   int               // maximum events in the next window; lowered after a window fails or is slow
 	// eventCost is the highest recent time for an event in a window.
 	eventCost time.Duration
 	// passing allows the next window to be committed even if it has no events. Such a window only advances the offsets
@@ -49,8 +49,8 @@ type lane struct {
 	windowBuffers
 }
 
-// share is the state of one log partition that this process has leased.
-type share struct {
+// partitionState is the state of one log partition that this process has leased.
+type partitionState struct {
 	partition int
 	epoch     int64
 	next      int64 // offset of the first uncommitted record
@@ -97,7 +97,7 @@ func newLane(p *applier) *lane {
 		applier:       p,
 		ready:         make(chan struct{}, 1),
 		most:          min(smallWindow, p.cfg.MaxEvents),
-		of:            make([]*share, p.parts),
+		of:            make([]*partitionState, p.parts),
 		wait:          newPause(),
 		leftWait:      newPause(),
 		windowBuffers: windowBuffers{tallied: map[store.Key]int{}, notFirst: map[likes.Edge]bool{}},
@@ -115,7 +115,7 @@ func (l *lane) grant(gs []grant) {
 // run applies windows until the context ends, and finishes the current one.
 func (l *lane) run(ctx context.Context) {
 	defer func() {
-		for _, s := range l.shares {
+		for _, s := range l.leased {
 			l.drop(s)
 		}
 		l.readers.Wait()
@@ -165,8 +165,10 @@ func (l *lane) adopt(ctx context.Context) {
 		return
 	}
 	l.passing = true
-	kept := l.shares[:0]
-	for _, s := range l.shares {
+
+	// Drop the partitions whose lease has ended or has a new epoch.
+	kept := l.leased[:0]
+	for _, s := range l.leased {
 		g, ok := find(granted, s.partition)
 		if !ok || g.Epoch != s.epoch {
 			l.drop(s)
@@ -175,31 +177,36 @@ func (l *lane) adopt(ctx context.Context) {
 		s.asked = later(s.asked, g.asked)
 		kept = append(kept, s)
 	}
-	clear(l.shares[len(kept):])
-	l.shares = kept
-	for i, s := range l.shares {
+	clear(l.leased[len(kept):])
+	l.leased = kept
+
+	for i, s := range l.leased {
 		// The database's offset is ahead of the lane's only if a window that seemed to fail did commit. That window's
 		// counts must be published before the next heartbeat.
 		if g, ok := find(granted, s.partition); ok && g.Next > s.next {
 			l.settle(ctx, i, g, false)
 		}
 	}
+
+	// Take the new partitions.
 	for _, g := range granted {
-		l.history(g.history)
-		if !slices.ContainsFunc(l.shares, func(s *share) bool { return s.partition == g.Partition }) {
-			l.shares = append(l.shares, l.take(ctx, g))
+		l.recordEpoch(g.dbEpoch)
+		if !slices.ContainsFunc(l.leased, func(s *partitionState) bool { return s.partition == g.Partition }) {
+			l.leased = append(l.leased, l.take(ctx, g))
 		}
 	}
-	slices.SortFunc(l.shares, func(a, b *share) int { return a.partition - b.partition })
-	for _, s := range l.shares {
+	slices.SortFunc(l.leased, func(a, b *partitionState) int { return a.partition - b.partition })
+	for _, s := range l.leased {
 		l.of[s.partition] = s
 	}
 }
 
-// history records the database's epoch, and requests a reload of the offsets if the epoch is new. The database may have
+// recordEpoch records the database's epoch, and requests a reload of the offsets if the epoch is new. The database may have
 // rewound its offsets, and an idle partition has no commit that would reveal this.
-func (l *lane) history(e likes.Epoch) {
-	l.over = l.over || l.epoch != 0 && e > l.epoch
+func (l *lane) recordEpoch(e likes.Epoch) {
+	if l.epoch != 0 && e > l.epoch {
+		l.over = true
+	}
 	l.epoch = max(l.epoch, e)
 }
 
@@ -220,8 +227,8 @@ func find(gs []grant, partition int) (grant, bool) {
 }
 
 // take starts reading a newly leased partition and returns the partition's state.
-func (l *lane) take(ctx context.Context, g grant) *share {
-	s := &share{partition: g.Partition, epoch: g.Epoch, next: g.Next, asked: g.asked, owned: g.owned, left: map[store.Key]bool{}, new: true}
+func (l *lane) take(ctx context.Context, g grant) *partitionState {
+	s := &partitionState{partition: g.Partition, epoch: g.Epoch, next: g.Next, asked: g.asked, owned: g.owned, left: map[store.Key]bool{}, new: true}
 	s.doubtRun()
 	if !l.without.redo {
 		s.leave(g.Unpublished)
@@ -236,7 +243,7 @@ func (l *lane) take(ctx context.Context, g grant) *share {
 }
 
 // drop releases a partition and discards its buffered records. The next holder rereads them.
-func (l *lane) drop(s *share) {
+func (l *lane) drop(s *partitionState) {
 	s.stop()
 	l.applier.mu.Lock()
 	if l.intakes[s.partition] == s.intake {
@@ -248,7 +255,7 @@ func (l *lane) drop(s *share) {
 // recover rewinds the partitions whose log was truncated.
 func (l *lane) recover(ctx context.Context) {
 	lost := false
-	for _, s := range l.shares {
+	for _, s := range l.leased {
 		gone := s.intake.wasLost()
 		if gone == nil {
 			continue
@@ -288,7 +295,7 @@ func (l *lane) resync(ctx context.Context, fenced bool) {
 	l.mu.Lock()
 	granted := l.granted
 	l.mu.Unlock()
-	for i, s := range l.shares {
+	for i, s := range l.leased {
 		g, ok := find(granted, s.partition)
 		if !ok || g.Epoch != s.epoch {
 			continue // the lease has changed; the next call of adopt handles that
@@ -297,10 +304,10 @@ func (l *lane) resync(ctx context.Context, fenced bool) {
 	}
 }
 
-// settle moves the partition l.shares[i] to the offset that the database reported in g. It keeps the partition's buffered
+// settle moves the partition l.leased[i] to the offset that the database reported in g. It keeps the partition's buffered
 // records if possible, unless the anew argument is true.
 func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
-	s := l.shares[i]
+	s := l.leased[i]
 	switch {
 	case anew:
 	case g.Next == s.next:
@@ -313,14 +320,14 @@ func (l *lane) settle(ctx context.Context, i int, g grant, anew bool) {
 		return
 	}
 	l.drop(s)
-	l.shares[i] = l.take(ctx, g)
-	l.of[g.Partition] = l.shares[i]
-	l.shares[i].leave(slices.Collect(maps.Keys(s.left))) // keep the counters that still need a cache update
+	l.leased[i] = l.take(ctx, g)
+	l.of[g.Partition] = l.leased[i]
+	l.leased[i].leave(slices.Collect(maps.Keys(s.left))) // keep the counters that still need a cache update
 }
 
 // leave marks counters as needing a cache update. It skips a counter whose slot has moved, because the aggregator of the
 // new database updates that counter.
-func (s *share) leave(keys []store.Key) {
+func (s *partitionState) leave(keys []store.Key) {
 	for _, k := range keys {
 		if s.owned.home.Has(k.Item) {
 			s.left[k] = false

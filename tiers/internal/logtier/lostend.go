@@ -3,6 +3,7 @@ package logtier
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"likectl/pkg/ladder"
@@ -107,9 +108,9 @@ func (p *applier) truncationChecked(partition int, now bool) bool {
 // missing returns the offset of the first unapplied record in [from, to), or the end of that range if there is none. The
 // own result reports whether any record in the range belongs to the given slots or is too old to be reapplied.
 func (p *applier) missing(ctx context.Context, of *shard.Set, partition int, from, to int64) (first int64, own bool, err error) {
-	var edges, events []held
 	// The database may have deleted the ids of older events, so reapplying those events could count them twice.
 	old := p.backs.Clock.Time().Add(-p.cfg.Remembered / 10 * 9)
+	var edges, events []held
 	err = p.each(ctx, partition, from, to, func(r *store.Record) {
 		e, mine, _ := p.decode(of, partition, r)
 		m := e.Mutation
@@ -125,41 +126,64 @@ func (p *applier) missing(ctx context.Context, of *shard.Set, partition int, fro
 	if err != nil {
 		return 0, false, err
 	}
-	parts := make([]int, max(len(edges), len(events)))
-	for i := range parts {
-		parts[i] = partition
-	}
-	keys, at := make([]likes.Edge, len(edges)), make([]store.EdgeAt, len(edges))
-	for i := range edges {
-		keys[i] = edges[i].Edge
-	}
-	adds, known := make([]store.Add, len(events)), make([]store.EventAt, len(events))
-	for i := range events {
-		adds[i] = store.Add{Key: store.KeyOf(events[i].Edge), Event: events[i].Event}
-	}
-	err = p.lookUp(ctx, len(keys), func(ctx context.Context, i, j int) error {
-		return p.db.EdgesAt(ctx, p.topic, keys[i:j], parts[i:j], at[i:j])
-	})
-	if err == nil {
-		err = p.lookUp(ctx, len(adds), func(ctx context.Context, i, j int) error {
-			return p.db.EventsAt(ctx, p.topic, adds[i:j], parts[i:j], known[i:j])
-		})
-	}
+
+	firstEdge, err := p.firstMissingEdge(ctx, partition, edges, to)
 	if err != nil {
 		return 0, false, err
 	}
-	first = to
-	for i, e := range edges {
-		if _, newer := at[i].Replay(e.Op == likes.Set, e.Fixed, e.LikedAt); newer && !at[i].Erased {
-			first = min(first, e.offset)
+	firstEvent, err := p.firstMissingEvent(ctx, partition, events, to)
+	if err != nil {
+		return 0, false, err
+	}
+	return min(firstEdge, firstEvent), own, nil
+}
+
+// firstMissingEdge returns the offset of the first like or unlike that the database lacks, or end if it has them all.
+func (p *applier) firstMissingEdge(ctx context.Context, partition int, records []held, end int64) (int64, error) {
+	edges := make([]likes.Edge, len(records))
+	for i := range records {
+		edges[i] = records[i].Edge
+	}
+	parts := slices.Repeat([]int{partition}, len(records))
+	stored := make([]store.EdgeAt, len(records))
+	err := p.lookUp(ctx, len(edges), func(ctx context.Context, i, j int) error {
+		return p.db.EdgesAt(ctx, p.topic, edges[i:j], parts[i:j], stored[i:j])
+	})
+	if err != nil {
+		return 0, err
+	}
+
+	first := end
+	for i, r := range records {
+		if _, newer := stored[i].Replay(r.Op == likes.Set, r.Fixed, r.LikedAt); newer && !stored[i].Erased {
+			first = min(first, r.offset)
 		}
 	}
-	for i, e := range events {
-		if !known[i].Known {
-			first = min(first, e.offset)
+	return first, nil
+}
+
+// firstMissingEvent returns the offset of the first view or share that the database lacks, or end if it has them all.
+func (p *applier) firstMissingEvent(ctx context.Context, partition int, records []held, end int64) (int64, error) {
+	adds := make([]store.Add, len(records))
+	for i := range records {
+		adds[i] = store.Add{Key: store.KeyOf(records[i].Edge), Event: records[i].Event}
+	}
+	parts := slices.Repeat([]int{partition}, len(records))
+	stored := make([]store.EventAt, len(records))
+	err := p.lookUp(ctx, len(adds), func(ctx context.Context, i, j int) error {
+		return p.db.EventsAt(ctx, p.topic, adds[i:j], parts[i:j], stored[i:j])
+	})
+	if err != nil {
+		return 0, err
+	}
+
+	first := end
+	for i, r := range records {
+		if !stored[i].Known {
+			first = min(first, r.offset)
 		}
 	}
-	return first, own, nil
+	return first, nil
 }
 
 // lookUp calls query for consecutive ranges [i, j) of n records. After a timeout it keeps the results so far and

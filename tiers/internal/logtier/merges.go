@@ -73,6 +73,7 @@ func (a *Merges) StepErase(ctx context.Context, user likes.UserID, limit int) (s
 func (a *Merges) wait(ctx context.Context, user, into likes.UserID) (int64, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	w := a.waits[user]
 	if w == nil {
 		// Announce the merge again, in case the first process crashed before it had updated all databases.
@@ -88,6 +89,8 @@ func (a *Merges) wait(ctx context.Context, user, into likes.UserID) (int64, erro
 		}
 		a.waits[user] = w
 	}
+
+	// Read the log's ends only once no spool or running call can add to the user's writes.
 	if w.ends == nil {
 		spooled, err := w.unlogged(ctx)
 		if err != nil || spooled > 0 || time.Since(w.since) < a.Request {
@@ -97,6 +100,7 @@ func (a *Merges) wait(ctx context.Context, user, into likes.UserID) (int64, erro
 			return 0, likes.Errorf(likes.ErrUnavailable, "a merge waits until the log is applied, which does not say where it ends; nothing was moved and nothing is lost: %w", err)
 		}
 	}
+
 	left, err := a.Left(ctx, w.ends)
 	if err == nil && left == 0 {
 		delete(a.waits, user)

@@ -19,7 +19,7 @@ func (s *Service) order(ctx context.Context, c *call, out []likes.Result) {
 		return
 	}
 
-	// The timestamp comes first. A client that still waits afterwards can only make clicks with later ones.
+	// Take the timestamp before checking that the client still waits. Its next click then gets a later timestamp.
 	newest := s.Clock.Ahead(clockError)
 	if slices.ContainsFunc(c.ops, func(o operation) bool { return o.needsTimestamp() }) {
 		if err := s.mayIssue(ctx); err != nil {
@@ -162,23 +162,29 @@ func (s *Service) orderInCall(c *call, o *operation) error {
 // orderOne predicts an operation's effect. Unless the operation is a replay, orderOne first gives it a timestamp above
 // every known timestamp of its edge. A repeated like keeps the original LikedAt.
 func (s *Service) orderOne(o *operation, clock likes.Clock, stored likes.Register) error {
-	now, liked := s.newest(o, stored), o.Op == likes.Set
+	current := s.newest(o, stored)
+	liked := o.Op == likes.Set
+
 	if o.issued {
-		o.Fixed = s.steps.clock(o.Edge, clock, max(now.Clock, o.After), s.Clock.Instance())
+		o.Fixed = s.steps.clock(o.Edge, clock, max(current.Clock, o.After), s.Clock.Instance())
 		if o.Fixed > likes.MaxClock {
 			return likes.Errorf(likes.ErrUnavailable, "the operation on %v was not taken: its clock would be at the end of time", o.Edge.Item)
 		}
-		if liked && now.Liked {
-			if o.LikedAt = now.LikedAt; o.LikedAt.IsZero() { // recents do not store LikedAt
-				o.LikedAt = now.Clock.Time()
+		if liked && current.Liked {
+			o.LikedAt = current.LikedAt
+			if o.LikedAt.IsZero() { // recents do not store LikedAt
+				o.LikedAt = current.Clock.Time()
 			}
 		}
 	}
 	if liked && o.LikedAt.IsZero() {
 		o.LikedAt = o.Fixed.Time()
 	}
-	_, newer := now.Replay(liked, o.Fixed, o.LikedAt)
-	o.changed, o.obsolete, o.first = now.Liked != liked, !newer, now.Clock == 0 && o.known.err == nil
+
+	_, newer := current.Replay(liked, o.Fixed, o.LikedAt)
+	o.changed = current.Liked != liked
+	o.obsolete = !newer
+	o.first = current.Clock == 0 && o.known.err == nil
 	return nil
 }
 
@@ -192,7 +198,7 @@ func (s *Service) newest(o *operation, stored likes.Register) likes.Register {
 	if v, _, ok := s.edges.Last(o.Edge); ok && likes.Clock(v.Version) >= now.Clock && v.Version > int64(stored.Clock) {
 		now = v.register()
 	}
-	if v, ok := s.waiting(o.Edge); ok && likes.Clock(v.Version) > now.Clock {
+	if v, ok := s.spooledEdge(o.Edge); ok && likes.Clock(v.Version) > now.Clock {
 		now = v.register()
 	}
 	return now

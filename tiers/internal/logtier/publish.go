@@ -17,7 +17,7 @@ import (
 // unpublished is a counter that may be stale in the cache, with the partition that must publish it.
 type unpublished struct {
 	store.Key
-	share *share
+	state *partitionState
 }
 
 // publish writes a window's changed counts to the cache. Until that succeeds, the counters stay marked as unpublished,
@@ -55,7 +55,9 @@ func (l *lane) retryLater() {
 
 // add queues a cache entry for publishing. Entries for the same counter and partition must be added consecutively.
 func (l *lane) add(of unpublished, k store.Key, v store.CellValue) {
-	l.cells, l.values, l.owners = append(l.cells, store.CellOf(k)), append(l.values, v), append(l.owners, of)
+	l.cells = append(l.cells, store.CellOf(k))
+	l.values = append(l.values, v)
+	l.owners = append(l.owners, of)
 }
 
 // publishPending writes the current values of counters whose cache update is still pending. An update stays pending if
@@ -63,24 +65,27 @@ func (l *lane) add(of unpublished, k store.Key, v store.CellValue) {
 // publishPending runs before the first window.
 func (l *lane) publishPending(ctx context.Context) {
 	var todo []unpublished
-	again, left := !time.Now().Before(l.leftDue), 0
-	for _, s := range l.shares {
+	retryDue := !time.Now().Before(l.leftDue)
+	left := 0
+	for _, s := range l.leased {
 		left += len(s.left)
-		if again || s.new {
+		if retryDue || s.new {
 			for k := range s.left {
 				todo = append(todo, unpublished{k, s})
 			}
 		}
 		s.new = false
 	}
+
 	if left == 0 {
 		l.leftWait.Reset()
 	}
-	if left == 0 || again {
+	if left == 0 || retryDue {
 		l.leftDue = time.Time{}
 	}
-	if l.cacheGuard.Up() { // the backlog of an outage is long
-		slices.SortFunc(todo, func(a, b unpublished) int { return cmp.Or(a.Compare(b.Key), a.share.partition-b.share.partition) })
+
+	if l.cacheGuard.Up() { // during an outage, sorting the long backlog would be wasted
+		slices.SortFunc(todo, func(a, b unpublished) int { return cmp.Or(a.Compare(b.Key), a.state.partition-b.state.partition) })
 	}
 	for some := range slices.Chunk(todo, putKeys) {
 		if !l.cacheGuard.Up() || l.readPending(ctx, some) != nil {
@@ -96,20 +101,24 @@ func (l *lane) publishPending(ctx context.Context) {
 // readPending queries the database for the counters that still need a cache update, and queues their cache entries. If a
 // counter is split into shards, it also queues the shard that the partition writes to. All values come from one snapshot.
 func (l *lane) readPending(ctx context.Context, left []unpublished) error {
-	var keys []store.Key
-	var parts []int
+	keys := make([]store.Key, 0, len(left))
+	parts := make([]int, 0, len(left))
 	for _, u := range left {
-		keys, parts = append(keys, u.Key), append(parts, u.share.partition)
+		keys = append(keys, u.Key)
+		parts = append(parts, u.state.partition)
 	}
 	if l.layout.Stripes > 0 {
 		for _, u := range left {
-			keys, parts = append(keys, u.Shard(l.layout.StripeOf(u.share.partition))), append(parts, u.share.partition)
+			keys = append(keys, u.Shard(l.layout.StripeOf(u.state.partition)))
+			parts = append(parts, u.state.partition)
 		}
 	}
+
 	rows := make([]store.CountRow, len(keys))
 	if err := l.guard.Do(ctx, func(ctx context.Context) error { return l.db.CountsAt(ctx, l.topic, keys, parts, rows) }); err != nil {
 		return err
 	}
+
 	l.cells, l.values, l.owners = l.cells[:0], l.values[:0], l.owners[:0]
 	for i, u := range left {
 		l.add(u, u.Key, baseOf(valueOf(rows[i]), l.layout.Stripes))
@@ -139,27 +148,27 @@ func (l *lane) offer(ctx context.Context) bool {
 		l.hooks.published(l.n, len(errs), failed, began)
 		ok = ok && failed == 0
 	}
-	l.noteOffered()
+	l.recordOffered()
 	return ok
 }
 
-// noteOffered queues the announcements of the offered values, and keeps the counters that failed. While only some of the
+// recordOffered queues the announcements of the offered values, and keeps the counters that failed. While only some of the
 // cache's nodes are down, those are announced too, so that instances can go on serving them from memory.
-func (l *lane) noteOffered() {
+func (l *lane) recordOffered() {
 	early := l.cacheGuard.Up()
 	for i, u := range l.owners {
-		announced := u.share.left[u.Key]
+		announced := u.state.left[u.Key]
 		dueAnyway := early && !announced
 		if l.errs[i] == nil || dueAnyway {
 			l.unannounced = append(l.unannounced, l.changeOf(i))
 		}
 	}
 	for _, u := range l.owners {
-		delete(u.share.left, u.Key)
+		delete(u.state.left, u.Key)
 	}
 	for i, u := range l.owners { // a counter with shards has several entries
 		if l.errs[i] != nil {
-			u.share.left[u.Key] = early
+			u.state.left[u.Key] = early
 		}
 	}
 }
@@ -171,7 +180,7 @@ func (l *lane) changeOf(i int) near.Change {
 	sharded := l.layout.Stripes > 0 && store.Sharded(change.Value.Version)
 	whole := l.cells[i] == store.CellOf(u.Key) && !sharded
 	if whole || l.without.alone {
-		change.Read = u.share.asked
+		change.Read = u.state.asked
 	}
 	return change
 }
@@ -179,11 +188,11 @@ func (l *lane) changeOf(i int) near.Change {
 // outdate raises the database's epoch if too many counters of one partition need a cache update. That invalidates all cache
 // entries of the database, so none of the lane's counters needs one any more. Readers learn the epoch from the next heartbeat.
 func (l *lane) outdate(ctx context.Context) {
-	at := slices.IndexFunc(l.shares, func(s *share) bool { return len(s.left) > maxUnpublished && s.next > 0 })
+	at := slices.IndexFunc(l.leased, func(s *partitionState) bool { return len(s.left) > maxUnpublished && s.next > 0 })
 	if at < 0 {
 		return
 	}
-	full := l.shares[at]
+	full := l.leased[at]
 	raiseEpoch := l.backs.Clusters[l.n].OutdateCache
 	if raiseEpoch == nil {
 		raiseEpoch = func(ctx context.Context) error { return l.db.Rewind(ctx, l.topic, full.partition, full.next-1) }
@@ -191,7 +200,7 @@ func (l *lane) outdate(ctx context.Context) {
 	if err := l.commit(ctx, raiseEpoch); err != nil {
 		return // it is retried after the next window
 	}
-	for _, s := range l.shares {
+	for _, s := range l.leased {
 		clear(s.left)
 	}
 	l.epoch = 0 // the new epoch is unknown until resync reads it

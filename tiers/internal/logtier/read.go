@@ -33,10 +33,15 @@ func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters 
 	if !likes.ValidCountsPage(counters, items, out) {
 		return
 	}
+
+	// Serve the counts that the in-process cache has, if they are new enough.
 	var from Reads
 	bound := s.bound()
 	missing, places := s.counts.Serve(copies, s.generation(), counters, items, func(i int, k store.Key, v *count) bool {
-		if !s.current(s.cluster(k.Item), v.CellValue) || len(seen) > 0 && !s.past(s.tokensOf(seen, k), v.CellValue) {
+		if !s.current(s.cluster(k.Item), v.CellValue) {
+			return false
+		}
+		if len(seen) > 0 && !s.past(s.tokensOf(seen, k), v.CellValue) {
 			return false
 		}
 		kind := &from.Near
@@ -46,14 +51,19 @@ func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters 
 		out[i] = from.count(kind, answer(v, likes.FromCache, bound))
 		return true
 	})
+
+	// A counter with a version token needs a read of its own.
 	keys, at := missing[:0], places[:0]
 	for n, k := range missing {
 		if own := s.tokensOf(seen, k); len(own) > 0 {
 			out[places[n]] = s.countAbove(ctx, k, own, &from)
 		} else {
-			keys, at = append(keys, k), append(at, places[n])
+			keys = append(keys, k)
+			at = append(at, places[n])
 		}
 	}
+
+	// Fetch the others together, or join fetches that are already running.
 	if len(keys) > 0 {
 		answers := make([]near.Answer[count], len(keys))
 		s.countFlights.Do(ctx, keys, answers, func(keys []store.Key, out []near.Answer[count]) { s.countReads.Fetch(ctx, keys, out) })
@@ -104,9 +114,14 @@ type view struct {
 // cached reads counts from Redis into out, and returns the indexes of the misses. An entry also counts as a miss if its
 // partition has no recent heartbeat, or if this instance has already served a newer value.
 func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answer[count]) (missing []int) {
-	ask, at := make([]store.CellKey, 0, len(keys)), make([]int, 0, len(keys))
-	up, began := s.cache.Up(), time.Now()
-	before, views := make([]freshness, 0, len(keys)), map[[2]int]view{}
+	cacheUp := s.cache.Up()
+	began := time.Now()
+
+	// Choose the entries that can be trusted, and capture their freshness before the read. The three slices are parallel.
+	ask := make([]store.CellKey, 0, len(keys))
+	at := make([]int, 0, len(keys))
+	before := make([]freshness, 0, len(keys))
+	views := map[[2]int]view{} // by database and partition group
 	for i, k := range keys {
 		cluster, group := s.cluster(k.Item), s.group(k.Item)
 		v, ok := views[[2]int{cluster, group}]
@@ -114,8 +129,10 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 			v = view{s.cacheTrusted(cluster, group), s.cacheFreshness(cluster, group)}
 			views[[2]int{cluster, group}] = v
 		}
-		if up && v.cacheTrusted {
-			ask, at, before = append(ask, store.CellOf(k)), append(at, i), append(before, v.freshness)
+		if cacheUp && v.cacheTrusted {
+			ask = append(ask, store.CellOf(k))
+			at = append(at, i)
+			before = append(before, v.freshness)
 		} else {
 			missing = append(missing, i)
 		}
@@ -123,12 +140,13 @@ func (s *Service) cached(ctx context.Context, keys []store.Key, out []near.Answe
 	if len(ask) == 0 {
 		return missing
 	}
-	got := s.getCounts(ctx, ask)
-	for n, v := range got {
+
+	for n, v := range s.getCounts(ctx, ask) {
 		i := at[n]
-		if v.Err == nil && v.Present && s.ofEpoch(s.cluster(keys[i].Item), v.CellValue) && !s.older(keys[i], v.CellValue) {
-			c := count{CellValue: v.CellValue, AsOf: s.asOf(before[n], s.group(keys[i].Item), v.CellValue)}
-			out[i].Value = s.counts.Offer(keys[i], c, began)
+		k := keys[i]
+		if v.Err == nil && v.Present && s.ofEpoch(s.cluster(k.Item), v.CellValue) && !s.older(k, v.CellValue) {
+			c := count{CellValue: v.CellValue, AsOf: s.asOf(before[n], s.group(k.Item), v.CellValue)}
+			out[i].Value = s.counts.Offer(k, c, began)
 		} else {
 			missing = append(missing, i)
 		}
@@ -145,19 +163,24 @@ func (s *Service) older(k store.Key, v store.CellValue) bool {
 // fill takes leases on the cache entries, reads the counts from a database, and writes them to the cache. An empty entry
 // is filled only if no writer has revoked its lease meanwhile.
 func (s *Service) fill(ctx context.Context, cluster int, keys []store.Key, out []count) error {
-	parts, before := make([]int, len(keys)), make([]freshness, len(keys))
+	parts := make([]int, len(keys))
 	b := cells.Batch{Keys: make([]store.CellKey, len(keys)), Values: make([]store.CellValue, len(keys))}
 	for i, k := range keys {
-		b.Keys[i], parts[i] = store.CellOf(k), s.group(k.Item)
+		b.Keys[i] = store.CellOf(k)
+		parts[i] = s.group(k.Item)
 	}
 	lease := s.cache.Mark(ctx, &b)
+
+	before := make([]freshness, len(keys))
 	for i := range keys {
 		before[i] = s.databaseFreshness(cluster, parts[i])
 	}
-	began, rows := time.Now(), make([]store.CountRow, len(keys))
+	began := time.Now()
+	rows := make([]store.CountRow, len(keys))
 	if err := s.countsAt(ctx, cluster, keys, parts, rows); err != nil {
 		return err
 	}
+
 	for i, k := range keys {
 		b.Values[i] = valueOf(rows[i])
 		out[i] = s.counts.Truth(k, count{CellValue: b.Values[i], AsOf: s.asOf(before[i], parts[i], b.Values[i])}, began)
@@ -178,27 +201,38 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 	if c, ok := s.cachedAbove(ctx, k, own); ok {
 		return from.count(&from.Hit, answer(&c, likes.FromCache, s.bound()))
 	}
+
+	// Read the count and the tokens' edges from one snapshot.
 	cluster, part := s.cluster(k.Item), s.group(k.Item)
-	edges, parts := make([]likes.Edge, len(own)), make([]int, len(own))
+	edges := make([]likes.Edge, len(own))
+	parts := make([]int, len(own))
 	for i := range own {
-		edges[i], parts[i] = own[i].Edge, own[i].partition
+		edges[i] = own[i].Edge
+		parts[i] = own[i].partition
 		if own[i].Clock == 0 { // the token of a view or share has no edge
 			edges[i].User = 0
 		}
 	}
-	began, before, rows := time.Now(), s.databaseFreshness(cluster, part), make([]store.EdgeAt, len(own))
+	began := time.Now()
+	before := s.databaseFreshness(cluster, part)
+	rows := make([]store.EdgeAt, len(own))
 	if err := s.edgesAt(ctx, cluster, edges, parts, rows); err != nil {
 		from.Failed++
 		return likes.Count{Err: notYet(err)}
 	}
+
+	// Cache the stored count, unless the in-process cache has a newer one that includes the operations.
 	c := count{CellValue: valueOf(rows[0].Count)}
 	c.AsOf = s.asOf(before, part, c.CellValue)
-	if known := s.counts.Truth(k, c, began); c.Before(known.CellValue) && s.past(own, known.CellValue) {
+	known := s.counts.Truth(k, c, began)
+	if c.Before(known.CellValue) && s.past(own, known.CellValue) {
 		return from.count(&from.Miss, answer(&known, likes.FromCache, s.bound()))
 	}
 	if s.cache.Up() {
 		s.cache.Offer(ctx, &cells.Batch{Keys: []store.CellKey{store.CellOf(k)}, Values: []store.CellValue{baseOf(c.CellValue, s.Stripes)}})
 	}
+
+	// Add the operations that the database has not applied yet.
 	n, err := overlay(rows, own)
 	if err != nil {
 		from.Miss++
@@ -214,11 +248,14 @@ func (s *Service) cachedAbove(ctx context.Context, k store.Key, own []token) (co
 	if s.Stripes > 0 || !s.cache.Up() || !s.cacheTrusted(cluster, part) {
 		return count{}, false
 	}
-	began, before := time.Now(), s.cacheFreshness(cluster, part)
+
+	began := time.Now()
+	before := s.cacheFreshness(cluster, part)
 	v := s.getCounts(ctx, []store.CellKey{store.CellOf(k)})[0]
 	if v.Err != nil || !v.Present || !s.ofEpoch(cluster, v.CellValue) || s.older(k, v.CellValue) || !s.past(own, v.CellValue) {
 		return count{}, false
 	}
+
 	c := s.counts.Offer(k, count{CellValue: v.CellValue, AsOf: s.asOf(before, part, v.CellValue)}, began)
 	return c, s.past(own, c.CellValue)
 }

@@ -30,34 +30,36 @@ type failure struct {
 	err error
 }
 
-// noteCacheError remembers that recents may have missed operations. The error may be nil.
-func (s *Service) noteCacheError(err error) {
+// recordCacheError remembers that recents may have missed operations. The error may be nil.
+func (s *Service) recordCacheError(err error) {
 	if err != nil {
 		s.cacheFailure.Store(&failure{time.Now(), err})
 	}
 }
 
-// note is a recent operation, shared with other instances through the cache.
-type note struct {
+// recentOp is a recent operation, shared with other instances through the cache.
+type recentOp struct {
 	edge  likes.Edge
 	value store.CellValue
 }
 
-// tell caches the call's durable operations as recents, so that reads see them at once. Failures are ignored, since the
-// operations reach the databases shortly, or else reads are marked stale.
-func (s *Service) tell(ctx context.Context, c *call, _ []likes.Result) {
-	c.notes, c.lanes = c.notes[:0], c.lanes[:0]
+// cacheRecents caches the call's durable operations as recents, so that reads see them at once. Failures are ignored, since
+// the operations reach the databases shortly, or else reads are marked stale.
+func (s *Service) cacheRecents(ctx context.Context, c *call, _ []likes.Result) {
+	c.recents, c.lanes = c.recents[:0], c.lanes[:0]
 	for i := range c.ops {
 		o := &c.ops[i]
 		if o.Op == likes.Add || o.obsolete {
 			continue
 		}
 		v := s.remember(&o.Mutation, o.known.Count.Version.Epoch)
-		c.notes, c.lanes = append(c.notes, note{o.Edge, v.CellValue}), append(c.lanes, s.partition(o.Edge)%noteLanes)
+		c.recents = append(c.recents, recentOp{o.Edge, v.CellValue})
+		c.lanes = append(c.lanes, s.partition(o.Edge)%recentLanes)
 	}
-	if len(c.notes) > 0 && s.CacheGuard.Up() {
-		c.noted = size(c.noted, len(c.notes))
-		s.notes.Do(ctx, c.notes, c.lanes, c.noted)
+
+	if len(c.recents) > 0 && s.CacheGuard.Up() {
+		c.cached = size(c.cached, len(c.recents))
+		s.recentWrites.Do(ctx, c.recents, c.lanes, c.cached)
 	}
 }
 
@@ -80,16 +82,20 @@ func requestedBy(m *likes.Mutation) edge {
 	return v
 }
 
-func (s *Service) note(ctx context.Context, _ int, ns []note, _ []struct{}) error {
-	keys, values, errs := make([]store.CellKey, len(ns)), make([]store.CellValue, len(ns)), make([]error, len(ns))
-	for i, n := range ns {
-		keys[i], values[i] = n.edge, n.value
+// writeRecents writes a batch of operations to recents. A failure is recorded and reported to the hook, but not returned.
+func (s *Service) writeRecents(ctx context.Context, _ int, ops []recentOp, _ []struct{}) error {
+	keys := make([]store.CellKey, len(ops))
+	values := make([]store.CellValue, len(ops))
+	for i, op := range ops {
+		keys[i], values[i] = op.edge, op.value
 	}
+
+	errs := make([]error, len(ops))
 	began := time.Now()
 	_, failed := cells.Ask(ctx, s.CacheGuard, errs, func(ctx context.Context) { s.Recents.Note(ctx, keys, values, errs) })
-	s.noteCacheError(cmp.Or(errs...))
+	s.recordCacheError(cmp.Or(errs...))
 	if s.hooks.Noted != nil {
-		s.hooks.Noted(len(ns), failed, time.Since(began))
+		s.hooks.Noted(len(ops), failed, time.Since(began))
 	}
 	return nil
 }

@@ -17,13 +17,16 @@ import (
 //
 // After an error, the caller must request its leases again.
 func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.SlotMap) error {
-	lost, was := newest.Home.Of(p.n), has.Home.Of(p.n)
+	lost := newest.Home.Of(p.n)
+	kept := has.Home.Of(p.n)
 	for s := range lost {
-		lost[s] = lost[s] && !was[s]
+		lost[s] = lost[s] && !kept[s]
 	}
 	if newest.Version <= has.Version || lost.Len() == 0 {
 		return nil
 	}
+
+	// Find the offset at which each partition of the lost slots must resume.
 	next, err := p.offsetsAtMapVersion(ctx, newest.Version)
 	if err != nil {
 		return err
@@ -44,6 +47,7 @@ func (p *applier) regain(ctx context.Context, newest store.SlotMap, has *store.S
 		}
 		placing.Fence = append(placing.Fence, store.SlotOffset{Partition: part, To: to, Ahead: !p.layout.Holds(&has.Home, p.n, part)})
 	}
+
 	err = p.guard.Do(ctx, func(ctx context.Context) error {
 		_, err := p.maps.PlaceSlots(ctx, placing)
 		return err

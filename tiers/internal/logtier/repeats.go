@@ -13,7 +13,11 @@ import (
 
 // mayRepeat reports whether a new like may repeat a stored one whose time it does not carry.
 func (o *operation) mayRepeat() bool {
-	return o.issued && o.Op == likes.Set && (o.known.err != nil || o.known.Liked && !o.changed && !o.LikedAt.Equal(o.known.LikedAt))
+	if !o.issued || o.Op != likes.Set {
+		return false
+	}
+	hasOtherTime := o.known.Liked && !o.changed && !o.LikedAt.Equal(o.known.LikedAt)
+	return o.known.err != nil || hasOtherTime
 }
 
 // keepLikedAt gives a window's repeated likes their stored times; see [event.Event.MayRepeat].
@@ -24,6 +28,7 @@ func (l *lane) keepLikedAt(ctx context.Context, writes []store.Write) error {
 	if len(l.mayRepeat) == 0 {
 		return nil
 	}
+
 	// The read uses the connection that is reserved for this lane. In a burst, it would otherwise take one from the feeds.
 	ctx, cancel := context.WithTimeout(store.Passing(ctx), commitTimeout)
 	defer cancel()
@@ -35,14 +40,18 @@ func (l *lane) keepLikedAt(ctx context.Context, writes []store.Write) error {
 	if ladder.Refused(err) { // reported as a failed write, it would keep the breaker open
 		return err
 	}
+
 	var corrected []likes.Mutation
 	for i := range writes {
 		w := &writes[i]
-		if at, ok := times[w.Edge]; ok && w.Cause == likes.ByRequest && !at.Equal(w.LikedAt) && w.Clock < likes.MaxClock {
-			w.Clock, w.LikedAt = w.Clock+1, at // less than a microsecond, so that the user's next write still wins
+		at, repeated := times[w.Edge]
+		if repeated && w.Cause == likes.ByRequest && !at.Equal(w.LikedAt) && w.Clock < likes.MaxClock {
+			w.Clock++ // less than a microsecond, so that the user's next write still wins
+			w.LikedAt = at
 			corrected = append(corrected, likes.Mutation{Op: likes.Set, Edge: w.Edge, Fixed: w.Clock, LikedAt: at})
 		}
 	}
+
 	if err == nil {
 		err = event.AppendTo(ctx, l.backs.Log, l.layout, corrected, nil)
 	}

@@ -66,8 +66,8 @@ func standard() timing {
 }
 
 const (
-	// noteLanes is the number of concurrent writes to recents. With two, one batch fills while the other is sent.
-	noteLanes = 2
+	// recentLanes is the number of concurrent writes to recents. With two, one batch fills while the other is sent.
+	recentLanes = 2
 	// logged is the maximum time from assigning an operation's timestamp until the operation reaches the log.
 	logged = 10 * time.Second
 )

@@ -84,7 +84,7 @@ type Service struct {
 	appendLanes  int
 	feeds        atomic.Int64 // calls of PageHas in progress
 	fetchesInLag *semaphore.Weighted
-	notes        *batch.Batcher[note, struct{}]
+	recentWrites *batch.Batcher[recentOp, struct{}]
 
 	counts       *near.Counts
 	changes      *changelog.Log
@@ -209,6 +209,7 @@ func (s *Service) openFallbacks() (workers []func(context.Context)) {
 	return append(workers, s.countReads.Run, s.recentReads.Run, s.sets.Run)
 }
 
+// openBatchers starts the batchers of Apply: for database reads, log appends and writes to recents.
 func (s *Service) openBatchers(cfg Config) (err error) {
 	for _, c := range []batch.Config{cfg.Read, cfg.Append} { // validate both configurations before starting a batcher
 		if err := c.Validate(); err != nil {
@@ -221,23 +222,32 @@ func (s *Service) openBatchers(cfg Config) (err error) {
 		}
 		return func(ctx context.Context, queued time.Time, f batch.Flight) { s.hooks.Waited(ctx, kind, queued, f) }
 	}
-	noting := cfg.Read
-	noting.Lanes = noteLanes
-	s.readLanes, s.appendLanes = cfg.Read.Lanes, cfg.Append.Lanes
-	cfg.Read.Observe, cfg.Append.Observe = observe(Snapshots), observe(Appends)
-	cfg.Append.Gather = s.gatherAppends
-	cfg.Read.Lanes *= len(s.Clusters)
+
+	// Each database gets its own read lanes, and as many again for the reads that a Bloom filter answers.
+	s.readLanes = cfg.Read.Lanes
+	reads := cfg.Read
+	reads.Observe = observe(Snapshots)
+	reads.Lanes *= len(s.Clusters)
 	if l := splitOf(s.Clusters[0].Database); l != nil && l.Filter() != nil {
-		s.screens, cfg.Read.Lanes = true, 2*cfg.Read.Lanes
+		s.screens = true
+		reads.Lanes *= 2
 	}
-	s.snapshots = make([]snapshots, max(cfg.Read.Lanes, 0))
-	if s.reads, err = batch.Start(cfg.Read, s.readSnapshots); err != nil {
+	s.snapshots = make([]snapshots, max(reads.Lanes, 0))
+	if s.reads, err = batch.Start(reads, s.readSnapshots); err != nil {
 		return err
 	}
-	if s.appends, err = batch.Start(cfg.Append, s.flush); err != nil {
+
+	s.appendLanes = cfg.Append.Lanes
+	appends := cfg.Append
+	appends.Observe = observe(Appends)
+	appends.Gather = s.gatherAppends
+	if s.appends, err = batch.Start(appends, s.flush); err != nil {
 		return err
 	}
-	s.notes, err = batch.Start(noting, s.note)
+
+	recents := cfg.Read
+	recents.Lanes = recentLanes
+	s.recentWrites, err = batch.Start(recents, s.writeRecents)
 	return err
 }
 
@@ -259,7 +269,7 @@ func (s *Service) Close(ctx context.Context) error {
 	case <-s.calls.idle:
 	case <-ctx.Done():
 	}
-	err := errors.Join(s.reads.Close(ctx), s.appends.Close(ctx), s.notes.Close(ctx))
+	err := errors.Join(s.reads.Close(ctx), s.appends.Close(ctx), s.recentWrites.Close(ctx))
 	s.stop()
 	s.workers.Wait()
 	return err
@@ -321,6 +331,7 @@ func readAt[K, R any](ctx context.Context, s *Service, cluster int, keys []K, pa
 	if err != nil || len(keys) == 0 {
 		return err
 	}
+
 	e := epoch(out[0])
 	if s.slots.Behind(cluster, e) {
 		if err := s.slots.Look(ctx, cluster); err != nil {
@@ -328,18 +339,24 @@ func readAt[K, R any](ctx context.Context, s *Service, cluster int, keys []K, pa
 		}
 	}
 	s.newEpoch(cluster, e)
-	home, moved := &s.slots.Map().Home, make(map[int][]int) // moved holds indexes into keys, grouped by new database
+
+	home := &s.slots.Map().Home
+	moved := make(map[int][]int) // indexes into keys, grouped by new database
 	for i, k := range keys {
 		if c := home.Cluster(item(k)); c != cluster {
 			moved[c] = append(moved[c], i)
 		}
 	}
+
 	for c, at := range moved {
-		some, of, rows := make([]K, len(at)), make([]int, len(at)), make([]R, len(at))
+		movedKeys := make([]K, len(at))
+		movedParts := make([]int, len(at))
 		for n, i := range at {
-			some[n], of[n] = keys[i], parts[i]
+			movedKeys[n], movedParts[n] = keys[i], parts[i]
 		}
-		if err := readAt(ctx, s, c, some, of, rows, read, item, epoch); err != nil {
+
+		rows := make([]R, len(at))
+		if err := readAt(ctx, s, c, movedKeys, movedParts, rows, read, item, epoch); err != nil {
 			return err
 		}
 		for n, i := range at {
@@ -442,7 +459,8 @@ func likedHere(ctx context.Context, db Database, home *shard.Map, cluster int, c
 			return nil, err
 		}
 		for _, m := range all {
-			if after = m.Edge.Item; home.Cluster(after) == cluster {
+			after = m.Edge.Item
+			if home.Cluster(after) == cluster {
 				page = append(page, m)
 			}
 		}

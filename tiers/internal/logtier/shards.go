@@ -21,12 +21,12 @@ func baseOf(v store.CellValue, stripes int) store.CellValue {
 	return v
 }
 
-// maxBases limits share.bases.
+// maxBases limits partitionState.bases.
 const maxBases = 1024
 
 // isNewBase reports whether the partition has yet to publish this main entry. The entry must go out with the first shard,
 // since a heartbeat may come before the dirty row evicts the old count. Sending it each time would revoke readers' leases.
-func (s *share) isNewBase(k store.Key, base store.CellValue) bool {
+func (s *partitionState) isNewBase(k store.Key, base store.CellValue) bool {
 	if s.bases[k] == base {
 		return false
 	}

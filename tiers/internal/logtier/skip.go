@@ -13,7 +13,7 @@ import (
 
 var errReadSkipped = likes.Errorf(likes.ErrUnavailable, "the read before the append was skipped, because the database is busy")
 
-// A slow statement shows a burst if it reads at least burstEdges edges.
+// burstEdges is the number of edges from which a slow statement counts as a sign of a burst.
 const burstEdges = 16
 
 // readTimer tracks the statements of a read lane.
@@ -59,6 +59,6 @@ func (s *Service) skipsRead(c *call) bool {
 		lag = max(lag, s.edgeLag(s.cluster(o.Edge.Item), s.group(o.Edge.Item)))
 	}
 
-	// Far behind, waiting for the reads slows the clients down, before records could expire from the log.
+	// Do not skip if a database is far behind. Waiting for the reads slows the clients down before records expire from the log.
 	return lag < s.timing.maxSkipLag && isBusy(min(lag, s.timing.maxReadPause))
 }

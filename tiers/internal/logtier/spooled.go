@@ -71,8 +71,8 @@ func (s *Service) relog(ctx context.Context, ms []likes.Mutation) []likes.Result
 	return out
 }
 
-// waiting returns the state that the edge's newest spooled operation requests, if there is such an operation.
-func (s *Service) waiting(e likes.Edge) (edge, bool) {
+// spooledEdge returns the state that the edge's newest spooled operation requests, if there is such an operation.
+func (s *Service) spooledEdge(e likes.Edge) (edge, bool) {
 	if s.own.Spool == nil || s.own.Spool.Len() == 0 {
 		return edge{}, false
 	}

@@ -55,7 +55,7 @@ func vouchedBy(b *store.Beat) vouched {
 // runBeats holds a partition's last heartbeat with a SetRun, and the last such heartbeat that was not partial.
 type runBeats struct{ newest, whole store.Beat }
 
-func (r *runBeats) note(b store.Beat) {
+func (r *runBeats) record(b store.Beat) {
 	if b.SetRun == 0 {
 		return
 	}

@@ -56,11 +56,11 @@ func (p progress) after(other *progress) bool {
 	}
 }
 
-// note records a heartbeat. Only one goroutine may call it.
-func (of *beats) note(b store.Beat) {
+// record stores a heartbeat. Only one goroutine may call it.
+func (of *beats) record(b store.Beat) {
 	raise(&of.epoch, int64(b.Epoch))
 	advance(&of.applied[b.Partition], b)
-	of.runs[b.Partition].note(b)
+	of.runs[b.Partition].record(b)
 	if !b.Partial {
 		raise(&of.at[b.Partition], b.At.UnixMicro())
 		advance(&of.published[b.Partition], b)
@@ -99,13 +99,13 @@ func (s *Service) look(ctx context.Context) {
 		all, err = s.Beats.Beats(ctx)
 		return err
 	})
-	s.noteCacheError(err)
+	s.recordCacheError(err)
 	s.followGenerations(all)
 	for _, b := range all {
 		if b.Cluster < 0 || b.Cluster >= len(s.beats) || b.Partition < 0 || b.Partition > s.parts {
 			continue // the heartbeat is from an earlier configuration with more databases or partitions
 		}
-		s.beats[b.Cluster].note(b)
+		s.beats[b.Cluster].record(b)
 	}
 	t := s.judgeTrust()
 	s.trust.Store(t)

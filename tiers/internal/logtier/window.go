@@ -25,16 +25,19 @@ func (l *lane) window(ctx context.Context) bool {
 		return false
 	}
 	l.due = time.Time{}
-	if time.Now().Before(l.lingers) && !slices.ContainsFunc(l.shares, func(s *share) bool { return s.intake.full() }) {
+	if time.Now().Before(l.lingers) && !slices.ContainsFunc(l.leased, func(s *partitionState) bool { return s.intake.full() }) {
 		return false
 	}
 	l.lingers = time.Time{}
+
 	w, stats := l.gather()
 	if len(w.Advances) == 0 {
 		return false
 	}
-	full := stats.Events >= l.most || slices.ContainsFunc(l.shares, func(s *share) bool { return s.events >= maxHeld })
-	began, asked := time.Now(), l.now()
+	full := stats.Events >= l.most || slices.ContainsFunc(l.leased, func(s *partitionState) bool { return s.events >= maxHeld })
+
+	began := time.Now()
+	asked := l.now()
 	killpoint.Here("before window")
 	var done store.Committed
 	err := l.keepLikedAt(ctx, w.Writes)
@@ -50,10 +53,12 @@ func (l *lane) window(ctx context.Context) bool {
 		l.failed(ctx, err, stats.Events)
 		return false
 	}
+
+	// Move the partitions past the window, and plan the next one.
 	l.wait.Reset()
 	l.resize(stats.Events, time.Since(began))
 	l.passing = false
-	l.history(done.Epoch)
+	l.recordEpoch(done.Epoch)
 	for _, a := range w.Advances {
 		s := l.of[a.Partition]
 		s.next, s.asked = a.To, asked
@@ -62,6 +67,7 @@ func (l *lane) window(ctx context.Context) bool {
 	if !full {
 		l.lingers = began.Add(linger(stats.Events))
 	}
+
 	killpoint.Here("after window")
 	l.publish(ctx, done)
 	l.noteInSets(ctx, w.Writes)
@@ -119,15 +125,19 @@ func (l *lane) gather() (w store.Window, stats WindowStats) {
 	l.ops, l.adds, l.mayRepeat = l.ops[:0], l.adds[:0], l.mayRepeat[:0]
 	clear(l.notFirst)
 	clear(l.tallied)
+
 	left := l.most
 	l.from++
-	for i := range l.shares {
-		s := l.shares[(l.from+i)%len(l.shares)]
-		l.of[s.partition], s.keys = s, s.keys[:0]
+	for i := range l.leased {
+		s := l.leased[(l.from+i)%len(l.leased)]
+		l.of[s.partition] = s
+		s.keys = s.keys[:0]
 		s.events, s.to = s.intake.peek(&l.windowBuffers, left)
 		left -= s.events
 		stats.Events += s.events
 	}
+
+	// Fold the records into writes, and list the counters that they may change.
 	w = store.Window{Topic: l.topic, Life: l.cfg.Life, Writes: l.folder.Replay(l.ops), Adds: l.tally.Fold(l.adds, l.backs.Clock.Time())}
 	for i := range w.Writes {
 		w.Writes[i].First = !l.notFirst[w.Writes[i].Edge]
@@ -136,8 +146,10 @@ func (l *lane) gather() (w store.Window, stats WindowStats) {
 	for i := range w.Adds {
 		l.touches(w.Adds[i].Key, l.tallied[w.Adds[i].Key])
 	}
+
+	// Advance the offsets. Each partition also stores the counters that earlier windows left unpublished.
 	l.advances = l.advances[:0]
-	for _, s := range l.shares {
+	for _, s := range l.leased {
 		if s.events == 0 && (s.to == s.next || !l.passing) {
 			continue
 		}
@@ -149,7 +161,10 @@ func (l *lane) gather() (w store.Window, stats WindowStats) {
 		l.advances = append(l.advances, store.Advance{Partition: s.partition, Epoch: s.epoch, From: s.next, To: s.to, Unpublished: s.keys})
 	}
 	w.Advances = l.advances
-	stats.Writes, stats.Adds, stats.Partitions = len(w.Writes), len(w.Adds), len(w.Advances)
+
+	stats.Writes = len(w.Writes)
+	stats.Adds = len(w.Adds)
+	stats.Partitions = len(w.Advances)
 	return w, stats
 }
 
@@ -187,10 +202,11 @@ func (l *lane) failed(ctx context.Context, err error, events int) {
 // rejects everything would quickly send the whole log to the dead-letter topic.
 func (l *lane) refused(ctx context.Context, reason error, events int) {
 	if events > 1 {
-		l.most, l.due = events/2, time.Now() // retry at once with half as many events
+		l.most = events / 2
+		l.due = time.Now() // retry at once
 		return
 	}
-	for _, s := range l.shares {
+	for _, s := range l.leased {
 		e, ok := s.intake.first()
 		if s.events == 0 || !ok {
 			continue

@@ -51,8 +51,8 @@ func BenchmarkWindow(b *testing.B) {
 				AggregatorConfig{Member: "m", Life: time.Second, Lanes: 1, MaxEvents: size, Remembered: time.Hour}, AggregatorHooks{}, omit{})
 			l := p.lanes[0]
 			for i := range 64 {
-				s := &share{partition: i, left: map[store.Key]bool{}, intake: newIntake(p, &p.always, i, 0, l.ready)}
-				l.shares = append(l.shares, s)
+				s := &partitionState{partition: i, left: map[store.Key]bool{}, intake: newIntake(p, &p.always, i, 0, l.ready)}
+				l.leased = append(l.leased, s)
 				l.of[i] = s
 			}
 			records := make([][]store.Record, 64)
@@ -71,7 +71,7 @@ func BenchmarkWindow(b *testing.B) {
 						next[i]++
 					}
 					for from := 0; from < len(rs); from += chunk {
-						if err := l.shares[i].intake.take(b.Context(), rs[from:min(from+chunk, len(rs))]); err != nil {
+						if err := l.leased[i].intake.take(b.Context(), rs[from:min(from+chunk, len(rs))]); err != nil {
 							b.Fatal(err)
 						}
 					}

@@ -34,8 +34,9 @@ type Page struct {
 // NeedsSet reports whether a page is large enough to be read through its user's set.
 func (p *Page) NeedsSet(minItems int) bool { return len(p.Counters) > 1 || len(p.Items) >= minItems }
 
-// AnswerFromSet fills the page from a set that nothing but this process's memory can be newer than. The answers are final
-// for all items but the given ones, which memory has cached lately. It returns those other items.
+// AnswerFromSet fills the page from the user's set. The caller must know that only this process's memory can be newer than
+// the set. inMemory has the items that memory has cached lately. The answers for all other items are final, and AnswerFromSet
+// returns those items.
 func (p *Page) AnswerFromSet(set usersets.Set, inMemory near.RecentItems) (settled near.RecentItems) {
 	set.Page(p.Counters, p.Items, p.Out)
 	p.set = set

@@ -68,17 +68,20 @@ func (s *Service) partitionMarked(e likes.Edge, mark byte) (int, bool) {
 	return s.partition(e), stripe == 0
 }
 
-// keep makes operations durable in the log, or else in the spool. An operation may end up in both, which is safe
+// makeDurable stores operations in the log, or else in the spool. An operation may end up in both, which is safe
 // because both copies have the same clock.
-func (s *Service) keep(ctx context.Context, c *call, out []likes.Result) {
+func (s *Service) makeDurable(ctx context.Context, c *call, out []likes.Result) {
 	for i := range c.ops {
 		c.ops[i].record = s.recordOf(&c.ops[i].Mutation, c.ops[i].first, c.ops[i].mayRepeat())
 	}
+
 	tries := s.timing.tries
 	if s.own.Spool == nil {
 		tries = s.timing.lastTries
 	}
 	s.persist(ctx, c, tries)
+
+	// Fail the operations that are not in the log and cannot be spooled, and spool the rest.
 	c.refuse(func(o *operation) error {
 		switch {
 		case o.offset >= 0:
@@ -105,6 +108,7 @@ func (s *Service) persist(ctx context.Context, c *call, tries int) {
 			defer cancel()
 		}
 	}
+
 	pause := s.timing.retryFrom
 	for n := 0; s.LogGuard.Up(); n++ {
 		left := s.append(ctx, c)
@@ -120,6 +124,7 @@ func (s *Service) persist(ctx context.Context, c *call, tries int) {
 		}
 		pause *= 2
 	}
+
 	for i := range c.ops {
 		if o := &c.ops[i]; o.offset < 0 && o.err == nil {
 			o.err = likes.Errorf(likes.ErrUnavailable, "the log is down")
@@ -132,11 +137,13 @@ func (s *Service) append(ctx context.Context, c *call) (left int) {
 	c.records, c.lanes = c.records[:0], c.lanes[:0]
 	for i := range c.ops {
 		if o := &c.ops[i]; o.offset < 0 {
-			c.records, c.lanes = append(c.records, o.record), append(c.lanes, s.appendLane(o.record.partition))
+			c.records = append(c.records, o.record)
+			c.lanes = append(c.lanes, s.appendLane(o.record.partition))
 		}
 	}
 	c.places = size(c.places, len(c.records))
 	s.appends.Do(ctx, c.records, c.lanes, c.places)
+
 	n := 0
 	for i := range c.ops {
 		o := &c.ops[i]
@@ -145,7 +152,8 @@ func (s *Service) append(ctx context.Context, c *call) (left int) {
 		}
 		a := c.places[n]
 		n++
-		if o.err = a.Err; o.err == nil {
+		o.err = a.Err
+		if o.err == nil {
 			o.err = a.Res.err
 		}
 		if o.err == nil {
@@ -169,7 +177,10 @@ func (s *Service) appendLane(partition int) int {
 // flush appends a batch of records to their partitions. It gives them a timestamp that is certainly in the past.
 // Readers can therefore assume that everything acknowledged before that time comes earlier in the log.
 func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) error {
-	began, now := time.Now(), time.UnixMicro(s.passed())
+	began := time.Now()
+	stamp := time.UnixMicro(s.passed())
+
+	// Group the records by partition.
 	var at [shard.MaxPartitions]int16 // each partition's index in parts, plus 1
 	parts := make([]store.Part, 0, min(len(rs), s.parts))
 	for i := range rs {
@@ -180,16 +191,18 @@ func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) er
 		}
 		part := &parts[at[p]-1]
 		out[i].offset = int64(len(part.Records)) // relative for now; part.First is added after the append
-		part.Records = append(part.Records, store.Record{Time: now, Key: rs[i].key, Value: rs[i].value})
+		part.Records = append(part.Records, store.Record{Time: stamp, Key: rs[i].key, Value: rs[i].value})
 	}
-	asked := false
+
+	// The circuit breaker sees a failure only if every partition fails.
+	attempted := false
 	err := s.LogGuard.Do(ctx, func(ctx context.Context) error {
-		asked = true
+		attempted = true
 		s.Log.Append(ctx, parts)
 		var failed error
 		for i := range parts {
 			if parts[i].Err == nil {
-				return nil // at least one partition succeeded
+				return nil
 			}
 			failed = parts[i].Err
 		}
@@ -198,30 +211,36 @@ func (s *Service) flush(ctx context.Context, _ int, rs []record, out []place) er
 	if s.hooks.Flushed != nil {
 		s.hooks.Flushed(Appends, len(rs), time.Since(began), err)
 	}
-	if !asked {
+	if !attempted {
 		return err
 	}
-	var large []int
-	for i := range rs { // errors are per partition
+
+	// Give each record the result of its partition.
+	var rejected []int
+	for i := range rs {
 		part := &parts[at[rs[i].partition]-1]
-		if out[i] = (place{offset: part.First + out[i].offset, err: part.Err}); errors.Is(part.Err, likes.ErrInvalid) && len(part.Records) > 1 {
-			large = append(large, i)
+		out[i] = place{offset: part.First + out[i].offset, err: part.Err}
+		if errors.Is(part.Err, likes.ErrInvalid) && len(part.Records) > 1 {
+			rejected = append(rejected, i)
 		}
 	}
-	s.halve(ctx, rs, large, out)
+	s.retryInHalves(ctx, rs, rejected, out)
 	return nil
 }
 
-// halve retries rejected records in two halves, since the batch may just have been too large.
-func (s *Service) halve(ctx context.Context, rs []record, of []int, out []place) {
-	for half := range slices.Chunk(of, max((len(of)+1)/2, 1)) {
-		some, places := make([]record, len(half)), make([]place, len(half))
+// retryInHalves appends the rejected records again in two halves, since the batch may just have been too large.
+func (s *Service) retryInHalves(ctx context.Context, rs []record, rejected []int, out []place) {
+	for half := range slices.Chunk(rejected, max((len(rejected)+1)/2, 1)) {
+		some := make([]record, len(half))
 		for n, i := range half {
 			some[n] = rs[i]
 		}
+
+		places := make([]place, len(half))
 		err := s.flush(ctx, 0, some, places)
 		for n, i := range half {
-			if out[i] = places[n]; err != nil {
+			out[i] = places[n]
+			if err != nil {
 				out[i] = place{err: err}
 			}
 		}

@@ -16,34 +16,20 @@ import (
 // ChecksAdmission tells the API that Apply runs a postponed check beside its reads; see [admission.WithCheck].
 func (*Service) ChecksAdmission() {}
 
-// learn reads each operation's edge and count, which are needed for the response. An operation can proceed even if the
-// database is down or busy. learn also rejects operations of erased users. If it misses an erasure, the database drops the
+// readState reads each operation's edge and count, which are needed for the response. An operation can proceed even if the
+// database is down or busy. readState also rejects operations of erased users. If it misses an erasure, the database drops the
 // operation later.
-func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
+func (s *Service) readState(ctx context.Context, c *call, out []likes.Result) {
 	limited, cancel := s.within(ctx, s.timing.learn)
 	screen := s.screens && c.ops[0].Op != likes.Clear // an unlike nearly always finds its edge
 	s.readFor(limited, c, screen, func(*operation) bool { return true })
 	if err := admission.Check(ctx); err != nil {
 		c.refuse(func(*operation) error { return err }, out)
 	}
-	if slices.ContainsFunc(c.ops, func(o operation) bool { return o.known.mayExist }) {
-		again := map[store.Key]bool{} // operations on one counter need the same snapshot
-		for i := range c.ops {
-			if o := &c.ops[i]; o.known.mayExist {
-				again[store.KeyOf(o.Edge)] = true
-			}
-		}
-		s.readFor(limited, c, false, func(o *operation) bool { return again[store.KeyOf(o.Edge)] })
-	}
+	s.readPossibleEdges(limited, c)
 	cancel()
-	// As at the other tiers, a replay of an erased user is skipped without an error.
-	c.ops = slices.DeleteFunc(c.ops, func(o operation) bool {
-		skip := o.known.Erased && !o.issued && o.Op != likes.Add
-		if skip {
-			out[o.at] = likes.Result{Outcome: likes.Superseded, Version: likes.Version{Edge: o.Edge, Clock: o.Fixed}}
-		}
-		return skip
-	})
+
+	c.skipErasedReplays(out)
 	overdue := ctx.Err()
 	c.refuse(func(o *operation) error {
 		switch {
@@ -58,20 +44,49 @@ func (s *Service) learn(ctx context.Context, c *call, out []likes.Result) {
 	}, out)
 }
 
+// readPossibleEdges reads the edges that the Bloom filter could not rule out. It also rereads the other edges of their
+// counters, because operations on one counter need the same snapshot.
+func (s *Service) readPossibleEdges(ctx context.Context, c *call) {
+	if !slices.ContainsFunc(c.ops, func(o operation) bool { return o.known.mayExist }) {
+		return
+	}
+
+	counters := map[store.Key]bool{}
+	for i := range c.ops {
+		if o := &c.ops[i]; o.known.mayExist {
+			counters[store.KeyOf(o.Edge)] = true
+		}
+	}
+	s.readFor(ctx, c, false, func(o *operation) bool { return counters[store.KeyOf(o.Edge)] })
+}
+
+// skipErasedReplays removes the replays of erased users from the call. As at the other tiers, they get no error.
+func (c *call) skipErasedReplays(out []likes.Result) {
+	c.ops = slices.DeleteFunc(c.ops, func(o operation) bool {
+		skip := o.known.Erased && !o.issued && o.Op != likes.Add
+		if skip {
+			out[o.at] = likes.Result{Outcome: likes.Superseded, Version: likes.Version{Edge: o.Edge, Clock: o.Fixed}}
+		}
+		return skip
+	})
+}
+
 // readFor reads what the wanted operations need. Screened reads never touch the edge store. They have lanes of their
 // own, so that a first like does not wait for a repeat.
 func (s *Service) readFor(ctx context.Context, c *call, screen bool, wanted func(*operation) bool) {
 	c.edges, c.lanes = c.edges[:0], c.lanes[:0]
 	for i := range c.ops {
 		if o := &c.ops[i]; wanted(o) {
-			e, lane := o.Edge, s.cluster(o.Edge.Item)*s.readLanes+s.group(o.Edge.Item)%s.readLanes
+			e := o.Edge
 			if o.Op == likes.Add { // a view or share has no edge
 				e.User = 0
 			}
+			lane := s.cluster(e.Item)*s.readLanes + s.group(e.Item)%s.readLanes
 			if screen {
 				lane += len(s.Clusters) * s.readLanes
 			}
-			c.edges, c.lanes = append(c.edges, e), append(c.lanes, lane)
+			c.edges = append(c.edges, e)
+			c.lanes = append(c.lanes, lane)
 		}
 	}
 	c.known = size(c.known, len(c.edges))
@@ -81,7 +96,7 @@ func (s *Service) readFor(ctx context.Context, c *call, screen bool, wanted func
 			c.known[i].Err = errReadSkipped
 		}
 	} else {
-		s.reads.DoWhile(ctx, c.edges, c.lanes, c.known, func() { _ = admission.Check(ctx) }) // learn asks for the result
+		s.reads.DoWhile(ctx, c.edges, c.lanes, c.known, func() { _ = admission.Check(ctx) }) // readState asks for the result
 	}
 
 	answers := c.known
@@ -136,23 +151,32 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 	m.timer.start()
 	defer m.timer.stop(n, s.timing.skipAfter)
 
-	m.cells, m.parts, m.at, m.seen = size(m.cells, n), size(m.parts, n), size(m.at, n), size(m.seen, n)
+	m.cells = size(m.cells, n)
+	m.parts = size(m.parts, n)
+	m.at = size(m.at, n)
+	m.seen = size(m.seen, n)
 	clear(m.cells)
 	clear(m.at)
-	cluster, screen := lane/s.readLanes%len(s.Clusters), lane >= len(s.Clusters)*s.readLanes
+
 	var recents sync.WaitGroup
 	anyEdge := slices.ContainsFunc(edges, func(e likes.Edge) bool { return e.User != 0 }) // views have no recent state
 	if anyEdge && s.CacheGuard.Up() {
 		recents.Go(func() { s.recent(ctx, edges, m.cells) })
 	}
+
+	// Capture each item's freshness before the read.
+	cluster := lane / s.readLanes % len(s.Clusters)
 	for i := range edges {
-		if m.parts[i] = s.partition(edges[i]); i > 0 && edges[i].Item == edges[i-1].Item {
+		m.parts[i] = s.partition(edges[i])
+		if i > 0 && edges[i].Item == edges[i-1].Item {
 			m.seen[i] = m.seen[i-1]
 		} else {
 			m.seen[i] = s.databaseFreshness(cluster, s.group(edges[i].Item))
 		}
 	}
+
 	var err error
+	screen := lane >= len(s.Clusters)*s.readLanes
 	if screen {
 		m.screened = size(m.screened, n)
 		err = s.screen(ctx, cluster, edges, m.parts, m.screened)
@@ -160,15 +184,20 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 		err = s.edgesAt(ctx, cluster, edges, m.parts, m.at)
 	}
 	recents.Wait()
+
 	for i := range out {
-		if out[i] = (known{err: err}); err == nil {
-			if out[i].EdgeAt = m.at[i]; screen {
-				out[i].EdgeAt, out[i].mayExist = m.screened[i].EdgeAt, m.screened[i].MayExist
+		out[i] = known{err: err}
+		if err == nil {
+			out[i].EdgeAt = m.at[i]
+			if screen {
+				out[i].EdgeAt = m.screened[i].EdgeAt
+				out[i].mayExist = m.screened[i].MayExist
 			}
 			out[i].asOf = s.asOf(m.seen[i], s.group(edges[i].Item), valueOf(out[i].Count))
 		}
 		if c := &m.cells[i]; edges[i].User != 0 && c.Err == nil && c.Present {
-			out[i].recent, out[i].liked = likes.Clock(c.Version), c.N != 0
+			out[i].recent = likes.Clock(c.Version)
+			out[i].liked = c.N != 0
 		}
 	}
 	return nil
