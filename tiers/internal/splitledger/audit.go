@@ -46,12 +46,14 @@ func (s *Store) Audit(ctx context.Context, after store.Key, limit int) (a store.
 	if s.InSecondPass(after) {
 		return s.AuditUncounted(ctx, s.cfg.Registers, after, limit)
 	}
+
 	keys, err := s.keysAfter(ctx, after, limit)
 	if err != nil {
 		return a, err
 	}
 	a, err = s.AuditItem(ctx, keys)
-	if a.Next = registersFirst; len(keys) == limit {
+	a.Next = registersFirst
+	if len(keys) == limit {
 		a.Next = keys[limit-1]
 	}
 	return a, err
@@ -80,6 +82,8 @@ func (s *Store) AuditUncounted(ctx context.Context, r store.Registers, after sto
 	if err != nil {
 		return a, err
 	}
+
+	// Keep the items that have no counter, each once.
 	var uncounted []store.Key
 	err = s.each(len(stripes), func(i int) likes.Item { return stripes[i].Item }, func(l *Ledger, at []int) error {
 		q := store.CountQuery{Topic: s.cfg.Topic}
@@ -102,7 +106,9 @@ func (s *Store) AuditUncounted(ctx context.Context, r store.Registers, after sto
 	if err != nil {
 		return a, err
 	}
-	if a, err = s.AuditItem(ctx, uncounted); len(stripes) == limit {
+
+	a, err = s.AuditItem(ctx, uncounted)
+	if len(stripes) == limit {
 		a.Next = stripes[limit-1]
 	}
 	return a, err
@@ -136,7 +142,8 @@ func (s *Store) sample(ctx context.Context, n int) (keys []store.Key, total int6
 		}
 		sampled := int64(len(some))
 		some = slices.DeleteFunc(some, func(k store.Key) bool { return s.Of(k.Item) != l })
-		keys, total = append(keys, some...), total+of*int64(len(some))/max(1, sampled)
+		keys = append(keys, some...)
+		total += of * int64(len(some)) / max(1, sampled)
 	}
 	return keys, total, nil
 }
@@ -166,8 +173,8 @@ func (s *Store) EstimateEdges(ctx context.Context, c likes.Counter) (int64, erro
 func (s *Store) EstimateSecondPass(ctx context.Context) (int64, error) {
 	stripes := float64(max(1, s.cfg.Layout.Stripes))
 	return s.extrapolate(ctx, func(_ store.Key, count int64) float64 {
-		shareEmpty := math.Pow(1-1/stripes, float64(max(1, count)))
-		return stripes * (1 - shareEmpty)
+		emptyFraction := math.Pow(1-1/stripes, float64(max(1, count)))
+		return stripes * (1 - emptyFraction)
 	})
 }
 

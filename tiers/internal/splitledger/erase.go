@@ -65,15 +65,10 @@ func (s *Store) StepErase(ctx context.Context, user likes.UserID, limit int) (st
 // eraseEdges removes up to limit of a user's edges. It reports whether all are gone, or else how many
 // log records it is waiting for.
 func (s *Store) eraseEdges(ctx context.Context, user, into likes.UserID, limit int) (done bool, waits int64, err error) {
-	s.mu.Lock()
-	e := s.erasures[user]
-	if e == nil {
-		e = &erasure{user: user}
-		s.erasures[user] = e
-	}
-	s.mu.Unlock()
+	e := s.erasureOf(user)
 	e.mu.Lock()
 	defer e.mu.Unlock()
+
 	if open, err := s.otherTopicOpen(ctx); err != nil || open { // the other topic may still change the user's edges
 		return false, 1, errors.Join(err, retry.Sleep(ctx, stepWait))
 	}
@@ -82,31 +77,59 @@ func (s *Store) eraseEdges(ctx context.Context, user, into likes.UserID, limit i
 		if err := s.DB.BeginErase(ctx, []likes.UserID{user}, into); err != nil {
 			return false, 0, err
 		}
-		if e.counters, err = s.setCounters(ctx); err != nil {
+		if e.counters, err = s.edgeCounters(ctx); err != nil {
 			return false, 0, err
 		}
 		if e.ends, err = s.log.Bounds(ctx); err != nil {
 			return false, 0, err
 		}
 	}
-	for counters := e.counters; ; {
-		if waits, err = s.catchUp(ctx, e); err != nil || waits > 0 || e.counter == len(counters) || limit == 0 {
-			return e.counter == len(counters), waits, err
+
+	for {
+		waits, err = s.catchUp(ctx, e)
+		done = e.counter == len(e.counters)
+		if err != nil || waits > 0 || done || limit == 0 {
+			return done, waits, err
 		}
-		c := counters[e.counter]
-		rs, err := s.ledgers[0].byUser(ctx, c, user, e.through, limit)
-		if err == nil && len(rs) > 0 {
-			err = s.send(ctx, e, rs, into)
-		} else if err == nil {
-			if err = s.drop(ctx, c, user, likes.Item{}); err == nil {
-				e.counter, e.through = e.counter+1, likes.Item{}
-			}
-		}
+
+		sent, err := s.eraseNext(ctx, e, into, limit)
 		if err != nil {
 			return false, 0, err
 		}
-		limit -= len(rs)
+		limit -= sent
 	}
+}
+
+// erasureOf returns this process's progress on a user's erasure, and creates it if there is none.
+func (s *Store) erasureOf(user likes.UserID) *erasure {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.erasures[user]
+	if e == nil {
+		e = &erasure{user: user}
+		s.erasures[user] = e
+	}
+	return e
+}
+
+// eraseNext appends the deletions of up to limit edges of the current counter, and returns their number. If the counter has
+// none left, it moves on to the next counter.
+func (s *Store) eraseNext(ctx context.Context, e *erasure, into likes.UserID, limit int) (int, error) {
+	c := e.counters[e.counter]
+	rows, err := s.ledgers[0].byUser(ctx, c, e.user, e.through, limit)
+	if err != nil {
+		return 0, err
+	}
+	if len(rows) > 0 {
+		return len(rows), s.send(ctx, e, rows, into)
+	}
+
+	if err := s.drop(ctx, c, e.user, likes.Item{}); err != nil {
+		return 0, err
+	}
+	e.counter++
+	e.through = likes.Item{}
+	return 0, nil
 }
 
 // catchUp waits until the erasure's log records are applied and have reached the edge store. It then deletes the erased
@@ -134,7 +157,6 @@ func (s *Store) drop(ctx context.Context, c likes.Counter, user likes.UserID, th
 // send appends log records that delete the edges rs. If into is not 0, it first appends records that copy the edges to that user.
 func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into likes.UserID) error {
 	removals := make([]likes.Mutation, 0, len(rs))
-	var unions []likes.Mutation
 	var theirs []likes.Edge
 	for _, r := range rs {
 		removals = append(removals, replayOf(r.Edge, likes.Register{Clock: likes.MaxClock}))
@@ -142,20 +164,26 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 			theirs = append(theirs, likes.Edge{Counter: r.Counter, Item: r.Item, User: into})
 		}
 	}
+
+	// For a merge, find the edges of the target user that change.
 	had, err := s.ledgers[0].get(ctx, theirs)
 	if err != nil {
 		return err
 	}
+	var unions []likes.Mutation
 	for i, old := range had {
 		if now, changed := newer(old, store.Union(ctx, rs[i].Counter, old, rs[i].Register)); changed {
 			unions = append(unions, replayOf(theirs[i], now))
 		}
 	}
-	for _, ms := range [][]likes.Mutation{unions, removals} {
-		for i := 0; into != 0 && i < len(ms); i++ {
-			ms[i].Cause = likes.ByMerge
+	if into != 0 {
+		for _, ms := range [][]likes.Mutation{unions, removals} {
+			for i := range ms {
+				ms[i].Cause = likes.ByMerge
+			}
 		}
 	}
+
 	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, unions, nil); err != nil {
 		return err
 	}
@@ -163,6 +191,7 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 	if err := event.AppendTo(ctx, s.log, s.cfg.Layout, removals, map[string]string{store.Mirrored: "erasure"}); err != nil {
 		return err
 	}
+
 	ends, err := s.log.Bounds(ctx)
 	if err == nil {
 		e.ends, e.through = ends, rs[len(rs)-1].Item
@@ -172,7 +201,7 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 
 // Remains implements [store.People], but not from a single snapshot.
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
-	counters, err := s.setCounters(ctx)
+	counters, err := s.edgeCounters(ctx)
 	if err != nil {
 		return store.Remains{}, err
 	}
@@ -182,7 +211,9 @@ func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, 
 			var rs []store.SlotEdge
 			rs, err = s.ledgers[0].byUser(ctx, c, user, after, store.MaxErase)
 			for _, r := range rs {
-				rest.Edges, rest.Tombstones, after = rest.Edges+one(r.Liked), rest.Tombstones+one(!r.Liked), r.Item
+				rest.Edges += one(r.Liked)
+				rest.Tombstones += one(!r.Liked)
+				after = r.Item
 			}
 			more = len(rs) == store.MaxErase
 		}
@@ -190,9 +221,9 @@ func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, 
 	return rest, err
 }
 
-// setCounters returns the counters that have edges, such as likes and saves. It includes counters that appear only in the
+// edgeCounters returns the counters that have edges, such as likes and saves. It includes counters that appear only in the
 // configuration of other processes.
-func (s *Store) setCounters(ctx context.Context) ([]likes.Counter, error) {
+func (s *Store) edgeCounters(ctx context.Context) ([]likes.Counter, error) {
 	counters, err := tables.CountersIn(ctx, s.ledgers[0].Database)
 	return slices.DeleteFunc(counters, likes.Counter.IsTally), err
 }

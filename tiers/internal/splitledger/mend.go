@@ -42,6 +42,7 @@ func (s *Store) leftoversIn(ctx context.Context, l *Ledger, writes []store.Write
 	if err != nil {
 		return nil, err
 	}
+
 	erased, err := s.finishedErasures(ctx, q.Users, snap.Floors)
 	if err != nil {
 		return nil, err
@@ -50,6 +51,8 @@ func (s *Store) leftoversIn(ctx context.Context, l *Ledger, writes []store.Write
 	if err != nil {
 		return nil, err
 	}
+
+	// Check the table by user. An erased user's edge that is not there may still be in the table by item.
 	var ofErased []likes.Edge
 	for i, w := range writes {
 		pending := redo(snap.Redo[partitions.at[l.cfg.Layout.Partition(w.Edge)]])
@@ -61,6 +64,7 @@ func (s *Store) leftoversIn(ctx context.Context, l *Ledger, writes []store.Write
 			found = append(found, store.SlotEdge{Edge: w.Edge, Register: byUser[i]})
 		}
 	}
+
 	byItem, err := l.get(ctx, ofErased)
 	if err != nil {
 		return nil, err
@@ -190,9 +194,9 @@ func (s *Store) BeginErase(ctx context.Context, users []likes.UserID, into likes
 	return nil
 }
 
-// eraseAgain bypasses the log, through which the rows would be added to the totals on the user's receipt.
+// eraseAgain deletes an erased user's rows. It bypasses the log, through which they would be added to the totals on the receipt.
 func (s *Store) eraseAgain(ctx context.Context, user likes.UserID) error {
-	counters, err := s.setCounters(ctx)
+	counters, err := s.edgeCounters(ctx)
 	if err != nil {
 		return err
 	}

@@ -17,8 +17,10 @@ func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Fl
 	}
 	edges := make([]likes.Edge, len(w.Writes))
 	for i := range w.Writes {
-		edges[i], q.Users = w.Writes[i].Edge, append(q.Users, w.Writes[i].Edge.User)
+		edges[i] = w.Writes[i].Edge
+		q.Users = append(q.Users, edges[i].User)
 	}
+
 	read := l.readInTurn
 	if len(edges) == 0 {
 		read = l.Database.ReadCounts
@@ -27,6 +29,8 @@ func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Fl
 	if err != nil {
 		return nil, nil, nil, err
 	}
+
+	// Copy the redo records that are not in the edge store yet. An epoch of 0 keeps the Bloom filter from being used.
 	epoch := l.filterEpoch(&snap)
 	for i, a := range w.Advances {
 		if snap.Next[i] != a.From { // the offset has moved, so the database will reject this window
@@ -39,6 +43,7 @@ func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Fl
 	if err := l.writeRedo(ctx, snap.Redo); err != nil {
 		return nil, nil, nil, err
 	}
+
 	if !l.cfg.Guard.Up() && len(edges) > 0 { // the edge store is down: force a read that fails, so that nothing is counted
 		epoch = 0
 	}
@@ -56,6 +61,7 @@ func (l *Ledger) prepare(ctx context.Context, w store.Window) (floors []store.Fl
 		return nil, nil, nil, err
 	}
 	l.cfg.Looked(ForCount, len(edges)-len(unknown), len(unknown))
+
 	old = make([]likes.Register, len(edges))
 	for n, i := range unknown {
 		old[i] = found[n]

@@ -17,40 +17,46 @@ import (
 )
 
 const (
-	// A database's leader looks for a restart every leadEvery. Other processes only show the progress.
+	// A database's leader checks for a restart every leadEvery. Other processes only read the progress, every watchEvery.
 	leadEvery, watchEvery = time.Second, 10 * time.Second
 	// maxLag is the lag of the log from which a recount yields to the counting of new likes.
 	maxLag = 3 * time.Second
-	// A recount gets a large share of the time, because users see wrong counts until it ends.
+	// recountOneIn and recountBurst are a recount's time budget. It is large, because users see wrong counts until the end.
 	recountOneIn, recountBurst = 2, 2 * time.Second
 	// progressEvery is the interval between log lines.
 	progressEvery = time.Minute
 )
 
-// Recounter repairs one database's counts after it may have lost commits; see package recount. Only the process for which
-// [Ledger.Leads] holds does the work, although two would do no harm.
+// Recounter repairs one database's counts after it may have lost commits; see package recount. It reads the log records that
+// may have been lost, a step at a time, recounts the counters that they name, and saves its progress in the database.
+//
+// Only the process for which [Ledger.Leads] holds does the work, although two would do no harm.
 type Recounter struct {
 	Store    *Store
 	Database int
 	Log      *slog.Logger
-	// Lost says that the change feed may be wrong up to the given time.
+	// Lost is called to report that the change feed may be wrong up to the given time.
 	Lost func(ctx context.Context, since time.Time) error
-	// Recounted receives counters that are right by now.
+	// Recounted receives the counters that were verified or corrected.
 	Recounted func(keys []store.Key)
 
 	ledger *Ledger
 	db     recount.Database
-	share  pace.Share
-	// right has counters that were recounted during the given run of the server. Popular ones are named many times.
-	right  map[store.Key]bool
+	budget pace.Share
+
+	// verified has the counters that need no further recount. It saves work, since the log names popular ones many times.
+	verified map[store.Key]bool
+	// server identifies the run of the database's server for which verified is valid.
 	server int64
 	// replayedAt is when that server was first seen to have applied the lost records again.
 	replayedAt time.Time
 
+	// left and incomplete are the results of [Recounter.Status].
 	left       atomic.Int64
 	incomplete atomic.Bool
-	readAt     time.Time
-	loggedAt   time.Time
+	// readAt is when the state was last read, and loggedAt when the progress was last logged.
+	readAt   time.Time
+	loggedAt time.Time
 }
 
 // Status returns [recount.State.Left] and [recount.State.Incomplete] as they were last read.
@@ -60,7 +66,8 @@ func (r *Recounter) Status() (left int64, incomplete bool) { return r.left.Load(
 func (r *Recounter) Run(ctx context.Context) {
 	r.ledger = r.Store.ledgers[r.Database]
 	r.db = r.ledger.cfg.Abilities.Recounts
-	r.share = pace.Share{OneIn: recountOneIn, Burst: recountBurst}
+	r.budget = pace.Share{OneIn: recountOneIn, Burst: recountBurst}
+
 	job := lifecycle.Job{
 		Name:    "recount",
 		Warning: "the recount after a restart or failover is delayed, so some counts may stay wrong; no like is lost; retrying",
@@ -92,26 +99,30 @@ func (r *Recounter) step(ctx context.Context) (more bool, _ error) {
 	if err != nil {
 		return false, err
 	}
-	r.show(state)
+	r.setStatus(state)
+
 	if !r.ledger.Leads() {
-		r.right = nil
+		r.verified = nil
 		return false, lifecycle.ErrSkipped
 	}
 	if state.Left() == 0 {
-		r.right = nil
+		r.verified = nil
 		state.Repaired = 0
 		return false, r.save(ctx, state)
 	}
+
+	// Add the records that a new restart may have lost, and save them before any is recounted.
 	bounds, err := r.Store.log.Bounds(ctx)
 	if err != nil {
 		return false, err
 	}
 	restarted := len(state.Starts) > 0
-	state.Update(bounds, r.applies)
+	state.Update(bounds, r.appliesPartition)
 	if restarted {
 		r.loggedAt = time.Time{}
 		return true, r.save(ctx, state)
 	}
+
 	r.logProgress(state)
 	if err := r.awaitApplied(ctx, bounds); err != nil {
 		return false, err
@@ -122,18 +133,20 @@ func (r *Recounter) step(ctx context.Context) (more bool, _ error) {
 	if err := r.save(ctx, state); err != nil {
 		return false, err
 	}
+
 	if state.Left() == 0 {
 		r.Log.Info("the recount after a restart or failover has ended", "repaired", state.Repaired)
 	}
 	return len(state.Ranges) > 0, nil
 }
 
-func (r *Recounter) applies(partition int) bool {
+// appliesPartition reports whether the database applies records of a log partition.
+func (r *Recounter) appliesPartition(partition int) bool {
 	return r.ledger.cfg.Layout.Holds(r.Store.Slots(), r.Database, partition)
 }
 
-// awaitApplied waits until the database has applied the log up to the given ends. Until then, a lost window may still be
-// writing its edges, which would spoil a count that was found right.
+// awaitApplied waits until the database has applied the log up to the given ends, and gives up after maxLag. Until then, a lost
+// window may still be writing its edges, which would spoil a count that was already verified.
 func (r *Recounter) awaitApplied(ctx context.Context, ends []store.LogBounds) error {
 	began := time.Now()
 	return backlog.Await(ctx, backlog.Forever, func() (int64, error) {
@@ -148,14 +161,15 @@ func (r *Recounter) save(ctx context.Context, state recount.State) error {
 	if err := r.db.SaveRecount(ctx, r.ledger.cfg.Topic, state); err != nil {
 		return err
 	}
-	r.show(state)
+	r.setStatus(state)
 	return nil
 }
 
-func (r *Recounter) show(state recount.State) {
+// setStatus updates the results of [Recounter.Status], and logs an error when the recount becomes incomplete.
+func (r *Recounter) setStatus(state recount.State) {
 	r.left.Store(state.Left())
-	known := r.incomplete.Swap(state.Incomplete)
-	if state.Incomplete && !known {
+	wasIncomplete := r.incomplete.Swap(state.Incomplete)
+	if state.Incomplete && !wasIncomplete {
 		r.Log.Error("counts may be wrong after a restore or failover, and the log cannot name them all; the likes are in Cassandra; " +
 			"run `likectl reconcile --all --restart`")
 	}

@@ -16,23 +16,17 @@ import (
 const (
 	// stepRecords is the number of records after which a recount saves its progress.
 	stepRecords = 4000
-	// maxRight limits Recounter.right to about 20 MB.
-	maxRight = 400_000
+	// maxVerified limits Recounter.verified to about 20 MB.
+	maxVerified = 400_000
 )
 
-// advance recounts the counters of the next records, or else the busy ones.
+// advance recounts the counters that the next log records name. Once no record is left, it retries the busy counters.
 func (r *Recounter) advance(ctx context.Context, state *recount.State) error {
-	if r.right == nil || r.server != state.Source.Server {
-		r.right = map[store.Key]bool{}
-		r.server = state.Source.Server
-		r.replayedAt = time.Now()
-	}
-	if len(r.right) > maxRight {
-		clear(r.right)
-	}
+	r.expireVerified(state.Source.Server)
 	if len(state.Ranges) == 0 {
 		return r.retryBusy(ctx, state)
 	}
+
 	writes, err := r.takeRecords(ctx, state)
 	if err != nil {
 		return err
@@ -40,26 +34,41 @@ func (r *Recounter) advance(ctx context.Context, state *recount.State) error {
 	if err := r.mendEdges(ctx, writes); err != nil {
 		return err
 	}
+
 	var keys set[store.Key]
 	for _, w := range writes {
 		if k := store.KeyOf(w.Edge); !slices.Contains(state.Busy, k) {
 			keys.add(k)
 		}
 	}
-	if err := r.recountAll(ctx, state, keys.list); err != nil {
+	if err := r.recountUnverified(ctx, state, keys.list); err != nil {
 		return err
 	}
-	// After a lost erasure, the replay takes its user's likes for new ones, although the edge store refuses them. So the
-	// feed is wrong even after an earlier gap.
-	if state.Repaired > 0 && slices.ContainsFunc(writes, ofErasure) {
+
+	// Report a gap in the change feed, even if it has had an earlier one. After a lost erasure, the replay takes the user's
+	// likes for new ones, although the edge store refuses them.
+	if state.Repaired > 0 && slices.ContainsFunc(writes, isErasure) {
 		return r.Lost(ctx, r.replayedAt)
 	}
 	return nil
 }
 
-func ofErasure(w store.Write) bool { return w.Clock == likes.MaxClock }
+// expireVerified forgets the verified counters if the database's server has restarted, or if they have become too many.
+func (r *Recounter) expireVerified(server int64) {
+	if r.verified == nil || r.server != server {
+		r.verified = map[store.Key]bool{}
+		r.server = server
+		r.replayedAt = time.Now()
+	}
+	if len(r.verified) > maxVerified {
+		clear(r.verified)
+	}
+}
 
-// takeRecords removes some records from the state, and returns their writes to this database.
+// isErasure reports whether a write deletes an edge of an erased user.
+func isErasure(w store.Write) bool { return w.Clock == likes.MaxClock }
+
+// takeRecords removes up to stepRecords records from the state, and returns their writes to this database.
 func (r *Recounter) takeRecords(ctx context.Context, state *recount.State) ([]store.Write, error) {
 	var own []likes.Mutation
 	keep := func(m likes.Mutation) {
@@ -67,15 +76,16 @@ func (r *Recounter) takeRecords(ctx context.Context, state *recount.State) ([]st
 			own = append(own, m)
 		}
 	}
+
 	for room := int64(stepRecords); room > 0 && len(state.Ranges) > 0; {
-		open := &state.Ranges[0]
-		n := min(room, open.To-open.From)
-		if err := edgefilter.Logged(ctx, r.Store.log, open.Partition, open.From, open.From+n, keep); err != nil {
+		next := &state.Ranges[0]
+		n := min(room, next.To-next.From)
+		if err := edgefilter.Logged(ctx, r.Store.log, next.Partition, next.From, next.From+n, keep); err != nil {
 			return nil, err
 		}
 		room -= n
-		open.From += n
-		if open.From == open.To {
+		next.From += n
+		if next.From == next.To {
 			state.Ranges = state.Ranges[1:]
 		}
 	}
@@ -85,7 +95,7 @@ func (r *Recounter) takeRecords(ctx context.Context, state *recount.State) ([]st
 // mendEdges completes the edges of a window whose aggregator died together with its redo record. They may be only in the
 // table by item, where an erasure would not find them.
 func (r *Recounter) mendEdges(ctx context.Context, writes []store.Write) error {
-	return r.share.Do(ctx, func() error {
+	return r.budget.Do(ctx, func() error {
 		torn, err := r.Store.FindLeftovers(ctx, writes)
 		if err != nil {
 			return err
@@ -94,23 +104,25 @@ func (r *Recounter) mendEdges(ctx context.Context, writes []store.Write) error {
 	})
 }
 
-// retryBusy recounts the busy counters again. During a change of topics, it hands them to the topic that has the turn,
-// because only that one can take a census.
+// retryBusy recounts the busy counters again. During a change of topics, it hands them to the topic that may change edges
+// (turns.go), because only that one can take a census.
 func (r *Recounter) retryBusy(ctx context.Context, state *recount.State) error {
 	snap, err := r.ledger.ReadCounts(ctx, store.CountQuery{Topic: r.ledger.cfg.Topic})
 	if err != nil {
 		return err
 	}
+
 	busy := slices.Compact(slices.SortedFunc(slices.Values(state.Busy), store.Key.Compare))
 	state.Busy = nil
 	if r.ledger.hasTurn(&snap) {
-		return r.recountAll(ctx, state, busy)
+		return r.recountUnverified(ctx, state, busy)
 	}
 	return recount.Edit(ctx, r.db, snap.Turn, func(other *recount.State) { other.Busy = append(other.Busy, busy...) })
 }
 
-func (r *Recounter) recountAll(ctx context.Context, state *recount.State, keys []store.Key) error {
-	keys = slices.DeleteFunc(keys, func(k store.Key) bool { return r.right[k] })
+// recountUnverified recounts the counters that are not verified yet, in batches.
+func (r *Recounter) recountUnverified(ctx context.Context, state *recount.State, keys []store.Key) error {
+	keys = slices.DeleteFunc(keys, func(k store.Key) bool { return r.verified[k] })
 	for batch := range slices.Chunk(keys, repairBatch) {
 		if err := r.recountBatch(ctx, state, batch); err != nil {
 			return err
@@ -120,78 +132,86 @@ func (r *Recounter) recountAll(ctx context.Context, state *recount.State, keys [
 	return nil
 }
 
-// recountBatch takes the small counters together. A large one would give all others the time to change.
+// recountBatch recounts the small counters together, and the large ones singly: during a long scan, the others would change.
+// It adds the counters that it cannot verify to state.Busy.
 func (r *Recounter) recountBatch(ctx context.Context, state *recount.State, keys []store.Key) error {
 	snap, err := r.ledger.ReadCounts(ctx, store.CountQuery{Topic: r.ledger.cfg.Topic, Keys: keys})
 	if err != nil {
 		return err
 	}
+
 	var small []store.Key
 	for _, c := range snap.Counts {
 		if c.N <= maxPausedEdges {
 			small = append(small, c.Key)
 		}
 	}
-	err = r.share.Do(ctx, func() error {
-		all, err := r.ledger.recount(ctx, small)
+	err = r.budget.Do(ctx, func() error {
+		results, err := r.ledger.recount(ctx, small)
 		if err != nil {
 			return err
 		}
-		return r.correct(ctx, state, all)
+		return r.applyResults(ctx, state, results)
 	})
 	if err != nil {
 		return err
 	}
+
+	// The large counters remain, and the small ones that changed during their recount.
 	for _, c := range snap.Counts {
-		if r.right[c.Key] {
+		if r.verified[c.Key] {
 			continue
 		}
-		if err := r.share.Do(ctx, func() error { return r.recountAlone(ctx, state, c) }); err != nil {
+		if err := r.budget.Do(ctx, func() error { return r.recountAlone(ctx, state, c) }); err != nil {
 			return err
 		}
-		if !r.right[c.Key] {
+		if !r.verified[c.Key] {
 			state.Busy = append(state.Busy, c.Key)
 		}
 	}
 	return nil
 }
 
-// recountAlone blocks commits only if the counter is large or keeps changing, and only for the end of a census.
+// recountAlone recounts one counter. If it is large or changes again, that takes a census, whose last update blocks commits.
 func (r *Recounter) recountAlone(ctx context.Context, state *recount.State, stored store.Counted) error {
 	if stored.N <= maxPausedEdges {
-		all, err := r.ledger.recount(ctx, []store.Key{stored.Key})
+		results, err := r.ledger.recount(ctx, []store.Key{stored.Key})
 		if err != nil {
 			return err
 		}
-		if all[0].stable {
-			return r.correct(ctx, state, all)
+		if results[0].stable {
+			return r.applyResults(ctx, state, results)
 		}
 	}
-	c, err := r.ledger.recountBusy(ctx, r.Store.log, stored.Key, false)
+
+	c, err := r.ledger.recountByCensus(ctx, r.Store.log, stored.Key, false)
 	if err != nil || !c.stable {
 		return err
 	}
-	return r.correct(ctx, state, []recounted{c})
+	return r.applyResults(ctx, state, []recounted{c})
 }
 
-func (r *Recounter) correct(ctx context.Context, state *recount.State, all []recounted) error {
-	if slices.ContainsFunc(all, recounted.wrong) {
+// applyResults corrects the counters that have drifted, and marks all that need no further recount as verified.
+func (r *Recounter) applyResults(ctx context.Context, state *recount.State, results []recounted) error {
+	if slices.ContainsFunc(results, recounted.drifted) {
 		if err := r.Lost(ctx, state.Since); err != nil {
 			return err
 		}
 	}
-	corrected, left, err := r.ledger.correct(ctx, all)
+
+	corrected, unverified, err := r.ledger.correct(ctx, results)
 	if err != nil {
 		return err
 	}
 	state.Repaired += len(corrected)
-	var right []store.Key
-	for _, c := range all {
-		if !slices.Contains(left, c.Key) {
-			r.right[c.Key] = true
-			right = append(right, c.Key)
+
+	var verified []store.Key
+	for _, c := range results {
+		if !slices.Contains(unverified, c.Key) {
+			r.verified[c.Key] = true
+			verified = append(verified, c.Key)
 		}
 	}
-	r.Recounted(right)
+	r.Recounted(verified)
 	return nil
 }

@@ -125,8 +125,8 @@ func (l *Ledger) addWriters(of []store.Advance, n int) {
 	}
 }
 
-// noteWritten records that a window's redo records have reached the edge store. An empty one needs no tidying.
-func (l *Ledger) noteWritten(w store.CountWindow) {
+// markWritten records that a window's redo records have reached the edge store. An empty one needs no tidying.
+func (l *Ledger) markWritten(w store.CountWindow) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i, a := range w.Advances {
@@ -145,39 +145,53 @@ const tidyTimeout = 10 * time.Second
 // store and then deletes them. Normally the next window replaces a redo record, but these partitions may not get another
 // window. The work runs in the background, so that an outage of the edge store cannot delay lease renewals.
 func (l *Ledger) Lease(ctx context.Context, ask store.LeaseAsk) ([]store.Share, error) {
-	shares, err := l.Database.Lease(ctx, ask)
+	leases, err := l.Database.Lease(ctx, ask)
+
 	l.mu.Lock()
-	if l.leased = nil; err != nil {
+	l.leased = nil
+	if err != nil {
 		l.mu.Unlock()
 		return nil, err
 	}
 	var held, idle []store.Share
-	for _, s := range shares {
+	for _, s := range leases {
 		if s.Partition >= len(l.held) {
 			continue // this extra lease is for scanning dirty rows, not for a log partition
 		}
-		p, now := &l.held[s.Partition], position{s.Epoch, s.Next}
+		p := &l.held[s.Partition]
+		now := position{s.Epoch, s.Next}
 		// A partition whose window waits for a slow edge store is not idle. Tidying would write its edges a second time.
 		if p.writers == 0 && p.cleared != now && (p.leased == now || p.leased.epoch != now.epoch) {
 			idle = append(idle, s)
 		}
-		p.leased, held, l.leased = now, append(held, s), append(l.leased, s.Partition)
+		p.leased = now
+		held = append(held, s)
+		l.leased = append(l.leased, s.Partition)
 	}
 	l.mu.Unlock()
-	l.leads.Store(len(held) < len(shares))
-	if len(idle) > 0 && l.cfg.Guard.Up() && l.tidying.CompareAndSwap(false, true) {
-		l.workers.Go(func() {
-			defer l.tidying.Store(false)
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidyTimeout)
-			defer cancel()
-			defer context.AfterFunc(l.open, cancel)() //nolint:contextcheck // Close must also cancel this work
-			_ = l.tidy(ctx, idle)                     // the next renewal tries again
-		})
+
+	l.leads.Store(len(held) < len(leases))
+	if len(idle) > 0 && l.cfg.Guard.Up() {
+		l.startTidying(ctx, idle)
 	}
 	if l.cfg.Observer != nil {
 		l.cfg.Observer.Leased(held)
 	}
-	return shares, nil
+	return leases, nil
+}
+
+// startTidying runs [Ledger.tidy] in the background, unless it is already running.
+func (l *Ledger) startTidying(ctx context.Context, idle []store.Share) {
+	if !l.tidying.CompareAndSwap(false, true) {
+		return
+	}
+	l.workers.Go(func() {
+		defer l.tidying.Store(false)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidyTimeout)
+		defer cancel()
+		defer context.AfterFunc(l.open, cancel)() //nolint:contextcheck // Close must also cancel this work
+		_ = l.tidy(ctx, idle)                     // the next renewal tries again
+	})
 }
 
 // Leads reports whether this process held the lease on the database's dirty rows at its last renewal.
@@ -192,9 +206,9 @@ func (l *Ledger) Held() []int {
 
 // tidy copies the partitions' redo records to the edge store. It then deletes the records, which would otherwise retain
 // user ids forever.
-func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
+func (l *Ledger) tidy(ctx context.Context, leases []store.Share) error {
 	var written, unwritten []store.Share
-	for _, s := range shares {
+	for _, s := range leases {
 		if l.written(s.Partition, position{s.Epoch, s.Next}) {
 			written = append(written, s)
 		} else {
@@ -215,12 +229,12 @@ func (l *Ledger) tidy(ctx context.Context, shares []store.Share) error {
 }
 
 // copyRedos copies the partitions' redo records to the edge store. It returns the partitions that had one, and those that had none.
-func (l *Ledger) copyRedos(ctx context.Context, shares []store.Share) (copied, empty []store.Share, err error) {
-	if len(shares) == 0 {
+func (l *Ledger) copyRedos(ctx context.Context, leases []store.Share) (copied, empty []store.Share, err error) {
+	if len(leases) == 0 {
 		return nil, nil, nil
 	}
 	q := store.CountQuery{Topic: l.cfg.Topic, Redo: true}
-	for _, s := range shares {
+	for _, s := range leases {
 		q.Partitions = append(q.Partitions, s.Partition)
 	}
 	snap, err := l.Database.ReadCounts(ctx, q)
@@ -228,7 +242,7 @@ func (l *Ledger) copyRedos(ctx context.Context, shares []store.Share) (copied, e
 		return nil, nil, err
 	}
 	var records [][]byte
-	for i, s := range shares {
+	for i, s := range leases {
 		switch {
 		case snap.Next[i] != s.Next: // a new window has replaced the record
 		case len(snap.Redo[i]) == 0:
@@ -242,17 +256,17 @@ func (l *Ledger) copyRedos(ctx context.Context, shares []store.Share) (copied, e
 }
 
 // clear deletes the redo records of the given leased partitions, and returns the partitions for which it succeeded.
-func (l *Ledger) clear(ctx context.Context, shares []store.Share) ([]store.Share, error) {
+func (l *Ledger) clear(ctx context.Context, leases []store.Share) ([]store.Share, error) {
 	// One transaction matters under light load, when a partition becomes idle and needs clearing after nearly every like.
-	if db := l.cfg.Abilities.Server; db != nil && len(shares) > 1 {
-		return db.ClearRedos(ctx, l.cfg.Topic, shares)
+	if db := l.cfg.Abilities.Server; db != nil && len(leases) > 1 {
+		return db.ClearRedos(ctx, l.cfg.Topic, leases)
 	}
-	for i, s := range shares {
+	for i, s := range leases {
 		if err := l.ClearRedo(ctx, l.cfg.Topic, s); err != nil {
-			return shares[:i], err
+			return leases[:i], err
 		}
 	}
-	return shares, nil
+	return leases, nil
 }
 
 // written reports whether a partition's redo record at the given position is known to be in the edge store.

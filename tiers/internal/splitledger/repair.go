@@ -27,6 +27,7 @@ func (s *Store) Repair(ctx context.Context, k store.Key) (store.Drift, error) {
 	return s.repairOne(ctx, k)
 }
 
+// repairOne repairs a counter, even a busy one, and reports the repair to the change feed.
 func (s *Store) repairOne(ctx context.Context, k store.Key) (store.Drift, error) {
 	l := s.Of(k.Item)
 	d, err := l.repair(ctx, s.log, k)
@@ -45,6 +46,7 @@ func (s *Store) RepairAll(ctx context.Context, keys []store.Key) error {
 	if err := s.outdateDoubted(ctx, outdateEvery); err != nil {
 		return err
 	}
+
 	return s.each(len(keys), func(i int) likes.Item { return keys[i].Item }, func(l *Ledger, at []int) error {
 		for batch := range slices.Chunk(pick(keys, at), repairBatch) {
 			left, err := l.repairQuiet(ctx, batch)
@@ -75,23 +77,24 @@ func (l *Ledger) repairQuiet(ctx context.Context, keys []store.Key) (left []stor
 }
 
 // correct stores the results of recounts. It returns the counters that it has changed, and those that need another recount.
-func (l *Ledger) correct(ctx context.Context, all []recounted) (corrected, left []store.Key, err error) {
+func (l *Ledger) correct(ctx context.Context, results []recounted) (corrected, unverified []store.Key, err error) {
 	var corrections []recount.Correction
-	for _, c := range all {
-		if c.wrong() {
+	for _, c := range results {
+		if c.drifted() {
 			corrections = append(corrections, recount.Correction{Key: c.Key, By: c.Edges - c.Stored, Epoch: c.epoch, Generation: store.Generation(c.version)})
 		}
 	}
 	if len(corrections) > 0 {
 		corrected, err = l.cfg.Abilities.Recounts.CorrectCounts(ctx, corrections)
 	}
-	for _, c := range all {
-		refused := c.wrong() && !slices.Contains(corrected, c.Key)
+
+	for _, c := range results {
+		refused := c.drifted() && !slices.Contains(corrected, c.Key)
 		if refused || !c.stable {
-			left = append(left, c.Key)
+			unverified = append(unverified, c.Key)
 		}
 	}
-	return corrected, left, err
+	return corrected, unverified, err
 }
 
 // FinishRepairs implements [store.BatchRepairer].
@@ -101,7 +104,7 @@ func (s *Store) FinishRepairs(ctx context.Context) error {
 	return s.outdateDoubted(ctx, 0)
 }
 
-// outdateEvery limits how often a run of repairs ends the cached edges of the whole fleet.
+// outdateEvery limits how often a run of repairs invalidates every instance's cached edges.
 const outdateEvery = time.Minute
 
 // cachedEdges says whether the caches may hold edges that have changed without the log. A wrong count suggests that.
@@ -111,13 +114,14 @@ type cachedEdges struct {
 	outdatedAt time.Time
 }
 
+// doubtEdges records that the database's cached edges must be invalidated.
 func (l *Ledger) doubtEdges() {
 	l.cached.mu.Lock()
 	defer l.cached.mu.Unlock()
 	l.cached.doubted = true
 }
 
-// outdateDoubted ends the doubted edges in the caches, unless that was done within the given time.
+// outdateDoubted invalidates the cached edges of each doubted database, unless that was done within the given time.
 func (s *Store) outdateDoubted(ctx context.Context, within time.Duration) (err error) {
 	for _, l := range s.ledgers {
 		err = errors.Join(err, l.outdateDoubted(ctx, within))
@@ -139,8 +143,8 @@ func (l *Ledger) outdateDoubted(ctx context.Context, within time.Duration) error
 	return nil
 }
 
-// CheckedAll records that a scan which began at the given time has left all counters right. That replaces the part of an
-// earlier recount for which the log had no records.
+// CheckedAll records that a scan which began at the given time has verified or repaired all counters. That completes an
+// earlier recount for which the log lacked records.
 func (s *Store) CheckedAll(ctx context.Context, began time.Time) error {
 	for _, l := range s.ledgers {
 		db := l.cfg.Abilities.Recounts

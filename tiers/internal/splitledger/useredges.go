@@ -32,7 +32,7 @@ func (l *Ledger) UserEdges(ctx context.Context, user likes.UserID, limit int) (a
 	return all, err
 }
 
-// outdateEdges ends the cached copies of users' edges.
+// outdateEdges invalidates the cached copies of users' edges.
 func (l *Ledger) outdateEdges(ctx context.Context) error {
 	if db := l.cfg.Abilities.SQL; db != nil {
 		return db.OutdateEdges(ctx)

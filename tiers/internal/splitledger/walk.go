@@ -22,6 +22,7 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (pag
 			return page, err
 		}
 	}
+
 	const most = 16 * parallel // maximum number of items per call; each item costs a query
 	keys, err := s.keysAfter(ctx, store.KeyOf(after), most)
 	if err != nil {
@@ -31,11 +32,16 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (pag
 	if after.Item != (likes.Item{}) {
 		keys = slices.Insert(keys, 0, store.KeyOf(after))
 	}
+
 	for some := range slices.Chunk(keys, parallel) {
-		rs, more := make([][]store.SlotEdge, len(some)), make([]bool, len(some))
+		rs := make([][]store.SlotEdge, len(some))
+		more := make([]bool, len(some))
 		group, ctx := errgroup.WithContext(ctx)
 		for i, k := range some {
-			from := after.User * likes.UserID(one(k == store.KeyOf(after)))
+			var from likes.UserID
+			if k == store.KeyOf(after) {
+				from = after.User
+			}
 			group.Go(func() (err error) {
 				rs[i], more[i], err = s.ledgers[0].byItem(ctx, k, from, limit)
 				return err
@@ -44,9 +50,12 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (pag
 		if err := group.Wait(); err != nil {
 			return store.EdgePage{}, err
 		}
+
+		// Fill the page in key order.
 		for i, k := range some {
 			taken := rs[i][:min(len(rs[i]), limit)]
-			page.Members, limit = appendLiked(page.Members, taken), limit-len(taken)
+			page.Members = appendLiked(page.Members, taken)
+			limit -= len(taken)
 			if more[i] || limit == 0 {
 				page.Next = taken[len(taken)-1].Edge
 				return page, nil
@@ -54,6 +63,7 @@ func (s *Store) WalkEdges(ctx context.Context, after likes.Edge, limit int) (pag
 			page.Next = likes.Edge{Counter: k.Counter, Item: k.Item, User: math.MaxInt64}
 		}
 	}
+
 	if ended {
 		page.Next = likes.Edge{}
 	}

@@ -20,6 +20,7 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	if len(w.Writes) == 0 && l.allWritten(w.Advances) {
 		return l.commitWithoutEdges(ctx, w)
 	}
+
 	floors, old, committed, err := l.prepare(ctx, w)
 	if err != nil {
 		return store.Committed{}, err
@@ -27,6 +28,7 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	if err := l.markSkipped(ctx, w, floors, old); err != nil {
 		return store.Committed{}, err
 	}
+
 	counts, changed := l.decide(w, floors, old)
 	l.addWriters(w.Advances, 1)
 	defer l.addWriters(w.Advances, -1)
@@ -38,11 +40,13 @@ func (l *Ledger) CommitWindow(ctx context.Context, w store.Window) (store.Commit
 	if l.cfg.Observer != nil {
 		l.cfg.Observer.Committed(w.Writes)
 	}
+
 	killpoint.Here("before registers")
 	if err := l.put(ctx, changed); err != nil {
 		return store.Committed{}, registersError{likes.Errorf(likes.ErrUncertain, "a window is counted, and its edges are written later: %v", err)} // %v hides the cause's error kind
 	}
-	l.noteWritten(counts)
+	l.markWritten(counts)
+
 	done.Applied += len(changed)
 	nameStripes(done.Changed, counts.Deltas)
 	return done, nil
@@ -56,7 +60,7 @@ func (l *Ledger) commitWithoutEdges(ctx context.Context, w store.Window) (store.
 	if err != nil {
 		return store.Committed{}, err
 	}
-	l.noteWritten(counts)
+	l.markWritten(counts)
 	_, committed := l.cfg.Filter.Add(ctx, done.Epoch, w.Advances, nil)
 	committed()
 	return done, nil
@@ -84,26 +88,34 @@ func (l *Ledger) markSkipped(ctx context.Context, w store.Window, floors []store
 // registers for the edge store. If a user is erased, any write by that user deletes the edge.
 func (l *Ledger) decide(w store.Window, floors []store.Floor, old []likes.Register) (c store.CountWindow, changed []store.SlotEdge) {
 	c = store.CountWindow{Window: w, Redo: make([][]byte, len(w.Advances))}
-	c.Writes, changed = nil, make([]store.SlotEdge, 0, len(w.Writes))
+	c.Writes = nil
+	changed = make([]store.SlotEdge, 0, len(w.Writes))
 	sources := make([]int, 0, len(w.Writes)) // for each changed register, its index in w.Writes
+
 	for i, write := range w.Writes {
 		now, applied := write.Over(old[i], true)
 		if floors[i] == store.Erased {
-			if now, applied = (likes.Register{Clock: store.Gone}), old[i].Clock != 0; applied {
+			now = likes.Register{Clock: store.Gone}
+			applied = old[i].Clock != 0
+			if applied {
 				c.Removed = append(c.Removed, store.SlotEdge{Edge: write.Edge, Register: old[i]})
 			}
 		}
 		if !applied {
 			continue
 		}
-		e, partition := store.SlotEdge{Edge: write.Edge, Register: now}, l.cfg.Layout.Partition(write.Edge)
+
+		e := store.SlotEdge{Edge: write.Edge, Register: now}
+		partition := l.cfg.Layout.Partition(write.Edge)
 		at, _ := slices.BinarySearchFunc(w.Advances, partition, func(a store.Advance, p int) int { return a.Partition - p })
-		c.Redo[at], changed = redo(c.Redo[at]).add(e), append(changed, e)
+		c.Redo[at] = redo(c.Redo[at]).add(e)
+		changed = append(changed, e)
 		sources = append(sources, i)
 		if now.Liked != old[i].Liked {
 			c.Deltas = append(c.Deltas, store.Delta{Key: store.KeyOf(e.Edge), Stripe: l.cfg.Layout.StripeOf(partition), N: one(now.Liked) - one(old[i].Liked)})
 		}
 	}
+
 	c.Deltas = sum(c.Deltas)
 	if len(changed) > 0 {
 		c.Changes = func() []byte {
