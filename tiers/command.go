@@ -59,8 +59,8 @@ func (t *Tier) otherAggregatorRuns(ctx context.Context) (bool, error) {
 // spareCheckEvery limits how often a waiting command reads the leases.
 const spareCheckEvery = 500 * time.Millisecond
 
-// spareAggregator starts when a command waits for the log and the other aggregators are gone. The leases that the command
-// saw at its start may be those of another command, or of a process that had just ended.
+// spareAggregator is an aggregator that starts only if a command waits for the log and the other aggregators are gone. The
+// leases that the command saw at its start may be those of another command, or of a process that had just ended.
 type spareAggregator struct {
 	tier     *Tier
 	backends *logtier.Backends

@@ -36,6 +36,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	cfg, s := t.cfg, t.stores
 	reference := &admittedClock{Edges: s.All, admit: t.late.finished}
 	clk := t.followClock(ctx, clock.New(tier1.InstanceID()), reference, tier1.ClockEvery)
+
 	unchecked := messageIf(t.late.pending.Load, "this instance has not used the database since it started, so likes and most reads get 503; its spool is kept")
 	full := messageIf(s.Spool.Full, "the spool or its disk is full (spool.max_entries, spool.max_bytes): further likes are refused with 503, "+
 		"those that were accepted are applied when it is back")
@@ -53,11 +54,13 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	}
 	// As in markHealthy; but after a start during an outage, this opens the breaker until the probe has run the checks.
 	_ = primary.Do(ctx, t.late.finished)
+
 	cache, err := t.guardCache("counts and memberships are read from the database, exact and slower; nothing is lost",
 		messageIf(func() bool { return !primary.Up() }, "if the database is down too, only values cached in this process or held by a replica can be read; nothing is lost"))
 	if err != nil {
 		return err
 	}
+
 	deps := tier2.Deps{
 		Primary: reportingStore{roleStore{s.All, &t.role}, done}, Cells: roleCells{s.Cache, &t.role}, Clock: clk, Spool: roleSpool{s.Spool, &t.role},
 		Stored:       s.Databases[0],
@@ -73,13 +76,19 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	if replica != nil {
 		deps.Replica, deps.ReplicaAsOf = replica, replica.Complete
 	}
+
 	service, err := tier2.Start(deps, Tier2(), //nolint:contextcheck // batches outlive ctx; Close stops them
 		tier2.Config{Writes: t.writes(), NearCounters: t.nearCounters(), NearBytes: int64(cfg.Near.MaxBytes), NearFresh: cfg.Near.Fresh, NearItems: cfg.Near.Items()}, hooks)
 	if err != nil {
 		return err
 	}
 	t.opened.Push("write path", service.Close)
-	t.Service, t.Queued, t.Spool, t.Guarded, t.Cache = outwaiting{service, clk, &t.role}, service.Queued, s.Spool, primary.Do, service
+
+	t.Service = outwaiting{service, clk, &t.role}
+	t.Queued = service.Queued
+	t.Spool = s.Spool
+	t.Guarded = primary.Do
+	t.Cache = service
 	return nil
 }
 

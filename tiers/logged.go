@@ -136,6 +136,7 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 		Migrating: func() bool { return !t.role.is(Alone) },
 		SetSlot:   s.Cache.SetSlot,
 	}
+
 	b.Brokers, _ = s.Log.(store.Brokers)
 	if ttl := t.cfg.Redis.AppliedTTL; ttl > 0 {
 		b.Stored = func(ctx context.Context, writes []store.Write) {
@@ -144,19 +145,20 @@ func (t *Tier) unguarded(clk *clock.Clock) logtier.Backends {
 			}
 		}
 	}
+
 	for n, db := range s.Databases {
 		able := s.abilitiesOf(n)
-		of := logtier.Cluster{Database: db, Sets: able.Sets}
+		cluster := logtier.Cluster{Database: db, Sets: able.Sets}
 		if able.Sets == nil {
 			b.SetCache = nil
 		}
 		if able.Server != nil {
-			of.OutdateCache = able.Server.OutdateCache
+			cluster.OutdateCache = able.Server.OutdateCache
 		}
 		if s.Follow != nil {
-			of.Slots = sqlstore.SharedOf(db)
+			cluster.Slots = sqlstore.SharedOf(db)
 		}
-		b.Clusters = append(b.Clusters, of)
+		b.Clusters = append(b.Clusters, cluster)
 	}
 	return b
 }
@@ -179,6 +181,7 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 		if len(s.Databases) > 1 {
 			c.Name = fmt.Sprintf("%s-%d", s.Engine, i)
 		}
+
 		guard, report, err := t.guardDatabase(db, c)
 		if err != nil {
 			return nil, err
@@ -186,6 +189,7 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 		done[i] = report
 		guards[i] = guard
 		b.Clusters[i].Guard = guard
+
 		replica, err := t.addDatabase(guard)
 		if err != nil {
 			return nil, err
@@ -194,6 +198,7 @@ func (t *Tier) guardDatabases(b *logtier.Backends) ([]func(error), error) {
 			b.Clusters[i].Replica = replica
 		}
 	}
+
 	t.Guarded = guards[0].Do
 	if several := s.several(); several != nil {
 		t.Guarded = several.Guard(guards)

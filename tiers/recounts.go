@@ -11,7 +11,7 @@ import (
 	"likectl/tiers/internal/splitledger"
 )
 
-// startRecounters starts the repair of counts after lost commits. A process without an aggregator only follows it.
+// startRecounters starts the repair of counts after lost commits. A process without an aggregator only reads its progress.
 func (t *Tier) startRecounters(ctx context.Context, s *splitledger.Store) {
 	if t.stores.abilitiesOf(0).Recounts == nil {
 		return
@@ -30,7 +30,7 @@ func (t *Tier) startRecounters(ctx context.Context, s *splitledger.Store) {
 	}
 }
 
-// publishAgain has counters copied to the global store, if there is one.
+// publishAgain queues counters to be copied to the global store, if there is one.
 func (t *Tier) publishAgain(keys []store.Key) {
 	writes := make([]store.Write, len(keys))
 	for i, k := range keys {

@@ -39,12 +39,14 @@ func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
 	if server == nil || primary == nil {
 		return nil, nil //nolint:nilnil // there is no replica
 	}
+
 	r := &failover.Replica{Server: server}
 	r.Replica = server.Standing
 	r.MaxLag = t.cfg.Visibility.Cache
 	r.MaxSilence = t.cfg.Visibility.ReplicaSilence()
 	r.Counted = t.counted
 	r.Primary = afterHandover(primary.Standing, breaker.Err)
+
 	name := "replica"
 	if len(t.stores.Databases) > 1 {
 		name = fmt.Sprint("replica-", n)
@@ -58,6 +60,7 @@ func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	t.sources[n].replica = r
 	if n == 0 {
 		t.Standby, t.StandbyGuarded, t.StandbyComplete = server, r.Do, r.Complete

@@ -8,7 +8,8 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// countedBefore returns the time from which a restored backup surely has the ids of its events, or zero.
+// countedBefore returns the time from which a restored backup certainly has the ids of its events. Earlier events are in its
+// counts, but could not be recognized as duplicates. The time is zero unless a backup was restored beside its embedded log.
 func (t *Tier) countedBefore(ctx context.Context) (time.Time, error) {
 	if t.stores.Engine != SQLite { // a store on Postgres is restored with a new topic
 		return time.Time{}, nil

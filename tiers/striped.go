@@ -33,6 +33,7 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	if !o.Serve {
 		return t.startCommand(ctx, o.Hooks)
 	}
+
 	b, done, err := t.logBackends(ctx)
 	if err != nil {
 		return err
@@ -40,6 +41,8 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	if err := t.spread(ctx, &b); err != nil {
 		return err
 	}
+
+	// Combine each database with the edge store and its Bloom filters.
 	c := splitledger.Config{Looked: o.Hooks.Looked, Alone: func() bool { return t.role.is(Alone) }}
 	if c.Guard, err = t.guardRegisters(ctx); err != nil {
 		return err
@@ -52,6 +55,7 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	if t.cfg.Filter.Enabled {
 		t.buildFilters(ctx, s)
 	}
+
 	if t.cfg.Has(config.RoleAggregator) {
 		if err := t.startAggregator(ctx, b, probed(o.Hooks.Aggregator, done), o.Hooks.Forgot); err != nil {
 			return err
@@ -120,6 +124,7 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.Config, filters edgefilt
 	c.Topic = b.Topic
 	c.Layout = t.cfg.Layout()
 	b.ReadTimeout = t.cfg.Cassandra.Timeout
+
 	s := &striped{stripes: c.Layout.Stripes}
 	for i, db := range t.stores.Databases {
 		if t.cfg.Filter.Enabled && c.Guard != nil { // CLI commands have no breaker, so a hung Redis would block them
@@ -130,18 +135,27 @@ func (t *Tier) split(b *logtier.Backends, c splitledger.Config, filters edgefilt
 				Rule:   hotitems.Rule{Threshold: float64(h.Threshold), Window: h.Window, Predict: h.Predict, FoldBelow: float64(h.FoldBelow), FoldAfter: h.FoldAfter},
 				Layout: c.Layout, Log: t.log, Changed: hooks.Resharded,
 			})
-			c.Observer, s.detectors = t.observed(d), append(s.detectors, d)
+			c.Observer = t.observed(d)
+			s.detectors = append(s.detectors, d)
 		}
+
 		l := t.stores.newLedger(i, c)
 		t.opened.Push("ledger", l.Close)
-		s.ledgers, b.Clusters[i].Sets = append(s.ledgers, l), l
-		b.Clusters[i].Database, b.Clusters[i].Guard = l, splitledger.DatabaseGuard{Guard: ladder.OrTrusted(b.Clusters[i].Guard)}
+		s.ledgers = append(s.ledgers, l)
+		b.Clusters[i].Sets = l
+		b.Clusters[i].Database = l
+		b.Clusters[i].Guard = splitledger.DatabaseGuard{Guard: ladder.OrTrusted(b.Clusters[i].Guard)}
 	}
+
 	s.Store = splitledger.Join(t.databases(), s.ledgers, t.stores.Slots, b.Log)
 	if b.Follow != nil {
 		s.Follow(b.Follow)
 	}
-	t.Store, t.Flush, t.Shards, t.Ledgers.Stripes = s.Store, s.Flush, s, s.stripes
+
+	t.Store = s.Store
+	t.Flush = s.Flush
+	t.Shards = s
+	t.Ledgers.Stripes = s.stripes
 	for i, l := range s.ledgers {
 		t.Ledgers.Databases[i] = struct {
 			store.Ledger

@@ -44,15 +44,18 @@ func (b *Builder) tendDrafts(ctx context.Context, held []int) error {
 	return nil
 }
 
+// tend creates a job's draft if it is missing, and installs it as the live filter if it is complete.
 func (b *Builder) tend(ctx context.Context, j job) error {
 	draft := b.draft(j)
 	h, _, err := draft.read(ctx)
-	if err != nil || h.job == j.id && h.ahead < j.ranges {
+	scanning := h.job == j.id && h.ahead < j.ranges
+	if err != nil || scanning {
 		return err
 	}
 	if live, _, err := b.filter(j).read(ctx); err != nil || live.job == j.id {
 		return err
 	}
+
 	if h.job != j.id {
 		// The existing draft belongs to another job. Do not overwrite it if the list of jobs has changed, since that job
 		// may be newer than j.
@@ -62,6 +65,7 @@ func (b *Builder) tend(ctx context.Context, j job) error {
 		empty := header{job: j.id, epoch: j.epoch, sure: j.offset, nonce: rand.Int64()}
 		return draft.put(ctx, empty, make([]store.FilterBlock, j.length+j.ranges))
 	}
+
 	blocks, err := draft.slice(ctx, h, 0, j.length)
 	if err != nil {
 		return err
@@ -101,7 +105,8 @@ func (w *draftWriter) load(ctx context.Context, at ...uint32) (h header, c check
 func (w *draftWriter) add(e likes.Edge) {
 	h := hashOf(e)
 	h.block %= uint32(w.length)
-	w.pending, w.keys = append(w.pending, h), w.keys+1
+	w.pending = append(w.pending, h)
+	w.keys++
 }
 
 // flush writes the pending edges to the draft filter. If final is true, it also marks this writer's scan range as done.
@@ -116,7 +121,8 @@ func (w *draftWriter) flush(ctx context.Context, final bool) {
 				at = append(at, left[n].block)
 			}
 		}
-		w.err, left = w.write(ctx, at, left[:n], final && n == len(left)), left[n:]
+		w.err = w.write(ctx, at, left[:n], final && n == len(left))
+		left = left[n:]
 	}
 	w.pending = w.pending[:0]
 }
@@ -136,9 +142,13 @@ func (w *draftWriter) write(ctx context.Context, at []uint32, hashes []hash, fin
 		case found != w.last:
 			return errChanged
 		}
+
 		h := old
-		if h.nonce = rand.Int64(); final {
-			next.done, h.ahead, h.keys = 1, h.ahead+1, h.keys+w.keys
+		h.nonce = rand.Int64()
+		if final {
+			next.done = 1
+			h.ahead++
+			h.keys += w.keys
 		}
 		changed := map[uint32]*store.FilterBlock{w.checkpointAt: new(pack(next.fields()))}
 		for i, position := range at {
@@ -147,6 +157,8 @@ func (w *draftWriter) write(ctx context.Context, at []uint32, hashes []hash, fin
 		for _, hash := range hashes {
 			hash.addTo(changed[hash.block])
 		}
+
+		// Write, and read the checkpoint back to see whether the write took effect.
 		w.cache.WriteBlocks(ctx, []store.BlockWrite{{Name: w.name, Old: old.encode(), Header: h.encode(), Blocks: changed}})
 		if _, found, _, err = w.load(ctx); err != nil || found == next {
 			w.last = found

@@ -47,8 +47,9 @@ func (b *Builder) readPlan(ctx context.Context) error {
 	b.plan = plan{header: h}
 	for _, block := range blocks {
 		var j job
+		unpack(block, j.fields())
 		// Skip jobs for databases that this process does not know yet.
-		if unpack(block, j.fields()); int(j.database) < len(b.Databases) {
+		if int(j.database) < len(b.Databases) {
 			b.plan.jobs = append(b.plan.jobs, j)
 		}
 	}
@@ -59,16 +60,20 @@ func (b *Builder) readPlan(ctx context.Context) error {
 func (b *Builder) revisePlan(ctx context.Context) error {
 	kept, due, unread := b.review(ctx)
 	added, err := b.newJobs(ctx, due)
-	if err = errors.Join(err, unread); len(added) == 0 && len(kept) == len(b.plan.jobs) {
+	err = errors.Join(err, unread)
+	if len(added) == 0 && len(kept) == len(b.plan.jobs) {
 		return err
 	}
+
 	for _, j := range b.plan.jobs {
 		if !slices.Contains(kept, j) {
 			err = errors.Join(err, b.draft(j).discard(ctx))
 		}
 	}
+
 	jobs := slices.Concat(kept, added)
-	next, blocks := plan{header{nonce: rand.Int64(), length: int64(len(jobs))}, jobs}, make([]store.FilterBlock, 1+len(jobs))
+	next := plan{header{nonce: rand.Int64(), length: int64(len(jobs))}, jobs}
+	blocks := make([]store.FilterBlock, 1+len(jobs))
 	for i, j := range jobs {
 		blocks[i] = pack(j.fields())
 	}
@@ -87,7 +92,10 @@ func (b *Builder) review(ctx context.Context) (kept []job, due [][]*view, unread
 	for _, j := range b.plan.jobs {
 		planned[[2]int{int(j.database), int(j.partition)}] = j
 	}
-	due, needed, longest := make([][]*view, len(b.Databases)), false, b.longest()
+
+	due = make([][]*view, len(b.Databases))
+	needed := false
+	longest := b.longest()
 	for n, db := range b.Databases {
 		now, _, err := b.position(ctx, n)
 		views := b.headers(ctx, n)
@@ -95,6 +103,7 @@ func (b *Builder) review(ctx context.Context) (kept []job, due [][]*view, unread
 		if err == nil && slices.ContainsFunc(views, later) { // the database may have just restarted
 			now, _, err = b.position(ctx, n)
 		}
+
 		for _, v := range views {
 			if v.err != nil {
 				unread = v.err
@@ -103,15 +112,18 @@ func (b *Builder) review(ctx context.Context) (kept []job, due [][]*view, unread
 			unknown := err != nil || v.err != nil || !db.Filter().Usable()
 			lost := !now.continues(v.partition, v.epoch, v.sure)
 			useful := j.id != v.job && now.continues(v.partition, j.epoch, j.offset)
+			nearlyFull := v.length < longest && v.keys > v.capacity()*3/4
 			switch {
 			case running && (unknown || useful):
 				kept = append(kept, j)
 			case unknown || now.epoch == 0:
-			case lost || v.length < longest && v.keys > v.capacity()*3/4:
-				due[n], needed = append(due[n], v), needed || lost || v.keys > v.capacity()
+			case lost || nearlyFull:
+				due[n] = append(due[n], v)
+				needed = needed || lost || v.keys > v.capacity()
 			}
 		}
 	}
+
 	if !needed {
 		due = nil
 	}
@@ -127,7 +139,10 @@ func (b *Builder) newJobs(ctx context.Context, due [][]*view) (jobs []job, err e
 	if err != nil {
 		return nil, err
 	}
-	partitions, longest, large := int64(b.config().Layout.Partitions), b.longest(), false
+
+	partitions := int64(b.config().Layout.Partitions)
+	longest := b.longest()
+	large := false
 	for n, views := range due {
 		if len(views) == 0 {
 			continue
@@ -145,6 +160,8 @@ func (b *Builder) newJobs(ctx context.Context, due [][]*view) (jobs []job, err e
 			})
 		}
 	}
+
+	// Divide a large scan into ranges, so that all aggregators take part.
 	if _, ok := b.Registers.(divisible); ok && large {
 		for i := range jobs {
 			jobs[i].ranges = partitions

@@ -74,26 +74,35 @@ func (b *Builder) scan(ctx context.Context, n, ranges int, writers []*draftWrite
 	for _, w := range writers {
 		byPartition[w.partition] = append(byPartition[w.partition], w)
 	}
+
 	var cursor []byte
 	for page, more := 1, true; more; page++ {
 		var rows []store.SlotEdge
 		from := cursor
-		if err := retry.Do(ctx, func() (err error) { rows, cursor, err = edges.Scan(ctx, from, scanPage); return err }); err != nil {
+		err := retry.Do(ctx, func() (err error) {
+			rows, cursor, err = edges.Scan(ctx, from, scanPage)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 		if time.Since(b.followed) >= followEvery {
 			b.followLog(ctx, held())
 		}
+
 		for _, r := range rows {
 			for _, w := range byPartition[layout.Partition(r.Edge)] {
 				w.add(r.Edge)
 			}
 		}
+
+		// Write to the drafts every flushPages pages, and after the last page.
 		if cursor != nil && page%flushPages != 0 {
 			continue
 		}
 		for _, w := range writers {
-			if w.flush(ctx, cursor == nil); w.err != nil {
+			w.flush(ctx, cursor == nil)
+			if w.err != nil {
 				failed = w.err
 			}
 		}

@@ -62,14 +62,14 @@ type Detector struct {
 	held    []int             // number of leased stripes in each partition group
 	sharded map[store.Key]bool
 
-	rates map[store.Key]*history // recent write rates of busy counters; only Run uses this map
+	rates map[store.Key]*rateSamples // recent write rates of busy counters; only Run uses this map
 }
 
 // New returns a Detector. Call Run to start it.
 func New(db store.CountLedger, cfg Config) *Detector {
 	return &Detector{
 		cfg: cfg, db: db, writes: map[store.Key]int{}, held: make([]int, cfg.Layout.Groups()),
-		sharded: map[store.Key]bool{}, rates: map[store.Key]*history{},
+		sharded: map[store.Key]bool{}, rates: map[store.Key]*rateSamples{},
 	}
 }
 
@@ -135,7 +135,7 @@ func (d *Detector) measure(took time.Duration) {
 	busy := min(d.cfg.FoldBelow, d.cfg.Threshold/10) / 2
 	for k := range d.writes {
 		if d.rates[k] == nil && rate(k) >= busy {
-			d.rates[k] = new(history)
+			d.rates[k] = new(rateSamples)
 		}
 	}
 	for k, h := range d.rates {

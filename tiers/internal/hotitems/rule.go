@@ -24,16 +24,16 @@ type Rule struct {
 	FoldAfter time.Duration
 }
 
-// history holds the samples of a counter's rate during the last Rule.Window, in writes per second, oldest first.
-type history [steps]float32
+// rateSamples holds the samples of a counter's rate during the last Rule.Window, in writes per second, oldest first.
+type rateSamples [steps]float32
 
-func (h *history) push(rate float64) {
+func (h *rateSamples) push(rate float64) {
 	copy(h[:], h[1:])
 	h[steps-1] = float32(rate)
 }
 
 // mean returns the average of n consecutive samples. The ago argument is the number of newest samples to skip.
-func (h *history) mean(n, ago int) (rate float64) {
+func (h *rateSamples) mean(n, ago int) (rate float64) {
 	for _, r := range h[steps-ago-n : steps-ago] {
 		rate += float64(r)
 	}
@@ -41,7 +41,7 @@ func (h *history) mean(n, ago int) (rate float64) {
 }
 
 // cause returns the reason to promote a counter, or "" if there is none.
-func (r Rule) cause(h *history) string {
+func (r Rule) cause(h *rateSamples) string {
 	if h.mean(steps, 0) >= r.Threshold {
 		return ByRate
 	}

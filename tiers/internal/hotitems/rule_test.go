@@ -16,7 +16,7 @@ var standard = Rule{Threshold: 1000, Window: 10 * time.Second, FoldBelow: 100, F
 // it does not within three minutes. The detector holds a quarter of the stripes, so it sees noise.
 func promotedAt(r Rule, seed uint64, rate func(second float64) float64) float64 {
 	random, step := rand.New(rand.NewPCG(seed, 1)), r.Window.Seconds()/steps
-	var h history
+	var h rateSamples
 	for at := step; at < 180; at += step {
 		seen := rate(at) * step / 4
 		h.push(max(0, seen+random.NormFloat64()*math.Sqrt(seen)) * 4 / step)

@@ -16,7 +16,8 @@ const (
 	// The worker drops markers beyond maxQueued or maxWait, so that it reads only for users who are still there. A user's next
 	// feed queues the marker again.
 	maxQueued, maxWait = 64, 250 * time.Millisecond
-	// headStart lets the feed that queues a marker finish its own lookups first. It is already the slowest of its visit.
+	// headStart delays the worker, so that the feed that queues a marker finishes its own lookups first. That feed is already the
+	// slowest of its visit.
 	headStart = 20 * time.Millisecond
 )
 
@@ -31,7 +32,7 @@ type marked struct {
 // isIn reports whether an entry is still the same marker, perhaps with more notes.
 func (m marked) isIn(entry Set) bool { return strings.HasPrefix(string(entry), string(m.marker)) }
 
-// markerQueue has each user at most once.
+// markerQueue holds the markers that wait for fingerprints, at most one for each user.
 type markerQueue struct {
 	waiting chan marked
 	users   sync.Map
@@ -43,6 +44,7 @@ func newMarkerQueue() *markerQueue {
 	return &markerQueue{waiting: make(chan marked, maxQueued), backoff: newBackoff(), known: newKnownMarkers()}
 }
 
+// offer queues a marker, unless its user is postponed or already queued, or the queue is full.
 func (q *markerQueue) offer(m marked) {
 	if q.backoff.skips(m.user) {
 		return
@@ -80,8 +82,10 @@ func (q *markerQueue) run(ctx context.Context, handle func(context.Context, mark
 	}
 }
 
-// addFingerprints reads a user's items without a lease, which feeds would take for a miss. The marker does the lease's job: if
-// it is still there afterwards, it has a note of every write that the read may have missed, and no erasure has evicted it.
+// addFingerprints reads a user's items, and replaces the marker by a set with their fingerprints.
+//
+// It reads without a lease, which feeds would take for a miss. The marker does the lease's job: if it is still there
+// afterwards, it has a note of every write that the read may have missed, and no erasure has evicted it.
 func (c *Cache) addFingerprints(ctx context.Context, m marked) error {
 	if time.Since(m.due) > maxWait {
 		return nil

@@ -11,8 +11,8 @@ import (
 // An instance remembers up to maxKnown markers for knownFor. Meanwhile it may overlook another instance's fingerprints.
 const maxKnown, knownFor = 1 << 14, 10 * time.Second
 
-// knownMarkers spares a feed the round trip to the shared cache while its user waits for fingerprints. An outdated marker does
-// no harm, since it answers nothing.
+// knownMarkers caches markers in this process. That spares a feed the round trip to the shared cache while its user waits for
+// fingerprints. An outdated marker does no harm, since it answers nothing.
 type knownMarkers struct {
 	byUser *lru.Cache[likes.UserID, knownMarker]
 }
@@ -31,7 +31,7 @@ func (k knownMarkers) put(user likes.UserID, marker Set) {
 	k.byUser.Add(user, knownMarker{marker, time.Now().Add(knownFor)})
 }
 
-// get returns "" if no marker is known.
+// get returns the user's marker, or "" if none is known.
 func (k knownMarkers) get(user likes.UserID) Set {
 	known, found := k.byUser.Peek(user)
 	if !found || time.Now().After(known.until) {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// itemsPerStatement keeps a statement's disk reads few, even if every key needs its row.
+	// itemsPerStatement limits the items that one statement lists. Its disk reads then stay few, even if every key needs its row.
 	itemsPerStatement = 512
 	// slowStatement is the time from which such a statement has waited for the disk or for other work.
 	slowStatement = 10 * time.Millisecond
@@ -71,7 +71,7 @@ type listing struct {
 	user likes.UserID
 	// budget is the time that the statements of one database may take.
 	budget time.Duration
-	// found counts the items of all databases together, since their shares may differ.
+	// found counts the items of all databases together, since some may hold more than others.
 	found atomic.Int64
 	slow  atomic.Bool
 }
@@ -87,8 +87,9 @@ func (l *listing) readAtOnce(ctx context.Context, databases []Database) ([]likes
 	return slices.Concat(parts...), errors.Join(errs...)
 }
 
-// read rests after each statement, so it takes at most half of one connection's time, and a tenth while the database is slow.
-// It gives up between statements, because a timeout would leave one running.
+// read lists the user's items in one database, a page at a time. It rests after each statement, so it takes at most half of one
+// connection's time, and a tenth while the database is slow. It gives up between statements, because a timeout would leave one
+// running.
 func (l *listing) read(ctx context.Context, d Database) ([]likes.Item, error) {
 	var all []likes.Item
 	var after likes.Item
@@ -100,6 +101,7 @@ func (l *listing) read(ctx context.Context, d Database) ([]likes.Item, error) {
 		if err := errors.Join(err, l.rest(ctx, took)); err != nil {
 			return nil, err
 		}
+
 		found := l.found.Add(int64(len(page)))
 		if found > maxEdges {
 			return nil, errTooLong
@@ -116,11 +118,11 @@ func (l *listing) read(ctx context.Context, d Database) ([]likes.Item, error) {
 
 // rest pauses after a statement, and for much longer after a slow one.
 func (l *listing) rest(ctx context.Context, took time.Duration) error {
-	share := pace.Share{OneIn: quickOneIn}
+	budget := pace.Share{OneIn: quickOneIn}
 	if took >= slowStatement {
 		l.slow.Store(true)
-		share.OneIn = slowOneIn
+		budget.OneIn = slowOneIn
 	}
-	share.Charge(min(took, readTimeout))
-	return share.Rest(ctx)
+	budget.Charge(min(took, readTimeout))
+	return budget.Rest(ctx)
 }

@@ -66,14 +66,18 @@ func (c *Cache) loadIfFree(ctx context.Context, wants []wanted, out []Set) error
 // load takes leases on the users' sets, brings the sets up to date or reads them whole, and stores them.
 func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 	lease := newLease()
-	users, taken := make([]likes.UserID, len(wants)), make([]store.CachedSet, len(wants))
+	users := make([]likes.UserID, len(wants))
 	for i, w := range wants {
 		users[i] = w.user
 	}
+	taken := make([]store.CachedSet, len(wants))
 	c.shared.TakeSets(ctx, users, lease, taken)
+
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	began := time.Now()
+
+	// Reuse or update the sets that the lease has replaced. Read the others whole, with one call for each source.
 	unread := map[*Partial][]int{}
 	var updates sync.WaitGroup
 	for i, w := range wants {
@@ -97,12 +101,15 @@ func (c *Cache) load(ctx context.Context, wants []wanted, out []Set) error {
 		}
 	}
 	updates.Wait()
+
+	// Store the sets. After a slow failure, do not try that user again soon.
 	slow := time.Since(began) >= slowFailure
 	var loaded []likes.UserID
 	var data []string
 	for i, set := range out {
 		if set != "" {
-			loaded, data = append(loaded, users[i]), append(data, string(set))
+			loaded = append(loaded, users[i])
+			data = append(data, string(set))
 		} else if slow && !c.backoff.skips(users[i]) {
 			c.backoff.postpone(users[i], retryAfter)
 		}
@@ -129,10 +136,12 @@ func (c *Cache) setOf(ctx context.Context, w wanted, found Edges) Set {
 // updated returns the set with its noted edges read again, or "" if that fails.
 func (c *Cache) updated(ctx context.Context, w wanted, old Set) Set {
 	written := old.written(w.user)
-	registers, edges := make([]likes.Register, len(written)), make([]store.SlotEdge, len(written))
+	registers := make([]likes.Register, len(written))
 	if len(written) > 0 && c.source.Some(ctx, written, registers) != nil {
 		return ""
 	}
+
+	edges := make([]store.SlotEdge, len(written))
 	for i, e := range written {
 		edges[i] = store.SlotEdge{Edge: e, Register: registers[i]}
 	}

@@ -10,8 +10,9 @@ import (
 	"likectl/pkg/likes"
 )
 
-// The set of a long history has no edges. It begins as a marker, which answers nothing and only collects notes. Later it gets
-// the fingerprints of the user's items, and then answers for every item that the user has never reacted to.
+// A user with many edges has a long history, and a set without edges. That set begins as a marker, which answers nothing and
+// only collects notes of the user's writes. Later it gets the fingerprints of the user's items, and then answers for every item
+// that the user has never reacted to.
 //
 // Its header has the generation, the Unix time in microseconds from which on it has notes, and a negative size. Releases that
 // know only whole sets therefore take it for a miss, and still append their notes. A marker has a random id in place of the
@@ -41,7 +42,8 @@ func (s Set) withFingerprints(items []likes.Item) Set {
 	return Set(b) + s.notes()
 }
 
-// fingerprint must never change, because instances of different releases share the sets. A collision costs one lookup.
+// fingerprint hashes an item to 32 bits. A collision costs one lookup. The function must never change, because instances of
+// different releases share the sets.
 func fingerprint(item likes.Item) uint32 {
 	number := uint64(item.ID) ^ uint64(item.Type)<<48 //nolint:gosec // the conversions preserve all bits
 	return uint32(number * 0x9e3779b97f4a7c15 >> 32)

@@ -92,7 +92,7 @@ func (d Database) readEach(ctx context.Context, users []likes.UserID, limit int)
 	return out
 }
 
-// histories returns nil if the database reads only whole sets.
+// histories returns the database as a HistoryReader, or nil if it reads only whole sets.
 func (d Database) histories(ctx context.Context) HistoryReader {
 	histories, ok := d.Edges.(HistoryReader)
 	if !ok || !histories.IndexedByItem(ctx) {
