@@ -2,6 +2,7 @@ package app
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -119,17 +120,35 @@ func TestWritesFollowMerges(t *testing.T) {
 
 func TestASpooledUnlikeOfAnInvisibleItemIsOnlyAccepted(t *testing.T) {
 	t.Parallel()
-	for _, first := range []string{"hidden", "unknown"} {
+	// Each unlike has its own server, because a failed write changes what the server does with the next.
+	for item, likesLeft := range map[string]string{"hidden": `"likes":0`, "unknown": `"likes":1`} {
 		backend := withHiddenItem(t, "2")
 		db := openSQL(t, backend.s)
 		db.exec("begin; lock table edges in exclusive mode")
-		for _, item := range []string{first, "hidden", "unknown"} {
-			answer := backend.as("ann").call("DELETE", "/v1/like", post(item))
-			require.Equal(t, `202 {"status":"accepted","user_liked":false}`, strings.TrimSpace(answer), item)
-		}
+		answer := backend.as("ann").call("DELETE", "/v1/like", post(item))
 		db.exec("rollback")
-		backend.until(`"likes":0`, "GET", "/v1/count?item_type=post&item_id=hidden", "")
+
+		require.Equal(t, `202 {"status":"accepted","user_liked":false}`, strings.TrimSpace(answer), item)
+		backend.until(likesLeft, "GET", "/v1/count?item_type=post&item_id=hidden", "")
 	}
+}
+
+func TestAnUnlikeInAnOutageHidesItsItem(t *testing.T) {
+	t.Parallel()
+	db := containers.SharedPostgres(t)
+	proxy := containers.NewProxy(t, db.Addr())
+	dsn := strings.Replace(db.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp), db.Addr(), proxy.Addr(), 1)
+	backend := withHiddenItemIn(t, "2", dsn)
+	ann := backend.as("ann")
+
+	proxy.Down(t)
+	defer proxy.Up(t)
+	backend.until(`"postgres":{"ok":false`, "GET", "/readyz", "")
+
+	hidden := ann.call("DELETE", "/v1/like", post("hidden"))
+	unknown := ann.call("DELETE", "/v1/like", post("unknown"))
+	requestID := regexp.MustCompile(`"request_id":"[^"]*"`)
+	require.Equal(t, requestID.ReplaceAllString(hidden, ""), requestID.ReplaceAllString(unknown, ""))
 }
 
 func TestAnUnlikeThatFailsHidesItsItem(t *testing.T) {
@@ -155,7 +174,11 @@ func TestTheItemForUnknownUnlikesCannotBeLiked(t *testing.T) {
 // withHiddenItem serves a tier on Postgres. Ann likes the item "hidden", which she can no longer see.
 func withHiddenItem(t *testing.T, tier string) caller {
 	t.Helper()
-	dsn := containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	return withHiddenItemIn(t, tier, containers.SharedPostgres(t).MigratedDatabase(t, "likectl_schema", postgres.SchemaUp))
+}
+
+func withHiddenItemIn(t *testing.T, tier, dsn string) caller {
+	t.Helper()
 	settings := map[string]any{"postgres.dsn": dsn, "postgres.statement_timeout": "2s", "items.registered": true}
 	backend := caller{t, serveText(t, tier, settings)[0], "backend"}
 	backend.write("PUT", "/v1/items", post("hidden"))
