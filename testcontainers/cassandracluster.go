@@ -67,7 +67,7 @@ func StartCassandraPair(tb testing.TB) []*Cassandra {
 	ports, err := porttest.Free(tb.Context(), 2+len(hosts))
 	require.NoError(tb, err)
 
-	var nodes []*Cassandra
+	nodes := make([]*Cassandra, 0, len(hosts))
 	for i, host := range hosts {
 		env := cassandraOnHost(host, ports[0], ports[1], ports[2+i])
 		env["JVM_EXTRA_OPTS"] += " -Dcassandra.config=file:///tmp/node.yaml"

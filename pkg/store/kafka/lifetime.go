@@ -7,9 +7,9 @@ import (
 	"math"
 	"time"
 
-	"likectl/pkg/clock"
-
 	driver "github.com/segmentio/kafka-go"
+
+	"likectl/pkg/clock"
 )
 
 const (

@@ -249,10 +249,7 @@ func (s *Store) Place(ctx context.Context, p store.Placement) error {
 func (s *Store) HasLikers(ctx context.Context, n int64) (found bool, err error) {
 	const query = `select exists (select from counters where counter = any($1) and count >= $2)
 		or exists (select from edge_counts where count >= $2)`
-	var sets []int16
-	for _, c := range likes.PossibleSetCounters() {
-		sets = append(sets, int16(c))
-	}
+	sets := columnOf(likes.PossibleSetCounters(), func(c likes.Counter) int16 { return int16(c) })
 	err = s.smallRead(ctx, "look for a large count", func(ctx context.Context) error {
 		return s.pool.QueryRow(ctx, query, sets, n).Scan(&found)
 	})

@@ -32,7 +32,8 @@ func CheckWAL(folder string) error {
 	wal := datadir.DatabaseIn(folder) + "-wal"
 	_, markErr := os.Stat(openMark(folder))
 	_, walErr := os.Stat(wal)
-	if markErr != nil || !errors.Is(walErr, fs.ErrNotExist) {
+	lost := markErr == nil && errors.Is(walErr, fs.ErrNotExist)
+	if !lost {
 		return nil
 	}
 	return fmt.Errorf("the database was not closed cleanly, and %s is gone; unless a tool such as sqlite3 has opened the database since, "+
