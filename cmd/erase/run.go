@@ -116,7 +116,7 @@ func eraseUser(ctx context.Context, errOut io.Writer, o Options, e *app.Service)
 	text := fmt.Sprintf("erased %s of user %s in %s, in %.3f s", cli.Count(sum.Rows(), "row"), cli.Word(o.Name), e.Name, took)
 	switch {
 	case sum.Already > 0 && o.Into != 0:
-		text = fmt.Sprintf("user %s was merged before; nothing was changed, also not for user %s", cli.Word(o.Name), cli.Word(o.IntoName))
+		text = fmt.Sprintf("user %s was merged before; nothing was changed for this user or for user %s", cli.Word(o.Name), cli.Word(o.IntoName))
 	case sum.Already > 0:
 		text = fmt.Sprintf("user %s was erased before; any restored rows are deleted", cli.Word(o.Name))
 	case o.Into != 0:

@@ -87,7 +87,8 @@ func (p pair) erasures() ranges.Work {
 	})
 }
 
-// catalog compares a table with the home region's.
+// catalog returns the work that compares a table with the home region's, which is p.from, and can repair it. A row that
+// differs or is surplus may only be late, so it is compared again after a grace period.
 func (p pair) catalog(t *tables.Table) ranges.Work {
 	s := &suspects[tables.Row]{pair: p, describe: t.Describe}
 	s.lacking = func(ctx context.Context, keys []tables.Row) ([]tables.Row, error) {

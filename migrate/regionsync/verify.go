@@ -197,6 +197,7 @@ func (s *suspects[T]) settle(ctx context.Context, t *ranges.Totals) error {
 	return cmp.Or(s.repair(ctx, rows), awaitApplied(ctx, s.to))
 }
 
+// settling makes the work check its suspects again.
 func (s *suspects[T]) settling(w ranges.Work) ranges.Work {
 	w.Settle = s.settle
 	return w

@@ -52,7 +52,9 @@ func (a *API) top(ctx context.Context, c *call) error {
 	if viewer == visibility.Backend {
 		viewer = visibility.Anonymous
 	}
-	if viewer, err = c.findUser(ctx, viewer); err != nil && a.viewerMatters() {
+	// If nothing is restricted, everybody sees the same list, and a failed lookup does no harm.
+	viewer, err = c.findUser(ctx, viewer)
+	if err != nil && a.viewerMatters() {
 		return err
 	}
 	if which.Owner, err = c.findOwner(ctx, viewer, which.Owner); err != nil {
@@ -60,18 +62,16 @@ func (a *API) top(ctx context.Context, c *call) error {
 	}
 
 	list, err := a.cfg.Top(ctx, which)
-	// The offset counts only shown items. Otherwise a short page would reveal the rank of a private one.
-	var shown []top.Item
-	end := offset + limit
-	for rest, n := list.Items, end; err == nil && len(rest) > 0 && len(shown) < end; n *= 4 {
-		n = min(n, len(rest), likes.MaxRead)
-		shown, err = c.appendShown(ctx, shown, viewer, which, rest[:n])
-		rest = rest[n:]
-	}
 	if err != nil {
 		return explainWait(err)
 	}
-	shown = shown[min(offset, len(shown)):min(end, len(shown))]
+
+	// The offset counts only shown items. Otherwise a short page would reveal the rank of a private one.
+	shown, err := c.firstShown(ctx, viewer, which, list.Items, offset+limit)
+	if err != nil {
+		return explainWait(err)
+	}
+	shown = shown[min(offset, len(shown)):]
 	if !which.Trending {
 		slices.SortFunc(shown, top.Item.Compare)
 	}
@@ -164,6 +164,20 @@ func (q *query) counterOrScore() (likes.Counter, error) {
 		return 0, likes.Errorf(likes.ErrInvalid, "counter: the group %s has no score; give its counters a weight in the server's configuration", name)
 	}
 	return 0, likes.Errorf(likes.ErrInvalid, "counter: %w", err)
+}
+
+// firstShown returns the first n ranked items whose counts the viewer may see. It checks them in growing batches, because
+// the first batch is usually enough.
+func (c *call) firstShown(ctx context.Context, viewer likes.UserID, which top.Query, ranked []top.Item, n int) (shown []top.Item, err error) {
+	for batch := n; len(ranked) > 0 && len(shown) < n; batch *= 4 {
+		batch = min(batch, len(ranked), likes.MaxRead)
+		shown, err = c.appendShown(ctx, shown, viewer, which, ranked[:batch])
+		if err != nil {
+			return nil, err
+		}
+		ranked = ranked[batch:]
+	}
+	return shown[:min(n, len(shown))], nil
 }
 
 // appendShown appends the items whose counts the viewer may see. It omits the other items, because their

@@ -118,7 +118,8 @@ func (d *delimited) errWidth() error {
 }
 
 // readMultiline reads the remaining lines of a row that has a line break inside quotes. If the quote is not closed
-// properly, it reports only the first line as bad, and puts the other lines back to be read again.
+// properly, it reports only the first line as bad, and puts the other lines back to be read again. It refuses the
+// whole input if one of those lines is too long to be put back, or if [delimited.checkNotRows] does.
 func (d *delimited) readMultiline(first []byte) error {
 	row := slices.Clone(first)
 	var ahead [][]byte
@@ -137,7 +138,7 @@ func (d *delimited) readMultiline(first []byte) error {
 		row = append(row, '\n')
 		row = append(row, line...)
 
-		// Split the row again only if this line can close the quote.
+		// Split the row again only if this line can close the quote, with either way of escaping a quote.
 		quotesPaired := bytes.Count(line, []byte{'"'})%2 == 0 && bytes.Count(line, escapedQuote)%2 == 0
 		if quotesPaired {
 			continue

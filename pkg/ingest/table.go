@@ -109,7 +109,7 @@ func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error)
 
 	if format == Parquet || startsWith(buf, "PAR1") {
 		if buf != raw {
-			src = nil
+			src = nil // compressed input has no random access
 		}
 		rows, err := openParquet(src, buf)
 		if err != nil {

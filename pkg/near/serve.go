@@ -9,33 +9,37 @@ import (
 // Copies holds the records that a request has looked up. With nil, each record is looked up when it is needed.
 type Copies = records.Page
 
-// Serve calls accept for each count of the items that is fresh. It returns the keys that were missing, expired or not
-// accepted, and their indexes as in [likes.PageReader]. The generation is as in [Counts.Poll]. The first read after
-// [Counts.Load] has Stored set.
+// Serve reads the items' counts from the in-process cache, and calls accept for each fresh one. It returns the keys that were
+// missing, expired or not accepted. The index of counter n of item i is n*len(items)+i.
+//
+// A count stays fresh beyond its TTL while [Counts.Poll] follows the log of changes without a gap. The caller reports a
+// gap by passing a new generation. The first read after [Counts.Load] has Stored set, because the count has just come
+// from the database.
 func (c *Counts) Serve(
 	copies *Copies, generation int64, counters []likes.Counter, items []likes.Item, accept func(at int, k store.Key, v *Count) bool,
 ) (missing []store.Key, at []int) {
 	w := c.watch.Load()
-	now := c.now()
+	now := c.now() // the time since c.recent.origin
 	watched := w.current(generation, now)
 	if copies != nil && copies.Copied.Sub(c.recent.origin) <= w.applied {
 		copies = nil // they may lack the changes of the last poll
 	}
 
+	// A record packs several counters of one item. There is one selection for each record that the counters need.
 	positions, selections := c.selections(counters)
 	var values unpacked
 	var v Count
 	for _, s := range selections {
 		for i, item := range items {
 			record, readsLeft := c.use(copies, item, s.first, counters)
-			var ages itemAge
+			var ages itemAge // while it is zero, no count is trusted and values is not read
 			if watched && w.covers(&record, now) {
 				ages = w.ages.of(item)
 				unpack(&record, &values)
 			}
 
 			for n, position := range positions {
-				bit := position - s.first
+				bit := position - s.first // wraps around for a counter of an earlier record
 				if bit >= recordCounters {
 					continue // another record has this counter
 				}
@@ -63,7 +67,8 @@ func (c *Counts) Serve(
 	return missing, at
 }
 
-// use returns one record of an item, and the number of reads that were left until the item is popular.
+// use returns one record of an item, and the number of reads that were left until the item is popular. The
+// record's Tag holds that number.
 func (c *Counts) use(copies *Copies, item likes.Item, first uint32, counters []likes.Counter) (records.Counts, uint8) {
 	e := copies.Of(c.records, item)
 	if e != nil && first == 0 && !c.becomesPopular(e.Tag) {

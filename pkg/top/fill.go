@@ -174,14 +174,15 @@ func (w *worker) unstage(ctx context.Context, start changes.Cursor) error {
 		return err
 	}
 
+	// Old events have expired, so a stored daily count of an event counter may be raised, but not lowered.
 	if err := w.editDays(ctx, tallies, raise, w.save); err != nil {
 		return err
 	}
 	return w.job.Save(ctx, outbox.Edit{Delete: []outbox.Range{staged}})
 }
 
-// saveFound stores a part of the likes that fill has found. It only adds up the days of tallies, which can be compared
-// with the stored ones once they are complete.
+// saveFound stores a part of the counts that fill has found. The daily counts of event counters are added to tallies
+// instead, because they can be compared with the stored ones only once they are complete.
 func (w *worker) saveFound(ctx context.Context, found map[bucket]int64, tallies map[itemDay]int64) error {
 	edgeDays := map[itemDay]int64{}
 	for b, n := range found {

@@ -220,7 +220,7 @@ func (s *Service) replaySpool(ctx context.Context) {
 	}
 }
 
-// replay applies spooled operations to the primary. It never spools them again.
+// replay applies spooled operations to the primary. They have their timestamps already, so they are never spooled again.
 func (s *Service) replay(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	out := make([]likes.Result, len(ms))
 	var events, ops []likes.Mutation
@@ -244,6 +244,7 @@ func (s *Service) replay(ctx context.Context, ms []likes.Mutation) []likes.Resul
 	}
 
 	if len(ops) > 0 {
+		// A like that repeats a stored one must not change its time.
 		if err := s.keepLikedAt(ctx, ops); err != nil {
 			return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 		}

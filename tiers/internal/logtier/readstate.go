@@ -144,8 +144,9 @@ type snapshots struct {
 	seen     []freshness
 }
 
-// readSnapshots reads the database and recents concurrently. A
-// database outage is not an error, because the operation can still be appended.
+// readSnapshots reads the edges and their counts from the database. At the same time it reads the recents: the operations
+// that Redis keeps until the database has them. A database outage is not an error, because the operation can still be
+// appended.
 func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edge, out []known) error {
 	m, n := &s.snapshots[lane], len(edges)
 	m.timer.start()
@@ -164,8 +165,11 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 		recents.Go(func() { s.recent(ctx, edges, m.cells) })
 	}
 
-	// Capture each item's freshness before the read.
+	// Each database has readLanes lanes. After them comes a second set of lanes, whose reads ask the Bloom filter.
 	cluster := lane / s.readLanes % len(s.Clusters)
+	screen := lane >= len(s.Clusters)*s.readLanes
+
+	// Capture how far the aggregators have come before the read, so that a count is never taken for newer than it is.
 	for i := range edges {
 		m.parts[i] = s.partition(edges[i])
 		if i > 0 && edges[i].Item == edges[i-1].Item {
@@ -176,7 +180,6 @@ func (s *Service) readSnapshots(ctx context.Context, lane int, edges []likes.Edg
 	}
 
 	var err error
-	screen := lane >= len(s.Clusters)*s.readLanes
 	if screen {
 		m.screened = size(m.screened, n)
 		err = s.screen(ctx, cluster, edges, m.parts, m.screened)

@@ -199,26 +199,35 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 	return err
 }
 
-// Remains implements [store.People], but not from a single snapshot.
+// Remains counts the rows that name the user, in the databases and in the edge store. It implements [store.People], but
+// does not read a single snapshot.
 func (s *Store) Remains(ctx context.Context, user likes.UserID) (store.Remains, error) {
 	counters, err := s.edgeCounters(ctx)
 	if err != nil {
 		return store.Remains{}, err
 	}
-	rest, err := s.DB.Remains(ctx, user)
+	total, err := s.DB.Remains(ctx, user)
+	if err != nil {
+		return total, err
+	}
+
+	ledger := s.ledgers[0] // all ledgers share one edge store
 	for _, c := range counters {
-		for after, more := (likes.Item{}), true; more && err == nil; {
-			var rs []store.SlotEdge
-			rs, err = s.ledgers[0].byUser(ctx, c, user, after, store.MaxErase)
-			for _, r := range rs {
-				rest.Edges += one(r.Liked)
-				rest.Tombstones += one(!r.Liked)
+		var after likes.Item
+		for more := true; more; {
+			rows, err := ledger.byUser(ctx, c, user, after, store.MaxErase)
+			if err != nil {
+				return total, err
+			}
+			for _, r := range rows {
+				total.Edges += one(r.Liked)
+				total.Tombstones += one(!r.Liked)
 				after = r.Item
 			}
-			more = len(rs) == store.MaxErase
+			more = len(rows) == store.MaxErase
 		}
 	}
-	return rest, err
+	return total, nil
 }
 
 // edgeCounters returns the counters that have edges, such as likes and saves. It includes counters that appear only in the
