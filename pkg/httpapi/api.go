@@ -188,12 +188,12 @@ func New(cfg Config) (*API, error) {
 	if err := cfg.CORS.Check(); err != nil {
 		return nil, fmt.Errorf("cors: %w", err)
 	}
-	gates, err := newGates(cfg.Limits)
+	contract := cfg.Service.Contract()
+	gates, err := newGates(cfg.Limits, contract.Ack)
 	if err != nil {
 		return nil, fmt.Errorf("requests in flight: %w", err)
 	}
 
-	contract := cfg.Service.Contract()
 	for _, c := range cfg.Counters {
 		likes.DeclareCounter(c.Counter, c.Name)
 	}

@@ -27,6 +27,8 @@ const (
 type gates struct {
 	all, writes *admission.Gate
 	places      int64
+	// logged means that writes go to a log. Refusing them would not free the database's disk for the reads.
+	logged bool
 
 	// reading and writing count the admitted requests.
 	reading, writing atomic.Int64
@@ -34,7 +36,7 @@ type gates struct {
 	lastBurst atomic.Pointer[time.Time]
 }
 
-func newGates(limits Limits) (*gates, error) {
+func newGates(limits Limits, ack likes.Ack) (*gates, error) {
 	all, err := admission.New(limits.MaxInFlight, limits.MaxWait)
 	if err != nil {
 		return nil, err
@@ -43,7 +45,7 @@ func newGates(limits Limits) (*gates, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &gates{all: all, writes: writes, places: int64(limits.MaxInFlight)}, nil
+	return &gates{all: all, writes: writes, places: int64(limits.MaxInFlight), logged: ack == likes.AckLogged}, nil
 }
 
 // enter waits until a request is admitted.
@@ -65,7 +67,7 @@ func (g *gates) enterWrite(ctx context.Context) error {
 	if err := g.writes.EnterSince(ctx, arrived); err != nil {
 		return err
 	}
-	if g.burstSlowsReads() {
+	if !g.logged && g.burstSlowsReads() {
 		g.writes.Leave()
 		return errReadsFirst
 	}

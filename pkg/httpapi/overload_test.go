@@ -88,7 +88,7 @@ func TestOverload_WritesLeavePlacesForFeeds(t *testing.T) {
 
 func TestOverload_AWriteWaitsOnceForBothGates(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
-		g, err := newGates(Limits{MaxInFlight: 2, MaxWait: time.Second})
+		g, err := newGates(Limits{MaxInFlight: 2, MaxWait: time.Second}, likes.AckCommitted)
 		require.NoError(t, err)
 		read, write := &route{effect: readOnly}, &route{effect: mutating}
 		require.NoError(t, g.enter(t.Context(), read))
@@ -109,7 +109,7 @@ func TestOverload_AWriteWaitsOnceForBothGates(t *testing.T) {
 func TestOverload_ABurstOfWritesGivesWayToSlowReads(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		const places = 256
-		g, err := newGates(Limits{MaxInFlight: places, MaxWait: time.Second})
+		g, err := newGates(Limits{MaxInFlight: places, MaxWait: time.Second}, likes.AckCommitted)
 		require.NoError(t, err)
 		read, write := &route{effect: readOnly}, &route{effect: mutating}
 		enter := func(rt *route, n int) {
@@ -133,4 +133,17 @@ func TestOverload_ABurstOfWritesGivesWayToSlowReads(t *testing.T) {
 		<-time.After(burstMemory)
 		enter(write, 1)
 	})
+}
+
+func TestOverload_LoggedWritesDoNotGiveWayToSlowReads(t *testing.T) {
+	const places = 256
+	g, err := newGates(Limits{MaxInFlight: places, MaxWait: time.Second}, likes.AckLogged)
+	require.NoError(t, err)
+
+	for range places / 4 {
+		require.NoError(t, g.enter(t.Context(), &route{effect: readOnly}))
+	}
+	for range places * 3 / 4 {
+		require.NoError(t, g.enter(t.Context(), &route{effect: mutating}))
+	}
 }
