@@ -75,6 +75,13 @@ cassandra: {addrs: ["localhost:%s"], timeout: 5s, username: cassandra, password:
 		}
 	}
 	round("healthy")
+
+	// A node derives the delay of its speculative retries from the reads that it has coordinated, every 5 seconds. Until
+	// then, each read that goes to a hung replica waits for 2.5 seconds.
+	for u, began := 0, time.Now(); time.Since(began) < 11*time.Second; u++ {
+		require.NoError(t, call(http.MethodGet, fmt.Sprint("me/likes?user_id=user-", u%users), "", "healthy"))
+	}
+
 	for n, node := range nodes {
 		node.Pause(t)
 		for u := range users { // at once, before gossip has noticed, and without a second try
