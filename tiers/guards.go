@@ -119,8 +119,12 @@ func (t *Tier) guard(c ladder.BackendConfig) (*ladder.Backend, error) {
 func (t *Tier) rescueOr(other func() string) func() string {
 	return func() string {
 		for _, db := range t.stores.Databases {
-			if file, ok := db.(interface{ Rescue() string }); ok && file.Rescue() != "" {
-				return file.Rescue()
+			file, ok := db.(interface{ Rescue() string })
+			if !ok {
+				continue
+			}
+			if advice := file.Rescue(); advice != "" {
+				return advice
 			}
 		}
 		if other == nil {
