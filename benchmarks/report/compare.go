@@ -97,7 +97,8 @@ func Compare(old, now []result.Run) (c Comparison, err error) {
 		}
 		b := is[j]
 		if i == 0 {
-			c.N1, c.N2 = len(a.values), len(b.values)
+			c.N1 = len(a.values)
+			c.N2 = len(b.values)
 		}
 		c.Differences = append(c.Differences, difference(a, b))
 	}

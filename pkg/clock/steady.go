@@ -108,7 +108,8 @@ func (j jump) length() time.Duration { return between(j.From, j.To) }
 // repeats reports whether two jumps are the pauses of a service that runs now and then, such as once a week. They are of
 // similar length, close together, and together outlast the [Probation].
 func (j jump) repeats(earlier jump) bool {
-	shorter, longer := min(j.length(), earlier.length()), max(j.length(), earlier.length())
+	shorter := min(j.length(), earlier.length())
+	longer := max(j.length(), earlier.length())
 	return shorter >= Probation/2 && longer/2 <= shorter && between(earlier.To, j.From).Abs() < Probation
 }
 

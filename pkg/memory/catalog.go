@@ -182,7 +182,8 @@ func (c *catalog) give(user, to likes.UserID) (n int64) {
 		}
 		delete(c.blocks, b)
 		n++
-		b.Blocker, b.Blocked = replace(b.Blocker), replace(b.Blocked)
+		b.Blocker = replace(b.Blocker)
+		b.Blocked = replace(b.Blocked)
 		if to != 0 && b.Blocker != b.Blocked {
 			c.blocks[b] = struct{}{}
 		}
@@ -194,7 +195,8 @@ func (c *catalog) give(user, to likes.UserID) (n int64) {
 		}
 		delete(c.follows, f)
 		n++
-		f.Follower, f.Followee = replace(f.Follower), replace(f.Followee)
+		f.Follower = replace(f.Follower)
+		f.Followee = replace(f.Followee)
 		if to != 0 && f.Follower != f.Followee {
 			c.follows[f] = struct{}{}
 		}

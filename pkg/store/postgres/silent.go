@@ -84,7 +84,10 @@ func (r *hostRotation) order(c *pgx.ConnConfig) {
 	if n == 1 {
 		return
 	}
-	rotations, began, validate := r.rotations.Load(), time.Now(), c.ValidateConnect
+
+	rotations := r.rotations.Load()
+	began := time.Now()
+	validate := c.ValidateConnect
 	c.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
 		if time.Since(began) >= c.ConnectTimeout {
 			r.rotations.CompareAndSwap(rotations, rotations+1)
