@@ -86,6 +86,10 @@ nightly: ## the long and random runs; SHARD=name runs one of at most 30 minutes,
 bench-peers: ## tier 1 beside plain Postgres, Redis and PocketBase, 20 minutes; SHORT=1: 3 minutes, to see that it works
 	go run ./benchmarks/peers $(if $(SHORT),,-full)
 
+.PHONY: bench-steps
+bench-steps: ## the README's table and plot: what each tier buys beside the SQL service; 80 minutes
+	go run ./benchmarks/tiers -only '^steps' -length 15s -out benchmarks/results/steps
+
 .PHONY: bench-tiers
 bench-tiers: ## all tiers beside the SQL service, on a store with years of likes; 30 minutes
 	go run ./benchmarks/tiers -only '^old' -rounds 1 -length 40s -out benchmarks/results/old

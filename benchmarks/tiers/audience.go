@@ -132,15 +132,22 @@ func (a *audience) appendItem(b []byte, item int64, more string) []byte {
 	return append(append(append(b, '"'), more...), '}')
 }
 
+// describe returns the body of a request that adds an item.
+func (a *audience) describe(item int64) []byte {
+	return a.appendItem(nil, item, fmt.Sprintf(`,"owner_id":%q,"visibility":%q`, a.User(a.Owner(item)), a.level(item)))
+}
+
+// authorToken returns a token that may add items.
+func (a *audience) authorToken() string { return cmp.Or(a.serviceToken, a.userTokens[1]) }
+
 // author returns a script that adds items.
 func (a *audience) author() runner.Script {
 	var item int64
 	return runner.Script{
 		Next: func(b []byte) ([]byte, int64) {
 			item = a.arrivals.Next()
-			body := a.appendItem(nil, item, fmt.Sprintf(`,"owner_id":%q,"visibility":%q`, a.User(a.Owner(item)), a.level(item)))
-			token := cmp.Or(a.serviceToken, a.userTokens[1])
-			return runner.Request(b, http.MethodPut, a.address, "/v1/items", "\r\nAuthorization: Bearer "+token, body), 1
+			headers := "\r\nAuthorization: Bearer " + a.authorToken()
+			return runner.Request(b, http.MethodPut, a.address, "/v1/items", headers, a.describe(item)), 1
 		},
 		Good: func(status int, _ []byte) bool {
 			if status == http.StatusOK {

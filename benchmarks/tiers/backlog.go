@@ -51,6 +51,21 @@ func (s *system) applied(ctx context.Context) error {
 	return nil
 }
 
+// catchUp waits for the likes of earlier loads, and resets the number that [system.drain] waits for. Visits and bursts
+// do not add their likes to that number.
+func (s *system) catchUp(ctx context.Context) error {
+	if s.aggregator == nil {
+		return nil
+	}
+	if err := s.drain(ctx); err != nil {
+		return err
+	}
+
+	m, err := s.aggregator.metrics(ctx)
+	s.aggregator.due = int64(m.sum("likectl_window_events"))
+	return err
+}
+
 // drain waits until the stores hold every acknowledged like.
 func (s *system) drain(ctx context.Context) error {
 	if s.aggregator == nil {

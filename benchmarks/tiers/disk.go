@@ -11,7 +11,7 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// onDisk names the part in which every database has a server and a model disk of its own.
+// onDisk names a part in which every database has a server and a model disk of its own.
 const onDisk = "disk"
 
 const (
@@ -32,35 +32,38 @@ func likesOn(disk containers.DiskSpeed) runner.Traffic {
 	return runner.Traffic(fmt.Sprintf("likes at %d IOPS", disk.IOPS))
 }
 
+func feedsOn(disk containers.DiskSpeed) runner.Traffic {
+	return runner.Traffic(fmt.Sprintf("feeds at %d IOPS", disk.IOPS))
+}
+
 // modelDisks compares the tiers with the SQL service while the disks are the limit.
 func (l *lab) modelDisks() part {
 	p := part{name: onDisk, about: `The old store on model disks. A rate of likes includes the time until they are counted, and disk operations are
 for one request. With feeds, latencies are those of feeds, unless a column names likes.`}
 	whole := l.dataset(old)
+	busyRate := 5 * l.visitRate
 
-	sql := l.diskYardstick(whole)
+	sql := l.diskYardstick(onDisk, whole)
 	sql.addLikes(&p, commonDisk, slowedCommonDisk, slowedFastDisk)
-	sql.addFeeds(&p)
+	sql.addFeeds(&p, commonDisk, busyRate)
 
 	for tier := 1; tier <= 3; tier++ {
-		s := l.diskSite(tier, 1, whole)
+		s := l.diskSite(onDisk, tier, 1, whole)
 		for _, program := range l.programs() {
 			usual := s.running(program, 0)
 			usual.addLikes(&p, commonDisk, slowedCommonDisk, slowedFastDisk)
-			usual.addFeeds(&p)
+			usual.addFeeds(&p, commonDisk, busyRate)
 			s.running(program, manyLanes).addLikes(&p, slowedFastDisk)
 		}
 	}
 	for _, databases := range []int{2, 4} {
-		s := l.diskSite(3, databases, whole)
+		s := l.diskSite(onDisk, 3, databases, whole)
 		for _, program := range l.programs() {
 			s.running(program, 0).addLikes(&p, slowedCommonDisk)
 		}
 	}
 
-	striped := l.diskSite(4, 1, l.dataset(short))
-	striped.site.newCassandra = containers.OpenCassandraOnModelDisk
-	striped.site.cassandraName = onDisk + edgeStore
+	striped := l.diskSite(onDisk, 4, 1, l.dataset(short))
 	embedded := l.diskSQLite(l.dataset(imported))
 	for _, program := range l.programs() {
 		striped.running(program, 0).addSteadyLikes(&p)
@@ -90,19 +93,22 @@ func openOnModelDisk(databases int) func(context.Context) (*baseline.Postgres, e
 	}
 }
 
-func (l *lab) diskYardstick(d *dataset) *diskSystem {
+// diskYardstick returns the SQL service of the named part. Each part has stores of its own, because likes change a store.
+func (l *lab) diskYardstick(partName string, d *dataset) *diskSystem {
 	y := l.yardstick(d)
-	y.name = onDisk + ownSQL
+	y.name = partName + ownSQL
 	y.newPostgres = openOnModelDisk(1)
 	y.connections = manyConnections
 	return &diskSystem{oldSystem: l.oldYardstick(y), name: ownSQL, yardstick: y}
 }
 
-func (l *lab) diskSite(tier, databases int, d *dataset) *diskSystem {
+func (l *lab) diskSite(partName string, tier, databases int, d *dataset) *diskSystem {
 	s := l.site(tier, d)
-	s.name = fmt.Sprintf("%s%d_%d", onDisk, tier, databases)
+	s.name = fmt.Sprintf("%s%d_%d", partName, tier, databases)
 	s.databases = databases
 	s.newPostgres = openOnModelDisk(databases)
+	s.newCassandra = containers.OpenCassandraOnModelDisk
+	s.cassandraName = partName + edgeStore
 	s.coldJava = true // the disks are the limit
 
 	name := tierName(tier)
@@ -131,7 +137,7 @@ func (d diskSystem) running(program string, lanes int) *diskSystem {
 }
 
 func (d *diskSystem) add(p *part, load runner.Traffic, run measure) {
-	p.add(compared(onDisk, d.name), load, d, run)
+	p.add(compared(p.name, d.name), load, d, run)
 }
 
 // Enter implements [runner.Stage].

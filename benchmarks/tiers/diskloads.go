@@ -16,9 +16,10 @@ import (
 )
 
 const (
-	// fillTime is how long likes are sent without a limit, which fills the buffers with changed pages. The load then runs
-	// for settleTime on the limited disks before it is measured.
-	fillTime, settleTime = 4 * time.Second, 10 * time.Second
+	// fillLikes is about how many likes it takes to replace all pages in the buffers.
+	fillLikes = 40_000
+	// settleTime is how long a load runs on the limited disks before it is measured.
+	settleTime = 10 * time.Second
 	// likesInAVisit is the mean number of a visitor's likes.
 	likesInAVisit = 4
 )
@@ -27,7 +28,7 @@ const (
 func (d *diskSystem) addLikes(p *part, disks ...containers.DiskSpeed) {
 	for _, disk := range disks {
 		d.add(p, likesOn(disk), func(ctx context.Context, length time.Duration) (got runner.Sample, err error) {
-			if _, err := d.likes(ctx, 0, d.warmup(fillTime)); err != nil {
+			if _, err := d.fillBuffers(ctx); err != nil {
 				return got, err
 			}
 			err = d.at(disk, func() error {
@@ -37,12 +38,23 @@ func (d *diskSystem) addLikes(p *part, disks ...containers.DiskSpeed) {
 				got, err = d.counting(func() (runner.Sample, error) { return d.profiledLikes(ctx, likesOn(disk), length) })
 				return err
 			})
-			if err == nil && d.site != nil {
+			if err == nil && d.site != nil && d.site.tier <= 3 {
 				got.Set(planOverMeasured, d.predictLikes(disk)/got.Rate)
 			}
 			return got, err
 		})
 	}
+}
+
+// fillBuffers sends likes without a limit on the disks, which fills the buffers with changed pages. Their number is fixed,
+// so that the stores of fast and slow systems grow alike.
+func (d *diskSystem) fillBuffers(ctx context.Context) (runner.Sample, error) {
+	traffic, err := d.likeTraffic(0, time.Hour)
+	if err != nil {
+		return runner.Sample{}, err
+	}
+	traffic.Requests = int64(d.scaled(fillLikes))
+	return d.sendLikes(ctx, traffic)
 }
 
 // predictLikes returns the rate that the model of `bench plan` gives the site.
@@ -77,16 +89,36 @@ func (d *diskSystem) profiledLikes(ctx context.Context, name runner.Traffic, len
 }
 
 // likes sends likes and new items, and waits until they are counted. A rate of 0 is a closed loop.
-func (d *diskSystem) likes(ctx context.Context, rate float64, length time.Duration) (got runner.Sample, err error) {
+func (d *diskSystem) likes(ctx context.Context, rate float64, length time.Duration) (runner.Sample, error) {
+	traffic, err := d.likeTraffic(rate, length)
+	if err != nil {
+		return runner.Sample{}, err
+	}
+	traffic.Requests = d.mostLikes(length)
+	return d.sendLikes(ctx, traffic)
+}
+
+// likeTraffic returns short visits without feeds.
+func (d *diskSystem) likeTraffic(rate float64, length time.Duration) (load.Config, error) {
 	visitors, err := d.crowd(d.users)
 	if err != nil {
-		return got, err
+		return load.Config{}, err
 	}
-	visitors.feedWeight = 0
 	visitors.visitLength = likesInAVisit
+
 	traffic := visitors.at(d.users.address, rate, length)
 	traffic.Connections = singles
-	traffic.Requests = d.mostLikes(length)
+	traffic.Source = visitors.writeSource
+	return traffic, nil
+}
+
+// sendLikes runs the traffic, and measures it until its likes are counted.
+func (d *diskSystem) sendLikes(ctx context.Context, traffic load.Config) (got runner.Sample, err error) {
+	if d.site != nil {
+		if err := d.site.catchUp(ctx); err != nil {
+			return got, err
+		}
+	}
 
 	meter := d.newMeter()
 	began := time.Now()
@@ -138,29 +170,40 @@ func (d *diskSystem) newMeter() func(requests int64) map[string]float64 {
 	}
 }
 
-// addFeeds adds a case with five times the usual rate of visits.
-func (d *diskSystem) addFeeds(p *part) {
-	name := runner.Traffic(fmt.Sprintf("feeds at %d IOPS", commonDisk.IOPS))
-	d.add(p, name, func(ctx context.Context, length time.Duration) (got runner.Sample, err error) {
-		rate := 5 * d.visitRate
-		visitors, err := d.crowd(d.users)
-		if err != nil {
-			return got, err
-		}
-		if _, err := load.Run(ctx, visitors.at(d.users.address, rate, d.warmup(pageWarmup))); err != nil {
-			return got, err
-		}
-
-		visitors.keepsFeeds = true
-		err = d.at(commonDisk, func() error {
-			if _, err := load.Run(ctx, visitors.at(d.users.address, rate, d.warmup(2*settleTime))); err != nil {
-				return err
-			}
-			got, err = d.counting(func() (runner.Sample, error) { return visitors.measure(ctx, d.pids, rate, length) })
-			return err
+// addFeeds adds a case with visits at a fixed rate.
+func (d *diskSystem) addFeeds(p *part, disk containers.DiskSpeed, rate float64) {
+	d.add(p, feedsOn(disk), func(ctx context.Context, length time.Duration) (runner.Sample, error) {
+		return d.afterVisits(ctx, disk, rate, func(visitors *crowd) (runner.Sample, error) {
+			return visitors.measure(ctx, d.pids, rate, length)
 		})
-		return got, errors.Join(err, visitors.checkFeeds())
 	})
+}
+
+// afterVisits fills the buffers, and sends visits first without a limit and then on the disk. It then calls run on that
+// disk, and checks the visitors' feeds.
+func (d *diskSystem) afterVisits(
+	ctx context.Context, disk containers.DiskSpeed, rate float64, run func(*crowd) (runner.Sample, error),
+) (got runner.Sample, err error) {
+	if _, err := d.fillBuffers(ctx); err != nil {
+		return got, err
+	}
+	visitors, err := d.crowd(d.users)
+	if err != nil {
+		return got, err
+	}
+	if _, err := load.Run(ctx, visitors.at(d.users.address, rate, d.warmup(pageWarmup))); err != nil {
+		return got, err
+	}
+
+	visitors.keepsFeeds = true
+	err = d.at(disk, func() error {
+		if _, err := load.Run(ctx, visitors.at(d.users.address, rate, d.warmup(2*settleTime))); err != nil {
+			return err
+		}
+		got, err = d.counting(func() (runner.Sample, error) { return run(visitors) })
+		return err
+	})
+	return got, errors.Join(err, visitors.checkFeeds())
 }
 
 // addSteadyLikes adds a case that counts disk operations for nine times the usual length, so that it includes Cassandra's

@@ -49,7 +49,7 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 3, "how often each case runs")
 	flag.TextVar(o.only, "only", o.only, "run the cases whose names match this `regexp`")
 	flag.BoolVar(&o.list, "list", false, "print the names of all cases")
-	flag.StringVar(&o.out, "out", "", "store the result as `PATH`.md and .json")
+	flag.StringVar(&o.out, "out", "", "store the result as `PATH`.md and .json, and a plot of the steps as .png")
 	flag.StringVar(&o.profile, "profile", "", "store a CPU profile of each likectl process, and Redis's command statistics, for each closed-loop run in this `folder`")
 	flag.Float64Var(&o.scale, "scale", 1, "multiplies the sizes of the datasets; use 0.02 to see that a case works")
 	flag.Float64Var(&o.visitRate, "visit-rate", 300, "`requests` a second on the old store")

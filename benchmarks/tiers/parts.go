@@ -29,7 +29,7 @@ func tierName(tier int) string { return fmt.Sprint("tier ", tier) }
 
 // parts returns all parts of the benchmark in running order. It starts no servers.
 func (l *lab) parts() []part {
-	return append(l.comparisons(), l.oldStore(), l.modelDisks(), l.fleetCosts())
+	return append(l.comparisons(), l.oldStore(), l.modelDisks(), l.stepsUp(), l.fleetCosts())
 }
 
 // selected returns the parts with the cases that -only asks for.

@@ -27,6 +27,9 @@ func (r *results) publish(o options) error {
 	if o.out != "" {
 		err = errors.Join(err, runner.Store(o.out, text, r))
 	}
+	if s := summarize(r.Cases); o.out != "" && len(s.systems) > 0 {
+		err = errors.Join(err, s.plot(o.out+".png"))
+	}
 	if o.costs != "" {
 		err = errors.Join(err, updateCosts(o.costs, r.Cases))
 	}
@@ -57,9 +60,11 @@ func (r *results) markdown() string {
 	text += "Figures are medians of the rounds. A column that names a process has its CPU time for a request, in microseconds.\n"
 	text += "That of the SQL service is listed under likectl. [The method](../README.md) explains the cases.\n"
 	text += "\n    " + r.Command + "\n"
+	if s := summarize(r.Cases); len(s.systems) > 0 {
+		text += s.markdown()
+	}
 	for _, p := range r.parts {
-		title := strings.ToUpper(p.name[:1]) + p.name[1:]
-		text += fmt.Sprintf("\n## %s\n\n%s\n\n%s", title, p.about, table(p.cases))
+		text += fmt.Sprintf("\n## %s\n\n%s\n\n%s", capitalized(p.name), p.about, table(p.cases))
 	}
 	return text + r.Missing()
 }

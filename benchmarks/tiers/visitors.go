@@ -38,8 +38,8 @@ type crowd struct {
 	*audience
 
 	tokens *auth.Authority
-	// feedWeight is the number of feeds for workload.MixedLikes likes. visitLength is a visitor's mean number of requests.
-	feedWeight, visitLength int
+	// visitLength is a visitor's mean number of requests.
+	visitLength int
 
 	onlineMu sync.Mutex
 	online   []visitor
@@ -56,7 +56,7 @@ type visitor struct {
 
 func (l *lab) crowd(a *audience) (*crowd, error) {
 	tokens, err := auth.New(auth.Default(l.secret))
-	return &crowd{audience: a, tokens: tokens, feedWeight: workload.MixedFeeds, visitLength: visitLength, online: make([]visitor, visitorsOnline)}, err
+	return &crowd{audience: a, tokens: tokens, visitLength: visitLength, online: make([]visitor, visitorsOnline)}, err
 }
 
 // nextVisitor returns the sender of the next request. A new visitor has a new token.
@@ -65,16 +65,22 @@ func (c *crowd) nextVisitor(pick *rand.Rand) visitor {
 	defer c.onlineMu.Unlock()
 	v := &c.online[pick.IntN(len(c.online))]
 	if v.user == 0 || pick.IntN(c.visitLength) == 0 {
-		v.user = 1 + pick.Int64N(c.Users)
-		token, _ := c.tokens.MintText(c.User(v.user), auth.User, time.Hour) // without one, the requests count as failed
-		v.headers = "\r\nPrefer: handling=lenient\r\nAuthorization: Bearer " + token
+		*v = c.signIn(1 + pick.Int64N(c.Users))
 	}
 	return *v
+}
+
+func (c *crowd) signIn(user int64) visitor {
+	token, _ := c.tokens.MintText(c.User(user), auth.User, time.Hour) // without one, the requests count as failed
+	return visitor{user: user, headers: "\r\nPrefer: handling=lenient\r\nAuthorization: Bearer " + token}
 }
 
 // visitSource sends a crowd's requests over one connection.
 type visitSource struct {
 	*crowd
+
+	// feedWeight is the number of feeds for workload.MixedLikes likes.
+	feedWeight int
 
 	pick     *rand.Rand
 	newItems runner.Script
@@ -83,6 +89,11 @@ type visitSource struct {
 }
 
 func (c *crowd) source(int) load.Source {
+	return &visitSource{crowd: c, feedWeight: workload.MixedFeeds, pick: newRand(), newItems: c.author()}
+}
+
+// writeSource is like source, but sends no feeds.
+func (c *crowd) writeSource(int) load.Source {
 	return &visitSource{crowd: c, pick: newRand(), newItems: c.author()}
 }
 
@@ -119,6 +130,10 @@ func (s *visitSource) appendLike(b []byte, v visitor) []byte {
 	for !s.sees(v.user, item) {
 		item = s.popularItem()
 	}
+	return s.appendLikeOf(b, v, item)
+}
+
+func (s *visitSource) appendLikeOf(b []byte, v visitor, item int64) []byte {
 	s.lastLike = reaction{user: v.user, item: item}
 	s.remember(s.lastLike, false)
 	return runner.Post(b, s.address, "/v1/like", v.headers, s.appendItem(nil, item, ""))
@@ -171,10 +186,18 @@ func (c *crowd) measure(ctx context.Context, pids map[string]int, rate float64, 
 	if err != nil {
 		return got, err
 	}
+
+	got = visitSample(run)
+	got.CPU = meter.PerLike(run.Due)
+	return got, nil
+}
+
+// visitSample returns the rate, the latencies and the incomplete responses of a run of visits.
+func visitSample(run load.Result) (got runner.Sample) {
 	millis := func(kind load.Kind, percentile float64) float64 {
 		return float64(run.Kinds[kind].Latency.ValueAtQuantile(percentile)) / 1000
 	}
-	got.CPU = meter.PerLike(run.Due)
+
 	got.Done = run.Due
 	got.Rate = float64(run.Due) / run.Took.Seconds()
 	got.P50 = millis(feedRequest, 50)
@@ -183,5 +206,5 @@ func (c *crowd) measure(ctx context.Context, pids map[string]int, rate float64, 
 	got.Set("like_median_ms", millis(likeRequest, 50))
 	got.Set("like_P99_ms", millis(likeRequest, 99))
 	addShortfalls(&got, run)
-	return got, nil
+	return got
 }
