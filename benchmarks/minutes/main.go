@@ -1,7 +1,7 @@
 // Command minutes plots each minute's P99 from the logs of TestOldStoreJobs.
 //
 //	make nightly SHARD='jobs1 jobs2'
-//	cat .cache/nightly/jobs?.log | go run ./benchmarks/minutes docs/minutes.png
+//	cat .cache/nightly/jobs?.log | go run ./benchmarks/minutes benchmarks/results/minutes.png
 package main
 
 import (
