@@ -74,7 +74,7 @@ func (s summary) panel(f figure) (*plot.Plot, error) {
 	names := make([]string, len(systems))
 	for row, system := range systems {
 		names[row] = heading(system)
-		if err := addBar(p, row, system, s.series(system, f)); err != nil {
+		if err := s.addBar(p, row, system, f); err != nil {
 			return nil, err
 		}
 	}
@@ -83,9 +83,15 @@ func (s summary) panel(f figure) (*plot.Plot, error) {
 	return p, nil
 }
 
-// addBar draws the median of the values, and writes it beside the bar.
-func addBar(p *plot.Plot, row int, system string, values []float64) error {
-	center, _, _ := runner.Summary(values)
+// addBar draws a system's median of a figure, and writes it beside the bar.
+func (s summary) addBar(p *plot.Plot, row int, system string, f figure) error {
+	var center float64
+	text := "missing"
+	if c := s.measured(system, f); c != nil {
+		center = c.Median(f.of)
+		text = runner.Digits(center)
+	}
+
 	bar, err := plotter.NewBarChart(plotter.Values{center}, barThickness)
 	if err != nil {
 		return err
@@ -98,10 +104,6 @@ func addBar(p *plot.Plot, row int, system string, values []float64) error {
 		bar.Color = sqlColor
 	}
 
-	text := "missing"
-	if len(values) > 0 {
-		text = runner.Digits(center)
-	}
 	label, err := plotter.NewLabels(plotter.XYLabels{XYs: plotter.XYs{{X: center, Y: float64(row)}}, Labels: []string{text}})
 	if err != nil {
 		return err

@@ -46,28 +46,28 @@ func summarize(cases []*runner.Case) summary {
 	return s
 }
 
-// series returns a system's value of a figure in each round that has one.
-func (s summary) series(system string, f figure) []float64 {
+// measured returns the case that has a system's figure, or nil if no round has measured it.
+func (s summary) measured(system string, f figure) *runner.Case {
 	c := find(s.cases, compared(steps, system), f.load)
-	if c == nil {
+	if c == nil || len(c.Samples) == 0 {
 		return nil
 	}
-	return c.Series(f.of)
+	return c
 }
 
 // markdown returns one section with the medians of the rounds, and one with their ranges.
 func (s summary) markdown() string {
-	medians := s.table(func(values []float64) string {
-		center, _, _ := runner.Summary(values)
-		return runner.Digits(center)
+	medians := s.table(func(c *runner.Case, of runner.Measure) string {
+		return runner.Digits(c.Median(of))
 	})
-	ranges := s.table(func(values []float64) string {
+	ranges := s.table(func(c *runner.Case, of runner.Measure) string {
+		values := c.Series(of)
 		return runner.Digits(slices.Min(values)) + " to " + runner.Digits(slices.Max(values))
 	})
 	return fmt.Sprintf("\n## What each step buys\n\n%s\n## The ranges of the rounds\n\n%s", medians, ranges)
 }
 
-func (s summary) table(cell func(values []float64) string) string {
+func (s summary) table(cell func(*runner.Case, runner.Measure) string) string {
 	text := "| |"
 	for _, system := range s.systems {
 		text += " " + heading(system) + " |"
@@ -78,8 +78,8 @@ func (s summary) table(cell func(values []float64) string) string {
 		text += "| " + f.title + " |"
 		for _, system := range s.systems {
 			shown := "missing"
-			if values := s.series(system, f); len(values) > 0 {
-				shown = cell(values)
+			if c := s.measured(system, f); c != nil {
+				shown = cell(c, f.of)
 			}
 			text += " " + shown + " |"
 		}

@@ -102,13 +102,10 @@ func TestARunWritesItsReportAndTheCosts(t *testing.T) {
 	addRatios(r.Cases)
 	require.NoError(t, r.publish(o))
 
-	text, err := os.ReadFile(o.out + ".md")
-	require.NoError(t, err)
-	require.Contains(t, string(text), "| large, tier 1, feed | 200 | 5 | 5 | 1 | 0.5 | 2 |", "a ratio is from one round")
-	require.Contains(t, string(text), "- large, tier 2, feed, round 1: no server")
-	text, err = os.ReadFile(o.costs)
-	require.NoError(t, err)
-	require.JSONEq(t, `{"feed": {"1": {"bench": 1, "postgres": 5}, "2": {"likectl": 9}}}`, string(text))
+	text := readText(t, o.out+".md")
+	require.Contains(t, text, "| large, tier 1, feed | 200 | 5 | 5 | 1 | 0.5 | 2 |", "a ratio is from one round")
+	require.Contains(t, text, "- large, tier 2, feed, round 1: no server")
+	require.JSONEq(t, `{"feed": {"1": {"bench": 1, "postgres": 5}, "2": {"likectl": 9}}}`, readText(t, o.costs))
 }
 
 func TestTheOldStoreIsFilledAndChecked(t *testing.T) {
