@@ -78,14 +78,14 @@ type column struct {
 // table returns a Markdown table with a row for each case. It omits columns for which no case has a value.
 func table(cases []*runner.Case) string {
 	columns := columnsOf(cases)
-	text := "| |"
+	titles := make([]string, 0, len(columns))
 	for _, col := range columns {
-		text += " " + col.title + " |"
+		titles = append(titles, col.title)
 	}
-	text += "\n|---|" + strings.Repeat("--:|", len(columns)) + "\n"
+	text := tableHead(titles)
 
 	for _, c := range cases {
-		text += "| " + c.Name() + " |"
+		cells := make([]string, 0, len(columns))
 		for _, col := range columns {
 			cell := runner.Optional(c.Median(col.of))
 			if len(c.Samples) == 0 {
@@ -93,9 +93,25 @@ func table(cases []*runner.Case) string {
 			} else if _, measured := c.Samples[0].Extra[col.title]; measured && cell == "" {
 				cell = "0"
 			}
-			text += " " + cell + " |"
+			cells = append(cells, cell)
 		}
-		text += "\n"
+		text += tableRow(c.Name(), cells)
+	}
+	return text
+}
+
+// tableHead starts a Markdown table with a column for the names of the rows, and a right-aligned one for each title.
+func tableHead(titles []string) string {
+	return "| |" + tableCells(titles) + "\n|---|" + strings.Repeat("--:|", len(titles)) + "\n"
+}
+
+func tableRow(name string, cells []string) string {
+	return "| " + name + " |" + tableCells(cells) + "\n"
+}
+
+func tableCells(cells []string) (text string) {
+	for _, cell := range cells {
+		text += " " + cell + " |"
 	}
 	return text
 }

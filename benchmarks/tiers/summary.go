@@ -68,22 +68,22 @@ func (s summary) markdown() string {
 }
 
 func (s summary) table(cell func(*runner.Case, runner.Measure) string) string {
-	text := "| |"
+	titles := make([]string, 0, len(s.systems))
 	for _, system := range s.systems {
-		text += " " + heading(system) + " |"
+		titles = append(titles, heading(system))
 	}
-	text += "\n|---|" + strings.Repeat("--:|", len(s.systems)) + "\n"
+	text := tableHead(titles)
 
 	for _, f := range figures {
-		text += "| " + f.title + " |"
+		cells := make([]string, 0, len(s.systems))
 		for _, system := range s.systems {
 			shown := "missing"
 			if c := s.measured(system, f); c != nil {
 				shown = cell(c, f.of)
 			}
-			text += " " + shown + " |"
+			cells = append(cells, shown)
 		}
-		text += "\n"
+		text += tableRow(f.title, cells)
 	}
 	return text
 }
