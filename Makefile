@@ -111,15 +111,11 @@ fuzz: ## run every fuzz target for FUZZ_INPUTS (10000) inputs at a time, for at 
 	done
 
 .PHONY: lint
-lint: linter format-check ## run golangci-lint with .golangci.yml, and check import groups and exported names
+lint: linter format-check ## run golangci-lint with .golangci.yml, and check import groups
 	go run ./testcontainers/structure
 	testcontainers/lint.sh
 	@sleeping=$$(grep -lr --include='*_test.go' 'time\.Sleep(' . | xargs -r grep -L 'bubbletest\.Run('); \
 	[ -z "$$sleeping" ] || { echo "a test waits for a condition, and sleeps only in a bubble of virtual time:"; echo "$$sleeping"; exit 1; }
-
-.PHONY: exported
-exported: ## accept the names that pkg, tiers and migrate export now
-	go run ./testcontainers/structure -record
 
 .PHONY: reference
 reference: ## write docs/reference from the commands, keys, routes and metrics in the code

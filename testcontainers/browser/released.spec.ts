@@ -7,7 +7,7 @@ import { root, site, test } from "./server";
 
 test.skip(!process.env.LIKECTL_TEST_LONG, "runs in the nightly shard browsers");
 
-const lastRelease = "5f0057bc";
+const lastRelease = "73db2665";
 const post = { type: "post", id: "1" };
 
 test("the last release's script and npm package work with this server", async ({ page, serve }, info) => {

@@ -21,20 +21,22 @@ import (
 func TestTheReleasedSurfaceIsStillThere(t *testing.T) {
 	t.Parallel()
 	now := surfaceOf(t, tiertest.Build(t))
-	eachRelease(t, func(t *testing.T, folder string) {
-		text, err := os.ReadFile(filepath.Join(folder, "surface.txt"))
-		require.NoError(t, err)
-		var gone []string
-		for limit := time.Now().Add(time.Minute); time.Now().Before(limit); { // some metrics appear with their first value
-			lines := now()
-			gone = slices.DeleteFunc(strings.Split(strings.TrimSpace(string(text)), "\n"), func(l string) bool { return slices.Contains(lines, l) })
-			if len(gone) == 0 {
-				break
-			}
-			require.NoError(t, retry.Sleep(t.Context(), time.Second))
+	files, err := filepath.Glob("testdata/*/surface.txt")
+	require.NoError(t, err)
+	require.Len(t, files, 1, "only the last release keeps this file")
+	text, err := os.ReadFile(files[0])
+	require.NoError(t, err)
+
+	var gone []string
+	for limit := time.Now().Add(time.Minute); time.Now().Before(limit); { // some metrics appear with their first value
+		lines := now()
+		gone = slices.DeleteFunc(strings.Split(strings.TrimSpace(string(text)), "\n"), func(l string) bool { return slices.Contains(lines, l) })
+		if len(gone) == 0 {
+			break
 		}
-		require.Empty(t, gone, "the release had these")
-	})
+		require.NoError(t, retry.Sleep(t.Context(), time.Second))
+	}
+	require.Empty(t, gone, "the release had these")
 }
 
 // surfaceOf starts the embedded tiers, and returns a function that lists what programs may

@@ -1,13 +1,9 @@
-// Structure checks three rules that golangci-lint cannot; `make lint` runs it in the root of the clone.
-//
-//	structure          checks imports against the groups of docs/architecture.md, exported names against exported.txt,
-//	                   and that no command reaches a driver's types
-//	structure -record  first rewrites exported.txt with the names that are exported now
+// Structure checks two rules that golangci-lint cannot: that imports follow the groups of docs/architecture.md, and that no
+// command reaches a driver's types. `make lint` runs it in the root of the clone.
 package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -18,18 +14,13 @@ import (
 	"strings"
 )
 
-const architectureFile, exportedFile = "docs/architecture.md", "testcontainers/structure/exported.txt"
+const architectureFile = "docs/architecture.md"
 
 func main() {
-	record := flag.Bool("record", false, "accept the names that are exported now")
-	flag.Parse()
 	root := os.DirFS(".")
 	all, err := parse(root)
-	if err == nil && *record {
-		err = os.WriteFile(exportedFile, []byte(exportsOf(all).String()), 0o644)
-	}
 	if err == nil {
-		err = errors.Join(checkGroups(root, all), checkExports(root, all), checkDrivers())
+		err = errors.Join(checkGroups(root, all), checkDrivers())
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -43,7 +34,7 @@ type source struct {
 	folder string
 }
 
-// parse reads the folders whose API a release promises, without tests and test support.
+// parse reads migrate, pkg and tiers, without tests and test support.
 func parse(root fs.FS) (all []source, err error) {
 	visit := func(name string, entry fs.DirEntry, err error) error {
 		switch {

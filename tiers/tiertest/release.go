@@ -12,7 +12,7 @@ import (
 	"likectl/pkg/longtest"
 )
 
-const lastRelease = "5f0057bc"
+const lastRelease = "73db2665"
 
 // LastRelease returns the binary that LIKECTL_TEST_RELEASE names, or builds the last release from the repository's history.
 func LastRelease(t *testing.T) string {
