@@ -9,6 +9,7 @@ package tracing
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/url"
@@ -71,7 +72,8 @@ func Open(ctx context.Context, c Config) (*Tracing, error) {
 	res, err := resource.New(ctx,
 		resource.WithAttributes(attribute.String("service.name", "likectl"), attribute.String("service.version", c.Version)),
 		resource.WithFromEnv())
-	if err != nil {
+	// A partial resource lacks only the entries without a value, such as the one after a trailing comma.
+	if err != nil && !errors.Is(err, resource.ErrPartialResource) {
 		return nil, fmt.Errorf("open traces: OTEL_RESOURCE_ATTRIBUTES: %w", err)
 	}
 	provider := sdk.NewTracerProvider(

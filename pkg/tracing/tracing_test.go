@@ -74,6 +74,7 @@ func open(tb testing.TB, url string, ratio float64, log io.Writer) *tracing.Trac
 }
 
 func TestTracing_ACallHasWhatItWaitedFor(t *testing.T) {
+	t.Setenv("OTEL_RESOURCE_ATTRIBUTES", "team=feed,")
 	c := newCollector(t)
 	tr := open(t, c.url, 1, io.Discard)
 	ctx, span := tr.Tracer().Start(t.Context(), "POST /v1/like")
@@ -87,6 +88,7 @@ func TestTracing_ACallHasWhatItWaitedFor(t *testing.T) {
 
 	require.Equal(t, "likectl", c.by["service.name"])
 	require.Equal(t, "1.2.3", c.by["service.version"])
+	require.Equal(t, "feed", c.by["team"])
 	require.Len(t, c.spans, 5)
 	queue, commit, failed, parent := c.spans[0], c.spans[1], c.spans[3], c.spans[4]
 	require.Equal(t, "POST /v1/like", parent.GetName())
