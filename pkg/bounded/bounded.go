@@ -1,5 +1,5 @@
 // Package bounded reads files and streams with a size limit, so that untrusted
-// input cannot exhaust memory.
+// input cannot exhaust memory. It also decodes the text files that operators write.
 package bounded
 
 import (

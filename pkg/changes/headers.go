@@ -3,12 +3,10 @@ package changes
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"regexp"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"likectl/pkg/bounded"
 )
 
 var (
@@ -22,10 +20,7 @@ func (h Webhook) Headers() (http.Header, error) {
 	if h.HeadersFile == "" {
 		return headers, nil
 	}
-	text, err := os.ReadFile(h.HeadersFile)
-	if err == nil {
-		text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text)
-	}
+	text, err := bounded.ReadText(h.HeadersFile)
 	if err != nil {
 		return nil, err
 	}

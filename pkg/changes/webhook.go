@@ -13,11 +13,11 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 
+	"likectl/pkg/bounded"
 	"likectl/pkg/internal/websign"
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/retry"
@@ -68,7 +68,7 @@ func (h Webhook) host() string {
 
 // Secrets reads the signing keys.
 func (h Webhook) Secrets() (keys [][]byte, err error) {
-	text, err := os.ReadFile(h.SecretFile)
+	text, err := bounded.ReadText(h.SecretFile)
 	if err != nil {
 		return nil, err
 	}

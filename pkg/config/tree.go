@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/viper"
 	"go.yaml.in/yaml/v3"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+
+	"likectl/pkg/bounded"
 )
 
 // formatOf returns the format of a file: YAML unless its name says otherwise.
@@ -46,8 +46,7 @@ func (t *fileTree) Decode(text []byte, into map[string]any) error {
 	if err != nil {
 		return err
 	}
-	// Detect the encoding by its byte order mark. Invalid bytes, as in Latin-1 comments, become U+FFFD.
-	if text, _, err = transform.Bytes(unicode.BOMOverride(unicode.UTF8.NewDecoder()), text); err != nil {
+	if text, err = bounded.Text(text); err != nil {
 		return err
 	}
 	if err := decoder.Decode(text, into); err != nil {

@@ -22,7 +22,7 @@ type Config struct {
 	MaxBytes int64
 	// Every is how often the file is read again.
 	Every time.Duration
-	// Use validates and applies the file's contents. It is called by Open and after each change, never
+	// Use validates and applies the file's text, in UTF-8. It is called by Open and after each change, never
 	// concurrently.
 	Use func(doc []byte) error
 	// Read is called with the result of each reload. It is not called for the first read, whose error Open
@@ -97,6 +97,9 @@ func (f *File) refresh() {
 // read applies the file if it has changed. It compares contents, because modification times are unreliable.
 func (f *File) read() (changed bool, err error) {
 	doc, err := bounded.ReadFile(f.cfg.Path, f.cfg.MaxBytes)
+	if err == nil {
+		doc, err = bounded.Text(doc)
+	}
 	if err != nil {
 		return false, fmt.Errorf("%s %s: %w", f.cfg.Name, f.cfg.Path, err)
 	}

@@ -4,9 +4,9 @@ package tlsfiles
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"os"
 	"sync/atomic"
 
+	"likectl/pkg/bounded"
 	"likectl/pkg/likes"
 )
 
@@ -16,7 +16,7 @@ import (
 func Client(ca, cert, key string) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if ca != "" {
-		text, err := os.ReadFile(ca)
+		text, err := bounded.ReadText(ca)
 		if err != nil {
 			return nil, likes.Errorf(likes.ErrInvalid, "ca_file: %w", err)
 		}
@@ -30,13 +30,25 @@ func Client(ca, cert, key string) (*tls.Config, error) {
 	case cert == "" || key == "":
 		return nil, likes.Errorf(likes.ErrInvalid, "cert_file and key_file: want both or neither")
 	default:
-		pair, err := tls.LoadX509KeyPair(cert, key)
+		pair, err := loadPair(cert, key)
 		if err != nil {
 			return nil, likes.Errorf(likes.ErrInvalid, "cert_file and key_file: %w", err)
 		}
 		c.Certificates = []tls.Certificate{pair}
 	}
 	return c, nil
+}
+
+func loadPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := bounded.ReadText(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := bounded.ReadText(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
 
 // Renewing is like [Client], but returns a function that reads the files again, for each new connection. While they are
