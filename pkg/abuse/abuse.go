@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/reload"
 )
@@ -75,8 +76,8 @@ type Config struct {
 	Refresh time.Duration
 	// Types provides the item type names that are sent to the scorer.
 	Types likes.ItemTypes
-	// TextUsers is true if the user ids in the reputation list are text rather than integers.
-	TextUsers bool
+	// IDs says whether the user ids in the reputation list are text, and how they are normalized.
+	IDs ids.Text
 
 	Hooks Hooks
 	Log   *slog.Logger
@@ -151,7 +152,7 @@ func (c *Config) read(file string) func(error) {
 
 // useList replaces the active list.
 func (g *Guard) useList(doc []byte) error {
-	l, err := parseList(doc, g.cfg.TextUsers)
+	l, err := parseList(doc, g.cfg.IDs)
 	if err != nil {
 		return err
 	}

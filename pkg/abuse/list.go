@@ -31,8 +31,8 @@ type list struct {
 	users   map[likes.UserID]reputation
 	devices map[Device]reputation
 	nets    bart.Table[reputation]
-	// textUsers is true if user ids are text. The users map is then keyed by the [ids.Handle] of each id.
-	textUsers bool
+	// If user ids are text, the users map is keyed by the [ids.Handle] of each normalized id.
+	text ids.Text
 }
 
 // size is the number of entries.
@@ -51,7 +51,7 @@ func (l *list) of(a Attempt) reputation {
 
 // listed converts the attempt's user id to the form that the list uses.
 func (l *list) listed(ctx context.Context, a Attempt) Attempt {
-	if l.textUsers {
+	if l.text.Users {
 		a.Edge.User = likes.UserID(ids.Handle(ids.Format(ctx, ids.Users, int64(a.Edge.User))))
 	}
 	return a
@@ -59,8 +59,8 @@ func (l *list) listed(ctx context.Context, a Attempt) Attempt {
 
 // parseList parses a reputation list. Each line has a kind, a value and an action, such as
 // "user 42 deny". Blank lines and # comments are skipped. The first bad line causes ErrInvalid.
-func parseList(doc []byte, textUsers bool) (*list, error) {
-	l := &list{users: make(map[likes.UserID]reputation), devices: make(map[Device]reputation), textUsers: textUsers}
+func parseList(doc []byte, text ids.Text) (*list, error) {
+	l := &list{users: make(map[likes.UserID]reputation), devices: make(map[Device]reputation), text: text}
 	n := 0
 	for line := range bytes.Lines(doc) {
 		n++
@@ -96,8 +96,8 @@ func (l *list) add(fields []string) error {
 	switch kind {
 	case "user":
 		id, err := likes.ParseID(subject)
-		if l.textUsers {
-			id = ids.Handle(subject)
+		if l.text.Users {
+			id = ids.Handle(l.text.Normalize(subject))
 			err = ids.Check(subject)
 		}
 		if err != nil {

@@ -11,7 +11,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
 
+	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 )
 
@@ -29,7 +32,7 @@ ip 10.1.0.0/16 slow
 ip 2001:db8::/32 deny
   # and devices
 device phone-1 deny
-device `+hashed.String()+` slow`), false)
+device `+hashed.String()+` slow`), ids.Text{})
 	require.NoError(t, err)
 	require.Equal(t, 9, l.size())
 	for _, c := range []struct {
@@ -93,7 +96,7 @@ func TestABadLineIsNamed(t *testing.T) {
 		"device größe deny":                                  "visible ASCII",
 		"\x00":                                               "1 words",
 	} {
-		l, err := parseList([]byte("user 7 deny\n# good\nip 192.0.2.0/24 slow\ndevice x slow\n"+text+"\nuser 0 deny\n"), false)
+		l, err := parseList([]byte("user 7 deny\n# good\nip 192.0.2.0/24 slow\ndevice x slow\n"+text+"\nuser 0 deny\n"), ids.Text{})
 		require.ErrorIs(t, err, likes.ErrInvalid, text)
 		require.ErrorContains(t, err, "line 5: ", text)
 		require.ErrorContains(t, err, want, text)
@@ -105,7 +108,7 @@ func FuzzList(f *testing.F) {
 	f.Add([]byte(cast + "device x deny\nip 2001:db8::/32 deny\n"))
 	f.Add([]byte("user 1 deny\nuser 1 deny"))
 	f.Fuzz(func(t *testing.T, doc []byte) {
-		l, err := parseList(doc, false)
+		l, err := parseList(doc, ids.Text{})
 		if err != nil {
 			require.ErrorIs(t, err, likes.ErrInvalid)
 			return
@@ -213,4 +216,21 @@ func TestABadFileKeepsTheGuardFromOpening(t *testing.T) {
 		require.ErrorContains(t, err, "list file "+name)
 		require.ErrorContains(t, err, want)
 	}
+}
+
+func TestTheListMayBeSavedOnWindows(t *testing.T) {
+	for _, saved := range []encoding.Encoding{unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)} {
+		text, err := saved.NewEncoder().String("user 7 deny\r\n")
+		require.NoError(t, err)
+		g, _ := guard(t, Config{List: file(t, text)})
+		require.ErrorIs(t, g.Check(t.Context(), like(7, 1, ""), nil), ErrRefused)
+	}
+}
+
+func TestAListedUserIsDeniedInEverySpelling(t *testing.T) {
+	const user = "0190A5F2-7C3B-7D4E-8F60-123456789ABC"
+	text := ids.Text{Users: true, LowercaseUUIDs: true}
+	g, _ := guard(t, Config{List: file(t, "user "+user+" deny"), IDs: text})
+	ctx := text.WithKnown(t.Context(), &ids.Known{ids.Users: {7: user}})
+	require.ErrorIs(t, g.Check(ctx, like(7, 1, ""), nil), ErrRefused)
 }

@@ -1,11 +1,9 @@
 package abuse
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"iter"
-	"slices"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -30,49 +28,42 @@ func (v Velocity) empty() bool {
 	return len(v.UserOwner)+len(v.Item)+len(v.IP)+len(v.Device) == 0
 }
 
-// bucket enforces one velocity limit with a normal limiter and a stricter limiter. The normal limiter counts every
+// bucket enforces one window of a velocity limit with a normal limiter and a stricter limiter. The normal limiter counts every
 // attempt. The stricter limiter counts only attempts by clients that have a "slow" entry in the reputation list.
 type bucket struct {
 	name      string
 	all, slow *limit.Limiter
-	// charged remembers each like that has been counted, for the longest window. It is nil for a limit that users do not share.
+	// charged remembers each like that has been counted, for the length of the window. It is nil for a limit that users do not share.
 	charged *limit.Limiter
 }
 
-// newBucket returns a bucket that enforces the limits, or nil if there are none.
-func newBucket(name string, maxKeys, factor int, limits []limit.Limit) (*bucket, error) {
-	if len(limits) == 0 {
-		return nil, nil //nolint:nilnil // a nil bucket means that there is no limit
-	}
-	all, err := limit.New(name, maxKeys, limits...)
+func newBucket(name string, maxKeys, factor int, l limit.Limit) (*bucket, error) {
+	all, err := limit.New(name, maxKeys, l)
 	if err != nil {
 		return nil, err
 	}
 
-	lower := make([]limit.Limit, len(limits))
-	for i, l := range limits {
-		lower[i] = limit.Limit{Max: max(1, l.Max/factor), Window: l.Window, Burst: max(1, l.AtOnce()/factor)}
-	}
-	slow, err := limit.New(name, maxKeys, lower...)
+	lower := limit.Limit{Max: max(1, l.Max/factor), Window: l.Window, Burst: max(1, l.AtOnce()/factor)}
+	slow, err := limit.New(name, maxKeys, lower)
 	if err != nil {
 		return nil, err
 	}
 
 	b := &bucket{name: name, all: all, slow: slow}
 	if name != reasonUserOwner {
-		longest := slices.MaxFunc(limits, func(a, b limit.Limit) int { return cmp.Compare(a.Window, b.Window) })
-		b.charged, err = limit.New(name, maxKeys, limit.Limit{Max: 1, Window: longest.Window})
+		b.charged, err = limit.New(name, maxKeys, limit.Limit{Max: 1, Window: l.Window})
 	}
 	return b, err
 }
 
-// buckets holds one bucket for each velocity limit. A bucket is nil if its limit is not configured.
-type buckets struct{ userOwner, item, ip, device *bucket }
+// buckets holds one bucket for each window of each velocity limit.
+type buckets struct{ userOwner, item, ip, device []*bucket }
 
-func newBuckets(v Velocity, factor int) (b buckets, err error) {
+func newBuckets(v Velocity, factor int) (buckets, error) {
+	var b buckets
 	for _, x := range []struct {
 		name   string
-		to     **bucket
+		to     *[]*bucket
 		limits []limit.Limit
 	}{
 		{reasonUserOwner, &b.userOwner, v.UserOwner},
@@ -80,14 +71,18 @@ func newBuckets(v Velocity, factor int) (b buckets, err error) {
 		{reasonIP, &b.ip, v.IP},
 		{reasonDevice, &b.device, v.Device},
 	} {
-		if *x.to, err = newBucket(x.name, v.MaxKeys, factor, x.limits); err != nil {
-			return b, err
+		for _, l := range x.limits {
+			window, err := newBucket(x.name, v.MaxKeys, factor, l)
+			if err != nil {
+				return b, err
+			}
+			*x.to = append(*x.to, window)
 		}
 	}
 	return b, nil
 }
 
-// key is an attempt's entry in one velocity limit.
+// key is an attempt's entry in one bucket.
 type key struct {
 	*bucket
 	// text identifies the item, address, device, or user and owner. like extends it by the user and the item.
@@ -104,7 +99,7 @@ func (k *key) limiters() iter.Seq[*limit.Limiter] {
 	}
 }
 
-// isRepeat reports whether the limit has counted this like already. Repeats are free, so that one client in a retry loop
+// isRepeat reports whether the bucket has counted this like already. Repeats are free, so that one client in a retry loop
 // cannot use up a limit for everybody else.
 func (k *key) isRepeat(ctx context.Context) bool {
 	if k.charged == nil {
@@ -131,9 +126,10 @@ func (k *key) charge(ctx context.Context) error {
 	return nil
 }
 
-// keys returns the attempt's key in each limit that applies to it.
+// keys returns the attempt's key in each bucket that applies to it.
 func (b *buckets) keys(ctx context.Context, a Attempt, owner likes.UserID, slowed bool) []key {
-	if *b == (buckets{}) {
+	windows := len(b.userOwner) + len(b.item) + len(b.ip) + len(b.device)
+	if windows == 0 {
 		return nil
 	}
 	be := binary.BigEndian
@@ -142,10 +138,12 @@ func (b *buckets) keys(ctx context.Context, a Attempt, owner likes.UserID, slowe
 	item := be.AppendUint16(itemBuf[:0], uint16(a.Edge.Item.Type))
 	item = be.AppendUint64(item, stableID(ctx, ids.Items, int64(a.Edge.Item.ID)))
 
-	keys := make([]key, 0, 4)
-	add := func(b *bucket, text []byte) {
+	keys := make([]key, 0, windows)
+	add := func(to []*bucket, text []byte) {
 		like := string(append(append(text, user...), item...))
-		keys = append(keys, key{bucket: b, text: like[:len(text)], like: like, slowed: slowed})
+		for _, b := range to {
+			keys = append(keys, key{bucket: b, text: like[:len(text)], like: like, slowed: slowed})
+		}
 	}
 
 	begin := append(textBuf[:0], byte(a.Edge.Counter)) // likes and saves are counted separately

@@ -119,18 +119,18 @@ func (m model) decide(a Attempt, v Velocity, factor int, now time.Time) (why str
 		if !on || len(limits) == 0 {
 			return
 		}
-		if name != "user_owner" { // a shared limit counts a like once in its longest window
-			once := taking{fmt.Sprint("charged", name, a.Edge, of), limit.Limit{Max: 1, Window: limits[len(limits)-1].Window}}
-			if m.wait(once.key, once.limit, now) > 0 {
-				return
+		for _, l := range limits {
+			if name != "user_owner" { // a shared limit counts a like once in each window
+				once := taking{fmt.Sprint("charged", name, l.Window, a.Edge, of), limit.Limit{Max: 1, Window: l.Window}}
+				if m.wait(once.key, once.limit, now) > 0 {
+					continue
+				}
+				all = append(all, once)
 			}
-			all = append(all, once)
-		}
-		for _, slowed := range []bool{false, true} {
-			if slowed && !slow {
-				continue
-			}
-			for _, l := range limits {
+			for _, slowed := range []bool{false, true} {
+				if slowed && !slow {
+					continue
+				}
 				if slowed {
 					l.Max = max(1, l.Max/factor)
 				}
@@ -172,6 +172,23 @@ func TestRepeatsCostOtherUsersNothing(t *testing.T) {
 		require.NoError(t, check(1), "a like that has passed may be repeated")
 		require.NoError(t, g.Close(t.Context()))
 	}
+}
+
+func TestEachWindowCountsARepeatOnce(t *testing.T) {
+	bubbletest.Run(t, func(t *testing.T) {
+		g, _ := guard(t, Config{Velocity: Velocity{IP: []limit.Limit{{Max: 4, Window: 4 * time.Second}, {Max: 12, Window: time.Hour}}}})
+		likeAll := func(pause time.Duration) (passed int) {
+			for item := range likes.ItemID(12) {
+				if g.Check(t.Context(), like(1, item+1, "192.0.2.1"), nil) == nil {
+					passed++
+				}
+				time.Sleep(pause)
+			}
+			return passed
+		}
+		require.Equal(t, 12, likeAll(5*time.Second))
+		require.Equal(t, 4, likeAll(0))
+	})
 }
 
 func TestARefusedAttemptCostsNothingOfTheOtherLimits(t *testing.T) {
