@@ -164,7 +164,7 @@ func TestTheManualsJoinsUseIndexes(t *testing.T) {
 	require.Len(t, queries, 6)
 	const leftJoin = `select posts.id, coalesce(c.count, 0) as likes from posts
 		left join likectl.likectl_counts c on c.item_type = 'post' and c.counter = 'likes' and c.item_id = posts.id where author_id = 7 order by likes desc`
-	casts := regexp.MustCompile("`(cast\\((\\S+) .*?)`").FindAllStringSubmatch(string(page), -1)
+	casts := regexp.MustCompile("`([^`\n]*cast\\((\\S+) .*?)`").FindAllStringSubmatch(string(page), -1)
 	require.Len(t, casts, 2)
 	items := longtest.Pick(20_000, 1_000_000)
 	for _, setup := range []string{"1", "postgres"} {
@@ -234,8 +234,9 @@ func TestTheManualsJoinsUseIndexes(t *testing.T) {
 			}
 			check(leftJoin, sorted...)
 			db.exec("alter table posts alter id type bigint using n; update likectl.text_ids set name = substr(name, 6) where name like 'post-%'; analyze")
-			check(strings.Replace(queries[0][1], casts[1][2], casts[1][1], 1), "38 38", "37 37", "36 36", "35 35", "39 0")
-			check(strings.Replace(queries[1][1], casts[0][2], casts[0][1], 1), "39", "38", "37", "36", "35")
+			check(strings.Replace(queries[0][1], casts[0][2], casts[0][1], 1), "38 38", "37 37", "36 36", "35 35", "39 0")
+			db.exec("update likectl.text_ids set name = 'undefined' where name = '39'")
+			check(strings.Replace(queries[1][1], casts[1][2], casts[1][1], 1), "38", "37", "36", "35")
 		})
 	}
 }
