@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -60,6 +61,10 @@ func TestAWriteWhoseClientHasGoneIsNotApplied(t *testing.T) {
 
 			const counts = "/v1/count?item_type=post&item_id=a&counter_types=likes,saves,up,down,views"
 			ann.until(`{"likes":0,"views":1,"saves":1,"up":1,"down":0}`, "GET", counts, "")
+
+			metrics := httptest.NewRecorder()
+			ann.s.metrics.Handler().ServeHTTP(metrics, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+			require.Contains(t, metrics.Body.String(), `_count{route="POST /v1/like",status="499"} 2`, "a hang-up is no error of the server")
 		})
 	}
 }

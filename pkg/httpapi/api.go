@@ -374,6 +374,9 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, name string, rt *rou
 		if p := recover(); p != nil {
 			c.recovered(ctx, p)
 		}
+		if c.hungUp {
+			c.status = statusHungUp
+		}
 		if span != nil {
 			c.endSpan(span)
 		}

@@ -45,6 +45,8 @@ type call struct {
 
 	// detached is true if a stream has taken over the connection.
 	detached bool
+	// hungUp is true if the request has failed because its client closed the connection.
+	hungUp bool
 	// waited is the time that a long poll spent idle. It is subtracted from the reported latency.
 	waited time.Duration
 

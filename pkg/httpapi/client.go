@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"likectl/pkg/admission"
@@ -19,6 +20,23 @@ type sender struct {
 func (s *sender) Gone() bool {
 	open, silentFor := s.conn.state()
 	return !open || silentFor > s.patience
+}
+
+// statusHungUp stands in metrics and traces for a request that failed because its client had hung up, as in nginx. It is
+// never sent: a client that has only half-closed the connection gets 503, and may retry.
+const statusHungUp = 499
+
+// failedByHangUp reports whether the client has caused an error by closing its connection.
+func (c *call) failedByHangUp(err error) bool {
+	if !errors.Is(err, admission.ErrAbandoned) && !errors.Is(err, context.Canceled) {
+		return false
+	}
+	x, ok := c.w.(*exchange)
+	if !ok {
+		return errors.Is(c.r.Context().Err(), context.Canceled)
+	}
+	open, _ := x.conn.state()
+	return !open
 }
 
 // watchClient returns a context with which the service drops the request's writes once its client has gone. Under

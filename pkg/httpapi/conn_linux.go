@@ -22,8 +22,12 @@ func (c *conn) state() (open bool, silentFor time.Duration) {
 	open = true
 	err = raw.Control(func(fd uintptr) {
 		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-		if err == nil {
-			open = info.State == unix.BPF_TCP_ESTABLISHED
+		if err != nil {
+			return
+		}
+		open = info.State == unix.BPF_TCP_ESTABLISHED
+		// An eBPF sidecar can deliver requests past TCP. The time since the last byte is then the connection's age.
+		if info.Bytes_received > 0 {
 			silentFor = time.Duration(info.Last_data_recv) * time.Millisecond
 		}
 	})

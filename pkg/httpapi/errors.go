@@ -130,7 +130,10 @@ func (r *row) detailOf(err error) string {
 // problem replaces the response with an RFC 9457 problem document for err, and sets the matching headers.
 func (c *call) problem(ctx context.Context, h http.Header, err error) {
 	row := find(err)
-	c.log(ctx, "request failed", row.status, row, err)
+	c.hungUp = c.failedByHangUp(err)
+	if !c.hungUp {
+		c.log(ctx, "request failed", row.status, row, err)
+	}
 
 	// A "not found" response for an item stays cacheable if a successful response would have been. It then replaces the
 	// item's old count in shared caches. Other errors are never cacheable.
