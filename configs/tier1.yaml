@@ -51,12 +51,14 @@ counters: {}
 #   downvote: {id: 11, kind: set, group: vote}
 #   plays: {id: 12, kind: tally}
 
-# Who may list the users of a counter. One that is not named here is open to every signed-in user.
+# Who may list the users of a counter. By default, saves and votes are for services only, and
+# the others are open to every signed-in user.
 likers:
-  # Only services (not a default). Add downvotes here: [saves, downvote].
+  # Only services.
   service: [saves]
   # The item's owner too.
   owner: []
+  # Every signed-in user.
   everyone: []
 
 lists:
@@ -96,8 +98,8 @@ changes:
 top:
   # Keep the most liked and the trending items for GET /v1/top.
   enabled: false
-  # Only services and the owner may ask for an owner's list. Set it if authors can be anonymous.
-  private_owners: false
+  # Only services and the owner may ask for an owner's list, which shows who owns its items.
+  private_owners: true
 
 items:
   # Item type names and their stored numbers, 1 to 32767. Never renumber.
@@ -224,8 +226,8 @@ limits:
   # false: no call is limited.
   enabled: true
   # Addresses or networks of your load balancers, whose X-Forwarded-For is trusted.
-  # Without them, all clients behind one share the limits of one address.
-  trusted_proxies: []
+  # The default is every loopback and private address.
+  trusted_proxies: [127.0.0.0/8, 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, 169.254.0.0/16, "::1/128", "fc00::/7"]
   # Users or addresses tracked per limit, about 150 bytes each. The least recently used
   # is evicted and starts afresh.
   # max_keys: 65536   # less under a memory limit, unless set
@@ -312,6 +314,9 @@ auth:
   leeway: 30s
   # Verified tokens remembered, so that a signature is checked once.
   # cache: 50000   # less under a memory limit, unless set
+  # During a rotation: a secret in hex or base64 that verifies tokens, but signs none.
+  # Better given as LIKECTL_AUTH_SECOND_SECRET.
+  second_secret: ""
   # How often key files and JWKS URLs are read again, and so how long a removed key
   # still works. While a source cannot be read, its last good keys are used. A token
   # with an unknown key id triggers a fetch, at most every 10 seconds.
@@ -334,6 +339,8 @@ auth:
   #     audiences: [likes-mobile]
   #     # Conditions that every token must meet: CLAIM=VALUE or CLAIM!=VALUE.
   #     required_claims: [email_verified=true]
+  #     # Accept anonymous sessions of Firebase and Supabase, although each is a new user.
+  #     allow_guests: true
   #     # The claim that must contain the audience, such as client_id or azp. Default: aud.
   #     audience_claim: aud
   #     # The scopes that these keys may give: user, service, admin.

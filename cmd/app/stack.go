@@ -85,7 +85,7 @@ func (s *stack) startWorkers(ctx context.Context) error {
 }
 
 func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
-	versions, err := version.New(s.Tier.Secret)
+	versions, err := version.NewRotating(s.Tier.Secret, s.cfg.Auth.Second())
 	if err != nil {
 		return nil, err
 	}
@@ -121,15 +121,15 @@ func (s *stack) apiHandler(ctx context.Context) (*httpapi.API, error) {
 		LateRegions:  s.Tier.LateRegions,
 
 		// Access control.
-		Auth:          s.tokens,
-		Guard:         s.Visibility,
-		Likers:        httpapi.AudiencesOf(policy),
-		RefuseOwn:     policy.RefuseOwn,
-		PrivateOwners: policy.PrivateOwners,
-		Rates:         rates,
-		Abuse:         s.guard,
-		DeviceHeader:  s.cfg.Abuse.DeviceHeader,
-		OwnerOf:       ownersFrom(catalog),
+		Auth:         s.tokens,
+		Guard:        s.Visibility,
+		Likers:       httpapi.AudiencesOf(policy, tables.Map(s.cfg.Likers.Everyone, s.cfg.Counters.Set)),
+		RefuseOwn:    policy.RefuseOwn,
+		PublicOwners: !s.cfg.Top.PrivateOwners,
+		Rates:        rates,
+		Abuse:        s.guard,
+		DeviceHeader: s.cfg.Abuse.DeviceHeader,
+		OwnerOf:      ownersFrom(catalog),
 
 		// Optional routes.
 		ByTime:   byTime,

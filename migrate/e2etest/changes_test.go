@@ -101,6 +101,7 @@ func newProduct(t *testing.T) *product {
 	p.settings = fmt.Sprintf(`
 ids: {users: text, items: text}
 counters: {up: {id: 10, kind: set, group: vote, weight: 1}, down: {id: 11, kind: set, group: vote, weight: -1}}
+likers: {everyone: [up]}
 limits: {enabled: false}
 top: {enabled: true}
 changes: {enabled: true, webhooks: [{url: %q, secret_file: %q}]}

@@ -43,7 +43,7 @@ func Minter(cfg config.Config) (*auth.Authority, error) {
 func AuthConfig(cfg config.Config, secret []byte, cache int) auth.Config {
 	return auth.Config{
 		Secret: secret, Issuer: cfg.Auth.Issuer, Audience: cfg.Auth.Audience, Leeway: cfg.Auth.Leeway, CacheSize: cache,
-		TextUsers: cfg.IDs.Text().Users,
+		TextUsers: cfg.IDs.Text().Users, SecondSecret: cfg.Auth.Second(),
 	}
 }
 

@@ -13,10 +13,11 @@ import (
 )
 
 // LoadSecret loads the secret from the data folder, or creates it there. It fails if the other instances use a different
-// secret. If adopt is true, it registers this secret for all instances instead of failing. If the database is down, the
+// secret. If adopt is true, or if theirs is auth.second_secret, it registers this secret for all instances instead.
+// If the database is down, the
 // comparison is made once the database responds.
 func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
-	if datadir.SecretOverridden(t.Config.Data) {
+	if datadir.SecretOverridden(t.Config.Data) && t.Config.Auth.Second() == nil {
 		t.log.Warn("LIKECTL_SECRET differs from the secret in the data folder, whose tokens and receipts are no longer accepted", "file", datadir.SecretIn(t.Config.Data))
 	}
 	if t.onSQLite() {
@@ -36,10 +37,22 @@ func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
 		t.log.Warn("made a new secret; instances on the same database need a copy of it, or the same in LIKECTL_SECRET", "file", datadir.SecretIn(t.Config.Data))
 	}
 	return t.WhenAnswered(ctx, func(ctx context.Context) error {
-		return t.claimSecret(ctx, adopt, "each would refuse the other's tokens; nothing was changed; set LIKECTL_SECRET to their secret, or "+
-			"copy the file from a running instance; or, to replace the secret everywhere, start this one with --adopt-secret and give the others a copy; "+
+		replace := adopt || t.storeHasSecondSecret(ctx)
+		return t.claimSecret(ctx, replace, "each would refuse the other's tokens; nothing was changed; set LIKECTL_SECRET to their secret, or "+
+			"copy the file from a running instance; to rotate the secret, set auth.second_secret to theirs; "+
+			"or, to invalidate all tokens, start this one with --adopt-secret and give the others a copy; "+
 			"if the data folder does not outlast a restart, first set LIKECTL_SECRET to the output of `openssl rand -hex 32`")
 	})
+}
+
+// storeHasSecondSecret reports whether auth.second_secret is the registered secret, or has become it in a store that had none.
+func (t *Tier) storeHasSecondSecret(ctx context.Context) bool {
+	second := t.Config.Auth.Second()
+	if second == nil {
+		return false
+	}
+	err := retry.Do(ctx, func() error { return t.shared.ClaimSecret(ctx, datadir.Fingerprint(second), false) })
+	return err == nil
 }
 
 func (t *Tier) claimSecret(ctx context.Context, adopt bool, advice string) error {

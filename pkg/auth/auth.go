@@ -39,6 +39,8 @@ const (
 type Config struct {
 	// Secret is the signing key, SecretSize bytes.
 	Secret []byte
+	// SecondSecret, if not nil, also verifies tokens. It lets instances replace the secret one after the other.
+	SecondSecret []byte
 	// Issuer and Audience are the required iss and aud claims. Minted tokens carry both.
 	Issuer, Audience string
 	// Leeway is the clock difference tolerated in exp, nbf and iat, 0 to 5 min.
@@ -87,6 +89,8 @@ func New(cfg Config) (*Authority, error) {
 	switch {
 	case len(cfg.Secret) != SecretSize:
 		return nil, likes.Errorf(likes.ErrInvalid, "secret has %d bytes, want %d", len(cfg.Secret), SecretSize)
+	case cfg.SecondSecret != nil && len(cfg.SecondSecret) != SecretSize:
+		return nil, likes.Errorf(likes.ErrInvalid, "second secret has %d bytes, want %d", len(cfg.SecondSecret), SecretSize)
 	case cfg.Issuer == "":
 		return nil, likes.Errorf(likes.ErrInvalid, "issuer is empty")
 	case cfg.Audience == "":
@@ -106,9 +110,12 @@ func New(cfg Config) (*Authority, error) {
 		// The key's policy validates the claims.
 		jwt.WithoutClaimsValidation(),
 	)
-	p := a.policy(&Source{Issuer: cfg.Issuer, Audience: cfg.Audience, Scopes: scopes[:], ScopeClaim: "scope"})
+	p := a.policy(&Source{Issuer: cfg.Issuer, Audience: cfg.Audience, Scopes: scopes[:], ScopeClaim: "scope", AllowGuests: true})
 	p.exact = true
 	a.secret = &key{method: jwt.SigningMethodHS256, verify: cfg.Secret, policy: p}
+	if cfg.SecondSecret != nil {
+		a.secret.verify = jwt.VerificationKeySet{Keys: []jwt.VerificationKey{cfg.Secret, slices.Clone(cfg.SecondSecret)}}
+	}
 	a.state.Store(&state{newRing(nil, []*key{a.secret}), newCache(cfg.CacheSize)}) // one key cannot have a duplicate id
 	return a, nil
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/golang-jwt/jwt/v5"
+
 	"likectl/pkg/likes"
 )
 
@@ -60,6 +62,8 @@ func open(ctx context.Context, cfg Config, keys Keys, pause time.Duration) (*Aut
 	if keys.FileEvery <= 0 || keys.URLEvery <= 0 {
 		return nil, likes.Errorf(likes.ErrInvalid, "keys are read every %v and %v, want more than 0", keys.FileEvery, keys.URLEvery)
 	}
+	jwt.RegisterSigningMethod(ed25519Alg, func() jwt.SigningMethod { return jwt.SigningMethodEdDSA })
+
 	k := &keeper{a: a, cfg: keys}
 	if err := k.load(pause); err != nil {
 		return nil, err

@@ -17,6 +17,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/golang-jwt/jwt/v5"
+
+	"likectl/pkg/bounded"
 )
 
 // RSA key size limits. The minimum is from RFC 7518 (3.3). The maximum stops a provider from making verification slow.
@@ -29,7 +31,10 @@ const (
 // ids to PEM keys. It skips keys that are meant for other purposes. The second result has one
 // error for each malformed key. A non-nil err means that the whole document is unreadable.
 func parseKeys(doc []byte, s *Source, p *policy) (keys []*key, bad []error, err error) {
-	doc = bytes.TrimSpace(bytes.TrimPrefix(doc, []byte("\ufeff")))
+	if doc, err = bounded.Text(doc); err != nil {
+		return nil, nil, err
+	}
+	doc = bytes.TrimSpace(doc)
 	if !bytes.HasPrefix(doc, []byte("{")) {
 		k, err := parsePEM(doc, s.KID, s.Alg, p)
 		if err != nil {
@@ -177,7 +182,7 @@ func parseJWK(raw json.RawMessage, s *Source, p *policy) (*key, error) {
 	switch {
 	case value["kty"] != kty[s.Alg],
 		value["crv"] != crv[s.Alg] && s.Alg != RS256,
-		value["alg"] != "" && value["alg"] != s.Alg,
+		value["alg"] != "" && Algorithm(value["alg"]) != s.Alg,
 		value["use"] != "" && value["use"] != "sig",
 		ops != nil && !slices.Contains(ops, "verify"),
 		s.KID != "" && kid != s.KID:

@@ -25,6 +25,7 @@ type policy struct {
 	audienceClaim string
 	audiences     []string
 	required      []requirement
+	allowGuests   bool
 	// scope names the claim that holds the scopes. If it is empty, every token gets grants[0].
 	scope string
 	// names translates each value of the scope claim to a Scope.
@@ -43,7 +44,7 @@ func newPolicy(s *Source, leeway time.Duration, now func() time.Time) *policy {
 	p := &policy{
 		issuer: s.Issuer, now: now, user: s.UserClaim, scope: s.ScopeClaim,
 		names: make(map[string]Scope), grants: slices.Clone(s.Scopes),
-		audiences: s.audiences(), audienceClaim: s.AudienceClaim,
+		audiences: s.audiences(), audienceClaim: s.AudienceClaim, allowGuests: s.AllowGuests,
 	}
 	for _, text := range s.RequiredClaims {
 		r, _ := parseRequirement(text) // Source.Check reports mistakes
@@ -87,6 +88,9 @@ func (p *policy) identity(c *claims) (Identity, error) {
 		if !r.metBy(c) {
 			return Identity{}, fmt.Errorf("%w: its %s is missing, or has a value that this server does not accept", ErrToken, r.claim)
 		}
+	}
+	if !p.allowGuests && isGuest(c) {
+		return Identity{}, fmt.Errorf("%w: it belongs to an anonymous session; sign in, or set allow_guests in its entry of auth.keys", ErrToken)
 	}
 
 	members, member := findClaim(c.members, p.user)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding/unicode"
 
 	"likectl/pkg/likes"
 )
@@ -59,6 +60,9 @@ func TestVerify_ClaimsAsProvidersWriteThem(t *testing.T) {
 		"Supabase, anonymous":  {supabase, jwt.MapClaims{"is_anonymous": true}, 0},
 		"Firebase, signed in":  {firebase, jwt.MapClaims{"firebase": object{"sign_in_provider": "password"}}, 42},
 		"Firebase, anonymous":  {firebase, jwt.MapClaims{"firebase": object{"sign_in_provider": "anonymous"}}, 0},
+		"a guest of Supabase":  {user(""), jwt.MapClaims{"is_anonymous": true}, 0},
+		"a guest of Firebase":  {user(""), jwt.MapClaims{"firebase": object{"sign_in_provider": "anonymous"}}, 0},
+		"an admitted guest":    {func(s *Source) { s.AllowGuests = true }, jwt.MapClaims{"is_anonymous": true}, 42},
 		"no required claim":    {firebase, nil, 0},
 		"an object as a value": {requiring("firebase!=anonymous"), jwt.MapClaims{"firebase": object{}}, 0},
 		"in a required group":  {requiring("groups=a", "groups!=c"), jwt.MapClaims{"groups": []string{"b", "a"}}, 42},
@@ -77,6 +81,24 @@ func TestSource_RefusesConditionsThatItWouldMisread(t *testing.T) {
 		s := issuers()["ec"].source(in("keys"), func(s *Source) { s.RequiredClaims = []string{text} })
 		require.ErrorContains(t, s.Check(), "required_claims", text)
 	}
+}
+
+func TestVerify_Ed25519IsEdDSA(t *testing.T) {
+	ed := issuers()["ed"]
+	jwk := ed.jwk()
+	jwk["alg"] = "Ed25519"
+	a := opened(t, ed.source(in(file(t, "keys", jwks(jwk)))))
+	for _, alg := range []string{"Ed25519", EdDSA} {
+		_, err := a.Verify(ed.token(t, time.Now(), nil, map[string]any{"alg": alg}))
+		require.NoError(t, err, alg)
+	}
+}
+
+func TestOpen_AKeyFileInUTF16(t *testing.T) {
+	ed := issuers()["ed"]
+	doc := must(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(jwks(ed.jwk())))
+	_, err := opened(t, ed.source(in(file(t, "keys", doc)))).Verify(ed.token(t, time.Now(), nil, nil))
+	require.NoError(t, err)
 }
 
 func TestOpen_CertificatesByKeyID(t *testing.T) {

@@ -33,7 +33,7 @@ func formError(text string, parsed *jwt.Token) error {
 	if parsed == nil {
 		return nil
 	}
-	if alg, _ := parsed.Header["alg"].(string); alg != "" && !slices.Contains(algorithms, alg) {
+	if alg, _ := parsed.Header["alg"].(string); alg != "" && !slices.Contains(algorithms, Algorithm(alg)) {
 		return fmt.Errorf("%w: its alg is %.20q; use HS256 with the secret, or RS256, ES256 or EdDSA with a provider's key", ErrToken, alg)
 	}
 	return nil

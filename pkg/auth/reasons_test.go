@@ -22,7 +22,7 @@ func TestVerify_NamesTheCauseOfAMistakenSetup(t *testing.T) {
 		"has no such key":        ec.token(t, now, nil, map[string]any{"kid": "other"}),
 		"lacks the claim member": ec.token(t, now, nil, nil),
 		`its alg is "PS256"`:     ec.token(t, now, nil, map[string]any{"alg": "PS256"}),
-		`its alg is "Ed25519"`:   ec.token(t, now, nil, map[string]any{"alg": "Ed25519"}),
+		`its alg is "Ed448"`:     ec.token(t, now, nil, map[string]any{"alg": "Ed448"}),
 		"opaque":                 "k3JHd8sLq0",
 	} {
 		_, err := a.Verify(token)

@@ -36,3 +36,10 @@ func (r requirement) metBy(c *claims) bool {
 	}
 	return slices.Contains(values, r.value) == r.equal
 }
+
+// isGuest reports whether a token belongs to an anonymous session of Supabase or Firebase.
+func isGuest(c *claims) bool {
+	supabase := requirement{claim: "is_anonymous", value: "true", equal: true}
+	firebase := requirement{claim: "firebase.sign_in_provider", value: "anonymous", equal: true}
+	return supabase.metBy(c) || firebase.metBy(c)
+}

@@ -17,6 +17,17 @@ const (
 	RS256 = "RS256"
 )
 
+// ed25519Alg is the name that RFC 9864 gives to EdDSA on the only supported curve.
+const ed25519Alg = "Ed25519"
+
+// Algorithm returns the name under which this package knows an algorithm.
+func Algorithm(name string) string {
+	if name == ed25519Alg {
+		return EdDSA
+	}
+	return name
+}
+
 // Source describes where to load an issuer's public keys, and which claims its
 // tokens must have.
 type Source struct {
@@ -35,6 +46,8 @@ type Source struct {
 	Audiences []string
 	// RequiredClaims lists conditions that every token must meet, as CLAIM=VALUE or CLAIM!=VALUE.
 	RequiredClaims []string
+	// AllowGuests accepts the anonymous sessions of Firebase and Supabase. A visitor can open any number of them.
+	AllowGuests bool
 	// AudienceClaim is the claim that must contain Audience. The default is aud, but
 	// some providers use client_id or azp instead.
 	AudienceClaim string

@@ -71,7 +71,7 @@ func (h Webhook) checkURL() error {
 // Top configures the lists of the most liked and the trending items.
 type Top struct {
 	Enabled       bool `mapstructure:"enabled" is:"schema" doc:"keep the most liked and the trending items for GET /v1/top"`
-	PrivateOwners bool `mapstructure:"private_owners" is:"rule" doc:"only services and the owner may ask for an owner's list; set it if authors can be anonymous"`
+	PrivateOwners bool `mapstructure:"private_owners" is:"local" doc:"only services and the owner may ask for an owner's list, which shows who owns its items"`
 }
 
 func defaultChanges() Changes {

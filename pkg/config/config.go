@@ -147,7 +147,7 @@ type CORS struct {
 type Limits struct {
 	Enabled        bool     `mapstructure:"enabled" doc:"false: no call is limited"`
 	Shared         bool     `mapstructure:"shared" doc:"from tier 2 on, instances share all limits except ip through Redis; false, and at tier 1: each process counts alone"`
-	TrustedProxies []string `mapstructure:"trusted_proxies" doc:"addresses or networks whose X-Forwarded-For is trusted"`
+	TrustedProxies []string `mapstructure:"trusted_proxies" doc:"addresses or networks whose X-Forwarded-For is trusted; a list replaces the default one"`
 	MaxKeys        int      `mapstructure:"max_keys" doc:"users or addresses remembered for each limit, about 150 bytes each; the least recently used is evicted"`
 
 	Like    []Limit `mapstructure:"like" doc:"likes of a user; all limits of a list apply together"`
@@ -185,6 +185,8 @@ type Auth struct {
 	Leeway   time.Duration `mapstructure:"leeway" doc:"tolerated clock difference in exp and nbf"`
 	Cache    int           `mapstructure:"cache" doc:"verified tokens remembered, so that the signature is checked once"`
 
+	SecondSecret Secret `mapstructure:"second_secret" doc:"during a rotation: a secret in hex or base64 that verifies tokens, but signs none"`
+
 	Keys        []AuthKey     `mapstructure:"keys" doc:"public keys of other issuers, beside the secret in the data folder"`
 	FileRefresh time.Duration `mapstructure:"file_refresh" doc:"how often key files are read again; a removed key then stops working"`
 	JWKSRefresh time.Duration `mapstructure:"jwks_refresh" doc:"how often JWKS URLs are read again; a removed key then stops working"`
@@ -207,6 +209,7 @@ type AuthKey struct {
 
 	Audiences      []string `mapstructure:"audiences" doc:"several audiences, of which a token needs one; instead of audience, or beside it"`
 	RequiredClaims []string `mapstructure:"required_claims" doc:"conditions that its tokens must meet, as CLAIM=VALUE or CLAIM!=VALUE"`
+	AllowGuests    bool     `mapstructure:"allow_guests" doc:"accept anonymous sessions of Firebase and Supabase, although each counts as a new user"`
 }
 
 // Log configures logging.
@@ -261,6 +264,7 @@ func Default() Config {
 		Likers:      Likers{Everyone: []string{}, Owner: []string{}, Service: []string{}},
 		Live:        Live{Interval: 500 * time.Millisecond, MaxWatchers: 10_000, MaxItems: 20_000, WriteTimeout: 10 * time.Second},
 		Changes:     defaultChanges(),
+		Top:         Top{PrivateOwners: true},
 		Roles:       roles(),
 		Regions:     []Region{},
 		Global:      Global{Writer: WriterAggregators, AuditRetention: 30 * 24 * time.Hour},
@@ -283,7 +287,7 @@ func Default() Config {
 			MinVersionWait: 200 * time.Millisecond, Gzip: true, CORS: CORS{Origins: []string{}, MaxAge: 2 * time.Hour},
 		},
 		Limits: Limits{
-			Enabled: true, Shared: true, TrustedProxies: []string{}, MaxKeys: defaults.LimitKeys,
+			Enabled: true, Shared: true, TrustedProxies: defaults.TrustedProxies(), MaxKeys: defaults.LimitKeys,
 			Like: userLimit("like"), Unlike: userLimit("unlike"), Save: userLimit("save"), Unsave: userLimit("unsave"),
 			View: userLimit("view"), Share: userLimit("share"), NewItem: userLimit("new_item"),
 			// This limit is high because many users can share an address. Its only purpose is to keep one client from

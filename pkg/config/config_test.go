@@ -52,7 +52,7 @@ func TestEveryFieldHasDocDefaultAndAnEntryInTheExample(t *testing.T) {
 		key = strings.NewReplacer("[", ".", "]", "").Replace(key) // limits.like[0].limit
 		require.True(t, v.IsSet(key), "%s is in none of the examples", key)
 		off := slices.Contains([]string{"stop_delay", "redis.applied_ttl", "postgres.dsn", "postgres.replica_dsn", "redis.username", "redis.password", "kafka.username", "kafka.password", "abuse.reputation.file", "abuse.scorer.url", "abuse.scorer.token_file", "telemetry.otlp_endpoint", "visibility.authorizer.url", "visibility.authorizer.token_file"}, key)
-		off = off || slices.Contains([]string{"cassandra.username", "cassandra.server_name", "cassandra.password", "cassandra.ca_file", "region", "global.dsn", "global.keyspace", "metrics.listen", "redis.url", "redis.filter_password"}, key)
+		off = off || slices.Contains([]string{"cassandra.username", "cassandra.server_name", "cassandra.password", "cassandra.ca_file", "region", "global.dsn", "global.keyspace", "metrics.listen", "redis.url", "redis.filter_password", "auth.second_secret"}, key)
 		off = off || strings.HasSuffix(key, "_file") || strings.HasPrefix(key, "redis.sentinel.") || key == "http.base_path" || key == "postgres.schema"
 		if !off && f.Kind() != reflect.Bool {
 			require.False(t, f.IsZero(), "%s has no default", key)
@@ -213,6 +213,7 @@ func TestTheExampleShowsEveryKeyOfTheEntriesOfAuthKeys(t *testing.T) {
 			Issuer: "https://login.example.com/", Audience: "likes", Scopes: []auth.Scope{auth.User},
 			UserClaim: "like_user_id",
 			Audiences: []string{"likes-mobile"}, RequiredClaims: []string{"email_verified=true"}, AudienceClaim: "aud", ScopeValues: map[auth.Scope]string{},
+			AllowGuests: true,
 		},
 		{
 			Name: "auth.keys[1]", File: "/etc/likectl/feed.pem", Alg: auth.EdDSA, KID: "feed-2026", Issuer: "feed", Audience: "likes",

@@ -23,11 +23,11 @@ var harmlessDefaults = []string{
 
 	// The default turns something off, or is the strictest value. A webhook resumes at its cursor.
 	`listen admin_listen demo likers.everyone changes.webhooks postgres.replica_dsn postgres.replica_reads
-	postgres.allow_unsafe cassandra.allow_unsafe redis.tls_skip_verify erase.api http.cors.origins limits.trusted_proxies
-	auth.keys metrics.listen telemetry.otlp_endpoint`,
+	postgres.allow_unsafe cassandra.allow_unsafe redis.tls_skip_verify erase.api http.cors.origins top.private_owners
+	auth.keys auth.second_secret metrics.listen telemetry.otlp_endpoint`,
 
 	// They limit one server's callers. The default may admit more requests, but shows nobody more than the rules allow.
-	`live.max_watchers live.max_items limits.enabled limits.shared limits.max_keys limits.like limits.unlike limits.save
+	`live.max_watchers live.max_items limits.enabled limits.shared limits.max_keys limits.trusted_proxies limits.like limits.unlike limits.save
 	limits.unsave limits.view limits.share limits.new_item limits.ip limits.service abuse.velocity.user_owner
 	abuse.velocity.item abuse.velocity.ip abuse.velocity.device abuse.reputation.file abuse.reputation.slow_factor
 	abuse.scorer.url abuse.scorer.token_file abuse.scorer.timeout abuse.scorer.on_error abuse.scorer.max_in_flight

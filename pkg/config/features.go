@@ -18,9 +18,14 @@ type IDs struct {
 	LowercaseUUIDs bool `mapstructure:"lowercase_uuids" is:"schema" doc:"treat a UUID in upper and in lower case as one id"`
 }
 
-// Text returns which ids are text.
+// Text returns which ids are text, and how those are normalized.
 func (i IDs) Text() ids.Text {
-	return ids.Text{Users: i.Users == textIDs, Items: i.Items == textIDs, NFC: i.NFC, LowercaseUUIDs: i.LowercaseUUIDs}
+	text := ids.Text{Users: i.Users == textIDs, Items: i.Items == textIDs}
+	if text.Any() {
+		text.NFC = i.NFC
+		text.LowercaseUUIDs = i.LowercaseUUIDs
+	}
+	return text
 }
 
 // Lists configures the sort orders that are available for lists of likers.
@@ -41,8 +46,6 @@ func (c Config) checkFeatures(check func(ok bool, key, want string)) {
 	check(oneOf(c.IDs.Items, integerIDs, textIDs), "ids.items", "want integer or text")
 	check(c.Live.Interval <= 0 || c.Live.Interval >= 10*time.Millisecond && c.Live.Interval <= 10*time.Second, "live.interval", "want 10ms to 10s")
 	check(!c.Demo || isLoopback(c.Listen), "demo", "hands out tokens, so listen must be a loopback address, such as 127.0.0.1:8080")
-	check(!c.IDs.NFC || c.IDs.Text().Any(), "ids.nfc", "needs ids.users or ids.items to be text")
-	check(!c.IDs.LowercaseUUIDs || c.IDs.Text().Any(), "ids.lowercase_uuids", "needs ids.users or ids.items to be text")
 	c.Counters.Recorded().Validate(check)
 	c.Changes.check(check, c.Counters)
 	for _, name := range c.Items.RefuseOwn {

@@ -8,9 +8,9 @@ import (
 )
 
 // Likers says who may see which users reacted to an item, separately for each counter. If a counter appears in none
-// of the fields, every signed-in user may.
+// of the fields, only services may for saves and votes, and every signed-in user for the others.
 type Likers struct {
-	Everyone []string `mapstructure:"everyone" is:"local" doc:"counters whose users every signed-in user may list; naming one silences doctor's warning"`
+	Everyone []string `mapstructure:"everyone" is:"local" doc:"counters whose users every signed-in user may list, even of saves and votes, which are otherwise for services only"`
 	Owner    []string `mapstructure:"owner" is:"rule" doc:"counters whose users only the item's owner and services may list"`
 	Service  []string `mapstructure:"service" is:"rule" doc:"counters whose users only services may list"`
 }

@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/auth"
 	"likectl/pkg/erase"
 	"likectl/pkg/httpapi"
+	"likectl/pkg/internal/secretfile/secretenv"
 	"likectl/pkg/likes"
 )
 
@@ -78,6 +79,7 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 	// Take the default item types and limits out, so that configured ones replace them instead of being merged with them.
 	defaultTypes, defaultLimits := cfg.Items.Types, cfg.Limits
 	cfg.Items.Types = nil
+	cfg.Limits.TrustedProxies = nil
 	for _, b := range cfg.Limits.buckets() {
 		*b.limits = nil
 	}
@@ -100,6 +102,9 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 	// Put back the defaults that nothing has replaced.
 	if cfg.Items.Types == nil {
 		cfg.Items.Types = defaultTypes
+	}
+	if cfg.Limits.TrustedProxies == nil {
+		cfg.Limits.TrustedProxies = defaultLimits.TrustedProxies
 	}
 	for i, b := range cfg.Limits.buckets() {
 		if *b.limits == nil {
@@ -239,6 +244,7 @@ func (c Config) problems() (bad []Problem) {
 	if _, err := c.Auth.Sources(); err != nil {
 		check(false, "auth.keys", err.Error())
 	}
+	check(c.Auth.SecondSecret == "" || c.Auth.Second() != nil, "auth.second_secret", "want 32 bytes in hex or base64, as in LIKECTL_SECRET")
 
 	check(c.Erase.MaxRate <= erase.MaxPerSecond, "erase.max_rate", fmt.Sprintf("want at most %d", erase.MaxPerSecond))
 	check(c.Limits.MaxKeys <= maxKeys, "limits.max_keys", fmt.Sprintf("want at most %d", maxKeys))
@@ -321,6 +327,9 @@ const maxStopDelay = 5 * time.Minute
 // signing key is still accepted.
 const maxRefresh = 24 * time.Hour
 
+// Second returns the bytes of auth.second_secret, or nil if there is none.
+func (a Auth) Second() []byte { return secretenv.Parse(a.SecondSecret.Reveal()) }
+
 // Sources converts the entries of auth.keys to [auth.Source] values. If any are invalid, it returns an ErrInvalid
 // error that names each such entry and the setting at fault.
 func (a Auth) Sources() ([]auth.Source, error) {
@@ -342,8 +351,8 @@ func (a Auth) Sources() ([]auth.Source, error) {
 
 func (k AuthKey) source(name string) (auth.Source, error) {
 	s := auth.Source{
-		Name: name, File: k.File, URL: k.JWKSURL, Alg: k.Alg, KID: k.KID, Issuer: k.Issuer, Audience: k.Audience,
-		Audiences: k.Audiences, RequiredClaims: k.RequiredClaims,
+		Name: name, File: k.File, URL: k.JWKSURL, Alg: auth.Algorithm(k.Alg), KID: k.KID, Issuer: k.Issuer, Audience: k.Audience,
+		Audiences: k.Audiences, RequiredClaims: k.RequiredClaims, AllowGuests: k.AllowGuests,
 		ScopeClaim: k.ScopeClaim, UserClaim: k.UserClaim, AudienceClaim: k.AudienceClaim, ScopeValues: make(map[auth.Scope]string),
 	}
 	for _, word := range k.Scopes {

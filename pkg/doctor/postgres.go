@@ -152,6 +152,7 @@ func (r *Report) sharedSecret(cfg config.Config, found *postgres.Inspection) {
 	const check, do = "postgres secret", "copy the file `secret` from the data folder of a running instance, name that folder with --data, or set LIKECTL_SECRET"
 	switch secret, err := datadir.LoadSecret(cfg.Data); {
 	case found.Secret == "":
+	case err == nil && cfg.Auth.Second() != nil && datadir.Fingerprint(cfg.Auth.Second()) == found.Secret: // a rotation
 	case errors.Is(err, fs.ErrNotExist):
 		r.bad(Warn, check, "the instances on this database share a secret, and "+cfg.Data+" has none", "a server on this data folder does not start", do)
 	case err == nil && datadir.Fingerprint(secret) != found.Secret:

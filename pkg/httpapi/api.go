@@ -81,12 +81,13 @@ type Config struct {
 	// user ids are text.
 	IDs      ids.Codec
 	Counters []Counter
-	// Likers says, for each counter, who may list an item's likers. The default is everyone who can see the count.
+	// Likers says, for each counter, who may list an item's likers. The default is ServiceOnly for saves and votes, and
+	// Everyone for other counters.
 	Likers map[likes.Counter]Audience
 	// RefuseOwn are the counters that users cannot set on their own items. It needs a Guard that caches rows.
 	RefuseOwn []likes.Counter
-	// PrivateOwners shows an owner's top list only to that owner and to services.
-	PrivateOwners bool
+	// PublicOwners shows an owner's top list to everyone, not only to that owner and to services.
+	PublicOwners bool
 	// Writer applies all writes. The default writer calls Service. It also ensures that a user sets at most one counter
 	// of each group on an item; see [Counter].
 	Writer *rules.Writer

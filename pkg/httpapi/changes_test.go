@@ -45,7 +45,7 @@ func someActivity() Activity {
 }
 
 func TestPrivateItemsAndHiddenCountsHaveNoRankAndNoLikers(t *testing.T) {
-	f := newFixture(t, func(c *Config) { c.Likers = map[likes.Counter]Audience{likes.Saves: ServiceOnly} })
+	f := newFixture(t)
 	for _, item := range []string{`"1","visibility":"private"}`, `"2","counts":"hidden"}`} {
 		a := f.do(f.request("PUT", "/v1/items", `{"item_type":"post","owner_id":"105","item_id":`+item, f.token(backend, auth.Service)))
 		require.Equal(t, 200, a.status, a.raw)
@@ -105,7 +105,7 @@ func TestALongPollEndsBeforeTheTimeoutAndForAMigration(t *testing.T) {
 }
 
 func TestTop_KeepsOwnersPrivate(t *testing.T) {
-	f := newFixture(t, func(c *Config) { c.PrivateOwners = true })
+	f := newFixture(t)
 	for token, want := range map[string]int{"": 403, f.token(8, auth.User): 403, f.token(7, auth.User): 200, f.token(1, auth.Service): 200} {
 		require.Equal(t, want, f.do(f.request("GET", "/v1/top?type=post&owner_id=7", "", token)).status)
 		require.Equal(t, 200, f.do(f.request("GET", "/v1/top?type=post", "", token)).status)

@@ -33,9 +33,9 @@ type Audience uint8
 
 // The audiences.
 const (
-	Everyone Audience = iota
+	ServiceOnly Audience = iota
 	OwnerOnly
-	ServiceOnly
+	Everyone
 )
 
 // counters are the configured counters of an API.
@@ -120,9 +120,23 @@ func (cs counters) groupNames() map[likes.Counter]string {
 	return names
 }
 
-// listsLikers reports whether Config.Likers allows the viewer to list the item's likers.
+// audience returns who may list the users of a counter. Users expect their saves and votes to be secret, so those are
+// closed unless Config.Likers opens them.
+func (a *API) audience(counter likes.Counter) Audience {
+	if audience, named := a.cfg.Likers[counter]; named {
+		return audience
+	}
+
+	isVote := func(c Counter) bool { return c.Counter == counter && (c.Group != "" || c.Weight < 0) }
+	if counter == likes.Saves || slices.ContainsFunc(a.cfg.Counters, isVote) {
+		return ServiceOnly
+	}
+	return Everyone
+}
+
+// listsLikers reports whether the viewer may list the item's likers.
 func (c *call) listsLikers(ctx context.Context, counter likes.Counter, viewer likes.UserID, item likes.Item) (bool, error) {
-	switch audience := c.api.cfg.Likers[counter]; {
+	switch audience := c.api.audience(counter); {
 	case audience == Everyone, viewer == visibility.Backend:
 		return true, nil
 	case audience == OwnerOnly && viewer > 0 && c.api.cfg.Catalog != nil:

@@ -8,9 +8,13 @@ import (
 	"likectl/pkg/store/profile"
 )
 
-// AudiencesOf returns [Config.Likers] for a policy. If a counter is in both lists, the stricter one applies.
-func AudiencesOf(p profile.Policy) map[likes.Counter]Audience {
+// AudiencesOf returns [Config.Likers] for a policy, and for the counters that are open to everyone. If a counter is in
+// several lists, the strictest applies.
+func AudiencesOf(p profile.Policy, open []likes.Counter) map[likes.Counter]Audience {
 	all := map[likes.Counter]Audience{}
+	for _, c := range open {
+		all[c] = Everyone
+	}
 	for _, c := range p.OwnerLikers {
 		all[c] = OwnerOnly
 	}

@@ -146,7 +146,7 @@ func TestSave_HasItsOwnCounterAndWords(t *testing.T) {
 	}
 	a := f.do(f.request("POST", "/v1/has_liked", `{"item_ids":["1"],"item_type":"post","counter":"saves"}`, user))
 	require.Equal(t, `{"liked":{"1":true}}`, a.raw)
-	a = f.do(f.request("GET", "/v1/likers?item_id=1&item_type=post&counter=saves", "", user))
+	a = f.do(f.request("GET", "/v1/likers?item_id=1&item_type=post&counter=saves", "", f.token(1, auth.Service)))
 	require.Contains(t, a.raw, `"user_id":"42"`)
 	a = f.do(f.request("POST", "/v1/likes:batch",
 		`{"ops":[{"user_id":"42","item_id":"1","item_type":"post","action":"unlike","counter":"saves"}]}`, f.token(1, auth.Service)))

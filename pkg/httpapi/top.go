@@ -93,14 +93,20 @@ func (a *API) top(ctx context.Context, c *call) error {
 }
 
 // findOwner resolves the owner of a list, if there is one, and checks that the caller may ask for it.
-func (c *call) findOwner(ctx context.Context, viewer, owner likes.UserID) (_ likes.UserID, err error) {
+func (c *call) findOwner(ctx context.Context, viewer, owner likes.UserID) (likes.UserID, error) {
 	if owner == 0 {
 		return 0, nil
 	}
-	if owner, err = c.findUser(ctx, owner); err == nil && c.api.cfg.PrivateOwners && owner != viewer && c.caller.Scope < auth.Service {
-		err = &problemError{kind: errScope, detail: "owner_id: top.private_owners shows this list only to its owner and to services"}
+	owner, err := c.findUser(ctx, owner)
+	if err != nil {
+		return 0, err
 	}
-	return owner, err
+
+	allowed := c.api.cfg.PublicOwners || owner == viewer || c.caller.Scope >= auth.Service
+	if !allowed {
+		return 0, &problemError{kind: errScope, detail: "owner_id: top.private_owners shows this list only to its owner and to services"}
+	}
+	return owner, nil
 }
 
 // explainWait tells the client why a list is not ready. The texts of other server errors are only logged.

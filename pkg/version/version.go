@@ -61,6 +61,7 @@ var encoding = base64.RawURLEncoding.Strict()
 // Codec encodes and decodes tokens with one key. It is safe for concurrent use.
 type Codec struct {
 	scratch sync.Pool // of *scratch
+	second  *Codec    // decodes the tokens of another secret; may be nil
 }
 
 // scratch holds the reusable buffers for one encoding or decoding.
@@ -96,6 +97,16 @@ func New(secret []byte) (*Codec, error) {
 		return &scratch{mac: hmac.New(sha256.New, key), raw: make([]byte, 0, maxRaw), sum: make([]byte, 0, sha256.Size), veiling: veiling}
 	}
 	return c, nil
+}
+
+// NewRotating is like [New], but the codec also decodes the tokens of a second secret, unless that is nil.
+func NewRotating(secret, second []byte) (*Codec, error) {
+	c, err := New(secret)
+	if err != nil || second == nil {
+		return c, err
+	}
+	c.second, err = New(second)
+	return c, err
 }
 
 func (s *scratch) tag(body []byte) []byte {
@@ -137,8 +148,16 @@ func (c *Codec) Append(b []byte, v likes.Version) ([]byte, error) {
 	return encoding.AppendEncode(b, r), nil
 }
 
-// Decode parses a token. It returns ErrInvalid unless Append created it with the same key.
+// Decode parses a token. It returns ErrInvalid unless Append created it with one of the codec's secrets.
 func (c *Codec) Decode(token string) (likes.Version, error) {
+	v, err := c.decode(token)
+	if err != nil && c.second != nil {
+		return c.second.decode(token)
+	}
+	return v, err
+}
+
+func (c *Codec) decode(token string) (likes.Version, error) {
 	n := encoding.DecodedLen(len(token))
 	if n < bodyLen+tagLen || n > maxRaw {
 		return likes.Version{}, errToken()

@@ -46,6 +46,8 @@ type setup struct {
 const (
 	textIDs = "ids: {users: text, items: text}, lists: {latest_likers: true}"
 	product = textIDs + ", counters: {up: {id: 12, kind: set, group: vote}, down: {id: 13, kind: set, group: vote}}"
+	// openVotes lists who has voted, as these stores' releases did by default.
+	openVotes = ", likers: {everyone: [down]}"
 )
 
 // changeFeed turns on the change feed, and keeps the recorded changes from expiring. feeds adds the top lists.
@@ -58,11 +60,11 @@ var stores = map[string]setup{
 	"sqlite":             {config: "tier: 1, embedded: true", backup: true},
 	"postgres-spool":     {config: "tier: 2"},
 	"embedded-log":       {config: "tier: 3, embedded: true", backlog: true},
-	"tier4-text-ids":     {config: "tier: 4, embedded: true, " + product, backlog: true, backup: true},
-	"tier5-text-ids":     {config: "tier: 5, embedded: true, " + product},
-	"sqlite-feeds":       {config: "tier: 1, embedded: true, " + product + feeds, superseded: true},
+	"tier4-text-ids":     {config: "tier: 4, embedded: true, " + product + openVotes, backlog: true, backup: true},
+	"tier5-text-ids":     {config: "tier: 5, embedded: true, " + product + openVotes},
+	"sqlite-feeds":       {config: "tier: 1, embedded: true, " + product + openVotes + feeds, superseded: true},
 	"postgres-feeds":     {config: "tier: 2" + feeds, superseded: true},
-	"tier4-feeds":        {config: "tier: 4, embedded: true, " + product + feeds, backlog: true, superseded: true},
+	"tier4-feeds":        {config: "tier: 4, embedded: true, " + product + openVotes + feeds, backlog: true, superseded: true},
 	"sqlite-rules":       {config: "tier: 1, embedded: true, " + product + rules, superseded: true},
 	"postgres-rules":     {config: "tier: 2, " + product + rules, superseded: true},
 	"tier4-rules":        {config: "tier: 4, embedded: true, " + product + rules, backlog: true, superseded: true},

@@ -28,6 +28,12 @@ const (
 // ItemTypes returns items.types.
 func ItemTypes() map[string]int { return map[string]int{"post": 1, "reel": 2, "comment": 3} }
 
+// TrustedProxies returns limits.trusted_proxies: the loopback, private, shared (RFC 6598) and link-local networks. A
+// peer with such an address is not on the internet, and is usually a proxy.
+func TrustedProxies() []string {
+	return []string{"127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "169.254.0.0/16", "::1/128", "fc00::/7"}
+}
+
 // Writes returns the settings for batching writes.
 func Writes() writepath.Config {
 	return writepath.Config{

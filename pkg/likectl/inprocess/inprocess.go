@@ -30,18 +30,24 @@ type Options struct {
 	IntegerIDs bool
 	// Counters are the counters besides likes, saves, views and shares, by name.
 	Counters map[string]Counter
-	// PrivateLikers names the counters whose users only [likectl.Client.AllLikers] lists, such as "saves". The users of
-	// OwnerLikers are also shown to the item's owner. Every signed-in user may list the others.
-	PrivateLikers, OwnerLikers []string
+	// PrivateLikers names the counters whose users only [likectl.Client.AllLikers] lists. The users of OwnerLikers are
+	// also shown to the item's owner, and those of PublicLikers to every signed-in user. By default, saves and votes are
+	// private, and the others are public.
+	PrivateLikers, OwnerLikers, PublicLikers []string
 	// RefuseOwn names the counters that users cannot set on their own items, such as "likes".
 	RefuseOwn []string
-	// PrivateOwners keeps users from asking for another owner's top list. Set it if authors can be anonymous.
+	// PublicOwners lets anyone ask for an owner's top list, which shows who owns its items.
+	PublicOwners bool
+	// PrivateOwners overrides PublicOwners.
+	//
+	// Deprecated: owners are private by default.
 	PrivateOwners bool
 	// Registered makes items exist only after [likectl.Client.SetItem].
 	Registered bool
 	// Changes and Top turn on the change feed and the top lists.
 	Changes, Top bool
-	// TrustedProxies are the networks whose X-Forwarded-For names a visitor's address, for rate limits.
+	// TrustedProxies are the networks whose X-Forwarded-For names a visitor's address, for rate limits. Nil stands for
+	// all loopback and private addresses.
 	TrustedProxies []netip.Prefix
 	// Logger defaults to [slog.Default].
 	Logger *slog.Logger

@@ -42,8 +42,10 @@ func (w *wiring) loadRules(ctx context.Context) error {
 
 func (w *wiring) applyOptions(check func(ok bool, key, want string)) {
 	o, p := w.options, &w.profile
-	if p.Tier == 0 || o.IntegerIDs {
-		p.IDs = ids.Text{Users: !o.IntegerIDs, Items: !o.IntegerIDs}
+	if o.IntegerIDs {
+		p.IDs = ids.Text{}
+	} else if p.Tier == 0 {
+		p.IDs = ids.Text{Users: true, Items: true, NFC: true, LowercaseUUIDs: true}
 	}
 	own := profile.Counters{}
 	for name, c := range o.Counters {
@@ -54,13 +56,15 @@ func (w *wiring) applyOptions(check func(ok bool, key, want string)) {
 	p.Counters.Validate(check)
 	setCounter := func(name string) likes.Counter {
 		c := p.Counters.Set(name)
-		check(c.IsSet(), "RefuseOwn, PrivateLikers or OwnerLikers", fmt.Sprintf("%q is unknown; want likes, saves or a configured set", name))
+		check(c.IsSet(), "RefuseOwn, PrivateLikers, OwnerLikers or PublicLikers", fmt.Sprintf("%q is unknown; want likes, saves or a configured set", name))
 		return c
 	}
 	p.Policy = profile.Policy{
 		OwnerLikers: tables.Map(o.OwnerLikers, setCounter), ServiceLikers: tables.Map(o.PrivateLikers, setCounter),
-		RefuseOwn: tables.Map(o.RefuseOwn, setCounter), Registered: o.Registered, PrivateOwners: o.PrivateOwners,
+		RefuseOwn: tables.Map(o.RefuseOwn, setCounter), Registered: o.Registered,
 	}.Or(p.Policy)
+	w.http.Likers = httpapi.AudiencesOf(p.Policy, tables.Map(o.PublicLikers, setCounter))
+	w.http.PublicOwners = o.PublicOwners && !o.PrivateOwners
 
 	if w.types = map[string]likes.ItemType{}; len(o.ItemTypes) == 0 {
 		o.ItemTypes = defaults.ItemTypes()
@@ -94,8 +98,8 @@ func (w *wiring) checkRules(ctx context.Context) (err error) {
 	} else if err != nil {
 		return err
 	}
-	w.http.Counters, w.http.Likers = httpapi.CountersOf(w.profile.Counters), httpapi.AudiencesOf(w.profile.Policy)
-	w.http.RefuseOwn, w.http.PrivateOwners = w.profile.Policy.RefuseOwn, w.profile.Policy.PrivateOwners
+	w.http.Counters = httpapi.CountersOf(w.profile.Counters)
+	w.http.RefuseOwn = w.profile.Policy.RefuseOwn
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/store/tables"
 )
@@ -51,20 +52,30 @@ func (w *wiring) serverSettings() section {
 	kind := map[bool]string{false: "integer", true: "text"}
 	duration := func(d time.Duration) string { return map[bool]string{true: d.String()}[d > 0] }
 	ownersOnly := slices.DeleteFunc(slices.Clone(policy.OwnerLikers), func(c likes.Counter) bool { return slices.Contains(policy.ServiceLikers, c) })
-	return section{
+	isRestricted := func(name string) bool { return w.http.Likers[p.Counters.Set(name)] != httpapi.Everyone }
+	public := slices.DeleteFunc(slices.Clone(w.options.PublicLikers), isRestricted)
+	settings := section{
 		"embedded":   w.Folder != "",
 		"data":       w.Folder,
 		"postgres":   section{"schema": w.Schema},
 		"ids":        section{"users": kind[p.IDs.Users], "items": kind[p.IDs.Items], "nfc": p.IDs.NFC, "lowercase_uuids": p.IDs.LowercaseUUIDs},
 		"items":      section{"types": w.types, "registered": policy.Registered, "refuse_own": names(policy.RefuseOwn)},
 		"counters":   p.Counters,
-		"likers":     section{"owner": names(ownersOnly), "service": names(policy.ServiceLikers)},
+		"likers":     section{"everyone": public, "owner": names(ownersOnly), "service": names(policy.ServiceLikers)},
 		"lists":      section{"latest_likers": w.ByTime != nil},
 		"changes":    section{"enabled": w.options.Changes, "retention": duration(p.Features.Retention())},
-		"top":        section{"enabled": w.options.Top, "private_owners": policy.PrivateOwners},
+		"top":        section{"enabled": w.options.Top},
 		"erase":      section{"api": true, "log_retention": duration(policy.LogRetention), "backup_retention": duration(policy.BackupRetention)},
 		"events":     section{"retention": duration(policy.EventRetention)},
 		"visibility": section{"cache": duration(policy.VisibilityCache), "stale": duration(policy.VisibilityStale)},
-		"limits":     section{"trusted_proxies": w.options.TrustedProxies},
 	}.trimmed()
+
+	// For these keys, an empty value is not the default.
+	if w.http.PublicOwners {
+		settings["top"] = section{"enabled": w.options.Top, "private_owners": false}
+	}
+	if w.options.TrustedProxies != nil {
+		settings["limits"] = section{"trusted_proxies": w.options.TrustedProxies}
+	}
+	return settings
 }

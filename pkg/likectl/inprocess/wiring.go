@@ -3,6 +3,7 @@ package inprocess
 import (
 	"cmp"
 	"context"
+	"net/netip"
 	"path/filepath"
 
 	"likectl/pkg/auth"
@@ -173,7 +174,11 @@ func (w *wiring) startAPI(context.Context) (err error) {
 			return err
 		}
 	}
-	c.Rates = httpapi.RatesOf(limiters, w.options.TrustedProxies, nil)
+	proxies := w.options.TrustedProxies
+	if proxies == nil {
+		proxies = tables.Map(defaults.TrustedProxies(), netip.MustParsePrefix)
+	}
+	c.Rates = httpapi.RatesOf(limiters, proxies, nil)
 	databases := func() tables.Databases { return tables.Databases{Stores: []tables.Store{w.Store.Tables()}} }
 	c.Followed = followed.Finder{Databases: databases, Edges: w.Store, Catalog: w.Store}.Find
 	c.MergeTargets = catalog{w.Store}.merges().Targets

@@ -20,8 +20,6 @@ type Policy struct {
 	Registered bool `json:"registered,omitzero" key:"items.registered"`
 	// Authorizer is set if an external service decides who may see an item. Its URL may hold a secret, and is not recorded.
 	Authorizer bool `json:"authorizer,omitzero" key:"visibility.authorizer.url"`
-	// PrivateOwners shows an owner's top list only to that owner and to services.
-	PrivateOwners bool `json:"private_owners,omitzero" key:"top.private_owners"`
 
 	VisibilityCache time.Duration `json:"visibility_cache,omitzero" key:"visibility.cache"`
 	VisibilityStale time.Duration `json:"visibility_stale,omitzero" key:"visibility.stale"`

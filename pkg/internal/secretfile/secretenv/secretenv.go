@@ -21,11 +21,20 @@ func Read() ([]byte, error) {
 	if text == "" {
 		return nil, nil
 	}
-	for _, decode := range []func(string) ([]byte, error){hex.DecodeString, base64.RawStdEncoding.DecodeString, base64.RawURLEncoding.DecodeString} {
-		if secret, err := decode(strings.TrimRight(text, "=")); err == nil && len(secret) == size {
-			return secret, nil
-		}
+	if secret := Parse(text); secret != nil {
+		return secret, nil
 	}
 	return nil, usage.Errorf("%s is not %d bytes in hex or base64; make a new secret with `openssl rand -hex 32`, "+
 		"or convert a server's with `base64 < likectl-data/secret`", Name, size)
+}
+
+// Parse returns the secret in a text, or nil unless the text is 32 bytes in hex or in base64.
+func Parse(text string) []byte {
+	text = strings.TrimRight(strings.TrimSpace(text), "=")
+	for _, decode := range []func(string) ([]byte, error){hex.DecodeString, base64.RawStdEncoding.DecodeString, base64.RawURLEncoding.DecodeString} {
+		if secret, err := decode(text); err == nil && len(secret) == size {
+			return secret
+		}
+	}
+	return nil
 }
