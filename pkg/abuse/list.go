@@ -1,7 +1,6 @@
 package abuse
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net/netip"
@@ -62,9 +61,10 @@ func (l *list) listed(ctx context.Context, a Attempt) Attempt {
 func parseList(doc []byte, text ids.Text) (*list, error) {
 	l := &list{users: make(map[likes.UserID]reputation), devices: make(map[Device]reputation), text: text}
 	n := 0
-	for line := range bytes.Lines(doc) {
+	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(doc))
+	for line := range strings.Lines(lines) {
 		n++
-		fields := strings.Fields(string(line))
+		fields := strings.Fields(line)
 		if len(fields) == 0 || fields[0][0] == '#' {
 			continue
 		}

@@ -220,7 +220,7 @@ func TestABadFileKeepsTheGuardFromOpening(t *testing.T) {
 
 func TestTheListMayBeSavedOnWindows(t *testing.T) {
 	for _, saved := range []encoding.Encoding{unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)} {
-		text, err := saved.NewEncoder().String("user 7 deny\r\n")
+		text, err := saved.NewEncoder().String("# fakes\ruser 7 deny\r\n")
 		require.NoError(t, err)
 		g, _ := guard(t, Config{List: file(t, text)})
 		require.ErrorIs(t, g.Check(t.Context(), like(7, 1, ""), nil), ErrRefused)
