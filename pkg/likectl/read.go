@@ -205,7 +205,8 @@ type TopOptions struct {
 	Limit int
 	// Offset is the number of items to skip. A list ends after 1000.
 	Offset int
-	// Owner and Topic limit the list to the items that have them.
+	// Owner and Topic limit the list to the items that have them. Owner needs a viewer, unless the server has
+	// top.private_owners: false.
 	Owner, Topic string
 }
 

@@ -202,7 +202,7 @@ test("ids with a text of their own and the API's spellings work, and an unknown 
   console.warn = (text) => warnings.push(text);
   try {
     await likes.like("eve", post);
-    const top = () => likes.top(undefined, "post", { owner: "ann", windwo: "1h" }).catch(String);
+    const top = () => likes.top("eve", "post", { owner: "ann", windwo: "1h" }).catch(String);
     await expect.poll(top).toMatchObject([{ item_id: "p1" }]);
     await top();
     configure({ url: "/likes", tokenURL: "/token" } as Any);

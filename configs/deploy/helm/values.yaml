@@ -47,7 +47,6 @@ service:
   port: 8080
   annotations: {}
 
-# List the controller's addresses in config.limits.trusted_proxies.
 ingress:
   enabled: false
   className: ""

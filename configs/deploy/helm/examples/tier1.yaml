@@ -5,5 +5,3 @@ metrics: {enabled: true}
 config:
   tier: 1
   postgres: {dsn: "postgres://likectl@postgres.db/likectl"}
-  # The addresses of your ingress pods.
-  limits: {trusted_proxies: [10.0.0.0/8]}

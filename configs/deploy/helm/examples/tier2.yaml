@@ -7,5 +7,3 @@ config:
   postgres: {dsn: "postgres://likectl@postgres.db/likectl", partitions: 16}
   redis: {addrs: ["redis.db:6379"]}
   spool: {max_bytes: 1073741824}
-  # The addresses of your ingress pods.
-  limits: {trusted_proxies: [10.0.0.0/8]}

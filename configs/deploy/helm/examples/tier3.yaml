@@ -10,5 +10,3 @@ config:
       - {dsn: "postgres://likectl@postgres-1.db/likectl", slots: "128-255"}
   redis: {addrs: ["redis.db:6379"]}
   kafka: {addrs: ["kafka.db:9092"]}
-  # The addresses of your ingress pods.
-  limits: {trusted_proxies: [10.0.0.0/8]}

@@ -8,5 +8,3 @@ config:
   redis: {addrs: ["redis.db:6379"]}
   kafka: {addrs: ["kafka.db:9092"], topic: like-events-4, dead_letter_topic: like-events-4-dead}
   cassandra: {addrs: ["cassandra.db:9042"], datacenter: datacenter1}
-  # The addresses of your ingress pods.
-  limits: {trusted_proxies: [10.0.0.0/8]}

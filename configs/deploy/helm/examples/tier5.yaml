@@ -21,5 +21,3 @@ config:
       cassandra: ["cassandra.eu-west.example.com:9042"]
       keyspace: likectl_eu_west
       datacenter: eu-west
-  # The addresses of your ingress pods.
-  limits: {trusted_proxies: [10.0.0.0/8]}
