@@ -202,7 +202,7 @@ func (s suite) top(ctx context.Context) {
 		list, _ := s.c.Top(ctx, "ann", "reel", trending)
 		return slices.Equal(list, []likectl.Ranked{{Item: reel, Count: 1}})
 	}, time.Minute, 50*time.Millisecond)
-	s.ErrorIs(errOf(s.c.Top(ctx, "", "reel", trending)), likectl.ErrUnauthorized, "a visitor gets no owner's list")
+	s.ErrorContains(errOf(s.c.Top(ctx, "", "reel", trending)), "403 forbidden", "a visitor gets no owner's list")
 	list, err := s.c.Top(ctx, "bob", "reel", trending)
 	s.NoError(err)
 	s.Empty(list)
