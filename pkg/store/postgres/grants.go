@@ -58,7 +58,7 @@ func functionsSQL() string {
 
 // withGrants wraps statements that create relations. Default privileges would open those to roles that the operator has
 // shut out of the others, so it takes such grants back. A view, which ignores visibility, keeps none. The roles of the
-// servers get the new tables. The first tables of a store keep what the defaults give them.
+// servers get the new tables. The first tables of a store keep what the defaults give them, until [revokeOpenSQL].
 func withGrants(create string) string {
 	return fmt.Sprintf(`
 select set_config('likectl.relations', array(%[1]s)::text, true);
@@ -92,6 +92,32 @@ func unlessExists(table, create string) string {
 	return fmt.Sprintf(`
 select pg_advisory_xact_lock(hashtextextended('likectl_feed', 0));
 do $missing$ begin if to_regclass('%s') is null then execute $create$%s$create$; end if; end $missing$`, table, withGrants(create))
+}
+
+// revokeOpenSQL takes likectl's relations from PUBLIC and from the roles of Supabase's API, and its functions from the
+// latter. Supabase gives those roles every new object, and anybody with a project's public key acts as one of them.
+func revokeOpenSQL() string {
+	const supabase = "(select oid from pg_roles where rolname in ('anon', 'authenticated', 'service_role'))"
+	return `
+do $$
+declare
+	o record;
+begin
+	for o in
+		select c.oid::regclass::text as name, ` + granteeSQL + ` as who
+		from pg_class c, lateral (select relacl union all select attacl from pg_attribute where attrelid = c.oid) x (acl), aclexplode(acl) a
+		where c.oid = any(array(` + relationsSQL() + `)) and pg_has_role(relowner, 'usage') and a.grantee <> relowner
+		and (a.grantee = 0 and (relkind, a.privilege_type) <> ('S', 'SELECT') or a.grantee in ` + supabase + `)
+		union
+		select 'function ' || f.oid::regprocedure, ` + granteeSQL + ` from (` + functionsSQL() + `) f, aclexplode(proacl) a
+		where pg_has_role(proowner, 'usage') and a.grantee <> proowner and a.grantee in ` + supabase + `
+	loop
+		execute format('revoke all on %s from %s cascade', o.name, o.who);
+		if (o.name, o.who) = (to_regclass('likectl_set_generation')::text, 'public') then
+			grant select on sequence likectl_set_generation to public;
+		end if;
+	end loop;
+end $$`
 }
 
 // grantFunctionsSQL closes the functions that run with their owner's rights to PUBLIC. It also lets the roles of the

@@ -150,6 +150,37 @@ func TestOnlyWritersMayEraseInTheJournal(t *testing.T) {
 	require.NoError(t, open(t, dsn).EraseInJournal(t.Context(), 1))
 }
 
+// It is not parallel, because another test drops the role anon.
+func TestSchemaUpShutsOutSupabasesRoles(t *testing.T) {
+	r, ctx := require.New(t), t.Context()
+	dsn := containers.SharedPostgres(t).Database(t)
+	conn := connect(t, dsn)
+	execute(t, conn, "do $$ begin create role anon; exception when duplicate_object then end $$")
+	defer execute(t, conn, "drop owned by anon")
+	for _, kind := range []string{"tables", "sequences", "functions"} {
+		execute(t, conn, "alter default privileges grant all on "+kind+" to anon, public")
+	}
+	execute(t, conn, "create table posts (id int)")
+
+	const open = `select concat_ws(' ',
+		(select string_agg(relname, ' ' order by relname) from pg_class where relnamespace = 'public'::regnamespace and case relkind
+			when 'S' then has_sequence_privilege('anon', oid, 'usage, update') when 'i' then false
+			else has_any_column_privilege('anon', oid, 'select, insert') end),
+		(select string_agg(proname, ' ') from pg_proc where prosecdef and has_function_privilege('anon', oid, 'execute')))`
+	_, err := postgres.SchemaUpPartitioned(ctx, dsn, 2)
+	r.NoError(err)
+	_, err = postgres.CreateViews(ctx, dsn, ids.Text{})
+	r.NoError(err)
+	r.Equal("posts likectl_view_parts", text(t, conn, open), "the application's own table, and the names of the counters")
+	r.Equal("true", text(t, conn, "select has_sequence_privilege('public', 'likectl_set_generation', 'select')::text"))
+
+	// An earlier release has left such grants.
+	execute(t, conn, "grant all on edges, likectl_likes to anon; grant select (item_id) on items to public; grant all on function likectl_journal_erase to anon")
+	_, err = postgres.SchemaUp(ctx, dsn)
+	r.NoError(err)
+	r.Equal("posts likectl_view_parts", text(t, conn, open))
+}
+
 func TestLaterRelationsIgnoreDefaultPrivileges(t *testing.T) {
 	t.Parallel()
 	r, ctx := require.New(t), t.Context()

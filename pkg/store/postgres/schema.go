@@ -199,7 +199,7 @@ func finishSchema(ctx context.Context, on session) error {
 	if err := on.QueryRow(ctx, "select "+ownsSQL).Scan(&owns); err != nil || !owns {
 		return err
 	}
-	if _, err := on.Exec(ctx, createNotesSQL()+";"+grantFunctionsSQL()); err != nil {
+	if _, err := on.Exec(ctx, createNotesSQL()+";"+revokeOpenSQL()+";"+grantFunctionsSQL()); err != nil {
 		return err
 	}
 	if err := tuneVacuum(ctx, on); err != nil {
