@@ -20,6 +20,7 @@ func (s *Stack) openFeed(ctx context.Context) error {
 	t := s.Tier
 	s.Feed = t.NewFeed()
 	s.Feed.Instance = installation.InstanceName(s.host.Config)
+	s.Feed.Worker = !s.host.Config.Has(config.RoleAPI)
 	s.Feed.Retention = t.Config.Changes.Retention // in a worker, the tier's configuration has the recorded retention
 
 	for _, h := range s.webhooks() {

@@ -47,6 +47,8 @@ type Feed struct {
 	EndFile string
 	// WitnessFile, if set, is the same for a database on Postgres. Each instance has its own.
 	WitnessFile string
+	// Worker is set if this process serves no readers. It never expires their cursors for the lack of a witness file.
+	Worker bool
 
 	Edges store.Edges
 	// StartingTotals maps a counter, such as likes, to a second counter that holds the totals imported from another

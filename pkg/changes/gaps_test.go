@@ -48,7 +48,7 @@ func receiver(t *testing.T) (changes.Webhook, func() message) {
 func serve(r feedtest.Rig, hooks ...changes.Webhook) (stop func()) {
 	f := &changes.Feed{
 		Databases: r.Feed.Databases, Registers: r.Feed.Registers, Instance: "test", Retention: time.Hour, Log: r.Feed.Log,
-		Edges: r.DB, Catalog: r.DB, Types: r.Feed.Types, EndFile: r.Feed.EndFile, WitnessFile: r.Feed.WitnessFile,
+		Edges: r.DB, Catalog: r.DB, Types: r.Feed.Types, EndFile: r.Feed.EndFile, WitnessFile: r.Feed.WitnessFile, Worker: r.Feed.Worker,
 	}
 	return r.Go(func(ctx context.Context) { f.Run(ctx, hooks) })
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"sync"
 
+	"likectl/pkg/lifecycle"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
@@ -74,6 +75,9 @@ func (w *restartWatch) checkUnwatched(ctx context.Context, epoch string) error {
 	before, err := notes.Note(ctx, epochNote)
 	if err != nil || before == "" || before == epoch {
 		return err
+	}
+	if f.Worker {
+		return lifecycle.ErrSkipped // an API server with a witness file may yet return
 	}
 	if err := retry.Sleep(ctx, leaseTTL); err != nil { // a server that was watching may still be reconnecting
 		return err

@@ -31,7 +31,12 @@ func TestAnUnwatchedRestartNeedsAWitness(t *testing.T) {
 		require.NoError(t, start(1, "a"))
 		require.NoError(t, start(2, "a"), "the file shows that nothing was lost")
 		require.NoError(t, start(2, "b"), "Postgres has kept running")
-		require.ErrorIs(t, start(3, "c"), changes.ErrExpired)
+
+		r.Feed.Worker = true
+		require.NoError(t, start(3, "new"), "a worker leaves the decision to the API servers")
+		r.Feed.Worker = false
+		require.NoError(t, start(3, "a"))
+		require.ErrorIs(t, start(4, "c"), changes.ErrExpired)
 	})
 }
 
