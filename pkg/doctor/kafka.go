@@ -71,9 +71,6 @@ func (r *Report) brokers(k config.Kafka, found *kafka.Inspection) {
 		return
 	}
 	r.ok("kafka", text, "reachable")
-	if found.AutoCreate {
-		r.bad(Warn, "kafka auto.create.topics.enable", "true", "a mistyped kafka.topic creates a topic with the brokers' defaults, and likes go there", "set it to false on every broker")
-	}
 }
 
 func (r *Report) topic(k config.Kafka, check string, found *kafka.Inspection) {
@@ -107,6 +104,9 @@ func (r *Report) topic(k config.Kafka, check string, found *kafka.Inspection) {
 		r.ok(check, text, "an acknowledged like is on several disks")
 	}
 
+	if err := found.Unsafe(k.MinISR); err != nil {
+		r.bad(Fail, check+" durability", err.Error(), noStart, "do as the message says")
+	}
 	if found.Hidden != nil {
 		r.bad(Warn, check+" settings", found.Hidden.Error(), "compaction, unclean leader election and retention cannot be checked", "give the user DescribeConfigs on the topic")
 		return
@@ -129,7 +129,7 @@ func (r *Report) missingTopic(k config.Kafka, check string, found *kafka.Inspect
 	}
 }
 
-// settings checks for topic settings that can lose acknowledged writes.
+// settings checks the topic settings that a server accepts, although they can stop appends or lose records.
 func (r *Report) settings(check string, found *kafka.Inspection) {
 	isr := fmt.Sprint(found.MinISR)
 	switch {
@@ -137,17 +137,8 @@ func (r *Report) settings(check string, found *kafka.Inspection) {
 		r.ok(check+" min.insync.replicas", "not reported", "brokers without this setting, such as Redpanda, wait for a majority of the replicas")
 	case found.MinISR > found.InSync:
 		r.bad(Fail, check+" min.insync.replicas", isr, "more than are in sync: appends fail, and likes are spooled on the servers", "start the brokers that are down, or lower it")
-	case found.MinISR < 2 && found.Replicas > 1:
-		r.bad(Warn, check+" min.insync.replicas", isr, "a like is acknowledged when only one broker has it, and is lost with that disk", "set it to 2")
 	default:
 		r.ok(check+" min.insync.replicas", isr, "this many brokers have a like before it is acknowledged")
-	}
-
-	if found.Unclean {
-		r.bad(Fail, check+" unclean.leader.election.enable", "true", "a lagging broker may become the leader, which loses acknowledged likes", "set it to false for the topic")
-	}
-	if found.Compacted {
-		r.bad(Fail, check+" cleanup.policy", "compact", "of all likes of an item only the last one is kept: the others are lost unless applied before", "set it to delete for the topic")
 	}
 
 	switch {

@@ -54,14 +54,13 @@ func TestKafkaIsLookedAtFromTier3On(t *testing.T) {
 		check string
 		want  State
 	}{
-		"unclean.leader.election.enable": {"true", "unclean.leader.election.enable", Fail},
-		"cleanup.policy":                 {"compact", "cleanup.policy", Fail},
-		"min.insync.replicas":            {"2", "min.insync.replicas", Fail},
-		"retention.ms":                   {"3600000", "retention.ms", Warn},
-		"segment.ms":                     {"604800000", "segment.ms", Warn},
-		"retention.bytes":                {"1000000", "retention.bytes", Warn},
-		"message.timestamp.type":         {"LogAppendTime", "message.timestamp.type", Warn},
-		"max.message.bytes":              {"1000", "max.message.bytes", Warn},
+		"cleanup.policy":         {"compact", "durability", Fail},
+		"min.insync.replicas":    {"2", "min.insync.replicas", Fail},
+		"retention.ms":           {"3600000", "retention.ms", Warn},
+		"segment.ms":             {"604800000", "segment.ms", Warn},
+		"retention.bytes":        {"1000000", "retention.bytes", Warn},
+		"message.timestamp.type": {"LogAppendTime", "message.timestamp.type", Warn},
+		"max.message.bytes":      {"1000", "max.message.bytes", Warn},
 	} {
 		set(t, addr, setting, test.value)
 		require.Eventually(t, func() bool {
@@ -108,7 +107,8 @@ func TestReplicatedTopics(t *testing.T) {
 		"a broker away":  {func(i *kafka.Inspection) { i.InSync = 2 }, map[string]State{"t": Warn}},
 		"two away":       {func(i *kafka.Inspection) { i.InSync = 1 }, map[string]State{"t": Warn, "t min.insync.replicas": Fail}},
 		"no leader":      {func(i *kafka.Inspection) { i.Leaderless = 1 }, map[string]State{"t": Fail}},
-		"one has it":     {func(i *kafka.Inspection) { i.MinISR = 1 }, map[string]State{"t min.insync.replicas": Warn}},
+		"one has it":     {func(i *kafka.Inspection) { i.MinISR = 1 }, map[string]State{"t durability": Fail}},
+		"unclean":        {func(i *kafka.Inspection) { i.Unclean = true }, map[string]State{"t durability": Fail}},
 		"not reported":   {func(i *kafka.Inspection) { i.MinISR = 0 }, map[string]State{}},
 		"for ever":       {func(i *kafka.Inspection) { i.Retention = -1 }, map[string]State{}},
 		"may not look":   {func(i *kafka.Inspection) { i.Hidden = driver.TopicAuthorizationFailed }, map[string]State{"t settings": Warn}},
@@ -119,7 +119,4 @@ func TestReplicatedTopics(t *testing.T) {
 		r.topic(k, "t", &found)
 		require.Equal(t, test.want, worse(t, r), name)
 	}
-	r := &Report{}
-	r.brokers(k, &kafka.Inspection{Brokers: 3, AutoCreate: true, Old: true})
-	require.Equal(t, map[string]State{"kafka auto.create.topics.enable": Warn}, worse(t, r))
 }

@@ -26,7 +26,8 @@ type Config struct {
 	// Topic is the topic's name. Partitions is a power of two up to 4096; see [shard.CheckTopic].
 	Topic      string
 	Partitions int
-	// Create makes Open create the topic if it is missing, using Replication, MinISR and Retention.
+	// Create makes Open create the topic if it is missing, using Replication, MinISR and Retention. A [Late]
+	// refuses a topic that is weaker than MinISR.
 	Create      bool
 	Replication int
 	MinISR      int

@@ -23,9 +23,6 @@ type Inspection struct {
 	// Brokers is the number of live brokers. Old means that they predate Kafka 4.
 	Brokers int
 	Old     bool
-	// AutoCreate is auto.create.topics.enable. If it is set, a mistyped name silently creates a topic with default
-	// settings.
-	AutoCreate bool
 
 	// Missing means that the topic does not exist, so the fields below are zero.
 	Missing    bool
@@ -105,10 +102,6 @@ func (l *Log) inspect(ctx context.Context) (*Inspection, error) {
 	i.Missing = i.Partitions == 0
 	if i.InSync < i.Replicas {
 		i.OutOfSync = l.outOfSync(ctx)
-	}
-
-	for _, b := range m.Brokers { // errors are ignored, because most users may not read broker settings
-		_ = readSettings(i, ctx, l, driver.ResourceTypeBroker, strconv.Itoa(b.ID), "auto.create.topics.enable")
 	}
 
 	if i.Missing {
@@ -195,8 +188,6 @@ func readSettings(i *Inspection, ctx context.Context, l *Log, kind driver.Resour
 func (i *Inspection) set(name, value string) {
 	n, _ := strconv.ParseInt(value, 10, 64) // n is 0, meaning unknown, if the value is not a number
 	switch name {
-	case "auto.create.topics.enable":
-		i.AutoCreate = i.AutoCreate || value == "true"
 	case "min.insync.replicas":
 		i.MinISR = int(n)
 	case "unclean.leader.election.enable":

@@ -46,7 +46,7 @@ type openAttempt struct {
 var _ store.Log = (*Late)(nil)
 
 // OpenLate is like Open, but succeeds even if the brokers are down. It returns ErrInvalid if the topic does not match
-// the configuration.
+// the configuration, or is [Inspection.Unsafe].
 func OpenLate(ctx context.Context, cfg Config, log *slog.Logger) (*Late, error) {
 	l := &Late{cfg: cfg}
 	startup, cancel := context.WithTimeout(ctx, startupTimeout)

@@ -75,10 +75,14 @@ func (r *reader) addWriter(record *protocol.Record) {
 // openAdmitted is [Open], followed by [Config.Admit].
 func openAdmitted(ctx context.Context, c Config) (*Log, error) {
 	l, err := Open(ctx, c)
-	if err != nil || c.Admit == nil {
-		return l, err
+	if err != nil {
+		return nil, err
 	}
-	if err := c.Admit(ctx, l); err != nil {
+	err = l.refuseUnsafe(ctx)
+	if err == nil && c.Admit != nil {
+		err = c.Admit(ctx, l)
+	}
+	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil
