@@ -10,6 +10,7 @@ import (
 	"likectl/migrate/sides"
 	"likectl/pkg/datadir"
 	"likectl/pkg/identity"
+	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 )
@@ -38,7 +39,7 @@ func (o *Opener) Cache(ctx context.Context, use RedisUse, substitute string) (*r
 	}
 	o.Opened.Push("redis", func(context.Context) error { return cache.Close() })
 	if configured {
-		o.watchOwner(ctx, cache, use)
+		o.watchOwner(ctx, cache, use, leaseIn(use.First))
 	}
 	return cache, nil
 }
@@ -56,15 +57,15 @@ func (o *Opener) Filters(ctx context.Context, use RedisUse) (*redis.Store, error
 		return nil, fmt.Errorf("%w; check redis.filter_addrs and redis.filter_password: `%s`", err, sides.Command("likectl doctor", o.Config))
 	}
 	o.Opened.Push("redis of the filters", func(context.Context) error { return filters.Close() })
-	o.watchOwner(ctx, filters, use)
+	o.watchOwner(ctx, filters, use, nil) // a missing filter only costs reads
 	return filters, nil
 }
 
-// watchOwner makes the tier bypass a Redis while another store uses it.
-func (o *Opener) watchOwner(ctx context.Context, cache *redis.Store, use RedisUse) {
+// watchOwner makes the tier bypass a Redis while another store uses it, or while its own store uses another Redis.
+func (o *Opener) watchOwner(ctx context.Context, cache *redis.Store, use RedisUse, lease store.CacheLeases) {
 	data := o.Config.Data
 	last, _ := identity.LastServed(data) // it stands in while the first database is down
-	tenant := redis.Tenant{Store: last.ID, Alone: o.Serve && runsAlone(ctx, use.First)}
+	tenant := redis.Tenant{Store: last.ID, Leases: lease, Alone: o.Serve && runsAlone(ctx, use.First)}
 	o.Opened.Go(ctx, "owner of redis", cache.WatchOwner(ctx, func() redis.Tenant {
 		if id := use.Identity(); id != "" {
 			tenant.Store = id
@@ -75,6 +76,14 @@ func (o *Opener) watchOwner(ctx context.Context, cache *redis.Store, use RedisUs
 		}
 		return tenant
 	}))
+}
+
+// leaseIn returns nil on SQLite, which has only one instance.
+func leaseIn(first *postgres.Store) store.CacheLeases {
+	if first == nil {
+		return nil
+	}
+	return first
 }
 
 func secretFingerprint(data string) string {

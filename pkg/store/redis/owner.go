@@ -13,6 +13,7 @@ import (
 	driver "github.com/redis/go-redis/v9"
 
 	"likectl/pkg/lifecycle"
+	"likectl/pkg/store"
 )
 
 // The keys under one prefix belong to one store, which a marker names. The store's servers renew the marker, and put it
@@ -43,6 +44,8 @@ type Tenant struct {
 	Claims bool
 	// Alone means that no other instance of its store runs. The keys in an unmarked Redis may then be another store's.
 	Alone bool
+	// Leases is nil if the store's instances need not share this Redis; see lease.go.
+	Leases store.CacheLeases
 }
 
 // marker is the value of the key that names the owner. It is zero if the key is missing.
@@ -136,6 +139,7 @@ type ownerWatch struct {
 	// rival is set while another store is the last known owner. vacant counts the checks in a row that did not find it alive.
 	rival  bool
 	vacant int
+	lease  leaseWatch
 }
 
 // WatchOwner restricts the cache to the store that owns it. It checks once, and returns a function that goes on checking
@@ -159,9 +163,13 @@ func (s *Store) newOwnerWatch(tenant func() Tenant) *ownerWatch {
 
 // check keeps the last decision while the marker is out of reach, since a cluster's other nodes may still work.
 func (w *ownerWatch) check(ctx context.Context) error {
+	t := w.tenant()
+	if !w.checkLease(ctx, t) {
+		return nil
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, dialFactor*w.s.cfg.Timeout)
 	defer cancel()
-	t := w.tenant()
 	m, err := w.claim(ctx, t)
 	if err == nil {
 		w.decide(ctx, t, m)
@@ -213,6 +221,9 @@ func (w *ownerWatch) claim(ctx context.Context, t Tenant) (marker, error) {
 	}
 	own := marker{t.Store, t.Secret, term, time.Now()}
 	text, err = w.s.client.Eval(ctx, swapMarkerScript, []string{w.s.ownerKey()}, text, own.String()).Text()
+	if text == own.String() {
+		w.lease.tookOver = false
+	}
 	return parseMarker(text), err
 }
 
@@ -220,7 +231,7 @@ func (w *ownerWatch) due(t Tenant, found marker) bool {
 	switch {
 	case found.names(t):
 		addsSecret := found.secret == "" && t.Secret != ""
-		return addsSecret || time.Since(found.renewed) > renewOwnerAfter
+		return addsSecret || w.lease.tookOver || time.Since(found.renewed) > renewOwnerAfter
 	case w.rival:
 		return w.vacant > headStart
 	default:
@@ -228,10 +239,12 @@ func (w *ownerWatch) due(t Tenant, found marker) bool {
 	}
 }
 
-// nextTerm returns a new term if Redis may have another store's values.
+// nextTerm returns a new term if Redis may have another store's values, or outdated ones.
 func (w *ownerWatch) nextTerm(ctx context.Context, t Tenant, found marker) (string, error) {
 	fresh := rand.Text()[:labelLen]
 	switch {
+	case w.lease.tookOver:
+		return fresh, nil
 	case found.names(t):
 		return found.term, nil
 	case found.store != "" || w.rival:
