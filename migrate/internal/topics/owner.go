@@ -103,6 +103,14 @@ func (u User) Check(ctx context.Context, c kafka.Config) error {
 	return withTopic(ctx, c, func(log *kafka.Log) error { return u.Admit(ctx, log) })
 }
 
+// CheckDeadLetters fails if a replay would apply the dead letters of another store, whichever had the topic first.
+func (u User) CheckDeadLetters(ctx context.Context, k config.Kafka) error {
+	c := k.Store()
+	c.Topic = k.DeadLetterTopic
+	u.newcomer = true
+	return u.Check(ctx, c)
+}
+
 // withTopic opens a topic for one task. It does nothing if the topic cannot be opened, which its other users report.
 func withTopic(ctx context.Context, c kafka.Config, do func(*kafka.Log) error) error {
 	if log, err := kafka.Open(ctx, c); err == nil {
@@ -129,6 +137,6 @@ func (u User) Findings(ctx context.Context, k config.Kafka) (all []doctor.Findin
 	} else {
 		report(k.Topic, doctor.Warn, "each store counts the other's likes and unlikes")
 	}
-	report(k.DeadLetterTopic, doctor.Warn, "`likectl dlq replay` would apply the other store's dead letters")
+	report(k.DeadLetterTopic, doctor.Warn, "`likectl dlq replay` is refused")
 	return all
 }
