@@ -212,6 +212,9 @@ func HandOver(ctx context.Context, r Record, to Registry) error {
 	return err
 }
 
+// MovesStores reports whether a move between SQLite and Postgres is under way.
+func (r *Record) MovesStores() bool { return r.Active() && r.Exclusive() }
+
 // CrossesStores reports whether a route leads between SQLite and Postgres.
 func CrossesStores(route []Side) bool {
 	return len(route) > 0 && route[0].Embedded != route[len(route)-1].Embedded

@@ -53,13 +53,7 @@ type Member struct {
 	Silent time.Duration `json:"silent_ns"`
 }
 
-const (
-	// An instance is presumed dead if it sends no heartbeat for silentAfter. After forgetAfter, it is ignored unless it
-	// reported spooled operations. That is safe because the lease on its instance id has expired by then, and appending to
-	// a log needs that lease.
-	silentAfter = 20 * time.Second
-	forgetAfter = 2 * time.Hour
-)
+const silentAfter, forgetAfter = registry.SilentAfter, registry.ForgetAfter
 
 // Alive reports whether the instance has sent a heartbeat lately.
 func (m Member) Alive() bool { return m.Silent < silentAfter }

@@ -89,11 +89,13 @@ func (s *Server) start(ctx context.Context, adopt bool) error {
 	if err != nil {
 		return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}
-	t.WarnUnapplied(ctx)
 	t.WarnMoved(s.cfg)
 
 	// The host now owns the tier. It starts the probes, calls AddHandlers, starts the workers, and follows migrations.
 	if err := s.host.Start(ctx, t, &s.opened); err != nil {
+		return err
+	}
+	if err := s.tier().CheckWhole(ctx); err != nil {
 		return err
 	}
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/cmd/app"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
@@ -70,10 +71,12 @@ func TestLowerTiersApplyTheLogOfTier3(t *testing.T) {
 	}
 }
 
-func TestTierOneWarnsOfASpoolThatIsNotApplied(t *testing.T) {
+func TestTierOneRefusesASpoolThatIsNotApplied(t *testing.T) {
 	data := t.TempDir()
 	spoolLike(t, data)
-	require.Regexp(t, "WARN.*acknowledged operations.*likectl serve --tier 2 --embedded --data '.*operations=1", saidAt(t, 1, data))
+	_, err := app.Open(t.Context(), embeddedAt(1, data), installation.Quiet(), false)
+	require.ErrorIs(t, err, likes.ErrInvalid)
+	require.Regexp(t, `acknowledged operations \(1\).*likectl serve --tier 2 --embedded --data '`, err.Error())
 
 	drainSpool(t, embeddedAt(2, data), 1)
 	require.NotContains(t, saidAt(t, 1, data), "acknowledged operations")

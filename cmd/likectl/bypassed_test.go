@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"likectl/testcontainers/fleet"
 )
 
 func TestAReturnFromTier1EndsWhatIsCached(t *testing.T) {
@@ -22,6 +24,9 @@ func TestAReturnFromTier1EndsWhatIsCached(t *testing.T) {
 	}
 	s.start()
 	s.likeAndCache(on.cache, annsLike)
+	s.stop(os.Interrupt)
+	const asAnEarlierRelease = `update likectl_notes set text = replace(text, '"tier":2', '"tier":1') where name = 'profile'`
+	require.NoError(t, fleet.SQL(t, on.postgres.DSN("postgres"), asAnEarlierRelease))
 	restartAt(1)
 	s.until("200 OK", "DELETE", "/v1/like", bodyOf(annsLike))
 	restartAt(2)

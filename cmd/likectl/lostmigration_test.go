@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 )
 
 func failoverLosesAMigration(t *testing.T, broker string) {
@@ -23,16 +24,22 @@ func failoverLosesAMigration(t *testing.T, broker string) {
 	advice := "--closed-topic " + topic
 	require.NotContains(t, s.doctor(), advice)
 
+	// The database counts as down, so a like waits in the new topic.
 	standby.FailOver(t)
-	s.like("3", "2")
-	s.until(`"user_id":"3"`, "GET", "/v1/likers?item_type=post&item_id=2", "")
-	require.Contains(t, s.doctor(), advice)
-	s.awaitLog(s.log, "has lost the record of a migration")
-	s.stop(os.Interrupt)
-	s.start()
 	s.awaitLog(s.log, advice)
+	s.until("202 ", "POST", "/v1/like", bodyOf(edge{"3", "2", "likes"}))
+	s.stop(os.Interrupt)
+	require.Contains(t, s.refusesToServe(), advice)
 
-	s.must(s.beginDirect("reconcile", "--from-log", "--closed-topic", topic)())
+	// An earlier release would have gone on, and applied only the new topic.
+	wideTopic, _ := widen(wide)
+	require.NoError(t, fleet.SQL(t, pg.DSN("postgres"), "insert into likectl_log (topic, partition) values ('"+wideTopic+"', 0)"))
+	require.Contains(t, s.refusesToServe(), advice)
+	require.Contains(t, s.doctor(), advice)
+
+	s.run("reconcile", "--from-log", "--closed-topic", topic)
+	s.start()
 	s.awaitLikes("1", 2)
+	s.awaitLikes("2", 1)
 	require.NotContains(t, s.doctor(), advice)
 }

@@ -67,7 +67,7 @@ func OpenLogs(ctx context.Context, cfg config.Config) (_, _ store.Log, closeBoth
 }
 
 // CheckAppend fails if aggregators might never read what a command appends to the configured topic, or if another store's
-// would. It cannot tell, and returns nil, if no database is configured.
+// would, or if the dead letters are another store's. It cannot tell, and returns nil, if no database is configured.
 func CheckAppend(ctx context.Context, cfg config.Config) error {
 	if cfg.Postgres.DSN == "" {
 		return nil
@@ -93,7 +93,7 @@ func CheckAppend(ctx context.Context, cfg config.Config) error {
 		return err
 	}
 
-	// The topic must belong to this store.
+	// Both topics must belong to this store.
 	id, err := identity.Of(ctx, db.Tables())
 	if err != nil {
 		return err
@@ -102,7 +102,10 @@ func CheckAppend(ctx context.Context, cfg config.Config) error {
 	if err != nil {
 		return err
 	}
-	return user.Check(ctx, cfg.Kafka.Store())
+	if err := user.Check(ctx, cfg.Kafka.Store()); err != nil {
+		return err
+	}
+	return user.CheckDeadLetters(ctx, cfg.Kafka)
 }
 
 // refuseRetired fails if a migration has closed the topic.
@@ -162,8 +165,8 @@ func (t *Tier) WithLog(ctx context.Context) (s fromlog.Stores, err error) {
 		if c, err = closed.Log(ctx, c); err != nil {
 			return s, err
 		}
-	} else {
-		topics.WarnLost(ctx, t.Config, t.shared, t.log)
+	} else if err := topics.RefuseLost(ctx, t.Config, t.shared); err != nil {
+		return s, err
 	}
 
 	log, err := kafka.Open(ctx, c)

@@ -27,11 +27,11 @@ func ApplyBacklog(ctx context.Context, cfg config.Config) error {
 }
 
 // applyStranded runs before an embedded server starts, and applies a backlog that the server's tier would not read.
-func applyStranded(ctx context.Context, cfg config.Config, log *slog.Logger) error {
+func applyStranded(ctx context.Context, cfg config.Config, _ *slog.Logger) error {
 	if cfg.Postgres.DSN != "" {
 		return nil
 	}
-	spooled, _ := backlogs.InSpool(ctx, cfg.Data) // Tier.WarnUnapplied reports the error
+	spooled, _ := backlogs.InSpool(ctx, cfg.Data) // Tier.CheckWhole reports the error
 	if spooled == 0 && !hasLog(cfg.Data) {
 		return nil
 	}
@@ -47,13 +47,7 @@ func applyStranded(ctx context.Context, cfg config.Config, log *slog.Logger) err
 	if f.profile.HasRules() { // the operations were accepted under these
 		cfg = cfg.WithRules(f.profile.Rules())
 	}
-	err := ApplyBacklog(ctx, cfg)
-	if err == nil || cfg.Needs().Registers { // tier 4 would take the records of tier 3 for invalid ones
-		return err
-	}
-	// A lower tier is useful as a fallback. Tier.WarnUnapplied says what it lacks.
-	cmp.Or(log, Quiet()).Debug("the data folder's backlog was not applied", "error", err)
-	return nil
+	return ApplyBacklog(ctx, cfg)
 }
 
 // strandsLog reports whether a server with cfg would not read the topic that tier 3 has written.

@@ -87,8 +87,8 @@ type peeked interface {
 	Names(ctx context.Context, keys []int64) ([]ids.Entry, error)
 }
 
-// refusal makes the same checks as [OpenTier]. The configuration must match the migration record, the store must be in
-// service, and [placement.Check] must pass.
+// refusal makes the same checks as [OpenTier]. The configuration must match the migration record, and
+// [checkServable] and [placement.Check] must pass.
 func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, all []peeked) error {
 	record, err := migrate.Load(ctx, registry)
 	if err != nil {
@@ -105,7 +105,7 @@ func refusal(ctx context.Context, cfg config.Config, registry migrate.Registry, 
 		}
 		cfg = moved
 	}
-	if err := storecheck.RefuseClosed(ctx, &record, all[0].Tables()); errors.Is(err, likes.ErrInvalid) { // an old schema has no notes
+	if err := checkServable(ctx, cfg, true, all[0].Tables(), registry); errors.Is(err, likes.ErrInvalid) { // an old schema has no notes
 		return err
 	}
 	for _, edges := range all {

@@ -13,6 +13,7 @@ func (t *Tier) openPostgres(ctx context.Context) (err error) {
 		Side:     t.Side,
 		AnyTopic: t.options.anyTopic || t.options.ClosedTopic != "",
 		Starting: t.isServer() && !t.Placed,
+		Readmit:  t.readmit,
 	})
 	if err != nil {
 		return err

@@ -150,9 +150,12 @@ func (t *Tier) refuseLostHandover(ctx context.Context, next *Tier) error {
 	if err != nil || there.Sequence >= t.Record.Sequence {
 		return err
 	}
-	return usage.Errorf("%s has lost the end of the migration, as after a failover or a restore, so %w; nothing was changed; "+
-		"the old store (%s, likes.db in a data folder) has all likes up to the cutover; see docs/migrate.md#a-target-that-lost-its-cutover",
-		next.Backend, errLostHandover, t.Backend)
+	return lostHandover(next.Backend, t.Config.Data)
+}
+
+func lostHandover(database, data string) error {
+	return usage.Errorf("%s has lost the end of the migration from the data folder %s, as after a failover or a restore, so %w; nothing was changed; "+
+		"the old likes.db has all likes up to the cutover; see docs/migrate.md#a-target-that-lost-its-cutover", database, data, errLostHandover)
 }
 
 // InstanceName returns a name that stays the same across restarts and is unique among running instances.

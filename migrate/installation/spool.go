@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"likectl/migrate/internal/backlogs"
 	"likectl/pkg/datadir"
 	"likectl/pkg/spool"
 	"likectl/pkg/usage"
@@ -28,6 +29,14 @@ func (t *Tier) openSpool(ctx context.Context) error {
 	t.local.spool.Store(s)
 	t.Stores.Spool = s
 	return nil
+}
+
+// Spooled returns the number of operations in the data folder's spool, even if a higher tier has left them.
+func (t *Tier) Spooled(ctx context.Context) (int64, error) {
+	if t.Spool != nil {
+		return int64(t.Spool.Len()), nil
+	}
+	return backlogs.InSpool(context.WithoutCancel(ctx), t.Config.Data) // a slow shutdown has used up its time
 }
 
 // LocalSpool returns this process's spool, which an earlier tier may have opened, or nil.

@@ -6,7 +6,6 @@ import (
 
 	"likectl/migrate/internal/backends"
 	"likectl/migrate/internal/backlogs"
-	"likectl/migrate/internal/storecheck"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/store"
@@ -114,12 +113,10 @@ func (t *Tier) check(ctx context.Context) (err error) {
 			err = fmt.Errorf("%s: %w", t.Backend, err)
 		}
 	}()
-	if !t.options.Restore && !t.Placed {
-		if err := storecheck.RefuseClosed(ctx, &t.Record, t.Tables()[0]); err != nil {
-			return err
-		}
-	}
 	if err := t.CheckRegions(ctx, t.options.Serve); err != nil {
+		return err
+	}
+	if err := t.checkServable(ctx); err != nil {
 		return err
 	}
 	register := t.options.Register && !t.following

@@ -24,6 +24,8 @@ type PostgresUse struct {
 	AnyTopic bool
 	// Starting is set for a server's first tier, which may start during an outage.
 	Starting bool
+	// Readmit checks a server's first database again; see [postgres.Config.Readmit].
+	Readmit func(context.Context, *postgres.Store) error
 }
 
 // Postgres opens the configured databases, and combines them into one store.
@@ -39,6 +41,7 @@ func (o *Opener) Postgres(ctx context.Context, use PostgresUse) (s tiers.Stores,
 		if err != nil {
 			return s, nil, fmt.Errorf("database %d: %w", i, err)
 		}
+		use.Readmit = nil // the other databases record nothing about the service
 		all = append(all, db)
 		s.Databases = append(s.Databases, db)
 	}
@@ -83,6 +86,9 @@ func (o *Opener) openOne(ctx context.Context, dsn config.Secret, use PostgresUse
 	c.FollowCached = !o.Serve
 	c.Late = late
 	c.Writer = use.Side.Writer(!o.Serve)
+	if o.Serve {
+		c.Readmit = use.Readmit
+	}
 	if late {
 		c.Accept = key.Accept
 	}

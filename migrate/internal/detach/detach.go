@@ -11,7 +11,6 @@ import (
 
 	"likectl/migrate"
 	"likectl/migrate/installation/profile"
-	"likectl/migrate/internal/storecheck"
 	"likectl/migrate/internal/topics"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
@@ -20,6 +19,7 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/store/servable"
 	"likectl/pkg/usage"
 )
 
@@ -89,7 +89,7 @@ func (s Store) checkDetachable(ctx context.Context) error {
 	if r.Active() {
 		return usage.Errorf("%s: a migration is under way; nothing was changed; end it in the original, and copy the database again", s.Name)
 	}
-	if err := storecheck.RefuseClosed(ctx, r, s.Tables()[0]); err != nil {
+	if err := servable.Check(ctx, servable.Store{Tables: s.Tables()[0]}, servable.Process{Moves: r.MovesStores()}); err != nil {
 		return err
 	}
 	if r.Exists() && (s.Config.Needs().Log || r.Open()[0].Needs().Log) {

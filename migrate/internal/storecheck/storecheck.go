@@ -1,4 +1,4 @@
-// Package storecheck refuses databases that a process must not use: closed ones, and the original of a copy.
+// Package storecheck keeps the copy of a database from being led to its original.
 package storecheck
 
 import (
@@ -9,19 +9,8 @@ import (
 	"likectl/migrate"
 	"likectl/pkg/config"
 	"likectl/pkg/store/postgres"
-	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
 )
-
-// RefuseClosed fails if the store is out of service: it is partly restored, or it is a migration's unfinished
-// or outdated copy.
-func RefuseClosed(ctx context.Context, r *migrate.Record, db tables.Store) error {
-	why, err := db.Note(ctx, tables.Closed)
-	if why != "" && (!r.Active() || !r.Exclusive()) { // an active move between SQLite and Postgres may open a closed store
-		return usage.Errorf("%s", why)
-	}
-	return err
-}
 
 // RequireSameDatabase fails if next, the configuration of a side, leads away from db, which is the first database of cfg.
 // It allows the moves that do change the database: between SQLite and Postgres, and out of a region.

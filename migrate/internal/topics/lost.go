@@ -2,21 +2,20 @@ package topics
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"time"
 
 	"likectl/migrate"
-	"likectl/migrate/internal/backends"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 	"likectl/pkg/store"
 	"likectl/pkg/store/postgres"
+	"likectl/pkg/usage"
 )
 
-// If a failover loses a whole migration of tier 3, running instances go on with the new topic. The database then has
-// offsets for both, and nobody applies the rest of the old one.
+// If a failover loses a whole migration of tier 3, instances of earlier releases go on with the new topic. The database
+// then has offsets for both, and nobody applies the rest of the old one.
 
 // appliedNote names the note which says that a command has applied a closed topic. Such a command moves no offsets.
 func appliedNote(topic string) string { return "applied topic " + topic }
@@ -40,9 +39,9 @@ func Lost(ctx context.Context, cfg config.Config, first *postgres.Store) (findin
 			continue
 		}
 		findings = append(findings, doctor.Finding{
-			Check: "kafka topic " + topic, State: doctor.Warn,
+			Check: "kafka topic " + topic, State: doctor.Fail,
 			Found: "the database has applied only a part of topic " + topic + ", and has no record of a migration from it",
-			Means: "acknowledged likes may be missing, and are lost when the topic's retention ends",
+			Means: "the service does not start; the missing likes are lost when the topic's retention ends",
 			Do:    "run `" + sides.Command("likectl reconcile --from-log --closed-topic "+topic, cfg) + "`",
 		})
 	}
@@ -63,14 +62,13 @@ func hasUnapplied(ctx context.Context, cfg config.Config, db *postgres.Store, to
 	})
 }
 
-// WarnLost logs the findings of [Lost], unless the database is down. On SQLite, first is nil.
-func WarnLost(ctx context.Context, cfg config.Config, first *postgres.Store, log *slog.Logger) {
-	if first == nil || !backends.Answered(first) {
-		return
-	}
+// RefuseLost returns the first finding of [Lost] as a usage error. On SQLite, first is nil.
+func RefuseLost(ctx context.Context, cfg config.Config, first *postgres.Store) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	for _, f := range Lost(ctx, cfg, first) {
-		log.Warn(f.Found + "; " + f.Means + "; " + f.Do)
+	lost := Lost(ctx, cfg, first)
+	if len(lost) == 0 {
+		return nil
 	}
+	return usage.Errorf("%s, so acknowledged likes are missing; nothing was changed; %s", lost[0].Found, lost[0].Do)
 }

@@ -12,7 +12,7 @@ import (
 
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
-	"likectl/pkg/store/tables"
+	"likectl/pkg/store/servable"
 )
 
 // A program cannot follow a move to another tier. It lists itself among the instances, so that `likectl migrate` and
@@ -36,7 +36,7 @@ func (r record) restsAtTier1() bool {
 	return r.Step == "" || endedAtTier1
 }
 
-// checkMigration returns ErrInvalid if a migration or a restore has taken the database from tier 1.
+// checkMigration returns ErrInvalid if the database is out of service, or belongs to a higher tier.
 func (w *wiring) checkMigration(ctx context.Context) (r record, err error) {
 	var text []byte
 	if w.Registry != nil {
@@ -53,11 +53,8 @@ func (w *wiring) checkMigration(ctx context.Context) (r record, err error) {
 	if !r.restsAtTier1() {
 		return r, errMoved
 	}
-	why, err := w.Store.Tables().Note(ctx, tables.Closed)
-	if why != "" {
-		err = likes.Errorf(likes.ErrInvalid, "%s", why)
-	}
-	return r, err
+	store := servable.Store{Tables: w.Store.Tables(), Instances: w.Registry}
+	return r, servable.Check(ctx, store, servable.Process{Tier: 1, Name: w.name})
 }
 
 // join registers this process, unless the data folder's lock keeps all others out.

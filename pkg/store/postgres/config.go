@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -36,8 +37,7 @@ type Config struct {
 	// [store.DirtyLog]. All processes that write to the database must use the same value.
 	Cached bool
 	// FollowCached enables Cached if any process has written to the database with Cached set. It is for CLI commands,
-	// whose configuration may omit the cache. Open logs a warning if the database has been used with a cache and
-	// neither Cached nor FollowCached is set.
+	// whose configuration may omit the cache.
 	FollowCached bool
 	// AllowUnsafe lets Open succeed even if the server can lose acknowledged writes (see [Store.CheckDurability]).
 	AllowUnsafe bool
@@ -52,6 +52,9 @@ type Config struct {
 	// database is first used, Accept is called with the hash of user id 1. If it returns an error, the database is
 	// rejected.
 	Accept func(store.UserHash) error
+	// Readmit, if not nil, is called after each restart, failover or restore, with a passive store that has passed the
+	// startup checks. Until both succeed, the database counts as down.
+	Readmit func(context.Context, *Store) error
 	// Topic, if set, is the Kafka topic that the caller uses. Open returns ErrInvalid if the database has offsets for
 	// other topics but none for this one.
 	Topic string

@@ -38,22 +38,13 @@ select exists (select from pg_sequences s
 	where c.oid = to_regclass('cache_dirty_id_seq') and s.last_value is not null)
 and not exists (select from likectl_migration where id and '1' = any(writers))`
 
-// followCached handles the case that this process has no cache configured, but other processes have used the database
-// with a cache. It enables dirty rows if c.FollowCached is set, and otherwise logs a warning.
+// followCached enables dirty rows for [Config.FollowCached], if other processes have used the database with a cache.
 func (s *Store) followCached(ctx context.Context, c Config, conn querier) error {
-	if c.Cached || s.replica {
+	if c.Cached || !c.FollowCached {
 		return nil
 	}
-	var ever bool
-	if err := conn.QueryRow(ctx, everCachedSQL).Scan(&ever); err != nil {
+	if err := conn.QueryRow(ctx, everCachedSQL).Scan(&s.cached); err != nil {
 		return fmt.Errorf("check whether a cache uses it: %w", err)
-	}
-	switch {
-	case ever && c.FollowCached:
-		s.cached = true
-	case ever:
-		c.Logger.WarnContext(ctx, "instances with a cache have written to this database, and this one is configured without: if any still runs, "+
-			"it may not see for a day what is written here; stop them, or run this one at their tier", "database", s.place)
 	}
 	return nil
 }

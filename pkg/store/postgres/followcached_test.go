@@ -1,8 +1,6 @@
 package postgres_test
 
 import (
-	"bytes"
-	"log/slog"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,8 +8,7 @@ import (
 	containers "likectl/testcontainers"
 )
 
-// TestFollowCached: a command without a configured cache still writes dirty rows, and a server that would not logs a
-// warning.
+// TestFollowCached: a command without a configured cache still writes dirty rows.
 func TestFollowCached(t *testing.T) {
 	r := newCached(t, containers.SharedPostgres(t))
 	rows := func() int64 {
@@ -19,24 +16,14 @@ func TestFollowCached(t *testing.T) {
 		require.NoError(t, err)
 		return n
 	}
-	var log bytes.Buffer
-	c := config(r.dsn)
-	c.Logger = slog.New(slog.NewTextHandler(&log, nil))
-	const warning = "instances with a cache have written to this database"
 
-	command := c
+	command := config(r.dsn)
 	command.FollowCached = true
 	require.NoError(t, commit(t.Context(), openBy(t, command), like(1, 1)))
 	require.Zero(t, rows(), "there has never been a cache")
-	openBy(t, c)
-	require.NotContains(t, log.String(), warning)
 
 	require.NoError(t, r.Clean(t.Context(), []int64{marked(t, r, like(1, 2))}))
 	require.Zero(t, rows())
 	require.NoError(t, commit(t.Context(), openBy(t, command), like(1, 3)))
 	require.EqualValues(t, 1, rows(), "there has been one, although it knows everything by now")
-	require.NotContains(t, log.String(), warning)
-	require.NoError(t, commit(t.Context(), openBy(t, c), like(1, 4)))
-	require.EqualValues(t, 1, rows())
-	require.Contains(t, log.String(), warning)
 }

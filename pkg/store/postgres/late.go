@@ -49,12 +49,7 @@ func (s *Store) ready(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	// The health check reports outages. Log only problems that an operator must
-	// fix.
-	if text := err.Error(); !errors.Is(err, likes.ErrUnavailable) && text != s.refusal {
-		s.refusal = text
-		s.log.ErrorContext(ctx, "the database is there and cannot be used", "database", s.place, "error", err)
-	}
+	s.logRefusal(ctx, err)
 	return &unsentError{err}
 }
 

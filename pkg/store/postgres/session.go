@@ -138,6 +138,10 @@ func (s *Store) linkConn(ctx context.Context, conn *pgconn.PgConn) error {
 		return errReadOnly
 	}
 
+	if err := s.readmit(ctx, r); err != nil {
+		return err
+	}
+
 	l := &link{epoch: r.epoch(), path: s.path, policies: policies}
 	l.provisional = !r.recorded() && mayWrite
 	if raised, lost := s.history.lost(l.epoch); lost && mayWrite {

@@ -64,6 +64,9 @@ type Store struct {
 	runChecks func(context.Context) error // runs the startup checks
 	checking  chan struct{}               // held while the startup checks run
 	refusal   string                      // the last logged failure of those checks; guarded by checking
+
+	recheck  func(context.Context) error // nil without Config.Readmit
+	admitted serverRun                   // the last run of the server that has passed; guarded by checking
 }
 
 var (
@@ -111,6 +114,9 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		own := plain.Copy()
 		renewCredentials(&own.Config)
 		return s.inspect(ctx, c, own)
+	}
+	if c.Readmit != nil {
+		s.recheck = func(ctx context.Context) error { return recheckWith(ctx, c) }
 	}
 	inBackground := replica && c.Late // no replica may delay or prevent a start
 	if inBackground {

@@ -6,6 +6,14 @@ import (
 	"time"
 )
 
+const (
+	// SilentAfter is the time without a heartbeat after which an instance is presumed dead.
+	SilentAfter = 20 * time.Second
+	// ForgetAfter is the time after which it is ignored, unless it has reported spooled operations. That is safe because
+	// the lease on its instance id has expired by then, and appending to a log needs that lease.
+	ForgetAfter = 2 * time.Hour
+)
+
 // Peer holds the latest heartbeat of an instance.
 type Peer struct {
 	Name  string

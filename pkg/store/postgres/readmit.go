@@ -1,0 +1,59 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"likectl/pkg/likes"
+)
+
+// A failover or a restore can take the database back to a state that would have been refused at a start. Both look like
+// a restart, so every new run of the server is checked before its first connection is used.
+
+// readmit fails unless the server that has returned r passes the startup checks and [Config.Readmit].
+func (s *Store) readmit(ctx context.Context, r record) error {
+	if s.recheck == nil {
+		return nil
+	}
+	select {
+	case s.checking <- struct{}{}:
+		defer func() { <-s.checking }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+
+	// The startup checks have covered the first run.
+	run := serverRun{started: r.started, table: r.table}
+	if s.admitted != (serverRun{}) && s.admitted != run {
+		if err := s.recheck(ctx); err != nil {
+			s.logRefusal(ctx, err)
+			return fmt.Errorf("refused after a restart or failover: %s", err.Error()) // without its kind, since requests are not at fault
+		}
+	}
+	s.admitted = run
+	s.refusal = ""
+	return nil
+}
+
+// recheckWith opens the database once more, as at a start, and passes it to [Config.Readmit].
+func recheckWith(ctx context.Context, c Config) error {
+	admit := c.Readmit
+	c.Readmit = nil
+	c.Late = false
+	c.Passive = true
+	again, err := Open(ctx, c)
+	if err != nil {
+		return err
+	}
+	return errors.Join(admit(ctx, again), again.Close())
+}
+
+// logRefusal logs a failed check once, if an operator must act. The health check reports outages. The caller holds s.checking.
+func (s *Store) logRefusal(ctx context.Context, err error) {
+	if errors.Is(err, likes.ErrUnavailable) || ctx.Err() != nil || err.Error() == s.refusal {
+		return
+	}
+	s.refusal = err.Error()
+	s.log.ErrorContext(ctx, "the database is there and cannot be used", "database", s.place, "error", err)
+}
