@@ -3,7 +3,6 @@ package migrate
 import (
 	"context"
 	"slices"
-	"strings"
 )
 
 // ForgetOriginal removes the instances and the configuration files that a copy of a database has from its original. Unless
@@ -36,15 +35,6 @@ func ForgetOriginal(ctx context.Context, reg Registry, topic string) error {
 
 func (r *Record) replaceTopic(topic string) {
 	serving := &r.Route[r.Rung+int(r.Serving())]
-	old := serving.Topic
 	serving.Topic = topic
 	r.Retired = slices.DeleteFunc(r.Retired, func(retired string) bool { return retired == topic })
-	if r.Rules == nil {
-		return
-	}
-	for i, file := range r.Rules.Partial { // a copy of such a file must still keep the rules that it lacks
-		if tier, found := strings.CutSuffix(file.Side, " "+old); found {
-			r.Rules.Partial[i].Side = tier + " " + topic
-		}
-	}
 }

@@ -15,22 +15,14 @@ func RequireStopped(ctx context.Context, reg Registry) error {
 	return err
 }
 
-// RecordMove records a finished move between two topics in a database that was restored to a time before it. The target
-// counts as [Rules.Partial], unless it is zero.
-func RecordMove(ctx context.Context, reg Registry, from, to Side, partial TargetFile) error {
+// RecordMove records a finished move between two topics in a database that was restored to a time before it.
+func RecordMove(ctx context.Context, reg Registry, from, to Side) error {
 	return update(ctx, reg, func(r *Record) error {
 		if r.Active() {
 			return refuse("a migration is under way; finish it or roll it back first")
 		}
-		rules := new(Rules)
-		if r.Rules != nil {
-			rules.Partial = r.Rules.Partial
-		}
-		if partial != (TargetFile{}) {
-			rules.Partial = append(rules.Partial, partial)
-		}
 		r.Route, r.Goal, r.Returning, r.Paused = []Side{from, to}, Finished, false, false
-		r.Rules, r.Started = rules, time.Now().UTC()
+		r.Rules, r.Started = new(Rules), time.Now().UTC()
 		r.begin(0)
 		r.enter(Closing)
 		r.endMove()

@@ -43,7 +43,7 @@ func (t *Tier) startTier2(ctx context.Context, hooks tier2.Hooks) error {
 	primary, done, err := t.guardDatabase(s.All, ladder.BackendConfig{
 		Name: string(s.Engine),
 		Means: "likes are spooled on this machine and answered 202 accepted, applied when it is back; reads return the last known values, marked stale, " +
-			"or 503 if none is cached; without a replica this lasts for visibility.stale, " + cfg.Visibility.Stale.String(),
+			"or 503 if none is cached; this lasts for visibility.stale, " + cfg.Visibility.Stale.String(),
 		Instead: func() string { return cmp.Or(unchecked(), full(), t.visibilityOutage()) },
 		// Detect a hung database before the running commits time out, so that the likes queued behind them
 		// reach the spool while their callers are still waiting.

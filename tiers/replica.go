@@ -43,7 +43,7 @@ func (t *Tier) addDatabase(breaker *ladder.Backend) (*failover.Replica, error) {
 	r := &failover.Replica{Server: server}
 	r.Replica = server.Standing
 	r.MaxLag = t.cfg.Visibility.Cache
-	r.MaxSilence = t.cfg.Visibility.ReplicaSilence()
+	r.MaxSilence = t.cfg.Visibility.Stale
 	r.Counted = t.counted
 	r.Primary = afterHandover(primary.Standing, breaker.Err)
 

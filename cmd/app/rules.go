@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"errors"
-	"reflect"
 	"time"
 
 	"likectl/migrate/installation"
@@ -16,21 +15,6 @@ const rulesEvery = time.Second
 
 // restoreEvery is how often an API server checks whether another one has replaced its rules.
 const restoreEvery = 5 * time.Second
-
-// adoptRules gives an API server the rules that it keeps from the store, and reopens the parts that depend on them.
-func (s *Server) adoptRules(ctx context.Context, t *installation.Tier) error {
-	rules := t.Base.Rules()
-	rules.Policy = s.cfg.Policy() // each tier has its own
-	if !s.cfg.Has(config.RoleAPI) || reflect.DeepEqual(s.cfg.WithRules(rules), s.cfg.WithRules(s.cfg.Rules())) {
-		return nil
-	}
-	s.cfg = s.cfg.WithRules(rules)
-	s.host.Config = s.cfg
-	if err := s.readConfig(); err != nil {
-		return err
-	}
-	return s.openGuard(ctx)
-}
 
 // settleRules is the last step of a start, so that a server that fails to start changes no rule in any embedded region.
 func (s *Server) settleRules(ctx context.Context) {

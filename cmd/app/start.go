@@ -81,12 +81,7 @@ func (s *Server) start(ctx context.Context, adopt bool) error {
 	if err != nil {
 		return err
 	}
-	// Take the store's rules and the secret.
-	err = s.adoptRules(ctx, t)
-	if err == nil {
-		err = s.openTokens(ctx, t, adopt)
-	}
-	if err != nil {
+	if err := s.openTokens(ctx, t, adopt); err != nil {
 		return errors.Join(err, t.Close(context.WithoutCancel(ctx)))
 	}
 	t.WarnMoved(s.cfg)

@@ -65,37 +65,24 @@ func signOfDeployment(cmd *cobra.Command, cfg config.Config) string {
 }
 
 // Complete checks that the configuration is valid and names a store. It then adds what an embedded store requires.
-func (s *Startup) Complete() (err error) {
+func (s *Startup) Complete() error {
 	if err := s.Err(); err != nil {
 		return usage.Mark(err)
 	}
 	if err := CheckStores(s.cmd, s.Config); err != nil {
 		return usage.Mark(s.withEmbeddedCommand(err))
 	}
-	if s.Config.File() == "" {
-		s.Config = s.Config.KeepingRules()
-	}
 	if !s.Config.Embedded && s.Config.StoreWarning() != "" { // the folder's store is probably not the intended one
 		return nil
 	}
 	folder := installation.ReadFolder(s.cmd.Context(), s.Config)
 	s.Config, s.FromFolder = folder.ForServer(s.Explained)
-	if len(s.FromFolder) == 0 && !s.Config.KeepsRules() {
-		return nil
-	}
-	own := s.Config
-	s.Config, err = folder.KeepRules(own)
-	s.Config = s.Config.WithKeysOf(own, s.Sets)
-	if len(own.Lacks(s.Config)) > 0 {
-		s.FromFolder = append(s.FromFolder, "rules")
-	}
-	return err
+	return nil
 }
 
 // FolderHasRules reports whether the embedded store has rules that the configuration lacks.
 func FolderHasRules(ctx context.Context, cfg config.Config) bool {
-	kept, err := installation.ReadFolder(ctx, cfg).KeepRules(cfg)
-	return err != nil || len(cfg.Lacks(kept)) > 0
+	return len(cfg.Missing(installation.ReadFolder(ctx, cfg).Rules())) > 0
 }
 
 // withEmbeddedCommand adds to the error for a missing database why the tier was not embedded, and how to embed it.

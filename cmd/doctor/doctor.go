@@ -103,8 +103,12 @@ func printReport(w io.Writer, output cli.Output, r findings) error {
 	for _, f := range r {
 		found := f.Check + ": " + strings.Join(strings.Fields(f.Found), " ")
 		text := cli.Paragraph(fmt.Sprintf("%-6s", f.State), found) + cli.Paragraph("      ", f.Means)
-		if f.Do != "" {
-			text += cli.Paragraph("      -> ", f.Do)
+		advice, lines, _ := strings.Cut(f.Do, "\n\n")
+		if advice != "" {
+			text += cli.Paragraph("      -> ", advice)
+		}
+		if lines != "" { // they are for a file, and keep their indentation
+			text += "\n" + lines + "\n\n"
 		}
 		if _, err := io.WriteString(w, text); err != nil {
 			return err

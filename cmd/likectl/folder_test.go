@@ -85,43 +85,36 @@ func TestAStartAtTier1AppliesTheSpool(t *testing.T) {
 	s.requireWholeAt(1)
 }
 
-func TestAPlainStartKeepsTheFoldersRules(t *testing.T) {
+func TestAPlainStartNamesTheFoldersRules(t *testing.T) {
 	t.Parallel()
 	s := newService(t, 5)
 	s.fillFolder("unapplied")
-	s.startWithoutFile()
+	refusal := s.refused(s.bareCommand("serve", "--listen", s.api, "--admin-listen", s.admin))
+	s.writeFile("rules.yaml", linesToAdd(refusal))
+	s.startBare(s.bareCommand("serve", "-c", "rules.yaml", "--listen", s.api, "--admin-listen", s.admin))
 	s.requireWhole()
-	s.awaitLog(s.log, "from the data folder: tier, kinds of ids, rules")
-	require.NotContains(t, s.log.String(), "lifts restrictions")
+	s.awaitLog(s.log, "from the data folder: tier, kinds of ids")
 }
 
-func TestOnlyAVariableLiftsARuleWithoutAFile(t *testing.T) {
-	t.Parallel()
-	s := newService(t, 1)
-	s.writeFile("walk.yaml", "embedded: true\nlikers: {service: [saves]}\nitems: {registered: true}\nchanges: {enabled: true}")
-	s.start()
-	s.until("200 OK", "PUT", "/v1/items", `{"item_type":"post","item_id":"1"}`)
-	const unregistered = "/v1/count?item_type=post&item_id=2&user_id=7"
-	const savers = "/v1/likers?item_type=post&item_id=1&counter=saves&user_id=7"
-
-	s.startWithoutFile()
-	s.answers(`"hidden":true`, "GET", savers, "")
-	s.answers("404", "GET", unregistered, "")
-	s.answers("200 OK", "GET", "/v1/changes", "")
-	s.awaitLog(s.log, "from the data folder: rules")
-
-	s.startWithoutFile("LIKECTL_ITEMS_REGISTERED=false")
-	s.answers(`"hidden":true`, "GET", savers, "")
-	s.answers("200 OK", "GET", unregistered, "")
+func TestVariablesStateRulesAsAFileDoes(t *testing.T) {
+	s := startWith(t, private+"items: {registered: true}")
+	s.startWithoutFile("LIKECTL_ITEMS_REGISTERED=false", "LIKECTL_LIKERS_SERVICE=likes")
+	s.answers("200 OK", "POST", "/v1/like", firstLike)
+	s.answers(`"hidden":true`, "GET", firstFans, "")
 
 	s.startWithoutFile("LIKECTL_LIKERS_SERVICE=[]")
-	require.NotContains(t, s.request(t, "GET", savers, ""), `"hidden":true`)
+	require.NotContains(t, s.request(t, "GET", firstFans, ""), `"hidden":true`)
 }
 
 func (s *service) startWithoutFile(env ...string) {
+	cmd := s.bareCommand("serve", "--listen", s.api, "--admin-listen", s.admin)
+	cmd.Env = append(cmd.Env, env...)
+	s.startBare(cmd)
+}
+
+func (s *service) startBare(serve *exec.Cmd) {
 	s.stop(os.Interrupt)
-	s.server = s.bareCommand("serve", "--listen", s.api, "--admin-listen", s.admin)
-	s.server.Env = append(s.server.Env, env...)
+	s.server = serve
 	s.log = new(logtest.Buffer)
 	s.server.Stderr = io.MultiWriter(s.t.Output(), s.log)
 	require.NoError(s.t, s.server.Start())

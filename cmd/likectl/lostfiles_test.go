@@ -244,10 +244,10 @@ func TestATrialFolderMovesToPostgres(t *testing.T) {
 	s.shell("rm -r data/kafka")
 	require.NotContains(t, s.bare("erase", "--user", "cy", "-c", "target.yaml"), "kafka/")
 
-	s.startWithoutFile("LIKECTL_POSTGRES_DSN="+dsn, "LIKECTL_IDS_USERS=text", "LIKECTL_IDS_ITEMS=text")
+	s.startWithoutFile("LIKECTL_POSTGRES_DSN="+dsn, "LIKECTL_IDS_USERS=text", "LIKECTL_IDS_ITEMS=text",
+		"LIKECTL_ITEMS_TYPES={post: 2, recipe: 1}", "LIKECTL_LIKERS_SERVICE=saves", "LIKECTL_VISIBILITY_CACHE=20ms")
 	s.awaitLikes("a", 1)
 	s.answers(`"hidden":true`, "GET", "/v1/likers?item_type=post&item_id=a&counter=saves&user_id=ann", "")
-	s.awaitLog(s.log, "keeps the store's rules")
 	require.NoFileExists(t, s.path("likes.db"))
 }
 

@@ -19,36 +19,12 @@ import (
 	containers "likectl/testcontainers"
 )
 
-func TestAPlainStartKeepsTheRetentionOfChanges(t *testing.T) {
-	longtest.Program(t, "sqlite3")
-	s := startWith(t, "embedded: true\nchanges: {enabled: true, retention: 30d}")
-	s.like("1", "1")
-	s.until(`"user_id":"1"`, "GET", "/v1/changes", "")
-	sql := func(statement string) string {
-		return s.shell(`sqlite3 -cmd '.timeout 60000' data/likes.db "` + statement + `"`)
-	}
-	recorded := func() string { return sql("select text from likectl_notes where name = 'features'") }
-
-	s.startWithoutFile()
-	s.awaitLog(s.log, "from the data folder: rules")
-	require.Contains(t, recorded(), fmt.Sprint(`"change_retention":`, int64(30*24*time.Hour)))
-
-	// The server goes by the recorded value, which a variable replaces.
-	s.startWithoutFile("LIKECTL_CHANGES_RETENTION=1s")
-	s.like("2", "1")
-	s.until(`"user_id":"2"`, "GET", "/v1/changes", "")
-	s.startWithoutFile()
-	s.until(`"changes":[]`, "GET", "/v1/changes", "")
-}
-
 func TestAnAuthorizerIsRemovedAsAdvised(t *testing.T) {
 	s := startWith(t, "embedded: true")
 	s.startWithoutFile("LIKECTL_VISIBILITY_AUTHORIZER_URL=http://" + s.admin)
-	s.stop(os.Interrupt)
-	refusal, _ := s.bareCommand("serve").CombinedOutput()
-	require.Contains(t, string(refusal), "start once with a file")
+	require.Contains(t, s.refusal("embedded: true"), "url: YOUR-URL")
 
-	s.start()
+	s.restartWith("embedded: true\nvisibility: {authorizer: {url: ''}}")
 	s.startWithoutFile()
 	s.answers("200 OK", "POST", "/v1/like", firstLike)
 }

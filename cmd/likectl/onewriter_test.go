@@ -1,14 +1,18 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -16,11 +20,12 @@ import (
 const (
 	grouped = "embedded: true\ncounters: {up: {id: 10, kind: set, group: vote}, saves: {id: 4, kind: set, group: vote}}\n"
 	scored  = "embedded: true\ncounters: {up: {id: 10, kind: set, score: loved, weight: 1}}\n"
-	private = "embedded: true\nlikers: {service: [saves]}\n"
+	private = "embedded: true\nlikers: {service: [likes, saves]}\n"
 	bare    = "embedded: true\ntier: 2\n"
 
 	firstLike = `{"item_type":"post","item_id":"1","user_id":"1"}`
 	savers    = "/v1/likers?item_type=post&item_id=1&counter=saves&user_id=2"
+	firstFans = "/v1/likers?item_type=post&item_id=1&user_id=2"
 )
 
 func startWith(t *testing.T, text string) *service {
@@ -43,6 +48,32 @@ func (s *service) direct(args ...string) string {
 	out, err := s.command(args...).CombinedOutput()
 	require.NoError(s.t, err, "%s", out)
 	return string(out)
+}
+
+// refusal starts a server with a file, and returns the output with which it exits.
+func (s *service) refusal(text string) string {
+	s.t.Helper()
+	s.stop(os.Interrupt)
+	s.writeFile("walk.yaml", text)
+	return s.refused(s.command("serve", "--listen", s.api, "--admin-listen", s.admin))
+}
+
+// refused runs a command that must exit with code 2, and returns its output.
+func (s *service) refused(cmd *exec.Cmd) string {
+	s.t.Helper()
+	var out bytes.Buffer
+	cmd.Stderr = &out
+	require.NoError(s.t, cmd.Start())
+	limit := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() })
+	defer limit.Stop()
+	require.EqualError(s.t, cmd.Wait(), "exit status 2", "%s", &out)
+	return out.String()
+}
+
+// linesToAdd returns the lines with which a refusal ends.
+func linesToAdd(refusal string) string {
+	_, lines, _ := strings.Cut(refusal, "\n\n")
+	return lines
 }
 
 // startWorker starts a server without an API.
@@ -86,25 +117,65 @@ func TestRules_AnOldFileBringsNoGroupBack(t *testing.T) {
 	require.Equal(t, 3, strings.Count(s.run("export"), "1,post,1"))
 }
 
-// requirePrivate checks the recorded rules by way of a backup, which has a copy.
-func (s *service) requirePrivate() {
+func TestRules_AFileThatLacksThemIsRefused(t *testing.T) {
+	const empty = "embedded: true\n"
+	s := startWith(t, private)
+	s.run("backup", "-o", "backup")
+	lines := linesToAdd(s.refusal(empty))
+	require.Equal(t, "likers:\n  service: [likes, saves]\n", lines)
+	report, _ := s.command("doctor").Output()
+	require.Regexp(t, `(?s)FAIL +rules: .*\n`+regexp.QuoteMeta(lines), string(report))
+
+	s.data, s.token = "restored", ""
+	require.Equal(t, lines, linesToAdd(s.refused(s.command("restore", "backup"))))
+	require.NoDirExists(t, s.dir+"/restored")
+	s.writeFile("walk.yaml", empty+lines)
+	s.run("restore", "backup")
+	s.refusal(empty)
+	s.restartWith(empty + lines)
+	s.answers(`"hidden":true`, "GET", firstFans, "")
+
+	s.restartWith(empty + "likers: {service: []}")
+	s.awaitLog(s.log, "turns off or loosens")
+	s.restartWith(empty)
+	require.NotContains(t, s.request(t, "GET", firstFans, ""), `"hidden":true`)
+}
+
+func TestRules_AStartWithoutTheFileKeepsOutFakeLikes(t *testing.T) {
+	t.Parallel()
+	s := newService(t, 1)
+	s.writeFile("deny.txt", "user 1 deny\n")
+	s.restartWith("embedded: true\nabuse: {velocity: {item: [{limit: 1, window: 1h}]}, reputation: {file: deny.txt}}")
 	s.direct("backup", "-o", "backup")
+	const keys = "lacks: abuse.reputation.file, abuse.velocity.item;"
+	refusal := s.refused(s.bareCommand("serve", "--listen", s.api, "--admin-listen", s.admin))
+	require.Contains(t, refusal, keys)
+	s.restartWith(linesToAdd(refusal))
+	s.answers("403", "POST", "/v1/like", firstLike)
+
 	s.data = "restored"
-	require.Contains(s.t, s.direct("restore", "backup"), "restricted access with likers.service")
+	require.Contains(t, s.refused(s.bareCommand("restore", "backup")), keys)
+	s.direct("restore", "backup")
+	require.Contains(t, s.refusal("embedded: true"), keys)
+}
+
+// requirePrivate checks that the store still has the rules of private.
+func (s *service) requirePrivate() {
+	require.Contains(s.t, s.refusal("embedded: true"), "likers.service")
 }
 
 func TestRules_AWorkerChangesNone(t *testing.T) {
 	s := startWith(t, private)
-	s.writeFile("walk.yaml", "embedded: true")
+	s.writeFile("walk.yaml", "embedded: true\nlikers: {service: [saves]}")
 	s.startWorker()
+	s.awaitLog(s.log, "differs from the store's rules")
 	s.requirePrivate()
-	require.Regexp(t, "differs from the store's rules.*likers.service", s.log.String())
 }
 
 func TestRules_AFailedStartChangesNone(t *testing.T) {
 	s := startWith(t, private)
 	s.stop(os.Interrupt)
-	s.writeFile("walk.yaml", "embedded: true")
+	s.writeFile("walk.yaml", "embedded: true\nlikers: {service: []}")
 	taken, err := net.Listen("tcp", s.api)
 	require.NoError(t, err)
 	defer func() { _ = taken.Close() }()
@@ -113,71 +184,49 @@ func TestRules_AFailedStartChangesNone(t *testing.T) {
 }
 
 func TestRules_DoctorNamesWhatAStartWouldLift(t *testing.T) {
-	s := startWith(t, grouped+"likers: {service: [saves]}")
+	s := startWith(t, private)
 	require.NotContains(t, s.direct("doctor"), "rules:")
-	s.writeFile("walk.yaml", scored)
-	report := s.direct("doctor")
-	require.Contains(t, report, "would lift likers.service\n")
-	require.Contains(t, report, "would change or drop counters.saves, counters.up\n")
+	s.writeFile("walk.yaml", "embedded: true\nlikers: {service: [saves]}")
+	require.Contains(t, s.direct("doctor"), "would lift likers.service\n")
 }
 
-func TestRules_AnUnchangedTargetKeepsThem(t *testing.T) {
-	s := startWith(t, scored+"likers: {service: [saves]}\nchanges: {enabled: true}\nitems: {types: {post: 1, song: 2}}")
+func TestRules_ATargetIsAnOrdinaryFile(t *testing.T) {
+	s := startWith(t, scored+"likers: {service: [likes]}\nchanges: {enabled: true, retention: 30d}\nitems: {types: {post: 1, song: 2}}")
 	s.migrateTo(bare, "run")
+	s.answers(`"hidden":true`, "GET", firstFans, "")
 	s.tier = 2
-	s.restartWith(bare + "redis: {timeout: 5s}")
-	s.answers(`"hidden":true`, "GET", savers, "")
+	lines := linesToAdd(s.refusal(bare))
+
+	s.restartWith(bare + strings.Replace(lines, "720h0m0s", "1s", 1))
+	s.answers(`"hidden":true`, "GET", firstFans, "")
 	s.answers("200 OK", "GET", "/v1/count?item_type=song&item_id=1&counter_types=up", "")
 	s.answers("200 OK", "GET", "/v1/changes", "")
-	require.NotContains(t, s.direct("doctor"), "would lift")
-
-	s.restartWith(bare + "likers: {service: []}\nitems: {types: {post: 1}}")
-	require.NotContains(t, s.request(t, "GET", savers, ""), `"hidden":true`)
-}
-
-func TestRules_AVariableLiftsWhatATargetKeeps(t *testing.T) {
-	s := startWith(t, private+"items: {registered: true}")
-	s.migrateTo(bare, "run")
-	s.stop(os.Interrupt)
-	s.tier = 2
-	s.writeFile("walk.yaml", bare)
-	s.server = s.command("serve", "--listen", s.api, "--admin-listen", s.admin)
-	s.server.Env = append(s.server.Env, "LIKECTL_ITEMS_REGISTERED=false")
-	require.NoError(t, s.server.Start())
-	s.until(`"mode":1,`, "GET", "/readyz", "")
-	s.answers("200 OK", "POST", "/v1/like", firstLike)
-	s.answers(`"hidden":true`, "GET", savers, "")
-}
-
-func TestRules_AnEditedTargetIsAnOrdinaryFile(t *testing.T) {
-	s := startWith(t, private)
-	s.writeFile("walk.yaml", bare)
-	s.run("migrate", "run", "--target", "walk.yaml", "--execute")
-	s.tier = 2
-	s.restartWith(bare)
-	s.answers(`"hidden":true`, "GET", savers, "")
-	s.restartWith(private)
-	s.restartWith(bare)
-	require.NotContains(t, s.request(t, "GET", savers, ""), `"hidden":true`)
+	require.Contains(t, s.refusal(bare), "retention: 1s\n", "the lower retention has been set")
 }
 
 func TestRules_ARollbackUndoesTheTargets(t *testing.T) {
-	const target = bare + "items: {registered: true}"
+	const target = "tier: 2\n" + private + "items: {registered: true}"
 	s := startWith(t, private)
 	merge := []string{"merge-items", "--from", "post:1", "--into", "post:2", "--dry-run"}
 	s.migrateTo(target, "start")
 	s.answers("200 OK", "POST", "/v1/like", firstLike)
 	s.run("migrate", "cutover", "--execute")
-	for _, file := range []string{private, target} {
-		s.answers("404 Not Found", "POST", "/v1/like", firstLike)
-		s.restartWith(file)
-		s.tier = 2
-	}
+	s.answers("404 Not Found", "POST", "/v1/like", firstLike)
+	s.restartWith(private)
 	s.answers("404 Not Found", "POST", "/v1/like", firstLike)
 	s.run("migrate", "rollback", "--execute")
 	s.answers("200 OK", "POST", "/v1/like", firstLike)
-	s.answers(`"hidden":true`, "GET", savers, "")
+	s.answers(`"hidden":true`, "GET", firstFans, "")
 	s.direct(merge...)
+
+	// A server that starts with the target records its rules, as any other does.
+	s.start()
+	s.migrateTo(target, "start", "cutover")
+	s.tier = 2
+	s.restartWith(target)
+	s.run("migrate", "rollback", "--execute")
+	s.tier = 1
+	require.Contains(t, s.refusal(private), "items.registered")
 }
 
 func TestRules_ATargetsAuthorizerApplies(t *testing.T) {
@@ -193,10 +242,7 @@ func TestRules_ATargetsAuthorizerApplies(t *testing.T) {
 	s.migrateTo(target, "run")
 	s.migrateTo("embedded: true", "run")
 	s.answers("503", "POST", "/v1/like", firstLike)
-	s.stop(os.Interrupt)
-	s.writeFile("walk.yaml", "embedded: true")
-	_, err := s.beginDirect("serve", "--listen", s.api, "--admin-listen", s.admin)()
-	require.ErrorContains(t, err, "copy visibility.authorizer")
+	require.Contains(t, s.refusal(private), "visibility.authorizer.url")
 }
 
 func TestAPlanNamesTheSettingsThatATargetOmits(t *testing.T) {

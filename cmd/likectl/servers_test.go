@@ -64,7 +64,7 @@ func TestOnKafka(t *testing.T) {
 		"a restore to before more partitions":          restoreBeforeMorePartitions,
 		"a restore that loses text ids":                restoreLosesTextIDs,
 		"the date of a receipt":                        receiptCoversSegments,
-		"a start with a target while Postgres is down": blindStartKeepsRules,
+		"a start with a target while Postgres is down": blindStartNeedsRules,
 		"the staging recipe":                           stagingRecipe,
 		"two stores on one topic":                      twoStoresOnOneTopic,
 		"a failover that loses a migration":            failoverLosesAMigration,
@@ -207,7 +207,7 @@ func TestRules_ARunningWorkerFollowsThem(t *testing.T) {
 	require.Equal(t, 2, strings.Count(s.run("export"), "1,post,1"))
 }
 
-func blindStartKeepsRules(t *testing.T, broker string) {
+func blindStartNeedsRules(t *testing.T, broker string) {
 	pg := containers.StartPostgres(t)
 	proxy := containers.NewProxy(t, pg.Addr())
 	s, target := onPostgres(t, broker, strings.Replace(pg.Database(t), pg.Addr(), proxy.Addr(), 1), "")
@@ -215,33 +215,33 @@ func blindStartKeepsRules(t *testing.T, broker string) {
 	s.restartWith(target + "likers: {service: [saves]}")
 	s.migrateTo(target, "run")
 	s.tier = 3
-	s.writeFile("walk.yaml", target)
-	for _, newFolder := range []bool{false, true} {
-		s.stop(os.Interrupt)
-		if newFolder {
-			require.NoError(t, os.Remove(s.dir+"/data/migration.last.json"))
-		}
-		proxy.Down(t)
-		s.server = s.command("serve", "--listen", s.api, "--admin-listen", s.admin)
-		s.server.Stderr = t.Output()
-		require.NoError(t, s.server.Start())
-		s.until("200 OK", "GET", "/healthz", "")
-		proxy.Up(t)
-		s.until(`"mode":1,`, "GET", "/readyz", "")
-		s.answers(`"hidden":true`, "GET", savers, "")
-	}
+	s.stop(os.Interrupt)
+	proxy.Down(t)
+	require.Contains(t, s.refusal(target), "likers.service")
+
+	// With a new folder, the server learns of the rules only when Postgres is back.
+	s.shell("rm data/migration.last.json data/rules.last.json")
+	serve := s.command("serve", "--listen", s.api, "--admin-listen", s.admin)
+	s.log = new(logtest.Buffer)
+	serve.Stderr = s.log
+	require.NoError(t, serve.Start())
+	s.until("200 OK", "GET", "/healthz", "")
+	require.NotContains(t, s.request(t, "GET", firstFans, ""), "200 OK")
+	proxy.Up(t)
+	s.awaitLog(s.log, "lacks: likers.service")
+	require.EqualError(t, serve.Wait(), "exit status 2")
 }
 
 func TestRules_FromSQLiteToPostgres(t *testing.T) {
 	t.Parallel()
-	s, target := onPostgres(t, "", containers.StartPostgres(t).Database(t), "items: {types: {song: 9}}")
+	s, target := onPostgres(t, "", containers.StartPostgres(t).Database(t), "items: {types: {post: 1, song: 9}}")
 	s.restartWith("embedded: true\nids: {items: text}")
 	s.like("1", "a")
 	s.migrateTo(target, "start")
 	s.restartWith(private + "ids: {items: text}")
 	s.run("migrate", "run", "--execute")
 	require.Contains(t, s.run("erase", "--user", "2"), "the SQLite file that a migration has left")
-	s.restartWith(target)
-	s.answers(`"hidden":true`, "GET", savers, "")
+	s.restartWith(target + linesToAdd(s.refusal(target)))
+	s.answers(`"hidden":true`, "GET", firstFans, "")
 	s.awaitLikes("a", 1)
 }

@@ -20,9 +20,10 @@ func (w *walk) checkRecorded() {
 		return
 	}
 	w.eachDatabase("ro", func(db *sql.DB) {
-		notes := fmt.Sprintf("%s", w.query(db, "SELECT text FROM likectl_notes WHERE name IN ('policy', 'profile')"))
+		notes := fmt.Sprintf("%s", w.query(db, "SELECT text FROM likectl_notes WHERE name IN ('policy', 'profile', 'features')"))
 		for _, rule := range []string{
-			`{"owner_likers":[139],"refuse_own":[1],"private_owners":true,"visibility_cache":20000000}`,
+			`{"owner_likers":[139],"refuse_own":[1],"visibility_cache":20000000}`,
+			`"changes":true,"top":true`,
 			`"up":{"id":10,"kind":"set","group":"vote","weight":1}`, `"down":{"id":11,"kind":"set","group":"vote","weight":-1}`,
 			`"likes":{"id":1,"kind":"set","weight":1,"score":"loved"}`, `"saves":{"id":4,"kind":"set","weight":3,"score":"loved"}`,
 		} {

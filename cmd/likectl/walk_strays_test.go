@@ -41,8 +41,8 @@ func (w *walk) useStrayFile() {
 	w.model.write(edge{user, item, "saves"}, true)
 }
 
-// rollBack switches to a target that has one restriction and lacks all other rules, and returns. The server restarts in
-// between, with its usual file or with the target.
+// rollBack switches to a target that has one restriction and lacks all other rules, and returns. In between, a server is
+// refused with that target, and starts with its usual file.
 func (w *walk) rollBack() {
 	if w.external || w.tier == 5 {
 		return
@@ -55,16 +55,13 @@ func (w *walk) rollBack() {
 	w.start()
 	w.migrateTo(target, "start", "cutover")
 	w.checkRecorded()
-	restartWithTarget := w.random.IntN(2) == 0
-	w.withFile(func(usual string) string { return map[bool]string{true: target, false: usual}[restartWithTarget] }, func() {
-		if restartWithTarget {
-			w.tier = to
-		}
-		w.start()
-		w.until("404 Not Found", "GET", unregistered, "")
+	w.withFile(func(string) string { return target }, func() {
+		w.tier = to
+		require.Contains(w.t, w.refusal(target), "likers.owner")
 		w.tier = from
 	})
 	w.start()
+	w.until("404 Not Found", "GET", unregistered, "")
 	w.run("migrate", "rollback", "--execute")
 	w.until("200 OK", "GET", unregistered, "")
 }

@@ -98,7 +98,6 @@ func TestStalledWorkHasNoEstimate(t *testing.T) {
 func TestTheSummaryHasOnlyWhatApplies(t *testing.T) {
 	s := statusAt(migrate.Finished, three, four)
 	s.Record.Verified = &migrate.Verification{Checked: 2200, Counts: 200, Edges: 1000}
-	s.Record.Rules = &migrate.Rules{Target: migrate.TargetFile{Path: four.File}}
 	require.Equal(t, `tier 3 -> 4: finished after 4m12s.
 Tier 4 serves.
 Verified 1000 edges and their counts in both tiers: 0 differences.
@@ -106,8 +105,6 @@ Deleted tier 3's edges and counts in Postgres.
 No restart is needed; start likectl with `+"`-c /missing/tier4.yaml --tier 4`"+` from now on (kafka.topic
 is likes-4).
 `, textOf(t, s))
-	s.Record.Rules.Partial = []migrate.TargetFile{s.Record.Rules.Target}
-	require.Contains(t, textOf(t, s), "lacks some of the service's rules")
 
 	text := textOf(t, statusAt(migrate.RolledBack, three, four))
 	require.Contains(t, text, "rolled back after 4m12s.\nTier 3 serves.\nDeleted tier 4's edges in Cassandra")

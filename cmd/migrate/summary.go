@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -29,9 +28,6 @@ func summary(s *migrate.Status, o Options) string {
 	switched := o.Request.Action == migrate.ActionStatus && sides.Matches(o.Config, r, r.Side(migrate.Target))
 	if finished && !switched {
 		b.WriteString(paragraph(nextStart(r.Side(migrate.Target), len(s.Instances) > 0)))
-	}
-	if finished && r.Rules != nil && slices.Contains(r.Rules.Partial, r.Rules.Target) {
-		b.WriteString(paragraph("The target lacks some of the service's rules, which stay in force. Copy them into it before you change a rule there."))
 	}
 	return b.String()
 }

@@ -23,6 +23,7 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
+	stored "likectl/pkg/store/profile"
 )
 
 type options struct {
@@ -108,13 +109,10 @@ func run(ctx context.Context, in io.Reader, out, errOut io.Writer, o options) er
 	return err
 }
 
-// warnOfMismatches prints where cfg does not fit the backup: in the tier, the access policy or the item types.
+// warnOfMismatches prints where cfg does not fit the backup: in the tier or the item types.
 func warnOfMismatches(errOut io.Writer, sum backup.Summary, cfg config.Config) {
 	if config.NeedsOf(sum.Header.Tier).Registers && !cfg.Needs().Registers {
 		_, _ = fmt.Fprintln(errOut, "note: this store is for tiers 1 to 3; for tier 4, restore with its -c, or with --tier 4 --embedded")
-	}
-	for _, key := range profile.PolicyOf(cfg).Lifts(sum.Header.Policy) {
-		_, _ = fmt.Fprintf(errOut, "warning: the backup's service restricted access with %s; give the new servers the same setting\n", key)
 	}
 	for _, name := range slices.Sorted(maps.Keys(sum.Header.ItemTypes)) {
 		if _, ok := cfg.Items.Types[name]; !ok {
@@ -175,12 +173,24 @@ func check(ctx context.Context, in io.Reader, errOut io.Writer, path string) (fi
 	return file, sum, err
 }
 
+// requireRules fails if cfg lacks a protection of the backup's service. Its counters alone are simply taken over.
+func requireRules(cfg config.Config, h backup.Header) error {
+	rules := stored.Rules{Counters: h.Counters, Policy: h.Policy, Guards: h.Guards}
+	if slices.Equal(cfg.Missing(rules), []string{"counters"}) {
+		return nil
+	}
+	return cfg.RequireRecorded(rules, "the backup")
+}
+
 // restore loads the backup into the configured store, and returns the store's name.
 func restore(ctx context.Context, file io.Reader, sum backup.Summary, errOut io.Writer, o options) (into string, err error) {
 	if err := backup.SameTypes(sum.Header.ItemTypes, profile.ItemTypes(o.config), "items.types of the configuration"); err != nil {
 		return "", unchanged(ctx, err)
 	}
 	if _, err := profile.NewCounters(o.config, sum.CounterTypes, "the backup"); err != nil {
+		return "", err
+	}
+	if err := requireRules(o.config, sum.Header); err != nil {
 		return "", err
 	}
 	if o.dryRun && installation.RequireStore(o.config) != nil {

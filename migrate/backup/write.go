@@ -34,9 +34,10 @@ type Source struct {
 	Votes     Votes
 	// IDs says which ids are text and how they are normalized.
 	IDs ids.Text
-	// Counters and Policy are those of the store's profile.
+	// Counters, Policy and Guards are those of the store's profile.
 	Counters profile.Counters
 	Policy   profile.Policy
+	Guards   profile.Guards
 	// Limit is the time within which the backup must finish.
 	Limit forecast.Limit
 }
@@ -88,7 +89,7 @@ func (s Source) write(ctx context.Context, e *encoder) error {
 }
 
 func (s Source) header(ctx context.Context) (Header, error) {
-	h := Header{Format: formatName, Version: catalogFirst, CreatedAt: time.Now().UTC(), Tier: s.Tier, IDs: s.IDs, Counters: s.Counters, Policy: s.Policy}
+	h := Header{Format: formatName, Version: catalogFirst, CreatedAt: time.Now().UTC(), Tier: s.Tier, IDs: s.IDs, Counters: s.Counters, Policy: s.Policy, Guards: s.Guards}
 	if s.Registers != nil {
 		h.Version = edgesFirst
 	}

@@ -51,7 +51,7 @@ func copyRules(ctx context.Context, from, to *installation.Tier) error {
 		p.IDs = from.Config.IDs.Text()
 	}
 	// The target may have outdated rules from a time when it served.
-	if _, err := profile.Replace(ctx, to.Tables()[0], func(old *profile.Profile) { old.SetRules(p.Rules()) }); err != nil {
+	if err := profile.Replace(ctx, to.Tables()[0], func(old *profile.Profile) { old.SetRules(p.Rules()) }); err != nil {
 		return err
 	}
 	return to.RecordRules(ctx, p.IDs, p.Counters, p.Policy)

@@ -87,7 +87,7 @@ func (t *Tier) RestoreRules(ctx context.Context) error {
 	}
 	var changed []string
 	rules := t.Config.Rules()
-	_, err = stored.Replace(ctx, db, func(p *stored.Profile) {
+	err = stored.Replace(ctx, db, func(p *stored.Profile) {
 		changed = p.Rules().Differences(rules)
 		p.SetRules(rules)
 	})

@@ -42,7 +42,7 @@ func (t *Tier) BackupSource(ctx context.Context, noWait bool) backup.Source {
 	p, profileErr := profile.Read(ctx, t.Tables()[0])
 	return backup.Source{
 		Tier: t.Config.Tier, Databases: t.Tables(), Registers: t.Stores.Registers, Slots: t.settledSlots,
-		IDs: p.IDs, Counters: p.Counters, Policy: p.Policy, Limit: t.backupLimit(ctx),
+		IDs: p.IDs, Counters: p.Counters, Policy: p.Policy, Guards: p.Guards, Limit: t.backupLimit(ctx),
 		Votes: backup.Votes{Groups: t.Rules().Groups, Log: t.Stores.Log, Flush: t.Flush},
 		// profileErr is reported in the backup stream.
 		CatchUp: func(ctx context.Context) error { return cmp.Or(profileErr, catchUp(ctx)) },

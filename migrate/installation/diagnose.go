@@ -2,7 +2,6 @@ package installation
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 	"likectl/pkg/doctor"
 )
 
-// DiagnoseRules says what a start with own would do to the store's rules. It also returns the rules that the server would
+// DiagnoseRules says whether a start with own would be refused, or lift rules. It also returns the rules that the server would
 // run with. Other checks report a store that cannot be read.
 func DiagnoseRules(ctx context.Context, own config.Config) (served config.Config, findings []doctor.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
@@ -34,32 +33,27 @@ func DiagnoseRules(ctx context.Context, own config.Config) (served config.Config
 			}
 		}
 		served, err = rec.forServer(own, cfg, &r)
-		findings = rec.findings(own, served, err)
+		findings = rec.findings(served, err)
 		return nil
 	})
 	return served, findings
 }
 
-func (rec recorded) findings(own, served config.Config, refusal error) (all []doctor.Finding) {
-	if refusal != nil {
-		return []doctor.Finding{{Check: "rules", State: doctor.Fail, Found: refusal.Error(), Means: "the service does not start", Do: "do as the message says"}}
+func (rec recorded) findings(served config.Config, refusal error) []doctor.Finding {
+	finding := doctor.Finding{Check: "rules"}
+	lifted := served.Lifts(rec.Rules())
+	switch {
+	case refusal != nil:
+		finding.State = doctor.Fail
+		finding.Found, finding.Do, _ = strings.Cut(refusal.Error(), "\n")
+		finding.Means = "the service does not start"
+	case len(lifted) > 0 && served.Has(config.RoleAPI):
+		finding.State = doctor.Warn
+		finding.Found = "a start with this configuration would lift " + strings.Join(lifted, ", ")
+		finding.Means = "it turns off or loosens settings that the store has"
+		finding.Do = "if that is not intended, give these keys their earlier values"
+	default:
+		return nil
 	}
-	warn := func(keys []string, found, means, do string) {
-		if len(keys) > 0 {
-			all = append(all, doctor.Finding{Check: "rules", State: doctor.Warn, Found: found + " " + strings.Join(keys, ", "), Means: means, Do: do})
-		}
-	}
-	warn(keptKeys(own, served), "this configuration differs from the store in", "a server that starts with it keeps the store's rules",
-		"copy them into the file")
-	if !own.Has(config.RoleAPI) {
-		return all
-	}
-	const advice = "if that is not intended, set these keys; give doctor the same -c as serve"
-	lifted := served.Policy().Lifts(rec.Policy)
-	warn(lifted, "a start with this configuration would lift", "users could see or do more than now", advice)
-	changed := slices.Concat(rec.Rules().Overridden(served.Rules()), served.Lacks(served.WithRules(rec.Rules())))
-	changed = slices.DeleteFunc(changed, func(key string) bool { return slices.Contains(lifted, key) || strings.HasPrefix(key, "ids") })
-	slices.Sort(changed)
-	warn(slices.Compact(changed), "a start with this configuration would change or drop", "commands and workers follow the API server that started last", advice)
-	return all
+	return []doctor.Finding{finding}
 }

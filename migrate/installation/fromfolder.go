@@ -35,7 +35,7 @@ func (f *Folder) ForCommand(e *config.Explained) config.Config {
 }
 
 // ForServer completes a configuration that the folder would refuse only for what it leaves out, and names what it has
-// added. Such a configuration is not the service's own, so the caller must also call [Folder.KeepRules].
+// added.
 func (f *Folder) ForServer(e *config.Explained) (cfg config.Config, added []string) {
 	cfg = f.completeTier(e)
 	switch {
@@ -58,19 +58,8 @@ func (f *Folder) ForServer(e *config.Explained) (cfg config.Config, added []stri
 	return cfg, added
 }
 
-// KeepRules adds the recorded rules to a server's configuration, which would otherwise lift them.
-func (f *Folder) KeepRules(cfg config.Config) (config.Config, error) {
-	return keepRules(cfg, f.profile)
-}
-
-func keepRules(cfg config.Config, p stored.Profile) (config.Config, error) {
-	if p.Policy.Authorizer && !cfg.Policy().Authorizer {
-		return cfg, usage.Errorf("an authorizer decides who sees this store's items, but this configuration names none; nothing was changed; " +
-			"give the service's configuration with -c FILE, or set LIKECTL_VISIBILITY_AUTHORIZER_URL; " +
-			"to do without it, start once with a file that has your other settings, if only `embedded: true`")
-	}
-	return cfg.CompletedBy(p.Rules()), nil
-}
+// Rules returns the rules that the folder's store has recorded.
+func (f *Folder) Rules() stored.Rules { return f.profile.Rules() }
 
 func (f *Folder) refusesDefaultTypes(e *config.Explained) bool {
 	_, conflict := store.NewItemTypes(f.types, profile.ItemTypes(e.Config))

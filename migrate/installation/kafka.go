@@ -202,10 +202,6 @@ func (t *Tier) BindTopic(ctx context.Context) (int, error) {
 	if t.onSQLite() { // it is not bound to a topic
 		return 0, nil
 	}
-	var partial migrate.TargetFile
-	if len(t.own.Rules().Differences(t.Config.Rules())) > 0 {
-		partial = sides.FileOf(t.own)
-	}
 	closed := topics.Closed{Topic: t.options.ClosedTopic, Config: t.Config, Databases: t.Postgres}
-	return closed.Bind(ctx, partial)
+	return closed.Bind(ctx)
 }

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"likectl/migrate"
 	"likectl/migrate/sides"
@@ -18,7 +17,8 @@ import (
 	"likectl/pkg/usage"
 )
 
-// The rules have one writer: an API server that has started. This file decides which rules each process runs with.
+// An API server runs with its own rules and records them, but must state every setting that the store has recorded.
+// Commands and workers run with the recorded rules.
 
 // ErrRulesChanged means that a server must reopen its tier, because the store has other rules than it runs with.
 var ErrRulesChanged = errors.New("the store has other rules than this instance has started with")
@@ -71,10 +71,11 @@ func (rec recorded) forWorker(cfg config.Config) config.Config {
 	return cfg.WithRules(rules)
 }
 
-// withTypesOfTarget adds the recorded item types if own is a migration's target that lacks some, as an API server does.
-func (rec recorded) withTypesOfTarget(own, cfg config.Config, r *migrate.Record) config.Config {
-	if cfg.Items.Types != nil && sides.IsPartialTarget(own, r) {
-		cfg.Items.Types = cfg.WithRules(cfg.RulesOr(rec.Rules())).Items.Types
+// withItemTypes gives cfg the recorded item types, unless own has some. A migration's target often lacks them.
+func (rec recorded) withItemTypes(own, cfg config.Config) config.Config {
+	hasTypes := rec.Features != nil && len(rec.Features.ItemTypes) > 0
+	if hasTypes && !own.States("items.types") {
+		cfg.Items.Types = rec.Features.ItemTypes
 	}
 	return cfg
 }
@@ -84,27 +85,10 @@ func (rec recorded) forServer(own, cfg config.Config, r *migrate.Record) (config
 	if r.Exists() && !r.Committed() && cfg.File() != own.File() {
 		cfg = sides.WithSourceRules(cfg, own, r)
 	}
-	pending := sides.IsPendingTarget(own, r)
-	switch {
-	case !own.Has(config.RoleAPI):
-		return rec.forWorker(rec.withTypesOfTarget(own, cfg, r)), nil
-	case own.KeepsRules():
-		return keepRules(cfg, rec.Profile)
-	case !pending && !sides.IsPartialTarget(own, r):
-		return cfg, nil
-	case rec.Policy.Authorizer && !cfg.Policy().Authorizer:
-		return cfg, usage.Errorf("an authorizer decides who sees this store's items, but %s does not name it; nothing was changed; "+
-			"copy visibility.authorizer and your other rules into that file", own.File())
+	if !own.Has(config.RoleAPI) {
+		return rec.forWorker(rec.withItemTypes(own, cfg)), nil
 	}
-	rules := cfg.RulesOr(rec.Rules())
-	if pending && rec.HasPolicy() {
-		rules.Policy = rec.Policy
-	}
-	cfg = cfg.WithRules(rules)
-	if pending && r.Active() { // a rollback must find the source's rules
-		return cfg, nil
-	}
-	return cfg.WithVariablesOf(own), nil
+	return cfg, cfg.RequireRecorded(rec.Rules(), "the store")
 }
 
 // followRules gives the tier the rules that its process must run with.
@@ -118,7 +102,7 @@ func (t *Tier) followRules(ctx context.Context) error {
 	case t.isServer():
 		t.Base, err = rec.forServer(t.own, t.Config, &t.Record)
 	default:
-		t.Base = rec.forCommand(rec.withTypesOfTarget(t.own, t.Config, &t.Record))
+		t.Base = rec.forCommand(rec.withItemTypes(t.own, t.Config))
 	}
 	if err != nil {
 		return err
@@ -147,7 +131,7 @@ func (t *Tier) SaveHints(r *migrate.Record) {
 		text, _ := json.Marshal(value)      // plain data
 		_ = os.WriteFile(path, text, 0o600) // at tier 1, the data folder may be read-only
 	}
-	save(rulesHintIn(t.Config.Data), t.Config.Rules())
+	save(rulesHintIn(t.Config.Data), t.Base.Rules())
 	save(HintIn(t.Config.Data), r)
 }
 
@@ -170,7 +154,7 @@ func (t *Tier) RulesMayChange() bool {
 	return t.rulesGuessed || followsOthers
 }
 
-// CheckRules returns [ErrRulesChanged] if the server would now start with other rules than the tier has.
+// CheckRules returns [ErrRulesChanged] if the server would now be refused, or start with other rules than the tier has.
 func (t *Tier) CheckRules(ctx context.Context) error {
 	r, err := migrate.Load(ctx, t.Registry())
 	if err != nil {
@@ -184,6 +168,10 @@ func (t *Tier) CheckRules(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(ErrRulesChanged, err)
 	}
+	if t.own.Has(config.RoleAPI) {
+		return nil
+	}
+
 	have := t.Config
 	if r.Active() { // the instance follows the migration without reopening
 		added := sides.AddedPolicy(&r)
@@ -191,36 +179,18 @@ func (t *Tier) CheckRules(ctx context.Context) error {
 		next = next.WithPolicy(next.Policy().Or(added))
 	}
 	want := next.Rules()
-	want.Policy.Authorizer = have.Policy().Authorizer // forServer has checked it
+	want.Policy.Authorizer = have.Policy().Authorizer // a worker never calls it
 	differs := len(want.Differences(have.Rules())) > 0 || next.Changes.Retention != have.Changes.Retention
-	if differs || len(have.Lacks(have.WithRules(want))) > 0 {
+	if differs || !maps.Equal(next.Items.Types, have.Items.Types) {
 		return ErrRulesChanged
 	}
 	return nil
 }
 
-// keptKeys returns the keys in which a server runs with other settings than it was given.
-func keptKeys(own, served config.Config) []string {
-	keys := slices.Concat(own.Rules().Differences(served.Rules()), own.Lacks(served))
-	slices.Sort(keys)
-	return slices.Compact(keys)
-}
-
-// reportRules logs the rules in which the tier differs from the configuration that its process was given.
+// reportRules logs the settings of a command or a worker that the store's rules have replaced.
 func (t *Tier) reportRules() {
-	own := t.own.Rules()
-	used := t.Config.Rules()
-	keys := own.Overridden(used)
-	if t.isServer() {
-		keys = keptKeys(t.own, t.Config)
-	}
-	switch {
-	case len(keys) == 0:
-	case t.isAPIServer() && t.own.KeepsRules():
-		t.log.Warn("this server has no configuration file, and keeps the store's rules; to change one, set its variable, or give a file with -c", "keys", keys)
-	case t.isAPIServer():
-		t.log.Warn("after a migration, this server keeps rules that differ from its file; copy them into the file before you change a rule there", "keys", keys)
-	default:
+	keys := t.own.Rules().Overridden(t.Config.Rules())
+	if len(keys) > 0 && !t.isAPIServer() {
 		t.log.Warn("the configuration differs from the store's rules, which apply instead; to change them, start an API server with it", "keys", keys)
 	}
 }
@@ -241,16 +211,12 @@ func (t *Tier) RecordServer(ctx context.Context) error {
 		return t.RecordProfile(ctx)
 	}
 	defer t.local.setsRules.Store(true)
-	keys, err := t.ReplaceRules(ctx, t.Base.Rules())
+	earlier, err := t.ReplaceRules(ctx, t.Base.Rules())
 	if err == nil && !t.onSQLite() {
 		err = t.Tables()[0].SetNote(ctx, rulesWriterNote, digestOf(t.Base.Rules()))
 	}
-	if len(keys) > 0 {
-		t.log.Warn("this configuration lifts restrictions that the store had, so users can see more than before; "+
-			"if that is not intended, set these keys and restart", "keys", keys)
+	if keys := t.Base.Lifts(earlier); len(keys) > 0 {
+		t.log.Warn("this configuration turns off or loosens settings that the store had", "keys", keys)
 	}
-	if err != nil || !t.Record.Exists() {
-		return err
-	}
-	return migrate.ForgetEditedTarget(ctx, t.Registry(), sides.FileOf(t.own))
+	return err
 }

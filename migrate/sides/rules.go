@@ -3,8 +3,6 @@ package sides
 import (
 	"context"
 	"fmt"
-	"os"
-	"slices"
 	"strings"
 
 	"likectl/migrate"
@@ -12,26 +10,6 @@ import (
 	"likectl/pkg/doctor"
 	"likectl/pkg/store/profile"
 )
-
-// FileOf describes the file of a configuration.
-func FileOf(cfg config.Config) migrate.TargetFile {
-	side := Of(cfg)
-	return migrate.TargetFile{Path: side.File, Side: strings.TrimSpace(side.String() + " " + side.Topic), Digest: cfg.RulesDigest()}
-}
-
-// IsPendingTarget reports whether own is the unchanged target of a migration that was rolled back, or still can be.
-func IsPendingTarget(own config.Config, r *migrate.Record) bool {
-	return r.Rules != nil && !r.Committed() && r.Rules.Target.Is(FileOf(own))
-}
-
-// IsPartialTarget reports whether own is the unchanged target of a migration, and may lack rules of the service.
-func IsPartialTarget(own config.Config, r *migrate.Record) bool {
-	if r.Rules != nil {
-		return slices.ContainsFunc(r.Rules.Partial, FileOf(own).Is)
-	}
-	info, err := os.Stat(own.File())
-	return err == nil && Of(own).File == targetPath(r) && info.ModTime().Before(r.Started)
-}
 
 // targetPath returns the target file in a record of an earlier release, which has no [migrate.Rules], or "".
 func targetPath(r *migrate.Record) string {
@@ -85,14 +63,7 @@ func WithSourceRules(cfg, own config.Config, r *migrate.Record) config.Config {
 
 // planRules sets the plan's rules, and reports how the target file differs from the service's rules.
 func (p planner) planRules(ctx context.Context, path string) error {
-	earlier, err := migrate.Load(ctx, p.reg)
-	if err != nil {
-		return err
-	}
 	p.Rules = new(migrate.Rules)
-	if earlier.Rules != nil {
-		p.Rules.Partial = earlier.Rules.Partial
-	}
 	if path == "" {
 		return nil
 	}
@@ -105,10 +76,9 @@ func (p planner) planRules(ctx context.Context, path string) error {
 		return err
 	}
 	p.Rules.Added = target.Policy()
-	p.Rules.Target = FileOf(target)
 	p.checkAdded(target, recorded.Policy)
 	p.checkSettings(target)
-	p.checkLacking(target, recorded.Rules().Or(p.t.Config.Rules()))
+	p.checkLacking(target, recorded.Rules())
 	return nil
 }
 
@@ -136,28 +106,21 @@ func (p planner) checkAdded(target config.Config, recorded profile.Policy) {
 	}
 }
 
-// checkLacking reports the rules that the target lacks, and marks the file as partial.
-func (p planner) checkLacking(target config.Config, service profile.Rules) {
-	kept := target.RulesOr(service)
-	keys := slices.Concat(target.Lacks(target.WithRules(kept)), kept.Differences(target.Rules()))
-	if len(keys) == 0 {
-		return
-	}
-	if !slices.Contains(p.Rules.Partial, p.Rules.Target) {
-		p.Rules.Partial = append(p.Rules.Partial, p.Rules.Target)
-	}
-	slices.Sort(keys)
-	found := fmt.Sprintf("%s lacks %s", target.File(), strings.Join(slices.Compact(keys), ", "))
+// checkLacking reports the recorded settings that the target lacks or lifts. The running servers keep them.
+func (p planner) checkLacking(target config.Config, recorded profile.Rules) {
 	from, to := p.Route[0], p.Route[len(p.Route)-1]
 	addsRegions := !to.Embedded && len(to.RegionsBeyond(from)) > 0
-	switch {
-	case addsRegions && len(target.Policy().Lifts(service.Policy)) > 0:
-		p.Fail("target rules", found, "a new region has only this file, and would show more than the others", "copy them to the file")
-	case addsRegions:
-		p.warnRules(found, "the servers of a new region have only this file", "copy them to the file")
-	case service.Policy.Authorizer && !target.Policy().Authorizer:
-		p.warnRules(found, "the migration keeps them, but no server starts without the authorizer's URL", "copy them to the file before you restart with it")
-	default:
-		p.warnRules(found, "the migration keeps them, and so does a server that starts with this file", "copy them to the file before you change a rule in it")
+	report := func(verb string, keys []string, means string) {
+		found := fmt.Sprintf("%s %s %s", target.File(), verb, strings.Join(keys, ", "))
+		switch {
+		case len(keys) == 0:
+		case addsRegions:
+			p.Fail("target rules", found, "a new region has only this file, and would differ from the others", "copy them to the file")
+		default:
+			p.warnRules(found, means, "copy them to the file before you restart with it")
+		}
 	}
+
+	report("lacks", target.Missing(recorded), "the migration keeps them, but no server starts with this file")
+	report("lifts", target.Lifts(recorded), "the migration keeps them, but a server that starts with this file does not")
 }

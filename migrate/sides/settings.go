@@ -12,7 +12,6 @@ import (
 // clientSettings returns the settings that clients rely on, but that the store does not record.
 func clientSettings(c config.Config) map[string]any {
 	return map[string]any{
-		"abuse":             c.Abuse,
 		"auth.audience":     c.Auth.Audience,
 		"auth.issuer":       c.Auth.Issuer,
 		"auth.keys":         c.Auth.Keys,
@@ -20,7 +19,7 @@ func clientSettings(c config.Config) map[string]any {
 		"erase.api":         c.Erase.API,
 		"http.base_path":    c.HTTP.BasePath,
 		"http.cors.origins": c.HTTP.CORS.Origins,
-		"limits":            c.Limits,
+		"limits.enabled":    c.Limits.Enabled,
 	}
 }
 

@@ -66,8 +66,8 @@ type Config struct {
 	Visibility Visibility `mapstructure:"visibility" doc:"who may see and like an item"`
 
 	file string // the source file, if any
-	// keepsRules is set for a server that was started without a file.
-	keepsRules bool
+	// spelled lists the [recordedKeys] that the user has set, even to their defaults.
+	spelled []string
 	// ignoresPlatform means that only the file chooses SQLite, although the platform has a database.
 	ignoresPlatform bool
 }

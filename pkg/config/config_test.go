@@ -84,6 +84,7 @@ func TestTheExampleIsTheDefaultsPlusADatabase(t *testing.T) {
 	want := Default()
 	want.Postgres.DSN = got.Postgres.DSN
 	want.file, want.Likers.Service = example, []string{"saves"}
+	want.spelled = got.spelled
 	require.Equal(t, want, got)
 	require.NotEmpty(t, got.Postgres.DSN)
 }
@@ -95,7 +96,7 @@ func TestTheExampleOfTier2IsTheDefaultsPlusItsStores(t *testing.T) {
 	want.Tier, want.Postgres.DSN, want.Redis.Addrs, want.file = 2, got.Postgres.DSN, []string{"127.0.0.1:6379"}, example2
 	want.Likers.Service = []string{"saves"}
 	want.Postgres.Partitions, want.Visibility.Stale = 16, time.Hour
-	want.Visibility.staleIsSet = true
+	want.spelled = got.spelled
 	require.Equal(t, want, got)
 	require.NotEmpty(t, got.Postgres.DSN)
 }
@@ -107,7 +108,7 @@ func TestTheExampleOfTier3IsTheDefaultsPlusItsStores(t *testing.T) {
 	want.Tier, want.Postgres.DSN, want.Postgres.Clusters, want.file = 3, got.Postgres.Clusters[0].DSN, got.Postgres.Clusters, example3
 	want.Likers.Service = []string{"saves"}
 	want.Visibility.Stale = time.Hour
-	want.Visibility.staleIsSet = true
+	want.spelled = got.spelled
 	want.Redis.Addrs, want.Kafka.Addrs = []string{"127.0.0.1:6379"}, []string{"127.0.0.1:9092"}
 	require.Equal(t, want, got)
 	require.Len(t, got.Postgres.DSNs(), 2)

@@ -2,10 +2,8 @@ package config
 
 import (
 	"maps"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -73,19 +71,4 @@ func TestNoDefaultDeletesOrExposesWhatAFileWouldKeep(t *testing.T) {
 	}
 	require.ElementsMatch(t, strings.Fields(strings.Join(harmlessDefaults, " ")), others,
 		`if a new key's default can delete, expose or shorten something, tag it is:"rule"; otherwise add it to harmlessDefaults`)
-}
-
-func TestAStartWithoutTheFileKeepsTheRetentionOfChanges(t *testing.T) {
-	for _, retention := range []time.Duration{time.Hour, 72 * time.Hour, 720 * time.Hour} {
-		served, err := Load("", map[string]any{"changes.enabled": true, "changes.retention": retention})
-		require.NoError(t, err)
-		require.Equal(t, retention, Default().CompletedBy(served.Rules()).Changes.Retention)
-
-		earlier := served.Rules()
-		earlier.Features.ChangeRetention = 0 // as an earlier release has recorded it
-		kept := Default().CompletedBy(earlier)
-		require.Equal(t, untilKnown, kept.Changes.Retention)
-		require.NoError(t, kept.Validate())
-		require.True(t, slices.Contains(Default().Lacks(kept), "changes.retention"), "the start warns of it")
-	}
 }

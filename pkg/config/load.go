@@ -93,7 +93,7 @@ func read(file string, overrides map[string]any) (*viper.Viper, Config, []Proble
 		cfg.Postgres.DSN = cfg.Postgres.Clusters[0].DSN // the first database holds the shared data
 	}
 	cfg.Postgres.applySchema()
-	cfg.Visibility.staleIsSet = v.IsSet("visibility.stale")
+	cfg.spelled = spelledOut(v.IsSet)
 	problems = append(problems, cfg.enterRegion()...)
 	if !hasVariable("items.types") {
 		tree.restoreCase(cfg.Items.Types)

@@ -21,7 +21,7 @@ const (
 	schema = "schema"
 	// A backend key names or tunes the servers of a tier. A migration takes it from the target's file.
 	backend = "backend"
-	// A local key belongs to one process, which keeps it until it is restarted.
+	// A local key belongs to one process, which keeps it until it is restarted. The store also records the [guardKeys].
 	local = "local"
 )
 
@@ -95,25 +95,4 @@ func (c Config) WithPolicy(p profile.Policy) Config {
 		c.Items.RefuseOwn = nil
 	}
 	return c
-}
-
-// Lacks returns the keys of the rules, counters and item types that another configuration sets and c does not.
-func (c Config) Lacks(other Config) []string {
-	var keys []string
-	defaults, policy := Default(), c.Policy()
-	for _, tag := range []string{rule, schema} {
-		own, unset := c.keysThatAre(tag), defaults.keysThatAre(tag)
-		for key, theirs := range other.keysThatAre(tag) {
-			if theirs.Kind() == reflect.Map {
-				for _, name := range theirs.MapKeys() {
-					if !own[key].MapIndex(name).IsValid() {
-						keys = append(keys, key+"."+name.String())
-					}
-				}
-			} else if theirs.Kind() != reflect.Slice && own[key].Equal(unset[key]) && !theirs.Equal(unset[key]) {
-				keys = append(keys, key)
-			}
-		}
-	}
-	return slices.Compact(slices.Sorted(slices.Values(append(keys, policy.Lifts(other.Policy())...))))
 }

@@ -24,7 +24,7 @@ func TestEveryKeyIsDeclared(t *testing.T) {
 	require.ElementsMatch(t, slices.Collect(maps.Keys(all.Config.keysThatAre(rule))), slices.Collect(maps.Keys(new(profile.Policy).Rules())))
 }
 
-func TestEveryRuleOutlivesAFileWithoutIt(t *testing.T) {
+func TestEveryRuleIsRecorded(t *testing.T) {
 	for key, value := range new(Default()).keysThatAre(rule) {
 		sample := map[string]any{"[]string": []string{"saves"}, "bool": true, "string": "http://127.0.0.1:1", "time.Duration": "7s"}[value.Type().String()]
 		if key == "events.retention" {
@@ -33,7 +33,7 @@ func TestEveryRuleOutlivesAFileWithoutIt(t *testing.T) {
 		served, err := Load("", map[string]any{key: sample})
 		require.NoError(t, err)
 		want := served.Policy()
-		require.Equal(t, []string{key}, Default().Lacks(served))
+		require.Equal(t, []string{key}, Default().Missing(served.Rules()))
 		require.Equal(t, want, served.WithBackends(Default()).Policy(), key)
 		require.NotEqual(t, Default().Policy(), want, key)
 		want.Authorizer = false // commands never call it

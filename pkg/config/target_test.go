@@ -54,7 +54,7 @@ func TestATargetKeepsAllButTheBackends(t *testing.T) {
 				target = target.In(target.Regions[0])
 			}
 			require.Equal(t, tier, target.Tier)
-			require.Equal(t, target, source.WithBackends(target), "%s to %d", file, tier)
+			require.EqualExportedValues(t, target, source.WithBackends(target), "%s to %d", file, tier)
 			require.Equal(t, source.Postgres.DSN.Reveal(), target.Postgres.DSN.Reveal())
 			require.Equal(t, source.Postgres.ReplicaDSN.Reveal(), target.Postgres.ReplicaDSN.Reveal())
 			needs := target.Needs()

@@ -12,18 +12,8 @@ import (
 type Visibility struct {
 	Cache      time.Duration `mapstructure:"cache" is:"rule" doc:"how long another instance may take to see a change of an item, block or follow"`
 	MaxEntries int           `mapstructure:"max_entries" is:"local" doc:"cached items, viewers and decisions, about 250 bytes each"`
-	Stale      time.Duration `mapstructure:"stale" is:"rule" doc:"how long cached visibility is used while the database is down; then requests get 503. If you set this key, reads from a replica also stop once it has received nothing for this long"`
+	Stale      time.Duration `mapstructure:"stale" is:"rule" doc:"how long cached visibility and a replica are used while the database is down; then requests get 503"`
 	Authorizer Authorizer    `mapstructure:"authorizer" doc:"a service of yours that decides instead of likectl's own tables"`
-
-	staleIsSet bool
-}
-
-// ReplicaSilence returns how long a replica that receives nothing may answer, or 0 for a whole outage.
-func (v *Visibility) ReplicaSilence() time.Duration {
-	if !v.staleIsSet && v.Stale == defaults.Visibility().Stale { // a recorded value counts as set
-		return 0
-	}
-	return v.Stale
 }
 
 // Authorizer is an external service that decides who may see an item.

@@ -89,8 +89,7 @@ func (s served) views(t *testing.T) []string {
 	return slices.Sorted(strings.SplitSeq(strings.TrimSpace(text), "\n"))
 }
 
-// A program without options has only the store's record to go by.
-func TestTheRecordedPolicyStillApplies(t *testing.T) {
+func TestAProgramMustStateTheRecordedPolicy(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/*/sqlite-rules.zip")
 	require.NoError(t, err)
@@ -98,18 +97,10 @@ func TestTheRecordedPolicyStillApplies(t *testing.T) {
 	later, err := filepath.Glob("testdata/*/sqlite-scores.zip")
 	require.NoError(t, err)
 	for _, file := range append(files, later...) {
-		ctx, soup := t.Context(), likectl.Item{Type: "post", ID: "soup"}
-		s, err := inprocess.Open(ctx, likesqlite.Folder(unpack(t, file)), inprocess.Options{Top: true})
-		require.NoError(t, err)
-		_, own := s.Like(ctx, "cook", soup)
-		_, owners := s.Top(ctx, "", "post", likectl.TopOptions{Owner: "cook"})
-		var savers error
-		for _, err := range s.Likers(ctx, "fan", soup, likectl.ListOptions{Counter: "saves"}) {
-			savers = err
+		_, err := inprocess.Open(t.Context(), likesqlite.Folder(unpack(t, file)), inprocess.Options{Top: true})
+		require.ErrorIs(t, err, likectl.ErrInvalid)
+		for _, line := range []string{`PrivateLikers: []string{"saves"}`, `OwnerLikers: []string{"down"}`, `RefuseOwn: []string{"likes"}`, "Changes: true"} {
+			require.ErrorContains(t, err, line)
 		}
-		require.NoError(t, s.Close(ctx))
-		require.ErrorContains(t, own, "own items")
-		require.ErrorContains(t, owners, "403")
-		require.ErrorIs(t, savers, likectl.ErrHidden)
 	}
 }

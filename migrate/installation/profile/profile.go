@@ -69,7 +69,7 @@ func (d *Databases) EditProfile(ctx context.Context, edit func(*Profile)) error 
 	return stored.Edit(ctx, d.Tables()[0], func(s *stored.Profile) {
 		p := fromStored(*s)
 		edit(&p)
-		*s = stored.Profile{Tier: p.Tier, Topic: p.Topic, Regions: p.Regions, IDs: p.IDs, Counters: p.Counters.Recorded(), Policy: p.Policy, Features: s.Features}
+		*s = stored.Profile{Tier: p.Tier, Topic: p.Topic, Regions: p.Regions, IDs: p.IDs, Counters: p.Counters.Recorded(), Policy: p.Policy, Features: s.Features, Guards: s.Guards}
 	})
 }
 
@@ -99,14 +99,15 @@ func (d *Databases) RecordTier(ctx context.Context) error {
 }
 
 // ReplaceRules is [Databases.RecordProfile] for an API server that has started, which alone replaces the rules. It returns
-// the keys of the restrictions that it has lifted.
-func (d *Databases) ReplaceRules(ctx context.Context, rules stored.Rules) (lifted []string, err error) {
+// the earlier ones.
+func (d *Databases) ReplaceRules(ctx context.Context, rules stored.Rules) (earlier stored.Rules, err error) {
 	viewErr := d.syncTextIDs(ctx)
-	lifted, err = stored.Replace(ctx, d.Tables()[0], func(p *stored.Profile) {
+	err = stored.Replace(ctx, d.Tables()[0], func(p *stored.Profile) {
+		earlier = p.Rules()
 		p.SetRules(rules)
 		d.describeTier(p)
 	})
-	return lifted, cmp.Or(viewErr, err)
+	return earlier, cmp.Or(viewErr, err)
 }
 
 func (d *Databases) describeTier(p *stored.Profile) {

@@ -48,6 +48,7 @@ func (d *Databases) RecordRules(ctx context.Context, text ids.Text, counters sto
 			p.Counters = p.Counters.WithNew(counters, nil)
 		} else {
 			p.Counters, p.Policy = counters, policy
+			p.Guards = d.Config.Rules().Guards
 		}
 	})
 }

@@ -75,16 +75,15 @@ func (t Closed) unbound(ctx context.Context) (all []*postgres.Store, _ error) {
 	return all, usage.Mark(migrate.RequireStopped(ctx, t.Databases[0]))
 }
 
-// Bind binds the databases to the current topic, and returns their number. partial is the configuration file if that
-// differs from the store's rules.
-func (t Closed) Bind(ctx context.Context, partial migrate.TargetFile) (int, error) {
+// Bind binds the databases to the current topic, and returns their number.
+func (t Closed) Bind(ctx context.Context) (int, error) {
 	all, err := t.unbound(ctx)
 	if err != nil {
 		return 0, err
 	}
 	if slices.Contains(all, t.Databases[0]) {
 		from := migrate.Side{Tier: t.Config.Tier, Topic: t.Topic}
-		if err := migrate.RecordMove(ctx, t.Databases[0], from, sides.Of(t.Config), partial); err != nil {
+		if err := migrate.RecordMove(ctx, t.Databases[0], from, sides.Of(t.Config)); err != nil {
 			return 0, err
 		}
 	}

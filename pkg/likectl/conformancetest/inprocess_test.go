@@ -61,7 +61,7 @@ func TestTheHandlerTakesTheUserOnlyFromItsToken(t *testing.T) {
 	r.Contains(body, "tokenUrl")
 }
 
-func TestOpenKeepsTheRecordedRules(t *testing.T) {
+func TestOpenRefusesOptionsThatContradictTheDatabase(t *testing.T) {
 	ctx, db := t.Context(), likesqlite.Folder(t.TempDir())
 	s := open(t, db, options)
 	require.NoError(t, errOf(s.React(ctx, "ann", post, "upvote")))
@@ -75,9 +75,13 @@ func TestOpenKeepsTheRecordedRules(t *testing.T) {
 		{ItemTypes: map[string]int{"post": 1<<16 + 1}},
 		{PrivateLikers: []string{"save"}},
 	} {
+		o.Changes, o.Top = true, true
+		if o.Counters == nil {
+			o.Counters = options.Counters
+		}
 		require.ErrorIs(t, errOf(inprocess.Open(ctx, db, o)), likectl.ErrInvalid, "%+v", o)
 	}
-	again := suite{Assertions: require.New(t), c: open(t, db, inprocess.Options{}).Client, item: post}
+	again := suite{Assertions: require.New(t), c: open(t, db, options).Client, item: post}
 	again.count(again.c.React(ctx, "ann", post, "downvote"))
 	again.EqualValues(-1, again.seenBy(ctx, "").Counts["vote"])
 	again.ErrorIs(errOf(users(again.c.Likers(ctx, "bob", post, likectl.ListOptions{Counter: "downvote"}))), likectl.ErrHidden)
@@ -87,8 +91,7 @@ func TestAScoreReplacesARecordedGroup(t *testing.T) {
 	ctx, db := t.Context(), likesqlite.Folder(t.TempDir())
 	require.NoError(t, open(t, db, options).Close(ctx))
 	scored := map[string]inprocess.Counter{"upvote": {ID: 10, Score: "loved", Weight: 1}, "downvote": {ID: 11, Score: "loved", Weight: 2}}
-	require.NoError(t, open(t, db, inprocess.Options{Counters: scored}).Close(ctx))
-	s := suite{Assertions: require.New(t), c: open(t, db, inprocess.Options{}).Client, item: post}
+	s := suite{Assertions: require.New(t), c: open(t, db, inprocess.Options{Counters: scored, Changes: true, Top: true}).Client, item: post}
 	s.count(s.c.React(ctx, "ann", post, "upvote"))
 	s.count(s.c.React(ctx, "ann", post, "downvote"))
 	s.EqualValues(3, s.seenBy(ctx, "").Counts["loved"])
@@ -139,13 +142,24 @@ func TestAProgramThatMissedAMigrationStops(t *testing.T) {
 	require.NoError(t, errOf(open(t, likepgx.Pool(pool, "likectl", secret), inprocess.Options{}).Like(ctx, "ann", post)))
 }
 
-func TestOwnLikesStayRefusedWithoutTheOption(t *testing.T) {
-	ctx, db := t.Context(), likesqlite.Folder(t.TempDir())
-	for _, o := range []inprocess.Options{{RefuseOwn: []string{"likes"}}, {}} {
-		s := open(t, db, o)
-		require.NoError(t, s.SetItem(ctx, post, likectl.ItemSettings{Owner: "ann"}))
-		require.ErrorContains(t, errOf(s.Like(ctx, "ann", post)), "own items")
-		require.NoError(t, errOf(s.Like(ctx, "bob", post)))
-		require.NoError(t, s.Close(ctx))
-	}
+func TestOptionsMustStateTheRecordedRules(t *testing.T) {
+	ctx, data := t.Context(), t.TempDir()
+	db := likesqlite.Folder(data)
+	s := open(t, db, inprocess.Options{RefuseOwn: []string{"likes"}, PrivateLikers: []string{"likes"}})
+	require.NoError(t, s.SetItem(ctx, post, likectl.ItemSettings{Owner: "ann"}))
+	require.ErrorContains(t, errOf(s.Like(ctx, "ann", post)), "own items")
+	require.NoError(t, s.Close(ctx))
+
+	err := errOf(inprocess.Open(ctx, db, inprocess.Options{}))
+	require.ErrorIs(t, err, likectl.ErrInvalid)
+	require.ErrorContains(t, err, "\tPrivateLikers: []string{\"likes\"},\n\tRefuseOwn: []string{\"likes\"},")
+
+	s = open(t, db, inprocess.Options{RefuseOwn: []string{}, PublicLikers: []string{"likes"}})
+	require.NoError(t, errOf(s.Like(ctx, "ann", post)))
+	require.NoError(t, s.Close(ctx))
+
+	// A program cannot apply a server's checks against fake likes.
+	env := []string{"LIKECTL_IDS_USERS=text", "LIKECTL_IDS_ITEMS=text", "LIKECTL_ABUSE_VELOCITY_ITEM=[{limit: 1, window: 1h}]"}
+	require.NoError(t, tiertest.StartServer(t, tiertest.Build(t), env, "--data", data).Stop())
+	require.ErrorContains(t, errOf(inprocess.Open(ctx, db, inprocess.Options{})), "abuse.velocity.item")
 }

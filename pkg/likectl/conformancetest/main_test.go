@@ -29,7 +29,7 @@ var options = inprocess.Options{
 	Counters: map[string]inprocess.Counter{
 		"upvote": {ID: 10, Group: "vote", Weight: 1}, "downvote": {ID: 11, Group: "vote", Weight: -1}, "❤️": {ID: 12},
 	},
-	PrivateLikers: []string{"saves", "downvote"}, Changes: true, Top: true,
+	PublicLikers: []string{"upvote"}, Changes: true, Top: true,
 }
 
 func open(t *testing.T, db inprocess.Database, o inprocess.Options) *inprocess.Service {

@@ -175,9 +175,9 @@ func TestTheServerConfigHasEveryOption(t *testing.T) {
 
 	require.NoError(t, os.WriteFile(file, []byte(`{embedded: true, data: "`+data+`", items: {types: {song: 4}, registered: true, refuse_own: [likes]},
 		counters: {upvote: {id: 10, kind: set, group: vote, weight: 1}, downvote: {id: 11, kind: set, group: vote, weight: -1}, "❤️": {id: 12, kind: set}},
-		likers: {owner: ["❤️"], service: [saves, downvote]}, changes: {enabled: true}, top: {enabled: true, private_owners: true}, erase: {api: true},
+		likers: {everyone: [upvote], owner: [saves, "❤️"]}, changes: {enabled: true}, top: {enabled: true, private_owners: true}, erase: {api: true},
 		limits: {trusted_proxies: [10.0.0.0/8]}, http: {cors: {origins: ["https://example.com"]}}}`), 0o600))
 	want, err := config.Load(file, nil)
 	require.NoError(t, err)
-	require.Equal(t, want, got)
+	require.EqualExportedValues(t, want, got)
 }

@@ -15,7 +15,7 @@ import (
 	"likectl/pkg/store/tables"
 )
 
-// loadRules combines the options with the rules that the database has recorded.
+// loadRules checks the options against the rules that the database has recorded, and then applies them.
 func (w *wiring) loadRules(ctx context.Context) error {
 	used, err := profile.UsesIDs(ctx, w.Store.Tables(), ids.Items)
 	if err != nil {
@@ -28,9 +28,11 @@ func (w *wiring) loadRules(ctx context.Context) error {
 		return errMoved
 	case w.profile.Tier == 0 && used:
 		return likes.Errorf(likes.ErrInvalid, "the database has data, but no record of its tier and rules; start `likectl serve` on it once")
-	case w.profile.Policy.Authorizer:
-		return likes.Errorf(likes.ErrInvalid, "visibility.authorizer decides who sees this database's items, and only the likectl binary calls it")
 	}
+	if err := requireRecorded(w.options, w.profile); err != nil {
+		return err
+	}
+
 	var mistakes []error
 	w.applyOptions(func(ok bool, key, want string) {
 		if !ok {
@@ -52,17 +54,17 @@ func (w *wiring) applyOptions(check func(ok bool, key, want string)) {
 		c.Kind = cmp.Or(c.Kind, "set")
 		own[name] = profile.Counter(c)
 	}
-	p.Tier, p.Counters = 1, own.Or(p.Counters)
+	p.Tier, p.Counters = 1, own
 	p.Counters.Validate(check)
 	setCounter := func(name string) likes.Counter {
 		c := p.Counters.Set(name)
 		check(c.IsSet(), "RefuseOwn, PrivateLikers, OwnerLikers or PublicLikers", fmt.Sprintf("%q is unknown; want likes, saves or a configured set", name))
 		return c
 	}
-	p.Policy = profile.Policy{
-		OwnerLikers: tables.Map(o.OwnerLikers, setCounter), ServiceLikers: tables.Map(o.PrivateLikers, setCounter),
-		RefuseOwn: tables.Map(o.RefuseOwn, setCounter), Registered: o.Registered,
-	}.Or(p.Policy)
+	p.Policy.OwnerLikers = tables.Map(o.OwnerLikers, setCounter)
+	p.Policy.ServiceLikers = tables.Map(o.PrivateLikers, setCounter)
+	p.Policy.RefuseOwn = tables.Map(o.RefuseOwn, setCounter)
+	p.Policy.Registered = o.Registered
 	w.http.Likers = httpapi.AudiencesOf(p.Policy, tables.Map(o.PublicLikers, setCounter))
 	w.http.PublicOwners = o.PublicOwners && !o.PrivateOwners
 
@@ -105,8 +107,10 @@ func (w *wiring) checkRules(ctx context.Context) (err error) {
 
 // recordRules is the last step of a start, so that a program that fails to start changes no rule.
 func (w *wiring) recordRules(ctx context.Context) error {
-	own := profile.Rules{Features: &profile.Features{ItemTypes: w.options.ItemTypes, Changes: w.options.Changes, Top: w.options.Top}}
-	w.profile.Features = own.Or(w.profile.Rules()).Features
-	_, err := profile.Replace(ctx, w.Store.Tables(), func(p *profile.Profile) { *p = w.profile })
-	return err
+	features := *cmp.Or(w.profile.Features, new(profile.Features))
+	features.ItemTypes = w.options.ItemTypes
+	features.Changes = w.options.Changes
+	features.Top = w.options.Top
+	w.profile.Features = &features
+	return profile.Replace(ctx, w.Store.Tables(), func(p *profile.Profile) { *p = w.profile })
 }

@@ -23,13 +23,14 @@ type Profile struct {
 	Policy   Policy   `json:"-"`
 	// Features is nil until an API server has recorded them.
 	Features *Features `json:"-"`
+	Guards   Guards    `json:"-"`
 }
 
 // noteNames names the notes that hold [Profile.parts]. There are several, because an instance of an earlier
 // release rewrites a note without the fields that it does not know.
-var noteNames = [...]string{"policy", "profile", "features"}
+var noteNames = [...]string{"policy", "profile", "features", "guards"}
 
-func (p *Profile) parts() [len(noteNames)]any { return [...]any{&p.Policy, p, &p.Features} }
+func (p *Profile) parts() [len(noteNames)]any { return [...]any{&p.Policy, p, &p.Features, &p.Guards} }
 
 func (p *Profile) encode() (notes [len(noteNames)]string) {
 	for i, part := range p.parts() {
@@ -66,24 +67,15 @@ func Read(ctx context.Context, db tables.Store) (Profile, error) {
 
 // Edit writes the profile if edit changes it. Rules that edit removes are kept.
 func Edit(ctx context.Context, db tables.Store, edit func(*Profile)) error {
-	return write(ctx, db, func(p *Profile) {
+	return Replace(ctx, db, func(p *Profile) {
 		counters, policy := maps.Clone(p.Counters), p.Policy.Or(Policy{})
 		edit(p)
 		p.Counters, p.Policy = p.Counters.Or(counters), p.Policy.Or(policy)
 	})
 }
 
-// Replace is like [Edit], but may remove rules. It returns the keys of the restrictions that it has lifted.
-func Replace(ctx context.Context, db tables.Store, edit func(*Profile)) (lifted []string, err error) {
-	err = write(ctx, db, func(p *Profile) {
-		policy := p.Policy.Or(Policy{})
-		edit(p)
-		lifted = p.Policy.Lifts(policy)
-	})
-	return lifted, err
-}
-
-func write(ctx context.Context, db tables.Store, edit func(*Profile)) error {
+// Replace is like [Edit], but may remove rules.
+func Replace(ctx context.Context, db tables.Store, edit func(*Profile)) error {
 	p, err := readNotes(ctx, db)
 	if err != nil {
 		return err

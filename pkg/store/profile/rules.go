@@ -1,8 +1,6 @@
 package profile
 
 import (
-	"cmp"
-	"maps"
 	"reflect"
 	"slices"
 	"time"
@@ -17,7 +15,12 @@ type Rules struct {
 	Counters Counters  `json:"counters,omitempty"`
 	Policy   Policy    `json:"policy"`
 	Features *Features `json:"features,omitempty"`
+	Guards   Guards    `json:"guards,omitempty"`
 }
+
+// Guards are the limits and the checks against abuse that differ from their defaults, by configuration key. No process
+// takes its values from them. They keep a server from starting without its own.
+type Guards map[string]any
 
 // Features are the item types and the optional tables that a store's API servers use.
 type Features struct {
@@ -31,11 +34,12 @@ type Features struct {
 }
 
 // Rules returns the profile's rules.
-func (p Profile) Rules() Rules { return Rules{p.IDs, p.Counters, p.Policy, p.Features} }
+func (p Profile) Rules() Rules { return Rules{p.IDs, p.Counters, p.Policy, p.Features, p.Guards} }
 
 // SetRules replaces the profile's rules.
 func (p *Profile) SetRules(r Rules) {
 	p.IDs, p.Counters, p.Policy, p.Features = r.IDs, r.Counters, r.Policy, r.Features
+	p.Guards = r.Guards
 }
 
 // HasRules reports whether a server, an import or a restore has given the store its rules.
@@ -47,44 +51,12 @@ func (p Profile) HasPolicy() bool {
 	return p.Features != nil || len(p.Policy.differences(Policy{})) > 0
 }
 
-// Or returns r together with the rules of other that r lacks.
-func (r Rules) Or(other Rules) Rules {
-	return Rules{
-		IDs:      cmp.Or(other.IDs, r.IDs), // the data fixes the kinds of ids
-		Counters: r.Counters.Or(other.Counters),
-		Policy:   r.Policy.Or(other.Policy),
-		Features: r.Features.or(other.Features),
-	}
-}
-
 // Retention returns the recorded retention of the change feed, or 0 if it is unknown.
 func (f *Features) Retention() time.Duration {
 	if f == nil {
 		return 0
 	}
 	return f.ChangeRetention
-}
-
-func (f *Features) or(other *Features) *Features {
-	if f == nil || other == nil {
-		return cmp.Or(f, other)
-	}
-	types := map[string]int{}
-	maps.Copy(types, f.ItemTypes)
-	numbers := slices.Collect(maps.Values(types))
-	for name, n := range other.ItemTypes {
-		if types[name] == 0 && !slices.Contains(numbers, n) {
-			types[name] = n
-		}
-	}
-
-	return &Features{
-		ItemTypes:       types,
-		Changes:         f.Changes || other.Changes,
-		Top:             f.Top || other.Top,
-		LatestLikers:    f.LatestLikers || other.LatestLikers,
-		ChangeRetention: max(f.ChangeRetention, other.ChangeRetention),
-	}
 }
 
 // Differences returns the configuration keys of the ids, counters and policy in which two sets of rules differ.
