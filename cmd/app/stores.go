@@ -145,8 +145,6 @@ func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Fi
 	report.Findings = append(report.Findings, installation.DiagnoseSpools(ctx, cfg)...)
 	report.Findings = append(report.Findings, installation.DiagnoseTopics(ctx, cfg)...)
 	report.Findings = append(report.Findings, installation.DiagnoseLatestLikers(ctx, served)...)
-	report.CheckLikers(served)
-	report.CheckSignIn(cfg)
 
 	if err := installation.RedisConflict(ctx, cfg); err != nil {
 		report.Findings = append(report.Findings, doctor.Finding{
