@@ -36,24 +36,6 @@ func TestAnExportWithoutTheFileNamesAnAddedItemType(t *testing.T) {
 	require.Contains(t, s.bare("export"), "song")
 }
 
-func TestALostWALIsReported(t *testing.T) {
-	t.Parallel()
-	const warning = "likes.db-wal is gone"
-	s := newService(t, 1)
-	s.killAfterLikes("fan")
-	require.NotContains(t, s.doctor(), warning)
-
-	s.shell("rm data/likes.db-*")
-	require.Contains(t, s.doctor(), warning)
-	s.start()
-	s.awaitLog(s.log, warning)
-
-	s.stop(os.Interrupt)
-	require.NotContains(t, s.doctor(), warning)
-	s.shell("rm data/likes.db data/*.json")
-	require.Contains(t, s.doctor(), "WARN sqlite: no database, although")
-}
-
 func TestAFullLogPipeDoesNotHangReadiness(t *testing.T) {
 	t.Parallel()
 	pg := containers.StartPostgres(t)

@@ -53,7 +53,7 @@ func (l *local) use(log *slog.Logger) func(context.Context) error {
 }
 
 // openFolder opens the embedded store, unless it is open.
-func (l *local) openFolder(ctx context.Context, cfg config.Config, log *slog.Logger) (err error) {
+func (l *local) openFolder(ctx context.Context, cfg config.Config, _ *slog.Logger) (err error) {
 	if l.dir == nil {
 		if l.dir, err = datadir.Open(cfg.Data); err != nil {
 			return err
@@ -66,31 +66,20 @@ func (l *local) openFolder(ctx context.Context, cfg config.Config, log *slog.Log
 		}
 	}
 	if l.db == nil {
-		return l.openDatabase(ctx, cfg, log)
+		return l.openDatabase(ctx, cfg)
 	}
 	return nil
 }
 
-// openDatabase opens the folder's SQLite file, and warns if its WAL has been lost.
-func (l *local) openDatabase(ctx context.Context, cfg config.Config, log *slog.Logger) (err error) {
-	if err := folderfile.CheckWAL(l.dir.Path()); err != nil {
-		log.Warn(err.Error())
-	}
-
+// openDatabase opens the folder's SQLite file.
+func (l *local) openDatabase(ctx context.Context, cfg config.Config) (err error) {
 	open := sqlite.Open
 	if cfg.Needs().Cache {
 		open = sqlite.OpenCached
 	}
-	if l.db, err = open(ctx, l.dir.Database()); err != nil {
+	if l.db, err = folderfile.Open(ctx, l.dir, open); err != nil {
 		return err
 	}
 	l.opened.Push("sqlite", func(context.Context) error { return l.db.Close() })
-
-	unmark, err := folderfile.MarkOpen(l.dir.Path())
-	if err != nil { // as on a full disk, which writes report
-		log.Debug("a lost WAL would not be noticed", "error", err)
-		return nil
-	}
-	l.opened.Push("mark of the open database", func(context.Context) error { return unmark() })
 	return nil
 }

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"syscall"
 
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/identity"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/sqlite/folderfile"
 )
 
 const (
@@ -123,16 +123,31 @@ func (r *Report) noDatabase(folder string) {
 	const check = "sqlite"
 	last, _ := identity.LastServed(folder) // CheckDatabase fails for a damaged record
 	_, secretErr := os.Stat(datadir.SecretIn(folder))
+	_, served := datadir.LastAnnounced(folder)
 	switch {
 	case identity.CheckDatabase(folder) != nil:
 	case last.Postgres != "":
 		r.bad(Warn, check, "no database; the folder last served "+last.Postgres, "that store was not checked", "give doctor its configuration with -c")
-	case secretErr == nil:
-		r.bad(Warn, check, "no database, although the folder has a secret", "likectl serve creates an empty one",
+	case secretErr == nil, served:
+		r.bad(Warn, check, "no database, although the folder has been used", "likectl serve creates an empty one",
 			"if the folder has had likes, put likes.db back, or give doctor the configuration of their store with -c")
 	default:
 		r.ok(check, "no database yet", "likectl serve creates it in the data folder")
 	}
+}
+
+// wholeFile reports an SQLite file that has lost commits.
+func (r *Report) wholeFile(ctx context.Context, check, path string) {
+	err := sqlite.CheckWhole(ctx, path)
+	if err == nil {
+		return
+	}
+	if pid := datadir.Holder(filepath.Dir(path)); pid != 0 {
+		r.bad(Fail, check, fmt.Sprintf("%s or its WAL was deleted or replaced while process %d has it open", path, pid),
+			"that process may have the only copy of the newest likes", "do not stop it yet; see docs/backup.md#a-deleted-file")
+		return
+	}
+	r.bad(Fail, check, err.Error(), noStart, "copy the folder, and then do as the message says")
 }
 
 // sqlite checks the embedded database, including the integrity of every page.
@@ -143,9 +158,7 @@ func (r *Report) sqlite(ctx context.Context, cfg config.Config, info *datadir.In
 		return
 	}
 
-	if err := folderfile.CheckWAL(info.Path); err != nil {
-		r.bad(Warn, check+" WAL", err.Error(), "likes may be lost", "if you have moved the file, put it back before the next start")
-	}
+	r.wholeFile(ctx, check+" WAL", info.Database)
 	if mode := info.File.Mode().Perm(); mode&others != 0 && !config.InPod() { // fsGroup would undo a chmod
 		r.bad(Warn, check+" file", fmt.Sprintf("%s has the mode %04o", info.Database, mode),
 			"other users may read who likes what, or change it", "chmod 600 "+info.Database+"*")

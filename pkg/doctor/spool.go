@@ -12,6 +12,7 @@ import (
 // entries may remain from an earlier run at a higher tier. It is safe while a server is running.
 func (r *Report) spool(ctx context.Context, data string) {
 	const check = "spool"
+	r.wholeFile(ctx, check+" WAL", spool.PathIn(data))
 	st, err := spool.StatusIn(ctx, data)
 	if err != nil {
 		r.bad(Warn, check, err.Error(), "it is not known whether accepted likes wait in it; from tier 2 on the service does not start on a spool that it cannot read",

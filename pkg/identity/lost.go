@@ -17,7 +17,7 @@ import (
 
 // embeddedTraces names the files that exist only beside an SQLite database. They identify the folders of the first
 // releases, which have no [Served] record.
-var embeddedTraces = []string{"kafka", "feed-end.json", "likes.db-wal"}
+var embeddedTraces = []string{"kafka", "feed-end.json", "likes.db-wal", "likes.db.open"}
 
 // HasDatabase reports whether a folder's SQLite file is neither missing nor empty.
 func HasDatabase(folder string) bool {
@@ -40,6 +40,10 @@ func CheckDatabase(folder string) error {
 	trace := last.traceOfDatabase(folder)
 	if trace == "" {
 		return nil
+	}
+	if pid := datadir.Holder(folder); pid != 0 {
+		return usage.Errorf("the database %s is missing or empty, but process %d may still read its likes; do not stop that process yet; "+
+			"rescue them as in docs/backup.md#a-deleted-file", datadir.DatabaseIn(folder), pid)
 	}
 	return usage.Errorf("the database %s is missing or empty, although %s shows that the folder has had one; nothing was changed; "+
 		"put the file back, or restore a backup as in docs/backup.md#restore-a-backup; "+

@@ -7,7 +7,7 @@
 // idempotent entries: operations with a fixed clock, and events with an id.
 //
 //	DIR/spool/lock       held by the process that uses the spool; contains its pid
-//	DIR/spool/spool.db   SQLite: queued and rejected entries (plus -wal, -shm)
+//	DIR/spool/spool.db   SQLite: queued and rejected entries (plus -wal, -shm, .open)
 //
 // No entry is dropped silently. An entry that can never be applied moves to the rejected list, together with the
 // reason, so that it does not block the queue. It is counted, logged, and shown by `likectl spool rejected`.
@@ -82,11 +82,14 @@ func (c Config) Validate() error {
 
 // Spool is an open spool. It is safe for concurrent use.
 type Spool struct {
-	cfg   Config
-	path  string
-	db    *sql.DB
-	lock  io.Closer
-	group *batch.Batcher[request, error]
+	cfg  Config
+	path string
+	db   *sql.DB
+	// mark notices a lost WAL. markMu is held for each transaction.
+	mark   *sqlite.Mark
+	markMu sync.Mutex
+	lock   io.Closer
+	group  *batch.Batcher[request, error]
 	// draining is a semaphore that serializes Drain.
 	draining chan struct{}
 	// after is a position in the queue: the next Drain reads the entries with greater ids. The draining semaphore
@@ -144,7 +147,13 @@ func Open(ctx context.Context, path string, cfg Config) (*Spool, error) {
 }
 
 func (s *Spool) open(ctx context.Context, made []string) (err error) {
+	if err := sqlite.CheckWhole(ctx, s.path); err != nil {
+		return err
+	}
 	if s.db, err = sqlite.OpenFile(ctx, s.path); err != nil {
+		return err
+	}
+	if s.mark, err = sqlite.OpenMark(ctx, s.path); err != nil {
 		return err
 	}
 	if err := s.write(ctx, "create its tables", func(tx *sql.Tx) error { return createTables(ctx, tx, s.path) }); err != nil {
@@ -173,6 +182,9 @@ func (s *Spool) drop() error {
 	var err error
 	if s.db != nil {
 		err = s.db.Close()
+	}
+	if s.mark != nil {
+		s.mark.Close()
 	}
 	if e := s.lock.Close(); !errors.Is(e, os.ErrClosed) {
 		err = errors.Join(err, e)
@@ -287,12 +299,19 @@ func (s *Spool) logFull() {
 // write runs fn in a transaction. It ignores cancellation, which would make the
 // outcome uncertain.
 func (s *Spool) write(ctx context.Context, op string, fn func(*sql.Tx) error) error {
+	s.markMu.Lock()
+	defer s.markMu.Unlock()
+
 	ctx = context.WithoutCancel(ctx)
 	tx, err := s.db.BeginTx(ctx, nil)
 	if err != nil {
 		return likes.Errorf(likes.ErrUnavailable, "%s: nothing was kept: %w", op, sqlite.Explain(s.path, err))
 	}
-	if err := fn(tx); err != nil {
+	var changes int64
+	if err = fn(tx); err == nil {
+		changes, err = s.numberCommit(ctx, tx)
+	}
+	if err != nil {
 		_ = tx.Rollback() // fails only if the transaction has already ended
 		return likes.Errorf(likes.ErrUnavailable, "%s: nothing was kept: %w", op, sqlite.Explain(s.path, err))
 	}
@@ -302,5 +321,17 @@ func (s *Spool) write(ctx context.Context, op string, fn func(*sql.Tx) error) er
 		}
 		return likes.Errorf(likes.ErrUnavailable, "%s: nothing was kept: %w", op, sqlite.Explain(s.path, err))
 	}
+	s.mark.Committed(changes)
 	return nil
+}
+
+// numberCommit numbers a transaction for the mark, and returns the argument of [sqlite.Mark.Committed].
+func (s *Spool) numberCommit(ctx context.Context, tx *sql.Tx) (changes int64, err error) {
+	if err := tx.QueryRowContext(ctx, sqlite.TotalChanges).Scan(&changes); err != nil {
+		return 0, err
+	}
+	if numbering := s.mark.Numbering(changes); numbering != "" {
+		_, err = tx.ExecContext(ctx, numbering)
+	}
+	return changes, err
 }

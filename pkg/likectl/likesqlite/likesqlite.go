@@ -30,7 +30,7 @@ func Folder(path string) inprocess.Database {
 			return b, err
 		}
 		opened.Push("data folder", func(context.Context) error { return dir.Close() })
-		db, err := sqlite.Open(ctx, dir.Database())
+		db, err := folderfile.Open(ctx, dir, sqlite.Open)
 		if err != nil {
 			return b, err
 		}

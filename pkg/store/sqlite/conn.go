@@ -187,6 +187,16 @@ func (c *conn) exec(ctx context.Context, s statement, n int) error {
 	return err
 }
 
+// execOnce runs a text that differs each time, and so is not kept prepared.
+func (c *conn) execOnce(ctx context.Context, text string) error {
+	e, ok := c.Conn.(driver.ExecerContext)
+	if !ok {
+		return errors.New("the driver cannot execute with a context")
+	}
+	_, err := e.ExecContext(ctx, text, nil)
+	return err
+}
+
 // query runs the statement for n rows with the bound arguments, and calls fn with each result row. fn must not
 // keep the values.
 func (c *conn) query(ctx context.Context, s statement, n int, fn func([]driver.Value)) (err error) {

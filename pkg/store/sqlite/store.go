@@ -60,6 +60,8 @@ type Store struct {
 	dirty dirtyLog
 	wal   wal
 	file  openedFile
+	// mark is nil without [Store.KeepMark]. Only the holder of the write connection may use it.
+	mark *Mark
 
 	checkpoints checkpointer
 
@@ -169,6 +171,9 @@ func (s *Store) Close() error {
 				errs = append(errs, c.close())
 			}
 		}
+		if s.mark != nil {
+			s.mark.Close()
+		}
 		err = errors.Join(append(errs, s.wal.file.Close(), s.file.folder.Close(), s.checkpoints.closeFile())...)
 	})
 	if err != nil {
@@ -265,12 +270,17 @@ func (s *Store) write(ctx context.Context, op string, fn func(context.Context, *
 	if err := c.record(ctx, outbox.SQL, c.recorder.entries); err != nil {
 		return s.refused(op, err)
 	}
+	markCommit, err := s.numberCommit(ctx, c)
+	if err != nil {
+		return s.refused(op, err)
+	}
 
 	s.memory.evict(c.written)
 	if err := c.exec(ctx, commit, 1); err != nil {
 		return s.failedCommit(op, err)
 	}
 	committed = true
+	markCommit()
 	s.checkpoints.committed()
 	return s.checkWAL(op)
 }

@@ -30,3 +30,18 @@ func Check(ctx context.Context, folder string) error {
 	}
 	return nil // an old schema has no notes, and opening the file reports anything else
 }
+
+// Open opens the database of a locked folder with [sqlite.Open] or [sqlite.OpenCached]. It refuses one that has lost commits.
+func Open(ctx context.Context, dir *datadir.Dir, open func(context.Context, string) (*sqlite.Store, error)) (*sqlite.Store, error) {
+	if err := sqlite.CheckWhole(ctx, dir.Database()); err != nil {
+		return nil, err
+	}
+	db, err := open(ctx, dir.Database())
+	if err != nil {
+		return nil, err
+	}
+	if err := db.KeepMark(ctx); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return db, nil
+}
