@@ -7,6 +7,8 @@ GOFLAGS="$(go env GOFLAGS) -trimpath '-ldflags=-s -w'"; export GOFLAGS
 without_inlining='-gcflags=likectl/...=-l -dwarf=false -c=1'
 compile_faster() { GOFLAGS+=" '$without_inlining'"; }
 unset KUBERNETES_SERVICE_HOST # likectl gives other advice in a pod, such as a CI runner
+# Beside the variables of a database or a hosting platform, likectl makes no SQLite store.
+unset PORT REDIS_URL $(env | grep -E '^(DSN|CONNECTION_STRING|(DATABASE|DB|PG|POSTGRES)\w*)=|^\w+=.*postgres(ql)?://' | cut -d= -f1 | grep -v ^LIKECTL_TEST_)
 export GORACE=atexit_sleep_ms=0
 work=$(mktemp -d) memory=
 export LIKECTL_TEST_POOL=$work/servers LIKECTL_TEST_BIN=$work/bin

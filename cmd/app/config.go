@@ -140,9 +140,6 @@ func Sources(cmd *cobra.Command) (file string, overrides map[string]any) {
 func CheckStores(cmd *cobra.Command, cfg config.Config) error {
 	// A command that needs a server has a default for the flag. A server that was found on the data folder does not count.
 	if admin := cmd.Flags().Lookup("admin"); admin == nil || admin.Value.String() == "" || !admin.Changed && admin.DefValue == "" {
-		if err := cfg.CheckPlatform(); err != nil {
-			return err
-		}
 		return sides.CheckBackends(cfg, cmd.Flag("config").Value.String() != "" || cmd.Flags().Changed("tier"))
 	}
 	for _, name := range []string{"dsn", "embedded"} {

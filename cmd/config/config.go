@@ -61,6 +61,9 @@ func checkStartup(cmd *cobra.Command, e *app.Startup) {
 	if err := app.CheckStores(cmd, e.Config); err != nil {
 		e.Problems = append(e.Problems, config.Problem{Key: "tier", Text: err.Error()})
 	}
+	if err := e.Config.CheckNewStore(); err != nil && len(e.Problems) == 0 {
+		e.Problems = append(e.Problems, config.Problem{Key: "embedded", Text: err.Error()})
+	}
 	e.Problems = append(e.Problems, e.Config.Preflight(cmd.Context())...)
 	if warning := e.Config.StoreWarning(); warning != "" && len(e.Problems) == 0 {
 		cmd.PrintErrln("warning:", warning)

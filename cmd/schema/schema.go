@@ -129,8 +129,19 @@ func openFolder(ctx context.Context, cfg config.Config) (*datadir.Dir, error) {
 	if err := installation.CheckOwnFile(ctx, cfg); err != nil {
 		return nil, err
 	}
+	if err := cfg.CheckNewStoreOfCommand(); err != nil {
+		return nil, err
+	}
+
 	identity.WarnOfLostSecret(cfg.Data, installation.Quiet())
-	return datadir.Open(cfg.Data)
+	dir, err := datadir.Open(cfg.Data)
+	if err != nil {
+		return nil, err
+	}
+	if err := sqlite.CheckWhole(ctx, dir.Database()); err != nil {
+		return nil, errors.Join(err, dir.Close())
+	}
+	return dir, nil
 }
 
 // listedAs returns a function that reports the building of an index as a migration.

@@ -78,7 +78,7 @@ func FolderRefusal(cfg config.Config) error {
 	if cfg.Postgres.DSN != "" {
 		return nil
 	}
-	return cmp.Or(RefuseLeftover(cfg), identity.CheckSecret(cfg.Data))
+	return cmp.Or(RefuseLeftover(cfg), checkNewStore(cfg, Options{Serve: true}), identity.CheckSecret(cfg.Data))
 }
 
 // refuseLeftover fails if a configuration falls back to SQLite in a folder that has gone on to serve Postgres.

@@ -25,6 +25,20 @@ func CheckOwnFile(ctx context.Context, cfg config.Config) error {
 	return folderfile.Check(ctx, cfg.Data)
 }
 
+// checkNewStore fails if a process would make an SQLite store where a database server seems to be meant.
+func checkNewStore(cfg config.Config, o Options) error {
+	switch {
+	case !needsOwnFile(cfg):
+		return nil
+	case !o.Restore && identity.CheckDatabase(cfg.Data) != nil: // opening the folder reports the loss
+		return nil
+	case o.Serve:
+		return cfg.CheckNewStore()
+	default:
+		return cfg.CheckNewStoreOfCommand()
+	}
+}
+
 // followCleanedFolder returns the configuration of the Postgres to which a folder without an SQLite file has moved, or else own.
 func followCleanedFolder(own config.Config, o Options) (config.Config, error) {
 	if own.Postgres.DSN != "" || !own.Embedded || o.Restore || identity.HasDatabase(own.Data) {

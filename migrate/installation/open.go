@@ -62,6 +62,9 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 		if !o.Create && !o.Serve {
 			return nil, missing
 		}
+		if err := checkNewStore(cfg, o); err != nil {
+			return nil, err
+		}
 	}
 	if first.Postgres.DSN == "" {
 		identity.WarnOfLostSecret(cfg.Data, cmp.Or(o.Log, Quiet()))

@@ -1,11 +1,13 @@
 package config
 
 import (
+	"errors"
+	"io/fs"
 	"net"
 	"os"
 
 	"likectl/pkg/datadir"
-	"likectl/pkg/likes"
+	"likectl/pkg/usage"
 )
 
 // InPod reports whether this process runs in Kubernetes, where some advice differs.
@@ -57,15 +59,24 @@ func (c *Config) followPlatform(flags map[string]any) (bad []Problem) {
 	return bad
 }
 
-// CheckPlatform returns ErrInvalid if the file would start an SQLite store beside the platform's database. For a store that
-// exists, [Config.StoreWarning] warns instead.
-func (c Config) CheckPlatform() error {
-	if !c.ignoresPlatform {
+// CheckNewStore returns a usage error if a server would make an SQLite store, although the environment suggests a database
+// server. For a store that exists, [Config.StoreWarning] warns instead.
+func (c Config) CheckNewStore() error {
+	doubt := c.StoreWarning()
+	if doubt == "" {
 		return nil
 	}
-	if _, err := os.Stat(datadir.DatabaseIn(c.Data)); err == nil {
+	if _, err := os.Stat(datadir.DatabaseIn(c.Data)); !errors.Is(err, fs.ErrNotExist) {
+		return nil // opening the file reports any other error
+	}
+	return usage.Errorf("no store was made in %s, because %s", c.Data, doubt)
+}
+
+// CheckNewStoreOfCommand is [Config.CheckNewStore] for a command. It goes only by DATABASE_URL, because a variable such as
+// PGPASSWORD may be meant for the source of an import.
+func (c Config) CheckNewStoreOfCommand() error {
+	if os.Getenv("DATABASE_URL") == "" {
 		return nil
 	}
-	return likes.Errorf(likes.ErrInvalid, "DATABASE_URL is set, but %s has `embedded: true`, so likes would go to SQLite and be lost with the data folder; "+
-		"delete that line, or choose SQLite with --embedded", c.file)
+	return c.CheckNewStore()
 }

@@ -52,12 +52,12 @@ func strayVariables(env, keys []string) (bad []Problem) {
 	for i, key := range keys {
 		known[i] = variableOf(key)
 	}
-	tests := []string{envPrefix + "_SEED", envPrefix + "_OPS", envPrefix + "_KILLS", envPrefix + "_DOCKER"}
+	tests := []string{"BINARY", "CHROMIUM", "DOCKER", "FAULTS", "GO_IMAGE", "KILLS", "OPS", "RUNS", "SEED", "TOOLS", "VARIANT"}
 	for _, e := range env {
 		name, value, _ := strings.Cut(e, "=")
 		switch {
 		case value == "", name == secretenv.Name, !strings.HasPrefix(name, envPrefix+"_"), strings.HasPrefix(name, envPrefix+"_TEST_"),
-			slices.Contains(known, name), slices.Contains(tests, name), serviceLink.MatchString(e):
+			slices.Contains(known, name), slices.Contains(tests, strings.TrimPrefix(name, envPrefix+"_")), serviceLink.MatchString(e):
 		default:
 			bad = append(bad, Problem{name, "sets nothing, although it is in the environment; " + adviceForVariable(name, keys, known)})
 		}

@@ -92,7 +92,7 @@ func adviceForVariable(name string, keys, variables []string) string {
 func (c Config) StoreWarning() string {
 	if c.ignoresPlatform {
 		return "DATABASE_URL is not used: " + c.file + " has `embedded: true`, so likes go to SQLite and are lost with the data folder; " +
-			"move them with `likectl migrate`, or choose SQLite with --embedded"
+			"delete that line, after `likectl migrate` if the folder has likes, or choose SQLite with --embedded"
 	}
 	if c.Embedded || c.Postgres.DSN != "" {
 		return ""
