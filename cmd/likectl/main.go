@@ -24,15 +24,25 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	ctx = untilHangup(ctx)
+
 	err := root.NewCmd().ExecuteContext(ctx)
 	if ctx.Err() != nil {
 		err = asInterruption(err)
 	}
-	stop()
 	if err != nil && !cli.IsReported(err) {
-		fmt.Fprintln(os.Stderr, "likectl:", usage.RedactArguments(err.Error(), os.Args[1:]))
+		cli.PrintUnlessStalled(ctx, func() { fmt.Fprintln(os.Stderr, "likectl:", usage.RedactArguments(err.Error(), os.Args[1:])) })
 	}
 	os.Exit(cli.CodeOf(err))
+}
+
+// untilHangup returns a context that also ends when the terminal closes, except under nohup. A second SIGHUP has no effect,
+// because the shell and the kernel may each send one.
+func untilHangup(ctx context.Context) context.Context {
+	if !signal.Ignored(syscall.SIGHUP) {
+		ctx, _ = signal.NotifyContext(ctx, syscall.SIGHUP) //nolint:govet // it lasts as long as the process
+	}
+	return ctx
 }
 
 // asInterruption reports a failure that a signal has caused as an interrupt. If a connection was cut short, it replaces the

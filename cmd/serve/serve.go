@@ -7,7 +7,10 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +20,7 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
+	"likectl/pkg/identity"
 	"likectl/pkg/progress"
 )
 
@@ -34,7 +38,7 @@ func newCmd(run func(context.Context, io.Writer, Options) error) *cobra.Command 
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run the like service",
-		Long: `Run the like service until SIGINT or SIGTERM.
+		Long: `Run the like service until SIGINT or SIGTERM, or until its terminal closes.
 
 Without flags it needs no setup: it keeps its data in ./likectl-data and prints a curl
 command to try. With --tier alone, it runs that tier in this process, on substitutes for
@@ -66,9 +70,23 @@ its servers. With a configuration file it uses the backends named there.`,
 	cmd.Flags().Bool("demo", false, "serve a page of like buttons at /demo, on a loopback address only")
 	cmd.Flags().BoolVar(&o.AdoptSecret, "adopt-secret", false, "register this data folder's secret as the one that all instances must use")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		ignoreSignals()
 		return run(cmd.Context(), cmd.ErrOrStderr(), o)
 	}
 	return cmd
+}
+
+// ignoreSignals keeps the server running if the reader of its log exits. Without a terminal it also ignores SIGHUP, which then
+// asks for a reload: a service manager would not restart a server that has stopped for it.
+func ignoreSignals() {
+	signal.Ignore(syscall.SIGPIPE)
+
+	terminal, err := os.Open("/dev/tty")
+	if err != nil {
+		signal.Ignore(syscall.SIGHUP)
+		return
+	}
+	_ = terminal.Close() // nothing was written
 }
 
 // Run serves requests until ctx ends, and then shuts down gracefully. It writes the startup banner and the log to w.
@@ -78,7 +96,7 @@ func Run(ctx context.Context, w io.Writer, o Options) error {
 	if err != nil {
 		return err
 	}
-	if warning := o.Config.StoreWarning(); warning != "" {
+	if warning := o.Config.StoreWarning(); warning != "" && identity.HasDatabase(o.Config.Data) { // a new store is refused
 		log.Warn(warning)
 	}
 	if o.Implied {
@@ -114,9 +132,11 @@ func run(ctx context.Context, w io.Writer, o Options, log *slog.Logger) error {
 	if o.Implied {
 		notes = append(notes, embeddedNote(server.Side().Tier))
 	}
-	if err := server.Banner(w, progress.IsTerminal(w), notes...); err != nil {
-		log.Warn("banner not printed", "error", err)
-	}
+	cli.PrintUnlessStalled(ctx, func() {
+		if err := server.Banner(w, progress.IsTerminal(w), notes...); err != nil {
+			log.Warn("banner not printed", "error", err)
+		}
+	})
 	return server.Serve(ctx)
 }
 

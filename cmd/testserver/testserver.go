@@ -66,20 +66,12 @@ closes. docs/test-your-app.md shows how to start it from Go and Node.js.`,
 		}
 		// If the test is killed, the log has no reader. SIGPIPE would then end this process before it has deleted its data.
 		signal.Ignore(syscall.SIGPIPE)
-		ctx, stop := untilHangup(cmd.Context())
+		ctx, stop := context.WithCancel(cmd.Context())
 		defer stop()
 		go stopWithPipe(os.Stdin, cmd.ErrOrStderr(), stop)
 		return run(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
 	return cmd
-}
-
-// untilHangup returns a context that ends when the terminal closes, except under nohup.
-func untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
-	if signal.Ignored(syscall.SIGHUP) {
-		return context.WithCancel(ctx)
-	}
-	return signal.NotifyContext(ctx, syscall.SIGHUP)
 }
 
 // stopWithPipe calls stop at the end of the input, which also comes if the parent process is killed. It ignores a
