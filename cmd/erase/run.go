@@ -35,6 +35,9 @@ func withInstallation(ctx context.Context, o Options, do func(*app.Service) erro
 // run erases or merges a user and prints the receipt.
 func run(ctx context.Context, out, errOut io.Writer, o Options) error {
 	return withInstallation(ctx, o, func(e *app.Service) error {
+		if err := checkReceiptFile(ctx, o, e); err != nil {
+			return err
+		}
 		mode := ids.Create // register an unknown text id, so that later writes by that user are rejected too
 		if o.DryRun {
 			mode = ids.Fresh
@@ -62,6 +65,26 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) error {
 		}
 		return printReceipt(out, o.Output, receipt)
 	})
+}
+
+// checkReceiptFile fails if the receipt would replace anything but an earlier receipt for the same user.
+func checkReceiptFile(ctx context.Context, o Options, e *app.Service) error {
+	info, _ := os.Stat(o.Receipt) // creating the file reports a bad path
+	if info == nil || !info.Mode().IsRegular() || info.Size() == 0 {
+		return nil
+	}
+
+	if err := o.resolve(ctx, e.IDs, ids.Fresh); err != nil {
+		return err
+	}
+	record, begun, err := e.Erasure(ctx, o.User)
+	if err != nil {
+		return cli.Unchanged(err)
+	}
+	if earlier, err := readReceipt(o.Receipt); err == nil && begun && earlier.UserHash == record.User.String() {
+		return nil
+	}
+	return cli.Usagef("--receipt: %s exists, and is not the receipt of this erasure; nothing was changed; name a new file", o.Receipt)
 }
 
 // save writes the receipt and commits the file. If err is not nil, the erasure has failed, and save discards the
@@ -180,6 +203,8 @@ func notErased(user string, first erase.Finding) error {
 	switch first.What {
 	case "record":
 		return fmt.Errorf("user %s is not erased: %s; check the id and the store; `likectl erase --user %s --dry-run` shows what the user has", user, first.Text, user)
+	case "file":
+		return fmt.Errorf("user %s is not completely erased: %s", user, first.Text)
 	case "signature", "receipt":
 		return fmt.Errorf("user %s is erased and no row is left, but %s; check which file is the user's; "+
 			"`likectl erase --user %s --receipt FILE` writes the store's receipt again and changes nothing else", user, first.Text, user)

@@ -150,8 +150,20 @@ func TestAServerNoticesThatItsDatabaseIsDeleted(t *testing.T) {
 	s.awaitLog(s.log, "likes.db was deleted")
 	s.in(s.admin, func() { s.until("backup FILE --no-wait", "GET", "/readyz", "") })
 	s.in(s.admin, func() { require.NotContains(t, s.request(t, "GET", "/readyz", ""), "are safe") })
+	require.Contains(t, s.doctor(), "do not stop")
 	require.Contains(t, s.bare("backup", "rescued", "--no-wait"), "likes 1,")
 	require.NoFileExists(t, s.path("likes.db"))
+}
+
+func TestDoctorTellsAUsedFolderFromANewOne(t *testing.T) {
+	t.Parallel()
+	s := newService(t, 1)
+	s.start()
+	s.stop(os.Kill)
+	s.shell("cd data; rm -f likes.db likes.db-wal secret store.json feed-end.json")
+	require.Contains(t, s.doctor(), "is missing or empty")
+	s.shell("rm data/likes.db*")
+	require.Contains(t, s.doctor(), "WARN sqlite: no database, although")
 }
 
 func TestAnExchangedFileDoesNotGetTheWAL(t *testing.T) {
@@ -233,10 +245,15 @@ func TestATrialFolderMovesToPostgres(t *testing.T) {
 	s.writeFile("target.yaml", fmt.Sprintf("tier: 1\npostgres: {dsn: %q}\n%s", dsn, textIDs))
 	s.bare("schema", "up", "-c", "target.yaml")
 	require.Contains(t, s.bare("migrate", "--target", "target.yaml", "--execute"), "kafka/")
+	s.run("erase", "--user", "bob")
+	require.Contains(t, s.fails(4, "erase", "verify", "--user", "bob", "--admin", "http://"+s.admin), "likes.db")
 	s.stop(os.Interrupt)
+	verify, err := s.bareCommand("erase", "verify", "--user", "bob", "-c", "target.yaml").CombinedOutput()
+	require.EqualError(t, err, "exit status 4", "%s", verify)
 	s.shell("rm data/likes.db*")
+	s.bare("erase", "verify", "--user", "bob", "-c", "target.yaml")
 
-	require.Contains(t, s.bare("backup", "file", "-c", "walk.yaml"), "likes 2,", "the old file follows the move")
+	require.Contains(t, s.bare("backup", "file", "-c", "walk.yaml"), "likes 1,", "the old file follows the move")
 	require.Contains(t, s.bare("export", "-c", "target.yaml"), "post", "the target lacks the item types")
 	report, _ := s.bareCommand("doctor", "-c", "target.yaml").Output()
 	require.Contains(t, string(report), "items.types")

@@ -18,7 +18,7 @@ func (t *Tier) Receipts(cfg config.Config) (*erase.Local, error) {
 	return erase.NewLocal(t.Erasures, erase.ReceiptConfig{
 		Secret: t.Secret, Store: string(t.Stores.Engine), LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
 		Cassandra: cfg.Needs().Registers && !cfg.Embedded, Regional: t.Config.Needs().Regions || t.Migration().Regional, Copies: t.derived,
-		Log: left.InLog, Remains: left.OfMigrations,
+		Log: left.InLog, Remains: left.OfMigrations, OldFile: left.InLeftFile,
 	})
 }
 

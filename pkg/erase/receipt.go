@@ -148,6 +148,9 @@ type ReceiptConfig struct {
 	Log func(context.Context) LogLifetime
 	// Remains, if set, returns further text for [Receipt.Remains].
 	Remains func() string
+	// OldFile, if set, describes a file of an earlier store that still has a user, or returns "". The receipt names such a file,
+	// and a verification fails.
+	OldFile func(context.Context, likes.UserID) string
 }
 
 // LogLifetime says how long Kafka keeps a record.

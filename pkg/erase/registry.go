@@ -3,6 +3,7 @@ package erase
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"likectl/pkg/likes"
@@ -24,7 +25,7 @@ type Registry interface {
 
 // Finding is a problem found by verification.
 type Finding struct {
-	// What is the category: record, unfinished, edges, tombstones, relations, copies, signature or receipt.
+	// What is the category: record, unfinished, edges, tombstones, relations, copies, file, signature or receipt.
 	What string `json:"what"`
 	// Text describes the problem.
 	Text string `json:"text"`
@@ -65,7 +66,17 @@ func (l *Local) Receipt(ctx context.Context, user likes.UserID) (Receipt, error)
 	if l.signer.config.Log != nil {
 		log = l.signer.config.Log(ctx)
 	}
+	if l.oldFile(ctx, user) != "" {
+		log.Remains = strings.Trim(log.Remains+"; the user's rows in an old SQLite file in the data folder, until it is deleted", "; ")
+	}
 	return l.signer.receipt(e, log), nil
+}
+
+func (l *Local) oldFile(ctx context.Context, user likes.UserID) string {
+	if l.signer.config.OldFile == nil {
+		return ""
+	}
+	return l.signer.config.OldFile(ctx, user)
 }
 
 // Verify implements [Registry].
@@ -113,6 +124,9 @@ func (l *Local) Verify(ctx context.Context, user likes.UserID, r *Receipt) ([]Fi
 		if found, err = l.verifyCopies(ctx, user); err != nil {
 			return nil, fmt.Errorf("check the copies: %w", err)
 		}
+	}
+	if text := l.oldFile(ctx, user); text != "" {
+		add("file", "%s", text)
 	}
 	if r != nil {
 		found = append(found, l.compare(*r, e, begun)...)

@@ -2,7 +2,6 @@
 package remains
 
 import (
-	"os"
 	"strings"
 	"sync"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"likectl/migrate"
 	"likectl/migrate/internal/peers"
 	"likectl/pkg/config"
-	"likectl/pkg/datadir"
 	"likectl/pkg/erase"
 )
 
@@ -42,9 +40,6 @@ func (s *Service) OfMigrations() string {
 	copiesEdges := r.BothOpen() && r.Copies()
 	if copiesEdges && !s.Side.Embedded && !s.Side.Needs().Registers {
 		remains = append(remains, "Cassandra tombstones with the user's numeric id and the items, until they are compacted")
-	}
-	if _, err := os.Stat(datadir.DatabaseIn(s.Config.Data)); err == nil && !s.Side.Embedded {
-		remains = append(remains, "the user's rows in the SQLite file that a migration has left in the data folder, until it is deleted")
 	}
 	if !s.Side.Embedded && s.HasFolderLog() {
 		remains = append(remains, "records with the user's numeric id in the data folder's kafka/, until it is deleted")

@@ -1,7 +1,7 @@
 package remains
 
 import (
-	"os"
+	"errors"
 	"testing"
 	"time"
 
@@ -15,6 +15,8 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/datadir"
 	"likectl/pkg/erase"
+	"likectl/pkg/ids"
+	"likectl/pkg/store/sqlite"
 )
 
 func embeddedService(t *testing.T) *Service {
@@ -29,15 +31,12 @@ func TestAReceiptNamesTheStoresThatMigrationsLeave(t *testing.T) {
 	for name, c := range map[string]struct {
 		from, to migrate.Side
 		step     migrate.Step
-		hasFile  bool
 		want     string
 	}{
-		"on the way to Postgres":  {sqlite, tier1, migrate.Switched, true, "^$"},
-		"on Postgres":             {sqlite, tier1, migrate.Finished, true, "^the user's rows in the SQLite file[^;]*$"},
-		"with the file deleted":   {sqlite, tier1, migrate.Finished, false, "^$"},
-		"rolled back to SQLite":   {sqlite, tier1, migrate.RolledBack, true, "^the user's rows in the Postgres[^;]*$"},
-		"on the way to Cassandra": {tier3, tier4, migrate.Copying, false, "^Cassandra tombstones[^;]*$"},
-		"with both":               {tier3, tier4, migrate.Copying, true, "^Cassandra tombstones.*; the user's rows in the SQLite file"},
+		"on the way to Postgres":  {sqlite, tier1, migrate.Switched, "^$"},
+		"on Postgres":             {sqlite, tier1, migrate.Finished, "^$"},
+		"rolled back to SQLite":   {sqlite, tier1, migrate.RolledBack, "^the user's rows in the Postgres[^;]*$"},
+		"on the way to Cassandra": {tier3, tier4, migrate.Copying, "^Cassandra tombstones[^;]*$"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			service := embeddedService(t)
@@ -45,12 +44,22 @@ func TestAReceiptNamesTheStoresThatMigrationsLeave(t *testing.T) {
 			service.Migration = func() *migrate.Record { return &record }
 			service.HasFolderLog = func() bool { return false }
 			service.Side = record.Side(record.Serving())
-			if c.hasFile {
-				require.NoError(t, os.WriteFile(datadir.DatabaseIn(service.Config.Data), nil, 0o600))
-			}
 			require.Regexp(t, c.want, service.OfMigrations())
 		})
 	}
+}
+
+func TestAFileThatNoMigrationHasLeftIsSearchedToo(t *testing.T) {
+	service := embeddedService(t)
+	db, err := sqlite.Open(t.Context(), datadir.DatabaseIn(service.Config.Data))
+	require.NoError(t, err)
+	_, err = db.AddNames(t.Context(), []ids.Entry{{Key: 7, Digest: 1, Text: "ann"}})
+	require.NoError(t, errors.Join(err, db.Close()))
+	require.Empty(t, service.InLeftFile(t.Context(), 7), "the service's own file")
+
+	service.Side.Embedded = false
+	require.Contains(t, service.InLeftFile(t.Context(), 7), "still has the user")
+	require.Empty(t, service.InLeftFile(t.Context(), 8))
 }
 
 func TestAReceiptNamesTheTopicsOfEveryRegion(t *testing.T) {
