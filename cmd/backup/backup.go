@@ -59,7 +59,7 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 	set := cmd.Flags()
 	set.StringVarP(&o.path, "out", "o", "", "write to this `FILE`; the same as giving it as the argument")
 	set.StringVar(&o.dir, "dir", "", "instead of FILE, write a file named after the time into this `FOLDER`")
-	set.Var((*cli.Days)(&o.keep), "keep", "with --dir: after a successful backup, delete those older than this, such as 7d")
+	set.Var((*cli.Days)(&o.keep), "keep", "with --dir: after a successful backup, delete those older than this, such as 7d; at most erase.backup_retention")
 	set.Lookup("keep").DefValue = "" // "0d" would read as if nothing were kept
 	set.BoolVar(&o.dryRun, "dry-run", false, "with --keep: only list the files that it would delete")
 	set.BoolVar(&o.noWait, "no-wait", false, "leave out acknowledged operations that still wait in the log or the spool")
@@ -98,9 +98,6 @@ folder's secret, which signs tokens and erasure receipts: keep a copy of that.`,
 func run(ctx context.Context, out, errOut io.Writer, o options) (backup.Summary, error) {
 	began := time.Now()
 	sum, from, err := save(ctx, out, errOut, o)
-	if err == nil {
-		warnOfRetention(errOut, o.keep, sum.Header)
-	}
 	left := "no backup was written"
 	if o.path == "-" {
 		left, out, o.path = "standard output did not get a whole backup", errOut, "standard output"

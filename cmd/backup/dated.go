@@ -44,16 +44,18 @@ func runDated(ctx context.Context, out, errOut io.Writer, o options) error {
 	if err != nil {
 		return fmt.Errorf("the backup is complete, but older ones remain; delete them yourself: %w", err)
 	}
-	return nil
+	return checkRetention(o.keep, sum.Header)
 }
 
-// warnOfRetention warns if backups are kept for longer than the store's erasure receipts promise.
-func warnOfRetention(w io.Writer, keep time.Duration, h backup.Header) {
+// checkRetention fails if backups are kept for longer than the store's erasure receipts promise. It runs last, so that the
+// mistake does not leave a service without backups.
+func checkRetention(keep time.Duration, h backup.Header) error {
 	promised := cmp.Or(h.Policy.BackupRetention, config.Default().Erase.BackupRetention)
-	if keep > promised {
-		_, _ = fmt.Fprintf(w, "warning: --keep is %v, but receipts promise that no backup has an erased user after %v; "+
-			"lower --keep, or raise erase.backup_retention on the servers\n", new(cli.Days(keep)), new(cli.Days(promised)))
+	if keep <= promised {
+		return nil
 	}
+	return fmt.Errorf("the backup is complete, but --keep is %v, and receipts promise that no backup has an erased user after %v; "+
+		"lower --keep, or raise erase.backup_retention on the servers", new(cli.Days(keep)), new(cli.Days(promised)))
 }
 
 func warnOfSpared(w io.Writer, found backup.Expiry) {
