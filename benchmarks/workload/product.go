@@ -13,6 +13,17 @@ import (
 // ownIDs is the start of the benchmark's own range of integer ids, far above the ids of a real application.
 const ownIDs = 9_000_000_000_000_000_000
 
+// ownText is the middle of the benchmark's text ids.
+const ownText = "-be0c-4a11-8e57-1ce5"
+
+// IsOwn reports whether a stored id is one of the benchmark's own. The text is empty for an integer id.
+func IsOwn(key int64, text string) bool {
+	if text == "" {
+		return key >= ownIDs
+	}
+	return strings.Contains(text, ownText)
+}
+
 // ownerlessItems is added to the numbers of [Naming.Ownerless] items. It is above those of all [Arrivals].
 const ownerlessItems = 10_000_000_000_000_000
 
@@ -56,7 +67,7 @@ func (n Naming) Append(b []byte, kind ids.Kind, number int64) []byte {
 	}
 	var raw [8]byte
 	binary.BigEndian.PutUint64(raw[:], uint64(number)*0x9e3779b97f4a7c15) //nolint:gosec // overflow causes no collisions
-	b = append(hex.AppendEncode(b, raw[:4]), "-be0c-4a11-8e57-1ce5"...)
+	b = append(hex.AppendEncode(b, raw[:4]), ownText...)
 	return hex.AppendEncode(b, raw[4:])
 }
 

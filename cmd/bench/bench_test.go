@@ -313,7 +313,7 @@ func TestAReportHasTheFormatOfItsFile(t *testing.T) {
 	}
 }
 
-func TestARunFollowsItsFileAndLeavesOtherLikesAlone(t *testing.T) {
+func TestARunFollowsItsFileAndRefusesAStoreInUse(t *testing.T) {
 	for _, kind := range []string{"integer", "text"} {
 		cfg, err := config.Load("", map[string]any{"ids.users": kind, "ids.items": kind, "limits.enabled": false})
 		require.NoError(t, err)
@@ -332,20 +332,20 @@ func TestARunFollowsItsFileAndLeavesOtherLikesAlone(t *testing.T) {
 		item, err := codec.Parse(t.Context(), ids.Items, ids.Create, "1")
 		require.NoError(t, err)
 		own := likes.Edge{Counter: likes.Likes, User: likes.UserID(user[0]), Item: likes.Item{Type: 1, ID: likes.ItemID(item[0])}}
-		require.NoError(t, admin.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: own, Fixed: 1}})[0].Err)
-		before, err := admin.LikedBy(t.Context(), likes.Likes, own.User, likes.Item{}, 10)
-		require.NoError(t, err)
+		run := func(workload string) error {
+			cmd := NewCmd()
+			cmd.SetArgs(append([]string{"run", "-c", file}, strings.Fields("--rate 0 --duration 300ms --warmup 0s --connections 1 --items 50 --workload "+workload)...))
+			cmd.SetOut(io.Discard)
+			cmd.SetErr(io.Discard)
+			return cmd.ExecuteContext(t.Context())
+		}
 
 		for _, more := range []string{"toggles --users 1", "write --product --users 40", "feed --product --users 40", "mixed --product --users 40"} {
-			cmd, said := NewCmd(), new(bytes.Buffer)
-			cmd.SetArgs(append([]string{"run", "-c", file}, strings.Fields("--rate 0 --duration 300ms --warmup 0s --connections 1 --items 50 --preload 50 --workload "+more)...))
-			cmd.SetOut(io.Discard)
-			cmd.SetErr(said)
-			require.NoError(t, cmd.ExecuteContext(t.Context()), "%s ids, %s", kind, more)
-			require.Contains(t, said.String(), "already has likes")
+			require.NoError(t, run(more+" --preload 50"), "%s ids, %s", kind, more)
 		}
-		after, err := admin.LikedBy(t.Context(), likes.Likes, own.User, likes.Item{}, 10)
-		require.NoError(t, err)
-		require.Equal(t, before, after)
+		require.NoError(t, admin.Apply(t.Context(), []likes.Mutation{{Op: likes.Set, Edge: own, Fixed: 1}})[0].Err)
+		for _, more := range []string{"write", "views", "counts --product"} {
+			require.ErrorContains(t, run(more+" --users 40"), "likes of real users", "%s ids, %s", kind, more)
+		}
 	}
 }

@@ -78,7 +78,7 @@ const maxRuns = 64
 // RunCapacity searches for the highest rate that meets the latency limits, and prints the result. An interrupt keeps
 // the runs that are complete.
 func RunCapacity(ctx context.Context, out, errOut io.Writer, o CapacityOptions) error {
-	c, end, err := connect(ctx, errOut, o.Options, maxRuns)
+	c, end, err := connect(ctx, o.Options, maxRuns)
 	if err != nil {
 		return err
 	}

@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/url"
+	"slices"
 	"syscall"
 	"time"
 
 	"likectl/benchmarks/bench"
+	"likectl/benchmarks/workload"
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
@@ -20,12 +21,18 @@ import (
 	"likectl/pkg/likes"
 )
 
-// prepare copies the server's id settings into c, and creates the API tokens for the run. It prints a warning if the
-// run will write to a store that already has likes.
-func prepare(ctx context.Context, errOut io.Writer, c *bench.Config, cfg config.Config, admin *app.Service, ttl time.Duration) (err error) {
+// prepare copies the server's id settings into c, and creates the API tokens for the run. It refuses to put
+// test items into a store that is in use.
+func prepare(ctx context.Context, c *bench.Config, cfg config.Config, admin *app.Service, ttl time.Duration) (err error) {
 	c.IDs = admin.IDs
 	if err := checkItemIDs(c); err != nil {
 		return cli.Usagef("--item-id: %w", err)
+	}
+	storesTestItems := len(c.ItemIDs) == 0 && (c.Writes() || c.Product || c.Mix.HasViews())
+	if storesTestItems {
+		if err := refuseRealLikes(ctx, admin); err != nil {
+			return err
+		}
 	}
 
 	tokens, err := installation.Minter(cfg)
@@ -39,22 +46,38 @@ func prepare(ctx context.Context, errOut io.Writer, c *bench.Config, cfg config.
 	for user := 1; user < len(c.UserTokens) && err == nil; user++ {
 		c.UserTokens[user], err = tokens.MintText(c.Naming().User(int64(user)), auth.User, ttl)
 	}
-	if err != nil || !c.Writes() {
-		return err
-	}
-
-	// Warn if the store already has likes.
-	items := "items of its own"
-	if len(c.ItemIDs) > 0 {
-		items = "the items of --item-id"
-	}
-	page, err := admin.WalkEdges(ctx, likes.Edge{}, likes.MaxPage)
-	if err == nil && len(page.Members) > 0 {
-		_, err = fmt.Fprintf(errOut, "the store at %s already has likes; they stay\n"+
-			"this run adds likes to %s, by users from %s on\n",
-			c.URL.Host, items, c.Naming().User(1))
-	}
 	return err
+}
+
+// refuseRealLikes fails if the store's first pages have a like of anybody but a test user.
+func refuseRealLikes(ctx context.Context, admin *app.Service) error {
+	const pages = 20
+	var after likes.Edge
+	for range pages {
+		page, err := admin.WalkEdges(ctx, after, likes.MaxPage)
+		if err != nil {
+			return err
+		}
+		users := make([]int64, len(page.Members))
+		for i, member := range page.Members {
+			users[i] = int64(member.Edge.User)
+		}
+		var texts map[int64]string
+		if admin.IDs.Users {
+			if texts, err = admin.IDs.Texts(ctx, users); err != nil {
+				return err
+			}
+		}
+
+		if slices.ContainsFunc(users, func(user int64) bool { return !workload.IsOwn(user, texts[user]) }) {
+			return cli.Usagef("the store has likes of real users, and test items would stay in its top lists and change feed; " +
+				"measure a server on an empty store, which --preload fills, or a throwaway one with `likectl bench --tier 1`")
+		}
+		if after = page.Next; after == (likes.Edge{}) {
+			break
+		}
+	}
+	return nil
 }
 
 // checkItemIDs returns an error if the server would refuse the id of a named item.

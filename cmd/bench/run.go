@@ -54,10 +54,9 @@ is wrong, or fewer than 99 % of the scheduled requests succeeded.
 With the -c file of a server on Postgres, or LIKECTL_POSTGRES_DSN, the result includes
 WAL bytes and flushes.
 
-Test users like test items, so your own items keep their counts unless --item-id names
-them. The test likes stay in the store, and reach its top lists and change feed, so do not
-use a server with production data. Tokens are signed with the secret in the data folder.
-Text ids are UUIDs.
+Test users like test items. Their likes stay in the store, so a run that writes refuses a
+store with likes of real users, unless --item-id names the items whose counts may change.
+Tokens are signed with the secret in the data folder. Text ids are UUIDs.
 
 --product first stores test items with owners, some private or for followers, and blocks
 and follows. Each request then carries its user's token, so raise the server's limits.ip.
@@ -108,7 +107,7 @@ func Run(ctx context.Context, out, errOut io.Writer, o Options) error {
 			_, printErr = io.WriteString(out, r.Measurements(r.Target.Name()))
 		}
 	}
-	r, err := measure(ctx, errOut, o)
+	r, err := measure(ctx, o)
 	display.clear()
 	if err != nil && len(r.Kinds) == 0 {
 		return interrupted(err, "without a result")
@@ -175,8 +174,8 @@ func verdict(r *result.Run) error {
 	return cli.WithCode(cli.Threshold, errors.New(strings.Join(reasons, "\n")))
 }
 
-func measure(ctx context.Context, errOut io.Writer, o Options) (result.Run, error) {
-	c, end, err := connect(ctx, errOut, o, 1)
+func measure(ctx context.Context, o Options) (result.Run, error) {
+	c, end, err := connect(ctx, o, 1)
 	if err != nil {
 		return result.Run{}, err
 	}
@@ -196,7 +195,7 @@ func checkAPI(ctx context.Context, url string) error {
 
 // connect returns the run configuration, completed with the server's settings, and a cleanup function. The
 // tokens in the configuration stay valid for the given number of runs.
-func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c bench.Config, end func(), err error) {
+func connect(ctx context.Context, o Options, runs int) (c bench.Config, end func(), err error) {
 	admin, err := o.Open(ctx, installation.Options{})
 	if err != nil {
 		return c, nil, fmt.Errorf("nothing was sent: %w", explainNoServer(ctx, o.Target, err))
@@ -215,7 +214,7 @@ func connect(ctx context.Context, errOut io.Writer, o Options, runs int) (c benc
 	if !ok {
 		return c, nil, cli.Usagef("--item-type %s: the server at %s has no such item type", c.ItemType, o.Admin)
 	}
-	if err := prepare(ctx, errOut, &c, o.Config, admin, tokenTTL(c, runs)); err != nil {
+	if err := prepare(ctx, &c, o.Config, admin, tokenTTL(c, runs)); err != nil {
 		return c, nil, fmt.Errorf("nothing was sent: %w", err)
 	}
 
