@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"likectl/pkg/store/tables"
 )
 
 // vacuumedSQL lists the tables in $1, or their partitions, on which autovacuum is working. Its workers are recognized
@@ -52,23 +54,27 @@ func interruptAutovacuum(ctx context.Context, tx transaction, sql string) error 
 //
 //   - Until a vacuum has seen a row of edges, reading its key in [Store.UserItems] costs a page of the table.
 //   - Pruning tally_events passes all its dead index entries every minute.
-//   - A vacuum that truncates a table cancels a backup on a replica, even with hot_standby_feedback.
+//   - A vacuum that truncates a table cancels a backup on a replica, even with hot_standby_feedback. $1 names the
+//     tables of a backup.
 const vacuumSettingsSQL = `
 select coalesce(string_agg(format('alter table %s set (%s = %s)', oid::regclass, setting, value), ';'), ''),
 	coalesce(string_agg(distinct name, ', '), '')
 from (values
 	('edges', 'autovacuum_vacuum_insert_scale_factor', '0.02'),
-	('tally_events', 'autovacuum_vacuum_scale_factor', '0.02'),
-	('tally_events', 'vacuum_truncate', 'false'),
-	('top_days', 'vacuum_truncate', 'false')) as wanted (name, setting, value)
+	('tally_events', 'autovacuum_vacuum_scale_factor', '0.02')
+	union all select unnest($1::text[]), 'vacuum_truncate', 'false') as wanted (name, setting, value)
 join pg_class on relkind = 'r' and oid = any(to_regclass(name)::oid || array(select inhrelid from pg_inherits where inhparent = to_regclass(name)))
 where not exists (select from pg_options_to_table(reloptions) where option_name = setting)`
+
+func backedUpTables() []string {
+	return tables.Map(tables.All(), func(t *tables.Table) string { return t.Name })
+}
 
 // tuneVacuum applies vacuumSettingsSQL, which blocks neither reads nor writes. The settings are optional, so it skips them
 // if a table is locked, as by a vacuum against wraparound; see [UntunedTables].
 func tuneVacuum(ctx context.Context, tx transaction) error {
 	var alter, names string
-	if err := tx.QueryRow(ctx, vacuumSettingsSQL).Scan(&alter, &names); err != nil || alter == "" {
+	if err := tx.QueryRow(ctx, vacuumSettingsSQL, backedUpTables()).Scan(&alter, &names); err != nil || alter == "" {
 		return err
 	}
 	if _, err := tx.Exec(ctx, "savepoint tuning"); err != nil {
@@ -88,7 +94,7 @@ func tuneVacuum(ctx context.Context, tx transaction) error {
 // UntunedTables names the tables that lack a setting for vacuum which [SchemaUp] would make. It returns "" if there are none.
 func UntunedTables(ctx context.Context, dsn string) (names string, err error) {
 	err = withSchema(ctx, dsn, func(on session) error {
-		return on.QueryRow(ctx, vacuumSettingsSQL).Scan(new(string), &names)
+		return on.QueryRow(ctx, vacuumSettingsSQL, backedUpTables()).Scan(new(string), &names)
 	})
 	return names, err
 }

@@ -100,7 +100,7 @@ func TestSchemaUpMakesAutovacuumVisitNewEdges(t *testing.T) {
 func TestSchemaUpSkipsTheSettingsOfALockedTable(t *testing.T) {
 	t.Parallel()
 	r := newRaw(t, containers.SharedPostgres(t))
-	require.True(t, r.holds(t, "select bool_and('vacuum_truncate=false' = any(reloptions)) from pg_class where relname in ('tally_events', 'top_days')"))
+	require.True(t, r.holds(t, "select bool_and(reloptions is not null and 'vacuum_truncate=false' = any(reloptions)) from pg_class where relname in ('tally_events', 'top_days', 'edges', 'text_ids')"))
 	r.run(t, "alter table edges reset (autovacuum_vacuum_insert_scale_factor)")
 	holdLock(t, r.dsn, "edges in share update exclusive mode") // as a vacuum that does not give way
 
