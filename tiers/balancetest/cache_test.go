@@ -68,7 +68,7 @@ func TestCachedCounts(t *testing.T) {
 	w := newWorld(t, containers.SharedPostgres(t))
 	w.likectl.Env = append(w.likectl.Env, "LIKECTL_VISIBILITY_CACHE=1ns") // every instance sees at once what is hidden
 	f := w.start(t, balancetest.Repeat)
-	cache := balancetest.StartCache(t, f.URL)
+	cache := balancetest.StartCache(t, f.URL, balancetest.Minute)
 	user := w.token(t, 7, auth.User)
 	item := countURL(cache, 1)
 
@@ -161,7 +161,7 @@ func TestHasLikedThroughACache(t *testing.T) {
 	w := newWorld(t, containers.SharedPostgres(t))
 	tiertest.Case(t, 42)
 	f := w.start(t, balancetest.Repeat)
-	cache := balancetest.StartCache(t, f.URL)
+	cache := balancetest.StartCache(t, f.URL, balancetest.Minute)
 	a, b := w.token(t, 1, auth.User), w.token(t, 2, auth.User)
 	require.Equal(t, http.StatusOK, answered(t, http.MethodPost, cache+"/v1/like", a, likeBody).Status)
 	for range 3 {
@@ -181,17 +181,19 @@ func TestHasLikedThroughACache(t *testing.T) {
 	}
 }
 
-// TestTheServiceIsAway: cached counts are served and marked stale. Uncached ones are errors, not zero.
+// TestTheServiceIsAway: cached counts are served for a limited time, and marked stale. Uncached ones are errors, not zero.
 func TestTheServiceIsAway(t *testing.T) {
 	t.Parallel()
 	server := containers.StartPostgres(t)
 	w := newWorld(t, server)
 	f := w.start(t, balancetest.Repeat)
-	cache := balancetest.StartCache(t, f.URL)
+	cache := balancetest.StartCache(t, f.URL, balancetest.Year)
+	brief := countURL(balancetest.StartCache(t, f.URL, balancetest.Second), 1)
 	for u := range likes.UserID(3) {
 		require.Equal(t, http.StatusOK, answered(t, http.MethodPost, cache+"/v1/like", w.token(t, u+1, auth.User), likeBody).Status)
 	}
 	require.Equal(t, 3, answered(t, http.MethodGet, countURL(cache, 1), "", "").likesOf(t))
+	require.Equal(t, 3, answered(t, http.MethodGet, brief, "", "").likesOf(t))
 
 	stale := func(what string) {
 		t.Helper()
@@ -214,6 +216,9 @@ func TestTheServiceIsAway(t *testing.T) {
 		require.NoError(t, s.Kill())
 	}
 	stale("the instances are away")
+	require.Eventually(t, func() bool {
+		return ask(t, http.MethodGet, brief, "", "").Status == http.StatusServiceUnavailable
+	}, isBack, 50*time.Millisecond, "a copy ends with its period, however often it is requested")
 	f.Kill(t)
 	stale("the load balancer is away")
 

@@ -73,7 +73,7 @@ func (f *Fleet) Roll(ctx context.Context) error {
 type Repeats bool
 
 const (
-	// Repeat retries idempotent requests, as configs/deploy/haproxy.cfg does.
+	// Repeat retries reads and events with an id, as configs/deploy/haproxy.cfg does.
 	Repeat Repeats = true
 	// NoRepeat leaves that to the client, who is told "uncertain". Histories that are
 	// judged exactly need it: a request is then carried out once at most.
@@ -144,10 +144,23 @@ func (b *Balancer) metric(ctx context.Context, name string) (int, error) {
 	return int(value), err
 }
 
+// Period is how long a cache keeps its copies during an outage, as the length of a prefix of the time in ISO 8601.
+type Period int
+
+const (
+	// Second ends the copies soon.
+	Second = Period(len("2006-01-02T15:04:05"))
+	// Minute is the period of configs/deploy/nginx.conf.
+	Minute = Period(len("2006-01-02T15:04"))
+	// Year keeps the copies for a whole test.
+	Year = Period(len("2006"))
+)
+
 // StartCache starts a cache in front of an API and returns its base URL.
-func StartCache(tb testing.TB, upstream string) string {
+func StartCache(tb testing.TB, upstream string, period Period) string {
 	tb.Helper()
 	config := replace(tb, file(tb, "nginx.conf"), "haproxy:8080", host(tb, upstream), 1)
+	config = replace(tb, config, fmt.Sprintf(".{%d}", Minute), fmt.Sprintf(".{%d}", period), 1)
 	c := containers.StartNginx(tb, func(addr string) string { return replace(tb, config, "listen 80 ", "listen "+addr+" ", 1) })
 	return "http://" + c.Addr()
 }

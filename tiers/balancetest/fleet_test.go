@@ -100,12 +100,12 @@ func TestAnInstanceIsKilled(t *testing.T) {
 				}), "not in flight at any kill: %+v", r)
 				// On a connection that was used before, HAProxy closes instead of saying so.
 				require.Regexp(t, `"error":"uncertain"|EOF$`, r.Failure, "%+v", r)
+				if repeats == balancetest.Repeat {
+					require.Equal(t, f.URL+"/v1/like", r.URL, "all others may be repeated")
+				}
 			}
 			t.Logf("%s: %d requests, 3 kills, %d failed, availability %.4f %%; %d edges as acknowledged",
 				name, len(load.Requests()), len(failed), 100*load.Availability(), load.RequireKept())
-			if repeats == balancetest.Repeat {
-				require.Empty(t, failed, "all of them may be repeated")
-			}
 		})
 	}
 }

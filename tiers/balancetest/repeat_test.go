@@ -41,22 +41,22 @@ func TestWhatIsRepeated(t *testing.T) {
 				method, path, body string
 				may                bool
 			}{
-				{http.MethodPost, "/v1/like", like, true},
-				{http.MethodDelete, "/v1/like", like, true},
-				{http.MethodPost, "/v1/save", like, true},
+				{http.MethodPost, "/v1/like", like, false},
+				{http.MethodDelete, "/v1/like", like, false},
+				{http.MethodPost, "/v1/save", like, false},
 				{http.MethodPost, "/v1/view", like, false},
 				{http.MethodPost, "/v1/view", view, true},
 				{http.MethodPost, "/v1/views", like, false},
 				{http.MethodPost, "/v1/views", view, true},
 				{http.MethodPost, "/v1/share", like, false},
 				{http.MethodPost, "/v1/share", view, true},
-				{http.MethodPost, "/v1/likes:batch", many, true},
+				{http.MethodPost, "/v1/likes:batch", many, false},
 				{http.MethodPost, "/v1/counts", like, true},
 				{http.MethodPost, "/v1/has_liked", like, true},
 				{http.MethodPost, "/v1/like/", like, false},
 				{http.MethodPost, "/v1/unknown", view, false},
 				{http.MethodGet, "/v1/count?item_id=1&item_type=post", "", true},
-				{http.MethodPut, "/v1/items", like, true},
+				{http.MethodPut, "/v1/items", like, false},
 			} {
 				sent.Store(0)
 				require.NoError(t, b.Up(t.Context(), balancetest.Instances))

@@ -37,7 +37,7 @@ func TestStreamsPassBothProxies(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, containers.StartPostgres(t))
 	f := w.start(t, balancetest.Repeat)
-	front := balancetest.StartCache(t, f.URL)
+	front := balancetest.StartCache(t, f.URL, balancetest.Minute)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 
@@ -80,7 +80,7 @@ func TestWatchersDoNotCrowdOutLikes(t *testing.T) {
 	longtest.Only(t, "outages1")
 	w := newWorld(t, containers.SharedPostgres(t))
 	w.likectl.Env = append(w.likectl.Env, "LIKECTL_LIMITS_ENABLED=false")
-	front := balancetest.StartCache(t, w.start(t, balancetest.Repeat).URL)
+	front := balancetest.StartCache(t, w.start(t, balancetest.Repeat).URL, balancetest.Minute)
 	for i := range 6144 {
 		status, _ := events(t.Context(), t, front)
 		require.Equal(t, http.StatusOK, status, "watcher %d", i)
