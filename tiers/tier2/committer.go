@@ -26,6 +26,7 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 		return s.commitReplay(ctx, tx, out)
 	}
 
+	arrived := time.Now()
 	if s.spool != nil {
 		// Wait for earlier commits with an unknown outcome. Apply has checked for them too, but a commit may have failed
 		// while these writes were queued.
@@ -33,10 +34,10 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 			return err
 		}
 		if !s.primaryGuard.Up() {
-			return s.spoolWrites(ctx, tx.Writes, out, time.Time{})
+			return s.spoolWrites(ctx, tx.Writes, out, arrived, time.Time{})
 		}
-		if err := s.raise(ctx, tx.Writes); err != nil {
-			return s.spoolAfter(ctx, err, tx.Writes, out, time.Time{})
+		if err := s.raise(ctx, tx.Writes, arrived); err != nil {
+			return s.spoolAfter(ctx, err, tx.Writes, out, arrived, time.Time{})
 		}
 	}
 
@@ -47,7 +48,7 @@ func (c committer) Commit(ctx context.Context, tx store.Commit, out []store.Writ
 	killpoint.Here("before commit")
 	until, err := s.commit(ctx, func(ctx context.Context) error { return s.primary.Commit(ctx, tx, out) })
 	if err != nil {
-		return s.spoolAfter(ctx, err, tx.Writes, out, until)
+		return s.spoolAfter(ctx, err, tx.Writes, out, arrived, until)
 	}
 
 	killpoint.Here("before puts")

@@ -10,6 +10,7 @@ import (
 	"likectl/pkg/batch"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
+	"likectl/pkg/store"
 	"likectl/tiers/simtest"
 	"likectl/tiers/tier2"
 )
@@ -119,4 +120,32 @@ func TestADoubtEndsWithItsStatementsTime(t *testing.T) {
 		require.Equal(t, likes.Accepted, r.like(t, likeOf(1, 1)).Outcome)
 		require.InDelta(t, ladder.CounterDBPolicy().Timeout, time.Since(began), float64(100*time.Millisecond))
 	})
+}
+
+// hanging is a primary that takes commits and never answers.
+type hanging struct{ tier2.Primary }
+
+func (hanging) Commit(ctx context.Context, _ store.Commit, _ []store.Written) error {
+	<-ctx.Done()
+	return likes.ErrUncertain
+}
+
+func TestAClickThatHangsLosesToALaterOne(t *testing.T) {
+	t.Parallel()
+	for _, clicks := range [][2]likes.Op{{likes.Set, likes.Clear}, {likes.Clear, likes.Set}} {
+		onRig(t, true, func(t *testing.T, healthy *rig) {
+			hung := startRig(t, healthy.world, 1, func(d *tier2.Deps, _ *batch.Config) { d.Primary = hanging{d.Primary} })
+			defer hung.close(t)
+			e := likeOf(1, 1)
+			first := hung.begin(t, likes.Mutation{Op: clicks[0], Edge: e})
+			<-time.After(time.Second)
+			require.NoError(t, healthy.Apply(t.Context(), []likes.Mutation{{Op: clicks[1], Edge: e}})[0].Err)
+
+			spooled := (<-first)[0]
+			require.Equal(t, likes.Accepted, spooled.Outcome)
+			replay := likes.Mutation{Op: clicks[0], Edge: e, Fixed: spooled.Version.Clock}
+			require.NoError(t, healthy.Apply(t.Context(), []likes.Mutation{replay})[0].Err)
+			require.Equal(t, clicks[1] == likes.Set, healthy.stored(t, e))
+		})
+	}
 }

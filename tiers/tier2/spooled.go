@@ -25,6 +25,9 @@ import (
 // sorts before every later operation, because it is acknowledged only after its timestamp has passed. An instance does
 // not spool if e is unknown or too large.
 //
+// The estimate is that of the write's arrival, even if a commit has hung since. Its user may have given up and clicked
+// again on another instance, and that click must win.
+//
 // Only the response is delayed; the lane continues with its next batch. Later writes to the same edge on this instance
 // still stay in order; see orderAfterSpool and [uncertainCommits].
 //
@@ -37,9 +40,14 @@ func spoolable(err error) bool {
 	return errors.Is(err, likes.ErrUnavailable) || errors.Is(err, likes.ErrUncertain)
 }
 
-// raise advances the timestamps of new writes to an upper bound of the true time. If the local clock's error may be too
-// large, raise first synchronizes that clock with the primary.
-func (s *Service) raise(ctx context.Context, writes []store.Write) error {
+// clockAt returns the timestamp of a moment of the local clock.
+func (s *Service) clockAt(local time.Time) likes.Clock {
+	return likes.ClockAt(s.clock.Time().Add(time.Until(local)), s.clock.Instance())
+}
+
+// raise advances the timestamps of new writes to an upper bound of the true time of their arrival. If the local clock's
+// error may be too large, raise first synchronizes that clock with the primary.
+func (s *Service) raise(ctx context.Context, writes []store.Write, arrived time.Time) error {
 	if err := awaitEarlier(ctx, s.orderAfterSpool(writes)); err != nil {
 		return err
 	}
@@ -57,7 +65,7 @@ func (s *Service) raise(ctx context.Context, writes []store.Write) error {
 		}
 	}
 
-	upper := likes.ClockAt(s.clock.Time().Add(e), s.clock.Instance())
+	upper := s.clockAt(arrived.Add(e))
 	for i := range writes {
 		writes[i].Clock = max(writes[i].Clock, upper)
 		upper = upper.Next() // the primary tells the writes of a batch apart by their clocks
@@ -91,7 +99,7 @@ func (s *Service) ahead(c likes.Clock) time.Duration {
 }
 
 // spoolAfter spools the writes if err means that the primary is down.
-func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Write, out []store.Written, until time.Time) error {
+func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Write, out []store.Written, arrived, until time.Time) error {
 	if s.spool == nil || !spoolable(err) {
 		return err
 	}
@@ -100,7 +108,7 @@ func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Writ
 	} else {
 		until = time.Time{} // the commit certainly failed
 	}
-	if e := s.spoolWrites(ctx, writes, out, until); e != nil {
+	if e := s.spoolWrites(ctx, writes, out, arrived, until); e != nil {
 		if errors.Is(err, likes.ErrUncertain) {
 			return err // the commit may have succeeded even though spooling failed
 		}
@@ -119,7 +127,7 @@ func (s *Service) spoolAfter(ctx context.Context, err error, writes []store.Writ
 // spoolWrites spools new writes and marks them as accepted. If their commit had an unknown outcome, the caller passes
 // that commit's deadline, and the responses are delayed until then. Otherwise the commit could arrive late and overwrite
 // the client's next write.
-func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []store.Written, until time.Time) (err error) {
+func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []store.Written, arrived, until time.Time) (err error) {
 	kept := len(writes)
 	defer func() { s.spooled(kept, err) }()
 
@@ -129,11 +137,11 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 			"the database is down, and operations cannot be spooled: the error of this instance's clock is not known or too large (%v)", e)
 	}
 
-	// Give each write its final timestamp, above every known one of its edge.
+	// Give each write its final timestamp, above those that its edge is known to have had before.
 	ms := make([]likes.Mutation, 0, len(writes))
 	at := make([]int, 0, len(writes)) // the index of each mutation in writes
-	fixed := likes.ClockAt(s.clock.Time().Add(e+s.timing.spoolMargin), s.clock.Instance())
-	known := s.newestClocks(ctx, writes)
+	fixed := s.clockAt(arrived.Add(e + s.timing.spoolMargin))
+	known := s.clocksToExceed(ctx, writes)
 	for i, w := range writes {
 		op := likes.Clear
 		if w.Liked {
@@ -166,14 +174,17 @@ func (s *Service) spoolWrites(ctx context.Context, writes []store.Write, out []s
 	return nil
 }
 
-// newestClocks returns each edge's newest clock in the caches or the spool, or 0 for an edge that is in neither.
-func (s *Service) newestClocks(ctx context.Context, writes []store.Write) []likes.Clock {
+// clocksToExceed returns each edge's newest clock in the spool, or in the caches if it is in the future. It returns 0 for
+// other edges. An ordinary clock in the caches is either below the write's own, or belongs to a later click.
+func (s *Service) clocksToExceed(ctx context.Context, writes []store.Write) []likes.Clock {
 	keys := make([]store.CellKey, len(writes))
 	for i := range writes {
 		keys[i] = writes[i].Edge
 	}
 	cached := s.cache.Get(ctx, keys)
 
+	e, _ := s.clock.Bound()
+	newestOrdinary := s.clockAt(time.Now().Add(e + s.timing.spoolMargin))
 	known := make([]likes.Clock, len(writes))
 	for i, k := range keys {
 		if v := cached[i]; v.Err == nil && v.Present {
@@ -181,6 +192,9 @@ func (s *Service) newestClocks(ctx context.Context, writes []store.Write) []like
 		}
 		if v, _, ok := s.edges.Last(k); ok {
 			known[i] = max(known[i], clockOf(v.CellValue))
+		}
+		if known[i] <= newestOrdinary {
+			known[i] = 0
 		}
 		if m, ok := s.spool.Latest(k); ok {
 			known[i] = max(known[i], m.Fixed)
