@@ -38,7 +38,7 @@ type Steady struct {
 type readings struct {
 	Last  int64  `json:"last"`
 	Jumps []jump `json:"jumps,omitempty"`
-	// Pause is the latest jump, even if it is trusted.
+	// Pause is the latest jump, even if it is trusted, unless the clock was set back since.
 	Pause jump `json:"pause,omitzero"`
 }
 
@@ -93,7 +93,10 @@ func (r *readings) add(now int64) {
 		r.Jumps[i].To = min(r.Jumps[i].To, now)
 	}
 
-	if latest := (jump{From: r.Last, To: now}); latest.length() > MaxGap {
+	switch latest := (jump{From: r.Last, To: now}); {
+	case latest.length() < -MaxGap: // the clock was corrected, so the jump before was no pause
+		r.Pause = jump{}
+	case latest.length() > MaxGap:
 		r.Jumps = append(r.Jumps, latest)
 		if latest.repeats(r.Pause) {
 			r.Jumps = nil

@@ -23,13 +23,14 @@ func (n notes) SetNote(_ context.Context, name, text string) error {
 func TestSteadyTimeOutlastsRestarts(t *testing.T) {
 	type reading struct{ hour, believed int }
 	for name, readings := range map[string][]reading{
-		"no jump":                   {{1, 1}, {3, 3}},
-		"a wrong start":             {{9000, 0}, {9001, 0}, {1, 1}},
-		"a start in the past":       {{-9000, -9000}, {1, -9000}, {73, -9000}, {74, 1}},
-		"corrected on the next day": {{9000, 0}, {24, 0}, {96, 0}, {97, 24}},
-		"stopped every night":       {{24, 0}, {48, 0}, {72, 0}, {96, 0}, {120, 24}, {144, 48}},
-		"started once a week":       {{168, 0}, {336, 336}, {504, 504}, {9000, 504}},
-		"wrong after a long stop":   {{500, 0}, {9000, 0}, {9001, 500}},
+		"no jump":                    {{1, 1}, {3, 3}},
+		"a wrong start":              {{9000, 0}, {9001, 0}, {1, 1}},
+		"a start in the past":        {{-9000, -9000}, {1, -9000}, {73, -9000}, {74, 1}},
+		"corrected on the next day":  {{9000, 0}, {24, 0}, {96, 0}, {97, 24}},
+		"stopped every night":        {{24, 0}, {48, 0}, {72, 0}, {96, 0}, {120, 24}, {144, 48}},
+		"started once a week":        {{168, 0}, {336, 336}, {504, 504}, {9000, 504}},
+		"the same wrong start twice": {{60, 0}, {1, 1}, {61, 1}, {2, 2}},
+		"wrong after a long stop":    {{500, 0}, {9000, 0}, {9001, 500}},
 	} {
 		stored := notes{}
 		at := func(hour int) time.Time { return time.Date(2030, 1, 1, hour, 0, 0, 0, time.UTC) }
