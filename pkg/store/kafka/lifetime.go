@@ -63,27 +63,41 @@ func (l *Log) postdated(ctx context.Context, topic string) (partitions []int, _ 
 // Lifetime returns the longest [Inspection.Lifetime] of those topics that exist. With [ErrPostdated], records can
 // stay longer than that.
 func Lifetime(ctx context.Context, c Config, topics ...string) (longest time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	for _, topic := range topics {
+		c.Topic = topic
+		lifetime, failed := topicLifetime(ctx, c)
+		longest = max(longest, lifetime)
+		err = errors.Join(err, failed)
+	}
+	return longest, err
+}
+
+// topicLifetime returns the lifetime of the configured topic, or 0 if that does not exist. It connects anew, because a
+// connection knows the partitions of only one topic.
+func topicLifetime(ctx context.Context, c Config) (_ time.Duration, err error) {
 	l, err := newLog(ctx, c)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
 	if _, err := l.bootstrap(ctx); err != nil {
 		return 0, err
 	}
-	for _, topic := range topics {
-		found := Inspection{Retention: c.Retention}
-		failed := readSettings(&found, ctx, l, driver.ResourceTypeTopic, topic, "retention.ms", "segment.ms", "cleanup.policy")
-		if failed == nil {
-			longest = max(longest, found.Lifetime())
-			if stuck, _ := l.postdated(ctx, topic); len(stuck) > 0 {
-				err = errors.Join(err, ErrPostdated)
-			}
-		} else if !errors.Is(failed, driver.UnknownTopicOrPartition) {
-			err = errors.Join(err, failed)
-		}
+
+	found := Inspection{Retention: c.Retention}
+	err = readSettings(&found, ctx, l, driver.ResourceTypeTopic, c.Topic, "retention.ms", "segment.ms", "cleanup.policy")
+	if errors.Is(err, driver.UnknownTopicOrPartition) {
+		return 0, nil
 	}
-	return longest, err
+	if err != nil {
+		return 0, err
+	}
+
+	stuck, err := l.postdated(ctx, c.Topic)
+	if len(stuck) > 0 {
+		err = ErrPostdated
+	}
+	return found.Lifetime(), err
 }

@@ -12,6 +12,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/kafka"
 	containers "likectl/testcontainers"
 )
 
@@ -49,4 +50,21 @@ func TestARecordFromAWrongClockIsRefusedForThatReason(t *testing.T) {
 	l.Append(t.Context(), parts)
 	require.ErrorIs(t, parts[0].Err, likes.ErrUnavailable)
 	require.ErrorContains(t, parts[0].Err, "clocks")
+}
+
+func TestARecordDatedAheadIsSeenInEveryTopic(t *testing.T) {
+	t.Parallel()
+	addr := inProcess(t, 1).ListenAddrs()[0]
+	current, retired := config(t, addr), config(t, addr)
+	open(t, current)
+	ahead := record("k", "v")
+	ahead.Time = time.Now().AddDate(1, 0, 0)
+	parts := []store.Part{{Partition: 3, Records: []store.Record{ahead}}}
+	open(t, retired).Append(t.Context(), parts)
+	require.NoError(t, parts[0].Err)
+
+	_, err := kafka.Lifetime(t.Context(), current, current.Topic, "absent")
+	require.NoError(t, err)
+	_, err = kafka.Lifetime(t.Context(), current, current.Topic, retired.Topic)
+	require.ErrorIs(t, err, kafka.ErrPostdated)
 }
