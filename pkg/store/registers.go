@@ -33,8 +33,9 @@ type Registers interface {
 	// ByUser returns up to limit registers of a user in the order of [Edges.LikedBy].
 	ByUser(ctx context.Context, c likes.Counter, user likes.UserID, after likes.Item, limit int) ([]SlotEdge, error)
 	// DropUser deletes the user's registers of counter c, in ByUser order, up to and including the given
-	// item. Pass the zero Item to delete all of them. It does not hide registers that are newer than those.
-	DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item) error
+	// item. Pass the zero Item to delete all of them. newest is the highest clock among them. The deletion may hide
+	// later writes to that range from the by-user table, but none with a higher clock.
+	DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item, newest likes.Clock) error
 
 	// Scan returns a page of about limit registers, in no particular order. Pass a nil cursor for the first page. The
 	// returned cursor is nil after the last page.

@@ -136,7 +136,7 @@ func TestTombstonesLeaveTheFilesOfTwoReplicas(t *testing.T) {
 
 	like.Register = likes.Register{Clock: store.Gone}
 	require.NoError(t, edges.Put(ctx, []store.SlotEdge{like}))
-	require.NoError(t, edges.DropUser(ctx, likes.Likes, user, likes.Item{}))
+	require.NoError(t, edges.DropUser(ctx, likes.Likes, user, likes.Item{}, 5))
 	everywhere("nodetool flush likectl; nodetool compact likectl; " + search)
 
 	everywhere("nodetool flush likectl")

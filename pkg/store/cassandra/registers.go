@@ -194,7 +194,7 @@ func (s *Store) ByUser(ctx context.Context, c likes.Counter, user likes.UserID, 
 //
 // The deletions have the timestamp of the newest row, and so hide no later like. After a failover has lost the erasure,
 // the user can like again, and the repeated erasure must find those likes here.
-func (s *Store) DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item) error {
+func (s *Store) DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item, newest likes.Clock) error {
 	if through == (likes.Item{}) {
 		through = likes.Item{Type: math.MaxInt16}
 	}
@@ -208,13 +208,7 @@ func (s *Store) DropUser(ctx context.Context, c likes.Counter, user likes.UserID
 
 	return s.do(ctx, "erase a user's likes", likes.ErrUncertain, len(ranges), func(ctx context.Context, on *gocql.Session, i int) error {
 		r := ranges[i]
-		rows, err := collect(on.Query(registerColumns+"user_likes"+r.where, r.args...).WithContext(ctx).Iter())
-		if err != nil || len(rows) == 0 {
-			return err
-		}
-
-		newest := slices.MaxFunc(rows, func(a, b store.SlotEdge) int { return cmp.Compare(a.Clock, b.Clock) })
-		args := append([]any{int64(newest.Clock)}, r.args...)
+		args := append([]any{int64(newest)}, r.args...)
 		return on.Query("DELETE FROM user_likes USING TIMESTAMP ?"+r.where, args...).WithContext(ctx).Exec()
 	})
 }

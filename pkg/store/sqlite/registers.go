@@ -91,7 +91,7 @@ func (r registers) UserEdges(ctx context.Context, user likes.UserID, limit int) 
 	return list(ctx, r.s, "read a user's edges", registersOfUser, slotEdgeOf, int64(user), int64(limit))
 }
 
-func (r registers) DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item) error {
+func (r registers) DropUser(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item, _ likes.Clock) error {
 	return r.s.write(ctx, "erase a user's likes", func(ctx context.Context, w *conn) error {
 		w.bind(edgeArgs(likes.Edge{Counter: c, Item: through, User: user})...)
 		return w.exec(ctx, dropRegisters, 1)

@@ -42,9 +42,9 @@ func RunRegisters(t *testing.T, s store.Registers) {
 		require.Equal(t, only(model, func(e likes.Edge) bool { return e.Item == item(1) && e.User != 1 }), allByItem(t, s, 100))
 		require.Equal(t, mine, allByUser(t, s, 100))
 		half := len(mine) * 3 / 4 // within the second item type
-		require.NoError(t, s.DropUser(ctx, likes.Likes, 1, mine[half].Item))
+		require.NoError(t, s.DropUser(ctx, likes.Likes, 1, mine[half].Item, clockAt(2)))
 		require.Equal(t, mine[half+1:], allByUser(t, s, 100))
-		require.NoError(t, s.DropUser(ctx, likes.Likes, 1, likes.Item{}))
+		require.NoError(t, s.DropUser(ctx, likes.Likes, 1, likes.Item{}, clockAt(2)))
 		require.Empty(t, allByUser(t, s, 100))
 	})
 }

@@ -34,6 +34,9 @@ type erasure struct {
 	counters []likes.Counter
 	counter  int
 	through  likes.Item
+	// newest is the highest clock among the counter's edges up to that item.
+	newest likes.Clock
+	search search
 }
 
 // StepErase implements [store.People].
@@ -85,11 +88,21 @@ func (s *Store) eraseEdges(ctx context.Context, user, into likes.UserID, limit i
 		}
 	}
 
-	for {
+	for began := time.Now(); ; {
 		waits, err = s.catchUp(ctx, e)
 		done = e.counter == len(e.counters)
 		if err != nil || waits > 0 || done || limit == 0 {
 			return done, waits, err
+		}
+
+		if e.search.running() {
+			if time.Since(began) > stepWait {
+				return false, 1, nil
+			}
+			if err := s.searchNext(ctx, e, into); err != nil {
+				return false, 0, err
+			}
+			continue
 		}
 
 		sent, err := s.eraseNext(ctx, e, into, limit)
@@ -120,15 +133,26 @@ func (s *Store) eraseNext(ctx context.Context, e *erasure, into likes.UserID, li
 	if err != nil {
 		return 0, err
 	}
-	if len(rows) > 0 {
-		return len(rows), s.send(ctx, e, rows, into)
+	if !e.search.begun && slices.ContainsFunc(rows, ofLostErasure) {
+		e.search.begun = true
+		return 0, nil
 	}
 
-	if err := s.drop(ctx, c, e.user, likes.Item{}); err != nil {
+	if len(rows) > 0 {
+		if err := s.send(ctx, e, rows, into); err != nil {
+			return 0, err
+		}
+		e.through = rows[len(rows)-1].Item
+		e.newest = max(e.newest, newestClock(rows))
+		return len(rows), nil
+	}
+
+	if err := s.dropAll(ctx, c, e.user); err != nil {
 		return 0, err
 	}
 	e.counter++
 	e.through = likes.Item{}
+	e.newest = 0
 	return 0, nil
 }
 
@@ -142,7 +166,7 @@ func (s *Store) catchUp(ctx context.Context, e *erasure) (waits int64, err error
 		return waits, err
 	}
 	if _, err = s.Flush(ctx); err == nil && e.through != (likes.Item{}) {
-		err = s.drop(ctx, e.counters[e.counter], e.user, e.through)
+		err = s.drop(ctx, e.counters[e.counter], e.user, e.through, e.newest)
 	}
 	if err == nil {
 		e.ends = e.ends[:0]
@@ -150,8 +174,32 @@ func (s *Store) catchUp(ctx context.Context, e *erasure) (waits int64, err error
 	return 0, err
 }
 
-func (s *Store) drop(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item) error {
-	return s.ledgers[0].ask(ctx, func(ctx context.Context, r store.Registers) error { return r.DropUser(ctx, c, user, through) })
+func (s *Store) drop(ctx context.Context, c likes.Counter, user likes.UserID, through likes.Item, newest likes.Clock) error {
+	return s.ledgers[0].ask(ctx, func(ctx context.Context, r store.Registers) error { return r.DropUser(ctx, c, user, through, newest) })
+}
+
+// dropAll deletes the rows that a user still has for a counter from the table that lists edges by user.
+func (s *Store) dropAll(ctx context.Context, c likes.Counter, user likes.UserID) error {
+	var newest likes.Clock
+	for after := (likes.Item{}); ; {
+		rows, err := s.ledgers[0].byUser(ctx, c, user, after, likes.MaxRead)
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+
+		after = rows[len(rows)-1].Item
+		newest = max(newest, newestClock(rows))
+		if err := s.drop(ctx, c, user, after, newest); err != nil {
+			return err
+		}
+	}
+}
+
+func newestClock(rows []store.SlotEdge) (newest likes.Clock) {
+	for _, r := range rows {
+		newest = max(newest, r.Clock)
+	}
+	return newest
 }
 
 // send appends log records that delete the edges rs. If into is not 0, it first appends records that copy the edges to that user.
@@ -172,6 +220,9 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 	}
 	var unions []likes.Mutation
 	for i, old := range had {
+		if ofLostErasure(rs[i]) { // its clock would freeze the target's edge
+			continue
+		}
 		if now, changed := newer(old, store.Union(ctx, rs[i].Counter, old, rs[i].Register)); changed {
 			unions = append(unions, replayOf(theirs[i], now))
 		}
@@ -194,7 +245,7 @@ func (s *Store) send(ctx context.Context, e *erasure, rs []store.SlotEdge, into 
 
 	ends, err := s.log.Bounds(ctx)
 	if err == nil {
-		e.ends, e.through = ends, rs[len(rs)-1].Item
+		e.ends = ends
 	}
 	return err
 }

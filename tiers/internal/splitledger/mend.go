@@ -168,7 +168,7 @@ func (s *Store) dropErased(ctx context.Context, lists []likes.Edge) error {
 	for _, of := range lists {
 		at, _, err := s.Erasure(ctx, of.User)
 		if err == nil && !at.Finished.IsZero() {
-			err = s.drop(ctx, of.Counter, of.User, likes.Item{})
+			err = s.dropAll(ctx, of.Counter, of.User)
 		}
 		if err != nil {
 			return err
@@ -201,6 +201,7 @@ func (s *Store) eraseAgain(ctx context.Context, user likes.UserID) error {
 		return err
 	}
 	for _, c := range counters {
+		var newest likes.Clock
 		for after, more := (likes.Item{}), true; more; {
 			rows, err := s.ledgers[0].byUser(ctx, c, user, after, likes.MaxRead)
 			if err != nil {
@@ -214,7 +215,8 @@ func (s *Store) eraseAgain(ctx context.Context, user likes.UserID) error {
 			}
 			after = rows[len(rows)-1].Item
 			more = len(rows) == likes.MaxRead
-			if err := s.drop(ctx, c, user, after); err != nil {
+			newest = max(newest, newestClock(rows))
+			if err := s.drop(ctx, c, user, after, newest); err != nil {
 				return err
 			}
 		}
