@@ -43,7 +43,8 @@ type Event struct {
 	Region uint8
 	// First is a hint that this is the edge's first operation.
 	First bool
-	// MayRepeat marks a like that was accepted without knowing the edge's state. If the edge is liked, it keeps its time.
+	// MayRepeat marks a like or an unlike that was accepted without knowing the edge's state. A repeated like keeps
+	// its time, and either wins over a stored timestamp that is in the future.
 	MayRepeat bool
 }
 

@@ -82,5 +82,6 @@
 //
 // An import can give an edge a timestamp in the future, and the next operation is stamped just after it. If that is
 // more than 2 s ahead, the response waits up to 2 s for the aggregator. It then reports ErrUncertain, and the operation
-// is still applied. Timestamps end in the year 2091.
+// is still applied. An operation that was accepted without its read gets such a timestamp from the aggregator
+// (repeats.go). Timestamps end in the year 2091.
 package logtier

@@ -281,7 +281,7 @@ func (in *intake) peek(w *windowBuffers, most int) (n int, to int64) {
 			continue
 		}
 		if e.repeats && !e.mirrored {
-			w.mayRepeat = append(w.mayRepeat, e.Edge)
+			w.unread = append(w.unread, len(w.ops))
 		}
 		if w.ops = append(w.ops, e.Mutation); !e.first {
 			w.notFirst[e.Edge] = true

@@ -80,7 +80,7 @@ type partitionState struct {
 type windowBuffers struct {
 	ops, adds []likes.Mutation
 	notFirst  map[likes.Edge]bool // edges in ops that are not first likes
-	mayRepeat []likes.Edge        // edges in ops for lane.keepLikedAt to check
+	unread    []int               // indexes in ops for lane.correctUnread to check, ascending
 	tallied   map[store.Key]int   // maps each counter in the adds slice to a partition with one of its events
 	folder    fold.Folder
 	tally     fold.Tally

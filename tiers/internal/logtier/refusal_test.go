@@ -22,6 +22,7 @@ func TestAWindowWithRepeatsReportsTheBreakersRefusal(t *testing.T) {
 	}
 	l := &lane{applier: &applier{}}
 	l.guard = breaker
-	l.mayRepeat = []likes.Edge{{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}}
-	require.True(t, ladder.Refused(l.keepLikedAt(t.Context(), nil)))
+	l.ops = []likes.Mutation{{Op: likes.Set, Edge: likes.Edge{Counter: likes.Likes, Item: likes.Item{Type: 1, ID: 1}, User: 1}}}
+	l.unread = []int{0}
+	require.True(t, ladder.Refused(l.correctUnread(t.Context(), nil)))
 }

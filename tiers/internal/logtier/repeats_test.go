@@ -7,7 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/event"
 	"likectl/pkg/likes"
+	"likectl/pkg/shard"
 	"likectl/tiers/internal/logtier"
 )
 
@@ -39,5 +41,44 @@ func TestALikeRepeatedDuringAnOutageKeepsItsTime(t *testing.T) {
 		require.Equal(t, old.LikedAt, elsewhere[repeated].LikedAt)
 		require.Equal(t, elsewhere[restarted].Clock.Time(), elsewhere[restarted].LikedAt)
 		require.EqualValues(t, 3, s.count(1))
+	})
+}
+
+func TestAClickWithoutItsReadWinsOverAStoredTimeAhead(t *testing.T) {
+	t.Parallel()
+	onBench(t, false, func(t *testing.T, b *bench) {
+		ahead := likes.ClockAt(time.Now().Add(time.Hour), 9)
+		unliked, liked, twice, thenRead, afterRead := edgeOf(1, 1), edgeOf(1, 2), edgeOf(1, 3), edgeOf(1, 4), edgeOf(1, 5)
+		for _, e := range []likes.Edge{unliked, liked, twice, thenRead, afterRead} {
+			b.store(e, likes.Register{Liked: e != liked, Clock: ahead, LikedAt: time.Unix(1, 0).UTC()})
+		}
+		ofOtherInstance := []likes.Mutation{{Op: likes.Clear, Edge: afterRead, Fixed: ahead.Next()}}
+		require.NoError(t, event.AppendTo(t.Context(), b.Log, shard.Layout{Partitions: partitions}, ofOtherInstance, nil))
+
+		b.databaseAway(time.Hour)
+		for _, e := range []likes.Edge{unliked, twice, thenRead} {
+			require.Equal(t, likes.Accepted, b.do(likes.Clear, e).Outcome)
+		}
+		for _, e := range []likes.Edge{liked, twice, afterRead} {
+			require.Equal(t, likes.Accepted, b.do(likes.Set, e).Outcome)
+		}
+		b.databaseAway(0)
+		b.try(t.Context(), likes.Set, thenRead) // it is in the log, although no aggregator confirms it
+
+		s := &stage{world: b.world, t: t, life: life}
+		w, p := s.start(logtier.AggregatorHooks{}), partitionOf(1)
+		s.until("the log is applied", func() bool { return s.dbs[0].shares[p].Next == int64(len(s.logs[p])) })
+		s.end(w)
+		s.ends.Wait()
+
+		elsewhere := map[likes.Edge]likes.Register{} // a region that gets the records in another order
+		for _, m := range slices.Backward(b.records(liked.Item)) {
+			elsewhere[m.Edge], _ = elsewhere[m.Edge].Replay(m.Op == likes.Set, m.Fixed, m.LikedAt)
+		}
+		for e, stored := range s.dbs[0].edges {
+			require.Equal(t, e != unliked, stored.Liked, "user %d", e.User)
+			require.Equal(t, stored, elsewhere[e])
+		}
+		require.EqualValues(t, 4, s.count(1))
 	})
 }

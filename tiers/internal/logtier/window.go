@@ -40,7 +40,7 @@ func (l *lane) window(ctx context.Context) bool {
 	asked := l.now()
 	killpoint.Here("before window")
 	var done store.Committed
-	err := l.keepLikedAt(ctx, w.Writes)
+	err := l.correctUnread(ctx, w.Writes)
 	if err == nil {
 		err = l.commit(ctx, func(ctx context.Context) (err error) {
 			done, err = l.db.CommitWindow(ctx, w)
@@ -122,7 +122,7 @@ func (l *lane) commit(ctx context.Context, step func(context.Context) error) err
 // gather builds a window from the pending records. For fairness, it starts with a different partition each time. If a
 // partition has only records for other databases, its offset is advanced only after a lease renewal.
 func (l *lane) gather() (w store.Window, stats WindowStats) {
-	l.ops, l.adds, l.mayRepeat = l.ops[:0], l.adds[:0], l.mayRepeat[:0]
+	l.ops, l.adds, l.unread = l.ops[:0], l.adds[:0], l.unread[:0]
 	clear(l.notFirst)
 	clear(l.tallied)
 
