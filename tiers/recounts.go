@@ -8,11 +8,13 @@ import (
 	"likectl/pkg/changes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlstore"
+	"likectl/tiers/internal/logtier"
 	"likectl/tiers/internal/splitledger"
 )
 
 // startRecounters starts the repair of counts after lost commits. A process without an aggregator only reads its progress.
-func (t *Tier) startRecounters(ctx context.Context, s *splitledger.Store) {
+// Until it ends, the database's counts are marked stale.
+func (t *Tier) startRecounters(ctx context.Context, s *splitledger.Store, b *logtier.Backends) {
 	if t.stores.abilitiesOf(0).Recounts == nil {
 		return
 	}
@@ -22,9 +24,11 @@ func (t *Tier) startRecounters(ctx context.Context, s *splitledger.Store) {
 			Store:     s,
 			Database:  n,
 			Log:       t.log.With("database", n),
+			Now:       b.Clock.Time,
 			Lost:      func(ctx context.Context, since time.Time) error { return feed.ReportLoss(ctx, n, since) },
 			Recounted: t.publishAgain,
 		}
+		b.Clusters[n].Verified = r.Verified
 		t.recounters = append(t.recounters, r)
 		t.opened.Go(ctx, "recount", r.Run)
 	}

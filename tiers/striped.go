@@ -55,6 +55,7 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 	if t.cfg.Filter.Enabled {
 		t.buildFilters(ctx, s)
 	}
+	t.startRecounters(ctx, s.Store, &b)
 
 	if t.cfg.Has(config.RoleAggregator) {
 		if err := t.startAggregator(ctx, b, probed(o.Hooks.Aggregator, done), o.Hooks.Forgot); err != nil {
@@ -66,7 +67,6 @@ func (t *Tier) startTier4(ctx context.Context, o Options) error {
 		t.Sharded = s.count
 		t.recoverMoves(ctx, s.ledgers[0].Leads)
 	}
-	t.startRecounters(ctx, s.Store)
 	return t.startInstance(b, t.contract(), o.Hooks.ofInstance(t.cfg.Write.Lanes)) //nolint:contextcheck // batches outlive ctx; Close stops them
 }
 

@@ -112,8 +112,15 @@ func TestCountsHealAfterAFailover(t *testing.T) {
 
 		torn.Store(true)
 		f.rows.Store(0)
+		f.waiting.Store(0)
+		f.held.Store(true)
 		standby.FailOver(t)
+		require.Eventually(t, func() bool { return f.waiting.Load() > 0 }, patience, 50*time.Millisecond)
+		f.awaitCountAfter(t, first, time.Now(), true)
+
+		f.held.Store(false)
 		f.awaitRecounts(t)
+		require.Equal(t, want[0], f.awaitCountAfter(t, first, time.Now(), false).N)
 		require.Equal(t, want, f.counts(t, first, first+1, first+2, unknown))
 		require.False(t, torn.Load(), "the table by user has its row again")
 		return f.rows.Load()
@@ -129,8 +136,20 @@ func TestCountsHealAfterAFailover(t *testing.T) {
 	}
 	require.NoError(t, recount.Edit(ctx, f.database(0), f.cfg.Kafka.Topic, func(s *recount.State) { s.Incomplete = true }))
 	require.Eventually(t, incomplete(1), patience, 50*time.Millisecond)
+	f.awaitCountAfter(t, 1, time.Now(), true)
 	require.Empty(t, f.reconcile(t))
 	require.Eventually(t, incomplete(0), patience, 50*time.Millisecond)
+}
+
+// awaitCountAfter waits for a count that has the log up to a time. It must be marked stale, or else become unmarked.
+func (p *process) awaitCountAfter(t *testing.T, id int, since time.Time, stale bool) (c likes.Count) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		c = p.Service.Counts(t.Context(), likes.Likes, []likes.Item{post(id)}, nil)[0]
+		return c.Err == nil && c.AsOf.After(since) && (stale || c.Source != likes.FromStale)
+	}, patience, 50*time.Millisecond)
+	require.Equal(t, stale, c.Source == likes.FromStale, "a count of %d", c.N)
+	return c
 }
 
 // churn gives each post one more like in a round, by two likes and an unlike. Stopping it returns the likes that it has added.
@@ -309,7 +328,15 @@ func TestARepeatedErasureFindsTheLikesSinceAFailover(t *testing.T) {
 	for _, id := range posts {
 		require.NoError(t, f.apply(ctx, op(likes.Set, 1, id)))
 	}
-	require.Equal(t, []int64{1, 1}, f.counts(t, posts...))
+
+	// An import and a merge bring likes that are older than the erased ones.
+	imported, merged := op(likes.Set, 1, 30), op(likes.Set, 9, 40)
+	imported.Fixed = likes.ClockAt(time.Now().Add(-time.Hour), 0)
+	merged.Fixed = imported.Fixed
+	require.NoError(t, f.apply(ctx, imported, merged))
+	f.erase(t, 9, 1)
+	posts = append(posts, 30, 40)
+	require.Equal(t, []int64{1, 1, 1, 1}, f.counts(t, posts...))
 
 	f.erase(t, 1, 0)
 	for _, id := range posts {
@@ -317,5 +344,25 @@ func TestARepeatedErasureFindsTheLikesSinceAFailover(t *testing.T) {
 		require.NoError(t, err)
 		require.Empty(t, left)
 	}
-	require.Equal(t, []int64{0, 0}, f.counts(t, posts...))
+	require.Equal(t, []int64{0, 0, 0, 0}, f.counts(t, posts...))
+}
+
+// Cassandra reads through deleted rows, so a step must not read from the start of the user's partition.
+func TestAnErasureReadsEachLikeOnce(t *testing.T) {
+	t.Parallel()
+	const steps, perStep = 10, 2
+	cfg := configWith(t, 1)
+	cfg.Filter.Enabled = false
+	p := start(t, cfg, tiers.Options{Serve: true})
+	p.likeEach(t, 1, 1, 1+steps*perStep)
+	session := openSession(t, cfg)
+	reads := func() (n int) {
+		const query = "SELECT count FROM system_views.local_read_latency WHERE keyspace_name = ? AND table_name = 'user_likes'"
+		require.NoError(t, until(t.Context(), func() error { return session.Query(query, cfg.Cassandra.Keyspace).Scan(&n) }))
+		return n
+	}
+
+	before := reads()
+	require.EqualValues(t, steps*perStep, p.erase(t, 1, 0).Edges)
+	require.Less(t, reads()-before, 3*steps, "a step reads its own likes, and no others")
 }

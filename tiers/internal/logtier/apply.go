@@ -234,7 +234,7 @@ func (s *Service) result(o *operation, bound int64) likes.Result {
 	if o.issued {
 		c := count{CellValue: valueOf(o.known.Count), AsOf: o.known.asOf}
 		c.N = o.count
-		r.Count = answer(&c, likes.FromStore, bound)
+		r.Count = s.answer(o.Edge.Item, &c, likes.FromStore, bound)
 	}
 	return r
 }

@@ -36,6 +36,8 @@ type Cluster struct {
 	Replica Replica
 	// OutdateCache, if not nil, raises the database's epoch. Otherwise a rewind does, which also outdates the Bloom filters.
 	OutdateCache func(context.Context) error
+	// Verified, if not nil, reports whether a count of the given epoch and age is free of the effects of lost commits.
+	Verified func(epoch likes.Epoch, asOf time.Time) bool
 }
 
 // Backends holds the stores of instances and aggregators. The caller closes them.

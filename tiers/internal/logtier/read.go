@@ -48,7 +48,7 @@ func (s *Service) CountsFrom(ctx context.Context, copies *near.Copies, counters 
 		if v.Stored {
 			kind = &from.Miss
 		}
-		out[i] = from.count(kind, answer(v, likes.FromCache, bound))
+		out[i] = from.count(kind, s.answer(k.Item, v, likes.FromCache, bound))
 		return true
 	})
 
@@ -96,11 +96,11 @@ func (s *Service) answerCount(k store.Key, a near.Answer[count], bound int64, fr
 	if a.Value.Stored {
 		source, kind = likes.FromStore, &from.Miss
 	}
-	c := answer(&a.Value, source, bound)
+	c := s.answer(k.Item, &a.Value, source, bound)
 	// Prefer a higher version from the in-process cache. Even if it was cached long ago, it is at least as fresh as the
 	// fetched count.
 	if v, ok := s.counts.Last(k); ok && a.Value.Before(v.CellValue) {
-		c = answer(&v, likes.FromCache, bound)
+		c = s.answer(k.Item, &v, likes.FromCache, bound)
 	}
 	return from.count(kind, c)
 }
@@ -199,7 +199,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 	ctx, cancel := context.WithTimeout(ctx, s.timing.readTimeout)
 	defer cancel()
 	if c, ok := s.cachedAbove(ctx, k, own); ok {
-		return from.count(&from.Hit, answer(&c, likes.FromCache, s.bound()))
+		return from.count(&from.Hit, s.answer(k.Item, &c, likes.FromCache, s.bound()))
 	}
 
 	// Read the count and the tokens' edges from one snapshot.
@@ -226,7 +226,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 	c.AsOf = s.asOf(before, part, c.CellValue)
 	known := s.counts.Truth(k, c, began)
 	if c.Before(known.CellValue) && s.past(own, known.CellValue) {
-		return from.count(&from.Miss, answer(&known, likes.FromCache, s.bound()))
+		return from.count(&from.Miss, s.answer(k.Item, &known, likes.FromCache, s.bound()))
 	}
 	if s.cache.Up() {
 		s.cache.Offer(ctx, &cells.Batch{Keys: []store.CellKey{store.CellOf(k)}, Values: []store.CellValue{baseOf(c.CellValue, s.Stripes)}})
@@ -239,7 +239,7 @@ func (s *Service) countAbove(ctx context.Context, k store.Key, own []token, from
 		return likes.Count{Err: err}
 	}
 	c.N += n
-	return from.count(&from.Miss, answer(&c, likes.FromStore, s.bound()))
+	return from.count(&from.Miss, s.answer(k.Item, &c, likes.FromStore, s.bound()))
 }
 
 // cachedAbove returns the cached count if its version shows that it includes the tokens' operations.

@@ -141,6 +141,7 @@ func (k *node) runRecounters(ctx context.Context, clusters []logtier.Cluster) {
 	var all sync.WaitGroup
 	for n := range ledgers {
 		r := splitledger.Recounter{
+			Now:       time.Now,
 			Store:     splitledger.Join(nil, ledgers, k.slots, queue{k}),
 			Database:  n,
 			Log:       slog.New(slog.DiscardHandler),

@@ -27,15 +27,22 @@ func (e edge) time() time.Time { return likes.Clock(e.Version).Time() }
 
 func olderEdge(a, b edge) bool { return a.Version < b.Version }
 
-// answer converts c to a result, flagged as stale if it is older than bound.
-func answer(c *count, source likes.Source, bound int64) likes.Count {
-	if c.Stale || c.AsOf < bound {
+// answer converts an item's count to a result. It is flagged as stale if it is older than bound, or may await a recount.
+func (s *Service) answer(item likes.Item, c *count, source likes.Source, bound int64) likes.Count {
+	asOf := time.UnixMicro(c.AsOf).UTC()
+	if c.Stale || c.AsOf < bound || !s.verified(item, c.Epoch, asOf) {
 		source = likes.FromStale
 	}
-	return likes.Count{
-		N: c.N, AsOf: time.UnixMicro(c.AsOf).UTC(), Source: source,
-		Version: likes.CountVersion{Epoch: c.Epoch, N: c.Version},
+	return likes.Count{N: c.N, AsOf: asOf, Source: source, Version: likes.CountVersion{Epoch: c.Epoch, N: c.Version}}
+}
+
+// verified asks [Cluster.Verified] of an item's database.
+func (s *Service) verified(item likes.Item, epoch likes.Epoch, asOf time.Time) bool {
+	if s.Stripes == 0 { // counts and edges are in one transaction
+		return true
 	}
+	verified := s.Clusters[s.cluster(item)].Verified
+	return verified == nil || verified(epoch, asOf)
 }
 
 func (e edge) answer() likes.Membership {

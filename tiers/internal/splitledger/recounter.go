@@ -17,11 +17,12 @@ import (
 )
 
 const (
-	// A database's leader checks for a restart every leadEvery. Other processes only read the progress, every watchEvery.
+	// A database's leader checks for a restart every leadEvery. Other processes only read the progress, every watchEvery,
+	// or every leadEvery while they mark counts as stale.
 	leadEvery, watchEvery = time.Second, 10 * time.Second
 	// maxLag is the lag of the log from which a recount yields to the counting of new likes.
 	maxLag = 3 * time.Second
-	// recountOneIn and recountBurst are a recount's time budget. It is large, because users see wrong counts until the end.
+	// recountOneIn and recountBurst are a recount's time budget. It is large, because users see stale counts until the end.
 	recountOneIn, recountBurst = 2, 2 * time.Second
 	// progressEvery is the interval between log lines.
 	progressEvery = time.Minute
@@ -35,6 +36,8 @@ type Recounter struct {
 	Store    *Store
 	Database int
 	Log      *slog.Logger
+	// Now returns the reference time.
+	Now func() time.Time
 	// Lost is called to report that the change feed may be wrong up to the given time.
 	Lost func(ctx context.Context, since time.Time) error
 	// Recounted receives the counters that were verified or corrected.
@@ -54,9 +57,32 @@ type Recounter struct {
 	// left and incomplete are the results of [Recounter.Status].
 	left       atomic.Int64
 	incomplete atomic.Bool
+	// clean is the last state if it had nothing to recount, and otherwise nil. doubted means that a count has failed
+	// [Recounter.Verified] since that state was read.
+	clean   atomic.Pointer[cleanState]
+	doubted atomic.Bool
+	// endedAt is when a recount was last seen to end.
+	endedAt time.Time
 	// readAt is when the state was last read, and loggedAt when the progress was last logged.
 	readAt   time.Time
 	loggedAt time.Time
+}
+
+// cleanState says that a database's counts are right up to an epoch, unless they were read before a time.
+type cleanState struct {
+	epoch likes.Epoch
+	since time.Time
+}
+
+// Verified reports whether a count needs no recount. A new epoch may follow a failover, so its counts are not verified
+// before the state is read again.
+func (r *Recounter) Verified(epoch likes.Epoch, asOf time.Time) bool {
+	clean := r.clean.Load()
+	if clean == nil || epoch > clean.epoch {
+		r.doubted.Store(true)
+		return false
+	}
+	return !asOf.Before(clean.since)
 }
 
 // Status returns [recount.State.Left] and [recount.State.Incomplete] as they were last read.
@@ -70,12 +96,13 @@ func (r *Recounter) Run(ctx context.Context) {
 
 	job := lifecycle.Job{
 		Name:    "recount",
-		Warning: "the recount after a restart or failover is delayed, so some counts may stay wrong; no like is lost; retrying",
+		Warning: "the recount after a restart or failover is delayed, so counts stay marked stale; no like is lost; retrying",
 		Log:     r.Log,
 		Every:   leadEvery,
+		AtOnce:  true,
 	}
 	job.Run(ctx, func(ctx context.Context) error {
-		for r.ledger.Leads() || time.Since(r.readAt) >= watchEvery {
+		for r.ledger.Leads() || r.doubted.Swap(false) || time.Since(r.readAt) >= watchEvery {
 			more, err := r.step(ctx)
 			if errors.Is(err, likes.ErrFenced) {
 				break
@@ -165,12 +192,23 @@ func (r *Recounter) save(ctx context.Context, state recount.State) error {
 	return nil
 }
 
-// setStatus updates the results of [Recounter.Status], and logs an error when the recount becomes incomplete.
+// setStatus updates the results of [Recounter.Status] and [Recounter.Verified], and logs an error when the recount becomes
+// incomplete.
 func (r *Recounter) setStatus(state recount.State) {
-	r.left.Store(state.Left())
+	wasLeft := r.left.Swap(state.Left())
 	wasIncomplete := r.incomplete.Swap(state.Incomplete)
+	if wasLeft > 0 || wasIncomplete {
+		r.endedAt = r.Now() // the caches may have wrong counts up to here
+	}
+
+	if state.Left() > 0 || state.Incomplete {
+		r.clean.Store(nil)
+	} else {
+		r.clean.Store(&cleanState{state.Epoch, r.endedAt})
+	}
+
 	if state.Incomplete && !wasIncomplete {
-		r.Log.Error("counts may be wrong after a restore or failover, and the log cannot name them all; the likes are in Cassandra; " +
+		r.Log.Error("counts are marked stale, because a restore or failover may have left wrong ones that the log cannot name; the likes are in Cassandra; " +
 			"run `likectl reconcile --all --restart`")
 	}
 }
@@ -180,6 +218,6 @@ func (r *Recounter) logProgress(state recount.State) {
 		return
 	}
 	r.loggedAt = time.Now()
-	r.Log.Info("recounting after a restart or failover; if commits were lost, some counts are wrong until this ends",
+	r.Log.Info("recounting after a restart or failover; counts are marked stale until this ends",
 		"records_left", state.Left(), "repaired", state.Repaired)
 }
