@@ -80,7 +80,7 @@ func TestTier3IntoTier1AndBack(t *testing.T) {
 	require.Contains(t, strings.Join(rows(t, file), "\n"), "\t7\t999\t1\t")
 
 	tiertest.Likectl(t, bin, nil, "restore", file, "--data", dir+"/1")
-	one := sampletest.Start(t, bin, dir+"/1")
+	one := sampletest.Start(t, bin, dir+"/1", "--embedded")
 	want := one.Answers(t)
 	requireAnswers(t, want, three)
 	one.RequireRules(t)
@@ -108,7 +108,7 @@ func TestTier4(t *testing.T) {
 	bin := tiertest.Build(t)
 	roundTrip := func(t *testing.T, config string) {
 		dir := t.TempDir()
-		one := sampletest.Start(t, bin, dir+"/1")
+		one := sampletest.Start(t, bin, dir+"/1", "--embedded")
 		one.Fill(t)
 		one.Admin(t, "erase", "--user", fmt.Sprint(sampletest.Erased))
 		one.Admin(t, "backup", dir+"/1.backup")

@@ -103,7 +103,8 @@ func CheckWhole(ctx context.Context, database string) error {
 	if walIsOlder || walSkipsCommits {
 		return usage.Errorf("%s and its -wal file are from different times, as in a copy of a running service, and together they are damaged; "+
 			"nothing was changed; copy the folder again while likectl is stopped, or restore a backup; "+
-			"to go on without the likes in the WAL, run `rm -f %s-wal %[2]s.open`, and then `likectl doctor`", database, usage.Quoted(database))
+			"to go on without the likes in the WAL, run `rm -f %s %s`, and then `likectl doctor`",
+			database, usage.Quoted(database+"-wal"), usage.Quoted(markOf(database)))
 	}
 
 	var acknowledged int32
