@@ -159,7 +159,7 @@ func TestOptionsMustStateTheRecordedRules(t *testing.T) {
 	require.NoError(t, s.Close(ctx))
 
 	// A program cannot apply a server's checks against fake likes.
-	env := []string{"LIKECTL_IDS_USERS=text", "LIKECTL_IDS_ITEMS=text", "LIKECTL_ABUSE_VELOCITY_ITEM=[{limit: 1, window: 1h}]"}
+	env := []string{"LIKECTL_ABUSE_VELOCITY_ITEM=[{limit: 1, window: 1h}]"}
 	require.NoError(t, tiertest.StartServer(t, tiertest.Build(t), env, "--data", data).Stop())
 	require.ErrorContains(t, errOf(inprocess.Open(ctx, db, inprocess.Options{})), "abuse.velocity.item")
 }
