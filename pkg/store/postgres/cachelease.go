@@ -24,11 +24,6 @@ select exists (select from taken), coalesce((select split_part(text, ' ', 1) fro
 // LeaseCache implements [store.CacheLeases].
 func (s *Store) LeaseCache(ctx context.Context, l store.CacheLease) (held bool, before string, err error) {
 	err = s.registryCall(ctx, "lease the cache", func(ctx context.Context) error {
-		if !s.hasNotes.Load() {
-			if err := s.Tables().SetNote(ctx, "cache", ""); err != nil { // creates the table
-				return err
-			}
-		}
 		row := s.pool.QueryRow(ctx, leaseCacheSQL, "cache "+l.Prefix, l.Server, l.Previous, l.TakeExpired, int64(l.TTL.Seconds()))
 		return row.Scan(&held, &before)
 	})
