@@ -16,7 +16,8 @@ import (
 func (t *Tier) Receipts(cfg config.Config) (*erase.Local, error) {
 	left := t.newRemains()
 	return erase.NewLocal(t.Erasures, erase.ReceiptConfig{
-		Secret: t.Secret, Store: string(t.Stores.Engine), LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
+		Secret: t.Secret, SecondSecret: cfg.Auth.Second(), Store: string(t.Stores.Engine),
+		LogRetention: cfg.Erase.LogRetention, BackupRetention: cfg.Erase.BackupRetention,
 		Cassandra: cfg.Needs().Registers && !cfg.Embedded, Regional: t.Config.Needs().Regions || t.Migration().Regional, Copies: t.derived,
 		Log: left.InLog, Remains: left.OfMigrations, OldFile: left.InLeftFile,
 	})

@@ -134,6 +134,8 @@ func (r Receipt) signed() []byte {
 type ReceiptConfig struct {
 	// Secret is the 32-byte secret that all instances share.
 	Secret []byte
+	// SecondSecret, if not nil, also verifies receipts, but signs none.
+	SecondSecret []byte
 	// Store is the kind of store.
 	Store string
 	// Cassandra is true if the edges are in Cassandra, whose tombstones outlive an erasure.
@@ -164,6 +166,7 @@ type LogLifetime struct {
 type signer struct {
 	config ReceiptConfig
 	key    []byte
+	second *signer // for the second secret; may be nil
 }
 
 func newSigner(c ReceiptConfig) (*signer, error) {
@@ -177,7 +180,13 @@ func newSigner(c ReceiptConfig) (*signer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("derive receipt key: %w", err)
 	}
-	return &signer{c, key}, nil
+
+	s := &signer{config: c, key: key}
+	if c.SecondSecret != nil {
+		c.Secret, c.SecondSecret = c.SecondSecret, nil
+		s.second, err = newSigner(c)
+	}
+	return s, err
 }
 
 // receipt returns the receipt for a finished erasure. It is deterministic.
@@ -207,5 +216,8 @@ func (s *signer) sign(r Receipt) string {
 }
 
 func (s *signer) good(r Receipt) bool {
+	if s.second != nil && s.second.good(r) {
+		return true
+	}
 	return r.Version == format && hmac.Equal([]byte(r.Signature), []byte(s.sign(r)))
 }

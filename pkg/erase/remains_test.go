@@ -11,6 +11,18 @@ import (
 	"likectl/pkg/store"
 )
 
+func TestTheSecondSecretVerifiesOldReceipts(t *testing.T) {
+	c := ReceiptConfig{Secret: make([]byte, secretSize), LogRetention: time.Hour, BackupRetention: time.Hour}
+	old, err := newSigner(c)
+	require.NoError(t, err)
+	c.Secret, c.SecondSecret = bytes.Repeat([]byte{1}, secretSize), c.Secret
+	rotated, err := newSigner(c)
+	require.NoError(t, err)
+
+	require.True(t, rotated.good(old.receipt(store.Erasure{}, LogLifetime{})))
+	require.False(t, old.good(rotated.receipt(store.Erasure{}, LogLifetime{})))
+}
+
 func TestAReceiptSignsCassandrasTombstones(t *testing.T) {
 	s, err := newSigner(ReceiptConfig{Secret: make([]byte, secretSize), Store: "postgres", Cassandra: true, LogRetention: time.Hour, BackupRetention: time.Hour})
 	require.NoError(t, err)
