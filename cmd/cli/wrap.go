@@ -58,12 +58,14 @@ func WrapTable(rows [][]string) string {
 
 const columnGap = 2
 
-// columnWidths gives each column its longest word. It divides the rest of the line in proportion to the columns' longest cells.
+// columnWidths gives each column its longest word. It divides the rest of the line in proportion to the columns' longest lines.
 func columnWidths(rows [][]string) []int {
 	widths, longest := make([]int, len(rows[0])), make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
-			longest[i] = max(longest[i], utf8.RuneCountInString(cell))
+			for line := range strings.SplitSeq(cell, "\n") {
+				longest[i] = max(longest[i], utf8.RuneCountInString(line))
+			}
 			for _, word := range strings.Fields(cell) {
 				widths[i] = max(widths[i], utf8.RuneCountInString(word))
 			}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -75,9 +76,10 @@ func Print(w io.Writer, output cli.Output, e *config.Explained) error {
 	if output == cli.JSON {
 		return errors.Join(json.NewEncoder(w).Encode(e.Settings), usage.Mark(e.Err()))
 	}
+	const valueWidth = 28 // so that a long list leaves room for the origins
 	rows := [][]string{{"KEY", "VALUE", "ORIGIN"}}
 	for _, s := range e.Settings {
-		value := s.Text()
+		value := strings.Join(cli.Wrap(s.Text(), valueWidth), "\n")
 		if value == "" {
 			value = `""`
 		}
