@@ -53,7 +53,7 @@ func (l *local) use(log *slog.Logger) func(context.Context) error {
 }
 
 // openFolder opens the embedded store, unless it is open.
-func (l *local) openFolder(ctx context.Context, cfg config.Config, _ *slog.Logger) (err error) {
+func (l *local) openFolder(ctx context.Context, cfg config.Config) (err error) {
 	if l.dir == nil {
 		if l.dir, err = datadir.Open(cfg.Data); err != nil {
 			return err

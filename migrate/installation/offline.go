@@ -27,7 +27,7 @@ func ApplyBacklog(ctx context.Context, cfg config.Config) error {
 }
 
 // applyStranded runs before an embedded server starts, and applies a backlog that the server's tier would not read.
-func applyStranded(ctx context.Context, cfg config.Config, _ *slog.Logger) error {
+func applyStranded(ctx context.Context, cfg config.Config) error {
 	if cfg.Postgres.DSN != "" {
 		return nil
 	}

@@ -71,7 +71,7 @@ func OpenTier(ctx context.Context, cfg config.Config, o Options) (*Tier, error) 
 	}
 
 	if o.Serve && o.Register {
-		if err := applyStranded(ctx, cfg, o.Log); err != nil {
+		if err := applyStranded(ctx, cfg); err != nil {
 			return nil, err
 		}
 	}

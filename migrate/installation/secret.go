@@ -14,8 +14,7 @@ import (
 
 // LoadSecret loads the secret from the data folder, or creates it there. It fails if the other instances use a different
 // secret. If adopt is true, or if theirs is auth.second_secret, it registers this secret for all instances instead.
-// If the database is down, the
-// comparison is made once the database responds.
+// If the database is down, the comparison is made once the database responds.
 func (t *Tier) LoadSecret(ctx context.Context, adopt bool) error {
 	if datadir.SecretOverridden(t.Config.Data) && t.Config.Auth.Second() == nil {
 		t.log.Warn("LIKECTL_SECRET differs from the secret in the data folder, whose tokens and receipts are no longer accepted", "file", datadir.SecretIn(t.Config.Data))

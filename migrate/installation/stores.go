@@ -64,7 +64,7 @@ func (t *Tier) openEmbedded(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := t.local.openFolder(ctx, t.Config, t.log); err != nil {
+	if err := t.local.openFolder(ctx, t.Config); err != nil {
 		return err
 	}
 	dir := t.local.dir
