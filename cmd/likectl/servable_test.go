@@ -149,11 +149,3 @@ func TestARunningServerRefusesAnIncompleteCopy(t *testing.T) {
 		})
 	}
 }
-
-func TestRefusalsOnKafka(t *testing.T) {
-	t.Parallel()
-	broker := containers.StartKafka(t).Addr()
-	t.Run("a lower tier", func(t *testing.T) { aLowerTierMissesTheLog(t, broker) })
-	t.Run("an unsafe topic", func(t *testing.T) { aCompactedTopicIsRefused(t, broker) })
-	t.Run("dead letters of another store", func(t *testing.T) { deadLettersOfAnotherStore(t, broker) })
-}

@@ -69,6 +69,9 @@ func TestOnKafka(t *testing.T) {
 		"two stores on one topic":                      twoStoresOnOneTopic,
 		"a failover that loses a migration":            failoverLosesAMigration,
 		"a failover that loses a cutover":              failoverLosesACutover,
+		"a lower tier":                                 aLowerTierMissesTheLog,
+		"an unsafe topic":                              aCompactedTopicIsRefused,
+		"dead letters of another store":                deadLettersOfAnotherStore,
 		"markers and wrong dates in the log":           func(t *testing.T, _ string) { logWithOddRecords(t, server) },
 	} {
 		t.Run(name, func(t *testing.T) {
