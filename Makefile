@@ -61,7 +61,7 @@ dist: ## build static binaries, Debian packages and checksums into dist/; PLATFO
 
 .PHONY: run
 run: build ## build and start the service
-	bin/likectl serve
+	bin/likectl serve --embedded
 
 .PHONY: quick
 quick: format-check ## formatting, vet and the short tests of all packages, without root or Docker
