@@ -371,8 +371,8 @@ visibility:
   # max_entries: 262144   # less under a memory limit, unless set
   # From tier 2 on: how long the last known visibility is used while the database is
   # down. Items that were not restricted are served for this long; restricted ones, and
-  # later all, get 503. At least cache, at most 24h. If you set it, it also limits a
-  # replica that receives nothing, at every tier.
+  # later all, get 503. At least cache, at most 24h. It also limits a replica that
+  # receives nothing, at every tier.
   # stale: 5m
   # A service of yours that decides instead of likectl's own tables; see
   # docs/access.md. While it is down, requests get 503.

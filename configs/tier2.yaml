@@ -74,10 +74,10 @@ spool:
   max_bytes: 1073741824
 
 visibility:
-  # How long an instance without a database or replica uses the last known visibility
+  # How long an instance without a database uses the last known visibility
   # before it returns 503 (the default is 5m). Its clock allows spooling for an hour at
   # most. An instance that is cut off does not learn for this long that an item became
-  # private. Once set, it also limits a replica that receives nothing.
+  # private. It also limits a replica that receives nothing.
   stale: 1h
 
 limits:

@@ -71,6 +71,6 @@ global:
 visibility:
   # How long an instance uses the last known visibility while the first database is down,
   # before it returns 503 (the default is 5m). An instance that is cut off does not learn
-  # for this long that an item became private. Once set, it also limits a replica that
+  # for this long that an item became private. It also limits a replica that
   # receives nothing.
   stale: 1h
