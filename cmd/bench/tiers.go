@@ -32,7 +32,7 @@ type tierResult struct {
 }
 
 const realServerAdvice = `
-To measure a real server, start it on an empty store with LIKECTL_LIMITS_ENABLED=false, and run there:
+To measure a real server, start it empty with LIKECTL_LIMITS_ENABLED=false, and run in its folder:
   likectl bench capacity --workload write
 `
 
