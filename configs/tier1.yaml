@@ -5,6 +5,7 @@
 #
 # Every key, with its default unless the comment says otherwise. The
 # environment overrides the file: LIKECTL_POSTGRES_DSN sets postgres.dsn.
+# Keys that a store records are commented out, so that this file turns none off.
 
 # The architecture, 1 to 5.
 tier: 1
@@ -45,7 +46,7 @@ ids:
 
 # Counters besides likes, saves, views and shares; see docs/data.md. A set counts each
 # user once, a tally each event. Ids are 5 to 63. Never renumber.
-counters: {}
+#counters: {}
 # counters:
 #   upvote: {id: 10, kind: set, group: vote}
 #   downvote: {id: 11, kind: set, group: vote}
@@ -57,14 +58,14 @@ likers:
   # Only services.
   service: [saves]
   # The item's owner too.
-  owner: []
+  #owner: []
   # Every signed-in user.
   everyone: []
 
 lists:
   # Index each item's likers by time, for order=latest on items with more than 10,000
   # likers. It makes likes more expensive. With Postgres or Cassandra, run schema up.
-  latest_likers: false
+  #latest_likers: false
 
 # Live counts over /v1/stream and /v1/ws.
 live:
@@ -79,9 +80,9 @@ live:
 
 changes:
   # Record likes and unlikes for GET /v1/changes and for webhooks.
-  enabled: false
+  #enabled: false
   # How long a change is kept. A consumer that is further behind has to start over.
-  retention: 72h
+  #retention: 72h
   # URLs that receive the changes, such as
   #   - url: https://app.example.com/hooks/likes
   #     secret_file: /etc/likectl/webhook.secret
@@ -97,20 +98,20 @@ changes:
 
 top:
   # Keep the most liked and the trending items for GET /v1/top.
-  enabled: false
+  #enabled: false
   # Only services and the owner may ask for an owner's list, which shows who owns its items.
   private_owners: true
 
 items:
   # Item type names and their stored numbers, 1 to 32767. Never renumber.
   types:
-    post: 1
-    reel: 2
-    comment: 3
+    #post: 1
+    #reel: 2
+    #comment: 3
   # true: only items registered with PUT /v1/items exist; all others return 404.
-  registered: false
+  #registered: false
   # Counters that users cannot set on their own items, such as [likes].
-  refuse_own: []
+  #refuse_own: []
 
 postgres:
   # Connection string (not a default). A configuration file needs one, here or in
@@ -170,7 +171,7 @@ events:
   # counts once, a later one counts again, so it must exceed the longest delay of any
   # client or queue. Each event takes about 150 bytes of disk. Durations may also be
   # written as 7d or 2w.
-  retention: 168h
+  #retention: 168h
 
 # Erasing users: likectl erase, purge and merge-users.
 erase:
@@ -181,8 +182,8 @@ erase:
   max_rate: 5000
   # How long you keep archived WAL and request logs, and backups. likectl deletes
   # neither; an erasure receipt uses these values to state when the last copy expires.
-  log_retention: 168h
-  backup_retention: 720h
+  #log_retention: 168h
+  #backup_retention: 720h
 
 http:
   # Time for one request in the service.
@@ -227,7 +228,7 @@ limits:
   enabled: true
   # Addresses or networks of your load balancers, whose X-Forwarded-For is trusted.
   # The default is every loopback and private address.
-  trusted_proxies: [127.0.0.0/8, 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, 169.254.0.0/16, "::1/128", "fc00::/7"]
+  #trusted_proxies: [127.0.0.0/8, 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, 169.254.0.0/16, "::1/128", "fc00::/7"]
   # Users or addresses tracked per limit, about 150 bytes each. The least recently used
   # is evicted and starts afresh.
   # max_keys: 65536   # less under a memory limit, unless set
@@ -235,20 +236,20 @@ limits:
   # one call every 0.6s. burst is how many may come at once (default: limit), so a
   # single window can see limit + burst - 1 calls. All entries of a list apply together:
   #   like: [{limit: 30, window: 1m, burst: 5}, {limit: 1000, window: 24h}]
-  like: [{limit: 100, window: 1m}]
+  #like: [{limit: 100, window: 1m}]
   # Counted separately, so that a user can always unlike.
-  unlike: [{limit: 100, window: 1m}]
-  save: [{limit: 100, window: 1m}]
-  unsave: [{limit: 100, window: 1m}]
+  #unlike: [{limit: 100, window: 1m}]
+  #save: [{limit: 100, window: 1m}]
+  #unsave: [{limit: 100, window: 1m}]
   # Of a user, or of a client address without a token.
-  view: [{limit: 600, window: 1m}]
-  share: [{limit: 100, window: 1m}]
+  #view: [{limit: 600, window: 1m}]
+  #share: [{limit: 100, window: 1m}]
   # Views and shares of text ids that the store does not have yet. Empty: not limited.
-  new_item: [{limit: 600, window: 1h}]
+  #new_item: [{limit: 600, window: 1h}]
   # All requests of a client address, except those with a service token.
-  ip: [{limit: 60000, window: 1m}]
+  #ip: [{limit: 60000, window: 1m}]
   # Requests of the subject of a service token. Empty: not limited.
-  service: []
+  #service: []
 
 # Protection against fake likes and, counted separately, fake saves. All of it is off by
 # default. Unlikes are never refused. likectl_abuse_refused_total counts refusals.
@@ -262,14 +263,14 @@ abuse:
   #   device: [{limit: 60, window: 1m}]
   velocity:
     # By one user on the items of one owner. Items without an owner are not limited.
-    user_owner: []
+    #user_owner: []
     # Of one item by everybody: a sudden burst. Well above what a popular item has.
-    item: []
+    #item: []
     # From one client address (IPv6: its /64), except with a service token. Many
     # users can share one.
-    ip: []
+    #ip: []
     # From one device, where the client names it.
-    device: []
+    #device: []
   reputation:
     # A file that says who is refused or slowed, up to 16 MiB. Empty: none. Lines of
     #   user 42 deny
@@ -278,26 +279,26 @@ abuse:
     #   device sha256:HEX slow
     # and comments behind a # at the beginning. The smallest network around an
     # address counts, and of user, address and device the worst.
-    file: ""
+    #file: ""
     # What velocity limits are divided by for those who are slowed, down to 1.
     slow_factor: 10
   # An HTTP service that is asked about each like that nothing else refuses.
   scorer:
     # https URL that is sent a POST, http on this machine only. Empty: none.
-    url: ""
+    #url: ""
     # File with the bearer token that it is sent. Empty: none.
     token_file: ""
     # Limit of one call, which adds to the latency of a like.
     timeout: 50ms
     # When it fails: allow, or refuse with 503.
-    on_error: allow
+    #on_error: allow
     # Concurrent calls; more queue within the timeout.
     max_in_flight: 64
   # Check the likes of likes:batch too, except with the scorer. false: the backend that
   # sends them is trusted.
-  batch: false
+  #batch: false
   # The header that names the client's device, 1 to 128 visible ASCII characters.
-  device_header: Like-Device
+  #device_header: Like-Device
   # How often the files are read again. A broken version is ignored.
   refresh: 5s
 
@@ -366,19 +367,19 @@ auth:
 visibility:
   # How long another instance may take to see a change of an item, block or follow.
   # At most 1m.
-  cache: 1s
+  #cache: 1s
   # Cached items, viewers and decisions, about 250 bytes each.
   # max_entries: 262144   # less under a memory limit, unless set
   # From tier 2 on: how long the last known visibility is used while the database is
   # down. Items that were not restricted are served for this long; restricted ones, and
   # later all, get 503. At least cache, at most 24h. It also limits a replica that
   # receives nothing, at every tier.
-  # stale: 5m
+  #stale: 5m
   # A service of yours that decides instead of likectl's own tables; see
   # docs/access.md. While it is down, requests get 503.
   authorizer:
     # https, or http on this machine. Empty: none.
-    url: ""
+    #url: ""
     # Less than http.request_timeout.
     timeout: 500ms
     # Calls at once; more wait, within the timeout.

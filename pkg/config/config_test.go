@@ -34,6 +34,24 @@ func write(t *testing.T, yaml string) string {
 	return file
 }
 
+// withAllKeys turns on the keys that an example has commented out.
+func withAllKeys(example string) string {
+	return regexp.MustCompile(`(?m)^( *)#(\w+:)`).ReplaceAllString(example, "$1$2")
+}
+
+func TestTheExampleTurnsNoRecordedSettingOff(t *testing.T) {
+	got, err := Load(example, nil)
+	require.NoError(t, err)
+	require.Equal(t, []string{"ids.items", "ids.users", "likers.service"}, got.spelled)
+
+	text, err := os.ReadFile(example)
+	require.NoError(t, err)
+	whole, err := Load(write(t, withAllKeys(string(text))), nil)
+	require.NoError(t, err)
+	require.Equal(t, recordedKeys(), whole.spelled)
+	require.Equal(t, got.settings(recordedKeys()), whole.settings(recordedKeys()), "the comments show the defaults")
+}
+
 func TestEveryFieldHasDocDefaultAndAnEntryInTheExample(t *testing.T) {
 	v := viper.New()
 	v.SetConfigType("yaml")
@@ -43,7 +61,7 @@ func TestEveryFieldHasDocDefaultAndAnEntryInTheExample(t *testing.T) {
 	for _, file := range examples {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
-		require.NoError(t, v.MergeConfig(strings.NewReader(followsMemory.ReplaceAllString(string(text), "$1"))))
+		require.NoError(t, v.MergeConfig(strings.NewReader(followsMemory.ReplaceAllString(withAllKeys(string(text)), "$1"))))
 	}
 	walk(reflect.ValueOf(Default()), "", func(key string, f reflect.Value) {
 		if strings.HasSuffix(key, ".burst") { // optional
