@@ -56,6 +56,7 @@ select count(*) from gone`
 type journalPosition struct {
 	snapshot *string
 	server   string
+	table    string // see tableSQL; a copy of the database may replace it within one run
 	triggers triggers
 	at       time.Time // local time just before the snapshot was taken
 }
@@ -103,6 +104,7 @@ func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err
 				return err
 			}
 			now.triggers = triggers
+			now.table = on.table
 			return on.poll(ctx, journalSQL, r.last.snapshot, maxChanges, int32(journal.Inserted(0))).Scan(&now.snapshot, &now.server, &buckets)
 		})
 	})
@@ -112,7 +114,8 @@ func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err
 
 	// Invalidate everything if the journal may lack a change.
 	refusals := r.s.rowSecurity.refusals.Load() // a cache may have been filled while rows were hidden
-	unreported := now.server != r.last.server || now.triggers.version != r.last.triggers.version || refusals != r.refusals
+	replaced := now.server != r.last.server || now.table != r.last.table
+	unreported := replaced || now.triggers.version != r.last.triggers.version || refusals != r.refusals
 	if unreported || time.Since(r.last.at) > journalKept/2 || len(buckets) == maxChanges {
 		buckets = []journal.Bucket{journal.All}
 	}

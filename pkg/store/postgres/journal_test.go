@@ -9,8 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/journal"
+	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
+	"likectl/testcontainers/fleet"
 )
 
 func TestJournal(t *testing.T) {
@@ -82,6 +84,25 @@ func TestJournal_ReportsEverythingAfterCrashRecovery(t *testing.T) {
 		changed, _ := read(ctx)
 		return slices.Contains(changed, journal.All)
 	}, time.Minute, 50*time.Millisecond)
+}
+
+func TestJournal_ReportsEverythingIfACopyReplacesTheDatabase(t *testing.T) {
+	pg, ctx := containers.SharedPostgres(t), t.Context()
+	dsn := pg.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	snapshot := pg.MigratedDatabase(t, "likectl_schema", postgres.SchemaUp)
+	read := openBy(t, config(dsn)).FollowJournal()
+	_, err := read(ctx)
+	require.NoError(t, err)
+
+	name := containers.DatabaseName(dsn)
+	require.NoError(t, fleet.SQL(t, pg.DSN("postgres"), "drop database "+name+" with (force)"))
+	require.NoError(t, fleet.SQL(t, pg.DSN("postgres"), "create database "+name+" template "+containers.DatabaseName(snapshot)))
+	var changed []journal.Bucket
+	require.Eventually(t, func() bool {
+		changed, err = read(ctx)
+		return err == nil
+	}, time.Minute, 50*time.Millisecond)
+	require.Contains(t, changed, journal.All)
 }
 
 func TestJournal_ReportsEverythingIfATriggerWasBypassed(t *testing.T) {

@@ -47,6 +47,7 @@ type session struct {
 // link holds the metadata determined when a connection opens.
 type link struct {
 	epoch likes.Epoch // epoch of all reads and writes on this connection
+	table string      // see tableSQL
 	// On a direct connection, local is empty, because settings last for the whole session. Behind a pooler, it holds the
 	// SQL that applies the settings in each transaction. texts maps statement names to SQL.
 	local string
@@ -142,7 +143,7 @@ func (s *Store) linkConn(ctx context.Context, conn *pgconn.PgConn) error {
 		return err
 	}
 
-	l := &link{epoch: r.epoch(), path: s.path, policies: policies}
+	l := &link{epoch: r.epoch(), table: r.table, path: s.path, policies: policies}
 	l.provisional = !r.recorded() && mayWrite
 	if raised, lost := s.history.lost(l.epoch); lost && mayWrite {
 		raise := fmt.Sprintf("update likectl_meta set epoch = greatest(epoch, %d)", raised)
