@@ -34,7 +34,7 @@ func markOf(database string) string { return database + ".open" }
 
 // OpenMark marks a database that has passed [CheckWhole] and is now open for writing.
 func OpenMark(ctx context.Context, database string) (*Mark, error) {
-	last, err := lastCommit(ctx, database, viewPragmas)
+	last, err := lastCommit(ctx, database)
 	if err != nil {
 		return nil, explain(database, err)
 	}
@@ -89,17 +89,19 @@ func CheckWhole(ctx context.Context, database string) error {
 	mark, markErr := os.ReadFile(markOf(database))
 	firstInWAL, walErr := firstCommitIn(database + "-wal")
 	hasWAL := !errors.Is(walErr, fs.ErrNotExist)
-	inFile, err := lastCommit(ctx, database, viewPragmas+"&immutable=1") // this ignores the WAL
-	last := inFile
-	if err == nil && hasWAL {
-		last, err = lastCommit(ctx, database, viewPragmas)
-	}
+	inFile, err := lastCommitInFile(database)
 	if err != nil {
 		return nil //nolint:nilerr // see above
 	}
+	last := inFile
+	if hasWAL {
+		last, err = lastCommit(ctx, database)
+	}
 
-	walIsOlder := last-inFile < 0
-	walSkipsCommits := last != inFile && walErr == nil && firstInWAL-inFile > 1
+	// SQLite may be unable to read files that do not belong together.
+	walIsOlder := err == nil && last-inFile < 0
+	walIsUsed := err != nil || last != inFile
+	walSkipsCommits := walIsUsed && walErr == nil && firstInWAL-inFile > 1
 	if walIsOlder || walSkipsCommits {
 		return usage.Errorf("%s and its -wal file are from different times, as in a copy of a running service, and together they are damaged; "+
 			"nothing was changed; copy the folder again while likectl is stopped, or restore a backup; "+
@@ -110,8 +112,8 @@ func CheckWhole(ctx context.Context, database string) error {
 	var acknowledged int32
 	_, numberErr := fmt.Sscan(string(mark), &acknowledged)
 	switch {
-	case markErr != nil:
-		return nil //nolint:nilerr // the database was closed cleanly
+	case markErr != nil, err != nil:
+		return nil //nolint:nilerr // the database was closed cleanly, or cannot be opened
 	case numberErr != nil && !hasWAL: // the mark of an earlier release is empty
 		return lostCommits(database, "may lack its last commits")
 	case numberErr == nil && acknowledged-last > 0:
@@ -127,9 +129,22 @@ func lostCommits(database, extent string) error {
 		"to accept the loss, run `rm %[3]s`, and follow docs/backup.md#after-any-restore", database, extent, usage.Quoted(markOf(database)))
 }
 
-// lastCommit returns the number of the last commit that a connection with the given options sees.
-func lastCommit(ctx context.Context, database, options string) (int32, error) {
-	c, err := connect(ctx, database, options)
+// applicationID is the offset of a commit's number in page 1.
+const applicationID = 68
+
+// lastCommitInFile is like lastCommit, but ignores the WAL. SQLite would refuse a file that is partly checkpointed.
+func lastCommitInFile(database string) (n int32, _ error) {
+	f, err := os.Open(database)
+	if err != nil {
+		return 0, err
+	}
+	err = binary.Read(io.NewSectionReader(f, applicationID, 4), binary.BigEndian, &n)
+	return n, errors.Join(err, f.Close())
+}
+
+// lastCommit returns the number of a database's last commit.
+func lastCommit(ctx context.Context, database string) (int32, error) {
+	c, err := connect(ctx, database, viewPragmas)
 	if err != nil {
 		return 0, err
 	}
@@ -140,7 +155,7 @@ func lastCommit(ctx context.Context, database, options string) (int32, error) {
 // firstCommitIn returns the number of the first commit in a WAL, which is in its first copy of page 1. SQLite has no call for
 // that; https://sqlite.org/fileformat.html has the layout.
 func firstCommitIn(wal string) (int32, error) {
-	const headerSize, frameHeaderSize, applicationID = 32, 24, 68
+	const headerSize, frameHeaderSize = 32, 24
 	f, err := os.Open(wal)
 	if err != nil {
 		return 0, err

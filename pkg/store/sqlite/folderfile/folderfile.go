@@ -3,6 +3,7 @@
 package folderfile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -25,7 +26,10 @@ func Check(ctx context.Context, folder string) error {
 		}
 		return identity.CheckStore(ctx, folder, db.Tables())
 	})
-	if errors.Is(err, likes.ErrInvalid) || sqlite.IsDamaged(err) {
+	if sqlite.IsDamaged(err) { // a lost or foreign WAL has a better cure
+		return cmp.Or(sqlite.CheckWhole(ctx, datadir.DatabaseIn(folder)), err)
+	}
+	if errors.Is(err, likes.ErrInvalid) {
 		return err
 	}
 	return nil // an old schema has no notes, and opening the file reports anything else
