@@ -96,7 +96,10 @@ func TestASpoolThatWasLeftBehindIsReported(t *testing.T) {
 	worker := s.serve("--data", t.TempDir(), "--roles", "reconciler")
 	require.NoError(t, worker.Kill())
 	s.spoolALike(leaving)
-	require.NoError(t, leaving.Kill())
+	require.NoError(t, leaving.Stop())
+	said, err := leaving.Log()
+	require.NoError(t, err)
+	require.Contains(t, said, "stopped: accepted writes still wait in the spool")
 	s.postgres.Up(t)
 	// A stall may have made the instance spool and report the first like.
 	const twoDaysPass = "update likectl_peers set heard = heard - interval '2 days', state = state::jsonb - 'spooled'"
@@ -113,11 +116,7 @@ func TestASpoolThatWasLeftBehindIsReported(t *testing.T) {
 	s.until("likectl_unknown_spools [1-9]", "http://"+metrics+"/metrics", "")
 	require.Contains(t, s.run(0, "backup", file, "--admin", staying.AdminURL), "unknown spool")
 
-	lower := s.serve("--data", folder, "--tier", "1")
-	require.NoError(t, lower.Stop())
-	said, err := lower.Log()
-	require.NoError(t, err)
-	require.Contains(t, said, "stopped: accepted writes still wait in the spool")
+	require.Contains(t, s.run(2, "serve", "--data", folder, "--tier", "1"), "miss the likes in its spools")
 
 	require.NoError(t, leaving.Start(t.Context()))
 	s.awaitLikes(staying.URL, 2, 1)

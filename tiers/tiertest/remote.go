@@ -77,6 +77,7 @@ func (r *remote) serve(i int, s likes.Service) likes.Service {
 	api, err := httpapi.New(httpapi.Config{
 		Service: s, Auth: r.auth, Versions: r.versions, Types: likes.DefaultItemTypes(),
 		Health: httpapi.NewHealth(log, nil), Limits: httpapi.DefaultLimits(), Logger: log,
+		Likers: map[likes.Counter]httpapi.Audience{likes.Saves: httpapi.Everyone},
 	})
 	require.NoError(r.tb, err)
 	server := httptest.NewUnstartedServer(r.cuttable(api))
