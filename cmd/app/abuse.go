@@ -19,7 +19,7 @@ func (s *Server) openGuard(ctx context.Context) (err error) {
 	if s.guard == nil {
 		s.metrics.Abuse(abuse.Reasons(), abuse.Results())
 	}
-	c.Types, c.IDs, c.Log = s.types, s.cfg.IDs.Text(), s.log
+	c.Types, c.Log = s.types, s.log
 	c.Hooks = abuse.Hooks{Refused: s.metrics.AbuseRefused, Scored: s.metrics.Scored, Read: s.metrics.AbuseRead}
 	if s.guard, err = abuse.Open(ctx, c); err == nil {
 		s.opened.Push("guard against abuse", s.guard.Close)

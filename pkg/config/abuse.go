@@ -102,6 +102,7 @@ func (c Config) Guard() abuse.Config {
 			MaxKeys: c.Limits.MaxKeys,
 		},
 		List: a.Reputation.File, SlowFactor: a.Reputation.SlowFactor, Scorer: a.scorer(), Batch: a.Batch, Refresh: a.Refresh,
+		IDs: c.IDs.Text(),
 	}
 }
 

@@ -23,6 +23,13 @@ func TestNothingAgainstAbuseIsOnByDefault(t *testing.T) {
 	}
 }
 
+func TestPreflightReadsAListOfTextIDs(t *testing.T) {
+	list := write(t, "user mallory deny\n")
+	cfg, err := Load(write(t, "ids: {users: text}\nabuse: {reputation: {file: "+list+"}}"), nil)
+	require.NoError(t, err)
+	require.Empty(t, cfg.Preflight(t.Context()))
+}
+
 func TestAbuse(t *testing.T) {
 	cfg, err := Load(write(t, `
 limits: {max_keys: 77}
