@@ -134,6 +134,7 @@ func OpenQuery(ctx context.Context, dsn, query string) (Query, error) {
 
 // Diagnose runs the checks of `doctor`.
 func Diagnose(ctx context.Context, cfg config.Config, instances int) []doctor.Finding {
+	cfg = installation.FollowFolder(cfg)
 	served, rules := installation.DiagnoseRules(ctx, cfg)
 	checked := cfg
 	checked.Items.Types = served.Items.Types

@@ -114,6 +114,8 @@ func TestASecondRedisCountsAsDown(t *testing.T) {
 		other.awaitLikes(annsLike.item, n)
 	}
 	other.awaitLog(other.log, "other instances use another Redis")
+	require.Contains(t, other.doctor(), "other instances use another Redis")
+	require.NotContains(t, s.doctor(), "another Redis")
 }
 
 func TestARunningServerRefusesAnIncompleteCopy(t *testing.T) {
@@ -144,6 +146,7 @@ func TestARunningServerRefusesAnIncompleteCopy(t *testing.T) {
 
 			s.stop(os.Interrupt)
 			require.Contains(t, s.refusesToServe(), "incomplete copy")
+			require.Contains(t, s.doctor(), "incomplete copy")
 			s.writeFile("walk.yaml", target)
 			require.Contains(t, s.refusesToServe(), "incomplete copy")
 		})

@@ -58,6 +58,20 @@ func peekProfile(ctx context.Context, cfg config.Config) (p profile.Profile) {
 	return p
 }
 
+// FollowFolder returns the configuration of the Postgres to which a data folder's likes have moved, as a server uses it.
+// Otherwise it returns cfg.
+func FollowFolder(cfg config.Config) config.Config {
+	f := recordedFolder(cfg.Data)
+	if cfg.Postgres.DSN != "" || !f.MovedToPostgres() {
+		return cfg
+	}
+	moved, err := sides.MovedConfig(cfg, &f.record, true)
+	if err != nil { // [Refusal] reports it
+		return cfg
+	}
+	return moved
+}
+
 // Refusal returns the error, if any, with which `likectl serve` would reject the configured databases. It changes nothing, and
 // returns nil if the databases cannot be read.
 func Refusal(ctx context.Context, cfg config.Config) error {

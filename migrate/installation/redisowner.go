@@ -10,11 +10,12 @@ import (
 	"likectl/migrate/internal/backends"
 	"likectl/pkg/config"
 	"likectl/pkg/identity"
+	"likectl/pkg/store"
 	"likectl/pkg/store/redis"
 )
 
-// RedisConflict returns an error if another store uses a configured Redis. It changes nothing, and returns nil if a
-// backend cannot be read.
+// RedisConflict returns an error if another store uses a configured Redis, or if this store uses another one. It changes
+// nothing, and returns nil if a backend cannot be read.
 func RedisConflict(ctx context.Context, cfg config.Config) error {
 	if !cfg.Needs().Cache || len(cfg.Redis.Addrs) == 0 {
 		return nil
@@ -32,25 +33,35 @@ func RedisConflict(ctx context.Context, cfg config.Config) error {
 			return err
 		}
 
-		check := func(c redis.Config) error {
+		check := func(c redis.Config, leases store.CacheLeases) error {
 			if record.Exists() {
 				c.Prefix += record.Open()[0].CachePrefix()
 			}
-			return backends.WithRedis(ctx, c, func(cache *redis.Store) error { return cache.CheckOwner(ctx, id) })
+			return backends.WithRedis(ctx, c, func(cache *redis.Store) error {
+				if err := cache.CheckOwner(ctx, id); err != nil || leases == nil {
+					return err
+				}
+				return cache.CheckLease(ctx, leases)
+			})
 		}
-		err = check(cfg.Redis.Store())
+		leases, _ := all[0].(store.CacheLeases) // SQLite has none
+		err = check(cfg.Redis.Store(), leases)
 		filters, separate := cfg.FilterRedis()
-		if !separate || errors.Is(err, redis.ErrOtherStore) {
+		if !separate || isRedisConflict(err) {
 			return err
 		}
-		if err := check(filters); err != nil {
+		if err := check(filters, nil); err != nil {
 			return fmt.Errorf("redis.filter_addrs: %w", err)
 		}
 		return nil
 	})
 
-	if errors.Is(err, redis.ErrOtherStore) {
+	if isRedisConflict(err) {
 		return err
 	}
 	return nil
+}
+
+func isRedisConflict(err error) bool {
+	return errors.Is(err, redis.ErrOtherStore) || errors.Is(err, redis.ErrOtherRedis)
 }

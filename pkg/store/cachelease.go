@@ -9,6 +9,8 @@ import (
 type CacheLeases interface {
 	// LeaseCache takes or renews a lease. It also returns the server that had it before, if any.
 	LeaseCache(context.Context, CacheLease) (held bool, before string, err error)
+	// CacheServer returns the server whose lease was renewed within the TTL, or "".
+	CacheServer(ctx context.Context, prefix string, ttl time.Duration) (string, error)
 }
 
 // CacheLease asks that a store's cache be kept on one server.

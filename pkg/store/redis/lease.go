@@ -17,7 +17,18 @@ const (
 	leaseTimeout = time.Second
 )
 
-var errOtherRedis = errors.New("this store's other instances use another Redis, so this one is bypassed; give all instances the same redis.addrs")
+// ErrOtherRedis means that the store's instances keep their cache in another Redis.
+var ErrOtherRedis = errors.New("this store's other instances use another Redis, so this one is bypassed; give all instances the same redis.addrs")
+
+// CheckLease returns [ErrOtherRedis] if another Redis has the lease. It changes nothing.
+func (s *Store) CheckLease(ctx context.Context, leases store.CacheLeases) error {
+	holder, err := leases.CacheServer(ctx, s.cfg.Prefix, leaseTTL)
+	own := s.serverID(ctx)
+	if holder != "" && own != "" && holder != own {
+		return ErrOtherRedis
+	}
+	return err
+}
 
 // leaseWatch holds one process's view of the lease.
 type leaseWatch struct {
@@ -39,9 +50,9 @@ func (w *ownerWatch) checkLease(ctx context.Context, t Tenant) bool {
 		return true
 	}
 	if !refusedBefore {
-		w.s.cfg.Logger.ErrorContext(ctx, "reads go to the database; no like is lost", "redis", w.s.String(), "error", errOtherRedis)
+		w.s.cfg.Logger.ErrorContext(ctx, "reads go to the database; no like is lost", "redis", w.s.String(), "error", ErrOtherRedis)
 	}
-	w.s.gate.last.Store(&access{refusal: errOtherRedis})
+	w.s.gate.last.Store(&access{refusal: ErrOtherRedis})
 	return false
 }
 

@@ -11,7 +11,11 @@ import (
 )
 
 // leasedElsewhere is a database whose lease another Redis has until it expires.
-type leasedElsewhere struct{ expired bool }
+type leasedElsewhere struct {
+	store.CacheLeases
+
+	expired bool
+}
 
 func (l *leasedElsewhere) LeaseCache(_ context.Context, lease store.CacheLease) (bool, string, error) {
 	return l.expired && lease.TakeExpired, "another", nil
