@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"likectl/pkg/store/profile"
+	"likectl/pkg/store/tables"
 	"likectl/pkg/usage"
 )
 
@@ -23,14 +24,10 @@ const (
 
 // guardKeys returns the keys of the limits and the checks against abuse. Only API servers use them.
 func guardKeys() []string {
-	keys := []string{
+	rates := tables.Map(new(Limits).buckets(), func(b bucket) string { return "limits." + b.name })
+	return append(rates,
 		"abuse.velocity.user_owner", "abuse.velocity.item", "abuse.velocity.ip", "abuse.velocity.device", "abuse.reputation.file",
-		scorerKey, "abuse.scorer.on_error", "abuse.batch", "abuse.device_header", "limits.trusted_proxies",
-	}
-	for _, b := range new(Limits).buckets() {
-		keys = append(keys, "limits."+b.name)
-	}
-	return keys
+		scorerKey, "abuse.scorer.on_error", "abuse.batch", "abuse.device_header", "limits.trusted_proxies")
 }
 
 // recordedKeys returns the keys that a server must state once its store has a value for them. The normalization of ids
@@ -162,7 +159,7 @@ func (c Config) RequireRecorded(recorded profile.Rules, holder string) error {
 
 	advice := "Give the service's file with -c, set the variables of these keys, or put these lines into a new file"
 	if c.file != "" {
-		advice = "Add these lines to " + c.file
+		advice = "Add these lines to " + c.file + ", within its own sections where it has them"
 	} else if c.Postgres.DSN == "" {
 		lines = append([]byte("embedded: true\n"), lines...)
 	}
