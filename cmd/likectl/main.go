@@ -40,7 +40,7 @@ func main() {
 // because the shell and the kernel may each send one.
 func untilHangup(ctx context.Context) context.Context {
 	if !signal.Ignored(syscall.SIGHUP) {
-		ctx, _ = signal.NotifyContext(ctx, syscall.SIGHUP) //nolint:govet // it lasts as long as the process
+		ctx, _ = signal.NotifyContext(ctx, syscall.SIGHUP) // it lasts as long as the process
 	}
 	return ctx
 }

@@ -30,8 +30,8 @@ func checkNewStore(cfg config.Config, o Options) error {
 	switch {
 	case !needsOwnFile(cfg):
 		return nil
-	case !o.Restore && identity.CheckDatabase(cfg.Data) != nil: // opening the folder reports the loss
-		return nil
+	case !o.Restore && identity.CheckDatabase(cfg.Data) != nil:
+		return nil //nolint:nilerr // opening the folder reports the loss
 	case o.Serve:
 		return cfg.CheckNewStore()
 	default:

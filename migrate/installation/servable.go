@@ -9,7 +9,6 @@ import (
 	"likectl/migrate/internal/topics"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
-	"likectl/pkg/store/postgres"
 	stored "likectl/pkg/store/profile"
 	"likectl/pkg/store/servable"
 	"likectl/pkg/store/tables"
@@ -65,30 +64,30 @@ func checkHandover(ctx context.Context, cfg config.Config, db tables.Store, r *m
 	return lostHandover("the database", cfg.Data)
 }
 
-// readmit repeats the checks of a start after the first database has restarted or failed over; see [postgres.Config.Readmit].
-func (t *Tier) readmit(ctx context.Context, db *postgres.Store) error {
+// readmit repeats the checks of a start after the first database has restarted or failed over.
+func (t *Tier) readmit(ctx context.Context, db tables.Store, registry migrate.Registry) error {
 	followed := t.Migration()
 	awaitsHandover := followed.MovesStores() && (followed.Mixed() || followed.Open()[0].Embedded)
 	if awaitsHandover {
 		return nil
 	}
-	r, err := migrate.Load(ctx, db)
+	r, err := migrate.Load(ctx, registry)
 	if err != nil {
 		return err
 	}
-	if err := checkHandover(ctx, t.Config, db.Tables(), &r); err != nil {
+	if err := checkHandover(ctx, t.Config, db, &r); err != nil {
 		return err
 	}
 
 	// The list of instances is as old as the database, so it is left out.
 	p := processOf(t.Config, true, &r)
 	p.Identity = t.Identity()
-	if err := servable.Check(ctx, servable.Store{Tables: db.Tables()}, p); err != nil {
+	if err := servable.Check(ctx, servable.Store{Tables: db}, p); err != nil {
 		return err
 	}
 
 	// If the database has lost a move to this tier, it must still refuse the lower one.
-	return stored.Edit(ctx, db.Tables(), func(recorded *stored.Profile) {
+	return stored.Edit(ctx, db, func(recorded *stored.Profile) {
 		if recorded.Tier != 0 {
 			recorded.Tier = max(recorded.Tier, p.Tier)
 		}

@@ -25,7 +25,7 @@ type PostgresUse struct {
 	// Starting is set for a server's first tier, which may start during an outage.
 	Starting bool
 	// Readmit checks a server's first database again; see [postgres.Config.Readmit].
-	Readmit func(context.Context, *postgres.Store) error
+	Readmit postgres.Readmit
 }
 
 // Postgres opens the configured databases, and combines them into one store.

@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -52,9 +51,9 @@ type Config struct {
 	// database is first used, Accept is called with the hash of user id 1. If it returns an error, the database is
 	// rejected.
 	Accept func(store.UserHash) error
-	// Readmit, if not nil, is called after each restart, failover or restore, with a passive store that has passed the
-	// startup checks. Until both succeed, the database counts as down.
-	Readmit func(context.Context, *Store) error
+	// Readmit, if not nil, is called after each restart, failover or restore, once the database has passed the
+	// startup checks again. Until both succeed, the database counts as down.
+	Readmit Readmit
 	// Topic, if set, is the Kafka topic that the caller uses. Open returns ErrInvalid if the database has offsets for
 	// other topics but none for this one.
 	Topic string

@@ -6,10 +6,15 @@ import (
 	"fmt"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/store/registry"
+	"likectl/pkg/store/tables"
 )
 
 // A failover or a restore can take the database back to a state that would have been refused at a start. Both look like
 // a restart, so every new run of the server is checked before its first connection is used.
+
+// Readmit checks a database through a passive connection of its own.
+type Readmit func(context.Context, tables.Store, registry.Registry) error
 
 // readmit fails unless the server that has returned r passes the startup checks and [Config.Readmit].
 func (s *Store) readmit(ctx context.Context, r record) error {
@@ -46,7 +51,7 @@ func recheckWith(ctx context.Context, c Config) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(admit(ctx, again), again.Close())
+	return errors.Join(admit(ctx, again.Tables(), again), again.Close())
 }
 
 // logRefusal logs a failed check once, if an operator must act. The health check reports outages. The caller holds s.checking.
