@@ -3,6 +3,7 @@ package postgres
 import (
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -64,6 +65,9 @@ type Config struct {
 	SchemaUp string
 	// Logger gets warnings; nil discards them.
 	Logger *slog.Logger
+
+	// server, if not nil, is dialed in place of every host of the DSN.
+	server net.Addr
 }
 
 const (
@@ -115,6 +119,9 @@ func poolConfig(c Config) (*pgxpool.Config, error) {
 		params["application_name"] = "likectl tier " + c.Writer
 	}
 	dial(p.ConnConfig)
+	if c.server != nil {
+		p.ConnConfig.DialFunc = dialOnly(c.server, p.ConnConfig.DialFunc)
+	}
 	return p, nil
 }
 

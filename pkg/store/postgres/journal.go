@@ -104,7 +104,7 @@ func (r *journalReader) read(ctx context.Context) (buckets []journal.Bucket, err
 				return err
 			}
 			now.triggers = triggers
-			now.table = on.table
+			now.table = on.server.table
 			return on.poll(ctx, journalSQL, r.last.snapshot, maxChanges, int32(journal.Inserted(0))).Scan(&now.snapshot, &now.server, &buckets)
 		})
 	})

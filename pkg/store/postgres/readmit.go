@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store/registry"
@@ -16,11 +20,16 @@ import (
 // Readmit checks a database through a passive connection of its own.
 type Readmit func(context.Context, tables.Store, registry.Registry) error
 
-// readmit fails unless the server that has returned r passes the startup checks and [Config.Readmit].
-func (s *Store) readmit(ctx context.Context, r record) error {
+// readmitTimeout limits the check, because the pool sets no deadline while it prepares a connection.
+const readmitTimeout = 30 * time.Second
+
+// readmit fails unless a new connection's server passes the startup checks and [Config.Readmit].
+func (s *Store) readmit(ctx context.Context, on session) error {
 	if s.recheck == nil {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, readmitTimeout)
+	defer cancel()
 	select {
 	case s.checking <- struct{}{}:
 		defer func() { <-s.checking }()
@@ -29,21 +38,22 @@ func (s *Store) readmit(ctx context.Context, r record) error {
 	}
 
 	// The startup checks have covered the first run.
-	run := serverRun{started: r.started, table: r.table}
-	if s.admitted != (serverRun{}) && s.admitted != run {
-		if err := s.recheck(ctx); err != nil {
+	if s.admitted != (serverRun{}) && s.admitted != on.server {
+		if err := s.recheck(ctx, on.PgConn().Conn().RemoteAddr()); err != nil {
 			s.logRefusal(ctx, err)
 			return fmt.Errorf("refused after a restart or failover: %s", err.Error()) // without its kind, since requests are not at fault
 		}
 	}
-	s.admitted = run
+	s.admitted = on.server
 	s.refusal = ""
 	return nil
 }
 
-// recheckWith opens the database once more, as at a start, and passes it to [Config.Readmit].
-func recheckWith(ctx context.Context, c Config) error {
+// recheckWith opens the database once more, as at a start, and passes it to [Config.Readmit]. It dials only the given
+// server, because another host of the DSN may be silent, or be the former primary.
+func recheckWith(ctx context.Context, c Config, server net.Addr) error {
 	admit := c.Readmit
+	c.server = server
 	c.Readmit = nil
 	c.Late = false
 	c.Passive = true
@@ -52,6 +62,12 @@ func recheckWith(ctx context.Context, c Config) error {
 		return err
 	}
 	return errors.Join(admit(ctx, again.Tables(), again), again.Close())
+}
+
+func dialOnly(server net.Addr, dial pgconn.DialFunc) pgconn.DialFunc {
+	return func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return dial(ctx, server.Network(), server.String())
+	}
 }
 
 // logRefusal logs a failed check once, if an operator must act. The health check reports outages. The caller holds s.checking.

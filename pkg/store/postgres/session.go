@@ -46,8 +46,8 @@ type session struct {
 
 // link holds the metadata determined when a connection opens.
 type link struct {
-	epoch likes.Epoch // epoch of all reads and writes on this connection
-	table string      // see tableSQL
+	epoch  likes.Epoch // epoch of all reads and writes on this connection
+	server serverRun   // only its start and its table
 	// On a direct connection, local is empty, because settings last for the whole session. Behind a pooler, it holds the
 	// SQL that applies the settings in each transaction. texts maps statement names to SQL.
 	local string
@@ -139,11 +139,7 @@ func (s *Store) linkConn(ctx context.Context, conn *pgconn.PgConn) error {
 		return errReadOnly
 	}
 
-	if err := s.readmit(ctx, r); err != nil {
-		return err
-	}
-
-	l := &link{epoch: r.epoch(), table: r.table, path: s.path, policies: policies}
+	l := &link{epoch: r.epoch(), server: serverRun{started: r.started, table: r.table}, path: s.path, policies: policies}
 	l.provisional = !r.recorded() && mayWrite
 	if raised, lost := s.history.lost(l.epoch); lost && mayWrite {
 		raise := fmt.Sprintf("update likectl_meta set epoch = greatest(epoch, %d)", raised)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -65,8 +66,8 @@ type Store struct {
 	checking  chan struct{}               // held while the startup checks run
 	refusal   string                      // the last logged failure of those checks; guarded by checking
 
-	recheck  func(context.Context) error // nil without Config.Readmit
-	admitted serverRun                   // the last run of the server that has passed; guarded by checking
+	recheck  func(context.Context, net.Addr) error // nil without Config.Readmit
+	admitted serverRun                             // the last run of the server that has passed; guarded by checking
 }
 
 var (
@@ -116,7 +117,7 @@ func open(ctx context.Context, c Config, replica bool) (*Store, error) {
 		return s.inspect(ctx, c, own)
 	}
 	if c.Readmit != nil {
-		s.recheck = func(ctx context.Context) error { return recheckWith(ctx, c) }
+		s.recheck = func(ctx context.Context, server net.Addr) error { return recheckWith(ctx, c, server) }
 	}
 	inBackground := replica && c.Late // no replica may delay or prevent a start
 	if inBackground {
@@ -176,6 +177,9 @@ func (s *Store) setPoolHooks(config *pgxpool.Config, statementTimeout time.Durat
 
 	setup := sessionSQL(statementTimeout) + s.path.column(false) + s.writerColumn(false)
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		if err := s.readmit(ctx, sessionOf(conn)); err != nil {
+			return err
+		}
 		if err := s.prepare(ctx, conn, setup+sessionOf(conn).rowSecurityColumn(false)); err != nil {
 			return err
 		}
