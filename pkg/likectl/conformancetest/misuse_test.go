@@ -167,7 +167,8 @@ func TestErrorsKeepTheStatusOfAProxy(t *testing.T) {
 func TestTheServerConfigHasEveryOption(t *testing.T) {
 	o, data := options, t.TempDir()
 	o.ItemTypes, o.IntegerIDs, o.OwnerLikers, o.RefuseOwn = map[string]int{"song": 4}, true, []string{"saves", "❤️"}, []string{"likes"}
-	o.PrivateOwners, o.Registered, o.TrustedProxies = true, true, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
+	o.Registered = true
+	o.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
 	file := filepath.Join(t.TempDir(), "server.yaml")
 	require.NoError(t, os.WriteFile(file, []byte(open(t, likesqlite.Folder(data), o).ServerConfig("https://example.com")), 0o600))
 	got, err := config.Load(file, nil)

@@ -38,10 +38,6 @@ type Options struct {
 	RefuseOwn []string
 	// PublicOwners lets anyone ask for an owner's top list, which shows who owns its items.
 	PublicOwners bool
-	// PrivateOwners overrides PublicOwners.
-	//
-	// Deprecated: owners are private by default.
-	PrivateOwners bool
 	// Registered makes items exist only after [likectl.Client.SetItem].
 	Registered bool
 	// Changes and Top turn on the change feed and the top lists.

@@ -66,7 +66,7 @@ func (w *wiring) applyOptions(check func(ok bool, key, want string)) {
 	p.Policy.RefuseOwn = tables.Map(o.RefuseOwn, setCounter)
 	p.Policy.Registered = o.Registered
 	w.http.Likers = httpapi.AudiencesOf(p.Policy, tables.Map(o.PublicLikers, setCounter))
-	w.http.PublicOwners = o.PublicOwners && !o.PrivateOwners
+	w.http.PublicOwners = o.PublicOwners
 
 	if w.types = map[string]likes.ItemType{}; len(o.ItemTypes) == 0 {
 		o.ItemTypes = defaults.ItemTypes()
