@@ -21,8 +21,14 @@ func RecordMove(ctx context.Context, reg Registry, from, to Side) error {
 		if r.Active() {
 			return refuse("a migration is under way; finish it or roll it back first")
 		}
-		r.Route, r.Goal, r.Returning, r.Paused = []Side{from, to}, Finished, false, false
-		r.Rules, r.Started = new(Rules), time.Now().UTC()
+
+		r.Route = []Side{from, to}
+		r.Goal = Finished
+		r.Returning = false
+		r.Paused = false
+		r.Rules = new(Rules)
+		r.Started = time.Now().UTC()
+
 		r.begin(0)
 		r.enter(Closing)
 		r.endMove()

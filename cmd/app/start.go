@@ -90,7 +90,7 @@ func (s *Server) start(ctx context.Context, adopt bool) error {
 	if err := s.host.Start(ctx, t, &s.opened); err != nil {
 		return err
 	}
-	if err := s.tier().CheckWhole(ctx); err != nil {
+	if err := s.tier().CheckStart(ctx); err != nil {
 		return err
 	}
 

@@ -73,7 +73,8 @@ func refuseRealLikes(ctx context.Context, admin *app.Service) error {
 			return cli.Usagef("the store has likes of real users, and test items would stay in its top lists and change feed; " +
 				"measure a server on an empty store, which --preload fills, or a throwaway one with `likectl bench --tier 1`")
 		}
-		if after = page.Next; after == (likes.Edge{}) {
+		after = page.Next
+		if after == (likes.Edge{}) {
 			break
 		}
 	}

@@ -31,7 +31,7 @@ func applyStranded(ctx context.Context, cfg config.Config) error {
 	if cfg.Postgres.DSN != "" {
 		return nil
 	}
-	spooled, _ := backlogs.InSpool(ctx, cfg.Data) // Tier.CheckWhole reports the error
+	spooled, _ := backlogs.InSpool(ctx, cfg.Data) // Tier.CheckStart reports the error
 	if spooled == 0 && !hasLog(cfg.Data) {
 		return nil
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"likectl/migrate"
-	"likectl/migrate/internal/backlogs"
 	"likectl/migrate/internal/topics"
 	"likectl/migrate/sides"
 	"likectl/pkg/config"
@@ -94,9 +93,9 @@ func (t *Tier) readmit(ctx context.Context, db tables.Store, registry migrate.Re
 	})
 }
 
-// CheckWhole is the last check of a server's start, once the instance is listed. It refuses a tier that would miss
+// CheckStart is the last check of a server's start, once the instance is listed. It refuses a tier that would miss
 // acknowledged likes, and notices an instance of another tier that has started at the same time.
-func (t *Tier) CheckWhole(ctx context.Context) error {
+func (t *Tier) CheckStart(ctx context.Context) error {
 	if err := t.checkSpoolIsRead(ctx); err != nil {
 		return err
 	}
@@ -117,7 +116,7 @@ func (t *Tier) checkSpoolIsRead(ctx context.Context) error {
 	if t.Config.Needs().Cache || t.Migration().Active() { // the migration's other tier reads it
 		return nil
 	}
-	waiting, err := backlogs.InSpool(ctx, t.Config.Data)
+	waiting, err := t.Spooled(ctx)
 	if err != nil || waiting == 0 {
 		return err
 	}

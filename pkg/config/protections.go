@@ -96,7 +96,8 @@ func asWritten(key string, value any) any {
 
 // customized returns those of the given keys that differ from their defaults.
 func (c Config) customized(keys []string) written {
-	w, defaults := c.settings(keys), Default().settings(keys)
+	w := c.settings(keys)
+	defaults := Default().settings(keys)
 	maps.DeleteFunc(w, func(key string, value any) bool { return reflect.DeepEqual(value, defaults[key]) })
 	return w
 }

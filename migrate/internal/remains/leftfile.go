@@ -14,7 +14,8 @@ import (
 // Otherwise it returns "". It does not matter how the service has moved.
 func (s *Service) InLeftFile(ctx context.Context, user likes.UserID) string {
 	r := s.Migration()
-	reachedByErasures := s.Side.Embedded || r.Exists() && r.BothOpen() && r.Exclusive()
+	isMoving := r.Exists() && r.BothOpen() && r.Exclusive()
+	reachedByErasures := s.Side.Embedded || isMoving
 	if reachedByErasures || !identity.HasDatabase(s.Config.Data) {
 		return ""
 	}

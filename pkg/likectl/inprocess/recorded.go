@@ -45,7 +45,8 @@ func missingOptions(o Options, p profile.Profile) (lines []string) {
 		}
 	}
 
-	counters, names := map[string]Counter{}, likes.CounterNames{}
+	counters := map[string]Counter{}
+	names := likes.CounterNames{}
 	for name, c := range p.Counters {
 		counters[name] = Counter(c)
 		names[c.Stored()] = name
