@@ -140,6 +140,12 @@ func checkModeration(t *testing.T, setup string, settings map[string]any) {
 	require.Contains(t, home.call("POST", "/v1/likes:batch", `{"ops":[`+post("p", `"user_id":"ann","action":"like"`)+`]}`), "own items")
 	home.as("ann").write("DELETE", "/v1/like", post("p"))
 	home.as("ann").write("POST", "/v1/save", post("p"))
+	for range 2 { // he has never liked it, so his like is still the first
+		far.as("bob").write("DELETE", "/v1/like", post("p"))
+		require.NoError(t, admin.Barrier(ctx))
+	}
+	far.as("bot").write("DELETE", "/v1/like", post("p", `"counter":"down"`))
+	require.NoError(t, admin.Barrier(ctx))
 	far.as("bob").write("POST", "/v1/like", post("p"))
 	far.as("bot").write("POST", "/v1/like", post("p"))
 	far.as("bot").write("POST", "/v1/like", post("p", `"counter":"down"`))
@@ -171,6 +177,13 @@ func checkModeration(t *testing.T, setup string, settings map[string]any) {
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		require.ElementsMatch(t, []string{"bob like likes first", "bot like likes first", "bot like likes"}, received())
 	}, time.Minute, 50*time.Millisecond)
+
+	// Only a user's first vote is first, and an unlike of a like is not forgotten.
+	for _, click := range [][2]string{{"DELETE", "up"}, {"POST", "up"}, {"DELETE", "up"}, {"DELETE", "up"}, {"POST", "up"}} {
+		far.as("bot").write(click[0], "/v1/like", post("p", `"counter":"`+click[1]+`"`))
+		require.NoError(t, admin.Barrier(ctx))
+	}
+	feedHas("counter=up&cause=request", "bot like up", "bot unlike up", "bot like up")
 
 	// More than one step, with another counter after the long one.
 	ops := []string{post("p", `"user_id":"flood","action":"like","counter":"up"`)}

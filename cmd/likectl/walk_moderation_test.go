@@ -78,6 +78,7 @@ func (w *walk) notifyOnce() {
 	w.until("200 OK", "PUT", "/v1/items", fmt.Sprintf(`{"item_type":"post","item_id":%q,"owner_id":"author"}`, e.item))
 	w.until("own items", "POST", "/v1/like", fmt.Sprintf(`{"item_type":"post","item_id":%q,"user_id":"author"}`, e.item))
 	w.react("POST", edge{"author", e.item, "saves"})
+	w.react("DELETE", e)
 	w.react("POST", e)
 	w.run("retract", "--user", e.user)
 	w.react("POST", e)

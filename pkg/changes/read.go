@@ -32,7 +32,7 @@ type Change struct {
 	Count   *int64    `json:"count"`
 	Time    time.Time `json:"time"`
 	Cause   string    `json:"cause"`
-	// First says whether this is the user's first write to the item and counter. It is nil if that was not recorded.
+	// First says whether this is the user's first like of the item and counter. It is nil if that was not recorded.
 	First *bool `json:"first,omitempty"`
 	// Retracted marks an unlike that a moderator made.
 	Retracted bool `json:"retracted,omitempty"`

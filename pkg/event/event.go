@@ -7,7 +7,8 @@
 // Ids and clocks are strings, since many JSON parsers have no 64-bit integers. The number in "type" determines
 // the item type. The name in "item_type" is only for human readers, and may be missing. "first":true means
 // that the writer knew of no earlier operation on the edge. This hint only makes the event cheaper to apply,
-// and may be wrong or missing. "cause" marks events that come from an import, a merge or an erasure.
+// and may be wrong or missing. "cause" marks events that come from an import, a merge or an erasure. "direct" marks a
+// user's own unlike, as opposed to one that a vote implies.
 //
 // "v" is the format version. An event with a newer version is dead-lettered
 // (pkg/deadletter), and can be replayed after an upgrade.
@@ -99,7 +100,8 @@ func Append(b []byte, e Event) []byte {
 	}
 
 	at := e.LikedAt
-	if at.IsZero() && e.Fixed != 0 {
+	direct := likes.IsNeverLiked(at)
+	if (direct || at.IsZero()) && e.Fixed != 0 {
 		at = e.Fixed.Time()
 	}
 	if !at.IsZero() {
@@ -120,6 +122,9 @@ func Append(b []byte, e Event) []byte {
 	}
 	if e.Cause == likes.ByRetraction {
 		b = append(b, `,"retracted":true`...)
+	}
+	if direct { // the user's own unlike
+		b = append(b, `,"direct":true`...)
 	}
 	if e.MayRepeat {
 		b = append(b, `,"may_repeat":true`...)
@@ -204,15 +209,16 @@ func (e *Event) check(at time.Time) error {
 	if e.Op == likes.Add {
 		e.Event = e.ID
 		e.Fixed = 0
+		e.LikedAt = time.Time{}
 	} else {
-		e.LikedAt = at
 		switch {
 		case e.Fixed == 0:
 			return poison("a %v without a clock cannot be ordered", e.Op)
-		case e.Op == likes.Clear:
-			e.LikedAt = time.Time{}
+		case e.Op == likes.Clear: // only the member "direct" sets its LikedAt
 		case at.IsZero():
 			e.LikedAt = e.Fixed.Time() // the same default as in Append
+		default:
+			e.LikedAt = at
 		}
 	}
 	if err := e.Validate(); err != nil {

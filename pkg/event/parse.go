@@ -181,6 +181,9 @@ func (e *Event) member(s *scanner, name []byte, at *time.Time) (bit int, err err
 		if string(name) == "may_repeat" {
 			e.MayRepeat = string(s.b[from:s.i]) == "true"
 		}
+		if string(name) == "direct" && string(s.b[from:s.i]) == "true" {
+			e.LikedAt = likes.NeverLiked()
+		}
 		if string(name) == "retracted" && string(s.b[from:s.i]) == "true" {
 			e.Cause = likes.ByRetraction
 		}

@@ -40,7 +40,9 @@ func (f *Folder) Issue(ms []likes.Mutation, clock func() likes.Clock) []store.Wr
 		m, w := &ms[i], &f.writes[f.edgeOf[i]]
 		w.Clock = max(w.Clock, m.After.Next())
 		liked := m.Op == likes.Set
-		if liked && !w.Liked {
+		if !liked {
+			w.LikedAt = m.LikedAt
+		} else if !w.Liked {
 			w.LikedAt = likeTime(m.LikedAt, w.Clock)
 		}
 		w.Restarted = w.Restarted || !liked

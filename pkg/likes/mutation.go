@@ -49,7 +49,7 @@ type Mutation struct {
 	// the client sent no token.
 	After Clock
 
-	// LikedAt is the time of the like, and is used only by Set. It defaults to the time of the operation's clock.
+	// LikedAt is the time of the like, and defaults to the time of the operation's clock. For a Clear, see [NeverLiked].
 	LikedAt time.Time
 
 	// Event is the id by which an Add is deduplicated. Each id is counted once per tally and item. Other operations

@@ -10,9 +10,16 @@ import (
 type Register struct {
 	Liked bool
 	Clock Clock
-	// LikedAt is when the current like began. It is meaningless unless Liked.
+	// LikedAt is when the current like began. Without a like, it is meaningless unless it is [NeverLiked].
 	LikedAt time.Time
 }
+
+// NeverLiked returns the LikedAt of a user's own unlike. It is stored only if the unlike creates the edge, so it marks
+// the edges whose next like is still the first. A vote's clears and imported unlikes do not have it.
+func NeverLiked() time.Time { return time.Time{}.Add(time.Microsecond) }
+
+// IsNeverLiked reports whether t is [NeverLiked].
+func IsNeverLiked(t time.Time) bool { return t.Equal(NeverLiked()) }
 
 // There are two kinds of write. An issued operation is a new request from a client. It must take effect even if this
 // instance's system time is behind the stored timestamp. A replay is an operation that has already happened elsewhere. It

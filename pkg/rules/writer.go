@@ -1,6 +1,7 @@
 // Package rules holds the rules that apply to every writer at every tier:
 //
 //   - On each item, a user has at most one vote per exclusive group of counters. The latest vote wins.
+//   - An unlike of an item that the user has never liked leaves the first like to come ([likes.NeverLiked]).
 //   - An erased user's shares do not count ([Shares]). The stores themselves refuse that user's edges.
 //   - An imported row for a merged item or user goes to the one that took its place.
 //
@@ -56,6 +57,9 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 		if into := targets[m.Edge.User]; into != 0 && isReplay(m) {
 			m.Edge.User = into
 		}
+		if m.Op == likes.Clear && !isReplay(m) {
+			m.LikedAt = likes.NeverLiked()
+		}
 		path := merged[m.Edge.Item]
 		postdated := w.Edges != nil && m.LikedAt.After(now)
 		if isReplay(m) && (path != nil || postdated) {
@@ -97,7 +101,7 @@ func (w *Writer) applyInParts(ctx context.Context, all []likes.Mutation, cuts []
 }
 
 func (w *Writer) concerns(m likes.Mutation) bool {
-	return isReplay(m) || (m.Op == likes.Set && len(w.Groups[m.Edge.Counter]) > 0)
+	return isReplay(m) || m.Op == likes.Clear || (m.Op == likes.Set && len(w.Groups[m.Edge.Counter]) > 0)
 }
 
 func isReplay(m likes.Mutation) bool { return m.Fixed != 0 && m.Op != likes.Add }

@@ -32,6 +32,9 @@ type Write struct {
 // not newer than the register. Every store follows this rule, either by calling Over or by implementing it in its query
 // language.
 func (w Write) Over(old likes.Register, replay bool) (likes.Register, bool) {
+	if likes.IsNeverLiked(w.LikedAt) && old.Clock != 0 {
+		w.LikedAt = old.LikedAt
+	}
 	if replay {
 		return old.Replay(w.Liked, w.Clock, w.LikedAt)
 	}

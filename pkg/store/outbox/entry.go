@@ -77,7 +77,7 @@ type Entry struct {
 	Ordinal   Ordinal
 }
 
-// Ordinal says whether a write created the row of its edge. It is 0 in the entries of earlier releases.
+// Ordinal says whether a write is the first on its edge, apart from unlikes of nothing. It is 0 in the entries of earlier releases.
 type Ordinal uint8
 
 // The ordinals, as bits of an entry's last byte.
@@ -89,7 +89,7 @@ const (
 // Written returns the entry of a write.
 func Written(e likes.Edge, before, after likes.Register, cause likes.Cause) Entry {
 	entry := Entry{Edge: e, Clock: after.Clock, Before: StateOf(before), After: StateOf(after), Cause: cause, Ordinal: LaterWrite}
-	if before.Clock == 0 && !before.Liked {
+	if !before.Liked && (before.Clock == 0 || likes.IsNeverLiked(before.LikedAt)) {
 		entry.Ordinal = FirstWrite
 	}
 	return entry

@@ -31,7 +31,7 @@ var migrations embed.FS
 
 const (
 	// schemaVersion is the schema version that this program requires.
-	schemaVersion = 28
+	schemaVersion = 29
 	// A migration that waits for a table lock, for example during a dump, blocks all later statements on that
 	// table. It therefore waits only briefly, and retries for up to a minute.
 	tableWait, tablePause, tableRetryLimit = "500ms", 2 * time.Second, time.Minute

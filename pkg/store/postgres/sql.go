@@ -82,12 +82,16 @@ up as (
 	// it divides by zero, because plain SQL can abort only by raising an error; see overdue.
 	issueRule = `
 		clock = greatest(excluded.clock, e.clock + 4096 / (clock_timestamp() <= $10::timestamptz)::int),
-		liked_at = case when e.liked and excluded.liked and excluded.clock <> all($9::bigint[]) then e.liked_at else excluded.liked_at end`
+		liked_at = case when e.liked and excluded.liked and excluded.clock <> all($9::bigint[]) then e.liked_at` + keepLikedSQL + ` end`
+
+	// keepLikedSQL ends a CASE. It keeps likes.NeverLiked from replacing the time of an existing edge.
+	keepLikedSQL = `
+			when excluded.liked_at = '0001-01-01 00:00:00.000001Z' then e.liked_at else excluded.liked_at`
 
 	// replayRule overwrites an edge only if the replay has a later timestamp. On a tie, an unlike wins; see
 	// likes.Register.Replay.
 	replayRule = `
-		clock = excluded.clock, liked_at = excluded.liked_at
+		clock = excluded.clock, liked_at = case` + keepLikedSQL + ` end
 	where excluded.clock > e.clock or (excluded.clock = e.clock and e.liked and not excluded.liked)`
 
 	// countersSQL updates the counters. The CTE d sums and sorts the changes, so it returns no row until every edge
