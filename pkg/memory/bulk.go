@@ -22,6 +22,10 @@ func (s *Service) WriteCatalog(_ context.Context, b bulk.Batch) (bulk.Result, er
 		if b.Table == bulk.Items && r.Stores(erased) && s.erased[r.User].Merged {
 			r.User = 0
 		}
+		r, narrowed := b.Narrow(r, s.catalog.items[r.Item])
+		if narrowed {
+			result.NotWidened++
+		}
 		if s.catalog.write(b.Table, r, r.Stores(erased)) {
 			result.Changed++
 		}

@@ -57,6 +57,20 @@ func (r Row) restricts() bool {
 	return hides || r.Level > visibility.Public || r.State > visibility.Live
 }
 
+// NoWiderThan returns the row without the fields that would make a stored item or its counts more visible.
+func (r Row) NoWiderThan(stored visibility.Item) Row {
+	if r.Level < stored.Level {
+		r.Level = 0
+	}
+	if r.State < stored.State {
+		r.State = 0
+	}
+	if stored.HideCounts && r.HideCounts != nil && !*r.HideCounts {
+		r.HideCounts = nil
+	}
+	return r
+}
+
 // ItemChange returns a row of [Items] as a single change.
 func (r Row) ItemChange() store.ItemChange {
 	c := store.ItemChange{Item: r.Item, Level: r.Level, State: r.State, HideCounts: r.HideCounts, Locked: r.Locked}
@@ -97,12 +111,25 @@ func (t Table) Check(r Row) error {
 type Batch struct {
 	Table Table `json:"table"`
 	Rows  []Row `json:"rows"`
+	// NeverWiden applies [Row.NoWiderThan] to each item, atomically with its write.
+	NeverWiden bool `json:"never_widen,omitzero"`
+}
+
+// Narrow returns the row to write over a stored item, and reports whether NeverWiden has changed it.
+func (b Batch) Narrow(r Row, stored visibility.Item) (Row, bool) {
+	if !b.NeverWiden {
+		return r, false
+	}
+	narrowed := r.NoWiderThan(stored)
+	return narrowed, narrowed != r
 }
 
 // Result is the outcome of a batch.
 type Result struct {
 	// Changed is the number of items, blocks or follows that differ from before the batch.
 	Changed int `json:"changed"`
+	// NotWidened is the number of stored items that [Batch.NeverWiden] has kept more restricted than their rows.
+	NotWidened int `json:"not_widened,omitzero"`
 	// Erased holds the indexes of the rows that refer to an erased user. If such a row is a block or a follow, it is
 	// skipped. If it is an item, the item is stored without an owner, because skipping the row would leave the item
 	// public. If that user was merged, the item keeps its stored owner, to whom the merge gave it.
@@ -134,6 +161,7 @@ func (b Batch) Fold() ([]Row, error) {
 	for _, r := range sorted {
 		if last := len(rows) - 1; last >= 0 && b.Table.compareKeys(rows[last], r) == 0 {
 			old := rows[last]
+			r, _ = b.Narrow(r, old.ItemChange().Over(visibility.Item{}))
 			r.User, r.Level = cmp.Or(r.User, old.User), cmp.Or(r.Level, old.Level)
 			r.State, r.HideCounts = cmp.Or(r.State, old.State), cmp.Or(r.HideCounts, old.HideCounts)
 			r.Topic, r.Locked = cmp.Or(r.Topic, old.Topic), cmp.Or(r.Locked, old.Locked)

@@ -55,10 +55,12 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 	var mu sync.Mutex
 	sum, divided := bulk.Result{Erased: []int{}}, false
 	err := s.byHome(ctx, len(b.Rows), func(i int) likes.Item { return b.Rows[i].Item }, false, func(ctx context.Context, p part) error {
-		result, err := s.writeItems(ctx, p.cluster, pick(p, b.Rows))
+		result, err := s.writeItems(ctx, p.cluster, bulk.Batch{Table: b.Table, Rows: pick(p, b.Rows), NeverWiden: b.NeverWiden})
 		mu.Lock()
 		defer mu.Unlock()
-		sum.Changed, divided = sum.Changed+result.Changed, divided || len(p.at) < len(b.Rows)
+		sum.Changed += result.Changed
+		sum.NotWidened += result.NotWidened
+		divided = divided || len(p.at) < len(b.Rows)
 		for _, i := range result.Erased {
 			sum.Erased = append(sum.Erased, p.at[i])
 		}
@@ -73,8 +75,9 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 
 // writeItems stores items in their database, and their topics in the first. If these differ, it cannot tell whether the
 // same items changed in both, and reports the larger number.
-func (s *Store) writeItems(ctx context.Context, cluster int, rows []bulk.Row) (bulk.Result, error) {
-	db, items := s.members[cluster], bulk.Batch{Table: bulk.Items, Rows: rows}
+func (s *Store) writeItems(ctx context.Context, cluster int, items bulk.Batch) (bulk.Result, error) {
+	db := s.members[cluster]
+	rows := items.Rows
 	if cluster == 0 || !items.HasTopics() {
 		return db.WriteCatalog(ctx, items)
 	}

@@ -25,7 +25,14 @@ w as not materialized (
 	// See serverDeadline.
 	bulkResultSQL = `
 select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint * interval '1 microsecond')::int,
-	array(select id from erased) from changed`
+	array(select id from erased), %s from changed`
+
+	// notWidenedSQL counts the stored items that $14, the batch's NeverWiden, keeps more restricted than their rows.
+	notWidenedSQL = `(
+	select count(*) from w cross join lateral (
+		select from items where item_type = w.type and item_id = w.item
+			and (nullif(lvl, 0) < level or nullif(st, 0) < state or hide < hide_counts) offset 0) stored
+	where $14::bool)`
 
 	// mergedItemSQL computes the new values of an item that already exists. Fields that the input row omits keep
 	// their stored values. EXCLUDED has defaults in those fields, so the query must find the original input row. It
@@ -33,8 +40,9 @@ select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint 
 	// take quadratic time. An owner who was merged into another user counts as omitted.
 	mergedItemSQL = `(
 		select case when ($3::bigint[])[n] <> all(array(select id from erased where merged) || 0::bigint) then excluded.owner_id else i.owner_id end,
-			coalesce(nullif(($5::smallint[])[n], 0), i.level), coalesce(nullif(($6::smallint[])[n], 0), i.state),
-			coalesce(($7::bool[])[n], i.hide_counts), coalesce(($13::bool[])[n], i.locked)
+			greatest(coalesce(nullif(($5::smallint[])[n], 0), i.level), case when $14::bool then i.level end),
+			greatest(coalesce(nullif(($6::smallint[])[n], 0), i.state), case when $14::bool then i.state end),
+			coalesce(($7::bool[])[n], i.hide_counts) or $14::bool and i.hide_counts, coalesce(($13::bool[])[n], i.locked)
 		from (select ((select by_key from positions) -> (i.item_type || ':' || i.item_id))::int as n offset 0) p)`
 
 	bulkItemsSQL = `
@@ -82,7 +90,7 @@ var bulkSQL = map[bulk.Table]string{
 
 // bulkWithTopicsSQL replaces bulkSQL for a batch that has topics.
 var bulkWithTopicsSQL = map[bulk.Table]string{
-	bulk.Items:  bulkItemsSQL + fmt.Sprintf(bulkTopicsSQL, 14) + "changed as (table changed_items union table set_topics union table removed_topics)",
+	bulk.Items:  bulkItemsSQL + fmt.Sprintf(bulkTopicsSQL, 15) + "changed as (table changed_items union table set_topics union table removed_topics)",
 	bulk.Topics: fmt.Sprintf(bulkTopicsSQL, 12) + "changed as (table set_topics union all table removed_topics)",
 }
 
@@ -93,7 +101,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 		return bulk.Result{}, err
 	}
 
-	var changed int
+	var changed, notWidened int
 	var erased []likes.UserID
 	users := b.Users()
 	err = s.write(ctx, fmt.Sprintf("write %d %s", len(rows), b.Table), func(*params) {}, func(ctx context.Context, _ *params) error {
@@ -110,8 +118,10 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 			columnOf(users, func(u likes.UserID) [16]byte { return s.hash(u) }),
 			s.serverDeadline(ctx),
 		}
+		outcome := fmt.Sprintf(bulkResultSQL, "0")
 		if b.Table == bulk.Items {
-			args = append(args, s.divided.Load(), columnOf(rows, func(r bulk.Row) *bool { return r.Locked }))
+			args = append(args, s.divided.Load(), columnOf(rows, func(r bulk.Row) *bool { return r.Locked }), b.NeverWiden)
+			outcome = fmt.Sprintf(bulkResultSQL, notWidenedSQL)
 		}
 		writes := bulkSQL[b.Table]
 		if b.HasTopics() {
@@ -119,7 +129,7 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 			args = append(args, columnOf(rows, func(r bulk.Row) *string { return r.Topic }))
 		}
 
-		err := s.pool.QueryRow(ctx, bulkRowsSQL+writes+bulkResultSQL, args...).Scan(&changed, &erased)
+		err := s.pool.QueryRow(ctx, bulkRowsSQL+writes+outcome, args...).Scan(&changed, &erased, &notWidened)
 		if overdue(err) {
 			return s.late(ctx)
 		}
@@ -128,7 +138,10 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (bulk.Result, er
 	if err != nil {
 		return bulk.Result{}, err
 	}
-	return b.Result(changed, erased), nil
+
+	result := b.Result(changed, erased)
+	result.NotWidened = notWidened
+	return result, nil
 }
 
 func columnOf[R, V any](rows []R, value func(R) V) []V {

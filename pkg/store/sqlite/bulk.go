@@ -11,6 +11,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/tables"
+	"likectl/pkg/visibility"
 )
 
 // Blocks, follows and topics are passed as one JSON parameter, so that the same statement works for any number of rows.
@@ -52,8 +53,16 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Res
 			return err
 		}
 		changed := map[tables.Row]bool{}
+		notWidened := 0
 		if b.Table == bulk.Items {
-			items, err := w.changeItems(ctx, itemChanges(rows, erased, merged))
+			keys := tables.Map(rows, func(r bulk.Row) likes.Item { return r.Item })
+			items, err := w.changeItems(ctx, keys, func(i int, stored visibility.Item) store.ItemChange {
+				row, narrowed := b.Narrow(rows[i], stored)
+				if narrowed {
+					notWidened++
+				}
+				return itemChange(row, erased, merged)
+			})
 			if err != nil {
 				return err
 			}
@@ -69,24 +78,22 @@ func (s *Store) WriteCatalog(ctx context.Context, b bulk.Batch) (result bulk.Res
 			return err
 		}
 		result = b.Result(len(changed), erased)
+		result.NotWidened = notWidened
 		return nil
 	})
 	return result, err
 }
 
-// itemChanges returns the changes of a batch of items; see [bulk.Result] for owners who are erased or merged.
-func itemChanges(rows []bulk.Row, erased, merged []likes.UserID) []store.ItemChange {
-	changes := make([]store.ItemChange, len(rows))
-	for i, r := range rows {
-		changes[i] = r.ItemChange()
-		switch {
-		case r.Stores(merged):
-			changes[i].Owner = nil
-		case r.Stores(erased):
-			changes[i].Owner = new(likes.UserID)
-		}
+// itemChange returns the change of an item's row; see [bulk.Result] for owners who are erased or merged.
+func itemChange(r bulk.Row, erased, merged []likes.UserID) store.ItemChange {
+	change := r.ItemChange()
+	switch {
+	case r.Stores(merged):
+		change.Owner = nil
+	case r.Stores(erased):
+		change.Owner = new(likes.UserID)
 	}
-	return changes
+	return change
 }
 
 // runBulk runs statements that begin with bulkRows, and adds the keys that they return to changed.

@@ -24,19 +24,15 @@ func (c *conn) eachItem(ctx context.Context, items []likes.Item, fn func(at int,
 	return c.queryItems(ctx, selectItems, nil, items, func(at int, v []driver.Value) { fn(at, decodeItem(items[at], v)) })
 }
 
-// changeItems applies changes to distinct items, and returns the rows that differ from before.
-func (c *conn) changeItems(ctx context.Context, changes []store.ItemChange) ([]visibility.Item, error) {
-	items := make([]likes.Item, len(changes))
-	for i, change := range changes {
-		items[i] = change.Item
-	}
-	stored := make([]visibility.Item, len(changes))
+// changeItems applies a change to each of some distinct items, and returns the rows that differ from before.
+func (c *conn) changeItems(ctx context.Context, items []likes.Item, change func(i int, stored visibility.Item) store.ItemChange) ([]visibility.Item, error) {
+	stored := make([]visibility.Item, len(items))
 	if err := c.eachItem(ctx, items, func(at int, row visibility.Item) { stored[at] = row }); err != nil {
 		return nil, err
 	}
 	var added, updated []visibility.Item
 	for i, was := range stored {
-		now := changes[i].Over(was)
+		now := change(i, was).Over(was)
 		switch {
 		case was == visibility.Item{}:
 			added = append(added, now)

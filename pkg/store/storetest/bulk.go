@@ -28,6 +28,37 @@ func RunBulk(t *testing.T, s BulkStore, reference store.Catalog) {
 	t.Run("a merged owner", func(t *testing.T) { bulkMergedOwner(t, s) })
 	t.Run("concurrent batches keep each other's fields", func(t *testing.T) { bulkConcurrent(t, s) })
 	t.Run("topics", func(t *testing.T) { bulkTopics(t, s) })
+	t.Run("a batch that never widens", func(t *testing.T) { bulkNeverWidens(t, s) })
+}
+
+func bulkNeverWidens(t *testing.T, s BulkStore) {
+	item := likes.Item{Type: 3, ID: 88088}
+	open := bulk.Row{Level: visibility.Public, State: visibility.Live, HideCounts: new(false)}
+	closed := bulk.Row{Level: visibility.Followers, State: visibility.Hidden, HideCounts: new(true)}
+	for n, step := range []struct {
+		rows       []bulk.Row
+		neverWiden bool
+		want       bulk.Row
+		notWidened int
+	}{
+		{[]bulk.Row{open}, true, open, 0},
+		{[]bulk.Row{closed, open}, true, closed, 0},
+		{[]bulk.Row{open}, true, closed, 1},
+		{[]bulk.Row{{HideCounts: new(false)}}, true, closed, 1},
+		{[]bulk.Row{{User: 7, Topic: new("news")}}, true, closed, 0},
+		{[]bulk.Row{{Level: visibility.Private, State: visibility.Live}}, true, bulk.Row{Level: visibility.Private, State: visibility.Hidden, HideCounts: new(true)}, 1},
+		{[]bulk.Row{closed, open}, false, open, 0},
+	} {
+		for i := range step.rows {
+			step.rows[i].Item = item
+		}
+		result, err := s.WriteCatalog(t.Context(), bulk.Batch{Table: bulk.Items, Rows: step.rows, NeverWiden: step.neverWiden})
+		require.NoError(t, err)
+		require.Equal(t, step.notWidened, result.NotWidened, "step %d", n)
+
+		facts := bulkFacts(t, s, 0, item)[0]
+		require.Equal(t, step.want, bulk.Row{Level: facts.Level, State: facts.State, HideCounts: &facts.HideCounts}, "step %d", n)
+	}
 }
 
 func bulkTopics(t *testing.T, s BulkStore) {
