@@ -103,42 +103,7 @@ func (e *Export) walk(ctx context.Context) error {
 		e.estimate.Store(n)
 	}
 
-	nextPage := e.walker.WalkEdges
-	if scan := readahead.Begin(ctx, e.walker, c); scan != nil {
-		defer scan.Close()
-		nextPage = scan.WalkEdges
-	}
-
-	after := likes.Edge{Counter: c}
-	for {
-		var page store.EdgePage
-		err := retry.Do(ctx, func() (err error) {
-			page, err = nextPage(ctx, after, store.MaxWalk)
-			return err
-		})
-		if err != nil && after.User == 0 {
-			return fmt.Errorf("read the first edges: %w", err)
-		}
-		if err != nil {
-			return fmt.Errorf("read the edges after %v: %w", after, err)
-		}
-
-		// The walk continues into the next counter, which an export of one counter must leave out.
-		beyond := func(counter likes.Counter) bool { return c != 0 && counter != c }
-		for i, m := range page.Members {
-			if beyond(m.Edge.Counter) {
-				page.Members = page.Members[:i]
-				break
-			}
-		}
-		if err := e.write(ctx, page.Members); err != nil {
-			return err
-		}
-		if page.Next == (likes.Edge{}) || beyond(page.Next.Counter) {
-			return nil
-		}
-		after = page.Next
-	}
+	return readahead.Walk(ctx, e.walker, c, 0, func(page []likes.Member) error { return e.write(ctx, page) })
 }
 
 // user exports the edges of the user in Config.User, one counter at a time.

@@ -40,7 +40,7 @@ func (r *row) micros() int64 {
 
 // namedRow is the schema of an export with pseudonyms.
 type namedRow struct {
-	Pseudonym string `parquet:"pseudonym,zstd"`
+	Pseudonym string `parquet:"pseudonym,plain,zstd"`
 	ItemID    int64  `parquet:"item_id,delta,zstd"`
 	ItemType  string `parquet:"item_type,dict,zstd"`
 	Counter   string `parquet:"counter,dict,zstd"`
@@ -54,10 +54,10 @@ func newNamedRow(r *row) namedRow {
 	}
 }
 
-// textRow is the schema of an export with text ids.
+// textRow is the schema of an export with text ids. They are plain, because some readers lack the delta encoding of strings.
 type textRow[User, Item string | int64] struct {
-	UserID   User   `parquet:"user_id,zstd"`
-	ItemID   Item   `parquet:"item_id,zstd"`
+	UserID   User   `parquet:"user_id,plain,zstd"`
+	ItemID   Item   `parquet:"item_id,plain,zstd"`
 	ItemType string `parquet:"item_type,dict,zstd"`
 	Counter  string `parquet:"counter,dict,zstd"`
 	LikedAt  int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"`
@@ -69,8 +69,8 @@ func newTextRow[User, Item string | int64](user User, item Item, r *row) textRow
 
 // namedTextRow is the schema of an export that has pseudonyms for users and text ids for items.
 type namedTextRow struct {
-	Pseudonym string `parquet:"pseudonym,zstd"`
-	ItemID    string `parquet:"item_id,zstd"`
+	Pseudonym string `parquet:"pseudonym,plain,zstd"`
+	ItemID    string `parquet:"item_id,plain,zstd"`
 	ItemType  string `parquet:"item_type,dict,zstd"`
 	Counter   string `parquet:"counter,dict,zstd"`
 	LikedAt   int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"`

@@ -7,8 +7,11 @@ package readahead
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 	"likectl/pkg/store"
 )
 
@@ -34,4 +37,41 @@ func Begin(ctx context.Context, db any, only likes.Counter) Scan {
 		return s.ReadAhead(ctx, only)
 	}
 	return nil
+}
+
+// Walk passes the liked edges to visit, page by page and in key order. The counter is 0 for all counters, and the item
+// type is 0 for all types; a type needs a counter. Walk retries during a short outage.
+func Walk(ctx context.Context, w store.Walker, counter likes.Counter, itemType likes.ItemType, visit func([]likes.Member) error) error {
+	nextPage := w.WalkEdges
+	if scan := Begin(ctx, w, counter); scan != nil {
+		defer scan.Close()
+		nextPage = scan.WalkEdges
+	}
+	beyond := func(e likes.Edge) bool {
+		return (counter != 0 && e.Counter != counter) || (itemType != 0 && e.Item.Type != itemType)
+	}
+
+	after := likes.Edge{Counter: counter, Item: likes.Item{Type: itemType}}
+	for {
+		var page store.EdgePage
+		err := retry.Do(ctx, func() (err error) {
+			page, err = nextPage(ctx, after, store.MaxWalk)
+			return err
+		})
+		if err != nil && after.User == 0 {
+			return fmt.Errorf("read the first edges: %w", err)
+		}
+		if err != nil {
+			return fmt.Errorf("read the edges after %v: %w", after, err)
+		}
+
+		members := slices.DeleteFunc(page.Members, func(m likes.Member) bool { return beyond(m.Edge) })
+		if err := visit(members); err != nil {
+			return err
+		}
+		if page.Next == (likes.Edge{}) || beyond(page.Next) {
+			return nil
+		}
+		after = page.Next
+	}
 }
