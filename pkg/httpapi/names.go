@@ -47,11 +47,8 @@ func (n *names) parse(kind ids.Kind, text string) (int64, error) {
 	if !n.isText(kind) {
 		return ids.ParseInteger(kind, text)
 	}
-	if err := ids.Check(text); err != nil {
+	if err := ids.CheckInput(kind, text); err != nil {
 		return 0, err
-	}
-	if kind == ids.Items && text == unknownItem {
-		return 0, errReservedItem
 	}
 	return n.handle(kind, text), nil
 }

@@ -37,12 +37,7 @@ func (c *call) followMerges(ctx context.Context, ws []write) {
 	}
 }
 
-// unknownItem is the text id of an item that nobody likes. It is stored with the first unlike that needs it.
-const unknownItem = "likectl-unknown-item-6f1c0b52"
-
-var errReservedItem = likes.Errorf(likes.ErrInvalid, "the item id %s is reserved", unknownItem)
-
-// redirectUnknownItems turns each unseen unlike whose item has no stored text id into an unlike of [unknownItem]. It then
+// redirectUnknownItems turns each unseen unlike whose item has no stored text id into an unlike of [ids.UnknownItem]. It then
 // takes as long as the unlike of a hidden item, and fails when that would, without storing the client's id. The lookup
 // bypasses the cache, because another instance may just have stored the id.
 func (c *call) redirectUnknownItems(ctx context.Context, ws []write) {
@@ -62,7 +57,7 @@ func (c *call) redirectUnknownItems(ctx context.Context, ws []write) {
 	for i, w := range unknown {
 		w.Edge.Item = items[i]
 		if c.isNewItem(items[i]) {
-			w.Edge.Item.ID = likes.ItemID(c.names.handle(ids.Items, unknownItem))
+			w.Edge.Item.ID = likes.ItemID(c.names.handle(ids.Items, ids.UnknownItem))
 			w.result.Err = err
 		}
 	}

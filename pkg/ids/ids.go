@@ -74,6 +74,17 @@ func Check(text string) error {
 	return nil
 }
 
+// UnknownItem is the text id of an item that nobody likes. It is stored with the first unlike that needs it.
+const UnknownItem = "likectl-unknown-item-6f1c0b52"
+
+// CheckInput is like [Check] for an id that a client or a file gives. It also refuses [UnknownItem].
+func CheckInput(kind Kind, text string) error {
+	if kind == Items && text == UnknownItem {
+		return likes.Errorf(likes.ErrInvalid, "the item id %s is reserved", UnknownItem)
+	}
+	return Check(text)
+}
+
 func hasControl(text string) bool {
 	for _, r := range text {
 		if r < ' ' || r == 0x7f || r == utf8.RuneError {
