@@ -204,6 +204,7 @@ func (s *stack) adminHandler() http.Handler {
 	mux := httpapi.NewAdmin(s.Health)
 	config := adminapi.Config{
 		Service:     ruledService{s.Tier.Service, s.Tier.Writer()},
+		Groups:      s.Tier.Writer().Groups,
 		Votes:       s.Tier.Conflicts(),
 		ScanIDs:     s.Tier.ScanIDs,
 		Auditor:     s.Tier.Auditor,
@@ -233,7 +234,7 @@ func (s *stack) adminHandler() http.Handler {
 		return s.Tier.BackupSource(ctx, noWait).Write(ctx, w)
 	}
 	routes := adminapi.New(config).WithCatalog(s).WithCatalogPages(s.Tier.CatalogPage).WithBackup(backup).
-		WithSelectedChanges(s.Tier.SelectChanges).WithModeration(s.Tier.Moderator())
+		WithSelectedChanges(s.Tier.SelectChanges).WithModeration(s.Tier.Moderator()).WithInspector(s.Tier)
 	mux.Handle("/admin/v1/", s.onceStarted(routes))
 	return mux
 }

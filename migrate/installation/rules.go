@@ -40,6 +40,14 @@ func (t *Tier) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result {
 	return t.Writer().Apply(ctx, ms)
 }
 
+// FollowMerges implements [store.Inspector].
+func (t *Tier) FollowMerges(ctx context.Context, edges []likes.Edge) ([]likes.Edge, error) {
+	return t.Writer().FollowMerges(ctx, edges)
+}
+
+// Now implements [store.Inspector].
+func (t *Tier) Now(ctx context.Context) (time.Time, error) { return t.Store.Now(ctx) }
+
 // Checkpoints returns the place where a full reconciliation saves its position.
 func (t *Tier) Checkpoints() *reconcile.Checkpoints {
 	return &reconcile.Checkpoints{Notes: t.Tables()[0], Tier: t.Config.Tier, Epochs: t.databaseEpochs}

@@ -92,29 +92,9 @@ func (t logged) Scan(ctx context.Context, cursor []byte, limit int) (rs []store.
 }
 
 func (t logged) Get(ctx context.Context, edges []likes.Edge, out []store.EdgeAt) error {
-	layout, home := t.Config.Layout(), t.home()
-	for c, db := range t.Ledgers.Databases {
-		var some []likes.Edge
-		var at, partitions []int
-		for i, e := range edges {
-			if home.Cluster(e.Item) == c {
-				some, at, partitions = append(some, e), append(at, i), append(partitions, layout.Partition(e))
-			}
-		}
-		rows, read := make([]store.EdgeAt, len(some)), db.EdgesAt
-		if split, ok := db.(interface {
-			StoredEdges(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.EdgeAt) error
-		}); ok {
-			read = split.StoredEdges // half as many reads of Cassandra
-		}
-		if err := read(ctx, t.Config.Kafka.Topic, some, partitions, rows); err != nil {
-			return err
-		}
-		for n, i := range at {
-			out[i] = rows[n]
-		}
-	}
-	return nil
+	rows, err := t.StoredEdges(ctx, edges)
+	copy(out, rows)
+	return err
 }
 
 // EdgeStores implements [migrate.Divisible].

@@ -16,6 +16,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
+	"likectl/pkg/rules"
 )
 
 // Client calls a server's admin listener. It is safe for concurrent use.
@@ -82,6 +83,15 @@ func (c *Client) ItemTypes(ctx context.Context) (likes.ItemTypes, error) {
 		all.Counters[counter] = name
 	}
 	return all, err
+}
+
+// Groups returns the server's exclusive groups of counters.
+func (c *Client) Groups(ctx context.Context) (rules.Groups, error) {
+	ctx, cancel := context.WithTimeout(ctx, quickCallTimeout)
+	defer cancel()
+	var answer typesAnswer
+	err := c.call(ctx, http.MethodGet, pathTypes, nil, &answer)
+	return answer.Groups, err
 }
 
 // Apply is like [likes.Service.Apply], but accepts only replays, which are writes that already have a timestamp.

@@ -19,6 +19,7 @@ import (
 	"likectl/pkg/itemmerge"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
+	"likectl/pkg/rules"
 	"likectl/pkg/store"
 )
 
@@ -52,6 +53,7 @@ type Config struct {
 	Types map[string]int
 	// Counters returns the service's counters. If it is nil, the default counters are used.
 	Counters func() likes.CounterNames
+	Groups   rules.Groups
 	IDs      ids.Codec
 	// MergeItems is nil where items cannot be merged.
 	MergeItems func(context.Context, itemmerge.Request) ([]itemmerge.Moved, error)
@@ -168,7 +170,7 @@ func loopback(host string) bool {
 }
 
 func (h *Handler) types(w http.ResponseWriter, _ *http.Request) {
-	answer := typesAnswer{Types: h.config.Types, IDs: h.config.IDs.Text, Counters: map[string]likes.Counter{}}
+	answer := typesAnswer{Types: h.config.Types, IDs: h.config.IDs.Text, Groups: h.config.Groups, Counters: map[string]likes.Counter{}}
 	if h.config.StoreName != nil {
 		answer.Store = h.config.StoreName()
 	}

@@ -7,6 +7,9 @@
 //	POST /admin/v1/walk        a page of all liked edges, in key order
 //	POST /admin/v1/liked_by    a page of one user's edges
 //	POST /admin/v1/estimate    the approximate number of edges
+//	POST /admin/v1/stored_edges  the stored state of some edges
+//	POST /admin/v1/follow_merges  the edges that merges have put in the place of others
+//	POST /admin/v1/now         the time on the store's clock
 //	GET  /admin/v1/contents    what the store holds besides likes and saves
 //	POST /admin/v1/starting_totals  set starting totals of views and shares
 //	POST /admin/v1/keys        the keys of text ids
@@ -31,6 +34,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/reconcile"
+	"likectl/pkg/rules"
 	"likectl/pkg/store"
 )
 
@@ -102,6 +106,7 @@ type typesAnswer struct {
 	Types    map[string]int           `json:"item_types"`
 	IDs      ids.Text                 `json:"ids,omitzero"`
 	Counters map[string]likes.Counter `json:"counters,omitempty"`
+	Groups   rules.Groups             `json:"groups,omitempty"`
 }
 
 // replay is the JSON form of a mutation that already has a timestamp. It encodes 64-bit numbers as strings, like the

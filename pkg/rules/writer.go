@@ -10,6 +10,7 @@
 package rules
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -43,7 +44,7 @@ func (w *Writer) Apply(ctx context.Context, ms []likes.Mutation) []likes.Result 
 	if !slices.ContainsFunc(ms, w.concerns) || likes.CheckApply(len(ms)) != nil {
 		return w.Next(ctx, ms)
 	}
-	merged, targets, err := w.mergedIDs(ctx, ms)
+	merged, targets, err := w.mergedIDs(ctx, replayedEdges(ms))
 	if err != nil {
 		return slices.Repeat([]likes.Result{{Err: err}}, len(ms))
 	}
@@ -106,14 +107,38 @@ func (w *Writer) concerns(m likes.Mutation) bool {
 
 func isReplay(m likes.Mutation) bool { return m.Fixed != 0 && m.Op != likes.Add }
 
-func (w *Writer) mergedIDs(ctx context.Context, ms []likes.Mutation) (merged map[likes.Item][]likes.Item, targets map[likes.UserID]likes.UserID, err error) {
-	var items []likes.Item
-	var users []likes.UserID
+// replayedEdges returns the edges of the replays among ms.
+func replayedEdges(ms []likes.Mutation) (edges []likes.Edge) {
 	for _, m := range ms {
 		if isReplay(m) {
-			items = append(items, m.Edge.Item)
-			users = append(users, m.Edge.User)
+			edges = append(edges, m.Edge)
 		}
+	}
+	return edges
+}
+
+// FollowMerges returns the edge to which a replay of each given edge would go.
+func (w *Writer) FollowMerges(ctx context.Context, edges []likes.Edge) ([]likes.Edge, error) {
+	paths, targets, err := w.mergedIDs(ctx, edges)
+	if err != nil {
+		return nil, err
+	}
+	followed := slices.Clone(edges)
+	for i, e := range edges {
+		followed[i].User = cmp.Or(targets[e.User], e.User)
+		if path := paths[e.Item]; path != nil {
+			followed[i].Item = path[len(path)-1]
+		}
+	}
+	return followed, nil
+}
+
+func (w *Writer) mergedIDs(ctx context.Context, edges []likes.Edge) (merged map[likes.Item][]likes.Item, targets map[likes.UserID]likes.UserID, err error) {
+	items := make([]likes.Item, len(edges))
+	users := make([]likes.UserID, len(edges))
+	for i, e := range edges {
+		items[i] = e.Item
+		users[i] = e.User
 	}
 	if w.Merged != nil && len(items) > 0 {
 		merged, err = w.Merged(ctx, items)
@@ -146,7 +171,7 @@ func (w *Writer) appendChecked(ctx context.Context, all []likes.Mutation, m like
 		if err := w.Edges.Registers(ctx, c, m.Edge.User, path, stored); err != nil {
 			return all, err
 		}
-		if postdated && slices.ContainsFunc(stored, byRequest) {
+		if postdated && slices.ContainsFunc(stored, ByRequest) {
 			return all, nil
 		}
 	}
@@ -169,9 +194,9 @@ func (w *Writer) appendChecked(ctx context.Context, all []likes.Mutation, m like
 	return all, nil
 }
 
-// byRequest reports whether a register was last written through the API. A clock includes the number of the instance
+// ByRequest reports whether a register was last written through the API. A clock includes the number of the instance
 // that issued it. Imports use 0, which becomes MaxInstance when AppendExclusive decrements the clock.
-func byRequest(r likes.Register) bool {
+func ByRequest(r likes.Register) bool {
 	by := r.Clock.Instance()
 	return by != 0 && by != likes.MaxInstance
 }
