@@ -21,6 +21,7 @@ require (
 	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/jackc/pgx/v5 v5.12.0
 	github.com/klauspost/compress v1.20.4
+	github.com/lanrat/extsort v1.5.0
 	github.com/mattn/go-sqlite3 v1.14.33
 	github.com/moby/moby/api v1.56.1
 	github.com/moby/moby/client v0.6.2

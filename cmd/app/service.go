@@ -77,7 +77,7 @@ func (at Target) With(ctx context.Context, o installation.Options, do func(*Serv
 // Describe is [installation.Target.Describe].
 //
 //go:noinline
-func (at Target) Describe(ctx context.Context) (likes.ItemTypes, ids.Text, error) {
+func (at Target) Describe(ctx context.Context) (installation.Description, error) {
 	return installation.Target(at).Describe(ctx)
 }
 

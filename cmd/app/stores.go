@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"likectl/migrate/allregions"
 	"likectl/migrate/backup"
@@ -123,6 +124,7 @@ type Query interface {
 	ingest.Rows
 	fmt.Stringer
 	io.Closer
+	Lag() (lag time.Duration, known bool)
 }
 
 // OpenQuery is [source.Open].

@@ -55,7 +55,7 @@ func serve(t *testing.T, file, data string) (admin string, call func(method, pat
 func TestImportCatalog(t *testing.T) {
 	file, data := write(t, "likectl.yaml", textIDs+"visibility: {cache: 30s}\n"), t.TempDir()
 	r, _ := imported(t, data, "id;author;locked;deleted_at\na;ann;t;\nb;ann;t;\nc;;f;2024-01-01\nb;;f;NULL\n",
-		"-c", file, "--kind", "items", "--item-type", "post", "--batch", "3", "--columns", "item_id=id,owner_id=author,visibility=locked,state=deleted_at",
+		"-c", file, "--kind", "items", "--item-type", "post", "--batch", "3", "--widen", "--columns", "item_id=id,owner_id=author,visibility=locked,state=deleted_at",
 		"--map", "visibility:t=followers,f=public", "--map", "state:=live,*=deleted")
 	require.EqualValues(t, 4, r.Changed)
 	for _, changed := range []int64{2501, 0} {
@@ -89,7 +89,7 @@ func TestImportCatalogRefusals(t *testing.T) {
 		{"item_id,visibility\n1,friends\n", "--kind items", "--map 'visibility:friends=private'"},
 		{"item_id,owner_id\n,2\n", "--kind items", "item_id is missing"},
 		{"item_id,user\n1,2\n", "--kind items --columns user_id=user", "items have no field user_id"},
-		{`{"item_id":1,"privacy":"private"}`, "--kind items --columns visibility=privcy", `no column "privcy"`},
+		{`{"item_id":1,"privy":"private"}`, "--kind items --columns visibility=privcy", `no column "privcy"`},
 		{"blocked_id\n1\n", "--kind blocks", "no column blocker_id"},
 		{"blocker_id,blocked_id,item_id\n1,2,3\n", "--kind blocks", "not both"},
 		{"follower_id,followee_id\n1,1\n", "--kind follows", "nobody can follow themselves"},

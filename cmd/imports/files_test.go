@@ -61,9 +61,8 @@ func TestUndatedFilesDoNotDependOnLineNumbers(t *testing.T) {
 	imported(t, data, "user_id,item_type,item_id,action\n23,post,1,unlike\n22,post,1,unlike\n21,post,1,unlike\n")
 	require.Empty(t, likersOf(t, data))
 
-	out, _, _, err := execute(t.Context(), strings.NewReader(liked), "-", "--data", data)
-	require.NoError(t, err)
-	require.Regexp(t, `(?s)3 rows without a liked_at changed nothing.*--default-time\snow`, out)
+	_, notes := imported(t, data, liked)
+	require.Regexp(t, `for 3 likes, an earlier import has stored an unlike.*--default-time now`, notes)
 	imported(t, data, liked, "--default-time", "now")
 	require.Len(t, likersOf(t, data), 3)
 }
@@ -93,7 +92,7 @@ func TestAnAmbiguousFileChangesNothing(t *testing.T) {
 
 		_, _, code, err = execute(t.Context(), strings.NewReader(text), "-", "--data", t.TempDir(), "--create", "--on-error", "skip")
 		require.Equal(t, cli.Usage, code)
-		require.ErrorContains(t, err, "everything up to line 2 has been imported")
+		require.ErrorContains(t, err, "nothing was imported")
 	}
 	left, err := os.ReadDir(data)
 	require.NoError(t, err)

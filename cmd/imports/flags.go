@@ -10,10 +10,11 @@ import (
 	"likectl/pkg/ingest"
 )
 
-// parseRules parses the values of --where, --map and --set. It returns nil if there are none.
-func parseRules(where, mappings, constants []string) (rules *ingest.Rules, err error) {
-	if len(where)+len(mappings)+len(constants) > 0 {
-		rules = new(ingest.Rules)
+// parseRules parses the values of --where, --map, --set and --ignore.
+func parseRules(where, mappings, constants, ignored []string) (*ingest.Rules, error) {
+	rules := new(ingest.Rules)
+	for _, names := range ignored {
+		rules.Ignore(names)
 	}
 	for _, text := range where {
 		if err := rules.Where(text); err != nil {
@@ -36,7 +37,7 @@ func parseRules(where, mappings, constants []string) (rules *ingest.Rules, err e
 // addReadingFlags adds the flags that say how the input is read, and returns a
 // function that parses them.
 func addReadingFlags(cmd *cobra.Command, counter *string) func() (ingest.ReaderConfig, error) {
-	var where, mappings, constants []string
+	var where, mappings, constants, ignored []string
 	var kind, itemType, zone, timeFormat, defaultTime string
 	layout := cli.LayoutFlags(cmd, "user_id=UserId,item_id=PostId,liked_at=Created")
 	set := cmd.Flags()
@@ -44,6 +45,7 @@ func addReadingFlags(cmd *cobra.Command, counter *string) func() (ingest.ReaderC
 	set.StringArrayVar(&where, "where", nil, "import only rows with `COLUMN=VALUE,…` or COLUMN!=VALUE,…; an empty value is null; may be repeated")
 	set.StringArrayVar(&mappings, "map", nil, "translate values: `FIELD:OLD=NEW,…`, such as counter:1=upvote,-1=downvote; may be repeated")
 	set.StringArrayVar(&constants, "set", nil, "give all rows `FIELD=VALUE` for a field without a column, such as blocker_id=7; may be repeated")
+	set.StringArrayVar(&ignored, "ignore", nil, "`COLUMNS` such as status or deleted_at that do not change what the rows mean")
 	set.StringVar(&itemType, "item-type", "", "`TYPE` of the items in rows without an item_type")
 	set.StringVar(counter, "counter", "", "counter of rows without one {likes|saves|views|shares}, or a configured one; default: likes")
 	set.StringVar(&zone, "timezone", "", "`ZONE` of times without a UTC offset, such as Europe/Berlin or +05:30; default: UTC")
@@ -62,7 +64,7 @@ func addReadingFlags(cmd *cobra.Command, counter *string) func() (ingest.ReaderC
 		if c.Table != "" && hasLikeFlags {
 			return c, cli.Usagef("%s have no counter and no time; leave out --counter, --timezone, --time-format and --default-time", kind)
 		}
-		if c.Rules, err = parseRules(where, mappings, constants); err != nil {
+		if c.Rules, err = parseRules(where, mappings, constants, ignored); err != nil {
 			return c, err
 		}
 

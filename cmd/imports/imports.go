@@ -12,6 +12,7 @@ import (
 	"likectl/cmd/cli"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
+	"likectl/pkg/store/bulk"
 )
 
 // Options are the parsed flags and arguments.
@@ -28,6 +29,9 @@ type Options struct {
 	// Skip makes the import skip bad lines instead of stopping at the first.
 	Skip   bool
 	DryRun bool
+	// Widen lets rows of items make stored items more visible.
+	Widen bool
+	Comparing
 	// Batch is the number of lines sent to the store in one call, from 1 to likes.MaxApply.
 	Batch  int
 	Output cli.Output
@@ -62,7 +66,9 @@ database instead, read-only. The fields, in any order:
   liked_at                      a date and time, or a Unix time in s, ms, µs or ns
   counter                       likes (default), saves or a configured one
 
---columns maps other column names to these fields. Other columns are ignored. A row
+--columns maps other column names to these fields. Other columns are ignored, unless
+they leave the meaning of a row in doubt, as a deleted_at does. A doubt or a bad row
+stops the import before its first write; in a pipe, as soon as it shows. A row
 with item_type, item_id, counter (views, shares or another tally) and count sets a starting total.
 
 Of the rows for one user and item, the one with the latest liked_at wins, and of
@@ -72,8 +78,12 @@ A row never undoes a later like or unlike that the service already has.
 Importing the same rows again changes nothing. If the import is interrupted, or the
 source has new rows, run it again.
 
+--compare writes nothing. It lists the likes that only the source or only the service
+has, and exits with 1 if there are any. --repair then makes the service agree. Neither
+touches a click that came after the source was read.
+
 --kind imports the rows that decide who sees what. They have no time: a later row
-wins, and overwrites what the service has.
+wins, and overwrites what the service has. Only --widen makes an item more visible.
 
   items     item_type, item_id, and any of owner_id, visibility, state, counts, topic, locked
   blocks    blocker_id or an item, blocked_id, action (block or unblock)
@@ -83,6 +93,7 @@ wins, and overwrites what the service has.
   likectl import votes.csv --columns user_id=UserId,item_id=PostId,liked_at=Created --item-type post
   likectl import likes.tsv --no-header --columns user_id=1,item_id=2,liked_at=4 --item-type post
   likectl import --from postgres://app@db/shop --query "$QUERY" --item-type post
+  likectl import --from postgres://app@db/shop --query "$QUERY" --item-type post --compare
   likectl import votes.csv --columns counter=v --map counter:1=upvote,-1=downvote --where gone_at=
   likectl import posts.csv --kind items --columns item_id=id,owner_id=author --item-type post
   zcat old.csv.gz | likectl import - --on-error skip --output json
@@ -97,12 +108,14 @@ wins, and overwrites what the service has.
 	}
 	app.UseTarget(cmd, &o.Target)
 	reading := addReadingFlags(cmd, &o.Counter)
+	comparing := addComparingFlags(cmd)
 	set := cmd.Flags()
 	set.StringVar(&o.From, "from", "", "read from this Postgres database instead of a file: a `URL` such as postgres://user@host/db")
 	set.StringVar(&o.Query, "query", "", "the `SELECT` statement that --from reads")
 	set.StringVar(&format, "format", "", "format of the input {csv|tsv|jsonl|json|parquet}; default: found from its content")
 	set.StringVar(&onError, "on-error", "stop", "what to do at a bad line {stop|skip}")
-	set.BoolVar(&o.DryRun, "dry-run", false, "read and check the whole input, apply nothing")
+	set.BoolVar(&o.DryRun, "dry-run", false, "read and check the whole input and show its first rows, apply nothing")
+	set.BoolVar(&o.Widen, "widen", false, "let rows make stored items or their counts more visible")
 	set.IntVar(&o.Batch, "batch", ingest.DefaultConfig().Batch, "lines in one call, 1 to 1000")
 	set.BoolVar(&o.Create, "create", false, "make a new SQLite store in the data folder if there is none")
 	cli.OutputFlag(cmd, &o.Output)
@@ -134,6 +147,12 @@ wins, and overwrites what the service has.
 		}
 		if o.Create && cmd.Flags().Changed("admin") {
 			return cli.Usagef("--admin and --create exclude each other: the server has its store")
+		}
+		if o.Widen && o.Reading.Table != bulk.Items {
+			return cli.Usagef("--widen is for --kind items")
+		}
+		if o.Comparing, err = comparing(o); err != nil {
+			return err
 		}
 		return run(cmd.Context(), streams{cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()}, o)
 	}

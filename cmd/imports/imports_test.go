@@ -175,16 +175,18 @@ func TestStandardInputMayBeGzipped(t *testing.T) {
 
 func TestBadLines(t *testing.T) {
 	data := t.TempDir()
-	path := write(t, "likes.csv", "user_id,item_type,item_id\n1,post,1\n01,post,1\n2,post,1\n")
+	const text = "user_id,item_type,item_id\n1,post,1\n01,post,1\n2,post,1\n"
+	path := write(t, "likes.csv", text)
 
-	out, _, code, err := execute(t.Context(), nil, path, "--data", data, "--dry-run")
-	require.Equal(t, cli.Usage, code)
-	require.ErrorContains(t, err, `likes.csv: line 3: user_id "01" is not an id`)
-	require.ErrorContains(t, err, "1 row before it can be imported")
-	require.Contains(t, out, "dry run")
-	require.NoFileExists(t, filepath.Join(data, "likes.db"), "a dry run opens no store")
+	for _, flag := range []string{"--dry-run", "--create"} {
+		_, _, code, err := execute(t.Context(), nil, path, "--data", data, flag)
+		require.Equal(t, cli.Usage, code)
+		require.ErrorContains(t, err, `likes.csv: line 3: user_id "01" is not an id`)
+		require.ErrorContains(t, err, "nothing was imported; correct the line")
+		require.NoFileExists(t, filepath.Join(data, "likes.db"))
+	}
 
-	out, _, code, err = execute(t.Context(), nil, path, "--data", data, "--create", "--output", "json")
+	out, _, code, err := execute(t.Context(), strings.NewReader(text), "-", "--data", data, "--create", "--output", "json")
 	require.Equal(t, cli.Usage, code)
 	require.ErrorContains(t, err, "1 row before it had been imported, nothing from it on")
 	require.EqualValues(t, 1, decode(t, out).Changed)
@@ -241,10 +243,10 @@ func TestWhatFailsBeforeAnythingWasApplied(t *testing.T) {
 		{likes.ErrFenced, "nothing was imported"},
 	} {
 		o := Options{Path: "x.csv", Batch: 1, Target: app.Target{Config: config.Default()}}
+		o.Reading.Types = types
 		in := &input{Reader: strings.NewReader("user_id,item_type,item_id\n7,product,4250\n"), close: func() error { return nil }}
 		var out bytes.Buffer
 		err = importInto(t.Context(), streams{out: &out, err: io.Discard}, o, in, &target{
-			types: types,
 			open: applying(func(context.Context, []likes.Mutation) []likes.Result {
 				return []likes.Result{{Err: likes.Errorf(c.kind, "boom")}}
 			}),
@@ -263,6 +265,7 @@ func TestInterruptedWhileItWaitsForInput(t *testing.T) {
 	go func() {
 		defer close(done)
 		o := Options{Path: "-", Batch: 1, Target: app.Target{Config: config.Default()}}
+		o.Reading.Types = likes.DefaultItemTypes()
 		in, err := openInput(ctx, stdin, "-")
 		if err != nil {
 			t.Error(err)
@@ -270,7 +273,6 @@ func TestInterruptedWhileItWaitsForInput(t *testing.T) {
 		}
 		var out bytes.Buffer
 		err = importInto(ctx, streams{out: &out, err: io.Discard}, o, in, &target{
-			types: likes.DefaultItemTypes(),
 			open: applying(func(ctx context.Context, ms []likes.Mutation) []likes.Result {
 				defer func() { seen <- struct{}{} }()
 				return s.Apply(ctx, ms)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"likectl/cmd/app"
 	"likectl/cmd/cli"
@@ -17,13 +18,28 @@ import (
 
 // input is a file, a stream or the result of a query.
 type input struct {
-	io.Reader             // nil for a query
-	rows      ingest.Rows // nil unless the input is a query
-	file      *os.File    // nil unless the input is a regular file
-	size      int64       // size in bytes; 0 if unknown
-	total     int64       // number of rows; 0 if unknown
-	read      atomic.Int64
-	close     func() error
+	io.Reader           // nil for a query
+	rows      app.Query // nil unless the input is a query
+	// runQuery starts the query, for each pass over it.
+	runQuery func() (app.Query, error)
+	file     *os.File  // nil unless the input is a regular file
+	modified time.Time // when the file was last written
+	size     int64     // size in bytes; 0 if unknown
+	total    int64     // number of rows; 0 if unknown
+	read     atomic.Int64
+	close    func() error
+}
+
+// openSource opens the file or the query that the options name.
+func (o *Options) openSource(ctx context.Context, stdin io.Reader) (*input, error) {
+	if o.From == "" {
+		return openInput(ctx, stdin, o.Path)
+	}
+	in, err := openQuery(ctx, o.From, o.Query)
+	if err == nil {
+		o.database = in.rows.String()
+	}
+	return in, err
 }
 
 // openInput opens the file at path, or stdin if path is "-".
@@ -48,40 +64,80 @@ func openInput(ctx context.Context, stdin io.Reader, path string) (*input, error
 		_ = f.Close()
 		return nil, cli.Usagef("nothing was imported: %w", err)
 	}
-	return &input{Reader: f, file: f, size: info.Size(), close: f.Close}, nil
+	return &input{Reader: f, file: f, modified: info.ModTime(), size: info.Size(), close: f.Close}, nil
 }
 
-// openQuery runs query on the database given with --from. It returns the resulting rows and the name of the
-// database.
-func openQuery(ctx context.Context, dsn, query string) (*input, string, error) {
-	rows, err := app.OpenQuery(ctx, dsn, query)
+// openQuery runs query on the database given with --from.
+func openQuery(ctx context.Context, dsn, query string) (*input, error) {
+	in := &input{runQuery: func() (app.Query, error) { return app.OpenQuery(ctx, dsn, query) }}
+	in.close = func() error { return in.rows.Close() }
+
+	var err error
+	in.rows, err = in.runQuery()
 	switch {
 	case errors.Is(err, likes.ErrInvalid):
-		return nil, "", cli.Usagef("--from: %w; nothing was imported", err)
+		return nil, cli.Usagef("--from: %w; nothing was imported", err)
 	case err != nil:
-		return nil, "", fmt.Errorf("--from: %w; nothing was imported", err)
+		return nil, fmt.Errorf("--from: %w; nothing was imported", err)
 	}
-	return &input{rows: rows, close: rows.Close}, rows.String(), nil
+	return in, nil
 }
 
-// open returns a reader for the input. It scans a regular file first, so that an ambiguous file is rejected
-// before anything is imported.
-func (in *input) open(ctx context.Context, errOut io.Writer, c ingest.ReaderConfig, skip bool) (*ingest.Reader, error) {
-	if in.rows != nil {
-		return ingest.OpenRows(in.rows, c)
-	}
-	if in.size == 0 {
-		return ingest.OpenReader(in.Reader, c)
-	}
-	c.Size = in.size
-	bar := progress.Start(errOut, "bytes checked", func() progress.Sample { return progress.Sample{Done: in.read.Load(), Total: in.size} })
-	c, err := ingest.Survey(in.fromStart(ctx), c, skip)
-	bar.Stop()
-	if err = errors.Join(err, ctx.Err()); err != nil {
-		return nil, err
+// survey reads a file or a query once, so that a bad or ambiguous one is refused before anything is imported. It returns c
+// with what it has found out. A pipe can only be read once, and is left alone.
+func (in *input) survey(ctx context.Context, errOut io.Writer, c ingest.ReaderConfig, skip bool) (_ ingest.ReaderConfig, err error) {
+	switch {
+	case in.rows != nil:
+		c, err = in.surveyQuery(errOut, c, skip)
+	case in.size > 0:
+		bar := progress.Start(errOut, "bytes checked", func() progress.Sample { return progress.Sample{Done: in.read.Load(), Total: in.size} })
+		c, err = ingest.Survey(in.fromStart(ctx), c, skip)
+		bar.Stop()
 	}
 	in.total = c.Rows
-	return ingest.OpenReader(in.fromStart(ctx), c)
+	return c, errors.Join(err, ctx.Err())
+}
+
+// surveyQuery leaves the query started again.
+func (in *input) surveyQuery(errOut io.Writer, c ingest.ReaderConfig, skip bool) (ingest.ReaderConfig, error) {
+	bar := progress.Start(errOut, "rows checked", func() progress.Sample { return progress.Sample{Done: in.read.Load()} })
+	c, err := ingest.SurveyRows(countedRows{in.rows, &in.read}, c, skip)
+	bar.Stop()
+	if err != nil {
+		return c, err
+	}
+
+	_ = in.rows.Close() // read-only, so an error loses nothing
+	again, err := in.runQuery()
+	if err != nil {
+		return c, &ingest.ReadError{After: "the check", Err: err}
+	}
+	in.rows = again
+	return c, nil
+}
+
+// countedRows counts the rows that are read, for the progress display.
+type countedRows struct {
+	ingest.Rows
+	n *atomic.Int64
+}
+
+func (r countedRows) Next() ([][]byte, error) {
+	r.n.Add(1)
+	return r.Rows.Next()
+}
+
+// open returns a reader for the input.
+func (in *input) open(ctx context.Context, c ingest.ReaderConfig) (*ingest.Reader, error) {
+	switch {
+	case in.rows != nil:
+		return ingest.OpenRows(in.rows, c)
+	case in.size > 0:
+		c.Size = in.size
+		return ingest.OpenReader(in.fromStart(ctx), c)
+	default:
+		return ingest.OpenReader(in.Reader, c)
+	}
 }
 
 // fromStart returns a reader for the whole file. The reader counts the bytes that it reads, for the progress

@@ -12,7 +12,6 @@ import (
 	"likectl/cmd/cli"
 	"likectl/migrate/installation"
 	"likectl/pkg/config"
-	"likectl/pkg/ids"
 	"likectl/pkg/ingest"
 	"likectl/pkg/likes"
 	"likectl/pkg/progress"
@@ -20,8 +19,6 @@ import (
 
 // target describes the store that receives the imported rows.
 type target struct {
-	types likes.ItemTypes
-	text  ids.Text
 	// open opens the store. It is called only after the input has proved readable, so that a rejected file does
 	// not leave a new store behind.
 	open func() (*app.Service, error)
@@ -46,26 +43,20 @@ func tuneForImport(c *config.Config) (lanes int) {
 
 // run performs the import and prints a report, even if the import fails partway.
 func run(ctx context.Context, s streams, o Options) (err error) {
-	var in *input
-	if o.From != "" {
-		in, o.database, err = openQuery(ctx, o.From, o.Query)
-	} else {
-		in, err = openInput(ctx, s.in, o.Path)
+	if o.Compare {
+		return compare(ctx, s, o)
 	}
+	in, err := o.openSource(ctx, s.in)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = in.close() }() // read-only, so a close error loses nothing
+
 	t := &target{open: func() (*app.Service, error) {
 		return o.Open(ctx, installation.Options{Create: o.Create, Register: true})
 	}}
-	if t.types, t.text, err = o.Describe(ctx); err != nil {
-		return fmt.Errorf("nothing was imported: %w", err)
-	}
-	if o.Counter != "" {
-		if o.Reading.Counter, err = t.types.Counters.Parse(o.Counter); err != nil {
-			return cli.Usagef("--counter: %w", err)
-		}
+	if err := o.describe(ctx); err != nil {
+		return err
 	}
 	if o.Admin == "" { // with --admin, the server's settings apply
 		t.lanes = tuneForImport(&o.Config)
@@ -73,22 +64,55 @@ func run(ctx context.Context, s streams, o Options) (err error) {
 	return importInto(ctx, s, o, in, t)
 }
 
+// describe completes o.Reading with the service's item types, counters and kinds of ids.
+func (o *Options) describe(ctx context.Context) error {
+	service, err := o.Describe(ctx)
+	if err != nil {
+		return fmt.Errorf("nothing was imported: %w", err)
+	}
+	o.Reading.Types = service.Types
+	o.Reading.Text = service.Text
+	o.Reading.Groups = service.Groups
+	o.Reading.Format = o.Format
+	o.Reading.Totals = true
+
+	if o.Counter != "" {
+		if o.Reading.Counter, err = service.Types.Counters.Parse(o.Counter); err != nil {
+			return cli.Usagef("--counter: %w", err)
+		}
+	}
+	return nil
+}
+
+// unread returns the command's error if the input has failed before the first write.
+func unread(ctx context.Context, o Options, err error) error {
+	var bad *ingest.LineError
+	switch {
+	case ctx.Err() != nil:
+		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; nothing was imported", o.name()))
+	case errors.As(err, new(*ingest.ReadError)):
+		return fmt.Errorf("%s: %w; nothing was imported", o.name(), err)
+	case errors.As(err, &bad) && bad.InRow:
+		return cli.Usagef("%s: %w; %s", o.name(), err, afterBadLine(o, ingest.Summary{}))
+	default:
+		return cli.Usagef("%s: %w; nothing was imported", o.name(), err)
+	}
+}
+
 // importInto imports the input into t, and prints the report. A dry run only reads the input.
 func importInto(ctx context.Context, s streams, o Options, in *input, t *target) (err error) {
+	reading, err := in.survey(ctx, s.err, o.Reading, o.Skip)
+	if err != nil {
+		return unread(ctx, o, err)
+	}
+	reader, err := in.open(ctx, reading)
+	if err != nil {
+		return unread(ctx, o, err)
+	}
+
 	var apply ingest.ApplyFunc // nil in a dry run
 	to := new(app.Service)
-	reading := o.Reading
-	reading.Format = o.Format
-	reading.Types = t.types
-	reading.Totals = true
-	reading.Text = t.text
-	reader, err := in.open(ctx, s.err, reading, o.Skip)
-	switch {
-	case err != nil && ctx.Err() != nil:
-		return cli.WithCode(cli.Interrupted, fmt.Errorf("%s: interrupted; nothing was imported", o.name()))
-	case err != nil:
-		return cli.Usagef("%s: %w; nothing was imported", o.name(), err)
-	case !o.DryRun:
+	if !o.DryRun {
 		if to, err = t.open(); err != nil {
 			return fmt.Errorf("nothing was imported: %w", err)
 		}
@@ -99,11 +123,12 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	c := ingest.DefaultConfig()
 	c.Batch = o.Batch
 	c.Skip = o.Skip
+	c.Widen = o.Widen
 	c.Lanes = cmp.Or(t.lanes, c.Lanes)
 	c.ConcurrentItems = true
 	isPipe := in.file == nil && in.rows == nil // if it paused, rows would wait in the sort buffer
 	// A run stores its text ids before its rows. Postgres is faster if it gets both at once.
-	gainsBySorting := !t.text.Any() || to.OnSQLite
+	gainsBySorting := !reading.Text.Any() || to.OnSQLite
 	if gainsBySorting && !isPipe {
 		c.Run = ingest.MaxRun
 	}
@@ -116,6 +141,7 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 		work.SetTotalsWith(to.SetStartingTotals)
 		work.SetCatalogWith(to)
 		work.SetKeysWith(to.IDs.Resolver)
+		work.SetInspectorWith(to)
 	}
 
 	began := time.Now()
@@ -130,9 +156,12 @@ func importInto(ctx context.Context, s streams, o Options, in *input, t *target)
 	// Skip the text report if the import failed before it processed any row.
 	if err == nil || o.Output == cli.JSON || o.DryRun || sum.Applied()+sum.Skipped > 0 {
 		found := reader.Findings()
-		_, noticesErr := io.WriteString(s.err, wrapNotices(notices(o, sum, reader)))
 		r := newReport(o, to.Name, sum, found, time.Since(began))
 		r.UndatedSuperseded = work.UndatedSuperseded()
+		if err == nil {
+			r.Contested, err = work.Contested(ctx)
+		}
+		_, noticesErr := io.WriteString(s.err, wrapNotices(notices(o, sum, reader)+contestedNotice(r.Contested)))
 		err = cmp.Or(err, r.print(s.out, o.Output), noticesErr)
 	}
 	return explain(o, sum, reader.Place(sum.Through), err)
@@ -148,7 +177,7 @@ func explain(o Options, sum ingest.Summary, through string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, ingest.ErrRefused):
-		return cli.Usagef("%s: %w; %s", o.name(), err, applied(o, sum, through))
+		return cli.Usagef("%s: %w; %s", o.name(), err, afterRefusal(o, sum))
 	case errors.As(err, &bad):
 		return cli.Usagef("%s: %w; %s", o.name(), err, afterBadLine(o, sum))
 	case errors.Is(err, likes.ErrInvalid) && o.Reading.Table != "": // for example, items sent to a region other than home
@@ -160,12 +189,23 @@ func explain(o Options, sum ingest.Summary, through string, err error) error {
 	}
 }
 
+func afterRefusal(o Options, sum ingest.Summary) string {
+	if sum.Applied() == 0 {
+		return "nothing was imported"
+	}
+	mend := "import the whole input again"
+	if o.Reading.Table == "" {
+		mend = "give the whole input to `likectl import --repair`"
+	}
+	return fmt.Sprintf("%s had been imported before this showed, and may be wrong; settle it, and %s", cli.Count(sum.Applied(), "row"), mend)
+}
+
 func afterBadLine(o Options, sum ingest.Summary) string {
 	fix := "correct the line, or leave out such lines with --on-error skip"
 	if risk := leftOut[o.Reading.Table]; risk != "" {
 		fix += " (" + risk + ")"
 	}
-	if o.DryRun {
+	if o.DryRun && sum.Lines > 0 {
 		return fmt.Sprintf("%s before it can be imported; %s", cli.Count(sum.Lines, "row"), fix)
 	}
 	if sum.Applied() == 0 {

@@ -21,8 +21,8 @@ func TestAFileIsSortedAndAPipeIsNot(t *testing.T) {
 		in, err := openInput(t.Context(), strings.NewReader(text), path)
 		require.NoError(t, err)
 		var got []likes.UserID
-		require.NoError(t, importInto(t.Context(), streams{out: io.Discard, err: io.Discard}, Options{Path: path, Batch: 3}, in, &target{
-			types: likes.DefaultItemTypes(),
+		o := Options{Path: path, Batch: 3, Reading: ingest.ReaderConfig{Types: likes.DefaultItemTypes()}}
+		require.NoError(t, importInto(t.Context(), streams{out: io.Discard, err: io.Discard}, o, in, &target{
 			open: applying(func(_ context.Context, ms []likes.Mutation) []likes.Result {
 				for _, m := range ms {
 					got = append(got, m.Edge.User)

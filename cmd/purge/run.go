@@ -24,11 +24,11 @@ import (
 
 // run erases the listed users and prints a report, even if the erasure fails partway.
 func run(ctx context.Context, s streams, o Options) (err error) {
-	_, text, err := o.Describe(ctx)
+	service, err := o.Describe(ctx)
 	if err != nil {
 		return cli.Unchanged(err)
 	}
-	list, err := read(ctx, s.in, o, text.Users)
+	list, err := read(ctx, s.in, o, service.Text.Users)
 	if err != nil {
 		return err
 	}

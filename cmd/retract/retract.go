@@ -92,13 +92,13 @@ func (o *options) complete(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	_, text, err := o.Describe(cmd.Context())
+	service, err := o.Describe(cmd.Context())
 	if err != nil {
 		return err
 	}
-	list, err := cli.ReadUsers(cmd.Context(), cmd.InOrStdin(), o.file, layout, text.Users, false)
+	list, err := cli.ReadUsers(cmd.Context(), cmd.InOrStdin(), o.file, layout, service.Text.Users, false)
 	o.users = list.Texts
-	if !text.Users {
+	if !service.Text.Users {
 		for _, id := range list.IDs {
 			o.users = append(o.users, strconv.FormatInt(int64(id), 10))
 		}

@@ -25,6 +25,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/moderation"
 	"likectl/pkg/reconcile"
+	"likectl/pkg/rules"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 	"likectl/pkg/store/tables"
@@ -66,6 +67,7 @@ type Installation struct {
 type Access interface {
 	bulk.Writer
 	store.Transfer
+	store.Inspector
 	Barrier(context.Context) error
 	Apply(context.Context, []likes.Mutation) []likes.Result
 	Reconcile(ctx context.Context, c reconcile.Config, at func(checked, estimate int64), found func(reconcile.Found) error) (reconcile.Summary, error)
@@ -159,14 +161,42 @@ func (at Target) With(ctx context.Context, o Options, do func(*Installation) err
 	return errors.Join(do(in), in.Close(context.WithoutCancel(ctx)))
 }
 
-// Describe returns the item types and kinds of ids needed to parse a command's input. It neither creates nor locks a store.
-func (at Target) Describe(ctx context.Context) (types likes.ItemTypes, text ids.Text, err error) {
+// Description has the settings that are needed to parse a command's input.
+type Description struct {
+	Types  likes.ItemTypes
+	Text   ids.Text
+	Groups rules.Groups
+}
+
+// Describe returns the service's description. It neither creates nor locks a store.
+func (at Target) Describe(ctx context.Context) (d Description, err error) {
 	if at.Admin != "" {
-		err = at.With(ctx, Options{}, func(in *Installation) error { types, text = in.Types, in.IDs.Text; return nil })
-		return types, text, err
+		return at.describeServer(ctx)
 	}
-	types, err = peekProfile(ctx, at.Config).Complete(at.Config).ItemTypes()
-	return types, at.Config.IDs.Text(), err
+	cfg := peekProfile(ctx, at.Config).Complete(at.Config)
+	d.Text = at.Config.IDs.Text()
+	d.Groups = rules.NewGroups(cfg.Counters.Recorded().Groups())
+	d.Types, err = cfg.ItemTypes()
+	return d, err
+}
+
+func (at Target) describeServer(ctx context.Context) (d Description, err error) {
+	c, err := AdminClient(at.Config, at.Admin)
+	if err != nil {
+		return d, err
+	}
+	defer c.Close()
+
+	if d.Types, err = c.ItemTypes(ctx); err != nil {
+		return d, err
+	}
+	codec, err := c.IDs(ctx)
+	if err != nil {
+		return d, err
+	}
+	d.Text = codec.Text
+	d.Groups, err = c.Groups(ctx)
+	return d, err
 }
 
 // CheckUser checks the form of a user's id before any store is opened.

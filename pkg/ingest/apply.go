@@ -75,6 +75,7 @@ func (i *Import) applyOnce(ctx context.Context, b *batch, rows int) error {
 	var sum Summary
 	uncertain := false
 	failed := 0
+	var superseded []likes.Mutation
 	for n, r := range results {
 		if r.Err != nil {
 			if err == nil || (retry.Temporary(err) && !retry.Temporary(r.Err)) {
@@ -89,7 +90,11 @@ func (i *Import) applyOnce(ctx context.Context, b *batch, rows int) error {
 		if r.Outcome == likes.Superseded && isUndated(&replays[n]) {
 			i.undatedSuperseded.Add(1)
 		}
+		if r.Outcome == likes.Superseded && replays[n].Op == likes.Set {
+			superseded = append(superseded, replays[n])
+		}
 	}
+	i.keepContested(call, superseded)
 	b.replays = slices.Delete(b.replays, failed, rows)
 	b.lines = slices.Delete(b.lines, failed, rows)
 

@@ -95,10 +95,10 @@ func (r *Reader) itemSettings(row *bulk.Row) error {
 
 // flag parses a boolean as databases and spreadsheets write it. It returns nil if the field has no value.
 func (r *Reader) flag(f field) (on *bool, err error) {
-	switch value := r.fields[f]; strings.ToLower(string(value)) {
-	case "true", "t", "1", "yes":
+	switch foldValue(r.fields[f]) {
+	case trueValue:
 		on = new(true)
-	case "false", "f", "0", "no":
+	case falseValue:
 		on = new(false)
 	default:
 		_, err = r.choice(f, "true", "false")

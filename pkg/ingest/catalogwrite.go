@@ -121,6 +121,7 @@ func (i *Import) writeCatalog(ctx context.Context, w *catalogWrite, earlier []*c
 	i.done.Add(int64(len(rows)))
 	i.sum.Changed += result.Changed
 	i.sum.Merged += result.Merged
+	i.sum.NotWidened += result.NotWidened
 	i.sum.Erased += result.Erased
 	if i.reader.config.Table != bulk.Items { // an item is still stored if its owner is erased, only without the owner
 		i.sum.Superseded = i.sum.Erased
@@ -132,11 +133,12 @@ func (i *Import) writeCatalog(ctx context.Context, w *catalogWrite, earlier []*c
 func (i *Import) storeCatalog(ctx context.Context, b bulk.Batch) (Summary, error) {
 	var sum Summary
 	err := inParts(ctx, &i.catalog.size, i.config.CallTimeout, b.Rows, func(ctx context.Context, part []bulk.Row) error {
-		result, err := i.catalog.writer.WriteCatalog(ctx, bulk.Batch{Table: b.Table, Rows: part})
+		result, err := i.catalog.writer.WriteCatalog(ctx, bulk.Batch{Table: b.Table, Rows: part, NeverWiden: b.Table == bulk.Items && !i.config.Widen})
 		if err != nil {
 			return err
 		}
 		sum.Changed += int64(result.Changed)
+		sum.NotWidened += int64(result.NotWidened)
 		sum.Merged += int64(len(result.Merged))
 		sum.Erased += int64(len(result.Erased))
 		return nil

@@ -100,19 +100,26 @@ type schema struct {
 	text    ids.Text
 	types   likes.ItemTypes
 	ignored []string
+	watched []watched
+	// hasAction is true if a column or member holds the action.
+	hasAction bool
+	// kept is the number of rows so far that have met the conditions.
+	kept    int64
 	mangled Mangled
 }
 
 // fieldOf returns the field that a column maps to, or noField. The position is 1-based, or 0 if the columns have
 // no order, as in JSON.
 func (s *schema) fieldOf(name string, position int) field {
+	isIgnored := s.rules.ignores(name)
 	name = fold(name)
 	isColumn := func(source string) bool {
 		return source != "" && (name != "" && fold(source) == name || position > 0 && source == strconv.Itoa(position))
 	}
 	found := field(slices.IndexFunc(s.source[:], isColumn))
 	for _, f := range tableFields[s.table].all {
-		if found == noField && !s.given[f] && fold(f.String()) == name && (f == userID || !s.usersOnly) {
+		hasOwnName := !s.given[f] && !isIgnored && fold(f.String()) == name
+		if found == noField && hasOwnName && (f == userID || !s.usersOnly) {
 			found = f
 		}
 	}
@@ -189,14 +196,16 @@ func (s *schema) match(names []string) ([]field, error) {
 	return fields, err
 }
 
-// use is like match, but also records the names of the ignored columns.
+// use is like match, but also records the ignored columns, and watches those that may leave a doubt.
 func (s *schema) use(names []string) ([]field, error) {
 	fields, err := s.match(names)
 	for i, f := range fields {
 		if f == noField {
 			s.ignore(names[i])
+			fields[i] = s.watch(names[i])
 		}
 	}
+	s.hasAction = slices.Contains(fields, action)
 	return fields, err
 }
 
@@ -258,6 +267,9 @@ func (s *schema) checkRequired(have [numFields]bool, names []string) error {
 	if !have[itemType] && !s.hasType && slices.Contains(required, itemID) {
 		missing = append(missing, itemType.String())
 		advice += " --item-type " + strings.Join(s.types.Names(), "|")
+		if at := slices.IndexFunc(names, func(name string) bool { return meaningOf("", name) == typed }); at >= 0 {
+			advice += fmt.Sprintf(", or --columns item_type=%s if that column has the items' types", names[at])
+		}
 	}
 	whose := tableFields[s.table].all[0]
 	if (whose == blockerID || whose == followerID) && slices.Contains(missing, whose.String()) {

@@ -45,8 +45,9 @@ type delimited struct {
 var errOpenQuote = errors.New(`a quoted value is not closed: extraneous or missing " in quoted-field`)
 
 // decoration matches the horizontal lines, footers and code fences around a table that was copied from psql, mysql
-// or Markdown.
-var decoration = regexp.MustCompile("^\\s*(```\\w*|[-+|=: ]*[-=]{3}[-+|=: ]*|\\(\\d+ rows?( affected)?\\))\\s*$")
+// or Markdown. It also matches the end of a COPY block, and the time that SQL Server's studio prints last.
+var decoration = regexp.MustCompile(`^\s*(` + "```" + `\w*|[-+|=: ]*[-=]{3}[-+|=: ]*|\(\d+ \pL[\pL() ]*\)|\\\.|` +
+	`\pL[\pL' ]*: \d{4}-\d\d-\d\dT[\d:]+\.\d{7}[-+][\d:]+)\s*$`)
 
 func isDecoration(line []byte) bool {
 	return (line[0] < '0' || line[0] > '9') && line[0] != '"' && decoration.Match(line)

@@ -19,18 +19,27 @@
 //
 // Times are compared to the microsecond, or to the millisecond before 20 January 2020. A like without a time is stored
 // with a placeholder inside the first second of 2020, so a real time strictly inside that second also counts as
-// unknown. Of two votes in a group with the same time, the counter with the higher id stays.
+// unknown.
+//
+// # Doubts
+//
+// An input is refused if the meaning of its rows is in doubt: if an unused column may change it ([watched]), or if a value
+// of --where or --map seems misspelt ([matches]). [Survey] finds that before the first write.
+//
+// # Comparing
+//
+// A [Comparison] checks a store against the table that it was imported from, and repairs the differences.
 //
 // # Dialects
 //
 //   - Delimited text may have quoted values over several lines, up to 30 title lines, # comments, blank rows, a row of
 //     dashes and a repeated header. A second header with other columns is refused.
-//   - An empty value, \N, NULL, None, NaN, NaT and NA are missing values. A zero date is 0000-00-00, or midnight UTC on
+//   - An empty value, \N, NULL, [NULL], <null>, None, NaN, NaT and NA are missing values. A zero date is 0000-00-00, or midnight UTC on
 //     0001-01-01 or 1970-01-01.
 //   - An integer id may be written as 12.0, with up to 15 digits. 1.23E+17 and "1,234" are refused.
 //   - JSON may have comment lines, and MongoDB's $oid, $date and $numberLong. In CSV, an unquoted ObjectId(…) is read
 //     as its hex digits.
 //   - A Unix time must lie between 1990 and 2091, unless the format is given. The order of day and month comes from
-//     another date of the input, which in a pipe or a query must come first.
+//     another date of the input, which in a pipe or a compared query must come first.
 //   - A local time in the hour that repeats when daylight saving time ends may get either offset.
 package ingest

@@ -75,7 +75,7 @@ func TestExportsOfOtherProducts(t *testing.T) {
 		"signed votes":                          {export{text: signedVotes, columns: "counter=vote", mapping: "counter:1=upvote,-1=downvote"}, "u1 upvote /x; u2 downvote /x"},
 		"dislikes":                              {export{text: dislikes, columns: "counter=status", mapping: "counter:like=upvote,dislike=downvote"}, "u1 upvote /x; u2 downvote /x"},
 		"filtered":                              {export{text: postActions, where: []string{"kind=2,3", "deleted_at="}}, "u1 likes /x"},
-		"filtered by a field":                   {export{text: postActions, where: []string{"user_id!=u1", "1!=u3"}}, "u2 likes /x"},
+		"filtered by a field":                   {export{text: postActions, where: []string{"user_id!=u2", "1!=u3"}}, "u1 likes /x"},
 		"filtered JSON":                         {export{text: `[{"op":"login"},{"op":"like","user_id":"u1","item_id":"/x"}]`, where: []string{"op=like"}}, "u1 likes /x"},
 	} {
 		rows, found, err := c.read(t)

@@ -33,7 +33,10 @@ const (
 	// firstFilter and the fields after it hold the columns that are used only in --where conditions.
 	firstFilter
 
-	numFields       = firstFilter + maxConditions
+	// firstWatched and the fields after it hold the columns that may leave a doubt; see [watched].
+	firstWatched = firstFilter + maxConditions
+
+	numFields       = firstWatched + maxWatched
 	noField   field = -1
 )
 
@@ -48,6 +51,9 @@ func (f field) String() string {
 	}
 	return fieldNames[f]
 }
+
+// isUsed reports whether a column in this field is imported or filtered by.
+func (f field) isUsed() bool { return f != noField && f < firstWatched }
 
 // tableFields lists the fields of each kind of input. The key "" stands for a table of likes.
 var tableFields = map[bulk.Table]struct{ all, required []field }{

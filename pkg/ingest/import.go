@@ -13,6 +13,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/shard"
+	"likectl/pkg/store"
 )
 
 // ApplyFunc applies up to [likes.MaxApply] replays, as [likes.Service] does.
@@ -31,6 +32,8 @@ type Config struct {
 	// Run is the number of rows to buffer and sort before applying them, up to MaxRun. Zero disables sorting. It
 	// applies to likes, and to items with text ids. A run with text ids ends sooner if it fills its share of the memory.
 	Run int
+	// Widen lets a row make a stored item or its counts more visible.
+	Widen bool
 	// Skip makes the import skip bad lines instead of stopping at the first.
 	Skip bool
 	// CallTimeout is the timeout of one call to the store.
@@ -72,6 +75,8 @@ type Summary struct {
 	Erased int64
 	// Merged is the number of items that stay deleted because they were merged into others.
 	Merged int64
+	// NotWidened is the number of stored items that stay more restricted than their rows; see [Config.Widen].
+	NotWidened int64
 	// Skipped is the number of bad lines. Bad holds the errors of the first MaxBad of them.
 	Skipped int64
 	Bad     []*LineError
@@ -93,6 +98,7 @@ type Import struct {
 	reader            *Reader
 	apply             ApplyFunc
 	resolver          ids.Resolver
+	inspector         store.Inspector
 	config            Config
 	lanes             []lane
 	run               run
@@ -103,6 +109,7 @@ type Import struct {
 	catalog           catalogBatch
 	replaysSize       partSize
 	keysSize          partSize
+	edgesSize         partSize
 	lines, done       atomic.Int64
 	undatedSuperseded atomic.Int64
 	// stalled is the reason for the current retries, or nil while there is progress.
@@ -112,6 +119,8 @@ type Import struct {
 	sum    Summary
 	failed error
 	lost   int64 // lowest line number of the rows that were not applied, or 0
+
+	contested []likes.Mutation
 }
 
 // lane is a queue of batches that are applied one after the other.
@@ -174,6 +183,9 @@ func (i *Import) Run(ctx context.Context) (Summary, error) {
 
 	// Read the input, hand over all buffered rows, and wait for the workers.
 	err := i.read(stop)
+	if errors.Is(err, ErrRefused) {
+		i.dropBuffered(err)
+	}
 	_ = i.flushTotals(stop) // a failure is kept in i.failed
 	_ = i.flushItemRun(stop)
 	_ = i.flushCatalog(stop, 0)
@@ -262,6 +274,32 @@ func (i *Import) read(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// dropBuffered drops the rows that wait for their batch, because the doubt that has refused the input covers them too.
+func (i *Import) dropBuffered(refusal error) {
+	for n := range i.lanes {
+		if l := &i.lanes[n]; l.next != nil {
+			i.recordFailure(l.next.lines[0], refusal)
+			l.next = nil
+		}
+	}
+	if len(i.run.rows) > 0 {
+		i.recordFailure(i.run.lines[0], refusal)
+		i.run = run{}
+	}
+	if len(i.itemRun.rows) > 0 {
+		i.recordFailure(i.itemRun.rows[0].line, refusal)
+		i.itemRun = itemRun{}
+	}
+	if len(i.catalog.rows) > 0 {
+		i.recordFailure(i.catalog.line, refusal)
+		i.catalog.rows = nil
+	}
+	if len(i.totals.batch) > 0 {
+		i.recordFailure(i.totals.line, refusal)
+		i.totals.batch = nil
+	}
 }
 
 func (i *Import) skip(bad *LineError) {

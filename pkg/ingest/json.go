@@ -63,7 +63,7 @@ func (t *jsonTable) next(r *record) error {
 		return t.at(t.errList())
 	}
 	// A row that --where filters out does not need the required fields.
-	if err := t.schema.checkRequired(t.seen, t.names); err != nil && t.schema.rules.keep(r) {
+	if err := t.schema.checkRequired(t.seen, t.names); err != nil && t.schema.rules.meets(r) {
 		return t.at(t.explainMissing(err))
 	}
 	return nil

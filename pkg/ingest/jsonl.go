@@ -32,7 +32,9 @@ func (o *objects) fieldOf(name []byte) field {
 	key := string(name)
 	if f = o.schema.fieldOf(key, 0); f == noField {
 		o.schema.ignore(key)
+		f = o.schema.watch(key)
 	}
+	o.schema.hasAction = o.schema.hasAction || f == action
 	if len(o.keys) < maxKeys {
 		o.keys[key] = f
 	}
@@ -203,7 +205,7 @@ func (o *objects) member(d *json.Decoder, name string, t json.Token, r *record) 
 	value, ok := scalar(t)
 	switch {
 	case ok:
-	case f != noField && t == json.Delim('{'):
+	case f.isUsed() && t == json.Delim('{'):
 		if value, err = unwrap(d, f, name); err != nil {
 			return err
 		}
@@ -211,7 +213,8 @@ func (o *objects) member(d *json.Decoder, name string, t json.Token, r *record) 
 		if err := skipValue(d); err != nil {
 			return errJSON(err)
 		}
-		if value = []byte{}; f == noField {
+		value = []byte{}
+		if !f.isUsed() {
 			o.ignoredLists = append(o.ignoredLists, name)
 		} else {
 			o.list = name
@@ -220,7 +223,7 @@ func (o *objects) member(d *json.Decoder, name string, t json.Token, r *record) 
 	if f == noField {
 		return nil
 	}
-	if r[f] != nil {
+	if r[f] != nil && f.isUsed() {
 		return fmt.Errorf("it has the field %v twice", f)
 	}
 	r[f] = value

@@ -3,6 +3,7 @@ package ingest
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"likectl/pkg/store/bulk"
@@ -11,6 +12,8 @@ import (
 // This file handles JSON in which a row is not a flat object.
 
 const wrappedAdvice = "if the rows are inside one object, take them out first, as with jq -c '.likes[]' or jq -c '.[]'"
+
+var phpMyAdminHeader = regexp.MustCompile(`^\{\s*"type":\s*"header",\s*"version"`)
 
 // unwrap reads an object found in place of a field's value. It extracts the value from MongoDB's wrappers, such as
 // {"$oid":…} and {"$date":{"$numberLong":…}}.
@@ -98,6 +101,9 @@ func (t *jsonTable) explainMissing(err error) error {
 		return err
 	}
 
+	if t.array && phpMyAdminHeader.Match(t.text) {
+		return fmt.Errorf("it is an export of phpMyAdmin, whose rows are inside a table's object; take them out first with %s", t.jq(".data // empty | .[]"))
+	}
 	if prefix, found := findListsOfIDs(t.text); found && t.schema.hasLikes() {
 		return fmt.Errorf("it has a list of ids under each key; if the keys are items, make one row of each liker with %s; "+
 			"if they are users, swap the two names in that command", t.jq(prefix+t.schema.rowPerLiker()))

@@ -48,6 +48,10 @@ func openParquet(src, stream io.Reader) (rows Rows, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("it is not a complete Parquet file: %w", err)
 	}
+	if err := checkCodecs(file); err != nil {
+		return nil, err
+	}
+
 	p := &parquetRows{reader: parquet.NewReader(file), batch: make([]parquet.Row, 256)}
 	for _, path := range file.Schema().Columns() {
 		leaf, _ := file.Schema().Lookup(path...)
@@ -56,6 +60,18 @@ func openParquet(src, stream io.Reader) (rows Rows, err error) {
 	}
 	p.cells = make([][]byte, len(p.names))
 	return p, nil
+}
+
+// checkCodecs refuses the two outdated codecs that the library lacks.
+func checkCodecs(file *parquet.File) error {
+	for _, group := range file.Metadata().RowGroups {
+		for _, column := range group.Columns {
+			if codec := column.MetaData.Codec; codec == format.Lz4 || codec == format.LZO {
+				return fmt.Errorf("it is compressed with Parquet's outdated codec %v; write it again with snappy, zstd or gzip", codec)
+			}
+		}
+	}
+	return nil
 }
 
 // spill copies a stream to an unlinked temporary file, which is freed on garbage collection or exit.
@@ -83,6 +99,9 @@ func (p *parquetRows) Columns() []string { return p.names }
 
 func (p *parquetRows) Next() (cells [][]byte, err error) {
 	defer recoverParquet(&err)
+	if p.reader.NumRows() == 0 { // the library fails on pyarrow's empty row group
+		return nil, io.EOF
+	}
 	for len(p.rest) == 0 {
 		n, err := p.reader.ReadRows(p.batch)
 		if err != nil && (n == 0 || !errors.Is(err, io.EOF)) {
@@ -119,6 +138,13 @@ func appendValue(b []byte, v parquet.Value, logical *format.LogicalType) []byte 
 		case *format.UUIDType:
 			if raw := v.ByteArray(); len(raw) == len(likes.EventID{}) {
 				return append(b, likes.EventID(raw).String()...)
+			}
+		case *format.IntType:
+			if !t.IsSigned && v.Kind() == parquet.Int32 {
+				return strconv.AppendUint(b, uint64(v.Uint32()), 10)
+			}
+			if !t.IsSigned {
+				return strconv.AppendUint(b, v.Uint64(), 10)
 			}
 		case *format.DecimalType:
 			return appendDecimal(b, v, t.Scale)

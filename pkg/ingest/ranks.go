@@ -7,6 +7,7 @@ import (
 	"github.com/bits-and-blooms/bloom/v3"
 
 	"likectl/pkg/likes"
+	"likectl/pkg/rules"
 )
 
 // These constants size the Bloom filter in [ranks]. The minimum is 64 MiB, but the operating system allocates the
@@ -39,23 +40,26 @@ var errTooManyTies = errors.New("the edge has over 4,095 likes that follow unlik
 // whatever order the lines are applied.
 //
 // The first of the tied lines gets rank 0. A later line normally reuses the highest rank so far, r. But stores
-// prefer an unlike to a like with the same clock, so a like gets r+1 if an unlike already has rank r.
+// prefer an unlike to a like with the same clock, so a like gets r+1 if an unlike already has rank r. The
+// counters of an exclusive group share their ranks, and a vote always gets r+1, because it is an unlike of its rivals.
 //
 // The assigned ranks are kept in a Bloom filter, so memory use is fixed. A false positive only raises a rank, which
 // preserves the order. The same input always gets the same ranks.
 type ranks struct {
 	filter *bloom.BloomFilter
+	groups rules.Groups
 	key    [29]byte
 }
 
-func newRanks(bits uint) *ranks {
-	return &ranks{filter: bloom.New(bits, filterHashes)}
+func newRanks(bits uint, groups rules.Groups) *ranks {
+	return &ranks{filter: bloom.New(bits, filterHashes), groups: groups}
 }
 
 // The facts that the filter records for an edge, clock and rank.
 const (
 	taken   = 0 // some line has this rank
 	unliked = 1 // an unlike has this rank
+	voted   = 2 // a vote has no time
 )
 
 // rank assigns a rank to m, and stores it in the low bits of m.Fixed.
@@ -66,7 +70,7 @@ func (k *ranks) rank(m *likes.Mutation) error {
 		for rank.Instance() < likes.MaxInstance && k.test(rank+1, taken) {
 			rank++
 		}
-		if m.Op == likes.Set && k.test(rank, unliked) {
+		if m.Op == likes.Set && (k.isVote(m) || k.test(rank, unliked)) {
 			if rank.Instance() == likes.MaxInstance {
 				return errTooManyTies
 			}
@@ -85,8 +89,8 @@ func (k *ranks) rank(m *likes.Mutation) error {
 // greater undatedUnlike. These clocks do not depend on the line number, because line numbers from different files
 // are not comparable.
 //
-// The exception is a like that follows an unlike of the same edge in this file. That like and all later undated rows
-// for the edge get undatedUnlike plus their line number, so that the last row wins.
+// The exception is a like that follows an unlike of the same edge in this file, or a vote that follows another. That like
+// and all later undated rows for the edge get undatedUnlike plus their line number, so that the last row wins.
 func (k *ranks) undated(m *likes.Mutation, line int64) {
 	k.setEdge(m)
 	byLine := undatedUnlike + likes.Clock(line)
@@ -96,7 +100,7 @@ func (k *ranks) undated(m *likes.Mutation, line int64) {
 		if m.Fixed = undatedUnlike; k.test(undatedUnlike, taken) {
 			m.Fixed = byLine
 		}
-	case k.test(undatedUnlike, unliked):
+	case k.test(undatedUnlike, unliked), k.isVote(m) && k.testOrAdd(undatedUnlike, voted):
 		k.testOrAdd(undatedUnlike, taken)
 		m.Fixed = byLine
 	default:
@@ -104,9 +108,25 @@ func (k *ranks) undated(m *likes.Mutation, line int64) {
 	}
 }
 
+// undone reports whether a later row with the same time undoes the like m. Call it after the last row.
+func (k *ranks) undone(m *likes.Mutation) bool {
+	k.setEdge(m)
+	if isUndated(m) {
+		return k.test(undatedUnlike, unliked) || k.test(undatedUnlike, taken)
+	}
+	return k.test(m.Fixed, unliked) || k.test(m.Fixed+1, taken)
+}
+
+func (k *ranks) isVote(m *likes.Mutation) bool { return len(k.groups[m.Edge.Counter]) > 0 }
+
 func (k *ranks) setEdge(m *likes.Mutation) {
+	counter := m.Edge.Counter
+	if k.isVote(m) {
+		counter = min(counter, k.groups[counter][0])
+	}
+
 	le := binary.LittleEndian
-	le.PutUint16(k.key[0:], uint16(m.Edge.Counter))
+	le.PutUint16(k.key[0:], uint16(counter))
 	le.PutUint16(k.key[2:], uint16(m.Edge.Item.Type))
 	le.PutUint64(k.key[4:], uint64(m.Edge.Item.ID))
 	le.PutUint64(k.key[12:], uint64(m.Edge.User))

@@ -2,6 +2,7 @@ package ingest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/rules"
 	"likectl/pkg/store"
 	"likectl/pkg/store/bulk"
 )
@@ -38,12 +40,22 @@ type ReaderConfig struct {
 	Table bulk.Table
 	// Rules filters the rows and translates their values. It may be nil.
 	Rules *Rules
+	// Groups are the exclusive groups of counters, in which the later of two rows wins.
+	Groups rules.Groups
+	// Unranked saves the work of breaking ties, for a caller that orders the rows itself, as a [Comparison] does.
+	Unranked bool
 	// Rows is the number of good rows that [Survey] has counted.
 	Rows int64
 }
 
 // Findings holds observations about the input that are worth reporting to the user.
 type Findings struct {
+	// Likes counts the rows that set each counter, and Unlikes those that clear one.
+	Likes   map[likes.Counter]int64
+	Unlikes int64
+	// EmptyActions is the number of likes whose action is empty.
+	EmptyActions int64
+	Preview      Preview
 	// Ignored lists the columns that do not map to any field.
 	Ignored []string
 	// AboveHeader is the number of lines above the header that were skipped.
@@ -82,15 +94,18 @@ type Reader struct {
 	typeNames []string
 	times     *times
 	start     time.Time
-	ranks     *ranks // nil during Survey, and if config.Table is set
+	ranks     *ranks // nil during Survey, and if config.Table or config.Unranked is set
 	fields    record
 	texts     [2]string  // the last row's text ids, by kind
 	row       catalogRow // the last row, if config.Table is set
+	at        time.Time  // the last row's time, or zero
 	total     int64
 	totals    map[store.Key]int64
 	sums      map[likes.Counter]sumRow
 	topics    map[likes.Item]seenTopic
 	found     Findings
+
+	standInLikes map[likes.Edge]bool
 }
 
 // OpenReader detects the format and reads the header, if any. A bad header is a [*LineError]. Empty input is an error
@@ -113,10 +128,11 @@ func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error
 		schema: &schema{Columns: c.Layout.Columns, hasType: c.ItemType != "", types: c.Types, text: c.Text, table: c.Table},
 		config: c, types: c.Types, typeNames: c.Types.Names(), totals: make(map[store.Key]int64),
 		times: newTimes(c.Zone, c.TimeFormat), start: time.Now(), sums: make(map[likes.Counter]sumRow),
+		found: Findings{Likes: map[likes.Counter]int64{}}, standInLikes: map[likes.Edge]bool{},
 	}
 	r.schema.tally = c.Table == "" && c.Counter.IsTally()
 	if c.Rules != nil {
-		r.schema.rules = Rules{slices.Clone(c.Rules.conditions), c.Rules.mappings, c.Rules.constants}
+		r.schema.rules = c.Rules.clone()
 	}
 	if err := r.schema.checkOptions(); err != nil {
 		return nil, err
@@ -129,50 +145,10 @@ func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error
 	if r.table, err = open(r.schema); err != nil {
 		return nil, err
 	}
-	if filterBits > 0 && c.Table == "" {
-		r.ranks = newRanks(filterBits)
+	if filterBits > 0 && c.Table == "" && !c.Unranked {
+		r.ranks = newRanks(filterBits, c.Groups)
 	}
 	return r, nil
-}
-
-// Survey makes a first pass over an input, to detect whether dates such as 01/02/2024 have the day or the month
-// first. It returns c with TimeFormat set accordingly, or an error if the input is ambiguous. The caller then reads
-// the input again with [OpenReader], and that pass reports any ordinary bad rows. If skip is true, Survey continues
-// after such rows.
-func Survey(src io.Reader, c ReaderConfig, skip bool) (ReaderConfig, error) {
-	r, err := openReader(src, c, 0)
-	if err != nil {
-		return c, err
-	}
-	var undecided error
-	for {
-		_, err := r.read()
-		if err == nil || errors.Is(err, errDateOrder) {
-			c.Rows++
-		}
-		if err == nil {
-			continue
-		}
-		var bad *LineError
-		switch {
-		case errors.Is(err, errDateOrder): // a later date may show the order of day and month
-			if undecided == nil {
-				undecided = r.classifyError(err)
-			}
-		case errors.Is(r.classifyError(err), ErrRefused):
-			return c, r.classifyError(err)
-		case errors.Is(err, errVotes) && !skip:
-			return c, err
-		case errors.As(err, &bad) && (skip || undecided != nil):
-		case r.times.order == AnyTime:
-			return c, undecided
-		default:
-			if c.TimeFormat == AnyTime {
-				c.TimeFormat = r.times.order
-			}
-			return c, nil
-		}
-	}
 }
 
 // Line returns the number of the line that was read last. As in an editor, numbering starts at 1 and includes the
@@ -215,8 +191,10 @@ func (r *Reader) Next() (likes.Mutation, error) {
 	if err != nil {
 		return likes.Mutation{}, r.classifyError(err)
 	}
+	r.observe(m)
+
 	switch {
-	case m.Op == likes.Add, r.config.Table != "":
+	case m.Op == likes.Add, r.ranks == nil:
 	case isUndated(&m):
 		r.ranks.undated(&m, r.Line())
 	default:
@@ -240,7 +218,7 @@ func (r *Reader) classifyError(err error) error {
 	case errors.Is(err, io.EOF), errors.Is(err, ErrRefused):
 		return err
 	default:
-		return fmt.Errorf("read on after %s: %w", r.table.at(nil).Place(), err)
+		return &ReadError{r.table.at(nil).Place(), err}
 	}
 }
 
@@ -248,14 +226,23 @@ func (r *Reader) classifyError(err error) error {
 func (r *Reader) nextRecord() error {
 	for ; ; r.found.Filtered++ {
 		r.fields = record{}
-		if err := r.table.next(&r.fields); err != nil {
+		err := r.table.next(&r.fields)
+		if errors.Is(err, io.EOF) {
+			if mistake := r.schema.rules.checkMatched(r.schema.kept, r.found.Filtered); mistake != nil {
+				return likes.Errorf(ErrRefused, "%w", mistake)
+			}
+		}
+		if err != nil {
 			return err
 		}
 		if r.schema.rules.keep(&r.fields) {
 			break
 		}
 	}
-	if err := r.schema.complete(&r.fields); err != nil {
+
+	err := r.schema.checkWatched(&r.fields)
+	r.schema.kept++
+	if err := cmp.Or(err, r.schema.complete(&r.fields)); err != nil {
 		return r.table.at(err)
 	}
 	for f := range firstFilter {
@@ -294,6 +281,8 @@ func (r *Reader) date(m *likes.Mutation) error {
 	if at.IsZero() {
 		at = r.config.DefaultTime
 	}
+	r.at = at
+
 	const clockSkew = time.Minute
 	m.Fixed = clockBefore(r.start, at)
 	switch {

@@ -13,16 +13,6 @@ import (
 	"likectl/pkg/store"
 )
 
-// isNull reports whether text is a missing value, as databases, pandas or R write it.
-func isNull(text []byte) bool {
-	switch string(text) {
-	case "", `\N`, "NULL", "null", "Null", "(null)", "None", "NaN", "nan", "NaT", "NA", "N/A", "n/a", "<NA>":
-		return true
-	default:
-		return false
-	}
-}
-
 var (
 	grouped  = regexp.MustCompile(`^\d{1,3}([,.' \x{a0}\x{202f}’]\d{2,3})+$`)
 	exponent = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+?\d+$`)
@@ -57,8 +47,12 @@ func parseID(text []byte) (int64, error) {
 // errTotalOf tells how to import totals for the named set counter, which takes only rows with users.
 func errTotalOf(name string) error {
 	return fmt.Errorf("it has a count and no user_id; %[1]s are imported one row per user, "+
-		"and a total needs views or shares in the column counter or in --counter; for totals of %[1]s, configure the counter "+
-		"old_%[1]s: {id: 63, kind: tally, adds_to: %[1]s} and add --map counter:%[1]s=old_%[1]s, or --counter old_%[1]s", name)
+		"and a total needs views or shares in the column counter or in --counter; %s", name, totalAdvice(name))
+}
+
+func totalAdvice(name string) string {
+	return fmt.Sprintf("for totals of %[1]s, configure the counter old_%[1]s: {id: 63, kind: tally, adds_to: %[1]s} "+
+		"and add --map counter:%[1]s=old_%[1]s, or --counter old_%[1]s", name)
 }
 
 // mutation converts the current record to a mutation without a clock. For a row that gives a starting total, it
@@ -69,8 +63,8 @@ func (r *Reader) mutation() (m likes.Mutation, err error) {
 		return m, err
 	}
 	if !m.Edge.Counter.IsTally() {
-		if len(f[userID]) == 0 && len(f[count]) > 0 {
-			return m, errTotalOf(r.types.Counters.Name(m.Edge.Counter))
+		if err := r.checkNoCount(m.Edge.Counter); err != nil {
+			return m, err
 		}
 		user, err := r.id(userID)
 		if err != nil {
@@ -90,8 +84,27 @@ func (r *Reader) mutation() (m likes.Mutation, err error) {
 		m.Op = likes.Add
 		return m, r.readTotal(m.Edge)
 	}
-	m.Op, err = parseAction(f[action])
-	return m, err
+	if m.Op, err = r.action(); err != nil {
+		return m, err
+	}
+	return m, r.checkStandIn(m)
+}
+
+// checkNoCount refuses a row that has both a user and a number of likes. Its user is usually the item's author.
+func (r *Reader) checkNoCount(c likes.Counter) error {
+	n := r.fields[count]
+	name := r.types.Counters.Name(c)
+	switch {
+	case isNull(n):
+		return nil
+	case len(r.fields[userID]) == 0:
+		return errTotalOf(name)
+	case foldValue(n) == trueValue:
+		return nil
+	default:
+		return ambiguousError{fmt.Errorf("it has a user_id and the count %q, but a user has one of an item's %s at most; "+
+			"if each row is one user's reaction, add --columns count=; if it is an item's total, add --columns user_id=, and %s", clip(n), name, totalAdvice(name))}
+	}
 }
 
 func (r *Reader) itemType(name []byte) (likes.ItemType, error) {
@@ -145,23 +158,29 @@ func (r *Reader) counter(name []byte) (likes.Counter, error) {
 	return 0, fmt.Errorf("%w; configure it, or %s", err, mapAdvice(counter, name))
 }
 
-// errVotes means that the action column seems to hold upvotes and downvotes, such as 1 and -1. An import would store
-// the upvotes as likes until it failed at the first downvote. Survey returns this error so that nothing is imported.
-var errVotes = errors.New("the column seems to hold votes")
-
-func parseAction(text []byte) (likes.Op, error) {
+// action returns the operation of the current record.
+func (r *Reader) action() (likes.Op, error) {
+	text := r.fields[action]
 	if string(text) == "like" || isNull(text) {
 		return likes.Set, nil
 	}
-	switch strings.ToLower(string(text)) {
-	case "like", "liked", "true", "t", "yes", "1":
+
+	folded := foldValue(text)
+	isNamed := r.schema.given[action] || r.schema.rules.mappings[action] != nil || r.schema.rules.constants[action] != nil
+	switch {
+	case folded == falseValue && isInteger(text) && !isNamed: // some tables number their actions from 0
+		return 0, ambiguousError{errors.New("action 0 may be a like or an unlike; add --map action:1=like,0=unlike or --map action:0=like,1=unlike, " +
+			"or for votes --columns counter=action with --map")}
+	case folded == "like", folded == "liked", folded == trueValue:
 		return likes.Set, nil
-	case "unlike", "unliked", "false", "f", "no", "0":
+	case folded == "unlike", folded == "unliked", folded == falseValue:
 		return likes.Clear, nil
 	}
+
 	err := fmt.Errorf("action %q is unknown, want like or unlike", clip(text))
-	if up, ok := map[string]string{"-1": "1", "dislike": "like", "down": "up", "downvote": "upvote"}[strings.ToLower(string(text))]; ok {
-		return 0, fmt.Errorf("%w; %w: configure two counters, give the column as counter in --columns, and add --map counter:%s=upvote,%s=downvote", err, errVotes, up, text)
+	if up, ok := map[string]string{"-1": "1", "dislike": "like", "down": "up", "downvote": "upvote"}[folded]; ok {
+		return 0, fmt.Errorf("%w; the column seems to hold votes: configure two counters, give the column as counter in --columns, "+
+			"and add --map counter:%s=upvote,%s=downvote", err, up, text)
 	}
 	return 0, fmt.Errorf("%w; %s, or leave out such rows with --where", err, mapAdvice(action, text))
 }
@@ -174,7 +193,8 @@ func (r *Reader) readTotal(e likes.Edge) error {
 	text := r.fields[count]
 	if !r.config.Totals || isNull(text) || !isNull(r.fields[userID]) {
 		return fmt.Errorf("counter %v is a tally, which is imported only as a starting total: "+
-			"one row per item with item_type, item_id, counter and count, and no user_id", e.Counter)
+			"one row per item with item_type, item_id, counter and count, and no user_id; "+
+			"if user_id is the item's author, add --columns user_id=", e.Counter)
 	}
 	n, err := strconv.ParseUint(strings.TrimSuffix(string(text), ".0"), 10, 63)
 	if err != nil || n > store.MaxStartingTotal {

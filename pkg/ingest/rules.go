@@ -7,19 +7,18 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/unicode/norm"
-
 	"likectl/pkg/likes"
 )
 
 const maxConditions = 4
 
 // Rules filter the rows of an input and translate their values. Comparisons ignore letter case and surrounding
-// spaces. An empty value matches every spelling of null, and zero dates.
+// spaces, and how a boolean is spelled. An empty value matches every spelling of null, and zero dates.
 type Rules struct {
 	conditions []condition
-	mappings   map[field]map[string][]byte
+	mappings   map[field]*mapping
 	constants  map[field][]byte
+	ignored    []string
 }
 
 // condition is a --where filter. It compares one column with a list of values.
@@ -28,7 +27,16 @@ type condition struct {
 	values  []string
 	negated bool
 	// field is the index of the column's value in a record. It is noField until the column has been found.
-	field field
+	field   field
+	leftOut int64
+	matches
+}
+
+// mapping holds the translations of one field, by folded value.
+type mapping struct {
+	to           map[string][]byte
+	usedWildcard bool
+	matches
 }
 
 // anyValue is the wildcard of --map. It matches every non-null value that has no mapping of its own.
@@ -48,7 +56,10 @@ func (r *Rules) Where(text string) error {
 		return likes.Errorf(likes.ErrInvalid, "there are more than %d conditions", maxConditions)
 	}
 	for value := range strings.SplitSeq(values, ",") {
-		if c.values = append(c.values, foldValue([]byte(value))); isNull([]byte(strings.TrimSpace(value))) {
+		value = strings.TrimSpace(value)
+		c.named = append(c.named, value)
+		c.values = append(c.values, foldValue([]byte(value)))
+		if isNull([]byte(value)) {
 			c.values = append(c.values, "")
 		}
 	}
@@ -66,11 +77,12 @@ func (r *Rules) Map(text string) error {
 	}
 
 	if r.mappings == nil {
-		r.mappings = map[field]map[string][]byte{}
+		r.mappings = map[field]*mapping{}
 	}
 	if r.mappings[f] == nil {
-		r.mappings[f] = map[string][]byte{}
+		r.mappings[f] = &mapping{to: map[string][]byte{}}
 	}
+	m := r.mappings[f]
 
 	var forNull []byte
 	for pair := range strings.SplitSeq(pairs, ",") {
@@ -78,19 +90,24 @@ func (r *Rules) Map(text string) error {
 		if !ok {
 			return malformed
 		}
-		null := isNull([]byte(strings.TrimSpace(from)))
-		from = foldValue([]byte(from))
-		if _, twice := r.mappings[f][from]; twice {
+		from = strings.TrimSpace(from)
+		to = strings.TrimSpace(to)
+		folded := foldValue([]byte(from))
+		if earlier, twice := m.to[folded]; twice && (string(earlier) != to || slices.Contains(m.named, from)) {
 			return likes.Errorf(likes.ErrInvalid, "the value %q of %v is given twice", from, f)
 		}
-		r.mappings[f][from] = []byte(strings.TrimSpace(to))
-		if null {
-			forNull = r.mappings[f][from]
+
+		m.to[folded] = []byte(to)
+		if from != anyValue {
+			m.named = append(m.named, from)
+		}
+		if isNull([]byte(from)) {
+			forNull = m.to[folded]
 		}
 	}
 
-	if forNull != nil && r.mappings[f][""] == nil { // one spelling of null stands for all
-		r.mappings[f][""] = forNull
+	if forNull != nil && m.to[""] == nil { // one spelling of null stands for all
+		m.to[""] = forNull
 	}
 	return nil
 }
@@ -111,60 +128,100 @@ func (r *Rules) Set(text string) error {
 	return nil
 }
 
-// zeroDate matches the dates that stand for no date in MySQL, in Go and .NET, and as a Unix time.
-var zeroDate = regexp.MustCompile(`^(0000-00-00.*|(0001|1970)-01-01([ T]00:00(:00(\.0+)?)?( ?(Z|UTC|\+00(:?00)?))*)?)$`)
-
-func isMissing(value []byte) bool {
-	value = bytes.TrimSpace(value)
-	return isNull(value) || len(value) >= len("0000-00-00") && zeroDate.Match(value)
-}
-
-// foldValue normalizes a value for comparison. It turns 2.0 into 2, because pandas writes integers as floats if
-// their column has nulls.
-func foldValue(value []byte) string {
-	value = bytes.TrimSpace(norm.NFKC.Bytes(value))
-	if isNumber(bytes.TrimPrefix(value, []byte("-"))) {
-		value = bytes.TrimSuffix(value, []byte(".0"))
+// Ignore declares that the named columns, such as "status,type", do not change what the rows mean.
+func (r *Rules) Ignore(names string) {
+	for name := range strings.SplitSeq(names, ",") {
+		r.ignored = append(r.ignored, fold(name))
 	}
-	return strings.ToLower(string(value))
 }
 
-// keep reports whether a record meets all conditions.
-func (r *Rules) keep(row *record) bool {
-	for _, c := range r.conditions {
-		var value []byte // stays empty if the column has not appeared in any JSON object yet
-		if c.field != noField {
-			value = row[c.field]
-		}
-		if matches := slices.Contains(c.values, foldValue(value)) || slices.Contains(c.values, "") && isMissing(value); matches == c.negated {
+func (r *Rules) ignores(column string) bool { return slices.Contains(r.ignored, fold(column)) }
+
+// translates reports whether --map names a value of a field.
+func (r *Rules) translates(f field, value string) bool {
+	return r.mappings[f] != nil && r.mappings[f].to[foldValue([]byte(value))] != nil
+}
+
+// clone returns rules that have not seen a row yet, for one pass over an input.
+func (r *Rules) clone() Rules {
+	fresh := Rules{conditions: slices.Clone(r.conditions), mappings: map[field]*mapping{}, constants: r.constants, ignored: r.ignored}
+	for f, m := range r.mappings {
+		fresh.mappings[f] = new(*m)
+	}
+	return fresh
+}
+
+// match returns the folded value of a row, and which of the condition's values it is.
+func (c *condition) match(row *record) (value []byte, folded, key string, found bool) {
+	if c.field != noField { // the column may not have appeared in any JSON object yet
+		value = row[c.field]
+	}
+	folded = foldValue(value)
+	if slices.Contains(c.values, folded) {
+		return value, folded, folded, true
+	}
+	return value, folded, "", slices.Contains(c.values, "") && isMissing(value)
+}
+
+// meets reports whether a record meets all conditions.
+func (r *Rules) meets(row *record) bool {
+	for i := range r.conditions {
+		if _, _, _, found := r.conditions[i].match(row); found == r.conditions[i].negated {
 			return false
 		}
 	}
 	return true
 }
 
-func (r *Rules) translate(row *record) error {
-	for f, mapping := range r.mappings {
-		value := foldValue(row[f])
-		switch to, ok := mapping[value]; {
-		case ok:
-			row[f] = to
-		case isMissing(row[f]):
-			if mapping[""] != nil || mapping[anyValue] != nil && !isNull(row[f]) {
-				row[f] = mapping[""]
-			}
-		case mapping[anyValue] == nil:
-		case mayMeanUnset(f, mapping, value):
-			return ambiguousError{fmt.Errorf("%v %q may mean that the column is not set, but --map would make it %s; "+
-				"add --map '%[1]v:%[2]s=%[4]s' if it does, or else --map '%[1]v:%[2]s=%[3]s'", f, value, mapping[anyValue], mapping[""])}
-		default:
-			row[f] = mapping[anyValue]
+// keep is like meets, and records the row's values for [Rules.checkMatched].
+func (r *Rules) keep(row *record) bool {
+	keep := true
+	for i := range r.conditions {
+		c := &r.conditions[i]
+		value, folded, key, found := c.match(row)
+		c.observe(value, folded, key, found)
+		if found == c.negated {
+			c.leftOut++
+			keep = false
+		}
+	}
+	return keep
+}
+
+func (r *Rules) translate(row *record) (err error) {
+	for f, m := range r.mappings {
+		if row[f], err = m.translate(f, row[f]); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-var unsetValue = regexp.MustCompile(`^(0+(\.0+)?(e\+?0+)?|f|false|n|no|nil|none|-)$`)
+func (m *mapping) translate(f field, value []byte) ([]byte, error) {
+	folded := foldValue(value)
+	if to, ok := m.to[folded]; ok {
+		m.observe(value, folded, folded, true)
+		return to, nil
+	}
+	missing := isMissing(value)
+	m.observe(value, folded, "", missing && m.to[""] != nil)
+
+	wildcard := m.to[anyValue]
+	switch {
+	case missing && (m.to[""] != nil || wildcard != nil && !isNull(value)):
+		return m.to[""], nil
+	case missing, wildcard == nil:
+		return value, nil
+	case mayMeanUnset(f, m.to, folded):
+		return nil, ambiguousError{fmt.Errorf("%v %q may mean that the column is not set, but --map would make it %s; "+
+			"add --map '%[1]v:%[2]s=%[4]s' if it does, or else --map '%[1]v:%[2]s=%[3]s'", f, bytes.TrimSpace(value), wildcard, m.to[""])}
+	default:
+		m.usedWildcard = true
+		return wildcard, nil
+	}
+}
+
+var unsetValue = regexp.MustCompile(`^(0+(\.0+)?(e\+?0+)?|false|n|nil|none|-)$`)
 
 // mayMeanUnset reports whether a mapping that only tells missing values from others, such as "=live,*=deleted", would
 // delete, lock or expose something for a value such as 0.

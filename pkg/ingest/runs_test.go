@@ -37,7 +37,7 @@ func TestRunsKeepEveryReplayAndTheOrderOnAnEdge(t *testing.T) {
 	times := []string{"", "1965-03-04T05:06:07.5Z", "2012-01-01T00:00:00Z", "2024-01-15T10:30:00.123456Z"}
 	text := "user_id,item_type,item_id,action,liked_at\n"
 	for range 300 {
-		text += fmt.Sprintf("%d,post,%d,%d,%s\n", 1+r.IntN(4), 1+r.IntN(4), r.IntN(2), times[r.IntN(len(times))])
+		text += fmt.Sprintf("%d,post,%d,%t,%s\n", 1+r.IntN(4), 1+r.IntN(4), r.IntN(2) == 1, times[r.IntN(len(times))])
 	}
 	byEdge := func(ms []likes.Mutation) []likes.Mutation {
 		slices.SortStableFunc(ms, func(a, b likes.Mutation) int { return a.Edge.Compare(b.Edge) })

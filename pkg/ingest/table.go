@@ -53,6 +53,8 @@ type LineError struct {
 	// Line is the line number, or the record number in a format without lines.
 	Line int64
 	Err  error
+	// InRow is set by [Survey] for a row that can be skipped, unlike a header.
+	InRow bool
 
 	ofRecord bool
 }
@@ -67,6 +69,16 @@ func (e *LineError) Place() string {
 	}
 	return fmt.Sprintf("line %d", e.Line)
 }
+
+// ReadError means that the input could not be read to its end.
+type ReadError struct {
+	// After is the place that was reached.
+	After string
+	Err   error
+}
+
+func (e *ReadError) Error() string { return fmt.Sprintf("read on after %s: %v", e.After, e.Err) }
+func (e *ReadError) Unwrap() error { return e.Err }
 
 // ErrRefused means that the whole input is ambiguous or broken. It wraps ErrInvalid. Unlike a bad row, it cannot be
 // skipped.
@@ -122,7 +134,7 @@ func openTable(src io.Reader, format Format, l Layout, s *schema) (table, error)
 	if s.table == bulk.Items {
 		buf = bufio.NewReaderSize(buf, maxItemRow)
 	}
-	if err := checkNotSQL(buf); err != nil {
+	if err := checkNotDump(buf); err != nil {
 		return nil, err
 	}
 
@@ -169,7 +181,7 @@ func (t *rowTable) next(r *record) error {
 	t.n++
 	if p, ok := t.rows.(*parquetRows); ok {
 		for _, column := range p.lists {
-			if f := t.fields[column]; f != noField {
+			if f := t.fields[column]; f.isUsed() {
 				return t.at(fmt.Errorf("%s is a list of several values, but a row has one %v", p.names[column], f))
 			}
 		}

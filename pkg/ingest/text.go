@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"regexp"
 	"slices"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
+	"likectl/pkg/retry"
 )
 
 // The Reader represents each text id by a handle: a temporary number that does not depend on the store. The Import
@@ -48,11 +50,11 @@ func (m *Mangled) observe(id []byte) {
 func (r *Reader) Mangled() Mangled { return r.schema.mangled }
 
 // parseText validates a text id and returns its handle, a temporary number that stands for it.
-func parseText(text string) (int64, error) {
+func parseText(kind ids.Kind, text string) (int64, error) {
 	if text == "" {
 		return 0, errors.New("is missing")
 	}
-	return ids.Handle(text), ids.Check(text)
+	return ids.Handle(text), ids.CheckInput(kind, text)
 }
 
 // id parses the user or item id in field f of the current record.
@@ -66,7 +68,7 @@ func (r *Reader) id(f field) (int64, error) {
 	}
 	r.texts[kind] = r.config.Text.Normalize(string(r.fields[f]))
 	r.schema.mangled.observe(r.fields[f])
-	return parseText(r.texts[kind])
+	return parseText(kind, r.texts[kind])
 }
 
 // hasText reports whether a row may have a value that is taken as it is written.
@@ -134,6 +136,22 @@ func (i *Import) keys(ctx context.Context, names []ids.Name, mode ids.Mode) ([]i
 		return err
 	})
 	return keys, err
+}
+
+// texts returns the text ids of keys.
+func (i *Import) texts(ctx context.Context, keys []int64) (map[int64]string, error) {
+	texts := map[int64]string{}
+	for some := range slices.Chunk(keys, i.namesPerCall()) {
+		err := retry.Do(ctx, func() error {
+			found, err := i.resolver.Texts(ctx, some)
+			maps.Copy(texts, found)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return texts, nil
 }
 
 // resolve replaces a batch's temporary handles with stored keys.

@@ -204,7 +204,7 @@ var layouts = sync.OnceValue(func() map[TimeFormat][]layout {
 			all[order] = append(all[order], layout{text: date})
 			for _, clock := range []string{" 15:04:05", "T15:04:05", " 15:04", "T15:04", " 3:04:05 PM", " 3:04 PM", "T150405"} {
 				all[order] = append(all[order], layout{text: date + clock})
-				for _, offset := range []string{"Z07", "Z07:00", "Z0700", " Z07", " Z07:00", " Z0700", " Z0700 MST"} {
+				for _, offset := range []string{"Z07", "Z07:00", "Z0700", " Z07", " Z07:00", " Z0700"} {
 					all[order] = append(all[order], layout{text: date + clock + offset, offset: true})
 				}
 				all[order] = append(all[order], layout{text: date + clock + " MST", name: true})
@@ -215,8 +215,12 @@ var layouts = sync.OnceValue(func() map[TimeFormat][]layout {
 })
 
 var (
-	// zoneComment matches the zone name that JavaScript and Java append to an offset.
-	zoneComment = regexp.MustCompile(` ?[(\[].*[)\]]$`)
+	// afterOffset matches what Go, JavaScript and Java append to an offset: the zone's name, and Go's monotonic time.
+	afterOffset = regexp.MustCompile(`(:\d\d(?:\.\d+)? ?(?:[AP]M ?)?(?:Z|[+-]\d\d(?::?\d\d)?))(?: ?[(\[].*[)\]]| [A-Z]+| [+-]\d+)(?: M=[+-][\d.]+)?$`)
+	// inBrackets matches a zone that has no offset before it.
+	inBrackets = regexp.MustCompile(` ?[(\[](.*)[)\]]$`)
+	// shortOffset matches an offset whose hour has one digit, as in GMT+9.
+	shortOffset = regexp.MustCompile(` ([+-])(\d(:\d\d)?)$`)
 	spellings   = strings.NewReplacer(", ", " ", "\u202f", " ", "\u00a0", " ", "GMT+", "+", "GMT-", "-", "UTC+", "+", "UTC-", "-", "GMT", "Z", "UTC", "Z")
 	dotted      = regexp.MustCompile(`^\d\d?\.`)
 )
@@ -226,10 +230,12 @@ func (t *times) parseText(text string) (time.Time, error) {
 		return time.Time{}, errNoTime
 	}
 	text = spellings.Replace(strings.ToUpper(text))
-	if strings.ContainsAny(text, "([") {
-		text = zoneComment.ReplaceAllString(text, "")
-	}
 	fitting := t.fitting(text)
+	if len(fitting) == 0 {
+		text = withPlainZone(text)
+		fitting = t.fitting(text)
+	}
+
 	at, l, ok := t.try(text, fitting[AnyTime]...)
 	if !ok {
 		var err error
@@ -244,6 +250,13 @@ func (t *times) parseText(text string) (time.Time, error) {
 		t.zoneless++
 	}
 	return at, nil
+}
+
+// withPlainZone rewrites the end of a timestamp as one offset or abbreviation.
+func withPlainZone(text string) string {
+	text = afterOffset.ReplaceAllString(text, "$1")
+	text = inBrackets.ReplaceAllString(text, " $1")
+	return shortOffset.ReplaceAllString(text, " ${1}0$2")
 }
 
 // fitting returns the few layouts that may match the text. There are over a thousand layouts, too many to try for

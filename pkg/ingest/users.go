@@ -102,7 +102,7 @@ func nextUser(t table, doubt *ambiguityCheck, text bool) (likes.UserID, string, 
 	}
 	id, err := parseID(bytes.TrimSpace(r[userID]))
 	if text {
-		id, err = parseText(string(r[userID]))
+		id, err = parseText(ids.Users, string(r[userID]))
 	}
 	if err != nil {
 		return 0, "", t.at(fmt.Errorf("the user %w", err))

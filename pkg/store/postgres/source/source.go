@@ -30,6 +30,9 @@ const (
 	// the query may depend.
 	beginSQL = "begin read only; set local datestyle = 'ISO'; set local idle_in_transaction_session_timeout = 0; " +
 		"set local cursor_tuple_fraction = 1"
+	// lagSQL returns the age of the last commit that a replica has, in microseconds. It is null if there was none yet.
+	lagSQL = "select case when pg_is_in_recovery() then (extract(epoch from now() - pg_last_xact_replay_timestamp()) * 1e6)::bigint else 0 end"
+
 	declareSQL = "declare likectl_import no scroll cursor for "
 	// Each fetch is a statement of its own, and so stays below a role's statement_timeout.
 	fetchSQL = "fetch 10000 from likectl_import"
@@ -40,6 +43,7 @@ type Rows struct {
 	ctx     context.Context
 	conn    *pgconn.PgConn
 	place   string
+	lag     []byte // the result of lagSQL
 	columns []string
 	page    *pgconn.ResultReader
 	empty   bool // no row has been read from the current page yet
@@ -73,6 +77,12 @@ func (r *Rows) start(query string) error {
 	if err := r.conn.Exec(r.ctx, beginSQL).Close(); err != nil {
 		return err
 	}
+	lag := r.conn.ExecParams(r.ctx, lagSQL, nil, nil, nil, nil).Read()
+	if lag.Err != nil {
+		return lag.Err
+	}
+	r.lag = lag.Rows[0][0]
+
 	// The extended protocol takes one statement only, so the query cannot end the transaction.
 	if _, err := r.conn.ExecParams(r.ctx, declareSQL+query, nil, nil, nil, nil).Close(); err != nil {
 		var refused *pgconn.PgError
@@ -98,6 +108,12 @@ func (r *Rows) fetch() {
 
 // String names the database, without user and password.
 func (r *Rows) String() string { return r.place }
+
+// Lag returns how much older than the call to Open the rows may be, because they come from a replica.
+func (r *Rows) Lag() (lag time.Duration, known bool) {
+	micros, err := strconv.ParseInt(string(r.lag), 10, 64)
+	return max(0, time.Duration(micros)*time.Microsecond), err == nil
+}
 
 // Columns returns the names of the result's columns.
 func (r *Rows) Columns() []string { return r.columns }

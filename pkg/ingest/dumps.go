@@ -16,10 +16,16 @@ const (
 // sqlDump is anchored at the start of the input, because a post's text may quote SQL.
 var sqlDump = regexp.MustCompile(`(?i)\A(` + sqlPreamble + `)*(` + sqlStatement + `)`)
 
-// checkNotSQL rejects an SQL dump, whose lists of columns and values would pass for a header and rows.
-func checkNotSQL(buf *bufio.Reader) error {
+// xmlStart matches a declaration, or an element that is followed by another.
+var xmlStart = regexp.MustCompile(`\A\s*(<\?xml\s|<!DOCTYPE\s|<\w[^<>]*>\s*<\w)`)
+
+// checkNotDump rejects an SQL dump and XML, whose lines would pass for a header and rows.
+func checkNotDump(buf *bufio.Reader) error {
 	_, _ = buf.Peek(1)                  // the next read reports any error
 	head, _ := buf.Peek(buf.Buffered()) // use only buffered bytes, to avoid blocking on a pipe
+	if xmlStart.Match(head) {
+		return errors.New("it is XML or HTML, which cannot be imported; export the table as CSV or JSON")
+	}
 	if !sqlDump.Match(head) {
 		return nil
 	}
