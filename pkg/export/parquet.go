@@ -12,14 +12,14 @@ import (
 // small group saves memory, because the writer buffers a whole compressed group (about 3 MB).
 const rowsPerGroup = 1 << 17
 
-// likeRow is the Parquet schema of an export with integer ids. Adjacent rows have
-// similar ids and times, so those columns use delta encoding.
+// likeRow is the Parquet schema of an export with integer ids. No schema uses the delta encodings, which fastparquet
+// lacks for strings and misreads for large numbers.
 type likeRow struct {
-	UserID   int64  `parquet:"user_id,delta,zstd"`
-	ItemID   int64  `parquet:"item_id,delta,zstd"`
+	UserID   int64  `parquet:"user_id,plain,zstd"`
+	ItemID   int64  `parquet:"item_id,plain,zstd"`
 	ItemType string `parquet:"item_type,dict,zstd"`
 	Counter  string `parquet:"counter,dict,zstd"`
-	LikedAt  int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"` // Unix microseconds
+	LikedAt  int64  `parquet:"liked_at,optional,timestamp(microsecond),plain,zstd"` // Unix microseconds
 }
 
 func newLikeRow(r *row) likeRow {
@@ -41,10 +41,10 @@ func (r *row) micros() int64 {
 // namedRow is the schema of an export with pseudonyms.
 type namedRow struct {
 	Pseudonym string `parquet:"pseudonym,plain,zstd"`
-	ItemID    int64  `parquet:"item_id,delta,zstd"`
+	ItemID    int64  `parquet:"item_id,plain,zstd"`
 	ItemType  string `parquet:"item_type,dict,zstd"`
 	Counter   string `parquet:"counter,dict,zstd"`
-	LikedAt   int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"`
+	LikedAt   int64  `parquet:"liked_at,optional,timestamp(microsecond),plain,zstd"`
 }
 
 func newNamedRow(r *row) namedRow {
@@ -54,13 +54,13 @@ func newNamedRow(r *row) namedRow {
 	}
 }
 
-// textRow is the schema of an export with text ids. They are plain, because some readers lack the delta encoding of strings.
+// textRow is the schema of an export with text ids.
 type textRow[User, Item string | int64] struct {
 	UserID   User   `parquet:"user_id,plain,zstd"`
 	ItemID   Item   `parquet:"item_id,plain,zstd"`
 	ItemType string `parquet:"item_type,dict,zstd"`
 	Counter  string `parquet:"counter,dict,zstd"`
-	LikedAt  int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"`
+	LikedAt  int64  `parquet:"liked_at,optional,timestamp(microsecond),plain,zstd"`
 }
 
 func newTextRow[User, Item string | int64](user User, item Item, r *row) textRow[User, Item] {
@@ -73,7 +73,7 @@ type namedTextRow struct {
 	ItemID    string `parquet:"item_id,plain,zstd"`
 	ItemType  string `parquet:"item_type,dict,zstd"`
 	Counter   string `parquet:"counter,dict,zstd"`
-	LikedAt   int64  `parquet:"liked_at,optional,timestamp(microsecond),delta,zstd"`
+	LikedAt   int64  `parquet:"liked_at,optional,timestamp(microsecond),plain,zstd"`
 }
 
 // parquetOf returns a Parquet sink. The schema depends on whether users are
