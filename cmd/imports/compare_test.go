@@ -132,6 +132,23 @@ func TestARepairUndoesNoLaterClick(t *testing.T) {
 	require.Equal(t, []string{"both likes x", "cameLater likes x", "lostUnlike likes x", "unknown likes new", "saver saves x"}, stored(t, data))
 }
 
+// Each of these clicks follows one whose second write has failed, and so changes nothing in the store.
+func TestARepairKeepsALaterClickThatChangedNothing(t *testing.T) {
+	for tier := 1; tier <= 4; tier++ {
+		t.Run(fmt.Sprint("tier ", tier), func(t *testing.T) {
+			file, data := write(t, "likectl.yaml", fmt.Sprintf("%stier: %d\nredis: {timeout: 5s}\nkafka: {timeout: 30s}\n", votes, tier)), t.TempDir()
+			admin, call := serve(t, file, data)
+			flags := []string{"--admin", admin, "--item-type", "post", "--repair", "--as-of", "10m"}
+			compared(t, data, "user_id,item_id,liked_at\neva,x,2025-01-01\n", cli.OK, flags...)
+
+			require.Contains(t, call("POST", "/v1/like", react("eva", "likes")), `"status"`)
+			require.Contains(t, call("DELETE", "/v1/like", `{"item_type":"post","item_id":"unseen","user_id":"stranger"}`), `"status"`)
+			r, _ := compared(t, data, "user_id,item_id,liked_at\nstranger,unseen,2025-01-01\n", cli.OK, flags...)
+			require.Equal(t, []any{true, int64(2)}, []any{r.Agree, r.Newer})
+		})
+	}
+}
+
 func TestARepairMendsAWrongMapping(t *testing.T) {
 	const table = "user_id,item_id,action,liked_at\neva,x,0,2025-01-01\nian,x,0,\njo,x,1,2025-01-03\n"
 	data := t.TempDir()

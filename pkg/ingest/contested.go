@@ -11,17 +11,33 @@ import (
 // A like is contested if an earlier import has stored an unlike or another vote with the same time. That happens after a
 // wrong mapping, and with a table that changes a vote in place. Neither row is newer, so only a repair can settle it.
 
-// maxContested limits the likes that are kept for [Import.Contested].
-const maxContested = 10_000
+const (
+	// maxContested limits the likes that are kept for [Import.Contested].
+	maxContested = 10_000
+	// plainSample is the number of superseded likes that are looked up in an input without votes and actions. Its rows cannot
+	// change in place, and a wrong mapping shows in any sample. Looking up all would double the time of a repeated import.
+	plainSample = 20_000
+)
 
 // SetInspectorWith lets the import find contested likes. Call it before Run.
 func (i *Import) SetInspectorWith(inspector store.Inspector) { i.inspector = inspector }
+
+// observeChanges notes whether the row just read shows that the input's rows can change in place.
+func (i *Import) observeChanges(m *likes.Mutation) {
+	if !i.changesInPlace.Load() && (i.reader.schema.hasAction || len(i.reader.config.Groups[m.Edge.Counter]) > 0) {
+		i.changesInPlace.Store(true)
+	}
+}
 
 // keepContested keeps those superseded likes that have lost to an unlike with the same time.
 func (i *Import) keepContested(ctx context.Context, superseded []likes.Mutation) {
 	if i.inspector == nil || len(superseded) == 0 {
 		return
 	}
+	if i.lookedUp.Add(int64(len(superseded))) > plainSample && !i.changesInPlace.Load() {
+		return
+	}
+
 	edges := make([]likes.Edge, len(superseded))
 	for n, m := range superseded {
 		edges[n] = m.Edge

@@ -112,6 +112,9 @@ type Import struct {
 	edgesSize         partSize
 	lines, done       atomic.Int64
 	undatedSuperseded atomic.Int64
+	// See [Import.keepContested] for these two.
+	lookedUp       atomic.Int64
+	changesInPlace atomic.Bool
 	// stalled is the reason for the current retries, or nil while there is progress.
 	stalled atomic.Pointer[string]
 
@@ -256,6 +259,7 @@ func (i *Import) read(ctx context.Context) error {
 			}
 			continue
 		}
+		i.observeChanges(&m)
 		if i.config.Run > 0 {
 			if err := i.collect(ctx, &m); err != nil {
 				return err

@@ -106,7 +106,7 @@ func requireModel(t require.TestingT, s likes.Service, want model) {
 }
 
 func TestRanksFitTheClockOrTheLineIsBad(t *testing.T) {
-	k := newRanks(1 << 20, nil)
+	k := newRanks(1<<20, nil)
 	const ranks = 100 // that are left above the first
 	first := 10*microsecond - 1 - ranks
 	next := func(op likes.Op) (likes.Clock, error) {
