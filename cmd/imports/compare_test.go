@@ -2,6 +2,7 @@ package imports
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -56,16 +57,19 @@ func stored(t *testing.T, data string) (all []string) {
 	return all
 }
 
-// clickAt stores a user's own like or unlike with the time at which it was made.
+// click stores a user's own like or unlike with the time at which it was made.
+func click(t *testing.T, s *app.Service, ago time.Duration, op likes.Op, user, item string) {
+	t.Helper()
+	keys, err := s.IDs.Keys(t.Context(), []ids.Name{{Kind: ids.Users, Text: user}, {Kind: ids.Items, Text: item}}, ids.Create)
+	require.NoError(t, err)
+	e := likes.Edge{Counter: likes.Likes, User: likes.UserID(keys[0]), Item: likes.Item{Type: 1, ID: likes.ItemID(keys[1])}}
+	const instance = 7
+	require.NoError(t, s.Apply(t.Context(), []likes.Mutation{{Op: op, Edge: e, Fixed: likes.ClockAt(time.Now().Add(-ago), instance)}})[0].Err)
+}
+
 func clickAt(t *testing.T, data string, ago time.Duration, op likes.Op, user, item string) {
 	t.Helper()
-	withService(t, data, func(s *app.Service) {
-		keys, err := s.IDs.Keys(t.Context(), []ids.Name{{Kind: ids.Users, Text: user}, {Kind: ids.Items, Text: item}}, ids.Create)
-		require.NoError(t, err)
-		e := likes.Edge{Counter: likes.Likes, User: likes.UserID(keys[0]), Item: likes.Item{Type: 1, ID: likes.ItemID(keys[1])}}
-		const instance = 7
-		require.NoError(t, s.Apply(t.Context(), []likes.Mutation{{Op: op, Edge: e, Fixed: likes.ClockAt(time.Now().Add(-ago), instance)}})[0].Err)
-	})
+	withService(t, data, func(s *app.Service) { click(t, s, ago, op, user, item) })
 }
 
 // compared runs a comparison with a file that was written ten minutes ago.
@@ -147,6 +151,44 @@ func TestARepairKeepsALaterClickThatChangedNothing(t *testing.T) {
 			require.Equal(t, []any{true, int64(2)}, []any{r.Agree, r.Newer})
 		})
 	}
+}
+
+// lateClick is a service that gets one more like in the first barrier after its scan.
+type lateClick struct {
+	*app.Service
+	barriers int
+	click    func()
+}
+
+func (s *lateClick) Barrier(ctx context.Context) error {
+	const beforeTheScan = 2
+	if s.barriers++; s.barriers > beforeTheScan {
+		s.click()
+	}
+	return s.Service.Barrier(ctx)
+}
+
+func TestAClickOnItsWayToTheServiceIsAwaited(t *testing.T) {
+	data := t.TempDir()
+	imported(t, data, "user_id,item_id\neva,x\n", plainFlags(t)...)
+	withService(t, data, func(s *app.Service) {
+		settled := time.Now().Add(300 * time.Millisecond)
+		late := &lateClick{Service: s, click: func() {
+			require.True(t, time.Now().After(settled))
+			click(t, s, 0, likes.Set, "ian", "y")
+		}}
+		reader, err := ingest.OpenReader(strings.NewReader("user_id,item_id\neva,x\nian,y\n"), ingest.ReaderConfig{Types: s.Types, Text: s.IDs.Text, ItemType: "post"})
+		require.NoError(t, err)
+		c, err := ingest.NewComparison(reader, late, s.IDs.Resolver, ingest.Snapshot{Complete: time.Now(), Settled: settled}, ingest.DefaultConfig())
+		require.NoError(t, err)
+		defer c.Close()
+
+		_, err = c.Read(t.Context())
+		require.NoError(t, err)
+		found, err := c.Compare(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, ingest.Differences{Equal: 2}, found)
+	})
 }
 
 func TestARepairMendsAWrongMapping(t *testing.T) {

@@ -49,8 +49,8 @@ func (a *application) click(ctx context.Context, random *rand.Rand, e fleet.Edge
 		statement, method = "insert into likes (user_id, post_id) values ($1, $2) on conflict do nothing", http.MethodPost
 	}
 	pause := func() {
-		if random.IntN(10) == 0 {
-			_ = retry.Sleep(ctx, 200*time.Millisecond)
+		if random.IntN(20) == 0 {
+			_ = retry.Sleep(ctx, 600*time.Millisecond)
 		}
 	}
 	callLikectl := func() error {
@@ -94,7 +94,7 @@ func (a *application) deploy(t *testing.T, v version) {
 	}
 }
 
-// cutoverCommands returns the arguments of the commands in docs/cutover.md, step by step, and the query that they use.
+// cutoverCommands returns the arguments of the commands in docs/cutover.md, step by step.
 func cutoverCommands(t *testing.T, variables *strings.Replacer) (steps [][][]string) {
 	page, err := os.ReadFile("../../docs/cutover.md")
 	require.NoError(t, err)
