@@ -57,8 +57,12 @@ func (r Row) restricts() bool {
 	return hides || r.Level > visibility.Public || r.State > visibility.Live
 }
 
-// NoWiderThan returns the row without the fields that would make a stored item or its counts more visible.
+// NoWiderThan returns the row without the fields that would make a stored item or its counts more visible. Another owner
+// is one of them: that user and their followers would see it, and the first owner's blocks would end.
 func (r Row) NoWiderThan(stored visibility.Item) Row {
+	if stored.Owner != 0 && r.User != stored.Owner {
+		r.User = 0
+	}
 	if r.Level < stored.Level {
 		r.Level = 0
 	}

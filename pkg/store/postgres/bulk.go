@@ -31,7 +31,7 @@ select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint 
 	notWidenedSQL = `(
 	select count(*) from w cross join lateral (
 		select from items where item_type = w.type and item_id = w.item
-			and (nullif(lvl, 0) < level or nullif(st, 0) < state or hide < hide_counts) offset 0) stored
+			and (nullif(lvl, 0) < level or nullif(st, 0) < state or hide < hide_counts or nullif(usr, 0) <> nullif(owner_id, 0)) offset 0) stored
 	where $14::bool)`
 
 	// mergedItemSQL computes the new values of an item that already exists. Fields that the input row omits keep
@@ -39,7 +39,8 @@ select count(*) / (clock_timestamp() <= timestamptz '2000-01-01Z' + $11::bigint 
 	// uses a jsonb object that maps each item to its position in the input. Scanning the input for each item would
 	// take quadratic time. An owner who was merged into another user counts as omitted.
 	mergedItemSQL = `(
-		select case when ($3::bigint[])[n] <> all(array(select id from erased where merged) || 0::bigint) then excluded.owner_id else i.owner_id end,
+		select case when ($3::bigint[])[n] <> all(array(select id from erased where merged) || 0::bigint) and not ($14::bool and i.owner_id <> 0)
+				then excluded.owner_id else i.owner_id end,
 			greatest(coalesce(nullif(($5::smallint[])[n], 0), i.level), case when $14::bool then i.level end),
 			greatest(coalesce(nullif(($6::smallint[])[n], 0), i.state), case when $14::bool then i.state end),
 			coalesce(($7::bool[])[n], i.hide_counts) or $14::bool and i.hide_counts, coalesce(($13::bool[])[n], i.locked)

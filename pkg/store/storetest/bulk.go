@@ -46,6 +46,7 @@ func bulkNeverWidens(t *testing.T, s BulkStore) {
 		{[]bulk.Row{open}, true, closed, 1},
 		{[]bulk.Row{{HideCounts: new(false)}}, true, closed, 1},
 		{[]bulk.Row{{User: 7, Topic: new("news")}}, true, closed, 0},
+		{[]bulk.Row{{User: 8}}, true, closed, 1},
 		{[]bulk.Row{{Level: visibility.Private, State: visibility.Live}}, true, bulk.Row{Level: visibility.Private, State: visibility.Hidden, HideCounts: new(true)}, 1},
 		{[]bulk.Row{closed, open}, false, open, 0},
 	} {
@@ -57,6 +58,7 @@ func bulkNeverWidens(t *testing.T, s BulkStore) {
 		require.Equal(t, step.notWidened, result.NotWidened, "step %d", n)
 
 		facts := bulkFacts(t, s, 0, item)[0]
+		require.NotEqualValues(t, 8, facts.Owner)
 		require.Equal(t, step.want, bulk.Row{Level: facts.Level, State: facts.State, HideCounts: &facts.HideCounts}, "step %d", n)
 	}
 }
