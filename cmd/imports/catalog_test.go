@@ -89,7 +89,7 @@ func TestImportCatalogRefusals(t *testing.T) {
 		{"item_id,visibility\n1,friends\n", "--kind items", "--map 'visibility:friends=private'"},
 		{"item_id,owner_id\n,2\n", "--kind items", "item_id is missing"},
 		{"item_id,user\n1,2\n", "--kind items --columns user_id=user", "items have no field user_id"},
-		{`{"item_id":1,"privy":"private"}`, "--kind items --columns visibility=privcy", `no column "privcy"`},
+		{`{"item_id":1,"privy":"public"}`, "--kind items --columns visibility=privcy", `no column "privcy"`},
 		{"blocked_id\n1\n", "--kind blocks", "no column blocker_id"},
 		{"blocker_id,blocked_id,item_id\n1,2,3\n", "--kind blocks", "not both"},
 		{"follower_id,followee_id\n1,1\n", "--kind follows", "nobody can follow themselves"},

@@ -67,9 +67,9 @@ func click(t *testing.T, s *app.Service, ago time.Duration, op likes.Op, user, i
 	require.NoError(t, s.Apply(t.Context(), []likes.Mutation{{Op: op, Edge: e, Fixed: likes.ClockAt(time.Now().Add(-ago), instance)}})[0].Err)
 }
 
-func clickAt(t *testing.T, data string, ago time.Duration, op likes.Op, user, item string) {
+func clickAt(t *testing.T, data string, ago time.Duration, op likes.Op, user string) {
 	t.Helper()
-	withService(t, data, func(s *app.Service) { click(t, s, ago, op, user, item) })
+	withService(t, data, func(s *app.Service) { click(t, s, ago, op, user, "x") })
 }
 
 // compared runs a comparison with a file that was written ten minutes ago.
@@ -100,10 +100,10 @@ func users(d difference) (names []string) {
 func TestARepairUndoesNoLaterClick(t *testing.T) {
 	data := t.TempDir()
 	imported(t, data, "user_id,item_id,counter,liked_at\nboth,x,likes,2025-01-01\nimported,x,likes,\nleftLater,x,likes,2025-01-01\nsaver,x,saves,\n", plainFlags(t)...)
-	clickAt(t, data, time.Hour, likes.Set, "lostUnlike", "x")
-	clickAt(t, data, time.Hour, likes.Clear, "lostLike", "x")
-	clickAt(t, data, time.Minute, likes.Set, "cameLater", "x")
-	clickAt(t, data, time.Minute, likes.Clear, "leftLater", "x")
+	clickAt(t, data, time.Hour, likes.Set, "lostUnlike")
+	clickAt(t, data, time.Hour, likes.Clear, "lostLike")
+	clickAt(t, data, time.Minute, likes.Set, "cameLater")
+	clickAt(t, data, time.Minute, likes.Clear, "leftLater")
 	const table = "user_id,item_id,liked_at\nboth,x,2025-01-01\nleftLater,x,2025-01-01\nlostLike,x,2025-01-01\nunknown,new,2025-01-02\n"
 	before := stored(t, data)
 
@@ -131,8 +131,8 @@ func TestARepairUndoesNoLaterClick(t *testing.T) {
 	require.True(t, r.Agree)
 
 	// Clicks from after the export still win if they arrive after the repair, as from a spool.
-	clickAt(t, data, 9*time.Minute, likes.Set, "lostUnlike", "x")
-	clickAt(t, data, 9*time.Minute, likes.Clear, "lostLike", "x")
+	clickAt(t, data, 9*time.Minute, likes.Set, "lostUnlike")
+	clickAt(t, data, 9*time.Minute, likes.Clear, "lostLike")
 	require.Equal(t, []string{"both likes x", "cameLater likes x", "lostUnlike likes x", "unknown likes new", "saver saves x"}, stored(t, data))
 }
 
@@ -218,6 +218,8 @@ func TestARepairFollowsVotesThatChangedInPlace(t *testing.T) {
 
 	compared(t, data, fmt.Sprintf(rows, -1, 1), cli.OK, voteFlags(t, "--repair")...)
 	require.Equal(t, []string{"ian upvote x", "eva downvote x"}, stored(t, data))
+	compared(t, data, "user_id,item_id,vote,liked_at\nian,x,1,2025-01-02\n", cli.OK, voteFlags(t, "--repair")...)
+	require.Equal(t, []string{"ian upvote x"}, stored(t, data), "the table has lost its only downvote")
 	compared(t, data, fmt.Sprintf(rows, 1, 1), cli.OK, voteFlags(t, "--repair")...)
 	require.Equal(t, []string{"eva upvote x", "ian upvote x"}, stored(t, data))
 	compared(t, data, fmt.Sprintf(rows, -1, -1)+"eva,x,1,2025-01-01\nian,x,1,2025-01-03\n", cli.OK, voteFlags(t, "--compare")...)

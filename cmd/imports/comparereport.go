@@ -17,6 +17,7 @@ type comparisonReport struct {
 	Target   string    `json:"target"`
 	Agree    bool      `json:"agree"`
 	Until    time.Time `json:"compared_until"`
+	Scopes   []scope   `json:"compared"`
 	Lines    int64     `json:"lines"`
 	Filtered int64     `json:"filtered"`
 	Skipped  int64     `json:"skipped"`
@@ -29,6 +30,11 @@ type comparisonReport struct {
 
 	Repair  *repairReport `json:"repair,omitempty"`
 	Seconds float64       `json:"seconds"`
+}
+
+type scope struct {
+	Counter  string `json:"counter"`
+	ItemType string `json:"item_type"`
 }
 
 type difference struct {
@@ -60,6 +66,9 @@ func (c *comparison) newReport(read ingest.Summary, found ingest.Differences) *c
 		Equal: found.Equal, Newer: found.Newer, Erased: found.Erased,
 		OnlySource: newDifference(found.OnlySource), OnlyLikectl: newDifference(found.OnlyStored),
 	}
+	for _, s := range c.work.Scopes() {
+		r.Scopes = append(r.Scopes, scope(s))
+	}
 	if c.Repair {
 		r.Repair = &repairReport{Likes: found.Likes, Unlikes: found.Unlikes, Protected: found.Protected}
 	}
@@ -89,9 +98,14 @@ func (r *comparisonReport) print(w io.Writer, output cli.Output) error {
 }
 
 func (r *comparisonReport) table() [][]string {
+	var scopes []string
+	for _, s := range r.Scopes {
+		scopes = append(scopes, s.Counter+" of "+s.ItemType)
+	}
 	rows := [][]string{
 		{"source", r.File},
 		{"likectl", r.Target},
+		{"compared", strings.Join(scopes, ", ")},
 		{"lines", fmt.Sprint(r.Lines)},
 		{"equal", fmt.Sprint(r.Equal)},
 		{"only in the source", fmt.Sprint(r.OnlySource.Count)},

@@ -115,7 +115,7 @@ wins, and overwrites what the service has. Only --widen makes an item more visib
 	set.StringVar(&format, "format", "", "format of the input {csv|tsv|jsonl|json|parquet}; default: found from its content")
 	set.StringVar(&onError, "on-error", "stop", "what to do at a bad line {stop|skip}")
 	set.BoolVar(&o.DryRun, "dry-run", false, "read and check the whole input and show its first rows, apply nothing")
-	set.BoolVar(&o.Widen, "widen", false, "let rows make stored items or their counts more visible")
+	set.BoolVar(&o.Widen, "widen", false, "let rows make stored items or their counts more visible, and change their owners")
 	set.IntVar(&o.Batch, "batch", ingest.DefaultConfig().Batch, "lines in one call, 1 to 1000")
 	set.BoolVar(&o.Create, "create", false, "make a new SQLite store in the data folder if there is none")
 	cli.OutputFlag(cmd, &o.Output)

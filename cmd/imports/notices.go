@@ -60,7 +60,7 @@ func notices(o Options, sum ingest.Summary, reader *ingest.Reader) string {
 			cli.Count(found.EmptyActions, "row"))
 	}
 	if sum.NotWidened > 0 {
-		fmt.Fprintf(&b, "note: kept %s less visible than the input says; if the input is newer than the store, import it again with --widen\n",
+		fmt.Fprintf(&b, "note: the input would make %s more visible or change the owner, and that was left out; if the input is newer than the store, import it again with --widen\n",
 			cli.Count(sum.NotWidened, "stored item"))
 	}
 	if sum.Erased > 0 && o.Reading.Table == bulk.Items {

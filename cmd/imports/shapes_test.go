@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -53,22 +54,17 @@ func TestTablesOfOtherProgramsAreUnderstood(t *testing.T) {
 			"id,user_id,item_id,updated_at,deleted_at,likeable_type,device_type,status,like_id\n1,eva,1,2025-01-01,,Post,ios,ok,7\n2,ian,1,2025-01-02,NULL,Post,web,ok,8\n",
 			"", "user_id", "eva ian",
 		},
-		"ordinary columns of posts": {"item_id,title,published_at,is_private,type\n1,Rice,2025-01-01,0,text\n2,Figs,2025-01-02,0,photo\n", "--kind items", "item_id", "1 2"},
+		"ordinary columns of posts": {"item_id,title,published_at,is_private,type\n1,Rice,2025-01-01,0,text\n2,Private,2025-01-02,0,photo\n", "--kind items", "item_id", "1 2"},
 		"a column that is ignored":  {"user_id,item_id,status\neva,1,read\nian,1,new\n", "--ignore status", "user_id", "eva ian"},
 		"a user who is called 0":    {"user_id,item_id\n0,1\n0,1\n", "--map user_id:0=0", "user_id", "0 0"},
+		"an id is no boolean":       {"user_id,item_id\n0,1\nno,1\n", "--where user_id!=0", "user_id", "no"},
 		"totals beside an author":   {"item_id,user_id,seen\n1,eva,12\n", "--columns count=seen,user_id= --counter views", "count", "12"},
 		"unsigned Parquet columns":  {parquetOf(t, unsignedRow{3e9, 1 << 63}), "", "user_id item_id", "3000000000 9223372036854775808"},
 		"an empty Parquet file":     {parquetOf[unsignedRow](t), "", "user_id", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, _ := imported(t, t.TempDir(), c.text, append(strings.Fields(c.flags), "-c", write(t, "likectl.yaml", votes), "--item-type", "post", "--dry-run")...)
-			var got []string
-			for _, row := range r.FirstRows {
-				for field := range strings.FieldsSeq(c.field) {
-					got = append(got, row[field])
-				}
-			}
-			require.Equal(t, c.want, strings.Join(got, " "))
+			require.Equal(t, c.want, fieldsOf(r, c.field))
 		})
 	}
 }
@@ -87,20 +83,27 @@ func parquetOf[T any](t *testing.T, rows ...T) string {
 func TestADoubtStopsTheImportBeforeItsFirstWrite(t *testing.T) {
 	for _, c := range []struct{ text, flags, want string }{
 		{"user_id,item_id,deleted_at\neva,1,\nian,1,2025-01-01\n", "", "--where 'deleted_at='"},
-		{"user_id,item_id,isRemoved\neva,1,1\n", "", "--where 'isRemoved!=true'"},
+		{"user_id,item_id,isRemoved\neva,1,1\n", "", "--where 'isRemoved=0,'"},
 		{"user_id,item_id,active\neva,1,false\n", "", "--columns 'action=active'"},
 		{"user_id,item_id,status\neva,1,deleted\n", "", "--where 'status=VALUE'"},
 		{"user_id,item_id,value\neva,1,1\nian,1,-1\n", "", "--columns 'counter=value'"},
 		{`{"user_id":"eva","item_id":"1"}` + "\n" + `{"user_id":"ian","item_id":"1","deletedAt":{"$date":"2025-01-01T00:00:00Z"}}`, "", "deletedAt.$date"},
 		{`{"user_id":"eva","item_id":"1"}` + "\n" + `{"user_id":"ian","item_id":"1","kind":"angry"}`, "", "--ignore 'kind'"},
 		{"user_id,target_type,target_id\neva,Post,1\nian,Comment,1\n", "--columns item_id=target_id", "--columns 'item_type=target_type'"},
-		{"item_id,is_private\n1,f\n2,t\n", "--kind items", "--columns 'visibility=is_private' --map 'visibility:true=private,*=public'"},
+		{"item_id,is_private\n1,f\n2,t\n", "--kind items", "--columns 'visibility=is_private' --map 'visibility:false=public,=public,*=private'"},
 		{"item_id,deleted_at\n1,2025-01-01\n", "--kind items", "--columns 'state=deleted_at' --map 'state:=live,*=deleted'"},
 		{"item_id,published_at\n1,2025-01-01\n2,\n", "--kind items", "--map 'visibility:=private,*=public'"},
-		{"follower_id,followee_id,pending\neva,ian,t\n", "--kind follows", "--where 'pending!=true'"},
+		{"follower_id,followee_id,pending\neva,ian,t\n", "--kind follows", "--where 'pending=false,'"},
+		{"user_id,item_id,vote\neva,1,-1\n", "", `"vote" is "-1"`},
+		{"user_id,item_id,thumbs\neva,1,up\nian,1,down\n", "", `"thumbs" is "down"`},
+		{"user_id,item_id,target_type\neva,1,App\\Comment\n", "", "--columns 'item_type=target_type'"},
+		{"item_id,archetype\n1,regular\n2,private_message\n", "--kind items", "--columns 'visibility=archetype'"},
+		{"item_id,visibility,state,is_draft\n1,public,live,t\n", "--kind items", "combine them into one"},
+		{"user_id,item_id,item_type\neva,1,7\n", "", "--map 'item_type:7=NEW'"},
 
 		{"user_id,item_id,status\neva,1,spam\n", "--where status!=spma", `no row has the status "spma", which --where names; its values are "spam"`},
 		{"user_id,item_id,deleted\neva,1,Y\n", "--where deleted!=true", `no row has the deleted "true"`},
+		{"user_id,item_id,deleted\neva,1,1\nian,1,2\n", "--where deleted!=true", `takes deleted for a boolean, but a row has "2"`},
 		{"user_id,item_id,kind\neva,1,3\n", "--where kind=2", "--where leaves out every row"},
 		{"item_id,scope\n1,direct\n", "--kind items --columns visibility=scope --map visibility:private=private,*=public", `no row has the visibility "private"`},
 		{"user_id,item_id,vote\neva,1,1\nian,1,-1\n", "--columns counter=vote --map counter:2=upvote,*=downvote", `no row has the counter "2"`},
@@ -129,6 +132,55 @@ func TestADoubtStopsTheImportBeforeItsFirstWrite(t *testing.T) {
 			require.ErrorContains(t, err, "nothing was imported")
 		})
 	}
+}
+
+// The first flags that a refusal suggests are added as they are printed, until the import succeeds.
+func TestTheAdviceWorksAndErrsOnTheSafeSide(t *testing.T) {
+	suggested := regexp.MustCompile(`add (--\w+) '([^']*)'(?: (--map) '([^']*)')?`)
+	for _, c := range []struct{ kind, columns, rows, fields, want string }{
+		{"likes", "user_id,deleted", "a,0 b,1 c,2 d,", "user_id", "a d"},
+		{"likes", "user_id,is_deleted", "a,Y b,N", "user_id", "b"},
+		{"likes", "user_id,deleted_at", "a,1700000000 b,0", "user_id", "b"},
+		{"likes", "user_id,active", "a,t b,f c,", "user_id", "a"},
+		{"follows", "follower_id,accepted_at", "a,2025-01-01 b,", "follower_id", "a"},
+		{"items", "owner_id,private", "a,0 b,1 c,2 d,", "visibility", "public private private public"},
+		{"items", "owner_id,is_private", "a, b,Y c,N", "visibility", "public private public"},
+		{"items", "owner_id,is_private", "a,Y", "visibility", "private"},
+		{"items", "owner_id,is_public", "a,true b, c,false", "visibility", "public private private"},
+		{"items", "owner_id,hide_counts", "a,t b,f", "counts", "hidden shown"},
+		{"items", "owner_id,removed,deleted", "a,f,f b,t,f c,f,t", "state visibility", "live public deleted public live private"},
+		{"items", "visibility,post_password", "private, public,abc", "visibility state", "private live public hidden"},
+	} {
+		text := c.columns + "\n" + strings.ReplaceAll(c.rows, " ", "\n")
+		t.Run(text, func(t *testing.T) {
+			args := []string{write(t, "input", text), "--kind", c.kind, "-c", write(t, "likectl.yaml", votes), "--data", t.TempDir(), "--dry-run", "-o", "json"}
+			if c.kind == "follows" {
+				args = append(args, "--set", "followee_id=z")
+			} else {
+				args = append(args, "--set", "item_id=x", "--item-type", "post")
+			}
+
+			out, _, _, err := execute(t.Context(), nil, args...)
+			for tries := 0; err != nil; tries++ {
+				flags := suggested.FindStringSubmatch(err.Error())
+				require.True(t, flags != nil && tries < 2, err)
+				args = append(args, slices.DeleteFunc(flags[1:], func(word string) bool { return word == "" })...)
+				out, _, _, err = execute(t.Context(), nil, args...)
+			}
+			require.Equal(t, c.want, fieldsOf(decode(t, out), c.fields))
+		})
+	}
+}
+
+// fieldsOf returns some fields of the first rows, with spaces between them.
+func fieldsOf(r report, fields string) string {
+	var values []string
+	for _, row := range r.FirstRows {
+		for field := range strings.FieldsSeq(fields) {
+			values = append(values, row[field])
+		}
+	}
+	return strings.Join(values, " ")
 }
 
 func TestTheLastRowOfAQueryStopsTheFirstWrite(t *testing.T) {

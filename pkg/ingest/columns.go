@@ -93,16 +93,16 @@ type schema struct {
 	usersOnly bool
 	table     bulk.Table
 	rules     Rules
-	// hasType is true if a default item type was given, so that rows may omit item_type.
-	hasType bool
+	// itemType is the default item type, or "" if rows must have one.
+	itemType string
 	// tally is true if the default counter is a tally, whose rows have a count and no user.
 	tally   bool
 	text    ids.Text
 	types   likes.ItemTypes
 	ignored []string
 	watched []watched
-	// hasAction is true if a column or member holds the action.
-	hasAction bool
+	// present says which fields a column or member holds.
+	present [numFields]bool
 	// kept is the number of rows so far that have met the conditions.
 	kept    int64
 	mangled Mangled
@@ -128,7 +128,7 @@ func (s *schema) fieldOf(name string, position int) field {
 			if found == noField {
 				found = firstFilter + field(i)
 			}
-			c.field = found
+			c.bind(found)
 		}
 	}
 	return found
@@ -203,9 +203,10 @@ func (s *schema) use(names []string) ([]field, error) {
 		if f == noField {
 			s.ignore(names[i])
 			fields[i] = s.watch(names[i])
+		} else {
+			s.present[f] = true
 		}
 	}
-	s.hasAction = slices.Contains(fields, action)
 	return fields, err
 }
 
@@ -264,7 +265,7 @@ func (s *schema) checkRequired(have [numFields]bool, names []string) error {
 	if len(flags) > 0 {
 		advice = " --columns " + strings.Join(flags, ",")
 	}
-	if !have[itemType] && !s.hasType && slices.Contains(required, itemID) {
+	if !have[itemType] && s.itemType == "" && slices.Contains(required, itemID) {
 		missing = append(missing, itemType.String())
 		advice += " --item-type " + strings.Join(s.types.Names(), "|")
 		if at := slices.IndexFunc(names, func(name string) bool { return meaningOf("", name) == typed }); at >= 0 {

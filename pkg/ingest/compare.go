@@ -1,8 +1,11 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -74,7 +77,7 @@ func (d *Difference) add(r edgeRow) {
 }
 
 // Comparison finds the likes that only a source or only a store has, and can make the store agree with the source. It
-// covers each pair of a counter and an item type for which the source has a row.
+// covers each pair of a counter and an item type for which the source has a row, and the counters that --map names.
 //
 // It sorts the source by edge, and merges it with a scan of the store. Neither side is a snapshot of the other, so each
 // difference is read again once the writes in flight have arrived. Its stored clock then shows whether the source could
@@ -109,6 +112,25 @@ func NewComparison(r *Reader, s ComparedStore, resolver ids.Resolver, snapshot S
 
 // Done returns the number of rows that the running step has read, compared or written. It may be called concurrently.
 func (c *Comparison) Done() int64 { return c.done.Load() }
+
+// Scope names a counter and an item type.
+type Scope struct{ Counter, ItemType string }
+
+// Scopes returns the parts of the store that are compared. Call it after Read.
+func (c *Comparison) Scopes() (all []Scope) {
+	types := c.work.reader.types
+	for _, s := range c.sortedScopes() {
+		all = append(all, Scope{types.Counters.Name(s.counter), types.Name(s.itemType)})
+	}
+	return all
+}
+
+// sortedScopes returns the scopes in the order of their edges.
+func (c *Comparison) sortedScopes() []scope {
+	return slices.SortedFunc(maps.Keys(c.scopes), func(a, b scope) int {
+		return cmp.Or(cmp.Compare(a.counter, b.counter), cmp.Compare(a.itemType, b.itemType))
+	})
+}
 
 // Close deletes the temporary files.
 func (c *Comparison) Close() {

@@ -3,7 +3,6 @@ package ingest
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -34,10 +33,7 @@ func (j *join) run(ctx context.Context) error {
 		return err
 	}
 
-	byKey := func(a, b scope) int {
-		return cmp.Or(cmp.Compare(a.counter, b.counter), cmp.Compare(a.itemType, b.itemType))
-	}
-	for _, s := range slices.SortedFunc(maps.Keys(j.scopes), byKey) {
+	for _, s := range j.sortedScopes() {
 		err := readahead.Walk(ctx, j.store, s.counter, s.itemType, func(page []likes.Member) error { return j.mergePage(ctx, page) })
 		if err != nil {
 			return err

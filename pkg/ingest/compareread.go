@@ -30,9 +30,27 @@ func (c *Comparison) Read(ctx context.Context) (sum Summary, err error) {
 		return cmp.Or(lookups.Wait(), err)
 	})
 
+	c.addMappedCounters()
+
 	sum = c.work.sum
 	sum.Lines = c.Done()
 	return sum, err
+}
+
+// addMappedCounters covers each counter to which --map translates, since the source may just have lost its last row of one.
+func (c *Comparison) addMappedCounters() {
+	reader := c.work.reader
+	mapped := reader.schema.rules.mappings[counter]
+	if mapped == nil {
+		return
+	}
+	for _, s := range c.sortedScopes() {
+		for _, name := range mapped.to {
+			if target, err := reader.counter(name); err == nil && target.IsSet() {
+				c.scopes[scope{target, s.itemType}] = true
+			}
+		}
+	}
 }
 
 func (c *Comparison) readBatches(ctx context.Context, full func(*batch)) error {

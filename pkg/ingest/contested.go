@@ -24,7 +24,7 @@ func (i *Import) SetInspectorWith(inspector store.Inspector) { i.inspector = ins
 
 // observeChanges notes whether the row just read shows that the input's rows can change in place.
 func (i *Import) observeChanges(m *likes.Mutation) {
-	if !i.changesInPlace.Load() && (i.reader.schema.hasAction || len(i.reader.config.Groups[m.Edge.Counter]) > 0) {
+	if !i.changesInPlace.Load() && (i.reader.schema.present[action] || len(i.reader.config.Groups[m.Edge.Counter]) > 0) {
 		i.changesInPlace.Store(true)
 	}
 }

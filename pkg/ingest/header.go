@@ -261,7 +261,7 @@ func (d *delimited) usePositions(line []byte, l Layout, s *schema) error {
 		order := []field{userID, itemType, itemID}
 		if s.usersOnly {
 			order = order[:1]
-		} else if s.hasType {
+		} else if s.itemType != "" {
 			order = []field{userID, itemID}
 		}
 		for i, f := range order {

@@ -33,8 +33,9 @@ func (o *objects) fieldOf(name []byte) field {
 	if f = o.schema.fieldOf(key, 0); f == noField {
 		o.schema.ignore(key)
 		f = o.schema.watch(key)
+	} else {
+		o.schema.present[f] = true
 	}
-	o.schema.hasAction = o.schema.hasAction || f == action
 	if len(o.keys) < maxKeys {
 		o.keys[key] = f
 	}

@@ -3,6 +3,7 @@ package ingest
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // maxExamples is the number of a column's values that a message shows.
@@ -16,9 +17,35 @@ type matches struct {
 	matched map[string]bool
 
 	// The other fields describe the values in the column, apart from missing ones.
-	examples                           []string
-	hasOtherThanBooleans, hasNonNumber bool
-	hasWord                            bool // a value without a digit, which cannot be a time
+	examples []string
+	// lacked has the kinds that some value is not of.
+	lacked kinds
+	// hasWord is set by a value without a digit, which cannot be a time.
+	hasWord bool
+	// nonBoolean is a value that is neither named nor a boolean.
+	nonBoolean string
+}
+
+// kinds is a set of the kinds that a value is of. The value 1 is both a boolean and a number.
+type kinds uint8
+
+const (
+	boolean kinds = 1 << iota
+	number
+	yesOrNo // Y and N are no booleans, because a column of letters may have both F and N
+)
+
+func kindsOf(value []byte, folded string) (k kinds) {
+	if isBoolean(folded) {
+		k |= boolean
+	}
+	if isInteger(value) {
+		k |= number
+	}
+	if folded == "y" || folded == "n" {
+		k |= yesOrNo
+	}
+	return k
 }
 
 // observe records a row's value. key is the folded value of the flag that it has matched, if found is set.
@@ -33,8 +60,10 @@ func (m *matches) observe(value []byte, folded, key string, found bool) {
 		return
 	}
 
-	m.hasOtherThanBooleans = m.hasOtherThanBooleans || !isBoolean(folded)
-	m.hasNonNumber = m.hasNonNumber || !isInteger(value)
+	m.lacked |= ^kindsOf(value, folded)
+	if !found && !isBoolean(folded) && m.nonBoolean == "" {
+		m.nonBoolean = string(clip(value))
+	}
 	m.hasWord = m.hasWord || !hasDigit(value)
 	if len(m.examples) < maxExamples && !slices.Contains(m.examples, string(clip(value))) {
 		m.examples = append(m.examples, string(clip(value)))
@@ -43,14 +72,11 @@ func (m *matches) observe(value []byte, folded, key string, found bool) {
 
 // unmatched returns a value that no row has, and that does not fit the column either. A boolean fits a column of booleans,
 // and a number a column of numbers, so that a flag also serves for rows among which nothing is deleted or private.
-func (m *matches) unmatched() (value string, found bool) {
+func (m *matches) unmatched(f field) (value string, found bool) {
 	for _, value := range m.named {
-		folded := foldValue([]byte(value))
-		switch {
-		case m.matched[folded], isNull([]byte(value)):
-		case isBoolean(folded) && !m.hasOtherThanBooleans:
-		case isInteger([]byte(value)) && !m.hasNonNumber:
-		default:
+		folded := f.fold([]byte(value))
+		fits := kindsOf([]byte(value), folded)&^m.lacked != 0
+		if !fits && !m.matched[folded] && !isNull([]byte(value)) {
 			return value, true
 		}
 	}
@@ -58,11 +84,12 @@ func (m *matches) unmatched() (value string, found bool) {
 }
 
 // unmatchedBeforeWildcard is like unmatched for a --map with *, which hides that its other values match nothing.
-func (m *matches) unmatchedBeforeWildcard() (value string, found bool) {
-	if value, found := m.unmatched(); found {
+func (m *matches) unmatchedBeforeWildcard(f field) (value string, found bool) {
+	if value, found := m.unmatched(f); found {
 		return value, true
 	}
-	if len(m.matched) > 0 || len(m.named) == 0 || !m.hasOtherThanBooleans {
+	isFlag := (boolean|yesOrNo)&^m.lacked != 0
+	if len(m.matched) > 0 || len(m.named) == 0 || isFlag {
 		return "", false
 	}
 
@@ -72,6 +99,14 @@ func (m *matches) unmatchedBeforeWildcard() (value string, found bool) {
 		return value, m.hasWord
 	}
 	return value, true
+}
+
+// checkBoolean returns an error if a flag singles out "true", and so takes a value such as 2 for false.
+func (m *matches) checkBoolean(flag, column string) error {
+	if m.nonBoolean == "" || !slices.ContainsFunc(m.named, func(value string) bool { return strings.EqualFold(value, trueValue) }) {
+		return nil
+	}
+	return fmt.Errorf("%s takes %s for a boolean, but a row has %q; name the values that it means; %s", flag, column, m.nonBoolean, m.describe())
 }
 
 func (m *matches) describe() string {
@@ -90,8 +125,11 @@ func (r *Rules) checkMatched(kept, filtered int64) error {
 		return nil
 	}
 	for _, c := range r.conditions {
-		if value, found := c.unmatched(); found {
+		if value, found := c.unmatched(c.field); found {
 			return fmt.Errorf("no row has the %s %q, which --where names; %s; correct the value, or leave it out", c.column, value, c.describe())
+		}
+		if err := c.checkBoolean("--where", c.column); err != nil && c.negated {
+			return err
 		}
 	}
 	if kept == 0 {
@@ -104,9 +142,12 @@ func (r *Rules) checkMatched(kept, filtered int64) error {
 		if m == nil || !m.usedWildcard {
 			continue
 		}
-		if value, found := m.unmatchedBeforeWildcard(); found {
+		if value, found := m.unmatchedBeforeWildcard(f); found {
 			return fmt.Errorf("no row has the %v %q, which --map names, so * may cover the wrong rows; %s; correct the value, or leave it out",
 				f, value, m.describe())
+		}
+		if err := m.checkBoolean("--map", f.String()); err != nil {
+			return err
 		}
 	}
 	return nil

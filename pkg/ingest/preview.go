@@ -22,7 +22,7 @@ func (r *Reader) observe(m likes.Mutation) {
 	switch m.Op {
 	case likes.Set:
 		r.found.Likes[m.Edge.Counter]++
-		if r.schema.hasAction && isNull(r.fields[action]) {
+		if r.schema.present[action] && isNull(r.fields[action]) {
 			r.found.EmptyActions++
 		}
 	case likes.Clear:

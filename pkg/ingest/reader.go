@@ -125,7 +125,7 @@ func OpenRows(rows Rows, c ReaderConfig) (*Reader, error) {
 
 func newReader(c ReaderConfig, filterBits uint, open func(*schema) (table, error)) (r *Reader, err error) {
 	r = &Reader{
-		schema: &schema{Columns: c.Layout.Columns, hasType: c.ItemType != "", types: c.Types, text: c.Text, table: c.Table},
+		schema: &schema{Columns: c.Layout.Columns, itemType: c.ItemType, types: c.Types, text: c.Text, table: c.Table},
 		config: c, types: c.Types, typeNames: c.Types.Names(), totals: make(map[store.Key]int64),
 		times: newTimes(c.Zone, c.TimeFormat), start: time.Now(), sums: make(map[likes.Counter]sumRow),
 		found: Findings{Likes: map[likes.Counter]int64{}}, standInLikes: map[likes.Edge]bool{},

@@ -117,7 +117,11 @@ func (r *Reader) itemType(name []byte) (likes.ItemType, error) {
 		}
 		name = []byte(r.config.ItemType)
 	}
-	return findType(r.types, r.typeNames, string(name))
+	kind, err := findType(r.types, r.typeNames, string(name))
+	if err != nil {
+		return 0, fmt.Errorf("%w; add it there, or %s", err, mapAdvice(itemType, name))
+	}
+	return kind, nil
 }
 
 // findType returns the item type with the given name. If there is no exact match, it ignores case, provided that

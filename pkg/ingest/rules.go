@@ -23,7 +23,8 @@ type Rules struct {
 
 // condition is a --where filter. It compares one column with a list of values.
 type condition struct {
-	column  string
+	column string
+	// values has the folded values. See [condition.bind].
 	values  []string
 	negated bool
 	// field is the index of the column's value in a record. It is noField until the column has been found.
@@ -45,7 +46,7 @@ const anyValue = "*"
 // Where adds a condition such as "kind=2,3", "status!=spam" or "deleted_at=".
 func (r *Rules) Where(text string) error {
 	column, values, ok := strings.Cut(text, "=")
-	c := condition{field: noField}
+	var c condition
 	column, c.negated = strings.CutSuffix(column, "!")
 	switch c.column = strings.TrimSpace(column); {
 	case !ok || c.column == "" || strings.ContainsAny(column, "<>") || strings.HasPrefix(values, "="):
@@ -56,13 +57,9 @@ func (r *Rules) Where(text string) error {
 		return likes.Errorf(likes.ErrInvalid, "there are more than %d conditions", maxConditions)
 	}
 	for value := range strings.SplitSeq(values, ",") {
-		value = strings.TrimSpace(value)
-		c.named = append(c.named, value)
-		c.values = append(c.values, foldValue([]byte(value)))
-		if isNull([]byte(value)) {
-			c.values = append(c.values, "")
-		}
+		c.named = append(c.named, strings.TrimSpace(value))
 	}
+	c.bind(noField)
 	r.conditions = append(r.conditions, c)
 	return nil
 }
@@ -92,7 +89,7 @@ func (r *Rules) Map(text string) error {
 		}
 		from = strings.TrimSpace(from)
 		to = strings.TrimSpace(to)
-		folded := foldValue([]byte(from))
+		folded := f.fold([]byte(from))
 		if earlier, twice := m.to[folded]; twice && (string(earlier) != to || slices.Contains(m.named, from)) {
 			return likes.Errorf(likes.ErrInvalid, "the value %q of %v is given twice", from, f)
 		}
@@ -139,7 +136,7 @@ func (r *Rules) ignores(column string) bool { return slices.Contains(r.ignored, 
 
 // translates reports whether --map names a value of a field.
 func (r *Rules) translates(f field, value string) bool {
-	return r.mappings[f] != nil && r.mappings[f].to[foldValue([]byte(value))] != nil
+	return r.mappings[f] != nil && r.mappings[f].to[f.fold([]byte(value))] != nil
 }
 
 // clone returns rules that have not seen a row yet, for one pass over an input.
@@ -151,12 +148,24 @@ func (r *Rules) clone() Rules {
 	return fresh
 }
 
+// bind sets the field that holds the condition's column, and folds the values to suit it.
+func (c *condition) bind(f field) {
+	c.field = f
+	c.values = nil
+	for _, value := range c.named {
+		c.values = append(c.values, f.fold([]byte(value)))
+		if isNull([]byte(value)) {
+			c.values = append(c.values, "")
+		}
+	}
+}
+
 // match returns the folded value of a row, and which of the condition's values it is.
 func (c *condition) match(row *record) (value []byte, folded, key string, found bool) {
 	if c.field != noField { // the column may not have appeared in any JSON object yet
 		value = row[c.field]
 	}
-	folded = foldValue(value)
+	folded = c.field.fold(value)
 	if slices.Contains(c.values, folded) {
 		return value, folded, folded, true
 	}
@@ -198,7 +207,7 @@ func (r *Rules) translate(row *record) (err error) {
 }
 
 func (m *mapping) translate(f field, value []byte) ([]byte, error) {
-	folded := foldValue(value)
+	folded := f.fold(value)
 	if to, ok := m.to[folded]; ok {
 		m.observe(value, folded, folded, true)
 		return to, nil
@@ -207,8 +216,9 @@ func (m *mapping) translate(f field, value []byte) ([]byte, error) {
 	m.observe(value, folded, "", missing && m.to[""] != nil)
 
 	wildcard := m.to[anyValue]
+	isZeroDate := missing && !isNull(value)
 	switch {
-	case missing && (m.to[""] != nil || wildcard != nil && !isNull(value)):
+	case missing && m.to[""] != nil, isZeroDate && wildcard != nil:
 		return m.to[""], nil
 	case missing, wildcard == nil:
 		return value, nil

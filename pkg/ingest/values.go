@@ -25,7 +25,8 @@ var zeroDate = regexp.MustCompile(`^(0000-00-00.*|(0001|1970)-01-01([ T]00:00(:0
 // isMissing reports whether a value is null or a zero date.
 func isMissing(value []byte) bool {
 	value = bytes.TrimSpace(value)
-	return isNull(value) || len(value) >= len("0000-00-00") && zeroDate.Match(value)
+	isZeroDate := len(value) >= len("0000-00-00") && zeroDate.Match(value)
+	return isZeroDate || isNull(value)
 }
 
 // The results of [foldValue] for booleans.
@@ -34,21 +35,34 @@ const (
 	falseValue = "false"
 )
 
-// foldValue normalizes a value for comparison. All spellings of a boolean become one, including MySQL's bits. It also
-// undoes two habits of exports: pandas writes 2 as 2.0 if the column has nulls, and MySQL doubles backslashes.
-func foldValue(value []byte) string {
+// foldText normalizes a value for comparison. It also undoes two habits of exports: pandas writes 2 as 2.0 if the column
+// has nulls, and MySQL doubles backslashes.
+func foldText(value []byte) string {
 	value = bytes.TrimSpace(norm.NFKC.Bytes(value))
 	if isInteger(value) {
 		value = bytes.TrimSuffix(value, []byte(".0"))
 	}
-	switch folded := strings.ToLower(string(value)); folded {
+	return strings.ReplaceAll(strings.ToLower(string(value)), `\\`, `\`)
+}
+
+// foldValue is like foldText, and gives all spellings of a boolean one form, including MySQL's bits.
+func foldValue(value []byte) string {
+	switch folded := foldText(value); folded {
 	case "t", "1", "yes", "\x01", "b'1'", "0x01":
 		return trueValue
 	case "f", "0", "no", "\x00", `\0`, "b'0'", "0x00":
 		return falseValue
 	default:
-		return strings.ReplaceAll(folded, `\\`, `\`)
+		return folded
 	}
+}
+
+// fold normalizes a value of the field. An id or a topic is no boolean: the users "0" and "no" are two people.
+func (f field) fold(value []byte) string {
+	if f.isID() || f == itemTopic {
+		return foldText(value)
+	}
+	return foldValue(value)
 }
 
 func isBoolean(folded string) bool { return folded == trueValue || folded == falseValue }
