@@ -98,9 +98,9 @@ func (r *comparisonReport) print(w io.Writer, output cli.Output) error {
 }
 
 func (r *comparisonReport) table() [][]string {
-	var scopes []string
-	for _, s := range r.Scopes {
-		scopes = append(scopes, s.Counter+" of "+s.ItemType)
+	scopes := make([]string, len(r.Scopes))
+	for i, s := range r.Scopes {
+		scopes[i] = s.Counter + " of " + s.ItemType
 	}
 	rows := [][]string{
 		{"source", r.File},

@@ -128,7 +128,7 @@ func TestViewsWithoutColumnNamesAreImportedAsAdvised(t *testing.T) {
 		s.writeFile("views.json", text)
 		refusal := s.fails(2, "import", "views.json", "--create", "--item-type", "post", "--counter", "views")
 		s.shell(regexp.MustCompile(`jq -c '[^']*'`).FindString(refusal) + " <views.json >rows.json")
-		s.run("import", "rows.json", "--item-type", "post", "--counter", "views")
+		s.run("import", "rows.json", "--create", "--item-type", "post", "--counter", "views")
 		s.start()
 		s.answers(`"views":31`, "GET", countOf("/tea/"), "")
 	}
