@@ -81,7 +81,7 @@ func (s *Service) fetchStored(ctx context.Context, turn fallback.Turn, keys []li
 	began := time.Now()
 	stored, err := s.storedEdges(ctx, turn, keys)
 	if err != nil {
-		s.lastEdges(ctx, keys, err, out)
+		s.fetchElsewhere(ctx, keys, err, out, from)
 		return
 	}
 

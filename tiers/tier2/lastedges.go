@@ -12,19 +12,27 @@ import (
 	"likectl/tiers/internal/ownedges"
 )
 
-// lastEdges returns the last known states while the primary is down. An unknown edge is an error, never "not liked". If the
-// primary is only busy, the read fails unless a replica answers.
-func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, cause error, out []near.Answer[edge]) {
+// fetchElsewhere answers a read that the primary has failed, or has had no turn for.
+func (s *Service) fetchElsewhere(ctx context.Context, keys []likes.Edge, cause error, out []near.Answer[edge], from *Reads) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timing.readTimeout) // the primary may have used it up
 	defer cancel()
-	replicated := s.replicaRegisters(ctx, keys)
-	if replicated == nil && errors.Is(cause, fallback.ErrBusy) {
-		for i := range keys {
-			out[i].Err = cause
-		}
-		return
-	}
 
+	replicated := s.replicaRegisters(ctx, keys)
+	switch {
+	case replicated != nil || !errors.Is(cause, fallback.ErrBusy):
+		s.lastEdges(ctx, keys, replicated, cause, out)
+	case s.replica != nil:
+		// A replica is refused just after an outage, while the primary is still slow. Waiting keeps feeds whole.
+		s.fetchStored(ctx, fallback.Wait, keys, out, from)
+	default:
+		for i := range keys {
+			out[i].Err = cause // an old state would be a guess
+		}
+	}
+}
+
+// lastEdges returns the last known states. An unknown edge is an error, never "not liked". replicated may be nil.
+func (s *Service) lastEdges(ctx context.Context, keys []likes.Edge, replicated []edge, cause error, out []near.Answer[edge]) {
 	cached := s.cache.Get(ctx, keys)
 	set := s.sets.Last(ctx, keys[0].User)
 	setGone := s.sets != nil && set == ""

@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/writepath"
 	"likectl/tiers"
+	"likectl/tiers/internal/fallback"
 	"likectl/tiers/simtest"
 	"likectl/tiers/tier2"
 	"likectl/tiers/tiertest"
@@ -55,6 +56,8 @@ type counted struct {
 	sizes map[string][]int
 	// hangs: the primary takes reads and never answers.
 	hangs atomic.Bool
+	// slow: the primary takes 400 ms to read edges.
+	slow atomic.Bool
 	// breaks: the connection of the next commit is lost, and its statement arrives 2 s later.
 	breaks atomic.Bool
 }
@@ -111,6 +114,9 @@ func (c countedPrimary) State(ctx context.Context, keys []store.CellKey, out []s
 func (c countedPrimary) Registers(ctx context.Context, n likes.Counter, u likes.UserID, items []likes.Item, out []likes.Register) error {
 	if err := c.hang(ctx); err != nil {
 		return err
+	}
+	if c.slow.Load() {
+		<-time.After(400 * time.Millisecond)
 	}
 	c.note("registers", len(items))
 	return c.primary.Registers(ctx, n, u, items, out)
@@ -761,5 +767,33 @@ func TestReplica_KnowsNewerEdgesThanTheCache(t *testing.T) {
 		require.NoError(t, m.Err)
 		require.True(t, m.Stale)
 		require.True(t, m.Liked)
+	})
+}
+
+// After an outage, the replica trails the primary and is refused, while the primary is still slow.
+func TestReplica_WhileItIsRefusedOwnReactionsWaitForABusyPrimary(t *testing.T) {
+	t.Parallel()
+	whileBusy := func(t *testing.T, r *rig) likes.Membership {
+		e := likeOf(7, 1)
+		r.like(t, e)
+		r.cache.set(true)
+		r.slow.Store(true)
+		<-time.After(5 * time.Second)
+
+		var other sync.WaitGroup
+		defer other.Wait()
+		other.Go(func() { r.has(t, likeOf(8, 2)) })
+		<-time.After(300 * time.Millisecond)
+		return r.Has(likes.Lenient(t.Context()), e.Counter, e.User, []likes.Item{e.Item}, nil)[0]
+	}
+
+	onRig(t, true, func(t *testing.T, r *rig) {
+		m := whileBusy(t, r)
+		require.NoError(t, m.Err)
+		require.True(t, m.Liked)
+
+		alone := startRig(t, r.world, 1, func(d *tier2.Deps, _ *batch.Config) { d.Replica = nil })
+		defer alone.close(t)
+		require.ErrorIs(t, whileBusy(t, alone).Err, fallback.ErrBusy)
 	})
 }
