@@ -39,7 +39,6 @@ var (
 	_ usersets.Editor  = roleSets{}
 	_ likes.PageReader = outwaiting{}
 	_ preload.Counts   = outwaiting{}
-	_ preload.Cached   = outwaiting{}
 	_ likes.PageReader = replicaReads{}
 )
 

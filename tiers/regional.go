@@ -1,7 +1,6 @@
 package tiers
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,7 +37,7 @@ func Tier5() likes.Contract {
 func (t *Tier) startTier5(ctx context.Context, o Options) error {
 	own := t.stores.Region(t.cfg)
 	if t.stores.Regions == nil {
-		t.stores.Regions = fixedRegions(own, t.cfg.Home(), t.stores.Peers)
+		t.stores.Regions = fixedRegions(own, t.cfg.Home())
 	}
 	err := t.WhenAnswered(ctx, func(ctx context.Context) error {
 		return tier5.CheckMember(ctx, own.Databases[0], t.cfg.Region, t.cfg.Home())
@@ -49,18 +48,12 @@ func (t *Tier) startTier5(ctx context.Context, o Options) error {
 	return t.startTier4(ctx, o)
 }
 
-// fixedRegions builds the Regions from peers that the caller has already opened.
-func fixedRegions(own *tier5.Stores, home string, peers []*tier5.Peer) *tier5.Regions {
-	names, byName := []string{home}, map[string]*tier5.Peer{}
-	for _, p := range peers {
-		if byName[p.Name] = p; p.Name != home {
-			names = append(names, p.Name)
-		}
-	}
-	return tier5.NewRegions(own, names, func(name string) *tier5.Peer {
-		return cmp.Or(byName[name], &tier5.Peer{Name: name, Open: func(context.Context) (*tier5.Stores, error) {
+// fixedRegions returns the Regions of a tier that has opened no other region.
+func fixedRegions(own *tier5.Stores, home string) *tier5.Regions {
+	return tier5.NewRegions(own, []string{home}, func(name string) *tier5.Peer {
+		return &tier5.Peer{Name: name, Open: func(context.Context) (*tier5.Stores, error) {
 			return nil, fmt.Errorf("region %s is not among the tier's peers", name)
-		}})
+		}}
 	})
 }
 

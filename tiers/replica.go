@@ -20,14 +20,10 @@ type database struct {
 }
 
 func (s *Stores) replicaOf(database int) *postgres.Replica {
-	switch {
-	case database < len(s.Replicas):
-		return s.Replicas[database]
-	case database == 0:
-		return s.Replica
-	default:
+	if database >= len(s.Replicas) {
 		return nil
 	}
+	return s.Replicas[database]
 }
 
 // addDatabase records the circuit breaker of the next database, and returns its replica or nil.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/standin"
 )
@@ -15,7 +16,7 @@ func TestNoCountIsKeptAcrossAnotherTiersWrites(t *testing.T) {
 	server, err := standin.Start(t.Context())
 	require.NoError(t, err)
 	defer server.Close()
-	cfg := redis.Default(server.Addr())
+	cfg := configtest.Redis(server.Addr())
 	cfg.Timeout = time.Minute
 	cache, err := redis.Open(t.Context(), cfg)
 	require.NoError(t, err)

@@ -55,13 +55,8 @@ type Stores struct {
 	Slots     shard.Map
 	Follow    *slots.Follower
 
-	// Replicas has each database's standby, or nil. If it is empty, Replica is that of the first database.
+	// Replicas has each database's standby, or nil. It may be empty.
 	Replicas []*postgres.Replica
-	Replica  *postgres.Replica
-	// LogEnd is ignored.
-	//
-	// Deprecated: leave it unset.
-	LogEnd func(context.Context) (postgres.Place, error)
 
 	Cache *redis.Store
 	Spool *spool.Spool
@@ -73,9 +68,8 @@ type Stores struct {
 	Registers      store.Registers
 	RegistersFound bool
 
-	// Regions follows the topology of tier 5. If it is nil, Peers lists the other regions.
+	// Regions follows the topology of tier 5. If it is nil, there is no other region.
 	Regions *tier5.Regions
-	Peers   []*tier5.Peer
 
 	// Log and Dead are the topics of the operations and of the dead letters.
 	Log, Dead Log

@@ -25,6 +25,7 @@ import (
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/postgres/globalcounts"
 	"likectl/pkg/store/redis"
@@ -50,7 +51,7 @@ func BenchmarkSteps(b *testing.B) {
 		counts[i] = global.Count{Key: keys[i], Region: "us-west", N: 1, Version: 1, At: time.Now()}
 	}
 
-	c := redis.Default(node.Addr())
+	c := configtest.Redis(node.Addr())
 	c.Timeout = time.Minute
 	cache, err := redis.Open(ctx, c)
 	require.NoError(b, err)

@@ -189,7 +189,7 @@ func TestFeedStatements(t *testing.T) {
 					return r.log.during(func() { r.as(user).write("GET", path+strings.Join(counters, ","), "") }, keys...)
 				})
 			}
-			if cached, ok := r.s.tier().Service.(preload.Cached); ok { // Page reads only the process's memory
+			if cached, ok := r.s.tier().Service.(preload.Counts); ok { // Serve reads only the process's memory
 				item, n := likes.Item{Type: 1, ID: likes.ItemID(keys[5])}, int64(0)
 				settles("a like that reaches the memory without a read", 0, func() int {
 					n++
@@ -199,7 +199,7 @@ func TestFeedStatements(t *testing.T) {
 					for poll, end := time.Tick(20*time.Millisecond), time.Now().Add(3*time.Second); time.Now().Before(end); <-poll {
 						counts, generation := cached.Near()
 						_, own := counts.Fresh(store.Key{Counter: likes.Likes, Item: item}, time.Now())
-						absent, _ := counts.Page(generation, []likes.Counter{likes.Likes}, []likes.Item{item}, func(_ int, _ store.Key, v *near.Count) bool { return v.N == n })
+						absent, _ := counts.Serve(nil, generation, []likes.Counter{likes.Likes}, []likes.Item{item}, func(_ int, _ store.Key, v *near.Count) bool { return v.N == n })
 						if !own && len(absent) == 0 {
 							return 0
 						}

@@ -3,11 +3,9 @@ package app
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -77,19 +75,9 @@ func collideHashes(t *testing.T) {
 
 // settle returns when a server's reads show all that it has acknowledged.
 func settle(ctx context.Context, t *installation.Tier) error {
-	ask := reflect.ValueOf(t.Service).MethodByName("Lag") // its type is internal to the tiers
-	for applied := (time.Time{}); ask.IsValid() && t.Config.Needs().Log; {
-		var lag struct {
-			Records, Dirty int64
-			Blind          bool
-			Told           time.Time
-		}
-		out := ask.Call([]reflect.Value{reflect.ValueOf(ctx)})
-		text, _ := json.Marshal(out[0].Interface())
-		if known := out[1].IsNil() && json.Unmarshal(text, &lag) == nil; known && applied.IsZero() && lag.Records+lag.Dirty == 0 {
-			applied = time.Now()
-		} else if known && !applied.IsZero() && !lag.Blind && lag.Told.After(applied) {
-			break
+	for stored := (time.Time{}); t.Applied != nil && (stored.IsZero() || !t.Applied().After(stored)); {
+		if stored.IsZero() && tiertest.Applied(ctx, t.Tier, &t.Stores) == nil {
+			stored = time.Now()
 		}
 		if err := retry.Sleep(ctx, 40*time.Millisecond); err != nil {
 			return err

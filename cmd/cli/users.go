@@ -20,7 +20,7 @@ func ReadUsers(ctx context.Context, stdin io.Reader, path string, layout ingest.
 	}
 	in := Interruptible(ctx, open)
 	defer func() { _ = in.Close() }() // read-only, so a close error loses nothing
-	read := ingest.ReadUsersWith
+	read := ingest.ReadUsers
 	if text {
 		read = ingest.ReadTextUsers
 	}

@@ -19,6 +19,7 @@ import (
 	"likectl/pkg/event"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
@@ -231,7 +232,7 @@ func TestWithKafka(t *testing.T) {
 	require.Equal(t, cli.Usage, cli.CodeOf(err))
 
 	open := func(topic string) *kafka.Log {
-		c := kafka.Default(topic, broker.Addr())
+		c := configtest.Kafka(topic, broker.Addr())
 		c.Partitions, c.Replication, c.MinISR, c.Timeout = 4, 1, 1, 30*time.Second
 		l, err := kafka.Open(t.Context(), c)
 		require.NoError(t, err)

@@ -31,6 +31,7 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
@@ -87,7 +88,7 @@ kafka: {addrs: [%q], topic: %s, dead_letter_topic: %s-dead, partitions: %d, repl
 	s.cfg, err = config.Load(s.file, nil)
 	require.NoError(t, err)
 	s.start()
-	c := kafka.Default(topic, broker.Addr())
+	c := configtest.Kafka(topic, broker.Addr())
 	c.Partitions, c.Create, c.Timeout = logPartitions, false, 30*time.Second // the machine may be busy
 	s.log, err = kafka.Open(t.Context(), c)
 	require.NoError(t, err)

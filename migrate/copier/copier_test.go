@@ -135,7 +135,7 @@ func copyUnderWrites(t *testing.T, from, to database) {
 	require.NoError(t, like(ctx, from, true, 500, 100, 2*tables.Page+1))
 	c := &copier.Copier{Name: "all", From: from.Tables(), To: to.Tables(), Tables: tables.All()}
 	other := openSQLite(t)
-	catalog := &copier.Copier{Name: "catalog", From: from.Tables(), To: other.Tables(), Tables: tables.Catalog()}
+	catalog := &copier.Copier{Name: "catalog", From: from.Tables(), To: other.Tables(), Tables: catalogTables()}
 
 	var stop atomic.Bool
 	var writer errgroup.Group
@@ -183,7 +183,7 @@ func copyUnderWrites(t *testing.T, from, to database) {
 	require.NoError(t, change(ctx, from, r, 1_000_005))
 	_, err = catalog.Drain(ctx)
 	require.NoError(t, err)
-	require.Equal(t, dump(t, from, tables.Catalog()), dump(t, other, tables.All()))
+	require.Equal(t, dump(t, from, catalogTables()), dump(t, other, tables.All()))
 	left, err := from.Tables().Changes(ctx, c.Name, 0, 1)
 	require.NoError(t, err)
 	require.Empty(t, left)
@@ -204,4 +204,8 @@ func TestAClosedStoreTakesOnlyCopiedRows(t *testing.T) {
 		require.NoError(t, rows.SetNote(ctx, tables.Closed, ""))
 		require.NoError(t, like(ctx, db, true, 1, 1, 1))
 	})
+}
+
+func catalogTables() []*tables.Table {
+	return tables.Where(func(t *tables.Table) bool { return t.Home != tables.BySlot })
 }

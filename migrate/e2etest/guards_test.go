@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/porttest"
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
@@ -24,7 +25,7 @@ import (
 
 // appendLike appends a like by user 1 to a topic with 4 partitions.
 func appendLike(t *testing.T, topic string, item likes.ItemID) {
-	c := kafka.Default(topic, containers.SharedKafka(t).Addr())
+	c := configtest.Kafka(topic, containers.SharedKafka(t).Addr())
 	c.Partitions, c.Replication, c.MinISR, c.Timeout = 4, 1, 1, time.Minute
 	log, err := kafka.Open(t.Context(), c)
 	require.NoError(t, err)

@@ -56,7 +56,6 @@ func abilitiesOf(t *Tier) []ability {
 		{"the service reads whole pages", is[likes.PageReader](t.Service), all, all},
 		{"the service reads a feed with one statement", has(t.Service, "Feed"), "1", "1"},
 		{"the service takes preloaded counts", is[preload.Counts](t.Service), "2345", "2345"},
-		{"the service shares its records", is[preload.Cached](t.Service), "2345", "2345"},
 		{"the service reads counts from records", has(t.Service, "CountsFrom"), "2345", "2345"},
 		{"the service checks the rate limit beside its reads", has(t.Service, "ChecksAdmission"), "345", "345"},
 

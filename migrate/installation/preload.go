@@ -10,7 +10,7 @@ import (
 // Records returns the table in which the tier keeps the text ids, visibility and counts of items.
 func (t *Tier) Records() *near.Records {
 	if t.records == nil && t.Tier != nil {
-		if cached, ok := t.Service.(preload.Cached); ok {
+		if cached, ok := t.Service.(preload.Counts); ok {
 			counts, _ := cached.Near()
 			t.records = counts.Records()
 		}

@@ -59,5 +59,5 @@ func IndexByTime(ctx context.Context, cfg config.Config, out io.Writer) (made bo
 		return s
 	})
 	defer bar.Stop()
-	return cassandra.IndexByTimeWithin(ctx, c, scan)
+	return cassandra.IndexByTime(ctx, c, scan)
 }

@@ -173,7 +173,6 @@ func (t *Tier) openOthers(ctx context.Context) error {
 	}
 	if serve && t.Config.Has(config.RoleAPI) {
 		t.Stores.Replicas = t.opener().Replicas(ctx)
-		t.Stores.Replica = t.Stores.Replicas[0]
 	}
 
 	if needs.Regions {

@@ -44,10 +44,6 @@ type Config struct {
 	// That saves two goroutine wake-ups, about 5% of the time of a fast commit. Do blocks until such a flush ends, so
 	// the flush function must return promptly when its context ends.
 	Lead bool
-	// Linger, if set, returns the minimum interval between two flushes of a busy lane. Its argument is the number of Do
-	// calls that the last flush served. Linger is used only if that number is large and no full batch is waiting.
-	// Without the pause, a very fast flush function would only ever get small batches.
-	Linger func(calls int) time.Duration
 	// Gather, if set, returns how long a lane waits for more operations before it flushes. A full batch ends the wait.
 	Gather func() time.Duration
 	// Check, if set, receives a call's context once, just before the first of its operations would be flushed. If it

@@ -112,44 +112,6 @@ func TestARefusedCallIsDroppedWholeWhileItQueues(t *testing.T) {
 	})
 }
 
-func TestOnlyABusyLaneLingers(t *testing.T) {
-	const flush = time.Millisecond
-	for name, c := range map[string]struct {
-		calls, size, meanwhile int
-		want                   time.Duration // until those that arrived meanwhile are flushed
-	}{
-		"busy":           {20, 1, 1, 5 * time.Millisecond},
-		"few calls":      {10, 1, 1, flush},
-		"one large call": {1, 50, 1, flush},
-		"a full batch":   {20, 1, roomy.MaxBatch, flush},
-	} {
-		t.Run(name, func(t *testing.T) {
-			bubbletest.Run(t, func(t *testing.T) {
-				cfg, began := roomy, time.Now()
-				cfg.Linger = func(calls int) time.Duration { return time.Duration(calls) * time.Millisecond / 4 }
-				var starts []time.Duration
-				b, err := batch.Start(cfg, func(context.Context, int, []int, []int) error {
-					starts = append(starts, time.Since(began))
-					time.Sleep(flush)
-					return nil
-				})
-				require.NoError(t, err)
-				do := func(n int) { b.Do(t.Context(), make([]int, n), make([]int, n), make([]batch.Answer[int], n)) }
-				go do(1) // the calls gather behind it
-				synctest.Wait()
-				for range c.calls {
-					go do(c.size)
-				}
-				time.Sleep(flush)
-				synctest.Wait()
-				do(c.meanwhile)
-				require.Equal(t, []time.Duration{0, flush, flush + c.want}, starts)
-				require.NoError(t, b.Close(t.Context()))
-			})
-		})
-	}
-}
-
 func TestMaxBatchSplitsAndKeepsTheOrder(t *testing.T) {
 	s := &store{}
 	cfg := roomy

@@ -100,16 +100,14 @@ func (l *lane[Op, Res]) refusal(n int) error {
 func (l *lane[Op, Res]) run() {
 	for {
 		l.gather()
-		began := time.Now()
-		if calls := l.next(); calls > 0 {
-			l.linger(began, calls)
+		if l.next() {
 			continue
 		}
 		select {
 		case <-l.wake:
 		case <-l.batcher.stop:
 			// Close sets l.closed before it closes the stop channel, so nothing more can be queued.
-			if l.next() == 0 {
+			if !l.next() {
 				return
 			}
 		}
@@ -137,43 +135,22 @@ func (l *lane[Op, Res]) gather() {
 	}
 }
 
-// minBusy is the number of calls in one flush at which a lane counts as busy. Only
-// a busy lane pauses between flushes; see [Config.Linger].
-const minBusy = 16
-
-// linger pauses after a flush, so that the next batch can grow; see [Config.Linger].
-func (l *lane[Op, Res]) linger(began time.Time, calls int) {
-	cfg := &l.batcher.cfg
-	if cfg.Linger == nil || calls < minBusy || l.queued() >= cfg.MaxBatch {
-		return
-	}
-	select {
-	case <-time.After(cfg.Linger(calls) - time.Since(began)):
-	case <-l.batcher.stop:
-	}
-}
-
 func (l *lane[Op, Res]) queued() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.queue)
 }
 
-// next flushes up to MaxBatch queued entries, and returns how many calls they
-// came from.
-func (l *lane[Op, Res]) next() (calls int) {
+// next flushes up to MaxBatch queued entries, and reports whether there were any.
+func (l *lane[Op, Res]) next() bool {
 	l.flushLock <- struct{}{}
 	defer func() { <-l.flushLock }()
 	l.take()
-	for i, e := range l.taken {
-		if i == 0 || e.call != l.taken[i-1].call {
-			calls++
-		}
+	if len(l.taken) == 0 {
+		return false
 	}
-	if calls > 0 {
-		l.flush(l.deadline())
-	}
-	return calls
+	l.flush(l.deadline())
+	return true
 }
 
 // deadline returns the deadline for a flush that starts now.

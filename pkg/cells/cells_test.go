@@ -14,6 +14,7 @@ import (
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
 )
@@ -102,7 +103,7 @@ var rigs atomic.Int64
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
-	c := redis.Default(containers.SharedRedis(t).Addr())
+	c := configtest.Redis(containers.SharedRedis(t).Addr())
 	c.Prefix, c.Timeout = fmt.Sprintf("cells%d:", rigs.Add(1)), 10*time.Second
 	db, err := redis.Open(t.Context(), c)
 	require.NoError(t, err)

@@ -76,8 +76,7 @@ func TestAGoodFolderIsOK(t *testing.T) {
 	require.Equal(t, map[string]State{
 		"data folder": OK, "secret": OK, "disk": OK, "open files": OK, "sqlite": OK, "sqlite schema": OK,
 	}, states(t, r))
-	require.Equal(t, 6, r.Count(OK))
-	require.Zero(t, r.Count(Fail))
+	require.Len(t, r.Findings, 6)
 }
 
 func TestAFolderOfSomebodyElseFails(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	containers "likectl/testcontainers"
 )
@@ -38,7 +39,7 @@ func TestKafkaIsLookedAtFromTier3On(t *testing.T) {
 
 	cfg = withLog(t, addr)
 	for _, topic := range []string{cfg.Kafka.Topic, cfg.Kafka.DeadLetterTopic} {
-		c := kafka.Default(topic, addr)
+		c := configtest.Kafka(topic, addr)
 		c.Partitions, c.Replication, c.MinISR, c.Retention = 4, 1, 1, cfg.Kafka.Retention
 		l, err := kafka.Open(t.Context(), c)
 		require.NoError(t, err)

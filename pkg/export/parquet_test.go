@@ -46,7 +46,7 @@ func TestParquetHoldsWhatCSVHolds(t *testing.T) {
 		for _, r := range readParquet(t, text) {
 			kind, ok := types.Type(r.ItemType)
 			require.True(t, ok, r.ItemType)
-			counter, err := likes.ParseSetCounter(r.Counter)
+			counter, err := likes.CounterNames(nil).ParseSet(r.Counter)
 			require.NoError(t, err)
 			item := likes.Item{Type: kind, ID: likes.ItemID(r.ItemID)}
 			got = append(got, likes.Member{Edge: likes.Edge{Counter: counter, Item: item, User: likes.UserID(r.UserID)}, LikedAt: r.LikedAt.UTC()})

@@ -13,7 +13,6 @@ import (
 type listener struct {
 	net.Listener
 	limit   int
-	refused atomic.Int64
 	closed  sync.Once
 	closing atomic.Bool
 
@@ -35,7 +34,6 @@ func (l *listener) Accept() (net.Conn, error) {
 		if c := l.add(raw); c != nil {
 			return c, nil
 		}
-		l.refused.Add(1)
 		_ = raw.Close() // nothing was read or written
 	}
 }

@@ -20,10 +20,17 @@ import (
 	"likectl/pkg/likes"
 )
 
+func serverLimits() ServerConfig {
+	return ServerConfig{
+		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second, WriteTimeout: 30 * time.Second,
+		IdleTimeout: time.Minute, MaxHeader: 16 << 10, MaxConns: 20_000,
+	}
+}
+
 // serving runs a server on a local port until the test ends.
 func serving(tb testing.TB, h http.Handler, change func(*ServerConfig)) (*Server, string) {
 	tb.Helper()
-	cfg := DefaultServer()
+	cfg := serverLimits()
 	change(&cfg)
 	s, err := NewServer(h, cfg, slog.New(slog.DiscardHandler))
 	require.NoError(tb, err)
@@ -75,7 +82,7 @@ func TestServer_RefusesBoundsThatAreNone(t *testing.T) {
 		"max header":          func(c *ServerConfig) { c.MaxHeader = 0 },
 		"max connections":     func(c *ServerConfig) { c.MaxConns = 0 },
 	} {
-		cfg := DefaultServer()
+		cfg := serverLimits()
 		change(&cfg)
 		_, err := NewServer(http.NotFoundHandler(), cfg, slog.New(slog.DiscardHandler))
 		require.ErrorIs(t, err, likes.ErrInvalid)
@@ -92,7 +99,7 @@ func TestConnsWithin_LeavesFilesForTheStore(t *testing.T) {
 }
 
 func TestServer_ClosesConnectionsBeyondTheCapAtOnce(t *testing.T) {
-	s, addr := serving(t, newFixture(t).api, func(c *ServerConfig) { c.MaxConns = 2 })
+	_, addr := serving(t, newFixture(t).api, func(c *ServerConfig) { c.MaxConns = 2 })
 	alive := func(c net.Conn) bool {
 		_, err := io.WriteString(c, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
 		if err != nil {
@@ -109,7 +116,6 @@ func TestServer_ClosesConnectionsBeyondTheCapAtOnce(t *testing.T) {
 	first, second := dial(t, addr), dial(t, addr)
 	require.True(t, alive(first) && alive(second))
 	require.False(t, alive(dial(t, addr)))
-	require.EqualValues(t, 1, s.Refused())
 	require.True(t, alive(first) && alive(second), "the others do not notice")
 	require.NoError(t, first.Close())
 	require.Eventually(t, func() bool { return alive(dial(t, addr)) }, time.Minute, 10*time.Millisecond, "a closed one makes room")

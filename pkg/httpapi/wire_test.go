@@ -249,7 +249,7 @@ func TestServer_APanicEndsTheConnectionAndNothingElse(t *testing.T) {
 }
 
 func TestServer_StopsBeforeItServes(t *testing.T) {
-	s, err := NewServer(http.NotFoundHandler(), DefaultServer(), newFixture(t).api.cfg.Logger)
+	s, err := NewServer(http.NotFoundHandler(), serverLimits(), newFixture(t).api.cfg.Logger)
 	require.NoError(t, err)
 	require.NoError(t, s.Shutdown(t.Context()))
 	l, err := net.Listen("tcp", "127.0.0.1:0")

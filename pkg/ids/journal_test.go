@@ -27,7 +27,7 @@ func (a *askedKeys) Names(_ context.Context, keys []int64) ([]ids.Entry, error) 
 func TestAnAbsentIDStaysCachedUntilTheJournalReportsIt(t *testing.T) {
 	bubbletest.Run(t, func(t *testing.T) {
 		db, f := &askedKeys{}, journal.New()
-		go f.Follow(t.Context(), func(context.Context) ([]journal.Bucket, error) { return nil, nil }, time.Second, slog.New(slog.DiscardHandler))
+		go f.FollowAll(t.Context(), []journal.Reader{func(context.Context) ([]journal.Bucket, error) { return nil, nil }}, time.Second, slog.New(slog.DiscardHandler))
 		d, err := ids.Start(ids.Config{Store: db, Copy: db, Secret: func() [16]byte { return [16]byte{1} }, Absent: time.Second, Journal: f})
 		require.NoError(t, err)
 		lookups := func() int {

@@ -135,9 +135,9 @@ func (endless) Read(p []byte) (int, error) { return copy(p, bytes.Repeat([]byte(
 func TestAnEndlessLineIsRefused(t *testing.T) {
 	_, err := OpenReader(endless{}, ReaderConfig{})
 	require.ErrorIs(t, err, ErrLineTooLong)
-	_, err = ReadUsers(io.MultiReader(strings.NewReader("1\n"), endless{}), 9, false)
+	_, err = ReadUsers(io.MultiReader(strings.NewReader("1\n"), endless{}), Layout{}, 9, false)
 	require.ErrorIs(t, err, ErrLineTooLong)
-	_, err = ReadUsers(io.MultiReader(strings.NewReader("1\n"), endless{}), 9, true)
+	_, err = ReadUsers(io.MultiReader(strings.NewReader("1\n"), endless{}), Layout{}, 9, true)
 	require.ErrorContains(t, err, "line 2: it has not ended")
 }
 

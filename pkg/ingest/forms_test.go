@@ -253,7 +253,7 @@ func FuzzAListOfUsersNeverPanics(f *testing.F) {
 	f.Add("Accounts\nname;user_id\n\"a\n\";7\n", false)
 	f.Add("7,x\n# c\n8\n", true)
 	f.Fuzz(func(t *testing.T, text string, noHeader bool) {
-		got, err := ReadUsersWith(strings.NewReader(text), Layout{NoHeader: noHeader}, 100, true)
+		got, err := ReadUsers(strings.NewReader(text), Layout{NoHeader: noHeader}, 100, true)
 		if err != nil {
 			require.Empty(t, got.IDs)
 		}

@@ -27,14 +27,14 @@ type Users struct {
 	Bad     []*LineError
 }
 
-// ReadUsersWith reads a list of at most limit users. The list has one id per line, or is a table with a user_id
+// ReadUsers reads a list of at most limit users. The list has one id per line, or is a table with a user_id
 // column. A bad line causes a [*LineError] unless skip is set. A list is always rejected if it is ambiguous, or if
 // it is not empty but names no user. On error, no users are returned.
-func ReadUsersWith(src io.Reader, l Layout, limit int, skip bool) (Users, error) {
+func ReadUsers(src io.Reader, l Layout, limit int, skip bool) (Users, error) {
 	return readUsers(src, l, limit, skip, false)
 }
 
-// ReadTextUsers is [ReadUsersWith] for text ids.
+// ReadTextUsers is [ReadUsers] for text ids.
 func ReadTextUsers(src io.Reader, l Layout, limit int, skip bool) (Users, error) {
 	return readUsers(src, l, limit, skip, true)
 }

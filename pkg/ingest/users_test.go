@@ -43,11 +43,11 @@ func TestUsersAreReadInAllFormsOfAList(t *testing.T) {
 		`{"id":1,"user_id":7}`:                                  {7},
 		"9223372036854775807\n":                                 {1<<63 - 1},
 	} {
-		got, err := ReadUsers(strings.NewReader(text), 3, false)
+		got, err := ReadUsers(strings.NewReader(text), Layout{}, 3, false)
 		require.NoError(t, err, "%q", text)
 		require.Equal(t, want, got.IDs, "%q", text)
 	}
-	got, err := ReadUsers(strings.NewReader("1\n1\n2\n1\n"), 2, false)
+	got, err := ReadUsers(strings.NewReader("1\n1\n2\n1\n"), Layout{}, 2, false)
 	require.NoError(t, err)
 	require.EqualValues(t, 2, got.Repeated)
 }
@@ -57,14 +57,14 @@ func TestBadLinesOfAListAreNamedOrSkipped(t *testing.T) {
 		"7\n0\n": 2, "7\n-1\n": 2, "\n01\n": 2, "x\n": 1, "7\n8;9\n": 2, "1e3\n": 1, "7\n1 234\n": 2, "7\n1.234\n": 2, "7\n\"1,234\"\n": 2,
 		"9223372036854775808\n": 1, "7\n" + strings.Repeat("9", MaxLine+1) + "\n8": 2,
 	} {
-		_, err := ReadUsers(strings.NewReader(text), 10, false)
+		_, err := ReadUsers(strings.NewReader(text), Layout{}, 10, false)
 		require.ErrorContains(t, err, fmt.Sprintf("line %d:", line), "%q", text)
-		got, err := ReadUsers(strings.NewReader("5\n"+text+"\n9\n"), 10, true)
+		got, err := ReadUsers(strings.NewReader("5\n"+text+"\n9\n"), Layout{}, 10, true)
 		require.NoError(t, err)
 		require.EqualValues(t, 1, got.Skipped, "%q", text)
 		require.Equal(t, likes.UserID(9), got.IDs[len(got.IDs)-1])
 	}
-	_, err := ReadUsers(strings.NewReader("1\n2\n3\n"), 2, true)
+	_, err := ReadUsers(strings.NewReader("1\n2\n3\n"), Layout{}, 2, true)
 	require.ErrorIs(t, err, likes.ErrInvalid)
 	require.ErrorContains(t, err, "line 3")
 }
@@ -82,15 +82,15 @@ func TestAListThatCanBeReadInTwoWaysErasesNobody(t *testing.T) {
 		"no rows":                      {"#7\n#8\n"},
 	} {
 		for _, text := range texts {
-			got, err := ReadUsers(strings.NewReader(text), 10, true)
+			got, err := ReadUsers(strings.NewReader(text), Layout{}, 10, true)
 			require.Error(t, err, "%q", text)
 			require.Contains(t, err.Error(), want, "%q", text)
 			require.Empty(t, got.IDs)
 		}
 	}
-	_, err := ReadUsersWith(strings.NewReader("ann,400\nbob,678\n"), Layout{Columns: columns(t, "user_id=2")}, 10, false)
+	_, err := ReadUsers(strings.NewReader("ann,400\nbob,678\n"), Layout{Columns: columns(t, "user_id=2")}, 10, false)
 	require.ErrorContains(t, err, "add --no-header", "the first user is not taken for a header")
-	got, err := ReadUsersWith(strings.NewReader("3,400\n5,678\n"), Layout{NoHeader: true, Columns: columns(t, "user_id=2")}, 10, false)
+	got, err := ReadUsers(strings.NewReader("3,400\n5,678\n"), Layout{NoHeader: true, Columns: columns(t, "user_id=2")}, 10, false)
 	require.NoError(t, err)
 	require.Equal(t, []likes.UserID{400, 678}, got.IDs)
 }

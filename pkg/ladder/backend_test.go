@@ -15,7 +15,6 @@ import (
 	"likectl/pkg/internal/nodes"
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
 var (
@@ -67,7 +66,6 @@ func TestBackend_OpensAfterFailuresInARowAndSaysWhatItMeans(t *testing.T) {
 		var s server
 		b := newBackend(t, "postgres", ladder.Primary, s.probe)
 		start(t, b)
-		began := b.Since()
 		for _, fine := range []error{nil, errOther, likes.ErrOverloaded, likes.ErrInvalid, likes.ErrFenced} {
 			require.Equal(t, errAway, b.Do(t.Context(), ends(errAway)))
 			require.Equal(t, errAway, b.Do(t.Context(), ends(errAway)))
@@ -75,12 +73,10 @@ func TestBackend_OpensAfterFailuresInARowAndSaysWhatItMeans(t *testing.T) {
 		}
 		require.True(t, b.Up())
 		require.NoError(t, b.Err())
-		require.Equal(t, began, b.Since())
 		for range 3 {
 			require.Equal(t, errAway, b.Do(t.Context(), ends(errAway)))
 		}
 		require.False(t, b.Up())
-		require.Equal(t, time.Now(), b.Since())
 		err := b.Do(t.Context(), func(context.Context) error { panic("it is asked") })
 		require.ErrorIs(t, err, likes.ErrUnavailable)
 		require.Equal(t, b.Err(), err)
@@ -194,64 +190,12 @@ func TestBackend_TheTimeoutIsUncertainAndTheCallersEndSaysNothing(t *testing.T) 
 	})
 }
 
-func TestBackend_RetryRepeatsFailuresOnlyAndNotBeyondTheBreaker(t *testing.T) {
-	bubbletest.Run(t, func(t *testing.T) {
-		patient := func(c *ladder.BackendConfig) { c.Policy.TripAfter = 10 }
-		b := newBackend(t, "postgres", ladder.Primary, ends(nil), patient)
-		start(t, b)
-		tries := 0
-		fails := func(n int, err error) func(context.Context) error {
-			tries = 0
-			return func(context.Context) error {
-				if tries++; tries <= n {
-					return err
-				}
-				return nil
-			}
-		}
-		require.NoError(t, b.Retry(t.Context(), fails(3, errAway)))
-		require.Equal(t, 4, tries)
-		require.Equal(t, errAway, b.Retry(t.Context(), fails(4, errAway)))
-		require.Equal(t, 4, tries)
-		require.Equal(t, errOther, b.Retry(t.Context(), fails(1, errOther)))
-		require.Equal(t, 1, tries)
-		require.Equal(t, errAway, b.Do(t.Context(), fails(1, errAway)))
-		require.Equal(t, 1, tries, "Do repeats nothing")
-
-		b = newBackend(t, "postgres", ladder.Primary, ends(nil))
-		start(t, b)
-		err := b.Retry(t.Context(), fails(9, errAway))
-		require.Equal(t, errAway, err)
-		require.Equal(t, 3, tries, "the third failure in a row opens it")
-		require.False(t, b.Up())
-	})
-}
-
-func TestPolicies_AreTheDocumentsTable(t *testing.T) {
-	const ms = time.Millisecond
-	for name, c := range map[string]struct {
-		got     ladder.Policy
-		retry   retry.Policy
-		timeout time.Duration
-	}{
-		"redis":      {ladder.RedisPolicy(), retry.Policy{Retries: 3, Base: 10 * ms, Max: 100 * ms}, 50 * ms},
-		"kafka":      {ladder.KafkaPolicy(), retry.Policy{Retries: 5, Base: 100 * ms, Max: 5000 * ms}, 30_000 * ms},
-		"counter_db": {ladder.CounterDBPolicy(), retry.Policy{Retries: 3, Base: 50 * ms, Max: 500 * ms}, 5000 * ms},
-		"cassandra":  {ladder.CassandraPolicy(), retry.Policy{Retries: 3, Base: 100 * ms, Max: 100 * ms}, 5000 * ms},
-	} {
-		require.Equal(t, c.retry, c.got.Retry, name)
-		require.Equal(t, c.timeout, c.got.Timeout, name)
-		require.NoError(t, c.got.Check(), name)
-	}
-}
-
 func TestNewBackend_OutOfRange(t *testing.T) {
 	for want, change := range map[string]func(*ladder.BackendConfig){
 		"a name":        func(c *ladder.BackendConfig) { c.Name = "" },
 		"what it means": func(c *ladder.BackendConfig) { c.Means = "" },
 		"a probe":       func(c *ladder.BackendConfig) { c.Probe = nil },
 		"want one":      func(c *ladder.BackendConfig) { c.Role = ladder.Cache | ladder.Log },
-		"retries":       func(c *ladder.BackendConfig) { c.Policy.Retry.Retries = 0 },
 		"timeout":       func(c *ladder.BackendConfig) { c.Policy.Timeout = 0 },
 		"trip after":    func(c *ladder.BackendConfig) { c.Policy.TripAfter = 0 },
 		"probe every":   func(c *ladder.BackendConfig) { c.Policy.ProbeEvery = -1 },

@@ -4,13 +4,10 @@ import (
 	"time"
 
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 )
 
-// Policy holds a backend's timeouts, retries and breaker settings.
+// Policy holds a backend's timeouts and breaker settings.
 type Policy struct {
-	// Retry applies to idempotent steps.
-	Retry retry.Policy
 	// Timeout limits one step.
 	Timeout time.Duration
 	// TripAfter is the number of consecutive failures that opens the breaker. One failure is enough if the backend has
@@ -41,7 +38,7 @@ func (p Policy) Check() error {
 	case p.ProbeTimeout <= 0:
 		return likes.Errorf(likes.ErrInvalid, "probe timeout %v, want more than 0", p.ProbeTimeout)
 	}
-	return p.Retry.Check()
+	return nil
 }
 
 // All policies below probe a healthy backend twice a second, so that an idle process notices an outage.
@@ -49,38 +46,27 @@ func (p Policy) Check() error {
 // Redis has a short timeout, which even a healthy server sometimes exceeds. Its breaker therefore opens only after
 // five consecutive failures. The other breakers open after three. In an idle process, three failures take 1.5 s if
 // connections are refused, or 3 s if they hang.
-//
-// Faster backends have shorter pauses between retries, so that more retries fit into one request.
 
 // RedisPolicy returns the policy for Redis.
 func RedisPolicy() Policy {
 	const timeout = 50 * time.Millisecond
-	return Policy{
-		Retry:   retry.Policy{Retries: 3, Base: 10 * time.Millisecond, Max: 100 * time.Millisecond},
-		Timeout: timeout, TripAfter: 5, ProbeEvery: probeEvery, ProbeTimeout: timeout,
-	}
+	return Policy{Timeout: timeout, TripAfter: 5, ProbeEvery: probeEvery, ProbeTimeout: timeout}
 }
 
 // CounterDBPolicy returns the policy for Postgres, which stores the counters.
-func CounterDBPolicy() Policy {
-	return slow(5*time.Second, retry.Policy{Retries: 3, Base: 50 * time.Millisecond, Max: 500 * time.Millisecond})
-}
+func CounterDBPolicy() Policy { return slow(5 * time.Second) }
 
 // CassandraPolicy returns the policy for Cassandra.
-func CassandraPolicy() Policy {
-	return slow(5*time.Second, retry.Policy{Retries: 3, Base: 100 * time.Millisecond, Max: 100 * time.Millisecond})
-}
+func CassandraPolicy() Policy { return slow(5 * time.Second) }
 
 // KafkaPolicy returns the policy for Kafka.
-func KafkaPolicy() Policy {
-	return slow(30*time.Second, retry.Policy{Retries: 5, Base: 100 * time.Millisecond, Max: 5 * time.Second})
-}
+func KafkaPolicy() Policy { return slow(30 * time.Second) }
 
 const (
 	probeEvery   = 500 * time.Millisecond
 	probeTimeout = 500 * time.Millisecond
 )
 
-func slow(timeout time.Duration, r retry.Policy) Policy {
-	return Policy{Retry: r, Timeout: timeout, TripAfter: 3, ProbeEvery: probeEvery, ProbeTimeout: probeTimeout}
+func slow(timeout time.Duration) Policy {
+	return Policy{Timeout: timeout, TripAfter: 3, ProbeEvery: probeEvery, ProbeTimeout: probeTimeout}
 }

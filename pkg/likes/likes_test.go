@@ -261,7 +261,7 @@ func TestNamesOfValues(t *testing.T) {
 		c, err = likes.ParseCounter(tally.String())
 		require.NoError(t, err)
 		require.Equal(t, tally, c)
-		_, err = likes.ParseSetCounter(tally.String())
+		_, err = likes.CounterNames(nil).ParseSet(tally.String())
 		require.ErrorIs(t, err, likes.ErrInvalid)
 		require.ErrorContains(t, err, "tally")
 	}

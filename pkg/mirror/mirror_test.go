@@ -13,6 +13,7 @@ import (
 	"likectl/pkg/bubbletest"
 	"likectl/pkg/mirror"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/storetest"
 )
@@ -124,7 +125,7 @@ func TestLagGrowsWhileTheMirrorIsDownAndAForwarderResumes(t *testing.T) {
 }
 
 func TestPropertiesHaveTheFlowsOutOfARegionAndNoPassword(t *testing.T) {
-	k := kafka.Default("likes.v1")
+	k := configtest.Kafka("likes.v1")
 	k.Username, k.Password, k.Mechanism, k.TLS = "mirror", "hunter2", kafka.SCRAM512, true
 	text := mirror.Mesh{Kafka: k, From: "b", Tasks: 4, Clusters: []mirror.Cluster{
 		{Region: "a", Addrs: []string{"a:1"}}, {Region: "b", Addrs: []string{"b:1", "b:2"}}, {Region: "c", Addrs: []string{"c:1"}},

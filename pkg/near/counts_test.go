@@ -38,11 +38,16 @@ func (w *watched) pollAfter(d time.Duration) {
 }
 
 func (w *watched) served(counters ...likes.Counter) (values []store.CellValue) {
-	w.Page(w.generation, counters, []likes.Item{post.Item}, func(_ int, _ store.Key, v *near.Count) bool {
+	w.Serve(nil, w.generation, counters, []likes.Item{post.Item}, func(_ int, _ store.Key, v *near.Count) bool {
 		values = append(values, v.CellValue)
 		return true
 	})
 	return values
+}
+
+func (w *watched) lacking(counters []likes.Counter, items []likes.Item) (cold []likes.Item) {
+	w.Lacking(nil, 1, counters, items, func(i int) { cold = append(cold, items[i]) })
+	return cold
 }
 
 var (
@@ -113,14 +118,14 @@ func TestCounts_KeepAnyNumberOfCountersAndNeverAWrongValue(t *testing.T) {
 	for _, factor := range []int64{1, -1 << 50} {
 		onWatched(t, func(t *testing.T, w *watched) {
 			counters, items := likes.PossibleSetCounters(), []likes.Item{post.Item}
-			require.Contains(t, w.Cold(1, counters, items), post.Item)
+			require.Contains(t, w.lacking(counters, items), post.Item)
 			var want []store.CellValue
 			for n, c := range counters {
 				want = append(want, store.CellValue{Epoch: 1 << 32, Version: int64(100 - n), N: int64(n) * factor})
 				w.Load(store.Key{Counter: c, Item: post.Item}, near.Count{CellValue: want[n]}, time.Now())
 			}
 			w.pollAfter(time.Minute)
-			require.Empty(t, w.Cold(1, counters, items))
+			require.Empty(t, w.lacking(counters, items))
 			require.Subset(t, want, w.served(counters...))
 			require.Equal(t, factor == 1, slices.Equal(want, w.served(counters...)), "only huge counts do not fit")
 		})

@@ -28,19 +28,6 @@ type Answer[V any] struct {
 	Err   error
 }
 
-// Fetch reads the keys at the given indexes with one call, and stores the value of keys[i] in out[i]. If the call
-// fails, Fetch returns the error and stores nothing.
-func Fetch[K comparable, V any](ctx context.Context, read func(context.Context, []K, []V) error, keys []K, at []int, out []Answer[V]) error {
-	values := make([]V, len(at))
-	if err := read(ctx, Pick(keys, at), values); err != nil {
-		return err
-	}
-	for n, i := range at {
-		out[i].Value = values[n]
-	}
-	return nil
-}
-
 // Pick returns the keys at the given indexes.
 func Pick[K any](keys []K, at []int) []K {
 	some := make([]K, len(at))

@@ -45,10 +45,7 @@ type Cache[K comparable, V any] struct {
 
 type shard[K comparable, V any] struct {
 	mu sync.Mutex
-	// A slot's Tag is the number of background refreshes that its key has left.
 	capped.Table[K, entry[V]]
-	renewals []renewal[K]
-	most     int
 }
 
 type entry[V any] struct {
@@ -68,8 +65,7 @@ func New[K comparable, V any](cfg Config, older func(a, b V) bool) (*Cache[K, V]
 		c.users = new(userTimes)
 	}
 	for i := range c.shards {
-		c.shards[i].most = (cfg.Entries + shards - 1) / shards
-		c.shards[i].Reset(c.shards[i].most)
+		c.shards[i].Reset((cfg.Entries + shards - 1) / shards)
 	}
 	return c, nil
 }
@@ -93,7 +89,7 @@ func Pair[K1, K2 comparable, V1, V2 any](entries int, bytes int64, fresh time.Du
 
 // EntryBytes returns about how many bytes an entry takes.
 func EntryBytes[K comparable, V any]() int {
-	return int(unsafe.Sizeof(capped.Slot[K, entry[V]]{}))*5/4 + int(unsafe.Sizeof(renewal[K]{}))/2
+	return int(unsafe.Sizeof(capped.Slot[K, entry[V]]{})) * 5 / 4
 }
 
 func (c *Cache[K, V]) shard(key K) (*shard[K, V], uint32) { return c.split(c.hash(key)) }

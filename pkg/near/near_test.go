@@ -1,6 +1,7 @@
 package near_test
 
 import (
+	"math/rand/v2"
 	"runtime"
 	"sync"
 	"testing"
@@ -170,14 +171,47 @@ func TestCache_ConcurrentUse(t *testing.T) {
 	wg.Wait()
 }
 
-func TestHasRecent_CoversAUsersEdgesBeyondTheirFreshness(t *testing.T) {
+func TestRecent_CoversAUsersEdgesBeyondTheirFreshness(t *testing.T) {
 	t.Parallel()
 	c, at, e := open(t, 10), time.Now(), key(1)
-	require.False(t, c.HasRecent(e.User, at))
+	require.Zero(t, c.Recent(e.User, at))
 	c.Offer(e, value{1, 1}, at)
-	require.True(t, c.HasRecent(e.User, at.Add(10*time.Second)))
+	require.NotZero(t, c.Recent(e.User, at.Add(10*time.Second)))
 	require.True(t, c.Recent(e.User, at).Has(e.Item))
 	require.False(t, c.Recent(e.User, at).Has(likes.Item{Type: e.Item.Type, ID: e.Item.ID + 1}))
-	require.False(t, c.HasRecent(e.User+1, at))
-	require.False(t, c.HasRecent(e.User, time.Now().Add(time.Minute)))
+	require.Zero(t, c.Recent(e.User+1, at))
+	require.Zero(t, c.Recent(e.User, time.Now().Add(time.Minute)))
+}
+
+func TestCache_FindsAllThatItHas(t *testing.T) {
+	t.Parallel()
+	const keys = 2000
+	c, want, rng := open(t, 100_000), map[int]value{}, rand.New(rand.NewPCG(1, 2))
+	for step := range int64(100_000) {
+		n := rng.IntN(keys)
+		got, _, ok := c.Last(key(n))
+		if known, there := want[n]; got != known || ok != there {
+			t.Fatalf("step %d: key %d has %v, %v; want %v, %v", step, n, got, ok, known, there)
+		}
+		if rng.IntN(3) == 0 {
+			c.Drop(key(n))
+			delete(want, n)
+		} else {
+			want[n] = c.Offer(key(n), value{step, step}, time.Now())
+		}
+	}
+	require.Equal(t, len(want), c.Len())
+}
+
+func TestCache_EvictsUnusedKeysFirst(t *testing.T) {
+	t.Parallel()
+	c, missed := open(t, 6400), 0
+	for n := range 100_000 {
+		c.Offer(key(100+n), value{}, time.Now())
+		if _, _, ok := c.Last(key(n % 100)); !ok {
+			c.Offer(key(n%100), value{}, time.Now())
+			missed++
+		}
+	}
+	require.Less(t, missed, 300, "evicting at random would miss about 1,500 times")
 }

@@ -41,7 +41,7 @@ func TestAHeldStatementDoesNotDelayAnotherPage(t *testing.T) {
 		db := coldDatabase{spares: coalesce.NewSpares(1), slowUsers: concurrency}
 		guard, err := visibility.New(visibility.Config{Source: memory.New(), Rows: db, Journal: journal.New(), Cache: time.Hour, Stale: time.Hour, MaxEntries: 1000})
 		require.NoError(t, err)
-		loader := preload.New(preload.Config{Source: db, Guard: guard})
+		loader := preload.New(preload.Config{Sources: []preload.Database{{Primary: db}}, Guard: guard})
 
 		var held sync.WaitGroup
 		defer held.Wait()

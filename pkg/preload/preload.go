@@ -62,16 +62,10 @@ type Source interface {
 
 // Counts is a service that caches counts.
 type Counts interface {
-	// ColdItems returns the items whose counts should be preloaded.
-	ColdItems(counters []likes.Counter, items []likes.Item) []likes.Item
-	// ExpectCounts completes a query that is about to run. The returned function caches the results.
-	ExpectCounts(q *Query) (keep func())
-}
-
-// Cached is a [Counts] that gives access to its cache.
-type Cached interface {
 	// Near returns the cache and its current generation.
 	Near() (counts *near.Counts, generation int64)
+	// ExpectCounts completes a query that is about to run. The returned function caches the results.
+	ExpectCounts(q *Query) (keep func())
 }
 
 // Config names a loader's sources and caches. Names and Counts may be nil.
@@ -92,11 +86,6 @@ type Config struct {
 	// Records is the table that Names, Guard and Counts share. Without it, each looks the items up in its own.
 	Records *near.Records
 
-	// Source stands for all databases if Sources is empty, and Databases is their number.
-	Source    Source
-	Databases int
-	// Up, if not nil, turns the loader off while it returns false.
-	Up func() bool
 	// Log, if not nil, receives the failures of [Loader.Renew].
 	Log *slog.Logger
 }
@@ -138,9 +127,6 @@ func New(cfg Config) *Loader {
 	if cfg.Records == nil {
 		cfg.Records = records.New(0)
 	}
-	if len(cfg.Sources) == 0 {
-		cfg.Sources = []Database{{Primary: cfg.Source}}
-	}
 	cfg.Sources = slices.Clone(cfg.Sources)
 	for i := range cfg.Sources {
 		cfg.Sources[i].answered = new(atomic.Pointer[time.Time])
@@ -148,7 +134,7 @@ func New(cfg Config) *Loader {
 	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
 	l := &Loader{cfg: cfg}
 	// A batch costs a statement in each database, so with more databases fewer batches run at once.
-	concurrency := runtime.GOMAXPROCS(0) / 2 / max(len(cfg.Sources), cfg.Databases)
+	concurrency := runtime.GOMAXPROCS(0) / 2 / len(cfg.Sources)
 	// All databases have the same number of connections, so the spares of the first one stand for all.
 	spares := coalesce.SparesOf(cfg.Sources[0].Primary)
 	l.reads = coalesce.New(max(1, concurrency), maxBatch, l.read).Overlap(spares)
@@ -158,12 +144,10 @@ func New(cfg Config) *Loader {
 // Config returns the loader's configuration, with its defaults.
 func (l *Loader) Config() Config { return l.cfg }
 
-func (l *Loader) off() bool { return l.cfg.Up != nil && !l.cfg.Up() }
-
 // Load reads the wanted rows. The result is empty if the primaries have answered. Rows can be neither cached nor in
 // the result, for example if they have changed during the statement, or have moved to another database.
 func (l *Loader) Load(ctx context.Context, wants []Want) Outage {
-	if len(wants) == 0 || l.off() {
+	if len(wants) == 0 {
 		return Outage{}
 	}
 	outages := make([]*Outage, len(wants))

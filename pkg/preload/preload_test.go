@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -44,8 +45,12 @@ func (c *catalog) Preload(_ context.Context, q preload.Query) (rows preload.Rows
 	return rows, nil
 }
 
-func (c *catalog) ColdItems(counters []likes.Counter, items []likes.Item) []likes.Item {
-	return c.Cold(0, counters, items)
+func (c *catalog) Near() (*near.Counts, int64) { return c.Counts, 0 }
+
+// uncached returns the items whose rows the guard lacks.
+func uncached(guard *visibility.Guard, items []likes.Item) []likes.Item {
+	check := guard.Begin(nil)
+	return slices.DeleteFunc(slices.Clone(items), func(item likes.Item) bool { return !check.LacksItem(item) })
 }
 
 func (c *catalog) ExpectCounts(q *preload.Query) func() {
@@ -66,8 +71,12 @@ func TestAChangeDuringTheStatementIsNotMissed(t *testing.T) {
 	c := &catalog{during: func() { follower.Touch(journal.OfItem(items[0])) }}
 	guard, err := visibility.New(visibility.Config{Source: memory.New(), Rows: c, Journal: follower, Cache: time.Hour, Stale: time.Hour, MaxEntries: 1000})
 	require.NoError(t, err)
-	preload.New(preload.Config{Source: c, Up: func() bool { return true }, Guard: guard}).Page(t.Context(), nil, visibility.Anonymous, items, nil)
-	require.Equal(t, items[:1], guard.Cold(visibility.Anonymous, items).Items, "it may have become private")
+	var wants []preload.Want
+	for _, item := range items {
+		wants = append(wants, preload.Want{Item: item, Facts: true})
+	}
+	preload.New(preload.Config{Sources: []preload.Database{{Primary: c}}, Guard: guard}).Load(t.Context(), wants)
+	require.Equal(t, items[:1], uncached(guard, items), "it may have become private")
 }
 
 func liveHeap() uint64 {
@@ -89,29 +98,34 @@ func TestAMillionItemsFitIn256MB(t *testing.T) {
 	})
 	names, err3 := ids.Start(ids.Config{Secret: func() [16]byte { return [16]byte{1} }, Journal: follower, Entries: size.Items() / scale, Records: c.Records()})
 	require.NoError(t, errors.Join(err1, err2, err3))
-	loader := preload.New(preload.Config{Source: c, Up: func() bool { return true }, Names: names, Guard: guard, Counts: c, Records: c.Records()})
+	loader := preload.New(preload.Config{Sources: []preload.Database{{Primary: c}}, Names: names, Guard: guard, Counts: c, Records: c.Records()})
 	counters := []likes.Counter{likes.Likes, likes.Views, likes.Shares, likes.Saves}
-	pageAt := func(from int) (texts ids.Known, handles, keys []likes.Item) {
-		texts[ids.Items], c.texts = map[int64]string{}, map[int64]string{}
+	pageAt := func(from int) (wants []preload.Want, keys []likes.Item) {
+		c.texts = map[int64]string{}
 		for n := from; n < from+page; n++ {
-			text := strconv.Itoa(n)
-			handle, key := ids.Handle(text), names.LikelyKey(ids.Name{Kind: ids.Items, Text: text})
-			texts[ids.Items][handle], c.texts[key] = text, text
-			handles, keys = append(handles, likes.Item{Type: 1, ID: likes.ItemID(handle)}), append(keys, likes.Item{Type: 1, ID: likes.ItemID(key)})
+			name := ids.Name{Kind: ids.Items, Text: strconv.Itoa(n)}
+			key := likes.Item{Type: 1, ID: likes.ItemID(names.LikelyKey(name))}
+			c.texts[int64(key.ID)] = name.Text
+			wants = append(wants, preload.Want{Name: name}, preload.Want{Item: key, Facts: true, Counts: true})
+			keys = append(keys, key)
 		}
-		return texts, handles, keys
+		for _, counter := range counters {
+			wants = append(wants, preload.Want{Counter: counter})
+		}
+		return wants, keys
 	}
 	for from := 0; from < items; from += page {
-		texts, handles, _ := pageAt(from)
-		loader.Page(t.Context(), &texts, visibility.Anonymous, handles, counters)
+		wants, _ := pageAt(from)
+		loader.Load(t.Context(), wants)
 	}
 	require.Equal(t, items/page, c.statements)
 	fixed := uint64(unsafe.Sizeof(*c.Counts))
 	require.Less(t, (liveHeap()-before-fixed)*scale, uint64(256<<20))
 	evicted := 0
 	for from := 0; from < items; from += page {
-		_, _, keys := pageAt(from)
-		evicted += len(c.ColdItems(counters, keys)) + len(guard.Cold(visibility.Anonymous, keys).Items)
+		_, keys := pageAt(from)
+		c.Lacking(nil, 0, counters, keys, func(int) { evicted++ })
+		evicted += len(uncached(guard, keys))
 	}
 	require.Less(t, evicted, items/50)
 	require.NoError(t, names.Close(t.Context()))

@@ -37,9 +37,6 @@ func (l *Loader) Renew(ctx context.Context) {
 			return
 		}
 		for due := range slices.Chunk(l.cfg.Records.Renewable(shard), renewalBatch) {
-			if l.off() {
-				continue
-			}
 			b := l.newBatch(l.renewals(due))
 			b.run(ctx, Database.readPrimary)
 			b.report(ctx, jobs)
@@ -65,8 +62,8 @@ func (l *Loader) maxAge() time.Duration {
 
 func (l *Loader) renewals(due []records.Entry) (wants []Want) {
 	var counters []likes.Counter
-	if cached, ok := l.cfg.Counts.(Cached); ok {
-		counts, _ := cached.Near()
+	if l.cfg.Counts != nil {
+		counts, _ := l.cfg.Counts.Near()
 		counters = counts.Counters()
 	}
 	for _, counter := range counters {

@@ -137,9 +137,9 @@ func raise(v *atomic.Int64, to int64) {
 	}
 }
 
-// run polls all databases until the context ends, and reports the result of each poll. A slow poll does not delay the
+// Run polls all databases until the context ends, and reports the result of each poll. A slow poll does not delay the
 // next one further, because polls renew the [Lease].
-func (f *Follower) run(ctx context.Context, report func(cluster int, err error)) {
+func (f *Follower) Run(ctx context.Context, report func(cluster int, err error)) {
 	var each sync.WaitGroup
 	for c := range f.dbs {
 		each.Go(func() { f.follow(ctx, c, report) })

@@ -53,7 +53,7 @@ func Join(ctx context.Context, dbs []store.SlotMaps, first shard.Map, serve bool
 				Log:     log.With("database", c),
 			}
 		}
-		f.run(ctx, func(cluster int, err error) { jobs[cluster].Report(ctx, err) })
+		f.Run(ctx, func(cluster int, err error) { jobs[cluster].Report(ctx, err) })
 	}, nil
 }
 

@@ -112,8 +112,6 @@ type Difference struct {
 	What, First string
 	// SourceRows and TargetRows count the rows without an equal row in the other database.
 	SourceRows, TargetRows int64
-	// Deprecated: rows are compared one by one, so these are 0.
-	SourceChecksum, TargetChecksum uint64
 }
 
 func (e *DifferenceError) add(b *tables.Batch, source, target *tables.Row) {

@@ -131,16 +131,6 @@ type EdgeAt struct {
 	// Count is the item's counter. Count.Version.N is the offset up to which the item's log partition has been applied
 	// in the snapshot.
 	Count CountRow
-	// NoCount means that only the epoch of Count is set. See [EdgeQuery].
-	NoCount bool
-}
-
-// EdgeQuery names an edge.
-type EdgeQuery struct {
-	likes.Edge
-	// Cached means that the caller already has the item's count, from a read before this query. If the edge turns out not
-	// to be stored, that count cannot include the edge, so the store need not read the count again.
-	Cached bool
 }
 
 // EventAt is the state of a tally event in one snapshot.

@@ -10,7 +10,7 @@ import (
 
 // Not under -race, where a pool forgets on purpose.
 func TestAppend_AllocatesNothing(t *testing.T) {
-	c, v, buf := codec(t), sample(), make([]byte, 0, MaxToken)
+	c, v, buf := codec(t), sample(), make([]byte, 0, maxToken)
 	allocs := testing.AllocsPerRun(100, func() {
 		if _, err := c.Append(buf, v); err != nil {
 			t.Error(err)

@@ -54,7 +54,7 @@ func TestDecode_ReturnsWhatAppendEncoded(t *testing.T) {
 			Mark:  likes.Mark(rapid.StringN(-1, -1, MaxMark).Draw(t, "mark")),
 		}
 		b, err := c.Append([]byte("x"), v)
-		if err != nil || b[0] != 'x' || len(b)-1 > MaxToken {
+		if err != nil || b[0] != 'x' || len(b)-1 > maxToken {
 			t.Fatalf("token %q: %v", b, err)
 		}
 		if got, err := c.Decode(string(b[1:])); err != nil || got != v {
@@ -160,7 +160,7 @@ func FuzzDecode(f *testing.F) {
 	c := codec(f)
 	f.Add(encode(f, c, sample()))
 	f.Add("")
-	f.Add(strings.Repeat("A", MaxToken))
+	f.Add(strings.Repeat("A", maxToken))
 	f.Fuzz(func(t *testing.T, token string) {
 		v, err := c.Decode(token)
 		if err != nil {
@@ -172,7 +172,7 @@ func FuzzDecode(f *testing.F) {
 }
 
 func BenchmarkCodec(b *testing.B) {
-	c, v, buf := codec(b), sample(), make([]byte, 0, MaxToken)
+	c, v, buf := codec(b), sample(), make([]byte, 0, maxToken)
 	token := encode(b, c, v)
 	b.Run("append", func(b *testing.B) {
 		b.ReportAllocs()
@@ -191,3 +191,6 @@ func BenchmarkCodec(b *testing.B) {
 		}
 	})
 }
+
+// maxToken is the length of the longest token.
+const maxToken = (maxRaw*8 + 5) / 6

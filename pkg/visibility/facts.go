@@ -141,7 +141,7 @@ func newFactCache(cfg Config, entries int) *factCache {
 		ties: capped.New[likes.UserID](entries/2, func(t ties) int { return 1 + len(t.others)/tiesPerEntry }),
 	}
 	if c.items == nil {
-		c.items = records.New(max(entries/2, cfg.Items))
+		c.items = records.New(entries / 2)
 	}
 	c.reads = coalesce.New(concurrency, likes.MaxRead, c.readShared)
 	c.viewers = coalesce.New(concurrency, likes.MaxRead, c.readAndShare).Pace(viewerPace)

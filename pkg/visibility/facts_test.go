@@ -112,8 +112,8 @@ func followed(t *testing.T, change ...func(*visibility.Config)) (*visibility.Gua
 	g, s := newGuard(t, append(change, func(c *visibility.Config) { c.Rows, c.Journal = d, f })...)
 	d.source = s
 	d.setLevel(t, secretItem, visibility.Private)
-	require.NoError(t, f.Poll(t.Context(), d.journal))
-	go f.Follow(t.Context(), d.journal, time.Second, slog.New(slog.DiscardHandler))
+	f.PollAll(t.Context(), []journal.Reader{d.journal})
+	go f.FollowAll(t.Context(), []journal.Reader{d.journal}, time.Second, slog.New(slog.DiscardHandler))
 	return g, d
 }
 

@@ -25,12 +25,6 @@ type Source interface {
 	Restricts(ctx context.Context) (bool, error)
 }
 
-// Pairs is a store that reads the [Facts] for many viewers at once.
-type Pairs interface {
-	// FactsEach is [Source.Facts] with a viewer for each item.
-	FactsEach(ctx context.Context, viewers []likes.UserID, items []likes.Item, out []Facts) error
-}
-
 // Config configures a guard. Either Source or Authorizer must be set.
 type Config struct {
 	Source     Source
@@ -51,19 +45,13 @@ type Config struct {
 	Blocking func(ctx context.Context, limit int) (*Restricted, error)
 	// Sharing shares blocks and follows with other processes. It needs Journal, and may be nil.
 	Sharing *Sharing
-	// Pairs is ignored.
-	//
-	// Deprecated: set Rows.
-	Pairs Pairs
 	// Registered, if true, hides items that have no row in Source.
 	Registered bool
 	// Cache is how long this process may take to see a change that another process has made.
 	Cache time.Duration
 	// MaxEntries bounds the cached facts and decisions, about 250 bytes each.
 	MaxEntries int
-	// Items is the number of cached items, if that exceeds their share of MaxEntries. Each takes 170 bytes.
-	Items int
-	// Records, if not nil, holds the items instead, together with their text ids and counts.
+	// Records, if not nil, holds the cached items, together with their text ids and counts.
 	Records *records.Table
 	// Stale is the maximum age of cached data that is used while Source is down. It must be at least Cache. It does
 	// not apply to Authorizer.

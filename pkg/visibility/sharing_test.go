@@ -70,7 +70,7 @@ func (f *fleet) start(t *testing.T) *visibility.Guard {
 		polls.Add(at, time.Now())
 		return buckets, nil
 	}
-	go follower.Follow(t.Context(), read, time.Second, slog.New(slog.DiscardHandler))
+	go follower.FollowAll(t.Context(), []journal.Reader{read}, time.Second, slog.New(slog.DiscardHandler))
 	g, _ := newGuard(t, func(c *visibility.Config) {
 		c.Source, c.Rows, c.Journal = f.source, f.database, follower
 		c.Sharing = &visibility.Sharing{On: func() bool { return true }, Get: f.get, Put: f.put, Polls: polls, Key: func() [16]byte { return [16]byte{1} }}
@@ -96,7 +96,9 @@ func TestSharing_ReadsAViewerOnce(t *testing.T) {
 		check := func(g *visibility.Guard) (reads int64) {
 			before := f.reads.Load()
 			for viewer, want := range map[likes.UserID][2]bool{1: {true, false}, 2: {}, 3: {false, true}, 4: {}} {
-				require.Zero(t, g.Cold(viewer, []likes.Item{openItem}), "preloading would ask the database")
+				preload := g.Begin(nil)
+				blocks, follows := preload.LacksTies(viewer)
+				require.False(t, blocks || follows || preload.LacksItem(openItem), "preloading would ask the database")
 				require.Equal(t, want, sees(t, g, viewer), "viewer %d", viewer)
 			}
 			return f.reads.Load() - before

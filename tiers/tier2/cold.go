@@ -14,7 +14,7 @@ var _ preload.Counts = (*Service)(nil)
 // generation is the generation of the counts in memory. They follow the same rules as the users' sets.
 func (s *Service) generation() int64 { return int64(s.setGeneration(likes.Epoch(s.epoch.Load()))) }
 
-// Near implements [preload.Cached]. While the caches are strained it names no generation, so that outdated counts take
+// Near implements [preload.Counts]. While the caches are strained it names no generation, so that outdated counts take
 // their turns instead of being preloaded.
 func (s *Service) Near() (*near.Counts, int64) {
 	if s.strained() {

@@ -22,7 +22,6 @@ func (s *Service) drain(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-		case <-s.kicked:
 		}
 		began := time.Now()
 		rows, err := s.pass(store.Passing(ctx))

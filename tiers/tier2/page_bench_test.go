@@ -18,6 +18,7 @@ import (
 	"likectl/pkg/httpapi"
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/standin"
 	"likectl/pkg/version"
@@ -68,7 +69,7 @@ func BenchmarkPage(b *testing.B) {
 	server, err := standin.Start(b.Context())
 	require.NoError(b, err)
 	defer server.Close()
-	cells, err := redis.Open(b.Context(), redis.Default(server.Addr()))
+	cells, err := redis.Open(b.Context(), configtest.Redis(server.Addr()))
 	require.NoError(b, err)
 	defer func() { require.NoError(b, cells.Close()) }()
 	items := make([]string, 50)

@@ -33,10 +33,6 @@ type Deps struct {
 	// instance has a SetCache, all instances that use the same database must have one.
 	SetCache  store.SetCache
 	SetSource store.SetSource
-	// Sets is ignored.
-	//
-	// Deprecated: set SetCache and SetSource.
-	Sets store.UserSets
 	// Spool, if not nil, accepts writes while the primary is down.
 	Spool spool.Queue
 	// Replica, if not nil, serves reads while the primary is down.
@@ -97,7 +93,6 @@ type Service struct {
 	seen             atomic.Int64 // start of the last complete scan of dirty rows, in nanoseconds after s.started
 	setRun           atomic.Int64 // the generation of the user sets, read after the last complete scan
 	started          time.Time
-	kicked           chan struct{}
 	cleaner          cleaner
 	uncertainCommits uncertainCommits
 	updated          atomic.Pointer[chan struct{}] // closed when all cache updates so far are over
@@ -127,7 +122,6 @@ func start(d Deps, contract likes.Contract, cfg Config, hooks Hooks, t timing) (
 		countFlights: near.NewFlights[store.Key, count](joinFor),
 		edgeFlights:  near.NewFlights[likes.Edge, edge](joinFor),
 		primaryGuard: ladder.OrTrusted(d.PrimaryGuard),
-		kicked:       make(chan struct{}, 1),
 	}
 	s.seen.Store(int64(-t.blind) - 1) // bypass the cache until the dirty rows have been scanned once
 	s.cleaner.wake = make(chan struct{}, 1)

@@ -23,6 +23,7 @@ import (
 	"likectl/pkg/retry"
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/writepath"
@@ -102,7 +103,7 @@ func (f fleet) start(tb testing.TB, n int) *process {
 	var err error
 	p.db, err = postgres.Open(ctx, postgres.Config{DSN: f.dsn, MaxConns: 8, Writers: 5, StatementTimeout: f.within(2 * time.Second), Cached: true})
 	require.NoError(tb, err)
-	cfg := redis.Default(f.addrs...)
+	cfg := configtest.Redis(f.addrs...)
 	cfg.Prefix, cfg.Timeout = f.prefix, f.within(200*time.Millisecond) // the machine of a test has other things to do
 	p.cells, err = redis.Open(ctx, cfg)
 	require.NoError(tb, err)
@@ -183,7 +184,6 @@ func onTier2(kind fleet) tiertest.Harness {
 func settle(ctx context.Context, all []*process) error {
 	for n, p := range slices.Repeat(all, 3) {
 		for began := time.Now(); ; {
-			p.Kick()
 			waited := time.Since(began)
 			lag, err := p.Lag(ctx)
 			if err == nil && lag.Dirty == 0 && lag.Spooled == 0 && !lag.Blind && (n < len(all) || lag.Pass < waited) {

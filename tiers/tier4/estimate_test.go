@@ -38,14 +38,14 @@ func TestFillingLikersByTimeIsEstimatedAndRefused(t *testing.T) {
 	}
 
 	short := &forecast.Scan{Limit: forecast.Limit{Time: time.Millisecond}}
-	_, err = cassandra.IndexByTimeWithin(ctx, c, short)
+	_, err = cassandra.IndexByTime(ctx, c, short)
 	require.ErrorIs(t, err, forecast.ErrTooSlow)
 	done, total := short.Rows()
 	t.Logf("estimated %d of %d edges", total, edges)
 	require.InEpsilon(t, edges, total, 0.2)
 	require.Less(t, done, int64(edges/2))
 
-	made, err := cassandra.IndexByTimeWithin(ctx, c, &forecast.Scan{Limit: forecast.Limit{Time: time.Hour}})
+	made, err := cassandra.IndexByTime(ctx, c, &forecast.Scan{Limit: forecast.Limit{Time: time.Hour}})
 	require.NoError(t, err)
 	require.True(t, made, "the refused fill is not taken for complete")
 }

@@ -21,12 +21,12 @@ import (
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
 	"likectl/tiers"
-	"likectl/tiers/internal/logtier"
 	"likectl/tiers/tiertest"
 )
 
@@ -71,6 +71,7 @@ type process struct {
 	*tiers.Tier
 	stores tiers.Stores
 	opened lifecycle.Stack
+	beats  tiertest.Heartbeats
 }
 
 var quiet = slog.New(slog.DiscardHandler)
@@ -95,12 +96,12 @@ func (p *process) openStores(tb testing.TB, cfg config.Config) {
 	require.NoError(tb, err)
 	s.All, err = clusters.New(s.Slots, all)
 	require.NoError(tb, err)
-	r := redis.Default(cfg.Redis.Addrs...)
+	r := configtest.Redis(cfg.Redis.Addrs...)
 	r.Prefix, r.Timeout = cfg.Cassandra.Keyspace+":", cfg.Redis.Timeout
 	s.Cache, err = redis.Open(ctx, r)
 	closing(s.Cache.Close, err)
 	for topic, log := range map[string]*tiers.Log{cfg.Kafka.Topic: &s.Log, cfg.Kafka.DeadLetterTopic: &s.Dead} {
-		k := kafka.Default(topic, cfg.Kafka.Addrs...)
+		k := configtest.Kafka(topic, cfg.Kafka.Addrs...)
 		k.Partitions, k.Replication, k.MinISR, k.Timeout = cfg.Kafka.Partitions, 1, 1, cfg.Kafka.Timeout
 		late, err := kafka.OpenLate(ctx, k, quiet)
 		closing(func() error { return late.Close(ctx) }, err)
@@ -124,6 +125,7 @@ func start(tb testing.TB, cfg config.Config, o tiers.Options, wrap ...func(*tier
 	}
 	var err error
 	o.Log = quiet
+	o.Hooks.Instance.Watched = p.beats.Watched
 	p.Tier, err = tiers.Open(ctx, cfg, p.stores, o)
 	require.NoError(tb, err)
 	p.opened.Push("tier", p.Close)
@@ -158,20 +160,11 @@ func until(ctx context.Context, ask func() error) error {
 // settled waits until all that was acknowledged is counted, in Cassandra and in the cache, every
 // instance trusts the cache, and no in-process cache has an older value that is still fresh.
 func settled(ctx context.Context, all ...*process) error {
-	wait := func(p *process, ok func(logtier.Lag) bool) error {
-		return until(ctx, func() error {
-			lag, err := p.Service.(*logtier.Service).Lag(ctx) //nolint:forcetypeassert // as at every tier with a log
-			if err == nil && !ok(lag) {
-				err = fmt.Errorf("not settled: %+v", lag)
-			}
-			return err
-		})
-	}
-	err := wait(all[0], func(l logtier.Lag) bool { return l.Records == 0 && l.Dirty == 0 })
+	err := until(ctx, func() error { return tiertest.Applied(ctx, all[0].Tier, &all[0].stores) })
 	applied := time.Now()
 	for _, p := range all {
 		if err == nil {
-			err = wait(p, func(l logtier.Lag) bool { return !l.Blind && l.Told.After(applied) })
+			err = until(ctx, func() error { return p.beats.Cover(applied) })
 		}
 	}
 	if err == nil {

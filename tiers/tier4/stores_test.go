@@ -14,8 +14,10 @@ import (
 	"likectl/pkg/doctor"
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
+	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/storetest"
 	containers "likectl/testcontainers"
@@ -85,7 +87,7 @@ func TestLikersByTime(t *testing.T) {
 	_, err = cassandra.Open(ctx, c)
 	require.ErrorContains(t, err, "lists.latest_likers")
 	for _, want := range []bool{true, false} {
-		made, err := cassandra.IndexByTime(ctx, c)
+		made, err := cassandra.IndexByTime(ctx, c, new(forecast.Scan))
 		require.NoError(t, err)
 		require.Equal(t, want, made)
 	}
@@ -153,7 +155,7 @@ func findings(t *testing.T, of config.Config) map[string]string {
 // A hot counter's shards are spread over the masters of a Redis Cluster as evenly as can be.
 func TestShardsAreSpreadOverTheMasters(t *testing.T) {
 	t.Parallel()
-	r := redis.Default(containers.SharedRedisCluster(t).Addrs()...)
+	r := configtest.Redis(containers.SharedRedisCluster(t).Addrs()...)
 	r.Prefix, r.Timeout = tiertest.NameOf(t)+":", patience
 	cache, err := redis.Open(t.Context(), r)
 	require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/listing"
 	"likectl/pkg/longtest"
+	"likectl/pkg/progress/forecast"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
 	containers "likectl/testcontainers"
@@ -73,7 +74,7 @@ func TestTheLatestLikersBehindTombstones(t *testing.T) {
 	ctx, cfg := t.Context(), configWith(t, 0)
 	c, err := cfg.CassandraStore()
 	require.NoError(t, err)
-	_, err = cassandra.IndexByTime(ctx, c)
+	_, err = cassandra.IndexByTime(ctx, c, new(forecast.Scan))
 	require.NoError(t, err)
 	edges, err := cassandra.Open(ctx, c)
 	require.NoError(t, err)
@@ -98,7 +99,7 @@ func TestTheLatestLikersBehindTombstones(t *testing.T) {
 	unlike("0", 60, 101)
 	require.ErrorIs(t, finalError(t, read), likes.ErrOverloaded)
 	require.NoError(t, session.Query("TRUNCATE item_latest").Exec())
-	_, err = cassandra.IndexByTime(ctx, c)
+	_, err = cassandra.IndexByTime(ctx, c, new(forecast.Scan))
 	require.NoError(t, err)
 	require.NoError(t, finalError(t, read), "a refill leaves no tombstones")
 	require.Len(t, page, 1)

@@ -2,7 +2,7 @@ package tier5_test
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"log/slog"
 	"testing"
 	"time"
@@ -15,10 +15,11 @@ import (
 	"likectl/pkg/lifecycle"
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
+	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
 	"likectl/testcontainers/fleet"
 	"likectl/tiers"
-	"likectl/tiers/internal/logtier"
+	"likectl/tiers/tiertest"
 )
 
 func TestMain(m *testing.M) {
@@ -40,6 +41,7 @@ type instance struct {
 	*tiers.Tier
 	stores tiers.Stores
 	opened lifecycle.Stack
+	beats  tiertest.Heartbeats
 }
 
 func newInstance(tb testing.TB) *instance {
@@ -60,7 +62,9 @@ func (n *instance) serve(tb testing.TB, cfg config.Config) {
 	tb.Helper()
 	ctx := context.WithoutCancel(tb.Context())
 	var err error
-	n.Tier, err = tiers.Open(ctx, cfg, n.stores, tiers.Options{Serve: true, Log: quiet})
+	o := tiers.Options{Serve: true, Log: quiet}
+	o.Hooks.Instance.Watched = n.beats.Watched
+	n.Tier, err = tiers.Open(ctx, cfg, n.stores, o)
 	require.NoError(tb, err)
 	n.opened.Push("tier", n.Close)
 	steps, err := ladder.Start(ctx, ladder.Config{Settle: ladder.Settle, Log: quiet}, n.Backends...)
@@ -71,30 +75,14 @@ func (n *instance) serve(tb testing.TB, cfg config.Config) {
 // settle waits until the instances' logs are counted, in the registers and in the cache, and no
 // in-process cache has an older value that is still fresh.
 func settle(ctx context.Context, all ...*instance) error {
-	wait := func(ok func(*instance, logtier.Lag) bool) error {
-		return fleet.Until(ctx, patience, func() error {
-			for _, n := range all {
-				lag, err := n.Service.(*logtier.Service).Lag(ctx) //nolint:forcetypeassert // as at every tier with a log
-				if err == nil && !ok(n, lag) {
-					err = fmt.Errorf("not settled: %+v", lag)
-				}
-				if err != nil {
-					return err
-				}
-			}
-			return nil
-		})
+	wait := func(check func(*instance) error) error {
+		return fleet.Until(ctx, patience, func() error { return errors.Join(tables.Map(all, check)...) })
 	}
-	if err := wait(func(_ *instance, l logtier.Lag) bool { return l.Records == 0 && l.Dirty == 0 }); err != nil {
+	if err := wait(func(n *instance) error { return tiertest.Applied(ctx, n.Tier, &n.stores) }); err != nil {
 		return err
 	}
-	applied := map[*instance]time.Time{} // by each region's own clock
-	for _, n := range all {
-		if err := fleet.Until(ctx, patience, func() (err error) { applied[n], err = n.stores.All.Now(ctx); return err }); err != nil {
-			return err
-		}
-	}
-	if err := wait(func(n *instance, l logtier.Lag) bool { return !l.Blind && l.Told.After(applied[n]) }); err != nil {
+	applied := time.Now()
+	if err := wait(func(n *instance) error { return n.beats.Cover(applied) }); err != nil {
 		return err
 	}
 	for _, n := range all {

@@ -17,6 +17,7 @@ import (
 	"likectl/pkg/longtest"
 	"likectl/pkg/mirror"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/store/storetest"
@@ -67,7 +68,7 @@ func newWorld(t *testing.T, skew time.Duration) *world {
 		db, err := sqlite.OpenCached(ctx, filepath.Join(t.TempDir(), "likes.db"))
 		n.keep(t, db.Close, err)
 		require.NoError(t, tier5.SetMember(ctx, db, r.Name))
-		c := redis.Default(containers.SharedRedis(t).Addr())
+		c := configtest.Redis(containers.SharedRedis(t).Addr())
 		c.Prefix, c.Timeout = tiertest.NameOf(t)+r.Name+":", time.Minute
 		cache, err := redis.Open(ctx, c)
 		n.keep(t, cache.Close, err)

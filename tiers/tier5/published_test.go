@@ -12,6 +12,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 	"likectl/pkg/store/cassandra"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/postgres/globalcounts"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/sketches"
@@ -61,7 +62,7 @@ func TestGlobalStores(t *testing.T) {
 }
 
 func TestSketches(t *testing.T) {
-	c := redis.Default(containers.SharedRedis(t).Addr())
+	c := configtest.Redis(containers.SharedRedis(t).Addr())
 	c.Timeout = time.Minute
 	cache, err := redis.Open(t.Context(), c)
 	require.NoError(t, err)

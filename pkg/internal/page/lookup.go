@@ -1,8 +1,6 @@
 package page
 
 import (
-	"slices"
-
 	"likectl/pkg/likes"
 	"likectl/pkg/preload"
 )
@@ -78,15 +76,8 @@ func (l *Loader) markLackingCounts(p *Page, counters []likes.Counter) {
 	if len(counters) == 0 {
 		return
 	}
-	if cached, ok := l.counts.(preload.Cached); ok {
-		counts, generation := cached.Near()
-		counts.Lacking(&p.copies, generation, counters, p.keys, func(i int) { p.Items[i].lacksCounts = true })
-		return
-	}
-	cold := l.counts.ColdItems(counters, p.keys)
-	for i, item := range p.keys {
-		p.Items[i].lacksCounts = slices.Contains(cold, item)
-	}
+	counts, generation := l.counts.Near()
+	counts.Lacking(&p.copies, generation, counters, p.keys, func(i int) { p.Items[i].lacksCounts = true })
 }
 
 // lacking returns what an item's record lacks. An expired record lacks all that it has.

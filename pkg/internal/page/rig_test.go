@@ -169,8 +169,6 @@ type tier struct {
 
 func (s *tier) Near() (*near.Counts, int64) { return s.counts, 1 }
 
-func (*tier) ColdItems([]likes.Counter, []likes.Item) []likes.Item { panic("Near replaces it") }
-
 func (*tier) Changes(context.Context, string) ([]store.Key, string, bool, error) {
 	return nil, "", true, nil
 }

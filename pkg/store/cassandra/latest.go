@@ -92,12 +92,8 @@ func (s *Store) LatestLikers(ctx context.Context, c likes.Counter, item likes.It
 
 // IndexByTime creates and fills the table that LatestLikers needs, and reports whether the table was missing or
 // incomplete. A Store that was opened before the table existed does not update it, and must not write during this call.
-func IndexByTime(ctx context.Context, c Config) (made bool, err error) {
-	return IndexByTimeWithin(ctx, c, new(forecast.Scan))
-}
-
-// IndexByTimeWithin is like [IndexByTime], but reports to scan and stops if that refuses the fill.
-func IndexByTimeWithin(ctx context.Context, c Config, scan *forecast.Scan) (made bool, err error) {
+// It reports to scan, and stops if that refuses the fill.
+func IndexByTime(ctx context.Context, c Config, scan *forecast.Scan) (made bool, err error) {
 	c.Timeout = max(c.Timeout, schemaTimeout)
 	on, err := connect(c, c.Keyspace)
 	if err != nil {

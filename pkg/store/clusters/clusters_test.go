@@ -2,7 +2,6 @@ package clusters_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -98,23 +97,18 @@ func TestWhileOneIsAway(t *testing.T) {
 	require.ErrorContains(t, err, "database 1")
 	for i, want := range []int64{2, -1, 1, -1, 2} {
 		require.Equal(t, want, counts[i].N, i)
-		require.Equal(t, want < 0, errors.Is(clusters.ErrorOf(err, items[i]), likes.ErrUnavailable), i)
-		require.Equal(t, want > 0, clusters.ErrorOf(err, items[i]) == nil, i)
 	}
-	require.NoError(t, clusters.ErrorOf(nil, items[0]))
-	require.ErrorIs(t, clusters.ErrorOf(likes.ErrInvalid, items[0]), likes.ErrInvalid, "of a whole call")
 	registers := make([]likes.Register, len(items))
 	err = s.Registers(ctx, likes.Likes, 1, items, registers)
-	require.Error(t, clusters.ErrorOf(err, post(2)))
+	require.Error(t, err)
 	require.True(t, registers[0].Liked && registers[2].Liked)
 	cells := []store.CellValue{{N: -1}, {N: -1}}
 	err = s.State(ctx, []store.CellKey{{Counter: likes.Likes, Item: post(2)}, {Counter: likes.Likes, Item: post(3)}}, cells)
-	require.Error(t, clusters.ErrorOf(err, post(2)))
+	require.Error(t, err)
 	require.EqualValues(t, -1, cells[0].N)
 	require.EqualValues(t, 2, cells[1].N)
 	_, err = s.AuditItem(ctx, []store.Key{{Counter: likes.Likes, Item: post(1)}, {Counter: likes.Likes, Item: post(2)}})
-	require.NoError(t, clusters.ErrorOf(err, post(1)))
-	require.ErrorIs(t, clusters.ErrorOf(err, post(2)), likes.ErrUnavailable)
+	require.ErrorIs(t, err, likes.ErrUnavailable)
 	members, err := s.Likers(ctx, likes.Likes, post(3), 0, 10)
 	require.NoError(t, err)
 	require.Len(t, members, 2)

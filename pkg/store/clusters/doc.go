@@ -20,6 +20,5 @@
 //     is ErrUncertain; replays and events can safely be repeated.
 //   - Totals and a user's pages use one snapshot per database. Each count still
 //     matches its edges.
-//   - If a database is down, reads by item return a [PartialError]. Other reads
-//     fail rather than return incomplete data.
+//   - If a database is down, reads that need it fail rather than return incomplete data.
 package clusters

@@ -8,7 +8,7 @@ import (
 	"likectl/pkg/store"
 )
 
-// Counts implements [store.Edges] with one query in each database that owns any of the items; see [PartialError].
+// Counts implements [store.Edges] with one query in each database that owns any of the items.
 func (s *Store) Counts(ctx context.Context, c likes.Counter, items []likes.Item, out []store.CountRow) error {
 	s = s.pinned()
 	return byItem(s, items, out, func(db DB, items []likes.Item, out []store.CountRow) error {
@@ -16,7 +16,7 @@ func (s *Store) Counts(ctx context.Context, c likes.Counter, items []likes.Item,
 	})
 }
 
-// Registers implements [store.Edges] with one query in each database that owns any of the items; see [PartialError].
+// Registers implements [store.Edges] with one query in each database that owns any of the items.
 func (s *Store) Registers(ctx context.Context, c likes.Counter, user likes.UserID, items []likes.Item, out []likes.Register) error {
 	s = s.pinned()
 	return byItem(s, items, out, func(db DB, items []likes.Item, out []likes.Register) error {
@@ -46,7 +46,7 @@ func (s *Store) Likers(ctx context.Context, c likes.Counter, item likes.Item, af
 // Now implements [store.Edges] by the clock of database 0.
 func (s *Store) Now(ctx context.Context) (time.Time, error) { return s.dbs[0].Now(ctx) }
 
-// State implements [store.DirtyLog] with one snapshot per database; see [PartialError].
+// State implements [store.DirtyLog] with one snapshot per database.
 func (s *Store) State(ctx context.Context, keys []store.CellKey, out []store.CellValue) error {
 	s = s.pinned()
 	parts := s.divide(len(keys), func(i int) likes.Item { return keys[i].Item })

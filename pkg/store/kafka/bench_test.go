@@ -12,6 +12,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	containers "likectl/testcontainers"
 )
@@ -21,7 +22,7 @@ var event = []byte(`{"v":1,"event_id":"01a22f96-e9af-7311-be9f-1ae09935197f","us
 
 func openBench(b *testing.B, packed kafka.Compression) *kafka.Log {
 	b.Helper()
-	c := kafka.Default("b-"+likes.NewEventID(time.Now()).String(), containers.SharedKafka(b).Addr())
+	c := configtest.Kafka("b-"+likes.NewEventID(time.Now()).String(), containers.SharedKafka(b).Addr())
 	c.Replication, c.MinISR, c.Compression = 1, 1, packed
 	l, err := kafka.Open(b.Context(), c)
 	require.NoError(b, err)

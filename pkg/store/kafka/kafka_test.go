@@ -14,6 +14,7 @@ import (
 	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	containers "likectl/testcontainers"
 )
@@ -22,7 +23,7 @@ func TestMain(m *testing.M) { containers.Main(m) }
 
 func config(t *testing.T, addr string) kafka.Config {
 	t.Helper()
-	c := kafka.Default("t-"+likes.NewEventID(time.Now()).String(), addr)
+	c := configtest.Kafka("t-"+likes.NewEventID(time.Now()).String(), addr)
 	c.Partitions, c.Replication, c.MinISR = 8, 1, 1
 	// Use long timeouts for a busy machine. Timeout tests set their own.
 	c.Timeout = 30 * time.Second

@@ -10,6 +10,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	containers "likectl/testcontainers"
 )
@@ -17,7 +18,7 @@ import (
 // TestAnInstanceStartsWithoutKafka: the topic is found, and made, when Kafka is there.
 func TestAnInstanceStartsWithoutKafka(t *testing.T) {
 	broker := containers.StartKafka(t)
-	c := kafka.Default("late", broker.Addr())
+	c := configtest.Kafka("late", broker.Addr())
 	c.Partitions, c.Replication, c.MinISR = 4, 1, 1
 	c.Timeout = 30 * time.Second // the machine may be busy
 	broker.Kill(t)

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 
 	"likectl/pkg/ids"
 	"likectl/pkg/likes"
@@ -159,16 +158,9 @@ func (s *Store) Facts(ctx context.Context, viewer likes.UserID, items []likes.It
 	if err := store.CheckFacts(viewer, items); err != nil || len(items) == 0 {
 		return err
 	}
-	return s.FactsEach(ctx, slices.Repeat([]likes.UserID{viewer}, len(items)), items, out)
-}
-
-var _ visibility.Pairs = (*Store)(nil)
-
-// FactsEach implements [visibility.Pairs] with one statement.
-func (s *Store) FactsEach(ctx context.Context, viewers []likes.UserID, items []likes.Item, out []visibility.Facts) error {
 	out = out[:len(items)]
 	return s.read(ctx, fmt.Sprintf("read facts about %d items", len(items)), factsStatement, func(p *params) {
-		p.int8s(len(items), func(i int) int64 { return int64(viewers[i]) })
+		p.int8s(len(items), func(int) int64 { return int64(viewer) })
 		encodeItems(p, items)
 	}, func(v [][]byte) {
 		n := bigint(v[0]) - 1

@@ -27,7 +27,7 @@ func putItem(t *testing.T, s store.Catalog, id likes.ItemID, owner likes.UserID,
 	require.NoError(t, err)
 }
 
-func TestFactsEachUsesTheViewerOfEachItem(t *testing.T) {
+func TestFactsDependOnTheViewer(t *testing.T) {
 	r := newRaw(t, containers.SharedPostgres(t))
 	item := likes.Item{Type: 1, ID: 1}
 	putItem(t, r, item.ID, 7, visibility.Followers)
@@ -41,9 +41,11 @@ func TestFactsEachUsesTheViewerOfEachItem(t *testing.T) {
 	stranger := visibility.Facts{Known: true, Owner: 7, Level: visibility.Followers, State: visibility.Live}
 	blocked, follower := stranger, stranger
 	blocked.Blocked, follower.Follows = true, true
-	got := make([]visibility.Facts, 6)
-	require.NoError(t, r.FactsEach(t.Context(), []likes.UserID{5, 1, 2, 3, 4, 1}, []likes.Item{item, item, item, item, item, {Type: 1, ID: 2}}, got))
-	require.Equal(t, []visibility.Facts{stranger, blocked, blocked, blocked, follower, {}}, got)
+	for viewer, want := range map[likes.UserID]visibility.Facts{5: stranger, 1: blocked, 2: blocked, 3: blocked, 4: follower} {
+		got := make([]visibility.Facts, 2)
+		require.NoError(t, r.Facts(t.Context(), viewer, []likes.Item{item, {Type: 1, ID: 2}}, got))
+		require.Equal(t, []visibility.Facts{want, {}}, got, viewer)
+	}
 }
 
 func TestAddItemStoresOnlyANewItemUnderItsOwnID(t *testing.T) {

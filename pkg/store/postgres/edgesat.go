@@ -18,16 +18,7 @@ const (
 
 // EdgesAt implements [store.Ledger] with one statement.
 func (s *Store) EdgesAt(ctx context.Context, topic string, edges []likes.Edge, partitions []int, out []store.EdgeAt) error {
-	queries := make([]store.EdgeQuery, len(edges))
-	for i, e := range edges {
-		queries[i].Edge = e
-	}
-	return s.QueryEdges(ctx, topic, queries, partitions, out)
-}
-
-// QueryEdges is like [Store.EdgesAt], but may skip counts that the caller has cached.
-func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQuery, partitions []int, out []store.EdgeAt) error {
-	n := len(qs)
+	n := len(edges)
 	if n == 0 {
 		return nil
 	}
@@ -37,19 +28,19 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 	for i := range order {
 		order[i] = i
 	}
-	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(qs[a].User, qs[b].User) })
+	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(edges[a].User, edges[b].User) })
 
 	var epoch likes.Epoch
-	wants := wanted(qs, partitions)
+	wants := wanted(edges, partitions)
 	counts := map[store.Key]int64{}
 	next := map[int]int64{} // the next offset of each partition
 	err := s.at(ctx, fmt.Sprintf("read %d edges and counts", n), edgesAtStatement, func(p *params) {
 		p.text(topic)
-		encodeKeys(p, n, func(i int) store.Key { return store.KeyOf(qs[order[i]].Edge) })
-		p.int8s(n, func(i int) int64 { return int64(qs[order[i]].User) })
+		encodeKeys(p, n, func(i int) store.Key { return store.KeyOf(edges[order[i]]) })
+		p.int8s(n, func(i int) int64 { return int64(edges[order[i]].User) })
 		p.int2s(n, func(i int) int16 { return int16(partitions[order[i]]) }) //nolint:gosec // partition numbers fit in 16 bits
 		p.int2s(n, func(i int) int16 { return wants[order[i]] })
-		p.uuids(n, func(i int) [16]byte { return s.hash(qs[order[i]].User) })
+		p.uuids(n, func(i int) [16]byte { return s.hash(edges[order[i]].User) })
 	}, func(on session, v [][]byte) {
 		i := order[bigint(v[0])-1]
 		clock, erased, count, offset := v[2], v[5], v[6], v[7]
@@ -61,23 +52,22 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 		}
 
 		if erased != nil {
-			out[i].Erased = qs[i].User != 0
+			out[i].Erased = edges[i].User != 0
 		} else if clock != nil {
 			out[i].Register = likes.Register{Liked: boolean(v[3]), Clock: likes.Clock(bigint(clock)), LikedAt: timestamp(v[4])}
 		}
 		if count != nil {
-			counts[store.KeyOf(qs[i].Edge)] = bigint(count)
+			counts[store.KeyOf(edges[i])] = bigint(count)
 		}
 		if offset != nil {
 			next[partitions[i]] = bigint(offset)
 		}
 	})
 
-	// Queries of the same counter get the same count, and those of the same partition the same offset.
-	for i := range qs {
-		count, read := counts[store.KeyOf(qs[i].Edge)]
+	// Edges of the same counter get the same count, and those of the same partition the same offset.
+	for i := range edges {
+		count, read := counts[store.KeyOf(edges[i])]
 		out[i].Count = store.CountRow{N: count, Version: likes.CountVersion{Epoch: epoch}}
-		out[i].NoCount = !read
 		if read {
 			out[i].Count.Version.N = next[partitions[i]]
 		}
@@ -85,15 +75,14 @@ func (s *Store) QueryEdges(ctx context.Context, topic string, qs []store.EdgeQue
 	return err
 }
 
-// wanted returns, for each query, whether edgesAtSQL should also read the item's count and the partition's offset.
-// Each count and each offset is requested only once. Queries with Cached set need neither.
-func wanted(qs []store.EdgeQuery, partitions []int) []int16 {
-	wants := make([]int16, len(qs))
+// wanted returns, for each edge, whether edgesAtSQL should also read the item's count and the partition's offset.
+// Each count and each offset is requested only once.
+func wanted(edges []likes.Edge, partitions []int) []int16 {
+	wants := make([]int16, len(edges))
 	counts := map[store.Key]bool{}
 	offsets := map[int]bool{}
-	for i, q := range qs {
-		switch k := store.KeyOf(q.Edge); {
-		case q.Cached:
+	for i, e := range edges {
+		switch k := store.KeyOf(e); {
 		case !offsets[partitions[i]]:
 			wants[i], counts[k], offsets[partitions[i]] = wantsOffsetToo, true, true
 		case !counts[k]:

@@ -85,3 +85,8 @@ func ScanAllInSequence(s *Store, sorted int64) { s.scanLimits = scanLimits{sorte
 
 // LifetimeJitter returns by how much the lifetimes of the store's connections differ.
 func LifetimeJitter(s *Store) time.Duration { return s.pool.driver.Config().MaxConnLifetimeJitter }
+
+// CheckDurability reads the settings that decide whether an acknowledged like survives a crash of the server.
+func (s *Store) CheckDurability(ctx context.Context) ([]Finding, error) {
+	return durability(ctx, &s.pool)
+}

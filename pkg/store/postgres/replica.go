@@ -80,11 +80,6 @@ func (r *Replica) Facts(ctx context.Context, viewer likes.UserID, items []likes.
 	return r.s.Facts(ctx, viewer, items, out)
 }
 
-// FactsEach implements [visibility.Pairs].
-func (r *Replica) FactsEach(ctx context.Context, viewers []likes.UserID, items []likes.Item, out []visibility.Facts) error {
-	return r.s.FactsEach(ctx, viewers, items, out)
-}
-
 // Blocked behaves like [store.Catalog.Blocked].
 func (r *Replica) Blocked(ctx context.Context, viewer likes.UserID, users []likes.UserID, out []bool) error {
 	return r.s.Blocked(ctx, viewer, users, out)

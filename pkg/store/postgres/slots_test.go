@@ -1,6 +1,8 @@
 package postgres_test
 
 import (
+	"bytes"
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -89,7 +91,9 @@ func TestSlotRowsAreCopiedWhole(t *testing.T) {
 		for after, more := (store.Add{}), true; more; {
 			page, err := from.SlotEvents(ctx, set, after, 3)
 			require.NoError(t, err)
-			require.True(t, slices.IsSortedFunc(page.Rows, store.CompareEvents))
+			require.True(t, slices.IsSortedFunc(page.Rows, func(a, b store.Add) int {
+				return cmp.Or(bytes.Compare(a.Event[:], b.Event[:]), a.Key.Compare(b.Key))
+			}))
 			require.NoError(t, to.PutEvents(ctx, page.Rows))
 			after, more = page.Next, page.More
 		}

@@ -21,33 +21,20 @@ select e.*, n from unnest($1::bigint[], $5::uuid[]) with ordinality as w(u, hash
 where e.liked is not null or (select true from erasures where user_hash = w.hash)`
 )
 
-var _ store.UserSets = (*Store)(nil)
-
-// UserSet implements [store.UserSets].
-func (s *Store) UserSet(ctx context.Context, c likes.Counter, user likes.UserID, limit int) ([]store.SlotEdge, error) {
-	var out [1][]store.SlotEdge
-	err := s.userEdges(ctx, c, c, []likes.UserID{user}, limit, out[:], make([]bool, 1))
-	return out[0], err
-}
-
 // UserEdges implements [store.SetSource].
 func (s *Store) UserEdges(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error) {
 	var out [1][]store.SlotEdge
-	err := s.userEdges(ctx, 0, math.MaxInt16, []likes.UserID{user}, limit, out[:], make([]bool, 1))
+	err := s.UsersEdges(ctx, []likes.UserID{user}, limit, out[:], make([]bool, 1))
 	return out[0], err
 }
 
 // UsersEdges is UserEdges for several users, with one statement. It also reports which users without edges are erased.
 func (s *Store) UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error {
-	return s.userEdges(ctx, 0, math.MaxInt16, users, limit, out, erased)
-}
-
-func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) error {
 	clear(out)
 	return s.read(ctx, "read a user's edges", userSetStatement, func(p *params) {
 		p.int8s(len(users), func(i int) int64 { return int64(users[i]) })
-		p.int2(int16(first))
-		p.int2(int16(last))
+		p.int2(0) // all counters
+		p.int2(math.MaxInt16)
 		p.int8(int64(limit))
 		p.uuids(len(users), func(i int) [16]byte { return s.hash(users[i]) })
 	}, func(row [][]byte) {

@@ -82,26 +82,3 @@ func TestAWindowOfFirstLikesAddsToTheCounters(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 2, right)
 }
-
-func TestACachedCountIsReadOnlyWithAnEdge(t *testing.T) {
-	t.Parallel()
-	r := newCached(t, containers.SharedPostgres(t))
-	_, err := r.CommitWindow(t.Context(), window(lease(t, r, 1)[0], 5, like(1, 1), like(1, 2), like(2, 2), like(1, 3)))
-	require.NoError(t, err)
-	query := func(user, id int64, cached bool) store.EdgeQuery {
-		return store.EdgeQuery{Edge: like(user, id).Edge, Cached: cached}
-	}
-	qs := []store.EdgeQuery{query(9, 3, true), query(9, 2, true), query(9, 1, true), query(2, 2, true), query(8, 3, false), query(9, 4, false)}
-	out := make([]store.EdgeAt, len(qs))
-	require.NoError(t, r.QueryEdges(t.Context(), topic, qs, make([]int, len(qs)), out))
-	at := countAt(t, r).Version
-	for i, n := range []int64{1, 2, -1, 2, 1, 0} {
-		want := store.CountRow{N: n, Version: at}
-		if n < 0 {
-			want = store.CountRow{Version: likes.CountVersion{Epoch: at.Epoch}}
-		}
-		require.Equal(t, want, out[i].Count, i)
-		require.Equal(t, n < 0, out[i].NoCount, i)
-		require.Equal(t, i == 3, out[i].Liked, i)
-	}
-}

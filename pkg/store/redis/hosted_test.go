@@ -14,6 +14,7 @@ import (
 
 	"likectl/pkg/limit"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/limits"
 	containers "likectl/testcontainers"
@@ -28,7 +29,7 @@ func openHosted(t *testing.T, c redis.Config) *redis.Store {
 }
 
 func patient(addrs ...string) redis.Config {
-	c := redis.Default(addrs...)
+	c := configtest.Redis(addrs...)
 	c.Timeout = 15 * time.Second
 	return c
 }

@@ -12,6 +12,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	containers "likectl/testcontainers"
 )
@@ -28,7 +29,7 @@ type cells struct {
 }
 
 func config(addrs ...string) redis.Config {
-	c := redis.Default(addrs...)
+	c := configtest.Redis(addrs...)
 	c.Prefix = rand.Text()[:8] + ":"
 	// Tests share two cores with other tests. Those that are about the timeout set it.
 	c.Timeout = 10 * time.Second

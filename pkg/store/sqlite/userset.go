@@ -3,7 +3,6 @@ package sqlite
 import (
 	"context"
 	"database/sql/driver"
-	"math"
 	"time"
 
 	"likectl/pkg/likes"
@@ -11,19 +10,7 @@ import (
 )
 
 const selectUserSet statement = `SELECT item_type, item_id, liked, clock, liked_at, counter FROM edges INDEXED BY edges_by_user
-	WHERE user_id = ? AND counter BETWEEN ? AND ? LIMIT ?`
-
-var _ store.UserSets = (*Store)(nil)
-
-// UserSet implements [store.UserSets].
-func (s *Store) UserSet(ctx context.Context, c likes.Counter, user likes.UserID, limit int) ([]store.SlotEdge, error) {
-	return s.userEdges(ctx, c, c, user, limit)
-}
-
-// UserEdges implements [store.SetSource].
-func (s *Store) UserEdges(ctx context.Context, user likes.UserID, limit int) ([]store.SlotEdge, error) {
-	return s.userEdges(ctx, 0, math.MaxInt16, user, limit)
-}
+	WHERE user_id = ? LIMIT ?`
 
 // UsersEdges is UserEdges for several users. It also reports which users without edges are erased.
 func (s *Store) UsersEdges(ctx context.Context, users []likes.UserID, limit int, out [][]store.SlotEdge, erased []bool) (err error) {
@@ -35,9 +22,10 @@ func (s *Store) UsersEdges(ctx context.Context, users []likes.UserID, limit int,
 	return err
 }
 
-func (s *Store) userEdges(ctx context.Context, first, last likes.Counter, user likes.UserID, limit int) (all []store.SlotEdge, err error) {
+// UserEdges implements [store.SetSource].
+func (s *Store) UserEdges(ctx context.Context, user likes.UserID, limit int) (all []store.SlotEdge, err error) {
 	err = s.read(ctx, "read a user's edges", func(r *conn) error {
-		r.bind(int64(user), int64(first), int64(last), int64(limit))
+		r.bind(int64(user), int64(limit))
 		return r.query(ctx, selectUserSet, 1, func(v []driver.Value) {
 			item := likes.Item{Type: likes.ItemType(number(v[0])), ID: likes.ItemID(number(v[1]))}
 			all = append(all, store.SlotEdge{Edge: likes.Edge{Counter: likes.Counter(number(v[5])), Item: item, User: user}, Register: register(v[2], v[3], v[4])})

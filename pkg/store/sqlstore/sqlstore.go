@@ -36,7 +36,6 @@ type Database interface {
 	store.Ledger
 	store.EventLedger
 	store.CountLedger
-	store.UserSets
 	store.Sampler
 	listing.ByTime
 	outbox.Store

@@ -122,7 +122,7 @@ func RunErasedKeys(t *testing.T, s Cached) {
 // erasedInJournal checks that a reader which missed an erased bucket drops the user's cached rows, and keeps its items.
 func erasedInJournal(t *testing.T, s Cached) {
 	ctx, read, follower := t.Context(), s.FollowJournal(), journal.New()
-	require.NoError(t, follower.Poll(ctx, read))
+	follower.PollAll(ctx, []journal.Reader{read})
 	cached := follower.View().Stamp
 	_, err := s.PutBlock(ctx, store.Block{Blocker: 5, Blocked: 6}, true)
 	require.NoError(t, err)

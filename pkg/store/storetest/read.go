@@ -48,7 +48,7 @@ func testReads(t *testing.T, s Store) {
 			require.Equal(t, likes.Register{Liked: true, Clock: clockAt(id), LikedAt: at(id)}, registers[i])
 		}
 	}
-	if sets, ok := s.(store.UserSets); ok {
+	if sets, ok := s.(store.SetSource); ok {
 		testUserSet(t, s, sets)
 	}
 	other := make([]store.CountRow, 1)
@@ -57,8 +57,8 @@ func testReads(t *testing.T, s Store) {
 }
 
 // testUserSet checks that a user's set matches the registers read one by one.
-func testUserSet(t *testing.T, s Store, sets store.UserSets) {
-	all, err := sets.UserSet(t.Context(), likes.Likes, 1, 1000)
+func testUserSet(t *testing.T, s Store, sets store.SetSource) {
+	all, err := sets.UserEdges(t.Context(), 1, 1000)
 	require.NoError(t, err)
 	require.Len(t, all, 30, "the unlike included")
 	for _, e := range all {
@@ -67,10 +67,10 @@ func testUserSet(t *testing.T, s Store, sets store.UserSets) {
 		require.NotZero(t, one[0])
 		require.Equal(t, one[0], e.Register)
 	}
-	all, err = sets.UserSet(t.Context(), likes.Likes, 1, 7)
+	all, err = sets.UserEdges(t.Context(), 1, 7)
 	require.NoError(t, err)
 	require.Len(t, all, 7)
-	all, err = sets.UserSet(t.Context(), likes.Saves, 1, 7)
+	all, err = sets.UserEdges(t.Context(), 1_000_000, 7)
 	require.NoError(t, err)
 	require.Empty(t, all)
 }

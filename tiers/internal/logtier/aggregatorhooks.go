@@ -16,8 +16,6 @@ type AggregatorHooks struct {
 	Window func(cluster int, w WindowStats, took time.Duration, err error)
 	// Published is called after each attempt to update n counters in the cache.
 	Published func(cluster, n, failed int, took time.Duration)
-	// Beaten is called after each heartbeat for n partitions.
-	Beaten func(cluster, n int, err error)
 	// Drained is called after each scan of the dirty rows. A nil error means that the scan was complete.
 	Drained func(cluster, rows int, took time.Duration, err error)
 	// ReadFailed is called after each failed read of the log, which is then
@@ -56,12 +54,6 @@ func (h *AggregatorHooks) window(cluster int, w WindowStats, began time.Time, er
 func (h *AggregatorHooks) published(cluster, n, failed int, began time.Time) {
 	if h.Published != nil {
 		h.Published(cluster, n, failed, time.Since(began))
-	}
-}
-
-func (h *AggregatorHooks) beaten(cluster, n int, err error) {
-	if h.Beaten != nil {
-		h.Beaten(cluster, n, err)
 	}
 }
 

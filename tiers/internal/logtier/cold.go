@@ -11,7 +11,7 @@ import (
 
 var _ preload.Counts = (*Service)(nil)
 
-// Near implements [preload.Cached]. While the caches are strained it names no generation, so that outdated counts take
+// Near implements [preload.Counts]. While the caches are strained it names no generation, so that outdated counts take
 // their turns instead of being preloaded.
 func (s *Service) Near() (*near.Counts, int64) {
 	if s.strained() {

@@ -69,10 +69,9 @@ func (s *sweeper) run(ctx context.Context) {
 			continue
 		}
 		// The cache now reflects everything committed before this scan began.
-		err = s.cacheGuard.Do(ctx, func(ctx context.Context) error {
+		_ = s.cacheGuard.Do(ctx, func(ctx context.Context) error { // the next scan sends another
 			return s.backs.Beats.Beat(ctx, []store.Beat{{Cluster: s.n, Partition: s.parts, At: asked, Epoch: epoch, SetRun: run}})
 		})
-		s.hooks.beaten(s.n, 1, err)
 	}
 }
 

@@ -36,7 +36,6 @@ func (l *lane) beat(ctx context.Context) {
 	killpoint.Here("before beat")
 	l.beaten = time.Now()
 	err := l.cacheGuard.Do(ctx, func(ctx context.Context) error { return l.backs.Beats.Beat(ctx, l.beats) })
-	l.hooks.beaten(l.n, len(l.beats), err)
 	if err != nil {
 		return
 	}

@@ -11,7 +11,6 @@ import (
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/usersets"
 )
 
 // Database is one of the databases that the slots are divided among.
@@ -74,10 +73,6 @@ type Backends struct {
 	SetSlot func(likes.UserID) uint8
 	// Brokers, if not nil, lets the other partitions go on while one of the log's leaders is down.
 	Brokers store.Brokers
-	// Feed is ignored.
-	//
-	// Deprecated: set SetCache.
-	Feed usersets.Feed
 	// LogGuard and CacheGuard are optional circuit breakers.
 	LogGuard, CacheGuard ladder.Guard
 	// ReadTimeout replaces the default read timeout if it is longer. Set it if a store is configured with a long timeout.

@@ -383,25 +383,6 @@ func TestHas_WhatTheLogHasLostIsNotLiked(t *testing.T) {
 	})
 }
 
-func TestLag_SaysWhatIsNotEverywhere(t *testing.T) {
-	t.Parallel()
-	onBench(t, true, func(t *testing.T, b *bench) {
-		b.do(likes.Set, edgeOf(1, 1))
-		l, err := b.Lag(t.Context())
-		require.NoError(t, err)
-		require.EqualValues(t, 1, l.Records)
-		require.True(t, l.Blind)
-		b.apply()
-		applied := time.Now()
-		b.tell()
-		l, err = b.Lag(t.Context())
-		require.NoError(t, err)
-		require.Zero(t, l.Records)
-		require.False(t, l.Blind)
-		require.WithinDuration(t, applied, l.Told, 50*time.Millisecond)
-	})
-}
-
 func TestStart_RefusesWhatCannotBe(t *testing.T) {
 	t.Parallel()
 	onBench(t, false, func(t *testing.T, b *bench) {

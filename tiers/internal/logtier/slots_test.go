@@ -20,6 +20,7 @@ import (
 	"likectl/pkg/shard"
 	"likectl/pkg/slots"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	containers "likectl/testcontainers"
@@ -49,7 +50,7 @@ func (f servers) movers(tb testing.TB) *movers {
 		}
 		m.dbs = append(m.dbs, db)
 	}
-	cfg := kafka.Default(f.topic, f.kafka)
+	cfg := configtest.Kafka(f.topic, f.kafka)
 	cfg.Partitions, cfg.Replication, cfg.MinISR = partitions, 1, 1
 	var err error
 	m.log, err = kafka.Open(tb.Context(), cfg)

@@ -23,6 +23,7 @@ import (
 	"likectl/pkg/spool"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
@@ -125,13 +126,13 @@ func (f servers) start(tb testing.TB, n int) *process {
 	}
 	p.all, err = clusters.Following(follower, all)
 	require.NoError(tb, err)
-	cfg := redis.Default(f.redis...)
+	cfg := configtest.Redis(f.redis...)
 	cfg.Prefix, cfg.Timeout = f.prefix, f.within(200*time.Millisecond) // the machine of a test has other things to do
 	p.cells, err = redis.Open(ctx, cfg)
 	require.NoError(tb, err)
 	b.Cells, b.Recents, b.Beats, b.SetCache = p.cells, p.cells.Recents(), p.cells, p.cells
 	for topic, l := range map[string]**kafka.Log{f.topic: &p.log, f.topic + "-dead": &p.dead} {
-		cfg := kafka.Default(topic, f.kafka)
+		cfg := configtest.Kafka(topic, f.kafka)
 		cfg.Partitions, cfg.Replication, cfg.MinISR = partitions, 1, 1
 		*l, err = kafka.Open(ctx, cfg)
 		require.NoError(tb, err)

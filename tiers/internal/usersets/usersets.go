@@ -55,12 +55,6 @@ func (g Generation) With(n int64) Generation {
 	return g ^ g>>29 | 1
 }
 
-// Feed is unused. It remains because a deprecated field of the public API has this type.
-type Feed interface {
-	Tell(wrote func(likes.Edge))
-	Following() (since time.Time, current bool)
-}
-
 // Cache reads, fills and evicts user sets in the shared cache. It is safe for concurrent use. A nil Cache has no sets.
 type Cache struct {
 	shared Editor

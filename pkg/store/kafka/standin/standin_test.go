@@ -19,6 +19,7 @@ import (
 
 	"likectl/pkg/clock"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/kafka/standin"
 	"likectl/pkg/store/storetest"
@@ -40,7 +41,7 @@ func start(tb testing.TB, dir string) *standin.Broker {
 }
 
 func config(addr string) kafka.Config {
-	c := kafka.Default("likes", addr)
+	c := configtest.Kafka("likes", addr)
 	c.Partitions, c.Replication, c.MinISR = 4, 1, 1
 	c.Timeout = 30 * time.Second // the machine may be busy
 	return c

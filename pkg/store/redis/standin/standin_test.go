@@ -10,6 +10,7 @@ import (
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
+	"likectl/pkg/store/configtest"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/redis/standin"
 )
@@ -21,7 +22,7 @@ func TestItHoldsCells(t *testing.T) {
 	server, err := standin.Start(t.Context())
 	require.NoError(t, err)
 	defer server.Close()
-	c := redis.Default(server.Addr())
+	c := configtest.Redis(server.Addr())
 	c.CounterTTL, c.RecentTTL = 2*time.Second, 2*time.Second
 	c.Timeout = 10 * time.Second // the machine may be busy
 	cells, err := redis.Open(t.Context(), c)
