@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -182,9 +181,6 @@ func (c Control) begin(ctx context.Context, s Status, q Request) (Status, error)
 	}
 
 	plan, err := c.Plan(ctx, from, q)
-	if err == nil {
-		err = cmp.Or(requireRepartitions(plan.Route, s.Instances), requireUpgraded(plan.Route, s.Instances))
-	}
 	if err != nil {
 		return s, err
 	}

@@ -72,23 +72,3 @@ func TestAnInstanceReportsWhileItOpensATier(t *testing.T) {
 		require.False(t, all[0].healthy(), "the others do its share of the copy")
 	})
 }
-
-func TestAnOlderInstanceStopsATopicChangeOnlyAtTier3(t *testing.T) {
-	older, gone := Member{Name: "older", Grows: true}, Member{Grows: true, Silent: time.Hour}
-	plan := func(tier int, all ...Member) error {
-		return requireRepartitions([]Side{{Tier: tier, Topic: "a"}, {Tier: tier, Topic: "b"}}, append(all, Member{Grows: true, Repartitions: true}))
-	}
-	require.ErrorContains(t, plan(3, older), "instance older runs an older likectl")
-	require.NoError(t, plan(3, gone))
-	require.NoError(t, plan(4, older))
-}
-
-func TestAnInstanceThatRefusesTheSchemaStopsAMigration(t *testing.T) {
-	older, gone := Member{Name: "older"}, Member{Silent: time.Hour}
-	plan := func(embedded bool, m Member) error {
-		return requireUpgraded([]Side{{Tier: 1, Embedded: embedded}, {Tier: 2}}, []Member{{OpensLaterSchemas: true}, m})
-	}
-	require.ErrorContains(t, plan(false, older), "instance older runs an older likectl")
-	require.NoError(t, plan(false, gone))
-	require.NoError(t, plan(true, older))
-}

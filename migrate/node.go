@@ -240,8 +240,11 @@ func (n *Node) followWithHeartbeats(ctx context.Context, r Record) error {
 // heartbeat reports the instance's state if that has changed or a report is due.
 func (n *Node) heartbeat(ctx context.Context) error {
 	m := n.host.Describe()
-	m.Name, m.Confirmed, m.Problem, m.Grows, m.Repartitions = n.name, n.self.Confirmed, n.self.Problem, true, true
-	m.OpensLaterSchemas = true
+	m.Name = n.name
+	m.Confirmed = n.self.Confirmed
+	m.Problem = n.self.Problem
+	m.Grows, m.Repartitions, m.OpensLaterSchemas = true, true, true
+
 	every := idleHeartbeat
 	if n.Record().Active() {
 		every = activeHeartbeat

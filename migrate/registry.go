@@ -28,16 +28,14 @@ type Member struct {
 	Aggregates bool `json:"aggregates"`
 	// InProcess is true for tier 1 inside another program, which cannot follow a migration.
 	InProcess bool `json:"in_process,omitempty"`
-	// Grows is true if the instance's version supports slot moves and topic changes at tier 4.
-	Grows bool `json:"grows,omitempty"`
-	// Repartitions is true if it also supports topic changes at tier 3.
-	Repartitions bool `json:"repartitions,omitempty"`
-	// OpensLaterSchemas is true if it can open a database whose schema a later release has changed compatibly.
+	// These three are always true. The release 73db2665 refuses moves beside an instance that lacks one.
+	Grows             bool `json:"grows,omitempty"`
+	Repartitions      bool `json:"repartitions,omitempty"`
 	OpensLaterSchemas bool `json:"opens_later_schemas,omitempty"`
 	// Databases lists how many databases the instance knows in each region, as in "us-west:2 eu-west:1". It is empty
-	// below tier 5, and in versions whose regions cannot grow.
+	// below tier 5.
 	Databases string `json:"databases,omitempty"`
-	// Rules is a digest of the rules that the instance sets. It is empty in earlier versions and inside other programs.
+	// Rules is a digest of the rules that the instance sets. It is empty inside other programs.
 	Rules string `json:"rules,omitempty"`
 	// Spooled is the number of operations in the instance's spool.
 	Spooled int `json:"spooled,omitempty"`

@@ -18,37 +18,6 @@ func repartitions(a, b Side) bool {
 	return a.Tier == b.Tier && a.Needs().Log && sameRegions && !copies(a, b) && a.Topic != b.Topic
 }
 
-// requireRepartitions returns ErrInvalid if a route changes the topic of tier 3, and a running instance cannot do that.
-func requireRepartitions(route []Side, all []Member) error {
-	i := slices.IndexFunc(all, func(m Member) bool { return m.Alive() && !m.Repartitions })
-	if i >= 0 && len(route) == 2 && repartitions(route[0], route[1]) && !route[0].Needs().Registers {
-		return refuse("instance %s runs an older likectl, which cannot change the topic of tier 3; upgrade it first", all[i].Name)
-	}
-	return nil
-}
-
-// requireUpgraded returns ErrInvalid if a running instance is of a release that refuses this one's Postgres schema. It can
-// go on serving, but cannot open the target.
-func requireUpgraded(route []Side, all []Member) error {
-	i := slices.IndexFunc(all, func(m Member) bool { return m.Alive() && !m.OpensLaterSchemas })
-	if i >= 0 && len(route) > 1 && !route[0].Embedded {
-		return refuse("instance %s runs an older likectl, which cannot open the target; upgrade it first", all[i].Name)
-	}
-	return nil
-}
-
-// RequireGrowth returns ErrInvalid if a running instance is of a release that cannot move slots or change topics at tier
-// 4. See [Member.Grows].
-func RequireGrowth(ctx context.Context, reg Registry) error {
-	all, err := members(ctx, reg)
-	for _, m := range all {
-		if err == nil && m.Alive() && !m.Grows {
-			return refuse("instance %s runs an older likectl, which would miscount during this move; upgrade it first", m.Name)
-		}
-	}
-	return err
-}
-
 // DatabasesOf returns [Member.Databases] for a configuration's regions.
 func DatabasesOf(regions ...config.Region) string {
 	each := make([]string, len(regions))
@@ -68,8 +37,6 @@ func RequireReady(ctx context.Context, reg Registry, grows config.Region) error 
 	for _, m := range all {
 		switch {
 		case err != nil || !m.Alive():
-		case m.Databases == "":
-			return refuse("instance %s runs an older likectl, whose regions cannot grow; upgrade it first", m.Name)
 		case !slices.Contains(strings.Fields(m.Databases), DatabasesOf(grows)):
 			return refuse("instance %s is not configured with the %d databases of %s; restart it with the current configuration", m.Name, len(grows.Postgres), grows.Name)
 		}

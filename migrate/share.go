@@ -20,7 +20,7 @@ type Shared interface {
 
 // teamOf returns the named instance's position among the instances that can share work.
 func teamOf(name string, all []Member) ranges.Team {
-	all = slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return m.Name != name && (!m.Grows || !m.healthy()) })
+	all = slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return m.Name != name && !m.healthy() })
 	i := slices.IndexFunc(all, func(m Member) bool { return m.Name == name })
 	return ranges.Team{Index: i, Size: max(1, min(len(all), ranges.MaxTeam))}
 }

@@ -88,8 +88,7 @@ check 1 2
 check 3 3 --set-json 'extraVolumes=[{"name":"ca","secret":{"secretName":"ca"}}]' \
   --set-json 'extraVolumeMounts=[{"name":"ca","mountPath":"/ca"}]' --set podAnnotations.team=likes,podLabels.shard=1
 has sts/likectl-aggregator "$container.livenessProbe.httpGet.port" metrics
-# As after --reuse-values on a release of the chart's first version.
-check 3 4 --set={metrics,podMonitor,prometheusRule,ingress,backup,podLabels,extraEnv,securityContext}=null
+check 3 4 --set metrics.enabled=false
 has sts/likectl-aggregator "$container.readinessProbe.exec.command[1]" ready
 check 3 5 -f "$everything"
 has sts/likectl-reconciler "$container.livenessProbe.tcpSocket.port" metrics

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -26,7 +25,7 @@ func (recounter) Apply(_ context.Context, ms []likes.Mutation) []likes.Result {
 	return make([]likes.Result, len(ms))
 }
 
-func (recounter) Barrier(context.Context) error { return errors.ErrUnsupported }
+func (recounter) Barrier(context.Context) error { return nil }
 
 func (f recounter) Reconcile(_ context.Context, c reconcile.Config, _ func(int64, int64), _ func(reconcile.Found) error) (reconcile.Summary, error) {
 	return f(c)

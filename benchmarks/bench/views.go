@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -63,8 +62,7 @@ func (c *Config) checkViews(ctx context.Context, check *result.Check) error {
 
 // settle waits until reads show every acknowledged view.
 func (c *Config) settle(ctx context.Context) error {
-	err := c.Admin.Barrier(ctx)
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+	if err := c.Admin.Barrier(ctx); err != nil {
 		return fmt.Errorf("wait until the views are counted: %w", err)
 	}
 	if c.tier(ctx) == 1 {

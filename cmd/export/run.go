@@ -34,8 +34,6 @@ func run(ctx context.Context, out, errOut io.Writer, o Options) (err error) {
 		switch {
 		case ctx.Err() != nil:
 			return explain(ctx, o, export.Summary{}, ctx.Err())
-		case errors.Is(err, errors.ErrUnsupported):
-			_, _ = fmt.Fprintln(errOut, "warning: the server is of an earlier release; likes that still wait in its log or spool are not exported")
 		case err != nil:
 			return fmt.Errorf("nothing was exported: %w; --no-wait exports without them", err)
 		}

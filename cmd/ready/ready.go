@@ -134,7 +134,7 @@ type status struct {
 	Spool        *spool                `json:"spool"`
 
 	ready bool
-	tier  string // empty if the server is of an earlier release
+	tier  string
 	text  []byte // the raw response
 }
 
@@ -179,11 +179,7 @@ func (s *status) print(w io.Writer, output cli.Output) error {
 		return err
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s, mode %d", strings.ReplaceAll(s.Status, "_", " "), s.Mode)
-	if s.tier != "" {
-		b.WriteString(", tier " + s.tier)
-	}
-	b.WriteString("\n")
+	fmt.Fprintf(&b, "%s, mode %d, tier %s\n", strings.ReplaceAll(s.Status, "_", " "), s.Mode, s.tier)
 	for _, name := range slices.Sorted(maps.Keys(s.Dependencies)) {
 		if d := s.Dependencies[name]; !d.OK {
 			b.WriteString(cli.Paragraph("", fmt.Sprintf("%s is down since %s: %s", name, d.Since.UTC().Format(time.RFC3339), d.Means)))

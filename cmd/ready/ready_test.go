@@ -23,6 +23,7 @@ func serve(t *testing.T, answers ...string) string {
 	var asked atomic.Int64
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n := min(int(asked.Add(1)), len(answers)) - 1
+		w.Header().Set("Like-Tier", "3")
 		if r.URL.Path != "/readyz" {
 			w.WriteHeader(http.StatusNotFound)
 		} else if answers[n] != ready {
@@ -42,7 +43,7 @@ const (
 func TestItSaysWhatIsAway(t *testing.T) {
 	var out bytes.Buffer
 	require.NoError(t, Run(t.Context(), &out, Options{URL: serve(t, ready), Output: cli.Table}))
-	require.Equal(t, "ready, mode 2\nkafka is down since 2026-12-01T04:01:00Z: likes are kept\n1 operation in the spool, the oldest for 7 s\n", out.String())
+	require.Equal(t, "ready, mode 2, tier 3\nkafka is down since 2026-12-01T04:01:00Z: likes are kept\n1 operation in the spool, the oldest for 7 s\n", out.String())
 
 	out.Reset()
 	require.NoError(t, Run(t.Context(), &out, Options{URL: serve(t, ready), Output: cli.JSON}))
@@ -52,13 +53,13 @@ func TestItSaysWhatIsAway(t *testing.T) {
 	err := Run(t.Context(), &out, Options{URL: serve(t, waiting), Output: cli.Table})
 	require.ErrorContains(t, err, "is not ready")
 	require.Equal(t, cli.Failure, cli.CodeOf(err))
-	require.Equal(t, "not ready, mode 1\n3 operations in the spool, the oldest for 7 s\nthe spool is full: writes are refused\n", out.String())
+	require.Equal(t, "not ready, mode 1, tier 3\n3 operations in the spool, the oldest for 7 s\nthe spool is full: writes are refused\n", out.String())
 }
 
 func TestItWaits(t *testing.T) {
 	var out bytes.Buffer
 	require.NoError(t, Run(t.Context(), &out, Options{URL: serve(t, "what?", waiting, waiting, ready), Wait: time.Minute, Output: cli.Table}))
-	require.Contains(t, out.String(), "ready, mode 2\n")
+	require.Contains(t, out.String(), "ready, mode 2, tier 3\n")
 	require.ErrorContains(t, Run(t.Context(), io.Discard, Options{URL: serve(t, waiting), Wait: 150 * time.Millisecond}), "is not ready")
 
 	ctx, cancel := context.WithCancel(t.Context())

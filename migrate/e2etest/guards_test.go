@@ -56,12 +56,6 @@ func TestPlanRefusesAndChangesNothing(t *testing.T) {
 	require.Contains(t, f.migrate(2, "plan", "--to", "3"), "--target FILE")
 	require.Contains(t, f.migrate(2, "cutover", "--execute"), "no migration is under way")
 	require.Contains(t, f.migrate(0, "run", f.to(3)...), "Nothing was changed")
-
-	// A process that cannot follow is noticed beforehand.
-	older, err := postgres.Open(t.Context(), postgres.Config{DSN: f.dsn, MaxConns: 1, StatementTimeout: time.Minute, AllowUnsafe: true})
-	require.NoError(t, err)
-	require.Contains(t, f.migrate(1, "plan", f.to(3)...), "cannot follow a migration")
-	require.NoError(t, older.Close())
 	f.requireAt("none", 2)
 }
 

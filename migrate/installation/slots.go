@@ -82,16 +82,10 @@ func checkMayMoveSlots(ctx context.Context, cfg config.Config, first *postgres.S
 	if _, err := placement.Check(ctx, cfg, first, first, false); err != nil {
 		return usage.Mark(err)
 	}
-	if m.Stripes > 0 {
-		if err := migrate.RequireGrowth(ctx, first); err != nil {
-			return usage.Mark(err)
-		}
-	}
 	return nil
 }
 
-// CheckSpread fails if items and text ids cannot be spread over the databases: during a migration,
-// or while an instance of an older release runs.
+// CheckSpread fails if items and text ids cannot be spread over the databases, as during a migration.
 func CheckSpread(ctx context.Context, m *slots.Mover, cfg config.Config) error {
 	first := sqlstore.SharedOf(m.First)
 	r, err := migrate.Load(ctx, first)
@@ -100,9 +94,6 @@ func CheckSpread(ctx context.Context, m *slots.Mover, cfg config.Config) error {
 		return err
 	case r.Active():
 		return usage.Errorf("items cannot be spread during a migration; nothing was changed; finish it or roll it back first")
-	}
-	if err := migrate.RequireGrowth(ctx, first); err != nil {
-		return usage.Mark(err)
 	}
 	return CheckRegions(ctx, m, cfg)
 }

@@ -36,7 +36,7 @@ const (
 
 // backfillState is the stored progress of a [backfill], apart from the checkpoints of its ranges.
 type backfillState struct {
-	// Round counts the attempts. It is 0 if an earlier release leads the join.
+	// Round counts the attempts. It is 0 before the first.
 	Round int
 	// Needed has the offsets of the region's log at which the round began. The round replaces all records before them.
 	Needed []int64
@@ -63,7 +63,7 @@ func (b *backfill) save(ctx context.Context) error {
 	return writeNote(ctx, b.own, backfillNote, b.backfillState)
 }
 
-// nameOf returns the name of a work's checkpoint. The first round has the names of earlier releases, which may take part in it.
+// nameOf returns the name of a work's checkpoint. That of the first round has no number.
 func (b *backfill) nameOf(work string) string {
 	if b.Round <= 1 {
 		return work
@@ -94,7 +94,7 @@ func (b *backfill) lead(ctx context.Context) (tallies, edges int64, err error) {
 // help copies this instance's ranges.
 func (b *backfill) help(ctx context.Context) error {
 	_, err := b.copyTallies(ctx)
-	if err == nil && (b.Applying || b.Round == 0) {
+	if err == nil && b.Applying {
 		_, err = b.copyEdges(ctx)
 	}
 	return err

@@ -13,7 +13,6 @@ import (
 	"likectl/pkg/config"
 	"likectl/pkg/doctor"
 	"likectl/pkg/likes"
-	"likectl/pkg/retry"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
@@ -108,7 +107,7 @@ func (p planner) run(ctx context.Context, from migrate.Side, q migrate.Request) 
 	}
 	p.adviseIndex()
 	p.Explain()
-	return p.checkOlder(ctx)
+	return nil
 }
 
 // needsNoFile reports whether the data folder alone can open every tier. A recorded path would break when the project is moved.
@@ -354,26 +353,6 @@ func (p planner) checkTopic(ctx context.Context, cfg config.Config) error {
 			"they would be counted as this service's likes", "set kafka.topic in the target's configuration to a new name")
 	}
 	return err
-}
-
-// checkOlder looks for database sessions of instances that are too old to support migrations. It retries for a
-// moment, because this program's own checks briefly open similar sessions.
-func (p planner) checkOlder(ctx context.Context) error {
-	for began := time.Now(); !p.t.Side.Embedded; {
-		n, err := p.t.Postgres[0].UnnamedSessions(ctx)
-		if err != nil || n == 0 {
-			return err
-		}
-		if time.Since(began) > 2*time.Second {
-			p.Fail("older instances", fmt.Sprintf("%d sessions on the database belong to a likectl that cannot follow a migration", n),
-				"its writes would be refused", "upgrade or stop it; pg_stat_activity shows it with the application_name likectl")
-			break
-		}
-		if err := retry.Sleep(ctx, 100*time.Millisecond); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // ErrNoTopic means that the brokers do not have a topic.

@@ -191,7 +191,7 @@ func (p planner) addRepartition(ctx context.Context, to migrate.Side, q migrate.
 		return invalid("the service has used topic %s; set kafka.topic and kafka.dead_letter_topic in %s to new names", cfg.Kafka.Topic, q.Target)
 	}
 	p.Route = append(p.Route, to)
-	return migrate.RequireGrowth(ctx, p.reg)
+	return nil
 }
 
 // sameLog reports whether two configurations of a side need no migration.

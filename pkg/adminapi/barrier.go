@@ -2,7 +2,6 @@ package adminapi
 
 import (
 	"context"
-	"errors"
 	"net/http"
 )
 
@@ -17,12 +16,7 @@ func Barrier(c Config, wait func(context.Context) error) http.Handler {
 	return h
 }
 
-// Barrier waits until the server has applied every operation that it had acknowledged. It returns
-// [errors.ErrUnsupported] if the server is too old to have this route.
+// Barrier waits until the server has applied every operation that it had acknowledged.
 func (c *Client) Barrier(ctx context.Context) error {
-	err := c.call(ctx, http.MethodPost, PathBarrier, struct{}{}, &struct{}{})
-	if errors.Is(err, errNoRoute) {
-		return errors.ErrUnsupported
-	}
-	return err
+	return c.call(ctx, http.MethodPost, PathBarrier, struct{}{}, &struct{}{})
 }

@@ -158,7 +158,7 @@ func (c *Client) Reconcile(ctx context.Context, config reconcile.Config, at func
 			sum.Checked = e.Progress.Checked
 			at(e.Progress.Checked, e.Progress.Estimate)
 			if config.Report != nil {
-				config.Report(e.Progress.status())
+				config.Report(e.Progress.Step)
 			}
 		case e.Notice != "" && config.Notify != nil:
 			config.Notify(e.Notice)

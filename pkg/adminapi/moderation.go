@@ -2,8 +2,6 @@ package adminapi
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
 	"likectl/pkg/moderation"
 )
@@ -21,23 +19,15 @@ func (h *Handler) WithModeration(m moderation.Moderator) *Handler {
 
 // LookUpItem runs [moderation.Stores.LookUpItem] in the server.
 func (c *Client) LookUpItem(ctx context.Context, q moderation.Query) (moderation.Item, error) {
-	return moderate[moderation.Item](ctx, c, pathItem, q)
+	return postJSON[moderation.Item](ctx, c, pathItem, q)
 }
 
 // LookUpUser runs [moderation.Stores.LookUpUser] in the server.
 func (c *Client) LookUpUser(ctx context.Context, q moderation.Query) (moderation.User, error) {
-	return moderate[moderation.User](ctx, c, pathUser, q)
+	return postJSON[moderation.User](ctx, c, pathUser, q)
 }
 
 // Retract runs [moderation.Stores.Retract] in the server.
 func (c *Client) Retract(ctx context.Context, r moderation.Retraction) (moderation.Retracted, error) {
-	return moderate[moderation.Retracted](ctx, c, pathRetract, r)
-}
-
-func moderate[Answer any](ctx context.Context, c *Client, path string, request any) (Answer, error) {
-	answer, err := postJSON[Answer](ctx, c, path, request)
-	if errors.Is(err, errNoRoute) {
-		err = fmt.Errorf("the server at %s is of an earlier release and lacks this command; upgrade it", c.base)
-	}
-	return answer, err
+	return postJSON[moderation.Retracted](ctx, c, pathRetract, r)
 }

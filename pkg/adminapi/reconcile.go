@@ -121,7 +121,7 @@ func (h *Handler) stream(w http.ResponseWriter, walk *reconcile.Walk, events <-c
 			e = next
 		case <-tick.C:
 			checked, estimate := walk.Progress()
-			e.Progress = &progress{checked, estimate, new(walk.Status())}
+			e.Progress = &progress{checked, estimate, walk.Status()}
 		}
 		_ = rc.SetWriteDeadline(time.Now().Add(sendTimeout))
 		if err := enc.Encode(e); err != nil {

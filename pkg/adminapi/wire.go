@@ -214,17 +214,9 @@ type event struct {
 }
 
 type progress struct {
-	Checked  int64 `json:"checked"`
-	Estimate int64 `json:"estimate"`
-	// Step is nil in the responses of earlier releases.
-	Step *reconcile.Status `json:"step,omitempty"`
-}
-
-func (p *progress) status() reconcile.Status {
-	if p.Step == nil {
-		return reconcile.Status{Unit: "counters", Done: p.Checked, Total: p.Estimate}
-	}
-	return *p.Step
+	Checked  int64            `json:"checked"`
+	Estimate int64            `json:"estimate"`
+	Step     reconcile.Status `json:"step"`
 }
 
 type found struct {

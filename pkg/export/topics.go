@@ -2,14 +2,12 @@ package export
 
 import (
 	"context"
-	"errors"
 
-	"likectl/pkg/likes"
 	"likectl/pkg/retry"
 	"likectl/pkg/store/tables"
 )
 
-// topics reads the topics alongside the items. Both tables have the same key. The zero value has no topics.
+// topics reads the topics alongside the items. Both tables have the same key.
 type topics struct {
 	pages CatalogPages
 	rows  []tables.Row
@@ -18,9 +16,6 @@ type topics struct {
 func openTopics(ctx context.Context, pages CatalogPages) (topics, error) {
 	t := topics{pages: pages}
 	err := t.read(ctx, nil)
-	if errors.Is(err, likes.ErrInvalid) { // the server is of an earlier release
-		return topics{}, nil
-	}
 	return t, err
 }
 

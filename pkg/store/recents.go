@@ -72,7 +72,6 @@ type Beats interface {
 	// Beat stores heartbeats, replacing earlier ones for the same database and partition. A partial one is kept beside
 	// the last whole one.
 	Beat(ctx context.Context, beats []Beat) error
-	// Beats returns the latest heartbeats. If an earlier release wrote a heartbeat without [Beat.Applied], that field
-	// gets the value of [Beat.At].
+	// Beats returns the latest heartbeats.
 	Beats(ctx context.Context) ([]Beat, error)
 }

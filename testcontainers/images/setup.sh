@@ -49,16 +49,10 @@ built_here() { [ -n "$(label "$1")" ]; }
 present() { # IMAGE DIR
   if built_here "$(own "$1")"; then [ "$(label "$(own "$1")")" = "$(context_hash "$2")" ]; else label "$1" >/dev/null; fi
 }
-adopt() { # IMAGE: earlier releases built substitutes under the official names
-  [[ $1 != likectl/* ]] && built_here "$1" || return 0
-  built_here "$(own "$1")" || docker tag "$1" "$(own "$1")"
-  say "$1 is an earlier run's substitute, not the official image; to free the name: docker rmi $1"
-}
 
 missing=()
 for image in "${images[@]}"; do
   dir=$(dir_of "$image")
-  adopt "$image"
   present "$image" "$dir" || missing+=("$image")
 done
 if [ ${#missing[@]} -eq 0 ]; then say "all ${#images[@]} images are there"; exit 0; fi

@@ -20,12 +20,9 @@ type Watched struct {
 	Cells
 	// NoConfirm reports a failed announcement as done. NoGaps hides gaps. NoWait trusts the log right after a failover.
 	NoConfirm, NoGaps, NoWait bool
-	// NoFallback lets a full log drop the changes that have values. NoKeys hides them from an earlier release.
-	NoFallback, NoKeys bool
+	// NoFallback lets a full log drop the changes that have values.
+	NoFallback bool
 }
-
-// earlier reports whether the process is of a release that knows no values. The fault "old" has one such process in each role.
-func (c Watched) earlier() bool { return c.N == 0 && c.world.On("old") }
 
 // withoutValues removes the values from a part of the log, and optionally the keys that have one.
 func withoutValues(all []store.Key, andTheirKeys bool) (keys []store.Key) {
@@ -45,8 +42,8 @@ func (Watched) ChooseLayout(time.Duration) {}
 // Announce implements near.ChangeLog.
 func (c Watched) Announce(_ context.Context, keys []store.Key) error {
 	keys = slices.Clone(keys) // it may be performed later
-	if full := c.world.On("full") && c.Chance("announce", .3); full || c.earlier() {
-		keys = withoutValues(keys, full && c.NoFallback)
+	if c.world.On("full") && c.Chance("announce", .3) {
+		keys = withoutValues(keys, c.NoFallback)
 	}
 	err := c.Ask("announce", func(q *Master) {
 		if q.Log != nil {
@@ -81,8 +78,5 @@ func (c Watched) Changes(_ context.Context, cursor string) (keys []store.Key, ne
 	if id != log.id || len(log.announcements)-seen > c.world.LogLength {
 		return nil, next, c.NoGaps, nil
 	}
-	if keys = slices.Concat(log.announcements[seen:]...); c.earlier() {
-		keys = withoutValues(keys, c.NoKeys)
-	}
-	return keys, next, true, nil
+	return slices.Concat(log.announcements[seen:]...), next, true, nil
 }

@@ -26,7 +26,6 @@ import (
 const (
 	announceFirst variant = "counts are announced before their puts are confirmed"
 	deletionValue variant = "a deletion is announced with its value"
-	noKeys        variant = "an earlier release does not find the key of a value"
 	noFallback    variant = "a full log drops values with their keys"
 )
 
@@ -130,7 +129,7 @@ type valuesCache struct {
 }
 
 func (k *node) valuesCache() store.Cells {
-	return valuesCache{simtest.Watched{Cells: simtest.Cells{Node: k.Node}, NoKeys: k.broken == noKeys, NoFallback: k.broken == noFallback}, k}
+	return valuesCache{simtest.Watched{Cells: simtest.Cells{Node: k.Node}, NoFallback: k.broken == noFallback}, k}
 }
 
 func (c valuesCache) Get(ctx context.Context, keys []store.CellKey, out []store.Cell) {

@@ -94,7 +94,6 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{Rule: youngLog, With: "split", Seed: 1090},
 		{Rule: announceFirst, With: "bursts+full"},
 		{Rule: deletionValue, With: "bursts+delete"},
-		{Rule: noKeys, With: "bursts+old"},
 		{Rule: noFallback, With: "bursts+full"},
 	})
 }

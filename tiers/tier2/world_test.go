@@ -22,7 +22,7 @@ type faults = simtest.Faults
 var allFaults = []faults{
 	"none", "crash", "stall", "lost", "cut", "evict", "flush", "failover", "split", "crash+evict",
 	"stall+failover", "lost+stall", "late", "late+evict", "pgloss", "away", "away+crash+lost", "away+late", "all", "all+away", "all+pgloss", "refuse",
-	"bursts+lag", "bursts+slow", "bursts+delay+delete", "bursts+lag+old+full", "bursts+lag+delay+pgloss+flush+crash",
+	"bursts+lag", "bursts+slow", "bursts+delay+delete", "bursts+lag+full", "bursts+lag+delay+pgloss+flush+crash",
 	"long", "long+stall+refuse", "long+away", "long+away+pgloss", "long+all+away", "long+all+pgloss",
 }
 

@@ -96,14 +96,7 @@ func secretFingerprint(data string) string {
 
 // runsAlone reports whether the store is known to have no other instance.
 func runsAlone(ctx context.Context, first *postgres.Store) bool {
-	if first == nil {
-		return true
-	}
-	if !Answered(first) || sides.RefuseRunning(ctx, first) != nil {
-		return false
-	}
-	unlisted, err := first.UnnamedSessions(ctx) // the first release sends no heartbeats
-	return err == nil && unlisted == 0
+	return first == nil || Answered(first) && sides.RefuseRunning(ctx, first) == nil
 }
 
 // WithRedis connects to a Redis for one task.

@@ -131,23 +131,3 @@ func (s *Store) AllowTopic(ctx context.Context, topic string) error {
 		return err
 	})
 }
-
-// unnamedSQL counts the sessions with the default application name. Stores with a [Config.Writer] use a different name.
-// Commands have no Writer and are counted too, but their sessions are brief.
-const unnamedSQL = `
-select count(*) from pg_stat_activity
-where datname = current_database() and application_name = 'likectl' and pid <> pg_backend_pid()`
-
-// UnnamedSessions counts the sessions of likectl processes that set no [Config.Writer], such as older versions. Behind
-// a pooler it returns 0, because an idle session there keeps the application name of its last client.
-func (s *Store) UnnamedSessions(ctx context.Context) (n int, err error) {
-	err = s.registryCall(ctx, "look for older instances", func(ctx context.Context) error {
-		return s.pool.useCurrent(ctx, func(on session) error {
-			if on.local != "" {
-				return nil
-			}
-			return on.QueryRow(ctx, unnamedSQL).Scan(&n)
-		})
-	})
-	return n, err
-}

@@ -134,11 +134,11 @@ func parseWholeBeat(fields map[string]string, field string) (store.Beat, bool) {
 	if !splitNumbers(fields[field], &at, &epoch) {
 		return store.Beat{}, false
 	}
-	b := store.Beat{At: time.UnixMicro(at).UTC(), Epoch: likes.Epoch(epoch)}
-	b.Applied = b.At
-	if splitNumbers(fields[field+appliedSuffix], &of, &applied) && of == at {
-		b.Applied = fromMicros(applied)
+	if !splitNumbers(fields[field+appliedSuffix], &of, &applied) || of != at {
+		return store.Beat{}, false
 	}
+
+	b := store.Beat{At: time.UnixMicro(at).UTC(), Epoch: likes.Epoch(epoch), Applied: fromMicros(applied)}
 	if splitNumbers(fields[field+setsSuffix], &of, &run) && of == at {
 		b.SetRun = run
 	}

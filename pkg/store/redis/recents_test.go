@@ -132,9 +132,7 @@ func TestBeats(t *testing.T) {
 	})
 }
 
-// TestBeats_OfAnotherRelease: while a release is rolled out, and when it is rolled back,
-// each reads the other's.
-func TestBeats_OfAnotherRelease(t *testing.T) {
+func TestBeats_WithoutItsAppliedTimeAHeartbeatIsMissing(t *testing.T) {
 	everywhere(t, func(t *testing.T, addrs []string) {
 		s := settled(t, config(addrs...))
 		now := time.Now().UTC().Truncate(time.Microsecond)
@@ -145,24 +143,15 @@ func TestBeats_OfAnotherRelease(t *testing.T) {
 			require.Len(t, all, 1)
 			return all[0]
 		}
-		before := func(at time.Time, epoch int) { // as the release before writes it
-			t.Helper()
-			require.NoError(t, s.Client().HSet(t.Context(), s.BeatsKey(), "1:5", fmt.Sprintf("%d:%d", at.UnixMicro(), epoch)).Err())
-		}
-		before(now, 4)
-		old := store.Beat{Cluster: 1, Partition: 5, At: now, Epoch: 4, Applied: now}
-		require.Equal(t, old, only(), "it says nothing of the log")
-
-		said := store.Beat{Cluster: 1, Partition: 5, At: now.Add(time.Second), Epoch: 4, Applied: now.Add(-time.Hour)}
+		said := store.Beat{Cluster: 1, Partition: 5, At: now, Epoch: 4, Applied: now.Add(-time.Hour)}
 		require.NoError(t, s.Beat(t.Context(), []store.Beat{said}))
 		require.Equal(t, said, only())
-		text, err := s.Client().HGet(t.Context(), s.BeatsKey(), "1:5").Result()
-		require.NoError(t, err)
-		require.Equal(t, fmt.Sprintf("%d:4", said.At.UnixMicro()), text, "what the release before reads")
+		require.Equal(t, fmt.Sprintf("%d:4", now.UnixMicro()), s.Client().HGet(t.Context(), s.BeatsKey(), "1:5").Val(), "73db2665 reads this")
 
-		before(now.Add(2*time.Second), 4)
-		old.At, old.Applied = now.Add(2*time.Second), now.Add(2*time.Second)
-		require.Equal(t, old, only(), "what is left of the newer one is of another beat")
+		require.NoError(t, s.Client().HSet(t.Context(), s.BeatsKey(), "1:5", fmt.Sprintf("%d:4", now.UnixMicro()+1)).Err())
+		all, err := s.Beats(t.Context())
+		require.NoError(t, err)
+		require.Empty(t, all, "the other fields are of another heartbeat")
 
 		unknown := store.Beat{Cluster: 1, Partition: 5, At: now.Add(3 * time.Second), Epoch: 4}
 		require.NoError(t, s.Beat(t.Context(), []store.Beat{unknown}))

@@ -25,7 +25,7 @@ type faults = simtest.Faults
 var allFaults = []faults{
 	"none", "crash", "stall", "zombie", "produce", "spool", "evict", "flush", "failover", "cut", "away", "lost", "repair",
 	"cut+crash", "cut+away", "zombie+evict+stall", "crash+failover", "spool+flush", "away+zombie", "lost+crash", "repair+evict+stall", "all",
-	"clicks+zombie", "clicks+all", "repair+delay+old+full", "node", "node+crash+lost", "leader+zombie", "node+leader+all",
+	"clicks+zombie", "clicks+all", "repair+delay+full", "node", "node+crash+lost", "leader+zombie", "node+leader+all",
 }
 
 // partitions is how many the simulated log has; the pseudo partition of the dirty rows

@@ -1,5 +1,3 @@
-{{/* `helm upgrade --reuse-values` omits the defaults of new values, so templates read those as (.Values.group).key. */}}
-
 {{/* Short enough for a role and a StatefulSet's revision hash to fit into a label. */}}
 {{- define "likectl.name" -}}
 {{ ternary .Release.Name (print .Release.Name "-likectl") (contains "likectl" .Release.Name) | trunc 40 | trimSuffix "-" }}
@@ -20,8 +18,8 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 
 {{/* Empty if the port is closed. */}}
 {{- define "likectl.metricsPort" -}}
-{{- if has (int (.Values.metrics).port) (list 8080 9090) }}{{ fail "metrics.port: 8080 and 9090 are taken by the API and the admin listener" }}{{ end }}
-{{- if or (.Values.metrics).enabled (.Values.podMonitor).enabled }}{{ (.Values.metrics).port | default 9464 }}{{ end }}
+{{- if has (int .Values.metrics.port) (list 8080 9090) }}{{ fail "metrics.port: 8080 and 9090 are taken by the API and the admin listener" }}{{ end }}
+{{- if or .Values.metrics.enabled .Values.podMonitor.enabled }}{{ .Values.metrics.port }}{{ end }}
 {{- end }}
 
 {{- define "likectl.bytes" -}}

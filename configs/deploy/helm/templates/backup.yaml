@@ -1,4 +1,4 @@
-{{- if (.Values.backup).enabled }}
+{{- if .Values.backup.enabled }}
 {{- $backup := .Values.backup }}
 {{- $name := include "likectl.name" . }}
 {{- $retention := required "backup.retention: say how long backups are kept, such as 14d" $backup.retention | toString }}

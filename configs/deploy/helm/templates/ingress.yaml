@@ -1,4 +1,4 @@
-{{- if (.Values.ingress).enabled }}
+{{- if .Values.ingress.enabled }}
 {{- $ingress := .Values.ingress }}
 {{- if not $ingress.hosts }}{{ fail "ingress.hosts: list the API's host names, such as [likes.example.com]" }}{{ end }}
 apiVersion: networking.k8s.io/v1

@@ -1,4 +1,4 @@
-{{- if (.Values.podMonitor).enabled }}
+{{- if .Values.podMonitor.enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
@@ -15,7 +15,7 @@ spec:
       interval: {{ quote . }}
       {{- end }}
 {{- end }}
-{{- if (.Values.prometheusRule).enabled }}
+{{- if .Values.prometheusRule.enabled }}
 {{- $files := ternary "alerts/*" "alerts/likectl.rules.yml" (eq (int .Values.config.tier) 5) }}
 ---
 apiVersion: monitoring.coreos.com/v1
