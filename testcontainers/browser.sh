@@ -27,7 +27,6 @@ case ${1:-} in
     testcontainers/browser.sh install
     hash firefox-esr WebKitWebDriver xvfb-run 2>/dev/null || testcontainers/images/apt.sh firefox-esr webkit2gtk-driver xvfb xauth fonts-dejavu-core
     testcontainers/tools.sh geckodriver ;;
-  pack) mkdir -p "${2:?name a folder}" && npm pack --silent --pack-destination "$2" ;; # earlier manuals named this
   build)
     rm -rf sdk/dist && compile_sdk sdk/dist
     for entry in $entries; do bundle "$entry" >"${entry%.ts}.js"; done ;;

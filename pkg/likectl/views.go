@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -38,7 +36,7 @@ type Viewed struct {
 }
 
 // Views counts a view of each of up to 100 items in one request, and returns their outcomes in order. An item that is
-// named twice counts once. A server of an earlier release gets a request for each item.
+// named twice counts once.
 func (c *Client) Views(ctx context.Context, viewer string, items []Item, o ViewOptions) ([]Viewed, error) {
 	switch {
 	case len(items) == 0:
@@ -114,9 +112,7 @@ func itemsOf(viewed []*Viewed) []Item {
 
 // sendViews returns an outcome for each item. If the whole request fails, each has its error.
 func sendViews(ctx context.Context, via *client.Client, viewer string, items []Item, o ViewOptions) ([]Viewed, error) {
-	common := fields{"user_id": viewer, "counter": o.Counter, "event_id": o.EventID}
-	batch := maps.Clone(common)
-	batch["items"] = items
+	batch := fields{"user_id": viewer, "counter": o.Counter, "event_id": o.EventID, "items": items}
 	var response struct {
 		Results []struct {
 			written
@@ -124,9 +120,6 @@ func sendViews(ctx context.Context, via *client.Client, viewer string, items []I
 		}
 	}
 	err := send(ctx, via, http.MethodPost, "views", batch, &response)
-	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusNotFound {
-		return sendSingleViews(ctx, via, items, common)
-	}
 	if err == nil && len(response.Results) != len(items) {
 		err = likes.Errorf(ErrUncertain, "POST /v1/views: the response has %d results for %d items", len(response.Results), len(items))
 	}
@@ -136,31 +129,6 @@ func sendViews(ctx context.Context, via *client.Client, viewer string, items []I
 		if err == nil {
 			viewed[i].Result = response.Results[i].result()
 			viewed[i].Err = response.Results[i].ofView(item)
-		}
-	}
-	return viewed, err
-}
-
-// sendSingleViews is sendViews for a server without the route. As there, the call fails if all items do, unless one was
-// not found.
-func sendSingleViews(ctx context.Context, via *client.Client, items []Item, common fields) ([]Viewed, error) {
-	viewed := make([]Viewed, len(items))
-	var all sync.WaitGroup
-	for i, item := range items {
-		all.Go(func() {
-			var response written
-			err := send(ctx, via, http.MethodPost, "view", maps.Clone(common).with(item), &response)
-			viewed[i] = Viewed{Item: item, Result: response.result(), Err: err}
-		})
-	}
-	all.Wait()
-	err := viewed[0].Err
-	for _, v := range viewed {
-		switch {
-		case v.Err == nil, errors.Is(v.Err, ErrNotFound):
-			return viewed, nil
-		case errors.Is(v.Err, ErrUncertain):
-			err = v.Err
 		}
 	}
 	return viewed, err

@@ -67,7 +67,7 @@ export class Client {
     /** Counts a view of each of up to 100 items in one request, and returns their outcomes in order. */
     async views(items, options = {}) {
         const fields = viewsQuery(items, options);
-        const outcomes = await sendViews(this.url, fields, (route, body) => this.#call("POST", route, body));
+        const outcomes = await sendViews(fields, (route, body) => this.#call("POST", route, body));
         return items.map((item, i) => ({ item, ...outcomes[i] }));
     }
     /** Returns the counts of up to 500 items, and the visitor's own reactions. */

@@ -1,4 +1,4 @@
-import { LikeError, type Viewed, type ViewOptions } from "./protocol.js";
+import { type LikeError, type Viewed, type ViewOptions } from "./protocol.js";
 /** Returns a version 7 UUID, whose order keeps the server's index compact. Pages on plain HTTP lack randomUUID. */
 export declare function newEventId(): string;
 /** Checks the arguments of `views`, and returns the API's fields. */
@@ -14,6 +14,6 @@ type Query = ReturnType<typeof viewsQuery>;
 type Post = <T>(route: string, fields: object) => Promise<T>;
 export type Outcome = Omit<Viewed, "item">;
 export declare const failedWith: ({ code, message }: LikeError) => Outcome;
-/** Returns an outcome for each item. A server without the route gets single views with the same event id. */
-export declare function sendViews(url: string, query: Query, post: Post): Promise<Outcome[]>;
+/** Returns an outcome for each item. */
+export declare function sendViews(query: Query, post: Post): Promise<Outcome[]>;
 export {};

@@ -177,7 +177,7 @@ export class Likes {
   async views(viewer: Viewer, items: Item[], options: ViewOptions = {}): Promise<Viewed[]> {
     const fields = viewsQuery(items, options);
     const post = <T>(route: string, body: object) => this.#as<T>(viewer, "POST", route, body);
-    const outcomes = await sendViews(this.#options.url, fields, post).catch((error) => {
+    const outcomes = await sendViews(fields, post).catch((error) => {
       if (viewer || !(error instanceof LikeError && error.status === 429)) throw error;
       return items.map(() => failedWith(error));
     });
@@ -194,9 +194,7 @@ export class Likes {
     const visible = page.filter(({ error }) => !error);
     const query = { ...fields, items: visible.map(({ item }) => wire(item)) };
     const post = <T>(route: string, body: object) => this.#call<T>("POST", route, body);
-    const counted = await sendViews(this.#options.url, query, post).catch((error) =>
-      visible.map(() => failedWith(asError(error))),
-    );
+    const counted = await sendViews(query, post).catch((error) => visible.map(() => failedWith(asError(error))));
     for (const [i, viewed] of limited.entries()) {
       const seen = page[i];
       if (!seen) return; // the items keep their refusal

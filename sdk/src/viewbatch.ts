@@ -1,11 +1,6 @@
 // POST /v1/views, for both clients.
 import { checkOptions, invalid, listOf, textOf, wire } from "./check.js";
-import { LikeError, maxViews, type Viewed, type ViewOptions } from "./protocol.js";
-
-/** How long a server without the route gets single views, before it is tried again. */
-const singleFor = 60_000;
-/** The time until which that holds, by the server's address. */
-const singleUntil = new Map<string, number>();
+import { type LikeError, maxViews, type Viewed, type ViewOptions } from "./protocol.js";
 
 /** Returns a version 7 UUID, whose order keeps the server's index compact. Pages on plain HTTP lack randomUUID. */
 export function newEventId(): string {
@@ -43,33 +38,9 @@ function outcomeOf({ count, hidden, error, detail = "" }: Answer): Outcome {
 
 export const failedWith = ({ code, message }: LikeError): Outcome => ({ error: { error: code, detail: message } });
 
-/** Returns an outcome for each item. A server without the route gets single views with the same event id. */
-export async function sendViews(url: string, query: Query, post: Post): Promise<Outcome[]> {
+/** Returns an outcome for each item. */
+export async function sendViews(query: Query, post: Post): Promise<Outcome[]> {
   if (query.items.length === 0) return [];
-  if (Date.now() < (singleUntil.get(url) ?? 0)) return sendSingleViews(query, post);
-  try {
-    const { results } = await post<{ results: Answer[] }>("views", query);
-    return results.map(outcomeOf);
-  } catch (error) {
-    if (!(error instanceof LikeError && error.status === 404)) throw error;
-  }
-  singleUntil.set(url, Date.now() + singleFor);
-  return sendSingleViews(query, post);
-}
-
-/** As with a batch, the call fails if all items do, unless one was not found. */
-async function sendSingleViews({ items, ...common }: Query, post: Post): Promise<Outcome[]> {
-  const failures: LikeError[] = [];
-  const send = async (item: object) => {
-    try {
-      return outcomeOf(await post<Answer>("view", { ...item, ...common }));
-    } catch (error) {
-      if (!(error instanceof LikeError)) throw error;
-      if (error.code !== "not_found") failures.push(error);
-      return failedWith(error);
-    }
-  };
-  const outcomes = await Promise.all(items.map(send));
-  if (failures.length === items.length) throw failures.find((error) => error.temporary) ?? failures[0];
-  return outcomes;
+  const { results } = await post<{ results: Answer[] }>("views", query);
+  return results.map(outcomeOf);
 }

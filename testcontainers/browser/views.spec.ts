@@ -11,8 +11,8 @@ interface Api {
   likes: Likes;
   /** The paths of the requests for views, with the body's event id. */
   sent: { path: string; event: string }[];
-  /** What the proxy does: hide the route, lose the next response to views, or never answer reads. */
-  faults: { earlier?: boolean; loseAnswer?: boolean; hangReads?: boolean };
+  /** What the proxy does: lose the next response to views, or never answer reads. */
+  faults: { loseAnswer?: boolean; hangReads?: boolean };
   /** Opens a page of another origin, which collects the codes of `like-error` in `errors`. */
   open(html: string, token?: string): Promise<unknown>;
   counts(n: number): Promise<unknown[]>;
@@ -40,8 +40,7 @@ const test = base.extend<{ api: Api }>({
       if (faults.hangReads && path === "/v1/reactions") return;
       const lose = isView && faults.loseAnswer;
       if (lose) faults.loseAnswer = false;
-      const target = faults.earlier && path === "/v1/views" ? "/v1/unknown" : path;
-      const forwarded = request(server.url + target, { method, headers }, (answer) =>
+      const forwarded = request(server.url + path, { method, headers }, (answer) =>
         answer.pipe(response.writeHead(lose ? 502 : (answer.statusCode ?? 502), answer.headers)),
       );
       forwarded.on("error", () => response.destroy()).end(body);
@@ -89,20 +88,17 @@ test("twenty items on screen send their views in one request", async ({ page, ap
   expect(await api.counts(20)).toEqual(ones(20));
 });
 
-for (const earlier of [false, true]) {
-  test(`leaving at once loses no view${earlier ? " on an earlier server" : ""}`, async ({ page, api }) => {
-    api.faults.earlier = earlier;
-    await api.likes.setItem(post(20), { owner: "ann", visibility: "private" }); // it needs the visitor's token
-    await api.open(tags(0, 1) + gap + tags(1, 21), await api.likes.signToken("ann"));
-    await expect(page.locator("[part=count]")).toHaveText(["1", ...Array(20).fill("0")]);
-    await stopTimers(page);
-    await scrollDown(page);
-    await page.goto("about:blank");
-    await expect.poll(() => api.counts(21)).toEqual(ones(21));
-    expect(api.sent).toHaveLength(earlier ? 1 + 21 : 2);
-    expect(new Set(api.sent.map(({ event }) => event)).size).toBe(2);
-  });
-}
+test("leaving at once loses no view", async ({ page, api }) => {
+  await api.likes.setItem(post(20), { owner: "ann", visibility: "private" }); // it needs the visitor's token
+  await api.open(tags(0, 1) + gap + tags(1, 21), await api.likes.signToken("ann"));
+  await expect(page.locator("[part=count]")).toHaveText(["1", ...Array(20).fill("0")]);
+  await stopTimers(page);
+  await scrollDown(page);
+  await page.goto("about:blank");
+  await expect.poll(() => api.counts(21)).toEqual(ones(21));
+  expect(api.sent).toHaveLength(2);
+  expect(new Set(api.sent.map(({ event }) => event)).size).toBe(2);
+});
 
 test("leaving before the counts have loaded loses no view", async ({ page, api }) => {
   api.faults.hangReads = true;
@@ -151,32 +147,29 @@ test("sendBeacon can send a batch", async ({ page, api }) => {
   await expect.poll(() => api.counts(2)).toEqual(ones(2));
 });
 
-for (const earlier of [false, true]) {
-  test(`both clients count views${earlier ? " on an earlier server" : ""}`, async ({ api }) => {
-    api.faults.earlier = earlier;
-    const items = [post(0), post("private"), post("hidden"), post(0)];
-    await api.likes.setItem(post("private"), { owner: "cy", visibility: "private" });
-    await api.likes.setItem(post("hidden"), { owner: "cy", counts: "hidden" });
-    const outcomes = (count: number) => [
-      { item: items[0], count },
-      { item: items[1], error: { error: "not_found", detail: expect.any(String) } },
-      { item: items[2], hidden: true },
-      { item: items[0], count },
-    ];
-    const once = { eventId: crypto.randomUUID() };
-    expect(await api.likes.views("ann", items, once)).toEqual(outcomes(1));
-    expect(await new Client(api.url).views(items, once)).toEqual(outcomes(1));
-    expect(await api.likes.views("ann", items, { ...once, counter: "plays" })).toEqual(outcomes(1));
-    expect(api.sent).toHaveLength(earlier ? 1 + 3 * 4 : 3);
-    expect(await api.likes.views("ann", [])).toEqual([]);
-    await expect(api.likes.views("ann", posts(101))).rejects.toMatchObject({ code: "invalid" });
-    await expect(api.likes.views("ann", items, { counter: "shares" })).rejects.toMatchObject({ status: 400 });
+test("both clients count views", async ({ api }) => {
+  const items = [post(0), post("private"), post("hidden"), post(0)];
+  await api.likes.setItem(post("private"), { owner: "cy", visibility: "private" });
+  await api.likes.setItem(post("hidden"), { owner: "cy", counts: "hidden" });
+  const outcomes = (count: number) => [
+    { item: items[0], count },
+    { item: items[1], error: { error: "not_found", detail: expect.any(String) } },
+    { item: items[2], hidden: true },
+    { item: items[0], count },
+  ];
+  const once = { eventId: crypto.randomUUID() };
+  expect(await api.likes.views("ann", items, once)).toEqual(outcomes(1));
+  expect(await new Client(api.url).views(items, once)).toEqual(outcomes(1));
+  expect(await api.likes.views("ann", items, { ...once, counter: "plays" })).toEqual(outcomes(1));
+  expect(api.sent).toHaveLength(3);
+  expect(await api.likes.views("ann", [])).toEqual([]);
+  await expect(api.likes.views("ann", posts(101))).rejects.toMatchObject({ code: "invalid" });
+  await expect(api.likes.views("ann", items, { counter: "shares" })).rejects.toMatchObject({ status: 400 });
 
-    // Signed-out visitors share the backend's address, whose limit ends within the second round.
-    const crowd = Array.from({ length: 100 }, (_, i) => post(`crowd${i}`));
-    for (const count of [1, 2, 3]) {
-      expect(await api.likes.views(undefined, crowd)).toEqual(crowd.map((item) => ({ item, count })));
-    }
-    expect(await api.likes.views(undefined, items)).toEqual(outcomes(2));
-  });
-}
+  // Signed-out visitors share the backend's address, whose limit ends within the second round.
+  const crowd = Array.from({ length: 100 }, (_, i) => post(`crowd${i}`));
+  for (const count of [1, 2, 3]) {
+    expect(await api.likes.views(undefined, crowd)).toEqual(crowd.map((item) => ({ item, count })));
+  }
+  expect(await api.likes.views(undefined, items)).toEqual(outcomes(2));
+});

@@ -3,7 +3,6 @@ package conformancetest
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -115,51 +114,38 @@ func killDuringViews(t *testing.T, server *tiertest.Server) {
 	}, time.Minute, 20*time.Millisecond)
 }
 
-func TestViewsFailByItemAlsoOnAnEarlierServer(t *testing.T) {
+func TestViewsFailByItem(t *testing.T) {
 	t.Parallel()
 	server := serveTier(t, 1, []string{"LIKECTL_LIMITS_ENABLED=true"})
-	for _, earlier := range []bool{false, true} {
-		ctx := t.Context()
-		var singles atomic.Int64
-		c := dialThrough(t, server, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-			if r.URL.Path == "/v1/view" {
-				singles.Add(1)
-			}
-			if earlier && r.URL.Path == "/v1/views" {
-				r.URL.Path = "/v1/unknown"
-			}
-			next.ServeHTTP(w, r)
-		})
-		items := posts(fmt.Sprint("open", earlier), "private", "hidden", strings.Repeat("x", 513))
-		require.NoError(t, c.SetItem(ctx, items[1], likectl.ItemSettings{Owner: "cy", Visibility: "private"}))
-		require.NoError(t, c.SetItem(ctx, items[2], likectl.ItemSettings{Owner: "cy", Counts: "hidden"}))
-		check := func(c *likectl.Client, o likectl.ViewOptions, count int64) {
-			viewed, err := c.Views(ctx, "", items, o)
-			require.NoError(t, err)
-			require.Equal(t, likectl.Viewed{Item: items[0], Result: likectl.Result{Count: count, HasCount: true}}, viewed[0])
-			require.ErrorIs(t, viewed[1].Err, likectl.ErrNotFound)
-			require.Equal(t, likectl.Viewed{Item: items[2]}, viewed[2])
-			require.ErrorIs(t, viewed[3].Err, likectl.ErrInvalid)
-		}
-		event := likectl.ViewOptions{EventID: likectl.NewEventID()}
-		check(c, event, 1)
-		require.Equal(t, earlier, singles.Load() > 0)
-		check(dial(t, server.URL), event, 1)
-
-		crowd := make([]likectl.Item, 100)
-		for i := range crowd {
-			crowd[i] = likectl.Item{Type: "post", ID: fmt.Sprint(earlier, i)}
-		}
-		for round := range int64(7) { // the limit of one address is 600 a minute
-			viewed, err := c.Views(ctx, "", crowd, likectl.ViewOptions{})
-			require.NoError(t, err)
-			for _, v := range viewed {
-				require.NoError(t, v.Err)
-				require.Equal(t, round+1, v.Count)
-			}
-		}
-		check(c, likectl.ViewOptions{}, 2)
-		require.ErrorIs(t, errOf(c.Views(ctx, "ann", slices.Concat(crowd, items[:1]), likectl.ViewOptions{})), likectl.ErrInvalid)
-		require.ErrorIs(t, errOf(c.Views(ctx, "ann", items, likectl.ViewOptions{Counter: "shares"})), likectl.ErrInvalid)
+	ctx, c := t.Context(), dial(t, server.URL)
+	items := posts("open", "private", "hidden", strings.Repeat("x", 513))
+	require.NoError(t, c.SetItem(ctx, items[1], likectl.ItemSettings{Owner: "cy", Visibility: "private"}))
+	require.NoError(t, c.SetItem(ctx, items[2], likectl.ItemSettings{Owner: "cy", Counts: "hidden"}))
+	check := func(c *likectl.Client, o likectl.ViewOptions, count int64) {
+		viewed, err := c.Views(ctx, "", items, o)
+		require.NoError(t, err)
+		require.Equal(t, likectl.Viewed{Item: items[0], Result: likectl.Result{Count: count, HasCount: true}}, viewed[0])
+		require.ErrorIs(t, viewed[1].Err, likectl.ErrNotFound)
+		require.Equal(t, likectl.Viewed{Item: items[2]}, viewed[2])
+		require.ErrorIs(t, viewed[3].Err, likectl.ErrInvalid)
 	}
+	event := likectl.ViewOptions{EventID: likectl.NewEventID()}
+	check(c, event, 1)
+	check(dial(t, server.URL), event, 1)
+
+	crowd := make([]likectl.Item, 100)
+	for i := range crowd {
+		crowd[i] = likectl.Item{Type: "post", ID: fmt.Sprint(i)}
+	}
+	for round := range int64(7) { // the limit of one address is 600 a minute
+		viewed, err := c.Views(ctx, "", crowd, likectl.ViewOptions{})
+		require.NoError(t, err)
+		for _, v := range viewed {
+			require.NoError(t, v.Err)
+			require.Equal(t, round+1, v.Count)
+		}
+	}
+	check(c, likectl.ViewOptions{}, 2)
+	require.ErrorIs(t, errOf(c.Views(ctx, "ann", slices.Concat(crowd, items[:1]), likectl.ViewOptions{})), likectl.ErrInvalid)
+	require.ErrorIs(t, errOf(c.Views(ctx, "ann", items, likectl.ViewOptions{Counter: "shares"})), likectl.ErrInvalid)
 }
