@@ -3,6 +3,7 @@ package backup_test
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -19,7 +20,6 @@ import (
 	"likectl/pkg/shard"
 	"likectl/pkg/store"
 	"likectl/pkg/store/sqlite"
-	"likectl/pkg/store/tables"
 	containers "likectl/testcontainers"
 )
 
@@ -63,23 +63,19 @@ func check(file []byte) (backup.Summary, error) {
 	return backup.Check(bytes.NewReader(file), new(backup.Progress))
 }
 
-func TestOnlyLocksChangeTheColumnsOfItems(t *testing.T) {
-	db, rows := openSQLite(t), make([]tables.Row, 2*tables.Page+1)
-	for i := range rows {
-		rows[i].N = [9]int64{1, int64(i + 1), 0, 1, 1}
-	}
-	require.NoError(t, db.Tables().Write(t.Context(), tables.Batch{Table: tables.Items, Put: rows}))
-	for _, locked := range []bool{false, true} {
-		_, _, err := db.PutItem(t.Context(), store.ItemChange{Item: likes.Item{Type: 1, ID: tables.Page + 1}, Locked: &locked})
-		require.NoError(t, err)
-		summary, err := check(edited(t, write(t, source(shard.Map{}, db)), func(text string) string {
-			require.Contains(t, text, `"hide_counts"]}`+"\n1\t1\t0\t1\t1\t0\n")
-			require.Equal(t, locked, strings.Contains(text, fmt.Sprintf("\"locked\"]}\n1\t%d\t0\t1\t1\t0\t1\n", tables.Page+1)))
-			return text
-		}))
-		require.NoError(t, err)
-		require.EqualValues(t, len(rows), summary.Items)
-	}
+func TestItemsMayBeginWithoutTheColumnLocked(t *testing.T) {
+	db := openSQLite(t)
+	_, _, err := db.PutItem(t.Context(), store.ItemChange{Item: likes.Item{Type: 1, ID: 2}, Locked: new(true)})
+	require.NoError(t, err)
+
+	const unlocked = `{"table":"items","columns":["item_type","item_id","owner_id","level","state","hide_counts"]}` + "\n1\t1\t0\t1\t1\t0\n"
+	summary, err := check(edited(t, write(t, source(shard.Map{}, db)), func(text string) string {
+		text = strings.Replace(text, `{"table":"items"`, unlocked+`{"table":"items"`, 1)
+		text, _, _ = strings.Cut(text, `{"sha256"`)
+		return fmt.Sprintf("%s{\"sha256\":\"%x\"}\n", text, sha256.Sum256([]byte(text)))
+	}))
+	require.NoError(t, err)
+	require.EqualValues(t, 2, summary.Items)
 }
 
 // edited returns a file with other text, compressed properly.

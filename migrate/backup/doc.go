@@ -27,7 +27,7 @@
 // last line has the SHA-256 of all text before it, or {"error":"…"} if the writer failed. The tables come in this
 // order, and those with an asterisk are left out if they are empty:
 //
-//	items           item_type, item_id, owner_id, level, state, hide_counts
+//	items           item_type, item_id, owner_id, level, state, hide_counts, locked
 //	blocks          blocker_id, blocked_id
 //	item_blocks     item_type, item_id, blocked_id
 //	follows         follower_id, followee_id
@@ -42,8 +42,8 @@
 //	user_merges*    user_hash, into_id
 //	erasures        user_hash, begun_at, finished_at, user_id, into_id, merged, edges, tombstones, relations
 //
-// Before the first locked item, the table items begins again with the further column locked. Tiers 4 and 5 write
-// version 2, in which edges comes first. It is followed by later_votes, with the same columns, if there are any.
+// Earlier releases left out locked, and began the table items again with it before the first locked item. Tiers 4 and 5
+// write version 2, in which edges comes first. It is followed by later_votes, with the same columns, if there are any.
 //
 // The columns event_id and user_hash are 32 hexadecimal digits, and name and topic are text. All other values are
 // decimal integers. Booleans are 0 or 1, times are microseconds since 1970 UTC, and 0 stands for a missing user or

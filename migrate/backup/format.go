@@ -14,6 +14,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -39,8 +40,8 @@ const (
 // required lists the tables with which every file of version 1 begins, in this order.
 var required = []*tables.Table{tables.Items, tables.Blocks, tables.ItemBlocks, tables.Follows, tables.Edges, tables.Counters, tables.Events}
 
-// unlockedItems has the columns of items that earlier releases know. A file uses them until the first page with a locked
-// item, and then begins the table again with all columns. A file without locks can thus be read by those releases.
+// unlockedItems has the columns with which the files of earlier releases begin the table items. At the first page with a
+// locked item, they begin it again with all columns.
 var unlockedItems = &tables.Table{Name: tables.Items.Name, Keys: tables.Items.Keys, Columns: tables.Items.Columns[:tables.Items.Index("locked")]}
 
 // optional reports whether a backup may omit table t. Such a table is omitted if it is empty, or if the release that
@@ -111,23 +112,9 @@ func (e *encoder) line(v any) error { return json.NewEncoder(e).Encode(v) }
 
 // section writes a table.
 func (e *encoder) section(ctx context.Context, t *tables.Table, walk func(context.Context, *tables.Table, func([]tables.Row) error) error) error {
-	var begun *tables.Table
-	form := t
-	if t == tables.Items {
-		form = unlockedItems
-	}
-	begin := func() error {
-		if begun == form {
-			return nil
-		}
-		begun = form
-		return e.line(control{Table: t.Name, Columns: columnNames(form)})
-	}
+	begin := sync.OnceValue(func() error { return e.line(control{Table: t.Name, Columns: columnNames(t)}) })
 	err := walk(ctx, t, func(rows []tables.Row) error {
-		if form == unlockedItems && slices.ContainsFunc(rows, tables.IsLocked) {
-			form = t
-		}
-		return cmp.Or(begin(), e.rows(form, rows), e.scan.Add(len(rows)))
+		return cmp.Or(begin(), e.rows(t, rows), e.scan.Add(len(rows)))
 	})
 	if err != nil || optional(t) {
 		return err
