@@ -54,8 +54,6 @@ redis:
   recent_ttl: 24h
   # From tier 3 on: how long that state is still kept once the edge is stored. 0s: all of recent_ttl.
   applied_ttl: 0s
-  # Not needed: an item gets one key anyway. Leave it as it is while an earlier release runs.
-  key_per_item: false
 
 # The in-process cache in front of Redis.
 near:

@@ -61,8 +61,6 @@ cassandra:
 filter:
   # Redis keeps Bloom filters of all edges, at 10 bits for each that they have room for.
   enabled: true
-  # Ignored: the filters cover all users.
-  users: 0-999
   # Together they start with room for min_keys edges, and double when full, up to max_bytes.
   min_keys: 1000000
   max_bytes: 1073741824

@@ -3,6 +3,7 @@ package tiers
 import (
 	"likectl/pkg/coalesce"
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
 	"likectl/pkg/store/clusters"
@@ -10,7 +11,6 @@ import (
 	"likectl/pkg/store/sqlite"
 	"likectl/pkg/visibility"
 	"likectl/tiers/internal/abilities"
-	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/splitledger"
 	"likectl/tiers/internal/usersets"
 )
@@ -35,7 +35,7 @@ type sqlStore interface {
 
 // The wrappers keep the abilities of the values that they wrap.
 var (
-	_ changelog.Cache  = roleCells{}
+	_ near.ChangeLog   = roleCells{}
 	_ usersets.Editor  = roleSets{}
 	_ likes.PageReader = outwaiting{}
 	_ preload.Counts   = outwaiting{}

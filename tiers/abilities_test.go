@@ -8,13 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"likectl/pkg/config"
+	"likectl/pkg/near"
 	"likectl/pkg/store"
 	"likectl/pkg/store/kafka"
 	"likectl/pkg/store/postgres"
 	"likectl/pkg/store/redis"
 	"likectl/pkg/store/sqlite"
 	"likectl/tiers/internal/abilities"
-	"likectl/tiers/internal/changelog"
 	"likectl/tiers/internal/edgefilter"
 	"likectl/tiers/internal/splitledger"
 	"likectl/tiers/internal/usersets"
@@ -38,7 +38,7 @@ func TestTheLogTiersGetTheirBackendsAbilities(t *testing.T) {
 	tier.Ledgers = tier.stores.Ledgers("")
 
 	b := tier.unguarded(nil)
-	require.Implements(t, (*changelog.Cache)(nil), b.Cells)
+	require.Implements(t, (*near.ChangeLog)(nil), b.Cells)
 	require.Implements(t, (*usersets.Editor)(nil), b.SetCache)
 	require.Implements(t, (*usersets.BulkReader)(nil), b.Clusters[0].Sets)
 	require.Implements(t, (*store.MixedReader)(nil), b.Clusters[0].Database)

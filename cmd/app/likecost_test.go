@@ -17,10 +17,10 @@ import (
 const (
 	limitCommands  = "set l, "
 	noteCommands   = "evalsha u, GETRANGE u, "
-	offerCommands  = "evalsha i, HGETALL i, DEL c"
+	offerCommands  = "evalsha i, HGETALL i"
 	recentCommands = "hgetall r, evalsha r, HGET r, HSET r, PEXPIRE r, "
 	// A quiet instance of tier 2 evicts the edge, takes leases on it and on the count, and fills both.
-	fillCommands = "unlink e, hset e, pexpire e, hset i, pexpire i, evalsha i, HGETALL i, HSET i, PEXPIRE i, HSET i, PEXPIRE i, HDEL i, DEL c, " +
+	fillCommands = "unlink e, hset e, pexpire e, hset i, pexpire i, evalsha i, HGETALL i, HSET i, PEXPIRE i, HSET i, PEXPIRE i, HDEL i, " +
 		"HGET e, HGETALL e, HSET e, PEXPIRE e, HDEL e, "
 	// The instance and the aggregator each read the filter's header, a block and the header again. The aggregator then writes both.
 	filterCommands = "getrange f, getrange f, getrange f, getrange f, getrange f, getrange f, evalsha f, GETRANGE f, SETRANGE f, SETRANGE f, "

@@ -4,7 +4,6 @@ import (
 	"embed"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -129,9 +128,6 @@ func printShort(w io.Writer, tier int) error {
 	return err
 }
 
-// ignoredKeys matches the keys of the examples that only earlier releases need, each with its comment.
-var ignoredKeys = regexp.MustCompile(`(?m)^  # (Ignored|Not needed): .*\n.*\n`)
-
 // printExample prints a tier's example file from configs/. The examples refer to files in the repository, which the
 // user may not have, so printExample rewrites those references.
 func printExample(w io.Writer, tier int) error {
@@ -140,7 +136,6 @@ func printExample(w io.Writer, tier int) error {
 	if err != nil {
 		return err
 	}
-	text = ignoredKeys.ReplaceAll(text, nil)
 	// The example for tier 5 leaves the region key empty. Fill it in, so that the printed file is valid.
 	pairs := []string{"configs/" + name, "likectl.yaml", "\nregion: \"\"", "\nregion: us-west"}
 	for other := 1; other <= tiers.Built; other++ {

@@ -33,8 +33,8 @@ var harmlessDefaults = []string{
 	auth.jwks_refresh`,
 
 	// They concern copies that are rebuilt from the edges.
-	`filter.enabled filter.users filter.min_keys filter.max_bytes redis.counter_ttl redis.recent_ttl redis.applied_ttl
-	redis.key_per_item near.entries near.max_bytes near.item_bytes near.fresh hot.threshold hot.window hot.predict
+	`filter.enabled filter.min_keys filter.max_bytes redis.counter_ttl redis.recent_ttl redis.applied_ttl
+	near.entries near.max_bytes near.item_bytes near.fresh hot.threshold hot.window hot.predict
 	hot.fold_below hot.fold_after reconcile.sample reconcile.every reconcile.tolerance reconcile.big_from
 	reconcile.big_every reconcile.big_tolerance reconcile.max_rate visibility.max_entries`,
 

@@ -24,7 +24,7 @@ func (r Redis) Store() redis.Config {
 		Addrs: r.Addrs, Username: r.Username, Password: r.Password.Reveal(),
 		TLS: r.TLS, TLSSkipVerify: r.TLSSkipVerify, CAFile: r.CAFile, CertFile: r.CertFile, KeyFile: r.KeyFile,
 		SentinelMaster: r.Sentinel.Master, SentinelUsername: r.Sentinel.Username, SentinelPassword: r.Sentinel.Password.Reveal(),
-		MaxConns: r.MaxConns, Timeout: r.Timeout, CounterTTL: r.CounterTTL, RecentTTL: r.RecentTTL, KeyPerItem: r.KeyPerItem,
+		MaxConns: r.MaxConns, Timeout: r.Timeout, CounterTTL: r.CounterTTL, RecentTTL: r.RecentTTL,
 	}
 }
 

@@ -126,12 +126,8 @@ func (d *derivation) dropUnused() {
 			d.keys.drop(keys...)
 		}
 	}
-	d.keys.drop("filter.users")
 	if d.tier > 1 {
 		d.keys.drop("postgres.replica_reads")
-	}
-	if !d.source.Redis.KeyPerItem {
-		d.keys.drop("redis.key_per_item")
 	}
 }
 

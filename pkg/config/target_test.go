@@ -65,7 +65,7 @@ func TestATargetKeepsAllButTheBackends(t *testing.T) {
 				require.Len(t, target.Postgres.DSNs(), len(source.Postgres.DSNs()))
 				require.Equal(t, needs.Registers == source.Needs().Registers, target.Kafka.Topic == source.Kafka.Topic)
 			}
-			require.NotRegexp(t, `: ""|users: 0-999|key_per_item`, contentOf(t, path))
+			require.NotRegexp(t, `: ""`, contentOf(t, path))
 		}
 	}
 }

@@ -22,7 +22,6 @@ type Redis struct {
 	CounterTTL time.Duration `mapstructure:"counter_ttl" doc:"how long a count is kept without being written, give or take a tenth"`
 	RecentTTL  time.Duration `mapstructure:"recent_ttl" doc:"how long the state of an edge that was written is kept"`
 	AppliedTTL time.Duration `mapstructure:"applied_ttl" doc:"from tier 3 on, how long that state is still kept once the edge is stored; 0s: all of recent_ttl"`
-	KeyPerItem bool          `mapstructure:"key_per_item" doc:"not needed: an item gets one key anyway; leave it as it is while instances of an earlier release run"`
 	Sentinel   Sentinel      `mapstructure:"sentinel" doc:"finding the master through Redis Sentinel"`
 
 	TLSSkipVerify bool `mapstructure:"tls_skip_verify" doc:"accept any certificate, for a service that signs its own; prefer ca_file"`

@@ -31,10 +31,9 @@ type Cassandra struct {
 
 // Filter configures the Bloom filters in Redis, from tier 4 on.
 type Filter struct {
-	Enabled  bool   `mapstructure:"enabled" doc:"false: every like and has_liked reads Cassandra"`
-	Users    string `mapstructure:"users" doc:"ignored: the filters cover all users"`
-	MinKeys  int    `mapstructure:"min_keys" doc:"edges that it is first built for, at 10 bits each; it doubles when it is full"`
-	MaxBytes int    `mapstructure:"max_bytes" doc:"size beyond which it does not grow; false positives then become more frequent"`
+	Enabled  bool `mapstructure:"enabled" doc:"false: every like and has_liked reads Cassandra"`
+	MinKeys  int  `mapstructure:"min_keys" doc:"edges that it is first built for, at 10 bits each; it doubles when it is full"`
+	MaxBytes int  `mapstructure:"max_bytes" doc:"size beyond which it does not grow; false positives then become more frequent"`
 }
 
 func defaultCassandra() Cassandra {
@@ -42,7 +41,7 @@ func defaultCassandra() Cassandra {
 }
 
 func defaultFilter() Filter {
-	return Filter{Enabled: true, Users: "0-999", MinKeys: 1_000_000, MaxBytes: 1 << 30}
+	return Filter{Enabled: true, MinKeys: 1_000_000, MaxBytes: 1 << 30}
 }
 
 // Layout returns the number of log partitions and, from tier 4 on, the number of stripes per item.
@@ -99,8 +98,6 @@ func (c Config) checkTier4(report func(ok bool, key, want string)) {
 	report(c.Cassandra.CAFile == "" || c.Cassandra.TLS, "cassandra.ca_file", "has no effect without cassandra.tls")
 	report(c.Cassandra.TLS || c.Cassandra.CertFile+c.Cassandra.KeyFile+c.Cassandra.ServerName == "", "cassandra.tls",
 		"want true, or cert_file, key_file and server_name have no effect")
-	_, err := shard.ParseUserRanges(c.Filter.Users)
-	check("filter.users", err)
 	f := c.Filter // each key takes 10 bits, so MaxBytes must be at least 1.25 times MinKeys
 	report(!f.Enabled || f.MaxBytes < 1 || f.MaxBytes-f.MinKeys >= f.MinKeys/4, "filter.max_bytes",
 		fmt.Sprintf("is too small for the %d edges of filter.min_keys, at 10 bits each: raise it, or lower filter.min_keys", f.MinKeys))

@@ -35,13 +35,9 @@ func TestStripesNeverChange(t *testing.T) {
 	require.Equal(t, []int{10, 13, 10, 13, 14}, got)
 }
 
-func TestBadLayoutsAndRangesAreRefused(t *testing.T) {
+func TestBadLayoutsAreRefused(t *testing.T) {
 	for _, l := range []shard.Layout{{Partitions: 8, Stripes: 16}, {Partitions: 8, Stripes: 3}, {Partitions: 256, Stripes: 128}, {Partitions: 8, Stripes: -1}, {Partitions: 512, Stripes: 1}, {Partitions: 512}} {
 		require.ErrorIs(t, l.Check(), likes.ErrInvalid, "%+v", l)
-	}
-	for _, text := range []string{"", "5", "9-1", "0-1000", "-1-5", "a-b"} {
-		_, err := shard.ParseUserRanges(text)
-		require.ErrorIs(t, err, likes.ErrInvalid, text)
 	}
 }
 

@@ -17,6 +17,9 @@ import (
 	"likectl/tiers/tiertest"
 )
 
+// removed lists what is gone on purpose. The changelog has a step for each.
+var removed = []string{"config filter.users", "config redis.key_per_item"}
+
 // TestTheReleasedSurfaceIsStillThere checks commands, flags, configuration keys, routes and metrics.
 func TestTheReleasedSurfaceIsStillThere(t *testing.T) {
 	t.Parallel()
@@ -27,10 +30,12 @@ func TestTheReleasedSurfaceIsStillThere(t *testing.T) {
 	text, err := os.ReadFile(files[0])
 	require.NoError(t, err)
 
+	released := slices.DeleteFunc(strings.Split(strings.TrimSpace(string(text)), "\n"), func(l string) bool { return slices.Contains(removed, l) })
+
 	var gone []string
 	for limit := time.Now().Add(time.Minute); time.Now().Before(limit); { // some metrics appear with their first value
 		lines := now()
-		gone = slices.DeleteFunc(strings.Split(strings.TrimSpace(string(text)), "\n"), func(l string) bool { return slices.Contains(lines, l) })
+		gone = slices.DeleteFunc(slices.Clone(released), func(l string) bool { return slices.Contains(lines, l) })
 		if len(gone) == 0 {
 			break
 		}

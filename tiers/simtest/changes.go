@@ -36,9 +36,6 @@ func withoutValues(all []store.Key, andTheirKeys bool) (keys []store.Key) {
 
 const unsettled = young + short + time.Second
 
-// ChooseLayout does nothing, because simulated counts have one layout.
-func (Watched) ChooseLayout(time.Duration) {}
-
 // Announce implements near.ChangeLog.
 func (c Watched) Announce(_ context.Context, keys []store.Key) error {
 	keys = slices.Clone(keys) // it may be performed later

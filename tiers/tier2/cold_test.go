@@ -8,9 +8,9 @@ import (
 
 	"likectl/pkg/batch"
 	"likectl/pkg/likes"
+	"likectl/pkg/near"
 	"likectl/pkg/preload"
 	"likectl/pkg/store"
-	"likectl/tiers/internal/changelog"
 	"likectl/tiers/simtest"
 	"likectl/tiers/tier2"
 )
@@ -70,5 +70,5 @@ func watched(d *tier2.Deps, b *batch.Config) {
 
 type watchedCells struct {
 	countedCells
-	changelog.Cache
+	near.ChangeLog
 }

@@ -54,7 +54,6 @@ func (s *Service) readSetRun(ctx context.Context) error {
 	return s.primaryGuard.Do(ctx, func(ctx context.Context) error {
 		run, err := s.setSource.SetGeneration(ctx)
 		if err == nil {
-			s.changes.FollowGeneration(run, s.clock.Time())
 			s.setRun.Store(run)
 		}
 		return err

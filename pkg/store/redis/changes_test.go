@@ -193,34 +193,3 @@ func TestChanges_ThroughAHalfReshardAndAFailover(t *testing.T) {
 		return err == nil && !complete && next == ""
 	}, time.Minute, 10*time.Millisecond, "counts that were read from the old master of any slot may be outdated")
 }
-
-func TestLayouts_ChangeOverBesideAnEarlierRelease(t *testing.T) {
-	both(t, func(t *testing.T, addrs []string) {
-		c, k := config(addrs...), counter(1)
-		earlier, now := settled(t, c), settled(t, c)
-		fill := func(s cells, n int64) {
-			id := newMark()
-			s.mark(id, k)
-			s.put(id, value(n, n), k)
-			require.Equal(t, n, s.one(k).N)
-		}
-		fill(earlier, 1)
-		now.ChooseLayout(2 * c.CounterTTL)
-		require.Equal(t, c.Prefix+"i:1:1", now.Key(k))
-		fill(now, 2)
-		require.False(t, earlier.one(k).Present)
-		fill(earlier, 3)
-		now.ChooseLayout(c.CounterTTL)
-		require.EqualValues(t, 3, now.one(k).N, "the item's key has missed the write, and may not have expired")
-		now.Drop(t.Context(), []store.CellKey{k}, make([]error, 1))
-		now.ChooseLayout(2 * c.CounterTTL)
-		require.False(t, now.one(k).Present)
-
-		fill(earlier, 4)
-		c.KeyPerItem = true
-		configured := settled(t, c)
-		configured.ChooseLayout(0)
-		fill(configured, 5)
-		require.False(t, earlier.one(k).Present, "instances may differ in the setting")
-	})
-}

@@ -30,8 +30,8 @@ const (
 
 const hexDigits = "0123456789abcdef"
 
-// appendKey appends an entry's key: c:COUNTER:TYPE:ID for a count, or e:COUNTER:TYPE:ID:USER for an edge. For a shard
-// of a hot counter, a Redis Cluster hash tag is inserted after the prefix.
+// appendKey appends an entry's key: e:COUNTER:TYPE:ID:USER for an edge, or c:COUNTER:TYPE:ID for a shard of a hot
+// counter, behind a Redis Cluster hash tag.
 func appendKey(b []byte, prefix string, k store.CellKey) []byte {
 	b = append(b, prefix...)
 	if _, stripe := (store.Key{Counter: k.Counter}).Whole(); stripe >= 0 {

@@ -41,9 +41,6 @@ type Config struct {
 	// CounterTTL is the TTL of cached counts, and RecentTTL is the TTL of cached edges. Both get 10% jitter, and must
 	// be at least [youngTTL].
 	CounterTTL, RecentTTL time.Duration
-	// KeyPerItem stores all counts of an item under one key. All processes that share a Prefix must use the same value.
-	// Without it, [Store.ChooseLayout] decides.
-	KeyPerItem bool
 	// Logger gets warnings; nil discards them.
 	Logger *slog.Logger
 }

@@ -26,11 +26,12 @@ func (s *Store) Evict(ctx context.Context, prefixes []string, keys []store.CellK
 	var names [][]byte
 	for _, prefix := range prefixes {
 		for i, k := range keys {
-			if names = append(names, appendKey(nil, prefix, k)); k.User == 0 {
-				names = append(names, appendItemKey(nil, prefix, k.Item))
+			names = append(names, cellNames(prefix, keys)(nil, i))
+			if k.User == 0 {
 				continue
 			}
-			if names = append(names, appendKey(nil, prefix+recentPrefix, k)); i == 0 || keys[i-1].User != k.User {
+			names = append(names, appendKey(nil, prefix+recentPrefix, k))
+			if i == 0 || keys[i-1].User != k.User {
 				names = append(names, appendUserKey(nil, prefix, k.User))
 			}
 		}

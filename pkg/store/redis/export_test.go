@@ -45,7 +45,7 @@ func (s *Store) Mislabel(label string) {
 
 // Key is the name of a cell in Redis.
 func (s *Store) Key(k store.CellKey) string {
-	return string(s.layout().names(s.cfg.Prefix, []store.CellKey{k})(nil, 0))
+	return string(cellNames(s.cfg.Prefix, []store.CellKey{k})(nil, 0))
 }
 
 // TTL returns a value's time to live.

@@ -398,7 +398,7 @@ func TestLeastPrivileges(t *testing.T) {
 	require.NoError(t, admin.Client().ScriptFlush(t.Context()).Err())
 	s.fill(value(1, 1), counter(1), edge(1, 1))
 	s.holds(value(1, 1), counter(1), edge(1, 1))
-	require.NoError(t, admin.Client().Do(t.Context(), "hset", s.Key(counter(1)), "v", "spoilt").Err())
+	require.NoError(t, admin.Client().Do(t.Context(), "hset", s.Key(counter(1)), "1", "spoilt").Err())
 	s.misses(counter(1))
 	s.fill(value(2, 1), counter(1))
 	s.Settle()

@@ -54,12 +54,11 @@ func (s *Store) getCells(ctx context.Context, prefix string, keys []store.CellKe
 	clear(out)
 	b := s.gets.Get().(*batch[getCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.gets.Put(b)
-	l := s.layout()
-	b.splitNamed(limited, s, len(keys), l.names(prefix, keys),
+	b.splitNamed(limited, s, len(keys), cellNames(prefix, keys),
 		func(c *getCell, i int, key string) {
 			c.key = key
 			c.edge = keys[i].User != 0
-			c.shared = l.sharedCounter(keys[i])
+			c.shared = sharedCounter(keys[i])
 		},
 		func(i int, err error) { out[i].Err = readErr("cluster", err) })
 	b.run(func(g *group[getCell]) { s.get(limited, g, out) })

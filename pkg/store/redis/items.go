@@ -1,16 +1,14 @@
 package redis
 
 import (
-	"cmp"
 	"strconv"
 	"strings"
-	"time"
 
 	"likectl/pkg/likes"
 	"likectl/pkg/store"
 )
 
-// With one key per item, all counts of an item share the hash i:TYPE:ID. This saves memory, because a key and its
+// All counts of an item share the hash i:TYPE:ID. This saves memory, because a key and its
 // expiry take more space than a count. The hash has these fields (left) and hexadecimal values (right):
 //
 //	h                 the label and the epoch of all its counts
@@ -22,62 +20,20 @@ import (
 
 const headerField = "h"
 
-// layout says which keys hold counts.
-type layout struct {
-	perItem bool
-	// evictsOther makes each write delete the count's key of the other layout. Processes may then differ in their layouts.
-	evictsOther bool
-}
-
-func (s *Store) layout() layout {
-	if l := s.chosen.Load(); l != nil {
-		return *l
-	}
-	return layout{perItem: s.cfg.KeyPerItem}
-}
-
-// ChooseLayout takes the time since the last write by an earlier release, which updates only the keys of single counts.
-// The store uses one key per item once all such keys that missed the write have expired. Every process that writes counts
-// must call it before its first write.
-func (s *Store) ChooseLayout(sinceEarlierRelease time.Duration) {
-	s.chosen.Store(&layout{perItem: s.cfg.KeyPerItem || sinceEarlierRelease > s.cfg.CounterTTL+s.cfg.CounterTTL/10+markTTL, evictsOther: true})
-}
-
-func (l layout) names(prefix string, keys []store.CellKey) namer {
+// cellNames names the Redis key of each entry.
+func cellNames(prefix string, keys []store.CellKey) namer {
 	return func(b []byte, i int) []byte {
-		if l.sharedCounter(keys[i]) != 0 {
+		if sharedCounter(keys[i]) != 0 {
 			return appendItemKey(b, prefix, keys[i].Item)
 		}
 		return appendKey(b, prefix, keys[i])
 	}
 }
 
-// write calls do with the names of the entries, followed by the names that must be deleted in the other layout. An entry
-// fails if either of its keys does.
-func (l layout) write(prefix string, keys []store.CellKey, out []error, do func(name namer, out []error)) {
-	var twice []int
-	for i, k := range keys {
-		if l.evictsOther && (layout{perItem: true}).sharedCounter(k) != 0 {
-			twice = append(twice, i)
-		}
-	}
-	own, other, errs := l.names(prefix, keys), layout{perItem: !l.perItem}.names(prefix, keys), make([]error, len(keys)+len(twice))
-	do(func(b []byte, i int) []byte {
-		if i < len(keys) {
-			return own(b, i)
-		}
-		return other(b, twice[i-len(keys)])
-	}, errs)
-	copy(out, errs[:len(keys)])
-	for n, i := range twice {
-		out[i] = cmp.Or(out[i], errs[len(keys)+n])
-	}
-}
-
 // sharedCounter returns k.Counter if the entry is stored in the hash that all counts of its item share. It returns 0 if
 // the entry has its own key.
-func (l layout) sharedCounter(k store.CellKey) likes.Counter {
-	if _, stripe := store.KeyOf(k).Whole(); !l.perItem || k.User != 0 || stripe >= 0 {
+func sharedCounter(k store.CellKey) likes.Counter {
+	if _, stripe := store.KeyOf(k).Whole(); k.User != 0 || stripe >= 0 {
 		return 0
 	}
 	return k.Counter

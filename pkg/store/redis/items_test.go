@@ -14,12 +14,6 @@ import (
 	containers "likectl/testcontainers"
 )
 
-func perItem(t *testing.T, addrs ...string) cells {
-	c := config(addrs...)
-	c.KeyPerItem = true
-	return settled(t, c)
-}
-
 func fourCounters(id int) (keys []store.CellKey) {
 	for _, c := range []likes.Counter{likes.Likes, likes.Saves, 138, 139} {
 		keys = append(keys, store.CellKey{Counter: c, Item: counter(id).Item})
@@ -27,9 +21,9 @@ func fourCounters(id int) (keys []store.CellKey) {
 	return keys
 }
 
-func TestKeyPerItem_CountersAreIndependentCells(t *testing.T) {
+func TestItemHash_CountersAreIndependentCells(t *testing.T) {
 	run := func(t *testing.T, addrs []string) {
-		s, ids := perItem(t, addrs...), []store.MarkID{newMark(), newMark()}
+		s, ids := settled(t, config(addrs...)), []store.MarkID{newMark(), newMark()}
 		keys := append(fourCounters(1), counter(2), store.CellOf(store.KeyOf(counter(1)).Shard(1)))
 		some := rapid.SliceOfNDistinct(rapid.SampledFrom(keys), 1, 3, rapid.ID)
 		rapid.Check(t, func(t *rapid.T) {
@@ -67,12 +61,12 @@ func TestKeyPerItem_CountersAreIndependentCells(t *testing.T) {
 	})
 }
 
-func TestKeyPerItem_AnotherEpochOrHistoryEmptiesTheItem(t *testing.T) {
+func TestItemHash_AnotherEpochOrHistoryEmptiesTheItem(t *testing.T) {
 	embedded, err := standin.Start(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(embedded.Close)
 	for _, addr := range []string{containers.SharedRedis(t).Addr(), embedded.Addr()} {
-		s, keys := perItem(t, addr), fourCounters(1)
+		s, keys := settled(t, config(addr)), fourCounters(1)
 		old, next := store.CellValue{Epoch: 15, Version: 9, N: 9}, store.CellValue{Epoch: 16, Version: 1, N: 1}
 		s.fill(old, keys...)
 		require.Greater(t, s.Client().PTTL(t.Context(), s.Key(keys[0])).Val(), redis.MarkTTL)

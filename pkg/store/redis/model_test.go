@@ -62,7 +62,7 @@ func TestModel(t *testing.T) {
 	cfg := config(server.Addr())
 	instances := []cells{settled(t, cfg), settled(t, cfg)}
 	raw := instances[0].Client()
-	keys := []store.CellKey{counter(1), counter(2), edge(1, 1), edge(1, 2), {Counter: likes.Views, Item: counter(1).Item}}
+	keys := []store.CellKey{shardOf(1), shardOf(2), edge(1, 1), edge(1, 2)}
 	ids := []store.MarkID{newMark(), newMark(), newMark()}
 	fired := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {

@@ -21,7 +21,7 @@ const keysPerScript = 64
 type putCell struct {
 	key, text string
 	ttl       int64  // milliseconds
-	kind      string // "u" for an unlike, "d" to delete the key, the field name for a count in an item's hash, or else empty
+	kind      string // "u" for an unlike, the field name for a count in an item's hash, or else empty
 	baseTTL   time.Duration
 	err       error
 }
@@ -60,45 +60,34 @@ func (s *Store) Put(ctx context.Context, id store.MarkID, keys []store.CellKey, 
 	b := s.puts.Get().(*batch[putCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.puts.Put(b)
 
-	l := s.layout()
-	l.write(s.cfg.Prefix, keys, out, func(name namer, out []error) {
-		b.splitNamed(ctx, s, len(out), name,
-			func(c *putCell, i int, key string) {
-				c.key = key
-				c.baseTTL = s.cfg.RecentTTL
-				if i >= len(keys) { // the layout adds keys to delete after the entries
-					c.kind = "d"
-					return
-				}
-				c.kind = counterField(l.sharedCounter(keys[i]))
-				if keys[i].User != 0 && values[i].N == 0 {
-					c.kind = "u"
-				}
-				if keys[i].User == 0 {
-					c.baseTTL = s.cfg.CounterTTL
-				}
-			},
-			func(i int, err error) { out[i] = writeErr("put", "cluster", err) })
-		b.run(func(g *group[putCell]) {
-			if field == "" && len(keys) >= minProbed {
-				s.skipMissing(ctx, g, out)
+	b.splitNamed(ctx, s, len(keys), cellNames(s.cfg.Prefix, keys),
+		func(c *putCell, i int, key string) {
+			c.key = key
+			c.baseTTL = s.cfg.RecentTTL
+			c.kind = counterField(sharedCounter(keys[i]))
+			if keys[i].User != 0 && values[i].N == 0 {
+				c.kind = "u"
 			}
-			if len(g.at) > 0 {
-				s.put(ctx, g, field, values, out)
+			if keys[i].User == 0 {
+				c.baseTTL = s.cfg.CounterTTL
 			}
-		})
+		},
+		func(i int, err error) { out[i] = writeErr("put", "cluster", err) })
+	b.run(func(g *group[putCell]) {
+		if field == "" && len(keys) >= minProbed {
+			s.skipMissing(ctx, g, out)
+		}
+		if len(g.at) > 0 {
+			s.put(ctx, g, field, values, out)
+		}
 	})
 }
 
-// skipMissing does the group's deletions, and leaves in it only the entries that exist. A missing entry has no lease to
+// skipMissing leaves in the group only the entries that exist. A missing entry has no lease to
 // revoke, and whoever takes one later reads the database after the caller's commit.
 func (s *Store) skipMissing(ctx context.Context, g *group[putCell], out []error) {
 	for _, c := range g.cells[:len(g.at)] {
-		if c.kind == "d" {
-			g.cmds = append(g.cmds, driver.NewIntCmd(ctx, "unlink", &c.key))
-		} else {
-			g.cmds = append(g.cmds, driver.NewStringSliceCmd(ctx, "hgetall", &c.key))
-		}
+		g.cmds = append(g.cmds, driver.NewStringSliceCmd(ctx, "hgetall", &c.key))
 	}
 	info := g.send(ctx, g.cmds, true)
 	if err := info.Err(); err != nil || g.node.observe(info.Val(), time.Now()) == nil { // a replica may lack an entry that exists
@@ -113,7 +102,7 @@ func (s *Store) skipMissing(ctx context.Context, g *group[putCell], out []error)
 		switch err := g.cmds[n].Err(); {
 		case err != nil && !wrongType(err):
 			out[i] = s.writeFailed(ctx, "put", g.node, err, &errs)
-		case err != nil || (fields != nil && len(fields.Val()) > 0):
+		case err != nil || len(fields.Val()) > 0:
 			g.at[left], g.cells[left], g.cells[n] = i, g.cells[n], g.cells[left]
 			left++
 		}
@@ -129,9 +118,7 @@ func (s *Store) put(ctx context.Context, g *group[putCell], field string, values
 		return
 	}
 	for _, i := range g.at {
-		if i < len(values) {
-			g.text = appendValue(g.text, h.label, values[i])
-		}
+		g.text = appendValue(g.text, h.label, values[i])
 		g.ends = append(g.ends, len(g.text))
 	}
 	all, from := string(g.text), 0

@@ -1,7 +1,7 @@
 -- Offers a value to each of the cache entries KEYS, and removes a lease from them.
 -- ARGV: 1 field of the lease, empty without one; 2 label of the history. Then for each
--- key: the text of the value, milliseconds to keep an entry that was empty, and 'u' for an unlike,
--- 'd' to delete the key, or the counter's field in an item's hash (items.go).
+-- key: the text of the value, milliseconds to keep an entry that was empty, and 'u' for an unlike
+-- or the counter's field in an item's hash (items.go).
 -- Values and leases with another label do not exist. Doing all of it twice is the same as once.
 -- The script starts with order.lua.
 local mark, label = ARGV[1], ARGV[2]
@@ -84,7 +84,7 @@ for i, cell in ipairs(KEYS) do
   local new, ttl, kind = ARGV[3 * i], ARGV[3 * i + 1], ARGV[3 * i + 2]
   if kind == '' or kind == 'u' then
     kept[i], counters[i] = put(cell, new, ttl, kind == 'u'), ''
-  elseif kind ~= 'd' then
+  else
     kept[i], counters[i] = putShared(cell, new, ttl, kind), kind
   end
 end

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	driver "github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -57,19 +56,15 @@ func TestAnOfferRunsNoScriptForEntriesThatAreMissing(t *testing.T) {
 	addr := containers.StartRedis(t).Addr()
 	c := config(addr)
 	s, server, keys := settled(t, c), direct(t, addr), counters(100)
-	s.ChooseLayout(time.Hour * 24)
 	s.fill(value(1, 7), keys[0])
 	reader := newMark()
 	s.mark(reader, keys[1])
 	require.NoError(t, server.Set(t.Context(), s.Key(keys[2]), "no hash", 0).Err())
-	older := settled(t, c) // keeps one key for each count
-	older.fill(value(1, 7), keys[3])
 
 	require.Equal(t, len(keys)+3, runs(t, server, "hgetall", func() { s.put(store.MarkID{}, value(2, 8), keys...) }), "the script sees three entries")
 	s.holds(value(2, 8), keys[0])
 	s.put(reader, value(1, 7), keys[1])
 	s.misses(keys[1:]...)
-	older.misses(keys[3])
 	require.Zero(t, server.Exists(t.Context(), s.Key(keys[2])).Val())
 }
 

@@ -33,14 +33,14 @@ func (r recents) Note(ctx context.Context, keys []store.CellKey, values []store.
 	if !r.checkOrder(values, out) {
 		return
 	}
-	r.writeNamed(ctx, len(keys), r.layout().names(r.prefix, keys), out, func(ctx context.Context, g *group[string], h *history) {
+	r.writeNamed(ctx, len(keys), cellNames(r.prefix, keys), out, func(ctx context.Context, g *group[string], h *history) {
 		text := func(i int) string { return string(appendValue(make([]byte, 0, maxTextLen), h.label, values[i])) }
 		r.runOnEach(ctx, g, out, recentScript, text, ttl(r.cfg.RecentTTL, h.young(time.Now())).Milliseconds())
 	})
 }
 
 func (r recents) Drop(ctx context.Context, keys []store.CellKey, out []error) {
-	r.unlink(ctx, len(keys), r.layout().names(r.prefix, keys), out)
+	r.unlink(ctx, len(keys), cellNames(r.prefix, keys), out)
 }
 
 // shortenScript lowers the TTL of each entry that is not newer than its argument, a stored clock. The last argument is the TTL.

@@ -160,7 +160,7 @@ func (s cells) ttl(k store.CellKey) time.Duration {
 func TestPut(t *testing.T) {
 	both(t, func(t *testing.T, addrs []string) {
 		s := settled(t, config(addrs...))
-		for name, k := range map[string]store.CellKey{"counter": counter(1), "edge": edge(1, 7)} {
+		for name, k := range map[string]store.CellKey{"counter": counter(1), "shard": shardOf(1), "edge": edge(1, 7)} {
 			t.Run(name, func(t *testing.T) {
 				s := cells{s.Store, t}
 				a, b := newMark(), newMark()
@@ -188,6 +188,10 @@ func TestPut(t *testing.T) {
 				s.put(b, value(6, 1), k) // as new: the one that is there stays
 				s.holds(value(6, 0), k)
 				s.put(store.MarkID{}, store.CellValue{Epoch: 1, Version: 1, N: 1}, k)
+				if name == "counter" { // a new epoch empties an item's hash
+					s.misses(k)
+					s.fill(store.CellValue{Epoch: 1, Version: 1, N: 1}, k)
+				}
 				s.holds(store.CellValue{Epoch: 1, Version: 1, N: 1}, k)
 				s.put(store.MarkID{}, value(9, 0), k) // of an older epoch
 				s.holds(store.CellValue{Epoch: 1, Version: 1, N: 1}, k)
@@ -394,3 +398,6 @@ func TestFlush(t *testing.T) {
 		s.holds(value(2, 1), keys...)
 	})
 }
+
+// shardOf is a count that has a key of its own, unlike those in an item's hash.
+func shardOf(id int) store.CellKey { return store.CellOf(store.KeyOf(counter(id)).Shard(0)) }

@@ -21,7 +21,7 @@ func TestSpoiltKeys(t *testing.T) {
 			"empty": "", "number": "42", "word": "many", "zero": "0", "short": good[:len(good)-1], "long": good + strings.Repeat("0", 20),
 			"upper": strings.ToUpper(good), "signed": "-" + good, "binary": "\x00\xff" + good, "negative": good[:12] + "ffffffffffffffff" + good[28:],
 		}
-		for _, k := range []store.CellKey{counter(1), edge(1, 2)} {
+		for _, k := range []store.CellKey{shardOf(1), edge(1, 2)} {
 			key := s.Key(k)
 			s.fill(value(1, 1), k)
 			right, err := s.Client().HGet(t.Context(), key, "v").Result()
@@ -39,6 +39,9 @@ func TestSpoiltKeys(t *testing.T) {
 				s.put(id, value(4, 1), k)
 				require.True(t, s.one(k).Present, name)
 			}
+		}
+		for _, k := range []store.CellKey{counter(1), shardOf(1), edge(1, 2)} {
+			key := s.Key(k)
 			for _, command := range [][]any{{"set", key, "42"}, {"set", key, ""}, {"rpush", key, "v", "1"}, {"zadd", key, 1, "v"}} {
 				spoil := func() {
 					require.NoError(t, s.Client().Del(t.Context(), key).Err())

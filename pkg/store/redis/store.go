@@ -50,7 +50,6 @@ type Store struct {
 	servers atomic.Pointer[history]
 	ranges  atomic.Pointer[[]driver.ClusterSlot]
 	health  nodes.Health
-	chosen  atomic.Pointer[layout]
 	large   largeSets
 	gate    gate
 

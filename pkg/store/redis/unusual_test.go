@@ -22,21 +22,18 @@ func TestScriptsDoNotDependOnTheServersLocale(t *testing.T) {
 	t.Parallel()
 	addr, ctx := containers.StartRedisInReversedLocale(t).Addr(), t.Context()
 	require.EqualValues(t, 1, direct(t, addr).Eval(ctx, "return 'b' < 'a'", nil).Val())
-	for _, perItem := range []bool{false, true} {
-		c := config(addr)
-		c.KeyPerItem = perItem
-		s := settled(t, c)
-		s.ChooseLayout(0)
-		for n, v := range []store.CellValue{{Version: 0xa9}, {Version: 0xaa}, {Version: 0xb4}, {Version: 1 << 53}, {Version: 1<<53 + 1}, {Epoch: 1}, {Epoch: 2}} {
-			v.N = int64(n)
-			s.fill(v, counter(1))
-			s.fill(value(0xa8, 100), counter(1))
-			require.Equal(t, v.N, s.one(counter(1)).N, "%+v", v)
+	c := config(addr)
+	s := settled(t, c)
+	for _, k := range []store.CellKey{counter(1), edge(2, 1)} {
+		for _, v := range []store.CellValue{{Version: 0xa9}, {Version: 0xaa}, {Version: 0xb4}, {Version: 1 << 53}, {Version: 1<<53 + 1}, {Epoch: 1}, {Epoch: 2}} {
+			v.N = 1
+			s.fill(v, k)
+			s.fill(value(0xa8, 1), k)
+			require.Equal(t, v, s.one(k).CellValue, "%+v", v)
 		}
 	}
 
-	c := config(addr)
-	s, keys := settled(t, c), []store.CellKey{edge(1, 1)}
+	keys := []store.CellKey{edge(1, 1)}
 	s.Recents().Note(ctx, keys, []store.CellValue{value(0xaa, 1)}, make([]error, 1))
 	shortenedBy := func(w store.Write) bool {
 		s.ShortenRecents(ctx, []store.Write{w}, time.Minute)

@@ -38,10 +38,10 @@ func (s *Store) Mark(ctx context.Context, id store.MarkID, keys []store.CellKey,
 	defer cancel()
 	b := s.marks.Get().(*batch[markCell]) //nolint:forcetypeassert // the pool holds only this type
 	defer s.marks.Put(b)
-	field, l := markField(id), s.layout()
-	b.splitNamed(ctx, s, len(keys), l.names(s.cfg.Prefix, keys),
+	field := markField(id)
+	b.splitNamed(ctx, s, len(keys), cellNames(s.cfg.Prefix, keys),
 		func(c *markCell, i int, key string) {
-			c.key, c.field = key, field+counterField(l.sharedCounter(keys[i]))
+			c.key, c.field = key, field+counterField(sharedCounter(keys[i]))
 		},
 		func(i int, err error) { out[i] = writeErr("mark", "cluster", err) })
 	b.run(func(g *group[markCell]) { s.mark(ctx, g, out) })
@@ -125,7 +125,7 @@ func (s *Store) Drop(ctx context.Context, keys []store.CellKey, out []error) {
 		fill(out, writeErr("drop", "cluster", err))
 		return
 	}
-	s.layout().write(s.cfg.Prefix, keys, out, func(name namer, out []error) { s.unlink(ctx, len(out), name, out) })
+	s.unlink(ctx, len(keys), cellNames(s.cfg.Prefix, keys), out)
 }
 
 func (s *Store) unlink(ctx context.Context, keys int, name namer, out []error) {

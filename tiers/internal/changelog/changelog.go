@@ -1,13 +1,8 @@
 // Package changelog is the tiers' client for the shared cache's log of changed counts; see [near.ChangeLog].
-//
-// Earlier releases neither announce counts nor update an item's shared key. Whenever one of them deletes a dirty row or
-// applies the log, the database sets its set generation to the time. That invalidates the counts that instances keep,
-// and makes them use the earlier releases' keys. A rolling upgrade therefore needs no stop and no flush.
 package changelog
 
 import (
 	"context"
-	"time"
 
 	"likectl/pkg/ladder"
 	"likectl/pkg/likes"
@@ -15,35 +10,19 @@ import (
 	"likectl/pkg/store"
 )
 
-// Cache is a shared cache that has a log.
-type Cache interface {
-	near.ChangeLog
-	ChooseLayout(sinceEarlierRelease time.Duration)
-}
-
 // Log is the client. A nil Log announces nothing.
 type Log struct {
-	Cache
-	guard  ladder.Guard
-	newest int64 // the highest set generation
+	near.ChangeLog
+	guard ladder.Guard
 }
 
 // Of returns the log of a shared cache, or nil if it has none.
 func Of(shared store.Cells, guard ladder.Guard) *Log {
-	cache, ok := shared.(Cache)
+	cache, ok := shared.(near.ChangeLog)
 	if !ok {
 		return nil
 	}
-	cache.ChooseLayout(0) // safe beside any release
-	return &Log{Cache: cache, guard: ladder.OrTrusted(guard)}
-}
-
-// FollowGeneration chooses the cache's keys by a database's set generation. Only one goroutine may call it.
-func (l *Log) FollowGeneration(generation int64, now time.Time) {
-	if l != nil {
-		l.newest = max(l.newest, generation)
-		l.ChooseLayout(now.Sub(time.UnixMicro(l.newest)))
-	}
+	return &Log{ChangeLog: cache, guard: ladder.OrTrusted(guard)}
 }
 
 // Announce implements [near.ChangeLog]. The log is on one node, so its failures do not count for the circuit breaker.
@@ -54,7 +33,7 @@ func (l *Log) Announce(ctx context.Context, keys []store.Key) error {
 	case !l.guard.Up():
 		return likes.Errorf(likes.ErrUnavailable, "the cache is down")
 	}
-	return l.Cache.Announce(ctx, keys)
+	return l.ChangeLog.Announce(ctx, keys)
 }
 
 // AnnounceCompared makes all instances read counts again. A comparison sees only the shared cache, and not their memory.

@@ -1,7 +1,6 @@
 package logtier
 
 import (
-	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -130,11 +129,8 @@ func (s *Service) pollChanges(ctx context.Context, t *trust) {
 // heartbeats make the cache trusted.
 func (s *Service) followGenerations(all []store.Beat) {
 	for _, b := range all {
-		if b.Partition == s.parts && s.sets != nil { // a heartbeat without a generation is itself from an earlier release
-			s.changes.FollowGeneration(cmp.Or(b.SetRun, b.At.UnixMicro()), s.Clock.Time())
-			if b.Cluster < len(s.beats) {
-				raise(&s.beats[b.Cluster].edited, b.SetRun)
-			}
+		if b.Partition == s.parts && s.sets != nil && b.Cluster < len(s.beats) {
+			raise(&s.beats[b.Cluster].edited, b.SetRun)
 		}
 	}
 }
